@@ -19,11 +19,12 @@ func TestFiftyObservers(t *testing.T) {
 func testFiftyObservers(t *testing.T, port int) {
 	const voters, observers = 3, 50
 	inEnsemble(t, voters, observers, func(c *quoll.Config) { c.ObserverMasterPort = port }, func(e *ensemble) {
-		linked := func() { // to the leader itself: the mesh connects it with all of them, too
+		t = e.t
+		linked := func() {
 			t.Helper()
 			n := 0
 			for i := range observers {
-				if e.net.Open(host(voters+i), host(e.leader())) > e.net.Open(host(voters+i), host(voters+(i+1)%observers)) {
+				if e.net.Open(host(voters+i), host(e.leader())+":2888") > 0 {
 					n++
 				}
 			}

@@ -78,13 +78,13 @@ func (n *Network) setBlocked(blocked bool, routes ...route) {
 	}
 }
 
-// Open returns the number of connections between a and b that neither end has closed or reset.
+// Open returns the number of connections between a and b that neither end has closed or reset. b is a host, or one port of it as "host:port".
 func (n *Network) Open(a, b string) int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	open := 0
 	for c := range n.conns {
-		if c.route() == (route{a, b}) && !c.closed && !c.in.eof && !c.in.broken {
+		if c.host == a && (c.peer == b || c.remote == address(b)) && !c.closed && !c.in.eof && !c.in.broken {
 			open++
 		}
 	}
