@@ -239,7 +239,7 @@ func (l *Log) Prepare() error {
 	if file == nil || err != nil {
 		return err
 	}
-	zeros := make([]byte, fillPiece)
+	zeros := make([]byte, min(fillPiece, max(0, l.opts.PreallocBytes)))
 	for off := int64(0); off+fillPiece <= l.opts.PreallocBytes; off += fillPiece {
 		if taken, err := l.fill(file, sequence, zeros, off); taken || err != nil {
 			return err

@@ -17,7 +17,7 @@ import (
 // relies on, and the digest: damaged input is an error, never a panic, and takes no more memory
 // than the bytes that came account for.
 func Restore(o Options, r io.Reader) (*Tree, error) {
-	x := restorer{snapshotReader: snapshotReader{r: r, buf: make([]byte, 0, snapshotBuffer)}, tree: empty(o)}
+	x := restorer{snapshotReader: snapshotReader{r: r, buf: make([]byte, 0, firstBuffer)}, tree: empty(o)}
 	x.indexer.tree = x.tree
 	x.header()
 	x.readACLs()
@@ -270,7 +270,7 @@ func (s *snapshotReader) fill() {
 		s.buf = s.buf[:copy(s.buf, s.buf[s.at:])]
 		s.at = 0
 	}
-	if len(s.buf) == cap(s.buf) {
+	if len(s.buf) == cap(s.buf) || int64(cap(s.buf)) < min(s.consumed, snapshotBuffer) {
 		s.buf = append(make([]byte, 0, 2*cap(s.buf)), s.buf...)
 	}
 	n, err := io.ReadAtLeast(s.r, s.buf[len(s.buf):cap(s.buf)], 1)

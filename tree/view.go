@@ -77,11 +77,12 @@ const (
 	sessionBytes   = 8 + 4 + 8 + 8 + 16
 	statBytes      = 6*8 + 3*4
 	snapshotBuffer = 64 << 10
+	firstBuffer    = 4 << 10 // buffers grow from this size: the simulator writes and reads thousands of small snapshots a second
 )
 
 // Write encodes the View, see the format above. Any goroutine may call it while the tree changes.
 func (v *View) Write(w io.Writer) error {
-	s := snapshotWriter{w: w, buf: make([]byte, 0, snapshotBuffer)}
+	s := snapshotWriter{w: w, buf: make([]byte, 0, firstBuffer)}
 	lists, ids := v.usedACLs()
 	s.header(v.zxid, v.sessionCount, len(lists), v.count)
 	for _, id := range lists {
