@@ -99,8 +99,10 @@ func (t *clientTable) bySession(id zab.SessionID) *clientConn {
 func (t *clientTable) join(c *clientConn) {
 	c.mu.Lock()
 	id, opened := c.Session, c.Open()
+	c.s.replica.Welcome(&c.Conn, c.s.clock())
 	c.mu.Unlock()
 	if opened {
+		c.active.Store(true) // its client counts from the answer
 		t.mu.Lock()
 		old := t.sessions[id]
 		if _, here := t.conns[c.ID]; here {

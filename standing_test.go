@@ -182,3 +182,20 @@ func TestFullDiskLetsClientsGo(t *testing.T) {
 		})
 	}
 }
+
+// The leader's answer to a client that comes back is held up for almost the time-out. Then it is too old to pass on: the client would
+// count on a session that is about to end.
+func TestLateWelcomeIsNotSent(t *testing.T) {
+	inEnsemble(t, 3, 0, usualTicks, func(e *ensemble) {
+		const timeout = 4 * time.Second
+		leader, follower := e.leader(), e.follower()
+		c := e.sessionOf(leader, timeout)
+		e.converge()
+		e.net.Block(host(leader), host(follower))
+		back := e.raw(follower)
+		back.say(frame((&wire.ConnectRequest{TimeoutMs: c.timeoutMs, SessionID: c.session, Password: c.password}).Append(nil)))
+		time.Sleep(timeout - 100*time.Millisecond)
+		e.net.Heal(host(leader), host(follower))
+		back.ends()
+	})
+}

@@ -49,7 +49,7 @@ func (p *Replica) Report(ids []zab.SessionID, nowMs int64, out *Actions) {
 	if !p.serving {
 		return
 	}
-	ids = p.hearLocally(ids)
+	ids = p.hearLocally(p.appendJoining(ids))
 	st := &p.standing
 	if !st.reported {
 		ids = slices.Concat(append(st.unconfirmed, ids)...)
@@ -71,6 +71,26 @@ func (p *Replica) Report(ids []zab.SessionID, nowMs int64, out *Actions) {
 		return
 	}
 	p.askLease(st.question, out)
+}
+
+// appendJoining appends the sessions that the leader has given to this server, and whose clients wait for that answer until this server has
+// caught up. These clients cannot ping, and will count their time-out from the answer.
+func (p *Replica) appendJoining(ids []zab.SessionID) []zab.SessionID {
+	for i := range p.asks {
+		if v := p.asks[i].revalidation; v != nil && v.Valid {
+			ids = append(ids, v.Session)
+		}
+	}
+	return ids
+}
+
+// Welcome is called when the handshake of c is decided, before the host sends the answer. If the lease has
+// run out while the client waited, the session may be about to end: then c ends without an answer. nowMs is the clock of Report.
+func (p *Replica) Welcome(c *Conn, nowMs int64) {
+	if c.Open() && !p.Lease().Keeps(c.TimeoutMs, nowMs) {
+		c.Out = c.Out[:0]
+		c.End(RefusedNoLeader)
+	}
 }
 
 // askLease asks the leader of a learner for the lease. The question says how long ago the last answer came. The leader knows from it

@@ -226,6 +226,8 @@ func (s *server) heard(all bool) []zab.SessionID {
 // the newest wins.
 func (s *server) join(c *conn) {
 	if c.Open() {
+		s.peer.Welcome(&c.Conn, s.clock())
+		c.heard = true
 		old := s.owners[c.Session]
 		if !c.closed {
 			s.owners[c.Session] = c
