@@ -82,8 +82,12 @@ var transfers = []string{"snapshot under way", "snapshot received"}
 // moments are points of the protocol at which a leader is hit best (N25).
 var moments = []string{"epoch chosen", "history decided", "own epoch durable", "established", "follower adopted", "snapshot received"}
 
+// changeSteps are the moments of a change of the members: its first txn is at the leader, is at another server, and its second txn is at the leader.
+var changeSteps = []string{"change begun", "change received", "change ending"}
+
 func at(moment string, s *server) bool {
 	z := s.peer.Zab()
+	old, _ := z.Membership().Ensemble.Change()
 	leads := z.Role() == zab.Leading
 	switch moment {
 	case "epoch chosen":
@@ -100,6 +104,12 @@ func at(moment string, s *server) bool {
 		})
 	case "snapshot received":
 		return len(s.staged) > 0 && z.Phase() == zab.Synchronization
+	case "change begun":
+		return leads && old != nil
+	case "change received":
+		return !leads && old != nil
+	case "change ending":
+		return leads && old == nil && z.Membership().Since > s.peer.Tree().Applied()
 	case "follower adopted":
 		return z.Role() == zab.Following && z.Phase() == zab.Synchronization && z.CurrentEpoch() == z.Epoch()
 	}

@@ -56,7 +56,7 @@ func damage(n *nemesis, a *Act, s *server) {
 		if s.restoreDisk(rec) {
 			n.w.cover.Add("damage to the end of a log is not noticed")
 		} else {
-			s.mem, s.neverUsed, s.faults.damaged = before, neverUsed, false
+			s.mem, s.neverUsed, s.faults.damaged = before, neverUsed, again
 		}
 	})
 }

@@ -14,14 +14,11 @@ var rollouts = [...]string{"one after another", "some are forgotten", "all at on
 func newList(n *nemesis, a *Act, _ *server) {
 	w := n.w
 	cfg := zab.EnsembleConfig{}
-	for _, id := range w.ensemble.Voters() {
-		if a.N>>(len(cfg.Observers)+len(cfg.Voters))&1 == 1 {
+	for place, id := range slices.DeleteFunc(slices.Clone(w.ensemble.Voters()), w.plan.observes) {
+		if a.N>>place&1 == 1 {
 			cfg.Voters = append(cfg.Voters, id)
-		} else {
-			cfg.Observers = append(cfg.Observers, id) // counts places only
 		}
 	}
-	cfg.Observers = nil
 	if len(cfg.Voters) == 0 {
 		return
 	}

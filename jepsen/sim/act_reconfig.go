@@ -16,7 +16,7 @@ import (
 const operator session.ConnID = 1 << 60
 
 // reconfig has an operator ask a server for another membership, whatever else happens to it then (N33). The lists in the configurations stay as
-// they are.
+// they are. N has a bit for each new member, and Other for each one that gets the other role than it had at first.
 func reconfig(n *nemesis, a *Act, s *server) {
 	if !s.up || !s.peer.Serving() {
 		return
@@ -25,7 +25,7 @@ func reconfig(n *nemesis, a *Act, s *server) {
 	for i, o := range n.w.servers {
 		if o.config.list != nil && a.N>>i&1 == 1 {
 			role := "participant"
-			if i >= n.w.plan.Voters && i < n.w.plan.Voters+n.w.plan.Observers {
+			if n.w.plan.observes(o.id) != (a.Other>>i&1 == 1) {
 				role = "observer"
 			}
 			lines = append(lines, fmt.Sprintf("server.%v=s%v:2888:3888:%s;2181", o.id, o.id, role))
@@ -58,13 +58,12 @@ func (w *World) checkMembers(txn zab.Txn) {
 		return
 	}
 	before := w.membership
-	w.membership = changed{zxid: txn.Zxid, voters: e.VotersDigest(), atUs: w.now, asked: before.asked || l.Request != zab.RequestID{}}
+	w.membership = changed{zxid: txn.Zxid, voters: e.VotersDigest(), asked: before.asked || l.Request != zab.RequestID{}}
 	if !before.asked || l.Request != (zab.RequestID{}) || before.voters == w.membership.voters {
 		return
 	}
 	w.judged["I-WISH"]++
-	const slack = 1_000_000 // a server may begin to serve with a membership that is not committed yet
-	if w.wished[w.membership.voters] >= before.atUs-slack {
+	if w.wished[w.membership.voters] >= before.zxid {
 		return
 	}
 	w.fail("I-WISH", 0, "%v makes %v the voters: nobody has asked for that, and no configuration was changed since the last change", txn.Zxid, e.Voters())
@@ -74,6 +73,5 @@ func (w *World) checkMembers(txn zab.Txn) {
 type changed struct {
 	zxid   zab.Zxid
 	voters uint64 // digest
-	atUs   int64  // when a server was the first to apply it
 	asked  bool   // an operator has asked for a change by now
 }

@@ -177,6 +177,24 @@ var faults = []Fault{
 	{"quotas", "clients write more than a quota allows (N30)", func(d *drawer, p *Plan) {
 		d.acts(p, 2, 15, func(a *Act) { a.Do, a.Other, a.N = "client excess", d.from(0, 9), int64(d.r.IntN(p.Clients)) })
 	}},
+	{"roles", "voters and observers change roles, two operators ask at once, and servers are hit between the steps of a change (N33)", func(d *drawer, p *Plan) {
+		all := 1<<p.servers() - 1
+		for range d.from(1, 4) {
+			at := d.r.Int64N(p.FaultUs)
+			for range d.oneOf(1, 1, 2) {
+				p.Acts = append(p.Acts, Act{
+					AtUs: at + d.r.Int64N(5_000), Do: "reconfig", Who: d.target(p),
+					N: int64(d.oneOf(all, d.from(1, all))), Other: d.from(0, all) & d.from(0, all),
+				})
+			}
+			if d.in(2) {
+				p.Acts = append(p.Acts, Act{
+					AtUs: at, On: changeSteps[d.r.IntN(len(changeSteps))], Do: []string{"power loss", "kill", "isolate", "crash in", "pause"}[d.from(0, 4)],
+					N: int64(d.from(1, 12)), Other: d.from(0, 1), ForUs: int64(d.from(20, 1500)) * 1000,
+				})
+			}
+		}
+	}},
 }
 
 // acts draws from lo to hi acts.

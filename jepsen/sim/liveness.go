@@ -327,8 +327,9 @@ func (w *World) sessionsEnd() bool {
 			continue
 		}
 		lasts[c] = c.timeoutUs
-		if c.dialedIn != epoch || c.joinedIn != epoch {
-			lasts[c] = max(c.timeoutUs, c.firstUs) // a leader that has begun since the client came back knows the first one only
+		if c.dialedIn != epoch || c.joinedIn != epoch || !c.joined {
+			// A leader that has begun since the client came back knows the first one only. A client without an answer may have asked for it again.
+			lasts[c] = max(c.timeoutUs, c.firstUs)
 		}
 		gone[c.session] = true
 		silent = append(silent, c)

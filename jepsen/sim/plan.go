@@ -107,17 +107,28 @@ func (p *Plan) ensemble() zab.EnsembleConfig {
 	return cfg
 }
 
-// machines returns the ensemble of all machines: the members, and the spares, which may join them and come last.
+// machines returns the ensemble of all machines: the members, and the spares, which may join them and come last. Its voters are
+// all that may ever vote.
 func (p *Plan) machines() zab.EnsembleConfig {
 	cfg := zab.EnsembleConfig{}
 	for i := range p.servers() {
-		if id := zab.ServerID(i + 1); i >= p.Voters && i < p.Voters+p.Observers {
+		if id := zab.ServerID(i + 1); p.observes(id) && !p.changesRole(id) {
 			cfg.Observers = append(cfg.Observers, id)
 		} else {
 			cfg.Voters = append(cfg.Voters, id)
 		}
 	}
 	return cfg
+}
+
+// observes reports whether the configurations list a machine as an observer.
+func (p *Plan) observes(id zab.ServerID) bool {
+	return int(id) > p.Voters && int(id) <= p.Voters+p.Observers
+}
+
+// changesRole reports whether an operator will ask for another role of a machine.
+func (p *Plan) changesRole(id zab.ServerID) bool {
+	return slices.ContainsFunc(p.Acts, func(a Act) bool { return a.Do == "reconfig" && a.Other>>(id-1)&1 == 1 })
 }
 
 func (p *Plan) servers() int { return p.Voters + p.Observers + p.Spares }

@@ -291,7 +291,7 @@ func (s *server) turn() {
 	if s.up {
 		s.config.since = s.peer.Wish()
 		if !s.config.served && s.peer.Serving() {
-			s.config.served, s.w.wished[s.config.digest] = true, s.w.now
+			s.config.served, s.w.wished[s.config.digest] = true, max(s.w.wished[s.config.digest], s.logged)
 		}
 		s.publish()
 		s.checkLimits()

@@ -39,8 +39,8 @@ type World struct {
 	reigns map[zab.Epoch]reign
 
 	membership changed
-	wished     map[uint64]int64 // by the digest of a list: when a machine that got it began to serve with it
-	judged     map[string]int   // by check: how often it had something to judge
+	wished     map[uint64]zab.Zxid // by the digest of a list: what a machine that got it had logged when it began to serve with it
+	judged     map[string]int      // by check: how often it had something to judge
 	broken     *Violation
 	cover      Coverage
 	steps      int64
@@ -101,7 +101,7 @@ func newWorld(plan Plan, tracer Tracer) *World {
 	w := &World{
 		plan: plan, rnd: rand.New(rand.NewPCG(plan.Seed, 0x51a0)), tracer: tracer, hash: 14695981039346656037,
 		digests: map[zab.Zxid]uint64{}, asked: map[request]int{}, ended: map[zab.Zxid]history.Moment{}, cover: Coverage{},
-		reigns: map[zab.Epoch]reign{}, judged: map[string]int{}, wished: map[uint64]int64{},
+		reigns: map[zab.Epoch]reign{}, judged: map[string]int{}, wished: map[uint64]zab.Zxid{},
 	}
 	w.record.Now = func() int64 { return w.now }
 	founders, err := zab.NewEnsemble(plan.ensemble())
@@ -123,6 +123,7 @@ func newWorld(plan Plan, tracer Tracer) *World {
 		if founders.IsMember(m.ID) {
 			s.config.list = list
 		}
+		s.subject.Observes = plan.observes(m.ID)
 		w.servers = append(w.servers, s)
 		subjects = append(subjects, s.subject)
 	}

@@ -80,6 +80,8 @@ type Subject struct {
 	Peer *zab.Peer // nil: down
 	Disk *Disk
 	Life int // numbers the processes that ran on the disk
+	// Observes: its configuration makes it an observer. It may observe although a change of the members can make it a voter.
+	Observes bool
 }
 
 // server is what the Checker knows about a Subject.
