@@ -389,6 +389,7 @@ func (e *Election) broadcast(out *Out) {
 	e.sinceSent = 0
 	n := e.notification()
 	for _, id := range e.peers {
+		n.AsksVote = e.state == Looking && e.identity.Name != 0 && e.cfg.Ensemble.IsVoter(id) && e.heard[id].hasNoVote()
 		out.Send = append(out.Send, Send{id, n})
 	}
 }

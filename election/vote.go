@@ -89,6 +89,7 @@ type Notification struct {
 	Founding   bool   // the sender belongs to no ensemble yet
 	MaybeWiped bool   // the sender's disk may have been wiped
 	Serves     bool   // the sender leads, and a quorum follows it
+	AsksVote   bool   // the receiver has said that it has no vote, and is a voter in the membership of the sender
 }
 
 // hasNoVote reports whether the sender said that it has no vote.

@@ -212,6 +212,10 @@ func (p *Replica) Tick(out *Actions) {
 
 // Notification applies a notification of the election from another server.
 func (p *Replica) Notification(from zab.ServerID, n election.Notification, out *Actions) {
+	if n.AsksVote && p.looking && !p.zab.MayVote() && !p.zab.Silent() {
+		p.zab.AskToVote(true)
+		p.look(out)
+	}
 	p.election.Receive(from, n, &p.elect)
 	p.vote(out)
 	p.advance(out)
@@ -408,6 +412,7 @@ func (p *Replica) vote(out *Actions) {
 // goes out again, in order, before anything newer (R6), so each is answered exactly once.
 func (p *Replica) serve(out *Actions) {
 	p.serving = true
+	p.zab.AskToVote(false) // it knows the members now
 	state := election.Following
 	switch p.zab.Role() {
 	case zab.Leading:

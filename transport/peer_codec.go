@@ -504,6 +504,7 @@ const (
 	markFree = 1 << iota
 	markBlank
 	markServes
+	markAsksVote
 	allMarks = 1<<iota - 1
 )
 
@@ -530,7 +531,7 @@ func marksOf(n *election.Notification) (marks uint64) {
 	for _, m := range [...]struct {
 		set  bool
 		mark uint64
-	}{{n.Founding, markFree}, {n.MaybeWiped, markBlank}, {n.Serves, markServes}} {
+	}{{n.Founding, markFree}, {n.MaybeWiped, markBlank}, {n.Serves, markServes}, {n.AsksVote, markAsksVote}} {
 		if m.set {
 			marks |= m.mark
 		}
@@ -557,6 +558,7 @@ func (d *decoder) notification(kind uint8, fields int) (n election.Notification,
 		n.Ensemble = d.uint(math.MaxUint64)
 		marks := d.uint(allMarks)
 		n.Founding, n.MaybeWiped, n.Serves = marks&markFree != 0, marks&markBlank != 0, marks&markServes != 0
+		n.AsksVote = marks&markAsksVote != 0
 	}
 	if n.State == 0 {
 		d.fail("no state")

@@ -247,6 +247,7 @@ func TestNotificationRoundTrip(t *testing.T) {
 		if v == version2 {
 			n.Ensemble, n.Founding = rapid.Uint64().Draw(t, "ensemble"), rapid.Bool().Draw(t, "free")
 			n.MaybeWiped, n.Serves = rapid.Bool().Draw(t, "blank"), rapid.Bool().Draw(t, "serves")
+			n.AsksVote = rapid.Bool().Draw(t, "asks")
 		}
 		e, d := newEncoder(), newDecoder()
 		e.notification(n, v)

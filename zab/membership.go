@@ -243,10 +243,14 @@ func (p *Peer) reconnectWiped(out *Actions) {
 	}
 }
 
-// MayVote reports whether this server follows a leader instead of observing it: it is a voter, or is configured as one.
+// MayVote reports whether this server follows a leader instead of observing it: it is a voter, is configured as one, or was asked to vote.
 func (p *Peer) MayVote() bool {
-	return !p.silent && (p.Ensemble().IsVoter(p.cfg.ID) || p.cfg.Ensemble.IsVoter(p.cfg.ID))
+	return !p.silent && (p.Ensemble().IsVoter(p.cfg.ID) || p.cfg.Ensemble.IsVoter(p.cfg.ID) || p.askedToVote)
 }
+
+// AskToVote says whether another server takes this one for a voter. An observer may have missed the txn that made it one, and without its
+// vote there may be no leader to send it that txn. To follow is always safe: the leader counts by its own membership.
+func (p *Peer) AskToVote(asked bool) { p.askedToVote = asked }
 
 // sameBranch reports whether the last txn of a learner is the one that this leader has at the same zxid. If it is not,
 // the learner's promise does not count. If that is so for a quorum of voters, it is this leader that holds the wrong

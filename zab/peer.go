@@ -83,12 +83,13 @@ type Peer struct {
 
 	members memberships // of history, from the newest snapshot on
 
-	committed  Zxid // known to be committed; never speculative
-	delivered  Zxid
-	snapshot   Zxid // newest complete snapshot file
-	silent     bool
-	entered    bool // an epoch was entered since New; the record of that ends silent in the log
-	maybeWiped bool // see State.MaybeWiped
+	committed   Zxid // known to be committed; never speculative
+	delivered   Zxid
+	snapshot    Zxid // newest complete snapshot file
+	silent      bool
+	entered     bool // an epoch was entered since New; the record of that ends silent in the log
+	maybeWiped  bool // see State.MaybeWiped
+	askedToVote bool // see AskToVote
 
 	highestClaimed Epoch // highest accepted epoch that any server has sent (D3)
 	lockedOutAt    int64 // when a leadership was last given up for D3
