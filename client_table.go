@@ -102,7 +102,6 @@ func (t *clientTable) join(c *clientConn) {
 	c.s.replica.Welcome(&c.Conn, c.s.clock())
 	c.mu.Unlock()
 	if opened {
-		c.active.Store(true) // its client counts from the answer
 		t.mu.Lock()
 		old := t.sessions[id]
 		if _, here := t.conns[c.ID]; here {
@@ -142,6 +141,9 @@ func (t *clientTable) sendAllAway(r replica.Refusal) {
 // addAnswered notes that c has new answers, and addNotified that it has a new event. Server.wakeWriters gives both
 // lists to the writers once per turn.
 func (t *clientTable) addAnswered(c *clientConn) {
+	if !c.active.Load() {
+		c.active.Store(true) // its client counts the time-out from this answer, however long ago it has asked
+	}
 	if c.outboxLists.Or(listAnswered)&listAnswered == 0 {
 		t.answered = append(t.answered, c)
 	}

@@ -199,3 +199,17 @@ func TestLateWelcomeIsNotSent(t *testing.T) {
 		back.ends()
 	})
 }
+
+// A write whose answer takes long does not shorten the time that the session lives after that answer.
+func TestSessionOutlivesASlowAnswer(t *testing.T) {
+	inEnsemble(t, 3, 0, usualTicks, func(e *ensemble) {
+		const timeout = 20 * time.Second
+		leader := e.leader()
+		c := e.sessionOf(leader, timeout)
+		e.isolate(leader)
+		time.AfterFunc(timeout/4, func() { e.rejoin(leader) })
+		c.does(1, wire.OpCreate, create("/lock", "", wire.Ephemeral))
+		answered := time.Now()
+		require.GreaterOrEqual(t, e.gone(leader, "/lock").Sub(answered), timeout)
+	})
+}

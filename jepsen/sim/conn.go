@@ -227,7 +227,6 @@ func (s *server) heard(all bool) []zab.SessionID {
 func (s *server) join(c *conn) {
 	if c.Open() {
 		s.peer.Welcome(&c.Conn, s.clock())
-		c.heard = true
 		old := s.owners[c.Session]
 		if !c.closed {
 			s.owners[c.Session] = c
@@ -274,6 +273,7 @@ func (s *server) deliverAnswers(answers []replica.Answer) {
 		}
 		joining := c.Joining()
 		s.peer.Settle(&c.Conn, a)
+		c.heard = true
 		if joining {
 			s.join(c)
 		}
@@ -308,6 +308,7 @@ func (s *server) Reply(t replica.Ticket, r *tree.Result) {
 	}
 	s.w.checker.Responds(s.subject, r.Zxid)
 	s.peer.Reply(&c.Conn, t, r)
+	c.heard = true
 	if r.Op == wire.OpCreateSession {
 		s.join(c)
 	}
