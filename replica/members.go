@@ -41,7 +41,6 @@ func (members) Decode(text []byte) *zab.Membership {
 type wish struct {
 	list   *membership.List
 	digest uint64 // of its voters
-	text   []byte
 	voters *zab.Ensemble
 }
 
@@ -50,7 +49,7 @@ func newWish(l *membership.List) *wish {
 	if err != nil {
 		return nil // the configuration was checked; that of another server is its own concern
 	}
-	return &wish{list: l, digest: e.VotersDigest(), text: l.Append(nil), voters: e}
+	return &wish{list: l, digest: e.VotersDigest(), voters: e}
 }
 
 // founders returns the list that binds a server which was part of an epoch and has no membership in its history.
@@ -120,16 +119,18 @@ func (p *Replica) tellWish(out *Actions) {
 	}
 	var text []byte // none takes back what an earlier process wished
 	if w := p.wishes(); w != nil {
-		text = w.text
+		l := *w.list
+		l.Version = p.wishSince // the membership may change while the wish is on its way
+		text = l.Append(nil)
 	}
 	p.zab.ToLeader(&zab.Message{Kind: zab.Wish, Membership: text}, &out.Actions)
 }
 
-// wished notes the wish of a learner.
+// wished notes the wish of a learner, unless it names a membership that was replaced since.
 func (p *Replica) wished(from zab.ServerID, text []byte) {
 	p.dropOldWishes()
 	delete(p.lead.wishes, from)
-	if l, err := membership.Parse(text); err == nil {
+	if l, err := membership.Parse(text); err == nil && (l.Version == 0 || l.Version == p.lead.wishedAt) {
 		if w := newWish(l); w != nil {
 			p.lead.wishes[from] = w
 		}
