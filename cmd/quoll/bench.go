@@ -28,7 +28,7 @@ type benchCmd struct {
 	Gap      bool          `help:"One writer, one write at a time, that goes on when servers die: how long is nothing acknowledged?"`
 	Keep     bool          `help:"Leave the znodes of the run."`
 	Seed     uint64        `default:"1" help:"Of the choice of operations and znodes."`
-	tlsFlags
+	accessFlags
 }
 
 func (b *benchCmd) options() load.Options {
@@ -41,26 +41,29 @@ func (b *benchCmd) options() load.Options {
 
 // Validate is called by the command line's parser.
 func (b *benchCmd) Validate() error {
+	if _, err := b.identities(); err != nil {
+		return err
+	}
 	o := b.options()
 	return o.Validate()
 }
 
 // Run performs the command.
 func (b *benchCmd) Run(c *console) error {
-	credentials, err := b.credentials()
+	access, err := b.access()
 	if err != nil {
 		return err
 	}
 	options := b.options()
-	options.TLS = credentials
+	options.Access = access
 	report, leftover, err := load.Run(c.ctx, options)
 	if leftover != nil {
 		fmt.Fprintln(c.err, "quoll:", leftover)
 	}
 	if err != nil {
-		return c.unreached("--servers", b.Servers, b.Timeout, b.named(err))
+		return c.unreached("--servers", b.Servers, b.Timeout, b.refused(err))
 	}
-	report.Command = strings.Join(os.Args, " ")
+	report.Command = strings.Join(withoutSecrets(os.Args), " ")
 	return b.print(c, report)
 }
 

@@ -2,24 +2,19 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
 
-	"quoll/sasl"
 	"quoll/transport/client"
-	"quoll/transport/wire"
-	"quoll/zab"
 )
 
 // target says which servers a command talks to, and as whom.
 type target struct {
 	Server  []string      `default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"Servers to try, in this order. A path behind the last one is the root for this command, as in a:2181,b:2181/app."`
 	Timeout time.Duration `default:"10s" help:"Give up after this time; also the session's time-out."`
-	Auth    []string      `sep:"none" placeholder:"SCHEME:AUTH" help:"Identity to add, such as digest:user:password. sasl:user:password logs in, and kerberos does with the ticket of kinit."`
 	Output  string        `short:"o" enum:"text,json" default:"text" help:"Form of the output: text or json."`
-	tlsFlags
+	accessFlags
 }
 
 // options returns those of a session, or what is wrong with the flags.
@@ -31,29 +26,9 @@ func (t *target) options() (client.Options, error) {
 	if t.Timeout <= 0 {
 		return client.Options{}, fmt.Errorf("--timeout %v: want a positive time", t.Timeout)
 	}
-	opts := client.Options{Servers: servers, Root: root, SessionTimeout: t.Timeout}
-	for _, a := range t.Auth {
-		if a == kerberosLogin {
-			opts.Login = logInWithTicket
-			continue
-		}
-		scheme, auth, ok := strings.Cut(a, ":")
-		if !ok {
-			return client.Options{}, fmt.Errorf("--auth %s: want SCHEME:AUTH, such as digest:user:password", a)
-		}
-		if scheme != zab.SchemeSASL {
-			continue
-		}
-		name, password, _ := strings.Cut(auth, ":")
-		if err = sasl.Check(name, password); err == nil && opts.User != nil {
-			err = errors.New("a client logs in once")
-		}
-		if err != nil {
-			return client.Options{}, fmt.Errorf("--auth sasl:...: %w", err)
-		}
-		opts.User = &client.User{Name: name, Password: password}
-	}
-	return opts, nil
+	opts, err := t.identities()
+	opts.Servers, opts.Root, opts.SessionTimeout = servers, root, t.Timeout
+	return opts, err
 }
 
 // Validate is called by the command line's parser.
@@ -102,18 +77,9 @@ func (t *target) session(
 	}
 	s, err := client.Dial(ctx, opts)
 	if err != nil {
-		if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Op == wire.OpSASL {
-			text := "--auth sasl:...: the server does not know this name with this password, or has no logins"
-			if opts.Login != nil {
-				text = "--auth kerberos: the server does not take the ticket: its log says why"
-			}
-			err = &explained{text: text, cause: err}
-		}
-		return c.explain(t, t.named(err))
+		return c.explain(t, t.refused(err))
 	}
-	if err = t.authenticate(ctx, s); err == nil {
-		err = f(ctx, s)
-	}
+	err = f(ctx, s)
 	// The session goes in any case: a script that polls must not leave one behind each time.
 	leave, done := context.WithTimeout(context.WithoutCancel(ctx), t.Timeout)
 	defer done()
@@ -121,21 +87,4 @@ func (t *target) session(
 		err = left
 	}
 	return c.explain(t, err)
-}
-
-// authenticate proves the identities of --auth.
-func (t *target) authenticate(ctx context.Context, s *client.Client) error {
-	for _, a := range t.Auth {
-		scheme, auth, _ := strings.Cut(a, ":") // it is there: see options
-		if scheme == zab.SchemeSASL || a == kerberosLogin {
-			continue // the client has logged in when it connected
-		}
-		if err := s.Auth(ctx, scheme, []byte(auth)); err != nil {
-			if errors.Is(err, wire.AuthFailed) {
-				err = &explained{text: fmt.Sprintf("--auth %s:...: the server does not take this identity", scheme), cause: err}
-			}
-			return err
-		}
-	}
-	return nil
 }

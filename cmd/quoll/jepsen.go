@@ -36,11 +36,13 @@ type jepsenCmd struct {
 	Session  time.Duration `default:"4s" help:"Timeout that sessions ask for."`
 	Seed     string        `default:"random" placeholder:"N" help:"Decides the workload and the faults; random: one that is drawn and printed."`
 	Network  string        `enum:"auto,namespaces,proxies,none" default:"auto" help:"What lies between the servers."`
+	LinkTLS  bool          `name:"link-tls" help:"The servers that are started talk to each other with TLS."`
 	Strict   bool          `help:"Judge plain reads as if they were linearizable, which no such server promises."`
 	Search   time.Duration `default:"30s" help:"How long the search of one history for an order may take."`
 
 	Break string `placeholder:"COMMAND" help:"With servers that run already: breaks something, every few seconds."`
 	Heal  string `placeholder:"COMMAND" help:"Undoes --break."`
+	accessFlags
 
 	Judge string `type:"existingfile" placeholder:"FILE" help:"Run nothing: judge the history.json.gz of an earlier run again."`
 
@@ -76,6 +78,10 @@ func (j *jepsenCmd) Validate() error {
 		return errors.New("--target zookeeper: say with --zookeeper where its jars are; `make build/zookeeper` fetches them")
 	case (j.Break != "" || j.Heal != "") && !j.running():
 		return errors.New("--break and --heal are for servers that run already: this command breaks its own itself")
+	case (len(j.Auth) > 0 || j.tlsFlags != tlsFlags{}) && !j.running():
+		return errors.New("--auth, --tls-* and --client-configuration are for servers that run already: name them with --target")
+	case j.LinkTLS && j.running():
+		return errors.New("--link-tls is for servers that this command starts: the others have sslQuorum in their zoo.cfg")
 	case j.Break == "" != (j.Heal == ""):
 		return errors.New("--break and --heal belong together")
 	case j.running() && slices.ContainsFunc(j.Nemesis, func(name string) bool { return name != noneOfThem && name != listThem }):
@@ -199,7 +205,8 @@ func (j *jepsenCmd) target() (campaign.Target, error) {
 		}
 		t := campaign.Running(servers)
 		t.Root, t.Break, t.Heal = root, j.Break, j.Heal
-		return t, nil
+		t.Access, err = j.access()
+		return t, err
 	case j.Target != "quoll":
 		return campaign.Target{}, fmt.Errorf("--target %s: it is quoll, zookeeper, or addresses such as localhost:2181", j.Target)
 	}
@@ -218,13 +225,13 @@ func (j *jepsenCmd) target() (campaign.Target, error) {
 func (j *jepsenCmd) runs(seed uint64) []campaign.Options {
 	base := campaign.Options{
 		Servers: j.Servers, For: j.For, Rate: j.Rate, Clients: j.Clients, Pipeline: j.Pipeline, Session: j.Session, Network: j.Network,
-		Strict: j.Strict, Keep: j.Keep, Search: j.Search,
+		LinkTLS: j.LinkTLS, Strict: j.Strict, Keep: j.Keep, Search: j.Search,
 	}
 	if j.Matrix != "" {
 		all := campaign.Matrix(j.Matrix, base, seed, j.For)
 		for i := range all {
 			if j.running() {
-				all[i].Nemesis = nil // whatever is done to them, --break does
+				all[i].Nemesis, all[i].LinkTLS = nil, false // whatever is done to them, --break does
 			}
 		}
 		return all
@@ -259,6 +266,7 @@ func (j *jepsenCmd) one(c *console, opts *campaign.Options) (ok bool, err error)
 	res, err := campaign.Run(ctx, *opts, func(p driver.Progress, faults []nemesis.Fault) { c.progress(p, faults, opts.For) })
 	_ = os.Remove(opts.Dir) // it fails while something is kept there
 	if err != nil {
+		err = j.refused(err)
 		if os.Remove(dir) != nil {
 			err = fmt.Errorf("%w\nthe servers' directories are in %s", err, opts.Dir)
 		}

@@ -126,10 +126,17 @@ func (j *jepsenCmd) again(res *campaign.Result) string {
 		"--clients", fmt.Sprint(o.Clients), "--pipeline", fmt.Sprint(o.Pipeline), "--session", o.Session.String(), "--seed", fmt.Sprint(o.Seed), "--search", o.Search.String())
 	for _, given := range []struct{ flag, value string }{
 		{"--binary", j.Binary}, {"--zookeeper", j.ZooKeeper}, {"--break", j.Break}, {"--heal", j.Heal},
+		{"--tls-ca", j.TLSCA}, {"--tls-cert", j.TLSCert}, {"--tls-key", j.TLSKey}, {"--client-configuration", j.Client},
 	} {
 		if given.value != "" {
 			args = append(args, given.flag, given.value)
 		}
+	}
+	for _, a := range j.Auth {
+		args = append(args, withoutSecrets([]string{"--auth", a})...)
+	}
+	if o.LinkTLS {
+		args = append(args, "--link-tls")
 	}
 	if o.Strict {
 		args = append(args, "--strict")

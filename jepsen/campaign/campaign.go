@@ -34,6 +34,7 @@ type Options struct {
 	Pipeline int // requests of a client that may be open; 0: the driver's own
 	Session  time.Duration
 	Network  string // NetworkAuto and so on
+	LinkTLS  bool   // servers that are started here talk to each other with TLS
 	Strict   bool   // plain reads are judged as if they were linearizable
 
 	Dir  string // for the servers' directories; they are left there when the run fails
@@ -142,6 +143,7 @@ func (b *execution) run(ctx context.Context, progress func(driver.Progress, []ne
 	}
 	r, err := driver.Start(ctx, driver.Options{
 		Servers: servers, Root: b.workRoot, Workload: b.Workload, Clients: b.Clients, Absent: b.absentClients(), Pipeline: b.Pipeline, Rate: b.Rate, Session: b.Session, For: b.For, Seed: b.Seed,
+		Dial: b.Target.dial, Authenticate: b.Target.Access.Authenticate,
 	})
 	if err != nil {
 		return err
@@ -206,7 +208,7 @@ func (b *execution) start(ctx context.Context) ([]string, error) {
 		if err := b.prepareRoot(ctx); err != nil {
 			return nil, err
 		}
-		b.res.Version = version(ctx, b.Target.Addresses[0])
+		b.res.Version = b.Target.version(ctx, b.Target.Addresses[0])
 		return b.Target.Addresses, nil
 	}
 	if err := b.connect(); err != nil {
@@ -214,6 +216,9 @@ func (b *execution) start(ctx context.Context) ([]string, error) {
 	}
 	b.prefix = make([][]string, b.Servers)
 	started := make([]bool, b.Servers)
+	if b.LinkTLS {
+		b.res.NetworkIs += ", with TLS between the servers"
+	}
 	var err error
 	sweepMounts()
 	for i := range b.Servers {
@@ -223,7 +228,7 @@ func (b *execution) start(ctx context.Context) ([]string, error) {
 	}
 	b.cluster, err = cluster.Start(cluster.Options{
 		Dir: b.Dir, Size: b.Servers, Command: b.Target.Command, Network: b.network, TickMs: tickMs, Reconfig: b.reconfigures(),
-		Extra: b.config(),
+		Extra: b.config(), LinkTLS: b.LinkTLS,
 		Prepare: func(i int, data string) error {
 			if started[i] {
 				return nil
@@ -241,7 +246,7 @@ func (b *execution) start(ctx context.Context) ([]string, error) {
 	if err = b.cluster.AwaitServing(waiting); err != nil {
 		return nil, err
 	}
-	b.res.Version = version(ctx, b.cluster.Servers()[0])
+	b.res.Version = b.Target.version(ctx, b.cluster.Servers()[0])
 	return b.cluster.Servers(), nil
 }
 

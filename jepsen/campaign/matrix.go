@@ -13,7 +13,7 @@ const (
 	Full  = "full"  // every workload under every fault, for as long as there is time
 )
 
-// quick are the runs of the short matrix.
+// quick are the runs of the short matrix. Every second one has TLS between the servers.
 var quick = []struct {
 	workload string
 	nemesis  []string
@@ -43,6 +43,7 @@ func Matrix(size string, base Options, seed uint64, total time.Duration) (all []
 		for i, q := range quick {
 			o := base
 			o.Workload, o.Nemesis, o.Seed, o.For = q.workload, q.nemesis, seed+uint64(i), quickRun
+			o.LinkTLS = base.LinkTLS || i%2 == 1
 			if q.servers != 0 {
 				o.Servers = q.servers
 			}

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"quoll/jepsen/cluster"
 )
 
 // diskBytes is the size of a server's own disk, where it gets one: what it has to be filled by is little.
@@ -71,6 +73,7 @@ func (b *execution) unmount(keep bool) error {
 		}
 	}
 	if !keep && b.Target.Addresses == nil {
+		all = append(all, os.RemoveAll(filepath.Join(b.Dir, cluster.CertificatesDir)))
 		for i := range b.Servers {
 			all = append(all, os.RemoveAll(filepath.Join(b.Dir, fmt.Sprintf("s%d", i+1))))
 		}

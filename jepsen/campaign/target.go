@@ -2,6 +2,7 @@ package campaign
 
 import (
 	"context"
+	"net"
 	"strings"
 	"time"
 
@@ -16,9 +17,10 @@ type Target struct {
 	Command func(zooCfg string) []string
 	Extra   []string // lines for zoo.cfg
 
-	Addresses   []string // of one that runs already; then the rest is its own business
-	Root        string   // the znode there below which runs make theirs; "": the root
-	Break, Heal string   // commands that break something of it and make it whole
+	Addresses   []string       // of one that runs already; then the rest is its own business
+	Root        string         // the znode there below which runs make theirs; "": the root
+	Access      client.Options // how clients get in: TLS, logins and identities
+	Break, Heal string         // commands that break something of it and make it whole
 }
 
 // Quoll is the target of a binary.
@@ -36,11 +38,23 @@ func Running(addresses []string) Target {
 	return Target{Name: strings.Join(addresses, ","), Addresses: addresses}
 }
 
+// session opens one that only prepares a run or clears up.
+func (t *Target) session(ctx context.Context, servers ...string) (*client.Client, error) {
+	o := t.Access
+	o.Servers, o.SessionTimeout = servers, 10*time.Second
+	return client.Dial(ctx, o)
+}
+
+// dial connects a recorded client.
+func (t *Target) dial(ctx context.Context, _, address string) (net.Conn, error) {
+	return t.Access.Connect(ctx, address)
+}
+
 // version asks a server for its version.
-func version(ctx context.Context, address string) string {
+func (t *Target) version(ctx context.Context, address string) string {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	text, err := client.FourLetterWord(ctx, address, "srvr")
+	text, err := t.Access.FourLetterWord(ctx, address, "srvr")
 	if err != nil {
 		return "unknown"
 	}

@@ -25,7 +25,7 @@ const (
 // mistake to be told at once, and not what a run is to find out.
 func (b *execution) prepareRoot(ctx context.Context) error {
 	for i, address := range b.Target.Addresses {
-		s, err := client.Dial(ctx, client.Options{Servers: []string{address}, SessionTimeout: startOfSession})
+		s, err := b.Target.session(ctx, address)
 		if err != nil {
 			return fmt.Errorf("campaign: %s does not serve: %w", address, trimPrefix(err))
 		}
@@ -55,9 +55,6 @@ func (b *execution) createRoot(ctx context.Context, s *client.Client) (err error
 	return err
 }
 
-// startOfSession is the time-out of the sessions that only prepare and clear up.
-const startOfSession = 10 * time.Second
-
 // trimPrefix removes the prefix of the client's errors.
 func trimPrefix(err error) error {
 	if inner := errors.Unwrap(err); inner != nil && strings.HasPrefix(err.Error(), "client: no session: ") {
@@ -73,7 +70,7 @@ func (b *execution) removeRoot(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removeTimeout)
 	defer cancel()
-	s, err := client.Dial(ctx, client.Options{Servers: b.Target.Addresses, SessionTimeout: startOfSession})
+	s, err := b.Target.session(ctx, b.Target.Addresses...)
 	if err == nil {
 		defer s.Abandon()
 		err = errors.Join(deleteTree(ctx, s, b.workRoot), s.Close(ctx))

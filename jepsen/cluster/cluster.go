@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"quoll/jepsen/certificates"
 	"quoll/jepsen/network"
 	"quoll/transport/client"
 )
@@ -27,6 +28,8 @@ type Options struct {
 	TickMs  int      // 0: 2000
 	// Secure are lines about TLS for every zoo.cfg. With them each server has one more port for clients, for TLS alone.
 	Secure []string
+	// LinkTLS makes the servers talk to each other with TLS. Their certificates are made here.
+	LinkTLS bool
 	// Metrics gives each server a port on which Prometheus reads: MetricsURL.
 	Metrics bool
 	// Reconfig lets Reconfigure change the members of the ensemble.
@@ -114,6 +117,11 @@ func Start(opts Options) (c *Cluster, err error) {
 	if c.ports, err = takePorts(portsPerServer * opts.Size); err != nil {
 		return c, err
 	}
+	if opts.LinkTLS {
+		if err = c.encryptLinks(); err != nil {
+			return c, err
+		}
+	}
 	for i := range opts.Size {
 		s := &server{dir: filepath.Join(opts.Dir, "s"+strconv.Itoa(i+1))}
 		c.servers = append(c.servers, s)
@@ -131,6 +139,21 @@ func Start(opts Options) (c *Cluster, err error) {
 		}
 	}
 	return c, nil
+}
+
+// CertificatesDir is the directory in Options.Dir that has the certificates of LinkTLS.
+const CertificatesDir = "certificates"
+
+// encryptLinks makes certificates for all servers, and adds them to every zoo.cfg.
+func (c *Cluster) encryptLinks() error {
+	hosts := []string{loopback} // where proxies listen
+	for i := range c.opts.Size {
+		hosts = append(hosts, c.opts.host(i))
+	}
+	s, err := certificates.Write(filepath.Join(c.opts.Dir, CertificatesDir), hosts, time.Now())
+	c.opts.Extra = append(slices.Clip(c.opts.Extra), "sslQuorum=true",
+		"ssl.quorum.keyStore.location="+s.KeyStore.Location, "ssl.quorum.trustStore.location="+s.TrustStore.Location)
+	return err
 }
 
 // members are the lines of zoo.cfg for all servers, with the addresses at which server i reaches them.

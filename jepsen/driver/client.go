@@ -135,7 +135,7 @@ func (c *client) connect(ctx context.Context) error {
 	if req.Password == nil {
 		req.Password = make([]byte, wire.PasswordSize)
 	}
-	if err = c.handshake(nc, &req); err != nil {
+	if err = c.handshake(nc, i, &req); err != nil {
 		_ = nc.Close()
 		c.r.mu.Lock()
 		c.r.record.Close(c.number)
@@ -150,7 +150,7 @@ var (
 )
 
 // handshake asks for the session and takes the answer.
-func (c *client) handshake(nc net.Conn, req *wire.ConnectRequest) error {
+func (c *client) handshake(nc net.Conn, server int, req *wire.ConnectRequest) error {
 	_ = nc.SetDeadline(time.Now().Add(dialTimeout)) // it fails where Write does
 	if _, err := nc.Write(wire.EndFrame(req.Append(wire.BeginFrame(nil)), 0)); err != nil {
 		return err
@@ -159,12 +159,17 @@ func (c *client) handshake(nc net.Conn, req *wire.ConnectRequest) error {
 	if err != nil {
 		return err
 	}
-	_ = nc.SetDeadline(time.Time{})
-	c.r.mu.Lock()
-	defer c.r.mu.Unlock()
 	d := jute.NewDecoder(body)
 	var resp wire.ConnectResponse
 	resp.Decode(&d)
+	if o := &c.r.opts; o.Authenticate != nil && d.Err() == nil && resp.SessionID != 0 {
+		if err = o.Authenticate(nc, o.Servers[server]); err != nil {
+			return err // for the history the handshake had no answer
+		}
+	}
+	_ = nc.SetDeadline(time.Time{})
+	c.r.mu.Lock()
+	defer c.r.mu.Unlock()
 	if d.Err() != nil {
 		c.r.fault(c.id, "the answer to a handshake cannot be read: %v", d.Err())
 		return d.Err()

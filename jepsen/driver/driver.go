@@ -31,6 +31,8 @@ type Options struct {
 
 	// Dial connects to a server. Nil: by TCP.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Authenticate is called on each connection when the server has given it a session. Nil: clients prove nothing.
+	Authenticate func(conn net.Conn, address string) error
 	// Varied: each connection of a client asks for another timeout, from half of Session to twice as much.
 	Varied bool
 }

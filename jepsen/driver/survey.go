@@ -120,7 +120,7 @@ func (r *Run) survey(ctx context.Context, server int, timeout time.Duration, loo
 	defer func() { _ = nc.Close() }() // nothing is written that matters
 	c.number = a.number
 	req := wire.ConnectRequest{TimeoutMs: int32(surveySession.Milliseconds()), Password: make([]byte, wire.PasswordSize), HasReadOnly: true}
-	if err = c.handshake(nc, &req); err != nil {
+	if err = c.handshake(nc, server, &req); err != nil {
 		return err
 	}
 	a.nc, a.session = nc, c.session

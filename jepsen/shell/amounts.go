@@ -97,7 +97,7 @@ func unmeasured(t reflect.Type) bool {
 }
 
 var notMeasured = []string{
-	"shell", "memnet", "vfs", "slog", // the world outside
+	"shell", "memnet", "vfs", "slog", "tls", // the world outside
 	"time", "context", "sync.Pool",
 	"metrics",                                                                                                 // they count what has happened
 	"zab.Zxid", "zab.Epoch", "zab.ServerID", "zab.SessionID", "zab.LinkID", "session.ConnID", "zab.RequestID", // names

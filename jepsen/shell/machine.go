@@ -62,7 +62,7 @@ func (m *machine) start() {
 		FS: m.door(), Network: &port{m: m, Host: m.w.net.Host(m.host)}, Logger: slog.New(logHandler{m, ending}),
 	}
 	if len(m.w.specs) > 1 {
-		cfg.Servers = m.w.specs
+		cfg.Servers, cfg.LinkTLS, cfg.LinkCertificates = m.w.specs, p.TLS, m.w.certificates
 	}
 	if p.Relays {
 		cfg.ObserverMasterPort = 2191

@@ -22,6 +22,7 @@ type Plan struct {
 	Varied    bool // a client that comes back asks for another timeout
 	Manners   Manners
 	Local     bool // sessions that only read are known to one server
+	TLS       bool // between the servers
 	Relays    bool // followers feed the observers
 
 	SnapCount    int   // as Config.SnapCount
@@ -104,6 +105,7 @@ func Draw(seed uint64) Plan {
 	slices.SortStableFunc(p.Acts, func(a, b Act) int { return a.AtMs - b.AtMs })
 	p.Local = r.IntN(4) == 0
 	p.Relays = p.Observers > 0 && r.IntN(2) == 0
+	p.TLS = r.IntN(4) == 0
 	return p
 }
 

@@ -43,6 +43,7 @@ var simplifications = []func(p *Plan) bool{
 	func(p *Plan) bool { return shrink.Zero(&p.Absent) },
 	func(p *Plan) bool { return shrink.Zero(&p.Varied) },
 	func(p *Plan) bool { return shrink.Zero(&p.Relays) },
+	func(p *Plan) bool { return shrink.Zero(&p.TLS) },
 	func(p *Plan) bool { return shrink.Zero(&p.Manners.Slow) },
 	func(p *Plan) bool { return shrink.Zero(&p.Manners.HangUp) },
 	func(p *Plan) bool { return shrink.Zero(&p.Manners.Linger) },

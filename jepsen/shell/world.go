@@ -15,9 +15,11 @@ import (
 	"time"
 
 	"quoll"
+	"quoll/jepsen/certificates"
 	"quoll/jepsen/driver"
 	"quoll/jepsen/workload"
 	"quoll/log/vfs"
+	"quoll/secure"
 	"quoll/transport/admin"
 	"quoll/transport/memnet"
 	"quoll/zab"
@@ -51,6 +53,8 @@ type world struct {
 	trace io.Writer
 	began atomic.Int64 // when the clients began, or the run: µs of the bubble's clock
 
+	certificates secure.Settings // of the links
+
 	net      *memnet.Network
 	specs    []quoll.ServerSpec
 	machines []*machine
@@ -72,7 +76,7 @@ func Run(t *testing.T, plan Plan, trace io.Writer) *Result {
 	w := &world{plan: plan, trace: trace, blocks: map[int]map[way]bool{}}
 	cryptotest.SetGlobalRandom(t, plan.Seed)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(plan.Processors))
-	synctest.Test(t, func(*testing.T) { w.run() })
+	synctest.Test(t, w.run)
 	w.judge() // outside of the bubble, where time passes: the search for an order must end
 	return &w.res
 }
@@ -110,13 +114,20 @@ func (w *world) tracef(text string, args ...any) {
 }
 
 // run is all that happens in the bubble.
-func (w *world) run() {
+func (w *world) run(t *testing.T) {
 	w.began.Store(time.Now().UnixMicro())
 	w.net = memnet.New()
+	var hosts []string
 	for i := range w.plan.servers() {
 		m := &machine{w: w, id: zab.ServerID(i + 1), host: fmt.Sprintf("10.0.0.%d", i+1), disk: vfs.NewMem()}
-		w.machines = append(w.machines, m)
+		w.machines, hosts = append(w.machines, m), append(hosts, m.host)
 		w.specs = append(w.specs, quoll.ServerSpec{ID: m.id, Host: m.host, LinkPort: 2888, ElectionPort: 3888, Observer: i >= w.plan.Voters})
+	}
+	if w.plan.TLS {
+		var err error
+		if w.certificates, err = certificates.Write(t.TempDir(), hosts, time.Now()); err != nil {
+			t.Fatal(err)
+		}
 	}
 	for _, m := range w.machines {
 		m.start()

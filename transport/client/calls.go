@@ -293,7 +293,7 @@ func (c *Client) Auth(ctx context.Context, scheme string, auth []byte) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.identities = append(c.identities, identity{scheme, bytes.Clone(auth)})
+	c.identities = append(c.identities, Identity{scheme, bytes.Clone(auth)})
 	return nil
 }
 

@@ -38,6 +38,8 @@ type Options struct {
 	User *User
 	// Login begins a login on a new connection to a server, host:port, and returns the first token. It takes the place of User.
 	Login func(server string) (login Login, first []byte, err error)
+	// Identities are added to each connection, after its login.
+	Identities []Identity
 	// OnEvent is called for watch events and changes of the session; it may be nil. It runs in the session's
 	// goroutine.
 	OnEvent func(Event)
@@ -71,6 +73,11 @@ func (o *Options) setDefaults() error {
 		o.MaxPending = 1 << 16
 	}
 	return nil
+}
+
+// Connect opens a connection as a Client does, with TLS if the options have it. It is for programs that speak the protocol themselves.
+func (o *Options) Connect(ctx context.Context, server string) (net.Conn, error) {
+	return o.dialer()(ctx, server)
 }
 
 // dialer returns how connections are opened: with TLS, the handshake is a part of it.
@@ -108,13 +115,13 @@ type Client struct {
 	done   chan struct{} // closed when the session's goroutine has gone
 
 	mu          sync.Mutex
-	conn        net.Conn  // nil while there is none
-	ended       error     // not nil: why the session has ended
-	closing     bool      // closeSession was sent: do not dial again
-	out         []byte    // frames for the writer, also those that wait for a connection
-	queued      []pending // requests in output, and requests written since the reader took the queue
-	auths       []pending // auth requests in flight, whose replies may overtake the others
-	identities  []identity
+	conn        net.Conn   // nil while there is none
+	ended       error      // not nil: why the session has ended
+	closing     bool       // closeSession was sent: do not dial again
+	out         []byte     // frames for the writer, also those that wait for a connection
+	queued      []pending  // requests in output, and requests written since the reader took the queue
+	auths       []pending  // auth requests in flight, whose replies may overtake the others
+	identities  []Identity // that Auth has added
 	xid         zab.Xid
 	writerWaits bool          // the writer waits on wake
 	holdWrites  bool          // callbacks of replies are running: their requests are written together
@@ -132,12 +139,6 @@ type Client struct {
 	timeout  atomic.Int64 // negotiated, ns
 	lastZxid atomic.Int64 // last zxid of a reply
 	server   atomic.Value // string
-}
-
-// identity is an identity that Auth has added.
-type identity struct {
-	scheme string
-	auth   []byte
 }
 
 // Dial starts a session. Each server is tried once. A server that accepts the connection but does not serve yet, because

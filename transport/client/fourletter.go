@@ -21,7 +21,7 @@ func (o *Options) FourLetterWord(ctx context.Context, addr, word string) (string
 	if len(word) != 4 {
 		return "", fmt.Errorf("client: %q is not a four-letter word", word)
 	}
-	conn, err := o.dialer()(ctx, addr)
+	conn, err := o.Connect(ctx, addr)
 	if err != nil {
 		return "", fmt.Errorf("client: %s: connect to %s: %w", word, addr, err)
 	}

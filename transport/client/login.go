@@ -2,6 +2,7 @@ package client
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"quoll/sasl"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
+	"quoll/zab"
 )
 
 // User is a name and its password, to log in with SASL DIGEST-MD5.
@@ -24,16 +26,54 @@ type Login interface {
 	Done() bool
 }
 
+// Identity is what an auth request proves, such as the scheme digest with "user:password".
+type Identity struct {
+	Scheme string
+	Auth   []byte
+}
+
+// IdentityError says that a server has refused one of Options.Identities.
+type IdentityError struct {
+	Scheme string
+	Err    error
+}
+
+// Error names the scheme, and no secret.
+func (e *IdentityError) Error() string {
+	return fmt.Sprintf("identity of the scheme %q: %v", e.Scheme, e.Err)
+}
+
+// Unwrap returns the server's answer.
+func (e *IdentityError) Unwrap() error { return e.Err }
+
+// Authenticate logs in and adds the identities, on a connection whose handshake is just done. A Client calls it itself.
+func (o *Options) Authenticate(conn net.Conn, server string) error {
+	if err := o.login(conn, server); err != nil {
+		return err
+	}
+	for _, id := range o.Identities {
+		r := wire.AuthRequest{Scheme: id.Scheme, Auth: id.Auth}
+		err := exchange(conn, wire.XidAuth, wire.OpAuth, r.Append, func(*jute.Decoder) {})
+		if errors.Is(err, wire.AuthFailed) {
+			return &IdentityError{Scheme: id.Scheme, Err: err}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // login logs in on a new connection, before any other request is sent: a server that demands a login ends a connection that asks
 // for anything else first. The login holds for the connection, so that each one begins with it.
-func (c *Client) login(conn net.Conn, server string) error {
+func (o *Options) login(conn net.Conn, server string) error {
 	var login Login
 	token := []byte{}
 	who := "with a ticket"
-	switch user := c.opts.User; {
-	case c.opts.Login != nil:
+	switch user := o.User; {
+	case o.Login != nil:
 		var err error
-		if login, token, err = c.opts.Login(server); err != nil {
+		if login, token, err = o.Login(server); err != nil {
 			return fmt.Errorf("log in: %w", err)
 		}
 	case user != nil:
@@ -42,9 +82,11 @@ func (c *Client) login(conn net.Conn, server string) error {
 		return nil
 	}
 	for !login.Done() {
-		answer, err := exchangeToken(conn, token)
+		const firstXid = 1
+		r := wire.TokenRecord{Token: token}
+		err := exchange(conn, firstXid, wire.OpSASL, r.Append, r.Decode)
 		if err == nil {
-			token, err = login.Next(answer)
+			token, err = login.Next(r.Token)
 		}
 		if err != nil {
 			return fmt.Errorf("log in %s: %w", who, err)
@@ -53,28 +95,27 @@ func (c *Client) login(conn net.Conn, server string) error {
 	return nil
 }
 
-// exchangeToken sends a token and returns the server's.
-func exchangeToken(conn net.Conn, token []byte) ([]byte, error) {
-	const firstXid, maxAnswer = 1, 64 << 10
-	r := wire.TokenRecord{Token: token}
-	if _, err := conn.Write(wire.AppendRequest(nil, firstXid, wire.OpSASL, r.Append)); err != nil {
-		return nil, err
+// exchange sends a request and decodes its answer, on a connection that has no other one open.
+func exchange(conn net.Conn, xid zab.Xid, op wire.Op, request func([]byte) []byte, decode func(*jute.Decoder)) error {
+	const maxAnswer = 64 << 10
+	if _, err := conn.Write(wire.AppendRequest(nil, xid, op, request)); err != nil {
+		return err
 	}
 	b, err := readFrame(conn, maxAnswer)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	d := jute.NewDecoder(b)
 	var h wire.ReplyHeader
 	h.Decode(&d)
 	if d.Err() == nil && h.Code != wire.OK {
-		return nil, &Error{Op: wire.OpSASL, Code: h.Code}
+		return &Error{Op: op, Code: h.Code}
 	}
-	r.Decode(&d)
-	if d.Err() != nil || h.Xid != firstXid {
-		return nil, fmt.Errorf("%w: the answer to a token is %x", ErrProtocol, b)
+	decode(&d)
+	if d.Err() != nil || h.Xid != xid {
+		return fmt.Errorf("%w: the answer to %v is %x", ErrProtocol, op, b)
 	}
-	return r.Token, nil
+	return nil
 }
 
 // readFrame reads one frame of at most limit bytes, and nothing behind it.

@@ -138,7 +138,7 @@ func (c *Client) connect(ctx context.Context) error {
 	}
 	release := context.AfterFunc(ctx, func() { conn.Close() })
 	if err = c.handshake(conn); err == nil {
-		err = c.login(conn, addr)
+		err = c.opts.Authenticate(conn, addr)
 	}
 	if !release() { // the time was up; conn is closed
 		err = context.Cause(ctx)
@@ -221,7 +221,7 @@ func (c *Client) useConn(conn net.Conn, addr string) error {
 	return nil
 }
 
-func appendAuth(b []byte, id identity) []byte {
-	r := wire.AuthRequest{Scheme: id.scheme, Auth: id.auth}
+func appendAuth(b []byte, id Identity) []byte {
+	r := wire.AuthRequest{Scheme: id.Scheme, Auth: id.Auth}
 	return wire.AppendRequest(b, wire.XidAuth, wire.OpAuth, r.Append)
 }

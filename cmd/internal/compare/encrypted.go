@@ -10,6 +10,7 @@ import (
 	"quoll/cmd/internal/load"
 	"quoll/cmd/internal/table"
 	"quoll/secure"
+	"quoll/transport/client"
 )
 
 // certificates makes those of the servers' port for TLS, with the command for users, and reads what clients need.
@@ -60,7 +61,7 @@ func (c *comparison) encrypted() error {
 		for _, e := range c.ensembles {
 			var all, shares []float64
 			for range c.Repeat {
-				value, err := c.loadValue(w, row, e, load.Options{Servers: e.SecureServers(), TLS: c.credentials})
+				value, err := c.loadValue(w, row, e, load.Options{Servers: e.SecureServers(), Access: client.Options{TLS: c.credentials}})
 				if err != nil {
 					return fmt.Errorf("row %s: %w", row, err)
 				}
@@ -86,7 +87,7 @@ func (c *comparison) encrypted() error {
 // loadValue runs a workload on one system and returns its figure. where says at which servers, and how to connect.
 func (c *comparison) loadValue(w workload, row string, e *ensemble, where load.Options) (float64, error) {
 	o := c.workloadOptions(w, 0)
-	o.Servers, o.TLS = where.Servers, where.TLS
+	o.Servers, o.Access = where.Servers, where.Access
 	report, err := c.load(e, o)
 	if err != nil {
 		return 0, err

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"quoll/cmd/internal/measure"
-	"quoll/secure"
 	"quoll/transport/client"
 	"quoll/transport/wire"
 )
@@ -29,7 +28,7 @@ type Options struct {
 	Keep     bool          // the znodes of the run stay
 	Seed     uint64        // of the choice of operations and znodes
 
-	TLS *secure.Credentials // nil: the connections are plain
+	Access client.Options // how clients get in: TLS, logins and identities
 }
 
 const (

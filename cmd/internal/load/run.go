@@ -81,7 +81,8 @@ func (r *run) clientOptions(i int) client.Options {
 	for j := range r.hosts {
 		servers = append(servers, r.hosts[(i+j)%len(r.hosts)])
 	}
-	o := client.Options{Servers: servers, SessionTimeout: r.Timeout, TLS: r.TLS}
+	o := r.Access
+	o.Servers, o.SessionTimeout = servers, r.Timeout
 	if r.Gap { // the time to find another server must not be a part of the gap
 		o.ConnectTimeout, o.RetryPause = 250*time.Millisecond, time.Millisecond
 	}
