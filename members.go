@@ -97,7 +97,12 @@ func readFile(disk vfs.FS, name string) ([]byte, error) {
 func (s *Server) listConfig(p *replica.Config) {
 	p.Servers = s.cfg.Membership()
 	s.kept = loadKeptList(s.cfg.FS, s.cfg.DataDir)
-	if digest := s.ensemble.VotersDigest(); s.kept.read != digest {
+	written := s.cfg.Written
+	// With the version, a written list that an operator changes is new, even if he changes it back to the one that he had before.
+	switch digest := s.ensemble.VotersDigest() ^ uint64(written.Version); {
+	case written.Version != 0 && !written.Changed: // the operator's last list stays known, in case that it comes back
+		s.kept.since = replica.NoWish
+	case s.kept.read != digest:
 		s.kept.read, s.kept.since = digest, 0
 	}
 	h := fnv.New64a()
@@ -167,9 +172,14 @@ func (s *Server) observeMembers() {
 			s.logger.Error("cannot keep which list of servers was read", "err", err)
 		}
 	}
-	if m.Since == s.membersSince {
-		return
+	if m.Since != s.membersSince {
+		s.adoptMembers(m)
 	}
+	s.noteRequested(m)
+}
+
+// adoptMembers goes by the addresses of a new membership.
+func (s *Server) adoptMembers(m *zab.Membership) {
 	s.membersSince = m.Since
 	if m.Since == 0 {
 		return
@@ -186,6 +196,9 @@ func (s *Server) observeMembers() {
 		}
 	}
 	s.setServers(s.allServers(l))
+	if l.Request != (zab.RequestID{}) {
+		s.openGivenPorts(s.ownLine(l))
+	}
 }
 
 // allServers returns the servers of l and of the configuration. If both have a server, the address in the configuration

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll"
+	"quoll/config"
 	"quoll/transport"
 	"quoll/transport/admin"
 	"quoll/transport/client"
@@ -229,5 +230,55 @@ func TestServerMovesByReconfig(t *testing.T) {
 		e.awaitServing()
 		e.start(1)
 		e.converge()
+	})
+}
+
+// All servers get other ports while they run. They elect a leader there, take clients there, and still do after a restart.
+func TestPortsChangeByReconfig(t *testing.T) {
+	inEnsemble(t, 3, 0, func(cfg *quoll.Config) { cfg.ReconfigEnabled, cfg.SkipACL = true, true }, func(e *ensemble) {
+		r := joining("1=s1:2889:3889;2182", "2=s2:2889:3889;2182", "3=s3:2889:3889;2182")
+		_, _, err := e.dial(client.Options{}, 0).Reconfig(e.ctx, r)
+		require.NoError(e.t, err)
+		for range 2 {
+			e.converge()
+			old := e.leader()
+			e.stop(old)
+			leader := e.otherLeader(old)
+			e.start(old)
+			e.awaitServing()
+			require.Positive(e.t, e.net.Open(host(old), host(leader)+":2889"))
+			for _, i := range []int{old, leader} {
+				e.dial(client.Options{Servers: []string{host(i) + ":2182"}})
+			}
+		}
+	})
+}
+
+// A list that servers have written themselves undoes no later change, and neither does the operator's old one when it comes back.
+// It is a wish when he changes it.
+func TestWrittenListIsNoWish(t *testing.T) {
+	servers, written := 5, config.Written{}
+	adjust := func(cfg *quoll.Config) {
+		cfg.ReconfigEnabled, cfg.SkipACL, cfg.Written = true, true, written
+		cfg.Servers = cfg.Servers[:max(servers, int(cfg.MyID))]
+	}
+	inEnsemble(t, 5, 0, adjust, func(e *ensemble) {
+		_, _, err := e.dial(client.Options{}, 0).Reconfig(e.ctx, leaving("4", "5"))
+		require.NoError(e.t, err)
+		for _, step := range []struct {
+			servers, want int
+			written       config.Written
+		}{{4, 3, config.Written{Version: 6}}, {5, 3, config.Written{}}, {5, 5, config.Written{Version: 6, Changed: true}}} {
+			servers, written = step.servers, step.written
+			for i := range 4 {
+				e.stop(i)
+				e.start(i)
+				e.awaitServing()
+			}
+			time.Sleep(2 * time.Second)
+			text, _, err := e.dial(client.Options{}, 0).Data(e.ctx, "/zookeeper/config")
+			require.NoError(e.t, err)
+			require.Equal(e.t, step.want, strings.Count(string(text), "participant"), "%+v", step)
+		}
 	})
 }

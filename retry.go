@@ -58,12 +58,16 @@ type retryingNetwork struct {
 	s *Server
 }
 
-// Listen listens at addr. It tries again while the port is taken.
+// Listen listens at addr. It tries again while the port is taken. It is called before the server runs.
 func (n retryingNetwork) Listen(addr string) (l net.Listener, err error) {
 	err = n.s.retry(func() (err error) {
 		l, err = n.Network.Listen(addr)
 		return err
 	})
+	if groups := n.s.portGroups; err == nil && groups != nil {
+		groups[addr] = newPortGroup(l)
+		return groups[addr], nil
+	}
 	return l, err
 }
 

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"quoll/config"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/metrics"
@@ -45,6 +46,7 @@ var ErrClosed = errors.New("quoll: server is shut down")
 //	1 per client  reads requests, and answers those that need no txn
 //	restorer      makes the tree what an operator has sent
 //	certificates  loads certificates again when their files change
+//	lists         writes lists of servers that clients have asked for into the configuration
 //	keytabs       load the keys for Kerberos again when their files change
 //	tickets       gets tickets of Kerberos for logins at other servers
 //	links, mesh   see package transport
@@ -108,7 +110,10 @@ type Server struct {
 	kept           keptList // this field and the next ones are used by the loop: see members.go
 	keptText       string
 	membersSince   zab.Zxid
-	missing        []zab.ServerID // the last servers that observeMembers has warned about
+	savedSince     zab.Zxid                // the last membership that noteRequested has looked at
+	toSave         chan config.DynamicList // for saveLists; nil: no list is saved
+	portGroups     map[string]*portGroup   // by the address in the configuration; nil: clients may not change ports
+	missing        []zab.ServerID          // the last servers that observeMembers has warned about
 	waitsFor       string
 	refusedChange  replica.RefusedChange
 	quotaLog       quotaLog
@@ -168,6 +173,9 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	}
 	if s.cfg.Network == nil {
 		s.cfg.Network = transport.TCP{}
+	}
+	if cfg.ReconfigEnabled {
+		s.portGroups = map[string]*portGroup{}
 	}
 	s.plainNetwork = s.cfg.Network
 	s.cfg.Network = retryingNetwork{s.cfg.Network, s}
@@ -361,6 +369,10 @@ func randomUint64() uint64 {
 
 // run starts the goroutines.
 func (s *Server) run(ctx context.Context) {
+	if s.cfg.ReconfigEnabled && s.cfg.SaveServers != nil {
+		s.toSave = make(chan config.DynamicList, 1)
+		s.wg.Go(func() { s.saveLists(ctx) })
+	}
 	s.wg.Go(func() { s.loop(ctx) })
 	s.wg.Go(func() { s.disk.run(ctx) })
 	s.wg.Go(func() { s.disk.prepare(ctx) })

@@ -234,6 +234,11 @@ type Config struct {
 	// SetLogLevel changes what Logger reports, for the command set_log_level of the admin server. Set of a slog.LevelVar
 	// is such a function. Nil: the command answers that it cannot.
 	SetLogLevel func(slog.Level)
+	// SaveServers is called with each list of servers that a client has asked for, when that is committed: see DynamicList.Save.
+	// Nil: the list is in the log only, which is all that a server needs.
+	SaveServers func(DynamicList) error
+	// Written says whether Servers are such a list.
+	Written Written
 }
 
 // MinTickTime is the shortest TickTime: the server counts time in units of 10 ms.
@@ -241,7 +246,7 @@ const MinTickTime = 10 * time.Millisecond
 
 // LogValue returns the settings for the log, without secrets.
 func (c Config) LogValue() slog.Value {
-	c.FS, c.Network, c.Logger, c.SetLogLevel = nil, nil, nil, nil
+	c.FS, c.Network, c.Logger, c.SetLogLevel, c.SaveServers = nil, nil, nil, nil, nil
 	if c.SuperDigest != "" {
 		c.SuperDigest = "set"
 	}

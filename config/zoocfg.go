@@ -46,7 +46,7 @@ const fromCommandLine = "-D"
 // A key that is unknown, or that asks for something Quoll does not have, is a Warning that names
 // it. A value that cannot be meant is an error: all of them are returned, joined, each a
 // *Error with its file and line. The Config is then not to be used. Read leaves FS,
-// Network, Logger and SetLogLevel nil.
+// Network, Logger, SetLogLevel and SaveServers nil.
 func Read(path string, defines []string) (Config, []Warning, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -247,6 +247,7 @@ func (z *zooCfg) addDynamic() {
 		z.fail(at, "%v", err)
 		return
 	}
+	z.cfg.Written = readWritten(text)
 	for _, s := range z.parse(at.value, text) {
 		switch {
 		case s.name == "version":

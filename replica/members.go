@@ -89,6 +89,9 @@ func (p *Replica) wishes() *wish {
 // the process ends before it has seen the first one.
 const readBefore zab.Zxid = 1
 
+// NoWish is the Config.WishSince of a list that is never to replace a membership.
+const NoWish = readBefore
+
 // relate notes, when this server begins to serve, which membership a new list of the configuration is to replace. In a new
 // ensemble that is the first one: founded tells of it.
 func (p *Replica) relate(out *Actions) {

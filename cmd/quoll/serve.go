@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"quoll"
+	"quoll/config"
 )
 
 // shutdownTimeout bounds a graceful end. What was acknowledged is on disk before it begins, so
@@ -42,6 +43,7 @@ func (s *serveCmd) Run(c *console) error {
 		return faults(c, err)
 	}
 	cfg.Logger, cfg.SetLogLevel = logger.Logger, logger.command
+	cfg.SaveServers = func(l config.DynamicList) error { return l.Save(s.Config, s.Define) }
 	manageMemory(cfg.Logger)
 	if s.Profile != "" {
 		ctx, cancel := context.WithCancel(c.ctx)

@@ -1,0 +1,182 @@
+package config
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"quoll/log/vfs"
+	"quoll/properties"
+	"quoll/zab"
+)
+
+// DynamicList is a list of servers that a client has asked for, as one server writes it into its configuration.
+type DynamicList struct {
+	Version zab.Zxid
+	Self    zab.ServerID // the server that writes it
+	Servers []ServerSpec
+	Groups  map[int][]zab.ServerID
+	Weights map[zab.ServerID]int
+}
+
+// Written says that a list of servers was read from a file that Save has written. Such a list is a copy of the log, and no wish
+// of an operator unless somebody has changed it.
+type Written struct {
+	Version zab.Zxid // 0: an operator has written the list
+	Changed bool
+}
+
+// writtenMark is the first line of such a file, with the checksum of the rest.
+const writtenMark = "# Written by the server for version %x, checksum %x\n"
+
+func readWritten(text []byte) Written {
+	var version uint64
+	var sum uint32
+	text = bytes.ReplaceAll(text, []byte("\r"), nil)
+	if _, err := fmt.Sscanf(string(text), writtenMark, &version, &sum); err != nil {
+		return Written{}
+	}
+	_, rest, _ := bytes.Cut(text, []byte("\n"))
+	return Written{Version: zab.Zxid(version), Changed: crc32.ChecksumIEEE(rest) != sum}
+}
+
+func (l *DynamicList) text() []byte {
+	var b strings.Builder
+	servers := slices.SortedFunc(slices.Values(l.Servers), func(a, b ServerSpec) int { return cmp.Compare(a.ID, b.ID) })
+	for _, s := range servers {
+		b.WriteString("server." + s.ID.String() + "=" + s.String())
+		if s.SecureClientAddress != "" {
+			if s.ClientAddress == "" {
+				b.WriteByte(';')
+			}
+			b.WriteString(";" + s.SecureClientAddress)
+		}
+		b.WriteByte('\n')
+	}
+	if len(l.Groups) > 0 {
+		(&Config{Groups: l.Groups, Weights: l.Weights}).writeGroups(&b, servers)
+	}
+	return append(fmt.Appendf(nil, writtenMark, uint64(l.Version), crc32.ChecksumIEEE([]byte(b.String()))), b.String()...)
+}
+
+// Save writes l beside the zoo.cfg at path, as ZooKeeper does: the servers go to path.dynamic.VERSION, and zoo.cfg names that
+// file in their place. What an operator has written is kept as path.bak. Nothing changes unless a server could start with the result;
+// defines are those of Read.
+func (l *DynamicList) Save(path string, defines []string) error {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return err
+	}
+	old, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	dynamic, list := fmt.Sprintf("%s.dynamic.%x", path, uint64(l.Version)), l.text()
+	if _, err = os.Stat(dynamic); err == nil {
+		return nil // it was saved before, and what differs now is the operator's
+	}
+	static, removed, err := l.static(old, dynamic)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	_, _, err = read(path, static, defines, func(name string) ([]byte, error) {
+		if name == dynamic {
+			return list, nil
+		}
+		return os.ReadFile(name)
+	})
+	if err == nil && removed {
+		err = keepCopy(path, old, info.Mode())
+	}
+	if err == nil {
+		err = replaceFile(dynamic, list, info.Mode())
+	}
+	if err == nil {
+		err = replaceFile(path, static, info.Mode())
+	}
+	return err
+}
+
+// static returns a zoo.cfg that names the file dynamic instead of saying what that says. Comments and all other lines stay. removed
+// reports whether more is gone than the name of an older such file.
+func (l *DynamicList) static(old []byte, dynamic string) (text []byte, removed bool, err error) {
+	decoded, err := properties.Text(old)
+	if err != nil {
+		return nil, false, err
+	}
+	settings, _ := properties.Parse(old) // faults stay in the text, and Save finds them there
+	gone := map[int]bool{}
+	for _, s := range settings {
+		removed = removed || l.replaces(s.Key)
+		gone[s.Line] = l.replaces(s.Key) || s.Key == "dynamicConfigFile"
+	}
+	for i, line := range properties.Lines(strings.TrimRight(decoded, "\r\n")) {
+		if !gone[i+1] {
+			text = append(text, line+"\n"...)
+		} else if backslashes := len(line) - len(strings.TrimRight(line, `\`)); backslashes%2 == 1 {
+			gone[i+2] = true // the setting goes on there
+		}
+	}
+	if len(l.Servers) == 1 {
+		text = append(text, "standaloneEnabled=false\n"...)
+	}
+	return append(text, "dynamicConfigFile="+strings.ReplaceAll(dynamic, `\`, `\\`)+"\n"...), removed, nil
+}
+
+// replaces reports whether a key of zoo.cfg could contradict l.
+func (l *DynamicList) replaces(key string) bool {
+	switch key {
+	case "peerType":
+		return true
+	case "standaloneEnabled":
+		return len(l.Servers) == 1
+	case "clientPort", "clientPortAddress":
+		return slices.ContainsFunc(l.Servers, func(s ServerSpec) bool { return s.ID == l.Self && s.ClientAddress != "" })
+	}
+	return isServerKey(key)
+}
+
+// keepCopy writes text to path.bak, or to path.bak.2 and so on if that has another text.
+func keepCopy(path string, text []byte, mode fs.FileMode) error {
+	for n, name := 2, path+".bak"; ; n, name = n+1, path+".bak."+strconv.Itoa(n) {
+		have, err := os.ReadFile(name)
+		if errors.Is(err, fs.ErrNotExist) {
+			return replaceFile(name, text, mode)
+		}
+		if err != nil || bytes.Equal(have, text) {
+			return err
+		}
+	}
+}
+
+// replaceFile writes a file so that a crash leaves the old one or the new one. mode matters: a zoo.cfg may have passwords.
+func replaceFile(path string, text []byte, mode fs.FileMode) error {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".tmp")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name())
+	_, err = f.Write(text)
+	if err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err = os.Rename(f.Name(), path); err != nil {
+		return err
+	}
+	return vfs.OS().SyncDir(filepath.Dir(path))
+}
