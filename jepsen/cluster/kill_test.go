@@ -18,6 +18,7 @@ import (
 	"quoll/jepsen/cluster"
 	"quoll/transport/client"
 	"quoll/transport/wire"
+	"quoll/zab"
 )
 
 // kills is how often the leader is killed.
@@ -73,8 +74,7 @@ func TestLeaderKilledTenTimes(t *testing.T) {
 	writers, wait := startWriters(t, ctx, writing, c)
 	for range kills {
 		leader := awaitLeader(t, ctx, c)
-		before := lastZxid(t, ctx, c, (leader+1)%3)
-		require.NoError(t, cluster.Await(ctx, "writes under this leader", func() bool { return lastZxid(t, ctx, c, (leader+1)%3) > before+100 }))
+		awaitWrites(t, ctx, c, (leader+1)%3, 100)
 		c.Kill(leader)
 		require.NoError(t, cluster.Await(ctx, "another leader", func() bool { i, err := c.Leader(ctx); return err == nil && i != leader }))
 		require.NoError(t, c.Restart(leader))
@@ -118,15 +118,25 @@ func awaitLeader(t *testing.T, ctx context.Context, c *cluster.Cluster) (leader 
 	return leader
 }
 
-// lastZxid returns the zxid that a server has applied, as srvr tells it.
-func lastZxid(t *testing.T, ctx context.Context, c *cluster.Cluster, i int) (z uint64) {
+// awaitWrites waits until server i has applied more than n further txns in one epoch, as srvr tells it.
+func awaitWrites(t *testing.T, ctx context.Context, c *cluster.Cluster, i int, n zab.Zxid) {
 	t.Helper()
-	text, err := c.Ask(ctx, i, "srvr")
-	require.NoError(t, err)
-	_, rest, _ := strings.Cut(text, "\nZxid: ")
-	_, err = fmt.Sscanf(rest, "0x%x", &z)
-	require.NoError(t, err, text)
-	return z
+	var first zab.Zxid
+	require.NoError(t, cluster.Await(ctx, "writes", func() bool {
+		text, err := c.Ask(ctx, i, "srvr")
+		require.NoError(t, err)
+		_, rest, serves := strings.Cut(text, "\nZxid: ")
+		if !serves {
+			return false
+		}
+		var z zab.Zxid
+		_, err = fmt.Sscanf(rest, "0x%x", &z)
+		require.NoError(t, err, text)
+		if z.Epoch() != first.Epoch() {
+			first = z
+		}
+		return z > first+n
+	}))
 }
 
 // check compares what the ensemble holds with what it told its clients.
@@ -142,6 +152,9 @@ func check(t *testing.T, ctx context.Context, c *cluster.Cluster, writers []*wri
 	t.Logf("%d writes acknowledged, %d with unknown outcome", len(acked), len(unknown))
 	require.Greater(t, len(acked), kills*100)
 	for i, server := range c.Servers() {
+		if !c.Running(i) {
+			continue
+		}
 		s, err := client.Dial(ctx, client.Options{Servers: []string{server}})
 		require.NoError(t, err)
 		_, err = s.Sync(ctx, "/kill")
@@ -174,6 +187,9 @@ func awaitEqualTrees(t *testing.T, ctx context.Context, c *cluster.Cluster) {
 	require.NoError(t, cluster.Await(ctx, "equal digests of all trees", func() bool {
 		digests := map[string]bool{}
 		for i := range c.Servers() {
+			if !c.Running(i) {
+				continue
+			}
 			text, err := c.Ask(ctx, i, "hash") // "zxid: digest"
 			require.NoError(t, err)
 			digests[text] = true
