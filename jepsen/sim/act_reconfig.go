@@ -21,20 +21,34 @@ func reconfig(n *nemesis, a *Act, s *server) {
 	if !s.up || !s.peer.Serving() {
 		return
 	}
-	var lines []string
+	var cfg zab.EnsembleConfig
 	for i, o := range n.w.servers {
-		if o.config.list != nil && a.N>>i&1 == 1 {
-			role := "participant"
-			if n.w.plan.observes(o.id) != (a.Other>>i&1 == 1) {
-				role = "observer"
-			}
-			lines = append(lines, fmt.Sprintf("server.%v=s%v:2888:3888:%s;2181", o.id, o.id, role))
+		switch {
+		case o.config.list == nil || a.N>>i&1 == 0:
+		case n.w.plan.observes(o.id) != (a.Other>>i&1 == 1):
+			cfg.Observers = append(cfg.Observers, o.id)
+		default:
+			cfg.Voters = append(cfg.Voters, o.id)
 		}
+	}
+	s.askFor(listOf(&cfg))
+}
+
+// askFor gives s the request of an operator for these members. It takes the session of a client that is connected there.
+func (s *server) askFor(l *membership.List) {
+	l.Sort()
+	var lines []string
+	for _, m := range l.Servers {
+		role := "participant"
+		if m.Observer {
+			role = "observer"
+		}
+		lines = append(lines, fmt.Sprintf("server.%v=%s:%s;2181", m.ID, m.Address, role))
 	}
 	r := zab.Request{Op: int32(wire.OpReconfig), Auth: []zab.AuthID{{Scheme: zab.SchemeSuper}}}
 	r.Body = (&wire.ReconfigRequest{NewMembers: []byte(strings.Join(lines, "\n")), ConfigID: -1}).Append(nil)
-	for _, c := range n.w.clients {
-		if c.joined && c.conn.s == s { // any session will do
+	for _, c := range s.w.clients {
+		if c.joined && c.conn.s == s {
 			r.Session = c.session
 		}
 	}

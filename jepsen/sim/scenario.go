@@ -137,6 +137,7 @@ func init() { // a map literal would refer to itself
 		"isolate": each((*scenario).isolate), "heal": func(p *scenario, _ *command) error { p.heal(); return nil },
 		"hold": (*scenario).hold, "release": (*scenario).hold, "break": (*scenario).breakLink, "slow": (*scenario).slow,
 		"client": (*scenario).client, "oracle": (*scenario).decide,
+		"list": (*scenario).list, "reconfig": (*scenario).reconfig, "members": (*scenario).members,
 	}
 }
 
@@ -158,11 +159,11 @@ func each(do func(*scenario, *server) error) func(*scenario, *command) error {
 // build makes a world in which nothing happens by chance: where the lower bound of a latency is above
 // the upper one, nothing is drawn.
 func (p *scenario) build(c *command) {
-	voters, observers := c.number("voters", 3), c.number("observers", 0)
+	voters, observers, spares := c.number("voters", 3), c.number("observers", 0), c.number("spares", 0)
 	plan := Plan{
-		Seed: 1, Voters: voters, Observers: observers, Workload: "mixed",
+		Seed: 1, Voters: voters, Observers: observers, Spares: spares, Workload: "mixed",
 		LatencyUs: [2]int64{200, 100}, FsyncUs: [2]int64{500, 0}, RestartUs: 1_000, TickUs: 10_000,
-		DriftUs:   make([]int64, voters+observers),
+		DriftUs:   make([]int64, voters+observers+spares),
 		InitTicks: c.number("init", 100), SyncTicks: c.number("sync", 50), PingTicks: 5, ReportTicks: 5,
 		MaxCounter: uint64(c.number("maxcounter", 0)), WindowBytes: c.number("window", 0),
 		SnapCount: 1_000_000, SnapRetain: c.number("retain", 3), SegmentBytes: int64(c.number("segment", 16<<10)),

@@ -18,7 +18,7 @@ import (
 // latencies are fixed. Servers are letters, zxids epoch:counter, times like 200ms.
 //
 //	each n=1..30            plays all of it for each n, which stands for $n
-//	ensemble voters=3 [observers= maxcounter= session= init= sync= segment= retain= pieces= window=]
+//	ensemble voters=3 [observers= spares= maxcounter= session= init= sync= segment= retain= pieces= window=]
 //	start A B C             starts processes. One that has crashed stays down until it is started
 //	run 500ms               time passes
 //	await A synchronization time passes until A comes to this phase of its role
@@ -50,6 +50,12 @@ import (
 //	break A B               the link between them ends
 //	oracle A                elections end as an adversary likes: who looks now follows A; oracle: no more
 //	slow A B 20ms           what A sends to B takes longer, by up to this
+//
+// Members (scenario_members.go):
+//
+//	list D voters=ABCD [observers=E]      its configuration from the next start on; a spare has none before
+//	reconfig A voters=ABCD [observers=E]  an operator asks A, which must have a client
+//	members                               the voters that each server goes by
 //
 // Clients (scenario_clients.go):
 //

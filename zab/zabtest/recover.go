@@ -117,7 +117,7 @@ const (
 // else that was durable must be there, or recovery must refuse.
 func (c *Checker) Survives(s *Subject, h Harm, st *zab.State) error {
 	d := s.Disk
-	if d.foreign && h == CutOff {
+	if d.foreign && (h == CutOff || len(d.since) == 0) { // what the last write of such a disk was is not known
 		return nil
 	}
 	f, records := d.noted, slices.Concat(d.since, d.pending[d.head:])
