@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"quoll/config"
 	"quoll/election"
 	"quoll/replica"
 	"quoll/session"
@@ -25,6 +26,7 @@ func (s *Server) addresses(servers []ServerSpec) []transport.Address {
 		hosts = append(hosts, m.Host)
 		list = append(list, transport.Address{ID: m.ID, Link: m.LinkAddress(), Election: m.ElectionAddress(), Observer: s.cfg.ObserverAddress(m)})
 	}
+	s.dialed = servers
 	s.linkHosts.Store(&hosts)
 	if s.linkTickets != nil {
 		s.linkTickets.setServers(servers, s.cfg.MyID, s.logger)
@@ -40,6 +42,28 @@ func (s *Server) setServers(servers []ServerSpec) {
 	members := s.addresses(servers)
 	s.links.SetAddresses(members)
 	s.mesh.SetAddresses(members)
+}
+
+// foundServer gives the loop the address of a leader that another server has told.
+func (s *Server) foundServer(from zab.ServerID, a transport.Address) {
+	spec, err := config.ParseServerAddress(a.Link + ":" + portIn(a.Election))
+	if err != nil {
+		s.logger.Debug("a server has told an address that cannot be used", "from", from, "err", err)
+		return
+	}
+	spec.ID = a.ID
+	s.post(event{found: &spec})
+}
+
+// maxDialed bounds what addServer adds.
+const maxDialed = 1024
+
+// addServer connects to one more server, until the next membership says who the servers are.
+func (s *Server) addServer(spec ServerSpec) {
+	if len(s.dialed) < maxDialed && !slices.ContainsFunc(s.dialed, func(known ServerSpec) bool { return known.ID == spec.ID }) {
+		s.logger.Warn("the others name a leader that is not in this server's list, which is old: it connects where they say", "leader", spec.ID, "address", spec.LinkAddress())
+		s.setServers(append(slices.Clone(s.dialed), spec))
+	}
 }
 
 // linkHandler gives to the loop what comes over the links to other servers. While it waits, the other server has to

@@ -38,6 +38,7 @@ type event struct {
 	replica.Input
 	bytes    int // of the txns in Messages
 	snapshot *snapshotDone
+	found    *ServerSpec                        // a server that another one has told of
 	asksFor  chan<- *snapshotDone               // of what is applied now; the channel has room for the answer
 	expiries chan<- map[zab.SessionID]time.Time // asks when sessions expire; the channel has room for the answer
 }
@@ -224,6 +225,9 @@ func (s *Server) hear(e event) {
 	s.takenBytes += e.bytes
 	if e.snapshot != nil {
 		s.snapshotted(e.snapshot)
+	}
+	if e.found != nil {
+		s.addServer(*e.found)
 	}
 	if e.asksFor != nil {
 		s.snaps.ask(e.asksFor)

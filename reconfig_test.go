@@ -13,6 +13,7 @@ import (
 
 	"quoll"
 	"quoll/config"
+	"quoll/log/vfs"
 	"quoll/transport"
 	"quoll/transport/admin"
 	"quoll/transport/client"
@@ -281,4 +282,33 @@ func TestWrittenListIsNoWish(t *testing.T) {
 			require.Equal(e.t, step.want, strings.Count(string(text), "participant"), "%+v", step)
 		}
 	})
+}
+
+// A server comes back when one leads that has joined meanwhile. The others tell it where that one is: whether it is a member, was removed, or has lost its disk.
+func TestOldListFindsTheLeader(t *testing.T) {
+	for _, how := range []string{"member", "removed", "empty"} {
+		t.Run(how, func(t *testing.T) {
+			inEnsemble(t, 3, 0, func(cfg *quoll.Config) { cfg.ReconfigEnabled, cfg.SkipACL = true, true }, func(e *ensemble) {
+				c := e.dial(client.Options{}, 1)
+				change := func(r wire.ReconfigRequest) {
+					e.await("the change", func() bool { _, _, err := c.Reconfig(e.ctx, r); return err == nil })
+				}
+				e.stop(0)
+				e.specs = append(e.specs, quoll.ServerSpec{ID: 4, Host: host(3), LinkPort: 2888, ElectionPort: 3888})
+				e.disks, e.servers = append(e.disks, vfs.NewMem()), append(e.servers, nil)
+				e.start(3)
+				e.specs = e.specs[:3]
+				change(joining(line(0, "observer"), line(1, "observer"), line(2, "observer"), line(3, "participant")))
+				e.await("the new one leads", func() bool { return e.status(3).Mode == admin.ModeLeader })
+				switch how {
+				case "removed":
+					change(leaving("1"))
+				case "empty":
+					e.disks[0] = vfs.NewMem()
+				}
+				e.start(0)
+				e.converge()
+			})
+		})
+	}
 }

@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -110,6 +112,7 @@ type Server struct {
 	kept           keptList // this field and the next ones are used by the loop: see members.go
 	keptText       string
 	membersSince   zab.Zxid
+	dialed         []ServerSpec            // the servers whose addresses are known
 	savedSince     zab.Zxid                // the last membership that noteRequested has looked at
 	toSave         chan config.DynamicList // for saveLists; nil: no list is saved
 	portGroups     map[string]*portGroup   // by the address in the configuration; nil: clients may not change ports
@@ -255,6 +258,7 @@ func (s *Server) open() error {
 	if len(s.cfg.Servers) == 0 {
 		return nil
 	}
+	s.metrics.Causes.Declare(slices.Sorted(maps.Values(causes))...)
 	s.roles.Start(&s.metrics, s.started)
 	return s.openLinks()
 }
@@ -318,7 +322,7 @@ func (s *Server) openLinks() (err error) {
 	}
 	s.mesh, err = transport.StartMesh(transport.MeshOptions{
 		Identity: id, Addresses: members, Network: network, Logins: s.linkLogins, ListenAddr: election,
-		Handler: meshHandler{s}, Logger: s.logger,
+		Handler: meshHandler{s}, Found: s.foundServer, Logger: s.logger,
 	})
 	return err
 }

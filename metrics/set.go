@@ -100,16 +100,25 @@ type ByName struct {
 }
 
 // Add counts a name once.
-func (b *ByName) Add(name string) {
+func (b *ByName) Add(name string) { b.add(name, 1) }
+
+// Declare makes names known with a count of 0. Prometheus sees no increase in a counter that begins with 1.
+func (b *ByName) Declare(names ...string) {
+	for _, name := range names {
+		b.add(name, 0)
+	}
+}
+
+func (b *ByName) add(name string, n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i := range b.names {
 		if b.names[i] == name {
-			b.counts[i]++
+			b.counts[i] += n
 			return
 		}
 	}
-	b.names, b.counts = append(b.names, name), append(b.counts, 1)
+	b.names, b.counts = append(b.names, name), append(b.counts, n)
 }
 
 func (b *ByName) samples() (all []Sample) {

@@ -23,7 +23,7 @@ const (
 var ErrShutdown = errors.New("transport: shut down")
 
 // errNoAddress is the error of a dial to a server that is no member.
-var errNoAddress = errors.New("transport: this server has no address of it")
+var errNoAddress = errors.New("transport: this server has no address of it: add it to the list of servers. Those that begin a new ensemble need the same list")
 
 // endpoint is one of a server's ports with all its connections: it listens, dials, makes the handshakes and, at
 // shutdown, closes everything and waits for its goroutines. Links, Mesh and relay each contain one.

@@ -24,6 +24,7 @@ const (
 	kindNotification = 80 // election: state, leader, zxid, epoch, round
 	kindHeartbeat    = 81 // election: nothing
 	kindGuest        = 82 // election, version 2: nothing. The sender cannot dial, so it sends its notifications here
+	kindAddress      = 83 // election, version 2: server, peer port, election port. Without the two it asks for them
 	kindHello        = 96 // both, first: cluster, membership, sender, target
 	kindRefusal      = 97 // both, instead of a hello: cause, text
 	kindToken        = 98 // both, behind the hellos: a token of a login
@@ -36,8 +37,8 @@ const (
 	maxFrame = 128 << 20
 	// maxHello limits the frames of a handshake, which may come from anywhere.
 	maxHello = 1 << 10
-	// maxElection bounds the frames of an election connection.
-	maxElection = 128
+	// maxElection bounds the frames of an election connection. The longest has two host names.
+	maxElection = 640
 	// readBuffer is what a reader starts with: one read takes what many small messages need.
 	readBuffer = 64 << 10
 	// keepBuffer is the largest buffer that a connection keeps once it is empty.

@@ -3,6 +3,7 @@ package transport
 import (
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -38,6 +39,8 @@ type MeshOptions struct {
 	Network   Network
 	Logins    Logins // with other servers
 	Handler   MeshHandler
+	// Found is called with the address of a leader that Addresses lack, as the member from has told it. Nil: nobody is asked.
+	Found func(from zab.ServerID, a Address)
 
 	// ListenAddr is what to bind; empty is this server's own Address.Election.
 	ListenAddr string
@@ -65,12 +68,14 @@ type MeshOptions struct {
 type Mesh struct {
 	endpoint
 	handler        MeshHandler
+	found          func(zab.ServerID, Address)
 	heartbeat      time.Duration
 	heartbeatFrame []byte // the frame of kindHeartbeat; never changed
 
-	mu     sync.Mutex
-	closed bool                       // Shutdown began
-	peers  map[zab.ServerID]*meshPeer // servers that are dialed or connected, and some that were
+	mu      sync.Mutex
+	members []Address                  // never changed, but replaced
+	closed  bool                       // Shutdown began
+	peers   map[zab.ServerID]*meshPeer // servers that are dialed or connected, and some that were
 }
 
 // StartMesh binds the election port and starts to dial every other member.
@@ -81,7 +86,7 @@ func StartMesh(opts MeshOptions) (*Mesh, error) {
 			addresses:   newContacts(opts.Addresses, Address.election),
 			dialTimeout: defaultDialTimeout, handshakeTimeout: defaultHandshakeTimeout,
 		},
-		handler: opts.Handler, heartbeat: opts.Heartbeat, heartbeatFrame: emptyFrame(kindHeartbeat), peers: map[zab.ServerID]*meshPeer{},
+		handler: opts.Handler, found: opts.Found, heartbeat: opts.Heartbeat, heartbeatFrame: emptyFrame(kindHeartbeat), peers: map[zab.ServerID]*meshPeer{},
 	}
 	if m.heartbeat == 0 {
 		m.heartbeat = defaultHeartbeat
@@ -106,6 +111,7 @@ func (m *Mesh) SetAddresses(members []Address) {
 	m.addresses.set(members, Address.election)
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.members = slices.Clone(members)
 	for _, a := range members {
 		if a.ID == m.identity.Self || a.Election == "" || m.closed {
 			continue

@@ -19,11 +19,12 @@ type meshPeer struct {
 	dialing bool          // guarded by Mesh.mu
 	dialNow chan struct{} // tells the dialer to dial now: the server has connected or has a new address
 
-	mu     sync.Mutex
-	last   election.Notification
-	known  bool      // last was set
-	sender *sender   // the connection on which notifications are sent
-	newest *receiver // the connection from which notifications are accepted
+	mu      sync.Mutex
+	last    election.Notification
+	known   bool      // last was set
+	sender  *sender   // the connection on which notifications are sent
+	newest  *receiver // the connection from which notifications are accepted
+	lookups lookups
 
 	handlerToken chan struct{} // a channel of capacity one, filled during a call of the handler, so that calls come one after the other
 	open         bool          // guarded by handlerToken: the server answers on the connection that this one dialed
@@ -219,6 +220,7 @@ func (p *meshPeer) sendAll(v *sender, first []byte, beats <-chan time.Time, ende
 			if n, ok := p.nextNotification(v); ok {
 				e.notification(n, v.version)
 			}
+			p.appendLookups(e, v.version)
 			frame = e.out.buf // empty when the wake-up was for what went out already
 		}
 	}
@@ -305,8 +307,16 @@ func (p *meshPeer) serve(conn net.Conn, v version) {
 }
 
 func (p *meshPeer) readNotification(s *receiver, kind uint8, n int, d *decoder) error {
+	if kind == kindAddress {
+		a, err := d.address(n)
+		if err == nil {
+			p.takeLookup(a)
+		}
+		return err
+	}
 	got, err := d.notification(kind, n)
 	if err == nil {
+		p.lookUp(got.Vote.Leader)
 		p.callHandler(s, func() { p.mesh.handler.Notification(p.id, got) })
 	}
 	return err

@@ -457,6 +457,24 @@ func FuzzNotification(f *testing.F) {
 	})
 }
 
+func FuzzAddress(f *testing.F) {
+	e := newEncoder()
+	e.address(Address{ID: 4, Link: "s4:2888", Election: "s4:3888"})
+	f.Add(e.out.buf[lengthBytes:])
+	f.Fuzz(func(t *testing.T, payload []byte) {
+		d := newDecoder()
+		kind, fields := d.open(payload)
+		a, err := d.address(fields)
+		if err != nil {
+			require.ErrorIs(t, err, errMalformed)
+		} else if kind == kindAddress {
+			e := newEncoder()
+			e.address(a)
+			require.Equal(t, payload, e.out.buf[lengthBytes:])
+		}
+	})
+}
+
 // A frame may lie about every length in it; the memory it costs is a small multiple of its size.
 func TestDecodeAllocatesWhatCame(t *testing.T) {
 	dense := encodeMessage(&zab.Message{Kind: zab.Touch, Sessions: make([]zab.SessionID, 1<<16)}, version2)[lengthBytes:]
