@@ -126,6 +126,7 @@ type view struct {
 	incarnation          uint64
 	epoch                zab.Epoch
 	committed, delivered zab.Zxid
+	silent               bool
 }
 
 func viewOf(p *zab.Peer) view {

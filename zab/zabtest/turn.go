@@ -153,7 +153,7 @@ func (c *Checker) checkRole(s *server, was, now view) {
 			was.epoch, now.role, now.phase, now.epoch, was.incarnation, now.incarnation)
 	case now.role == zab.Leading && (!s.voter || c.Members == nil && !c.ensemble.Electable(s.ID) || p.Silent()),
 		now.role == zab.Following && (!s.voter || p.Silent()),
-		now.role == zab.Observing && s.voter && !s.Observes && !s.silent && !same:
+		now.role == zab.Observing && s.voter && !s.Observes && !s.silent && !was.silent && !same: // it may have got its vote back later in this turn
 		c.failf(s, "T6", "is %v, which it may not be", now.role)
 	case now.committed < was.committed, now.delivered < was.delivered:
 		c.failf(s, "T2", "goes back from committed %s, applied %s to committed %s, applied %s", Z(was.committed),
