@@ -195,6 +195,9 @@ func (c *client) welcome(body []byte) {
 	if c.session != 0 {
 		c.coverTimeout(int64(r.TimeoutMs) * 1000)
 		c.w.cover.Add("session goes on at another connection")
+		if c.w.plan.LocalSessions { // until its first write it may get any time-out, and the log has that one
+			c.firstUs = max(c.firstUs, int64(r.TimeoutMs)*1000)
+		}
 	} else {
 		c.w.cover.Add("session begins")
 		c.firstUs = int64(r.TimeoutMs) * 1000

@@ -132,7 +132,7 @@ type view struct {
 func viewOf(p *zab.Peer) view {
 	return view{
 		role: p.Role(), phase: p.Phase(), incarnation: p.Incarnation(), epoch: p.Epoch(),
-		committed: p.Committed(), delivered: p.Delivered(),
+		committed: p.Committed(), delivered: p.Delivered(), silent: p.Silent(),
 	}
 }
 
