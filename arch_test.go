@@ -94,6 +94,7 @@ var layers = []layer{
 		"jepsen/report jepsen/workload transport/client transport/wire zab", false},
 	{"jepsen/report", "", false},
 	{"jepsen/compat", "", false},
+	{"jepsen/compat/monitoring", "", false},
 	{"jepsen/mutants", "", false},
 	{"jepsen/mutants/draw", "jepsen/mutants", false},
 	{"jepsen/mutants/run", "jepsen/mutants jepsen/mutants/draw", false},

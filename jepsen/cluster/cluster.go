@@ -32,6 +32,8 @@ type Options struct {
 	LinkTLS bool
 	// Metrics gives each server a port on which Prometheus reads: MetricsURL.
 	Metrics bool
+	// Admin gives each server its admin server: AdminURL.
+	Admin bool
 	// Reconfig lets Reconfigure change the members of the ensemble.
 	Reconfig bool
 
@@ -192,6 +194,7 @@ const (
 	electionPort
 	securePort
 	metricsPort
+	adminPort
 	portsPerServer
 )
 
@@ -217,12 +220,15 @@ func (c *Cluster) configure(i int) error {
 		extra = append(slices.Clip(extra), "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
 			"metricsProvider.httpHost="+opts.host(i), "metricsProvider.httpPort="+strconv.Itoa(c.port(i, metricsPort)))
 	}
+	if opts.Admin {
+		extra = append(slices.Clip(extra), "admin.serverAddress="+opts.host(i), "admin.serverPort="+strconv.Itoa(c.port(i, adminPort)))
+	}
 	if opts.Reconfig {
 		extra = slices.Concat(extra, reconfigurable)
 	}
 	cfg := fmt.Sprintf("tickTime=%d\ninitLimit=10\nsyncLimit=5\ndataDir=%s\nclientPort=%d\nclientPortAddress=%s\n"+
-		"maxClientCnxns=0\nadmin.enableServer=false\n4lw.commands.whitelist=*\n%s%s\n",
-		tickMs, data, c.port(i, clientPort), opts.host(i), s.members, strings.Join(extra, "\n"))
+		"maxClientCnxns=0\nadmin.enableServer=%t\n4lw.commands.whitelist=*\n%s%s\n",
+		tickMs, data, c.port(i, clientPort), opts.host(i), opts.Admin, s.members, strings.Join(extra, "\n"))
 	if err := os.WriteFile(filepath.Join(data, "myid"), []byte(strconv.Itoa(i+1)), 0o600); err != nil {
 		return err
 	}
@@ -247,6 +253,9 @@ func (c *Cluster) Renew(i int) error {
 
 // MetricsURL is where Prometheus reads the metrics of server i.
 func (c *Cluster) MetricsURL(i int) string { return "http://" + c.address(i, metricsPort) + "/metrics" }
+
+// AdminURL is where the admin server of server i answers.
+func (c *Cluster) AdminURL(i int) string { return "http://" + c.address(i, adminPort) }
 
 func (s *server) zooCfg() string { return filepath.Join(s.dir, "zoo.cfg") }
 
