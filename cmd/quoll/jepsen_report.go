@@ -125,8 +125,14 @@ func (j *jepsenCmd) again(res *campaign.Result) string {
 	args = append(args, "--workload", o.Workload, "--for", o.For.String(), "--rate", strconv.FormatFloat(o.Rate, 'f', -1, 64),
 		"--clients", fmt.Sprint(o.Clients), "--pipeline", fmt.Sprint(o.Pipeline), "--session", o.Session.String(), "--seed", fmt.Sprint(o.Seed), "--search", o.Search.String())
 	for _, given := range []struct{ flag, value string }{
-		{"--binary", j.Binary}, {"--zookeeper", j.ZooKeeper}, {"--break", j.Break}, {"--heal", j.Heal},
-		{"--tls-ca", j.TLSCA}, {"--tls-cert", j.TLSCert}, {"--tls-key", j.TLSKey}, {"--client-configuration", j.Client},
+		{"--binary", j.Binary},
+		{"--zookeeper", j.ZooKeeper},
+		{"--break", j.Break},
+		{"--heal", j.Heal},
+		{"--tls-ca", j.TLSCA},
+		{"--tls-cert", j.TLSCert},
+		{"--tls-key", j.TLSKey},
+		{"--client-configuration", j.Client},
 	} {
 		if given.value != "" {
 			args = append(args, given.flag, given.value)

@@ -182,10 +182,9 @@ var faults = []Fault{
 		for range d.from(1, 4) {
 			at := d.r.Int64N(p.FaultUs)
 			for range d.oneOf(1, 1, 2) {
-				p.Acts = append(p.Acts, Act{
-					AtUs: at + d.r.Int64N(5_000), Do: "reconfig", Who: d.target(p),
-					N: int64(d.oneOf(all, d.from(1, all))), Other: d.from(0, all) & d.from(0, all),
-				})
+				a := Act{AtUs: at + d.r.Int64N(5_000), Do: "reconfig", Who: d.target(p), N: int64(d.oneOf(all, d.from(1, all))), Other: d.from(0, all)}
+				a.Other &= d.from(0, all) // one in four changes its role
+				p.Acts = append(p.Acts, a)
 			}
 			if d.in(2) {
 				p.Acts = append(p.Acts, Act{
