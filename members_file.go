@@ -41,7 +41,10 @@ func (s *Server) dynamicList(l *membership.List) config.DynamicList {
 		}
 		servers[i].Observer = member.Observer
 	}
-	return config.DynamicList{Version: l.Version, Self: s.cfg.MyID, Servers: servers, Groups: l.Groups, Weights: l.Weights}
+	return config.DynamicList{
+		Version: l.Version, Self: s.cfg.MyID, Servers: servers, Groups: l.Groups, Weights: l.Weights,
+		Ready: l.Server(s.cfg.MyID).Observer && s.ensemble.IsVoter(s.cfg.MyID),
+	}
 }
 
 // saveLists writes what noteRequested has found. It has a goroutine of its own, so that writes do not wait for these files.

@@ -25,6 +25,8 @@ type DynamicList struct {
 	Servers []ServerSpec
 	Groups  map[int][]zab.ServerID
 	Weights map[zab.ServerID]int
+	// Ready: Self is an observer that its operator has listed as a participant. Only such a one can be promoted when the new quorum needs it.
+	Ready bool
 }
 
 // Written says that a list of servers was read from a file that Save has written. Such a list is a copy of the log, and no wish
@@ -48,8 +50,33 @@ func readWritten(text []byte) Written {
 	return Written{Version: zab.Zxid(version), Changed: crc32.ChecksumIEEE(rest) != sum}
 }
 
+func (l *DynamicList) voters() (n int) {
+	for _, s := range l.Servers {
+		if !s.Observer {
+			n++
+		}
+	}
+	return n
+}
+
+// readyMark is the line of such a file that says DynamicList.Ready.
+const readyMark = "# This server stays ready to vote again.\n"
+
+// keepReady makes this server a participant in its own list, if the dynamicConfigFile says so. The log decides whether it votes. With
+// groups it would need one of them.
+func (z *zooCfg) keepReady() {
+	for i := range z.cfg.Servers {
+		if s := &z.cfg.Servers[i]; z.ready && s.ID == z.cfg.MyID && len(z.cfg.Groups) == 0 {
+			s.Observer = false
+		}
+	}
+}
+
 func (l *DynamicList) text() []byte {
 	var b strings.Builder
+	if l.Ready {
+		b.WriteString(readyMark)
+	}
 	servers := slices.SortedFunc(slices.Values(l.Servers), func(a, b ServerSpec) int { return cmp.Compare(a.ID, b.ID) })
 	for _, s := range servers {
 		b.WriteString("server." + s.ID.String() + "=" + s.String())
@@ -129,7 +156,7 @@ func (l *DynamicList) static(old []byte, dynamic string) (text []byte, removed b
 			gone[i+2] = true // the setting goes on there
 		}
 	}
-	if len(l.Servers) == 1 {
+	if l.voters() == 1 {
 		text = append(text, "standaloneEnabled=false\n"...)
 	}
 	return append(text, "dynamicConfigFile="+strings.ReplaceAll(dynamic, `\`, `\\`)+"\n"...), removed, nil
@@ -141,7 +168,7 @@ func (l *DynamicList) replaces(key string) bool {
 	case "peerType":
 		return true
 	case "standaloneEnabled":
-		return len(l.Servers) == 1
+		return l.voters() == 1
 	case "clientPort", "clientPortAddress":
 		return slices.ContainsFunc(l.Servers, func(s ServerSpec) bool { return s.ID == l.Self && s.ClientAddress != "" })
 	}

@@ -34,17 +34,18 @@ func TestSavedListIsRead(t *testing.T) {
 		path, original := operatorsFile(r, t.TempDir(), rapid.SampledFrom([]string{"\n", "\r\n"}).Draw(r, "newline"))
 		client := rapid.SampledFrom([]string{"", "0.0.0.0:2182"}).Draw(r, "client")
 		for version := range zab.Zxid(2) {
-			l := DynamicList{Version: version + 0xa, Self: 1}
+			l := DynamicList{Version: version + 0xa, Self: 1, Ready: rapid.Bool().Draw(r, "ready")}
 			n := rapid.IntRange(1, 4).Draw(r, "servers")
 			for i := 1; i <= n; i++ {
 				l.Servers = append(l.Servers, ServerSpec{
 					ID: zab.ServerID(i), Host: fmt.Sprint("s", i), LinkPort: 2889, ElectionPort: 3888, ClientAddress: client,
-					Observer: i < n-1 && rapid.Bool().Draw(r, "observer"),
+					Observer: i < n && rapid.Bool().Draw(r, "observer"),
 				})
 			}
 			require.NoError(r, l.Save(path, nil))
 			cfg, _, err := Read(path, nil)
 			require.NoError(r, err)
+			l.Servers[0].Observer = l.Servers[0].Observer && !l.Ready
 			require.Equal(r, l.Servers, cfg.Servers)
 			require.Equal(r, Written{Version: l.Version}, cfg.Written)
 			require.EqualValues(r, 100, cfg.TickTime.Milliseconds())

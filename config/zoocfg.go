@@ -76,6 +76,7 @@ func read(path string, text []byte, defines []string,
 	if !z.noText { // or every key would be missing
 		z.finish()
 		z.validate()
+		z.keepReady()
 	}
 	slices.SortStableFunc(z.warnings, func(a, b Warning) int { return cmp.Compare(a.Line, b.Line) })
 	if err := errors.Join(z.faults...); err != nil {
@@ -120,6 +121,7 @@ type zooCfg struct {
 	metrics     metricsCfg
 	admin       adminCfg
 	hasPeerType bool
+	ready       bool // see keepReady
 	servers     map[zab.ServerID]ServerSpec
 }
 
@@ -248,6 +250,7 @@ func (z *zooCfg) addDynamic() {
 		return
 	}
 	z.cfg.Written = readWritten(text)
+	z.ready = !z.cfg.Written.Changed && strings.Contains(string(text), readyMark)
 	for _, s := range z.parse(at.value, text) {
 		switch {
 		case s.name == "version":
