@@ -40,6 +40,7 @@ type client struct {
 	open       []int // operations that are sent and not answered, in order
 	sentUs     int64 // when something was sent last
 	receivedUs int64
+	readUs     int64 // when a server saw it read last, also on a connection that it has left open: that is a sign of life
 
 	answeredUs int64     // when the last answer came that the session has had,
 	answeredBy *server   // from whom,

@@ -151,6 +151,7 @@ func (s *server) written(c *conn) {
 		return
 	}
 	c.writing, c.Sending, c.heard = false, 0, true
+	c.client.readUs = s.w.now
 	if c.Paused() {
 		s.w.cover.Add("reads wait for their client")
 	}

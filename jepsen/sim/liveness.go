@@ -349,7 +349,7 @@ func (w *World) sessionsEnd() bool {
 			_, alive := l.peer.Tree().Session(c.session)
 			return !alive
 		}
-		for !ended() && w.broken == nil && w.now < left+lasts[c]*11/10+w.expiryUs() {
+		for !ended() && w.broken == nil && w.now < max(left, c.readUs)+lasts[c]*11/10+w.expiryUs() {
 			w.until(w.now + pollUs)
 		}
 		if l := w.leader(); l != nil && l.peer.Zab().Epoch() == epoch {
