@@ -29,7 +29,12 @@ func (w *World) checkPace() bool {
 		return w.broken == nil
 	}
 	slow.faults.slowDisk = flowSlow
+	since := w.now
 	with, ok := w.pace(c)
+	for epoch, r := range w.reigns { // an epoch may have ended meanwhile
+		r.slowDisk = r.slowDisk || r.leader == slow && r.at >= since
+		w.reigns[epoch] = r
+	}
 	slow.faults.slowDisk = 0
 	slow.disk.kick()
 	w.judged["L-FLOW"]++

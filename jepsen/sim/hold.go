@@ -49,8 +49,9 @@ func (c *conn) canClose() bool {
 
 // reign says who began to lead an epoch, and when.
 type reign struct {
-	leader *server
-	at     int64
+	leader   *server
+	at       int64
+	slowDisk bool // it was elected while checkPace made its disk slow
 }
 
 // checkLifetime: a session lives on for its time-out after the last answer that its client had, whatever became of the

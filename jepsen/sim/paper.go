@@ -64,7 +64,7 @@ func (s *server) follow(records []zab.Record) {
 func (s *server) lead(e zab.Epoch, last zab.Zxid) {
 	if s.led != e {
 		s.led = e
-		s.w.reigns[e] = reign{s, s.w.now}
+		s.w.reigns[e] = reign{leader: s, at: s.w.now}
 		s.w.paperFault(s.id, s.w.paper.Leads(s.id, e, last))
 	}
 }
