@@ -61,7 +61,7 @@ func (p *Replica) requested(r *zab.Request, origin zab.ServerID) (*membership.Li
 		return nil, wire.SessionExpired, nil
 	case m.Alone || p.cfg.Servers == nil || p.cfg.Servers.Alone != 0:
 		return nil, wire.Unimplemented, errors.New("this server stands alone: with standaloneEnabled=false and its server line it is an ensemble that can grow")
-	case now == nil || now.Old != nil || m.Since > p.tree.Applied():
+	case now == nil || now.Old != nil || m.Since > p.zab.Committed(): // a follower may have answered the last one before it is applied here
 		return nil, wire.ReconfigInProgress, errors.New("another change of the membership is under way")
 	case q.ConfigID != -1 && zab.Zxid(q.ConfigID) != now.Version:
 		return nil, wire.BadVersion, fmt.Errorf("the membership has version %x, the client expects %x", uint64(now.Version), uint64(q.ConfigID))

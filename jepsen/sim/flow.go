@@ -24,12 +24,12 @@ func (w *World) checkPace() bool {
 		return true
 	}
 	w.cover.Add("pace measured with a slow voter")
+	since := w.now
 	well, ok := w.pace(c)
 	if !ok {
 		return w.broken == nil
 	}
 	slow.faults.slowDisk = flowSlow
-	since := w.now
 	with, ok := w.pace(c)
 	for epoch, r := range w.reigns { // an epoch may have ended meanwhile
 		r.slowDisk = r.slowDisk || r.leader == slow && r.at >= since

@@ -51,7 +51,7 @@ func (c *conn) canClose() bool {
 type reign struct {
 	leader   *server
 	at       int64
-	slowDisk bool // it was elected while checkPace made its disk slow
+	slowDisk bool // it was elected after checkPace had chosen its disk to be slow
 }
 
 // checkLifetime: a session lives on for its time-out after the last answer that its client had, whatever became of the
