@@ -347,7 +347,7 @@ var own = []Mutant{
 		ID:     "M126",
 		Title:  "the members that a client asks for count at once, without the joint step",
 		Rules:  "R3 R14",
-		Expect: []string{"REFINE", "I-LC", "I-DUR", "I-LEAD1"},
+		Expect: []string{"REFINE", "I-LC", "I-DUR", "I-LEAD1", "L-OPS"},
 		Faults: []string{"roles", "reconfig", "partition"},
 		Edits: []Edit{{
 			File: "replica/reconfig.go",
@@ -373,6 +373,7 @@ var own = []Mutant{
 		Rules:  "R9",
 		Expect: []string{"REFINE", "I-COMMITQ", "L-JOIN"},
 		Faults: []string{"roles", "dead-branch"},
+		Tests:  "./jepsen/sim",
 		Edits: []Edit{{
 			File: "zab/membership.go",
 			Old:  `for n > 1 && (*ms)[n-1].Since > p {`,
