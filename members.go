@@ -117,6 +117,7 @@ func (s *Server) listConfig(p *replica.Config) {
 	}
 	if _, err := s.cfg.FS.Stat(path.Join(s.cfg.DataDir, newEnsembleName)); err == nil {
 		p.Anew = true
+		_ = s.cfg.FS.Remove(path.Join(s.cfg.DataDir, config.LastServersName)) // those of the old ensemble, if there was one
 	}
 }
 
@@ -175,7 +176,7 @@ func (s *Server) observeMembers() {
 	if m.Since != s.membersSince {
 		s.adoptMembers(m)
 	}
-	s.noteRequested(m)
+	s.noteCommitted(m)
 }
 
 // adoptMembers goes by the addresses of a new membership.

@@ -107,6 +107,9 @@ func (s *Server) countApply(txn zab.Txn) {
 	})
 }
 
+// otherCause is the label of elections that causes does not name.
+const otherCause = "other"
+
 // causes are the labels of the reasons why a role was left.
 var causes = map[zab.Cause]string{
 	zab.QuorumLost: "quorum_lost", zab.NoQuorumInTime: "no_quorum_in_time", zab.DiskHangs: "disk_hangs", zab.CounterUsedUp: "counter_used_up",
@@ -122,7 +125,7 @@ func (s *Server) countRole(old, r *roleStatus, left zab.Cause) {
 	s.roles.Change(metrics.Role{
 		Looking: r.role == zab.Looking, Leads: r.role == zab.Leading, Observes: r.role == zab.Observing, Serves: r.serving,
 		Number: s.replica.Zab().Incarnation(),
-	}, cmp.Or(causes[left], "other"), time.Now())
+	}, cmp.Or(causes[left], otherCause), time.Now())
 	for i := range r.learners {
 		l := &r.learners[i]
 		counted := slices.ContainsFunc(old.learners, func(o zab.LearnerStatus) bool { return o.Link == l.Link && o.Sync != "" })

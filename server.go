@@ -48,7 +48,7 @@ var ErrClosed = errors.New("quoll: server is shut down")
 //	1 per client  reads requests, and answers those that need no txn
 //	restorer      makes the tree what an operator has sent
 //	certificates  loads certificates again when their files change
-//	lists         writes lists of servers that clients have asked for into the configuration
+//	lists         write new lists of servers into the configuration and into dataDir
 //	keytabs       load the keys for Kerberos again when their files change
 //	tickets       gets tickets of Kerberos for logins at other servers
 //	links, mesh   see package transport
@@ -112,11 +112,12 @@ type Server struct {
 	kept           keptList // this field and the next ones are used by the loop: see members.go
 	keptText       string
 	membersSince   zab.Zxid
-	dialed         []ServerSpec            // the servers whose addresses are known
-	savedSince     zab.Zxid                // the last membership that noteRequested has looked at
-	toSave         chan config.DynamicList // for saveLists; nil: no list is saved
-	portGroups     map[string]*portGroup   // by the address in the configuration; nil: clients may not change ports
-	missing        []zab.ServerID          // the last servers that observeMembers has warned about
+	dialed         []ServerSpec          // the servers whose addresses are known
+	savedSince     zab.Zxid              // the last membership that noteCommitted has looked at
+	toSave         listWriter            // into the configuration
+	toRemember     listWriter            // into dataDir
+	portGroups     map[string]*portGroup // by the address in the configuration; nil: clients may not change ports
+	missing        []zab.ServerID        // the last servers that observeMembers has warned about
 	waitsFor       string
 	refusedChange  replica.RefusedChange
 	quotaLog       quotaLog
@@ -258,7 +259,7 @@ func (s *Server) open() error {
 	if len(s.cfg.Servers) == 0 {
 		return nil
 	}
-	s.metrics.Causes.Declare(slices.Sorted(maps.Values(causes))...)
+	s.metrics.Causes.Declare(append(slices.Sorted(maps.Values(causes)), otherCause)...)
 	s.roles.Start(&s.metrics, s.started)
 	return s.openLinks()
 }
@@ -373,10 +374,10 @@ func randomUint64() uint64 {
 
 // run starts the goroutines.
 func (s *Server) run(ctx context.Context) {
-	if s.cfg.ReconfigEnabled && s.cfg.SaveServers != nil {
-		s.toSave = make(chan config.DynamicList, 1)
-		s.wg.Go(func() { s.saveLists(ctx) })
+	if s.cfg.ReconfigEnabled {
+		s.toSave = s.startListWriter(ctx, s.cfg.SaveServers, "the configuration")
 	}
+	s.toRemember = s.startListWriter(ctx, s.cfg.RememberServers, config.LastServersName)
 	s.wg.Go(func() { s.loop(ctx) })
 	s.wg.Go(func() { s.disk.run(ctx) })
 	s.wg.Go(func() { s.disk.prepare(ctx) })

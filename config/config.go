@@ -237,6 +237,9 @@ type Config struct {
 	// SaveServers is called with each list of servers that a client has asked for, when that is committed: see DynamicList.Save.
 	// Nil: the list is in the log only, which is all that a server needs.
 	SaveServers func(DynamicList) error
+	// RememberServers is called with each committed list, whoever has asked for it: see DynamicList.Remember. Nil: a member of an
+	// ensemble does not start without Servers.
+	RememberServers func(DynamicList) error
 	// Written says whether Servers are such a list.
 	Written Written
 }
@@ -246,7 +249,7 @@ const MinTickTime = 10 * time.Millisecond
 
 // LogValue returns the settings for the log, without secrets.
 func (c Config) LogValue() slog.Value {
-	c.FS, c.Network, c.Logger, c.SetLogLevel, c.SaveServers = nil, nil, nil, nil, nil
+	c.FS, c.Network, c.Logger, c.SetLogLevel, c.SaveServers, c.RememberServers = nil, nil, nil, nil, nil, nil
 	if c.SuperDigest != "" {
 		c.SuperDigest = "set"
 	}

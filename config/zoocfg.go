@@ -46,7 +46,7 @@ const fromCommandLine = "-D"
 // A key that is unknown, or that asks for something Quoll does not have, is a Warning that names
 // it. A value that cannot be meant is an error: all of them are returned, joined, each a
 // *Error with its file and line. The Config is then not to be used. Read leaves FS,
-// Network, Logger, SetLogLevel and SaveServers nil.
+// Network, Logger, SetLogLevel, SaveServers and RememberServers nil.
 func Read(path string, defines []string) (Config, []Warning, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -317,6 +317,7 @@ func (z *zooCfg) apply(s setting) {
 
 // finish decides what depends on several settings.
 func (z *zooCfg) finish() {
+	z.recallServers()
 	if z.membershipRefused() {
 		z.forgetMembership()
 	} else {

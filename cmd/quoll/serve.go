@@ -44,6 +44,7 @@ func (s *serveCmd) Run(c *console) error {
 	}
 	cfg.Logger, cfg.SetLogLevel = logger.Logger, logger.command
 	cfg.SaveServers = func(l config.DynamicList) error { return l.Save(s.Config, s.Define) }
+	cfg.RememberServers = func(l config.DynamicList) error { return l.Remember(&cfg) }
 	manageMemory(cfg.Logger)
 	if s.Profile != "" {
 		ctx, cancel := context.WithCancel(c.ctx)

@@ -156,3 +156,22 @@ func TestGrowReplaceShrink(t *testing.T) {
 		return ok && len(serverLine.FindAllString(o.read(strings.TrimSpace(dynamic)), -1)) == 3
 	}))
 }
+
+// All servers lose the server.N lines of their zoo.cfg, one after the other, and go on as the ensemble that they were.
+func TestEmptyConfiguration(t *testing.T) {
+	o := startOperation(t, cluster.Options{Size: 3, Command: cluster.Quoll(quollBinary(t))})
+	o.underLoad(func() {
+		for i := range 3 {
+			require.NoError(t, cluster.Await(o.ctx, "the file lastservers", func() bool {
+				_, err := os.Stat(filepath.Join(o.DataDir(i), "lastservers"))
+				return err == nil
+			}))
+			o.Stop(i)
+			text := regexp.MustCompile(`(?m)^server\..*\n`).ReplaceAllString(o.read(o.zooCfg(i)), "")
+			require.NoError(t, os.WriteFile(o.zooCfg(i), []byte(text), 0o600))
+			o.start(i)
+			require.Contains(t, []string{"leader", "follower"}, o.Mode(o.ctx, i))
+			require.Contains(t, o.read(o.LogFile(i)), "this server goes on in it")
+		}
+	})
+}
