@@ -16,6 +16,9 @@ const (
 	// directBytes is the longest frame that the caller of Send writes itself. Copying a longer one into the socket would
 	// take time from the loop; the writer's goroutine does that.
 	directBytes = 4 << 10
+	// backlogBytes is from how many bytes in the queue on the writer encodes long messages, and not the caller of Send. A learner
+	// that joins gets all txns in the leader's memory at once. To copy them would stop the loop for a tenth of a second.
+	backlogBytes = 256 << 10
 	// streamCost is how many bytes a stream in the queue counts for its limit.
 	streamCost = 128
 	// progressInterval is the shortest time between two calls of LinkProgress, and between two frames that cause them.
@@ -52,8 +55,11 @@ type batch struct {
 	streams []stream
 }
 
-// stream is data that the writer reads from storage and sends: the snapshot of to, or the history (from, to].
+// stream is data that the writer reads from storage and sends: the snapshot of to, or the history (from, to]. Or it is a
+// message that is not encoded yet.
 type stream struct {
+	message    *zab.Message
+	bytes      int // of message, about
 	at         int // place in batch.frames
 	snapshot   bool
 	membership []byte // sent with a snapshot
@@ -96,7 +102,10 @@ func (l *link) fail(err error) {
 // enqueue writes a small frame directly if nothing is queued. Otherwise it copies the frame to the queue, with the
 // streams behind it. If the queue is empty, a frame may be larger than its limit, or it could never be sent.
 func (l *link) enqueue(frame []byte, streams []stream) {
-	size := len(frame) + len(streams)*streamCost
+	size := len(frame)
+	for i := range streams {
+		size += streamCost + streams[i].bytes
+	}
 	l.mu.Lock()
 	full := l.queued > 0 && l.queued+size > l.links.queueBytes
 	tooLong := len(frame) > lengthBytes+maxFrame
@@ -116,6 +125,26 @@ func (l *link) enqueue(frame []byte, streams []stream) {
 		l.fail(fmt.Errorf("%w: link %d to server %d: %d bytes wait, %d more exceed the bound of %d: the server or the network to it is too slow",
 			ErrQueueFull, l.id, l.server, queued, size, l.links.queueBytes))
 	}
+}
+
+// postpones returns about how long the frame of m is if the writer is to encode it, and 0 if the caller of Send does.
+func (l *link) postpones(m *zab.Message) (size int) {
+	if len(m.Txns) == 0 || l.relayed && canName(m) {
+		return 0
+	}
+	l.mu.Lock()
+	queued := l.queued
+	l.mu.Unlock()
+	if queued < backlogBytes {
+		return 0
+	}
+	for i := range m.Txns {
+		size += len(m.Txns[i].Data) + txnBytes
+	}
+	if size <= directBytes || size > maxFrame/2 { // short ones share a write; enqueue refuses one that is too long
+		return 0
+	}
+	return size
 }
 
 // add puts a frame and streams into the queue. The caller holds mu.
@@ -163,16 +192,21 @@ func (l *link) takePending(spent batch) batch {
 }
 
 func (l *link) writeBatch(b batch) error {
+	var e *encoder
+	if len(b.streams) > 0 {
+		e = newEncoder()
+	}
 	at := 0
-	for _, s := range b.streams {
+	for i, s := range b.streams {
+		b.streams[i] = stream{} // the array is used again, and must not keep txns
 		if err := l.writeQueued(b.frames[at:s.at]); err != nil {
 			return err
 		}
 		at = s.at
-		if err := l.writeStream(s); err != nil {
+		if err := l.writeStream(e, s); err != nil {
 			return err
 		}
-		l.written(streamCost)
+		l.written(streamCost + s.bytes)
 	}
 	return l.writeQueued(b.frames[at:])
 }

@@ -221,7 +221,12 @@ func (s *Links) Send(env zab.Envelope) {
 		streams[n] = stream{snapshot: true, to: m.Zxid, membership: m.Membership}
 		n++
 	default:
-		frame = s.encode(m, l)
+		if size := l.postpones(m); size > 0 {
+			streams[n] = stream{message: m, bytes: size}
+			n++
+		} else {
+			frame = s.encode(m, l)
+		}
 	}
 	if env.History.To != 0 {
 		streams[n] = stream{from: env.History.From, to: env.History.To}

@@ -1,9 +1,13 @@
 package transport_test
 
 import (
+	"context"
 	"net"
 	"os"
+	"reflect"
+	"runtime"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -354,4 +358,72 @@ func TestBadOptions(t *testing.T) {
 	long.Cluster = strings.Repeat("x", 256)
 	_, err = transport.StartLinks(transport.LinksOptions{Identity: long, Network: m.Host("h1"), Addresses: addresses(3)})
 	require.ErrorContains(t, err, "cluster name")
+}
+
+// What a learner gets when it joins costs the leader's loop no copies. It arrives in order, and counts for the bound until it is written.
+func TestBacklogIsEncodedByTheWriter(t *testing.T) {
+	const batches, size = 16, 1 << 20
+	var sent []*zab.Message
+	for i := range batches {
+		sent = append(sent, &zab.Message{Kind: zab.Proposal, Txns: txns(1, 1+4*i, 4, size/4)}, commit(i+1))
+	}
+	room := func(o *transport.LinksOptions) { o.QueueBytes = (batches + 1) * size }
+	pair(t, room, func(t *testing.T, m *memnet.Network, leader, learner *node) {
+		send := func() (allocated uint64) {
+			m.Partition("h1", "h2")
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			for _, msg := range sent {
+				leader.Send(zab.Envelope{Link: 1, Msg: msg})
+			}
+			runtime.ReadMemStats(&after)
+			return after.TotalAlloc - before.TotalAlloc
+		}
+		for round := range 3 {
+			require.Less(t, send(), uint64(batches*size*3/4))
+			m.Heal("h1", "h2")
+			synctest.Wait()
+			require.True(t, reflect.DeepEqual(sent, learner.received(1)[round*len(sent):]))
+		}
+		send()
+		send()
+		synctest.Wait()
+		require.ErrorIs(t, leader.down(1), transport.ErrQueueFull)
+	})
+}
+
+// lingering is a network that counts dials, and whose ports take a while to close.
+type lingering struct {
+	transport.Network
+	dials atomic.Int32
+}
+
+func (n *lingering) Dial(ctx context.Context, address string) (net.Conn, error) {
+	n.dials.Add(1)
+	return n.Network.Dial(ctx, address)
+}
+
+func (n *lingering) Listen(address string) (net.Listener, error) {
+	l, err := n.Network.Listen(address)
+	return lingeringPort{l}, err
+}
+
+type lingeringPort struct{ net.Listener }
+
+func (l lingeringPort) Close() error {
+	defer time.Sleep(time.Second)
+	return l.Listener.Close()
+}
+
+// A shutdown is no error for the log, and nothing is begun after it.
+func TestShutdownIsQuietAndFinal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var network lingering
+		n := start(t, memnet.New(), 1, func(o *transport.LinksOptions) { network.Network, o.Network = o.Network, &network })
+		n.stop(t)
+		n.Connect(2)
+		synctest.Wait()
+		require.Zero(t, n.journal.count("level=ERROR"))
+		require.Zero(t, network.dials.Load())
+	})
 }

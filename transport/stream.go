@@ -32,14 +32,19 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-func (l *link) writeStream(s stream) error {
+func (l *link) writeStream(e *encoder, s stream) error {
+	if s.message != nil {
+		defer e.reset()
+		e.message(s.message, l.version)
+		return l.links.writePieces(l.conn, e.out.buf, func(int) {})
+	}
 	if s.snapshot {
-		if err := l.sendSnapshot(s.to, s.membership); err != nil {
+		if err := l.sendSnapshot(e, s.to, s.membership); err != nil {
 			return fmt.Errorf("snapshot of %v: %w", s.to, err)
 		}
 		return nil
 	}
-	if err := l.sendHistory(s.from, s.to); err != nil {
+	if err := l.sendHistory(e, s.from, s.to); err != nil {
 		return fmt.Errorf("history after %v up to %v: %w", s.from, s.to, err)
 	}
 	return nil
@@ -97,7 +102,7 @@ func (l *link) flush(e *encoder) error {
 }
 
 // sendSnapshot sends the snapshot file of z as it is, with the list of servers.
-func (l *link) sendSnapshot(z zab.Zxid, membership []byte) (err error) {
+func (l *link) sendSnapshot(e *encoder, z zab.Zxid, membership []byte) (err error) {
 	file, size, err := l.links.storage.OpenSnapshot(z)
 	if err != nil {
 		return err
@@ -107,7 +112,6 @@ func (l *link) sendSnapshot(z zab.Zxid, membership []byte) (err error) {
 			err = e
 		}
 	}()
-	e := newEncoder()
 	e.snap(z, size, membership, l.version)
 	chunk := make([]byte, min(size, chunkBytes))
 	sum := uint32(0)
@@ -130,8 +134,7 @@ func (l *link) sendSnapshot(z zab.Zxid, membership []byte) (err error) {
 
 // sendHistory sends the txns of (from, to], each following the one before: a hole in what storage
 // returns ends the link instead of leaving it (R8, ZOOKEEPER-4925).
-func (l *link) sendHistory(from, to zab.Zxid) error {
-	e := newEncoder()
+func (l *link) sendHistory(e *encoder, from, to zab.Zxid) error {
 	last := from
 	err := l.links.storage.Read(from, to, func(txns []zab.Txn) error {
 		for len(txns) > 0 {
