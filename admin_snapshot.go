@@ -6,7 +6,9 @@ import (
 	"sync"
 	"time"
 
+	"quoll/log"
 	"quoll/transport/admin"
+	"quoll/zab"
 )
 
 // pace limits how often operators may ask for what costs as much as the tree is large.
@@ -60,11 +62,25 @@ func (v source) Snapshot(ctx context.Context) (*admin.Snapshot, error) {
 		if done.err != nil {
 			return nil, done.err
 		}
-		file, size, err := s.log.OpenSnapshot(done.zxid)
-		return &admin.Snapshot{Zxid: uint64(done.zxid), Size: size, File: file}, err
+		return openSnapshotFrom(s.log, done.zxid)
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	case <-s.stopped:
 		return nil, s.cause()
+	}
+}
+
+// openSnapshotFrom opens the snapshot of z, or a newer one: a server that writes many may have purged it already.
+func openSnapshotFrom(l *log.Log, z zab.Zxid) (*admin.Snapshot, error) {
+	for {
+		file, size, err := l.OpenSnapshot(z)
+		if err == nil {
+			return &admin.Snapshot{Zxid: uint64(z), Size: size, File: file}, nil
+		}
+		all := l.Snapshots()
+		if len(all) == 0 || all[len(all)-1] <= z {
+			return nil, err
+		}
+		z = all[len(all)-1]
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"quoll/config"
 	"quoll/log"
 	"quoll/transport/client"
+	"quoll/transport/wire"
 	"quoll/tree"
 	"quoll/zab"
 )
@@ -95,5 +96,23 @@ func TestAdminSnapshotRefused(t *testing.T) {
 		code, text := e.getAs(superUser, 0, "/commands/snapshot")
 		require.Equal(t, http.StatusServiceUnavailable, code)
 		require.Contains(t, text, "admin.snapshot.enabled")
+	})
+}
+
+// Who has waited for a snapshot gets a newer one if his own is purged before he opens it.
+func TestAdminSnapshotThatIsPurged(t *testing.T) {
+	inEnsemble(t, 1, 0, withRestore, func(e *ensemble) {
+		c := e.session(0)
+		first := restored(t, e.snapshot(0)).Applied()
+		for range 5 {
+			c.does(1, wire.OpSetData, setData("/", "", -1))
+			e.snapshot(0)
+		}
+		saved, err := e.servers[0].OpenSnapshotFrom(first)
+		require.NoError(t, err)
+		require.NoError(t, saved.File.Close())
+		require.Equal(t, e.status(0).Zxid, saved.Zxid)
+		_, err = e.servers[0].OpenSnapshotFrom(zab.Zxid(saved.Zxid + 1))
+		require.ErrorIs(t, err, log.ErrNoSnapshot, "an older one will not do")
 	})
 }

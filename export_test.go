@@ -1,11 +1,20 @@
 package quoll
 
-import "quoll/replica"
+import (
+	"quoll/replica"
+	"quoll/transport/admin"
+	"quoll/zab"
+)
 
 // What the queues of a server hold, for tests of their bounds.
 
 // Reach makes servers those that this one dials.
 func (s *Server) Reach(servers []ServerSpec) { s.setServers(servers) }
+
+// OpenSnapshotFrom is the last step of the command snapshot.
+func (s *Server) OpenSnapshotFrom(z zab.Zxid) (*admin.Snapshot, error) {
+	return openSnapshotFrom(s.log, z)
+}
 
 // RequestBytes returns what counts against requestBytes.
 func (s *Server) RequestBytes() int { return s.writable.held() }
