@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -49,7 +48,7 @@ func (v source) Status() admin.Status {
 // DiskUsage implements admin.Measurer. It reads the directories, which may have many files.
 func (v source) DiskUsage() (data, log int64) {
 	c := &v.s.cfg
-	return diskUsage(c.DataDir), diskUsage(c.DataLogDir)
+	return diskUsage(os.DirFS(c.DataDir)), diskUsage(os.DirFS(c.DataLogDir))
 }
 
 // OpenFiles implements admin.Measurer.
@@ -318,8 +317,8 @@ func (v source) Reset(what admin.ResetScope) {
 }
 
 // diskUsage returns the size of all files in a directory. Files that cannot be read count as empty.
-func diskUsage(dir string) (n int64) {
-	_ = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, fault error) error {
+func diskUsage(dir fs.FS) (n int64) {
+	_ = fs.WalkDir(dir, ".", func(_ string, d fs.DirEntry, fault error) error {
 		if fault != nil || d.IsDir() {
 			return nil
 		}
