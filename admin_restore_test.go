@@ -397,8 +397,12 @@ func TestAdminRestoreLargeTree(t *testing.T) {
 func TestAdminRestoreInterrupted(t *testing.T) {
 	const znodes = 20_000
 	file := manyZnodes(t, znodes)
+	adjust := func(cfg *quoll.Config) { // the restore takes time, so it cannot end while the test has something to do
+		withRestore(cfg)
+		cfg.Network = trickle{cfg.Network, 4 << 10}
+	}
 	for _, victim := range []string{"leader", "asked"} {
-		inEnsemble(t, 3, 0, withRestore, func(e *ensemble) {
+		inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
 			asked, leader := e.follower(), e.leader()
 			other := 3 - asked - leader
 			c := e.dial(client.Options{}, other)
@@ -416,7 +420,8 @@ func TestAdminRestoreInterrupted(t *testing.T) {
 					answer.Body.Close()
 				}
 			}()
-			for missing := error(wire.NoNode); errors.Is(missing, wire.NoNode); { // no time may pass, or the restore ends
+			for missing := error(wire.NoNode); errors.Is(missing, wire.NoNode); {
+				time.Sleep(100 * time.Microsecond)
 				_, missing = c.Exists(e.ctx, "/big/2")
 				require.NoError(t, e.ctx.Err())
 			}

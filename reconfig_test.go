@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -84,26 +85,33 @@ func TestClientChangesTheEnsemble(t *testing.T) {
 	})
 }
 
-// trickle is a network on which a server reads a few bytes at a time from those that it dials. So each message of a leader is handled alone.
-type trickle struct{ transport.Network }
+// trickle is a network on which a server reads only so many bytes at a time from those that it dials, which takes time. With a few bytes
+// each message of a leader is handled alone.
+type trickle struct {
+	transport.Network
+	bytes int
+}
 
 func (n trickle) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	c, err := n.Network.Dial(ctx, addr)
-	return trickling{c}, err
+	return trickling{c, n.bytes}, err
 }
 
-type trickling struct{ net.Conn }
+type trickling struct {
+	net.Conn
+	bytes int
+}
 
 func (c trickling) Read(b []byte) (int, error) {
 	time.Sleep(10 * time.Microsecond)
-	return c.Conn.Read(b[:min(len(b), 8)])
+	return c.Conn.Read(b[:min(len(b), c.bytes)])
 }
 
 // The configurations name all five servers from the beginning, and nobody changes them. So they undo no change that a client has asked
 // for: not when there is another leader, and not after restarts.
 func TestOldListsUndoNothing(t *testing.T) {
 	adjust := func(cfg *quoll.Config) {
-		cfg.ReconfigEnabled, cfg.SkipACL, cfg.Network = true, true, trickle{cfg.Network}
+		cfg.ReconfigEnabled, cfg.SkipACL, cfg.Network = true, true, trickle{cfg.Network, 8}
 	}
 	inEnsemble(t, 5, 0, adjust, func(e *ensemble) {
 		c := e.dial(client.Options{}, 0, 1, 2, 3, 4)
@@ -311,4 +319,55 @@ func TestOldListFindsTheLeader(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The leader's log says what a new list waits for.
+func TestLogSaysWhatAListWaitsFor(t *testing.T) {
+	var log spokenLog
+	servers := 4
+	adjust := func(cfg *quoll.Config) { cfg.Servers, cfg.Logger = cfg.Servers[:servers], log.logger() }
+	inEnsemble(t, 4, 0, adjust, func(e *ensemble) {
+		time.Sleep(time.Second)
+		servers = 3
+		e.stop(0)
+		e.start(0)
+		time.Sleep(5 * time.Second)
+		said := log.with("waits_for")
+		require.Len(t, said, 1)
+		require.Contains(t, said[0], "restart more of them")
+	})
+}
+
+// Each server remembers each list, with a line for itself. Only members write it into their configuration, and only if a client has asked for it.
+func TestListsThatAreWritten(t *testing.T) {
+	var saved, remembered [5]string
+	note := func(all *[5]string) func(config.DynamicList) error {
+		return func(l config.DynamicList) error {
+			var words []string
+			for _, s := range l.Servers {
+				words = append(words, s.Host+map[bool]string{true: "o"}[s.Observer])
+			}
+			slices.Sort(words)
+			all[l.Self-1] = strings.Join(words, " ") + map[bool]string{true: " ready"}[l.Ready]
+			return nil
+		}
+	}
+	adjust := func(cfg *quoll.Config) {
+		cfg.ReconfigEnabled, cfg.SkipACL, cfg.SaveServers, cfg.RememberServers = true, true, note(&saved), note(&remembered)
+	}
+	inEnsemble(t, 4, 1, adjust, func(e *ensemble) {
+		time.Sleep(time.Second)
+		synctest.Wait()
+		require.Zero(t, saved)
+		require.Equal(t, slices.Repeat([]string{"s1 s2 s3 s4 s5o"}, 5), remembered[:])
+		change := joining(line(1, "observer"))
+		change.Leaving = []byte("1")
+		_, _, err := e.dial(client.Options{}, 2).Reconfig(e.ctx, change)
+		require.NoError(t, err)
+		time.Sleep(5 * time.Second)
+		synctest.Wait()
+		const list = "s2o s3 s4 s5o"
+		require.Equal(t, [5]string{"", list + " ready", list, list, list}, saved)
+		require.Equal(t, [5]string{"s1o " + list + " ready", list + " ready", list, list, list}, remembered)
+	})
 }
