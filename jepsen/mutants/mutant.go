@@ -125,24 +125,26 @@ func (m *Mutant) Overlay(root, dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	return WriteOverlay(root, filepath.Join(dir, m.ID), files)
+}
+
+// WriteOverlay does the same for any files, which are texts by name from root.
+func WriteOverlay(root, dir string, files map[string]string) (string, error) {
 	replace := map[string]string{}
 	for name, source := range files {
-		to := filepath.Join(dir, m.ID, filepath.FromSlash(name))
-		if err = os.MkdirAll(filepath.Dir(to), 0o750); err == nil {
-			err = os.WriteFile(to, []byte(source), 0o600)
+		to := filepath.Join(dir, filepath.FromSlash(name))
+		if err := os.MkdirAll(filepath.Dir(to), 0o750); err != nil {
+			return "", err
 		}
-		if err != nil {
-			return "", fmt.Errorf("mutant %s: %w", m.ID, err)
+		if err := os.WriteFile(to, []byte(source), 0o600); err != nil {
+			return "", err
 		}
 		replace[filepath.Join(root, filepath.FromSlash(name))] = to
 	}
 	b, err := json.MarshalIndent(map[string]any{"Replace": replace}, "", "\t")
 	if err != nil {
-		return "", fmt.Errorf("mutant %s: %w", m.ID, err)
+		return "", err
 	}
-	overlay := filepath.Join(dir, m.ID, "overlay.json")
-	if err = os.WriteFile(overlay, b, 0o600); err != nil {
-		return "", fmt.Errorf("mutant %s: %w", m.ID, err)
-	}
-	return overlay, nil
+	overlay := filepath.Join(dir, "overlay.json")
+	return overlay, os.WriteFile(overlay, b, 0o600)
 }

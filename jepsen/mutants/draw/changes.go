@@ -12,9 +12,11 @@ import (
 // change is a small change of one file: a text in place of the bytes from start to end.
 type change struct {
 	file       *file
-	function   string
+	function   *ast.FuncDecl
 	start, end int
 	text       string
+	repeats    int    // how often the function has the same lines before
+	place      uint64 // a hash of where it is, without numbers of lines
 }
 
 // kind is a kind of change. Its find calls add for each change that is possible at a node.
@@ -39,20 +41,26 @@ type place struct {
 	sources  *Sources
 	pkg      *source
 	file     *file
-	function string
-	changes  []change
+	function *ast.FuncDecl
+	changes  []*change
 }
 
 // all returns the changes of a kind that are possible in a package.
-func (s *Sources) all(p *source, k *kind) []change {
-	var found []change
+func (s *Sources) all(p *source, k *kind) []*change {
+	found, known := p.changes[k]
+	if known {
+		return found
+	}
 	for _, f := range p.files {
 		for _, d := range f.ast.Decls {
 			function, ok := d.(*ast.FuncDecl)
 			if !ok || function.Body == nil {
 				continue
 			}
-			at := place{sources: s, pkg: p, file: f, function: function.Name.Name}
+			at := place{sources: s, pkg: p, file: f, function: function}
+			if strings.Contains(at.source(function.Body), " recover()") { // it would not work in the copy that Weave makes
+				continue
+			}
 			ast.Inspect(function.Body, func(n ast.Node) bool {
 				if at.logs(n) {
 					return false
@@ -65,16 +73,22 @@ func (s *Sources) all(p *source, k *kind) []change {
 			found = append(found, at.changes...)
 		}
 	}
+	p.changes[k] = found
 	return found
 }
 
-func (p *place) offset(pos token.Pos) int { return p.sources.fset.Position(pos).Offset }
+func (p *place) offset(pos token.Pos) int { return p.sources.offset(pos) }
 
 func (p *place) source(n ast.Node) string { return p.file.text[p.offset(n.Pos()):p.offset(n.End())] }
 
 // add notes a text that may stand between two positions.
 func (p *place) add(from, to token.Pos, text string) {
-	p.changes = append(p.changes, change{p.file, p.function, p.offset(from), p.offset(to), text})
+	c := &change{file: p.file, function: p.function, start: p.offset(from), end: p.offset(to), text: text}
+	first, last := c.lines()
+	head, lines := p.offset(p.function.Pos()), strings.TrimSpace(p.file.text[first:last])
+	c.repeats = strings.Count(p.file.text[head:first], lines)
+	c.place = hashOf(p.file.name, p.file.text[head:p.offset(p.function.Name.End())], lines, c.repeats, last-c.start)
+	p.changes = append(p.changes, c)
 }
 
 // logs reports whether a node only tells people something: no check can or need notice another text.

@@ -1,83 +1,93 @@
 package draw
 
 import (
+	"cmp"
 	"fmt"
+	"hash/fnv"
 	"math/rand/v2"
 	"path"
+	"slices"
 	"strings"
 
 	"quoll/jepsen/mutants"
 )
 
-// Draw makes the mutant of a seed, in one of some packages, or in any.
-func (s *Sources) Draw(seed uint64, packages ...string) (mutants.Mutant, error) {
-	r := rand.New(rand.NewPCG(seed, 0xd4a3))
-	var from []*source
-	weight := 0 // a large package gets more mutants than a small one
+// Mutant is a mutant that was drawn.
+type Mutant struct {
+	mutants.Mutant
+	Line   int // where the change begins
+	change *change
+}
+
+// Draw makes the mutant of a seed, in one of some packages, or in any. Each place gets a lot from the seed and from its own text, and
+// the lowest lot wins. So a seed keeps its mutant while people change other code, and a check that was missing can be tried on it.
+func (s *Sources) Draw(seed uint64, packages ...string) (Mutant, error) {
+	type candidate struct {
+		*change
+		place, text uint64 // the lots
+	}
+	lot := func(hash uint64) uint64 { return rand.NewPCG(seed, hash).Uint64() }
+	k := &kinds[seed%uint64(len(kinds))]
+	var all []candidate
+	named := false
 	for _, p := range s.packages {
-		if below(p.name, packages) {
-			from = append(from, p)
-			weight += p.size()
-		}
-	}
-	if weight == 0 {
-		return mutants.Mutant{}, fmt.Errorf("no package of the server is named %s", strings.Join(packages, " or "))
-	}
-	const attempts = 1000 // most of them compile, where there is something to change
-	for range attempts {
-		p := pick(r, from, weight)
-		k := &kinds[r.IntN(len(kinds))]
-		all := s.all(p, k)
-		if len(all) == 0 {
+		if !below(p.name, packages) {
 			continue
 		}
-		c := &all[r.IntN(len(all))]
-		if m, ok := s.mutant(p.name, c); ok {
+		named = true
+		for _, c := range s.all(p, k) {
+			all = append(all, candidate{c, lot(c.place), lot(hashOf(c.text))})
+		}
+	}
+	if !named {
+		return Mutant{}, fmt.Errorf("no package of the server is named %s", strings.Join(packages, " or "))
+	}
+	slices.SortFunc(all, func(a, b candidate) int { return cmp.Or(cmp.Compare(a.place, b.place), cmp.Compare(a.text, b.text)) })
+	for _, c := range all {
+		if m, ok := s.mutant(c.change); ok {
 			m.ID = fmt.Sprintf("R%d", seed)
-			m.Title = k.name + " " + m.Title
+			m.Title = c.title(k)
 			m.Exempt = verdicts[m.Title]
 			return m, nil
 		}
 	}
-	return mutants.Mutant{}, fmt.Errorf("seed %d: nothing in %s can be changed", seed, strings.Join(packages, " "))
+	return Mutant{}, fmt.Errorf("seed %d: no change of the kind %q is possible in %s", seed, k.name, strings.Join(packages, " "))
 }
 
-func (p *source) size() (n int) {
-	for _, f := range p.files {
-		n += len(f.text)
-	}
-	return n
-}
-
-func pick(r *rand.Rand, from []*source, weight int) *source {
-	at := r.IntN(weight)
-	for _, p := range from {
-		if at -= p.size(); at < 0 {
-			return p
-		}
-	}
-	panic("draw: the sizes do not sum up")
+func hashOf(parts ...any) uint64 {
+	h := fnv.New64a()
+	fmt.Fprintln(h, parts...)
+	return h.Sum64()
 }
 
 // mutant makes c a mutant, if it compiles.
-func (s *Sources) mutant(pkg string, c *change) (mutants.Mutant, bool) {
+func (s *Sources) mutant(c *change) (Mutant, bool) {
 	text := c.file.text
-	if text[c.start:c.end] == c.text {
-		return mutants.Mutant{}, false
-	}
-	if s.Check(map[string]string{c.file.name: text[:c.start] + c.text + text[c.end:]}) != nil {
-		return mutants.Mutant{}, false
+	if text[c.start:c.end] == c.text || s.Check(map[string]string{c.file.name: c.between(0, len(text))}) != nil {
+		return Mutant{}, false
 	}
 	// An edit names a text that is in the file once: whole lines, and as many as that takes.
-	from, to := lineStart(text, c.start), lineEnd(text, c.end)
+	from, to := c.lines()
 	for strings.Count(text, text[from:to]) > 1 {
 		from, to = lineStart(text, max(0, from-1)), lineEnd(text, min(len(text), to+1))
 	}
-	return mutants.Mutant{
-		Title: fmt.Sprintf("in %s of %s: %s", c.function, c.file.name, difference(text, c)),
-		Tests: "./" + path.Clean(pkg),
-		Edits: []mutants.Edit{{File: c.file.name, Old: text[from:to], New: text[from:c.start] + c.text + text[c.end:to]}},
+	return Mutant{
+		Mutant: mutants.Mutant{
+			Tests: "./" + path.Dir(c.file.name),
+			Edits: []mutants.Edit{{File: c.file.name, Old: text[from:to], New: c.between(from, to)}},
+		},
+		Line: 1 + strings.Count(text[:c.start], "\n"), change: c,
 	}, true
+}
+
+// between returns a part of the file, with the change in it.
+func (c *change) between(from, to int) string {
+	return c.file.text[from:c.start] + c.text + c.file.text[c.end:to]
+}
+
+// lines returns where the lines of the change begin and end.
+func (c *change) lines() (from, to int) {
+	return lineStart(c.file.text, c.start), lineEnd(c.file.text, c.end)
 }
 
 func lineStart(text string, at int) int { return strings.LastIndexByte(text[:at], '\n') + 1 }
@@ -89,9 +99,13 @@ func lineEnd(text string, at int) int {
 	return len(text)
 }
 
-// difference shows the lines of a change before and after it, each on one line.
-func difference(text string, c *change) string {
-	from, to := lineStart(text, c.start), lineEnd(text, c.end)
+// title shows the lines of a change before and after it, each on one line.
+func (c *change) title(k *kind) string {
+	from, to := c.lines()
 	short := func(s string) string { return strings.Join(strings.Fields(s), " ") }
-	return fmt.Sprintf("%q becomes %q", short(text[from:to]), short(text[from:c.start]+c.text+text[c.end:to]))
+	title := fmt.Sprintf("%s in %s of %s: `%s` becomes `%s`", k.name, c.function.Name, c.file.name, short(c.file.text[from:to]), short(c.between(from, to)))
+	if c.repeats > 0 {
+		title += fmt.Sprintf(" (place %d)", c.repeats+1)
+	}
+	return title
 }

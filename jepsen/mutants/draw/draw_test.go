@@ -2,13 +2,10 @@ package draw
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"quoll/jepsen/mutants"
 )
 
 const root = "../../.."
@@ -35,13 +32,13 @@ func TestDraw(t *testing.T) {
 	require.NoError(t, err)
 	seen := map[string]bool{}
 	for seed := range uint64(40) {
-		var m mutants.Mutant
+		var m Mutant
 		m, err = sources.Draw(seed, "./zab", "log", "election")
 		require.NoError(t, err)
-		var again mutants.Mutant
+		var again Mutant
 		again, err = sources.Draw(seed, "zab", "log", "election")
 		require.NoError(t, err)
-		require.Equal(t, m, again)
+		require.Equal(t, m.Mutant, again.Mutant)
 		var files map[string]string
 		files, err = m.Files(root)
 		require.NoError(t, err, m.Title)
@@ -68,10 +65,9 @@ func TestVerdicts(t *testing.T) {
 		require.True(t, found, title)
 		name, rest, _ := strings.Cut(rest, ": ")
 		require.NotNil(t, sources.find(name), title)
-		old, _, _ := strings.Cut(rest, " becomes ")
-		line, err := strconv.Unquote(old)
-		require.NoError(t, err)
+		line, _, _ := strings.Cut(rest[1:], "` becomes `")
+		require.NotEmpty(t, verdicts[title], title)
 		text := strings.Join(strings.Fields(sources.find(name).file(name).text), " ")
-		require.Contains(t, text, line, title)
+		require.True(t, strings.Contains(text, line), "take it out of equivalent.txt: %s", title)
 	}
 }

@@ -35,6 +35,7 @@ type source struct {
 	files   []*file
 	info    types.Info
 	types   *types.Package
+	changes map[*kind][]*change // those that were looked for
 }
 
 // file is one file of a package.
@@ -96,7 +97,7 @@ func (s *Sources) read(root string, l *listed) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &source{name: filepath.ToSlash(dir), path: l.ImportPath, imports: l.Imports}
+	p := &source{name: filepath.ToSlash(dir), path: l.ImportPath, imports: l.Imports, changes: map[*kind][]*change{}}
 	for _, name := range l.GoFiles {
 		var text []byte
 		if text, err = os.ReadFile(filepath.Join(l.Dir, name)); err != nil {
@@ -112,6 +113,8 @@ func (s *Sources) read(root string, l *listed) (*source, error) {
 	p.types, err = s.compile(p, nil, types.Config{Importer: s.built}, &p.info)
 	return p, err
 }
+
+func (s *Sources) offset(pos token.Pos) int { return s.fset.Position(pos).Offset }
 
 // Check returns the first error in the packages that files change, which are texts by name from the root of the module. Packages between
 // them, which import what is changed, are only looked at for what they declare.

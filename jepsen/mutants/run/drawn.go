@@ -1,88 +1,145 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"path/filepath"
+	"runtime"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"quoll/jepsen/mutants"
 	"quoll/jepsen/mutants/draw"
 )
 
-// drawAll draws the mutants that the command line wants.
-func (h *hunt) drawAll(ctx context.Context) ([]mutants.Mutant, error) {
+// drawn draws mutants that nobody chose, and looks for what notices each.
+func (h *hunt) drawn(ctx context.Context) ([]verdict, error) {
 	sources, err := draw.Load(ctx, h.root)
 	if err != nil {
 		return nil, err
 	}
+	all, err := h.drawAll(sources)
+	if err != nil {
+		return nil, err
+	}
+	overlay, err := mutants.WriteOverlay(h.root, h.dir, sources.Weave(all))
+	if err != nil {
+		return nil, err
+	}
+	checks, err := h.buildChecks(ctx, overlay)
+	if err != nil {
+		return nil, err
+	}
+	if checks, err = h.survey(ctx, checks); err != nil {
+		return nil, err
+	}
+	verdicts := make([]verdict, len(all))
+	err = inParallel(ctx, len(all), func(i int) (err error) {
+		m, v := &all[i], &verdicts[i]
+		if *v, err = h.try(ctx, &m.Mutant, checks); err == nil {
+			h.say("%s %s (%s, %.0f s)\n    %s:%d: %s\n", m.ID, v.caught(), v.tries(), v.took.Seconds(), m.Edits[0].File, m.Line, m.Title)
+		}
+		return err
+	})
+	return verdicts, err
+}
+
+// drawAll draws the mutants that the command line wants. A seed that gives a mutant again is left out, and one more is drawn.
+func (h *hunt) drawAll(sources *draw.Sources) (all []draw.Mutant, err error) {
 	if h.seed == 0 {
 		h.seed = uint64(rand.Uint32())
 	}
-	fmt.Fprintf(h.progress, "drawing %d mutants; the same again: -draw %d -seed %d\n", h.draw, h.draw, h.seed)
-	var packages []string
-	if h.packages != "" {
-		packages = strings.Split(h.packages, ",")
-	}
-	var all []mutants.Mutant
-	for i := range uint64(h.draw) {
-		m, err := sources.Draw(h.seed+i, packages...)
+	h.say("drawing %d mutants; the same again: -draw %d -seed %d\n", h.draw, h.draw, h.seed)
+	list := func(s string) []string { return strings.FieldsFunc(s, func(r rune) bool { return r == ',' }) }
+	only := list(h.only)
+	for seed := h.seed; len(all) < h.draw && seed < h.seed+2*uint64(h.draw); seed++ {
+		if len(only) > 0 && !slices.Contains(only, fmt.Sprintf("R%d", seed)) {
+			continue
+		}
+		m, err := sources.Draw(seed, list(h.packages)...)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, m)
+		if !slices.ContainsFunc(all, func(other draw.Mutant) bool { return other.Title == m.Title }) {
+			all = append(all, m)
+		}
+	}
+	if len(all) < len(only) {
+		return nil, fmt.Errorf("not all of %s are drawn: give the same -draw and -seed as before", h.only)
 	}
 	return all, nil
 }
 
-// shellRuns is how many runs of whole servers a drawn mutant has to survive.
-const shellRuns = "random+100"
+// survey runs each check without a mutant, and returns those that pass, the quickest first.
+func (h *hunt) survey(ctx context.Context, checks []*check) ([]*check, error) {
+	h.say("running %d checks without a mutant\n", len(checks))
+	err := inParallel(ctx, len(checks), func(i int) error {
+		failure, err := checks[i].survey(ctx, h.dir)
+		if failure != "" {
+			h.say("%s is not asked, because it fails without a mutant:\n%s\n", checks[i].name, failure)
+			checks[i] = nil
+		}
+		return err
+	})
+	checks = slices.DeleteFunc(checks, func(c *check) bool { return c == nil })
+	slices.SortStableFunc(checks, func(a, b *check) int { return cmp.Compare(a.took, b.took) })
+	return checks, err
+}
 
-// ofServers are the tests of whole servers, which are those of the root package.
-const ofServers = "./."
-
-// drawn looks for what notices a mutant that nobody chose. What needs the least time comes first: its own package, the simulator, whole
-// servers, and the tests of servers.
-func (h *hunt) drawn(ctx context.Context, m *mutants.Mutant) (v verdict, err error) {
+// try asks the checks that reach a mutant, until one notices it or the time is over. A check has to fail twice: a busy machine catches nothing.
+func (h *hunt) try(ctx context.Context, m *mutants.Mutant, checks []*check) (v verdict, err error) {
 	begin := time.Now()
-	v = verdict{Mutant: *m}
-	fmt.Fprintf(h.progress, "%s %s\n", m.ID, m.Title)
-	overlay, err := m.Overlay(h.root, h.dir)
-	if err != nil {
-		return v, err
-	}
-	looks := []func() error{
-		func() error {
-			return h.test(ctx, &v, overlay, "./jepsen/shell", "-run", "TestRuns", "-seeds", shellRuns)
-		},
-	}
-	if m.Tests != ofServers { // the simulator has a shell of its own
-		looks = append([]func() error{
-			func() error { return h.test(ctx, &v, overlay, m.Tests) },
-			func() error {
-				binary := filepath.Join(h.dir, m.ID, "quoll")
-				failed := h.build(ctx, binary, overlay)
-				if failed == nil {
-					v.found, failed = h.simulate(ctx, binary, nil)
-				}
-				return failed
-			},
-		}, looks...)
-	}
-	if !h.quick {
-		looks = append(looks, func() error { return h.test(ctx, &v, overlay, ofServers) })
-	}
-	for _, look := range looks {
-		if err = look(); err != nil {
+	checks = slices.DeleteFunc(slices.Clone(checks), func(c *check) bool { return !c.reaches[m.ID] })
+	v = verdict{Mutant: *m, how: "checks", reaching: len(checks)}
+	for _, c := range checks {
+		if time.Since(begin) > h.limit {
+			break
+		}
+		v.asked++
+		var failure string
+		if failure, err = c.against(ctx, h.dir, m.ID); failure != "" {
+			failure, err = c.against(ctx, h.dir, m.ID)
+		}
+		if err != nil {
 			return v, err
 		}
-		if v.found.Check != "" {
+		if failure != "" {
+			v.found = finding{Check: c.name, Text: failure}
+			if failure == noEnd {
+				v.found.Check += ": " + noEnd
+			}
 			break
 		}
 	}
 	v.took = time.Since(begin)
-	fmt.Fprintf(h.progress, "  %s (%.0f s)\n", v.caught(), v.took.Seconds())
 	return v, nil
+}
+
+// inParallel calls do with 0 to n-1, as many at a time as there are processors, until ctx ends or a call fails.
+func inParallel(ctx context.Context, n int, do func(i int) error) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	var running sync.WaitGroup
+	slots := make(chan struct{}, runtime.NumCPU())
+	for i := 0; i < n && ctx.Err() == nil; i++ {
+		slots <- struct{}{}
+		running.Go(func() {
+			if err := do(i); err != nil {
+				fail(err)
+			}
+			<-slots
+		})
+	}
+	running.Wait()
+	return context.Cause(ctx)
+}
+
+// say tells how far the hunt is.
+func (h *hunt) say(format string, args ...any) {
+	h.saying.Lock()
+	defer h.saying.Unlock()
+	fmt.Fprintf(h.progress, format, args...)
 }

@@ -15,6 +15,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"quoll/jepsen/mutants"
@@ -26,6 +27,7 @@ type hunt struct {
 	root     string // of the module
 	dir      string // for files that nobody needs later
 	progress io.Writer
+	saying   sync.Mutex
 }
 
 // finding is the first failure of a series of seeds, as `quoll sim --json` tells it. Without a failure
@@ -35,6 +37,27 @@ type finding struct {
 	Check string `json:"check"`
 	Text  string `json:"text"`
 	Seeds uint64 `json:"seeds"` // that were run, this one included
+}
+
+// known looks for what notices the mutants that people have chosen.
+func (h *hunt) known(ctx context.Context) (verdicts []verdict, err error) {
+	chosen, err := choose(mutants.All(), h.only)
+	if err != nil {
+		return nil, err
+	}
+	if !h.bare {
+		if err = h.original(ctx); err != nil {
+			return nil, err
+		}
+	}
+	for i := range chosen {
+		v, err := h.one(ctx, &chosen[i])
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", chosen[i].ID, err)
+		}
+		verdicts = append(verdicts, v)
+	}
+	return verdicts, nil
 }
 
 // original demands that what is not mutated survives: or a mutant would be caught by what has nothing
@@ -168,12 +191,12 @@ var failedTest = regexp.MustCompile(`(?m)^\s*--- FAIL: (\S+)`)
 const testsEnd = 15 * time.Minute
 
 // test asks the tests of a package.
-func (h *hunt) test(ctx context.Context, v *verdict, overlay, tests string, args ...string) error {
+func (h *hunt) test(ctx context.Context, v *verdict, overlay, tests string) error {
 	command := []string{"test", "-vet=off", "-count=1", "-overlay", overlay, "-timeout", testsEnd.String()}
 	if prefix := bounds(); prefix != nil {
 		command = append(command, "-exec", strings.Join(prefix, " "))
 	}
-	test := exec.CommandContext(ctx, "go", slices.Concat(command, []string{tests}, args)...)
+	test := exec.CommandContext(ctx, "go", append(command, tests)...)
 	test.Dir = h.root
 	// rapid keeps what failed, to try it first the next time: not when a mutant failed.
 	kept := filepath.Join(h.root, tests, "testdata", "rapid")

@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -41,16 +42,18 @@ type options struct {
 	draw     int
 	seed     uint64
 	packages string
-	quick    bool
+	checks   regexp.Regexp
 }
 
 // verdict is what became of a mutant.
 type verdict struct {
 	mutants.Mutant
 	found  finding // Check is empty: nothing was found
-	how    string  // by what: "draw", "forced", "tests"
+	how    string  // by what: "draw", "forced", "tests"; "checks" for one that is drawn
 	took   time.Duration
 	builds time.Duration
+
+	reaching, asked int // checks, of one that is drawn
 }
 
 func main() {
@@ -73,17 +76,6 @@ func run(ctx context.Context, args []string, out, progress io.Writer) (int, erro
 	if h.root, err = moduleRoot(ctx); err != nil {
 		return exitTrouble, err
 	}
-	look := h.one
-	var chosen []mutants.Mutant
-	if o.draw > 0 {
-		look = h.drawn
-		chosen, err = h.drawAll(ctx)
-	} else {
-		chosen, err = choose(mutants.All(), o.only)
-	}
-	if err != nil {
-		return exitTrouble, err
-	}
 	h.dir = o.keep
 	if h.dir == "" {
 		if h.dir, err = os.MkdirTemp("", "quoll-mutants-"); err != nil {
@@ -94,19 +86,15 @@ func run(ctx context.Context, args []string, out, progress io.Writer) (int, erro
 	if h.dir, err = filepath.Abs(h.dir); err != nil {
 		return exitTrouble, err
 	}
-	if !o.bare {
-		if err = h.original(ctx); err != nil {
-			return exitTrouble, err
-		}
+	look := h.known
+	if o.draw > 0 {
+		look = h.drawn
 	}
-	var verdicts []verdict
-	for i := range chosen {
-		v, err := look(ctx, &chosen[i])
-		if err != nil {
-			return exitTrouble, fmt.Errorf("%s: %w", chosen[i].ID, err)
-		}
-		verdicts = append(verdicts, v)
+	verdicts, err := look(ctx)
+	if err != nil {
+		return exitTrouble, err
 	}
+	defer h.say("%s\n", sum(verdicts))
 	if o.markdown {
 		return markdown(out, verdicts), nil
 	}
@@ -126,7 +114,7 @@ func parse(args []string, usage io.Writer) (o options, err error) {
 	f.IntVar(&o.draw, "draw", 0, "in place of the known mutants, draw this `number` of small changes")
 	f.Uint64Var(&o.seed, "seed", 0, "the `seed` of the first of them; 0: any")
 	f.StringVar(&o.packages, "packages", "", "only change these `packages`, such as zab,log")
-	f.BoolVar(&o.quick, "quick", false, "do not ask the tests of servers, which take minutes, about those that are drawn")
+	f.TextVar(&o.checks, "checks", regexp.MustCompile(""), "only ask the checks whose names match this `regexp` about those that are drawn")
 	if err = f.Parse(args); err != nil {
 		return o, err
 	}
@@ -228,6 +216,15 @@ func survival(v *verdict) int {
 	}
 }
 
+// sum counts the verdicts.
+func sum(verdicts []verdict) string {
+	var n [mustNotLive + 1]int
+	for i := range verdicts {
+		n[survival(&verdicts[i])]++
+	}
+	return fmt.Sprintf("%d mutants: %d caught, %d no bugs, %d with a missing check", len(verdicts), n[caught], n[mayLive], n[mustNotLive])
+}
+
 // caught names the check; one that nobody expected is marked, since it may see something else.
 func (v *verdict) caught() string {
 	switch {
@@ -237,7 +234,9 @@ func (v *verdict) caught() string {
 		return "NOTHING, and it must"
 	case v.found.Check == "":
 		return "NOTHING"
-	case v.how == "tests":
+	case v.how == "checks" && v.Exempt != "":
+		return v.found.Check + ", BUT equivalent.txt has it"
+	case v.how == "tests", v.how == "checks":
 		return v.found.Check
 	}
 	name := v.found.Check
@@ -255,6 +254,8 @@ func (v *verdict) tries() string {
 	switch v.how {
 	case "tests":
 		return "tests"
+	case "checks":
+		return fmt.Sprintf("%d of %d checks", v.asked, v.reaching)
 	case "forced":
 		return fmt.Sprintf("%d forced", v.found.Seeds)
 	default:

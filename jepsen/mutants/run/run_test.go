@@ -150,3 +150,48 @@ func TestArguments(t *testing.T) {
 		require.Equal(t, exitTrouble, code, args)
 	}
 }
+
+// In a small module, what its test runs is caught, what no test runs lives, and a test that always fails catches nothing.
+// A seed keeps its mutant when other lines move.
+func TestDrawn(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.MkdirAll("cmd/quoll", 0o700))
+	const function = `
+func NAME(p struct{ X, Y int }, a, b int) (n int) {
+	n = p.X + a
+	n *= 2
+	if b == 7 {
+		n += p.Y
+	}
+	return n
+}
+`
+	functions := strings.Replace(function, "NAME", "Tested", 1) + strings.Replace(function, "NAME", "Untested", 1)
+	for name, text := range map[string]string{
+		"go.mod": "module small\ngo 1.22", "cmd/quoll/main.go": "package main\nfunc main() {}", "a.go": "package small\n" + functions,
+		"a_test.go": `package small
+import "testing"
+var p = struct{ X, Y int }{100, 1000}
+func TestRight(t *testing.T) { if Tested(p, 3, 7) != 1206 || Tested(p, 3, 8) != 206 { t.Fail() } }
+func TestBroken(t *testing.T) { Untested(p, 3, 7); t.Fail() }`,
+	} {
+		require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
+	}
+	table := func() string {
+		var out, progress bytes.Buffer
+		code, err := run(t.Context(), strings.Fields("-draw 21 -seed 1 -seeds 1 -markdown"), &out, &progress)
+		require.NoError(t, err)
+		require.Equal(t, exitSurvivor, code)
+		require.Contains(t, progress.String(), "TestBroken of . is not asked")
+		return out.String()
+	}
+	first := table()
+	rows := strings.Split(strings.TrimSpace(first), "\n")[2:]
+	require.Len(t, rows, 21)
+	require.Contains(t, first, "in Tested")
+	for _, row := range rows {
+		require.Regexp(t, `in Tested .*TestRight of \. \| 1 of 1 checks|in Untested .*NOTHING \| 0 of 0 checks`, row)
+	}
+	require.NoError(t, os.WriteFile("a.go", []byte("package small\n\nfunc other() {}\n"+functions), 0o600))
+	require.Equal(t, first, table())
+}
