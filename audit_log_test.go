@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -90,4 +91,21 @@ func TestAuditLogOfClientsThatLeave(t *testing.T) {
 	})
 	require.Len(t, lines(0), 1)
 	require.Regexp(t, "operation=create\tznode=/a\tznode_type=persistent\tresult=(success|invoked)$", lines(0)[0])
+}
+
+// Each request of a pipeline gets its own result, and one that fails names its znode.
+func TestAuditLogOfAPipeline(t *testing.T) {
+	adjust, lines := auditLog(t)
+	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
+		c := e.session(0)
+		acl := wire.SetACLRequest{Path: []byte("/none"), Version: -1, ACL: wire.OpenACL}
+		c.say(slices.Concat(request(1, wire.OpMulti, multi()), request(2, wire.OpSetACL, acl.Append),
+			request(3, wire.OpSync, onPath("/")), request(4, wire.OpCreate, create("/a", "", 0))))
+		for range 4 {
+			c.reply()
+		}
+	})
+	require.Len(t, lines(0), 2)
+	require.Regexp(t, "setAcl\tznode=/none\t.*result=failure$", lines(0)[0])
+	require.Regexp(t, "create\tznode=/a\t.*result=success$", lines(0)[1])
 }

@@ -2,6 +2,7 @@ package quoll_test
 
 import (
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 
@@ -154,4 +155,19 @@ func TestACLs(t *testing.T) {
 		c.refuses(wire.NoAuth, 13, wire.OpGetData, plain("/far"))
 		c.does(14, wire.OpDelete, deletion("/far", -1)) // its parent's list decides
 	})
+}
+
+// An access control list that names a host lets in the clients whose address has that name.
+func TestHostScheme(t *testing.T) {
+	names, err := net.DefaultResolver.LookupAddr(t.Context(), "127.0.0.1")
+	if err != nil {
+		t.Skip("127.0.0.1 has no name on this machine")
+	}
+	c := onSockets(t)()
+	for path, name := range map[string]string{"/ours": strings.TrimSuffix(names[0], "."), "/theirs": "elsewhere.example"} {
+		r := wire.CreateRequest{Path: []byte(path), ACL: []wire.ACL{{Perms: wire.PermRead, Scheme: "host", ID: name}}}
+		c.does(1, wire.OpCreate, r.Append)
+	}
+	c.does(2, wire.OpGetData, plain("/ours"))
+	c.refuses(wire.NoAuth, 3, wire.OpGetData, plain("/theirs"))
 }

@@ -27,15 +27,22 @@ func onSockets(t *testing.T) (session func() *rawConn) {
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, s.Shutdown(context.Background())) })
 	require.NoError(t, s.AwaitServing(t.Context()))
-	return func() *rawConn {
-		nc, err := net.Dial("tcp", s.ClientAddr())
-		require.NoError(t, err)
-		t.Cleanup(func() { nc.Close() })
-		c := &rawConn{t: t, nc: nc}
-		c.greet(wire.ConnectRequest{TimeoutMs: 600_000, HasReadOnly: true})
-		require.NotZero(t, c.session)
-		return c
-	}
+	return func() *rawConn { return sessionAt(t, s) }
+}
+
+// connectTo connects to a server on the system's sockets, and says nothing.
+func connectTo(t *testing.T, s *quoll.Server) *rawConn {
+	nc, err := net.Dial("tcp", s.ClientAddr())
+	require.NoError(t, err)
+	t.Cleanup(func() { nc.Close() })
+	return &rawConn{t: t, nc: nc}
+}
+
+func sessionAt(t *testing.T, s *quoll.Server) *rawConn {
+	c := connectTo(t, s)
+	c.greet(wire.ConnectRequest{TimeoutMs: 600_000, HasReadOnly: true})
+	require.NotZero(t, c.session)
+	return c
 }
 
 // A session that is idle is one goroutine with the least stack there is, and no buffer: about 5 KB with

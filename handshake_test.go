@@ -300,3 +300,14 @@ func TestStatOfMembershipInSetACL(t *testing.T) {
 }
 
 func withSuper(c *quoll.Config) { c.SuperDigest = tree.GenerateDigest("", "super:test") }
+
+// While there is a leader, a client waits for its session as long as its time-out.
+func TestHandshakeWaitsForSlowDisks(t *testing.T) {
+	syncs := new(slowSyncs)
+	adjust := func(c *quoll.Config) { c.SyncLimit, c.FS = 300, &slowDisk{FS: c.FS, syncs: syncs, id: c.MyID} }
+	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
+		syncs.hold()
+		time.AfterFunc(4*time.Second, syncs.release)
+		e.session(e.follower()).does(1, wire.OpGetData, plain("/"))
+	})
+}

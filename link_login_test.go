@@ -1,8 +1,12 @@
 package quoll_test
 
 import (
+	"context"
+	"net"
 	"os"
 	"path/filepath"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,6 +15,7 @@ import (
 
 	"quoll"
 	"quoll/sasl"
+	"quoll/transport"
 	"quoll/transport/wire"
 )
 
@@ -86,4 +91,37 @@ func TestLinkLoginFaults(t *testing.T) {
 		require.ErrorContains(t, err, "java.security.auth.login.config: "+cfg.Login.File)
 		require.ErrorContains(t, err, want)
 	}
+}
+
+// Each connection of a server counts once: as a login, or as a refusal.
+func TestLoginsOfServersAreCounted(t *testing.T) {
+	file := loginFile(t, linkSections)
+	var dials atomic.Int64
+	adjust := func(c *quoll.Config) {
+		c.Login.File, c.LinkLogin = file, sasl.ServerSettings{Enabled: true, LogIn: true, Required: true}
+		if c.MyID == 2 {
+			c.Network = countedDials{c.Network, &dials}
+		}
+	}
+	inEnsemble(t, 2, 0, adjust, func(e *ensemble) {
+		time.Sleep(time.Second)
+		e.stop(1)
+		require.EqualValues(t, dials.Swap(0), e.numbers(0)["quoll_server_logins_total"])
+		file = loginFile(t, strings.ReplaceAll(linkSections, "linksecret", "guessed"))
+		e.start(1)
+		time.Sleep(3 * time.Second)
+		synctest.Wait()
+		require.NotZero(t, dials.Load())
+		require.EqualValues(t, dials.Load(), e.numbers(0)["quoll_server_logins_refused_total"])
+	})
+}
+
+type countedDials struct {
+	transport.Network
+	n *atomic.Int64
+}
+
+func (d countedDials) Dial(ctx context.Context, address string) (net.Conn, error) {
+	d.n.Add(1)
+	return d.Network.Dial(ctx, address)
 }

@@ -106,3 +106,21 @@ func TestLocalSessionWithoutEphemerals(t *testing.T) {
 		e.await("only the one of a moment before is local", func() bool { return e.status(0).LocalSessions == 1 })
 	})
 }
+
+// A client hears that its local session is over only when the txn is committed that keeps its first server from opening it.
+func TestLocalSessionEndsDurably(t *testing.T) {
+	syncs := new(slowSyncs)
+	adjust := func(c *quoll.Config) {
+		localSessions(true)(c)
+		c.SyncLimit, c.FS = 300, &slowDisk{FS: c.FS, syncs: syncs, id: c.MyID}
+	}
+	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
+		time.Sleep(5 * time.Second)
+		c := e.local(e.follower())
+		begin := time.Now()
+		syncs.hold()
+		time.AfterFunc(time.Second, syncs.release)
+		require.Zero(t, e.resume(e.leader(), c).session)
+		require.GreaterOrEqual(t, time.Since(begin), time.Second)
+	})
+}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -307,4 +308,31 @@ func liveHeap() int {
 	runtime.GC()
 	runtime.ReadMemStats(&m)
 	return int(m.HeapAlloc)
+}
+
+// A server whose disk stands still takes only so many writes, however many clients bring them, and goes on answering reads.
+func TestOpenWritesAreBounded(t *testing.T) {
+	syncs := new(slowSyncs)
+	adjust := func(c *quoll.Config) {
+		c.SyncLimit, c.MaxClientCnxns, c.FS = 300, -1, &slowDisk{FS: c.FS, syncs: syncs, id: c.MyID}
+	}
+	inEnsemble(t, 1, 0, adjust, func(e *ensemble) {
+		const size = 1_000_000
+		clients := make([]*rawConn, quoll.RequestBytes/size+10)
+		for i := range clients {
+			clients[i] = e.session(0)
+		}
+		write := request(1000, wire.OpSetData, setData("/none", strings.Repeat("x", size), -1))
+		syncs.hold()
+		time.AfterFunc(time.Second, syncs.release)
+		for _, c := range clients[1:] {
+			c.say(write)
+			synctest.Wait()
+		}
+		clients[0].does(1, wire.OpGetData, plain("/"))
+		require.InDelta(t, quoll.RequestBytes, e.servers[0].RequestBytes(), 2*size)
+		for _, c := range clients[1:] {
+			require.Equal(t, wire.NoNode, c.reply().Code)
+		}
+	})
 }

@@ -116,3 +116,14 @@ func TestSlowRequestsInTheLog(t *testing.T) {
 		require.NotContains(t, log.String(), "secret")
 	})
 }
+
+// A slow read has a line, too, and that of a multi names its first znode.
+func TestSlowReadsAndMultis(t *testing.T) {
+	s, log := startSecure(t, quoll.Config{ClientAddress: "127.0.0.1:0", RequestWarning: time.Nanosecond})
+	c := sessionAt(t, s)
+	c.does(1, wire.OpMulti, multi(wire.MultiOp{Op: wire.OpCreate, Path: []byte("/first"), ACL: wire.OpenACL}))
+	c.does(2, wire.OpGetData, plain("/zookeeper"))
+	require.NoError(t, s.Shutdown(t.Context()))
+	require.Regexp(t, "slow request.*operation=multi.*path=/first", log.String())
+	require.Regexp(t, "slow request.*operation=getData.*path=/zookeeper", log.String())
+}

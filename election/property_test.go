@@ -429,3 +429,10 @@ func (w *world) checkConverged(core []zab.ServerID) {
 		require.Equal(w.t, w.zab[leader].own.Epoch, n.Vote().Epoch, what)
 	}
 }
+
+// A host that starts an election for a server outside its ensemble has a bug.
+func TestStrangerHasNoElection(t *testing.T) {
+	ensemble, err := zab.NewEnsemble(zab.EnsembleConfig{Voters: []zab.ServerID{1}})
+	require.NoError(t, err)
+	require.PanicsWithValue(t, "election: server 2 is not in the ensemble", func() { election.New(election.Config{ID: 2, Ensemble: ensemble}) })
+}

@@ -289,7 +289,7 @@ func TestSnapshotDirectoryExchanged(t *testing.T) {
 		d.opts.SnapDir = "/data/new"
 		if old {
 			if !released {
-				refuses(t, d, log.ErrSnapshotsGone, "they were in /data/snap")
+				refuses(t, d, log.ErrSnapshotsGone, "from /data/new:", "they were in /data/snap")
 			}
 			d.opts.SnapDir = "/data/snap"
 			require.NoError(t, d.open())

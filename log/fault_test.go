@@ -2,9 +2,12 @@ package log_test
 
 import (
 	"errors"
+	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
 
 	"quoll/log"
 	"quoll/log/vfs"
@@ -220,4 +223,38 @@ func TestSyncEvent(t *testing.T) {
 	require.Len(t, events, 1)
 	require.Equal(t, 100, events[0].Records)
 	require.Zero(t, events[0].Bytes%vfs.SectorSize)
+}
+
+// Segments are written in whole sectors: a disk would have to read the rest, and a power failure could spoil it.
+func TestWritesAreWholeSectors(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		d := newDriver(t, options(), func(op vfs.Op) vfs.Effect {
+			if op.Kind == vfs.OpWrite && strings.HasPrefix(op.Name, "/data/log/log.") {
+				require.Zero(t, (op.Offset|int64(op.Len))%512, "%+v", op)
+			}
+			return vfs.Effect{}
+		})
+		require.NoError(t, d.open())
+		for range 10 {
+			require.NoError(t, randomStep(t, d))
+		}
+		require.NoError(t, d.close())
+	})
+}
+
+// When the directory of the log cannot be read, the error names it. No tool takes it for an empty one.
+func TestUnreadableDirectory(t *testing.T) {
+	broken := false
+	d := newDriver(t, options(), func(op vfs.Op) vfs.Effect {
+		if broken && op.Name == "/data/log" {
+			return vfs.Effect{Err: syscall.EIO}
+		}
+		return vfs.Effect{}
+	})
+	require.NoError(t, d.open())
+	broken = true
+	_, err := d.log.Free()
+	require.ErrorContains(t, err, "free space of /data/log")
+	_, err = log.Freeze(d.opts)
+	require.ErrorIs(t, err, syscall.EIO)
 }

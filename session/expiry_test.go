@@ -282,3 +282,22 @@ func BenchmarkTouch(b *testing.B) {
 		e.Advance(now, math.MaxInt, func(zab.SessionID) {})
 	}
 }
+
+// Sessions that only ping move from bucket to bucket for ever. That needs no new memory.
+func TestLivingSessionsAllocateNothing(t *testing.T) {
+	const sessions, timeout = 1000, 10
+	e, now := session.NewExpiry(1), int64(0)
+	for id := range zab.SessionID(sessions) {
+		e.Add(id+1, timeout, now)
+	}
+	live := func() {
+		for range 3 * timeout {
+			now++
+			for id := range zab.SessionID(sessions) {
+				e.Touch(id+1, now)
+			}
+			e.Advance(now, sessions, nil)
+		}
+	}
+	require.Zero(t, testing.AllocsPerRun(10, live))
+}

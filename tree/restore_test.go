@@ -40,10 +40,11 @@ func TestRestoreRefusesImpossibleTrees(t *testing.T) {
 		"no znode has": func(tr *Tree) {
 			tr.acls.intern(wire.AppendACLs(nil, []wire.ACL{{Perms: 1, Scheme: "ip", ID: "::1"}}))
 		},
-		"digest":     func(tr *Tree) { tr.sum++ },
-		"above":      nil, // see below
-		"start with": nil,
-		"counts":     nil,
+		"digest":      func(tr *Tree) { tr.sum++ },
+		"above":       nil, // see below
+		"start with":  nil,
+		"a length of": nil,
+		"counts":      nil,
 	} {
 		tr := New(Options{})
 		if spoil != nil {
@@ -57,6 +58,8 @@ func TestRestoreRefusesImpossibleTrees(t *testing.T) {
 		case "above": // the first child of the root claims to hang two levels up
 			first := bytes.Index(b, []byte("\x09zookeeper"))
 			b[first-1] = 2
+		case "a length of":
+			b = bytes.Replace(b, []byte("\x09zookeeper"), []byte("\xff\xff\xff\xff\x7f"), 1)
 		case "start with":
 			b[0]++
 		case "counts":

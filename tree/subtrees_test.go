@@ -68,3 +68,17 @@ func TestSubtrees(t *testing.T) {
 		}
 	})
 }
+
+// Of subtrees of one size the first names are shown, so that servers and scrapes agree.
+func TestSubtreesOfOneSize(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		s := newServer(tree.Options{})
+		for _, name := range rapid.Permutation(strings.Split("abcdefghij", "")).Draw(t, "names") {
+			require.Equal(t, wire.OK, s.do(op{op: wire.OpCreate, path: "/" + name, data: make([]byte, 1000)}))
+		}
+		view := s.Freeze()
+		defer view.Release()
+		got, _ := view.Subtrees(2)
+		require.Equal(t, []string{"a", "b"}, []string{got[0].Name, got[1].Name})
+	})
+}

@@ -194,3 +194,11 @@ func TestSequenceCounterSaturates(t *testing.T) {
 	require.Equal(t, wire.OK, code)
 	require.NoError(t, tr.Verify())
 }
+
+// A refusal without a reason would be a success for the client, and one with an old zxid would be out of order.
+func TestRefusalNeedsAReasonAndANewZxid(t *testing.T) {
+	p := NewPending(New(Options{}))
+	p.Refuse(&zab.Request{}, 2, 0, wire.SessionMoved, nil)
+	require.Panics(t, func() { p.Refuse(&zab.Request{}, 2, 0, wire.SessionMoved, nil) })
+	require.Panics(t, func() { p.Refuse(&zab.Request{}, 3, 0, wire.OK, nil) })
+}

@@ -1,6 +1,7 @@
 package zab
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -238,4 +239,27 @@ func TestEveryKindIsAccountedFor(t *testing.T) {
 	}
 	require.Equal(t, "Kind(99)", Kind(99).String())
 	require.Equal(t, "RecordKind(99)", RecordKind(99).String())
+}
+
+// The membership that goes with a snapshot is the last one at or before it.
+func TestMembershipAt(t *testing.T) {
+	ms := memberships{{Since: 2}, {Since: 4}, {Since: 5}}
+	for z, since := range []Zxid{2, 2, 2, 2, 4, 5, 5} {
+		require.Equal(t, since, ms.at(Zxid(z)).Since, "at %d", z)
+	}
+}
+
+// A host keeps the tree of a snapshot exactly as long as the record that installs it is on its way to the disk.
+func TestMarksKnowOfAnInstallation(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		installs := rapid.SliceOf(rapid.SampledFrom([]Zxid{0, 7})).Draw(t, "installs")
+		var ms marks
+		for i, z := range installs {
+			ms.push(mark{kind: RecordCurrentEpoch, first: uint64(i + 1), seq: uint64(i + 1), install: z})
+		}
+		for i := range len(installs) + 1 {
+			require.Equal(t, slices.Contains(installs[i:], 7), ms.installs())
+			ms.pop(uint64(i + 1))
+		}
+	})
 }

@@ -1,0 +1,87 @@
+package zab_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/zab"
+)
+
+// named reads memberships whose text is one byte: the name of the ensemble.
+type named struct{ ensemble *zab.Ensemble }
+
+func (named) InTxn([]byte) *zab.Membership { return nil }
+
+func (n named) Decode(text []byte) *zab.Membership {
+	return &zab.Membership{Ensemble: n.ensemble, Since: z(1, 1), Name: uint64(text[0]), Text: text}
+}
+
+// memberOf returns one of three servers, with a history of the ensemble of that name, or without a history if the name is 0.
+func memberOf(t *testing.T, id zab.ServerID, name byte) *zab.Peer {
+	ensemble, err := zab.NewEnsemble(zab.EnsembleConfig{Voters: []zab.ServerID{1, 2, 3}})
+	require.NoError(t, err)
+	state := zab.State{History: zab.NewHistory(0)}
+	if name != 0 {
+		state = stateOf(1, 1)
+		state.Membership = []byte{name}
+	}
+	return zab.New(zab.Config{ID: id, Ensemble: ensemble, Memberships: named{ensemble}, InitTicks: 10, SyncTicks: 4, PingTicks: 2}, state)
+}
+
+// greet connects such a server to server 1, which leads, on the link with its number.
+func greet(t *testing.T, leader *zab.Peer, id zab.ServerID, name byte, out *zab.Actions) {
+	learner, said := memberOf(t, id, name), new(zab.Actions)
+	learner.Follow(1, said)
+	learner.LinkUp(1, 1, true, said)
+	require.Len(t, said.AfterSync, 1)
+	leader.LinkUp(zab.LinkID(id), id, false, out)
+	leader.Receive(zab.LinkID(id), said.AfterSync[0].Msg, out)
+}
+
+// A server that belongs to an ensemble does not help to found another one.
+func TestOnlyNewServersFound(t *testing.T) {
+	leader, out := memberOf(t, 1, 0), new(zab.Actions)
+	leader.Lead(out)
+	greet(t, leader, 2, 7, out)
+	require.Zero(t, leader.Epoch())
+	greet(t, leader, 3, 0, out)
+	require.NotZero(t, leader.Epoch())
+}
+
+// A quorum without a history starts none before each server that has connected has said what it has.
+func TestFounderHearsAllFirst(t *testing.T) {
+	for last, role := range map[zab.Zxid]zab.Role{0: zab.Leading, z(1, 1): zab.Looking} {
+		leader, out := memberOf(t, 1, 0), new(zab.Actions)
+		leader.Lead(out)
+		greet(t, leader, 2, 0, out)
+		greet(t, leader, 3, 0, out)
+		leader.Durable(1, out)
+		leader.Receive(2, &zab.Message{Kind: zab.AckEpoch}, out)
+		require.Equal(t, zab.Discovery, leader.Phase())
+		leader.Receive(3, &zab.Message{Kind: zab.AckEpoch, Epoch: last.Epoch(), Zxid: last}, out)
+		require.Equal(t, role, leader.Role())
+		require.NotEqual(t, zab.Discovery, leader.Phase())
+	}
+}
+
+// A server of another ensemble puts its data aside when it is invited. So only a leader whose epoch is established invites it.
+func TestOtherEnsembleIsInvitedLast(t *testing.T) {
+	leader, out := memberOf(t, 1, 7), new(zab.Actions)
+	invited := func(link zab.LinkID) bool {
+		return slices.ContainsFunc(slices.Concat(out.Send, out.AfterSync), func(e zab.Envelope) bool { return e.Link == link })
+	}
+	leader.Lead(out)
+	greet(t, leader, 2, 8, out)
+	require.Zero(t, leader.Epoch())
+	greet(t, leader, 3, 7, out)
+	leader.Durable(1, out)
+	leader.Receive(3, &zab.Message{Kind: zab.AckEpoch, Epoch: 1, Zxid: z(1, 1)}, out)
+	leader.Durable(2, out)
+	require.True(t, invited(3))
+	require.False(t, invited(2))
+	leader.Receive(3, &zab.Message{Kind: zab.Ack, Zxid: z(2, 0)}, out)
+	require.True(t, leader.Serving())
+	require.True(t, invited(2))
+}
