@@ -209,6 +209,7 @@ func (k *socket) writeTLS(b []byte, r progressListener) error {
 // endTLS sends the end of the TLS connection, for clients that read up to it. No other goroutine may write.
 func (k *socket) endTLS() {
 	if k.tls != nil && k.tls.CloseWrite() == nil {
+		k.SetWriteDeadline(time.Time{}) // CloseWrite has made it pass, and the record is not in the socket yet
 		_, _ = k.tryWriteTLS(nil)
 	}
 }

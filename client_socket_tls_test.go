@@ -2,25 +2,29 @@ package quoll
 
 import (
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"sync"
 	"testing"
+	"time"
+
+	"quoll/secure"
 
 	"github.com/stretchr/testify/require"
 )
 
-// An answer that could not be written is an error with TLS, too. Later answers must not follow a hole.
-func TestFailedWriteWithTLS(t *testing.T) {
+// withTLS returns the server's side of a connection after its handshake.
+func withTLS(t *testing.T) *clientConn {
 	keys := httptest.NewTLSServer(nil)
 	defer keys.Close()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer l.Close()
 	var client sync.WaitGroup
-	defer client.Wait()
+	t.Cleanup(client.Wait)
 	client.Go(func() {
 		if c, failed := tls.Dial("tcp", l.Addr().String(), keys.Client().Transport.(*http.Transport).TLSClientConfig); failed == nil {
 			_, _ = io.Copy(io.Discard, c)
@@ -29,10 +33,32 @@ func TestFailedWriteWithTLS(t *testing.T) {
 	})
 	nc, err := l.Accept()
 	require.NoError(t, err)
-	defer nc.Close()
+	t.Cleanup(func() { nc.Close() })
 	c := new(Server).newConn(nc)
 	require.NoError(t, c.sock.startTLS(keys.TLS, nil))
+	return c
+}
+
+// An answer that could not be written is an error with TLS, too. Later answers must not follow a hole.
+func TestFailedWriteWithTLS(t *testing.T) {
+	c := withTLS(t)
 	require.NoError(t, c.sock.write([]byte("first"), c))
-	require.NoError(t, nc.(*net.TCPConn).CloseWrite())
+	require.NoError(t, c.sock.Conn.(*net.TCPConn).CloseWrite())
 	require.Error(t, c.sock.write([]byte("second"), c))
+}
+
+// A client that reads up to the end of TLS, as openssl does, gets that end. Then it hangs up.
+func TestEndOfTLS(t *testing.T) {
+	c := withTLS(t)
+	c.sock.endTLS()
+	require.NoError(t, c.sock.SetReadDeadline(time.Now().Add(time.Minute)))
+	_, err := io.ReadAll(c.sock.Conn)
+	require.NoError(t, err)
+}
+
+// An error that is about no key of zoo.cfg hides no other one.
+func TestAllFaultsOfTLSAreTold(t *testing.T) {
+	err := tlsFaults(errors.Join(&secure.Error{Key: "ssl.protocol", Text: "is unknown"}, io.EOF))
+	require.ErrorIs(t, err, io.EOF)
+	require.ErrorContains(t, err, "is unknown")
 }
