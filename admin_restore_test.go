@@ -403,6 +403,7 @@ func TestAdminRestoreInterrupted(t *testing.T) {
 	}
 	for _, victim := range []string{"leader", "asked"} {
 		inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
+			e.settle()
 			asked, leader := e.follower(), e.leader()
 			other := 3 - asked - leader
 			c := e.dial(client.Options{}, other)
@@ -439,4 +440,13 @@ func TestAdminRestoreInterrupted(t *testing.T) {
 			require.True(t, slices.Equal(content(restored(t, file)), content(restored(t, e.snapshot(asked)))))
 		})
 	}
+}
+
+// A restore leaves no session behind.
+func TestAdminRestoreClosesItsSession(t *testing.T) {
+	inEnsemble(t, 1, 0, withRestore, func(e *ensemble) {
+		e.session(0).does(1, wire.OpCloseSession, nil)
+		e.mustRestore(0, e.snapshot(0))
+		require.Zero(t, e.status(0).Sessions)
+	})
 }

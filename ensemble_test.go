@@ -107,6 +107,15 @@ func (e *ensemble) awaitServing() {
 	}
 }
 
+// settle waits until all servers count. One that has come with an empty disk after the others connects to the leader again, at the first tick
+// after it is synced. That costs a client the handshake that it has begun.
+func (e *ensemble) settle() {
+	e.t.Helper()
+	e.awaitServing()
+	time.Sleep(time.Second) // of the bubble
+	e.converge()
+}
+
 func (e *ensemble) status(i int) admin.Status { return e.servers[i].Status() }
 
 // leader returns the index of the server that leads and serves.

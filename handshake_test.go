@@ -306,6 +306,7 @@ func TestHandshakeWaitsForSlowDisks(t *testing.T) {
 	syncs := new(slowSyncs)
 	adjust := func(c *quoll.Config) { c.SyncLimit, c.FS = 300, &slowDisk{FS: c.FS, syncs: syncs, id: c.MyID} }
 	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
+		e.settle()
 		syncs.hold()
 		time.AfterFunc(4*time.Second, syncs.release)
 		e.session(e.follower()).does(1, wire.OpGetData, plain("/"))

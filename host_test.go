@@ -1,6 +1,7 @@
 package quoll
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -63,4 +64,14 @@ func TestCrowdComesBehindAnswers(t *testing.T) {
 	s.wakeWriters()
 	require.Same(t, conns[0], s.outbox.next())
 	require.Nil(t, s.outbox.next())
+}
+
+// After a turn the lists of the loop keep no connection alive.
+func TestWritersTakeTheConnections(t *testing.T) {
+	s := new(Server)
+	s.outbox.init(1)
+	s.clients.addAnswered(new(clientConn))
+	s.clients.addNotified(new(clientConn))
+	s.wakeWriters()
+	require.Equal(t, []*clientConn{nil, nil}, slices.Concat(s.clients.answered[:1], s.clients.notified[:1]))
 }

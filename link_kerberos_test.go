@@ -332,3 +332,20 @@ func TestKerberosAndTheListOfServers(t *testing.T) {
 		r.says(e, "refused a connection", why)
 	})
 }
+
+// All servers may share one principal without a host. The log says when a new keytab cannot be used, and only then.
+func TestServersShareAPrincipal(t *testing.T) {
+	r := newRealm(t)
+	r.key(1, "zkquorum")
+	adjust := func(c *quoll.Config) {
+		r.adjust(c)
+		c.Login.File = loginFile(t, r.section("QuorumServer", 1, "zkquorum")+r.section("QuorumLearner", 1, "zkquorum"))
+		c.LinkLogin.ServicePrincipal = "zkquorum"
+	}
+	inEnsemble(t, 2, 0, adjust, func(e *ensemble) {
+		time.Sleep(time.Minute)
+		require.NotContains(t, r.log.all(), "a new keytab")
+		require.NoError(t, os.WriteFile(r.path("1.keytab"), []byte("half"), 0o600))
+		r.says(e, "a new keytab cannot be used")
+	})
+}

@@ -103,6 +103,7 @@ func TestLocalSessionWithoutEphemerals(t *testing.T) {
 			wire.MultiOp{Op: wire.OpCreate, Path: []byte("/e"), ACL: wire.OpenACL, Flags: wire.Ephemeral},
 		))
 		c.does(3, wire.OpCreate, create("/p", "", wire.Persistent))
+		c.does(4, wire.OpMulti, multi(wire.MultiOp{Op: wire.OpCreate, Path: []byte("/q"), ACL: wire.OpenACL}))
 		e.await("only the one of a moment before is local", func() bool { return e.status(0).LocalSessions == 1 })
 	})
 }

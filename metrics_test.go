@@ -269,3 +269,28 @@ func TestMetricsWithTLS(t *testing.T) {
 	_, err = getTLS(s, k.client(t, bare).Client("127.0.0.1"))
 	require.Error(t, err, "without a certificate")
 }
+
+// Connections and elections count once each.
+func TestEventsAreCountedOnce(t *testing.T) {
+	inEnsemble(t, 3, 0, nil, func(e *ensemble) {
+		e.settle()
+		i := e.follower()
+		counts := func(do func(), want numbers) {
+			time.Sleep(time.Second)
+			before := e.numbers(i)
+			do()
+			time.Sleep(5 * time.Second)
+			after, got := e.numbers(i), numbers{}
+			for name := range want {
+				require.Contains(t, after, name)
+				got[name] = after[name] - before[name]
+			}
+			require.Equal(t, want, got)
+		}
+		counts(func() { e.session(i).does(1, wire.OpCloseSession, nil) }, numbers{"connection_request_count": 1, "connection_drop_count": 1, "looking_count": 0})
+		leader := e.leader()
+		e.stop(3 - i - leader)
+		counts(func() { e.stop(leader) }, numbers{"looking_count": 1, "election_time_count": 0})
+		counts(func() { e.start(leader) }, numbers{"looking_count": 0, "election_time_count": 1})
+	})
+}

@@ -70,3 +70,12 @@ func TestConfigInMultiRead(t *testing.T) {
 		}
 	})
 }
+
+// A read that is cut off is answered as that, whatever its path.
+func TestCutReadWithAStrangePath(t *testing.T) {
+	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
+		for _, op := range []wire.Op{wire.OpExists, wire.OpGetData, wire.OpGetChildren} {
+			e.session(0).refuses(wire.MarshallingError, 1, op, onPath("/a\x00"))
+		}
+	})
+}

@@ -2,6 +2,7 @@ package election_test
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"testing"
 
@@ -435,4 +436,37 @@ func TestStrangerHasNoElection(t *testing.T) {
 	ensemble, err := zab.NewEnsemble(zab.EnsembleConfig{Voters: []zab.ServerID{1}})
 	require.NoError(t, err)
 	require.PanicsWithValue(t, "election: server 2 is not in the ensemble", func() { election.New(election.Config{ID: 2, Ensemble: ensemble}) })
+}
+
+// looking returns server 1 of three, which looks for a leader and has told server 2.
+func looking(t *testing.T, identity election.Identity) (*election.Election, election.Notification) {
+	var err error
+	identity.Ensemble, err = zab.NewEnsemble(zab.EnsembleConfig{Voters: []zab.ServerID{1, 2, 3}})
+	require.NoError(t, err)
+	e, out := election.New(election.Config{ID: 1, Ensemble: identity.Ensemble, AcceptNonMembers: true}), new(election.Out)
+	e.SetIdentity(identity)
+	e.Start(election.Vote{Leader: 1}, out)
+	e.Connected(2, out)
+	return e, out.Send[len(out.Send)-1].N
+}
+
+// Others count a vote by what its server says of itself.
+func TestNotificationTellsTheIdentity(t *testing.T) {
+	for _, identity := range []election.Identity{{}, {MaybeWiped: true}, {HistoryName: 7}, {Name: 7, HistoryName: 7}} {
+		_, n := looking(t, identity)
+		require.Equal(t, election.Notification{
+			State: election.Looking, Vote: election.Vote{Leader: 1}, Round: 1,
+			Ensemble: identity.HistoryName, Founding: identity.Name == 0, MaybeWiped: identity.MaybeWiped,
+		}, n)
+	}
+}
+
+// A notification that no server can have made changes nothing. After the last round there would be no next one.
+func TestImpossibleNotifications(t *testing.T) {
+	for _, n := range []election.Notification{{Round: 1}, {State: 200, Round: 1}, {State: election.Looking, Round: math.MaxUint64}} {
+		e, _ := looking(t, election.Identity{})
+		untouched, _ := looking(t, election.Identity{})
+		e.Receive(2, n, new(election.Out))
+		require.Equal(t, untouched, e)
+	}
 }

@@ -258,3 +258,34 @@ func TestUnreadableDirectory(t *testing.T) {
 	_, err = log.Freeze(d.opts)
 	require.ErrorIs(t, err, syscall.EIO)
 }
+
+// Whichever step of the disk fails, the caller hears of it, and with the disk's own error: a full disk is no damaged snapshot.
+func TestErrorsOfTheDiskAreReturned(t *testing.T) {
+	for name, do := range map[string]func(d *driver) error{
+		"mark":     func(d *driver) error { return log.Mark(d.opts.FS, d.opts.Dir, log.SilentName) },
+		"replace":  func(d *driver) error { return log.ReplaceFile(d.opts.FS, d.opts.Dir, "note", []byte("text")) },
+		"receive":  func(d *driver) error { return d.receive(zx(2, 100)) },
+		"snapshot": func(d *driver) error { return d.snapshot(zx(1, 1)) },
+	} {
+		for step, left := 1, 0; left <= 0; step++ {
+			var failed vfs.Op
+			d := newDriver(t, options(), func(op vfs.Op) (e vfs.Effect) {
+				if op.Kind.Mutates() && op.Kind != vfs.OpRemove { // what cannot be removed only lies about
+					if left--; left == 0 {
+						failed, e.Err = op, syscall.EIO
+					}
+				}
+				return e
+			})
+			require.NoError(t, d.open())
+			require.NoError(t, d.write(accepted(1), current(1), txn(zx(1, 1))))
+			left = step
+			if err := do(d); left > 0 {
+				require.NoError(t, err, name)
+			} else {
+				require.ErrorIs(t, err, syscall.EIO, "%s: %+v", name, failed)
+				require.NotErrorIs(t, err, log.ErrBadSnapshot, "%s: %+v", name, failed)
+			}
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"runtime"
 	"syscall"
 	"testing"
 
@@ -12,6 +13,7 @@ import (
 
 	"quoll/log"
 	"quoll/log/vfs"
+	"quoll/zab"
 )
 
 func TestLockedDirectory(t *testing.T) {
@@ -187,4 +189,26 @@ func TestParentThatCannotBeSynced(t *testing.T) {
 		broken := d.after(d.disk, vfs.FailAt(1, syscall.EIO))
 		require.ErrorIs(t, broken.open(), syscall.EIO, "a disk that fails is none that cannot")
 	}
+}
+
+// A start copies the txns behind the snapshot once.
+func TestOpenNeedsLittleMoreMemoryThanTheTail(t *testing.T) {
+	const n, size = 2000, 8000
+	opts := options()
+	opts.FS, opts.SegmentBytes = vfs.NewMem(), 2*n*size
+	l, _, err := log.Open(opts)
+	require.NoError(t, err)
+	records := []zab.Record{accepted(1), current(1)}
+	for i := range uint64(n) {
+		records = append(records, zab.Record{Kind: zab.RecordTxn, Zxid: zx(1, i+1), Data: make([]byte, size)})
+	}
+	require.NoError(t, errors.Join(l.Append(records), l.Sync(), l.Close()))
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	l, r, err := log.Open(opts)
+	runtime.ReadMemStats(&after)
+	require.NoError(t, err)
+	require.NoError(t, l.Close())
+	require.Len(t, r.State.Tail, n)
+	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(2*n*size))
 }

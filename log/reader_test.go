@@ -140,3 +140,13 @@ func TestReadBesideEverything(t *testing.T) {
 	require.NoError(t, <-done)
 	require.NoError(t, <-done)
 }
+
+// Both ends of a range must be txns of the history. One between two epochs is no damage.
+func TestReadFromNowhere(t *testing.T) {
+	d := newDriver(t, options(), nil)
+	require.NoError(t, d.open())
+	require.NoError(t, d.write(accepted(1), current(1), txn(zx(1, 1)), accepted(2), current(2), txn(zx(2, 1))))
+	for _, r := range [][2]zab.Zxid{{zx(1, 2), zx(2, 1)}, {zx(1, 1), zx(1, 2)}, {zx(2, 1), zx(1, 1)}} {
+		require.ErrorIs(t, d.log.Read(r[0], r[1], func([]zab.Txn) error { return nil }), log.ErrNotInLog, r)
+	}
+}

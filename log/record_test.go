@@ -147,3 +147,14 @@ type quietFile struct{ vfs.File }
 
 func (quietFile) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil }
 func (quietFile) Sync() error                            { return nil }
+
+// The history in the header of a segment is refused wherever it is cut.
+func TestCutBranch(t *testing.T) {
+	br := branch{history: zab.NewHistory(0)}
+	require.True(t, br.history.Append(zab.MakeZxid(1, 1)))
+	b := appendBranch(nil, &br)
+	for n := range len(b) + 1 {
+		_, ok := decodeBranch(b[:n:n], new(branch))
+		require.Equal(t, n == len(b), ok, n)
+	}
+}

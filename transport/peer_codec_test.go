@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -621,4 +622,32 @@ func TestMessageIsEncodedOnce(t *testing.T) {
 	require.NotEqual(t, first, string(s.encode(&zab.Message{Kind: zab.Diff, Zxid: 2}, old)))
 	require.NotEqual(t, first, string(s.encode(m, old)), "another message came in between")
 	require.Equal(t, second, string(s.encode(m, current)), "but not in this version")
+}
+
+// A number that does not fit its field is refused, and not cut.
+func TestNumbersOutOfRange(t *testing.T) {
+	var edges []int64 // where msgpack may change the form
+	for bit := range 64 {
+		edges = append(edges, 1<<bit, 1<<bit-1, -1<<bit, -1<<bit-1)
+	}
+	for _, n := range edges {
+		e, d := newEncoder(), newDecoder()
+		e.int(n)
+		d.start(e.out.buf)
+		same := int64(d.int32()) == n
+		require.Equal(t, int64(int32(n)) == n, same)
+		require.Equal(t, same, d.end() == nil, n)
+	}
+}
+
+// A message that waits without its frame counts for at least its data, and for no more than the frame would.
+func TestSizeOfAPostponedMessage(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		const n = 2000
+		data := make([]byte, rapid.IntRange(0, 300).Draw(t, "bytes"))
+		m := &zab.Message{Kind: zab.Proposal, Txns: slices.Repeat([]zab.Txn{{Zxid: 1, Data: data}}, n)}
+		size := (&link{queued: backlogBytes}).postpones(m)
+		require.Greater(t, size, n*len(data))
+		require.LessOrEqual(t, size, len(Frame(m)))
+	})
 }

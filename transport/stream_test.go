@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"math/rand/v2"
 	"net"
 	"testing"
@@ -341,4 +342,22 @@ func describe(env zab.Envelope, log []zab.Txn) []string {
 		}
 	}
 	return list
+}
+
+// hasty is a storage that takes a snapshot without its last byte.
+type hasty struct{ transport.Storage }
+
+func (h hasty) ReceiveSnapshot(z zab.Zxid, size int64, r io.Reader) error {
+	return h.Storage.ReceiveSnapshot(z, size-1, io.LimitReader(r, size-1))
+}
+
+// A snapshot counts only if storage has read all of it.
+func TestSnapshotThatIsNotReadToItsEnd(t *testing.T) {
+	pair(t, func(o *transport.LinksOptions) { o.Storage = hasty{o.Storage} }, func(t *testing.T, _ *memnet.Network, leader, learner *node) {
+		leader.storage.snapshots[7] = make([]byte, 100)
+		leader.Send(zab.Envelope{Link: 1, Msg: &zab.Message{Kind: zab.Snap, Zxid: 7}})
+		synctest.Wait()
+		require.Empty(t, learner.received(1))
+		require.ErrorContains(t, learner.down(1), "1 bytes more than storage read")
+	})
 }

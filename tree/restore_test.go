@@ -40,11 +40,12 @@ func TestRestoreRefusesImpossibleTrees(t *testing.T) {
 		"no znode has": func(tr *Tree) {
 			tr.acls.intern(wire.AppendACLs(nil, []wire.ACL{{Perms: 1, Scheme: "ip", ID: "::1"}}))
 		},
-		"digest":      func(tr *Tree) { tr.sum++ },
-		"above":       nil, // see below
-		"start with":  nil,
-		"a length of": nil,
-		"counts":      nil,
+		"digest":                      func(tr *Tree) { tr.sum++ },
+		"above":                       nil, // see below
+		"start with":                  nil,
+		"a length of":                 nil,
+		"unknown access control list": nil,
+		"counts":                      nil,
 	} {
 		tr := New(Options{})
 		if spoil != nil {
@@ -60,6 +61,8 @@ func TestRestoreRefusesImpossibleTrees(t *testing.T) {
 			b[first-1] = 2
 		case "a length of":
 			b = bytes.Replace(b, []byte("\x09zookeeper"), []byte("\xff\xff\xff\xff\x7f"), 1)
+		case "unknown access control list":
+			b[bytes.Index(b, []byte("\x09zookeeper"))+len("\x09zookeeper")+statBytes] = 99
 		case "start with":
 			b[0]++
 		case "counts":

@@ -129,6 +129,7 @@ func TestContradictionsStopTheServer(t *testing.T) {
 		{op: wire.OpDelete, path: []byte("/")},
 		{op: wire.OpSetData, path: []byte("/a")},
 		{op: wire.OpSetACL, path: []byte("/a"), acl: open},
+		{op: wire.OpError},
 	} {
 		require.PanicsWithValue(t, panicNaming(c.path), func() {
 			defer func() {
@@ -201,4 +202,11 @@ func TestRefusalNeedsAReasonAndANewZxid(t *testing.T) {
 	p.Refuse(&zab.Request{}, 2, 0, wire.SessionMoved, nil)
 	require.Panics(t, func() { p.Refuse(&zab.Request{}, 2, 0, wire.SessionMoved, nil) })
 	require.Panics(t, func() { p.Refuse(&zab.Request{}, 3, 0, wire.OK, nil) })
+}
+
+// Tools show a time to live only for znodes that have one.
+func TestTTLOfAnOwner(t *testing.T) {
+	for owner, ms := range map[zab.SessionID]int64{0: 0, 1500: 0, ownerContainer: 0, -1<<56 | 1500: 1500} {
+		require.Equal(t, ms, TTL(owner))
+	}
 }

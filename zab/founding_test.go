@@ -25,7 +25,7 @@ func memberOf(t *testing.T, id zab.ServerID, name byte) *zab.Peer {
 	state := zab.State{History: zab.NewHistory(0)}
 	if name != 0 {
 		state = stateOf(1, 1)
-		state.Membership = []byte{name}
+		state.Membership, state.Last = []byte{name}, []byte{name}
 	}
 	return zab.New(zab.Config{ID: id, Ensemble: ensemble, Memberships: named{ensemble}, InitTicks: 10, SyncTicks: 4, PingTicks: 2}, state)
 }
@@ -84,4 +84,40 @@ func TestOtherEnsembleIsInvitedLast(t *testing.T) {
 	leader.Receive(3, &zab.Message{Kind: zab.Ack, Zxid: z(2, 0)}, out)
 	require.True(t, leader.Serving())
 	require.True(t, invited(2))
+}
+
+// A server with another txn at the same zxid does not count. If most have one, it is the leader whose data are wrong.
+func TestOtherHistoryUnderOneName(t *testing.T) {
+	leader, out := memberOf(t, 1, 7), new(zab.Actions)
+	leader.Lead(out)
+	greet(t, leader, 2, 7, out)
+	greet(t, leader, 3, 7, out)
+	leader.Durable(1, out)
+	other := &zab.Message{Kind: zab.AckEpoch, Epoch: 1, Zxid: z(1, 1), Sum: 99}
+	leader.Receive(2, other, out)
+	require.Equal(t, []zab.LinkID{2}, out.Close)
+	require.Equal(t, zab.Discovery, leader.Phase())
+	leader.Receive(3, other, out)
+	require.Equal(t, zab.OtherHistory, leader.Left())
+}
+
+// A server without weight cannot lead. So its later epoch stops no leader, as long as neither has a txn.
+func TestLaterEpochWithoutWeight(t *testing.T) {
+	ensemble, err := zab.NewEnsemble(zab.EnsembleConfig{
+		Voters: []zab.ServerID{1, 2, 3}, Groups: map[int][]zab.ServerID{1: {1, 2, 3}}, Weights: map[zab.ServerID]int{3: 0},
+	})
+	require.NoError(t, err)
+	for _, id := range []zab.ServerID{2, 3} {
+		for txns := range uint64(2) {
+			leader, out := zab.New(zab.Config{ID: 1, Ensemble: ensemble, InitTicks: 10, SyncTicks: 4, PingTicks: 2}, stateOf(txns, 0)), new(zab.Actions)
+			leader.Lead(out)
+			for _, other := range []zab.ServerID{2, 3} {
+				leader.LinkUp(zab.LinkID(other), other, false, out)
+				leader.Receive(zab.LinkID(other), &zab.Message{Kind: zab.FollowerInfo, Server: other, Epoch: 2}, out)
+			}
+			leader.Durable(1, out)
+			leader.Receive(zab.LinkID(id), &zab.Message{Kind: zab.AckEpoch, Epoch: 2}, out)
+			require.Equal(t, id == 3 && txns == 0, len(out.Close) == 0, "server %d, %d txns", id, txns)
+		}
+	}
 }

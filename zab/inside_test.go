@@ -1,6 +1,7 @@
 package zab
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -262,4 +263,54 @@ func TestMarksKnowOfAnInstallation(t *testing.T) {
 			ms.pop(uint64(i + 1))
 		}
 	})
+}
+
+// Txns in a row share one mark, whatever the load.
+func TestTxnsShareAMark(t *testing.T) {
+	var ms marks
+	for i := range uint64(100) {
+		ms.push(mark{kind: RecordTxn, first: i + 1, seq: i + 1, last: MakeZxid(1, i+1)})
+	}
+	require.Equal(t, []mark{{kind: RecordTxn, first: 1, seq: 100, last: MakeZxid(1, 100)}}, ms.queue)
+}
+
+// No input breaks an invariant, so each is broken by hand here. The server stops, and says what it has found.
+func TestBrokenInvariantsStopTheServer(t *testing.T) {
+	ensemble, err := NewEnsemble(EnsembleConfig{Voters: []ServerID{1, 2, 3}})
+	require.NoError(t, err)
+	for _, c := range []struct {
+		says  string
+		spoil func(p *Peer)
+	}{
+		{"delivered past what is committed", func(p *Peer) { p.committed-- }},
+		{"delivered past what is durable", func(p *Peer) { p.lastDurable-- }},
+		{"committed past the end", func(p *Peer) { p.committed++ }},
+		{"durable past the end", func(p *Peer) { p.lastDurable++ }},
+		{"zxid regressed", func(p *Peer) { p.checked.committed++ }},
+		{"zxid regressed", func(p *Peer) { p.checked.delivered++ }},
+		{"current epoch above", func(p *Peer) { p.currentEpoch++ }},
+		{"current epoch above", func(p *Peer) { p.durableCurrent++ }},
+		{"what it did not propose", func(p *Peer) { p.outstanding.n-- }},
+		{"what it did not propose", func(p *Peer) { p.outstanding.bytes-- }},
+		{"window does not end", func(p *Peer) { p.window.base-- }},
+		{"window lost a txn", func(p *Peer) { p.delivered, p.checked.delivered = 0, 0 }},
+		{"log purged above", func(p *Peer) { p.snapshot-- }},
+		{"role and phase disagree", func(p *Peer) { p.phase = Broadcast }},
+		{"role and phase disagree", func(p *Peer) { p.role, p.phase = Leading, Broadcast }},
+		{"role and phase disagree", func(p *Peer) { p.role, p.phase = Observing, Broadcast }},
+		{"another epoch than the one promised", func(p *Peer) { p.Follow(2, new(Actions)); p.epoch = 2 }},
+		{"committed=0x1 delivered=0x2 snapshot=0x3 lastDurable=0x4 records=5/6", func(p *Peer) {
+			p.committed, p.delivered, p.snapshot, p.lastDurable, p.durable, p.appended = 1, 2, 3, 4, 5, 6
+		}},
+	} {
+		z := MakeZxid(1, 5)
+		p := New(Config{ID: 1, Ensemble: ensemble, InitTicks: 10, SyncTicks: 4, PingTicks: 2},
+			State{AcceptedEpoch: 1, CurrentEpoch: 1, Snapshot: z, Horizon: z, History: NewHistory(z)})
+		p.check()
+		c.spoil(p)
+		func() {
+			defer func() { require.Contains(t, fmt.Sprint(recover()), c.says) }()
+			p.check()
+		}()
+	}
 }

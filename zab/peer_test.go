@@ -419,3 +419,37 @@ func TestNothingIsDeliveredAcrossABranch(t *testing.T) {
 	require.Equal(t, z(2, 4), p.LastDurable())
 	require.Empty(t, out.Deliver)
 }
+
+// A follower that has joined late may be behind for longer than SyncTicks, as long as the bytes of its stream move.
+func TestLateFollowerMayCatchUp(t *testing.T) {
+	leader, out := newPeer(t, 1, stateOf(1, 1))
+	durable := func() { leader.Durable(uint64(len(out.Persist)), out) }
+	join := func(id zab.ServerID) {
+		leader.LinkUp(zab.LinkID(id), id, false, out)
+		for _, m := range []*zab.Message{
+			{Kind: zab.FollowerInfo, Server: id, Epoch: 1}, {Kind: zab.AckEpoch, Epoch: 1, Zxid: z(1, 1)}, {Kind: zab.Ack, Zxid: z(2, 0)},
+		} {
+			leader.Receive(zab.LinkID(id), m, out)
+			durable()
+		}
+	}
+	pass := func(each func()) {
+		for range 20 {
+			leader.Receive(2, &zab.Message{Kind: zab.PingReply}, out)
+			each()
+			leader.Tick(out)
+		}
+	}
+	leader.Lead(out)
+	join(2)
+	last := leader.Propose([]byte("x"), out)
+	leader.Flush(out)
+	durable()
+	leader.Receive(2, &zab.Message{Kind: zab.Ack, Zxid: last}, out)
+	pass(func() {})
+	join(3)
+	pass(func() { leader.Progress(3) })
+	require.Empty(t, out.Close)
+	pass(func() { leader.Receive(3, &zab.Message{Kind: zab.PingReply}, out) })
+	require.Equal(t, []zab.LinkID{3}, out.Close, "to answer pings is not enough")
+}

@@ -63,7 +63,7 @@ func (h *hunt) drawAll(sources *draw.Sources) (all []draw.Mutant, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if !slices.ContainsFunc(all, func(other draw.Mutant) bool { return other.Title == m.Title }) {
+		if len(only) > 0 || !slices.ContainsFunc(all, func(other draw.Mutant) bool { return other.Title == m.Title }) {
 			all = append(all, m)
 		}
 	}
