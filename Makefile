@@ -38,6 +38,7 @@ race: ## the same under the race detector
 
 race-servers: # what has most of the goroutines, without a test of amounts that takes long with the detector
 	$(GO) test -race -skip '^TestOverload$$' . ./transport/... ./jepsen/shell
+	$(GO) test -race -run Beside ./log
 
 fuzz: ## every fuzz target for FUZZTIME
 	@for p in $$($(GO) list ./...); do for f in $$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz'); do \

@@ -109,3 +109,22 @@ func TestAuditLogOfAPipeline(t *testing.T) {
 	require.Regexp(t, "setAcl\tznode=/none\t.*result=failure$", lines(0)[0])
 	require.Regexp(t, "create\tznode=/a\t.*result=success$", lines(0)[1])
 }
+
+// A multi of one operation may fail, and so may a request that gets no txn. To close a local session is no reason for a line.
+func TestAuditLogOfFailures(t *testing.T) {
+	audited, lines := auditLog(t)
+	var log spokenLog
+	adjust := func(c *quoll.Config) {
+		audited(c)
+		c.LocalSessions, c.Logger = true, log.logger()
+	}
+	inEnsemble(t, 1, 0, adjust, func(e *ensemble) {
+		c, leaves := e.local(0), e.local(0)
+		c.refuses(wire.EphemeralOnLocalSession, 1, wire.OpCreate, create("/e", "", wire.Ephemeral))
+		c.does(2, wire.OpMulti, multi(wire.MultiOp{Op: wire.OpDelete, Path: []byte("/none")}))
+		leaves.does(1, wire.OpCloseSession, nil)
+		leaves.ends()
+		require.Empty(t, log.said())
+	})
+	require.Regexp(t, "^.*znode=/e\t.*result=failure\n.*multiOperation\tresult=failure$", strings.Join(lines(0), "\n"))
+}

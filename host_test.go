@@ -3,9 +3,11 @@ package quoll
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/metrics"
 	"quoll/zab"
 )
 
@@ -74,4 +76,20 @@ func TestWritersTakeTheConnections(t *testing.T) {
 	s.clients.addNotified(new(clientConn))
 	s.wakeWriters()
 	require.Equal(t, []*clientConn{nil, nil}, slices.Concat(s.clients.answered[:1], s.clients.notified[:1]))
+}
+
+// Each txn of a batch is timed from the write of that batch, and no txn before it.
+func TestTxnsOfABatchAreTimed(t *testing.T) {
+	s := &Server{disk: new(disk), replica: alone()}
+	s.metrics.Clock = func() time.Time { return time.Unix(1, 0) }
+	s.writeTimes.Init(&s.metrics)
+	s.countPersist([]zab.Record{{Kind: zab.RecordTxn, Zxid: 5}, {Kind: zab.RecordTxn, Zxid: 6}, {Kind: zab.RecordTxn, Zxid: 7}})
+	s.writeTimes.BeginApply(true)
+	for z := range uint64(7) {
+		s.writeTimes.Apply(&metrics.Txn{Zxid: z + 1})
+	}
+	s.writeTimes.Publish()
+	var want metrics.Histogram
+	want.Time(0, 3)
+	require.Equal(t, &want, &s.metrics.Acked)
 }

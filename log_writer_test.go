@@ -80,7 +80,8 @@ func TestFailedSyncEndsTheServer(t *testing.T) {
 // room, and nothing that was acknowledged is lost.
 func TestFullDisk(t *testing.T) {
 	var full atomic.Bool
-	wrap := func(c *quoll.Config) { c.FS = vfs.NewFault(c.FS, vfs.FullWhile(full.Load)) }
+	var said spokenLog
+	wrap := func(c *quoll.Config) { c.FS, c.Logger = vfs.NewFault(c.FS, vfs.FullWhile(full.Load)), said.logger() }
 	inEnsemble(t, 1, 0, wrap, func(e *ensemble) {
 		first, c, leaves, syncs := e.session(0), e.session(0), e.session(0), e.session(0)
 		for i := range 3 {
@@ -102,6 +103,7 @@ func TestFullDisk(t *testing.T) {
 		late := e.raw(0)
 		late.say(frame((&wire.ConnectRequest{TimeoutMs: 5000}).Append(nil)))
 		late.ends("there is no room for another session")
+		require.Len(t, said.with("disk is full: writes are refused"), 1)
 
 		full.Store(false)
 		require.Equal(t, "/waits", pathOf(t, first.reply().body))

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -74,4 +75,21 @@ func TestListThatCannotBeKept(t *testing.T) {
 		return e
 	})}
 	require.ErrorIs(t, startFails(t, cfg, func(c *quoll.Config) { c.FS = disk }, "serverlist"), syscall.EIO)
+}
+
+// The file newensemble stays until the ensemble exists: a start in between has to know it, too.
+func TestNewEnsembleIsRemembered(t *testing.T) {
+	inEnsemble(t, 2, 0, nil, func(e *ensemble) {
+		e.settle()
+		for i := range e.servers {
+			e.stop(i)
+			require.NoError(t, log.Mark(e.disks[i], "/data", "newensemble"))
+		}
+		for i, want := range []error{nil, fs.ErrNotExist} {
+			e.start(i)
+			time.Sleep(5 * time.Second)
+			_, err := e.disks[0].Stat("/data/newensemble")
+			require.ErrorIs(t, err, want)
+		}
+	})
 }

@@ -146,7 +146,9 @@ func TestOldListsUndoNothing(t *testing.T) {
 
 // What is wrong with a request is told by ZooKeeper's code, and nothing changes.
 func TestReconfigIsRefused(t *testing.T) {
+	var log spokenLog
 	adjust := func(cfg *quoll.Config) {
+		cfg.Logger = log.logger()
 		cfg.ReconfigEnabled, cfg.SuperDigest = true, "super:D/InIHSb7yEEbrWz8b9l71RjZJU="
 	}
 	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
@@ -155,6 +157,8 @@ func TestReconfigIsRefused(t *testing.T) {
 			t.Helper()
 			_, _, err := c.Reconfig(e.ctx, r)
 			require.ErrorIs(t, err, code)
+			synctest.Wait()
+			require.Len(t, log.with("and was refused"), 1, "the log says why")
 		}
 		refused(leaving("3"), wire.NoAuth)
 		require.NoError(t, c.Auth(e.ctx, "digest", []byte("super:test")))
@@ -321,7 +325,7 @@ func TestOldListFindsTheLeader(t *testing.T) {
 	}
 }
 
-// The leader's log says what a new list waits for.
+// The leader's log says what a new list waits for, and then it counts.
 func TestLogSaysWhatAListWaitsFor(t *testing.T) {
 	var log spokenLog
 	servers := 4
@@ -335,6 +339,11 @@ func TestLogSaysWhatAListWaitsFor(t *testing.T) {
 		said := log.with("waits_for")
 		require.Len(t, said, 1)
 		require.Contains(t, said[0], "restart more of them")
+		e.stop(1)
+		e.start(1)
+		e.settle()
+		text, _ := dataOf(t, e.session(0).does(1, wire.OpGetData, plain("/zookeeper/config")))
+		require.Equal(t, 3, strings.Count(text, "participant"))
 	})
 }
 

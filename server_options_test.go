@@ -1,6 +1,7 @@
 package quoll_test
 
 import (
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -18,7 +19,7 @@ func TestSettingsAreShown(t *testing.T) {
 	}
 	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
 		shown := strings.Fields(e.asks(1, "conf"))
-		for _, line := range strings.Fields(`clientPort=2181 dataDir=/data dataLogDir=/log tickTime=200 maxClientCnxns=17 minSessionTimeout=3000
+		for line := range strings.FieldsSeq(`clientPort=2181 dataDir=/data dataLogDir=/log tickTime=200 maxClientCnxns=17 minSessionTimeout=3000
 			maxSessionTimeout=60000 serverId=2 initLimit=11 syncLimit=7 electionPort=3888 quorumPort=2888 peerType=0`) {
 			require.Contains(t, shown, line)
 		}
@@ -41,5 +42,15 @@ func TestPaceOfContainers(t *testing.T) {
 			require.EqualValues(t, left, e.status(0).NodeCount-before)
 			time.Sleep(20 * time.Second)
 		}
+	})
+}
+
+// A server leaves the processors of the program that it is part of as they are, and shows no free space of a disk without a limit.
+func TestEmbeddedServer(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(3))
+	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
+		e.settle()
+		require.Equal(t, 3, runtime.GOMAXPROCS(0))
+		require.NotContains(t, e.numbers(0), "quoll_disk_free_bytes{dataDir}")
 	})
 }

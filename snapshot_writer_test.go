@@ -3,6 +3,7 @@ package quoll
 import (
 	"context"
 	"io"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -134,4 +135,22 @@ func alone() *replica.Replica {
 		panic(err)
 	}
 	return replica.New(replica.Config{ID: 1, Ensemble: ensemble}, zab.State{}, tree.New(tree.Options{}), session.NewWatches(1), nil)
+}
+
+// The distances of snapshots cover all from half of the limit to the limit, so that servers write theirs at different times.
+func TestSnapshotsAreSpread(t *testing.T) {
+	for name, share := range map[string]func(byCost, byCount snapshotDistance) float64{
+		"replay": func(d, _ snapshotDistance) float64 { return float64(d.replay) / float64(replayBudget) },
+		"txns":   func(_, d snapshotDistance) float64 { return float64(d.txns) / 1000 },
+		"bytes":  func(_, d snapshotDistance) float64 { return float64(d.bytes) / 4000 },
+	} {
+		byCost, byCount := &snapshotter{s: &Server{}}, &snapshotter{s: &Server{cfg: Config{SnapCount: 1000, SnapSizeLimit: 4000}}}
+		var all []float64
+		for range 2000 {
+			byCost.chooseDistance()
+			byCount.chooseDistance()
+			all = append(all, share(byCost.limit, byCount.limit))
+		}
+		require.InDeltaSlice(t, []float64{0.5, 1}, []float64{slices.Min(all), slices.Max(all)}, 0.01, name)
+	}
 }

@@ -213,3 +213,22 @@ func TestSessionOutlivesASlowAnswer(t *testing.T) {
 		require.GreaterOrEqual(t, e.gone(leader, "/lock").Sub(answered), timeout)
 	})
 }
+
+// A client keeps its connection through a short election, however long its server has run, and loses it in a long one.
+func TestClientsAreKeptThroughAnElection(t *testing.T) {
+	inEnsemble(t, 2, 0, usualTicks, func(e *ensemble) {
+		time.Sleep(time.Minute)
+		leader := e.leader()
+		c := e.session(e.follower())
+		e.stop(leader)
+		time.Sleep(300 * time.Millisecond)
+		e.start(leader)
+		c.does(1, wire.OpCreate, create("/a", "", 0))
+		e.settle()
+		c = e.session(e.follower())
+		e.stop(e.leader())
+		begin := time.Now()
+		c.ends()
+		require.InDelta(t, time.Second, time.Since(begin), float64(50*time.Millisecond))
+	})
+}

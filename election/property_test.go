@@ -470,3 +470,31 @@ func TestImpossibleNotifications(t *testing.T) {
 		require.Equal(t, untouched, e)
 	}
 }
+
+// A server is no peer of itself.
+func TestConnectionToItself(t *testing.T) {
+	e, _ := looking(t, election.Identity{})
+	var out election.Out
+	e.Connected(1, &out)
+	require.Empty(t, out.Send)
+}
+
+// A leader that this server could not join is tried again after FinalizeTicks, also if it is in no list here.
+func TestFailedLeaderIsTriedAgain(t *testing.T) {
+	e, _ := looking(t, election.Identity{})
+	out, vote := new(election.Out), election.Vote{Leader: 4, Epoch: 1}
+	claim := func() {
+		e.Receive(4, election.Notification{State: election.Looking, Vote: vote, Round: e.Round()}, out)
+		e.Receive(4, election.Notification{State: election.Leading, Vote: vote, Round: e.Round()}, out)
+	}
+	e.Connected(4, out)
+	claim()
+	require.Equal(t, election.Following, e.State())
+	e.Start(election.Vote{Leader: 1}, out)
+	claim()
+	for range 2 {
+		require.Equal(t, election.Looking, e.State())
+		e.Tick(out)
+	}
+	require.Equal(t, election.Following, e.State())
+}

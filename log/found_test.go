@@ -80,3 +80,11 @@ func TestFoundOnAFullDisk(t *testing.T) {
 	full = false
 	require.NoError(t, found(fault))
 }
+
+// A directory with the snapshot of another state is not founded, although it has no log.
+func TestFoundBesideAnotherSnapshot(t *testing.T) {
+	opts := options()
+	opts.FS = vfs.NewMem()
+	require.NoError(t, found(opts.FS))
+	require.ErrorIs(t, log.Found(opts, zx(1, 8), writeState(zx(1, 8)), expectState(zx(1, 8))), log.ErrHoldsData)
+}

@@ -166,3 +166,22 @@ func TestConnectionEndsWhileItsSessionIsMade(t *testing.T) {
 	require.Empty(t, c.Out)
 	require.Equal(t, 1, s.peer.Tree().SessionCount(), "it lives until it expires")
 }
+
+// A new leader counts the time-out of a session that nobody reports from the end of the leases that the last leader may have given.
+func TestNewLeaderWaitsForOldLeases(t *testing.T) {
+	s := serveAlone(t)
+	c := s.hello(1, nil)
+	s.advance()
+	cfg := barePeerConfig(1, s.peer.Zab().Ensemble(), 2)
+	cfg.GraceTicks = 200
+	s.start(cfg)
+	ticks := 0
+	for lives := true; (lives || !s.peer.Serving()) && ticks < 1000; _, lives = s.peer.Tree().Session(c.Session) {
+		ticks++
+		s.peer.Tick(&s.act)
+		s.turn()
+		s.advance()
+	}
+	require.GreaterOrEqual(t, ticks, 200+40)
+	require.Less(t, ticks, 300)
+}

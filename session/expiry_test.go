@@ -301,3 +301,14 @@ func TestLivingSessionsAllocateNothing(t *testing.T) {
 	}
 	require.Zero(t, testing.AllocsPerRun(10, live))
 }
+
+// A server that becomes the leader after years does not walk through all buckets since its start.
+func TestExpiryBeginsLate(t *testing.T) {
+	const now = 1 << 50
+	e := session.NewExpiry(1)
+	e.Add(1, 20, now)
+	e.Add(2, 10, now)
+	var expired []zab.SessionID
+	e.Advance(now+15, 10, func(id zab.SessionID) { expired = append(expired, id) })
+	require.Equal(t, []zab.SessionID{2}, expired)
+}

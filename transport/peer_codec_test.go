@@ -651,3 +651,15 @@ func TestSizeOfAPostponedMessage(t *testing.T) {
 		require.LessOrEqual(t, size, len(Frame(m)))
 	})
 }
+
+// A field of another type is refused where it stands, whatever follows it.
+func TestWrongTypes(t *testing.T) {
+	for i, read := range []func(d *decoder){
+		func(d *decoder) { d.bool() }, func(d *decoder) { d.uint(1) }, func(d *decoder) { d.int32() }, func(d *decoder) { d.bin() }, func(d *decoder) { d.array(1) },
+	} {
+		d := newDecoder()
+		d.start([]byte{0x80}) // a map
+		read(d)
+		require.ErrorIs(t, d.err, errMalformed, i)
+	}
+}

@@ -17,6 +17,7 @@ func TestSubjects(t *testing.T) {
 		"CN=a": 0, "cn=a,O=b": 0, "1.2.3=a": 0, "OID.1.2.3=a": 0, "CN=a;O=b": 0, "CN=a+UID=b": 0, "CN=": 0, `CN="a,b"`: 0, `CN=a\,b`: 0,
 		"EMAILADDRESS=a": 0, "SERIALNUMBER=1": 0, "CN = a": 0, "CN=#0c0161": 0, "CN=bob,OU=a b,1.2.840.113549.1.9.1=#16056140622e63": 0,
 		"": wire.InvalidACL, "a": wire.InvalidACL, "foo=a": wire.InvalidACL, "CN=a,": wire.InvalidACL, "E=a": wire.InvalidACL,
+		"CN=a;foo=b": wire.InvalidACL, "CN=a+foo=b": wire.InvalidACL, "CN=a,foo=b": wire.InvalidACL,
 		"CN=a,,O=b": wire.InvalidACL, "CN=#zz": wire.InvalidACL, `CN=a"b`: wire.InvalidACL, `CN="a`: wire.InvalidACL, `CN="a"b`: wire.InvalidACL,
 	} {
 		acl := []wire.ACL{{Perms: wire.PermRead, Scheme: "x509", ID: id}}

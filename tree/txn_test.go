@@ -210,3 +210,16 @@ func TestTTLOfAnOwner(t *testing.T) {
 		require.Equal(t, ms, TTL(owner))
 	}
 }
+
+// Of each limit only the newest warning waits, so that one busy quota hides no other.
+func TestWarningsAreMerged(t *testing.T) {
+	p := NewPending(New(Options{}))
+	want := []QuotaWarning{{Path: "/a", Limit: "count"}, {Path: "/a", Limit: "bytes"}, {Path: "/b", Limit: "count"}}
+	for i := range want {
+		for range warningsMost {
+			want[i].Usage++
+			p.warn(want[i])
+		}
+	}
+	require.Equal(t, want, p.QuotaWarnings())
+}

@@ -27,7 +27,7 @@ func memberOf(t *testing.T, id zab.ServerID, name byte) *zab.Peer {
 		state = stateOf(1, 1)
 		state.Membership, state.Last = []byte{name}, []byte{name}
 	}
-	return zab.New(zab.Config{ID: id, Ensemble: ensemble, Memberships: named{ensemble}, InitTicks: 10, SyncTicks: 4, PingTicks: 2}, state)
+	return zab.New(zab.Config{ID: id, Ensemble: ensemble, Memberships: named{ensemble}, FoundTicks: 3, InitTicks: 10, SyncTicks: 4, PingTicks: 2}, state)
 }
 
 // greet connects such a server to server 1, which leads, on the link with its number.
@@ -40,13 +40,17 @@ func greet(t *testing.T, leader *zab.Peer, id zab.ServerID, name byte, out *zab.
 	leader.Receive(zab.LinkID(id), said.AfterSync[0].Msg, out)
 }
 
-// A server that belongs to an ensemble does not help to found another one.
+// A server that belongs to an ensemble does not help to found another one. A quorum of new servers founds one when it has waited for the rest.
 func TestOnlyNewServersFound(t *testing.T) {
 	leader, out := memberOf(t, 1, 0), new(zab.Actions)
 	leader.Lead(out)
 	greet(t, leader, 2, 7, out)
 	require.Zero(t, leader.Epoch())
 	greet(t, leader, 3, 0, out)
+	for range 3 {
+		require.Zero(t, leader.Epoch())
+		leader.Tick(out)
+	}
 	require.NotZero(t, leader.Epoch())
 }
 

@@ -2,6 +2,7 @@ package zab
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -312,5 +313,16 @@ func TestBrokenInvariantsStopTheServer(t *testing.T) {
 			defer func() { require.Contains(t, fmt.Sprint(recover()), c.says) }()
 			p.check()
 		}()
+	}
+}
+
+// Traces and the log have a name for each kind, and a number for what is none.
+func TestNamesOfKinds(t *testing.T) {
+	named := regexp.MustCompile(`^[^(]+$`).MatchString
+	for k := range numKinds + 1 {
+		require.Equal(t, k != 0 && k != numKinds, named(k.String()), k)
+	}
+	for k := range numRecordKinds + 1 {
+		require.Equal(t, k != 0 && k != numRecordKinds, named(k.String()), k)
 	}
 }
