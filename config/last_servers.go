@@ -54,11 +54,15 @@ func (z *zooCfg) recallServers() {
 	}
 	path, anew := filepath.Join(z.cfg.DataDir, LastServersName), filepath.Join(z.cfg.DataDir, membership.AnewName)
 	text, err := z.readFile(path)
+	if err != nil {
+		return // the server finds out from its log whether it may stand alone
+	}
 	first, list, _ := strings.Cut(string(text), "\n")
 	was, ours := strings.CutPrefix(strings.TrimSpace(first), identityMark)
 	written := readWritten([]byte(list))
-	if err != nil || !ours || written.Version == 0 || written.Changed {
-		return // the server finds out from its log whether it may stand alone
+	if !ours || written.Version == 0 || written.Changed {
+		z.warn(setting{file: path}, "is not as the server wrote it, and is not used: write the server.N lines into %s", z.path)
+		return
 	}
 	if _, err = z.readFile(anew); err == nil {
 		return

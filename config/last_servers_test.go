@@ -54,6 +54,8 @@ func TestLastServers(t *testing.T) {
 	}
 	write(LastServersName, text[:len(text)-3])
 	alone("a damaged file does not count")
+	_, warnings, _ := with("standaloneEnabled=false")
+	require.Contains(t, fmt.Sprint(warnings), "is not as the server wrote it")
 
 	write(LastServersName, text)
 	anew := write("newensemble", "")
