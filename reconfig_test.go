@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -344,6 +345,11 @@ func TestLogSaysWhatAListWaitsFor(t *testing.T) {
 		e.settle()
 		text, _ := dataOf(t, e.session(0).does(1, wire.OpGetData, plain("/zookeeper/config")))
 		require.Equal(t, 3, strings.Count(text, "participant"))
+		zxids := map[string]bool{}
+		for _, m := range regexp.MustCompile(`voters="\[1 2 3]" zxid=\S+`).FindAllString(log.all(), -1) {
+			zxids[m] = true
+		}
+		require.Len(t, zxids, 1, "in the first of the two txns the old voters still count")
 	})
 }
 

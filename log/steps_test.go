@@ -10,6 +10,7 @@ import (
 
 	"quoll/log"
 	"quoll/log/vfs"
+	"quoll/zab"
 )
 
 // closedLog returns a log with some segments and a snapshot. Its disk asks inject from now on.
@@ -114,6 +115,10 @@ func TestDamageHasAReason(t *testing.T) {
 	require.NoError(t, err)
 	_, _, err = log.Open(d.opts)
 	require.ErrorContains(t, err, "mark of a block")
+	_, err = log.ReadSegmentFile(d.disk, "/data/log/log.0000000001", func(zab.Record) error { return nil })
+	var damage *log.CorruptError
+	require.ErrorAs(t, err, &damage, "tools go on with what is before it")
+	require.EqualValues(t, 2*512, damage.Offset)
 }
 
 // Links read while the log is closed. It takes the race detector to see a missing lock here.
