@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"math/rand/v2"
+	"syscall"
 	"testing"
 
 	"quoll/zab"
@@ -51,4 +52,14 @@ func TestScannerKnowsWhenItReads(t *testing.T) {
 			require.Equal(t, src.n == before, ready, "at %d", s.offset())
 		}
 	})
+}
+
+// If the copy of a snapshot cannot be written, that is the error, and not what a decoder makes of the missing bytes.
+func TestErrorOfTheCopyCounts(t *testing.T) {
+	r, w := io.Pipe()
+	r.CloseWithError(syscall.ENOSPC)
+	part := &partReader{r: zeros{}, tee: w, left: 100}
+	_, err := io.ReadAll(part)
+	require.ErrorIs(t, err, syscall.ENOSPC)
+	require.Equal(t, syscall.ENOSPC, sourceError(part, ErrBadSnapshot))
 }
