@@ -393,4 +393,9 @@ var own = []Mutant{
 			New:  `p.askedToVote = false }`,
 		}},
 	},
+	{
+		ID: "M130", Title: "a list that servers wish counts without a quorum of the old voters", Rules: "R14",
+		Edits:  []Edit{{File: "replica/members.go", Old: "next.Name, next.Old = l.Name, l", New: "next.Name, next.Old = l.Name, next"}},
+		Expect: []string{"I-JOINT"},
+	},
 }

@@ -64,15 +64,19 @@ func (w *World) checkMembers(txn zab.Txn) {
 		return
 	}
 	l, err := membership.Parse(text)
-	if err != nil || l.Old != nil {
-		return // the change is not complete
+	if err != nil {
+		return
+	}
+	if l.Old != nil { // the change is not complete
+		w.checkJoint(txn.Zxid, l)
+		return
 	}
 	e, err := l.Ensemble()
 	if err != nil {
 		return
 	}
 	before := w.membership
-	w.membership = changed{zxid: txn.Zxid, voters: e.VotersDigest(), asked: before.asked || l.Request != zab.RequestID{}}
+	w.membership = changed{zxid: txn.Zxid, name: l.Name, voters: e.VotersDigest(), asked: before.asked || l.Request != zab.RequestID{}}
 	if !before.asked || l.Request != (zab.RequestID{}) || before.voters == w.membership.voters {
 		return
 	}
@@ -83,9 +87,23 @@ func (w *World) checkMembers(txn zab.Txn) {
 	w.fail("I-WISH", 0, "%v makes %v the voters: nobody has asked for that, and no configuration was changed since the last change", txn.Zxid, e.Voters())
 }
 
+// checkJoint demands that the old voters of a change are those that were in force. The checks of quorums believe the txn, so they would not
+// see a leader that leaves the old voters out.
+func (w *World) checkJoint(z zab.Zxid, l *membership.List) {
+	old, err := l.Old.Ensemble()
+	if err != nil || l.Name != w.membership.name {
+		return
+	}
+	w.judged["I-JOINT"]++
+	if old.VotersDigest() != w.membership.voters {
+		w.fail("I-JOINT", 0, "%v begins a change from the voters %v, and these are not those of %v", z, old.Voters(), w.membership.zxid)
+	}
+}
+
 // changed is what the simulator knows of the last membership.
 type changed struct {
 	zxid   zab.Zxid
+	name   uint64 // of the ensemble
 	voters uint64 // digest
 	asked  bool   // an operator has asked for a change by now
 }
