@@ -41,9 +41,10 @@ func (a *archive) take(disk vfs.FS, name string) {
 }
 
 // branch returns the txns that the log of a server has ever held and not taken back, as far as they are known to be part
-// of its history.
-func (a *archive) branch() []zab.Txn {
-	var have, aside []zab.Txn
+// of its history. They come after base, which is the last snapshot that it has got from a leader.
+func (a *archive) branch() (base zab.Zxid, have []zab.Txn) {
+	var aside []zab.Txn
+	var snapshot zab.Zxid
 	installs := false
 	for _, sequence := range slices.Sorted(maps.Keys(a.segments)) {
 		for _, r := range a.segments[sequence] {
@@ -57,21 +58,21 @@ func (a *archive) branch() []zab.Txn {
 			case zab.RecordTruncate:
 				*current = slices.DeleteFunc(*current, func(t zab.Txn) bool { return t.Zxid > r.Zxid })
 			case zab.RecordInstall:
-				installs, aside = true, nil
+				installs, aside, snapshot = true, nil, r.Zxid
 			case zab.RecordAbandon:
 				installs = false
 			case zab.RecordCurrentEpoch:
 				if installs { // what it had before may be a dead branch: others know
-					installs, have = false, aside
+					installs, have, base = false, aside, snapshot
 				}
 			default:
 			}
 		}
 	}
-	return have
+	return base, have
 }
 
-// committed merges the branches of all servers, which agree at the end of a run. whole: nothing is missing in between.
+// committed merges the branches of all servers, which agree at the end of a run. whole: nothing is missing at the beginning or in between.
 func (w *world) committed() (txns []zab.Txn, whole bool) {
 	all := map[zab.Zxid]zab.Txn{}
 	for _, m := range w.machines {
@@ -82,12 +83,17 @@ func (w *world) committed() (txns []zab.Txn, whole bool) {
 		for _, name := range names {
 			m.kept.take(m.disk, name)
 		}
-		for _, t := range m.kept.branch() {
+		base, branch := m.kept.branch()
+		whole = whole || base == 0
+		for _, t := range branch {
 			if old, ok := all[t.Zxid]; ok && !bytes.Equal(old.Data, t.Data) {
 				w.fail("I-AGREE", "%v is one txn in the log of server %d and another in that of a server before it", t.Zxid, m.id)
 			}
 			all[t.Zxid] = t
 		}
+	}
+	if !whole { // the zxids would not show it if the oldest of these snapshots ends an epoch
+		return nil, false
 	}
 	txns = slices.SortedFunc(maps.Values(all), func(a, b zab.Txn) int { return cmp.Compare(a.Zxid, b.Zxid) })
 	last := zab.Zxid(0)
