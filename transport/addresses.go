@@ -2,7 +2,6 @@ package transport
 
 import (
 	"sync"
-	"time"
 
 	"quoll/zab"
 )
@@ -10,17 +9,12 @@ import (
 // maxGuests limits the connections of guests on each port: servers that are no members.
 const maxGuests = 256
 
-// oldFor is how long version 1 is used at once with a server that refused version 2. It is short, because servers are
-// upgraded.
-const oldFor = 10 * time.Second
-
-// addressBook has the addresses of the members for one port, and which servers run the first release. A server that
+// addressBook has the addresses of the members for one port. A server that
 // connects and is no member is a guest: it can reach this server, but has no address here and cannot be dialed.
 type addressBook struct {
 	mu        sync.Mutex
 	addresses map[zab.ServerID]string
-	old       map[zab.ServerID]time.Time // when a server has refused version 2
-	guests    int                        // number of connections of guests
+	guests    int // number of connections of guests
 }
 
 func newContacts(members []Address, of func(Address) string) *addressBook {
@@ -80,28 +74,4 @@ func (c *addressBook) removeGuest() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.guests--
-}
-
-// version returns the protocol version to try first with a server.
-func (c *addressBook) version(id zab.ServerID) version {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if since, ok := c.old[id]; ok && now().Sub(since) < oldFor {
-		return version1
-	}
-	return newest
-}
-
-// setOld stores whether a server has refused version 2.
-func (c *addressBook) setOld(id zab.ServerID, old bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !old {
-		delete(c.old, id)
-		return
-	}
-	if c.old == nil {
-		c.old = map[zab.ServerID]time.Time{}
-	}
-	c.old[id] = now()
 }

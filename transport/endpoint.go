@@ -179,11 +179,11 @@ func (e *endpoint) admit(h *hello) error {
 }
 
 // connect dials server and makes the handshake in the newest version that both know. The caller drops the connection
-// at its end.
+// at its end. A refusal is not remembered: an upgraded server takes version 1, too, and the members cannot change while such a link lasts.
 func (e *endpoint) connect(ctx context.Context, server zab.ServerID) (net.Conn, version, error) {
-	v := e.addresses.version(server)
+	v := newest
 	conn, err := e.dial(ctx, e.identity.hello(server, v))
-	if r, ok := errors.AsType[*refusal](err); ok && r.peer && r.cause == causeVersion && v > version1 {
+	if r, ok := errors.AsType[*refusal](err); ok && r.peer && r.cause == causeVersion {
 		if e.logins.LogIn != nil {
 			return nil, v, refuse(causeLogin, "server %v runs an older release, which takes no logins: upgrade it, "+
 				"or write quorum.auth.learnerRequireSasl=false here until then", server)
@@ -191,11 +191,7 @@ func (e *endpoint) connect(ctx context.Context, server zab.ServerID) (net.Conn, 
 		v = version1
 		if conn, err = e.dial(ctx, e.identity.hello(server, v)); err == nil {
 			e.log.Info("a server runs an older release", "port", e.channel.String(), "server", server)
-			e.addresses.setOld(server, true)
 		}
-	}
-	if err != nil {
-		e.addresses.setOld(server, false)
 	}
 	return conn, v, err
 }

@@ -155,29 +155,17 @@ func TestReleasedLeader(t *testing.T) {
 		sendAll(learner, newLearner)
 		expect(t, conn, releasedLinkDialer)
 
-		// The next link needs one dial only; a while later, or when a dial has failed, the server may be a new one.
-		again := func() {
-			require.NoError(t, conn.Close())
-			synctest.Wait()
-			learner.Connect(1)
-		}
-		again()
-		conn = link()
-		require.Len(t, learner.links(), 2)
-		time.Sleep(15 * time.Second)
-		again()
-		refuseVersion2(t, l, releasedLinkRefusal)
-		conn = link()
-		require.NoError(t, l.Close())
-		again()
-		time.Sleep(time.Second)
-		l, err = m.Host("h1").Listen("h1:2888")
-		require.NoError(t, err)
-		refuseVersion2(t, l, releasedLinkRefusal)
-		conn = link()
-		require.Len(t, learner.links(), 4)
+		// However soon that server is upgraded, the next link has the new version.
 		require.NoError(t, conn.Close())
 		require.NoError(t, l.Close())
+		leader := start(t, m, 1, nil)
+		synctest.Wait()
+		learner.Connect(1)
+		synctest.Wait()
+		learner.Send(zab.Envelope{Link: 2, Msg: newLearner[0]})
+		synctest.Wait()
+		require.Equal(t, newLearner[:1], leader.received(1))
+		leader.stop(t)
 		learner.stop(t)
 	})
 }
