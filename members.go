@@ -135,16 +135,21 @@ func (s *Server) keepList() error {
 	return nil
 }
 
+// othersVote reports whether the data have a list of servers with more than one voter.
+func (s *Server) othersVote() bool {
+	m := s.replica.Zab().Membership()
+	return m.Since != 0 && !m.Alone && len(m.Ensemble.Voters()) > 1
+}
+
 // checkAlone returns an error if a standalone server has the data of an ensemble. The other servers may go on with
 // them, and then there would be two different histories.
 func (s *Server) checkAlone() error {
-	m := s.replica.Zab().Membership()
-	if !s.cfg.Standalone() || m.Since == 0 || m.Alone || len(m.Ensemble.Voters()) == 1 {
+	if !s.cfg.Standalone() || !s.othersVote() {
 		return nil
 	}
 	return fmt.Errorf("the data in %s belong to an ensemble of servers %v, and the configuration names no servers: write the server.N lines of "+
 		"that ensemble; or, if this server is to go on alone with them, whatever the others do, create the file %s",
-		s.cfg.DataDir, m.Ensemble.Voters(), path.Join(s.cfg.DataDir, newEnsembleName))
+		s.cfg.DataDir, s.replica.Zab().Membership().Ensemble.Voters(), path.Join(s.cfg.DataDir, newEnsembleName))
 }
 
 // observeMembers is called after each turn. It logs what operators should know about the membership, and connects to

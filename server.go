@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"maps"
 	"net"
@@ -21,11 +20,9 @@ import (
 	"quoll/log/vfs"
 	"quoll/metrics"
 	"quoll/replica"
-	"quoll/session"
 	"quoll/transport"
 	"quoll/transport/admin"
 	"quoll/transport/web"
-	"quoll/tree"
 	"quoll/zab"
 )
 
@@ -218,28 +215,12 @@ func (s *Server) open() error {
 		return err
 	}
 	early := s.preload()
-	recovery, err := s.recover()
+	recovery, err := s.recover(early)
 	early.wait()
 	if err != nil {
 		return err
 	}
-	t := tree.New(treeOptions(&s.cfg, s.boot))
-	switch z := recovery.State.Snapshot; {
-	case z == 0:
-	case early.matches(z):
-		t = early.tree
-	default:
-		t, err = s.load(func(restore func(io.Reader) error) error { return s.log.ReadSnapshot(z, restore) })
-		if err != nil {
-			return err
-		}
-	}
-	s.watches = &lockedWatches{table: session.NewWatches(s.boot)}
-	core := replicaConfig(&s.cfg, s.ensemble, s.boot)
-	s.listConfig(&core)
-	s.newEnsemble = core.Anew
-	s.replica = replica.New(core, recovery.State, t, s.watches, &s.views)
-	if err := s.checkAlone(); err != nil {
+	if err := s.openReplica(recovery, early); err != nil {
 		return err
 	}
 	if err := s.keepList(); err != nil {
@@ -284,30 +265,6 @@ func (s *Server) listeners() (all []net.Listener) {
 		}
 	}
 	return all
-}
-
-// recover opens the log. If it is damaged, and this server is a member of an ensemble, the damaged files are moved to
-// the directory quarantine. Then the server gets all data from the leader before it votes (R19). Whole files that do
-// not belong to this server are not moved: that is an error, and the operator decides.
-func (s *Server) recover() (*log.Recovery, error) {
-	var l *log.Log
-	var recovery *log.Recovery
-	err := s.retry(func() (err error) {
-		l, recovery, err = log.Open(s.logOptions())
-		return err
-	})
-	var damage *log.CorruptError
-	if errors.As(err, &damage) && damage.Damaged() && len(s.ensemble.Voters()) > 1 {
-		moved, qerr := log.Quarantine(s.logOptions())
-		if qerr != nil {
-			return nil, errors.Join(err, qerr)
-		}
-		s.logger.Error("the log is damaged: its files are put aside, and this server does not vote until a leader has synced it",
-			"segment", damage.Segment, "offset", damage.Offset, "zxid", damage.Last, "why", damage.Err, "moved", moved)
-		l, recovery, err = log.Open(s.logOptions())
-	}
-	s.log = l
-	return recovery, err
 }
 
 func (s *Server) openLinks() (err error) {

@@ -81,6 +81,9 @@ func Check(c Case) (*Report, error) {
 	if err = unmark(opts); err != nil { // a mark without its snapshot says nothing
 		return nil, err
 	}
+	if voters > 1 {
+		opts.OthersVote = othersVote(opts)
+	}
 	found, err := open(opts)
 	var corrupt *log.CorruptError
 	switch {
@@ -122,6 +125,14 @@ func numberIn(opts log.Options) zab.ServerID {
 		}
 	}
 	return owner(opts)
+}
+
+// othersVote returns log.Options.OthersVote for the data of opts.
+func othersVote(opts log.Options) func() (bool, error) {
+	return func() (bool, error) {
+		_, err := opts.FS.Stat(path.Join(opts.SnapDir, membership.AnewName)) // with it the old list does not count
+		return err != nil && votersOf(opts) > 1, nil
+	}
 }
 
 // votersOf returns how many voters the ensemble has according to the data, 1 when they name none.

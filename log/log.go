@@ -37,6 +37,10 @@ type Options struct {
 	// Autocreate: an empty directory means a new server. Without it, and without a file "initialize" in Dir or
 	// SnapDir, the server may have lost its promises with its data: State.Silent.
 	Autocreate bool
+	// OthersVote reports whether the list of servers in the data has other voters, which the log cannot read itself. Then the server is
+	// not alone, whatever Alone says: an ensemble may have grown. Open asks only when that matters, before it takes over the log of
+	// another server or uses up a file "initialize" or "silent". After an error it does neither. May be nil.
+	OthersVote func() (bool, error)
 
 	Now    func() time.Time // for OnSync; nil: no times
 	OnSync func(SyncEvent)  // called by Sync when a block is durable; may be nil

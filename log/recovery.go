@@ -54,6 +54,9 @@ func (r *recovery) run() error {
 	if err := r.chooseSnapshot(); err != nil {
 		return err
 	}
+	if err := r.checkAlone(); err != nil {
+		return err
+	}
 	if err := r.makeDurable(); err != nil { // until here nothing was changed that matters if the log is refused
 		return err
 	}

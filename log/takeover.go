@@ -139,6 +139,20 @@ func (r *recovery) checkLog() error {
 	return nil
 }
 
+// checkAlone asks Options.OthersVote. A server that is alone may take any log and need not learn, so it must really be alone.
+func (r *recovery) checkAlone() error {
+	l := r.log
+	ordinary := r.owner == l.opts.Server && !r.hasInitialize() && !r.mustLearn()
+	if ordinary || l.opts.OthersVote == nil || !l.opts.Alone && !l.alone {
+		return nil
+	}
+	if others, err := l.opts.OthersVote(); err != nil || !others {
+		return err
+	}
+	l.opts.Alone, l.alone = false, false
+	return r.checkLog()
+}
+
 // takeOver makes this server the owner of a log that was copied from another one. Operators copy a log so that a new
 // server need not get everything over the network. The copied history is good, but the promises and acks of this server
 // are unknown; if it voted, acknowledged txns could be lost. So it is silent until a leader has synced it. All of this is
