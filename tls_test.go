@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll"
+	"quoll/jepsen/cluster"
 	"quoll/log/vfs"
 	"quoll/secure"
 	"quoll/transport/client"
@@ -224,8 +225,8 @@ func TestEnsembleWithTLS(t *testing.T) {
 }
 
 func freePort(t testing.TB) int {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	ports, release, err := cluster.TakePorts(1)
 	require.NoError(t, err)
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
+	t.Cleanup(release)
+	return ports[0]
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"quoll"
+	"quoll/jepsen/cluster"
 	"quoll/secure"
 	"quoll/transport/backup"
 	"quoll/zab"
@@ -55,10 +56,12 @@ func (d *devCmd) Run(c *console) (err error) {
 		defer remove()
 	}
 	manageMemory(logger.Logger)
-	configs, err := d.configs(dir)
+	ports, release, err := d.takePorts()
 	if err != nil {
 		return err
 	}
+	defer release()
+	configs := d.configs(dir, ports)
 	if d.TLS {
 		if err = d.secure(filepath.Join(dir, "tls"), configs); err != nil {
 			return err
@@ -114,10 +117,10 @@ func plural(n int) string {
 }
 
 // configs describes the ensemble. One server stands alone.
-func (d *devCmd) configs(dir string) ([]quoll.Config, error) {
-	specs, err := loopbackSpecs(d.Servers)
-	if err != nil {
-		return nil, err
+func (d *devCmd) configs(dir string, ports []int) []quoll.Config {
+	specs := make([]quoll.ServerSpec, d.Servers)
+	for i := range specs {
+		specs[i] = quoll.ServerSpec{ID: zab.ServerID(i + 1), Host: "127.0.0.1", LinkPort: ports[2*i], ElectionPort: ports[2*i+1]}
 	}
 	configs := make([]quoll.Config, d.Servers)
 	for i, spec := range specs {
@@ -139,27 +142,20 @@ func (d *devCmd) configs(dir string) ([]quoll.Config, error) {
 			configs[i].Servers = specs
 		}
 	}
-	return configs, nil
+	return configs
 }
 
-// loopbackSpecs finds two free ports for each server. They are held until all are found, so that
-// none is found twice.
-func loopbackSpecs(n int) ([]quoll.ServerSpec, error) {
-	const host = "127.0.0.1"
-	var ports []int
-	for range 2 * n {
-		l, err := net.Listen("tcp", host+":0")
-		if err != nil {
-			return nil, fmt.Errorf("no free port for a server: %w", err)
-		}
-		defer l.Close()
-		ports = append(ports, l.Addr().(*net.TCPAddr).Port)
+// takePorts reserves two ports for each server. Those that the kernel chooses will not do: it can give them to another socket
+// before the server listens.
+func (d *devCmd) takePorts() (ports []int, release func(), err error) {
+	if ports, release, err = cluster.TakePorts(2 * d.Servers); err != nil {
+		return nil, nil, fmt.Errorf("no free ports for the servers: %w", err)
 	}
-	specs := make([]quoll.ServerSpec, n)
-	for i := range specs {
-		specs[i] = quoll.ServerSpec{ID: zab.ServerID(i + 1), Host: host, LinkPort: ports[2*i], ElectionPort: ports[2*i+1]}
+	if lock := ports[0] - 1; lock < d.ClientPort+d.Servers && d.ClientPort <= ports[len(ports)-1] { // the user wants some for clients
+		defer release()
+		return d.takePorts()
 	}
-	return specs, nil
+	return ports, release, nil
 }
 
 // start starts all servers, or none.

@@ -26,8 +26,7 @@ import (
 // patients starts three servers on disks in memory. change may alter the configuration of each.
 func patients(t *testing.T, change func(i int, cfg *quoll.Config)) (servers []*quoll.Server, hosts string) {
 	t.Helper()
-	configs, err := (&devCmd{Servers: 3}).configs("/data")
-	require.NoError(t, err)
+	configs := devConfigs(t, devCmd{Servers: 3}, "/data")
 	var addresses []string
 	for i := range configs {
 		cfg := &configs[i]
@@ -252,8 +251,7 @@ func TestDoctorFindsLag(t *testing.T) {
 // Without its followers a leader is told from one that is alone, and a process that is stopped from one that has ended.
 func TestDoctorFindsWhoIsMissing(t *testing.T) {
 	t.Parallel()
-	specs, err := loopbackSpecs(3)
-	require.NoError(t, err)
+	specs := devConfigs(t, devCmd{Servers: 3}, "")[0].Servers
 	lines := ""
 	for _, s := range specs {
 		lines += fmt.Sprintf("server.%v=%s\n", s.ID, s.LinkAddress()+fmt.Sprintf(":%d", s.ElectionPort))

@@ -85,8 +85,7 @@ func TestFsckOfAMember(t *testing.T) {
 func TestFsckRehearses(t *testing.T) {
 	dir := t.TempDir()
 	d := devCmd{Servers: 3}
-	configs, err := d.configs(dir)
-	require.NoError(t, err)
+	configs := devConfigs(t, d, dir)
 	servers, err := d.start(&console{ctx: t.Context(), err: io.Discard}, d.open(io.Discard), configs)
 	require.NoError(t, err)
 	require.NoError(t, awaitAll(t.Context(), servers))

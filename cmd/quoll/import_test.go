@@ -53,8 +53,7 @@ func TestServersBeginWithAnImport(t *testing.T) {
 	require.Positive(t, report.Digests)
 
 	for _, n := range []int{1, 3} {
-		configs, err := (&devCmd{Servers: n}).configs(filepath.Join(dir, "ensemble"+string(rune('0'+n))))
-		require.NoError(t, err)
+		configs := devConfigs(t, devCmd{Servers: n}, filepath.Join(dir, "ensemble"+string(rune('0'+n))))
 		var servers []*quoll.Server
 		for _, cfg := range configs {
 			require.NoError(t, os.CopyFS(cfg.DataDir, os.DirFS(to)))

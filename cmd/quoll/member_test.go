@@ -17,8 +17,7 @@ import (
 
 // ensembleOnLoopback describes servers of which the first voters found the ensemble and the others may join it.
 func ensembleOnLoopback(t *testing.T, servers, voters int) []quoll.Config {
-	specs, err := loopbackSpecs(2 * servers) // the second half gives the ports for clients
-	require.NoError(t, err)
+	specs := devConfigs(t, devCmd{Servers: 2 * servers}, "")[0].Servers // the second half gives the ports for clients
 	for i := range servers {
 		specs[i].ClientAddress = net.JoinHostPort(specs[i].Host, strconv.Itoa(specs[servers+i].LinkPort))
 	}

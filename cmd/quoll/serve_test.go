@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"quoll/jepsen/cluster"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -99,10 +101,10 @@ func do(t *testing.T, args ...string) (code int, out, errs string) {
 
 func freePort(t *testing.T) int {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	ports, release, err := cluster.TakePorts(1)
 	require.NoError(t, err)
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
+	t.Cleanup(release)
+	return ports[0]
 }
 
 func zooCfg(t *testing.T, text string) string {

@@ -21,8 +21,7 @@ import (
 // that names them.
 func TestTopUnderLoad(t *testing.T) {
 	d := devCmd{Servers: 3}
-	configs, err := d.configs(t.TempDir())
-	require.NoError(t, err)
+	configs := devConfigs(t, d, t.TempDir())
 	configs[2].FourLetterWords = []string{"srvr"}
 	servers, err := d.start(&console{ctx: t.Context(), err: io.Discard}, d.open(io.Discard), configs)
 	require.NoError(t, err)

@@ -118,6 +118,7 @@ func parsePortRange(text string) (low, high int) {
 
 // TakePorts returns n free ports of the loopback interface, which no other ensemble on this
 // machine takes until release is called. It is for servers that Start does not know how to run.
+// The ports follow each other, and the one before the first is in use as their lock.
 func TakePorts(n int) (ports []int, release func(), err error) {
 	b, err := takePorts(n)
 	if err != nil {

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"slices"
 	"sync"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/jepsen/cluster"
 	"quoll/jepsen/history"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
@@ -81,10 +83,10 @@ func TestSurveyReadsTheUnion(t *testing.T) {
 
 // A server that does not answer does not keep the others from being read.
 func TestSurveyWithoutOneServer(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	ports, release, err := cluster.TakePorts(1)
 	require.NoError(t, err)
-	dead := l.Addr().String()
-	require.NoError(t, l.Close())
+	defer release()
+	dead := fmt.Sprintf("127.0.0.1:%d", ports[0])
 	s := newZnodeServer(t, "a")
 	r := &Run{opts: Options{Servers: []string{dead, s.address}, Dial: new(net.Dialer).DialContext}, began: time.Now()}
 	r.record.Now = func() int64 { return time.Since(r.began).Microseconds() }

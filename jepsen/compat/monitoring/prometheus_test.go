@@ -45,13 +45,14 @@ func startPrometheus(t *testing.T, c *cluster.Cluster) prometheus {
 	require.NoError(t, os.WriteFile(dir+"/config.yml", []byte(config), 0o600))
 	out, err := exec.Command("promtool", "check", "config", dir+"/config.yml").CombinedOutput() // and the rules in it
 	require.NoError(t, err, "%s", out)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	ports, release, err := cluster.TakePorts(1)
 	require.NoError(t, err)
-	require.NoError(t, l.Close())
-	cmd := exec.CommandContext(t.Context(), "prometheus", "--config.file="+dir+"/config.yml", "--storage.tsdb.path="+dir, "--web.listen-address="+l.Addr().String())
+	t.Cleanup(release)
+	address := fmt.Sprintf("127.0.0.1:%d", ports[0])
+	cmd := exec.CommandContext(t.Context(), "prometheus", "--config.file="+dir+"/config.yml", "--storage.tsdb.path="+dir, "--web.listen-address="+address)
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // it is killed
-	return prometheus(l.Addr().String())
+	return prometheus(address)
 }
 
 // finds reports whether a query has a result.
