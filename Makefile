@@ -3,6 +3,8 @@ GO        ?= go
 LINT      = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 GOFUMPT   = $(GO) run mvdan.cc/gofumpt@v0.12.0
 DEADCODE  = $(GO) run golang.org/x/tools/cmd/deadcode@v0.52.0
+# In Go 1.26 all threads run the timers of a synctest bubble with one context of the race detector, which then crashes now and then.
+RACE      = GOTOOLCHAIN=go1.27.3 $(GO) test -race
 FUZZTIME ?= 15s
 SERVERS  ?= 3
 # The commit goes in by hand: Go's own stamp is missing in a worktree, and switched off in many environments.
@@ -34,11 +36,11 @@ test: ## everything that must hold, in minutes
 	$(GO) test ./...
 
 race: ## the same under the race detector
-	$(GO) test -race ./...
+	$(RACE) ./...
 
 race-servers: # what has most of the goroutines, without a test of amounts that takes long with the detector
-	$(GO) test -race -skip '^TestOverload$$' . ./transport/... ./jepsen/shell
-	$(GO) test -race -run Beside ./log
+	$(RACE) -skip '^TestOverload$$' . ./transport/... ./jepsen/shell
+	$(RACE) -run Beside ./log
 
 fuzz: ## every fuzz target for FUZZTIME
 	@for p in $$($(GO) list ./...); do for f in $$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz'); do \
