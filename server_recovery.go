@@ -3,8 +3,6 @@ package quoll
 import (
 	"errors"
 	"io"
-	"path"
-	"slices"
 
 	"quoll/log"
 	"quoll/log/vfs"
@@ -20,7 +18,7 @@ import (
 // not belong to this server are not moved: that is an error, and the operator decides.
 func (s *Server) recover(early *preloadedTree) (*log.Recovery, error) {
 	opts := s.logOptions()
-	opts.OthersVote = func() (bool, error) { return s.tryData(early) }
+	opts.OthersVote = func(silent bool) (bool, error) { return s.tryData(early, silent) }
 	var l *log.Log
 	var recovery *log.Recovery
 	err := s.retry(func() (err error) {
@@ -65,7 +63,7 @@ func (s *Server) openReplica(recovery *log.Recovery, early *preloadedTree) error
 
 // tryData is log.Options.OthersVote. It makes a Replica without a change on disk, and returns the error of openReplica, too.
 // So a start that is refused leaves the log to its owner and the operator's files to the next start.
-func (s *Server) tryData(early *preloadedTree) (othersVote bool, err error) {
+func (s *Server) tryData(early *preloadedTree, silent bool) (othersVote bool, err error) {
 	disk := vfs.NewOverlay(s.cfg.FS)
 	defer disk.Close()
 	trial := &Server{cfg: s.cfg, ensemble: s.ensemble, boot: s.boot}
@@ -82,14 +80,8 @@ func (s *Server) tryData(early *preloadedTree) (othersVote bool, err error) {
 	if err := trial.openReplica(recovery, early); err != nil {
 		return false, err
 	}
-	return trial.othersVote() || s.grewLater(), nil
-}
-
-// grewLater reports whether the operator says, with the file silent, that there are servers which these data do not know. Clients
-// can have added them without a change to the configuration.
-func (s *Server) grewLater() bool {
-	return s.cfg.ReconfigEnabled && !s.cfg.Standalone() && slices.ContainsFunc([]string{s.cfg.DataDir, s.cfg.DataLogDir}, func(dir string) bool {
-		_, err := s.cfg.FS.Stat(path.Join(absolute(dir), log.SilentName))
-		return err == nil
-	})
+	// With the file silent the operator says that there are servers which these data do not know. Clients can have added them
+	// without a change to the configuration.
+	grewLater := silent && s.cfg.ReconfigEnabled && !s.cfg.Standalone()
+	return trial.othersVote() || grewLater, nil
 }

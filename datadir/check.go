@@ -128,8 +128,8 @@ func numberIn(opts log.Options) zab.ServerID {
 }
 
 // othersVote returns log.Options.OthersVote for the data of opts.
-func othersVote(opts log.Options) func() (bool, error) {
-	return func() (bool, error) {
+func othersVote(opts log.Options) func(bool) (bool, error) {
+	return func(bool) (bool, error) {
 		_, err := opts.FS.Stat(path.Join(opts.SnapDir, membership.AnewName)) // with it the old list does not count
 		return err != nil && votersOf(opts) > 1, nil
 	}

@@ -414,13 +414,13 @@ func TestOthersVote(t *testing.T) {
 	alone.Alone = true
 	d := lived(t, alone, true)
 	refused := errors.New("not with these data")
-	d.opts.OthersVote = func() (bool, error) { return false, refused }
+	d.opts.OthersVote = func(bool) (bool, error) { return false, refused }
 	require.NoError(t, d.open())
 	require.NoError(t, d.close())
 
 	touch(t, d.disk, d.opts.Dir+"/silent")
 	require.ErrorIs(t, d.open(), refused)
-	d.opts.OthersVote = func() (bool, error) { return true, nil }
+	d.opts.OthersVote = func(bool) (bool, error) { return true, nil }
 	require.NoError(t, d.open())
 	require.True(t, d.rec.State.Silent)
 	require.NoError(t, d.close())

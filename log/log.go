@@ -39,8 +39,8 @@ type Options struct {
 	Autocreate bool
 	// OthersVote reports whether the list of servers in the data has other voters, which the log cannot read itself. Then the server is
 	// not alone, whatever Alone says: an ensemble may have grown. Open asks only when that matters, before it takes over the log of
-	// another server or uses up a file "initialize" or "silent". After an error it does neither. May be nil.
-	OthersVote func() (bool, error)
+	// another server or uses up a file "initialize" or "silent". After an error it does neither. silent: that file is there. May be nil.
+	OthersVote func(silent bool) (bool, error)
 
 	Now    func() time.Time // for OnSync; nil: no times
 	OnSync func(SyncEvent)  // called by Sync when a block is durable; may be nil

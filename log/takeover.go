@@ -146,7 +146,7 @@ func (r *recovery) checkAlone() error {
 	if ordinary || l.opts.OthersVote == nil || !l.opts.Alone && !l.alone {
 		return nil
 	}
-	if others, err := l.opts.OthersVote(); err != nil || !others {
+	if others, err := l.opts.OthersVote(r.mustLearn()); err != nil || !others {
 		return err
 	}
 	l.opts.Alone, l.alone = false, false
