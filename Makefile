@@ -39,7 +39,7 @@ race: ## the same under the race detector
 	$(RACE) ./...
 
 race-servers: # what has most of the goroutines, without a test of amounts that takes long with the detector
-	$(RACE) -skip '^TestOverload$$' . ./transport/... ./jepsen/shell
+	$(RACE) -skip '^TestOverload$$' . ./internal/... ./transport/... ./jepsen/shell
 	$(RACE) -run Beside ./log
 
 fuzz: ## every fuzz target for FUZZTIME
@@ -79,7 +79,7 @@ vet: ## go vet
 	$(GO) vet ./...
 
 # What only tests call is there for tests, for programs written earlier, or one half of a protocol.
-FOR_TESTS = deprecated.go:|^jepsen/|^transport/memnet/|^transport/wire/|^log/vfs/fault.go:|test/
+FOR_TESTS = deprecated.go:|hooks.go:|^jepsen/|^transport/memnet/|^transport/wire/|^log/vfs/fault.go:|test/
 
 lint: ## golangci-lint and unreachable functions
 	$(LINT) run ./...

@@ -22,7 +22,7 @@ var own = []Mutant{
 		Title:  "a read that waited is answered after its session was closed in the same batch",
 		Rules:  "R29",
 		Expect: []string{"C-WATCH1", "C-WATCH2", "C-WATCH3"},
-		Tests:  ".",
+		Tests:  "./internal/integration",
 		Edits: []Edit{{
 			File: "replica/conn.go",
 			Old:  `	if c.Close { // its session is over`,
@@ -34,7 +34,7 @@ var own = []Mutant{
 		Title:  "a write is no sign of life before the next report of its server",
 		Rules:  "R25",
 		Expect: []string{"C-EPHLIFE", "C-SESS", "L-SESS"},
-		Tests:  ".",
+		Tests:  "./internal/integration",
 		Edits: []Edit{{
 			File: "replica/requests.go",
 			Old:  `	case r.ID.Boot != 0: // a sign of life`,
@@ -57,7 +57,7 @@ var own = []Mutant{
 		Title:  "a session is called expired whose end is only proposed",
 		Rules:  "R25",
 		Expect: []string{"C-SESS"},
-		Tests:  ".",
+		Tests:  "./internal/integration",
 		Edits: []Edit{{
 			File: "replica/lead.go",
 			Old:  `; there && !p.lead.pending.Alive(q.Session) {`,
@@ -83,7 +83,7 @@ var own = []Mutant{
 		Rules:  "R26 R29",
 		Expect: []string{"C-FIFO"},
 		Faults: []string{"farewells"},
-		Tests:  ".",
+		Tests:  "./internal/integration",
 		Edits: []Edit{{
 			File: "replica/requests.go",
 			Old: `		if wire.Op(r.Op) == wire.OpCloseSession {
@@ -109,7 +109,7 @@ var own = []Mutant{
 		Rules:  "R29",
 		Expect: []string{"panic"},
 		Faults: []string{"slow-readers"},
-		Tests:  ".",
+		Tests:  "./internal/integration",
 		Edits: []Edit{{
 			File: "replica/conn.go",
 			Old:  `n > c.outLimit() && !c.pipe.Open() {`,
@@ -169,7 +169,7 @@ var own = []Mutant{
 		Rules:  "R29",
 		Expect: []string{"I-BUDGET"},
 		Faults: []string{"slow-readers"},
-		Tests:  ".",
+		Tests:  "./internal/integration",
 		Edits: []Edit{{
 			File: "replica/conn.go",
 			Old: `n > c.outLimit() && !c.pipe.Open() {
@@ -214,9 +214,9 @@ var own = []Mutant{
 		Title:  "the last word of a client goes with its connection",
 		Rules:  "R25",
 		Expect: []string{"C-EPHLIFE"},
-		Tests:  ".",
+		Tests:  "./internal/integration",
 		Edits: []Edit{{
-			File: "client_table.go",
+			File: "internal/server/client_table.go",
 			Old:  `	if heard {`,
 			New:  `	if heard && id == 0 {`,
 		}},

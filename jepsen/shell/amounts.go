@@ -102,7 +102,7 @@ var notMeasured = []string{
 	"metrics",                                                                                                 // they count what has happened
 	"zab.Zxid", "zab.Epoch", "zab.ServerID", "zab.SessionID", "zab.LinkID", "session.ConnID", "zab.RequestID", // names
 	"config.Config", "replica.Config", "membership.List", "tree.Options", "transport.Identity", "zab.Ensemble",
-	"quoll.host",                                       // the Server again
+	"server.host",                                       // the Server again
 	"tree.Tree",                                        // trees are compared by their digests
 	"zab.History", "zab.window", "zab.Txn", "log.fold", // the history of txns
 	"election.Notification", "election.Identity", "zab.Message", "zab.reached", // what others said last

@@ -15,18 +15,18 @@ import (
 var lasting = map[string]string{
 	"counts what has happened, or is a time": `
 		zab.Peer.now zab.Peer.appended zab.Peer.durable zab.Peer.incarnation zab.Peer.entered replica.Replica.now replica.Replica.wallMs
-		replica.Replica.retired replica.requestQueue.lastN replica.standing replica.leading.reformAt replica.leading.reapAt quoll.stats
-		quoll.latency quoll.sizes quoll.Server.since quoll.Server.durable quoll.disk.last quoll.disk.durable quoll.clientTable.reportIn
-		quoll.outbox.turns quoll.snapshotter.txns quoll.snapshotter.bytes quoll.snapshotter.second log.Log.tempCount transport.Links.last transport.link.id transport.meshPeer.dialNow
+		replica.Replica.retired replica.requestQueue.lastN replica.standing replica.leading.reformAt replica.leading.reapAt server.stats
+		server.latency server.sizes server.Server.since server.Server.durable server.disk.last server.disk.durable server.clientTable.reportIn
+		server.outbox.turns server.snapshotter.txns server.snapshotter.bytes server.snapshotter.second log.Log.tempCount transport.Links.last transport.link.id transport.meshPeer.dialNow
 		election.Election zab.confirmation zab.learner zab.leaderState session.server.reported session.server.leaseEnd session.Expiry.firstBucket
 		session.Expiry.longest`,
-	"is drawn": "quoll.Server.boot log.Options.NewID log.Log.id session.Watches.seed quoll.snapshotDistance quoll.keptList.read quoll.keptList.config",
+	"is drawn": "server.Server.boot log.Options.NewID log.Log.id session.Watches.seed server.snapshotDistance server.keptList.read server.keptList.config",
 	"is remembered for each process that was here during a leadership": "replica.leading.taken replica.leading.granted session.Expiry.servers",
 	"is kept for observers that come later":                            "transport.recentTxns transport.relay.resting transport.relay.fed transport.link.relayed",
-	"limits the lines of the log":                                      "transport.limitedLog transport.occurrence quoll.refusals quoll.refusalCount",
+	"limits the lines of the log":                                      "transport.limitedLog transport.occurrence server.refusals server.refusalCount",
 	"describes the files of the log": `log.position log.record log.segment log.pending log.Log.chain log.Log.segments log.Log.markWritten
 		log.Log.filled log.Log.snaps log.Log.toRemove log.Log.oldSnaps log.recordPlace log.directories zab.Peer.branchedAt zab.Peer.members`,
-	"is memory to be used again": `quoll.Server.spare slab.Table slab.Arena.chunks slab.Arena.meta slab.chunkMeta.taken slab.chunkMeta.stamp
+	"is memory to be used again": `server.Server.spare slab.Table slab.Arena.chunks slab.Arena.meta slab.chunkMeta.taken slab.chunkMeta.stamp
 		slab.chunkMeta.class slab.entry slab.buckets slab.bucket slab.Index.moving slab.Index.mask slab.Index.spare session.Watches.free session.Watches.matches
 		session.watch session.deadline session.Expiry.slots session.Expiry.free session.Expiry.spare session.Expiry.ids replica.requestQueue.queue
 		replica.requestQueue.head replica.requestQueue.sent replica.Replica.block replica.Replica.result replica.Replica.reqs replica.Replica.ids replica.firing zab.Request tree.Result tree.Change tree.preparation tree.Pending.nodes

@@ -1,0 +1,233 @@
+package integration
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll"
+	"quoll/internal/server"
+	"quoll/jepsen/cluster"
+	"quoll/log/vfs"
+	"quoll/secure"
+	"quoll/transport/client"
+	"quoll/transport/wire"
+	"quoll/zab"
+)
+
+// keys are certificates in a directory, and whom to trust.
+type keys struct {
+	dir string
+	ca  *secure.Authority
+}
+
+func newKeys(t testing.TB) *keys {
+	k := &keys{dir: t.TempDir()}
+	var err error
+	k.ca, err = secure.NewAuthority("test", time.Now().Add(-time.Hour), time.Now().Add(time.Hour))
+	require.NoError(t, err)
+	cert, _, err := k.ca.PEM()
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(k.dir, "ca.pem"), cert, 0o600))
+	k.issue(t, "server", "127.0.0.1", "localhost")
+	k.issue(t, "client")
+	return k
+}
+
+func (k *keys) issue(t testing.TB, name string, hosts ...string) {
+	id, err := k.ca.Issue(name, hosts, time.Now().Add(-time.Hour), time.Now().Add(time.Hour))
+	require.NoError(t, err)
+	cert, key, err := id.PEM()
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(k.dir, name+".pem"), append(cert, key...), 0o600))
+}
+
+func (k *keys) settings(name string) secure.Settings {
+	return secure.Settings{
+		KeyStore:   secure.Store{Location: filepath.Join(k.dir, name+".pem")},
+		TrustStore: secure.Store{Location: filepath.Join(k.dir, "ca.pem")},
+	}
+}
+
+func (k *keys) client(t testing.TB, s secure.Settings) *secure.Credentials {
+	c, err := secure.Open(s, secure.ForClient, secure.World{Now: time.Now})
+	require.NoError(t, err)
+	return c
+}
+
+// logBuffer is what a server logs.
+type logBuffer struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (l *logBuffer) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(b)
+}
+
+func (l *logBuffer) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
+
+func startSecure(t testing.TB, cfg quoll.Config) (*server.Server, *logBuffer) {
+	log := &logBuffer{}
+	cfg.DataDir, cfg.FS, cfg.PreAllocSize = "/data", vfs.NewMem(), 1<<20
+	cfg.Logger, cfg.MaxClientCnxns = slog.New(slog.NewTextHandler(log, nil)), -1
+	cfg.FourLetterWords = []string{"*"}
+	s, err := server.Start(t.Context(), cfg)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, s.Shutdown(context.Background())) })
+	require.NoError(t, s.AwaitServing(t.Context()))
+	return s, log
+}
+
+// Clients with TLS get what the others get: many requests at once, long answers, events, four-letter words.
+func TestClientsWithTLS(t *testing.T) {
+	k := newKeys(t)
+	for name, cfg := range map[string]quoll.Config{
+		"its own port": {SecureClientAddress: "127.0.0.1:0", ClientTLS: k.settings("server")},
+		"one for both": {ClientAddress: "127.0.0.1:0", MixedClientPort: true, ClientTLS: k.settings("server")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, _ := startSecure(t, cfg)
+			events := make(chan client.Event, 100)
+			o := client.Options{
+				Servers: []string{s.ClientAddr()}, TLS: k.client(t, k.settings("client")),
+				OnEvent: func(e client.Event) {
+					if e.Type != wire.EventNone {
+						events <- e
+					}
+				},
+			}
+			c, err := client.Dial(t.Context(), o)
+			require.NoError(t, err)
+			defer c.Abandon()
+			data := bytes.Repeat([]byte("quoll"), 180_000) // many records, and more than a socket takes at once
+			_, err = c.Create(t.Context(), "/big", data, nil, wire.Persistent)
+			require.NoError(t, err)
+			require.NoError(t, c.AddWatch(t.Context(), "/big", wire.AddWatchPersistent))
+
+			var got sync.WaitGroup
+			var failed error
+			const reads = 40
+			got.Add(reads)
+			for range reads {
+				r := wire.PathWatchRequest{Path: []byte("/big")}
+				c.Do(wire.OpGetData, r.Append, func(r client.Reply) {
+					if r.Failure() != nil || !bytes.Contains(r.Body, data[:1000]) || len(r.Body) < len(data) {
+						failed = errors.Join(failed, fmt.Errorf("%d bytes: %w", len(r.Body), r.Failure()))
+					}
+					got.Done()
+				})
+			}
+			got.Wait()
+			require.NoError(t, failed)
+			_, err = c.SetData(t.Context(), "/big", []byte("small"), wire.AnyVersion)
+			require.NoError(t, err)
+			require.Equal(t, "/big", (<-events).Path)
+			for _, word := range []string{"ruok", "mntr", "cons"} {
+				answer, err := o.FourLetterWord(t.Context(), s.ClientAddr(), word)
+				require.NoError(t, err)
+				require.NotEmpty(t, answer)
+			}
+			require.NoError(t, c.Close(t.Context()))
+			if cfg.MixedClientPort {
+				answer, err := client.FourLetterWord(t.Context(), s.ClientAddr(), "ruok")
+				require.NoError(t, err)
+				require.Equal(t, "imok", answer)
+			}
+		})
+	}
+}
+
+// Who may not come in is told, and the log says what to mend.
+func TestClientsThatTLSRefuses(t *testing.T) {
+	k, strangers := newKeys(t), newKeys(t)
+	s, log := startSecure(t, quoll.Config{
+		SecureClientAddress: "127.0.0.1:0", ClientTLS: k.settings("server"), HandshakeTimeout: 300 * time.Millisecond,
+	})
+	dial := func(settings secure.Settings) error {
+		c, err := client.Dial(t.Context(), client.Options{Servers: []string{s.ClientAddr()}, TLS: k.client(t, settings)})
+		if err == nil {
+			c.Abandon()
+		}
+		return err
+	}
+	bare := k.settings("client")
+	bare.KeyStore = secure.Store{}
+	require.ErrorContains(t, dial(bare), "it needs a certificate")
+	const bareRefused = "it shows no certificate: give it one, or write ssl.clientAuth=want"
+	// Of one reason the log has one line for an address, so this one must come before the next client does.
+	require.Eventually(t, func() bool { return strings.Contains(log.String(), bareRefused) }, 10*time.Second, time.Millisecond)
+	require.ErrorContains(t, dial(strangers.settings("client")), "not trusted here")
+	_, err := client.FourLetterWord(t.Context(), s.ClientAddr(), "ruok")
+	require.Error(t, err)
+	conn, err := net.Dial("tcp", s.ClientAddr())
+	require.NoError(t, err)
+	defer conn.Close()
+	conn.SetDeadline(time.Now().Add(10 * time.Second))
+	_, err = io.ReadAll(conn)
+	require.NoError(t, err, "a client that says nothing is sent away in time")
+	require.Eventually(t, func() bool { return strings.Count(log.String(), "client sent away") >= 2 }, 10*time.Second, time.Millisecond)
+	require.Contains(t, log.String(), "it said nothing after it had connected")
+}
+
+// Servers talk to each other with TLS, and one whose certificate is of somebody else stays out.
+func TestEnsembleWithTLS(t *testing.T) {
+	k := newKeys(t)
+	configs := make([]quoll.Config, 3)
+	var specs []quoll.ServerSpec
+	for i := range configs {
+		specs = append(specs, quoll.ServerSpec{ID: zab.ServerID(i + 1), Host: "127.0.0.1", LinkPort: freePort(t), ElectionPort: freePort(t)})
+	}
+	var servers []*server.Server
+	var logs []*logBuffer
+	for i := range configs {
+		log := &logBuffer{}
+		logs = append(logs, log)
+		configs[i] = quoll.Config{
+			DataDir: "/data", FS: vfs.NewMem(), PreAllocSize: 1 << 20, MyID: specs[i].ID, Servers: specs, ClientAddress: "127.0.0.1:0",
+			LinkTLS: true, LinkCertificates: k.settings("server"), Logger: slog.New(slog.NewTextHandler(log, nil)), TickTime: time.Second,
+		}
+		if i == 2 {
+			configs[i].LinkCertificates = newKeys(t).settings("server")
+		}
+		s, err := server.Start(t.Context(), configs[i])
+		require.NoError(t, err)
+		servers = append(servers, s)
+		t.Cleanup(func() { require.NoError(t, s.Shutdown(context.Background())) })
+	}
+	for _, s := range servers[:2] {
+		require.NoError(t, s.AwaitServing(t.Context()))
+	}
+	c, err := client.Dial(t.Context(), client.Options{Servers: []string{servers[0].ClientAddr()}})
+	require.NoError(t, err)
+	defer c.Abandon()
+	_, err = c.Create(t.Context(), "/a", nil, nil, wire.Persistent)
+	require.NoError(t, err)
+	require.False(t, servers[2].Status().Serving)
+	require.Contains(t, logs[2].String(), "of an authority that is not trusted here: add that to ssl.quorum.trustStore.location")
+}
+
+func freePort(t testing.TB) int {
+	ports, release, err := cluster.TakePorts(1)
+	require.NoError(t, err)
+	t.Cleanup(release)
+	return ports[0]
+}

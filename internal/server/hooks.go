@@ -1,0 +1,43 @@
+package server
+
+import (
+	"quoll/replica"
+	"quoll/transport/admin"
+	"quoll/zab"
+)
+
+// What the queues of a server hold, for tests of their bounds.
+
+// Reach makes servers those that this one dials.
+func (s *Server) Reach(servers []ServerSpec) { s.setServers(servers) }
+
+// OpenSnapshotFrom is the last step of the command snapshot.
+func (s *Server) OpenSnapshotFrom(z zab.Zxid) (*admin.Snapshot, error) {
+	return openSnapshotFrom(s.log, z)
+}
+
+// RequestBytes returns what counts against requestBytes.
+func (s *Server) RequestBytes() int { return s.writable.held() }
+
+// TakesWrites reports whether a client's write would be read now.
+func (s *Server) TakesWrites() bool { return s.writable.hasRoom.Load() }
+
+// UnsyncedBytes returns what counts against unsyncedBytes.
+func (s *Server) UnsyncedBytes() int { return s.unsynced.held() }
+
+// ClientBytes returns what counts against clientBytes.
+func (s *Server) ClientBytes() int { return int(s.clientBytes.Load()) }
+
+func (b *budget) held() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.used
+}
+
+// The limits.
+const (
+	RequestBytes  = requestBytes
+	UnsyncedBytes = unsyncedBytes
+	ClientBytes   = clientBytes
+	FlyingBytes   = replica.FlyingBytes
+)

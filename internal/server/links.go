@@ -1,0 +1,259 @@
+package server
+
+import (
+	"errors"
+	"io"
+	"math"
+	"slices"
+	"sync"
+
+	"quoll/config"
+	"quoll/election"
+	"quoll/replica"
+	"quoll/session"
+	"quoll/transport"
+	"quoll/transport/wire"
+	"quoll/tree"
+	"quoll/zab"
+)
+
+// addresses returns where the servers listen for each other, and accepts the certificates and tickets of these servers from
+// now on.
+func (s *Server) addresses(servers []ServerSpec) []transport.Address {
+	list := make([]transport.Address, 0, len(servers))
+	hosts := make([]string, 0, len(servers))
+	for _, m := range servers {
+		hosts = append(hosts, m.Host)
+		list = append(list, transport.Address{ID: m.ID, Link: m.LinkAddress(), Election: m.ElectionAddress(), Observer: s.cfg.ObserverAddress(m)})
+	}
+	s.dialed = servers
+	s.linkHosts.Store(&hosts)
+	if s.linkTickets != nil {
+		s.linkTickets.setServers(servers, s.cfg.MyID, s.logger)
+	}
+	return list
+}
+
+// setServers replaces the servers to connect to. Existing connections stay.
+func (s *Server) setServers(servers []ServerSpec) {
+	if s.links == nil {
+		return // a standalone server
+	}
+	members := s.addresses(servers)
+	s.links.SetAddresses(members)
+	s.mesh.SetAddresses(members)
+}
+
+// foundServer gives the loop the address of a leader that another server has told.
+func (s *Server) foundServer(from zab.ServerID, a transport.Address) {
+	spec, err := config.ParseServerAddress(a.Link + ":" + portIn(a.Election))
+	if err != nil {
+		s.logger.Debug("a server has told an address that cannot be used", "from", from, "err", err)
+		return
+	}
+	spec.ID = a.ID
+	s.post(event{found: &spec})
+}
+
+// maxDialed bounds what addServer adds.
+const maxDialed = 1024
+
+// addServer connects to one more server, until the next membership says who the servers are.
+func (s *Server) addServer(spec ServerSpec) {
+	if len(s.dialed) < maxDialed && !slices.ContainsFunc(s.dialed, func(known ServerSpec) bool { return known.ID == spec.ID }) {
+		s.logger.Warn("the others name a leader that is not in this server's list, which is old: it connects where they say", "leader", spec.ID, "address", spec.LinkAddress())
+		s.setServers(append(slices.Clone(s.dialed), spec))
+	}
+}
+
+// linkHandler gives to the loop what comes over the links to other servers. While it waits, the other server has to
+// wait, too.
+type linkHandler struct{ s *Server }
+
+func (h linkHandler) LinkUp(link zab.LinkID, server zab.ServerID, dialed bool) {
+	h.s.post(event{Input: replica.Input{Kind: replica.LinkIsUp, Link: link, Server: server, Yes: dialed}})
+}
+
+func (h linkHandler) LinkDown(link zab.LinkID, err error) {
+	h.s.logger.Info("link down", "link", link, "err", err)
+	h.s.post(event{Input: replica.Input{Kind: replica.LinkIsDown, Link: link}})
+}
+
+// LinkMessages waits while too many txns wait for the disk. Other messages do not wait: they are small, and a leader
+// with a slow disk needs the acks of the others.
+func (h linkHandler) LinkMessages(link zab.LinkID, messages []*zab.Message) {
+	e := event{Input: replica.Input{Kind: replica.MessagesCame, Link: link, Messages: messages}}
+	for _, m := range messages {
+		for i := range m.Txns {
+			e.bytes += m.Txns[i].Size()
+		}
+	}
+	if e.bytes > 0 {
+		h.s.unsynced.wait(math.MaxInt64, h.s.stopped, nil) // a disk that hangs is noticed by zab.Peer
+		h.s.unsynced.add(e.bytes)
+	}
+	h.s.post(e)
+}
+
+func (h linkHandler) LinkProgress(link zab.LinkID) {
+	h.s.post(event{Input: replica.Input{Kind: replica.LinkMoves, Link: link}})
+}
+
+// meshHandler does the same for the connections of the election.
+type meshHandler struct{ s *Server }
+
+func (h meshHandler) Notification(from zab.ServerID, n election.Notification) {
+	h.s.logger.Debug("vote", "from", from, "vote", n)
+	h.s.post(event{Input: replica.Input{Kind: replica.VoteCame, Server: from, Vote: n}})
+}
+
+func (h meshHandler) MeshUp(id zab.ServerID) {
+	h.s.post(event{Input: replica.Input{Kind: replica.MeshIsUp, Server: id}})
+}
+
+func (h meshHandler) MeshDown(id zab.ServerID) {
+	h.s.post(event{Input: replica.Input{Kind: replica.MeshIsDown, Server: id}})
+}
+
+// storage gives the links access to snapshots and to the log.
+type storage struct{ s *Server }
+
+func (t storage) OpenSnapshot(z zab.Zxid) (io.ReadCloser, int64, error) {
+	return t.s.log.OpenSnapshot(z)
+}
+
+func (t storage) Read(from, to zab.Zxid, f func([]zab.Txn) error) error {
+	return t.s.log.Read(from, to, f)
+}
+
+// ReceiveSnapshot stores a snapshot of the leader and builds its tree. The present tree is used until the new epoch is
+// durable (R10).
+func (t storage) ReceiveSnapshot(z zab.Zxid, size int64, r io.Reader) error {
+	received, err := t.s.load(func(restore func(io.Reader) error) error {
+		return t.s.log.ReceiveSnapshot(z, size, r, restore)
+	})
+	if err != nil {
+		if dead := t.s.log.Err(); dead != nil {
+			t.s.fail(dead)
+		}
+		return err
+	}
+	if received.Applied() != z {
+		return errors.New("snapshot " + z.String() + " holds the tree of " + received.Applied().String())
+	}
+	t.s.received.put(received)
+	return nil
+}
+
+// receivedTrees has the trees of received snapshots until one is installed, in the order in which they came. There may
+// be several: the installation of one may still wait for the disk when the next leader sends another.
+type receivedTrees struct {
+	mu    sync.Mutex
+	trees []*tree.Tree
+}
+
+func (s *receivedTrees) put(t *tree.Tree) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.trees = append(s.trees, t)
+}
+
+// take returns the tree of z and removes it and all older ones.
+func (s *receivedTrees) take(z zab.Zxid) *tree.Tree {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	i := slices.IndexFunc(s.trees, func(t *tree.Tree) bool { return t.Applied() == z })
+	if i < 0 {
+		panic("quoll: install of snapshot " + z.String() + ", which was not received")
+	}
+	t := s.trees[i]
+	s.trees = slices.Delete(s.trees, 0, i+1)
+	return t
+}
+
+// clear removes all trees, when their leader is gone.
+func (s *receivedTrees) clear() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.trees = nil
+}
+
+// lockedWatches is the table of watches with a lock: many connections add watches at the same time.
+type lockedWatches struct {
+	mu    sync.Mutex
+	table *session.Watches
+}
+
+func (w *lockedWatches) Add(c session.ConnID, path string, m session.Mode) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.table.Add(c, path, m)
+}
+
+func (w *lockedWatches) Has(c session.ConnID, path string, t session.WatcherType) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.table.Has(c, path, t)
+}
+
+func (w *lockedWatches) Remove(c session.ConnID, path string, t session.WatcherType) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.table.Remove(c, path, t)
+}
+
+func (w *lockedWatches) RemoveConn(c session.ConnID) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.table.RemoveConn(c)
+}
+
+func (w *lockedWatches) Trigger(e wire.EventType, path []byte, emit func(session.ConnID)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.table.Trigger(e, path, emit)
+}
+
+func (w *lockedWatches) total() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	_, _, watches := w.table.Totals()
+	return watches
+}
+
+func (w *lockedWatches) count(c session.ConnID) int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.table.Count(c)
+}
+
+// lockedViews is the table of frozen trees with a lock: many connections may take one at the same time. Only the loop
+// gives them back, because that changes the tree.
+type lockedViews struct {
+	mu    sync.Mutex
+	table tree.Views
+	done  []*tree.View
+}
+
+func (v *lockedViews) Take(t *tree.Tree) *tree.View {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.table.Take(t)
+}
+
+func (v *lockedViews) Drop(view *tree.View) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.done = append(v.done, view)
+}
+
+// sweep gives back the views that are not used any more. Only the loop calls it.
+func (v *lockedViews) sweep() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, view := range v.done {
+		v.table.Drop(view)
+	}
+	clear(v.done)
+	v.done = v.done[:0]
+}

@@ -1,0 +1,238 @@
+package server
+
+import (
+	"context"
+	"time"
+
+	"quoll/replica"
+	"quoll/zab"
+)
+
+// The bounds of all queues of a server. When a queue is full, the socket in front of it is not read. What
+// they add up to is in docs/ARCHITECTURE.md, "Bounds". The bounds of the Replica are
+// FlyingBytes and DefaultLeadBytes (replica/requests.go) and zab.DefaultWindowBytes.
+const (
+	inboxEvents  = 256 // batches of messages from other servers, and reports
+	inboxBatches = 256 // batches of client writes, whose bytes count in requestBytes
+	spareBatches = 64  // used batches that are kept, 11 KB each
+	turnBatches  = 64  // how many of each one turn takes, so that ticks are not late
+
+	linkQueueBytes = 64 << 20 // per link; a learner that lags more is dropped and syncs again
+	requestBytes   = 64 << 20 // writes of clients without an answer; more of them wait in the socket
+	unsyncedBytes  = 32 << 20 // txns that are not on disk yet; a learner reads no more of them from its link
+
+	// The answers and requests in memory of all client connections. Below clientBytes each connection may use
+	// the first of its two limits, above it only the second.
+	clientBytes    = 128 << 20
+	connOutBytes   = replica.DefaultOutLimit // answers that one client has not read; at the limit the server makes no more
+	outShare       = 64 << 10
+	connEventBytes = 64 << 20 // events that one client has not read; above it the client is sent away, because events cannot wait
+	eventShare     = 1 << 20
+	connPipeBytes  = 4 << 20 // requests of one connection that wait for its writes
+	pipeShare      = 64 << 10
+	accountBytes   = 4 << 10 // smaller changes are not counted
+)
+
+// event is what other goroutines send to the loop: an Input for the Replica, or a message for the loop itself.
+type event struct {
+	replica.Input
+	bytes    int // of the txns in Messages
+	snapshot *snapshotDone
+	found    *ServerSpec                        // a server that another one has told of
+	asksFor  chan<- *snapshotDone               // of what is applied now; the channel has room for the answer
+	expiries chan<- map[zab.SessionID]time.Time // asks when sessions expire; the channel has room for the answer
+}
+
+// post sends an event to the loop. It waits while the inbox is full.
+func (s *Server) post(e event) {
+	select {
+	case s.inbox <- e:
+	case <-s.stopped:
+	}
+}
+
+// loop is the goroutine that owns s.replica and s.act.
+func (s *Server) loop(ctx context.Context) {
+	ticker := time.NewTicker(tick)
+	defer ticker.Stop()
+	s.ticked = time.Now()
+	s.replica.Clock(s.ticked.UnixMilli())
+	s.replica.Start(&s.act)
+	s.turn()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+			s.tick()
+		case e := <-s.inbox:
+			s.hear(e)
+		case w := <-s.writes:
+			s.proceed(w)
+		case <-s.disk.moved: // collect tells the Replica
+		}
+		s.collect()
+		s.turn()
+		s.views.sweep()
+	}
+}
+
+// collect takes more inputs into the same turn. They share one write and one fsync.
+func (s *Server) collect() {
+	now := time.Now()
+	s.writeTimes.Turn(now)
+	s.replica.Clock(now.UnixMilli())
+	if n := s.disk.durable.Load(); n > s.durable {
+		s.durable = n
+		s.replica.Durable(n, &s.act)
+	}
+	for range min(len(s.inbox), turnBatches) {
+		s.hear(<-s.inbox)
+	}
+	for range min(len(s.writes), turnBatches) {
+		s.proceed(<-s.writes)
+	}
+}
+
+// turn ends a turn: it carries out what the Replica asks for, and updates what other goroutines read.
+func (s *Server) turn() {
+	s.replica.Turn((*host)(s), &s.act)
+	s.unsynced.add(-s.takenBytes) // from now on the disk goroutine counts them
+	s.takenBytes = 0
+	s.publish()
+	s.observeReaders()
+	s.observeMembers()
+	if w := s.replica.QuotaWarnings(); len(w) > 0 {
+		s.quotaLog.log(time.Now(), w)
+	}
+	s.forgetNewEnsemble()
+	s.forgetAside()
+}
+
+// roleStatus is what other goroutines may know of the Replica. A value is never changed after it was published.
+type roleStatus struct {
+	serving     bool
+	role        zab.Role
+	phase       zab.Phase
+	sync        string
+	learners    []zab.LearnerStatus
+	since       time.Time // when serving began
+	members     zab.Membership
+	outstanding int
+	local       int // sessions
+	leader      zab.ServerID
+	logged      zab.Zxid // the last txn in the log
+}
+
+// publish updates the state that other goroutines read: the gate after every turn, the rest when the role has changed
+// or a report to the leader is due.
+func (s *Server) publish() {
+	p := s.replica
+	s.since.Store(p.Lease().SinceMs)
+	s.gate.set(p.Assured())
+	waiting, _ := p.Backlog()
+	s.writable.add(waiting - s.openCost) // without the writes that have been answered since
+	s.openCost = waiting
+	z, old := p.Zab(), s.role.Load()
+	same := old.serving == p.Serving() && old.role == z.Role() && old.phase == z.Phase()
+	replaced := old.members.Since != z.Membership().Since
+	if same && !replaced && s.clients.reportIn != 1 {
+		return
+	}
+	r := &roleStatus{
+		serving: p.Serving(), role: z.Role(), phase: z.Phase(), sync: z.SyncMode(),
+		learners: z.Learners(), since: old.since, members: *z.Membership(), outstanding: p.Open(), local: p.LocalSessions(),
+		leader: z.Leader(), logged: z.LastLogged(),
+	}
+	if !same {
+		s.logger.Info("role", "role", r.role.String(), "phase", r.phase.String(), "epoch", z.Epoch(), "leader", z.Leader(),
+			"zxid", z.LastLogged(), "left", string(z.Left()))
+	}
+	if !z.AwaitsSnapshot() {
+		s.received.clear()
+	}
+	if r.serving && !old.serving {
+		r.since = time.Now()
+	}
+	s.countRole(old, r, z.Left())
+	s.role.Store(r)
+}
+
+// A busy machine may delay ticks. They are made up, a few at a time, so that the loop can look at
+// messages between them. After a pause of more than pauseMost they are dropped: the process was
+// stopped, and the others only seem silent.
+const (
+	catchUp   = 4
+	pauseMost = time.Second
+)
+
+func (s *Server) tick() {
+	now := time.Now()
+	if now.Sub(s.ticked) > pauseMost {
+		s.ticked = now.Add(-tick)
+	}
+	for range catchUp {
+		if now.Sub(s.ticked) < tick {
+			break
+		}
+		s.ticked = s.ticked.Add(tick)
+		s.tickOnce(now)
+	}
+}
+
+func (s *Server) tickOnce(now time.Time) {
+	s.snaps.tick(now)
+	s.refusals.tick(now)
+	s.writeTimes.Publish()
+	s.metrics.Slow.Tick(now)
+	s.replica.Tick(&s.act)
+	switch due := s.clients.reportDue(s.reportTicks); {
+	case due && s.replica.Serving():
+		s.replica.Report(s.clients.collectActive(s.replica, false), s.clock(), &s.act)
+	case due && s.servesReaders.Load():
+		s.closeSilentReaders()
+	}
+	s.closeUnconfirmed()
+}
+
+// clock returns the time since the start in ms. It is monotonic.
+func (s *Server) clock() int64 { return time.Since(s.started).Milliseconds() }
+
+// closeUnconfirmed closes the connections of clients whose sessions may soon end without their knowledge, because this
+// server has not heard from the leader for too long. They find another server.
+func (s *Server) closeUnconfirmed() {
+	kept, lease, now := s.replica.Keeps(), s.replica.Lease(), s.clock()
+	if kept && lease.Keeps(minSessionMs(&s.cfg), now) {
+		return
+	}
+	n := s.clients.closeUnconfirmed(func(timeoutMs int32) bool { return kept && lease.Keeps(timeoutMs, now) })
+	if n > 0 {
+		s.logger.Warn("clients are let go, to find a server that has a leader", "connections", n,
+			"unconfirmed", time.Duration(now-lease.SinceMs)*time.Millisecond, "left", string(s.replica.Zab().Left()))
+	}
+}
+
+func (s *Server) proceed(w *work) {
+	s.openCost += w.cost // submit has added it to writable
+	for i := range w.handled {
+		s.replica.Proceed(&w.handled[i], &s.act)
+	}
+	s.recycleWork(w)
+}
+
+func (s *Server) hear(e event) {
+	s.replica.Hear(&e.Input, &s.act)
+	s.takenBytes += e.bytes
+	if e.snapshot != nil {
+		s.snapshotted(e.snapshot)
+	}
+	if e.found != nil {
+		s.addServer(*e.found)
+	}
+	if e.asksFor != nil {
+		s.snaps.ask(e.asksFor)
+	}
+	if e.expiries != nil {
+		e.expiries <- s.expiries()
+	}
+}

@@ -1,0 +1,463 @@
+package server
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"quoll/config"
+	"quoll/log"
+	"quoll/log/vfs"
+	"quoll/metrics"
+	"quoll/replica"
+	"quoll/transport"
+	"quoll/transport/admin"
+	"quoll/transport/web"
+	"quoll/zab"
+)
+
+// tick is the unit of time of the Replica. It limits how fast an election can be, and is far below every limit that an
+// operator sets in units of tickTime.
+const tick = 10 * time.Millisecond
+
+// ErrClosed is returned by Err after Shutdown.
+var ErrClosed = errors.New("quoll: server is shut down")
+
+// Server is a running server: the goroutines, sockets and files around one Replica. It decides
+// nothing: the Replica does. Its goroutines are
+//
+//	loop          owns the Replica, and so makes all changes
+//	disk          writes the log: one fsync for all queued records, then sends AfterSync;
+//	              a second one creates the next segments of the log
+//	snapshotter   writes snapshots, and deletes old ones and the log before them
+//	accept        takes client connections
+//	writers       one per processor, write the answers of the loop to clients
+//	1 per client  reads requests, and answers those that need no txn
+//	restorer      makes the tree what an operator has sent
+//	certificates  loads certificates again when their files change
+//	lists         write new lists of servers into the configuration and into dataDir
+//	keytabs       load the keys for Kerberos again when their files change
+//	tickets       gets tickets of Kerberos for logins at other servers
+//	links, mesh   see package transport
+//
+// Shutdown waits for all of them.
+type Server struct {
+	cfg         Config
+	ensemble    *zab.Ensemble
+	logger      *slog.Logger
+	started     time.Time
+	boot        uint64 // a random number for this process, used in zab.RequestID and as hash seed
+	reportTicks int    // between reports of active sessions to the leader: half of ZooKeeper's tick
+
+	replica *replica.Replica // used by loop, but Handle and Drop by all connections, which hold treeMu for reading
+	act     replica.Actions  // owned by loop
+
+	// treeMu is held for writing while txns are applied, and for reading while requests are
+	// handled. Order of locks: treeMu, then a connection's mu, then the watches'.
+	treeMu  sync.RWMutex
+	watches *lockedWatches
+	views   lockedViews
+
+	log   *log.Log
+	disk  *disk
+	snaps *snapshotter
+	links *transport.Links // nil on a standalone server
+	mesh  *transport.Mesh  // nil on a standalone server
+
+	certificates certificates
+	logins       logins
+	linkLogins   transport.Logins
+	linkTickets  *linkTickets             // nil: servers do not log in with Kerberos
+	audit        *auditor                 // nil: there is no audit log
+	linkHosts    atomic.Pointer[[]string] // of the servers that may connect
+
+	metricsPort, secureMetricsPort, adminPort *web.Port                        // nil: there is none
+	plainNetwork                              transport.Network                // for ports that the server does not wait for
+	refreshed                                 atomic.Pointer[[]metrics.Metric] // by refreshMetrics
+	snapshotPace                              pace
+	restorer                                  restorer
+
+	listener      net.Listener // nil: clients need TLS
+	secured       net.Listener // for clients with TLS; nil: there is no such port
+	clients       clientTable
+	files         files
+	lookups       chan struct{} // limits how many host names are looked up at the same time
+	refusals      refusals
+	gate          gate         // open while this server serves clients
+	servesReaders atomic.Bool  // there is no leader, and clients that only read are served: see client_readers.go
+	since         atomic.Int64 // of the Replica's Lease, for the connections
+	writable      budget       // at most requestBytes: writes of clients without an answer
+	unsynced      budget       // at most unsyncedBytes: txns that are not on disk yet
+	clientBytes   atomic.Int64 // the memory that all connections use (clientConn.updateUsage)
+
+	inbox  chan event // links, mesh, disk and snapshots
+	writes chan *work // from client connections
+	spare  chan *work // used ones
+
+	outbox outbox // from the loop to the writers
+
+	kept           keptList // this field and the next ones are used by the loop: see members.go
+	keptText       string
+	membersSince   zab.Zxid
+	dialed         []ServerSpec          // the servers whose addresses are known
+	savedSince     zab.Zxid              // the last membership that noteCommitted has looked at
+	toSave         listWriter            // into the configuration
+	toRemember     listWriter            // into dataDir
+	portGroups     map[string]*portGroup // by the address in the configuration; nil: clients may not change ports
+	missing        []zab.ServerID        // the last servers that observeMembers has warned about
+	waitsFor       string
+	refusedChange  replica.RefusedChange
+	quotaLog       quotaLog
+	newEnsemble    bool
+	asideForgotten bool
+	aside          bool // the data are to be moved when the server has ended
+
+	received   receivedTrees // of snapshots that leaders sent
+	durable    uint64        // used by the loop: number of the last record that the Replica knows to be durable
+	takenBytes int           // used by the loop: bytes of txns in the inputs of this turn
+	openCost   int           // used by the loop: what the Replica's open writes have added to writable
+	ticked     time.Time     // used by the loop: the time up to which ticks were counted
+	stats      stats
+	metrics    metrics.Set
+	writeTimes metrics.WriteTimes
+	roles      metrics.Roles              // used by the loop
+	role       atomic.Pointer[roleStatus] // published by loop for four-letter words
+	words      *admin.Words
+
+	stop    context.CancelCauseFunc
+	stopped <-chan struct{}
+	cause   func() error
+	wg      sync.WaitGroup
+	ended   chan struct{} // closed when all goroutines have ended
+}
+
+// Start runs a server until ctx ends, Shutdown is called or its disk breaks a promise. It returns
+// once the ports are bound and the data is loaded; clients are served as soon as there is a
+// leader. A faulty Config, an unreadable data directory and a taken port are errors.
+func Start(ctx context.Context, cfg Config) (*Server, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	cfg.SetDefaults()
+	ensemble, err := cfg.Ensemble()
+	if err != nil {
+		return nil, err
+	}
+	s := &Server{
+		cfg: cfg, ensemble: ensemble, logger: cfg.Logger, started: time.Now(),
+		reportTicks: ticks(cfg.TickTime / 2), boot: randomUint64(),
+		inbox: make(chan event, inboxEvents), writes: make(chan *work, inboxBatches), spare: make(chan *work, spareBatches),
+		ended: make(chan struct{}), restorer: restorer{jobs: make(chan *restoreJob)},
+	}
+	if s.logger == nil {
+		s.logger = slog.New(slog.DiscardHandler)
+	}
+	s.refusals.logger, s.quotaLog.logger = s.logger, s.logger
+	s.refusals.metrics = &s.metrics
+	s.metrics.Clock, s.metrics.OpNames = time.Now, opNames()
+	s.metrics.Slow.Threshold, s.metrics.Slow.Logger = max(0, cfg.RequestWarning), s.logger
+	s.writeTimes.Init(&s.metrics)
+	s.files.init(len(cfg.Servers))
+	s.lookups = make(chan struct{}, nameLookups)
+	if s.cfg.FS == nil {
+		s.cfg.FS = vfs.OS()
+	}
+	if s.cfg.Network == nil {
+		s.cfg.Network = transport.TCP{}
+	}
+	if cfg.ReconfigEnabled {
+		s.portGroups = map[string]*portGroup{}
+	}
+	s.plainNetwork = s.cfg.Network
+	s.cfg.Network = retryingNetwork{s.cfg.Network, s}
+	ctx, s.stop = context.WithCancelCause(ctx)
+	s.stopped, s.cause = ctx.Done(), func() error { return context.Cause(ctx) }
+	s.logger.Debug("configuration", "config", s.cfg)
+	if err := s.open(); err != nil {
+		s.stop(err)
+		s.release()
+		return nil, err
+	}
+	s.run(ctx)
+	return s, nil
+}
+
+// open does everything that can fail: it opens the ports, the log and the newest snapshot.
+func (s *Server) open() error {
+	s.clients.init()
+	if err := s.awaitAddresses(); err != nil {
+		return err
+	}
+	if err := s.openAudit(); err != nil {
+		return err
+	}
+	if err := s.openCertificates(); err != nil {
+		return err
+	}
+	if err := s.openLogins(); err != nil {
+		return err
+	}
+	var err error
+	if s.listener, err = s.listen(s.cfg.ClientAddress); err != nil {
+		return err
+	}
+	if s.secured, err = s.listen(s.cfg.SecureClientAddress); err != nil {
+		return err
+	}
+	early := s.preload()
+	recovery, err := s.recover(early)
+	early.wait()
+	if err != nil {
+		return err
+	}
+	if err := s.openReplica(recovery, early); err != nil {
+		return err
+	}
+	if err := s.keepList(); err != nil {
+		return err
+	}
+	s.logRecovery(recovery)
+	s.audit.began(recovery.State.History.Last())
+	s.metrics.Loading.Time(time.Since(s.started), 1)
+	s.disk = newDisk(s.log, s)
+	s.snaps = newSnapshotter(s)
+	s.gate.init()
+	s.outbox.init(runtime.GOMAXPROCS(0))
+	s.writable.init(requestBytes)
+	s.unsynced.init(unsyncedBytes)
+	s.role.Store(&roleStatus{})
+	s.words = admin.NewWords(source{s}, admin.CurrentVersion(), s.cfg.FourLetterWords)
+	if len(s.cfg.Servers) == 0 {
+		return nil
+	}
+	s.metrics.Causes.Declare(append(slices.Sorted(maps.Values(causes)), otherCause)...)
+	s.roles.Start(&s.metrics, s.started)
+	return s.openLinks()
+}
+
+// listen opens a port for clients. It returns nil if address is empty.
+func (s *Server) listen(address string) (net.Listener, error) {
+	if address == "" {
+		return nil, nil
+	}
+	l, err := s.cfg.Network.Listen(address)
+	if err != nil {
+		return nil, fmt.Errorf("client port %s: %w: %s", address, err, transport.ListenAdvice(err))
+	}
+	return l, nil
+}
+
+// listeners returns the open ports for clients.
+func (s *Server) listeners() (all []net.Listener) {
+	for _, l := range []net.Listener{s.listener, s.secured} {
+		if l != nil {
+			all = append(all, l)
+		}
+	}
+	return all
+}
+
+func (s *Server) openLinks() (err error) {
+	id := transport.Identity{Cluster: s.cfg.ClusterName, Self: s.cfg.MyID, Membership: s.ensemble.Digest()}
+	link, election := s.cfg.ListenAddresses()
+	members, network := s.addresses(s.cfg.Servers), s.linkNetwork()
+	s.links, err = transport.StartLinks(transport.LinksOptions{
+		Identity: id, Addresses: members, Network: network, Logins: s.linkLogins, ListenAddr: link, ObserverAddr: s.cfg.ListenForObservers(),
+		Handler: linkHandler{s}, Storage: storage{s}, QueueBytes: linkQueueBytes, Logger: s.logger,
+	})
+	if err != nil {
+		return err
+	}
+	s.mesh, err = transport.StartMesh(transport.MeshOptions{
+		Identity: id, Addresses: members, Network: network, Logins: s.linkLogins, ListenAddr: election,
+		Handler: meshHandler{s}, Found: s.foundServer, Logger: s.logger,
+	})
+	return err
+}
+
+// logRecovery logs what the recovery found, and limits that will cause trouble.
+func (s *Server) logRecovery(r *log.Recovery) {
+	if n := s.files.left(0); n < fewClients {
+		s.logger.Warn("few clients can connect: raise the limit of file descriptors (ulimit -n, LimitNOFILE)", "clients", n, "limit", s.files.limit())
+	}
+	st := &r.State
+	s.logger.Info("data loaded", "snapshot", st.Snapshot, "zxid", st.History.Last(), "accepted", st.AcceptedEpoch,
+		"current", st.CurrentEpoch, "segments", r.Segments, "bytes", r.Bytes)
+	if r.Torn != nil {
+		s.logger.Warn("the log ended in the middle of a write, as after a crash; it was cut there",
+			"segment", r.Torn.Segment, "offset", r.Torn.Offset, "zxid", r.Torn.Last, "why", r.Torn.Reason)
+	}
+	if r.Abandoned != 0 {
+		s.logger.Warn("a leader's snapshot was not completely installed; the state before it goes on", "snapshot", r.Abandoned)
+	}
+	for _, path := range r.Quarantined {
+		s.logger.Error("damaged snapshot put aside; an older one and the log replace it", "path", path)
+	}
+	if r.From != 0 {
+		s.logger.Warn("these were the data of another server: this one goes on with them", "was", r.From, "server", s.cfg.MyID)
+	}
+	if r.Unused != 0 {
+		s.logger.Warn("dataDir holds files log.* that are not used: the log is in dataLogDir; if they are what is missing, stop the server and move them there, and these aside",
+			"dataDir", s.cfg.DataDir, "dataLogDir", s.cfg.DataLogDir, "files", r.Unused)
+	}
+	if r.Restored != 0 {
+		s.logger.Warn("the log begins anew: what came after the snapshot is not here", "snapshot", r.Restored)
+	}
+	if r.New && !st.Silent {
+		s.logger.Warn("there are no data: this server begins with an empty tree; if it had any, stop it and check dataDir, dataLogDir and what is mounted there",
+			"dataDir", absolute(s.cfg.DataDir), "dataLogDir", absolute(s.cfg.DataLogDir))
+	}
+	if st.Silent {
+		s.logger.Warn("what this server has promised is not on its disk: it follows and does not vote until a leader has synced it; if there can be none, "+
+			"since no other server has newer data, create the file initialize in dataDir and start it again", "dataDir", s.cfg.DataDir)
+	}
+}
+
+func randomUint64() uint64 {
+	var b [8]byte
+	rand.Read(b[:]) // never fails: crypto/rand
+	return binary.LittleEndian.Uint64(b[:]) | 1
+}
+
+// run starts the goroutines.
+func (s *Server) run(ctx context.Context) {
+	if s.cfg.ReconfigEnabled {
+		s.toSave = s.startListWriter(ctx, s.cfg.SaveServers, "the configuration")
+	}
+	s.toRemember = s.startListWriter(ctx, s.cfg.RememberServers, config.LastServersName)
+	s.wg.Go(func() { s.loop(ctx) })
+	s.wg.Go(func() { s.disk.run(ctx) })
+	s.wg.Go(func() { s.disk.prepare(ctx) })
+	s.wg.Go(func() { s.snaps.run(ctx) })
+	s.wg.Go(func() { s.refreshMetrics(ctx) })
+	s.wg.Go(func() { s.restorer.run(ctx, s) })
+	for _, l := range s.listeners() {
+		s.wg.Go(func() { s.accept(ctx, l) })
+	}
+	if len(s.certificates.all()) > 0 {
+		s.wg.Go(func() { s.certificates.watch(ctx, s.logger) })
+	}
+	if s.logins.service != nil {
+		s.wg.Go(func() { s.watchKeytab(ctx, s.logins.service) })
+	}
+	if s.linkTickets != nil {
+		s.wg.Go(func() { s.watchKeytab(ctx, s.linkTickets.service) })
+		s.wg.Go(func() { s.linkTickets.keep(ctx, s.logger) })
+	}
+	for range cap(s.outbox.wake) {
+		s.wg.Go(func() { s.writeClients(ctx) })
+	}
+	s.openPorts(ctx)
+	go s.join(ctx)
+}
+
+// join waits until the server is to end, then ends all goroutines and closes everything.
+func (s *Server) join(ctx context.Context) {
+	<-ctx.Done()
+	s.gate.close()
+	s.closePorts()
+	s.clients.closeAll()
+	s.disconnect() // the others look for another leader at once
+	s.wg.Wait()
+	s.release()
+	if s.aside {
+		s.moveAside()
+	}
+	s.logger.Info("server ended", "why", s.cause())
+	close(s.ended)
+}
+
+func (s *Server) release() {
+	s.closePorts()
+	s.disconnect()
+	if s.log != nil {
+		if err := s.log.Close(); err != nil {
+			s.logger.Error("log not closed cleanly", "err", err)
+		}
+	}
+	s.audit.close()
+}
+
+// closePorts closes the ports for clients. It may be called twice.
+func (s *Server) closePorts() {
+	for _, l := range s.listeners() {
+		l.Close()
+	}
+}
+
+// disconnect closes all connections to other servers. It may be called twice.
+func (s *Server) disconnect() {
+	if s.mesh != nil {
+		s.mesh.Shutdown()
+	}
+	if s.links != nil {
+		s.links.Shutdown()
+	}
+}
+
+// fail ends the server after an error that it cannot survive, such as a failed fsync (R20).
+func (s *Server) fail(err error) {
+	s.logger.Error("server stops", "err", err)
+	s.stop(err)
+}
+
+// Shutdown stops the server and waits until it has ended, or until ctx ends. Everything that was acknowledged is on
+// disk. Clients with open requests see that the connection is lost.
+func (s *Server) Shutdown(ctx context.Context) error {
+	s.stop(ErrClosed)
+	select {
+	case <-s.ended:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("quoll: shutdown: %w", context.Cause(ctx))
+	}
+}
+
+// AwaitServing waits until clients are served.
+func (s *Server) AwaitServing(ctx context.Context) error {
+	for !s.gate.pass(time.Second, ctx.Done()) {
+		if ctx.Err() != nil {
+			return fmt.Errorf("quoll: not serving yet: %w", context.Cause(ctx))
+		}
+		if err := s.cause(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Status describes the server as its four-letter words do. It walks the data directory for its size.
+func (s *Server) Status() admin.Status {
+	v := source{s}
+	st := v.Status()
+	st.OpenFiles, st.MaxFiles = v.OpenFiles()
+	st.DataDirSize, st.LogDirSize = v.DiskUsage()
+	return st
+}
+
+// Done is closed when the server has ended and everything is joined.
+func (s *Server) Done() <-chan struct{} { return s.ended }
+
+// Err tells why the server ended: ErrClosed after Shutdown, nil while it runs.
+func (s *Server) Err() error { return s.cause() }
+
+// ClientAddr returns the address for clients. If there is only one with TLS, it returns that.
+func (s *Server) ClientAddr() string { return s.listeners()[0].Addr().String() }
+
+// SecureClientAddr returns the address for clients with TLS, or "" if there is no separate one.
+func (s *Server) SecureClientAddr() string {
+	if s.secured == nil {
+		return ""
+	}
+	return s.secured.Addr().String()
+}

@@ -1,0 +1,97 @@
+package server
+
+import (
+	"path/filepath"
+	"time"
+
+	"quoll/log"
+	"quoll/replica"
+	"quoll/tree"
+	"quoll/zab"
+)
+
+// The times of an election, in ticks. When a quorum agrees, a server waits finalizeWait for a better vote, unless all
+// servers that can be reached have voted the same. A vote is sent again after resendVote, then after twice that time,
+// and so on up to resendVoteMost.
+const (
+	finalizeWait   = 2
+	resendVote     = 20
+	resendVoteMost = 200
+)
+
+// keepTime is how long clients stay connected to a server that lost its leader because a connection broke. An election
+// is much faster if it is possible at all.
+const keepTime = time.Second
+
+// segmentMost is the largest size of a segment of the log. A segment is filled with zeros before it is used and
+// deleted as a whole, so it must not be too large. It must not be too small either, because a new one costs time.
+const segmentMost = 16 << 20
+
+// ticks returns d in ticks of the Replica, at least one.
+func ticks(d time.Duration) int { return max(1, int(d/tick)) }
+
+// treeOptions are those of the znode tree.
+func treeOptions(c *Config, hashSeed uint64) tree.Options {
+	return tree.Options{
+		MaxTxnBytes:   max(tree.DefaultMaxTxnBytes, c.MaxBuffer+tree.DefaultMaxTxnBytes/4), // so that any request fits
+		HashSeed:      hashSeed,
+		Go:            func(f func()) { go f() }, // Restore waits for it
+		ExtendedTypes: c.ExtendedTypes, EnforceQuota: c.EnforceQuota, SkipACL: c.SkipACL,
+		SASL: c.Login.File != "" || c.Login.AllowInACLs, AnySASLUser: c.Login.AnyUser,
+		X509:        c.SecureClientAddress != "" || c.MixedClientPort,
+		SuperDigest: c.SuperDigest, DigestAlg: c.DigestAlg, DigestDisabled: c.DigestDisabled,
+	}
+}
+
+// minSessionMs returns the shortest timeout of a session in ms.
+func minSessionMs(c *Config) int32 { return max(1, int32(c.MinSessionTimeout.Milliseconds())) }
+
+// replicaConfig is what the core is told.
+func replicaConfig(c *Config, ensemble *zab.Ensemble, boot uint64) replica.Config {
+	p := replica.Config{
+		ID: c.MyID, Ensemble: ensemble, Tree: treeOptions(c, boot), Boot: boot,
+		TickMs:       tick.Milliseconds(),
+		BucketTicks:  int64(ticks(c.TickTime / 4)),
+		InitTicks:    ticks(c.TickTime) * c.InitLimit,
+		SyncTicks:    ticks(c.TickTime) * c.SyncLimit,
+		PingTicks:    ticks(c.TickTime / 2),
+		GraceTicks:   ticks(c.TickTime),
+		KeepTicks:    ticks(keepTime),
+		MinSessionMs: minSessionMs(c), MaxSessionMs: int32(c.MaxSessionTimeout.Milliseconds()),
+		FinalizeTicks: finalizeWait, ResendTicks: resendVote, MaxResendTicks: resendVoteMost,
+		LocalSessions: c.LocalSessions, LocalUpgrades: c.LocalSessionsUpgrading,
+		Reconfig:    c.ReconfigEnabled,
+		ConfigText:  c.ConfigText(),
+		ConfigMs:    time.Now().UnixMilli(),
+		RequireAuth: c.RequireAuth, EnsembleNames: c.EnsembleNames, LoginOptional: c.Login.AllowFailed,
+		NeverUsedMs: c.ContainerMaxNeverUsed.Milliseconds(),
+	}
+	if c.ReadOnlyMode {
+		p.ReaderTicks = ticks(max(readerWait, c.TickTime))
+	}
+	if c.ContainerCheckInterval > 0 {
+		p.ReapTicks = int64(ticks(c.ContainerCheckInterval))
+		p.ReapBatch = max(1, int(c.ContainerCheckInterval*time.Duration(c.ContainerMaxPerMinute)/time.Minute))
+	}
+	return p
+}
+
+// absolute returns the absolute path of a directory, so that it is still right when the server is started from another
+// directory.
+func absolute(dir string) string {
+	if whole, err := filepath.Abs(dir); err == nil {
+		return filepath.ToSlash(whole)
+	}
+	return dir
+}
+
+// logOptions are those of the write-ahead log.
+func (s *Server) logOptions() log.Options {
+	c := &s.cfg
+	return log.Options{
+		FS: c.FS, Dir: absolute(c.DataLogDir), SnapDir: absolute(c.DataDir), Server: c.MyID,
+		Alone:        len(s.ensemble.Voters()) == 1 && s.ensemble.IsVoter(c.MyID),
+		SegmentBytes: min(c.PreAllocSize, segmentMost), NoSync: c.NoSync, Autocreate: !c.RequireInitialize, NewID: s.boot,
+		Now: time.Now, OnSync: s.synced,
+	}
+}
