@@ -50,7 +50,7 @@ func (s *Server) recycleWork(w *work) {
 // submit gives work to the loop, and waits while the loop has too much. It reports false if the server stops.
 func (s *Server) submit(w *work) bool {
 	w.copyBodies()
-	s.writable.add(w.cost)
+	s.writable.Add(w.cost)
 	select {
 	case s.writes <- w:
 		return true

@@ -264,7 +264,7 @@ func (c *clientConn) awaitLeader() error {
 	if !known || !lease.Keeps(timeout, c.s.clock()) {
 		return replica.RefusedNoLeader // the leader may have ended its session already, and an answer would hide that
 	}
-	if !c.s.gate.pass(time.Duration(timeout)*time.Millisecond, c.closed) {
+	if !c.s.gate.Pass(time.Duration(timeout)*time.Millisecond, c.closed) {
 		return replica.RefusedNoLeader
 	}
 	return nil
@@ -276,13 +276,13 @@ func (s *Server) lease() session.Lease {
 }
 
 // admits reports whether this server takes new clients: it serves, and it has heard from the leader recently.
-func (s *Server) admits() bool { return s.gate.isOpen.Load() && s.lease().Admits(s.clock()) }
+func (s *Server) admits() bool { return s.gate.IsOpen() && s.lease().Admits(s.clock()) }
 
 // awaitRoom waits before a request is read into memory: while the answers that this client has not read take too much
 // memory, and, for a write, while the server has too many open writes. The rest stays in the socket. It waits no
 // longer than the session's timeout.
 func (c *clientConn) awaitRoom(frame []byte) error {
-	hold := replica.OpOf(frame).IsWrite() && !c.s.writable.hasRoom.Load()
+	hold := replica.OpOf(frame).IsWrite() && !c.s.writable.HasRoom()
 	if full, _ := c.isFull(frame); !full && !hold {
 		return nil
 	}
@@ -290,7 +290,7 @@ func (c *clientConn) awaitRoom(frame []byte) error {
 	c.blocked.Store(true)
 	defer c.blocked.Store(false)
 	full, patience := c.isFull(frame)
-	if hold && !c.s.writable.wait(patience, c.closed, c.s.stopped) {
+	if hold && !c.s.writable.Wait(patience, c.closed, c.s.stopped) {
 		return refusedNoAnswer
 	}
 	for ; full; full, patience = c.isFull(frame) {

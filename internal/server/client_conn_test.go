@@ -21,9 +21,9 @@ func waiting(t *testing.T, f func(c *clientConn) error) (took time.Duration, err
 		c := &clientConn{s: &Server{started: time.Now(), cfg: Config{MaxBuffer: 1000}}}
 		c.TimeoutMs = 10_000
 		c.s.since.Store(time.Hour.Milliseconds())
-		c.s.gate.init()
-		c.s.gate.set(true)
-		c.s.writable.init(2)
+		c.s.gate.Init()
+		c.s.gate.Set(true)
+		c.s.writable.Init(2)
 		err = f(c)
 		took = time.Since(c.s.started)
 	})
@@ -38,16 +38,16 @@ func TestPatience(t *testing.T) {
 		do   func(c *clientConn) error
 	}{
 		"a leader, without a session": {0, replica.RefusedNoLeader, func(c *clientConn) error {
-			c.s.gate.set(false)
+			c.s.gate.Set(false)
 			return c.awaitLeader()
 		}},
 		"a session": {10 * time.Second, refusedNoAnswer, (*clientConn).awaitSession},
 		"a session, while the leader goes": {3 * time.Second, replica.RefusedNoLeader, func(c *clientConn) error {
-			time.AfterFunc(2500*time.Millisecond, func() { c.s.gate.set(false) })
+			time.AfterFunc(2500*time.Millisecond, func() { c.s.gate.Set(false) })
 			return c.awaitSession()
 		}},
 		"room for a write": {10 * time.Second, refusedNoAnswer, func(c *clientConn) error {
-			c.s.writable.add(2)
+			c.s.writable.Add(2)
 			_, err := c.handle(wire.AppendRequest(nil, 1, wire.OpSetData, nil))
 			return err
 		}},

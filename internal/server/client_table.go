@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"quoll/internal/flow"
 	"quoll/replica"
 	"quoll/session"
 	"quoll/zab"
@@ -116,7 +117,7 @@ func (t *clientTable) join(c *clientConn) {
 		}
 	}
 	c.decided.Store(true)
-	signal(c.changed)
+	flow.Signal(c.changed)
 }
 
 // all returns the connections, the oldest first.

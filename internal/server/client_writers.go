@@ -7,6 +7,7 @@ import (
 	"os"
 	"sync"
 
+	"quoll/internal/flow"
 	"quoll/replica"
 )
 
@@ -39,7 +40,7 @@ func (o *outbox) add(answered, told []*clientConn) {
 	o.notified.add(told)
 	o.mu.Unlock()
 	for range min(len(answered)+len(told), cap(o.wake)) {
-		signal(o.wake)
+		flow.Signal(o.wake)
 	}
 }
 
@@ -171,7 +172,7 @@ func (c *clientConn) writeAll(first []byte, out *replica.Outgoing) error {
 // noteProgress notes that the client reads. So it is alive, even if its next request is not read yet.
 func (c *clientConn) noteProgress() {
 	c.active.Store(true)
-	signal(c.changed)
+	flow.Signal(c.changed)
 }
 
 // endWrite ends what beginWrite began. After an error it closes the connection.
@@ -184,7 +185,7 @@ func (c *clientConn) endWrite(out *replica.Outgoing, err error) error {
 		out.Drop()
 		c.close()
 	}
-	signal(c.changed)
+	flow.Signal(c.changed)
 	return err
 }
 

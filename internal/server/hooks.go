@@ -17,22 +17,16 @@ func (s *Server) OpenSnapshotFrom(z zab.Zxid) (*admin.Snapshot, error) {
 }
 
 // RequestBytes returns what counts against requestBytes.
-func (s *Server) RequestBytes() int { return s.writable.held() }
+func (s *Server) RequestBytes() int { return s.writable.Used() }
 
 // TakesWrites reports whether a client's write would be read now.
-func (s *Server) TakesWrites() bool { return s.writable.hasRoom.Load() }
+func (s *Server) TakesWrites() bool { return s.writable.HasRoom() }
 
 // UnsyncedBytes returns what counts against unsyncedBytes.
-func (s *Server) UnsyncedBytes() int { return s.unsynced.held() }
+func (s *Server) UnsyncedBytes() int { return s.unsynced.Used() }
 
 // ClientBytes returns what counts against clientBytes.
 func (s *Server) ClientBytes() int { return int(s.clientBytes.Load()) }
-
-func (b *budget) held() int {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.used
-}
 
 // The limits.
 const (

@@ -89,8 +89,8 @@ func (h linkHandler) LinkMessages(link zab.LinkID, messages []*zab.Message) {
 		}
 	}
 	if e.bytes > 0 {
-		h.s.unsynced.wait(math.MaxInt64, h.s.stopped, nil) // a disk that hangs is noticed by zab.Peer
-		h.s.unsynced.add(e.bytes)
+		h.s.unsynced.Wait(math.MaxInt64, h.s.stopped, nil) // a disk that hangs is noticed by zab.Peer
+		h.s.unsynced.Add(e.bytes)
 	}
 	h.s.post(e)
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"quoll/internal/flow"
 	"quoll/log"
 	"quoll/replica"
 	"quoll/zab"
@@ -46,21 +47,14 @@ func (d *disk) append(records []zab.Record, after []zab.Envelope) {
 	for i := range records {
 		n += records[i].Size()
 	}
-	d.s.unsynced.add(n)
+	d.s.unsynced.Add(n)
 	d.mu.Lock()
 	d.bytes += n
 	d.records = append(d.records, records...)
 	d.last += uint64(len(records))
 	d.waiting = append(d.waiting, after...)
 	d.mu.Unlock()
-	signal(d.wake)
-}
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
+	flow.Signal(d.wake)
 }
 
 func (d *disk) run(ctx context.Context) {
@@ -90,10 +84,10 @@ func (d *disk) run(ctx context.Context) {
 			d.s.links.Send(env)
 		}
 		if len(records) > 0 {
-			d.s.unsynced.add(-n)
-			signal(d.moved)
+			d.s.unsynced.Add(-n)
+			flow.Signal(d.moved)
 			if d.log.PrepareDue() {
-				signal(d.synced)
+				flow.Signal(d.synced)
 			}
 		}
 		clear(records)

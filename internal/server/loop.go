@@ -97,7 +97,7 @@ func (s *Server) collect() {
 // turn ends a turn: it carries out what the Replica asks for, and updates what other goroutines read.
 func (s *Server) turn() {
 	s.replica.Turn((*host)(s), &s.act)
-	s.unsynced.add(-s.takenBytes) // from now on the disk goroutine counts them
+	s.unsynced.Add(-s.takenBytes) // from now on the disk goroutine counts them
 	s.takenBytes = 0
 	s.publish()
 	s.observeReaders()
@@ -129,9 +129,9 @@ type roleStatus struct {
 func (s *Server) publish() {
 	p := s.replica
 	s.since.Store(p.Lease().SinceMs)
-	s.gate.set(p.Assured())
+	s.gate.Set(p.Assured())
 	waiting, _ := p.Backlog()
-	s.writable.add(waiting - s.openCost) // without the writes that have been answered since
+	s.writable.Add(waiting - s.openCost) // without the writes that have been answered since
 	s.openCost = waiting
 	z, old := p.Zab(), s.role.Load()
 	same := old.serving == p.Serving() && old.role == z.Role() && old.phase == z.Phase()

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"quoll/config"
+	"quoll/internal/flow"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/metrics"
@@ -93,11 +94,11 @@ type Server struct {
 	files         files
 	lookups       chan struct{} // limits how many host names are looked up at the same time
 	refusals      refusals
-	gate          gate         // open while this server serves clients
+	gate          flow.Gate    // open while this server serves clients
 	servesReaders atomic.Bool  // there is no leader, and clients that only read are served: see client_readers.go
 	since         atomic.Int64 // of the Replica's Lease, for the connections
-	writable      budget       // at most requestBytes: writes of clients without an answer
-	unsynced      budget       // at most unsyncedBytes: txns that are not on disk yet
+	writable      flow.Budget  // at most requestBytes: writes of clients without an answer
+	unsynced      flow.Budget  // at most unsyncedBytes: txns that are not on disk yet
 	clientBytes   atomic.Int64 // the memory that all connections use (clientConn.updateUsage)
 
 	inbox  chan event // links, mesh, disk and snapshots
@@ -231,10 +232,10 @@ func (s *Server) open() error {
 	s.metrics.Loading.Time(time.Since(s.started), 1)
 	s.disk = newDisk(s.log, s)
 	s.snaps = newSnapshotter(s)
-	s.gate.init()
+	s.gate.Init()
 	s.outbox.init(runtime.GOMAXPROCS(0))
-	s.writable.init(requestBytes)
-	s.unsynced.init(unsyncedBytes)
+	s.writable.Init(requestBytes)
+	s.unsynced.Init(unsyncedBytes)
 	s.role.Store(&roleStatus{})
 	s.words = admin.NewWords(source{s}, admin.CurrentVersion(), s.cfg.FourLetterWords)
 	if len(s.cfg.Servers) == 0 {
@@ -364,7 +365,7 @@ func (s *Server) run(ctx context.Context) {
 // join waits until the server is to end, then ends all goroutines and closes everything.
 func (s *Server) join(ctx context.Context) {
 	<-ctx.Done()
-	s.gate.close()
+	s.gate.Shut()
 	s.closePorts()
 	s.clients.closeAll()
 	s.disconnect() // the others look for another leader at once
@@ -425,7 +426,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 
 // AwaitServing waits until clients are served.
 func (s *Server) AwaitServing(ctx context.Context) error {
-	for !s.gate.pass(time.Second, ctx.Done()) {
+	for !s.gate.Pass(time.Second, ctx.Done()) {
 		if ctx.Err() != nil {
 			return fmt.Errorf("quoll: not serving yet: %w", context.Cause(ctx))
 		}
