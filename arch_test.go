@@ -63,7 +63,8 @@ var layers = []layer{
 	{".", "config internal/server replica transport/admin tree zab", false},
 	{"internal/integration", "", false},
 	{"internal/flow", "", false},
-	{"internal/server", "audit config election internal/flow kerberos log log/vfs membership metrics replica restore sasl secure session transport transport/admin transport/backup transport/client " +
+	{"internal/auditlog", "audit replica session transport/jute transport/wire tree zab", false},
+	{"internal/server", "audit config election internal/auditlog internal/flow kerberos log log/vfs membership metrics replica restore sasl secure session transport transport/admin transport/backup transport/client " +
 		"transport/jute transport/web transport/wire tree zab", false},
 	{"cmd/quoll", ". config cmd/internal/compare cmd/internal/doctor cmd/internal/idle cmd/internal/load cmd/internal/measure cmd/internal/null " +
 		"datadir jepsen/campaign jepsen/cluster jepsen/driver jepsen/nemesis jepsen/report jepsen/sim jepsen/workload kerberos " +

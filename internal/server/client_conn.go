@@ -373,7 +373,7 @@ func (c *clientConn) batch(buf []byte) (rest []byte, err error) {
 		c.prepareLogin(frame)
 		out := len(c.Out)
 		h := s.replica.Handle(&c.Conn, frame)
-		s.audit.asked(c, &h)
+		s.audit.Submitted(c.ID, c.remote.Addr(), &h)
 		buf = next
 		c.received(frame, now)
 		c.count(&counts, frame, max(0, len(c.Out)-out), now)
@@ -529,7 +529,7 @@ func (s *Server) removeClient(c *clientConn, err error) {
 	c.mu.Unlock()
 	s.treeMu.RUnlock()
 	s.clients.remove(c, heard)
-	s.audit.left(c.ID)
+	s.audit.Disconnected(c.ID)
 	s.metrics.Dropped.Add(1)
 	c.close()
 	if open {

@@ -144,7 +144,7 @@ func (s *host) Before(t replica.Ticket) {
 }
 
 func (s *host) Reply(t replica.Ticket, r *tree.Result) {
-	s.audit.answered(t, r)
+	s.audit.Completed(t, r)
 	c := s.clients.byID(t.Conn)
 	if c == nil {
 		return
@@ -161,7 +161,7 @@ func (s *host) Reply(t replica.Ticket, r *tree.Result) {
 }
 
 func (s *host) Closed(id zab.SessionID) {
-	s.audit.closed(id, s.replica.LastResult())
+	s.audit.SessionClosed(id, s.replica.LastResult())
 	if c := s.clients.bySession(id); c != nil {
 		c.mu.Lock()
 		c.NoteRefusal(refusedExpired) // this is not logged if the client has closed the session itself
@@ -179,7 +179,7 @@ func (s *host) Answer(a *replica.Actions) {
 	s.treeMu.RLock()
 	for i := range a.Answers {
 		answer := &a.Answers[i]
-		s.audit.answered(answer.Ticket, nil)
+		s.audit.Completed(answer.Ticket, nil)
 		c := s.clients.byID(answer.Conn)
 		if c == nil {
 			continue

@@ -62,7 +62,7 @@ func (r *restorer) failed(s *Server, who *admin.Client, err error) {
 	r.pace.forget()
 	s.metrics.RestoreErrors.Add(1)
 	s.logger.Warn("restore failed", "client", who.Address, "user", who.User(), "err", err)
-	s.audit.restored(who, s.provedBy(who), audit.Failure)
+	s.audit.Restored(who.Address.Addr(), s.provedBy(who), audit.Failure)
 }
 
 // restoreTree makes the tree of the ensemble that of a file.
@@ -95,7 +95,7 @@ func (s *Server) restoreTree(ctx context.Context, job *restoreJob) (*admin.Resto
 	s.metrics.Restores.Time(took, 1)
 	s.logger.Info("restore ended", "client", who.Address, "user", who.User(), "of", job.tree.Applied(), "created", result.Created,
 		"overwritten", result.Overwritten, "deleted", result.Deleted, "notes", restored.Notes, "took", took)
-	s.audit.restored(who, s.provedBy(who), audit.Success)
+	s.audit.Restored(who.Address.Addr(), s.provedBy(who), audit.Success)
 	return restored, nil
 }
 

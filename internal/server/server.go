@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"quoll/config"
+	"quoll/internal/auditlog"
 	"quoll/internal/flow"
 	"quoll/log"
 	"quoll/log/vfs"
@@ -79,7 +80,7 @@ type Server struct {
 	logins       logins
 	linkLogins   transport.Logins
 	linkTickets  *linkTickets             // nil: servers do not log in with Kerberos
-	audit        *auditor                 // nil: there is no audit log
+	audit        *auditlog.Log            // nil: there is no audit log
 	linkHosts    atomic.Pointer[[]string] // of the servers that may connect
 
 	metricsPort, secureMetricsPort, adminPort *web.Port                        // nil: there is none
@@ -228,7 +229,7 @@ func (s *Server) open() error {
 		return err
 	}
 	s.logRecovery(recovery)
-	s.audit.began(recovery.State.History.Last())
+	s.audit.Started(recovery.State.History.Last())
 	s.metrics.Loading.Time(time.Since(s.started), 1)
 	s.disk = newDisk(s.log, s)
 	s.snaps = newSnapshotter(s)
@@ -244,6 +245,17 @@ func (s *Server) open() error {
 	s.metrics.Causes.Declare(append(slices.Sorted(maps.Values(causes)), otherCause)...)
 	s.roles.Start(&s.metrics, s.started)
 	return s.openLinks()
+}
+
+// openAudit opens the audit log, if it is enabled.
+func (s *Server) openAudit() (err error) {
+	if !s.cfg.Audit {
+		return nil
+	}
+	if s.audit, err = auditlog.Open(s.cfg.AuditFile, s.logger); err != nil {
+		return &config.Error{Key: "auditlog.file", Text: err.Error()}
+	}
+	return nil
 }
 
 // listen opens a port for clients. It returns nil if address is empty.
@@ -386,7 +398,7 @@ func (s *Server) release() {
 			s.logger.Error("log not closed cleanly", "err", err)
 		}
 	}
-	s.audit.close()
+	s.audit.Close()
 }
 
 // closePorts closes the ports for clients. It may be called twice.
