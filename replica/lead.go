@@ -21,7 +21,7 @@ type leading struct {
 	// Of servers that ask whether they may go on: the process behind each link, when each was last told yes, and
 	// the questions that wait for a quorum.
 	boots          map[zab.LinkID]uint64
-	granted        map[uint64]int64
+	granted        map[uint64]int64 `rest:"kept"`
 	leaseQuestions []leaseQuestion
 
 	wishes   map[zab.ServerID]*wish // lists that servers want to become the membership
@@ -41,7 +41,7 @@ type leading struct {
 	// the initial history does not decide about it: this leadership has gone on behind that, and some
 	// of the requests may be proposed and not committed yet. They come in order, so one number says
 	// which.
-	taken map[uint64]uint64
+	taken map[uint64]uint64 `rest:"kept"`
 }
 
 // heldRequest is a request of a learner that is to be proposed when there is room.

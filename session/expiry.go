@@ -31,7 +31,7 @@ type Expiry struct {
 	firstBucket int64              // no bucket before this one has slots
 	spare       []uint32           // memory of the last bucket, for the next new one
 	ids         []zab.SessionID    // scratch of Advance
-	servers     map[uint64]*server // by Boot
+	servers     map[uint64]*server `rest:"kept"` // by Boot
 	longest     int64              // timeout of any session so far
 }
 

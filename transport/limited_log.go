@@ -19,7 +19,7 @@ const (
 type limitedLog struct {
 	*slog.Logger
 	mu   sync.Mutex
-	seen map[problem]*occurrence
+	seen map[problem]*occurrence `rest:"kept"`
 }
 
 type problem struct{ cause, address string }

@@ -104,7 +104,7 @@ type decoder struct {
 	dec *msgpack.Decoder
 	err error
 
-	auths map[string][]zab.AuthID // by their encoding
+	auths map[string][]zab.AuthID `rest:"kept"` // by their encoding
 }
 
 func newDecoder() *decoder {

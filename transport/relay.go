@@ -39,7 +39,7 @@ type relay struct {
 	mu      sync.Mutex
 	up      *link                      // the newest link that this server dialed, until it has ended
 	dialed  chan struct{}              // closed when there is a newer one
-	resting map[zab.ServerID]time.Time // relays that could not help, and since when
+	resting map[zab.ServerID]time.Time `rest:"kept"` // relays that could not help, and since when
 	fed     map[zab.ServerID]int       // the observers that this server feeds: how many connections they have
 }
 

@@ -48,7 +48,7 @@ type refusals struct {
 
 	mu      sync.Mutex
 	since   time.Time
-	reasons map[string]*refusalCount
+	reasons map[string]*refusalCount `rest:"kept"`
 }
 
 type refusalCount struct {

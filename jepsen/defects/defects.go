@@ -26,11 +26,9 @@ type Defect struct {
 // a loss of power is to a machine.
 var lazyDisk = []mutants.Edit{{
 	File: "log/vfs/os.go",
-	Old: `// osFile adds to os.File what differs between systems.
-type osFile struct{ *os.File }
+	Old: `type osFile struct{ *os.File }
 `,
-	New: `// osFile adds to os.File what differs between systems.
-type osFile struct{ *os.File }
+	New: `type osFile struct{ *os.File }
 
 type span struct {
 	at int64

@@ -47,7 +47,6 @@ var clients = []Mutant{
 `,
 		}, {
 			File: "replica/lead.go",
-			Old:  `// expire ends the sessions whose clients were silent`,
 			New: `// expireHere forgets the sessions that this server took in and has not heard of.
 func (p *Replica) expireHere() {
 	var over []zab.SessionID
@@ -63,11 +62,9 @@ func (p *Replica) expireHere() {
 		p.tree.Expire(id)
 	}
 }
-
-// expire ends the sessions whose clients were silent`,
+`,
 		}, {
 			File: "tree/sessions.go",
-			Old:  `// SessionCount returns the number of sessions.`,
 			New: `// Expire forgets a session and what it owns.
 func (t *Tree) Expire(id zab.SessionID) {
 	i, ok := t.sessions.byID[id]
@@ -86,8 +83,7 @@ func (t *Tree) Expire(id zab.SessionID) {
 	t.sum -= sessionTerm(t.sessions.slots.At(i))
 	t.sessions.remove(i)
 }
-
-// SessionCount returns the number of sessions.`,
+`,
 		}},
 	},
 	{
@@ -207,7 +203,7 @@ func (t *Tree) Expire(id zab.SessionID) {
 		Faults:  []string{"clients", "partition"},
 		Edits: []Edit{{
 			File: "replica/conn.go",
-			Old:  `	if seen := zab.Zxid(max(req.LastZxidSeen, 0)); seen > p.tree.Applied() { // it tries another server (R27)`,
+			Old:  `	if seen := zab.Zxid(max(req.LastZxidSeen, 0)); seen > p.tree.Applied() {`,
 			New:  `	if seen := zab.Zxid(max(req.LastZxidSeen, 0)); seen > zab.MakeZxid(zab.MaxEpoch, 1) {`,
 		}, {
 			File: "replica/lead.go",
@@ -259,7 +255,6 @@ func (t *Tree) Expire(id zab.SessionID) {
 `,
 		}, {
 			File: "replica/lead.go",
-			Old:  `// expire ends the sessions whose clients were silent`,
 			New: `// answerEarly answers what was just proposed, if the tree is not needed for that.
 func (p *Replica) answerEarly(t Ticket, out *Actions) {
 	txn := p.recent
@@ -275,8 +270,7 @@ func (p *Replica) answerEarly(t Ticket, out *Actions) {
 	r := &tree.Result{Header: h, Zxid: txn.Zxid, Path: d.Buffer()}
 	out.Answers = append(out.Answers, Answer{Ticket: t, early: r})
 }
-
-// expire ends the sessions whose clients were silent`,
+`,
 		}, {
 			File: "replica/conn.go",
 			Old: `	case c.Close:

@@ -32,7 +32,6 @@ var elections = []Mutant{
 		if leader == e.cfg.ID || claim.Vote.Leader != leader {`,
 		}, {
 			File: "election/count.go",
-			Old:  `// lostSupport handles a notification`,
 			New: `// word is what is said of a leader: by itself, else by whoever follows it.
 func (e *Election) word(leader zab.ServerID) Notification {
 	if n := e.heard[leader]; n.State == Leading && n.Vote.Leader == leader {
@@ -45,8 +44,7 @@ func (e *Election) word(leader zab.ServerID) Notification {
 	}
 	return Notification{}
 }
-
-// lostSupport handles a notification`,
+`,
 		}, {
 			File: "election/election.go",
 			Old:  `		claim := e.heard[leader]`,

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"go/scanner"
+	"go/token"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,9 +16,11 @@ import (
 // Mandatory is the number of the last mutant that must be killed whatever else is.
 const Mandatory = 15
 
-// Edit replaces a text in a file. Old is there exactly once.
+// Edit replaces Old by New in a file. Old must occur exactly once. It is matched against the code
+// without its comments, so rewording a comment never breaks a mutant. If Old is empty, New is
+// appended to the file.
 type Edit struct {
-	File string // from the root of the module
+	File string // relative to the module root
 	Old  string
 	New  string
 }
@@ -80,7 +84,7 @@ func (m *Mutant) Files(root string) (map[string]string, error) {
 			if err != nil {
 				return nil, fmt.Errorf("mutant %s: %w", m.ID, err)
 			}
-			sources[e.File] = string(source)
+			sources[e.File] = WithoutComments(string(source))
 		}
 		edits[e.File] = append(edits[e.File], e)
 	}
@@ -95,12 +99,35 @@ func (m *Mutant) Files(root string) (map[string]string, error) {
 	return files, nil
 }
 
+// WithoutComments returns Go source without its line comments, other than compiler directives. A
+// comment that has a line to itself is removed with that line.
+func WithoutComments(source string) string {
+	file := token.NewFileSet().AddFile("", -1, len(source))
+	var s scanner.Scanner
+	s.Init(file, []byte(source), nil, scanner.ScanComments)
+	var b strings.Builder
+	done := 0
+	for pos, kind, text := s.Scan(); kind != token.EOF; pos, kind, text = s.Scan() {
+		if kind != token.COMMENT || !strings.HasPrefix(text, "//") || strings.HasPrefix(text, "//go:") {
+			continue
+		}
+		start := file.Offset(pos)
+		code := strings.TrimRight(source[:start], " \t")
+		b.WriteString(code[done:])
+		done = start + len(text)
+		if code == "" || strings.HasSuffix(code, "\n") {
+			done = min(done+1, len(source))
+		}
+	}
+	return b.String() + source[done:]
+}
+
 // apply makes the edits of one file. All of them mean the file as it is, so none may touch what
 // another has replaced.
 func apply(source string, edits []Edit) (string, error) {
-	at := func(e Edit) int { return strings.Index(source, e.Old) }
+	at := func(e Edit) int { return strings.LastIndex(source, e.Old) }
 	for _, e := range edits {
-		if n := strings.Count(source, e.Old); n != 1 || e.Old == "" {
+		if n := strings.Count(source, e.Old); n != 1 && e.Old != "" {
 			return "", fmt.Errorf("%s has %d times, and not once:\n%s", e.File, n, e.Old)
 		}
 	}

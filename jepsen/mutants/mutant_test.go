@@ -26,10 +26,10 @@ func TestEdits(t *testing.T) {
 			files, err := m.Files(root)
 			require.NoError(t, err)
 			require.NotEmpty(t, files)
+			for _, e := range m.Edits {
+				require.NotEqual(t, e.Old, e.New, e.File)
+			}
 			for name, mutated := range files {
-				source, err := os.ReadFile(filepath.Join(root, name))
-				require.NoError(t, err)
-				require.NotEqual(t, string(source), mutated, name)
 				require.False(t, strings.HasSuffix(name, "_test.go"), name)
 				_, err = parser.ParseFile(token.NewFileSet(), name, mutated, parser.SkipObjectResolution)
 				require.NoError(t, err)
@@ -100,6 +100,22 @@ func TestOverlay(t *testing.T) {
 	}
 }
 
+// Comments are invisible to edits: an edit can neither be anchored on one nor be broken by one.
+func TestEditsIgnoreComments(t *testing.T) {
+	dir := t.TempDir()
+	const source = "//go:build linux\n// About f.\nfunc f() { // f()\n\t// Why.\n\tg(\"//\")\n}\n"
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "a.go"), []byte(source), 0o600))
+	m := mutants.Mutant{Edits: []mutants.Edit{{File: "a.go", Old: "f() {\n\tg(", New: "f() {\n\th("}}}
+	files, err := m.Files(dir)
+	require.NoError(t, err)
+	require.Equal(t, "//go:build linux\nfunc f() {\n\th(\"//\")\n}\n", files["a.go"])
+	for _, comment := range []string{"// About f.", "Why", "{ // f()"} {
+		m.Edits[0].Old = comment
+		_, err = m.Files(dir)
+		require.ErrorContains(t, err, "a.go has 0 times")
+	}
+}
+
 // An edit that has nothing to change, or more than one place, or another's place, is a fault.
 func TestStaleEdits(t *testing.T) {
 	dir := t.TempDir()
@@ -115,7 +131,7 @@ func TestStaleEdits(t *testing.T) {
 		"in any order": {[]mutants.Edit{edit("three", "3"), edit("one", "1")}, "1 two two 3", ""},
 		"gone":         {[]mutants.Edit{edit("four", "4")}, "", "a.go has 0 times"},
 		"ambiguous":    {[]mutants.Edit{edit("two", "2")}, "", "a.go has 2 times"},
-		"empty":        {[]mutants.Edit{edit("", "0")}, "", "and not once"},
+		"appended":     {[]mutants.Edit{edit("", "4"), edit("one", "1")}, "1 two two three4", ""},
 		"overlapping":  {[]mutants.Edit{edit("one two two", "1"), edit("two three", "2")}, "", "overlap"},
 		"no such file": {[]mutants.Edit{{File: "b.go", Old: "one"}}, "", "b.go"},
 	} {

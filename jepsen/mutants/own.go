@@ -25,8 +25,8 @@ var own = []Mutant{
 		Tests:  "./internal/integration",
 		Edits: []Edit{{
 			File: "replica/conn.go",
-			Old:  `	if c.Close { // its session is over`,
-			New:  `	if c.Close && c.state == greeting { // its session is over`,
+			Old:  `	if c.Close {`,
+			New:  `	if c.Close && c.state == greeting {`,
 		}},
 	},
 	{
@@ -37,8 +37,8 @@ var own = []Mutant{
 		Tests:  "./internal/integration",
 		Edits: []Edit{{
 			File: "replica/requests.go",
-			Old:  `	case r.ID.Boot != 0: // a sign of life`,
-			New:  `	case r.ID.Boot != 0 && r.Session == 0: // a sign of life`,
+			Old:  `	case r.ID.Boot != 0:`,
+			New:  `	case r.ID.Boot != 0 && r.Session == 0:`,
 		}},
 	},
 	{

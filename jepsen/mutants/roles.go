@@ -169,7 +169,6 @@ func (p *Peer) ackNewLeader(out *Actions) {
 		if text := p.appendTxn(t, out); text != "" {`,
 		}, {
 			File: "zab/learner.go",
-			Old:  `// appendTxn appends one txn to the history, or`,
 			New: `// queueLate leaves txns to the log writer.
 func (p *Peer) queueLate(link LinkID, m *Message, out *Actions) {
 	for _, t := range m.Txns {
@@ -200,8 +199,7 @@ func (p *Peer) writeLate(out *Actions) {
 		p.commit(min(p.asLearner.commitHint, p.history.Last()), out)
 	}
 }
-
-// appendTxn appends one txn to the history, or`,
+`,
 		}, {
 			File: "zab/learner.go",
 			Old:  `	case z > p.history.Last() || z > p.committed && !p.history.Contains(z):`,
@@ -218,7 +216,7 @@ func (p *Peer) writeLate(out *Actions) {
 		Faults: []string{"partition"},
 		Edits: []Edit{{
 			File: "zab/leader.go",
-			Old: `	case p.phase == Broadcast && !p.Ensemble().Quorum(live): // R23
+			Old: `	case p.phase == Broadcast && !p.Ensemble().Quorum(live):
 		p.leave(QuorumLost, out)
 		return
 `,

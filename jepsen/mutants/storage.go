@@ -15,13 +15,11 @@ var gapsInLog = []Edit{{
 	New:  `return !follows(f.newest().history.Last(), r.zxid()) },`,
 }, {
 	File: "log/fold.go",
-	Old:  `// refuse returns the action of a row that no server writes.`,
 	New: `// follows reports whether next is any later zxid of the epoch, or the first of a later one.
 func follows(last, next zab.Zxid) bool {
 	return last.Precedes(next) || last.Epoch() == next.Epoch() && last < next
 }
-
-// refuse returns the action of a row that no server writes.`,
+`,
 }, {
 	File: "log/branch.go",
 	Old: `		panic(fmt.Sprintf("log: txn %v cannot follow %v", z, b.history.Last()))

@@ -48,7 +48,7 @@ var synchronization = []Mutant{
 		Faults:  []string{"power", "restarts"},
 		Edits: []Edit{{
 			File: "zab/learner.go",
-			Old: `	} else if p.currentEpoch != p.epoch || p.silent && !p.entered { // copied data may have this epoch already
+			Old: `	} else if p.currentEpoch != p.epoch || p.silent && !p.entered {
 		p.persistCurrentEpoch(p.epoch, 0, out)
 	}
 `,

@@ -4,106 +4,115 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"quoll/config"
+	"quoll/election"
+	"quoll/log"
+	"quoll/tree"
 )
 
-// amounts are the numbers, flags and lengths in everything that can be reached from a value, added up by the struct
-// type and the field that hold them.
+// amounts says how much a server holds, by struct field. The names are only labels for reports.
 type amounts map[string]int64
 
-// amountsOf measures what v points to. Nothing may change meanwhile.
+// amountsOf measures everything reachable from v, which must not change meanwhile. It counts the
+// entries of maps, the elements of slices of objects, and the balances of flow control. Other
+// slices are reusable buffers, and other numbers are mostly clocks and statistics.
+//
+// A field that is meant to outlive the clients, such as a bounded cache, opts out with the struct
+// tag `rest:"kept"`.
 func amountsOf(v any) amounts {
-	a := amounts{}
-	a.add("", reflect.ValueOf(v), map[place]bool{})
-	return a
+	m := meter{amounts{}, map[place]bool{}}
+	m.add(owner{}, reflect.ValueOf(v))
+	return m.amounts
 }
 
-// place is where a pointer points to.
+// meter walks an object graph.
+type meter struct {
+	amounts
+	seen map[place]bool
+}
+
+// place identifies a struct, so that it is counted once however it is reached.
 type place struct {
 	at uintptr
 	of reflect.Type
 }
 
-func (a amounts) add(field string, v reflect.Value, seen map[place]bool) {
-	if !v.IsValid() || v.Kind() != reflect.Interface && unmeasured(v.Type()) {
-		return
-	}
+// owner is the innermost field of one of our own structs that contains a value.
+type owner struct {
+	name    string
+	balance bool // its numbers count too
+}
+
+func (m meter) add(o owner, v reflect.Value) {
 	switch v.Kind() {
-	case reflect.Bool:
-		a.count(field, v.Bool())
-	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		a[field] += v.Int()
-	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
-		a[field] += int64(v.Uint())
-	case reflect.Chan:
-		a[field] += int64(v.Len())
-	case reflect.Interface:
-		a.add(field, v.Elem(), seen)
-	case reflect.Pointer:
-		at := place{v.Pointer(), v.Type()}
-		if !v.IsNil() && !seen[at] {
-			seen[at] = true
-			a.add(field, v.Elem(), seen)
+	case reflect.Int, reflect.Int32, reflect.Int64:
+		if o.balance {
+			m.amounts[o.name] += v.Int()
 		}
+	case reflect.Interface, reflect.Pointer:
+		m.add(o, v.Elem())
 	case reflect.Struct:
-		for i := range v.NumField() {
-			name := field // a counter of another package belongs to the field of ours that holds it
-			if strings.HasPrefix(v.Type().PkgPath(), "quoll") {
-				name = v.Type().String() + "." + v.Type().Field(i).Name
-			}
-			a.add(name, v.Field(i), seen)
-		}
+		m.addFields(o, v)
 	case reflect.Map:
-		a[field] += int64(v.Len())
-		if hasParts(v.Type()) {
-			for i := v.MapRange(); i.Next(); {
-				a.add(field, i.Value(), seen)
-			}
+		m.amounts[o.name] += int64(v.Len())
+		for i := v.MapRange(); i.Next(); {
+			m.add(o, i.Value())
 		}
 	case reflect.Slice, reflect.Array:
-		a[field] += int64(v.Len())
-		if hasParts(v.Type()) {
+		e := v.Type().Elem()
+		if e.Kind() == reflect.Pointer && e.Elem().Kind() == reflect.Struct {
+			m.amounts[o.name] += int64(v.Len())
+		}
+		if e.Kind() >= reflect.Array { // more than a number
 			for i := range v.Len() {
-				a.add(field, v.Index(i), seen)
+				m.add(o, v.Index(i))
 			}
 		}
 	default:
 	}
 }
 
-func (a amounts) count(field string, yes bool) {
-	if yes {
-		a[field]++
+func (m meter) addFields(o owner, v reflect.Value) {
+	t := v.Type()
+	if !measured(t) {
+		return
 	}
-}
-
-// hasParts reports whether the elements of a type are more than numbers.
-func hasParts(t reflect.Type) bool { return t.Elem().Kind() >= reflect.Array }
-
-// least keeps of each amount the one that is nearest to 0: what comes and goes is no part of a state at rest. A sum of hashes
-// may be negative.
-func (a amounts) least(b amounts) {
-	for field, n := range a {
-		if m := b[field]; max(m, -m) < max(n, -n) {
-			a[field] = m
+	if v.CanAddr() {
+		at := place{v.UnsafeAddr(), t}
+		if m.seen[at] {
+			return
+		}
+		m.seen[at] = true
+	}
+	for i := range t.NumField() {
+		f := t.Field(i)
+		if t.PkgPath() != "sync/atomic" {
+			o = owner{t.String() + "." + f.Name, t.PkgPath() == "quoll/internal/flow"}
+		}
+		if f.Tag.Get("rest") != "kept" {
+			m.add(o, v.Field(i))
 		}
 	}
 }
 
-// unmeasured reports whether the values of a type say nothing about how much a server holds.
-func unmeasured(t reflect.Type) bool {
-	name := strings.TrimLeft(t.String(), "*")
-	pkg, _, _ := strings.Cut(name, ".")
-	return slices.Contains(notMeasured, pkg) || slices.Contains(notMeasured, name)
+// measured reports whether a struct type is part of a server's volatile state.
+func measured(t reflect.Type) bool {
+	switch t {
+	case reflect.TypeFor[tree.Tree](), reflect.TypeFor[log.Log](), reflect.TypeFor[config.Config]():
+		return false // durable state, which has checks of its own
+	case reflect.TypeFor[election.Election]():
+		return false // the last notification of each peer
+	}
+	pkg := t.PkgPath() + "/"
+	within := func(dir string) bool { return strings.HasPrefix(pkg, dir+"/") }
+	outside := []string{"quoll/jepsen", "quoll/transport/memnet", "quoll/log/vfs", "quoll/metrics"}
+	return within("sync/atomic") || within("quoll") && !slices.ContainsFunc(outside, within)
 }
 
-var notMeasured = []string{
-	"shell", "memnet", "vfs", "slog", "tls", // the world outside
-	"time", "context", "sync.Pool",
-	"metrics",                                                                                                 // they count what has happened
-	"zab.Zxid", "zab.Epoch", "zab.ServerID", "zab.SessionID", "zab.LinkID", "session.ConnID", "zab.RequestID", // names
-	"config.Config", "replica.Config", "membership.List", "tree.Options", "transport.Identity", "zab.Ensemble",
-	"server.host",                                       // the Server again
-	"tree.Tree",                                        // trees are compared by their digests
-	"zab.History", "zab.window", "zab.Txn", "log.fold", // the history of txns
-	"election.Notification", "election.Identity", "zab.Message", "zab.reached", // what others said last
+// least keeps the lower of each pair of amounts, to filter out transient state such as a ping.
+func (a amounts) least(b amounts) {
+	for field, n := range a {
+		a[field] = min(n, b[field])
+	}
 }

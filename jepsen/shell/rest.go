@@ -3,47 +3,14 @@ package shell
 import (
 	"maps"
 	"slices"
-	"strings"
 	"testing/synctest"
 	"time"
 
+	"quoll"
 	"quoll/transport/admin"
 )
 
-// lasting are the fields that may differ between a server that was at work and one that has just started on the same
-// data: the beginnings of their names, by the reason. All others must be as they are in a new server.
-var lasting = map[string]string{
-	"counts what has happened, or is a time": `
-		zab.Peer.now zab.Peer.appended zab.Peer.durable zab.Peer.incarnation zab.Peer.entered replica.Replica.now replica.Replica.wallMs
-		replica.Replica.retired replica.requestQueue.lastN replica.standing replica.leading.reformAt replica.leading.reapAt server.stats
-		server.latency server.sizes server.Server.since server.Server.durable server.disk.last server.disk.durable server.clientTable.reportIn
-		server.outbox.turns server.snapshotter.txns server.snapshotter.bytes server.snapshotter.second log.Log.tempCount transport.Links.last transport.link.id transport.meshPeer.dialNow
-		election.Election zab.confirmation zab.learner zab.leaderState session.server.reported session.server.leaseEnd session.Expiry.firstBucket
-		session.Expiry.longest`,
-	"is drawn": "server.Server.boot log.Options.NewID log.Log.id session.Watches.seed server.snapshotDistance server.keptList.read server.keptList.config",
-	"is remembered for each process that was here during a leadership": "replica.leading.taken replica.leading.granted session.Expiry.servers",
-	"is kept for observers that come later":                            "transport.recentTxns transport.relay.resting transport.relay.fed transport.link.relayed",
-	"limits the lines of the log":                                      "transport.limitedLog transport.occurrence server.refusals server.refusalCount",
-	"describes the files of the log": `log.position log.record log.segment log.pending log.Log.chain log.Log.segments log.Log.markWritten
-		log.Log.filled log.Log.snaps log.Log.toRemove log.Log.oldSnaps log.recordPlace log.directories zab.Peer.branchedAt zab.Peer.members`,
-	"is memory to be used again": `server.Server.spare slab.Table slab.Arena.chunks slab.Arena.meta slab.chunkMeta.taken slab.chunkMeta.stamp
-		slab.chunkMeta.class slab.entry slab.buckets slab.bucket slab.Index.moving slab.Index.mask slab.Index.spare session.Watches.free session.Watches.matches
-		session.watch session.deadline session.Expiry.slots session.Expiry.free session.Expiry.spare session.Expiry.ids replica.requestQueue.queue
-		replica.requestQueue.head replica.requestQueue.sent replica.Replica.block replica.Replica.result replica.Replica.reqs replica.Replica.ids replica.firing zab.Request tree.Result tree.Change tree.preparation tree.Pending.nodes
-		tree.Pending.free tree.Pending.acl tree.Pending.path tree.Pending.undo tree.undo tree.pendingSession tree.pendingNode tree.nodeState tree.Header transport.cursor
-		transport.frameReader transport.encoder transport.sink transport.decoder wire.ACL`,
-}
-
-func lasts(field string) bool {
-	for _, names := range lasting {
-		if slices.ContainsFunc(strings.Fields(names), func(name string) bool { return strings.HasPrefix(field, name) }) {
-			return true
-		}
-	}
-	return false
-}
-
-// state is what a server holds when there is nothing to do.
+// state is what an idle server holds.
 type state struct {
 	mode admin.Mode
 	amounts
@@ -58,19 +25,30 @@ func (w *world) measure() []state {
 	for range 4 {
 		time.Sleep(77 * time.Millisecond)
 		for i, m := range w.machines {
-			mode := m.server.Status().Mode
-			synctest.Wait() // nothing runs now
-			if a := amountsOf(m.server); states[i].amounts == nil {
-				states[i] = state{mode, a}
+			if s := stateOf(m.server); states[i].amounts == nil {
+				states[i] = s
 			} else {
-				states[i].least(a)
+				states[i].least(s.amounts)
 			}
 		}
 	}
 	return states
 }
 
-// rest starts all servers again, and demands that before this each was as it is now.
+// stateOf combines the server's memory with the gauges that it reports.
+func stateOf(server *quoll.Server) state {
+	status := server.Status()
+	synctest.Wait() // nothing runs now
+	a := amountsOf(server)
+	a["the gauge of outstanding requests"] = status.Outstanding
+	a["the gauge of connections"] = int64(status.Connections)
+	a["the gauge of watches"] = int64(status.WatchCount)
+	a["the gauge of local sessions"] = int64(status.LocalSessions)
+	return state{status.Mode, a}
+}
+
+// rest checks for leaks: once all sessions have ended, a server must hold no more than it does
+// after a restart on the same data.
 func (w *world) rest() {
 	time.Sleep(2*time.Duration(w.plan.SessionMs)*time.Millisecond + 5*time.Second) // the sessions of all clients end
 	if w.plan.Local {
@@ -96,7 +74,7 @@ func (w *world) rest() {
 	}
 }
 
-// compare demands that a server holds as much as one of those that are new and have its role.
+// compare checks a used server against the restarted servers that have the same role.
 func (w *world) compare(server int, used state, fresh []state) {
 	if len(fresh) == 0 {
 		return
@@ -107,8 +85,9 @@ func (w *world) compare(server int, used state, fresh []state) {
 	}
 	for _, field := range slices.Sorted(maps.Keys(fields)) {
 		same := func(f state) bool { return f.amounts[field] == used.amounts[field] }
-		if !lasts(field) && !slices.ContainsFunc(fresh, same) {
-			w.fail("REST", "server %d (%s) holds %d in %s, and a new one %d", server+1, used.mode, used.amounts[field], field, fresh[0].amounts[field])
+		if !slices.ContainsFunc(fresh, same) {
+			w.fail("REST", "idle server %d (%s) holds %d in %s, a restarted one %d: fix the leak, or tag a bounded cache `rest:\"kept\"`",
+				server+1, used.mode, used.amounts[field], field, fresh[0].amounts[field])
 		}
 	}
 }

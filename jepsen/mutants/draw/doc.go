@@ -3,7 +3,7 @@
 // some each time (jepsen/mutants/run).
 //
 // Sources is the code with its types, and finds each place where a change is possible. Draw picks one by a seed. Weave puts many
-// into one program. The file equivalent.txt names those that are no bugs.
+// into one program.
 //
 // Invariants: the same code and the same seed give the same mutant; each mutant compiles.
 package draw

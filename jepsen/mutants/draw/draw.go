@@ -47,7 +47,6 @@ func (s *Sources) Draw(seed uint64, packages ...string) (Mutant, error) {
 		if m, ok := s.mutant(c.change); ok {
 			m.ID = fmt.Sprintf("R%d", seed)
 			m.Title = c.title(k)
-			m.Exempt = verdicts[m.Title]
 			return m, nil
 		}
 	}
@@ -66,15 +65,11 @@ func (s *Sources) mutant(c *change) (Mutant, bool) {
 	if text[c.start:c.end] == c.text || s.Check(map[string]string{c.file.name: c.between(0, len(text))}) != nil {
 		return Mutant{}, false
 	}
-	// An edit names a text that is in the file once: whole lines, and as many as that takes.
-	from, to := c.lines()
-	for strings.Count(text, text[from:to]) > 1 {
-		from, to = lineStart(text, max(0, from-1)), lineEnd(text, min(len(text), to+1))
-	}
+	before, after := mutants.WithoutComments(text), mutants.WithoutComments(c.between(0, len(text)))
 	return Mutant{
 		Mutant: mutants.Mutant{
 			Tests: "./" + path.Dir(c.file.name),
-			Edits: []mutants.Edit{{File: c.file.name, Old: text[from:to], New: c.between(from, to)}},
+			Edits: []mutants.Edit{{File: c.file.name, Old: before, New: after}},
 		},
 		Line: 1 + strings.Count(text[:c.start], "\n"), change: c,
 	}, true

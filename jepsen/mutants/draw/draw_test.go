@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"quoll/jepsen/mutants"
 )
 
 const root = "../../.."
@@ -46,7 +48,7 @@ func TestDraw(t *testing.T) {
 		for name, text := range files {
 			p := sources.find(name)
 			require.Contains(t, []string{"zab", "log", "election"}, p.name)
-			require.NotEqual(t, p.file(name).text, text)
+			require.NotEqual(t, mutants.WithoutComments(p.file(name).text), text)
 		}
 		kind, _, _ := strings.Cut(m.Title, " in ")
 		seen[kind] = true
@@ -54,20 +56,4 @@ func TestDraw(t *testing.T) {
 	require.Len(t, seen, len(kinds))
 	_, err = sources.Draw(1, "jepsen")
 	require.ErrorContains(t, err, "no package of the server is named jepsen")
-}
-
-// A verdict is about code that is still there.
-func TestVerdicts(t *testing.T) {
-	sources, err := Load(t.Context(), root)
-	require.NoError(t, err)
-	for title := range verdicts {
-		_, rest, found := strings.Cut(title, " of ")
-		require.True(t, found, title)
-		name, rest, _ := strings.Cut(rest, ": ")
-		require.NotNil(t, sources.find(name), title)
-		line, _, _ := strings.Cut(rest[1:], "` becomes `")
-		require.NotEmpty(t, verdicts[title], title)
-		text := strings.Join(strings.Fields(sources.find(name).file(name).text), " ")
-		require.True(t, strings.Contains(text, line), "take it out of equivalent.txt: %s", title)
-	}
 }

@@ -94,6 +94,7 @@ func (h *hunt) try(ctx context.Context, m *mutants.Mutant, checks []*check) (v v
 	begin := time.Now()
 	checks = slices.DeleteFunc(slices.Clone(checks), func(c *check) bool { return !c.reaches[m.ID] })
 	v = verdict{Mutant: *m, how: "checks", reaching: len(checks)}
+	v.Exempt = "either it is equivalent or a check is missing"
 	for _, c := range checks {
 		if time.Since(begin) > h.limit {
 			break

@@ -222,7 +222,7 @@ func sum(verdicts []verdict) string {
 	for i := range verdicts {
 		n[survival(&verdicts[i])]++
 	}
-	return fmt.Sprintf("%d mutants: %d caught, %d no bugs, %d with a missing check", len(verdicts), n[caught], n[mayLive], n[mustNotLive])
+	return fmt.Sprintf("%d mutants: %d caught, %d allowed to survive, %d missed", len(verdicts), n[caught], n[mayLive], n[mustNotLive])
 }
 
 // caught names the check; one that nobody expected is marked, since it may see something else.
@@ -234,8 +234,6 @@ func (v *verdict) caught() string {
 		return "NOTHING, and it must"
 	case v.found.Check == "":
 		return "NOTHING"
-	case v.how == "checks" && v.Exempt != "":
-		return v.found.Check + ", BUT equivalent.txt has it"
 	case v.how == "tests", v.how == "checks":
 		return v.found.Check
 	}

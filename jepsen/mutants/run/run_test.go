@@ -181,7 +181,7 @@ func TestBroken(t *testing.T) { Untested(p, 3, 7); t.Fail() }`,
 		var out, progress bytes.Buffer
 		code, err := run(t.Context(), strings.Fields("-draw 21 -seed 1 -seeds 1 -markdown"), &out, &progress)
 		require.NoError(t, err)
-		require.Equal(t, exitSurvivor, code)
+		require.Zero(t, code, "random survivors are advisory")
 		require.Contains(t, progress.String(), "TestBroken of . is not asked")
 		return out.String()
 	}
@@ -190,7 +190,7 @@ func TestBroken(t *testing.T) { Untested(p, 3, 7); t.Fail() }`,
 	require.Len(t, rows, 21)
 	require.Contains(t, first, "in Tested")
 	for _, row := range rows {
-		require.Regexp(t, `in Tested .*TestRight of \. \| 1 of 1 checks|in Untested .*NOTHING \| 0 of 0 checks`, row)
+		require.Regexp(t, `in Tested .*TestRight of \. \| 1 of 1 checks|in Untested .*nothing: .* \| 0 of 0 checks`, row)
 	}
 	require.NoError(t, os.WriteFile("a.go", []byte("package small\n\nfunc other() {}\n"+functions), 0o600))
 	require.Equal(t, first, table())
