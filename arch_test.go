@@ -36,8 +36,6 @@ var layers = []layer{
 	{"tree/slab", "", true},
 	{"tree", "transport/jute transport/wire tree/slab zab", true},
 	{"zkdata", "transport/jute transport/wire tree/slab", false},
-	{"cmd/quoll/import*.go", "log restore transport/wire tree zab zkdata", false},
-	{"cmd/quoll/inspect_zookeeper.go", "datadir restore transport/wire tree zab zkdata", false},
 	{"session", "transport/wire tree tree/slab zab", true},
 	{"replica", "election membership session transport/jute transport/wire tree zab", true},
 
@@ -66,9 +64,19 @@ var layers = []layer{
 	{"internal/auditlog", "audit replica session transport/jute transport/wire tree zab", false},
 	{"internal/server", "audit config election internal/auditlog internal/flow kerberos log log/vfs membership metrics replica restore sasl secure session transport transport/admin transport/backup transport/client " +
 		"transport/jute transport/web transport/wire tree zab", false},
-	{"cmd/quoll", ". config cmd/internal/compare cmd/internal/doctor cmd/internal/idle cmd/internal/load cmd/internal/measure cmd/internal/null " +
-		"datadir jepsen/campaign jepsen/cluster jepsen/driver jepsen/nemesis jepsen/report jepsen/sim jepsen/workload kerberos " +
-		"log log/vfs restore sasl secure transport/backup transport/client transport/fourletter transport/wire tree zab cmd/internal/top", false},
+
+	{"cmd/quoll", "cmd/internal/app cmd/internal/cli", false},
+	{"cmd/internal/app", "cmd/internal/cli cmd/internal/datacmd cmd/internal/opscmd cmd/internal/servecmd cmd/internal/testcmd " +
+		"cmd/internal/znodecmd", false},
+	{"cmd/internal/cli", "kerberos log/vfs sasl secure transport/client transport/wire zab", false},
+	{"cmd/internal/clitest", ". cmd/internal/cli jepsen/cluster secure transport/backup transport/jute transport/wire zab", false},
+	{"cmd/internal/datacmd", ". cmd/internal/cli datadir log log/vfs restore secure transport/client transport/wire tree zab zkdata", false},
+	{"cmd/internal/opscmd", "cmd/internal/cli cmd/internal/doctor cmd/internal/top config transport/client transport/fourletter " +
+		"transport/wire", false},
+	{"cmd/internal/servecmd", ". cmd/internal/cli config jepsen/cluster secure transport/backup zab", false},
+	{"cmd/internal/testcmd", "cmd/internal/cli cmd/internal/compare cmd/internal/idle cmd/internal/load cmd/internal/measure " +
+		"cmd/internal/null jepsen/campaign jepsen/driver jepsen/nemesis jepsen/report jepsen/sim jepsen/workload transport/client", false},
+	{"cmd/internal/znodecmd", "cmd/internal/cli transport/client transport/wire", false},
 
 	{"cmd/etcdload", "cmd/internal/measure", false},
 	{"cmd/internal/compare", ". cmd/internal/idle cmd/internal/load cmd/internal/measure cmd/internal/null cmd/internal/table " +

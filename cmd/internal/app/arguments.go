@@ -1,0 +1,72 @@
+package app
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+)
+
+// helpCmd is only listed: arrange turns it into COMMAND --help.
+type helpCmd struct {
+	Command string `arg:"" optional:"" help:"The command to tell of; all when none is given."`
+}
+
+// Run performs the command.
+func (helpCmd) Run() error { return nil }
+
+// targetFlags are those of target, which may stand in front of the command.
+var targetFlags = []string{
+	"--server", "--timeout", "--auth", "--output", "-o", "--tls-ca", "--tls-cert", "--tls-key", "--client-configuration",
+}
+
+// arrange turns what people type by habit, most of them that of ZooKeeper's shell, into what the parser takes:
+// -server for --server, flags in front of the command, help COMMAND, --version.
+func arrange(args []string) []string {
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if arg == "--" {
+			break
+		}
+		if name, _, _ := strings.Cut(arg, "="); name == "-server" || name == "-timeout" || name == "-client-configuration" {
+			args[i] = "-" + arg
+		}
+	}
+	for flags := 0; flags < len(args); flags++ {
+		name, _, joined := strings.Cut(args[flags], "=")
+		switch {
+		case slices.Contains(targetFlags, name):
+			if !joined {
+				flags++ // its value
+			}
+			continue
+		case flags > 0 && !strings.HasPrefix(name, "-"):
+			args = slices.Concat(args[flags:flags+1], args[:flags], args[flags+1:])
+		}
+		break
+	}
+	switch {
+	case len(args) == 1 && slices.Contains([]string{"--version", "-version", "-V"}, args[0]):
+		return []string{"version"}
+	case len(args) > 0 && args[0] == "help":
+		return append(args[1:], "--help")
+	}
+	return args
+}
+
+// usage is the command that says how to type what could not be understood.
+func usage(parsed *kong.Context, args []string, err error) string {
+	var failure *kong.ParseError
+	if parsed == nil && errors.As(err, &failure) {
+		parsed = failure.Context
+	}
+	if parsed == nil || parsed.Selected() == nil {
+		return "quoll --help"
+	}
+	name := parsed.Selected().Name
+	if (name == "set" || name == "create") && strings.Contains(err.Error(), "unknown flag") && !slices.Contains(args, "--") {
+		return "quoll " + name + " --help; data that begin with - go behind --, as in quoll " + name + " /a -- -5"
+	}
+	return "quoll " + name + " --help"
+}

@@ -1,0 +1,109 @@
+package app
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"quoll/cmd/internal/cli"
+)
+
+// completeCmd answers the shells' completion functions in packaging/completions: what may stand for the last word of a
+// command line, one a line, with a tab and its explanation behind it. Nothing means the name of a file.
+type completeCmd struct {
+	Words []string `arg:"" optional:"" help:"The command line behind the name of the program, up to the word that is being typed."`
+}
+
+// Run performs the command.
+func (cmd completeCmd) Run(c *cli.Console, parsed *kong.Context) error {
+	var text strings.Builder
+	for _, word := range completions(parsed.Model.Node, cmd.Words) {
+		text.WriteString(word.text + "\t" + word.help + "\n")
+	}
+	return c.Printf("%s", text.String())
+}
+
+// completion is a word that the shell offers.
+type completion struct{ text, help string }
+
+// completions returns what may stand for the last of words. The command may stand behind flags, as arrange takes it.
+func completions(root *kong.Node, words []string) (found []completion) {
+	if len(words) == 0 {
+		words = []string{""}
+	}
+	node, last := root, words[len(words)-1]
+	var open *kong.Flag // a flag whose value is the next word
+	for _, word := range words[:len(words)-1] {
+		switch {
+		case word == "=" && open != nil: // bash splits there
+		case open != nil:
+			open = nil
+		case word == "--":
+			return nil
+		case strings.HasPrefix(word, "-"):
+			open = takesNext(node, word)
+		case node == root:
+			if child := childNamed(root, word); child != nil {
+				node = child
+			}
+		}
+	}
+	switch {
+	case open != nil && open.Enum != "":
+		for _, value := range open.EnumSlice() {
+			found = append(found, completion{value, ""})
+		}
+	case open != nil:
+	case strings.HasPrefix(last, "-"):
+		for _, flag := range flagsOf(node) {
+			found = append(found, completion{"--" + flag.Name, flag.Help})
+		}
+	case node == root || node.Name == "help":
+		for _, child := range root.Leaves(true) {
+			found = append(found, completion{child.Name, child.Help})
+		}
+	}
+	return startingWith(found, strings.TrimPrefix(last, "="))
+}
+
+func startingWith(all []completion, prefix string) (some []completion) {
+	for _, c := range all {
+		if strings.HasPrefix(c.text, prefix) {
+			some = append(some, c)
+		}
+	}
+	return some
+}
+
+// childNamed finds a child by its name or one of its aliases.
+func childNamed(root *kong.Node, name string) *kong.Node {
+	for _, child := range root.Children {
+		if child.Name == name || slices.Contains(child.Aliases, name) {
+			return child
+		}
+	}
+	return nil
+}
+
+// flagsOf returns the flags that a command shows. Those of the whole program, which are shown while there is no
+// command, are few.
+func flagsOf(node *kong.Node) (flags []*kong.Flag) {
+	for _, group := range node.AllFlags(true) {
+		flags = append(flags, group...)
+	}
+	return flags
+}
+
+// takesNext returns the flag that word names if its value is another word.
+func takesNext(node *kong.Node, word string) *kong.Flag {
+	if strings.Contains(word, "=") {
+		return nil
+	}
+	for _, flag := range flagsOf(node) {
+		if (word == "--"+flag.Name || word == "-"+string(flag.Short)) && !flag.IsBool() && !flag.IsCounter() {
+			return flag
+		}
+	}
+	return nil
+}

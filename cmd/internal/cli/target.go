@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"quoll/transport/client"
+)
+
+// Target says which servers a command talks to, and as whom.
+type Target struct {
+	Server  []string      `default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"Servers to try, in this order. A path behind the last one is the root for this command, as in a:2181,b:2181/app."`
+	Timeout time.Duration `default:"10s" help:"Give up after this time; also the session's time-out."`
+	Output  string        `short:"o" enum:"text,json" default:"text" help:"Form of the output: text or json."`
+	AccessFlags
+}
+
+// Options returns those of a session, or what is wrong with the flags.
+func (t *Target) Options() (client.Options, error) {
+	servers, root, err := client.ParseServers(strings.Join(t.Server, ","))
+	if err != nil {
+		return client.Options{}, fmt.Errorf("--server: %w", err)
+	}
+	if t.Timeout <= 0 {
+		return client.Options{}, fmt.Errorf("--timeout %v: want a positive time", t.Timeout)
+	}
+	opts, err := t.Identities()
+	opts.Servers, opts.Root, opts.SessionTimeout = servers, root, t.Timeout
+	return opts, err
+}
+
+// Validate is called by the command line's parser.
+func (t *Target) Validate() error {
+	_, err := t.Options()
+	return err
+}
+
+// With runs f in a session that is closed afterwards. f has as long as --timeout says.
+func (t *Target) With(c *Console, f func(ctx context.Context, s *client.Client) error) error {
+	return t.Within(c, t.Timeout, f)
+}
+
+// Within is with for what takes as many requests as there are znodes: then --timeout is for each of them, and
+// for the session to come about. limit 0: there is no other.
+func (t *Target) Within(c *Console, limit time.Duration, f func(ctx context.Context, s *client.Client) error) error {
+	opts, err := t.Options()
+	if err != nil {
+		return err
+	}
+	return t.session(c, opts, limit, f)
+}
+
+// Watching is within without a limit, for a command that waits for events.
+func (t *Target) Watching(c *Console, onEvent func(client.Event), f func(ctx context.Context, s *client.Client) error) error {
+	opts, err := t.Options()
+	if err != nil {
+		return err
+	}
+	opts.OnEvent = onEvent
+	return t.session(c, opts, 0, f)
+}
+
+func (t *Target) session(
+	c *Console, opts client.Options, limit time.Duration, f func(ctx context.Context, s *client.Client) error,
+) error {
+	ctx := c.Ctx
+	if limit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
+	}
+	var err error
+	if opts.TLS, err = t.Credentials(); err != nil {
+		return err
+	}
+	s, err := client.Dial(ctx, opts)
+	if err != nil {
+		return c.Explain(t, t.Refused(err))
+	}
+	err = f(ctx, s)
+	// The session goes in any case: a script that polls must not leave one behind each time.
+	leave, done := context.WithTimeout(context.WithoutCancel(ctx), t.Timeout)
+	defer done()
+	if left := s.Close(leave); err == nil {
+		err = left
+	}
+	return c.Explain(t, err)
+}

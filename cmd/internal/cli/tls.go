@@ -1,0 +1,60 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"quoll/secure"
+)
+
+// TLSFlags say how a command that talks to servers is a client with TLS.
+type TLSFlags struct {
+	TLSCA   string `name:"tls-ca" placeholder:"FILE" help:"Use TLS, and trust servers with a certificate of these authorities: PEM, or a trust store."`
+	TLSCert string `name:"tls-cert" placeholder:"FILE" help:"Use TLS, and show this certificate: PEM, with its private key or with --tls-key."`
+	TLSKey  string `name:"tls-key" placeholder:"FILE" help:"The private key of --tls-cert."`
+	Client  string `name:"client-configuration" placeholder:"FILE" help:"Properties of a ZooKeeper client: zookeeper.client.secure and zookeeper.ssl.*."`
+}
+
+// Credentials returns what the flags ask for; nil: connections without TLS.
+func (f *TLSFlags) Credentials() (*secure.Credentials, error) {
+	var s secure.Settings
+	use := false
+	if f.Client != "" {
+		text, err := os.ReadFile(f.Client)
+		if err != nil {
+			return nil, fmt.Errorf("--client-configuration: %w", err)
+		}
+		if s, use, err = secure.ParseClientFile(text); err != nil {
+			return nil, fmt.Errorf("--client-configuration %s: %w", f.Client, err)
+		}
+	}
+	if f.TLSKey != "" && f.TLSCert == "" {
+		return nil, errors.New("--tls-key: needs the certificate, --tls-cert")
+	}
+	if f.TLSCA != "" {
+		s.TrustStore = secure.Store{Location: f.TLSCA}
+	}
+	if f.TLSCert != "" {
+		s.KeyStore = secure.Store{Location: f.TLSCert, KeyLocation: f.TLSKey}
+	}
+	if !use && cmp.Or(f.TLSCA, f.TLSCert) == "" {
+		return nil, nil
+	}
+	credentials, err := secure.Open(s, secure.ForClient, secure.World{Now: time.Now})
+	return credentials, f.Named(err)
+}
+
+// Named says an error of TLS with the flags that were typed, where they and no file say what to use.
+func (f *TLSFlags) Named(err error) error {
+	_, files := errors.AsType[*secure.Error](err)
+	_, handshake := errors.AsType[*secure.HandshakeError](err)
+	if f.Client != "" || !files && !handshake {
+		return err
+	}
+	flags := strings.NewReplacer("ssl.trustStore.location", "--tls-ca", "ssl.keyStore.location", "--tls-cert", "ssl.keyStore.keyLocation", "--tls-key")
+	return &explained{text: flags.Replace(Plain(err)), cause: err}
+}

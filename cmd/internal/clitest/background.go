@@ -1,0 +1,95 @@
+package clitest
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/cmd/internal/cli"
+)
+
+// output is a writer that many may use, and that lets a test wait for what is written.
+type output struct {
+	mu    sync.Mutex
+	text  strings.Builder
+	Lines chan string
+	Pipe  *io.PipeWriter
+}
+
+func NewOutput() *output {
+	r, w := io.Pipe()
+	o := &output{Lines: make(chan string, 1024), Pipe: w}
+	go func() {
+		for s := bufio.NewScanner(r); s.Scan(); {
+			o.Lines <- s.Text()
+		}
+		close(o.Lines)
+	}()
+	return o
+}
+
+func (o *output) Write(b []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.text.Write(b)
+	return o.Pipe.Write(b)
+}
+
+func (o *output) String() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.String()
+}
+
+// command is a command line that runs beside the test.
+type command struct {
+	t        *testing.T
+	Out, Err *output
+	Stop     context.CancelFunc
+	Code     chan int
+}
+
+func Begin(t *testing.T, args ...string) *command {
+	ctx, stop := context.WithCancel(t.Context())
+	c := &command{t: t, Out: NewOutput(), Err: NewOutput(), Stop: stop, Code: make(chan int, 1)}
+	go func() {
+		code := Run(args, &cli.Console{Ctx: ctx, In: strings.NewReader(""), Out: c.Out, Err: c.Err})
+		c.Out.Pipe.Close()
+		c.Err.Pipe.Close()
+		c.Code <- code
+	}()
+	return c
+}
+
+// Await returns the first line of o that matches pattern, and its groups.
+func (c *command) Await(o *output, pattern string) []string {
+	c.t.Helper()
+	re := regexp.MustCompile(pattern)
+	for line := range o.Lines {
+		if m := re.FindStringSubmatch(line); m != nil {
+			return m
+		}
+	}
+	require.FailNow(c.t, "the command ended", "before %q:\n%s%s", pattern, c.Out, c.Err)
+	return nil
+}
+
+// End interrupts the command and returns its exit code.
+func (c *command) End() int {
+	c.Stop()
+	return <-c.Code
+}
+
+// Do runs a command line to its end.
+func Do(t *testing.T, args ...string) (code int, out, errs string) {
+	t.Helper()
+	c := Begin(t, args...)
+	code = <-c.Code
+	return code, c.Out.String(), c.Err.String()
+}

@@ -1,0 +1,64 @@
+package clitest
+
+import (
+	"bytes"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/cmd/internal/cli"
+)
+
+// Result is what a command left behind.
+type Result struct {
+	Code     int
+	Out, Err string
+}
+
+func Invoke(t *testing.T, stdin string, args ...string) Result {
+	var out, errs bytes.Buffer
+	c := &cli.Console{Ctx: t.Context(), In: strings.NewReader(stdin), Out: &out, Err: &errs}
+	code := Run(args, c)
+	return Result{code, out.String(), errs.String()}
+}
+
+// SignalWriter hands out what is written to it.
+type SignalWriter chan string
+
+func (w SignalWriter) Write(b []byte) (int, error) {
+	w <- string(b)
+	return len(b), nil
+}
+
+// Shell types commands for one server and expects them to succeed.
+type Shell struct {
+	T      *testing.T
+	Server string
+}
+
+func (s *Shell) Run(line string) Result {
+	words := strings.Fields(line)
+	return Invoke(s.T, "", append([]string{words[0], "--server=" + s.Server}, words[1:]...)...)
+}
+
+func (s *Shell) Must(line string) string {
+	s.T.Helper()
+	r := s.Run(line)
+	require.Zero(s.T, r.Code, "%s: %s", line, r.Err)
+	return r.Out
+}
+
+// Run is app.Run. Main sets it: package app imports every command package, so their tests cannot import it from here.
+var Run func(args []string, c *cli.Console) int
+
+// Main is the TestMain of a command package; run is app.Run. The test binary doubles as the quoll binary for
+// StartProcess.
+func Main(m *testing.M, run func(args []string, c *cli.Console) int) {
+	Run = run
+	if os.Getenv(AsCommand) != "" {
+		cli.Main(run)
+	}
+	os.Exit(m.Run())
+}

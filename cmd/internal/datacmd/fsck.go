@@ -1,0 +1,176 @@
+package datacmd
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"quoll"
+	"quoll/cmd/internal/cli"
+	"quoll/datadir"
+)
+
+// fsckCmd judges the data directory of a server that does not run, and mends it.
+type fsckCmd struct {
+	LogDir string `type:"path" placeholder:"DIR" help:"The directory of the log, where dataLogDir names one."`
+	Voters int    `placeholder:"N" help:"How many servers of the ensemble vote; without it, as many as the data or the zoo.cfg name. 1: there is nobody from whom this server could learn again what it lost."`
+	Repair bool   `help:"Do what is proposed. What is replaced goes into the directory quarantine beside it."`
+	JSON   bool   `name:"json" help:"Print JSON."`
+	Dir    string `arg:"" type:"path" name:"dir" help:"The data directory, or the zoo.cfg that names it."`
+}
+
+// Validate is called by the command line's parser.
+func (f *fsckCmd) Validate() error {
+	if f.Voters < 0 {
+		return fmt.Errorf("--voters %d: want a number of servers", f.Voters)
+	}
+	return nil
+}
+
+// finding is what fsck says, in machine-readable output.
+type finding struct {
+	Verdict  string       `json:"verdict"`
+	Zxid     string       `json:"zxid,omitempty"`
+	Refusal  string       `json:"refusal,omitempty"`
+	Damaged  []string     `json:"damaged,omitempty"`
+	Notes    []string     `json:"notes,omitempty"`
+	Remedies []remedyText `json:"remedies,omitempty"`
+	Moved    []string     `json:"moved,omitempty"`
+}
+
+type remedyText struct {
+	Command string `json:"command"`
+	Effect  string `json:"effect"`
+}
+
+// verdicts are the words for the exit codes.
+var verdicts = map[datadir.Verdict]string{
+	datadir.Sound: "sound", datadir.Mendable: "damaged", datadir.Refused: "refused",
+}
+
+// Run performs the command. Its exit codes are those of datadir.Verdict.
+func (f *fsckCmd) Run(c *cli.Console) error {
+	subject, cfg, err := f.subject()
+	if err == nil {
+		err = f.check(c, subject, cfg)
+	}
+	if _, done := errors.AsType[cli.ExitCode](err); err == nil || done {
+		return err
+	}
+	fmt.Fprintln(c.Err, "quoll:", cli.Plain(err))
+	return cli.ExitCode(datadir.Refused)
+}
+
+// subject finds out what a server knows when it starts. Without a zoo.cfg there is no Config.
+func (f *fsckCmd) subject() (datadir.Case, *quoll.Config, error) {
+	subject := datadir.Case{Place: place(f.Dir, f.LogDir), Voters: f.Voters, Autocreate: true}
+	if info, err := os.Stat(f.Dir); err != nil || info.IsDir() {
+		return subject, nil, err
+	}
+	cfg, _, err := quoll.ReadConfig(f.Dir, nil)
+	if err != nil {
+		return subject, nil, err
+	}
+	ensemble, err := cfg.Ensemble()
+	if err != nil {
+		return subject, nil, err
+	}
+	dir, err1 := filepath.Abs(cfg.DataDir)
+	logDir, err2 := filepath.Abs(cfg.DataLogDir)
+	if f.LogDir != "" || cfg.DataLogDir == "" {
+		logDir = f.LogDir
+	}
+	subject.Place, subject.Server, subject.Autocreate = place(dir, logDir), max(cfg.MyID, 1), !cfg.RequireInitialize
+	if f.Voters == 0 {
+		subject.Voters = len(ensemble.Voters())
+	}
+	return subject, &cfg, errors.Join(err1, err2)
+}
+
+func (f *fsckCmd) check(c *cli.Console, subject datadir.Case, cfg *quoll.Config) error {
+	r, err := datadir.Check(subject)
+	if err != nil {
+		return err
+	}
+	if cfg != nil && r.Refusal == nil {
+		if r.Refusal = rehearse(c.Ctx, *cfg, subject.Place); r.Refusal != nil {
+			r.Verdict = datadir.Refused
+		}
+	}
+	found := f.finding(r)
+	if f.Repair && r.Verdict != datadir.Sound {
+		if found.Moved, err = r.Repair(); err != nil {
+			return errors.Join(f.print(c, r, &found), err)
+		}
+	}
+	if err = f.print(c, r, &found); err != nil {
+		return err
+	}
+	if r.Verdict != datadir.Sound {
+		return cli.ExitCode(r.Verdict)
+	}
+	return nil
+}
+
+func (f *fsckCmd) finding(r *datadir.Report) finding {
+	found := finding{Verdict: verdicts[r.Verdict], Damaged: r.Damaged, Notes: r.Notes}
+	if r.Zxid != 0 {
+		found.Zxid = r.Zxid.String()
+	}
+	if r.Refusal != nil {
+		found.Refusal = cli.Plain(r.Refusal)
+	}
+	for _, way := range r.Remedies {
+		if way.Command == "" {
+			way.Command = f.again()
+		}
+		found.Remedies = append(found.Remedies, remedyText(way))
+	}
+	return found
+}
+
+// again is the command that repairs.
+func (f *fsckCmd) again() string {
+	command := "quoll fsck --repair"
+	if f.Voters != 0 {
+		command += fmt.Sprintf(" --voters %d", f.Voters)
+	}
+	if f.LogDir != "" {
+		command += " --log-dir " + datadir.Quoted(f.LogDir)
+	}
+	return command + " " + datadir.Quoted(f.Dir)
+}
+
+func (f *fsckCmd) print(c *cli.Console, r *datadir.Report, found *finding) error {
+	if f.JSON {
+		return c.JSON(found)
+	}
+	out := newLines(c)
+	switch {
+	case r.Refusal == nil:
+		out.printf("a server starts from %s, with zxid %v\n", f.Dir, r.Zxid)
+	case found.Moved != nil:
+		out.printf("mended: a server starts from %s\n", f.Dir)
+	default:
+		out.printf("a server does not start from %s as it is: %s\n", f.Dir, found.Refusal)
+	}
+	for _, text := range found.Damaged {
+		if text = strings.TrimPrefix(text, "log: "); text != found.Refusal {
+			out.printf("damaged: %s\n", text)
+		}
+	}
+	for _, text := range found.Notes {
+		out.printf("note: %s\n", text)
+	}
+	for _, name := range found.Moved {
+		out.printf("put aside: %s\n", name)
+	}
+	for _, way := range found.Remedies {
+		if found.Moved == nil {
+			out.printf("\n    %s\n%s\n", way.Command, way.Effect)
+		}
+	}
+	return out.flush()
+}

@@ -1,0 +1,171 @@
+package datacmd
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"text/tabwriter"
+	"time"
+
+	"quoll/cmd/internal/cli"
+	"quoll/datadir"
+)
+
+// lines is output of many lines. Its first error sticks.
+type lines struct {
+	w   *bufio.Writer
+	enc *json.Encoder
+	err error
+}
+
+func newLines(c *cli.Console) *lines {
+	w := bufio.NewWriterSize(c.Out, 64<<10)
+	l := &lines{w: w, enc: json.NewEncoder(w)}
+	l.enc.SetEscapeHTML(false)
+	return l
+}
+
+func (l *lines) printf(format string, args ...any) {
+	if l.err == nil {
+		_, l.err = fmt.Fprintf(l.w, format, args...)
+	}
+}
+
+func (l *lines) json(v any) {
+	if l.err == nil {
+		l.err = l.enc.Encode(v)
+	}
+}
+
+func (l *lines) flush() error { return errors.Join(l.err, l.w.Flush()) }
+
+func timeText(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
+
+// bytesText is a size that people can compare.
+func bytesText(n int64) string {
+	const unit = 1 << 10
+	if n < unit {
+		return strconv.FormatInt(n, 10) + " B"
+	}
+	size, names := float64(n)/unit, "KMGTPE"
+	for size >= unit && len(names) > 1 {
+		size, names = size/unit, names[1:]
+	}
+	return fmt.Sprintf("%.1f %ciB", size, names[0])
+}
+
+// countText is a number of things.
+func countText(n int, thing string) string {
+	if n != 1 {
+		thing += "s"
+	}
+	return fmt.Sprintf("%d %s", n, thing)
+}
+
+// overview is what is in a data directory or a file, in machine-readable output.
+type overview struct {
+	File      string         `json:"file"`
+	Kind      string         `json:"kind"`
+	Refusal   string         `json:"refusal,omitempty"`
+	Server    string         `json:"server,omitempty"`
+	First     string         `json:"first,omitempty"`
+	Zxid      string         `json:"zxid"`
+	Accepted  uint32         `json:"acceptedEpoch,omitempty"`
+	Current   uint32         `json:"currentEpoch,omitempty"`
+	Segments  int            `json:"segments,omitempty"`
+	LogBytes  int64          `json:"logBytes,omitempty"`
+	Snapshots []snapshotFile `json:"snapshots,omitempty"`
+	Tree      *treeSummary   `json:"tree,omitempty"`
+	Epochs    []epochSummary `json:"epochs,omitempty"`
+	Notes     []string       `json:"notes,omitempty"`
+}
+
+type snapshotFile struct {
+	Zxid  string `json:"zxid"`
+	Bytes int64  `json:"bytes"`
+}
+
+type treeSummary struct {
+	Znodes     int      `json:"znodes"`
+	Ephemerals int      `json:"ephemerals"`
+	Sessions   int      `json:"sessions"`
+	Bytes      int64    `json:"bytes"`
+	Digest     string   `json:"digest"`
+	Members    []string `json:"members"`
+	datadir.Shape
+}
+
+type epochSummary struct {
+	Epoch  uint32         `json:"epoch"`
+	First  string         `json:"first"`
+	Last   string         `json:"last"`
+	Txns   int            `json:"txns"`
+	Failed int            `json:"failed"`
+	Bytes  int64          `json:"bytes"`
+	Began  string         `json:"began"`
+	Ended  string         `json:"ended"`
+	Ops    map[string]int `json:"ops"`
+}
+
+// text prints an overview for people.
+func (o *overview) text(out *lines) {
+	w := tabwriter.NewWriter(out.w, 0, 0, 2, ' ', 0)
+	row := func(name, format string, args ...any) { fmt.Fprintf(w, "%s\t%s\n", name, fmt.Sprintf(format, args...)) }
+	row(o.Kind, "%s", o.File)
+	if o.Server != "" {
+		row("server", "%s, accepted epoch %d, current epoch %d", o.Server, o.Accepted, o.Current)
+	}
+	row("zxid", "%s", o.Zxid)
+	if o.First != "" {
+		row("history", "from %s on", o.First)
+	}
+	if o.Segments > 0 {
+		row("log", "%s, %s", countText(o.Segments, "segment"), bytesText(o.LogBytes))
+	}
+	for _, s := range o.Snapshots {
+		row("snapshot", "%s, %s", s.Zxid, bytesText(s.Bytes))
+	}
+	if t := o.Tree; t != nil {
+		row("znodes", "%d, %d of them ephemeral, %s of paths and data", t.Znodes, t.Ephemerals, bytesText(t.Bytes))
+		row("sessions", "%d", t.Sessions)
+		row("digest", "%s", t.Digest)
+		for _, m := range t.Members {
+			row("member", "%s", m)
+		}
+	}
+	for _, note := range o.Notes {
+		row("note", "%s", note)
+	}
+	w.Flush()
+	if t := o.Tree; t != nil {
+		parts(out, "largest subtrees", t.Subtrees)
+		parts(out, "largest families", t.Families)
+	}
+	if len(o.Epochs) == 0 {
+		return
+	}
+	out.printf("\nepochs\n")
+	w = tabwriter.NewWriter(out.w, 0, 0, 2, ' ', 0)
+	for _, e := range o.Epochs {
+		fmt.Fprintf(w, "  %d\t%s to %s\t%s to %s\t%s\n", e.Epoch, e.First, e.Last, e.Began, e.Ended, opsText(&e))
+	}
+	w.Flush()
+}
+
+func parts(out *lines, title string, parts []datadir.Part) {
+	if len(parts) == 0 {
+		return
+	}
+	out.printf("\n%s\n", title)
+	w := tabwriter.NewWriter(out.w, 0, 0, 2, ' ', tabwriter.AlignRight)
+	for _, p := range parts {
+		count := countText(p.Znodes, "znode")
+		if p.Family > 0 && p.Family < p.Znodes {
+			count = fmt.Sprintf("%d siblings with %d znodes", p.Family, p.Znodes)
+		}
+		fmt.Fprintf(w, "  %s\t%s\t  %s\n", bytesText(p.Bytes), count, cli.Printable(p.Path))
+	}
+	w.Flush()
+}

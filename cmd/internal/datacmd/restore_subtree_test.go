@@ -1,0 +1,60 @@
+package datacmd
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/cmd/internal/cli"
+	"quoll/cmd/internal/clitest"
+)
+
+// A part of a backup comes back to a server that runs: what is missing, and with --overwrite what was changed.
+func TestRestoreSubtree(t *testing.T) {
+	s, dir := standalone(t)
+	for _, line := range []string{
+		"create /team t", "create /team/app hello", "create /team/app/a x", "create --acl world:anyone:cdra /team/app/b y", "create -c /team/app/c",
+		"create -s /team/app/q-", "create -s /team/app/q-", "delete /team/app/q-0000000003", "create /team/app/c/d z",
+	} {
+		s.Must(line)
+	}
+	backup := filepath.Join(t.TempDir(), "backup")
+	r := clitest.Invoke(t, "", "backup", dir, backup)
+	require.Zero(t, r.Code, r.Err)
+	restore := func(args ...string) clitest.Result {
+		t.Helper()
+		done := clitest.Invoke(t, "", append([]string{"restore", "--server", s.Server, backup}, args...)...)
+		require.Zero(t, done.Code, done.Err)
+		return done
+	}
+	require.Equal(t, clitest.Result{Err: "0 created, 7 as they were\n"}, restore("--path", "/team/app"))
+
+	s.Must("set /team/app/a changed")
+	s.Must("delete -r /team/app/c")
+	s.Must("delete /team/app/b")
+	s.Must("create /team/app/new n")
+	want := clitest.Result{Out: "keep /team/app/a\ncreate /team/app/b\ncreate /team/app/c\ncreate /team/app/c/d\n"}
+	want.Err = "nothing was changed; it would be: 3 created, 3 as they were, 1 kept, though they are others than in the backup (--overwrite)\n"
+	require.Equal(t, want, restore("--path", "/team/app", "--dry-run"))
+	require.Equal(t, want.Out, restore("--path", "/team/app").Out)
+	require.Equal(t, "changed", s.Must("get /team/app/a"))
+	require.Equal(t, "overwrite /team/app/a\n", restore("--path", "/team/app", "--overwrite").Out)
+	require.Equal(t, "x", s.Must("get /team/app/a"))
+	require.Equal(t, "n", s.Must("get /team/app/new"))
+	require.Contains(t, s.Must("getAcl /team/app/b"), "cdra")
+
+	s.Must("delete -r /team")
+	restore("--path", "/team/app/q-0000000004")
+	require.Equal(t, "/team/app/q-0000000005\n", s.Must("create -s /team/app/q-"), "numbers do not come twice")
+	s.Must("create /other")
+	r = clitest.Invoke(t, "", "restore", "--server", s.Server+"/other", backup, "--path", "/team")
+	require.Zero(t, r.Code, r.Err)
+	require.Equal(t, "z", s.Must("get /other/team/app/c/d"))
+
+	r = clitest.Invoke(t, "", "restore", "--server", s.Server, backup, "--path", "/none")
+	require.Equal(t, 1, r.Code)
+	require.Contains(t, r.Err, `there is no "/none" in the backup`)
+	r = clitest.Invoke(t, "", "restore", backup)
+	require.Equal(t, cli.ExitUsage, r.Code)
+}

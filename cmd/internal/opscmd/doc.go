@@ -1,0 +1,2 @@
+// Package opscmd implements the commands that monitor a running ensemble and change its membership.
+package opscmd

@@ -1,0 +1,86 @@
+package opscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"quoll/cmd/internal/cli"
+	"quoll/transport/client"
+)
+
+// fourLetterCmd asks a server about itself.
+type fourLetterCmd struct {
+	Timeout time.Duration `default:"10s" help:"Give up after this time."`
+	Word    string        `arg:"" help:"The word: ruok srvr stat mntr conf cons dump envi wchs isro ..."`
+	Server  string        `arg:"" optional:"" default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"The server."`
+	At      string        `name:"server" placeholder:"HOST:PORT" help:"The same as the argument."`
+	cli.TLSFlags
+}
+
+// server returns the address of the one to ask.
+func (f *fourLetterCmd) server() (string, error) {
+	text := f.Server
+	if f.At != "" {
+		text = f.At
+	}
+	servers, _, err := client.ParseServers(text)
+	if err == nil && len(servers) > 1 {
+		err = fmt.Errorf("%s: a word is for one server", text)
+	}
+	if err != nil {
+		return "", err
+	}
+	return servers[0], nil
+}
+
+// Validate is called by the command line's parser.
+func (f *fourLetterCmd) Validate() error {
+	if len(f.Word) != 4 {
+		return fmt.Errorf("%q is no four-letter word; srvr, mntr and ruok are some", f.Word)
+	}
+	_, err := f.server()
+	return err
+}
+
+// Run performs the command.
+func (f *fourLetterCmd) Run(c *cli.Console) error {
+	answer, err := f.ask(c)
+	if err != nil {
+		return err
+	}
+	return c.Printf("%s\n", answer)
+}
+
+// ask returns the server's answer.
+func (f *fourLetterCmd) ask(c *cli.Console) (string, error) {
+	server, err := f.server()
+	if err != nil {
+		return "", err
+	}
+	credentials, err := f.Credentials()
+	if err != nil {
+		return "", err
+	}
+	ctx, cancel := context.WithTimeout(c.Ctx, f.Timeout)
+	defer cancel()
+	answer, err := (&client.Options{TLS: credentials}).FourLetterWord(ctx, server, f.Word)
+	if err != nil {
+		return "", c.Unreached("--server", []string{server}, f.Timeout, f.Named(err))
+	}
+	answer = strings.TrimSuffix(answer, "\n")
+	if refusesWord(answer) {
+		return "", fmt.Errorf("%s: %s %w", server, answer, errWordRefused)
+	}
+	return answer, nil
+}
+
+// errWordRefused is the error of a word that the server does not allow.
+var errWordRefused = errors.New("4lw.commands.whitelist in its zoo.cfg allows words.") //nolint:staticcheck // the end of two sentences
+
+// refusesWord reports whether an answer is that a word is not allowed, in the words of ZooKeeper.
+func refusesWord(answer string) bool {
+	return strings.HasSuffix(answer, " is not executed because it is not in the whitelist.")
+}

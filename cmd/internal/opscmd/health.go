@@ -1,0 +1,41 @@
+package opscmd
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"quoll/cmd/internal/cli"
+)
+
+// healthCmd is what a load balancer, a container's probe or a script asks before it sends clients to a server.
+type healthCmd struct {
+	Timeout time.Duration `default:"5s" help:"Give up after this time."`
+	Server  string        `arg:"" optional:"" default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"The server."`
+	At      string        `name:"server" placeholder:"HOST:PORT" help:"The same as the argument."`
+	cli.TLSFlags
+}
+
+// question is the four-letter word that every server answers, whatever its whitelist is.
+func (h *healthCmd) question() *fourLetterCmd {
+	return &fourLetterCmd{Timeout: h.Timeout, Word: "srvr", Server: h.Server, At: h.At, TLSFlags: h.TLSFlags}
+}
+
+// Validate is called by the command line's parser.
+func (h *healthCmd) Validate() error { return h.question().Validate() }
+
+// Run performs the command.
+func (h *healthCmd) Run(c *cli.Console) error {
+	question := h.question()
+	answer, err := question.ask(c)
+	if err != nil {
+		return err
+	}
+	for line := range strings.Lines(answer) {
+		if mode, found := strings.CutPrefix(line, "Mode: "); found {
+			return c.Printf("%s\n", strings.TrimSpace(mode))
+		}
+	}
+	server, _ := question.server()
+	return fmt.Errorf("%s serves no clients: %s", server, strings.TrimSpace(answer))
+}

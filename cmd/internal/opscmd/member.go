@@ -1,0 +1,325 @@
+package opscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"quoll/cmd/internal/cli"
+	"quoll/config"
+	"quoll/transport/client"
+	"quoll/transport/fourletter"
+	"quoll/transport/wire"
+)
+
+// memberCmd shows who is in an ensemble, and changes it while it runs. The server's request reconfig does each change; this command puts
+// them in an order in which a new server never costs the ensemble its quorum.
+type memberCmd struct {
+	cli.Target
+	Wait    time.Duration `default:"10m" help:"How long a new server may take to get all data."`
+	Replace []string      `placeholder:"N" help:"With add: servers that leave in the same moment in which the new ones vote."`
+	Action  string        `arg:"" enum:"list,add,remove,promote,demote" default:"list" help:"list, add, remove, promote (an observer votes) or demote (a voter becomes an observer)."`
+	Servers []string      `arg:"" optional:"" help:"With add: N=HOST:PORT:PORT[:observer][;CLIENTPORT], as in a server.N line. Else the numbers of servers."`
+}
+
+// Validate is called by the command line's parser.
+func (cmd *memberCmd) Validate() error {
+	switch {
+	case cmd.Action == "list" && len(cmd.Servers) > 0:
+		return fmt.Errorf("list takes no servers; did you mean member add %s?", cmd.Servers[0])
+	case cmd.Action != "list" && len(cmd.Servers) == 0:
+		return errors.New("name the servers")
+	case cmd.Action != "add" && len(cmd.Replace) > 0:
+		return errors.New("--replace goes together with add")
+	}
+	for _, text := range cmd.Servers {
+		var err error
+		if cmd.Action == "add" {
+			_, err = parseMember(text)
+		} else {
+			err = checkNumber(text)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, number := range cmd.Replace {
+		if err := checkNumber(number); err != nil {
+			return err
+		}
+	}
+	return cmd.Target.Validate()
+}
+
+func checkNumber(text string) error {
+	if _, err := strconv.ParseUint(text, 10, 63); err != nil {
+		return fmt.Errorf("%q is not the number of a server; quoll member list shows them", text)
+	}
+	return nil
+}
+
+// member is a server of the ensemble, as a server.N line says it.
+type member struct {
+	Number  string `json:"number"`
+	Role    string `json:"role"`    // participant or observer
+	Address string `json:"address"` // host:port:port
+	Clients string `json:"clients"` // host:port, from which the host may be missing
+	State   string `json:"state"`   // what it says of itself
+}
+
+const (
+	voter    = "participant"
+	observer = "observer"
+)
+
+// parseMember reads N=HOST:PORT:PORT[:ROLE][;CLIENTS], with server. before it or not.
+func parseMember(text string) (member, error) {
+	number, value, ok := strings.Cut(strings.TrimPrefix(strings.TrimSpace(text), "server."), "=")
+	if _, err := strconv.ParseUint(number, 10, 63); !ok || err != nil {
+		return member{}, fmt.Errorf("%q: want N=HOST:PORT:PORT, as in 4=zoo4:2888:3888", text)
+	}
+	address, clients, _ := strings.Cut(value, ";")
+	spec, err := config.ParseServerAddress(address)
+	if err != nil {
+		return member{}, err
+	}
+	m := member{Number: number, Role: voter, Address: spec.LinkAddress() + ":" + strconv.Itoa(spec.ElectionPort), Clients: clients}
+	if spec.Observer {
+		m.Role = observer
+	}
+	if m.Clients == "" {
+		m.Clients = strings.TrimPrefix(config.DefaultClientAddress, ":")
+	}
+	return m, nil
+}
+
+// line returns the server.N line.
+func (m *member) line() string {
+	return "server." + m.Number + "=" + m.Address + ":" + m.Role + ";" + m.Clients
+}
+
+// clientAddress returns where clients connect. Without a host of their own it is that of the server.
+func (m *member) clientAddress() string {
+	host, port, err := net.SplitHostPort(m.Clients)
+	if err != nil {
+		host, port = "", m.Clients
+	}
+	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
+		spec, _ := config.ParseServerAddress(m.Address) // it was read before
+		host = spec.Host
+	}
+	return net.JoinHostPort(host, port)
+}
+
+// members are those of the ensemble, with the version of the list: a change is refused if another one came before it.
+type members struct {
+	list    []member
+	version int64
+}
+
+func loadMembers(ctx context.Context, s *client.Client) (*members, error) {
+	text, _, err := s.Data(ctx, cli.ConfigPath)
+	if err != nil {
+		return nil, err
+	}
+	all := &members{version: -1}
+	for line := range strings.Lines(string(text)) {
+		line = strings.TrimSpace(line)
+		if version, ok := strings.CutPrefix(line, "version="); ok {
+			all.version, _ = strconv.ParseInt(version, 16, 64)
+		}
+		if strings.HasPrefix(line, "server.") {
+			m, err := parseMember(line)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", cli.ConfigPath, err)
+			}
+			all.list = append(all.list, m)
+		}
+	}
+	if len(all.list) == 0 {
+		return nil, errors.New("this server stands alone: with standaloneEnabled=false and its own server.N line in zoo.cfg it is an ensemble that can grow")
+	}
+	return all, nil
+}
+
+func (all *members) number(n string) (*member, error) {
+	if i := slices.IndexFunc(all.list, func(m member) bool { return m.Number == n }); i >= 0 {
+		return &all.list[i], nil
+	}
+	return nil, fmt.Errorf("there is no server %s in the ensemble; quoll member list shows who is", n)
+}
+
+// Run performs the command.
+func (cmd *memberCmd) Run(c *cli.Console) error {
+	return cmd.Within(c, 0, func(ctx context.Context, s *client.Client) error {
+		all, err := loadMembers(ctx, s)
+		if err != nil {
+			return err
+		}
+		switch cmd.Action {
+		case "add":
+			err = cmd.add(ctx, c, s, all)
+		case "remove":
+			err = cmd.remove(ctx, s, all)
+		case "promote":
+			err = cmd.give(ctx, s, all, voter)
+		case "demote":
+			err = cmd.give(ctx, s, all, observer)
+		}
+		if err != nil {
+			return err
+		}
+		if all, err = loadMembers(ctx, s); err != nil {
+			return err
+		}
+		return cmd.show(c, all)
+	})
+}
+
+// show prints the ensemble with what each server says of itself.
+func (cmd *memberCmd) show(c *cli.Console, all *members) error {
+	for i := range all.list {
+		if mode := cmd.mode(c, &all.list[i]); mode != "" {
+			all.list[i].State = mode
+		} else {
+			all.list[i].State = "does not serve"
+		}
+	}
+	if cmd.Output == "json" {
+		return c.JSON(all.list)
+	}
+	w := tabwriter.NewWriter(c.Out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "SERVER\tROLE\tADDRESS\tCLIENTS\tSTATE")
+	for i := range all.list {
+		m := &all.list[i]
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", m.Number, m.Role, m.Address, m.clientAddress(), m.State)
+	}
+	return w.Flush()
+}
+
+// mode asks a server for its mode, such as follower; "" if it does not serve.
+func (cmd *memberCmd) mode(c *cli.Console, m *member) string {
+	question := fourLetterCmd{Timeout: 2 * time.Second, Word: "srvr", Server: m.clientAddress(), TLSFlags: cmd.TLSFlags}
+	answer, err := question.ask(c)
+	if err != nil {
+		return ""
+	}
+	return fourletter.ReadSrvr(answer).Mode
+}
+
+// add lets new servers learn as observers first, which costs the quorum nothing. When they serve, they get the role that they are to have.
+func (cmd *memberCmd) add(ctx context.Context, c *cli.Console, s *client.Client, all *members) error {
+	var learners, wanted []string
+	var added []member
+	for _, text := range cmd.Servers {
+		m, err := parseMember(text)
+		if err != nil {
+			return err
+		}
+		if old, _ := all.number(m.Number); old != nil {
+			return fmt.Errorf("server %s is in the ensemble, as %s; promote and demote change its role", m.Number, old.line())
+		}
+		wanted = append(wanted, m.line())
+		m.Role = observer
+		learners, added = append(learners, m.line()), append(added, m)
+	}
+	for _, n := range cmd.Replace {
+		if _, err := all.number(n); err != nil {
+			return err
+		}
+	}
+	if err := cmd.change(ctx, s, all, learners, nil); err != nil {
+		return err
+	}
+	if err := cmd.awaitServing(ctx, c, added); err != nil {
+		return err
+	}
+	if slices.Equal(learners, wanted) && len(cmd.Replace) == 0 {
+		return nil
+	}
+	all, err := loadMembers(ctx, s)
+	if err != nil {
+		return err
+	}
+	return cmd.change(ctx, s, all, wanted, cmd.Replace)
+}
+
+func (cmd *memberCmd) awaitServing(ctx context.Context, c *cli.Console, added []member) error {
+	ctx, cancel := context.WithTimeout(ctx, cmd.Wait)
+	defer cancel()
+	for i := range added {
+		m := &added[i]
+		for told := false; cmd.mode(c, m) == ""; told = true {
+			if !told {
+				fmt.Fprintf(c.Err, "server %s is an observer now; waiting until it serves clients at %s\n", m.Number, m.clientAddress())
+			}
+			select {
+			case <-ctx.Done():
+				return fmt.Errorf("server %s does not serve clients at %s. It stays an observer, which costs the others nothing: start it, then "+
+					"quoll member promote %s, or take it out with quoll member remove %s", m.Number, m.clientAddress(), m.Number, m.Number)
+			case <-time.After(200 * time.Millisecond): // between questions over the network
+			}
+		}
+	}
+	return nil
+}
+
+func (cmd *memberCmd) remove(ctx context.Context, s *client.Client, all *members) error {
+	for _, n := range cmd.Servers {
+		if _, err := all.number(n); err != nil {
+			return err
+		}
+	}
+	return cmd.change(ctx, s, all, nil, cmd.Servers)
+}
+
+// give gives servers a role.
+func (cmd *memberCmd) give(ctx context.Context, s *client.Client, all *members, role string) error {
+	var lines []string
+	for _, n := range cmd.Servers {
+		m, err := all.number(n)
+		if err != nil {
+			return err
+		}
+		if m.Role == role {
+			return fmt.Errorf("server %s is %s already", n, map[string]string{voter: "a participant", observer: "an observer"}[role])
+		}
+		m.Role = role
+		lines = append(lines, m.line())
+	}
+	return cmd.change(ctx, s, all, lines, nil)
+}
+
+// change asks the leader for one change of the list that all is.
+func (cmd *memberCmd) change(ctx context.Context, s *client.Client, all *members, joining, leaving []string) error {
+	r := wire.ReconfigRequest{ConfigID: all.version}
+	if len(joining) > 0 {
+		r.Joining = []byte(strings.Join(joining, ","))
+	}
+	if len(leaving) > 0 {
+		r.Leaving = []byte(strings.Join(leaving, ","))
+	}
+	_, _, err := s.Reconfig(ctx, r)
+	refusal, ok := errors.AsType[*client.Error](err)
+	if !ok {
+		return err
+	}
+	text, known := map[wire.Code]string{
+		wire.NewConfigNoQuorum:  "too few of the servers that would vote are there and in sync, so the ensemble would stand still. Start them first; the leader's log names them",
+		wire.ReconfigInProgress: "another change is under way. Try again when it is done",
+		wire.ReconfigDisabled:   "the ensemble does not take changes from clients. Write reconfigEnabled=true into the zoo.cfg of all servers and restart them one by one",
+		wire.BadVersion:         "somebody else has changed the ensemble in the meantime. Look at quoll member list, then try again",
+		wire.NoAuth:             "not allowed. Log in as the super user, for example with --auth digest:super:PASSWORD",
+		wire.BadArguments:       "the leader cannot make this list; its log says why",
+	}[refusal.Code]
+	if !known {
+		return err
+	}
+	return cli.ExplainAs(text, err)
+}

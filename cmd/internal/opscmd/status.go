@@ -1,0 +1,94 @@
+package opscmd
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+
+	"quoll/cmd/internal/cli"
+	"quoll/transport/fourletter"
+)
+
+// statusCmd shows several servers side by side. It asks what every server answers, so it needs no whitelist, and works
+// with Apache ZooKeeper too.
+type statusCmd struct{ severalServers }
+
+// serverStatus is what one server has answered to srvr.
+type serverStatus struct {
+	fourletter.Srvr
+	err error // nil: the server serves clients
+}
+
+// Run performs the command. It fails if a server does not serve clients.
+func (s *statusCmd) Run(c *cli.Console) error {
+	servers, err := s.servers()
+	if err != nil {
+		return err
+	}
+	all, err := askAll(c, servers, func(server string) serverStatus {
+		answer, fault := s.ask(c, server, "srvr")
+		if fault != nil {
+			return serverStatus{err: fault}
+		}
+		return readStatus(answer)
+	})
+	if err != nil {
+		return err
+	}
+	return showStatus(c, servers, all)
+}
+
+// readStatus reads an answer to srvr.
+func readStatus(answer string) serverStatus {
+	s := serverStatus{Srvr: fourletter.ReadSrvr(answer)}
+	if s.Mode == "" {
+		s.err = errors.New(strings.TrimSpace(answer))
+	}
+	return s
+}
+
+func showStatus(c *cli.Console, servers []string, all []serverStatus) error {
+	last, serving := uint64(0), 0
+	for i := range all {
+		if all[i].err == nil {
+			serving++
+			if changes := all[i].Zxid << 32; changes != 0 { // 0: an Apache ZooKeeper has begun to lead, and nothing has changed since
+				last = max(last, all[i].Zxid)
+			}
+		}
+	}
+	w := tabwriter.NewWriter(c.Out, 0, 0, 2, ' ', 0)
+	if serving > 0 {
+		fmt.Fprintln(w, "SERVER\tMODE\tZXID\tBEHIND\tCLIENTS\tWAITING\tLATENCY avg / max ms\tZNODES\tVERSION")
+	}
+	for i, server := range servers {
+		if s := &all[i]; s.err == nil {
+			fmt.Fprintf(w, "%s\t%s\t%#x\t%s\t%d\t%d\t%v / %v\t%d\t%s\n",
+				server, s.Mode, s.Zxid, behind(s.Zxid, last), s.Connections, s.Outstanding, s.Average, s.Longest, s.Znodes, s.Version)
+		}
+	}
+	if err := w.Flush(); err != nil {
+		return err
+	}
+	for i := range all {
+		if err := all[i].err; err != nil {
+			fmt.Fprintf(c.Err, "%s: %v\n", servers[i], cli.Plain(err))
+		}
+	}
+	if serving < len(servers) {
+		return fmt.Errorf("%d of %d servers serve clients", serving, len(servers))
+	}
+	return nil
+}
+
+// behind returns how many txns are between two zxids. Txns are counted within an epoch only.
+func behind(zxid, last uint64) string {
+	const epoch = 1 << 32 // at least
+	last = max(last, zxid)
+	if last-zxid >= epoch {
+		return "an epoch"
+	}
+	return strconv.FormatUint(last-zxid, 10)
+}

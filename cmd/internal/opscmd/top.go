@@ -1,0 +1,189 @@
+package opscmd
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"quoll/cmd/internal/cli"
+	"quoll/cmd/internal/top"
+)
+
+// topCmd shows live who uses servers how much. It works with Apache ZooKeeper, too.
+type topCmd struct {
+	severalServers
+	Every   time.Duration `default:"2s" help:"Time between two readings."`
+	Once    bool          `help:"Print one table and end. So it does anyway if the output is no terminal."`
+	JSON    bool          `name:"json" help:"Print JSON, once."`
+	Rows    int           `default:"10" help:"Rows of each list, if the output is no terminal."`
+	Watches bool          `help:"Show how many watches each client has. A server with very many needs a moment to list them."`
+}
+
+// Validate is called by the command line's parser.
+func (t *topCmd) Validate() error {
+	if t.Every < 100*time.Millisecond {
+		return fmt.Errorf("--every %v is too short: at least 100ms", t.Every)
+	}
+	return t.severalServers.Validate()
+}
+
+// topReading is what one server has answered.
+type topReading struct {
+	top.Reading
+	err     error    // nil: it serves clients
+	refused []string // words
+}
+
+// Run performs the command.
+func (t *topCmd) Run(c *cli.Console) error {
+	servers, err := t.servers()
+	if err != nil {
+		return err
+	}
+	if !t.Once && !t.JSON {
+		if s, ctx, leave, ok := openScreen(c); ok {
+			defer leave()
+			asks := *c
+			asks.Ctx = ctx
+			return t.live(&asks, s, servers)
+		}
+	}
+	before, err := t.look(c, servers)
+	if err != nil {
+		return err
+	}
+	now := before
+	if serving(before) > 0 {
+		if now, err = t.next(c, servers); err != nil {
+			return err
+		}
+		usage := top.Compare(readings(before), readings(now))
+		if t.JSON {
+			err = json.NewEncoder(c.Out).Encode(usage)
+		} else {
+			err = c.Printf("%s", usage.Table(t.Rows))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, note := range t.notes(now) {
+		fmt.Fprintln(c.Err, note)
+	}
+	if n := serving(now); n < len(now) {
+		return fmt.Errorf("%d of %d servers serve clients", n, len(now))
+	}
+	return nil
+}
+
+// live shows one table after the other until the user has seen enough.
+func (t *topCmd) live(c *cli.Console, s *screen, servers []string) error {
+	title := fmt.Sprintf("%s, every %v. q ends.\n\n", strings.Join(servers, ","), t.Every)
+	if err := s.show(title); err != nil {
+		return err
+	}
+	before, err := t.look(c, servers)
+	for err == nil {
+		var now []topReading
+		if now, err = t.next(c, servers); err != nil {
+			break
+		}
+		usage := top.Compare(readings(before), readings(now))
+		notes := strings.Join(append(t.notes(now), ""), "\n")
+		height, _ := s.size()
+		page := ""
+		for rows := height; rows > 0; rows-- { // as many as fit
+			if page = title + notes + usage.Table(rows); strings.Count(page, "\n") < height {
+				break
+			}
+		}
+		if err = s.show(page); err != nil {
+			return err
+		}
+		before = now
+	}
+	if c.Ctx.Err() != nil {
+		return nil // that is how this command ends
+	}
+	return err
+}
+
+// next asks again when it is time.
+func (t *topCmd) next(c *cli.Console, servers []string) ([]topReading, error) {
+	select {
+	case <-c.Ctx.Done():
+		return nil, c.Ctx.Err()
+	case <-time.After(t.Every):
+		return t.look(c, servers)
+	}
+}
+
+// topStart is from when on the readings count their time.
+var topStart = time.Now()
+
+// look asks all servers.
+func (t *topCmd) look(c *cli.Console, servers []string) ([]topReading, error) {
+	return askAll(c, servers, func(server string) topReading {
+		r := topReading{Reading: top.Reading{Server: server, At: time.Since(topStart).Seconds()}}
+		words := []struct {
+			word string
+			take func(string)
+		}{{"srvr", r.Srvr}, {"cons", r.Cons}, {"mntr", r.Mntr}, {"wchc", r.Wchc}}
+		if !t.Watches {
+			words = words[:len(words)-1]
+		}
+		for _, w := range words {
+			answer, err := t.ask(c, server, w.word)
+			switch {
+			case errors.Is(err, errWordRefused):
+				r.refused = append(r.refused, w.word)
+				continue
+			case err != nil:
+				r.err = err
+			default:
+				w.take(answer)
+			}
+			if r.Mode == "" && r.err == nil {
+				r.err = errors.New(strings.TrimSpace(answer))
+			}
+			if r.err != nil {
+				r.Mode = ""
+				return r
+			}
+		}
+		return r
+	})
+}
+
+func readings(all []topReading) (out []top.Reading) {
+	for i := range all {
+		out = append(out, all[i].Reading)
+	}
+	return out
+}
+
+func serving(all []topReading) (n int) {
+	for i := range all {
+		if all[i].err == nil {
+			n++
+		}
+	}
+	return n
+}
+
+// notes says which servers do not answer, and which words they refuse.
+func (t *topCmd) notes(all []topReading) (notes []string) {
+	for i := range all {
+		r := &all[i]
+		if r.err != nil {
+			notes = append(notes, fmt.Sprintf("%s: %s", r.Server, cli.Printable(cli.Plain(r.err))))
+		}
+		if len(r.refused) > 0 {
+			notes = append(notes, fmt.Sprintf("%s: refuses %s, so a part is missing: add that to 4lw.commands.whitelist in its zoo.cfg",
+				r.Server, strings.Join(r.refused, " and ")))
+		}
+	}
+	return notes
+}

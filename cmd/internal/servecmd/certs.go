@@ -1,0 +1,217 @@
+package servecmd
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"text/template"
+	"time"
+
+	"quoll/cmd/internal/cli"
+	"quoll/secure"
+)
+
+// certsCmd makes certificates for people who have nobody to issue them.
+type certsCmd struct {
+	Days  int      `default:"730" help:"How long the certificates are valid."`
+	Dir   string   `arg:"" type:"path" help:"Where to keep them. An authority that is there already issues the new ones, which is how certificates are renewed."`
+	Names []string `arg:"" optional:"" help:"Names and addresses of all servers, as clients and zoo.cfg write them. Without any: those of the certificate that is there, or of this machine."`
+}
+
+// authorityYears is how long the authority lives: everybody who trusts it has to be visited when it ends.
+const authorityYears = 20
+
+// Validate is called by the command line's parser.
+func (c *certsCmd) Validate() error {
+	if c.Days < 1 || c.Days > 365*authorityYears {
+		return fmt.Errorf("--days %d: want 1 to %d", c.Days, 365*authorityYears)
+	}
+	for _, name := range c.Names {
+		if strings.ContainsAny(name, "/ \t") || strings.Count(name, ":") == 1 {
+			return fmt.Errorf("%q is no name of a host: leave out the port", name)
+		}
+	}
+	return nil
+}
+
+// Run performs the command.
+func (c *certsCmd) Run(console *cli.Console) error {
+	names, until, err := c.make()
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(console.Err, "certificates for %s, valid until %s\n", strings.Join(names, " "), until.Format(time.DateOnly))
+	return console.Printf("%s", c.text(certsLines, names))
+}
+
+// make writes all files, and returns whom the server's certificate is for.
+func (c *certsCmd) make() (names []string, until time.Time, err error) {
+	if err = os.MkdirAll(c.Dir, 0o755); err != nil {
+		return nil, until, err
+	}
+	now := time.Now()
+	authority, err := c.authority(now)
+	if err != nil {
+		return nil, until, err
+	}
+	if names, err = c.hosts(); err != nil {
+		return nil, until, err
+	}
+	password, err := c.password()
+	if err != nil {
+		return nil, until, err
+	}
+	until = now.AddDate(0, 0, c.Days)
+	if until.After(authority.Cert.NotAfter) {
+		until = authority.Cert.NotAfter
+	}
+	for name, hosts := range map[string][]string{"server": names, "client": nil} {
+		id, issueErr := authority.Issue("quoll "+name, hosts, now.Add(-time.Hour), until) // clocks differ
+		if issueErr == nil {
+			issueErr = c.writeIdentity(name, id, authority, password)
+		}
+		if issueErr != nil {
+			return nil, until, issueErr
+		}
+	}
+	return names, until, errors.Join(c.writeTrust(authority, password),
+		c.write("client.properties", 0o644, []byte(c.text(clientProperties, names))))
+}
+
+// authority returns the one of the directory, or makes it.
+func (c *certsCmd) authority(now time.Time) (*secure.Authority, error) {
+	cert, certErr := os.ReadFile(c.file("ca.pem"))
+	key, keyErr := os.ReadFile(c.file("ca.key"))
+	switch {
+	case errors.Is(certErr, fs.ErrNotExist) && errors.Is(keyErr, fs.ErrNotExist):
+	case certErr != nil || keyErr != nil:
+		return nil, fmt.Errorf("ca.pem and ca.key belong together: %w", errors.Join(certErr, keyErr))
+	default:
+		a, err := secure.ParseAuthority(cert, key)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", c.file("ca.pem"), err)
+		}
+		return a, nil
+	}
+	a, err := secure.NewAuthority("quoll authority", now.Add(-time.Hour), now.AddDate(authorityYears, 0, 0))
+	if err != nil {
+		return nil, err
+	}
+	if cert, key, err = a.PEM(); err != nil {
+		return nil, err
+	}
+	return a, errors.Join(c.write("ca.key", 0o600, key), c.write("ca.pem", 0o644, cert))
+}
+
+// hosts returns what the server's certificate is for. It always works on the machine of a server, too.
+func (c *certsCmd) hosts() ([]string, error) {
+	names := c.Names
+	if len(names) == 0 {
+		old, err := secure.CertificateNames(c.file("server.pem"))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		names = old
+	}
+	if len(names) == 0 {
+		if host, err := os.Hostname(); err == nil {
+			names = []string{host}
+		}
+	}
+	for _, local := range []string{"localhost", "127.0.0.1", "::1"} {
+		if !slices.Contains(names, local) {
+			names = append(slices.Clip(names), local)
+		}
+	}
+	return names, nil
+}
+
+// password returns that of the stores, which have to have one.
+func (c *certsCmd) password() (string, error) {
+	old, err := os.ReadFile(c.file("password"))
+	if err == nil || !errors.Is(err, fs.ErrNotExist) {
+		return strings.TrimSpace(string(old)), err
+	}
+	made := rand.Text()
+	return made, c.write("password", 0o600, []byte(made))
+}
+
+func (c *certsCmd) writeIdentity(name string, id secure.Identity, authority *secure.Authority, password string) error {
+	cert, key, err := id.PEM()
+	if err != nil {
+		return err
+	}
+	p12, err := id.PKCS12(authority, password)
+	if err != nil {
+		return err
+	}
+	jks, err := id.JKS(authority, password)
+	return errors.Join(err, c.write(name+".pem", 0o600, slices.Concat(cert, key)), c.write(name+".p12", 0o600, p12), c.write(name+".jks", 0o600, jks))
+}
+
+func (c *certsCmd) writeTrust(authority *secure.Authority, password string) error {
+	p12, err := authority.TrustPKCS12(password)
+	if err != nil {
+		return err
+	}
+	jks, err := authority.TrustJKS(password)
+	return errors.Join(err, c.write("trust.p12", 0o644, p12), c.write("trust.jks", 0o644, jks))
+}
+
+func (c *certsCmd) file(name string) string { return filepath.Join(c.Dir, name) }
+
+// write replaces a file at once: a server may be reading it.
+func (c *certsCmd) write(name string, mode fs.FileMode, data []byte) error {
+	f, err := os.CreateTemp(c.Dir, "."+name+"-*")
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(data)
+	err = errors.Join(err, f.Chmod(mode), f.Close())
+	if err == nil {
+		err = os.Rename(f.Name(), c.file(name))
+	}
+	if err != nil {
+		_ = os.Remove(f.Name())
+	}
+	return err
+}
+
+// clientProperties are for ZooKeeper's own clients.
+const clientProperties = `zookeeper.client.secure=true
+zookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty
+zookeeper.ssl.keyStore.location={{.Dir}}/client.pem
+zookeeper.ssl.trustStore.location={{.Dir}}/ca.pem
+`
+
+// certsLines are what to write where.
+const certsLines = `# zoo.cfg: TLS for clients. A line clientPort stays open beside it, for as long as it is there.
+secureClientPort=2281
+ssl.keyStore.location={{.Dir}}/server.pem
+ssl.trustStore.location={{.Dir}}/ca.pem
+
+# zoo.cfg: TLS between the servers. See docs/SECURITY.md for an ensemble that runs.
+sslQuorum=true
+ssl.quorum.keyStore.location={{.Dir}}/server.pem
+ssl.quorum.trustStore.location={{.Dir}}/ca.pem
+
+# Clients:
+# quoll ls / --server {{.Host}}:2281 --tls-ca {{.Dir}}/ca.pem --tls-cert {{.Dir}}/client.pem
+# zkCli.sh -server {{.Host}}:2281 -client-configuration {{.Dir}}/client.properties
+# Java key stores are client.p12 and client.jks with trust.p12 and trust.jks; their password is in the file password.
+`
+
+func (c *certsCmd) text(text string, names []string) string {
+	var b strings.Builder
+	dir := strings.ReplaceAll(filepath.ToSlash(c.Dir), `\`, `\\`)
+	err := template.Must(template.New("").Parse(text)).Execute(&b, map[string]string{"Dir": dir, "Host": names[0]})
+	if err != nil {
+		panic(err) // a text above is wrong
+	}
+	return b.String()
+}

@@ -1,0 +1,77 @@
+package servecmd
+
+import (
+	"crypto/tls"
+	"net"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/cmd/internal/clitest"
+	"quoll/secure"
+)
+
+// What the command makes and prints is enough for a server and its clients, and is renewed by the same command.
+func TestCertificatesForClients(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "keys")
+	r := clitest.Invoke(t, "", "certs", dir, "zoo1", "10.0.0.1")
+	require.Zero(t, r.Code, r.Err)
+	require.Contains(t, r.Err, "certificates for zoo1 10.0.0.1 localhost 127.0.0.1 ::1, valid until")
+	require.NotContains(t, r.Out, clitest.ReadFile(t, dir, "password"))
+
+	credentials, err := secure.Open(clitest.TLSSettings(t, r.Out, "ssl."), secure.ForServer, secure.World{Now: time.Now})
+	require.NoError(t, err)
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	f := clitest.StartFakeOn(t, tls.NewListener(l, credentials.Server()))
+	ca, cert := "--tls-ca="+dir+"/ca.pem", "--tls-cert="+dir+"/client.pem"
+	for _, flags := range [][]string{
+		{ca, cert},
+		{ca, cert, "--tls-key=" + dir + "/client.pem"},
+		{"--client-configuration=" + dir + "/client.properties"},
+	} {
+		flags = append(flags, "--server="+f.Addr)
+		require.Equal(t, clitest.Result{Out: "zookeeper\n"}, clitest.Invoke(t, "", append([]string{"ls"}, flags...)...))
+		require.Equal(t, clitest.Result{Out: "imok\n"}, clitest.Invoke(t, "", append([]string{"4lw", "ruok"}, flags...)...))
+	}
+	r = clitest.Invoke(t, "", "bench", "--servers="+f.Addr, ca, cert, "--conns=1", "--keys=1", "--warmup=0s", "--duration=10ms")
+	require.Zero(t, r.Code, r.Err)
+
+	server := clitest.ReadFile(t, dir, "server.pem")
+	r = clitest.Invoke(t, "", "certs", dir)
+	require.Contains(t, r.Err, "certificates for zoo1 localhost 10.0.0.1 127.0.0.1 ::1")
+	require.NotEqual(t, server, clitest.ReadFile(t, dir, "server.pem"))
+	changed, err := credentials.Refresh()
+	require.NoError(t, err)
+	require.True(t, changed)
+	require.Equal(t, clitest.Result{Out: "zookeeper\n"}, clitest.Invoke(t, "", "ls", "--server="+f.Addr, ca, cert))
+
+	for want, flags := range map[string][]string{
+		"was shown none that it trusts: see --tls-cert":  {ca},
+		"that is not trusted here: add that to --tls-ca": {cert},
+		"--tls-key: needs the certificate":               {"--tls-key=x"},
+		"--client-configuration: open nowhere":           {"--client-configuration=nowhere"},
+		"--tls-ca: cannot be read":                       {"--tls-ca=nowhere"},
+	} {
+		r := clitest.Invoke(t, "", append([]string{"ls", "--server=" + f.Addr}, flags...)...)
+		require.NotZero(t, r.Code)
+		require.Contains(t, r.Err, want)
+	}
+}
+
+func TestCertificatesRefused(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "ca.pem"), []byte("x"), 0o600))
+	for want, args := range map[string][]string{
+		"ca.pem and ca.key belong together": {dir},
+		"leave out the port":                {dir, "zoo1:2181"},
+		"--days 0: want 1":                  {dir, "--days=0"},
+	} {
+		r := clitest.Invoke(t, "", append([]string{"certs"}, args...)...)
+		require.NotZero(t, r.Code)
+		require.Contains(t, r.Err, want)
+	}
+}

@@ -1,0 +1,186 @@
+package servecmd
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"quoll"
+	"quoll/cmd/internal/cli"
+	"quoll/jepsen/cluster"
+	"quoll/secure"
+	"quoll/transport/backup"
+	"quoll/zab"
+)
+
+// devTick is the tickTime of a local ensemble: sessions of two seconds and up are possible.
+const devTick = time.Second
+
+// devReady bounds the first election: far more than it takes, so that a machine under load waits
+// and a broken one says so.
+const devReady = 30 * time.Second
+
+// devCmd runs an ensemble on the loopback interface, all of it in this process, until interrupted.
+type devCmd struct {
+	Servers    int    `default:"3" help:"Number of servers, 1 to 9."`
+	Dir        string `type:"path" help:"Where to keep the data. Without it a temporary directory is used and removed at the end."`
+	ClientPort int    `default:"2181" help:"The client port of the first server; the others follow. 0: any free ports."`
+	TLS        bool   `name:"tls" help:"Clients and servers use TLS, with certificates that are made for it."`
+	logging    `set:"log_level=error"`
+}
+
+// Validate refuses a number of servers that makes no sense on one machine.
+func (d *devCmd) Validate() error {
+	if d.Servers < 1 || d.Servers > 9 {
+		return fmt.Errorf("--servers %d: 1 to 9", d.Servers)
+	}
+	if d.ClientPort < 0 || d.ClientPort+d.Servers > 65536 {
+		return fmt.Errorf("--client-port %d: there is no such port", d.ClientPort)
+	}
+	return nil
+}
+
+// Run performs the command.
+func (d *devCmd) Run(c *cli.Console) (err error) {
+	logger, end := outlive(c, d.logging)
+	defer end()
+	began, dir := time.Now(), d.Dir
+	if dir == "" {
+		var remove func()
+		if dir, remove, err = cli.Temporary(); err != nil {
+			return err
+		}
+		defer remove()
+	}
+	cli.ManageMemory(logger.Logger)
+	ports, release, err := d.takePorts()
+	if err != nil {
+		return err
+	}
+	defer release()
+	configs := d.configs(dir, ports)
+	if d.TLS {
+		if err = d.secure(filepath.Join(dir, "tls"), configs); err != nil {
+			return err
+		}
+	}
+	servers, err := d.start(c, logger, configs)
+	if err != nil {
+		return faults(c, err)
+	}
+	if err := awaitAll(c.Ctx, servers); err != nil {
+		return stopAfter(err, servers)
+	}
+	hosts := make([]string, len(servers))
+	for i, s := range servers {
+		hosts[i] = s.ClientAddr()
+	}
+	_ = c.Printf("%s\n", strings.Join(hosts, ",")) // the servers serve whether anybody reads it or not
+	fmt.Fprintf(c.Err, "%s serving after %v, data in %s, interrupt to stop\n", cli.ServerCount(len(servers)), time.Since(began).Round(time.Millisecond), dir)
+	if d.TLS {
+		fmt.Fprintf(c.Err, devClients, hosts[0], filepath.Join(dir, "tls"))
+	}
+	return until(c, logger.Logger, servers...)
+}
+
+// devClients tells how to connect with TLS: the server, the directory with the certificates.
+const devClients = `quoll ls / --server %[1]s --client-configuration %[2]s/client.properties
+zkCli.sh -server %[1]s -client-configuration %[2]s/client.properties
+KazooClient(hosts="%[1]s", use_ssl=True, ca="%[2]s/ca.pem", certfile="%[2]s/client.pem", keyfile="%[2]s/client.pem")
+`
+
+// secure makes certificates, and has the servers use them.
+func (d *devCmd) secure(dir string, configs []quoll.Config) error {
+	certs := certsCmd{Dir: dir, Days: 365}
+	if _, _, err := certs.make(); err != nil {
+		return err
+	}
+	settings := secure.Settings{
+		KeyStore: secure.Store{Location: certs.file("server.pem")}, TrustStore: secure.Store{Location: certs.file("ca.pem")},
+	}
+	for i := range configs {
+		c := &configs[i]
+		c.ClientAddress, c.SecureClientAddress = "", c.ClientAddress
+		c.ClientTLS, c.LinkCertificates, c.LinkTLS = settings, settings, true
+	}
+	return nil
+}
+
+// configs describes the ensemble. One server stands alone.
+func (d *devCmd) configs(dir string, ports []int) []quoll.Config {
+	specs := make([]quoll.ServerSpec, d.Servers)
+	for i := range specs {
+		specs[i] = quoll.ServerSpec{ID: zab.ServerID(i + 1), Host: "127.0.0.1", LinkPort: ports[2*i], ElectionPort: ports[2*i+1]}
+	}
+	configs := make([]quoll.Config, d.Servers)
+	for i, spec := range specs {
+		port := 0
+		if d.ClientPort != 0 {
+			port = d.ClientPort + i
+		}
+		configs[i] = quoll.Config{
+			DataDir:         filepath.Join(dir, "server."+strconv.Itoa(i+1)),
+			MyID:            spec.ID,
+			ClientAddress:   net.JoinHostPort(spec.Host, strconv.Itoa(port)),
+			TickTime:        devTick,
+			MaxClientCnxns:  -1,
+			FourLetterWords: []string{"*", backup.Word},
+			ExtendedTypes:   true,
+			BindAttempts:    1, // a person waits
+		}
+		if len(specs) > 1 {
+			configs[i].Servers = specs
+		}
+	}
+	return configs
+}
+
+// takePorts reserves two ports for each server. Those that the kernel chooses will not do: it can give them to another socket
+// before the server listens.
+func (d *devCmd) takePorts() (ports []int, release func(), err error) {
+	if ports, release, err = cluster.TakePorts(2 * d.Servers); err != nil {
+		return nil, nil, fmt.Errorf("no free ports for the servers: %w", err)
+	}
+	if lock := ports[0] - 1; lock < d.ClientPort+d.Servers && d.ClientPort <= ports[len(ports)-1] { // the user wants some for clients
+		defer release()
+		return d.takePorts()
+	}
+	return ports, release, nil
+}
+
+// start starts all servers, or none.
+func (d *devCmd) start(c *cli.Console, logger *serverLog, configs []quoll.Config) ([]*quoll.Server, error) {
+	var servers []*quoll.Server
+	for i := range configs {
+		configs[i].Logger, configs[i].SetLogLevel = logger.With("server", configs[i].MyID), logger.command
+		s, err := start(c, configs[i])
+		if err != nil {
+			return nil, stopAfter(err, servers)
+		}
+		servers = append(servers, s)
+	}
+	return servers, nil
+}
+
+// stopAfter ends servers because of an error, which it returns.
+func stopAfter(err error, servers []*quoll.Server) error {
+	if failure := shutdown(servers); failure != nil {
+		return fmt.Errorf("%w (and then: %w)", err, failure)
+	}
+	return err
+}
+
+func awaitAll(ctx context.Context, servers []*quoll.Server) error {
+	ctx, cancel := context.WithTimeout(ctx, devReady)
+	defer cancel()
+	for _, s := range servers {
+		if err := s.AwaitServing(ctx); err != nil {
+			return fmt.Errorf("server on %s: %w", s.ClientAddr(), err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,2 @@
+// Package servecmd implements the commands that run servers: serve, dev and certs.
+package servecmd

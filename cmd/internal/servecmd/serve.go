@@ -1,0 +1,143 @@
+package servecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"quoll"
+	"quoll/cmd/internal/cli"
+	"quoll/config"
+)
+
+// shutdownTimeout bounds a graceful end. What was acknowledged is on disk before it begins, so
+// that giving up on it loses nothing.
+const shutdownTimeout = 5 * time.Second
+
+// serveCmd runs one server in the foreground. SIGTERM and SIGINT end it with exit code 0.
+type serveCmd struct {
+	Define []string `short:"D" sep:"none" placeholder:"NAME=VALUE" help:"A property, as -Dzookeeper.snapCount=5000 or -Djute.maxbuffer=4194304; zoo.cfg overrides most."`
+	logging
+	Profile string `type:"existingdir" placeholder:"DIR" help:"SIGUSR2 begins a profile of the processor there, and the next one ends it and adds one of allocations."`
+
+	JVMFlag []string `hidden:"" sep:"none" name:"jvm-flag"` // by markJVMFlags
+
+	Config string `arg:"" type:"path" name:"zoo.cfg" help:"The configuration, as for Apache ZooKeeper."`
+}
+
+// Run performs the command.
+func (s *serveCmd) Run(c *cli.Console) error {
+	logger, end := outlive(c, s.logging)
+	defer end()
+	if len(s.JVMFlag) > 0 {
+		logger.Warn("there is no JVM: flags without effect", "flags", strings.Join(s.JVMFlag, " "))
+	}
+	cfg, warnings, err := quoll.ReadConfig(s.Config, s.Define)
+	for _, w := range warnings {
+		logger.Warn("configuration", "warning", w.String())
+	}
+	if err != nil {
+		return faults(c, err)
+	}
+	cfg.Logger, cfg.SetLogLevel = logger.Logger, logger.command
+	cfg.SaveServers = func(l config.DynamicList) error { return l.Save(s.Config, s.Define) }
+	cfg.RememberServers = func(l config.DynamicList) error { return l.Remember(&cfg) }
+	cli.ManageMemory(cfg.Logger)
+	if s.Profile != "" {
+		ctx, cancel := context.WithCancel(c.Ctx)
+		p := newProfiler(s.Profile)
+		var profiling sync.WaitGroup
+		profiling.Go(func() { p.run(ctx, cfg.Logger) })
+		defer func() {
+			cancel()
+			profiling.Wait()
+		}()
+	}
+	for {
+		err := serve(c, cfg)
+		if !errors.Is(err, quoll.ErrDataAside) {
+			return err
+		}
+	}
+}
+
+// serve runs one server to its end.
+func serve(c *cli.Console, cfg quoll.Config) error {
+	server, err := start(c, cfg)
+	if err != nil && c.Ctx.Err() != nil {
+		cfg.Logger.Info("shutting down", "why", context.Cause(c.Ctx))
+		return nil
+	}
+	if err != nil {
+		return faults(c, err)
+	}
+	cfg.Logger.Info("server started", "client_address", server.ClientAddr(), "data", cfg.DataDir)
+	defer announce(c.Ctx, cfg.Logger, server)()
+	if server.AwaitServing(c.Ctx) == nil {
+		cfg.Logger.Info("clients are served", "address", server.ClientAddr())
+	}
+	return until(c, cfg.Logger, server)
+}
+
+// start starts a server. The end of the command ends the attempt, which may take long. A server that runs is not
+// ended by it, but shut down in good order.
+func start(c *cli.Console, cfg quoll.Config) (*quoll.Server, error) {
+	ctx, cancel := context.WithCancelCause(context.WithoutCancel(c.Ctx))
+	stop := context.AfterFunc(c.Ctx, func() { cancel(context.Cause(c.Ctx)) })
+	defer stop()
+	return quoll.Start(ctx, cfg)
+}
+
+// faults prints what is wrong with a configuration, one fault on a line, and returns the sum of
+// them. Another error is returned as it is.
+func faults(c *cli.Console, err error) error {
+	if _, ok := errors.AsType[*quoll.ConfigError](err); !ok {
+		return err
+	}
+	lines := strings.Split(err.Error(), "\n")
+	for _, line := range lines {
+		fmt.Fprintln(c.Err, line)
+	}
+	if len(lines) == 1 {
+		return errors.New("the configuration has a fault, nothing was started")
+	}
+	return fmt.Errorf("the configuration has %d faults, nothing was started", len(lines))
+}
+
+// until waits for the end of the command or of one of the servers, then ends them all.
+func until(c *cli.Console, logger *slog.Logger, servers ...*quoll.Server) error {
+	ended := make(chan *quoll.Server, len(servers))
+	for _, s := range servers {
+		go func() {
+			<-s.Done()
+			ended <- s
+		}()
+	}
+	var failure error
+	select {
+	case <-c.Ctx.Done():
+		logger.Info("shutting down", "why", context.Cause(c.Ctx))
+	case s := <-ended:
+		failure = fmt.Errorf("server on %s: %w", s.ClientAddr(), s.Err())
+	}
+	return errors.Join(failure, shutdown(servers))
+}
+
+// shutdown ends servers, all at once and within shutdownTimeout.
+func shutdown(servers []*quoll.Server) error {
+	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
+	defer cancel()
+	results := make(chan error, len(servers))
+	for _, s := range servers {
+		go func() { results <- s.Shutdown(ctx) }()
+	}
+	var failures []error
+	for range servers {
+		failures = append(failures, <-results)
+	}
+	return errors.Join(failures...)
+}

@@ -1,0 +1,54 @@
+package testcmd
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/cmd/internal/cli"
+	"quoll/cmd/internal/clitest"
+	"quoll/cmd/internal/table"
+)
+
+// What failed can be looked into: the servers' directories stay, and the user is told where.
+func TestCompareKeepsEvidence(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("TMPDIR", dir)
+	t.Setenv("PATH", dir) // so that there is no java
+	out := filepath.Join(dir, "out")
+	r := clitest.Invoke(t, "", "compare", "--zookeeper="+dir, "--only=writes", "--quick", "--out="+out)
+	require.Equal(t, cli.ExitFailure, r.Code)
+	require.Contains(t, r.Err, "start java")
+	kept, err := filepath.Glob(filepath.Join(dir, "quoll-compare-*", "load", "zookeeper", "s1", "zoo.cfg"))
+	require.NoError(t, err)
+	require.Len(t, kept, 1)
+	home := filepath.Dir(filepath.Dir(filepath.Dir(filepath.Dir(kept[0]))))
+	require.Contains(t, r.Err, "are kept: "+home+"\n")
+
+	// What there is is written all the same, with what went wrong.
+	text, err := os.ReadFile(filepath.Join(out, "results.json"))
+	require.NoError(t, err)
+	var result table.Result
+	require.NoError(t, json.Unmarshal(text, &result))
+	require.Len(t, result.Failures, 1)
+	require.Contains(t, result.Failures[0], "start java")
+	require.Len(t, result.Rows, 1)
+	require.NotEmpty(t, result.Machine)
+}
+
+// A command line that makes no sense is refused before anything starts.
+func TestCompareCommandLine(t *testing.T) {
+	for args, want := range map[string]string{
+		"--only=writes,nothing": `there is no row "nothing"; there are: writes creates`,
+		"--duration=-1s":        "want positive values",
+		"--servers=0":           "want at least 1",
+		"--etcd=" + os.Args[0]:  "--etcd and --etcd-load: want both or none",
+	} {
+		r := clitest.Invoke(t, "", "compare", args)
+		require.Equal(t, cli.ExitUsage, r.Code, args)
+		require.Contains(t, r.Err, want)
+	}
+}

@@ -1,0 +1,2 @@
+// Package testcmd implements the commands that benchmark and test servers.
+package testcmd

@@ -1,0 +1,27 @@
+package testcmd
+
+import (
+	"time"
+
+	"quoll/cmd/internal/cli"
+	"quoll/cmd/internal/idle"
+)
+
+// idleCmd holds sessions that only ping. Only quoll compare starts it, in processes of their own.
+type idleCmd struct {
+	Servers  []string      `required:"" placeholder:"HOST:PORT" help:"Servers; the sessions are spread over them."`
+	Sessions int           `default:"1000" help:"How many."`
+	Watch    string        `placeholder:"PATH" help:"Znode that every session watches."`
+	Timeout  time.Duration `default:"30s" help:"Time-out of the sessions; each pings three times in it."`
+	cli.TLSFlags
+}
+
+// Run performs the command.
+func (i *idleCmd) Run(c *cli.Console) error {
+	credentials, err := i.Credentials()
+	if err != nil {
+		return err
+	}
+	o := idle.Options{Servers: i.Servers, Sessions: i.Sessions, Watch: i.Watch, Timeout: i.Timeout, TLS: credentials}
+	return idle.Hold(c.Ctx, o, c.In, c.Out)
+}

@@ -1,0 +1,59 @@
+package testcmd
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/cmd/internal/cli"
+	"quoll/cmd/internal/clitest"
+	"quoll/jepsen/workload"
+)
+
+// A correct server that holds data is found correct under every workload, one after the other, and has the same data
+// afterwards.
+func TestJepsenLeavesATargetAsItWas(t *testing.T) {
+	s := &clitest.Shell{T: t, Server: clitest.StartServer(t)}
+	for _, path := range []string{"/r0", "/r0/x", "/bank", "/lock", "/w", "/tests"} { // names that workloads use, too
+		s.Must("create " + path + " precious")
+	}
+	before := s.Must("ls -R /")
+	for _, target := range []string{s.Server, s.Server + "/tests"} {
+		code, out, errs := clitest.Do(t, "jepsen", "--target", target, "--workload", strings.Join(workload.Names(), ","), "--for", "400ms", "--session", "2s", "--out", t.TempDir())
+		require.Zero(t, code, "%s%s", out, errs)
+		require.NotContains(t, errs, "still there")
+		require.Equal(t, before, s.Must("ls -R /"))
+	}
+	require.Equal(t, "precious", s.Must("get /r0"))
+}
+
+// An interrupt leaves nothing behind.
+func TestJepsenInterrupted(t *testing.T) {
+	s := &clitest.Shell{T: t, Server: clitest.StartServer(t)}
+	c := clitest.Begin(t, "jepsen", "--target", s.Server, "--workload", "mixed", "--for", "1m", "--out", t.TempDir())
+	require.Eventually(t, func() bool { return strings.Count(s.Run("ls -R /").Out, "/quoll-jepsen-") > 5 }, 30*time.Second, 10*time.Millisecond)
+	c.Stop()
+	require.Equal(t, cli.ExitFailure, <-c.Code)
+	require.Equal(t, "zookeeper\n", s.Must("ls /"))
+}
+
+// Where nobody listens is said at once, whichever server it is, and no report is written.
+func TestJepsenWithoutAServer(t *testing.T) {
+	server, nobody, out := clitest.StartServer(t), clitest.ClosedPort(t), t.TempDir()
+	began := time.Now()
+	code, _, errs := clitest.Do(t, "jepsen", "--target", server+","+nobody, "--for", "1m", "--out", out)
+	require.Equal(t, cli.ExitFailure, code)
+	require.Contains(t, errs, nobody+" does not serve: connect to "+nobody)
+	require.Less(t, time.Since(began), 10*time.Second)
+	reports, err := filepath.Glob(filepath.Join(out, "*", "report.html"))
+	require.NoError(t, err)
+	require.Empty(t, reports)
+	left, err := os.ReadDir(out)
+	require.NoError(t, err)
+	require.Empty(t, left)
+	require.Equal(t, "zookeeper\n", (&clitest.Shell{T: t, Server: server}).Must("ls /"))
+}

@@ -1,0 +1,16 @@
+package testcmd
+
+import (
+	"quoll/cmd/internal/cli"
+	"quoll/cmd/internal/null"
+)
+
+// nullCmd runs a server that answers every request at once and does nothing. quoll compare starts it, to measure the load
+// generator.
+type nullCmd struct {
+	Address string `default:"127.0.0.1:0" help:"Where to listen; the address is printed."`
+	Size    int    `default:"100" help:"Bytes of data in every znode."`
+}
+
+// Run performs the command.
+func (n *nullCmd) Run(c *cli.Console) error { return null.Run(c.Ctx, n.Address, n.Size, c.In, c.Out) }

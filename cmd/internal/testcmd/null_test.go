@@ -1,0 +1,31 @@
+package testcmd
+
+import (
+	"bytes"
+	"io"
+	"net"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/cmd/internal/cli"
+	"quoll/cmd/internal/clitest"
+)
+
+// The command tells where it listens and ends with its input.
+func TestNullCommand(t *testing.T) {
+	in, release := io.Pipe()
+	out, said := io.Pipe()
+	ended := make(chan int)
+	go func() {
+		ended <- clitest.Run([]string{"null"}, &cli.Console{Ctx: t.Context(), In: in, Out: said, Err: io.Discard})
+	}()
+	address := make([]byte, 64)
+	n, err := out.Read(address)
+	require.NoError(t, err)
+	conn, err := net.Dial("tcp", string(bytes.TrimSpace(address[:n])))
+	require.NoError(t, err)
+	conn.Close()
+	release.Close()
+	require.Zero(t, <-ended)
+}

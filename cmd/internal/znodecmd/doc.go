@@ -1,0 +1,3 @@
+// Package znodecmd implements the commands that read, write and watch znodes, under the names that
+// ZooKeeper's shell uses.
+package znodecmd

@@ -1,0 +1,308 @@
+package znodecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"quoll/cmd/internal/cli"
+	"quoll/transport/client"
+	"quoll/transport/wire"
+)
+
+// setCmd replaces data.
+type setCmd struct {
+	cli.Target
+	Version int32         `short:"v" default:"-1" help:"Only when the znode has this version; -1: any."`
+	Stat    bool          `short:"s" help:"Print what is known of the znode afterwards."`
+	Path    cli.ZnodePath `arg:"" help:"Path of the znode."`
+	Data    string        `arg:"" help:"New data; - reads it from standard input."`
+}
+
+// Run performs the command.
+func (cmd *setCmd) Run(c *cli.Console) error {
+	data, err := argument(c, cmd.Data)
+	if err != nil {
+		return err
+	}
+	return cmd.With(c, func(ctx context.Context, s *client.Client) error {
+		stat, err := s.SetData(ctx, cmd.Path.String(), data, cmd.Version)
+		if err != nil {
+			return cli.TooLarge(data, err)
+		}
+		return changed(&cmd.Target, c, cmd.Path, stat, cmd.Stat)
+	})
+}
+
+// changed prints what a znode is after a change, where that is wanted.
+func changed(t *cli.Target, c *cli.Console, path cli.ZnodePath, stat wire.Stat, wanted bool) error {
+	switch {
+	case t.Output == "json":
+		return c.JSON(cli.NewZnode(path.String(), stat))
+	case wanted:
+		return c.Printf("%s", cli.StatText(stat))
+	default:
+		return nil
+	}
+}
+
+// argument returns the data that an argument stands for.
+func argument(c *cli.Console, s string) ([]byte, error) {
+	if s != "-" {
+		return []byte(s), nil
+	}
+	data, err := io.ReadAll(c.In)
+	if err != nil {
+		return nil, fmt.Errorf("read standard input: %w", err)
+	}
+	return data, nil
+}
+
+// createCmd creates a znode.
+type createCmd struct {
+	cli.Target
+	Ephemeral  bool         `short:"e" help:"It lives as long as this command, which runs until it is interrupted."`
+	Sequential bool         `short:"s" help:"Append the parent's counter to the name."`
+	Container  bool         `short:"c" help:"It goes when its last child has gone."`
+	TTL        milliseconds `short:"t" placeholder:"TIME" help:"It goes when it was not changed and had no children for this time, such as 90s, or 90000 in milliseconds."`
+	ACL        string       `placeholder:"SCHEME:ID:PERMS,..." help:"Who may do what, PERMS out of cdrwa; all may do all when not given."`
+	Path       string       `arg:"" help:"Path of the znode."`
+	Data       string       `arg:"" optional:"" help:"Its data; - reads it from standard input."`
+	Who        string       `arg:"" optional:"" name:"acl" help:"The same as --acl."`
+}
+
+// milliseconds is a time that may be given as ZooKeeper's shell takes it: as their number.
+type milliseconds time.Duration
+
+// UnmarshalText is called by the command line's parser.
+func (m *milliseconds) UnmarshalText(text []byte) error {
+	d, err := time.ParseDuration(string(text))
+	if err != nil {
+		d, err = time.ParseDuration(string(text) + "ms")
+	}
+	if err != nil || d < time.Millisecond {
+		return fmt.Errorf("%q: want a time of a millisecond or more, such as 90s, or 90000 in milliseconds", text)
+	}
+	*m = milliseconds(d)
+	return nil
+}
+
+// mode returns the mode of the flags, or why there is none.
+func (cmd *createCmd) mode() (wire.CreateMode, error) {
+	switch {
+	case cmd.Ephemeral && (cmd.Container || cmd.TTL > 0), cmd.Container && (cmd.Sequential || cmd.TTL > 0):
+		return 0, errors.New("only --sequential goes together with --ephemeral or --ttl, and nothing with --container")
+	case cmd.Container:
+		return wire.Container, nil
+	case cmd.TTL > 0 && cmd.Sequential:
+		return wire.PersistentSequentialTTL, nil
+	case cmd.TTL > 0:
+		return wire.PersistentTTL, nil
+	case cmd.Ephemeral && cmd.Sequential:
+		return wire.EphemeralSequential, nil
+	case cmd.Ephemeral:
+		return wire.Ephemeral, nil
+	case cmd.Sequential:
+		return wire.PersistentSequential, nil
+	default:
+		return wire.Persistent, nil
+	}
+}
+
+// request is what the flags and arguments ask for, or what is wrong with them.
+func (cmd *createCmd) request() (mode wire.CreateMode, path string, acl []wire.ACL, err error) {
+	if mode, err = cmd.mode(); err != nil {
+		return 0, "", nil, err
+	}
+	if cmd.ACL != "" && cmd.Who != "" {
+		return 0, "", nil, errors.New("--acl and a list behind the data do not go together")
+	}
+	if acl, err = parseACL(cmd.ACL + cmd.Who); err != nil {
+		return 0, "", nil, err
+	}
+	path, err = cli.CleanPath(cmd.Path, mode.Sequential())
+	return mode, path, acl, err
+}
+
+// Validate is called by the command line's parser.
+func (cmd *createCmd) Validate() error {
+	if err := cmd.Target.Validate(); err != nil {
+		return err
+	}
+	_, _, _, err := cmd.request()
+	return err
+}
+
+// Run performs the command.
+func (cmd *createCmd) Run(c *cli.Console) error {
+	mode, path, acl, err := cmd.request()
+	if err != nil {
+		return err
+	}
+	data, err := argument(c, cmd.Data)
+	if err != nil {
+		return err
+	}
+	return cmd.With(c, func(ctx context.Context, s *client.Client) error {
+		var made string
+		var stat wire.Stat
+		if cmd.TTL > 0 {
+			made, stat, err = s.CreateTTL(ctx, path, data, acl, mode, time.Duration(cmd.TTL))
+		} else {
+			made, stat, err = s.Create2(ctx, path, data, acl, mode)
+		}
+		if err != nil {
+			return cli.TooLarge(data, err)
+		}
+		if cmd.Output == "json" {
+			err = c.JSON(cli.NewZnode(made, stat))
+		} else {
+			err = c.Printf("%s\n", made)
+		}
+		if err == nil && cmd.Ephemeral {
+			select {
+			case <-c.Ctx.Done():
+			case <-s.Done():
+				err = s.Err()
+			}
+		}
+		return err
+	})
+}
+
+// parseACL reads a list of scheme:id:perms. An id may hold colons itself. Empty: nil.
+func parseACL(s string) ([]wire.ACL, error) {
+	if s == "" {
+		return nil, nil
+	}
+	var acl []wire.ACL
+	for entry := range strings.SplitSeq(s, ",") {
+		scheme, rest, _ := strings.Cut(entry, ":")
+		last := strings.LastIndexByte(rest, ':')
+		if last < 0 {
+			return nil, fmt.Errorf("--acl: %q: want SCHEME:ID:PERMS, such as world:anyone:r", entry)
+		}
+		perms, ok := wire.ParsePerm(rest[last+1:])
+		if !ok || perms == 0 {
+			return nil, fmt.Errorf("--acl: %q: permissions are letters out of cdrwa, not %q", entry, rest[last+1:])
+		}
+		acl = append(acl, wire.ACL{Perms: perms, Scheme: scheme, ID: rest[:last]})
+	}
+	return acl, nil
+}
+
+// setACLCmd replaces who may do what with a znode.
+type setACLCmd struct {
+	cli.Target
+	Version   int32         `short:"v" default:"-1" help:"Only when the list has this version (aclVersion); -1: any."`
+	Recursive bool          `short:"R" help:"Also of all znodes below it."`
+	Stat      bool          `short:"s" help:"Print what is known of the znode afterwards."`
+	Path      cli.ZnodePath `arg:"" help:"Path of the znode."`
+	ACL       string        `arg:"" placeholder:"SCHEME:ID:PERMS,..." help:"Who may do what, PERMS out of cdrwa."`
+}
+
+// Validate is called by the command line's parser.
+func (cmd *setACLCmd) Validate() error {
+	if cmd.Recursive && cmd.Version != wire.AnyVersion {
+		return errors.New("--recursive and --version do not go together")
+	}
+	if cmd.ACL == "" {
+		return errors.New("a znode needs an ACL, such as world:anyone:cdrwa")
+	}
+	_, err := parseACL(cmd.ACL)
+	return errors.Join(cmd.Target.Validate(), err)
+}
+
+// Run performs the command.
+func (cmd *setACLCmd) Run(c *cli.Console) error {
+	acl, err := parseACL(cmd.ACL)
+	if err != nil {
+		return err
+	}
+	limit := cmd.Timeout
+	if cmd.Recursive {
+		limit = 0
+	}
+	return cmd.Within(c, limit, func(ctx context.Context, s *client.Client) error {
+		if cmd.Recursive {
+			if err := setBelow(ctx, s, cmd.Path.String(), acl); err != nil {
+				return err
+			}
+		}
+		stat, err := s.SetACL(ctx, cmd.Path.String(), acl, cmd.Version)
+		if err != nil {
+			return err
+		}
+		return changed(&cmd.Target, c, cmd.Path, stat, cmd.Stat)
+	})
+}
+
+// setBelow gives all znodes below root an ACL, the deepest first: the list may take away the right to go on.
+func setBelow(ctx context.Context, s *client.Client, root string, acl []wire.ACL) error {
+	paths, hidden, err := s.Subtree(ctx, root)
+	if err != nil {
+		return err
+	}
+	if len(hidden) > 0 {
+		return &client.Error{Op: wire.OpGetChildren, Path: hidden[0], Code: wire.NoAuth}
+	}
+	for i := len(paths) - 1; i > 0; i-- {
+		if _, err = s.SetACL(ctx, paths[i], acl, wire.AnyVersion); err != nil && !errors.Is(err, wire.NoNode) {
+			return err
+		}
+	}
+	return nil
+}
+
+// deleteCmd deletes a znode.
+type deleteCmd struct {
+	cli.Target
+	Recursive bool          `short:"r" help:"Delete all below it too: all of it, or nothing when something stands against it."`
+	Version   int32         `short:"v" default:"-1" help:"Only when the znode has this version; -1: any."`
+	Path      cli.ZnodePath `arg:"" help:"Path of the znode."`
+}
+
+// Validate is called by the command line's parser.
+func (d *deleteCmd) Validate() error {
+	if d.Recursive && d.Version != wire.AnyVersion {
+		return errors.New("--recursive and --version do not go together")
+	}
+	return d.Target.Validate()
+}
+
+// Run performs the command.
+func (d *deleteCmd) Run(c *cli.Console) error {
+	if d.Recursive {
+		return deleteAll(c, &d.Target, d.Path)
+	}
+	return d.With(c, func(ctx context.Context, s *client.Client) error { return s.Delete(ctx, d.Path.String(), d.Version) })
+}
+
+// deleteAllCmd is delete --recursive by the name that ZooKeeper's shell has for it.
+type deleteAllCmd struct {
+	cli.Target
+	Path cli.ZnodePath `arg:"" help:"Path of the znode."`
+}
+
+// Run performs the command.
+func (d *deleteAllCmd) Run(c *cli.Console) error { return deleteAll(c, &d.Target, d.Path) }
+
+// deleteAll deletes a tree, and says how much of it is gone when it could not delete all.
+func deleteAll(c *cli.Console, t *cli.Target, path cli.ZnodePath) error {
+	if cli.Undeletable(path.String()) {
+		return fmt.Errorf("%s %s: every server has it, and nobody can delete it; name what is to go below it; nothing was deleted", c.Command, path)
+	}
+	return t.Within(c, 0, func(ctx context.Context, s *client.Client) error {
+		deleted, err := s.DeleteAll(ctx, path.String())
+		if err == nil || errors.Is(err, client.ErrConnectionLoss) || errors.Is(err, context.Canceled) {
+			return err
+		}
+		if deleted == 0 {
+			return fmt.Errorf("%w; nothing was deleted", c.Explain(t, err))
+		}
+		return fmt.Errorf("%w; %d znodes were deleted before that, and others are still there", c.Explain(t, err), deleted)
+	})
+}
