@@ -222,16 +222,16 @@ func TestWhoIsNoServer(t *testing.T) {
 	}
 	inEnsemble(t, 3, 1, adjust, func(e *ensemble) {
 		for _, wrong := range []struct{ principal, why string }{
-			{"zkquorum/elsewhere", `the host \"elsewhere\" of its principal is none of the servers [\"s1\" \"s2\" \"s3\" \"s4\"]: its line server.N must have the same name`},
-			{"HTTP/s4", `its principal \"HTTP/s4@HERE\" is that of another service: log in as zkquorum/s4`},
+			{"zkquorum/elsewhere", `the host \"elsewhere\" in its principal is not among the servers [\"s1\" \"s2\" \"s3\" \"s4\"]: its server.N line must use the same name`},
+			{"HTTP/s4", `its principal \"HTTP/s4@HERE\" belongs to another service: authenticate as zkquorum/s4`},
 			{"bob", `its principal \"bob@HERE\" has no host`},
 		} {
 			e.stop(3)
 			r.forget()
 			principal = wrong.principal
 			e.start(3)
-			r.says(e, "refused a connection", "server 4 is not let in by server ", "it must show a ticket of Kerberos as a server of this ensemble: "+wrong.why)
-			r.says(e, "cannot connect to a server", "me=4", "refused by the other server (login)", "whose log says more: it must show a ticket")
+			r.says(e, "refused a connection", "server 4 is not let in by server ", "it must present a Kerberos ticket issued to a server of this ensemble: "+wrong.why)
+			r.says(e, "cannot connect to a server", "me=4", "refused by the other server (login)", "whose log says more: it must present a Kerberos ticket")
 			require.False(t, e.status(3).Serving)
 		}
 		e.stop(3)
@@ -290,10 +290,10 @@ func TestServersThatDoNotFit(t *testing.T) {
 				"cannot connect to a server", "me=4", `the KDC does not know \"zkquorum/localhost@HERE\"`,
 			}},
 			{func(c *quoll.Config) { c.LinkLogin.ServicePrincipal = "" }, []string{
-				"other servers will ask for tickets that this one does not take: write quorum.auth.kerberos.servicePrincipal=zkquorum/_HOST", "they_ask_for=zkquorum/localhost principal=zkquorum/s4@HERE",
+				"peers will request tickets that this server does not accept: set quorum.auth.kerberos.servicePrincipal=zkquorum/_HOST", "they_ask_for=zkquorum/localhost principal=zkquorum/s4@HERE",
 			}},
 			{func(c *quoll.Config) { c.LinkLogin.ServicePrincipal = "zkquorum/s4" }, []string{
-				"refused a connection", `its ticket is for \"zkquorum/s4@HERE\", and this server is \"zkquorum/s`, "write quorum.auth.kerberos.servicePrincipal=zkquorum/_HOST in all zoo.cfg",
+				"refused a connection", `its ticket is for \"zkquorum/s4@HERE\", but this server is \"zkquorum/s`, "set quorum.auth.kerberos.servicePrincipal=zkquorum/_HOST on every server",
 			}},
 		} {
 			e.stop(3)
@@ -317,7 +317,7 @@ func TestKerberosAndTheListOfServers(t *testing.T) {
 		e.specs = append(e.specs, quoll.ServerSpec{ID: 4, Host: host(3), LinkPort: 2888, ElectionPort: 3888})
 		e.disks, e.servers = append(e.disks, vfs.NewMem()), append(e.servers, nil)
 		e.start(3)
-		const why = `the host \"s4\" of its principal is none of the servers [\"s1\" \"s2\" \"s3\"]`
+		const why = `the host \"s4\" in its principal is not among the servers [\"s1\" \"s2\" \"s3\"]`
 		r.says(e, "refused a connection", why)
 		require.False(t, e.status(3).Serving)
 		c := e.dial(client.Options{}, 0)
@@ -333,7 +333,7 @@ func TestKerberosAndTheListOfServers(t *testing.T) {
 	})
 }
 
-// All servers may share one principal without a host. The log says when a new keytab cannot be used, and only then.
+// All servers may share one principal without a host. The log says when failed to reload the keytab, and only then.
 func TestServersShareAPrincipal(t *testing.T) {
 	r := newRealm(t)
 	r.key(1, "zkquorum")
@@ -344,8 +344,8 @@ func TestServersShareAPrincipal(t *testing.T) {
 	}
 	inEnsemble(t, 2, 0, adjust, func(e *ensemble) {
 		time.Sleep(time.Minute)
-		require.NotContains(t, r.log.all(), "a new keytab")
+		require.NotContains(t, r.log.all(), "the keytab")
 		require.NoError(t, os.WriteFile(r.path("1.keytab"), []byte("half"), 0o600))
-		r.says(e, "a new keytab cannot be used")
+		r.says(e, "failed to reload the keytab")
 	})
 }

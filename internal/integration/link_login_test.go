@@ -61,7 +61,7 @@ func TestServersLogIn(t *testing.T) {
 		e.session(0).does(2, wire.OpSetData, setData("/", "x", -1))
 		synctest.Wait()
 		text := log.all()
-		require.Contains(t, text, "server 3 is not let in by server 1, whose log says more: its name and password must be among those for servers in the login file there: the password is not that of")
+		require.Contains(t, text, "server 3 is not let in by server 1, whose log says more: its user name and password must be listed for peers in the accepting server's JAAS file: the password is not that of")
 		require.NotContains(t, text, "linksecret")
 		require.NotContains(t, text, "guessed")
 		file = right
@@ -77,12 +77,12 @@ func TestLinkLoginFaults(t *testing.T) {
 	for text, want := range map[string]string{
 		"Server" + module + "user_a=b; };":                                                            `has no section "QuorumServer"`,
 		"QuorumServer" + module + "user_a=b; };":                                                      `has no section "QuorumLearner"`,
-		"QuorumServer" + module + "; };\nQuorumLearner" + module + "username=a password=b; };":        "no server could log in here",
+		"QuorumServer" + module + "; };\nQuorumLearner" + module + "username=a password=b; };":        "no peer could authenticate",
 		"QuorumServer" + module + "user_a=b; };\nQuorumLearner" + module + "username=a; };":           `"QuorumLearner" has no name with a password`,
-		krb + "; };\nQuorumLearner" + module + "username=a password=b; };":                            "write Krb5LoginModule in both, or DigestLoginModule",
-		"QuorumServer" + module + "user_a=b; };\nQuorumLearner { x.Krb5LoginModule required; };":      "write Krb5LoginModule in both, or DigestLoginModule",
+		krb + "; };\nQuorumLearner" + module + "username=a password=b; };":                            "use Krb5LoginModule in both, or DigestLoginModule",
+		"QuorumServer" + module + "user_a=b; };\nQuorumLearner { x.Krb5LoginModule required; };":      "use Krb5LoginModule in both, or DigestLoginModule",
 		krb + "; };\nQuorumLearner { x.Krb5LoginModule required; };":                                  "need a keytab each",
-		krb + "keyTab=\"/none\"; };\nQuorumLearner { x.Krb5LoginModule required keyTab=\"/none\"; };": `the keytab of the section "QuorumServer" cannot be used: stat /none`,
+		krb + "keyTab=\"/none\"; };\nQuorumLearner { x.Krb5LoginModule required keyTab=\"/none\"; };": `cannot load the keytab of section "QuorumServer": stat /none`,
 	} {
 		cfg := quoll.Config{DataDir: t.TempDir(), ClientAddress: "127.0.0.1:0", Servers: []quoll.ServerSpec{
 			{ID: 1, Host: "127.0.0.1", LinkPort: 1, ElectionPort: 2}, {ID: 2, Host: "127.0.0.1", LinkPort: 3, ElectionPort: 4},

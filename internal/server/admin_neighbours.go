@@ -24,7 +24,7 @@ func (v source) Ask(ctx context.Context, m *admin.MemberStatus) (string, error) 
 		return "", admin.ErrNoClientPort
 	}
 	if err == nil && likeOwn && s.listener == nil {
-		conn, err = s.certificates.clients.Connect(ctx, conn, address)
+		conn, err = s.auth.TLS.Clients.Connect(ctx, conn, address)
 	}
 	if err != nil {
 		return "", err

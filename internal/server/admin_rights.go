@@ -33,7 +33,7 @@ func (v source) Right(c *admin.Client) admin.Right {
 // identities are those that a client of the admin server has proved, as if it had come to the client port.
 func (s *Server) identities(rules *tree.Rules, c *admin.Client) []zab.AuthID {
 	if c.Certificate != nil {
-		return s.subject(c.Certificate)
+		return s.auth.Subject(c.Certificate)
 	}
 	ids, _ := rules.Authenticate(zab.SchemeDigest, []byte(c.Digest))
 	return ids

@@ -31,7 +31,7 @@ func (v source) Status() admin.Status {
 		Latency:  admin.Latency{Min: s.stats.latency.minMs(), Max: s.stats.latency.maxMs(), Avg: s.stats.latency.avgMs()},
 		Received: s.stats.received.Load(), Sent: s.stats.sent.Load(), Outstanding: int64(r.outstanding), LocalSessions: r.local,
 		Connections: s.clients.count(), Dropped: s.stats.rejected.Load(), AuthFailed: s.stats.authFailed.Load(),
-		SlowFsyncs: s.metrics.SlowFsyncs.Load(), Config: v.config(), Counters: s.certificates.counters(),
+		SlowFsyncs: s.metrics.SlowFsyncs.Load(), Config: v.config(), Counters: s.auth.TLS.Counters(),
 	}
 	st.Responses.Last, st.Responses.Min, st.Responses.Max = s.metrics.Answers.Read()
 	if r.serving {

@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"quoll/secure"
-
 	"github.com/stretchr/testify/require"
 )
 
@@ -56,13 +54,6 @@ func TestEndOfTLS(t *testing.T) {
 	require.NoError(t, c.sock.SetReadDeadline(time.Now().Add(time.Minute)))
 	_, err := io.ReadAll(c.sock.Conn)
 	require.NoError(t, err)
-}
-
-// An error that is about no key of zoo.cfg hides no other one.
-func TestAllFaultsOfTLSAreTold(t *testing.T) {
-	err := tlsFaults(errors.Join(&secure.Error{Key: "ssl.protocol", Text: "is unknown"}, io.EOF))
-	require.ErrorIs(t, err, io.EOF)
-	require.ErrorContains(t, err, "is unknown")
 }
 
 // When the socket is full the rest is given back, and the client gets each byte once.

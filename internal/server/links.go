@@ -21,16 +21,11 @@ import (
 // now on.
 func (s *Server) addresses(servers []ServerSpec) []transport.Address {
 	list := make([]transport.Address, 0, len(servers))
-	hosts := make([]string, 0, len(servers))
 	for _, m := range servers {
-		hosts = append(hosts, m.Host)
 		list = append(list, transport.Address{ID: m.ID, Link: m.LinkAddress(), Election: m.ElectionAddress(), Observer: s.cfg.ObserverAddress(m)})
 	}
 	s.dialed = servers
-	s.linkHosts.Store(&hosts)
-	if s.linkTickets != nil {
-		s.linkTickets.setServers(servers, s.cfg.MyID, s.logger)
-	}
+	s.auth.SetPeers(servers)
 	return list
 }
 

@@ -15,7 +15,7 @@ import (
 // them.
 func (s *Server) openPorts(ctx context.Context) {
 	forAdmin := &web.Port{Name: "admin", Key: "admin.serverPort", Address: s.cfg.AdminAddress, Handler: s.words.Handler()}
-	if c := s.certificates.admin; c != nil {
+	if c := s.auth.TLS.Admin; c != nil {
 		forAdmin.Secure = s.withTLS(c, !s.cfg.AdminTLS)
 	}
 	s.openPort(ctx, &s.adminPort, forAdmin)
@@ -23,7 +23,7 @@ func (s *Server) openPorts(ctx context.Context) {
 	s.openPort(ctx, &s.metricsPort, &web.Port{Name: "metrics", Key: "metricsProvider.httpPort", Address: s.cfg.MetricsAddress, Handler: scrape})
 	s.openPort(ctx, &s.secureMetricsPort, &web.Port{
 		Name: "metrics with TLS", Key: "metricsProvider.httpsPort", Address: s.cfg.SecureMetricsAddress, Handler: scrape,
-		Secure: s.withTLS(s.certificates.metrics, false),
+		Secure: s.withTLS(s.auth.TLS.Metrics, false),
 	})
 }
 

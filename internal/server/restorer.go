@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quoll/audit"
+	"quoll/internal/auth"
 	"quoll/restore"
 	"quoll/transport/admin"
 	"quoll/transport/client"
@@ -113,7 +114,7 @@ func (s *Server) connectInside(who *admin.Client) net.Conn {
 	c.remote, c.hostResolved = who.Address, true
 	c.Auth = append([]zab.AuthID{{Scheme: zab.SchemeIP, ID: who.Address.Addr().String()}}, s.provedBy(who)...)
 	for _, scheme := range s.cfg.RequireAuth { // the admin server has asked for a login, too
-		c.Auth = append(c.Auth, zab.AuthID{Scheme: scheme, ID: superName})
+		c.Auth = append(c.Auth, zab.AuthID{Scheme: scheme, ID: auth.SuperName})
 	}
 	_ = s.clients.add(c, &Config{}) // it has no limits, so nobody is refused
 	select {

@@ -17,6 +17,7 @@ import (
 
 	"quoll/config"
 	"quoll/internal/auditlog"
+	"quoll/internal/auth"
 	"quoll/internal/flow"
 	"quoll/log"
 	"quoll/log/vfs"
@@ -76,12 +77,8 @@ type Server struct {
 	links *transport.Links // nil on a standalone server
 	mesh  *transport.Mesh  // nil on a standalone server
 
-	certificates certificates
-	logins       logins
-	linkLogins   transport.Logins
-	linkTickets  *linkTickets             // nil: servers do not log in with Kerberos
-	audit        *auditlog.Log            // nil: there is no audit log
-	linkHosts    atomic.Pointer[[]string] // of the servers that may connect
+	auth  *auth.Authenticator
+	audit *auditlog.Log // nil: there is no audit log
 
 	metricsPort, secureMetricsPort, adminPort *web.Port                        // nil: there is none
 	plainNetwork                              transport.Network                // for ports that the server does not wait for
@@ -203,13 +200,10 @@ func (s *Server) open() error {
 	if err := s.openAudit(); err != nil {
 		return err
 	}
-	if err := s.openCertificates(); err != nil {
-		return err
-	}
-	if err := s.openLogins(); err != nil {
-		return err
-	}
 	var err error
+	if s.auth, err = auth.Open(&s.cfg, &s.metrics, s.logger); err != nil {
+		return err
+	}
 	if s.listener, err = s.listen(s.cfg.ClientAddress); err != nil {
 		return err
 	}
@@ -283,16 +277,16 @@ func (s *Server) listeners() (all []net.Listener) {
 func (s *Server) openLinks() (err error) {
 	id := transport.Identity{Cluster: s.cfg.ClusterName, Self: s.cfg.MyID, Membership: s.ensemble.Digest()}
 	link, election := s.cfg.ListenAddresses()
-	members, network := s.addresses(s.cfg.Servers), s.linkNetwork()
+	members, network := s.addresses(s.cfg.Servers), s.auth.PeerNetwork(s.cfg.Network)
 	s.links, err = transport.StartLinks(transport.LinksOptions{
-		Identity: id, Addresses: members, Network: network, Logins: s.linkLogins, ListenAddr: link, ObserverAddr: s.cfg.ListenForObservers(),
+		Identity: id, Addresses: members, Network: network, Logins: s.auth.PeerLogins(), ListenAddr: link, ObserverAddr: s.cfg.ListenForObservers(),
 		Handler: linkHandler{s}, Storage: storage{s}, QueueBytes: linkQueueBytes, Logger: s.logger,
 	})
 	if err != nil {
 		return err
 	}
 	s.mesh, err = transport.StartMesh(transport.MeshOptions{
-		Identity: id, Addresses: members, Network: network, Logins: s.linkLogins, ListenAddr: election,
+		Identity: id, Addresses: members, Network: network, Logins: s.auth.PeerLogins(), ListenAddr: election,
 		Handler: meshHandler{s}, Found: s.foundServer, Logger: s.logger,
 	})
 	return err
@@ -357,16 +351,7 @@ func (s *Server) run(ctx context.Context) {
 	for _, l := range s.listeners() {
 		s.wg.Go(func() { s.accept(ctx, l) })
 	}
-	if len(s.certificates.all()) > 0 {
-		s.wg.Go(func() { s.certificates.watch(ctx, s.logger) })
-	}
-	if s.logins.service != nil {
-		s.wg.Go(func() { s.watchKeytab(ctx, s.logins.service) })
-	}
-	if s.linkTickets != nil {
-		s.wg.Go(func() { s.watchKeytab(ctx, s.linkTickets.service) })
-		s.wg.Go(func() { s.linkTickets.keep(ctx, s.logger) })
-	}
+	s.wg.Go(func() { s.auth.Run(ctx) })
 	for range cap(s.outbox.wake) {
 		s.wg.Go(func() { s.writeClients(ctx) })
 	}

@@ -1,0 +1,131 @@
+// Package auth holds a server's credentials (TLS certificates, SASL passwords and Kerberos keytabs)
+// and authenticates clients and peers with them. It establishes identities; package tree checks
+// them against ACLs.
+//
+// Invariants:
+//   - A client gains identities only when its SASL exchange completes, and is a superuser only if
+//     the configuration names it as one.
+//   - Client and peer credentials are separate: neither is accepted in place of the other.
+//   - A Kerberos peer is admitted only if its principal names the quorum service, the host of a
+//     current peer (see SetPeers) and the expected realm.
+//   - A port configured for TLS never falls back to plaintext. Unusable certificates fail Open,
+//     except the admin server's, which disable that server.
+//   - Certificates and keytabs are reloaded without a restart. If a new file is unusable, the
+//     previous one stays in effect.
+//   - Passwords never appear in errors or in the log.
+package auth
+
+import (
+	"context"
+	"crypto/x509"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"quoll/config"
+	"quoll/metrics"
+	"quoll/secure"
+	"quoll/transport"
+	"quoll/zab"
+)
+
+// Authenticator authenticates the clients and peers of one server. It is safe for concurrent use.
+type Authenticator struct {
+	// TLS holds the credentials of each port.
+	TLS Certificates
+
+	logger       *slog.Logger
+	self         zab.ServerID
+	superSubject string
+	plainDial    bool // connect to peers without TLS
+	plainAccept  bool // also accept peers without TLS
+
+	clients     *clientSASL // nil if clients cannot use SASL
+	peers       transport.Logins
+	peerTickets *peerKerberos // nil unless peers use Kerberos
+	peerHosts   atomic.Pointer[[]string]
+}
+
+// Open loads the certificates, JAAS file and keytabs that cfg names. If the admin server needs TLS
+// and its certificates are unusable, Open disables it by clearing cfg.AdminAddress.
+func Open(cfg *config.Config, counters *metrics.Set, logger *slog.Logger) (*Authenticator, error) {
+	a := &Authenticator{
+		logger: logger, self: cfg.MyID, superSubject: cfg.SuperSubject, plainDial: !cfg.LinkTLS, plainAccept: cfg.MixedLinks,
+	}
+	a.peerHosts.Store(new([]string))
+	if err := a.TLS.open(cfg, logger); err != nil {
+		return nil, err
+	}
+	path := strings.TrimPrefix(strings.TrimPrefix(cfg.Login.File, "="), "file:") // prefixes that Java accepts
+	if path == "" {
+		return a, nil
+	}
+	f, err := readJAAS(path)
+	if err != nil {
+		return nil, err
+	}
+	if a.clients, err = openClientSASL(cfg, f, logger); err != nil {
+		return nil, err
+	}
+	if err = a.openPeerSASL(cfg, f, counters); err != nil {
+		return nil, err
+	}
+	return a, nil
+}
+
+// Run reloads changed certificates and keytabs and renews Kerberos tickets. It returns when ctx
+// ends, or immediately if there is nothing to maintain.
+func (a *Authenticator) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	if len(a.TLS.all()) > 0 {
+		wg.Go(func() { a.TLS.watch(ctx, a.logger) })
+	}
+	if a.clients != nil && a.clients.service != nil {
+		wg.Go(func() { watchKeytab(ctx, a.clients.service, a.logger) })
+	}
+	if a.peerTickets != nil {
+		wg.Go(func() { watchKeytab(ctx, a.peerTickets.service, a.logger) })
+		wg.Go(func() { a.peerTickets.renew(ctx, a.logger) })
+	}
+	wg.Wait()
+}
+
+// SetPeers replaces the servers whose certificates and Kerberos principals are accepted, and
+// requests a ticket for each of them before it is dialed.
+func (a *Authenticator) SetPeers(servers []config.ServerSpec) {
+	hosts := make([]string, len(servers))
+	for i := range servers {
+		hosts[i] = servers[i].Host
+	}
+	a.peerHosts.Store(&hosts)
+	if a.peerTickets != nil {
+		a.peerTickets.setServers(servers, a.self, a.logger)
+	}
+}
+
+func (a *Authenticator) hosts() []string { return *a.peerHosts.Load() }
+
+// PeerLogins returns the SASL settings for connections between servers.
+func (a *Authenticator) PeerLogins() transport.Logins { return a.peers }
+
+// PeerNetwork returns carrier, wrapped in TLS if that is configured between servers.
+func (a *Authenticator) PeerNetwork(carrier transport.Network) transport.Network {
+	if a.TLS.peers == nil {
+		return carrier
+	}
+	return &secure.Network{Carrier: carrier, Credentials: a.TLS.peers, Hosts: a.hosts, PlainDial: a.plainDial, PlainToo: a.plainAccept}
+}
+
+// Subject returns the identities of a client that presented cert, which TLS has already verified.
+func (a *Authenticator) Subject(cert *x509.Certificate) []zab.AuthID {
+	subject := secure.Subject(cert)
+	if subject == "" {
+		return nil
+	}
+	ids := []zab.AuthID{{Scheme: zab.SchemeX509, ID: subject}}
+	if subject == a.superSubject {
+		ids = append(ids, zab.AuthID{Scheme: zab.SchemeSuper})
+	}
+	return ids
+}

@@ -1,0 +1,132 @@
+package auth
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"quoll/config"
+	"quoll/secure"
+	"quoll/transport/admin"
+)
+
+const (
+	// reloadInterval is how often certificates and keytabs are checked for changes.
+	reloadInterval = 10 * time.Second
+	// expiryWarningDays is how long before a certificate expires the daily warnings start.
+	expiryWarningDays = 30
+)
+
+// Certificates holds the TLS credentials of a server's ports. A field is nil if its port has no TLS.
+type Certificates struct {
+	Clients *secure.Credentials
+	Metrics *secure.Credentials
+	Admin   *secure.Credentials
+	peers   *secure.Credentials
+}
+
+func (c *Certificates) open(cfg *config.Config, logger *slog.Logger) (err error) {
+	world := secure.World{Now: time.Now}
+	if cfg.SecureClientAddress != "" || cfg.MixedClientPort {
+		if c.Clients, err = secure.Open(cfg.ClientTLS, secure.ForServer, world); err != nil {
+			return configErrors(err)
+		}
+	}
+	if len(cfg.Servers) > 0 && (cfg.LinkTLS || cfg.MixedLinks) {
+		if c.peers, err = secure.Open(cfg.LinkCertificates, secure.ForLinks, world); err != nil {
+			return configErrors(err)
+		}
+	}
+	if cfg.SecureMetricsAddress != "" {
+		if c.Metrics, err = secure.Open(cfg.MetricsTLS, secure.ForServer, world); err != nil {
+			return configErrors(err)
+		}
+	}
+	if cfg.AdminHasTLS() {
+		if c.Admin, err = secure.Open(cfg.AdminCertificates(), secure.ForServer, world); err != nil {
+			logger.Error("the admin server is disabled: its TLS requires the ssl.quorum.* certificates", "err", configErrors(err))
+			c.Admin, cfg.AdminAddress = nil, ""
+		}
+	}
+	for _, p := range c.all() {
+		logger.Info("TLS", "for", p.name, "valid_until", p.Expires())
+	}
+	return nil
+}
+
+// configErrors converts TLS errors to configuration errors, provided that each names a zoo.cfg key.
+func configErrors(err error) error {
+	var errs []error
+	for _, one := range config.Faults(err) {
+		e, ok := errors.AsType[*secure.Error](one)
+		if !ok {
+			return err
+		}
+		errs = append(errs, &config.Error{Key: e.Key, Text: e.Text})
+	}
+	return errors.Join(errs...)
+}
+
+// port is the credentials of one port, with the name that the log and mntr use for it.
+type port struct {
+	name string
+	*secure.Credentials
+}
+
+func (c *Certificates) all() (ports []port) {
+	for _, p := range []port{{"client", c.Clients}, {"quorum", c.peers}, {"metrics", c.Metrics}, {"admin", c.Admin}} {
+		if p.Credentials != nil {
+			ports = append(ports, p)
+		}
+	}
+	return ports
+}
+
+// watch reloads certificates when their files change, and warns before they expire.
+func (c *Certificates) watch(ctx context.Context, logger *slog.Logger) {
+	ticker := time.NewTicker(reloadInterval)
+	defer ticker.Stop()
+	warned := map[string]int{} // days left at the last warning, by port
+	for {
+		for _, p := range c.all() {
+			p.check(warned, logger)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+	}
+}
+
+func (p port) check(warned map[string]int, logger *slog.Logger) {
+	changed, err := p.Refresh()
+	if err != nil {
+		logger.Error("failed to reload certificates; the previous ones stay in effect", "for", p.name, "err", err)
+	}
+	if changed {
+		logger.Info("reloaded certificates", "for", p.name, "valid_until", p.Expires())
+		delete(warned, p.name)
+	}
+	days := p.DaysLeft()
+	if last, ok := warned[p.name]; days < expiryWarningDays && (!ok || last != days) {
+		warned[p.name] = days
+		logger.Warn("a certificate expires soon or has expired: replace its file (no restart is needed)",
+			"for", p.name, "days", days, "valid_until", p.Expires())
+	}
+}
+
+// Counters returns the certificate metrics that mntr reports.
+func (c *Certificates) Counters() (all []admin.Counter) {
+	for _, p := range c.all() {
+		broken := int64(0)
+		if p.Broken() {
+			broken = 1
+		}
+		all = append(all,
+			admin.Counter{Name: "tls_" + p.name + "_certificate_days", Value: int64(p.DaysLeft()), Help: "Days until the certificate expires."},
+			admin.Counter{Name: "tls_" + p.name + "_certificate_broken", Value: broken, Help: "1 if the certificate file changed and could not be reloaded."})
+	}
+	return all
+}
