@@ -38,7 +38,7 @@ func TestManual(t *testing.T) {
 // What a shell offers is what the parser takes.
 func TestCompletions(t *testing.T) {
 	for line, want := range map[string]string{
-		"":                      "serve dev ls get set create delete stat getAcl setAcl",
+		"":                      "serve dev certs ls get set create delete stat getAcl",
 		"he":                    "health help",
 		"--server a:1 he":       "health help",
 		"help se":               "serve set setAcl",
