@@ -69,7 +69,7 @@ var layers = []layer{
 	{"cmd/quoll", "cmd/internal/app cmd/internal/cli", false},
 	{"cmd/internal/app", "cmd/internal/cli cmd/internal/datacmd cmd/internal/opscmd cmd/internal/servecmd cmd/internal/testcmd " +
 		"cmd/internal/znodecmd", false},
-	{"cmd/internal/cli", "kerberos log/vfs sasl secure transport/client transport/wire zab", false},
+	{"cmd/internal/cli", "kerberos log/vfs sasl secure transport transport/client transport/wire zab", false},
 	{"cmd/internal/clitest", ". cmd/internal/cli jepsen/cluster secure transport/backup transport/jute transport/wire zab", false},
 	{"cmd/internal/datacmd", ". cmd/internal/cli datadir log log/vfs restore secure transport/client transport/wire tree zab zkdata", false},
 	{"cmd/internal/opscmd", "cmd/internal/cli cmd/internal/doctor cmd/internal/top config transport/client transport/fourletter " +

@@ -6,6 +6,9 @@ import (
 	"io"
 	"os"
 	"strings"
+
+	"quoll/transport"
+	"quoll/transport/client"
 )
 
 // The exit codes.
@@ -21,7 +24,19 @@ type Console struct {
 	Out io.Writer
 	Err io.Writer
 
+	// Network replaces TCP for the servers that the command runs and the connections that it opens.
+	// It is nil except in tests.
+	Network transport.Network
+
 	Command string // the one that runs, as it is typed
+}
+
+// Dialer returns the value for client.Options.Dial.
+func (c *Console) Dialer() client.DialFunc {
+	if c.Network == nil {
+		return nil
+	}
+	return c.Network.Dial
 }
 
 // Terminal reports whether a person reads the output.

@@ -75,6 +75,7 @@ func (t *Target) session(
 	if opts.TLS, err = t.Credentials(); err != nil {
 		return err
 	}
+	opts.Dial = c.Dialer()
 	s, err := client.Dial(ctx, opts)
 	if err != nil {
 		return c.Explain(t, t.Refused(err))

@@ -66,7 +66,7 @@ func (f *fourLetterCmd) ask(c *cli.Console) (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(c.Ctx, f.Timeout)
 	defer cancel()
-	answer, err := (&client.Options{TLS: credentials}).FourLetterWord(ctx, server, f.Word)
+	answer, err := (&client.Options{TLS: credentials, Dial: c.Dialer()}).FourLetterWord(ctx, server, f.Word)
 	if err != nil {
 		return "", c.Unreached("--server", []string{server}, f.Timeout, f.Named(err))
 	}

@@ -43,7 +43,7 @@ func (s *serveCmd) Run(c *cli.Console) error {
 	if err != nil {
 		return faults(c, err)
 	}
-	cfg.Logger, cfg.SetLogLevel = logger.Logger, logger.command
+	cfg.Logger, cfg.SetLogLevel, cfg.Network = logger.Logger, logger.command, c.Network
 	cfg.SaveServers = func(l config.DynamicList) error { return l.Save(s.Config, s.Define) }
 	cfg.RememberServers = func(l config.DynamicList) error { return l.Remember(&cfg) }
 	cli.ManageMemory(cfg.Logger)
