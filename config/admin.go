@@ -12,15 +12,16 @@ const (
 	defaultAdminPort = 8080
 )
 
-// adminCfg has the keys admin.*, which depend on each other.
+// adminCfg holds the admin.* keys, which depend on each other.
 type adminCfg struct {
 	enabled, disabled bool // as admin.enableServer says
 	host              string
 	port              toolPort
 }
 
-// adminOff is what counts when an address is wrong. ZooKeeper starts then, too, without its admin server.
-const adminOff = "the admin server is off"
+// adminOff is the consequence of an invalid admin.* value. ZooKeeper also starts without its admin
+// server in that case.
+const adminOff = "the admin server is disabled"
 
 // setAdminPort reads the port.
 func setAdminPort(z *zooCfg, value string) error {
@@ -41,7 +42,7 @@ func setAdminHost(z *zooCfg, value string) (err error) {
 	return err
 }
 
-// setAdminFlag takes a key that keeps somebody out. With a wrong value the port stays closed.
+// setAdminFlag parses a key that restricts access. An invalid value disables the admin server.
 func setAdminFlag(field func(*Config) *bool) func(*zooCfg, string) error {
 	return func(z *zooCfg, value string) error {
 		err := keyFlag(field, true)(z, value)
@@ -50,10 +51,11 @@ func setAdminFlag(field func(*Config) *bool) func(*zooCfg, string) error {
 	}
 }
 
-// AdminHasTLS reports whether the admin server takes connections with TLS.
+// AdminHasTLS reports whether the admin server accepts TLS connections.
 func (c *Config) AdminHasTLS() bool { return c.AdminAddress != "" && (c.AdminTLS || c.MixedAdminPort) }
 
-// AdminCertificates returns the settings of its TLS. Browsers have no certificate, so none is needed unless the configuration says so.
+// AdminCertificates returns the admin server's TLS settings. Browsers usually have no client
+// certificate, so none is required unless AdminClientAuth is set.
 func (c *Config) AdminCertificates() secure.Settings {
 	settings := c.LinkCertificates
 	settings.ClientAuth, settings.ClientHostname = "none", secure.No
@@ -63,8 +65,8 @@ func (c *Config) AdminCertificates() secure.Settings {
 	return settings
 }
 
-// finishAdmin decides where the server answers HTTP. ZooKeeper 3.9 does so unless it is told not to, and later versions do
-// not unless they are told to. Here it is enough to name the address or the port.
+// finishAdmin determines the admin server's address. ZooKeeper 3.9 enables the admin server by
+// default and later versions do not. In Quoll, setting its address or port enables it.
 func (z *zooCfg) finishAdmin() {
 	a := &z.admin
 	if a.disabled || !a.enabled && a.host == "" && !a.port.set {
@@ -75,6 +77,6 @@ func (z *zooCfg) finishAdmin() {
 	}
 	z.cfg.AdminAddress = a.port.address(a.host)
 	if z.cfg.AdminClientAuth && !z.cfg.AdminTLS {
-		z.warn(z.at("admin.needClientAuth"), "has no effect on connections without TLS, which this port takes: write admin.forceHttps=true besides")
+		z.warn(z.at("admin.needClientAuth"), "does not apply to plain HTTP, which this port accepts: also set admin.forceHttps=true")
 	}
 }

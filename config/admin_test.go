@@ -34,8 +34,8 @@ func TestAdminKeys(t *testing.T) {
 	require.NoError(t, err)
 	require.Negative(t, cfg.AdminSnapshotInterval)
 	for line, want := range map[string]string{
-		"admin.needClientAuth=true": "write admin.forceHttps=true besides",
-		"admin.commandURL=/zk":      "commands are always below /commands",
+		"admin.needClientAuth=true": "also set admin.forceHttps=true",
+		"admin.commandURL=/zk":      "commands are always served under /commands",
 	} {
 		_, warnings, err := read(t, files{"zoo.cfg": base + "admin.enableServer=true\n" + line})
 		require.NoError(t, err, line)
@@ -46,7 +46,7 @@ func TestAdminKeys(t *testing.T) {
 		cfg, warnings, err := read(t, files{"zoo.cfg": base + "admin.enableServer=true\n" + line})
 		require.NoError(t, err, line)
 		require.Len(t, warnings, 1)
-		require.Contains(t, warnings[0], ": the admin server is off")
+		require.Contains(t, warnings[0], "; the admin server is disabled")
 		require.Empty(t, cfg.AdminAddress, "not on every address")
 	}
 }

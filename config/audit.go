@@ -5,21 +5,21 @@ import (
 	"strings"
 )
 
-// setAuditClass takes the classes that come with ZooKeeper: the lines are theirs.
+// setAuditClass accepts ZooKeeper's own audit loggers, whose format Quoll writes.
 func setAuditClass(z *zooCfg, value string) error {
 	if value != "" && !strings.HasSuffix(value, ".Slf4jAuditLogger") && !strings.HasSuffix(value, ".Log4jAuditLogger") {
-		z.warn(z.at("audit.impl.class"), "there is no JVM to run a Java class: lines are written as by Slf4jAuditLogger")
+		z.warn(z.at("audit.impl.class"), "there is no JVM to load this class; using the format of Slf4jAuditLogger")
 	}
 	return nil
 }
 
-// setLogDir takes the directory of logs, which start scripts always give.
+// setLogDir records the log directory, which ZooKeeper's start scripts always pass.
 func setLogDir(z *zooCfg, value string) error {
 	z.logDir = value
 	return nil
 }
 
-// finishAudit decides where the audit log is.
+// finishAudit resolves the path of the audit log.
 func (z *zooCfg) finishAudit() {
 	if file := z.cfg.AuditFile; file != "" && !filepath.IsAbs(file) {
 		z.cfg.AuditFile = filepath.Join(z.logDir, file)

@@ -12,15 +12,15 @@ import (
 	"quoll/zab"
 )
 
-// Error is one fault of a configuration.
+// Error is one configuration error.
 type Error struct {
-	File string // where the setting stands: a path, or "-D". Empty: a Config made by hand
-	Line int    // in File, from 1; 0: no single line is at fault
-	Key  string // the setting, by its name in File, or in zoo.cfg without one. Empty: no single one
-	Text string // what is wrong with it and what to write instead
+	File string // a path, "-D" for the command line, or empty for a Config built in code
+	Line int    // 1-based line in File, or 0 if the error is not tied to a line
+	Key  string // the key as written in File (or as in zoo.cfg); may be empty
+	Text string // what is wrong and how to fix it
 }
 
-// Error returns the fault on one line.
+// Error formats the error as a single line.
 func (e *Error) Error() string {
 	switch {
 	case e.File == fromCommandLine:
@@ -44,8 +44,8 @@ func place(file string, line int) string {
 	}
 }
 
-// Validate returns every fault of c, each a *Error, joined; nil when there is none. Zero
-// values are judged as the defaults that they stand for.
+// Validate returns all errors in c as a joined error, each an *Error, or nil. Zero fields are
+// checked as their default values.
 func (c *Config) Validate() error {
 	var faults faultList
 	d := *c
@@ -59,17 +59,17 @@ func (c *Config) Validate() error {
 	return faults.err()
 }
 
-// faultList gathers faults that are not yet tied to a line.
+// faultList collects errors that are not yet tied to a line.
 type faultList []*Error
 
 func (f *faultList) add(key, format string, args ...any) {
 	*f = append(*f, &Error{Key: key, Text: fmt.Sprintf(format, args...)})
 }
 
-// atLeast adds a fault unless v is in [least, ...].
+// atLeast adds an error if v is less than least.
 func (f *faultList) atLeast(key string, v, least int64) {
 	if v < least {
-		f.add(key, "%d is too small: at least %d", v, least)
+		f.add(key, "%d is too small: the minimum is %d", v, least)
 	}
 }
 
@@ -83,7 +83,7 @@ func (f *faultList) err() error {
 
 func (c *Config) checkDisk(f *faultList) {
 	if c.DataDir == "" {
-		f.add("dataDir", "is not set: name the directory for snapshots and logs")
+		f.add("dataDir", "is not set: specify the directory for snapshots and transaction logs")
 	}
 	if c.SnapCount != 0 {
 		f.atLeast("snapCount", int64(c.SnapCount), 2)
@@ -101,7 +101,7 @@ func (c *Config) checkClients(f *faultList) {
 		f.add("secureClientPort", "%v", err)
 	}
 	if c.ClientAddress != "" && c.ClientAddress == c.SecureClientAddress && !strings.HasSuffix(c.ClientAddress, ":0") {
-		f.add("secureClientPort", "is clientPort, too: write another one, or client.portUnification=true in place of it")
+		f.add("secureClientPort", "is the same as clientPort: use another port, or replace it with client.portUnification=true")
 	}
 	for key, address := range map[string]string{
 		metricsKeys + "httpPort": c.MetricsAddress, metricsKeys + "httpsPort": c.SecureMetricsAddress, adminPort: c.AdminAddress,
@@ -111,21 +111,21 @@ func (c *Config) checkClients(f *faultList) {
 		}
 	}
 	if c.TickTime < MinTickTime {
-		f.add("tickTime", "%v is too short: at least %v", c.TickTime, MinTickTime)
+		f.add("tickTime", "%v is too short: the minimum is %v", c.TickTime, MinTickTime)
 	}
 	if c.MinSessionTimeout > c.MaxSessionTimeout {
 		f.add("minSessionTimeout", "%v is longer than maxSessionTimeout, %v",
 			c.MinSessionTimeout, c.MaxSessionTimeout)
 	}
 	if c.MaxSessionTimeout.Milliseconds() > 1<<31-1 {
-		f.add("maxSessionTimeout", "%v is too long: clients count it in 31 bits of milliseconds",
+		f.add("maxSessionTimeout", "%v is too long: the client protocol allows at most 2147483647 ms",
 			c.MaxSessionTimeout)
 	}
 	f.atLeast("nio.sessionlessCnxnTimeout", c.HandshakeTimeout.Milliseconds(), 1)
 	f.atLeast("maxCnxns", int64(c.MaxCnxns), 0)
 	f.atLeast("jute.maxbuffer", int64(c.MaxBuffer), 1)
 	if c.MaxBuffer > maxMaxBuffer {
-		f.add("jute.maxbuffer", "%d is too large: at most %d", c.MaxBuffer, maxMaxBuffer)
+		f.add("jute.maxbuffer", "%d is too large: the maximum is %d", c.MaxBuffer, maxMaxBuffer)
 	}
 	f.atLeast("znode.container.maxPerMinute", int64(c.ContainerMaxPerMinute), 1)
 	f.atLeast("znode.container.maxNeverUsedIntervalMs", c.ContainerMaxNeverUsed.Milliseconds(), 0)
@@ -152,7 +152,7 @@ func (c *Config) checkEnsemble(f *faultList) {
 	}
 	c.checkDistinct(f)
 	if _, ok := c.Self(); !ok {
-		f.add("myid", "%d is the number of this server, but there is no server.%d line", c.MyID, c.MyID)
+		f.add("myid", "%d is this server's ID, but there is no server.%d line", c.MyID, c.MyID)
 	}
 	if len(*f) > sound {
 		return // the membership would repeat the same faults
@@ -168,7 +168,7 @@ const maxClusterName = 255
 
 func isControl(r rune) bool { return r < ' ' || r == 0x7f }
 
-// Faults returns the parts of an error that errors.Join made, wrapped or not, and of its parts.
+// Faults flattens an error built by errors.Join, even a wrapped or nested one, into its parts.
 func Faults(err error) []error {
 	var joined interface{ Unwrap() []error }
 	if !errors.As(err, &joined) {
@@ -184,7 +184,7 @@ func Faults(err error) []error {
 func (s ServerSpec) check(f *faultList) {
 	key := "server." + s.ID.String()
 	if !s.ID.Valid() {
-		f.add(key, "has no ID: it is the number of the server, and zab.ServerZero for the number 0")
+		f.add(key, "has no ID: set it to the server's number, or to zab.ServerZero for number 0")
 	}
 	if s.Host == "" {
 		f.add(key, "names no host")
@@ -207,7 +207,7 @@ func checkPort(f *faultList, key, name string, port int) {
 	}
 }
 
-// checkAddress judges a host:port to listen on.
+// checkAddress validates a host:port to listen on.
 func checkAddress(address string) error {
 	_, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -219,13 +219,13 @@ func checkAddress(address string) error {
 	return nil
 }
 
-// checkDistinct refuses two lines for one server and one address for two purposes.
+// checkDistinct rejects duplicate server IDs and addresses used for two purposes.
 func (c *Config) checkDistinct(f *faultList) {
 	var ids zab.Set
 	users := map[string]string{}
 	claim := func(key, address, purpose string) {
 		if other, taken := users[address]; taken {
-			f.add(key, "%s is the %s and already %s", address, purpose, other)
+			f.add(key, "%s cannot be the %s: it is already %s", address, purpose, other)
 			return
 		}
 		users[address] = "the " + purpose + " of " + key
@@ -246,7 +246,7 @@ func (c *Config) checkDistinct(f *faultList) {
 	c.checkObserverPort(f)
 }
 
-// checkObserverPort refuses a port for observers that a server in the list uses for something else.
+// checkObserverPort rejects an observerMasterPort that a listed server uses for something else.
 func (c *Config) checkObserverPort(f *faultList) {
 	if c.ObserverMasterPort == 0 {
 		return
@@ -263,7 +263,7 @@ func (c *Config) checkObserverPort(f *faultList) {
 	}
 }
 
-// checkOwnPorts refuses a client port that is also a port between servers on the same address.
+// checkOwnPorts rejects a client port that collides with this server's quorum or election port.
 func (c *Config) checkOwnPorts(f *faultList) {
 	self, ok := c.Self()
 	host, port, err := net.SplitHostPort(c.ClientAddress)
@@ -272,7 +272,7 @@ func (c *Config) checkOwnPorts(f *faultList) {
 	}
 	overlap := isWildcard(host) || c.ListenOnAllIPs || host == self.Host
 	if overlap && slices.Contains([]string{strconv.Itoa(self.LinkPort), strconv.Itoa(self.ElectionPort)}, port) {
-		f.add("clientPort", "%s is also a port of server.%d between servers: they must differ", port, self.ID)
+		f.add("clientPort", "%s is also the quorum or election port of server.%d: they must differ", port, self.ID)
 	}
 }
 
@@ -284,8 +284,8 @@ func isWildcard(host string) bool {
 
 func (c *Config) checkACL(f *faultList) {
 	if !tree.ValidDigestAlg(c.DigestAlg) {
-		f.add("DigestAuthenticationProvider.digestAlg", "%q is not a hash that is known here: write SHA1, SHA-256, "+
-			"SHA-512, SHA3-256 or another of their kind", c.DigestAlg)
+		f.add("DigestAuthenticationProvider.digestAlg", "%q is not a supported hash algorithm: use SHA1, SHA-256, "+
+			"SHA-512, SHA3-256 or a similar one", c.DigestAlg)
 		return
 	}
 	if c.SuperDigest == "" {

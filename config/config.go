@@ -13,7 +13,7 @@ import (
 	"quoll/zab"
 )
 
-// Defaults of Config. They are ZooKeeper's.
+// Default values of Config fields. They match ZooKeeper's, where it has the setting.
 const (
 	DefaultClientAddress          = ":2181"
 	DefaultTickTime               = 3 * time.Second
@@ -35,219 +35,234 @@ const (
 	DefaultClusterName            = "quoll"
 )
 
-// Config is everything a server is told. Each field names its key in zoo.cfg and what its zero
-// value means; a Config with a DataDir and nothing else is a standalone server on port 2181.
-// Limits for which ZooKeeper writes 0 as "none" are negative here when there is to be none.
+// Config is the configuration of a server. Each field's comment gives its zoo.cfg key and the
+// meaning of its zero value. A Config with only DataDir set is a standalone server on port 2181.
+// Where ZooKeeper uses 0 for "no limit", Config uses a negative value.
 type Config struct {
-	// DataDir is the directory of snapshots and of the file myid (dataDir). Required.
+	// DataDir is the directory for snapshots and the myid file (dataDir). It is required.
 	DataDir string
-	// DataLogDir is the directory of the write-ahead log (dataLogDir). Empty: DataDir. A disk of
-	// its own keeps snapshots from delaying writes.
+	// DataLogDir is the directory for the write-ahead log (dataLogDir). It defaults to DataDir. A
+	// dedicated disk keeps snapshots from delaying writes.
 	DataLogDir string
-	// RequireInitialize refuses an empty disk unless DataDir holds a file named initialize, so
-	// that a lost disk is not taken for a new server (db.autocreate=false).
+	// RequireInitialize prevents bootstrapping from an empty disk unless DataDir contains a file
+	// named initialize, so that a lost disk is not mistaken for a new server (db.autocreate=false).
 	RequireInitialize bool
-	// SnapCount is the number of txns between snapshots (snapCount). Each server draws the real
-	// number from [SnapCount/2, SnapCount], so that they do not all write at once; otherwise at
-	// least 2. 0: a snapshot is due when replaying what came after the last one would keep a start
-	// waiting for about a second.
+	// SnapCount is the number of transactions between snapshots (snapCount), at least 2. Each
+	// server picks a random threshold in [SnapCount/2, SnapCount] so that they do not all snapshot
+	// at once. If zero, a snapshot is taken when replaying the log would delay startup by about a
+	// second.
 	SnapCount int
-	// SnapSizeLimit is the number of log bytes between snapshots (snapSizeLimitInKb), drawn as
-	// SnapCount is. 0: DefaultSnapSizeLimit; negative: no limit.
+	// SnapSizeLimit is the number of log bytes between snapshots (snapSizeLimitInKb), randomized
+	// like SnapCount. Zero means DefaultSnapSizeLimit, and a negative value no limit.
 	SnapSizeLimit int64
-	// PreAllocSize is the size of the files of the log, which are filled with zeros before they are used
-	// (preAllocSize, in KB). They are never larger than 16 MB. 0: DefaultPreAllocSize.
+	// PreAllocSize is the size in bytes of a log segment, which is zero-filled before use
+	// (preAllocSize, in KiB). It is capped at 16 MiB. Zero means DefaultPreAllocSize.
 	PreAllocSize int64
-	// PurgeInterval says whether old snapshots and logs are removed (autopurge.purgeInterval).
-	// Negative: never. Otherwise they are removed behind every new snapshot, which bounds the disk
-	// better than a timer does, and the length of the interval is of no importance.
+	// PurgeInterval disables purging of old snapshots and log segments if it is negative
+	// (autopurge.purgeInterval). Otherwise its value is irrelevant: files are purged after every
+	// snapshot, which bounds disk usage better than a timer.
 	PurgeInterval time.Duration
-	// SnapRetainCount is the number of snapshots that a removal leaves, with the log behind the
-	// oldest of them (autopurge.snapRetainCount). 0: DefaultSnapRetainCount, which is the least.
+	// SnapRetainCount is the number of snapshots that a purge keeps, along with the log after the
+	// oldest (autopurge.snapRetainCount). Zero means DefaultSnapRetainCount, the minimum.
 	SnapRetainCount int
-	// NoSync acknowledges writes before they are on disk (forceSync=no). A power failure may then
-	// lose acknowledged writes, and an ensemble may diverge.
+	// NoSync acknowledges writes before they are on disk (forceSync=no). A power failure can then
+	// lose acknowledged writes, and replicas can diverge.
 	NoSync bool
-	// FsyncWarning is the duration of an fsync from which on it is logged
-	// (fsync.warningthresholdms). 0: DefaultFsyncWarning.
+	// FsyncWarning is the threshold for logging a slow fsync (fsync.warningthresholdms). Zero means
+	// DefaultFsyncWarning.
 	FsyncWarning time.Duration
-	// RequestWarning is the duration of a client's request from which on it is logged, with the time of each stage
-	// (quoll.request.warningthresholdms, a key of Quoll alone). 0: DefaultRequestWarning; negative: none is logged.
+	// RequestWarning is the threshold for logging a slow request with the time spent in each stage
+	// (quoll.request.warningthresholdms, specific to Quoll). Zero means DefaultRequestWarning, and
+	// a negative value disables the slow request log.
 	RequestWarning time.Duration
 
 	// ClientAddress is the host:port for clients (clientPortAddress and clientPort). An empty host
-	// is every address; port 0 is any free one. Empty: DefaultClientAddress, or see SecureClientAddress.
+	// means all addresses, and port 0 any free port. It defaults to DefaultClientAddress unless
+	// SecureClientAddress is set.
 	ClientAddress string
-	// SecureClientAddress is the host:port for clients with TLS (secureClientPortAddress and secureClientPort). Empty:
-	// there is none. With it, an empty ClientAddress is no port, not the default.
+	// SecureClientAddress is the optional host:port for TLS clients (secureClientPortAddress and
+	// secureClientPort). If it is set and ClientAddress is empty, there is no plaintext port.
 	SecureClientAddress string
-	// MixedClientPort takes clients with TLS on ClientAddress, too (client.portUnification).
+	// MixedClientPort also accepts TLS clients on ClientAddress (client.portUnification).
 	MixedClientPort bool
-	// ClientTLS names the certificates for clients, and says whom to trust (ssl.*).
+	// ClientTLS holds the certificates and trusted CAs for client connections (ssl.*).
 	ClientTLS secure.Settings
-	// TickTime is ZooKeeper's unit of time (tickTime): InitLimit, SyncLimit and the defaults of session
-	// timeouts count it. 0: DefaultTickTime; otherwise at least MinTickTime.
+	// TickTime is the unit of InitLimit, SyncLimit and the default session timeouts (tickTime).
+	// Zero means DefaultTickTime; any other value must be at least MinTickTime.
 	TickTime time.Duration
-	// MinSessionTimeout and MaxSessionTimeout clamp what a client asks for. 0: 2 and 20 ticks. A negative
-	// MinSessionTimeout is no lower limit.
+	// MinSessionTimeout and MaxSessionTimeout bound the timeout that a client requests. They
+	// default to 2 and 20 ticks. A negative MinSessionTimeout means no lower bound.
 	MinSessionTimeout, MaxSessionTimeout time.Duration
-	// HandshakeTimeout is the time in which a connection must get its session
-	// (nio.sessionlessCnxnTimeout). 0: DefaultHandshakeTimeout.
+	// HandshakeTimeout is the time a new connection has to establish a session
+	// (nio.sessionlessCnxnTimeout). Zero means DefaultHandshakeTimeout.
 	HandshakeTimeout time.Duration
-	// MaxClientCnxns is the number of connections from one IP address (maxClientCnxns).
-	// 0: DefaultMaxClientCnxns; negative: no limit.
+	// MaxClientCnxns limits the connections from one IP address (maxClientCnxns). Zero means
+	// DefaultMaxClientCnxns, and a negative value no limit.
 	MaxClientCnxns int
-	// MaxCnxns is the number of client connections of the server (maxCnxns). 0: no limit.
+	// MaxCnxns limits the total number of client connections (maxCnxns). Zero means no limit.
 	MaxCnxns int
-	// MaxBuffer is the largest request in bytes (jute.maxbuffer). 0: DefaultMaxBuffer.
+	// MaxBuffer is the maximum request size in bytes (jute.maxbuffer). Zero means DefaultMaxBuffer.
 	MaxBuffer int
-	// ReadOnlyMode lets clients that allow it read from this server while it has no leader (readonlymode.enabled), and
-	// adds isro to FourLetterWords, by which they find a server that has one.
+	// ReadOnlyMode serves reads without a leader to clients that allow it (readonlymode.enabled).
+	// It also adds isro to FourLetterWords, which those clients use to find a writable server.
 	ReadOnlyMode bool
-	// LocalSessions keeps the sessions of clients that only read and watch from the other servers (localSessionsEnabled). Without
-	// LocalSessionsUpgrading such a client cannot create ephemerals (localSessionsUpgradingEnabled).
+	// LocalSessions keeps a session local to its server while the client only reads and watches
+	// (localSessionsEnabled). Such a client can create ephemeral znodes only with
+	// LocalSessionsUpgrading (localSessionsUpgradingEnabled).
 	LocalSessions, LocalSessionsUpgrading bool
-	// FourLetterWords are the words that the client port answers (4lw.commands.whitelist); "*" is
-	// all of them. Nil: srvr, and isro with ReadOnlyMode.
+	// FourLetterWords lists the enabled four-letter words (4lw.commands.whitelist); "*" enables all
+	// of them. Nil means srvr, plus isro with ReadOnlyMode.
 	FourLetterWords []string
 
-	// MetricsAddress is the host:port on which Prometheus reads the server's metrics (metricsProvider.httpHost and
-	// httpPort, with the className of ZooKeeper's provider for Prometheus). Empty: there is none.
+	// MetricsAddress is the optional host:port of the Prometheus endpoint (metricsProvider.httpHost
+	// and httpPort, with className set to ZooKeeper's Prometheus provider).
 	MetricsAddress string
-	// SecureMetricsAddress is the same with TLS (metricsProvider.httpsPort).
+	// SecureMetricsAddress is its HTTPS counterpart (metricsProvider.httpsPort).
 	SecureMetricsAddress string
-	// MetricsTLS has the certificates for it (metricsProvider.ssl.*).
+	// MetricsTLS holds the certificates for SecureMetricsAddress (metricsProvider.ssl.*).
 	MetricsTLS secure.Settings
-	// NoProcessMetrics leaves out the numbers of the process and its memory (metricsProvider.exportJvmInfo=false).
+	// NoProcessMetrics omits the process and memory metrics (metricsProvider.exportJvmInfo=false).
 	NoProcessMetrics bool
 
-	// AdminAddress is the host:port on which the server answers probes and ZooKeeper's commands over HTTP
-	// (admin.serverAddress and admin.serverPort). Empty: nowhere.
+	// AdminAddress is the optional host:port of the admin server, which serves health probes and
+	// ZooKeeper's commands over HTTP (admin.serverAddress and admin.serverPort).
 	AdminAddress string
-	// AdminTLS takes no connections without TLS there (admin.forceHttps). The certificates are those of LinkCertificates.
+	// AdminTLS makes the admin server accept only HTTPS (admin.forceHttps), using LinkCertificates.
 	AdminTLS bool
-	// MixedAdminPort takes both kinds (admin.portUnification).
+	// MixedAdminPort makes it accept both HTTP and HTTPS (admin.portUnification).
 	MixedAdminPort bool
-	// AdminClientAuth takes no connections with TLS from who has no certificate (admin.needClientAuth).
+	// AdminClientAuth requires a client certificate on HTTPS connections (admin.needClientAuth).
 	AdminClientAuth bool
-	// NoAdminSnapshot takes away the command that gives operators a snapshot (admin.snapshot.enabled=false).
+	// NoAdminSnapshot disables the snapshot command (admin.snapshot.enabled=false).
 	NoAdminSnapshot bool
-	// NoAdminRestore takes away the command that makes the tree what operators send (admin.restore.enabled=false).
+	// NoAdminRestore disables the restore command (admin.restore.enabled=false).
 	NoAdminRestore bool
-	// AdminSnapshotInterval is the shortest time between two snapshots, and between two restores
-	// (admin.rateLimiterIntervalInMS). 0: DefaultAdminSnapshotInterval; negative: none.
+	// AdminSnapshotInterval is the minimum interval between two snapshot commands, and between two
+	// restore commands (admin.rateLimiterIntervalInMS). Zero means DefaultAdminSnapshotInterval,
+	// and a negative value no limit.
 	AdminSnapshotInterval time.Duration
 
-	// MyID is the number of this server (the file myid); zab.ServerZero is 0. The zero value: 1, for a
-	// server that stands alone.
+	// MyID is this server's ID (the myid file). Use zab.ServerZero for ID 0: the zero value means
+	// 1, which suits a standalone server.
 	MyID zab.ServerID
-	// Servers are the ensemble (server.N), this server included. Empty: standalone.
+	// Servers lists the ensemble, including this server (server.N). Empty means standalone.
 	Servers []ServerSpec
-	// Groups and Weights ask for hierarchical quorums (group.N, weight.N); a voter that Weights
-	// does not name weighs 1. Nil: a quorum is a majority of the voters.
+	// Groups and Weights configure hierarchical quorums (group.N, weight.N). A voter's default
+	// weight is 1. If they are nil, a quorum is a majority of the voters.
 	Groups  map[int][]zab.ServerID
 	Weights map[zab.ServerID]int
-	// ReconfigEnabled lets clients change who is in the ensemble (reconfigEnabled), if the access control list of
-	// /zookeeper/config allows them to write it. That of the leader counts.
+	// ReconfigEnabled lets clients with write permission on /zookeeper/config change the membership
+	// (reconfigEnabled). The leader's setting applies.
 	ReconfigEnabled bool
-	// InitLimit is the number of ticks in which a learner must connect to the leader and have
-	// its history, counted from the last progress (initLimit). 0: DefaultInitLimit.
+	// InitLimit is the number of ticks a learner has to connect to the leader and synchronize,
+	// measured from its last progress (initLimit). Zero means DefaultInitLimit.
 	InitLimit int
-	// SyncLimit is the number of ticks of silence after which a leader and a learner give each
-	// other up (syncLimit). 0: DefaultSyncLimit.
+	// SyncLimit is the number of ticks without a message after which the leader and a learner
+	// disconnect (syncLimit). Zero means DefaultSyncLimit.
 	SyncLimit int
-	// ListenOnAllIPs binds the two ports of this server's line on every address, not only on the
-	// host that the line names (quorumListenOnAllIPs).
+	// ListenOnAllIPs binds the quorum and election ports to all addresses instead of the host in
+	// this server's entry (quorumListenOnAllIPs).
 	ListenOnAllIPs bool
-	// ObserverMasterPort is where the voters take observers, so that these get everything from a follower and cost the leader
-	// little (observerMasterPort). It must be the same on all servers. 0: observers connect to the leader.
+	// ObserverMasterPort is the port on which followers feed observers, taking load off the leader
+	// (observerMasterPort). It must be the same on all servers. If it is zero, observers connect to
+	// the leader.
 	ObserverMasterPort int
-	// BindAttempts is how often a start tries to take a port or a data directory that is in use, once a second
-	// (electionPortBindRetry, where 0 is for ever). 0: DefaultBindAttempts, but for ever while the name of this
-	// server is not known yet; negative: for ever.
+	// BindAttempts is the number of attempts, one per second, to acquire a port or data directory
+	// that is in use (electionPortBindRetry, where 0 means forever). A negative value retries
+	// forever. Zero means DefaultBindAttempts, but forever while this server's host name does not
+	// resolve.
 	BindAttempts int
-	// LinkTLS connects to the other servers with TLS, and takes no other connections from them (sslQuorum).
+	// LinkTLS uses TLS between servers and rejects plaintext peers (sslQuorum).
 	LinkTLS bool
-	// MixedLinks takes connections from other servers both with and without TLS (portUnification). To switch an ensemble
-	// that runs, restart its servers one by one, first with this alone, then with LinkTLS, too, then with LinkTLS alone.
+	// MixedLinks accepts both TLS and plaintext connections from other servers (portUnification).
+	// To enable TLS in a running ensemble, do three rolling restarts: with MixedLinks, with both,
+	// and with LinkTLS alone.
 	MixedLinks bool
-	// LinkCertificates are for the connections between servers what ClientTLS is for clients (ssl.quorum.*).
+	// LinkCertificates is the equivalent of ClientTLS for connections between servers
+	// (ssl.quorum.*).
 	LinkCertificates secure.Settings
-	// LinkLogin makes the servers log in to each other (quorum.auth.*), with names and passwords or the keytabs that Login.File has.
+	// LinkLogin makes servers authenticate to each other (quorum.auth.*), with the passwords or
+	// keytabs in Login.File.
 	LinkLogin sasl.ServerSettings
-	// ClusterName keeps servers of different ensembles from talking to each other
-	// (quoll.clusterName, a key of Quoll alone). Empty: DefaultClusterName.
+	// ClusterName keeps servers of different ensembles from connecting to each other
+	// (quoll.clusterName, specific to Quoll). It defaults to DefaultClusterName.
 	ClusterName string
 
-	// ExtendedTypes allows znodes with a time to live (extendedTypesEnabled). All servers of an
-	// ensemble must agree.
+	// ExtendedTypes enables TTL znodes (extendedTypesEnabled). It must be the same on all servers.
 	ExtendedTypes bool
-	// ContainerCheckInterval is the time between searches for containers and znodes with a time
-	// to live that may go (znode.container.checkIntervalMs). 0: DefaultContainerCheckInterval;
-	// negative: never.
+	// ContainerCheckInterval is the interval between scans for empty containers and expired TTL
+	// znodes (znode.container.checkIntervalMs). Zero means DefaultContainerCheckInterval, and a
+	// negative value disables the scans.
 	ContainerCheckInterval time.Duration
-	// ContainerMaxPerMinute bounds their removals in a minute (znode.container.maxPerMinute).
-	// 0: DefaultContainerMaxPerMinute.
+	// ContainerMaxPerMinute limits how many of them are deleted per minute
+	// (znode.container.maxPerMinute). Zero means DefaultContainerMaxPerMinute.
 	ContainerMaxPerMinute int
-	// ContainerMaxNeverUsed is the age at which a container that never had a child goes
-	// (znode.container.maxNeverUsedIntervalMs). 0: never.
+	// ContainerMaxNeverUsed is the age at which a container that has never had a child is deleted
+	// (znode.container.maxNeverUsedIntervalMs). Zero means never.
 	ContainerMaxNeverUsed time.Duration
 
-	// EnforceQuota refuses writes that would exceed a hard limit of a quota (enforceQuota). That of the leader counts.
+	// EnforceQuota rejects writes that would exceed a hard quota (enforceQuota). The leader's
+	// setting applies.
 	EnforceQuota bool
 
-	// SkipACL lets every request pass every access control list (skipACL).
+	// SkipACL disables all ACL checks (skipACL).
 	SkipACL bool
-	// SuperDigest is the user:base64(digest) whose holder passes every access control list
-	// (DigestAuthenticationProvider.superDigest). Empty: there is no super user.
+	// SuperDigest is the optional digest identity, user:base64(digest), that bypasses all ACLs
+	// (DigestAuthenticationProvider.superDigest).
 	SuperDigest string
-	// DigestAlg is the hash of the digest scheme, as Java names it: SHA1, SHA-256, SHA3-256 and so on
-	// (DigestAuthenticationProvider.digestAlg). Empty: DefaultDigestAlg. All servers must agree.
+	// DigestAlg is the Java name of the digest scheme's hash algorithm, such as SHA1, SHA-256 or
+	// SHA3-256 (DigestAuthenticationProvider.digestAlg). It defaults to DefaultDigestAlg and must
+	// be the same on all servers.
 	DigestAlg string
-	// DigestDisabled takes the digest scheme away (DigestAuthenticationProvider.enabled=false).
+	// DigestDisabled disables the digest scheme (DigestAuthenticationProvider.enabled=false).
 	DigestDisabled bool
 
-	// Login says who may log in with a name and a password, by SASL (java.security.auth.login.config and others).
+	// Login configures SASL authentication (java.security.auth.login.config and related keys).
 	Login sasl.Settings
-	// RequireAuth are schemes of identities. A client that has none of them may do nothing but authenticate (enforce.auth.enabled
-	// with enforce.auth.schemes; sessionRequireClientSASLAuth is the scheme sasl). Nil: it need not.
+	// RequireAuth lists authentication schemes. A client can do nothing but authenticate until it
+	// has an identity in one of them (enforce.auth.enabled with enforce.auth.schemes;
+	// sessionRequireClientSASLAuth means sasl). Nil makes authentication optional.
 	RequireAuth []string
 
-	// SuperSubject is the subject of the certificate whose holder passes every access control list, as Java writes it, such as
-	// CN=admin,O=example (X509AuthenticationProvider.superUser). Empty: there is none.
+	// SuperSubject is the optional certificate subject that bypasses all ACLs, in Java's format,
+	// such as CN=admin,O=example (X509AuthenticationProvider.superUser).
 	SuperSubject string
-	// EnsembleNames are the names of this ensemble. Clients that say, with the scheme ensemble, that they want another one are sent away
-	// (ensembleAuthName). Nil: any name is right.
+	// EnsembleNames are the names of this ensemble (ensembleAuthName). A client that asks for
+	// another name with the ensemble scheme is disconnected. Nil accepts any name.
 	EnsembleNames []string
 
-	// Audit writes a line for each change that clients of this server ask for (audit.enable).
+	// Audit writes an audit record for each change that a client of this server requests
+	// (audit.enable).
 	Audit bool
-	// AuditFile is the file for these lines (auditlog.file, below log.dir). Empty: standard output.
+	// AuditFile is the audit log file (auditlog.file, relative to log.dir). It defaults to standard
+	// output.
 	AuditFile string
 
-	// FS is the disk. Nil: the operating system's. Paths above are paths in it.
+	// FS is the file system in which the paths above are resolved. Nil means the operating
+	// system's.
 	FS vfs.FS
-	// Network opens and accepts all connections. Nil: TCP.
+	// Network dials and accepts all connections. Nil means TCP.
 	Network transport.Network
-	// Logger receives what operators should know. Nil: nothing is logged.
+	// Logger receives the server's log. Nil disables logging.
 	Logger *slog.Logger
-	// SetLogLevel changes what Logger reports, for the command set_log_level of the admin server. Set of a slog.LevelVar
-	// is such a function. Nil: the command answers that it cannot.
+	// SetLogLevel changes Logger's level for the admin command set_log_level; the Set method of a
+	// slog.LevelVar fits. If it is nil, the command returns an error.
 	SetLogLevel func(slog.Level)
-	// SaveServers is called with each list of servers that a client has asked for, when that is committed: see DynamicList.Save.
-	// Nil: the list is in the log only, which is all that a server needs.
+	// SaveServers is called when a membership change requested by a client commits; see
+	// DynamicList.Save. If it is nil, the membership is stored only in the log, which is all that
+	// the server needs.
 	SaveServers func(DynamicList) error
-	// RememberServers is called with each committed list, whoever has asked for it: see DynamicList.Remember. Nil: a member of an
-	// ensemble does not start without Servers.
+	// RememberServers is called with every committed membership, whatever caused the change; see
+	// DynamicList.Remember. If it is nil, an ensemble member cannot start without Servers.
 	RememberServers func(DynamicList) error
-	// Written says whether Servers are such a list.
+	// Written says whether Servers came from a list that a server wrote.
 	Written Written
 }
 
-// MinTickTime is the shortest TickTime: the server counts time in units of 10 ms.
+// MinTickTime is the smallest valid TickTime, because the server measures time in 10 ms units.
 const MinTickTime = 10 * time.Millisecond
 
-// LogValue returns the settings for the log, without secrets.
+// LogValue implements slog.LogValuer. It redacts secrets.
 func (c Config) LogValue() slog.Value {
 	c.FS, c.Network, c.Logger, c.SetLogLevel, c.SaveServers, c.RememberServers = nil, nil, nil, nil, nil, nil
 	if c.SuperDigest != "" {
@@ -256,7 +271,8 @@ func (c Config) LogValue() slog.Value {
 	return slog.StringValue(fmt.Sprintf("%+v", c))
 }
 
-// SetDefaults fills in every zero field that stands for a default, FS and Network included. A server does that when it starts.
+// SetDefaults replaces zero fields, including FS and Network, with their defaults. The server calls
+// it at startup.
 func (c *Config) SetDefaults() {
 	fill(&c.DataLogDir, c.DataDir)
 	fill(&c.SnapSizeLimit, DefaultSnapSizeLimit)

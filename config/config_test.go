@@ -47,29 +47,29 @@ func TestValidateReportsAllFaults(t *testing.T) {
 			{ID: 1, Host: "c", LinkPort: 3, ElectionPort: 4},
 		},
 	}
-	require.EqualError(t, cfg.Validate(), `dataDir: is not set: name the directory for snapshots and logs
-snapCount: 1 is too small: at least 2
-preAllocSize: -1 is too small: at least 1
-autopurge.snapRetainCount: 2 is too small: at least 3
-fsync.warningthresholdms: 0 is too small: at least 1
+	require.EqualError(t, cfg.Validate(), `dataDir: is not set: specify the directory for snapshots and transaction logs
+snapCount: 1 is too small: the minimum is 2
+preAllocSize: -1 is too small: the minimum is 1
+autopurge.snapRetainCount: 2 is too small: the minimum is 3
+fsync.warningthresholdms: 0 is too small: the minimum is 1
 clientPort: client address "localhost" is not host:port
-tickTime: 1ms is too short: at least 10ms
-maxSessionTimeout: 1000h0m0s is too long: clients count it in 31 bits of milliseconds
-maxCnxns: -1 is too small: at least 0
-jute.maxbuffer: -1 is too small: at least 1
-znode.container.maxPerMinute: -1 is too small: at least 1
-znode.container.maxNeverUsedIntervalMs: -1000 is too small: at least 0
-initLimit: -1 is too small: at least 1
-syncLimit: -1 is too small: at least 1
+tickTime: 1ms is too short: the minimum is 10ms
+maxSessionTimeout: 1000h0m0s is too long: the client protocol allows at most 2147483647 ms
+maxCnxns: -1 is too small: the minimum is 0
+jute.maxbuffer: -1 is too small: the minimum is 1
+znode.container.maxPerMinute: -1 is too small: the minimum is 1
+znode.container.maxNeverUsedIntervalMs: -1000 is too small: the minimum is 0
+initLimit: -1 is too small: the minimum is 1
+syncLimit: -1 is too small: the minimum is 1
 quoll.clusterName: must have at most 255 bytes and no control characters
-server.0: has no ID: it is the number of the server, and zab.ServerZero for the number 0
+server.0: has no ID: set it to the server's number, or to zab.ServerZero for number 0
 server.1: names no host
 server.1: quorum port -1 is out of range: 1..65535
 server.1: election port 65536 is out of range: 1..65535
 server.1: client address "b:x": the port is not a number in 0..65535
 server.1: is given twice
-myid: 9 is the number of this server, but there is no server.9 line
-DigestAuthenticationProvider.digestAlg: "ROT13" is not a hash that is known here: write SHA1, SHA-256, SHA-512, SHA3-256 or another of their kind`)
+myid: 9 is this server's ID, but there is no server.9 line
+DigestAuthenticationProvider.digestAlg: "ROT13" is not a supported hash algorithm: use SHA1, SHA-256, SHA-512, SHA3-256 or a similar one`)
 
 	cfg = config.Config{DataDir: "/data", SuperDigest: "super:abc"}
 	require.EqualError(t, cfg.Validate(), "DigestAuthenticationProvider.superDigest: "+

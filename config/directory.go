@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// keyDirectory takes the path of a directory. Like ZooKeeper, the server uses the characters as they are. A path that
-// its author meant in another way would name a new directory, and with it begin an empty tree. So such a path is
-// refused, unless there is a directory of that very name: then the data are in it.
+// keyDirectory parses a directory path. Like ZooKeeper, the server takes it literally, so a path
+// that was meant to be expanded would name a new directory and start an empty tree. Such a path is
+// rejected unless a directory with that literal name exists and may hold the data.
 func keyDirectory(name string, field func(*Config) *string) func(*zooCfg, string) error {
 	return func(z *zooCfg, value string) error {
 		if value == "" {
@@ -22,7 +22,7 @@ func keyDirectory(name string, field func(*Config) *string) func(*zooCfg, string
 			if !z.exists(value) {
 				return fmt.Errorf("%s %s", value, advice)
 			}
-			z.warn(z.at(name), "%s %s; the directory of that very name is used", value, advice)
+			z.warn(z.at(name), "%s %s; using the existing directory with that literal name", value, advice)
 		}
 		if filepath.IsAbs(value) {
 			return nil
@@ -33,33 +33,33 @@ func keyDirectory(name string, field func(*Config) *string) func(*zooCfg, string
 
 var shellVariable = regexp.MustCompile(`\$[{A-Za-z_]`)
 
-// misreadPath returns what is wrong with a path in which a shell would replace something, "" for any other.
+// misreadPath explains why a path looks as if it were meant for a shell, or returns "".
 func misreadPath(path string) string {
 	switch {
 	case strings.HasPrefix(path, `"`), strings.HasPrefix(path, `'`):
-		return "has quotes, which would be a part of the name: write " + strings.Trim(path, `"'`)
+		return "has quotes, which would be part of the name: use " + strings.Trim(path, `"'`)
 	case strings.HasPrefix(path, "~"):
-		return "begins with ~, which no shell replaces here: write the whole path"
+		return "begins with ~, which is not expanded: use an absolute path"
 	case shellVariable.MatchString(path):
-		return "has a variable, which no shell replaces here: write the whole path"
+		return "has a variable, which is not expanded: use an absolute path"
 	}
 	return ""
 }
 
-// checkRelative deals with a path that depends on where the server is started. Started elsewhere, it does not find its
-// data, which often lie beside the zoo.cfg.
+// checkRelative checks a path that depends on the working directory. A server started from another
+// directory would not find its data, which is often next to zoo.cfg.
 func (z *zooCfg) checkRelative(name, value string) error {
 	here, err := filepath.Abs(value)
 	if err != nil {
-		return fmt.Errorf("%s is relative, and the working directory is not known (%w): write the whole path", value, err)
+		return fmt.Errorf("%s is relative, and the working directory is unknown (%w): use an absolute path", value, err)
 	}
 	beside, err := filepath.Abs(filepath.Join(filepath.Dir(z.path), value))
 	if err == nil && beside != here && !z.exists(here) && z.exists(beside) {
-		return fmt.Errorf("%s is relative to where the server is started: there is no %s, but there is %s: write the path that is meant",
+		return fmt.Errorf("%s is relative to the working directory: %s does not exist, but %s does; use an absolute path",
 			value, here, beside)
 	}
-	if !strings.HasPrefix(value, ".") { // with a dot its author knows it, says ZooKeeper
-		z.warn(z.at(name), "%s is relative to where the server is started, now %s: write the whole path", value, here)
+	if !strings.HasPrefix(value, ".") { // as in ZooKeeper, a leading dot marks it as intentional
+		z.warn(z.at(name), "%s is relative to the working directory and resolves to %s: use an absolute path", value, here)
 	}
 	return nil
 }

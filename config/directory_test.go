@@ -11,11 +11,11 @@ import (
 // A path that would be another directory than the one that is meant begins no empty tree there.
 func TestMisreadDirectories(t *testing.T) {
 	for value, want := range map[string]string{
-		`"/var/lib/zk"`: `"/var/lib/zk" has quotes, which would be a part of the name: write /var/lib/zk`,
-		`'/zk'`:         `'/zk' has quotes, which would be a part of the name: write /zk`,
-		"~/zk":          "~/zk begins with ~, which no shell replaces here: write the whole path",
-		"${ZK_HOME}/d":  "${ZK_HOME}/d has a variable, which no shell replaces here: write the whole path",
-		"$HOME/d":       "$HOME/d has a variable, which no shell replaces here: write the whole path",
+		`"/var/lib/zk"`: `"/var/lib/zk" has quotes, which would be part of the name: use /var/lib/zk`,
+		`'/zk'`:         `'/zk' has quotes, which would be part of the name: use /zk`,
+		"~/zk":          "~/zk begins with ~, which is not expanded: use an absolute path",
+		"${ZK_HOME}/d":  "${ZK_HOME}/d has a variable, which is not expanded: use an absolute path",
+		"$HOME/d":       "$HOME/d has a variable, which is not expanded: use an absolute path",
 	} {
 		for _, key := range []string{"dataDir", "dataLogDir"} {
 			t.Chdir(t.TempDir())
@@ -26,7 +26,7 @@ func TestMisreadDirectories(t *testing.T) {
 			require.NoError(t, os.MkdirAll(value, 0o755))
 			_, warnings, err := read(t, files{"zoo.cfg": text})
 			require.NoError(t, err, "the data of a server that has run with it are there")
-			require.Contains(t, warnings[0], want+"; the directory of that very name is used")
+			require.Contains(t, warnings[0], want+"; using the existing directory with that literal name")
 		}
 	}
 	_, warnings, err := read(t, files{"zoo.cfg": "dataDir=/costs/$5/it's/a~b\nclientPort=2181\n"})
@@ -41,12 +41,12 @@ func TestRelativeDirectories(t *testing.T) {
 	text := "dataDir=zk/data\nclientPort=2181\n"
 	_, warnings, err := read(t, files{"zoo.cfg": text})
 	require.NoError(t, err)
-	require.Equal(t, []string{"zoo.cfg:1: dataDir: zk/data is relative to where the server is started, now " +
-		filepath.Join(home, "zk/data") + ": write the whole path"}, warnings)
+	require.Equal(t, []string{"zoo.cfg:1: dataDir: zk/data is relative to the working directory and resolves to " +
+		filepath.Join(home, "zk/data") + ": use an absolute path"}, warnings)
 
 	f := files{"zoo.cfg": text, "zk/data/snapshot.0000010000000001": ""}
 	_, _, err = read(t, f)
-	require.ErrorContains(t, err, "there is no "+filepath.Join(home, "zk/data")+", but there is zk/data: write the path that is meant")
+	require.ErrorContains(t, err, filepath.Join(home, "zk/data")+" does not exist, but zk/data does; use an absolute path")
 
 	require.NoError(t, os.MkdirAll("zk/data", 0o755))
 	_, _, err = read(t, f)

@@ -1,6 +1,8 @@
-// Package config is everything that a server is told: Config, what is wrong with one, and how it is read from a zoo.cfg.
+// Package config defines a server's configuration, validates it and reads it from a zoo.cfg file.
 //
-// A key of zoo.cfg has a row in keys.go, which sets a field of Config, or in ignored.go, which says why it has no effect. Read
-// finds the settings first, with the file and the line of each, applies them, and then decides what depends on several of them;
-// check.go judges a Config wherever it comes from. So all faults are told at once, each with its line.
+// Every zoo.cfg key has an entry either in keys.go, which documents it and sets a field of
+// [Config], or in ignored.go, which says why it has no effect. [Read] collects the settings with
+// their file and line, applies them, and then resolves those that depend on each other.
+// [Config.Validate] checks a Config however it was built. All errors are reported together, each
+// with its line.
 package config

@@ -12,39 +12,39 @@ import (
 
 const (
 	serverForm = "host:quorumPort:electionPort[:participant|:observer][;[clientHost:]clientPort]"
-	badEscape  = `malformed \u escape: it needs four hexadecimal digits (a backslash in a path is written twice)`
+	badEscape  = `malformed \u escape: it needs four hexadecimal digits (double each backslash in a path)`
 )
 
 // Every value that cannot be meant, with the whole message.
 func TestFaultyLines(t *testing.T) {
 	for line, want := range map[string]string{
-		"tickTime=\"2000\"":                      `tickTime: "\"2000\"" is not a number; quotes are a part of the value: write it without them`,
+		"tickTime=\"2000\"":                      `tickTime: "\"2000\"" is not a number; remove the quotes, which are read as part of the value`,
 		"tickTime=2s":                            `tickTime: "2s" is not a number`,
 		"tickTime=":                              `tickTime: "" is not a number`,
-		"tickTime=2000 # ms":                     `tickTime: "2000 # ms" is not a number (a comment needs a line of its own)`,
-		"tickTime=99999999999":                   `tickTime: "99999999999" is too large: at most 2147483647`,
-		"tickTime=0":                             "tickTime: 0 is too small: at least 1",
-		"tickTime=9":                             "tickTime: 9ms is too short: at least 10ms",
-		"initLimit=0":                            "initLimit: 0 is too small: at least 1",
-		"syncLimit=-5":                           "syncLimit: -5 is too small: at least 1",
+		"tickTime=2000 # ms":                     `tickTime: "2000 # ms" is not a number (comments must be on their own line)`,
+		"tickTime=99999999999":                   `tickTime: "99999999999" is too large: the maximum is 2147483647`,
+		"tickTime=0":                             "tickTime: 0 is too small: the minimum is 1",
+		"tickTime=9":                             "tickTime: 9ms is too short: the minimum is 10ms",
+		"initLimit=0":                            "initLimit: 0 is too small: the minimum is 1",
+		"syncLimit=-5":                           "syncLimit: -5 is too small: the minimum is 1",
 		"minSessionTimeout=200000":               "minSessionTimeout: 3m20s is longer than maxSessionTimeout, 1m0s",
 		"maxClientCnxns=many":                    `maxClientCnxns: "many" is not a number`,
 		"clientPort=65536":                       `clientPort: "65536" is not a port: 1..65535`,
-		"clientPort=0":                           "clientPort: is not set, so no client could connect: write clientPort=2181",
+		"clientPort=0":                           "clientPort: is not set, so no client could connect: set clientPort=2181",
 		"clientPortAddress=a b":                  `clientPortAddress: "a b" is not an address`,
 		"secureClientPort=tls":                   `secureClientPort: "tls" is not a port: 1..65535`,
-		"electionAlg=0":                          `electionAlg: "0" is not available: only 3, fast leader election`,
+		"electionAlg=0":                          `electionAlg: "0" is not supported: use 3 (fast leader election)`,
 		"peerType=follower":                      `peerType: "follower" is not a role: participant or observer`,
 		"quorumListenOnAllIPs=yes":               `quorumListenOnAllIPs: "yes" is neither true nor false`,
 		"standaloneEnabled=maybe":                `standaloneEnabled: "maybe" is neither true nor false`,
 		"standaloneEnabled=false":                "standaloneEnabled: false needs server lines: at least server.1",
 		"autopurge.purgeInterval=x":              `autopurge.purgeInterval: "x" is not a number`,
-		"autopurge.purgeInterval=9999999999999d": `autopurge.purgeInterval: "9999999999999" is too large: at most 106751`,
+		"autopurge.purgeInterval=9999999999999d": `autopurge.purgeInterval: "9999999999999" is too large: the maximum is 106751`,
 		"autopurge.snapRetainCount=three":        `autopurge.snapRetainCount: "three" is not a number`,
 		"quoll.clusterName=":                     "quoll.clusterName: is empty",
 		"quoll.clusterName=a\\u0007":             "quoll.clusterName: must have at most 255 bytes and no control characters",
-		"DigestAuthenticationProvider.digestAlg=MD2": `DigestAuthenticationProvider.digestAlg: "MD2" is not a hash that is known here: ` +
-			"write SHA1, SHA-256, SHA-512, SHA3-256 or another of their kind",
+		"DigestAuthenticationProvider.digestAlg=MD2": `DigestAuthenticationProvider.digestAlg: "MD2" is not a supported hash algorithm: ` +
+			"use SHA1, SHA-256, SHA-512, SHA3-256 or a similar one",
 		"DigestAuthenticationProvider.superDigest=secret": "DigestAuthenticationProvider.superDigest: " +
 			"must read user:hash, such as super:D/InIHSb7yEEbrWz8b9l71RjZJU=",
 		"DigestAuthenticationProvider.superDigest=super:secret": "DigestAuthenticationProvider.superDigest: " +
@@ -93,12 +93,12 @@ func TestFaultyFiles(t *testing.T) {
 		want       string
 	}{
 		"nothing": {
-			"", "", "zoo.cfg: clientPort: is not set, so no client could connect: write clientPort=2181\n" +
-				"zoo.cfg: dataDir: is not set: name the directory for snapshots and logs",
+			"", "", "zoo.cfg: clientPort: is not set, so no client could connect: set clientPort=2181\n" +
+				"zoo.cfg: dataDir: is not set: specify the directory for snapshots and transaction logs",
 		},
 		"no dataDir": {
 			"clientPort=2181\n", "",
-			"zoo.cfg: dataDir: is not set: name the directory for snapshots and logs",
+			"zoo.cfg: dataDir: is not set: specify the directory for snapshots and transaction logs",
 		},
 		"secure address without port": {
 			"dataDir={dir}/data\nclientPort=2181\nsecureClientPortAddress=10.0.0.1\n", "",
@@ -106,11 +106,11 @@ func TestFaultyFiles(t *testing.T) {
 		},
 		"one port for both": {
 			"dataDir={dir}/data\nclientPort=2181\nsecureClientPort=2181\n", "",
-			"zoo.cfg:3: secureClientPort: is clientPort, too: write another one, or client.portUnification=true in place of it",
+			"zoo.cfg:3: secureClientPort: is the same as clientPort: use another port, or replace it with client.portUnification=true",
 		},
 		"a second secure port": {
 			"dataDir={dir}/data\nsecureClientPort=2281\nserver.1=a:1:2;;2282\nstandaloneEnabled=false\n", "1",
-			"zoo.cfg:2: secureClientPort: differs from 0.0.0.0:2282 in server.1: leave one of them out",
+			"zoo.cfg:2: secureClientPort: differs from 0.0.0.0:2282 in server.1: remove one of them",
 		},
 		"address without port": {
 			"dataDir={dir}/data\nclientPortAddress=10.0.0.1\n", "",
@@ -123,12 +123,12 @@ func TestFaultyFiles(t *testing.T) {
 		},
 		"empty myid":   {three, "\n1", `data/myid:1: "" is not the number of a server: 0..9223372036854775807`},
 		"myid a word":  {three, "one\n", `data/myid:1: "one" is not the number of a server: 0..9223372036854775807`},
-		"myid 0":       {three, "0\n", `data/myid:1: 0 is the number of this server, but there is no server.0 line`},
+		"myid 0":       {three, "0\n", `data/myid:1: 0 is this server's ID, but there is no server.0 line`},
 		"myid -1":      {three, "-1\n", `data/myid:1: "-1" is not the number of a server: 0..9223372036854775807`},
-		"another myid": {three, "4\n", "data/myid:1: 4 is the number of this server, but there is no server.4 line"},
+		"another myid": {three, "4\n", "data/myid:1: 4 is this server's ID, but there is no server.4 line"},
 		"myid 255": {
 			three, "255",
-			`data/myid:1: 255 is the number of this server, but there is no server.255 line`,
+			`data/myid:1: 255 is this server's ID, but there is no server.255 line`,
 		},
 		"server beyond the last": {
 			three + "server.9223372036854775808=d:1:2\n", "1",
@@ -137,19 +137,19 @@ func TestFaultyFiles(t *testing.T) {
 		"one server twice":       {three + "server.03=d:1:2\n", "1", "zoo.cfg:8: server.03: server 3 has another line"},
 		"port for observers":     {three + "observerMasterPort=2\n", "1", "zoo.cfg:8: observerMasterPort: 2 is also a port of server.1: they must differ"},
 		"equal ports":            {three + "server.4=d:7:7\n", "1", "zoo.cfg:8: server.4: quorum and election port are both 7: they must differ"},
-		"one address twice":      {three + "server.4=c:1:5\n", "1", "zoo.cfg:8: server.4: c:1 is the quorum address and already the quorum address of server.3"},
-		"election at the quorum": {three + "server.4=c:5:1\n", "1", "zoo.cfg:8: server.4: c:1 is the election address and already the quorum address of server.3"},
+		"one address twice":      {three + "server.4=c:1:5\n", "1", "zoo.cfg:8: server.4: c:1 cannot be the quorum address: it is already the quorum address of server.3"},
+		"election at the quorum": {three + "server.4=c:5:1\n", "1", "zoo.cfg:8: server.4: c:1 cannot be the election address: it is already the quorum address of server.3"},
 		"client port between servers": {
 			strings.Replace(three, "2181", "2", 1), "1",
-			"zoo.cfg:2: clientPort: 2 is also a port of server.1 between servers: they must differ",
+			"zoo.cfg:2: clientPort: 2 is also the quorum or election port of server.1: they must differ",
 		},
 		"two client ports": {
 			three + "server.4=d:1:2;2182\n", "4",
-			"zoo.cfg:2: clientPort: :2181 differs from 0.0.0.0:2182 in server.4: leave one of them out",
+			"zoo.cfg:2: clientPort: :2181 differs from 0.0.0.0:2182 in server.4: remove one of them",
 		},
 		"two client addresses": {
 			three + "server.4=d:1:2;10.0.0.1:2181\nclientPortAddress=10.0.0.2\n", "4",
-			"zoo.cfg:2: clientPort: 10.0.0.2:2181 differs from 10.0.0.1:2181 in server.4: leave one of them out",
+			"zoo.cfg:2: clientPort: 10.0.0.2:2181 differs from 10.0.0.1:2181 in server.4: remove one of them",
 		},
 		"observers alone": {
 			base + "server.1=a:1:2:observer\n", "1",
@@ -182,7 +182,7 @@ func TestFaultyFiles(t *testing.T) {
 		},
 		"several faults at once": {
 			three + "tickTime=x\nelectionAlg=x\nserver.4=y\n", "1",
-			"zoo.cfg:8: tickTime: \"x\" is not a number\nzoo.cfg:9: electionAlg: \"x\" is not available: only 3, fast leader election\n" +
+			"zoo.cfg:8: tickTime: \"x\" is not a number\nzoo.cfg:9: electionAlg: \"x\" is not supported: use 3 (fast leader election)\n" +
 				"zoo.cfg:10: server.4: \"y\" is not " + serverForm,
 		},
 	} {
@@ -199,11 +199,11 @@ func TestFaultyDynamicFiles(t *testing.T) {
 	for name, c := range map[string]struct{ static, dynamic, want string }{
 		"a version line": {
 			"", "server.1=a:1:2;2181\nversion=100\n",
-			"dyn:2: version: the version is the end of the file's name, never a line in it",
+			"dyn:2: version: not allowed in the file: the version is the suffix of the file name",
 		},
 		"another key": {
 			"", "tickTime=5\nserver.1=a:1:2;2181\n",
-			"dyn:1: tickTime: only server, group and weight lines may be in a dynamicConfigFile",
+			"dyn:1: tickTime: a dynamicConfigFile may contain only server, group and weight lines",
 		},
 		"servers in both": {
 			"server.2=a:1:2\n", "server.1=a:1:2;2181\n",

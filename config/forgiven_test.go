@@ -16,28 +16,28 @@ func TestForgivenValues(t *testing.T) {
 		want    config.Config
 		warning string
 	}{
-		"skipACL=true":                              {config.Config{}, `"true" is neither yes nor no: no is used`},
-		"skipACL=YES":                               {config.Config{}, `"YES" is neither yes nor no: no is used`},
-		"forceSync=true":                            {config.Config{}, `"true" is neither yes nor no: yes is used`},
-		"forceSync=NO":                              {config.Config{}, `"NO" is neither yes nor no: yes is used`},
-		"preAllocSize=64M":                          {config.Config{}, `"64M" is not a number: the default is used`},
-		"preAllocSize=0":                            {config.Config{}, `0 is too small: at least 1: the default is used`},
-		"snapCount=1e5":                             {config.Config{}, `"1e5" is not a number: the default is used`},
-		"snapSizeLimitInKb=4G":                      {config.Config{}, `"4G" is not a number: the default is used`},
-		"maxCnxns=many":                             {config.Config{}, `"many" is not a number: the default is used`},
-		"fsync.warningthresholdms=1s":               {config.Config{}, `"1s" is not a number: the default is used`},
-		"jute.maxbuffer=4m":                         {config.Config{}, `"4m" is not a number: the default is used`},
-		"jute.maxbuffer=0":                          {config.Config{}, `0 is too small: at least 1: the default is used`},
-		"jute.maxbuffer=134217728":                  {config.Config{MaxBuffer: 64 << 20}, `134217728 is too high: 67108864 is used, and a larger request is refused`},
-		"extendedTypesEnabled=yes":                  {config.Config{}, `"yes" is neither true nor false: taken as false, as by ZooKeeper`},
-		"db.autocreate=no":                          {config.Config{RequireInitialize: true}, `"no" is neither true nor false: taken as false, as by ZooKeeper`},
-		"readonlymode.enabled=yes":                  {config.Config{}, `"yes" is neither true nor false: taken as false, as by ZooKeeper`},
-		"znode.container.maxPerMinute=":             {config.Config{}, `"" is not a number: the default is used`},
-		"DigestAuthenticationProvider.enabled=on":   {config.Config{DigestDisabled: true}, `"on" is neither true nor false: taken as false, as by ZooKeeper`},
-		"DigestAuthenticationProvider.superDigest=": {config.Config{}, "is empty: nobody is super"},
-		"DigestAuthenticationProvider.digestAlg=":   {config.Config{}, "is empty: the default is used"},
-		"clientPortAddress=":                        {config.Config{ClientAddress: "localhost:2181"}, `is empty: only clients on this machine can connect; write 0.0.0.0 for all`},
-		"maxSessionTimeout=0":                       {config.Config{}, `0 would end every session at once: the default is used`},
+		"skipACL=true":                              {config.Config{}, `"true" is neither yes nor no; using no`},
+		"skipACL=YES":                               {config.Config{}, `"YES" is neither yes nor no; using no`},
+		"forceSync=true":                            {config.Config{}, `"true" is neither yes nor no; using yes`},
+		"forceSync=NO":                              {config.Config{}, `"NO" is neither yes nor no; using yes`},
+		"preAllocSize=64M":                          {config.Config{}, `"64M" is not a number; using the default`},
+		"preAllocSize=0":                            {config.Config{}, `0 is too small: the minimum is 1; using the default`},
+		"snapCount=1e5":                             {config.Config{}, `"1e5" is not a number; using the default`},
+		"snapSizeLimitInKb=4G":                      {config.Config{}, `"4G" is not a number; using the default`},
+		"maxCnxns=many":                             {config.Config{}, `"many" is not a number; using the default`},
+		"fsync.warningthresholdms=1s":               {config.Config{}, `"1s" is not a number; using the default`},
+		"jute.maxbuffer=4m":                         {config.Config{}, `"4m" is not a number; using the default`},
+		"jute.maxbuffer=0":                          {config.Config{}, `0 is too small: the minimum is 1; using the default`},
+		"jute.maxbuffer=134217728":                  {config.Config{MaxBuffer: 64 << 20}, `134217728 is too large; using 67108864 and rejecting larger requests`},
+		"extendedTypesEnabled=yes":                  {config.Config{}, `"yes" is neither true nor false; treated as false, as in ZooKeeper`},
+		"db.autocreate=no":                          {config.Config{RequireInitialize: true}, `"no" is neither true nor false; treated as false, as in ZooKeeper`},
+		"readonlymode.enabled=yes":                  {config.Config{}, `"yes" is neither true nor false; treated as false, as in ZooKeeper`},
+		"znode.container.maxPerMinute=":             {config.Config{}, `"" is not a number; using the default`},
+		"DigestAuthenticationProvider.enabled=on":   {config.Config{DigestDisabled: true}, `"on" is neither true nor false; treated as false, as in ZooKeeper`},
+		"DigestAuthenticationProvider.superDigest=": {config.Config{}, "is empty; no super user is defined"},
+		"DigestAuthenticationProvider.digestAlg=":   {config.Config{}, "is empty; using the default"},
+		"clientPortAddress=":                        {config.Config{ClientAddress: "localhost:2181"}, `is empty, so only local clients can connect; use 0.0.0.0 for all addresses`},
+		"maxSessionTimeout=0":                       {config.Config{}, `0 would expire every session immediately; using the default`},
 	} {
 		got, warnings, err := read(t, files{"zoo.cfg": base + line})
 		require.NoError(t, err, line)
@@ -94,26 +94,26 @@ func TestClientAddressByNameAndByNumber(t *testing.T) {
 	})
 	require.NoError(t, err)
 	require.Equal(t, "127.0.0.1:2181", cfg.ClientAddress)
-	require.Contains(t, warnings, "zoo.cfg:3: clientPortAddress: localhost may differ from 127.0.0.1 in server.1: that line counts")
+	require.Contains(t, warnings, "zoo.cfg:3: clientPortAddress: localhost may differ from 127.0.0.1 in server.1, which takes precedence")
 }
 
 // All that is wrong is said at one start, and nothing that only follows from it.
 func TestAllFaultsAtOnce(t *testing.T) {
 	for text, want := range map[string]string{
 		"dataDir={dir}/data\ntickTime=abc\nminSessionTimeout=9000\nmaxSessionTimeout=4000\n": "zoo.cfg:2: tickTime: \"abc\" is not a number\n" +
-			"zoo.cfg: clientPort: is not set, so no client could connect: write clientPort=2181\n" +
+			"zoo.cfg: clientPort: is not set, so no client could connect: set clientPort=2181\n" +
 			"zoo.cfg:3: minSessionTimeout: 9s is longer than maxSessionTimeout, 4s",
 		"tickTime=abc\nminSessionTimeout=90000\nclientPort=x\ndataDir=C:\\users\n": "zoo.cfg:4: dataDir: " + badEscape + "\n" +
 			"zoo.cfg:1: tickTime: \"abc\" is not a number\nzoo.cfg:3: clientPort: \"x\" is not a port: 1..65535",
 		"clientPort=1\nserver.1=a:1:2\nserver.2=a:x:2\nserver.3=b:1:2\ngroup.1=2:3\ntickTime=1\n": "zoo.cfg:3: server.2: \"x\" is not a port: 1..65535\n" +
-			"zoo.cfg: dataDir: is not set: name the directory for snapshots and logs\n" +
-			"zoo.cfg:6: tickTime: 1ms is too short: at least 10ms",
+			"zoo.cfg: dataDir: is not set: specify the directory for snapshots and transaction logs\n" +
+			"zoo.cfg:6: tickTime: 1ms is too short: the minimum is 10ms",
 		"dataDir={dir}/data\nserver.1=a:1:2;2181\nserver.2=b:1:2;2181\nserver.3=c\nsslquorum=true\n": "zoo.cfg:4: server.3: \"c\" is not " + serverForm + "\n" +
-			"zoo.cfg:5: sslquorum: is not the name of the key: write sslQuorum, or remove this line\n" +
+			"zoo.cfg:5: sslquorum: misspelled security setting: use sslQuorum, or remove this line\n" +
 			"data/myid: cannot be read: a server of an ensemble needs a file with its number, the N of its server.N line, " +
 			"alone on the first line: open data/myid: no such file or directory",
-		"\x00\x00\x00\x00": "zoo.cfg: the file holds no text that can be read, as after a crash or when another kind of file is named: " +
-			"write it again, in UTF-8",
+		"\x00\x00\x00\x00": "zoo.cfg: not a text file; it may be the wrong file or corrupted by a crash: " +
+			"check the path, or rewrite the file in UTF-8",
 	} {
 		_, _, err := read(t, files{"zoo.cfg": text})
 		require.EqualError(t, err, want)

@@ -2,52 +2,52 @@ package config
 
 import "strings"
 
-// ignoredKey is a key of ZooKeeper without an effect here. A name that ends in "*" stands for all
-// keys that start so.
+// ignoredKey is a ZooKeeper key that has no effect in Quoll. A name that ends in "*" matches every
+// key with that prefix.
 type ignoredKey struct {
 	name  string
-	inert string // the value that asks for nothing, and so is not worth a warning
-	text  string
+	inert string // the value that matches Quoll's behavior and needs no warning
+	text  string // the warning, which docs/CONFIGURATION.md also shows
 }
 
 const (
-	reloads    = "certificates that change are always put in force: ignored"
-	noThrottle = "requests that wait are bounded in bytes, per connection and per server: ignored"
-	noOracle   = "an oracle for quorums is not built: ignored, quorums are counted"
-	ownWay     = "tunes a part of ZooKeeper that has no counterpart here: ignored"
-	always     = "cannot be switched off here: ignored"
+	reloads    = "ignored: certificates are always reloaded when they change"
+	noThrottle = "ignored: Quoll applies backpressure by bytes, per connection and per server"
+	noOracle   = "ignored: the quorum oracle is not supported"
+	ownWay     = "ignored: it tunes a ZooKeeper component that Quoll does not have"
+	always     = "ignored: this feature is always enabled"
 )
 
-// ignoredKeys are the known keys without an effect: features that are not built, and screws of an
-// inside that is not ours. The first match counts.
+// ignoredKeys lists the known keys that have no effect: unsupported features and tuning options for
+// ZooKeeper's internals. The first match applies.
 var ignoredKeys = []ignoredKey{
-	{"leaderServes", "yes", "the leader always serves clients: ignored"},
-	{"syncEnabled", "true", "observers always write to disk: ignored"},
+	{"leaderServes", "yes", "ignored: the leader always serves clients"},
+	{"syncEnabled", "true", "ignored: observers always write to disk"},
 	{"oraclePath", "", noOracle},
-	{"multiAddress.*", "false", "several addresses for one server are not built: the first is used"},
-	{"emulate353TTLNodes", "false", "the TTL encoding of 3.5.3 is not supported: ignored"},
-	{"clientPortListenBacklog", "-1", "the backlog is the operating system's: ignored"},
+	{"multiAddress.*", "false", "ignored: only the first address of each server is used"},
+	{"emulate353TTLNodes", "false", "ignored: the TTL encoding of ZooKeeper 3.5.3 is not supported"},
+	{"clientPortListenBacklog", "-1", "ignored: the operating system's listen backlog is used"},
 
 	{"sslQuorumReloadCertFiles", "true", reloads},
 	{"client.certReload", "true", reloads},
-	{"fips-mode", "false", "is a matter of the process here: ignored, start it with GODEBUG=fips140=on"},
+	{"fips-mode", "false", "ignored: for FIPS mode, start the server with GODEBUG=fips140=on"},
 
 	{"quorum.cnxn.threads.size", "20", ownWay},
-	{"authProvider.*", "", "there is no JVM to run a Java class: ignored"},
-	{"sasl.*", "", "is for clients, not for servers: ignored"},
-	{"requireClientAuthScheme", "", "has no effect, in ZooKeeper neither: write enforce.auth.enabled=true and enforce.auth.schemes"},
-	{"kerberos.canonicalizeHostNames", "false", "servers have the names of their lines server.N: ignored, write there those of their principals"},
+	{"authProvider.*", "", "ignored: there is no JVM to load a custom class"},
+	{"sasl.*", "", "ignored: this is a client setting"},
+	{"requireClientAuthScheme", "", "ignored, as in ZooKeeper: set enforce.auth.enabled=true and enforce.auth.schemes"},
+	{"kerberos.canonicalizeHostNames", "false", "ignored: use the host names of the servers' principals in the server.N lines"},
 	{"kerberos.shutdownTimeoutMs", "", ownWay},
 	{"jaasLoginRenew", "", ownWay},
-	{"IPAuthenticationProvider.*", "false", "is for actions of the admin server: ignored, they need a login or a client on the same machine"},
+	{"IPAuthenticationProvider.*", "false", "ignored: admin commands that change state need credentials or a local client"},
 
-	{"admin.commandURL", "/commands", "commands are always below /commands: ignored"},
+	{"admin.commandURL", "/commands", "ignored: commands are always served under /commands"},
 	{"admin.*", "", ownWay},
 	{"metricsProvider.numWorkerThreads", "", ownWay},
 	{"metricsProvider.maxQueueSize", "", ownWay},
 	{"metricsProvider.workerShutdownTimeoutMs", "", ownWay},
-	{"metricsProvider.prometheusMetricsSummaryRotateIntervalSeconds", "60", "quantiles are over the last minute or two: ignored"},
-	{"jvm.pause.*", "", "there is no JVM: ignored"},
+	{"metricsProvider.prometheusMetricsSummaryRotateIntervalSeconds", "60", "ignored: quantiles always cover the last one to two minutes"},
+	{"jvm.pause.*", "", "ignored: there is no JVM"},
 
 	{"globalOutstandingLimit", "1000", noThrottle},
 	{"request_throttle*", "", noThrottle},
@@ -59,7 +59,7 @@ var ignoredKeys = []ignoredKey{
 	{"digest.enabled", "true", always},
 	{"closeSessionTxn.enabled", "true", always},
 	{"serializeLastProcessedZxid.enabled", "true", always},
-	{"datadir.autocreate", "true", "missing directories are created: ignored"},
+	{"datadir.autocreate", "true", "ignored: missing directories are always created"},
 	{"snapshot.*", "", ownWay},
 	{"enableEagerACLCheck", "false", ownWay},
 
@@ -95,9 +95,9 @@ var ignoredKeys = []ignoredKey{
 	{"forward_learner_requests_to_commit_processor_disabled", "", ownWay},
 	{"bitHashCacheSize", "", ownWay},
 	{"traceFile", "", ownWay},
-	{"client.*", "", "is for clients, not for servers: ignored"},
-	{"clientCnxnSocket", "", "is for clients, not for servers: ignored"},
-	{"request.timeout", "", "is for clients, not for servers: ignored"},
+	{"client.*", "", "ignored: this is a client setting"},
+	{"clientCnxnSocket", "", "ignored: this is a client setting"},
+	{"request.timeout", "", "ignored: this is a client setting"},
 	{"watchManagerName", "", ownWay},
 	{"watcherClean*", "", ownWay},
 	{"maxInProcessingDeadWatchers", "", ownWay},
@@ -113,13 +113,13 @@ func ignoredRule(name string) (ignoredKey, bool) {
 	return ignoredKey{}, false
 }
 
-// jvmPrefixes start the names of properties that are about a JVM or its logging.
+// jvmPrefixes are the prefixes of properties that configure the JVM or its logging.
 var jvmPrefixes = []string{
 	"java.", "javax.", "sun.", "com.sun.", "jdk.", "user.", "file.", "os.", "awt.", "line.", "path.",
 	"log4j", "logback", "org.slf4j.", "org.apache.log4j.", "io.netty.", "visualvm.",
 }
 
-// isJVMProperty reports whether a property of the command line is about a JVM.
+// isJVMProperty reports whether a command-line property configures the JVM.
 func isJVMProperty(name string) bool {
 	for _, prefix := range jvmPrefixes {
 		if strings.HasPrefix(name, prefix) {
@@ -129,7 +129,7 @@ func isJVMProperty(name string) bool {
 	return false
 }
 
-// loggingKeys are properties zookeeper.* that only its logging configuration reads.
+// loggingKeys are the zookeeper.* properties that only ZooKeeper's logging configuration reads.
 var loggingKeys = []string{
 	"log.", "root.logger", "console.", "tracelog.", "auditlog.", "jmx.", "DistributedJMX",
 }

@@ -1,402 +1,697 @@
 package config
 
 import (
-	"errors"
-	"fmt"
-	"math"
-	"strconv"
-	"strings"
 	"time"
 
-	"quoll/properties"
 	"quoll/sasl"
-	"quoll/transport/admin"
-	"quoll/transport/backup"
 )
 
-// keyRule says how a key of zoo.cfg reaches the Config.
+// keyRule describes a zoo.cfg key: how it is documented, where it may be set and how its value
+// reaches the Config. docs/CONFIGURATION.md is generated from these rules.
 type keyRule struct {
-	direct bool // ZooKeeper reads it from zoo.cfg itself and never as a property
-	jvm    bool // a property without the prefix "zookeeper."
-	// instead is what counts when set returns an error, for a key whose wrong values ZooKeeper starts with:
-	// they are a warning. Empty: a wrong value is a fault.
+	name string
+	kind valueKind
+	def  string // the default, in Markdown; a literal value is in backquotes
+	doc  string // the description, in Markdown
+
+	direct bool // ZooKeeper reads the key only from zoo.cfg, never as a system property
+	jvm    bool // the system property has no "zookeeper." prefix
+
+	// instead says what happens when set fails, for keys whose invalid values ZooKeeper tolerates.
+	// If it is empty, an invalid value is an error rather than a warning.
 	instead string
-	set     func(z *zooCfg, value string) error
+	// set applies a value. It is nil for families of keys, such as server.N and ssl.*, which apply
+	// recognizes by their prefix.
+	set func(z *zooCfg, value string) error
 }
+
+// valueKind is the type of a key's value, as the reference names it.
+type valueKind string
 
 const (
-	theDefault = "the default is used"
-	asFalse    = "taken as false, as by ZooKeeper"
+	kindBoolean      valueKind = "boolean"
+	kindYesNo        valueKind = "yes or no"
+	kindInteger      valueKind = "integer"
+	kindBytes        valueKind = "bytes"
+	kindKibibytes    valueKind = "KiB"
+	kindMilliseconds valueKind = "ms"
+	kindTicks        valueKind = "ticks"
+	kindHours        valueKind = "hours"
+	kindPort         valueKind = "port"
+	kindHost         valueKind = "host"
+	kindPath         valueKind = "path"
+	kindText         valueKind = "string"
+	kindList         valueKind = "list"
 )
-
-// keyRules are the keys that have an effect.
-var keyRules = map[string]keyRule{
-	"dataDir":                      {direct: true, set: keyDirectory("dataDir", func(c *Config) *string { return &c.DataDir })},
-	"dataLogDir":                   {direct: true, set: keyDirectory("dataLogDir", func(c *Config) *string { return &c.DataLogDir })},
-	"dynamicConfigFile":            {direct: true, set: func(*zooCfg, string) error { return nil }}, // read by addDynamic
-	"clientPort":                   {direct: true, set: setClientPort},
-	"clientPortAddress":            {direct: true, set: setClientHost},
-	"secureClientPort":             {direct: true, set: setSecurePort},
-	"secureClientPortAddress":      {direct: true, set: setSecureHost},
-	"client.portUnification":       {set: keyFlag(func(c *Config) *bool { return &c.MixedClientPort }, true)},
-	"sslQuorum":                    {set: keyFlag(func(c *Config) *bool { return &c.LinkTLS }, true)},
-	"portUnification":              {set: keyFlag(func(c *Config) *bool { return &c.MixedLinks }, true)},
-	"tickTime":                     {direct: true, set: keyMillis(func(c *Config) *time.Duration { return &c.TickTime }, positive)},
-	"initLimit":                    {direct: true, set: keyCount(func(c *Config) *int { return &c.InitLimit }, positive)},
-	"syncLimit":                    {direct: true, set: keyCount(func(c *Config) *int { return &c.SyncLimit }, positive)},
-	"minSessionTimeout":            {direct: true, set: setMinSessionTimeout},
-	"maxSessionTimeout":            {direct: true, set: setMaxSessionTimeout},
-	"maxClientCnxns":               {direct: true, set: keyCount(func(c *Config) *int { return &c.MaxClientCnxns }, zeroIsNone)},
-	"peerType":                     {direct: true, set: setPeerType},
-	"electionAlg":                  {direct: true, set: setElectionAlg},
-	"quorumListenOnAllIPs":         {direct: true, set: keyFlag(func(c *Config) *bool { return &c.ListenOnAllIPs }, true)},
-	"standaloneEnabled":            {direct: true, set: setStandalone},
-	"reconfigEnabled":              {direct: true, set: keyFlag(func(c *Config) *bool { return &c.ReconfigEnabled }, true)},
-	"autopurge.purgeInterval":      {direct: true, set: setPurgeInterval},
-	"autopurge.snapRetainCount":    {direct: true, set: setSnapRetainCount},
-	"maxCnxns":                     {instead: theDefault, set: keyCount(func(c *Config) *int { return &c.MaxCnxns }, unsetBelowZero)},
-	"observerMasterPort":           {instead: "observers connect to the leader", set: keyCount(func(c *Config) *int { return &c.ObserverMasterPort }, notNegative)},
-	"electionPortBindRetry":        {instead: theDefault, set: setBindAttempts},
-	"nio.sessionlessCnxnTimeout":   {instead: theDefault, set: keyMillis(func(c *Config) *time.Duration { return &c.HandshakeTimeout }, positive)},
-	"snapCount":                    {instead: theDefault, set: setSnapCount},
-	"snapSizeLimitInKb":            {instead: theDefault, set: keyKilobytes(func(c *Config) *int64 { return &c.SnapSizeLimit }, zeroIsNone)},
-	"preAllocSize":                 {instead: theDefault, set: keyKilobytes(func(c *Config) *int64 { return &c.PreAllocSize }, positive)},
-	"forceSync":                    {instead: "yes is used", set: keyChoice(func(c *Config) *bool { return &c.NoSync }, "no", "yes")},
-	"skipACL":                      {instead: "no is used", set: keyChoice(func(c *Config) *bool { return &c.SkipACL }, "yes", "no")},
-	"fsync.warningthresholdms":     {instead: theDefault, set: setFsyncWarning},
-	"db.autocreate":                {instead: asFalse, set: keyFlag(func(c *Config) *bool { return &c.RequireInitialize }, false)},
-	"extendedTypesEnabled":         {instead: asFalse, set: keyFlag(func(c *Config) *bool { return &c.ExtendedTypes }, true)},
-	"enforceQuota":                 {instead: asFalse, set: keyFlag(func(c *Config) *bool { return &c.EnforceQuota }, true)},
-	"4lw.commands.whitelist":       {set: setFourLetterWords},
-	"quoll.clusterName":            {jvm: true, set: keyText(func(c *Config) *string { return &c.ClusterName })},
-	"jute.maxbuffer":               {jvm: true, instead: theDefault, set: setMaxBuffer},
-	"readonlymode.enabled":         {jvm: true, instead: asFalse, set: keyFlag(func(c *Config) *bool { return &c.ReadOnlyMode }, true)},
-	"znode.container.maxPerMinute": {jvm: true, instead: theDefault, set: keyCount(func(c *Config) *int { return &c.ContainerMaxPerMinute }, positive)},
-	"quoll.request.warningthresholdms": {
-		jvm: true, instead: theDefault, set: keyMillis(func(c *Config) *time.Duration { return &c.RequestWarning }, zeroIsNone),
-	},
-	"znode.container.checkIntervalMs": {
-		jvm: true, instead: theDefault, set: keyMillis(func(c *Config) *time.Duration { return &c.ContainerCheckInterval }, positive),
-	},
-	"znode.container.maxNeverUsedIntervalMs": {
-		jvm: true, instead: theDefault, set: keyMillis(func(c *Config) *time.Duration { return &c.ContainerMaxNeverUsed }, notNegative),
-	},
-
-	"quorum.auth.enableSasl":               {set: keyFlag(func(c *Config) *bool { return &c.LinkLogin.Enabled }, true)},
-	"quorum.auth.learnerRequireSasl":       {set: keyFlag(func(c *Config) *bool { return &c.LinkLogin.LogIn }, true)},
-	"quorum.auth.serverRequireSasl":        {set: keyFlag(func(c *Config) *bool { return &c.LinkLogin.Required }, true)},
-	"quorum.auth.learner.saslLoginContext": {instead: "the section QuorumLearner is used", set: keyText(func(c *Config) *string { return &c.LinkLogin.UserSection })},
-	"quorum.auth.server.saslLoginContext":  {instead: "the section QuorumServer is used", set: keyText(func(c *Config) *string { return &c.LinkLogin.Section })},
-	"quorum.auth.kerberos.servicePrincipal": {
-		instead: "zkquorum/localhost is used", set: keyText(func(c *Config) *string { return &c.LinkLogin.ServicePrincipal }),
-	},
-
-	"localSessionsEnabled":          {direct: true, set: keyFlag(func(c *Config) *bool { return &c.LocalSessions }, true)},
-	"localSessionsUpgradingEnabled": {direct: true, set: keyFlag(func(c *Config) *bool { return &c.LocalSessionsUpgrading }, true)},
-
-	"admin.enableServer":     {instead: adminOff, set: setAdmin},
-	adminHost:                {instead: adminOff, set: setAdminHost},
-	adminPort:                {instead: adminOff, set: setAdminPort},
-	"admin.forceHttps":       {instead: adminOff, set: setAdminFlag(func(c *Config) *bool { return &c.AdminTLS })},
-	"admin.portUnification":  {instead: adminOff, set: setAdminFlag(func(c *Config) *bool { return &c.MixedAdminPort })},
-	"admin.needClientAuth":   {instead: adminOff, set: setAdminFlag(func(c *Config) *bool { return &c.AdminClientAuth })},
-	"admin.snapshot.enabled": {instead: asFalse, set: keyFlag(func(c *Config) *bool { return &c.NoAdminSnapshot }, false)},
-	"admin.restore.enabled":  {instead: asFalse, set: keyFlag(func(c *Config) *bool { return &c.NoAdminRestore }, false)},
-	"admin.rateLimiterIntervalInMS": {
-		instead: theDefault, set: keyMillis(func(c *Config) *time.Duration { return &c.AdminSnapshotInterval }, zeroIsNone),
-	},
-	"metricsProvider.className":     {direct: true, set: setMetricsClass},
-	"metricsProvider.httpHost":      {direct: true, set: setMetricsHost},
-	"metricsProvider.httpPort":      {direct: true, set: setToolPort(func(z *zooCfg) *toolPort { return &z.metrics.port })},
-	"metricsProvider.httpsPort":     {direct: true, set: setToolPort(func(z *zooCfg) *toolPort { return &z.metrics.securePort })},
-	"metricsProvider.exportJvmInfo": {direct: true, instead: asFalse, set: keyFlag(func(c *Config) *bool { return &c.NoProcessMetrics }, false)},
-
-	LoginKey:                                   {jvm: true, instead: "nobody can log in", set: keyText(func(c *Config) *string { return &c.Login.File })},
-	"sasl.serverconfig":                        {instead: "the section Server is used", set: keyText(func(c *Config) *string { return &c.Login.Section })},
-	"kerberos.removeHostFromPrincipal":         {instead: asFalse, set: keyFlag(func(c *Config) *bool { return &c.Login.RemoveHost }, true)},
-	"kerberos.removeRealmFromPrincipal":        {instead: asFalse, set: keyFlag(func(c *Config) *bool { return &c.Login.RemoveRealm }, true)},
-	"security.auth_to_local":                   {instead: "the rule DEFAULT is used", set: keyText(func(c *Config) *string { return &c.Login.NameRules })},
-	"java.security.krb5.conf":                  {jvm: true, instead: sasl.DefaultKerberosFile + " is used", set: keyText(func(c *Config) *string { return &c.Login.KerberosFile })},
-	"letAnySaslUserDoX":                        {instead: "ignored", set: keyText(func(c *Config) *string { return &c.Login.AnyUser })},
-	"allowSaslFailedClients":                   {instead: asFalse, set: keyFlag(func(c *Config) *bool { return &c.Login.AllowFailed }, true)},
-	"SASLAuthenticationProvider.superPassword": {set: setSuperPassword},
-	"sessionRequireClientSASLAuth":             {set: setFlag(func(z *zooCfg) *bool { return &z.required.login })},
-	"enforce.auth.enabled":                     {set: setFlag(func(z *zooCfg) *bool { return &z.required.enforced })},
-	"X509AuthenticationProvider.superUser":     {instead: "nobody is super", set: keyText(func(c *Config) *string { return &c.SuperSubject })},
-	"ensembleAuthName":                         {set: setEnsembleNames},
-	"audit.enable":                             {instead: asFalse, set: keyFlag(func(c *Config) *bool { return &c.Audit }, true)},
-	"audit.impl.class":                         {set: setAuditClass},
-	"auditlog.file":                            {instead: "standard output is used", set: keyText(func(c *Config) *string { return &c.AuditFile })},
-	"log.dir":                                  {set: setLogDir},
-	"enforce.auth.schemes":                     {set: setSchemes},
-	"DigestAuthenticationProvider.superDigest": {instead: "nobody is super", set: keyText(func(c *Config) *string { return &c.SuperDigest })},
-	"DigestAuthenticationProvider.digestAlg":   {instead: theDefault, set: keyText(func(c *Config) *string { return &c.DigestAlg })},
-	"DigestAuthenticationProvider.enabled":     {instead: asFalse, set: keyFlag(func(c *Config) *bool { return &c.DigestDisabled }, false)},
-}
-
-// limits says what the numbers at and below zero mean.
-type limits uint8
 
 const (
-	positive       limits = iota // there are none
-	notNegative                  // 0 is a number like any other
-	zeroIsNone                   // 0 and below: no limit, which a Config says as -1
-	unsetBelowZero               // below 0: as if not set
+	theDefault = "using the default"
+	asFalse    = "treated as false, as in ZooKeeper"
 )
 
-// parse reads a number and maps it to what the Config takes. Like Java's, it may be hexadecimal.
-func (l limits) parse(value string, most int64) (int64, error) {
-	n, err := strconv.ParseInt(value, 10, 64)
-	if hex, ok := strings.CutPrefix(strings.ToLower(value), "0x"); ok {
-		n, err = strconv.ParseInt(hex, 16, 64)
-	}
-	switch {
-	case errors.Is(err, strconv.ErrRange) || n > most:
-		return 0, fmt.Errorf("%q is too large: at most %d", value, most)
-	case err != nil && strings.ContainsAny(value, "#!"):
-		return 0, fmt.Errorf("%q is not a number (a comment needs a line of its own)", value)
-	case err != nil:
-		return 0, fmt.Errorf("%q is not a number", value)
-	}
-	switch l {
-	case positive:
-		if n < 1 {
-			return 0, fmt.Errorf("%d is too small: at least 1", n)
+// keyRules indexes the keys that have a setter by name.
+var keyRules = func() map[string]keyRule {
+	rules := map[string]keyRule{}
+	for _, group := range keyGroups {
+		for _, rule := range group.keys {
+			if rule.set != nil {
+				rules[rule.name] = rule
+			}
 		}
-	case notNegative:
-		if n < 0 {
-			return 0, fmt.Errorf("%d is negative", n)
-		}
-	case zeroIsNone:
-		if n <= 0 {
-			return -1, nil
-		}
-	case unsetBelowZero:
-		return max(n, 0), nil
 	}
-	return n, nil
-}
+	return rules
+}()
 
-func keyText(field func(*Config) *string) func(*zooCfg, string) error {
-	return func(z *zooCfg, value string) error {
-		if value == "" {
-			return errors.New("is empty")
-		}
-		*field(&z.cfg) = value
-		return nil
-	}
-}
-
-func keyCount(field func(*Config) *int, l limits) func(*zooCfg, string) error {
-	return func(z *zooCfg, value string) error {
-		n, err := l.parse(value, math.MaxInt32)
-		*field(&z.cfg) = int(n)
-		return err
-	}
-}
-
-func keyKilobytes(field func(*Config) *int64, l limits) func(*zooCfg, string) error {
-	return func(z *zooCfg, value string) error {
-		n, err := l.parse(value, math.MaxInt64>>10)
-		if n > 0 {
-			n <<= 10
-		}
-		*field(&z.cfg) = n
-		return err
-	}
-}
-
-func keyMillis(field func(*Config) *time.Duration, l limits) func(*zooCfg, string) error {
-	return func(z *zooCfg, value string) error {
-		n, err := l.parse(value, math.MaxInt32)
-		*field(&z.cfg) = time.Duration(n) * time.Millisecond
-		return err
-	}
-}
-
-// keyFlag takes true or false; the field is true when the value is meant.
-func keyFlag(field func(*Config) *bool, meant bool) func(*zooCfg, string) error {
-	return func(z *zooCfg, value string) error {
-		b, err := properties.Bool(value)
-		*field(&z.cfg) = b == meant
-		return err
-	}
-}
-
-// keyChoice takes yes or no. Like ZooKeeper, it is strict with the one of them that gives up a safety: only
-// that very word, in lower case, sets the field.
-func keyChoice(field func(*Config) *bool, unsafe, safe string) func(*zooCfg, string) error {
-	return func(z *zooCfg, value string) error {
-		*field(&z.cfg) = value == unsafe
-		if value != unsafe && !strings.EqualFold(value, safe) {
-			return fmt.Errorf("%q is neither yes nor no", value)
-		}
-		return nil
-	}
-}
-
-// setMinSessionTimeout takes 0 as no lower limit, and what is below as the default.
-func setMinSessionTimeout(z *zooCfg, value string) error {
-	n, err := unsetBelowZero.parse(value, math.MaxInt32)
-	z.cfg.MinSessionTimeout = time.Duration(n) * time.Millisecond
-	if n == 0 && !strings.HasPrefix(value, "-") {
-		z.cfg.MinSessionTimeout = -1
-	}
-	return err
-}
-
-// setMaxSessionTimeout takes what is below 0 as the default, and 0 too: it would end every session at once.
-func setMaxSessionTimeout(z *zooCfg, value string) error {
-	n, err := unsetBelowZero.parse(value, math.MaxInt32)
-	if n == 0 && err == nil && !strings.HasPrefix(value, "-") {
-		z.warn(z.at("maxSessionTimeout"), "0 would end every session at once: %s", theDefault)
-	}
-	z.cfg.MaxSessionTimeout = time.Duration(n) * time.Millisecond
-	return err
-}
-
-// setFsyncWarning takes 0 as every fsync that takes a millisecond, the least that ZooKeeper can measure.
-func setFsyncWarning(z *zooCfg, value string) error {
-	n, err := unsetBelowZero.parse(value, math.MaxInt32)
-	if err == nil {
-		z.cfg.FsyncWarning = time.Duration(max(n, 1)) * time.Millisecond
-	}
-	return err
-}
-
-// setBindAttempts takes 0 as no limit.
-func setBindAttempts(z *zooCfg, value string) error {
-	n, err := notNegative.parse(value, math.MaxInt32)
-	if z.cfg.BindAttempts = int(n); n == 0 && err == nil {
-		z.cfg.BindAttempts = -1
-	}
-	return err
-}
-
-// setMaxBuffer lowers what is too high.
-func setMaxBuffer(z *zooCfg, value string) error {
-	n, err := positive.parse(value, math.MaxInt32)
-	if n > maxMaxBuffer {
-		z.warn(z.at("jute.maxbuffer"), "%s is too high: %d is used, and a larger request is refused", value, maxMaxBuffer)
-		n = maxMaxBuffer
-	}
-	z.cfg.MaxBuffer = int(n)
-	return err
-}
-
-// setClientPort takes the port; 0 is none, as in ZooKeeper.
-func setClientPort(z *zooCfg, value string) (err error) {
-	if value == "0" {
-		return nil
-	}
-	z.clientPort, err = parsePort(value)
-	z.hasPort = true
-	return err
-}
-
-// setClientHost takes an address. An empty one is that of this machine alone, as it is for Java.
-func setClientHost(z *zooCfg, value string) (err error) {
-	z.clientHost, err = z.parseClientHost("clientPortAddress", value)
-	return err
-}
-
-func (z *zooCfg) parseClientHost(key, value string) (string, error) {
-	if value == "" {
-		z.warn(z.at(key), "is empty: only clients on this machine can connect; write 0.0.0.0 for all")
-		value = "localhost"
-	}
-	host := strings.TrimSuffix(strings.TrimPrefix(value, "["), "]")
-	if host == "" || strings.ContainsAny(host, "[]/ \t,") {
-		return "", fmt.Errorf("%q is not an address", value)
-	}
-	return host, nil
-}
-
-func setSecureHost(z *zooCfg, value string) (err error) {
-	z.secureHost, err = z.parseClientHost("secureClientPortAddress", value)
-	return err
-}
-
-func setSecurePort(z *zooCfg, value string) (err error) {
-	if value == "0" {
-		return nil
-	}
-	z.securePort, err = parsePort(value)
-	return err
-}
-
-func setPeerType(z *zooCfg, value string) (err error) {
-	z.hasPeerType = true
-	z.observer, err = parseRole(value)
-	return err
-}
-
-func setElectionAlg(_ *zooCfg, value string) error {
-	if value != "3" {
-		return fmt.Errorf("%q is not available: only 3, fast leader election", value)
-	}
-	return nil
-}
-
-func setStandalone(z *zooCfg, value string) (err error) {
-	z.standalone, err = properties.Bool(value)
-	return err
-}
-
-var purgeUnits = []struct {
-	suffix string
-	unit   time.Duration
-}{{"ms", time.Millisecond}, {"s", time.Second}, {"m", time.Minute}, {"h", time.Hour}, {"d", 24 * time.Hour}, {"", time.Hour}}
-
-// setPurgeInterval takes hours, or a number with a unit. 0 is never.
-func setPurgeInterval(z *zooCfg, value string) error {
-	for _, u := range purgeUnits {
-		number, ok := strings.CutSuffix(value, u.suffix)
-		if !ok {
-			continue
-		}
-		n, err := zeroIsNone.parse(strings.TrimSpace(number), int64(math.MaxInt64/u.unit))
-		z.cfg.PurgeInterval = time.Duration(n) * u.unit
-		return err
-	}
-	return nil
-}
-
-// setSnapRetainCount raises what is too low, as ZooKeeper does.
-func setSnapRetainCount(z *zooCfg, value string) error {
-	n, err := zeroIsNone.parse(value, math.MaxInt32)
-	if err == nil && n < DefaultSnapRetainCount {
-		z.warn(z.at("autopurge.snapRetainCount"), "%s is too low: %d is used", value, DefaultSnapRetainCount)
-		n = DefaultSnapRetainCount
-	}
-	z.cfg.SnapRetainCount = int(n)
-	return err
-}
-
-// setSnapCount raises what is too low, as ZooKeeper does.
-func setSnapCount(z *zooCfg, value string) error {
-	n, err := zeroIsNone.parse(value, math.MaxInt32)
-	if err == nil && n < 2 {
-		z.warn(z.at("snapCount"), "%s is too low: 2 is used", value)
-		n = 2
-	}
-	z.cfg.SnapCount = int(n)
-	return err
-}
-
-// setFourLetterWords takes a list; a word that is none is of no consequence.
-func setFourLetterWords(z *zooCfg, value string) error {
-	words := []string{}
-	for word := range strings.SplitSeq(value, ",") {
-		word = strings.TrimSpace(word)
-		if word == "" {
-			continue
-		}
-		if _, known := admin.ParseWord(word); !known && word != "*" && word != backup.Word {
-			z.warn(z.at("4lw.commands.whitelist"), "%q is not a four-letter word", word)
-		}
-		words = append(words, word)
-	}
-	z.cfg.FourLetterWords = words
-	return nil
+// keyGroups lists every key that has an effect, by section of the reference.
+var keyGroups = []struct {
+	title, intro string
+	keys         []keyRule
+}{
+	{title: "Storage", keys: []keyRule{
+		{
+			name: "dataDir", kind: kindPath, def: "required", direct: true,
+			doc: "Directory for snapshots and the `myid` file. Quotes, `~` and `$VARIABLE` are not " +
+				"expanded; such a path is rejected unless a directory with that literal name " +
+				"exists.",
+			set: keyDirectory("dataDir", func(c *Config) *string { return &c.DataDir }),
+		},
+		{
+			name: "dataLogDir", kind: kindPath, def: "same as `dataDir`", direct: true,
+			doc: "Directory for the transaction log (write-ahead log). A dedicated disk keeps " +
+				"snapshots from delaying writes.",
+			set: keyDirectory("dataLogDir", func(c *Config) *string { return &c.DataLogDir }),
+		},
+		{
+			name: "db.autocreate", kind: kindBoolean, def: "`true`", instead: asFalse,
+			doc: "If false, a server with an empty data directory does not bootstrap a new tree " +
+				"unless the directory contains a file named `initialize`. This keeps a lost disk " +
+				"from being mistaken for a new server.",
+			set: keyFlag(func(c *Config) *bool { return &c.RequireInitialize }, false),
+		},
+		{
+			name: "snapCount", kind: kindInteger, def: "adaptive", instead: theDefault,
+			doc: "Transactions between snapshots, at least 2. Each server picks a random threshold " +
+				"between half of this value and this value. If unset, a snapshot is taken when " +
+				"replaying the log would delay startup by about a second.",
+			set: setSnapCount,
+		},
+		{
+			name: "snapSizeLimitInKb", kind: kindKibibytes, def: "`4194304`", instead: theDefault,
+			doc: "Log volume between snapshots, randomized like `snapCount`. 0 or less means no " +
+				"limit.",
+			set: keyKilobytes(func(c *Config) *int64 { return &c.SnapSizeLimit }, zeroIsNone),
+		},
+		{
+			name: "preAllocSize", kind: kindKibibytes, def: "`65536`", instead: theDefault,
+			doc: "Size of a preallocated log segment. The size is capped at 16 MiB, so the default " +
+				"gives 16 MiB segments.",
+			set: keyKilobytes(func(c *Config) *int64 { return &c.PreAllocSize }, positive),
+		},
+		{
+			name: "autopurge.purgeInterval", kind: kindHours, def: "purging on", direct: true,
+			doc: "0 disables purging. With any positive value, old snapshots and log segments are " +
+				"purged after each snapshot rather than on a timer. The suffixes `ms`, `s`, `m`, " +
+				"`h` and `d` are accepted.",
+			set: setPurgeInterval,
+		},
+		{
+			name: "autopurge.snapRetainCount", kind: kindInteger, def: "`3`", direct: true,
+			doc: "Snapshots that a purge keeps, along with the log after the oldest of them. " +
+				"Values below 3 are raised to 3.",
+			set: setSnapRetainCount,
+		},
+		{
+			name: "forceSync", kind: kindYesNo, def: "`yes`", instead: "using yes",
+			doc: "`no` acknowledges writes without fsync. A power failure can then lose " +
+				"acknowledged writes, and replicas can diverge.",
+			set: keyChoice(func(c *Config) *bool { return &c.NoSync }, "no", "yes"),
+		},
+	}},
+	{title: "Client connections and sessions", keys: []keyRule{
+		{
+			name: "clientPort", kind: kindPort, def: "none", direct: true,
+			doc: "Port for plaintext clients. Required unless `secureClientPort` or this server's " +
+				"`server.N` line names a client port.",
+			set: setClientPort,
+		},
+		{
+			name: "clientPortAddress", kind: kindHost, def: "all addresses", direct: true,
+			doc: "Address to which `clientPort` is bound. An empty value means `localhost`.",
+			set: setClientHost,
+		},
+		{
+			name: "maxClientCnxns", kind: kindInteger, def: "`60`", direct: true,
+			doc: "Maximum number of connections from one IP address. 0 means no limit.",
+			set: keyCount(func(c *Config) *int { return &c.MaxClientCnxns }, zeroIsNone),
+		},
+		{
+			name: "maxCnxns", kind: kindInteger, def: "`0`", instead: theDefault,
+			doc: "Maximum number of client connections to this server. 0 means no limit.",
+			set: keyCount(func(c *Config) *int { return &c.MaxCnxns }, unsetBelowZero),
+		},
+		{
+			name: "tickTime", kind: kindMilliseconds, def: "`3000`", direct: true,
+			doc: "The time unit of `initLimit`, `syncLimit` and the default session timeouts. At " +
+				"least 10.",
+			set: keyMillis(func(c *Config) *time.Duration { return &c.TickTime }, positive),
+		},
+		{
+			name: "minSessionTimeout", kind: kindMilliseconds, def: "2 × `tickTime`", direct: true,
+			doc: "Lower bound of the negotiated session timeout. 0 removes the bound, and -1 " +
+				"selects the default.",
+			set: setMinSessionTimeout,
+		},
+		{
+			name: "maxSessionTimeout", kind: kindMilliseconds, def: "20 × `tickTime`", direct: true,
+			doc: "Upper bound of the negotiated session timeout. -1 selects the default.",
+			set: setMaxSessionTimeout,
+		},
+		{
+			name: "nio.sessionlessCnxnTimeout", kind: kindMilliseconds, def: "`10000`", instead: theDefault,
+			doc: "Time that a new connection has to establish a session before it is closed.",
+			set: keyMillis(func(c *Config) *time.Duration { return &c.HandshakeTimeout }, positive),
+		},
+		{
+			name: "jute.maxbuffer", kind: kindBytes, def: "`1048575`", jvm: true, instead: theDefault,
+			doc: "Maximum request size, which also limits the size of a znode. Values above 64 MiB " +
+				"are lowered to 64 MiB. Use the same value on all servers.",
+			set: setMaxBuffer,
+		},
+		{
+			name: "readonlymode.enabled", kind: kindBoolean, def: "`false`", jvm: true, instead: asFalse,
+			doc: "Lets a server without a quorum serve reads to clients that allow read-only mode. " +
+				"Also enables the four-letter word `isro`.",
+			set: keyFlag(func(c *Config) *bool { return &c.ReadOnlyMode }, true),
+		},
+		{
+			name: "localSessionsEnabled", kind: kindBoolean, def: "`false`", direct: true,
+			doc: "Keeps a session local to its server until the client first writes, so that " +
+				"opening and closing it needs no transaction.",
+			set: keyFlag(func(c *Config) *bool { return &c.LocalSessions }, true),
+		},
+		{
+			name: "localSessionsUpgradingEnabled", kind: kindBoolean, def: "`false`", direct: true,
+			doc: "Lets local sessions create ephemeral znodes, which otherwise fails with " +
+				"`EphemeralOnLocalSession`.",
+			set: keyFlag(func(c *Config) *bool { return &c.LocalSessionsUpgrading }, true),
+		},
+	}},
+	{title: "Ensemble", keys: []keyRule{
+		{
+			name: "server.N", kind: kindText, def: "none (standalone)", direct: true,
+			doc: "A member of the ensemble: " +
+				"`host:quorumPort:electionPort[:observer][;[clientHost:]clientPort][;[secureHost:]securePort]`. " +
+				"N is the server ID, from 0 to 2^63-1; the `myid` file holds this server's own. " +
+				"The default role is `participant`. Write IPv6 addresses in brackets.",
+		},
+		{
+			name: "group.N", kind: kindText, def: "none", direct: true,
+			doc: "Colon-separated IDs of the voters in group N, for hierarchical quorums. A quorum " +
+				"then needs a weighted majority in a majority of the groups.",
+		},
+		{
+			name: "weight.N", kind: kindInteger, def: "`1`", direct: true,
+			doc: "Voting weight of server N within its group.",
+		},
+		{
+			name: "dynamicConfigFile", kind: kindPath, def: "none", direct: true,
+			doc: "File that holds the `server.N`, `group.N` and `weight.N` lines in place of " +
+				"`zoo.cfg`.",
+			set: func(*zooCfg, string) error { return nil }, // addDynamic reads the file
+		},
+		{
+			name: "standaloneEnabled", kind: kindBoolean, def: "`true`", direct: true,
+			doc: "If false, a single `server.N` line makes a one-member ensemble that can grow, " +
+				"rather than a standalone server.",
+			set: setStandalone,
+		},
+		{
+			name: "reconfigEnabled", kind: kindBoolean, def: "`false`", direct: true,
+			doc: "Enables dynamic reconfiguration (`reconfig`, `quoll member`) for clients that " +
+				"may write `/zookeeper/config`. The leader's setting applies.",
+			set: keyFlag(func(c *Config) *bool { return &c.ReconfigEnabled }, true),
+		},
+		{
+			name: "peerType", kind: kindText, def: "from `server.N`", direct: true,
+			doc: "`participant` or `observer`. The role in the `server.N` line takes precedence; a " +
+				"mismatch is a warning.",
+			set: setPeerType,
+		},
+		{
+			name: "initLimit", kind: kindTicks, def: "`10`", direct: true,
+			doc: "Time that a follower or observer has to connect to the leader and synchronize, " +
+				"measured from its last progress.",
+			set: keyCount(func(c *Config) *int { return &c.InitLimit }, positive),
+		},
+		{
+			name: "syncLimit", kind: kindTicks, def: "`5`", direct: true,
+			doc: "Time without a message after which the leader and a follower or observer " +
+				"disconnect from each other.",
+			set: keyCount(func(c *Config) *int { return &c.SyncLimit }, positive),
+		},
+		{
+			name: "electionAlg", kind: kindInteger, def: "`3`", direct: true,
+			doc: "Must be 3, fast leader election.",
+			set: setElectionAlg,
+		},
+		{
+			name: "electionPortBindRetry", kind: kindInteger, def: "3", instead: theDefault,
+			doc: "Attempts, one per second, to acquire a port or data directory that is in use. 0 " +
+				"retries forever. If unset, the server also waits indefinitely for its own host " +
+				"name to resolve.",
+			set: setBindAttempts,
+		},
+		{
+			name: "quorumListenOnAllIPs", kind: kindBoolean, def: "`false`", direct: true,
+			doc: "Binds the quorum and election ports to all addresses instead of the host in this " +
+				"server's `server.N` line.",
+			set: keyFlag(func(c *Config) *bool { return &c.ListenOnAllIPs }, true),
+		},
+		{
+			name: "observerMasterPort", kind: kindPort, def: "none", instead: "observers connect to the leader",
+			doc: "Port on which followers relay the leader's transactions to observers. Use the " +
+				"same value on all servers. If unset, observers connect to the leader.",
+			set: keyCount(func(c *Config) *int { return &c.ObserverMasterPort }, notNegative),
+		},
+		{
+			name: "quoll.clusterName", kind: kindText, def: "`quoll`", jvm: true,
+			doc: "Servers with different cluster names refuse each other's connections. At most " +
+				"255 bytes. Specific to Quoll.",
+			set: keyText(func(c *Config) *string { return &c.ClusterName }),
+		},
+	}},
+	{title: "Znodes and quotas", keys: []keyRule{
+		{
+			name: "extendedTypesEnabled", kind: kindBoolean, def: "`false`", instead: asFalse,
+			doc: "Enables TTL znodes. Use the same value on all servers.",
+			set: keyFlag(func(c *Config) *bool { return &c.ExtendedTypes }, true),
+		},
+		{
+			name: "znode.container.checkIntervalMs", kind: kindMilliseconds, def: "`60000`", jvm: true, instead: theDefault,
+			doc: "Interval between scans for empty containers and expired TTL znodes.",
+			set: keyMillis(func(c *Config) *time.Duration { return &c.ContainerCheckInterval }, positive),
+		},
+		{
+			name: "znode.container.maxPerMinute", kind: kindInteger, def: "`10000`", jvm: true, instead: theDefault,
+			doc: "Maximum number of containers and TTL znodes deleted per minute.",
+			set: keyCount(func(c *Config) *int { return &c.ContainerMaxPerMinute }, positive),
+		},
+		{
+			name: "znode.container.maxNeverUsedIntervalMs", kind: kindMilliseconds, def: "`0`", jvm: true, instead: theDefault,
+			doc: "Age at which a container that has never had a child is deleted. 0 means never.",
+			set: keyMillis(func(c *Config) *time.Duration { return &c.ContainerMaxNeverUsed }, notNegative),
+		},
+		{
+			name: "enforceQuota", kind: kindBoolean, def: "`false`", instead: asFalse,
+			doc: "Rejects writes that would exceed a hard quota; otherwise they are only logged. " +
+				"The leader's setting applies.",
+			set: keyFlag(func(c *Config) *bool { return &c.EnforceQuota }, true),
+		},
+	}},
+	{title: "TLS", keys: []keyRule{
+		{
+			name: "secureClientPort", kind: kindPort, def: "none", direct: true,
+			doc: "Port for TLS clients.",
+			set: setSecurePort,
+		},
+		{
+			name: "secureClientPortAddress", kind: kindHost, def: "all addresses", direct: true,
+			doc: "Address to which `secureClientPort` is bound.",
+			set: setSecureHost,
+		},
+		{
+			name: "client.portUnification", kind: kindBoolean, def: "`false`",
+			doc: "Accepts both TLS and plaintext clients on `clientPort`.",
+			set: keyFlag(func(c *Config) *bool { return &c.MixedClientPort }, true),
+		},
+		{
+			name: "sslQuorum", kind: kindBoolean, def: "`false`",
+			doc: "Uses TLS between servers and, without `portUnification`, rejects plaintext " +
+				"peers.",
+			set: keyFlag(func(c *Config) *bool { return &c.LinkTLS }, true),
+		},
+		{
+			name: "portUnification", kind: kindBoolean, def: "`false`",
+			doc: "Accepts both TLS and plaintext connections from other servers. Use it to enable " +
+				"`sslQuorum` by rolling restart.",
+			set: keyFlag(func(c *Config) *bool { return &c.MixedLinks }, true),
+		},
+	}},
+	{title: "TLS certificates and protocols", intro: "" +
+		"The keys below configure client connections. The same keys with the prefix `ssl.quorum.` " +
+		"configure connections between servers and the admin server, and with `metricsProvider.ssl.` " +
+		"the metrics port. Certificates are reloaded when their files change. `ssl.ocsp=true`, " +
+		"`ssl.context.supplier.class` and a custom `ssl.authProvider` are errors; `ssl.sslProvider`, " +
+		"`ssl.handshakeDetectionTimeoutMillis` and `ssl.allowReverseDnsLookup` are ignored.", keys: []keyRule{
+		{
+			name: "ssl.keyStore.location", kind: kindPath, def: "none",
+			doc: "Key store with this server's private key and certificate, in JKS, PKCS12 or PEM " +
+				"format.",
+		},
+		{
+			name: "ssl.keyStore.type", kind: kindText, def: "detected",
+			doc: "`JKS`, `PKCS12` or `PEM`. Optional, because the format is detected from the " +
+				"file's contents.",
+		},
+		{
+			name: "ssl.keyStore.password", kind: kindText, def: "none",
+			doc: "Password of the key store.",
+		},
+		{
+			name: "ssl.keyStore.passwordPath", kind: kindPath, def: "none",
+			doc: "File that contains the key store's password. Takes precedence over " +
+				"`ssl.keyStore.password`.",
+		},
+		{
+			name: "ssl.keyStore.keyLocation", kind: kindPath, def: "none",
+			doc: "PEM file with the private key, if the key store holds only certificates. " +
+				"Specific to Quoll.",
+		},
+		{
+			name: "ssl.trustStore.location", kind: kindPath, def: "none",
+			doc: "Trust store with the CA certificates that may sign the other side's certificate.",
+		},
+		{
+			name: "ssl.trustStore.type", kind: kindText, def: "detected",
+			doc: "Like `ssl.keyStore.type`.",
+		},
+		{
+			name: "ssl.trustStore.password", kind: kindText, def: "none",
+			doc: "Password of the trust store.",
+		},
+		{
+			name: "ssl.trustStore.passwordPath", kind: kindPath, def: "none",
+			doc: "File that contains the trust store's password. Takes precedence over " +
+				"`ssl.trustStore.password`.",
+		},
+		{
+			name: "ssl.clientAuth", kind: kindText, def: "`need`",
+			doc: "Whether the connecting side must present a certificate (mutual TLS): `need`, " +
+				"`want` or `none`.",
+		},
+		{
+			name: "ssl.protocol", kind: kindText, def: "`TLSv1.3`",
+			doc: "Highest TLS version: `TLSv1.3` or `TLSv1.2`. Older versions are not supported.",
+		},
+		{
+			name: "ssl.enabledProtocols", kind: kindList, def: "up to `ssl.protocol`",
+			doc: "TLS versions to accept.",
+		},
+		{
+			name: "ssl.ciphersuites", kind: kindList, def: "Go's defaults",
+			doc: "Cipher suites, by their Java names. TLS 1.3 suites cannot be selected " +
+				"individually.",
+		},
+		{
+			name: "ssl.hostnameVerification", kind: kindBoolean, def: "`true`",
+			doc: "Requires a server's certificate to name the host that was dialed.",
+		},
+		{
+			name: "ssl.clientHostnameVerification", kind: kindBoolean, def: "false; true for `ssl.quorum.`",
+			doc: "Requires the connecting side's certificate to name its address or, between " +
+				"servers, a configured host.",
+		},
+		{
+			name: "ssl.crl", kind: kindBoolean, def: "`false`",
+			doc: "Rejects certificates that are revoked or whose revocation status cannot be " +
+				"determined.",
+		},
+	}},
+	{title: "Client authentication and ACLs", keys: []keyRule{
+		{
+			name: LoginKey, kind: kindPath, def: "none", jvm: true, instead: "SASL authentication is disabled",
+			doc: "JAAS file with the passwords or keytabs for SASL authentication of clients and " +
+				"servers.",
+			set: keyText(func(c *Config) *string { return &c.Login.File }),
+		},
+		{
+			name: "sasl.serverconfig", kind: kindText, def: "`Server`", instead: "using the section Server",
+			doc: "JAAS section used to authenticate clients.",
+			set: keyText(func(c *Config) *string { return &c.Login.Section }),
+		},
+		{
+			name: "authProvider.N", kind: kindText, def: "none",
+			doc: "Accepts the class names of ZooKeeper's built-in providers. Only " +
+				"`SASLAuthenticationProvider` has an effect: it allows `sasl` ACL entries even " +
+				"without a JAAS file. Other classes are ignored with a warning.",
+		},
+		{
+			name: "enforce.auth.enabled", kind: kindBoolean, def: "`false`",
+			doc: "Requires every client to authenticate with one of `enforce.auth.schemes` before " +
+				"it does anything else.",
+			set: setFlag(func(z *zooCfg) *bool { return &z.required.enforced }),
+		},
+		{
+			name: "enforce.auth.schemes", kind: kindList, def: "none",
+			doc: "Schemes that satisfy `enforce.auth.enabled`: `sasl`, `x509`, `digest` or `ip`. " +
+				"Note that `digest` accepts any user name and password.",
+			set: setSchemes,
+		},
+		{
+			name: "sessionRequireClientSASLAuth", kind: kindBoolean, def: "`false`",
+			doc: "Requires SASL authentication. Takes precedence over `enforce.auth.schemes`.",
+			set: setFlag(func(z *zooCfg) *bool { return &z.required.login }),
+		},
+		{
+			name: "allowSaslFailedClients", kind: kindBoolean, def: "`false`", instead: asFalse,
+			doc: "Lets a client whose SASL authentication failed continue unauthenticated.",
+			set: keyFlag(func(c *Config) *bool { return &c.Login.AllowFailed }, true),
+		},
+		{
+			name: "letAnySaslUserDoX", kind: kindText, def: "none", instead: "ignored",
+			doc: "A user name that, in a `sasl` ACL entry, matches every SASL-authenticated " +
+				"client.",
+			set: keyText(func(c *Config) *string { return &c.Login.AnyUser }),
+		},
+		{
+			name: "superUser", kind: kindText, def: "none",
+			doc: "A SASL user who bypasses all ACLs. Add more with `superUser.1`, `superUser.2` " +
+				"and so on.",
+		},
+		{
+			name: "SASLAuthenticationProvider.superPassword", kind: kindText, def: "none",
+			doc: "Overrides the password that the JAAS file gives the user `super`.",
+			set: setSuperPassword,
+		},
+		{
+			name: "X509AuthenticationProvider.superUser", kind: kindText, def: "none", instead: "no super user is defined",
+			doc: "Certificate subject that bypasses all ACLs, such as `CN=admin,O=example`.",
+			set: keyText(func(c *Config) *string { return &c.SuperSubject }),
+		},
+		{
+			name: "DigestAuthenticationProvider.superDigest", kind: kindText, def: "none", instead: "no super user is defined",
+			doc: "Digest identity that bypasses all ACLs, as `user:base64(hash(user:password))`.",
+			set: keyText(func(c *Config) *string { return &c.SuperDigest }),
+		},
+		{
+			name: "DigestAuthenticationProvider.digestAlg", kind: kindText, def: "`SHA1`", instead: theDefault,
+			doc: "Hash algorithm of the `digest` scheme, by its Java name, such as `SHA-256` or " +
+				"`SHA3-256`. Use the same value on all servers.",
+			set: keyText(func(c *Config) *string { return &c.DigestAlg }),
+		},
+		{
+			name: "DigestAuthenticationProvider.enabled", kind: kindBoolean, def: "`true`", instead: asFalse,
+			doc: "Enables the `digest` scheme.",
+			set: keyFlag(func(c *Config) *bool { return &c.DigestDisabled }, false),
+		},
+		{
+			name: "ensembleAuthName", kind: kindList, def: "none",
+			doc: "Names of this ensemble. A client that asks for another name with the `ensemble` " +
+				"scheme is disconnected.",
+			set: setEnsembleNames,
+		},
+		{
+			name: "skipACL", kind: kindYesNo, def: "`no`", instead: "using no",
+			doc: "`yes` disables all ACL checks.",
+			set: keyChoice(func(c *Config) *bool { return &c.SkipACL }, "yes", "no"),
+		},
+	}},
+	{title: "Kerberos", keys: []keyRule{
+		{
+			name: "java.security.krb5.conf", kind: kindPath, def: "`/etc/krb5.conf`", jvm: true, instead: "using " + sasl.DefaultKerberosFile,
+			doc: "Kerberos configuration file, which supplies the default realm and the KDC " +
+				"addresses.",
+			set: keyText(func(c *Config) *string { return &c.Login.KerberosFile }),
+		},
+		{
+			name: "security.auth_to_local", kind: kindText, def: "`DEFAULT`", instead: "using the rule DEFAULT",
+			doc: "Rules that map principals to user names, in Hadoop's syntax, such as " +
+				"`RULE:[1:$1]s/^old-//`.",
+			set: keyText(func(c *Config) *string { return &c.Login.NameRules }),
+		},
+		{
+			name: "kerberos.removeHostFromPrincipal", kind: kindBoolean, def: "`false`", instead: asFalse,
+			doc: "Drops the host from a user name: `app/host1@EXAMPLE.COM` becomes " +
+				"`app@EXAMPLE.COM`.",
+			set: keyFlag(func(c *Config) *bool { return &c.Login.RemoveHost }, true),
+		},
+		{
+			name: "kerberos.removeRealmFromPrincipal", kind: kindBoolean, def: "`false`", instead: asFalse,
+			doc: "Drops the realm from a user name: `bob@EXAMPLE.COM` becomes `bob`.",
+			set: keyFlag(func(c *Config) *bool { return &c.Login.RemoveRealm }, true),
+		},
+	}},
+	{title: "Quorum authentication", keys: []keyRule{
+		{
+			name: "quorum.auth.enableSasl", kind: kindBoolean, def: "`false`",
+			doc: "Accepts SASL authentication from other servers. Requires a JAAS file.",
+			set: keyFlag(func(c *Config) *bool { return &c.LinkLogin.Enabled }, true),
+		},
+		{
+			name: "quorum.auth.learnerRequireSasl", kind: kindBoolean, def: "`false`",
+			doc: "Authenticates when connecting to other servers. Requires " +
+				"`quorum.auth.enableSasl`.",
+			set: keyFlag(func(c *Config) *bool { return &c.LinkLogin.LogIn }, true),
+		},
+		{
+			name: "quorum.auth.serverRequireSasl", kind: kindBoolean, def: "`false`",
+			doc: "Rejects servers that do not authenticate. Requires " +
+				"`quorum.auth.learnerRequireSasl`.",
+			set: keyFlag(func(c *Config) *bool { return &c.LinkLogin.Required }, true),
+		},
+		{
+			name: "quorum.auth.learner.saslLoginContext", kind: kindText, def: "`QuorumLearner`", instead: "using the section QuorumLearner",
+			doc: "JAAS section with this server's credentials for outbound connections.",
+			set: keyText(func(c *Config) *string { return &c.LinkLogin.UserSection }),
+		},
+		{
+			name: "quorum.auth.server.saslLoginContext", kind: kindText, def: "`QuorumServer`", instead: "using the section QuorumServer",
+			doc: "JAAS section used to authenticate inbound connections.",
+			set: keyText(func(c *Config) *string { return &c.LinkLogin.Section }),
+		},
+		{
+			name: "quorum.auth.kerberos.servicePrincipal", kind: kindText, def: "`zkquorum/localhost`", instead: "using zkquorum/localhost",
+			doc: "Kerberos principal of the other servers. `_HOST` stands for the host being " +
+				"dialed.",
+			set: keyText(func(c *Config) *string { return &c.LinkLogin.ServicePrincipal }),
+		},
+	}},
+	{title: "Admin server", keys: []keyRule{
+		{
+			name: "admin.enableServer", kind: kindBoolean, def: "off", instead: adminOff,
+			doc: "Enables the HTTP admin server. Setting `admin.serverAddress` or " +
+				"`admin.serverPort` also enables it, unless this key is false.",
+			set: setAdmin,
+		},
+		{
+			name: adminHost, kind: kindHost, def: "all addresses", instead: adminOff,
+			doc: "Address to which the admin server is bound.",
+			set: setAdminHost,
+		},
+		{
+			name: adminPort, kind: kindPort, def: "`8080`", instead: adminOff,
+			doc: "Port of the admin server. 0 picks a free port, and -1 disables it.",
+			set: setAdminPort,
+		},
+		{
+			name: "admin.forceHttps", kind: kindBoolean, def: "`false`", instead: adminOff,
+			doc: "Accepts only HTTPS, with the certificates in `ssl.quorum.*`.",
+			set: setAdminFlag(func(c *Config) *bool { return &c.AdminTLS }),
+		},
+		{
+			name: "admin.portUnification", kind: kindBoolean, def: "`false`", instead: adminOff,
+			doc: "Accepts both HTTP and HTTPS.",
+			set: setAdminFlag(func(c *Config) *bool { return &c.MixedAdminPort }),
+		},
+		{
+			name: "admin.needClientAuth", kind: kindBoolean, def: "`false`", instead: adminOff,
+			doc: "Requires a client certificate on HTTPS connections.",
+			set: setAdminFlag(func(c *Config) *bool { return &c.AdminClientAuth }),
+		},
+		{
+			name: "admin.snapshot.enabled", kind: kindBoolean, def: "`true`", instead: asFalse,
+			doc: "Enables the `snapshot` command.",
+			set: keyFlag(func(c *Config) *bool { return &c.NoAdminSnapshot }, false),
+		},
+		{
+			name: "admin.restore.enabled", kind: kindBoolean, def: "`true`", instead: asFalse,
+			doc: "Enables the `restore` command.",
+			set: keyFlag(func(c *Config) *bool { return &c.NoAdminRestore }, false),
+		},
+		{
+			name: "admin.rateLimiterIntervalInMS", kind: kindMilliseconds, def: "`300000`", instead: theDefault,
+			doc: "Minimum interval between two `snapshot` commands, and between two `restore` " +
+				"commands. 0 disables the limit.",
+			set: keyMillis(func(c *Config) *time.Duration { return &c.AdminSnapshotInterval }, zeroIsNone),
+		},
+	}},
+	{title: "Metrics and four-letter words", keys: []keyRule{
+		{
+			name: "4lw.commands.whitelist", kind: kindList, def: "`srvr`",
+			doc: "Four-letter words that the client port answers. `*` enables all of them except " +
+				"`bkup`, which must be listed by name.",
+			set: setFourLetterWords,
+		},
+		{
+			name: "metricsProvider.className", kind: kindText, def: "none", direct: true,
+			doc: "Set to `org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider` to " +
+				"enable the Prometheus endpoint.",
+			set: setMetricsClass,
+		},
+		{
+			name: "metricsProvider.httpHost", kind: kindHost, def: "all addresses", direct: true,
+			doc: "Address to which the metrics ports are bound.",
+			set: setMetricsHost,
+		},
+		{
+			name: "metricsProvider.httpPort", kind: kindPort, def: "`7000`", direct: true,
+			doc: "Port of the Prometheus endpoint. 0 picks a free port, and -1 disables it. The " +
+				"default does not apply if `metricsProvider.httpsPort` is set.",
+			set: setToolPort(func(z *zooCfg) *toolPort { return &z.metrics.port }),
+		},
+		{
+			name: "metricsProvider.httpsPort", kind: kindPort, def: "none", direct: true,
+			doc: "HTTPS port of the Prometheus endpoint, with the certificates in " +
+				"`metricsProvider.ssl.*`.",
+			set: setToolPort(func(z *zooCfg) *toolPort { return &z.metrics.securePort }),
+		},
+		{
+			name: "metricsProvider.ssl.need.client.auth", kind: kindBoolean, def: "`true`",
+			doc: "Requires a client certificate on the HTTPS port.",
+		},
+		{
+			name: "metricsProvider.ssl.want.client.auth", kind: kindBoolean, def: "`false`",
+			doc: "If no certificate is required, verifies one that the client presents.",
+		},
+		{
+			name: "metricsProvider.exportJvmInfo", kind: kindBoolean, def: "`true`", direct: true, instead: asFalse,
+			doc: "Exports the process metrics `jvm_*`, `go_*` and `process_*`.",
+			set: keyFlag(func(c *Config) *bool { return &c.NoProcessMetrics }, false),
+		},
+	}},
+	{title: "Logging and auditing", keys: []keyRule{
+		{
+			name: "fsync.warningthresholdms", kind: kindMilliseconds, def: "`1000`", instead: theDefault,
+			doc: "Logs a warning when an fsync takes at least this long.",
+			set: setFsyncWarning,
+		},
+		{
+			name: "quoll.request.warningthresholdms", kind: kindMilliseconds, def: "`1000`", jvm: true, instead: theDefault,
+			doc: "Logs requests that take at least this long, with the time spent in each stage. 0 " +
+				"disables the slow request log. Specific to Quoll.",
+			set: keyMillis(func(c *Config) *time.Duration { return &c.RequestWarning }, zeroIsNone),
+		},
+		{
+			name: "audit.enable", kind: kindBoolean, def: "`false`", instead: asFalse,
+			doc: "Writes an audit record for every change that a client of this server requests.",
+			set: keyFlag(func(c *Config) *bool { return &c.Audit }, true),
+		},
+		{
+			name: "auditlog.file", kind: kindPath, def: "standard output", instead: "using standard output",
+			doc: "Audit log file. A relative path is resolved against `log.dir`.",
+			set: keyText(func(c *Config) *string { return &c.AuditFile }),
+		},
+		{
+			name: "log.dir", kind: kindPath, def: "working directory",
+			doc: "Base directory for a relative `auditlog.file`. The server's own log always goes " +
+				"to standard error.",
+			set: setLogDir,
+		},
+		{
+			name: "audit.impl.class", kind: kindText, def: "none",
+			doc: "Accepted for compatibility. Records always use the format of ZooKeeper's " +
+				"`Slf4jAuditLogger`.",
+			set: setAuditClass,
+		},
+	}},
 }

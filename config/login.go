@@ -9,24 +9,25 @@ import (
 	"quoll/zab"
 )
 
-// requiredAuth gathers the keys that make clients authenticate.
+// requiredAuth holds the keys that require clients to authenticate.
 type requiredAuth struct {
 	login    bool // sessionRequireClientSASLAuth
 	enforced bool // enforce.auth.enabled
 	schemes  []string
 }
 
-// providers are the classes of ZooKeeper that an authProvider.N can name, with what is done about them. Others are ignored
-// with a warning.
+// providers maps the ZooKeeper classes that authProvider.N may name to their effect. Other classes
+// are ignored with a warning.
 var providers = map[string]func(*Config){
 	"SASLAuthenticationProvider":     func(c *Config) { c.Login.AllowInACLs = true },
-	"DigestAuthenticationProvider":   func(*Config) {}, // always here, like the others
+	"DigestAuthenticationProvider":   func(*Config) {}, // always enabled, like those below
 	"IPAuthenticationProvider":       func(*Config) {},
 	"EnsembleAuthenticationProvider": func(*Config) {},
-	"X509AuthenticationProvider":     func(*Config) {}, // where there is TLS
+	"X509AuthenticationProvider":     func(*Config) {}, // on TLS connections
 }
 
-// applyNumbered takes the keys about identities that there may be several of, such as authProvider.1 and authProvider.2.
+// applyNumbered applies the authentication keys that may be repeated, such as authProvider.1 and
+// authProvider.2.
 func (z *zooCfg) applyNumbered(s setting) bool {
 	switch prefix, _, _ := strings.Cut(s.name, "."); prefix {
 	case "superUser":
@@ -49,7 +50,7 @@ func setSuperPassword(z *zooCfg, value string) error {
 	return nil
 }
 
-// setEnsembleNames takes a list.
+// setEnsembleNames parses a list of names.
 func setEnsembleNames(z *zooCfg, value string) error {
 	for name := range strings.SplitSeq(value, ",") {
 		z.cfg.EnsembleNames = append(z.cfg.EnsembleNames, strings.TrimSpace(name))
@@ -57,7 +58,7 @@ func setEnsembleNames(z *zooCfg, value string) error {
 	return nil
 }
 
-// setFlag takes true or false.
+// setFlag parses true or false.
 func setFlag(field func(*zooCfg) *bool) func(*zooCfg, string) error {
 	return func(z *zooCfg, value string) (err error) {
 		*field(z), err = properties.Bool(value)
@@ -65,7 +66,7 @@ func setFlag(field func(*zooCfg) *bool) func(*zooCfg, string) error {
 	}
 }
 
-// setSchemes takes a list of schemes.
+// setSchemes parses a list of authentication schemes.
 func setSchemes(z *zooCfg, value string) error {
 	for scheme := range strings.SplitSeq(value, ",") {
 		if scheme = strings.TrimSpace(scheme); scheme != "" {
@@ -75,14 +76,15 @@ func setSchemes(z *zooCfg, value string) error {
 	return nil
 }
 
-// finishRequiredAuth decides whether clients have to authenticate, and how. Like ZooKeeper, sessionRequireClientSASLAuth counts more.
+// finishRequiredAuth determines whether and how clients must authenticate. As in ZooKeeper,
+// sessionRequireClientSASLAuth takes precedence.
 func (z *zooCfg) finishRequiredAuth() {
 	d, key := &z.required, "enforce.auth.schemes"
 	switch {
 	case d.login:
 		z.cfg.RequireAuth, key = []string{zab.SchemeSASL}, "sessionRequireClientSASLAuth"
 	case d.enforced && len(d.schemes) == 0:
-		z.fail(z.at("enforce.auth.enabled"), "does not say how clients are to authenticate: write enforce.auth.schemes=sasl, or digest, besides")
+		z.fail(z.at("enforce.auth.enabled"), "needs an authentication scheme: also set enforce.auth.schemes, for example to sasl")
 	case d.enforced:
 		z.cfg.RequireAuth = d.schemes
 	case len(d.schemes) > 0:
@@ -98,12 +100,12 @@ func (z *zooCfg) finishRequiredAuth() {
 	}
 }
 
-// LoginKey names the login file, in zoo.cfg as on the command line.
+// LoginKey is the key, in zoo.cfg or on the command line, that names the JAAS file.
 const LoginKey = "java.security.auth.login.config"
 
-const noLoginFile = "nobody can log in with sasl: name the file with names and passwords as " + LoginKey
+const noLoginFile = "no client can authenticate with sasl: specify a JAAS file with " + LoginKey
 
-// checkRequiredAuth refuses a scheme of which no client could have an identity.
+// checkRequiredAuth rejects a required scheme that no client could satisfy.
 func (c *Config) checkRequiredAuth(f *faultList) {
 	if _, err := sasl.ParseNames(c.Login.NameRules); err != nil {
 		f.add("security.auth_to_local", "%v", err)
@@ -113,25 +115,26 @@ func (c *Config) checkRequiredAuth(f *faultList) {
 		case scheme == zab.SchemeDigest && !c.DigestDisabled, scheme == zab.SchemeIP:
 		case scheme == zab.SchemeX509 && (c.SecureClientAddress != "" || c.MixedClientPort):
 		case scheme == zab.SchemeX509:
-			f.add("enforce.auth.schemes", "nobody can show a certificate: write secureClientPort in place of clientPort")
+			f.add("enforce.auth.schemes", "x509 requires TLS: replace clientPort with secureClientPort")
 		case scheme == zab.SchemeSASL && (c.Login.File != "" || c.Login.AllowInACLs):
 		case scheme == zab.SchemeSASL:
 			f.add("enforce.auth.schemes", "%s", noLoginFile)
 		default:
-			f.add("enforce.auth.schemes", "nobody can authenticate with %q: write sasl or digest", scheme)
+			f.add("enforce.auth.schemes", "no client can authenticate with %q: use sasl, x509, digest or ip", scheme)
 		}
 	}
 }
 
-// checkLinkLogin refuses a login of servers that keeps this one out of its own ensemble.
+// checkLinkLogin rejects quorum authentication settings that would lock this server out of its own
+// ensemble.
 func (c *Config) checkLinkLogin(f *faultList) {
 	const enable, logIn, require = "quorum.auth.enableSasl", "quorum.auth.learnerRequireSasl", "quorum.auth.serverRequireSasl"
 	switch l := &c.LinkLogin; {
 	case l.LogIn && !l.Enabled:
-		f.add(logIn, "needs %s=true, or the other servers could not log in here", enable)
+		f.add(logIn, "needs %s=true, or other servers could not authenticate to this one", enable)
 	case l.Required && !l.LogIn:
-		f.add(require, "needs %s=true and %s=true, or this server could not log in to others like it", enable, logIn)
+		f.add(require, "needs %s=true and %s=true, or servers with this configuration would reject each other", enable, logIn)
 	case l.Enabled && len(c.Servers) > 0 && c.Login.File == "":
-		f.add(enable, "needs names and passwords: name the login file with the sections QuorumServer and QuorumLearner as %s", LoginKey)
+		f.add(enable, "needs credentials: set %s to a JAAS file with the sections QuorumServer and QuorumLearner", LoginKey)
 	}
 }

@@ -18,7 +18,7 @@ const (
 	metricsPort     = 7000
 )
 
-// metricsCfg has the keys metricsProvider.*, which depend on each other.
+// metricsCfg holds the metricsProvider.* keys, which depend on each other.
 type metricsCfg struct {
 	prometheus       bool
 	host             string
@@ -26,7 +26,7 @@ type metricsCfg struct {
 	tls              []setting
 }
 
-// toolPort is a port for HTTP, as an operator writes it.
+// toolPort is an HTTP port as configured.
 type toolPort struct {
 	set    bool
 	number int64 // 0: any free port; below 0: none
@@ -38,7 +38,7 @@ func setToolPort(field func(*zooCfg) *toolPort) func(*zooCfg, string) error {
 		digits, none := strings.CutPrefix(value, "-")
 		n, err := notNegative.parse(digits, math.MaxUint16)
 		if err != nil {
-			return fmt.Errorf("%w: write a port, 0 for any free one, or -1 for none", err)
+			return fmt.Errorf("%w: use a port number, 0 for any free one, or -1 for none", err)
 		}
 		if none {
 			n = -1
@@ -48,7 +48,7 @@ func setToolPort(field func(*zooCfg) *toolPort) func(*zooCfg, string) error {
 	}
 }
 
-// address returns where to listen; empty: nowhere.
+// address returns the address to listen on, or "" if the port is disabled.
 func (p toolPort) address(host string) string {
 	if !p.set || p.number < 0 {
 		return ""
@@ -56,13 +56,13 @@ func (p toolPort) address(host string) string {
 	return joinHostPort(host, int(p.number))
 }
 
-// setMetricsClass takes the class of ZooKeeper's provider for Prometheus. ZooKeeper's other classes have no port.
+// setMetricsClass recognizes ZooKeeper's Prometheus provider. Its other providers open no port.
 func setMetricsClass(z *zooCfg, value string) error {
 	z.metrics.prometheus = value == prometheusClass
 	switch value {
 	case prometheusClass, "", "org.apache.zookeeper.metrics.impl.DefaultMetricsProvider", "org.apache.zookeeper.metrics.impl.NullMetricsProvider":
 	default:
-		z.warn(z.at(metricsKeys+"className"), "there is no JVM to run a Java class: ignored; %s is built in", prometheusClass)
+		z.warn(z.at(metricsKeys+"className"), "ignored: there is no JVM to load a custom class; %s is built in", prometheusClass)
 	}
 	return nil
 }
@@ -72,7 +72,7 @@ func setMetricsHost(z *zooCfg, value string) (err error) {
 	return err
 }
 
-// finishMetrics decides where Prometheus reads.
+// finishMetrics determines the addresses of the Prometheus endpoint.
 func (z *zooCfg) finishMetrics() {
 	m := &z.metrics
 	if !m.prometheus {
@@ -92,7 +92,7 @@ func (z *zooCfg) finishMetrics() {
 	}
 }
 
-// finishMetricsTLS applies the keys metricsProvider.ssl.*. A client needs a certificate unless they say otherwise.
+// finishMetricsTLS applies the metricsProvider.ssl.* keys. By default, clients need a certificate.
 func (z *zooCfg) finishMetricsTLS() {
 	t := &z.cfg.MetricsTLS
 	need, want := true, false
@@ -110,7 +110,7 @@ func (z *zooCfg) finishMetricsTLS() {
 		}
 		switch {
 		case errors.Is(err, secure.ErrUnknownKey):
-			z.warn(s, "is not a key of zoo.cfg: ignored")
+			z.warn(s, "unknown key, ignored")
 		case err != nil:
 			z.fail(s, "%v", err)
 		case note != "":

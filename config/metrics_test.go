@@ -27,10 +27,10 @@ func TestMetricsKeys(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, cfg.NoProcessMetrics)
 	for line, want := range map[string]string{
-		"metricsProvider.className=com.example.Graphite": "there is no JVM to run a Java class: ignored; " +
+		"metricsProvider.className=com.example.Graphite": "ignored: there is no JVM to load a custom class; " +
 			"org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider is built in",
 		"metricsProvider.httpPort=7000":     "has no effect without metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
-		"metricsProvider.exportJvmInfo=yes": `"yes" is neither true nor false: taken as false, as by ZooKeeper`,
+		"metricsProvider.exportJvmInfo=yes": `"yes" is neither true nor false; treated as false, as in ZooKeeper`,
 	} {
 		_, warnings, err := read(t, files{"zoo.cfg": base + line})
 		require.NoError(t, err)
@@ -38,8 +38,8 @@ func TestMetricsKeys(t *testing.T) {
 		require.Contains(t, warnings[0], want)
 	}
 	for line, want := range map[string]string{
-		"metricsProvider.httpPort=x":     `zoo.cfg:4: metricsProvider.httpPort: "x" is not a number: write a port, 0 for any free one, or -1 for none`,
-		"metricsProvider.httpPort=70000": `zoo.cfg:4: metricsProvider.httpPort: "70000" is too large: at most 65535: write a port, 0 for any free one, or -1 for none`,
+		"metricsProvider.httpPort=x":     `zoo.cfg:4: metricsProvider.httpPort: "x" is not a number: use a port number, 0 for any free one, or -1 for none`,
+		"metricsProvider.httpPort=70000": `zoo.cfg:4: metricsProvider.httpPort: "70000" is too large: the maximum is 65535: use a port number, 0 for any free one, or -1 for none`,
 		"metricsProvider.httpHost=a b":   `zoo.cfg:4: metricsProvider.httpHost: "a b" is not an address`,
 		"metricsProvider.httpsPort=7001\nmetricsProvider.ssl.need.client.auth=maybe\nmetricsProvider.ssl.keyStore.location=/k.pem\n" +
 			"metricsProvider.ssl.trustStore.location=/t.pem": `zoo.cfg:5: metricsProvider.ssl.need.client.auth: "maybe" is neither true nor false`,

@@ -2,18 +2,18 @@ package config
 
 import "strings"
 
-// protections are the keys that are set to keep somebody out. A server that is given one under a wrong name does not start: it would
-// be open to those whom it was told to refuse.
+// protections are the keys that restrict access. Misspelling one is an error, because the server
+// would otherwise admit clients or peers that it was meant to refuse.
 var protections = []string{
 	"enforce.auth.enabled", "sessionRequireClientSASLAuth", "sslQuorum",
 	"quorum.auth.enableSasl", "quorum.auth.learnerRequireSasl", "quorum.auth.serverRequireSasl",
 }
 
-const openPort = "has no effect on clientPort, which would be open to those without a certificate: " +
-	"write secureClientPort in place of clientPort, or remove this line"
+const openPort = "has no effect on clientPort, which would accept clients without a certificate: " +
+	"replace clientPort with secureClientPort, or remove this line"
 
-// protectionKey returns the key of protections that a name stands for. Whoever writes it with another case,
-// or with the prefix of the property, wants the same.
+// protectionKey returns the key in protections that name refers to, ignoring case and the
+// "zookeeper." prefix.
 func protectionKey(name string) (key string, ok bool) {
 	bare := strings.TrimPrefix(strings.ToLower(name), "zookeeper.")
 	for _, key := range protections {
@@ -24,7 +24,7 @@ func protectionKey(name string) (key string, ok bool) {
 	return "", false
 }
 
-// isDemand reports whether the value of such a key asks for the protection.
+// isDemand reports whether value enables such a protection.
 func isDemand(value string) bool {
 	switch strings.ToLower(value) {
 	case "", "false", "no", "off", "0":
@@ -34,7 +34,7 @@ func isDemand(value string) bool {
 	}
 }
 
-// checkCertificates refuses a demand for certificates of clients when no port has TLS.
+// checkCertificates rejects ssl.clientAuth=need if no client port uses TLS.
 func (z *zooCfg) checkCertificates() {
 	s, given := z.settings["ssl.clientAuth"]
 	if given && !z.clientsHaveTLS() && strings.EqualFold(s.value, "need") {

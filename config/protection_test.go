@@ -13,11 +13,11 @@ import (
 // command line, and however the key is spelled.
 func TestProtectionIsNotIgnored(t *testing.T) {
 	for key, wayOut := range map[string]string{
-		"enforce.auth.enabled":           "write enforce.auth.schemes=sasl, or digest, besides",
-		"sessionRequireClientSASLAuth":   "name the file with names and passwords",
+		"enforce.auth.enabled":           "also set enforce.auth.schemes",
+		"sessionRequireClientSASLAuth":   "specify a JAAS file",
 		"quorum.auth.serverRequireSasl":  "needs quorum.auth.enableSasl=true and quorum.auth.learnerRequireSasl=true",
 		"quorum.auth.learnerRequireSasl": "needs quorum.auth.enableSasl=true",
-		"ssl.clientAuth":                 "write secureClientPort in place of clientPort, or remove this line",
+		"ssl.clientAuth":                 "replace clientPort with secureClientPort, or remove this line",
 	} {
 		on, off := "=true", "=False"
 		if key == "ssl.clientAuth" {
@@ -55,8 +55,8 @@ func TestRequiredAuth(t *testing.T) {
 		require.Equal(t, want, cfg.RequireAuth, lines)
 	}
 	for lines, want := range map[string]string{
-		"enforce.auth.enabled=true\nenforce.auth.schemes=sasl": "zoo.cfg:4: enforce.auth.schemes: nobody can log in with sasl",
-		"enforce.auth.enabled=true\nenforce.auth.schemes=foo":  `zoo.cfg:4: enforce.auth.schemes: nobody can authenticate with "foo"`,
+		"enforce.auth.enabled=true\nenforce.auth.schemes=sasl": "zoo.cfg:4: enforce.auth.schemes: no client can authenticate with sasl",
+		"enforce.auth.enabled=true\nenforce.auth.schemes=foo":  `zoo.cfg:4: enforce.auth.schemes: no client can authenticate with "foo"`,
 	} {
 		_, _, err := read(t, files{"zoo.cfg": base + lines})
 		require.ErrorContains(t, err, want)
@@ -95,7 +95,7 @@ func TestLinkLogin(t *testing.T) {
 	require.Empty(t, warnings)
 	require.Equal(t, sasl.ServerSettings{Enabled: true, LogIn: true, Required: true, UserSection: "Me", Section: "They", ServicePrincipal: "zk/_HOST"}, cfg.LinkLogin)
 	_, _, err = read(t, disk)
-	require.ErrorContains(t, err, "zoo.cfg:8: quorum.auth.enableSasl: needs names and passwords: name the login file")
+	require.ErrorContains(t, err, "zoo.cfg:8: quorum.auth.enableSasl: needs credentials: set java.security.auth.login.config")
 	_, _, err = read(t, files{"zoo.cfg": base + servers + "quorum.auth.enableSasl=maybe", "data/myid": "1"}, file)
 	require.ErrorContains(t, err, "zoo.cfg:8: quorum.auth.enableSasl: ")
 }
@@ -134,7 +134,7 @@ func TestAuditKeys(t *testing.T) {
 		"audit.enable=true\n": {on: true},
 		"audit.enable=true\nauditlog.file=a.log\n":                            {defines: []string{"zookeeper.log.dir=/logs"}, on: true, file: "/logs/a.log"},
 		"audit.enable=true\nauditlog.file=/b/a.log\n":                         {defines: []string{"zookeeper.log.dir=/logs"}, on: true, file: "/b/a.log"},
-		"audit.enable=yes\n":                                                  {warning: "taken as false"},
+		"audit.enable=yes\n":                                                  {warning: "treated as false"},
 		"auditlog.file=/a.log\n":                                              {file: "/a.log", warning: "has no effect without audit.enable=true"},
 		"audit.enable=true\naudit.impl.class=com.example.Mine\n":              {on: true, warning: "there is no JVM"},
 		"audit.enable=true\naudit.impl.class=org.apache.x.Slf4jAuditLogger\n": {on: true},

@@ -5,8 +5,8 @@ import (
 	"hash/crc32"
 )
 
-// SharedHash returns a number that is the same for all servers whose settings agree where those of one ensemble should. It has no secrets
-// in it, and none that say how a single machine is made, such as directories and ports.
+// SharedHash returns a checksum of the settings that should be the same on every server of an
+// ensemble. It excludes secrets and per-host settings such as directories and ports.
 func (c *Config) SharedHash() uint32 {
 	return crc32.ChecksumIEEE(fmt.Appendf(nil, "%#v", []any{
 		c.TickTime, c.InitLimit, c.SyncLimit, c.MinSessionTimeout, c.MaxSessionTimeout, c.MaxBuffer, c.ExtendedTypes, c.EnforceQuota,

@@ -7,7 +7,8 @@ import (
 	"quoll/secure"
 )
 
-// linkTLS is the prefix of the keys for connections between servers. Those for clients are the other ones of ssl.*.
+// linkTLS is the prefix of the keys for connections between servers. The other ssl.* keys apply to
+// client connections.
 const linkTLS = "ssl.quorum."
 
 // clientsHaveTLS reports whether there is a port on which clients can use TLS.
@@ -15,7 +16,7 @@ func (z *zooCfg) clientsHaveTLS() bool {
 	return z.cfg.SecureClientAddress != "" || z.cfg.MixedClientPort
 }
 
-// finishSecureClients decides where clients with TLS connect, as settleClients does for the others.
+// finishSecureClients determines the TLS client address, as finishClients does the plaintext one.
 func (z *zooCfg) finishSecureClients() {
 	cfg := &z.cfg
 	if z.securePort != 0 {
@@ -28,12 +29,13 @@ func (z *zooCfg) finishSecureClients() {
 		return
 	}
 	if z.securePort != 0 && !strings.HasSuffix(own.SecureClientAddress, cfg.SecureClientAddress[strings.LastIndex(cfg.SecureClientAddress, ":"):]) {
-		z.fail(z.at("secureClientPort"), "differs from %s in server.%v: leave one of them out", own.SecureClientAddress, own.ID)
+		z.fail(z.at("secureClientPort"), "differs from %s in server.%v: remove one of them", own.SecureClientAddress, own.ID)
 	}
 	cfg.SecureClientAddress = own.SecureClientAddress
 }
 
-// finishTLS applies the keys ssl.*. Those of a TLS that is not switched on have no effect, whatever they say.
+// finishTLS applies the ssl.* keys. Their values are not validated unless TLS is enabled for the
+// connections that they configure.
 func (z *zooCfg) finishTLS() {
 	linksHaveTLS := z.cfg.LinkTLS || z.cfg.MixedLinks
 	for _, s := range z.tls {
@@ -47,9 +49,9 @@ func (z *zooCfg) finishTLS() {
 		note, err := settings.Set(key, s.value)
 		switch {
 		case errors.Is(err, secure.ErrUnknownKey):
-			z.warn(s, "is not a key of zoo.cfg: ignored")
+			z.warn(s, "unknown key, ignored")
 		case forAdmin && err != nil:
-			z.warn(s, "%v: %s", err, adminOff)
+			z.warn(s, "%v; %s", err, adminOff)
 			z.cfg.AdminAddress = ""
 		case forAdmin:
 		case !used && key == "keyStore.location":
@@ -71,7 +73,7 @@ func (z *zooCfg) finishTLS() {
 	}
 }
 
-// checkTLS judges what needs no file.
+// checkTLS runs the checks that do not need to read files.
 func (z *zooCfg) checkTLS(settings secure.Settings) {
 	notes, faults := settings.Check()
 	for _, note := range notes {

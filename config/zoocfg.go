@@ -15,8 +15,8 @@ import (
 	"quoll/zab"
 )
 
-// Warning is something in a configuration that has no effect, or another one than its author may
-// think. It is no reason not to start.
+// Warning describes a setting that has no effect, or a different one than its author may expect. It
+// does not prevent the server from starting.
 type Warning struct {
 	File string // as in Error
 	Line int
@@ -24,29 +24,28 @@ type Warning struct {
 	Text string
 }
 
-// String returns the warning on one line.
+// String formats the warning as a single line.
 func (w Warning) String() string {
 	e := Error(w)
 	return e.Error()
 }
 
-// fromCommandLine stands for the file of what was given as -Dname=value.
+// fromCommandLine is the file name reported for a setting given as -Dname=value.
 const fromCommandLine = "-D"
 
-// Read reads the zoo.cfg at path as Apache ZooKeeper does, the files that it leads to (myid,
-// the dynamicConfigFile) and the properties of the command line, each as "name=value" for what a
-// JVM gets as -Dname=value.
+// Read reads the zoo.cfg at path, and the myid file and dynamicConfigFile it refers to, as Apache
+// ZooKeeper does. Each element of defines is a command-line property: "name=value" for
+// -Dname=value.
 //
-// Which setting wins is as in ZooKeeper. A zoo.cfg key that ZooKeeper reads itself (dataDir,
-// clientPort, tickTime, ...) cannot be given as a property. Any other key K is the property
-// zookeeper.K, and a line of zoo.cfg overrides the command line. jute.maxbuffer,
-// readonlymode.enabled and znode.container.* are properties that ZooKeeper takes from the command
-// line only; here zoo.cfg may give them too, and the command line wins.
+// Precedence follows ZooKeeper. Keys that ZooKeeper reads directly from zoo.cfg (dataDir,
+// clientPort, tickTime, ...) cannot be given as properties. Any other key K corresponds to the
+// property zookeeper.K, and zoo.cfg overrides the command line. ZooKeeper accepts jute.maxbuffer,
+// readonlymode.enabled and znode.container.* only as properties; Quoll also accepts them in
+// zoo.cfg, and the command line wins.
 //
-// A key that is unknown, or that asks for something Quoll does not have, is a Warning that names
-// it. A value that cannot be meant is an error: all of them are returned, joined, each a
-// *Error with its file and line. The Config is then not to be used. Read leaves FS,
-// Network, Logger, SetLogLevel, SaveServers and RememberServers nil.
+// An unknown or unsupported key produces a Warning. Invalid values are returned together as a
+// joined error, each an *Error with its file and line, and the Config must then not be used. Read
+// leaves FS, Network, Logger, SetLogLevel, SaveServers and RememberServers nil.
 func Read(path string, defines []string) (Config, []Warning, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -55,7 +54,7 @@ func Read(path string, defines []string) (Config, []Warning, error) {
 	return read(path, text, defines, os.ReadFile)
 }
 
-// read is Read with the disk as an argument.
+// read is Read with file access supplied by the caller.
 func read(path string, text []byte, defines []string,
 	readFile func(string) ([]byte, error),
 ) (Config, []Warning, error) {
@@ -85,7 +84,7 @@ func read(path string, text []byte, defines []string,
 	return z.cfg, z.warnings, nil
 }
 
-// setting is one key with the value that won and where it stands.
+// setting is a key with its effective value and the place where it was set.
 type setting struct {
 	name, value string // name as in zoo.cfg
 	given       string // name as written: a property of the command line may have a prefix
@@ -93,8 +92,8 @@ type setting struct {
 	line        int
 }
 
-// zooCfg gathers a configuration. Settings are found first, then applied, then those that depend
-// on each other are settled.
+// zooCfg accumulates a configuration in three steps: collect the settings, apply each one, and
+// resolve those that depend on each other.
 type zooCfg struct {
 	path     string
 	readFile func(string) ([]byte, error)
@@ -106,7 +105,7 @@ type zooCfg struct {
 	faults   []error
 	warnings []Warning
 	noText   bool            // a file cannot be read at all
-	refused  map[string]bool // keys with a fault: what follows from their values is not judged
+	refused  map[string]bool // keys with an error, whose consequences are not reported
 
 	clientHost  string // clientPortAddress
 	clientPort  int
@@ -129,7 +128,7 @@ func (z *zooCfg) fail(s setting, format string, args ...any) {
 	z.refused[s.name] = true
 	text := fmt.Sprintf(format, args...)
 	if strings.ContainsAny(s.value, `"'`) && !strings.Contains(text, "quotes") {
-		text += "; quotes are a part of the value: write it without them"
+		text += "; remove the quotes, which are read as part of the value"
 	}
 	z.faults = append(z.faults, &Error{s.file, s.line, s.given, text})
 }
@@ -138,7 +137,7 @@ func (z *zooCfg) warn(s setting, format string, args ...any) {
 	z.warnings = append(z.warnings, Warning{s.file, s.line, s.given, fmt.Sprintf(format, args...)})
 }
 
-// at returns the setting of a key; without one, a place that names the file alone.
+// at returns the setting of a key. If the key is not set, the result names only the file.
 func (z *zooCfg) at(name string) setting {
 	if s, ok := z.settings[name]; ok {
 		return s
@@ -154,17 +153,17 @@ func (z *zooCfg) put(s setting) {
 	z.settings[s.name] = s
 }
 
-// addFile takes the lines of zoo.cfg. Of two lines with one key the later one counts.
+// addFile collects the settings of zoo.cfg. If a key is repeated, the last line wins.
 func (z *zooCfg) addFile(path string, text []byte) {
 	for _, s := range z.parse(path, text) {
 		if old, again := z.settings[s.name]; again && old.value != s.value {
-			z.warn(s, "is set twice: this line counts, line %d does not", old.line)
+			z.warn(s, "is set twice; this line overrides line %d", old.line)
 		}
 		z.put(s)
 	}
 }
 
-// parse returns the settings of a file and keeps the faults.
+// parse returns the settings of a file and records its syntax errors.
 func (z *zooCfg) parse(path string, text []byte) []setting {
 	lines, faults := properties.Parse(text)
 	for _, fault := range faults {
@@ -181,7 +180,7 @@ func (z *zooCfg) parse(path string, text []byte) []setting {
 	return settings
 }
 
-// addDefines takes the properties of the command line that a zoo.cfg key stands for.
+// addDefines collects the command-line properties that correspond to zoo.cfg keys.
 func (z *zooCfg) addDefines(defines []string) {
 	for _, define := range defines {
 		name, value, _ := strings.Cut(define, "=")
@@ -200,23 +199,23 @@ func (z *zooCfg) addDefines(defines []string) {
 		case !isOurs && isJVMProperty(s.name): // every start script passes some
 		case isOurs && isLoggingKey(key) && keyRules[key].set == nil: // of the JVM's logging; every start script passes some
 		case !isOurs:
-			z.warn(s, "is not a property that ZooKeeper or Quoll knows: ignored")
+			z.warn(s, "unknown property, ignored")
 		default:
 			z.define(key, s)
 		}
 	}
 }
 
-// define takes the property zookeeper.key.
+// define collects the property zookeeper.key.
 func (z *zooCfg) define(key string, s setting) {
 	rule := keyRules[key]
 	if rule.direct || rule.jvm || isServerKey(key) {
-		z.warn(s, "is ignored, as by ZooKeeper: %s", directHint(key, rule))
+		z.warn(s, "ignored, as in ZooKeeper; %s", directHint(key, rule))
 		return
 	}
 	if old, both := z.settings[key]; both {
 		if old.value != s.value && old.file != fromCommandLine {
-			z.warn(s, "is overridden by the line %d of %s", old.line, old.file)
+			z.warn(s, "is overridden by line %d of %s", old.line, old.file)
 		}
 		if old.file != fromCommandLine {
 			return
@@ -230,10 +229,10 @@ func directHint(key string, rule keyRule) string {
 	if rule.jvm {
 		return "the property is " + key
 	}
-	return "write " + key + " in zoo.cfg"
+	return "set " + key + " in zoo.cfg"
 }
 
-// addDynamic takes the server, group and weight lines of the dynamicConfigFile.
+// addDynamic collects the server, group and weight lines of the dynamicConfigFile.
 func (z *zooCfg) addDynamic() {
 	at, ok := z.settings["dynamicConfigFile"]
 	if !ok {
@@ -254,16 +253,16 @@ func (z *zooCfg) addDynamic() {
 	for _, s := range z.parse(at.value, text) {
 		switch {
 		case s.name == "version":
-			z.fail(s, "the version is the end of the file's name, never a line in it")
+			z.fail(s, "not allowed in the file: the version is the suffix of the file name")
 		case !isServerKey(s.name):
-			z.fail(s, "only server, group and weight lines may be in a dynamicConfigFile")
+			z.fail(s, "a dynamicConfigFile may contain only server, group and weight lines")
 		default:
 			z.put(s)
 		}
 	}
 }
 
-// apply carries out one setting.
+// apply applies one setting.
 func (z *zooCfg) apply(s setting) {
 	if isServerKey(s.name) {
 		z.applyServerKey(s)
@@ -271,7 +270,7 @@ func (z *zooCfg) apply(s setting) {
 	}
 	if key, ok := protectionKey(s.name); ok && (key != s.name || keyRules[key].set == nil) {
 		if isDemand(s.value) {
-			z.fail(s, "is not the name of the key: write %s, or remove this line", key)
+			z.fail(s, "misspelled security setting: use %s, or remove this line", key)
 		}
 		return
 	}
@@ -281,7 +280,7 @@ func (z *zooCfg) apply(s setting) {
 		case rule.instead == "":
 			z.fail(s, "%v", err)
 		default:
-			z.warn(s, "%v: %s", err, rule.instead)
+			z.warn(s, "%v; %s", err, rule.instead)
 		}
 		return
 	}
@@ -303,19 +302,19 @@ func (z *zooCfg) apply(s setting) {
 		return
 	}
 	if key, ok := strings.CutPrefix(s.name, "zookeeper."); ok {
-		z.warn(s, "is ignored, as by ZooKeeper, which puts the prefix itself: write %s", key)
+		z.warn(s, "ignored, as in ZooKeeper; keys in zoo.cfg take no prefix, so use %s", key)
 		return
 	}
 	for name := range keyRules {
 		if strings.EqualFold(name, s.name) {
-			z.warn(s, "is not a key of zoo.cfg: ignored; did you mean %s?", name)
+			z.warn(s, "unknown key, ignored; did you mean %s?", name)
 			return
 		}
 	}
-	z.warn(s, "is not a key of zoo.cfg: ignored")
+	z.warn(s, "unknown key, ignored")
 }
 
-// finish decides what depends on several settings.
+// finish resolves the settings that depend on each other.
 func (z *zooCfg) finish() {
 	z.recallServers()
 	if z.membershipRefused() {
@@ -332,8 +331,8 @@ func (z *zooCfg) finish() {
 	z.finishAudit()
 }
 
-// finishClients decides where clients connect: at the client part of this server's line or at
-// clientPort, which must agree when both are given.
+// finishClients determines the client address, from this server's server.N line or from clientPort.
+// If both are given, they must agree.
 func (z *zooCfg) finishClients() {
 	cfg := &z.cfg
 	if z.clientHost != "" && !z.hasPort {
@@ -352,34 +351,35 @@ func (z *zooCfg) finishClients() {
 	if cfg.ClientAddress != "" || cfg.SecureClientAddress != "" || z.refused["secureClientPort"] || z.membershipRefused() {
 		return
 	}
-	z.failUnlessRefused("clientPort", z.at("clientPort"), "is not set, so no client could connect: write clientPort=2181")
+	z.failUnlessRefused("clientPort", z.at("clientPort"), "is not set, so no client could connect: set clientPort=2181")
 }
 
-// matchClientAddress compares clientPort and clientPortAddress with the client part of this server's line,
-// which counts. A name may stand for the address there.
+// matchClientAddress compares clientPort and clientPortAddress with the client address in this
+// server's server.N line, which takes precedence. One may be a host name for the other's IP
+// address.
 func (z *zooCfg) matchClientAddress(spec ServerSpec) {
 	host, port, err := net.SplitHostPort(spec.ClientAddress)
-	if err != nil || !z.hasPort { // Validate judges the address
+	if err != nil || !z.hasPort { // Validate checks the address
 		return
 	}
 	switch {
 	case strconv.Itoa(z.clientPort) == port && (isWildcard(z.clientHost) || z.clientHost == host):
 	case strconv.Itoa(z.clientPort) == port && (net.ParseIP(host) == nil || net.ParseIP(z.clientHost) == nil):
-		z.warn(z.at("clientPortAddress"), "%s may differ from %s in server.%v: that line counts", z.clientHost, host, spec.ID)
+		z.warn(z.at("clientPortAddress"), "%s may differ from %s in server.%v, which takes precedence", z.clientHost, host, spec.ID)
 	default:
-		z.fail(z.at("clientPort"), "%s differs from %s in server.%v: leave one of them out",
+		z.fail(z.at("clientPort"), "%s differs from %s in server.%v: remove one of them",
 			z.cfg.ClientAddress, spec.ClientAddress, spec.ID)
 	}
 }
 
-// failUnlessRefused adds a fault that may only follow from that of a key.
+// failUnlessRefused adds an error, unless it may be a consequence of an earlier error in key.
 func (z *zooCfg) failUnlessRefused(key string, s setting, text string) {
 	if !z.refused[key] {
 		z.fail(s, "%s", text)
 	}
 }
 
-// validate checks what Validate checks and ties each fault to the line of its key.
+// validate runs Validate and attributes each error to the line of its key.
 func (z *zooCfg) validate() {
 	err := z.cfg.Validate()
 	if err == nil {
@@ -394,7 +394,7 @@ func (z *zooCfg) validate() {
 		if z.impliedFault(e.Key) || e.Key == "" && z.membershipRefused() {
 			continue
 		}
-		if name == "" { // a fault of the membership starts with the line that it is about
+		if name == "" { // a membership error starts with the key that it concerns
 			name, _, _ = strings.Cut(e.Text, " ")
 			name, _, _ = strings.Cut(strings.TrimSuffix(name, ":"), "=")
 		}
@@ -412,8 +412,8 @@ func (z *zooCfg) validate() {
 	}
 }
 
-// impliedFault reports whether what Validate says of a key may only follow from a value that was refused, since a
-// default stands in its place.
+// impliedFault reports whether Validate's error for key may be caused by a default that replaced a
+// rejected value.
 func (z *zooCfg) impliedFault(key string) bool {
 	if key != "minSessionTimeout" || z.refused[key] {
 		return z.refused[key]

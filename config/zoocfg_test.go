@@ -122,7 +122,7 @@ func TestRealConfigs(t *testing.T) {
 				},
 			},
 			warnings: []string{
-				"-Dzookeeper.emulate353TTLNodes: the TTL encoding of 3.5.3 is not supported: ignored",
+				"-Dzookeeper.emulate353TTLNodes: ignored: the TTL encoding of ZooKeeper 3.5.3 is not supported",
 			},
 		},
 		"kazoo": {
@@ -154,7 +154,7 @@ func TestRealConfigs(t *testing.T) {
 			},
 			warnings: []string{
 				"zoo.cfg: no failure of a server is survived: that takes three participants",
-				"zoo.cfg:8: serverCnxnFactory: tunes a part of ZooKeeper that has no counterpart here: ignored",
+				"zoo.cfg:8: serverCnxnFactory: ignored: it tunes a ZooKeeper component that Quoll does not have",
 			},
 		},
 		"sample": {
@@ -232,7 +232,7 @@ func TestRealConfigs(t *testing.T) {
 			warnings: []string{
 				"zoo.cfg: no failure of a server is survived: that takes three participants",
 				"zoo.cfg:6: metricsProvider.httpPort: has no effect without metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
-				"zoo.cfg:13: commitLogCount: tunes a part of ZooKeeper that has no counterpart here: ignored",
+				"zoo.cfg:13: commitLogCount: ignored: it tunes a ZooKeeper component that Quoll does not have",
 			},
 		},
 		"ClickHouse's manual": {
@@ -265,7 +265,7 @@ func TestRealConfigs(t *testing.T) {
 			},
 			warnings: []string{
 				"zoo.cfg:8: server.1: one server only: it stands alone and this line is not used",
-				"zoo.cfg:10: jaasLoginRenew: tunes a part of ZooKeeper that has no counterpart here: ignored",
+				"zoo.cfg:10: jaasLoginRenew: ignored: it tunes a ZooKeeper component that Quoll does not have",
 			},
 		},
 		"hierarchical, IPv6, several addresses": {
@@ -398,7 +398,7 @@ func TestDefines(t *testing.T) {
 		{
 			"snapCount=6", "zookeeper.snapCount=5",
 			config.Config{SnapCount: 6},
-			[]string{"-Dzookeeper.snapCount: is overridden by the line 3 of zoo.cfg"},
+			[]string{"-Dzookeeper.snapCount: is overridden by line 3 of zoo.cfg"},
 		},
 		{"", "jute.maxbuffer=5000", config.Config{MaxBuffer: 5000}, nil},
 		{
@@ -410,30 +410,30 @@ func TestDefines(t *testing.T) {
 		{
 			"", "zookeeper.jute.maxbuffer=5000",
 			config.Config{},
-			[]string{"-Dzookeeper.jute.maxbuffer: is ignored, as by ZooKeeper: the property is jute.maxbuffer"},
+			[]string{"-Dzookeeper.jute.maxbuffer: ignored, as in ZooKeeper; the property is jute.maxbuffer"},
 		},
 		{
 			"", "zookeeper.tickTime=5",
 			config.Config{},
-			[]string{"-Dzookeeper.tickTime: is ignored, as by ZooKeeper: write tickTime in zoo.cfg"},
+			[]string{"-Dzookeeper.tickTime: ignored, as in ZooKeeper; set tickTime in zoo.cfg"},
 		},
 		{
 			"", "zookeeper.server.1=a:1:2",
 			config.Config{},
-			[]string{"-Dzookeeper.server.1: is ignored, as by ZooKeeper: write server.1 in zoo.cfg"},
+			[]string{"-Dzookeeper.server.1: ignored, as in ZooKeeper; set server.1 in zoo.cfg"},
 		},
 		{
 			"", "snapCount=5",
 			config.Config{},
-			[]string{"-DsnapCount: is not a property that ZooKeeper or Quoll knows: ignored"},
+			[]string{"-DsnapCount: unknown property, ignored"},
 		},
 		{
 			"zookeeper.snapCount=5", "user.dir=/",
 			config.Config{},
-			[]string{"zoo.cfg:3: zookeeper.snapCount: is ignored, as by ZooKeeper, which puts the prefix itself: write snapCount"},
+			[]string{"zoo.cfg:3: zookeeper.snapCount: ignored, as in ZooKeeper; keys in zoo.cfg take no prefix, so use snapCount"},
 		},
 		{"", "com.sun.management.jmxremote", config.Config{}, nil},
-		{"", "zookeeper.nonsense", config.Config{}, []string{"-Dzookeeper.nonsense: is not a key of zoo.cfg: ignored"}},
+		{"", "zookeeper.nonsense", config.Config{}, []string{"-Dzookeeper.nonsense: unknown key, ignored"}},
 	} {
 		got, warnings, err := read(t, files{"zoo.cfg": base + c.line}, c.define)
 		require.NoError(t, err, c.define)
@@ -448,25 +448,25 @@ func TestDefines(t *testing.T) {
 
 func TestWarnings(t *testing.T) {
 	for line, want := range map[string]string{
-		"ticktime=2000":                                       "zoo.cfg:3: ticktime: is not a key of zoo.cfg: ignored; did you mean tickTime?",
-		"nonsense=1":                                          "zoo.cfg:3: nonsense: is not a key of zoo.cfg: ignored",
-		"clientPort=2181\nsnapCount=0":                        "zoo.cfg:4: snapCount: 0 is too low: 2 is used",
-		"autopurge.snapRetainCount=1":                         "zoo.cfg:3: autopurge.snapRetainCount: 1 is too low: 3 is used",
-		"maxCnxns=1\nmaxCnxns=2":                              "zoo.cfg:4: maxCnxns: is set twice: this line counts, line 3 does not",
+		"ticktime=2000":                                       "zoo.cfg:3: ticktime: unknown key, ignored; did you mean tickTime?",
+		"nonsense=1":                                          "zoo.cfg:3: nonsense: unknown key, ignored",
+		"clientPort=2181\nsnapCount=0":                        "zoo.cfg:4: snapCount: 0 is too small; using 2",
+		"autopurge.snapRetainCount=1":                         "zoo.cfg:3: autopurge.snapRetainCount: 1 is too small; using 3",
+		"maxCnxns=1\nmaxCnxns=2":                              "zoo.cfg:4: maxCnxns: is set twice; this line overrides line 3",
 		"4lw.commands.whitelist=rouk":                         `zoo.cfg:3: 4lw.commands.whitelist: "rouk" is not a four-letter word`,
-		"sslQuorumReloadCertFiles=false":                      "zoo.cfg:3: sslQuorumReloadCertFiles: certificates that change are always put in force: ignored",
+		"sslQuorumReloadCertFiles=false":                      "zoo.cfg:3: sslQuorumReloadCertFiles: ignored: certificates are always reloaded when they change",
 		"secureClientPort=1\nssl.sslProvider=OPENSSL":         "zoo.cfg:4: ssl.sslProvider: Go's TLS is used: ignored",
-		"secureClientPort=1\nssl.keystore.type=JKS":           "zoo.cfg:4: ssl.keystore.type: is not a key of zoo.cfg: ignored",
+		"secureClientPort=1\nssl.keystore.type=JKS":           "zoo.cfg:4: ssl.keystore.type: unknown key, ignored",
 		"sslQuorum=true\nssl.quorum.protocol=TLSv1.1,TLSv1.2": "zoo.cfg:4: ssl.quorum.protocol: TLSv1.1 is broken and not spoken: ignored",
-		"requireClientAuthScheme=sasl": "zoo.cfg:3: requireClientAuthScheme: has no effect, in ZooKeeper neither: " +
-			"write enforce.auth.enabled=true and enforce.auth.schemes",
-		"kerberos.canonicalizeHostNames=true": "zoo.cfg:3: kerberos.canonicalizeHostNames: servers have the names of their lines server.N: ignored, " +
-			"write there those of their principals",
+		"requireClientAuthScheme=sasl": "zoo.cfg:3: requireClientAuthScheme: ignored, as in ZooKeeper: " +
+			"set enforce.auth.enabled=true and enforce.auth.schemes",
+		"kerberos.canonicalizeHostNames=true": "zoo.cfg:3: kerberos.canonicalizeHostNames: ignored: use the host names of the servers' principals " +
+			"in the server.N lines",
 		"ssl.keyStore.location=/k.jks": "zoo.cfg:3: ssl.keyStore.location: has no effect without secureClientPort or client.portUnification=true",
-		"leaderServes=no":              "zoo.cfg:3: leaderServes: the leader always serves clients: ignored",
-		"globalOutstandingLimit=5": "zoo.cfg:3: globalOutstandingLimit: requests that wait are bounded in bytes, " +
-			"per connection and per server: ignored",
-		"digest.enabled=false": "zoo.cfg:3: digest.enabled: cannot be switched off here: ignored",
+		"leaderServes=no":              "zoo.cfg:3: leaderServes: ignored: the leader always serves clients",
+		"globalOutstandingLimit=5": "zoo.cfg:3: globalOutstandingLimit: ignored: Quoll applies backpressure by bytes, " +
+			"per connection and per server",
+		"digest.enabled=false": "zoo.cfg:3: digest.enabled: ignored: this feature is always enabled",
 	} {
 		_, warnings, err := read(t, files{"zoo.cfg": base + line})
 		require.NoError(t, err, line)

@@ -1,5 +1,5 @@
-// Package properties reads the syntax of java.util.Properties, in which zoo.cfg and the files of
-// ZooKeeper's clients are written, from text as editors save it. It opens no file and knows no key.
+// Package properties parses the java.util.Properties syntax used by zoo.cfg and by ZooKeeper's
+// client configuration files. It opens no files and knows nothing about particular keys.
 package properties
 
 import (
@@ -17,24 +17,24 @@ import (
 // Property is one logical line of a properties file.
 type Property struct {
 	Key, Value string
-	Line       int // where the logical line starts, from 1
+	Line       int // the 1-based line on which the logical line starts
 }
 
-// Fault is a line that cannot be read.
+// Fault is a syntax error in one line.
 type Fault struct {
-	Line int    // 0: the whole text
-	Key  string // empty: it cannot be read either
+	Line int    // 0 if the error concerns the whole text
+	Key  string // empty if the key itself is malformed
 	Err  error
 }
 
-// ErrUnicodeEscape is the Err of a Fault.
+// ErrUnicodeEscape is the Err of a Fault for a malformed Unicode escape.
 var ErrUnicodeEscape = errors.New(`malformed \u escape: it needs four hexadecimal digits ` +
-	`(a backslash in a path is written twice)`)
+	`(double each backslash in a path)`)
 
-// Parse reads comments that start with # or !, a backslash at the end of a line that joins it to the
-// next, a key that ends at the first =, : or white space, and escapes in both halves. Keys and values
-// are trimmed, as ZooKeeper does. Lines come in the order of the file, repeated keys included. Lines that
-// cannot be read are faults; the others are returned all the same.
+// Parse parses a properties file. Comments start with # or !, a trailing backslash continues a
+// line, a key ends at the first =, : or whitespace, and both keys and values may contain escapes.
+// Keys and values are trimmed, as in ZooKeeper. Properties are returned in file order, including
+// repeated keys. Malformed lines are returned as faults and do not stop the parse.
 func Parse(text []byte) (out []Property, faults []Fault) {
 	decoded, err := Text(text)
 	if err != nil {
@@ -66,12 +66,12 @@ func Parse(text []byte) (out []Property, faults []Fault) {
 	return out, faults
 }
 
-// ErrNoText says that a file holds something else than text.
-var ErrNoText = errors.New("the file holds no text that can be read, as after a crash or when another kind of file is named: " +
-	"write it again, in UTF-8")
+// ErrNoText reports that a file contains binary data.
+var ErrNoText = errors.New("not a text file; it may be the wrong file or corrupted by a crash: " +
+	"check the path, or rewrite the file in UTF-8")
 
-// Bool reads true or false. Anything else is an error, and false: Java takes every other word as false, and so a typing
-// error as a door left open.
+// Bool parses true or false, ignoring case. Any other value returns false and an error. Java
+// silently reads such values as false, so a typo can disable a security setting.
 func Bool(value string) (bool, error) {
 	switch strings.ToLower(value) {
 	case "true":
@@ -83,8 +83,8 @@ func Bool(value string) (bool, error) {
 	}
 }
 
-// Text reads what an editor has saved: UTF-8, or UTF-16 as on Windows, with a byte-order mark or without.
-// Java takes all of it as Latin-1, and so cannot name most directories.
+// Text decodes UTF-8 or UTF-16 text, with or without a byte-order mark. Java reads these files as
+// Latin-1, which cannot represent many directory names.
 func Text(text []byte) (string, error) {
 	order := binary.ByteOrder(nil)
 	switch {
@@ -107,7 +107,7 @@ func Text(text []byte) (string, error) {
 	return strings.TrimPrefix(s, "\ufeff"), nil
 }
 
-// Lines splits at \n, \r and \r\n.
+// Lines splits text at \n, \r and \r\n.
 func Lines(text string) []string {
 	s := strings.ReplaceAll(text, "\r\n", "\n")
 	return strings.Split(strings.ReplaceAll(s, "\r", "\n"), "\n")
@@ -115,7 +115,7 @@ func Lines(text string) []string {
 
 func isBlank(c byte) bool { return c == ' ' || c == '\t' || c == '\f' }
 
-// trimBlank removes the white space in front of a line.
+// trimBlank removes leading whitespace.
 func trimBlank(s string) string { return strings.TrimLeft(s, " \t\f") }
 
 // continues reports whether the line ends in a backslash that is not itself escaped.
@@ -124,8 +124,8 @@ func continues(s string) bool {
 	return n%2 == 1
 }
 
-// splitProperty cuts a logical line behind its key. The separator is white space, or one = or :
-// with white space around it.
+// splitProperty splits a logical line after its key. The separator is whitespace, or one = or :
+// with optional whitespace around it.
 func splitProperty(s string) (key, value string) {
 	end := 0
 	for end < len(s) && s[end] != '=' && s[end] != ':' && !isBlank(s[end]) {
@@ -185,7 +185,7 @@ func unescape(s string) (string, error) {
 	return string(b), nil
 }
 
-// unicodeEscape reads the four digits behind \u.
+// unicodeEscape parses the four digits after \u.
 func unicodeEscape(s string) (rune, error) {
 	if len(s) < 4 {
 		return 0, ErrUnicodeEscape

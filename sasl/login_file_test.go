@@ -64,7 +64,7 @@ func TestParseFileFaults(t *testing.T) {
 		"Server { };\rServer { };\r":                     `there are two sections "Server"`,
 		"/* Server { M required user_bob=secret; };":     "a comment does not end",
 		"Server { M required user_bob=\"s\xe4cret\"; };": "not in UTF-8",
-		"Server\x00": "no text that can be read",
+		"Server\x00": "not a text file",
 	} {
 		sections, err := ParseFile([]byte(text))
 		if err == nil {

@@ -36,7 +36,7 @@ func TestServe(t *testing.T) {
 		require.Zero(t, code)
 		require.Contains(t, out, "Mode: standalone")
 		require.Zero(t, server.End(), server.Err)
-		require.Regexp(t, `(?m)^time=\S+ level=WARN msg=configuration warning="`+regexp.QuoteMeta(cfg)+`:5: foo: is not a key of zoo.cfg: ignored"$`,
+		require.Regexp(t, `(?m)^time=\S+ level=WARN msg=configuration warning="`+regexp.QuoteMeta(cfg)+`:5: foo: unknown key, ignored"$`,
 			server.Err.String())
 		require.Regexp(t, `level=INFO msg="shutting down" why="context canceled"\n(?s:.*)msg="server ended"`, server.Err.String())
 		require.Empty(t, server.Out.String())
