@@ -60,10 +60,11 @@ var layers = []layer{
 	{"config", "log/vfs membership properties sasl secure transport transport/admin transport/backup tree zab", false},
 	{".", "config internal/server replica transport/admin tree zab", false},
 	{"internal/auth", "config kerberos metrics replica sasl secure transport transport/admin zab", false},
+	{"internal/storage", "config internal/flow log log/vfs metrics replica tree zab", false},
 	{"internal/integration", "", false},
 	{"internal/flow", "", false},
 	{"internal/auditlog", "audit replica session transport/jute transport/wire tree zab", false},
-	{"internal/server", "audit config election internal/auditlog internal/auth internal/flow log log/vfs membership metrics replica restore secure session transport transport/admin transport/backup transport/client " +
+	{"internal/server", "audit config election internal/auditlog internal/auth internal/flow internal/storage log log/vfs membership metrics replica restore secure session transport transport/admin transport/backup transport/client " +
 		"transport/jute transport/web transport/wire tree zab", false},
 
 	{"cmd/quoll", "cmd/internal/app cmd/internal/cli", false},

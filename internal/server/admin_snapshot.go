@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"quoll/internal/storage"
 	"quoll/log"
 	"quoll/transport/admin"
 	"quoll/zab"
@@ -55,14 +56,14 @@ func (v source) Snapshot(ctx context.Context) (*admin.Snapshot, error) {
 		s.metrics.SnapshotsTooSoon.Add(1)
 		return nil, tooSoon(wait)
 	}
-	answer := make(chan *snapshotDone, 1)
+	answer := make(chan *storage.Snapshot, 1)
 	s.post(event{asksFor: answer})
 	select {
 	case done := <-answer:
-		if done.err != nil {
-			return nil, done.err
+		if done.Err != nil {
+			return nil, done.Err
 		}
-		return openSnapshotFrom(s.log, done.zxid)
+		return openSnapshotFrom(s.log, done.Zxid)
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	case <-s.stopped:

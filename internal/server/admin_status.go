@@ -132,10 +132,8 @@ func (v source) Ready(fresh time.Duration) error {
 
 // LastSnapshot implements admin.Member.
 func (v source) LastSnapshot() (zxid uint64, at time.Time) {
-	if last := v.s.snaps.last.Load(); last != nil {
-		return uint64(last.zxid), last.at
-	}
-	return 0, time.Time{}
+	z, at := v.s.store.LastSnapshot()
+	return uint64(z), at
 }
 
 // SetLogLevel implements admin.Leveler.

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"quoll/internal/storage"
 	"quoll/replica"
 	"quoll/transport/admin"
 	"quoll/zab"
@@ -22,8 +23,8 @@ func (s *Server) RequestBytes() int { return s.writable.Used() }
 // TakesWrites reports whether a client's write would be read now.
 func (s *Server) TakesWrites() bool { return s.writable.HasRoom() }
 
-// UnsyncedBytes returns what counts against unsyncedBytes.
-func (s *Server) UnsyncedBytes() int { return s.unsynced.Used() }
+// UnsyncedBytes returns what counts against storage.MaxUnsynced.
+func (s *Server) UnsyncedBytes() int { return s.store.Unsynced() }
 
 // ClientBytes returns what counts against clientBytes.
 func (s *Server) ClientBytes() int { return int(s.clientBytes.Load()) }
@@ -31,7 +32,7 @@ func (s *Server) ClientBytes() int { return int(s.clientBytes.Load()) }
 // The limits.
 const (
 	RequestBytes  = requestBytes
-	UnsyncedBytes = unsyncedBytes
+	UnsyncedBytes = storage.MaxUnsynced
 	ClientBytes   = clientBytes
 	FlyingBytes   = replica.FlyingBytes
 )

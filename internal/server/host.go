@@ -40,7 +40,7 @@ func (s *host) Send(a *replica.Actions) {
 // Persist implements replica.Host.
 func (s *host) Persist(a *replica.Actions) {
 	(*Server)(s).countPersist(a.Persist)
-	s.disk.append(a.Persist, a.AfterSync)
+	s.store.Append(a.Persist, a.AfterSync)
 	if !s.replica.Leads() {
 		return
 	}
@@ -97,7 +97,7 @@ func (s *host) Apply(a *replica.Actions) {
 	if a.Install != 0 {
 		s.clients.sendAllAway(refusedInstall) // they set their watches again when they reconnect
 		s.treeMu.Lock()
-		s.replica.Install(s.received.take(a.Install))
+		s.replica.Install(s.store.TakeReceived(a.Install))
 		s.treeMu.Unlock()
 	}
 	commits := &s.metrics.LearnedCommits
@@ -117,7 +117,7 @@ func (s *host) Apply(a *replica.Actions) {
 		rest = rest[n:]
 	}
 	(*Server)(s).wakeWriters()
-	s.snaps.applied(a.Deliver)
+	s.store.Applied(a.Deliver)
 }
 
 func (s *host) Event(id session.ConnID, e wire.EventType, path []byte, z zab.Zxid, acl []wire.ACL) {

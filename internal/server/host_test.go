@@ -7,7 +7,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/internal/storage"
 	"quoll/metrics"
+	"quoll/replica"
+	"quoll/session"
+	"quoll/tree"
 	"quoll/zab"
 )
 
@@ -80,7 +84,7 @@ func TestWritersTakeTheConnections(t *testing.T) {
 
 // Each txn of a batch is timed from the write of that batch, and no txn before it.
 func TestTxnsOfABatchAreTimed(t *testing.T) {
-	s := &Server{disk: new(disk), replica: alone()}
+	s := &Server{store: new(storage.Store), replica: alone()}
 	s.metrics.Clock = func() time.Time { return time.Unix(1, 0) }
 	s.writeTimes.Init(&s.metrics)
 	s.countPersist([]zab.Record{{Kind: zab.RecordTxn, Zxid: 5}, {Kind: zab.RecordTxn, Zxid: 6}, {Kind: zab.RecordTxn, Zxid: 7}})
@@ -92,4 +96,13 @@ func TestTxnsOfABatchAreTimed(t *testing.T) {
 	var want metrics.Histogram
 	want.Time(0, 3)
 	require.Equal(t, &want, &s.metrics.Acked)
+}
+
+// alone returns the replica of a standalone server with an empty tree.
+func alone() *replica.Replica {
+	ensemble, err := zab.NewEnsemble(zab.EnsembleConfig{Voters: []zab.ServerID{1}})
+	if err != nil {
+		panic(err)
+	}
+	return replica.New(replica.Config{ID: 1, Ensemble: ensemble}, zab.State{}, tree.New(tree.Options{}), session.NewWatches(1), nil)
 }

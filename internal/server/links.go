@@ -1,9 +1,6 @@
 package server
 
 import (
-	"errors"
-	"io"
-	"math"
 	"slices"
 	"sync"
 
@@ -83,10 +80,7 @@ func (h linkHandler) LinkMessages(link zab.LinkID, messages []*zab.Message) {
 			e.bytes += m.Txns[i].Size()
 		}
 	}
-	if e.bytes > 0 {
-		h.s.unsynced.Wait(math.MaxInt64, h.s.stopped, nil) // a disk that hangs is noticed by zab.Peer
-		h.s.unsynced.Add(e.bytes)
-	}
+	h.s.store.Admit(e.bytes, h.s.stopped)
 	h.s.post(e)
 }
 
@@ -108,69 +102,6 @@ func (h meshHandler) MeshUp(id zab.ServerID) {
 
 func (h meshHandler) MeshDown(id zab.ServerID) {
 	h.s.post(event{Input: replica.Input{Kind: replica.MeshIsDown, Server: id}})
-}
-
-// storage gives the links access to snapshots and to the log.
-type storage struct{ s *Server }
-
-func (t storage) OpenSnapshot(z zab.Zxid) (io.ReadCloser, int64, error) {
-	return t.s.log.OpenSnapshot(z)
-}
-
-func (t storage) Read(from, to zab.Zxid, f func([]zab.Txn) error) error {
-	return t.s.log.Read(from, to, f)
-}
-
-// ReceiveSnapshot stores a snapshot of the leader and builds its tree. The present tree is used until the new epoch is
-// durable (R10).
-func (t storage) ReceiveSnapshot(z zab.Zxid, size int64, r io.Reader) error {
-	received, err := t.s.load(func(restore func(io.Reader) error) error {
-		return t.s.log.ReceiveSnapshot(z, size, r, restore)
-	})
-	if err != nil {
-		if dead := t.s.log.Err(); dead != nil {
-			t.s.fail(dead)
-		}
-		return err
-	}
-	if received.Applied() != z {
-		return errors.New("snapshot " + z.String() + " holds the tree of " + received.Applied().String())
-	}
-	t.s.received.put(received)
-	return nil
-}
-
-// receivedTrees has the trees of received snapshots until one is installed, in the order in which they came. There may
-// be several: the installation of one may still wait for the disk when the next leader sends another.
-type receivedTrees struct {
-	mu    sync.Mutex
-	trees []*tree.Tree
-}
-
-func (s *receivedTrees) put(t *tree.Tree) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.trees = append(s.trees, t)
-}
-
-// take returns the tree of z and removes it and all older ones.
-func (s *receivedTrees) take(z zab.Zxid) *tree.Tree {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	i := slices.IndexFunc(s.trees, func(t *tree.Tree) bool { return t.Applied() == z })
-	if i < 0 {
-		panic("quoll: install of snapshot " + z.String() + ", which was not received")
-	}
-	t := s.trees[i]
-	s.trees = slices.Delete(s.trees, 0, i+1)
-	return t
-}
-
-// clear removes all trees, when their leader is gone.
-func (s *receivedTrees) clear() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.trees = nil
 }
 
 // lockedWatches is the table of watches with a lock: many connections add watches at the same time.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/internal/storage"
 	"quoll/zab"
 )
 
@@ -13,24 +14,25 @@ import (
 func TestTxnsWaitForTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &Server{inbox: make(chan event, inboxEvents), stopped: make(chan struct{})}
-		s.unsynced.Init(unsyncedBytes)
+		s.store = storage.New(nil, storage.Options{Config: &s.cfg})
 		h := linkHandler{s}
 		txns := func() []*zab.Message {
 			return []*zab.Message{{Kind: zab.Proposal, Txns: []zab.Txn{{Data: make([]byte, 1<<20)}}}}
 		}
 		sent := 0
 		go func() {
-			for range 2 * unsyncedBytes >> 20 {
+			for range 2 * storage.MaxUnsynced >> 20 {
 				h.LinkMessages(1, txns())
 				sent++
 			}
 		}()
 		synctest.Wait()
-		require.Equal(t, unsyncedBytes>>20, sent, "the last one that passed filled the budget")
+		require.Equal(t, storage.MaxUnsynced>>20, sent, "the last one that passed filled the budget")
 		h.LinkMessages(2, []*zab.Message{{Kind: zab.Ack}})
 		require.Len(t, s.inbox, sent+1)
-		s.unsynced.Add(-unsyncedBytes)
+		s.store.Consume(storage.MaxUnsynced)
+		s.store.EndTurn()
 		synctest.Wait()
-		require.Equal(t, 2*unsyncedBytes>>20, sent)
+		require.Equal(t, 2*storage.MaxUnsynced>>20, sent)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"quoll/internal/storage"
 	"quoll/replica"
 	"quoll/zab"
 )
@@ -19,7 +20,6 @@ const (
 
 	linkQueueBytes = 64 << 20 // per link; a learner that lags more is dropped and syncs again
 	requestBytes   = 64 << 20 // writes of clients without an answer; more of them wait in the socket
-	unsyncedBytes  = 32 << 20 // txns that are not on disk yet; a learner reads no more of them from its link
 
 	// The answers and requests in memory of all client connections. Below clientBytes each connection may use
 	// the first of its two limits, above it only the second.
@@ -37,9 +37,9 @@ const (
 type event struct {
 	replica.Input
 	bytes    int // of the txns in Messages
-	snapshot *snapshotDone
+	snapshot *storage.Snapshot
 	found    *ServerSpec                        // a server that another one has told of
-	asksFor  chan<- *snapshotDone               // of what is applied now; the channel has room for the answer
+	asksFor  chan<- *storage.Snapshot           // of what is applied now; the channel has room for the answer
 	expiries chan<- map[zab.SessionID]time.Time // asks when sessions expire; the channel has room for the answer
 }
 
@@ -69,7 +69,7 @@ func (s *Server) loop(ctx context.Context) {
 			s.hear(e)
 		case w := <-s.writes:
 			s.proceed(w)
-		case <-s.disk.moved: // collect tells the Replica
+		case <-s.store.Synced(): // collect tells the Replica
 		}
 		s.collect()
 		s.turn()
@@ -82,8 +82,7 @@ func (s *Server) collect() {
 	now := time.Now()
 	s.writeTimes.Turn(now)
 	s.replica.Clock(now.UnixMilli())
-	if n := s.disk.durable.Load(); n > s.durable {
-		s.durable = n
+	if n, grown := s.store.Durable(); grown {
 		s.replica.Durable(n, &s.act)
 	}
 	for range min(len(s.inbox), turnBatches) {
@@ -97,8 +96,7 @@ func (s *Server) collect() {
 // turn ends a turn: it carries out what the Replica asks for, and updates what other goroutines read.
 func (s *Server) turn() {
 	s.replica.Turn((*host)(s), &s.act)
-	s.unsynced.Add(-s.takenBytes) // from now on the disk goroutine counts them
-	s.takenBytes = 0
+	s.store.EndTurn()
 	s.publish()
 	s.observeReaders()
 	s.observeMembers()
@@ -149,7 +147,7 @@ func (s *Server) publish() {
 			"zxid", z.LastLogged(), "left", string(z.Left()))
 	}
 	if !z.AwaitsSnapshot() {
-		s.received.clear()
+		s.store.DropReceived()
 	}
 	if r.serving && !old.serving {
 		r.since = time.Now()
@@ -181,7 +179,7 @@ func (s *Server) tick() {
 }
 
 func (s *Server) tickOnce(now time.Time) {
-	s.snaps.tick(now)
+	s.store.Tick(now)
 	s.refusals.tick(now)
 	s.writeTimes.Publish()
 	s.metrics.Slow.Tick(now)
@@ -222,15 +220,17 @@ func (s *Server) proceed(w *work) {
 
 func (s *Server) hear(e event) {
 	s.replica.Hear(&e.Input, &s.act)
-	s.takenBytes += e.bytes
-	if e.snapshot != nil {
-		s.snapshotted(e.snapshot)
+	s.store.Consume(e.bytes)
+	if done := e.snapshot; done != nil {
+		if s.store.FinishSnapshot(done); done.Err == nil {
+			s.replica.Snapshotted(done.Zxid, done.Horizon, &s.act)
+		}
 	}
 	if e.found != nil {
 		s.addServer(*e.found)
 	}
 	if e.asksFor != nil {
-		s.snaps.ask(e.asksFor)
+		s.store.RequestSnapshot(e.asksFor)
 	}
 	if e.expiries != nil {
 		e.expiries <- s.expiries()

@@ -91,7 +91,7 @@ func (s *Server) countPersist(records []zab.Record) {
 	if txns == 0 {
 		return
 	}
-	s.writeTimes.Given(uint64(first), uint64(last), s.disk.last+uint64(len(records)))
+	s.writeTimes.Given(uint64(first), uint64(last), s.store.Appended()+uint64(len(records)))
 	if s.replica.Leads() {
 		s.metrics.Proposals.Add(txns)
 	} else {
@@ -162,8 +162,8 @@ func (v source) Metrics() []metrics.Metric {
 		role.Set(name, is)
 	}
 	written := int64(0)
-	if last := s.snaps.last.Load(); last != nil {
-		written = last.at.Unix()
+	if _, at := s.store.LastSnapshot(); !at.IsZero() {
+		written = at.Unix()
 	}
 	all := append(s.metrics.Metrics(), role,
 		metrics.NewGauge("quoll_epoch", "Epoch of the last txn in the log.", uint64(r.logged.Epoch())),

@@ -19,6 +19,7 @@ import (
 	"quoll/internal/auditlog"
 	"quoll/internal/auth"
 	"quoll/internal/flow"
+	"quoll/internal/storage"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/metrics"
@@ -72,8 +73,7 @@ type Server struct {
 	views   lockedViews
 
 	log   *log.Log
-	disk  *disk
-	snaps *snapshotter
+	store *storage.Store
 	links *transport.Links // nil on a standalone server
 	mesh  *transport.Mesh  // nil on a standalone server
 
@@ -96,7 +96,6 @@ type Server struct {
 	servesReaders atomic.Bool  // there is no leader, and clients that only read are served: see client_readers.go
 	since         atomic.Int64 // of the Replica's Lease, for the connections
 	writable      flow.Budget  // at most requestBytes: writes of clients without an answer
-	unsynced      flow.Budget  // at most unsyncedBytes: txns that are not on disk yet
 	clientBytes   atomic.Int64 // the memory that all connections use (clientConn.updateUsage)
 
 	inbox  chan event // links, mesh, disk and snapshots
@@ -121,11 +120,8 @@ type Server struct {
 	asideForgotten bool
 	aside          bool // the data are to be moved when the server has ended
 
-	received   receivedTrees // of snapshots that leaders sent
-	durable    uint64        // used by the loop: number of the last record that the Replica knows to be durable
-	takenBytes int           // used by the loop: bytes of txns in the inputs of this turn
-	openCost   int           // used by the loop: what the Replica's open writes have added to writable
-	ticked     time.Time     // used by the loop: the time up to which ticks were counted
+	openCost   int       // used by the loop: what the Replica's open writes have added to writable
+	ticked     time.Time // used by the loop: the time up to which ticks were counted
 	stats      stats
 	metrics    metrics.Set
 	writeTimes metrics.WriteTimes
@@ -225,12 +221,10 @@ func (s *Server) open() error {
 	s.logRecovery(recovery)
 	s.audit.Started(recovery.State.History.Last())
 	s.metrics.Loading.Time(time.Since(s.started), 1)
-	s.disk = newDisk(s.log, s)
-	s.snaps = newSnapshotter(s)
+	s.store = storage.New(s.log, s.storageOptions())
 	s.gate.Init()
 	s.outbox.init(runtime.GOMAXPROCS(0))
 	s.writable.Init(requestBytes)
-	s.unsynced.Init(unsyncedBytes)
 	s.role.Store(&roleStatus{})
 	s.words = admin.NewWords(source{s}, admin.CurrentVersion(), s.cfg.FourLetterWords)
 	if len(s.cfg.Servers) == 0 {
@@ -280,7 +274,7 @@ func (s *Server) openLinks() (err error) {
 	members, network := s.addresses(s.cfg.Servers), s.auth.PeerNetwork(s.cfg.Network)
 	s.links, err = transport.StartLinks(transport.LinksOptions{
 		Identity: id, Addresses: members, Network: network, Logins: s.auth.PeerLogins(), ListenAddr: link, ObserverAddr: s.cfg.ListenForObservers(),
-		Handler: linkHandler{s}, Storage: storage{s}, QueueBytes: linkQueueBytes, Logger: s.logger,
+		Handler: linkHandler{s}, Storage: s.store, QueueBytes: linkQueueBytes, Logger: s.logger,
 	})
 	if err != nil {
 		return err
@@ -343,9 +337,7 @@ func (s *Server) run(ctx context.Context) {
 	}
 	s.toRemember = s.startListWriter(ctx, s.cfg.RememberServers, config.LastServersName)
 	s.wg.Go(func() { s.loop(ctx) })
-	s.wg.Go(func() { s.disk.run(ctx) })
-	s.wg.Go(func() { s.disk.prepare(ctx) })
-	s.wg.Go(func() { s.snaps.run(ctx) })
+	s.wg.Go(func() { s.store.Run(ctx) })
 	s.wg.Go(func() { s.refreshMetrics(ctx) })
 	s.wg.Go(func() { s.restorer.run(ctx, s) })
 	for _, l := range s.listeners() {

@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"quoll/internal/storage"
 	"quoll/log"
 	"quoll/replica"
 	"quoll/tree"
@@ -92,6 +93,18 @@ func (s *Server) logOptions() log.Options {
 		FS: c.FS, Dir: absolute(c.DataLogDir), SnapDir: absolute(c.DataDir), Server: c.MyID,
 		Alone:        len(s.ensemble.Voters()) == 1 && s.ensemble.IsVoter(c.MyID),
 		SegmentBytes: min(c.PreAllocSize, segmentMost), NoSync: c.NoSync, Autocreate: !c.RequireInitialize, NewID: s.boot,
-		Now: time.Now, OnSync: s.synced,
+		Now: time.Now, OnSync: storage.SyncObserver(&s.metrics, c.FsyncWarning, s.logger),
+	}
+}
+
+// storageOptions connects the store to the event loop and the links.
+func (s *Server) storageOptions() storage.Options {
+	return storage.Options{
+		Config: &s.cfg, Tree: treeOptions(&s.cfg, s.boot), Views: &s.views, Live: s.replica.Tree,
+		Metrics: &s.metrics, WriteTimes: &s.writeTimes, Logger: s.logger,
+		Send:         func(env zab.Envelope) { s.links.Send(env) },
+		DiskFull:     func(full bool) { s.post(event{Input: replica.Input{Kind: replica.DiskIsFull, Yes: full}}) },
+		SnapshotDone: func(done *storage.Snapshot) { s.post(event{snapshot: done}) },
+		Fail:         s.fail,
 	}
 }

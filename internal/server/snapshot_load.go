@@ -4,27 +4,15 @@ import (
 	"io"
 	"sync"
 
+	"quoll/internal/storage"
 	"quoll/log"
 	"quoll/tree"
 	"quoll/zab"
 )
 
 // load returns the tree of a snapshot. read gives the snapshot to the function that it gets.
-func (s *Server) load(read func(restore func(io.Reader) error) error) (t *tree.Tree, err error) {
-	err = read(func(r io.Reader) (err error) {
-		t, err = s.restore(r)
-		return err
-	})
-	return t, err
-}
-
-// restore reads a tree from r.
-func (s *Server) restore(r io.Reader) (t *tree.Tree, err error) {
-	err = log.ReadAhead(r, func(r io.Reader) (err error) {
-		t, err = tree.Restore(treeOptions(&s.cfg, s.boot), r)
-		return err
-	})
-	return t, err
+func (s *Server) load(read func(restore func(io.Reader) error) error) (*tree.Tree, error) {
+	return storage.LoadTree(treeOptions(&s.cfg, s.boot), read)
 }
 
 // preloadedTree is the tree of the newest snapshot, loaded while the log is recovered. Both take long when there are

@@ -1,4 +1,4 @@
-package server
+package storage
 
 import (
 	"context"
@@ -11,18 +11,23 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"quoll/replica"
-	"quoll/session"
+	"quoll/config"
 	"quoll/tree"
 	"quoll/zab"
 )
 
-// Unless the operator counts txns, what a start would have to replay says when a snapshot is due.
+// scheduler returns a snapshotter over an empty tree that schedules snapshots but writes none.
+func scheduler(cfg *config.Config) *snapshotter {
+	live, n := tree.New(tree.Options{}), &snapshotter{}
+	n.init(nil, &Options{Config: cfg, Views: new(tree.Views), Live: func() *tree.Tree { return live }})
+	return n
+}
+
+// Without snapCount, the cost of replay decides when a snapshot is due.
 func TestSnapshotIsDueByTheCostOfReplay(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		each := rapid.IntRange(0, 1<<20).Draw(t, "bytes of a txn")
-		n := &snapshotter{s: &Server{}}
-		n.chooseDistance()
+		n := scheduler(&config.Config{})
 		for !n.due() {
 			n.txns++
 			n.bytes += int64(each)
@@ -33,69 +38,69 @@ func TestSnapshotIsDueByTheCostOfReplay(t *testing.T) {
 	})
 }
 
-// What the operator counts is honoured, whatever it costs.
+// snapCount and snapSizeLimit apply regardless of the cost of replay.
 func TestSnapCountIsHonoured(t *testing.T) {
-	s := &Server{}
-	s.cfg.SnapCount = 1000
-	n := newSnapshotter(s)
+	cfg := &config.Config{}
+	cfg.SnapCount = 1000
+	n := scheduler(cfg)
 	n.bytes = 1 << 40
 	n.txns = 499
 	require.False(t, n.due())
 	n.txns = 1000
 	require.True(t, n.due())
-	s.cfg.SnapSizeLimit = 1 << 30
+	cfg.SnapSizeLimit = 1 << 30
 	n.chooseDistance()
 	n.bytes = 1 << 30
-	require.True(t, n.due(), "nor is the limit of bytes forgotten")
+	require.True(t, n.due(), "the size limit still applies")
 }
 
-// A large tree under load does nothing but write snapshots, if nobody stops it; but who counts txns is obeyed.
+// A large tree under load must not be snapshotted back to back, unless snapCount demands it.
 func TestSnapshotsRest(t *testing.T) {
-	s := &Server{}
-	n := newSnapshotter(s)
+	cfg := &config.Config{}
+	n := scheduler(cfg)
 	n.txns, n.notBefore = 1<<30, time.Now().Add(time.Hour)
 	require.False(t, n.due())
 	n.notBefore = time.Now()
 	require.True(t, n.due())
-	s.cfg.SnapCount = 1000
+	cfg.SnapCount = 1000
 	n.chooseDistance()
 	n.txns, n.notBefore = 1000, time.Now().Add(time.Hour)
 	require.True(t, n.due())
 }
 
-// After a load, and in a quiet hour, less than the budget is worth a snapshot. A second of load is not calm, whatever
-// snapshots were begun in it, and who counts txns is obeyed.
+// A quiet server takes a snapshot well below the budget, unless snapCount is set. A busy second
+// does not count as quiet even if a snapshot began in it.
 func TestSnapshotInCalm(t *testing.T) {
-	s := &Server{replica: alone()}
-	n := newSnapshotter(s)
+	cfg := &config.Config{}
+	n := scheduler(cfg)
 	now := time.Now()
 	second := func(txns int) (begun bool) {
-		n.applied(make([]zab.Txn, txns))
+		n.Applied(make([]zab.Txn, txns))
 		now = now.Add(time.Second)
-		n.tick(now)
+		n.Tick(now)
 		if begun = n.busy; begun {
-			s.views.Drop(<-n.work)
+			n.opts.Views.Drop(<-n.work)
 			n.busy = false
 		}
 		return begun
 	}
-	n.tick(now)
+	n.Tick(now)
 	enough := int((calmReplay + replayPerTxn - 1) / replayPerTxn)
-	require.False(t, second(enough), "nobody is calm in a load")
+	require.False(t, second(enough), "a busy second is not quiet")
 	require.True(t, second(calmTxns-1))
 	require.False(t, second(0), "there is nothing more to replay")
 	require.False(t, second(enough-1))
-	require.False(t, second(0), "nor is it worth it")
+	require.False(t, second(0), "too little to replay")
 	n.limit.replay = 2 * calmReplay
 	require.True(t, second(2*enough), "it was due")
 	require.False(t, second(0))
-	s.cfg.SnapCount = 10 * enough
+	cfg.SnapCount = 10 * enough
 	n.chooseDistance()
 	require.False(t, second(enough))
 	require.False(t, second(0))
 }
 
-// slowWriter takes its time.
+// slowWriter sleeps in every Write.
 type slowWriter time.Duration
 
 func (w slowWriter) Write(b []byte) (int, error) {
@@ -103,8 +108,8 @@ func (w slowWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// A snapshot works a quarter of the time, whether its pieces are quick or slow; one that is to stop does not rest.
-func TestSnapshotsAreWrittenAtLeisure(t *testing.T) {
+// The writer works a quarter of the time whatever the chunk size, and stops at once when canceled.
+func TestSnapshotsAreThrottled(t *testing.T) {
 	for _, piece := range []time.Duration{50 * time.Microsecond, 3 * time.Millisecond, 10 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
@@ -128,23 +133,14 @@ func TestSnapshotsAreWrittenAtLeisure(t *testing.T) {
 	}
 }
 
-// alone returns the core of a server that stands alone, with an empty tree.
-func alone() *replica.Replica {
-	ensemble, err := zab.NewEnsemble(zab.EnsembleConfig{Voters: []zab.ServerID{1}})
-	if err != nil {
-		panic(err)
-	}
-	return replica.New(replica.Config{ID: 1, Ensemble: ensemble}, zab.State{}, tree.New(tree.Options{}), session.NewWatches(1), nil)
-}
-
-// The distances of snapshots cover all from half of the limit to the limit, so that servers write theirs at different times.
+// Snapshot distances cover the whole range from half the limit to the limit.
 func TestSnapshotsAreSpread(t *testing.T) {
 	for name, share := range map[string]func(byCost, byCount snapshotDistance) float64{
 		"replay": func(d, _ snapshotDistance) float64 { return float64(d.replay) / float64(replayBudget) },
 		"txns":   func(_, d snapshotDistance) float64 { return float64(d.txns) / 1000 },
 		"bytes":  func(_, d snapshotDistance) float64 { return float64(d.bytes) / 4000 },
 	} {
-		byCost, byCount := &snapshotter{s: &Server{}}, &snapshotter{s: &Server{cfg: Config{SnapCount: 1000, SnapSizeLimit: 4000}}}
+		byCost, byCount := scheduler(&config.Config{}), scheduler(&config.Config{SnapCount: 1000, SnapSizeLimit: 4000})
 		var all []float64
 		for range 2000 {
 			byCost.chooseDistance()

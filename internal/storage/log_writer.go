@@ -1,0 +1,208 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"quoll/internal/flow"
+	"quoll/log"
+	"quoll/metrics"
+	"quoll/zab"
+)
+
+// MaxUnsynced bounds the bytes of transactions that are not on disk yet.
+const MaxUnsynced = 32 << 20
+
+// diskFullRetry is the interval between attempts to write to a full disk.
+const diskFullRetry = 200 * time.Millisecond
+
+// writer writes the log with group commit: records that arrive during one fsync share the next.
+type writer struct {
+	log      *log.Log
+	opts     *Options
+	unsynced flow.Budget
+
+	mu      sync.Mutex
+	records []zab.Record
+	bytes   int            // memory held by records
+	waiting []zab.Envelope // to send once all records so far are durable
+	last    uint64         // sequence number of the last queued record
+
+	wake       chan struct{} // records or messages were queued
+	prepareDue chan struct{} // the log needs its next segment
+	synced     chan struct{} // durable has advanced
+	durable    atomic.Uint64 // sequence number of the last record on disk
+
+	// Used only by the event loop.
+	reported uint64 // the last value that Durable returned
+	taken    int    // admitted bytes that the current turn has consumed
+}
+
+func (w *writer) init(l *log.Log, opts *Options) {
+	w.log, w.opts = l, opts
+	w.wake, w.prepareDue, w.synced = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
+	w.unsynced.Init(MaxUnsynced)
+}
+
+// Append queues records, and messages to send once they are durable. It never blocks.
+func (w *writer) Append(records []zab.Record, after []zab.Envelope) {
+	if len(records) == 0 && len(after) == 0 {
+		return
+	}
+	n := 0
+	for i := range records {
+		n += records[i].Size()
+	}
+	w.unsynced.Add(n)
+	w.mu.Lock()
+	w.bytes += n
+	w.records = append(w.records, records...)
+	w.last += uint64(len(records))
+	w.waiting = append(w.waiting, after...)
+	w.mu.Unlock()
+	flow.Signal(w.wake)
+}
+
+// Appended returns the number of records appended so far.
+func (w *writer) Appended() uint64 { return w.last }
+
+// Synced is signaled when Durable has something new to report.
+func (w *writer) Synced() <-chan struct{} { return w.synced }
+
+// Durable returns the number of durable records, and whether it has grown since the last call.
+func (w *writer) Durable() (n uint64, grown bool) {
+	n = w.durable.Load()
+	grown, w.reported = n > w.reported, n
+	return n, grown
+}
+
+// Admit accounts for n bytes of transactions read from a link. It blocks while MaxUnsynced bytes
+// are waiting for the disk, or until stop is closed. It is safe for concurrent use.
+func (w *writer) Admit(n int, stop <-chan struct{}) {
+	if n > 0 {
+		w.unsynced.Wait(math.MaxInt64, stop, nil) // zab.Peer detects a hung disk
+		w.unsynced.Add(n)
+	}
+}
+
+// Consume notes that the current turn has processed n admitted bytes.
+func (w *writer) Consume(n int) { w.taken += n }
+
+// EndTurn releases the consumed bytes. Those that the turn appended stay counted until they are
+// durable.
+func (w *writer) EndTurn() {
+	w.unsynced.Add(-w.taken)
+	w.taken = 0
+}
+
+// Unsynced returns the bytes that count against MaxUnsynced. It is safe for concurrent use.
+func (w *writer) Unsynced() int { return w.unsynced.Used() }
+
+func (w *writer) run(ctx context.Context) {
+	var records []zab.Record
+	var after []zab.Envelope
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-w.wake:
+		}
+		w.mu.Lock()
+		records, w.records = w.records, records[:0]
+		after, w.waiting = w.waiting, after[:0]
+		last, n := w.last, w.bytes
+		w.bytes = 0
+		w.mu.Unlock()
+		if len(records) > 0 {
+			if err := w.write(ctx, records); err != nil {
+				w.opts.Fail(err)
+				return
+			}
+			w.opts.WriteTimes.Written(last, time.Now()) // before the event loop can see the new value
+			w.durable.Store(last)
+		}
+		for _, env := range after { // first, because a commit may be waiting for them
+			w.opts.Send(env)
+		}
+		if len(records) > 0 {
+			w.unsynced.Add(-n)
+			flow.Signal(w.synced)
+			if w.log.PrepareDue() {
+				flow.Signal(w.prepareDue)
+			}
+		}
+		clear(records)
+		clear(after)
+		if len(w.wake) == 0 {
+			if err := w.log.Idle(); err != nil {
+				w.opts.Fail(err)
+				return
+			}
+		}
+	}
+}
+
+// prepareSegments creates log segments before they are needed.
+func (w *writer) prepareSegments(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-w.prepareDue:
+		}
+		if err := w.log.Prepare(); err != nil && ctx.Err() == nil {
+			w.opts.Fail(err)
+			return
+		}
+	}
+}
+
+// write makes records durable, retrying while the disk is full. Any other error is fatal (R20),
+// because the contents of the file are unknown after a failed fsync.
+func (w *writer) write(ctx context.Context, records []zab.Record) error {
+	if err := w.log.Append(records); err != nil {
+		return err
+	}
+	full := false
+	for {
+		err := w.log.Sync()
+		if err == nil {
+			if full {
+				w.opts.Logger.Info("disk has room again, writes are accepted")
+				w.opts.DiskFull(false)
+			}
+			return nil
+		}
+		if _, noSpace := errors.AsType[*log.FullError](err); !noSpace {
+			return err
+		}
+		if !full {
+			full = true
+			w.opts.Logger.Error("disk is full: writes are refused until space is freed, and an ensemble member steps down until then", "err", err)
+			w.opts.DiskFull(true)
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(diskFullRetry):
+		}
+	}
+}
+
+// SyncObserver returns a log.Options.OnSync that records fsync metrics. It warns when a sync takes
+// threshold or longer, because slow syncs can make sessions expire.
+func SyncObserver(set *metrics.Set, threshold time.Duration, logger *slog.Logger) func(log.SyncEvent) {
+	return func(e log.SyncEvent) {
+		set.Fsyncs.Time(e.Sync, 1)
+		set.FsyncRecords.Add(int64(e.Records), 1)
+		if e.Write+e.Sync >= threshold {
+			set.SlowFsyncs.Add(1)
+			logger.Warn("the log's disk is slow", "write", e.Write, "fsync", e.Sync, "bytes", e.Bytes, "records", e.Records)
+		}
+	}
+}

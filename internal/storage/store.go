@@ -1,0 +1,76 @@
+// Package storage runs the disk side of a server: it writes the log with group commit, takes and
+// purges snapshots, and exchanges snapshots with other servers. Package log defines the files.
+//
+// Invariants:
+//   - A message that promises durability is sent, and Durable advances, only after the fsync that
+//     covers every record appended before it (R1).
+//   - A failed write or fsync is fatal (R20). A full disk is not: the writer retries, and
+//     acknowledges nothing until it succeeds.
+//   - Transactions that are not yet durable occupy a bounded amount of memory. At the bound, Admit
+//     applies backpressure to the links.
+//   - At most one snapshot is written at a time, from a frozen view of the tree at exactly one zxid
+//     (R17). A requested snapshot includes everything applied before the request.
+//   - A received snapshot must hold the tree of the zxid it was announced with. It replaces the
+//     live tree only when the event loop takes it (R10).
+//
+// Unless its comment says otherwise, a method may be called only by the server's event loop.
+package storage
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+
+	"quoll/config"
+	"quoll/log"
+	"quoll/metrics"
+	"quoll/replica"
+	"quoll/tree"
+	"quoll/zab"
+)
+
+// Options connects a Store to its server. The callbacks Send, DiskFull, SnapshotDone and Fail run
+// on background goroutines.
+type Options struct {
+	Config     *config.Config // for the snapshot and purge settings
+	Tree       tree.Options   // for the trees of received snapshots
+	Views      replica.ViewTable
+	Metrics    *metrics.Set
+	WriteTimes *metrics.WriteTimes
+	Logger     *slog.Logger
+
+	// Live returns the tree that transactions are applied to. Only the event loop calls it.
+	Live func() *tree.Tree
+	// Send sends a message whose records have become durable.
+	Send func(zab.Envelope)
+	// DiskFull reports that the disk has filled up, or has free space again.
+	DiskFull func(full bool)
+	// SnapshotDone must arrange for the event loop to call FinishSnapshot.
+	SnapshotDone func(*Snapshot)
+	// Fail reports an error that the server cannot survive.
+	Fail func(error)
+}
+
+// Store writes one server's log and snapshots.
+type Store struct {
+	writer
+	snapshotter
+	receiver
+}
+
+// New returns a Store for an open log. The caller closes the log after Run has returned.
+func New(l *log.Log, opts Options) *Store {
+	s := &Store{receiver: receiver{log: l, opts: &opts}}
+	s.writer.init(l, &opts)
+	s.snapshotter.init(l, &opts)
+	return s
+}
+
+// Run does the background work until ctx ends. It runs on its own goroutine.
+func (s *Store) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	wg.Go(func() { s.writer.run(ctx) })
+	wg.Go(func() { s.prepareSegments(ctx) })
+	s.snapshotter.run(ctx)
+	wg.Wait()
+}
