@@ -68,7 +68,7 @@ func TestLogSaysWhyClientsAreSentAway(t *testing.T) {
 			why string
 			do  func(c *rawConn)
 		}{
-			{"said nothing", func(*rawConn) {}},
+			{"no handshake received in time", func(*rawConn) {}},
 			{"no handshake", func(c *rawConn) { c.say(frame([]byte("hello"))) }},
 			{"changes that this server does not have", func(c *rawConn) {
 				ahead := hello
@@ -76,7 +76,7 @@ func TestLogSaysWhyClientsAreSentAway(t *testing.T) {
 				c.say(frame(ahead.Append(nil)))
 			}},
 			{"session is over", func(c *rawConn) { refused(c, wire.ConnectRequest{TimeoutMs: 5000, SessionID: 77}) }},
-			{"5000000 bytes are more than jute.maxbuffer", func(c *rawConn) { c.say([]byte{0, 0x4c, 0x4b, 0x40}) }},
+			{"5000000 bytes exceed jute.maxbuffer", func(c *rawConn) { c.say([]byte{0, 0x4c, 0x4b, 0x40}) }},
 			{"speaks HTTP", func(c *rawConn) { c.say([]byte("GET / HTTP/1.1\r\n\r\n")) }},
 			{"speaks TLS", func(c *rawConn) { c.say([]byte{0x16, 3, 1, 2, 0}) }},
 			{"neither a request nor a four-letter word", func(c *rawConn) { c.say([]byte("rouk")) }},
@@ -88,8 +88,8 @@ func TestLogSaysWhyClientsAreSentAway(t *testing.T) {
 				c.greet(hello)
 				c.refuses(wire.Unimplemented, 1, 99, nil)
 			}},
-			{"nothing was heard of it", func(c *rawConn) { c.greet(wire.ConnectRequest{TimeoutMs: 200}) }},
-			{"does not read its answers", func(c *rawConn) {
+			{"idle for its whole session timeout", func(c *rawConn) { c.greet(wire.ConnectRequest{TimeoutMs: 200}) }},
+			{"does not read its responses", func(c *rawConn) {
 				c.greet(hello)
 				c.does(1, wire.OpCreate, create("/large", strings.Repeat("x", 1_000_000), 0))
 				for range 10 {
@@ -101,7 +101,7 @@ func TestLogSaysWhyClientsAreSentAway(t *testing.T) {
 		} {
 			c := e.raw(0)
 			test.do(c)
-			if test.why != "does not read its answers" {
+			if test.why != "does not read its responses" {
 				c.ends(test.why)
 			}
 			e.await("the connection to go", func() bool { return e.status(0).Connections == 0 })
@@ -134,7 +134,7 @@ func TestLogSaysWhyClientsAreSentAway(t *testing.T) {
 		require.Len(t, lines, 1)
 		require.Contains(t, lines[0], "maxClientCnxns")
 		time.Sleep(61 * time.Second)
-		require.Contains(t, strings.Join(log.said(), ""), "connections=99 why=\"there are as many")
+		require.Contains(t, strings.Join(log.said(), ""), "connections=99 why=\"too many connections")
 	})
 }
 

@@ -185,7 +185,7 @@ func TestClientsThatTLSRefuses(t *testing.T) {
 	_, err = io.ReadAll(conn)
 	require.NoError(t, err, "a client that says nothing is sent away in time")
 	require.Eventually(t, func() bool { return strings.Count(log.String(), "client sent away") >= 2 }, 10*time.Second, time.Millisecond)
-	require.Contains(t, log.String(), "it said nothing after it had connected")
+	require.Contains(t, log.String(), "no handshake received in time")
 }
 
 // Servers talk to each other with TLS, and one whose certificate is of somebody else stays out.

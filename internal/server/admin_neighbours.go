@@ -23,7 +23,7 @@ func (v source) Ask(ctx context.Context, m *admin.MemberStatus) (string, error) 
 		conn.Close()
 		return "", admin.ErrNoClientPort
 	}
-	if err == nil && likeOwn && s.listener == nil {
+	if err == nil && likeOwn && s.ports.Plain == nil {
 		conn, err = s.auth.TLS.Clients.Connect(ctx, conn, address)
 	}
 	if err != nil {
@@ -51,9 +51,9 @@ func hostOf(a net.Addr) string {
 func (s *Server) clientAddressOf(m *admin.MemberStatus) (address string, likeOwn bool) {
 	host, port, err := net.SplitHostPort(m.ClientAddress)
 	if err != nil {
-		own := s.listener
+		own := s.ports.Plain
 		if own == nil {
-			own = s.secured
+			own = s.ports.Secure
 		}
 		host, port, likeOwn = "", strconv.Itoa(portOf(own)), true
 	}

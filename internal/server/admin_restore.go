@@ -20,7 +20,7 @@ func (v source) Restore(ctx context.Context, f *admin.File) (*admin.Restored, er
 	switch {
 	case s.cfg.NoAdminRestore:
 		return nil, admin.Refuse(http.StatusServiceUnavailable, "admin.restore.enabled=false is in zoo.cfg")
-	case !s.admits():
+	case !s.clients.Admits():
 		return nil, admin.Refuse(http.StatusServiceUnavailable, "this server does not serve, so it has no leader that could write: ask another one")
 	case !s.restorer.busy.CompareAndSwap(false, true):
 		return nil, admin.Refuse(http.StatusConflict, "another restore goes on here: wait until the log says that it has ended")

@@ -26,7 +26,7 @@ func (v source) Right(c *admin.Client) admin.Right {
 	if len(named) > 0 && rules.Check(named, wire.PermAdmin, ids) {
 		return admin.MayAct
 	}
-	v.s.refusals.log(c.Address, 0, &refusedAction)
+	v.s.clients.LogRefusal(c.Address, &refusedAction)
 	return admin.NoRight
 }
 

@@ -49,7 +49,7 @@ func (v source) Snapshot(ctx context.Context) (*admin.Snapshot, error) {
 	if s.cfg.NoAdminSnapshot {
 		return nil, admin.Refuse(http.StatusServiceUnavailable, "admin.snapshot.enabled=false is in zoo.cfg")
 	}
-	if !s.admits() {
+	if !s.clients.Admits() {
 		return nil, admin.Refuse(http.StatusServiceUnavailable, "this server does not serve, and may be behind the others: ask another one")
 	}
 	if wait := s.snapshotPace.wait(s.cfg.AdminSnapshotInterval); wait > 0 {

@@ -10,11 +10,12 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
+	"quoll/internal/clients"
 	"quoll/membership"
 	"quoll/transport/admin"
-	"quoll/transport/wire"
 	"quoll/tree"
 	"quoll/zab"
 )
@@ -25,19 +26,19 @@ type source struct{ s *Server }
 // Status describes the server, without the values that only DiskUsage and OpenFiles return.
 func (v source) Status() admin.Status {
 	s := v.s
-	r := s.role.Load()
+	r, c := s.role.Load(), s.clients.Stats()
 	st := admin.Status{
-		Serving: r.serving || s.servesReaders.Load(), Mode: v.mode(r),
-		Latency:  admin.Latency{Min: s.stats.latency.minMs(), Max: s.stats.latency.maxMs(), Avg: s.stats.latency.avgMs()},
-		Received: s.stats.received.Load(), Sent: s.stats.sent.Load(), Outstanding: int64(r.outstanding), LocalSessions: r.local,
-		Connections: s.clients.count(), Dropped: s.stats.rejected.Load(), AuthFailed: s.stats.authFailed.Load(),
+		Serving: r.serving || s.clients.ServesReaders(), Mode: v.mode(r),
+		Latency:  c.Latency,
+		Received: c.Received, Sent: c.Sent, Outstanding: int64(r.outstanding), LocalSessions: r.local,
+		Connections: c.Connections, Dropped: c.Rejected, AuthFailed: c.AuthFailed,
 		SlowFsyncs: s.metrics.SlowFsyncs.Load(), Config: v.config(), Counters: s.auth.TLS.Counters(),
 	}
 	st.Responses.Last, st.Responses.Min, st.Responses.Max = s.metrics.Answers.Read()
 	if r.serving {
 		st.Uptime = time.Since(r.since)
 	}
-	st.WatchCount = s.watches.total()
+	st.WatchCount = c.Watches
 	v.treeStatus(&st)
 	if len(s.cfg.Servers) > 0 {
 		v.quorum(r, &st)
@@ -65,7 +66,7 @@ func (v source) treeStatus(st *admin.Status) {
 
 func (v source) mode(r *roleStatus) admin.Mode {
 	switch {
-	case !r.serving && v.s.servesReaders.Load():
+	case !r.serving && v.s.clients.ServesReaders():
 		return admin.ModeReadOnly
 	case !r.serving:
 		return ""
@@ -99,7 +100,7 @@ func (v source) quorum(r *roleStatus, st *admin.Status) {
 		}
 		return
 	}
-	sizes := &v.s.stats.proposals
+	sizes := &v.s.proposals
 	st.Leader = &admin.LeaderStatus{
 		Learners: len(r.learners), Uptime: time.Since(r.since),
 		Proposals: admin.Sizes{Last: sizes.last.Load(), Min: sizes.least.Load(), Max: sizes.most.Load()},
@@ -120,10 +121,10 @@ func (v source) quorum(r *roleStatus, st *admin.Status) {
 // Ready implements admin.Member.
 func (v source) Ready(fresh time.Duration) error {
 	s := v.s
-	if !s.admits() {
+	if !s.clients.Admits() {
 		return errors.New("there is no leader, or nothing was heard from it for too long")
 	}
-	heard := time.Duration(s.clock()-s.since.Load()) * time.Millisecond
+	heard := s.clients.LeaseAge()
 	if fresh > 0 && len(s.cfg.Servers) > 0 && heard > fresh {
 		return fmt.Errorf("a quorum was heard %v ago", heard)
 	}
@@ -181,7 +182,7 @@ func (v source) config() admin.ConfigStatus {
 	c := &v.s.cfg
 	members := string(membership.Shown(v.s.role.Load().members.Text))
 	st := admin.ConfigStatus{
-		ClientPort: portOf(v.s.listener), SecureClientPort: portOf(v.s.secured), DataDir: c.DataDir, DataLogDir: c.DataLogDir, TickTime: c.TickTime,
+		ClientPort: portOf(v.s.ports.Plain), SecureClientPort: portOf(v.s.ports.Secure), DataDir: c.DataDir, DataLogDir: c.DataLogDir, TickTime: c.TickTime,
 		MaxClientCnxns: max(c.MaxClientCnxns, 0), MinSessionTimeout: max(c.MinSessionTimeout, 0), MaxSessionTimeout: c.MaxSessionTimeout,
 		ServerID: int(c.MyID.Number()), InitLimit: c.InitLimit, SyncLimit: c.SyncLimit, Membership: cmp.Or(members, c.ConfigText()),
 	}
@@ -191,71 +192,6 @@ func (v source) config() admin.ConfigStatus {
 		st.ServerID = 0
 	}
 	return st
-}
-
-// Connections lists the client connections.
-func (v source) Connections() []admin.Connection {
-	var all []admin.Connection
-	for _, c := range v.s.clients.all() {
-		all = append(all, c.describe())
-	}
-	return all
-}
-
-func (c *clientConn) describe() admin.Connection {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	st := &c.stats
-	last := st.lastOp
-	if last == wire.OpNotification && c.Open() {
-		last = wire.OpCreateSession // the connection has sent no request yet
-	}
-	timeout := time.Duration(c.TimeoutMs) * time.Millisecond
-	if timeout == 0 {
-		timeout = c.s.cfg.HandshakeTimeout
-	}
-	return admin.Connection{
-		Remote: c.remote, Secure: st.secure, Reading: true, Outstanding: int64(c.Pending()), Received: st.received, Sent: st.sent,
-		Session: uint64(c.Session), LastOperation: shortName(last), Established: c.since,
-		Timeout: timeout, LastCxid: int64(st.lastXid),
-		LastZxid: uint64(c.LastZxid), LastResponse: st.lastResponse, LastLatency: st.lastLatency.Milliseconds(),
-		Latency: admin.Latency{Min: st.latency.minMs(), Max: st.latency.maxMs(), Avg: st.latency.avgMs()},
-	}
-}
-
-// shortName returns the name of an operation in the answer to cons.
-func shortName(op wire.Op) string {
-	names := map[wire.Op]string{
-		wire.OpNotification: "NA", wire.OpCreate: "CREA", wire.OpDelete: "DELE", wire.OpExists: "EXIS", wire.OpGetData: "GETD",
-		wire.OpSetData: "SETD", wire.OpGetACL: "GETA", wire.OpSetACL: "SETA", wire.OpGetChildren: "GETC", wire.OpSync: "SYNC",
-		wire.OpPing: "PING", wire.OpGetChildren2: "GETC", wire.OpMulti: "MULT", wire.OpCreate2: "CREA", wire.OpAuth: "AUTH",
-		wire.OpSetWatches: "SETW", wire.OpSetWatches2: "STW2", wire.OpAddWatch: "ADDW", wire.OpWhoAmI: "WHOA",
-		wire.OpCloseSession: "CLOS", wire.OpCheckWatches: "CHKW", wire.OpRemoveWatches: "REMW", wire.OpGetEphemerals: "GETE",
-		wire.OpGetAllChildrenNumber: "GETACN", wire.OpMultiRead: "MLTR", wire.OpCreateContainer: "CREA", wire.OpCreateTTL: "CREA",
-		wire.OpCreateSession: "SESS",
-	}
-	if name, ok := names[op]; ok {
-		return name
-	}
-	return "UNKN"
-}
-
-// Watches lists the data watches.
-func (v source) Watches() []admin.Watch {
-	sessions := map[uint64]uint64{}
-	for _, c := range v.s.clients.all() {
-		c.mu.Lock()
-		sessions[uint64(c.ID)] = uint64(c.Session)
-		c.mu.Unlock()
-	}
-	w := v.s.watches
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	var all []admin.Watch
-	for path, id := range w.table.ByPath() {
-		all = append(all, admin.Watch{Path: path, Session: sessions[uint64(id)]})
-	}
-	return all
 }
 
 // expiries returns when each session expires, or nil if this server is not the leader: then it does not know. Only the
@@ -298,22 +234,6 @@ func (v source) Sessions() []admin.Session {
 	return all
 }
 
-// Reset sets counters to zero.
-func (v source) Reset(what admin.ResetScope) {
-	if what == admin.ResetServer {
-		v.s.stats.latency.reset()
-		v.s.stats.received.Store(0)
-		v.s.stats.sent.Store(0)
-		return
-	}
-	for _, c := range v.s.clients.all() {
-		c.mu.Lock()
-		c.stats.received, c.stats.sent = 0, 0
-		c.stats.latency.reset()
-		c.mu.Unlock()
-	}
-}
-
 // diskUsage returns the size of all files in a directory. Files that cannot be read count as empty.
 func diskUsage(dir fs.FS) (n int64) {
 	_ = fs.WalkDir(dir, ".", func(_ string, d fs.DirEntry, fault error) error {
@@ -334,7 +254,7 @@ func openFiles() (n, limit int64) {
 	if err != nil {
 		return -1, -1
 	}
-	return int64(len(entries)), maxOpenFiles()
+	return int64(len(entries)), clients.MaxOpenFiles()
 }
 
 // portOf returns the port of a listener, or -1 if it is nil.
@@ -350,3 +270,26 @@ func portOf(l net.Listener) int {
 	}
 	return n
 }
+
+// sizes has the last, the smallest and the largest size. Only one goroutine may add.
+type sizes struct{ last, least, most atomic.Int64 }
+
+func (s *sizes) add(n int64) {
+	s.last.Store(n)
+	if low := s.least.Load(); low == 0 || n < low {
+		s.least.Store(n)
+	}
+	s.most.Store(max(n, s.most.Load()))
+}
+
+// Connections implements admin.Source.
+func (v source) Connections() []admin.Connection { return v.s.clients.Connections() }
+
+// Watches implements admin.Source.
+func (v source) Watches() []admin.Watch { return v.s.clients.Watches() }
+
+// Reset implements admin.Source.
+func (v source) Reset(what admin.ResetScope) { v.s.clients.Reset(what) }
+
+// Word implements clients.Commands.
+func (v source) Word(w admin.Word, arg []byte) []byte { return v.s.words.Answer(w, arg) }

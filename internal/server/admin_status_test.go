@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
@@ -36,22 +35,14 @@ func TestDiskUsage(t *testing.T) {
 	require.EqualValues(t, 1000, diskUsage(purging{os.DirFS(dir), dir}))
 }
 
-// Sizes and latencies are what somebody gets who keeps all of them.
-func TestSizesAndLatencies(t *testing.T) {
-	var l latency
+// The summary equals that of the complete list of sizes.
+func TestSizes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		all := rapid.SliceOfN(rapid.Int64Range(1, 5000), 1, 20).Draw(t, "values")
 		var s sizes
-		var sum float64
 		for _, n := range all {
 			s.add(n)
-			l.add(time.Duration(n) * time.Millisecond)
-			sum += float64(n)
 		}
 		require.Equal(t, []int64{all[len(all)-1], slices.Min(all), slices.Max(all)}, []int64{s.last.Load(), s.least.Load(), s.most.Load()})
-		require.Equal(t, []int64{slices.Min(all), slices.Max(all)}, []int64{l.minMs(), l.maxMs()})
-		require.InDelta(t, sum/float64(len(all)), l.avgMs(), 0.001)
-		l.reset()
-		require.Equal(t, new(latency), &l)
 	})
 }

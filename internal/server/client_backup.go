@@ -1,7 +1,8 @@
 package server
 
 import (
-	"net"
+	"io"
+	"net/netip"
 	"slices"
 
 	"quoll/transport/backup"
@@ -13,45 +14,23 @@ import (
 // nothing of the loop. The backup has znodes that an ACL protects, and the passwords of sessions. So only the super
 // user may ask, or a client on this machine if 4lw.commands.whitelist names the word. "*" does not count: it is
 // written for words that show no data.
-func (c *clientConn) backup(buf []byte) error {
-	auth, whole, err := backup.ParseRequest(buf[len(backup.Word):])
-	if err != nil {
-		return err
-	}
-	if !whole {
-		c.sock.keep(buf)
-		return nil
-	}
-	s, w := c.s, backupWriter{c}
+func (v source) Backup(w io.Writer, remote netip.AddrPort, auth string) (err error) {
+	s := v.s
 	ids, _ := tree.NewRules(treeOptions(&s.cfg, 0)).Authenticate(zab.SchemeDigest, []byte(auth))
 	super := slices.ContainsFunc(ids, func(id zab.AuthID) bool { return id.Scheme == zab.SchemeSuper })
-	switch near := c.remote.Addr().IsLoopback() && slices.Contains(s.cfg.FourLetterWords, backup.Word); {
+	switch near := remote.Addr().IsLoopback() && slices.Contains(s.cfg.FourLetterWords, backup.Word); {
 	case !super && !near:
 		err = backup.Refuse(w, "only the super user may ask for it (--auth digest:super:PASSWORD), or whoever is on the machine of the server, "+
 			"if 4lw.commands.whitelist there names "+backup.Word)
-	case !s.admits():
+	case !s.clients.Admits():
 		err = backup.Refuse(w, "it does not serve, and may be behind the others: ask another server, or back up its data directory")
 	default:
 		s.treeMu.RLock()
 		applied := s.replica.Tree().Applied()
 		s.treeMu.RUnlock()
-		s.logger.Info("backup begins", "client", c.remote, "zxid", applied)
+		s.logger.Info("backup begins", "client", remote, "zxid", applied)
 		err = backup.Send(w, s.log, applied)
-		s.logger.Info("backup ended", "client", c.remote, "zxid", applied, "err", err)
+		s.logger.Info("backup ended", "client", remote, "zxid", applied, "err", err)
 	}
-	if err != nil {
-		return err
-	}
-	return net.ErrClosed
-}
-
-// backupWriter writes to a client, which may be slow as long as it goes on reading.
-type backupWriter struct{ c *clientConn }
-
-// Write implements io.Writer.
-func (w backupWriter) Write(b []byte) (int, error) {
-	if err := w.c.sock.write(b, w.c); err != nil {
-		return 0, err
-	}
-	return len(b), nil
+	return err
 }

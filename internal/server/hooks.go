@@ -1,6 +1,7 @@
 package server
 
 import (
+	"quoll/internal/clients"
 	"quoll/internal/storage"
 	"quoll/replica"
 	"quoll/transport/admin"
@@ -18,21 +19,21 @@ func (s *Server) OpenSnapshotFrom(z zab.Zxid) (*admin.Snapshot, error) {
 }
 
 // RequestBytes returns what counts against requestBytes.
-func (s *Server) RequestBytes() int { return s.writable.Used() }
+func (s *Server) RequestBytes() int { return s.clients.WriteBudget().Used() }
 
 // TakesWrites reports whether a client's write would be read now.
-func (s *Server) TakesWrites() bool { return s.writable.HasRoom() }
+func (s *Server) TakesWrites() bool { return s.clients.WriteBudget().HasRoom() }
 
 // UnsyncedBytes returns what counts against storage.MaxUnsynced.
 func (s *Server) UnsyncedBytes() int { return s.store.Unsynced() }
 
 // ClientBytes returns what counts against clientBytes.
-func (s *Server) ClientBytes() int { return int(s.clientBytes.Load()) }
+func (s *Server) ClientBytes() int { return int(s.clients.Stats().Memory) }
 
 // The limits.
 const (
-	RequestBytes  = requestBytes
+	RequestBytes  = clients.RequestBytes
 	UnsyncedBytes = storage.MaxUnsynced
-	ClientBytes   = clientBytes
+	ClientBytes   = clients.MemoryBytes
 	FlyingBytes   = replica.FlyingBytes
 )

@@ -2,9 +2,6 @@ package server
 
 import (
 	"quoll/replica"
-	"quoll/session"
-	"quoll/transport/wire"
-	"quoll/tree"
 	"quoll/zab"
 )
 
@@ -46,10 +43,13 @@ func (s *host) Persist(a *replica.Actions) {
 	}
 	for i := range a.Persist {
 		if r := &a.Persist[i]; r.Kind == zab.RecordTxn {
-			s.stats.proposals.add(int64(len(r.Data)))
+			s.proposals.add(int64(len(r.Data)))
 		}
 	}
 }
+
+// Answer implements replica.Host.
+func (s *host) Answer(a *replica.Actions) { s.clients.Answer(a) }
 
 // Close implements replica.Host.
 func (s *host) Close(a *replica.Actions) bool {
@@ -61,7 +61,7 @@ func (s *host) Close(a *replica.Actions) bool {
 
 // Clients implements replica.Host.
 func (s *host) Clients() (sessions []zab.SessionID, nowMs int64) {
-	return s.clients.collectActive(s.replica, true), (*Server)(s).clock()
+	return s.clients.Sessions()
 }
 
 // logViolation logs why the Replica closed a link.
@@ -95,10 +95,7 @@ func (s *host) Apply(a *replica.Actions) {
 		return
 	}
 	if a.Install != 0 {
-		s.clients.sendAllAway(refusedInstall) // they set their watches again when they reconnect
-		s.treeMu.Lock()
-		s.replica.Install(s.store.TakeReceived(a.Install))
-		s.treeMu.Unlock()
+		s.clients.Install(s.store.TakeReceived(a.Install))
 	}
 	commits := &s.metrics.LearnedCommits
 	if s.replica.Leads() {
@@ -111,90 +108,11 @@ func (s *host) Apply(a *replica.Actions) {
 		s.treeMu.Lock()
 		for _, txn := range rest[:n] {
 			(*Server)(s).countApply(txn)
-			s.replica.Apply(txn, s)
+			s.replica.Apply(txn, s.clients)
 		}
 		s.treeMu.Unlock()
 		rest = rest[n:]
 	}
-	(*Server)(s).wakeWriters()
+	s.clients.Flush()
 	s.store.Applied(a.Deliver)
-}
-
-func (s *host) Event(id session.ConnID, e wire.EventType, path []byte, z zab.Zxid, acl []wire.ACL) {
-	if c := s.clients.byID(id); c != nil {
-		s.writeTimes.Event(changeOf(e))
-		c.mu.Lock()
-		if !c.dropSlowWatcher() {
-			s.replica.Event(&c.Conn, e, path, z, acl)
-		}
-		c.updateUsage()
-		c.mu.Unlock()
-		s.clients.addNotified(c)
-	}
-}
-
-func (s *host) Before(t replica.Ticket) {
-	if c := s.clients.byID(t.Conn); c != nil {
-		c.mu.Lock()
-		s.replica.Before(&c.Conn, t)
-		c.updateUsage()
-		c.mu.Unlock()
-		s.clients.addAnswered(c)
-	}
-}
-
-func (s *host) Reply(t replica.Ticket, r *tree.Result) {
-	s.audit.Completed(t, r)
-	c := s.clients.byID(t.Conn)
-	if c == nil {
-		return
-	}
-	c.mu.Lock()
-	s.replica.Reply(&c.Conn, t, r)
-	c.answered(t.Seq, r.Op, r)
-	c.updateUsage()
-	c.mu.Unlock()
-	if r.Op == wire.OpCreateSession {
-		s.clients.join(c)
-	}
-	s.clients.addAnswered(c)
-}
-
-func (s *host) Closed(id zab.SessionID) {
-	s.audit.SessionClosed(id, s.replica.LastResult())
-	if c := s.clients.bySession(id); c != nil {
-		c.mu.Lock()
-		c.NoteRefusal(refusedExpired) // this is not logged if the client has closed the session itself
-		c.Close = true
-		c.mu.Unlock()
-		s.clients.addAnswered(c)
-	}
-}
-
-// Answer delivers the answers to requests that needed no txn.
-func (s *host) Answer(a *replica.Actions) {
-	if len(a.Answers) == 0 {
-		return
-	}
-	s.treeMu.RLock()
-	for i := range a.Answers {
-		answer := &a.Answers[i]
-		s.audit.Completed(answer.Ticket, nil)
-		c := s.clients.byID(answer.Conn)
-		if c == nil {
-			continue
-		}
-		c.mu.Lock()
-		joining := c.Joining()
-		s.replica.Settle(&c.Conn, answer)
-		c.answered(answer.Seq, askedFor(answer), nil)
-		c.updateUsage()
-		c.mu.Unlock()
-		if joining {
-			s.clients.join(c)
-		}
-		s.clients.addAnswered(c)
-	}
-	s.treeMu.RUnlock()
-	(*Server)(s).wakeWriters()
 }

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -28,58 +27,6 @@ func TestPortion(t *testing.T) {
 	require.Equal(t, 1, chunk(large))
 	require.Equal(t, 1, chunk(large[1:]))
 	require.Equal(t, 2, chunk([]zab.Txn{large[1], large[1], large[0]}))
-}
-
-// Many who are told of the same make nobody wait who is answered, and are not left for ever: of each list one comes
-// in its turn. Nobody is in a list twice.
-func TestCrowdComesBehindAnswers(t *testing.T) {
-	s := &Server{}
-	s.clients.init()
-	s.outbox.init(2)
-	conns := make([]*clientConn, 10_000)
-	for i := range conns {
-		conns[i] = &clientConn{}
-	}
-	for range 2 {
-		for _, c := range conns {
-			s.clients.addNotified(c)
-		}
-		s.wakeWriters()
-	}
-	answered := conns[len(conns)-10:]
-	for _, c := range answered {
-		s.clients.addAnswered(c)
-		s.clients.addNotified(c)
-		s.clients.addAnswered(c)
-	}
-	s.wakeWriters()
-	require.Len(t, s.outbox.wake, 2, "all writers are awake, and no token is left over")
-	var order []*clientConn
-	for c := s.outbox.next(); c != nil; c = s.outbox.next() {
-		order = append(order, c)
-	}
-	require.Len(t, order, len(conns)+len(answered), "who was told and answered is in both lists")
-	for i, c := range answered {
-		require.Same(t, c, order[i+i/answersPerEvent])
-	}
-	require.Same(t, conns[0], order[answersPerEvent])
-	for _, c := range conns {
-		require.Zero(t, c.outboxLists.Load())
-	}
-	s.clients.addNotified(conns[0]) // once written to, it can be listed again
-	s.wakeWriters()
-	require.Same(t, conns[0], s.outbox.next())
-	require.Nil(t, s.outbox.next())
-}
-
-// After a turn the lists of the loop keep no connection alive.
-func TestWritersTakeTheConnections(t *testing.T) {
-	s := new(Server)
-	s.outbox.init(1)
-	s.clients.addAnswered(new(clientConn))
-	s.clients.addNotified(new(clientConn))
-	s.wakeWriters()
-	require.Equal(t, []*clientConn{nil, nil}, slices.Concat(s.clients.answered[:1], s.clients.notified[:1]))
 }
 
 // Each txn of a batch is timed from the write of that batch, and no txn before it.

@@ -2,15 +2,11 @@ package server
 
 import (
 	"slices"
-	"sync"
 
 	"quoll/config"
 	"quoll/election"
 	"quoll/replica"
-	"quoll/session"
 	"quoll/transport"
-	"quoll/transport/wire"
-	"quoll/tree"
 	"quoll/zab"
 )
 
@@ -102,84 +98,4 @@ func (h meshHandler) MeshUp(id zab.ServerID) {
 
 func (h meshHandler) MeshDown(id zab.ServerID) {
 	h.s.post(event{Input: replica.Input{Kind: replica.MeshIsDown, Server: id}})
-}
-
-// lockedWatches is the table of watches with a lock: many connections add watches at the same time.
-type lockedWatches struct {
-	mu    sync.Mutex
-	table *session.Watches
-}
-
-func (w *lockedWatches) Add(c session.ConnID, path string, m session.Mode) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.table.Add(c, path, m)
-}
-
-func (w *lockedWatches) Has(c session.ConnID, path string, t session.WatcherType) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.table.Has(c, path, t)
-}
-
-func (w *lockedWatches) Remove(c session.ConnID, path string, t session.WatcherType) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.table.Remove(c, path, t)
-}
-
-func (w *lockedWatches) RemoveConn(c session.ConnID) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.table.RemoveConn(c)
-}
-
-func (w *lockedWatches) Trigger(e wire.EventType, path []byte, emit func(session.ConnID)) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.table.Trigger(e, path, emit)
-}
-
-func (w *lockedWatches) total() int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	_, _, watches := w.table.Totals()
-	return watches
-}
-
-func (w *lockedWatches) count(c session.ConnID) int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.table.Count(c)
-}
-
-// lockedViews is the table of frozen trees with a lock: many connections may take one at the same time. Only the loop
-// gives them back, because that changes the tree.
-type lockedViews struct {
-	mu    sync.Mutex
-	table tree.Views
-	done  []*tree.View
-}
-
-func (v *lockedViews) Take(t *tree.Tree) *tree.View {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return v.table.Take(t)
-}
-
-func (v *lockedViews) Drop(view *tree.View) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.done = append(v.done, view)
-}
-
-// sweep gives back the views that are not used any more. Only the loop calls it.
-func (v *lockedViews) sweep() {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	for _, view := range v.done {
-		v.table.Drop(view)
-	}
-	clear(v.done)
-	v.done = v.done[:0]
 }

@@ -13,24 +13,10 @@ import (
 // they add up to is in docs/ARCHITECTURE.md, "Bounds". The bounds of the Replica are
 // FlyingBytes and DefaultLeadBytes (replica/requests.go) and zab.DefaultWindowBytes.
 const (
-	inboxEvents  = 256 // batches of messages from other servers, and reports
-	inboxBatches = 256 // batches of client writes, whose bytes count in requestBytes
-	spareBatches = 64  // used batches that are kept, 11 KB each
-	turnBatches  = 64  // how many of each one turn takes, so that ticks are not late
+	inboxEvents = 256 // batches of messages from other servers, and reports
+	turnBatches = 64  // how many of each one turn takes, so that ticks are not late
 
 	linkQueueBytes = 64 << 20 // per link; a learner that lags more is dropped and syncs again
-	requestBytes   = 64 << 20 // writes of clients without an answer; more of them wait in the socket
-
-	// The answers and requests in memory of all client connections. Below clientBytes each connection may use
-	// the first of its two limits, above it only the second.
-	clientBytes    = 128 << 20
-	connOutBytes   = replica.DefaultOutLimit // answers that one client has not read; at the limit the server makes no more
-	outShare       = 64 << 10
-	connEventBytes = 64 << 20 // events that one client has not read; above it the client is sent away, because events cannot wait
-	eventShare     = 1 << 20
-	connPipeBytes  = 4 << 20 // requests of one connection that wait for its writes
-	pipeShare      = 64 << 10
-	accountBytes   = 4 << 10 // smaller changes are not counted
 )
 
 // event is what other goroutines send to the loop: an Input for the Replica, or a message for the loop itself.
@@ -67,13 +53,13 @@ func (s *Server) loop(ctx context.Context) {
 			s.tick()
 		case e := <-s.inbox:
 			s.hear(e)
-		case w := <-s.writes:
-			s.proceed(w)
+		case b := <-s.clients.Batches():
+			s.clients.Proceed(b, &s.act)
 		case <-s.store.Synced(): // collect tells the Replica
 		}
 		s.collect()
 		s.turn()
-		s.views.sweep()
+		s.views.Sweep()
 	}
 }
 
@@ -88,8 +74,8 @@ func (s *Server) collect() {
 	for range min(len(s.inbox), turnBatches) {
 		s.hear(<-s.inbox)
 	}
-	for range min(len(s.writes), turnBatches) {
-		s.proceed(<-s.writes)
+	for range min(len(s.clients.Batches()), turnBatches) {
+		s.clients.Proceed(<-s.clients.Batches(), &s.act)
 	}
 }
 
@@ -97,8 +83,8 @@ func (s *Server) collect() {
 func (s *Server) turn() {
 	s.replica.Turn((*host)(s), &s.act)
 	s.store.EndTurn()
+	s.clients.AfterTurn()
 	s.publish()
-	s.observeReaders()
 	s.observeMembers()
 	if w := s.replica.QuotaWarnings(); len(w) > 0 {
 		s.quotaLog.log(time.Now(), w)
@@ -126,15 +112,10 @@ type roleStatus struct {
 // or a report to the leader is due.
 func (s *Server) publish() {
 	p := s.replica
-	s.since.Store(p.Lease().SinceMs)
-	s.gate.Set(p.Assured())
-	waiting, _ := p.Backlog()
-	s.writable.Add(waiting - s.openCost) // without the writes that have been answered since
-	s.openCost = waiting
 	z, old := p.Zab(), s.role.Load()
 	same := old.serving == p.Serving() && old.role == z.Role() && old.phase == z.Phase()
 	replaced := old.members.Since != z.Membership().Since
-	if same && !replaced && s.clients.reportIn != 1 {
+	if same && !replaced && !s.clients.ReportDue() {
 		return
 	}
 	r := &roleStatus{
@@ -180,42 +161,10 @@ func (s *Server) tick() {
 
 func (s *Server) tickOnce(now time.Time) {
 	s.store.Tick(now)
-	s.refusals.tick(now)
 	s.writeTimes.Publish()
 	s.metrics.Slow.Tick(now)
 	s.replica.Tick(&s.act)
-	switch due := s.clients.reportDue(s.reportTicks); {
-	case due && s.replica.Serving():
-		s.replica.Report(s.clients.collectActive(s.replica, false), s.clock(), &s.act)
-	case due && s.servesReaders.Load():
-		s.closeSilentReaders()
-	}
-	s.closeUnconfirmed()
-}
-
-// clock returns the time since the start in ms. It is monotonic.
-func (s *Server) clock() int64 { return time.Since(s.started).Milliseconds() }
-
-// closeUnconfirmed closes the connections of clients whose sessions may soon end without their knowledge, because this
-// server has not heard from the leader for too long. They find another server.
-func (s *Server) closeUnconfirmed() {
-	kept, lease, now := s.replica.Keeps(), s.replica.Lease(), s.clock()
-	if kept && lease.Keeps(minSessionMs(&s.cfg), now) {
-		return
-	}
-	n := s.clients.closeUnconfirmed(func(timeoutMs int32) bool { return kept && lease.Keeps(timeoutMs, now) })
-	if n > 0 {
-		s.logger.Warn("clients are let go, to find a server that has a leader", "connections", n,
-			"unconfirmed", time.Duration(now-lease.SinceMs)*time.Millisecond, "left", string(s.replica.Zab().Left()))
-	}
-}
-
-func (s *Server) proceed(w *work) {
-	s.openCost += w.cost // submit has added it to writable
-	for i := range w.handled {
-		s.replica.Proceed(&w.handled[i], &s.act)
-	}
-	s.recycleWork(w)
+	s.clients.Tick(now, &s.act)
 }
 
 func (s *Server) hear(e event) {

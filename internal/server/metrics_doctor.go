@@ -35,9 +35,9 @@ func (s *Server) troubles() metrics.Metric {
 		{"elections", s.metrics.Lookings.Load()},
 		{"slow_fsyncs", s.metrics.SlowFsyncs.Load()},
 		{"snapshot_errors", s.metrics.SnapshotErrors.Load()},
-		{"connections_rejected", s.stats.rejected.Load()},
+		{"connections_rejected", s.clients.Stats().Rejected},
 		{"large_requests", s.metrics.LargeRequests.Load()},
-		{"failed_logins", s.stats.authFailed.Load()},
+		{"failed_logins", s.clients.Stats().AuthFailed},
 		{"failed_handshakes", s.metrics.Handshakes.Load()},
 	} {
 		all.Set(c.name, float64(c.n))
@@ -57,17 +57,11 @@ func (s *Server) behindSnapshot() metrics.Metric {
 // mostWatches names the client with the most watches.
 func (s *Server) mostWatches() metrics.Metric {
 	m := metrics.NewLabelled("quoll_most_watches", "Watches of the client that has the most, if it has 10,000 or more.", "client")
-	if s.watches.total() < manyWatches {
+	if s.clients.Stats().Watches < manyWatches {
 		return m
 	}
-	most, client := 0, ""
-	for _, c := range s.clients.all() {
-		if n := s.watches.count(c.ID); n > most {
-			most, client = n, c.remote.String()
-		}
-	}
-	if most >= manyWatches {
-		m.Set(client, float64(most))
+	if client, most := s.clients.TopWatcher(); most >= manyWatches {
+		m.Set(client.String(), float64(most))
 	}
 	return m
 }

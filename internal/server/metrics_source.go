@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"quoll/metrics"
-	"quoll/replica"
-	"quoll/session"
 	"quoll/transport/admin"
 	"quoll/transport/wire"
 	"quoll/tree"
@@ -17,32 +15,6 @@ import (
 )
 
 // This file tells package metrics what happens in the server, and has the metrics that only the server knows.
-
-// count counts a request that the Replica has handled, and the bytes that were answered at once. The caller holds c.mu.
-func (c *clientConn) count(b *metrics.Batch, frame []byte, answer int, now time.Time) {
-	b.Answer(answer)
-	op := replica.OpOf(frame)
-	switch {
-	case c.Joining():
-		c.s.metrics.ConnectRequests.Add(1)
-		op = wire.OpCreateSession
-	case !op.Known():
-		op = wire.OpError
-	}
-	b.Request(wire.LengthSize+len(frame), uint8(op))
-	waits := c.times.Wait(c.WaitingReads(), op.IsRead() || op == wire.OpSync, now)
-	if op.IsRead() {
-		b.Read(replica.PathOf(frame), answer, !waits)
-	}
-}
-
-// countOutput counts what the client is sent next. The caller holds c.mu.
-func (c *clientConn) countOutput() {
-	if c.Sending > 0 {
-		c.s.metrics.ResponseBytes.Add(int64(c.Sending - c.UnreadEvents()))
-		c.s.metrics.WatchBytes.Add(int64(c.UnreadEvents()))
-	}
-}
 
 // opNames are ZooKeeper's names for the operations, by the lowest byte of their number.
 func opNames() map[uint8]string {
@@ -60,20 +32,6 @@ func opNames() map[uint8]string {
 		names[uint8(op)] = name
 	}
 	return names
-}
-
-// changeOf returns what an event tells of.
-func changeOf(e session.EventType) metrics.Change {
-	switch e {
-	case wire.EventNodeCreated:
-		return metrics.Created
-	case wire.EventNodeDeleted:
-		return metrics.Deleted
-	case wire.EventNodeDataChanged:
-		return metrics.DataChanged
-	default:
-		return metrics.ChildrenChanged
-	}
 }
 
 // countPersist counts the txns among records that the disk is about to get.
@@ -168,7 +126,7 @@ func (v source) Metrics() []metrics.Metric {
 	all := append(s.metrics.Metrics(), role,
 		metrics.NewGauge("quoll_epoch", "Epoch of the last txn in the log.", uint64(r.logged.Epoch())),
 		metrics.NewGauge("quoll_epoch_txns", "Number of the last txn in the log within its epoch.", r.logged.Counter()),
-		metrics.NewGauge("quoll_client_bytes", "Memory for answers that clients have not read and for requests that wait.", s.clientBytes.Load()),
+		metrics.NewGauge("quoll_client_bytes", "Memory for answers that clients have not read and for requests that wait.", s.clients.Stats().Memory),
 		metrics.NewGauge("quoll_last_snapshot_seconds", "When the last snapshot was written, in seconds since 1970; 0: not since the start.", written))
 	all = append(all, s.shared()...)
 	if refreshed := s.refreshed.Load(); refreshed != nil {

@@ -106,22 +106,11 @@ func (s *Server) provedBy(who *admin.Client) []zab.AuthID {
 	return s.identities(tree.NewRules(options), who)
 }
 
-// connectInside connects a client in this process, with the address and the rights of an operator. The limits for connections do not
-// count for it.
+// connectInside opens an in-process connection with the address and identities of an operator.
 func (s *Server) connectInside(who *admin.Client) net.Conn {
-	near, far := net.Pipe()
-	c := s.newConn(far)
-	c.remote, c.hostResolved = who.Address, true
-	c.Auth = append([]zab.AuthID{{Scheme: zab.SchemeIP, ID: who.Address.Addr().String()}}, s.provedBy(who)...)
-	for _, scheme := range s.cfg.RequireAuth { // the admin server has asked for a login, too
-		c.Auth = append(c.Auth, zab.AuthID{Scheme: scheme, ID: auth.SuperName})
+	ids := s.provedBy(who)
+	for _, scheme := range s.cfg.RequireAuth { // the admin server has already authenticated the operator
+		ids = append(ids, zab.AuthID{Scheme: scheme, ID: auth.SuperName})
 	}
-	_ = s.clients.add(c, &Config{}) // it has no limits, so nobody is refused
-	select {
-	case <-s.stopped: // closeAll has run already
-		c.close()
-	default:
-	}
-	s.wg.Go(c.read)
-	return near
+	return s.clients.Connect(who.Address, ids)
 }

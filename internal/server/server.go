@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"net"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -18,7 +16,7 @@ import (
 	"quoll/config"
 	"quoll/internal/auditlog"
 	"quoll/internal/auth"
-	"quoll/internal/flow"
+	"quoll/internal/clients"
 	"quoll/internal/storage"
 	"quoll/log"
 	"quoll/log/vfs"
@@ -56,12 +54,11 @@ var ErrClosed = errors.New("quoll: server is shut down")
 //
 // Shutdown waits for all of them.
 type Server struct {
-	cfg         Config
-	ensemble    *zab.Ensemble
-	logger      *slog.Logger
-	started     time.Time
-	boot        uint64 // a random number for this process, used in zab.RequestID and as hash seed
-	reportTicks int    // between reports of active sessions to the leader: half of ZooKeeper's tick
+	cfg      Config
+	ensemble *zab.Ensemble
+	logger   *slog.Logger
+	started  time.Time
+	boot     uint64 // a random number for this process, used in zab.RequestID and as hash seed
 
 	replica *replica.Replica // used by loop, but Handle and Drop by all connections, which hold treeMu for reading
 	act     replica.Actions  // owned by loop
@@ -69,8 +66,8 @@ type Server struct {
 	// treeMu is held for writing while txns are applied, and for reading while requests are
 	// handled. Order of locks: treeMu, then a connection's mu, then the watches'.
 	treeMu  sync.RWMutex
-	watches *lockedWatches
-	views   lockedViews
+	watches *clients.Watches
+	views   clients.Views
 
 	log   *log.Log
 	store *storage.Store
@@ -86,23 +83,10 @@ type Server struct {
 	snapshotPace                              pace
 	restorer                                  restorer
 
-	listener      net.Listener // nil: clients need TLS
-	secured       net.Listener // for clients with TLS; nil: there is no such port
-	clients       clientTable
-	files         files
-	lookups       chan struct{} // limits how many host names are looked up at the same time
-	refusals      refusals
-	gate          flow.Gate    // open while this server serves clients
-	servesReaders atomic.Bool  // there is no leader, and clients that only read are served: see client_readers.go
-	since         atomic.Int64 // of the Replica's Lease, for the connections
-	writable      flow.Budget  // at most requestBytes: writes of clients without an answer
-	clientBytes   atomic.Int64 // the memory that all connections use (clientConn.updateUsage)
+	ports   clients.Ports
+	clients *clients.Manager
 
-	inbox  chan event // links, mesh, disk and snapshots
-	writes chan *work // from client connections
-	spare  chan *work // used ones
-
-	outbox outbox // from the loop to the writers
+	inbox chan event // links, mesh, disk and snapshots
 
 	kept           keptList // this field and the next ones are used by the loop: see members.go
 	keptText       string
@@ -120,9 +104,8 @@ type Server struct {
 	asideForgotten bool
 	aside          bool // the data are to be moved when the server has ended
 
-	openCost   int       // used by the loop: what the Replica's open writes have added to writable
-	ticked     time.Time // used by the loop: the time up to which ticks were counted
-	stats      stats
+	ticked     time.Time
+	proposals  sizes
 	metrics    metrics.Set
 	writeTimes metrics.WriteTimes
 	roles      metrics.Roles              // used by the loop
@@ -150,20 +133,17 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	}
 	s := &Server{
 		cfg: cfg, ensemble: ensemble, logger: cfg.Logger, started: time.Now(),
-		reportTicks: ticks(cfg.TickTime / 2), boot: randomUint64(),
-		inbox: make(chan event, inboxEvents), writes: make(chan *work, inboxBatches), spare: make(chan *work, spareBatches),
+		boot:  randomUint64(),
+		inbox: make(chan event, inboxEvents),
 		ended: make(chan struct{}), restorer: restorer{jobs: make(chan *restoreJob)},
 	}
 	if s.logger == nil {
 		s.logger = slog.New(slog.DiscardHandler)
 	}
-	s.refusals.logger, s.quotaLog.logger = s.logger, s.logger
-	s.refusals.metrics = &s.metrics
+	s.quotaLog.logger = s.logger
 	s.metrics.Clock, s.metrics.OpNames = time.Now, opNames()
 	s.metrics.Slow.Threshold, s.metrics.Slow.Logger = max(0, cfg.RequestWarning), s.logger
 	s.writeTimes.Init(&s.metrics)
-	s.files.init(len(cfg.Servers))
-	s.lookups = make(chan struct{}, nameLookups)
 	if s.cfg.FS == nil {
 		s.cfg.FS = vfs.OS()
 	}
@@ -189,7 +169,6 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 
 // open does everything that can fail: it opens the ports, the log and the newest snapshot.
 func (s *Server) open() error {
-	s.clients.init()
 	if err := s.awaitAddresses(); err != nil {
 		return err
 	}
@@ -200,10 +179,8 @@ func (s *Server) open() error {
 	if s.auth, err = auth.Open(&s.cfg, &s.metrics, s.logger); err != nil {
 		return err
 	}
-	if s.listener, err = s.listen(s.cfg.ClientAddress); err != nil {
-		return err
-	}
-	if s.secured, err = s.listen(s.cfg.SecureClientAddress); err != nil {
+	s.ports.Mixed = s.cfg.MixedClientPort
+	if err = s.ports.Listen(s.cfg.Network, s.cfg.ClientAddress, s.cfg.SecureClientAddress); err != nil {
 		return err
 	}
 	early := s.preload()
@@ -222,9 +199,10 @@ func (s *Server) open() error {
 	s.audit.Started(recovery.State.History.Last())
 	s.metrics.Loading.Time(time.Since(s.started), 1)
 	s.store = storage.New(s.log, s.storageOptions())
-	s.gate.Init()
-	s.outbox.init(runtime.GOMAXPROCS(0))
-	s.writable.Init(requestBytes)
+	s.clients = clients.New(clients.Options{
+		Limits: clientLimits(&s.cfg), Ports: s.ports, Replica: s.replica, TreeMu: &s.treeMu, Watches: s.watches,
+		Auth: s.auth, TLS: s.auth.TLS.Clients, Audit: s.audit, Metrics: &s.metrics, WriteTimes: &s.writeTimes, Logger: s.logger,
+	})
 	s.role.Store(&roleStatus{})
 	s.words = admin.NewWords(source{s}, admin.CurrentVersion(), s.cfg.FourLetterWords)
 	if len(s.cfg.Servers) == 0 {
@@ -244,28 +222,6 @@ func (s *Server) openAudit() (err error) {
 		return &config.Error{Key: "auditlog.file", Text: err.Error()}
 	}
 	return nil
-}
-
-// listen opens a port for clients. It returns nil if address is empty.
-func (s *Server) listen(address string) (net.Listener, error) {
-	if address == "" {
-		return nil, nil
-	}
-	l, err := s.cfg.Network.Listen(address)
-	if err != nil {
-		return nil, fmt.Errorf("client port %s: %w: %s", address, err, transport.ListenAdvice(err))
-	}
-	return l, nil
-}
-
-// listeners returns the open ports for clients.
-func (s *Server) listeners() (all []net.Listener) {
-	for _, l := range []net.Listener{s.listener, s.secured} {
-		if l != nil {
-			all = append(all, l)
-		}
-	}
-	return all
 }
 
 func (s *Server) openLinks() (err error) {
@@ -288,9 +244,6 @@ func (s *Server) openLinks() (err error) {
 
 // logRecovery logs what the recovery found, and limits that will cause trouble.
 func (s *Server) logRecovery(r *log.Recovery) {
-	if n := s.files.left(0); n < fewClients {
-		s.logger.Warn("few clients can connect: raise the limit of file descriptors (ulimit -n, LimitNOFILE)", "clients", n, "limit", s.files.limit())
-	}
 	st := &r.State
 	s.logger.Info("data loaded", "snapshot", st.Snapshot, "zxid", st.History.Last(), "accepted", st.AcceptedEpoch,
 		"current", st.CurrentEpoch, "segments", r.Segments, "bytes", r.Bytes)
@@ -336,17 +289,12 @@ func (s *Server) run(ctx context.Context) {
 		s.toSave = s.startListWriter(ctx, s.cfg.SaveServers, "the configuration")
 	}
 	s.toRemember = s.startListWriter(ctx, s.cfg.RememberServers, config.LastServersName)
+	s.clients.Start(ctx, source{s})
 	s.wg.Go(func() { s.loop(ctx) })
 	s.wg.Go(func() { s.store.Run(ctx) })
 	s.wg.Go(func() { s.refreshMetrics(ctx) })
 	s.wg.Go(func() { s.restorer.run(ctx, s) })
-	for _, l := range s.listeners() {
-		s.wg.Go(func() { s.accept(ctx, l) })
-	}
 	s.wg.Go(func() { s.auth.Run(ctx) })
-	for range cap(s.outbox.wake) {
-		s.wg.Go(func() { s.writeClients(ctx) })
-	}
 	s.openPorts(ctx)
 	go s.join(ctx)
 }
@@ -354,11 +302,10 @@ func (s *Server) run(ctx context.Context) {
 // join waits until the server is to end, then ends all goroutines and closes everything.
 func (s *Server) join(ctx context.Context) {
 	<-ctx.Done()
-	s.gate.Shut()
-	s.closePorts()
-	s.clients.closeAll()
+	s.clients.Close()
 	s.disconnect() // the others look for another leader at once
 	s.wg.Wait()
+	s.clients.Wait()
 	s.release()
 	if s.aside {
 		s.moveAside()
@@ -368,7 +315,7 @@ func (s *Server) join(ctx context.Context) {
 }
 
 func (s *Server) release() {
-	s.closePorts()
+	s.ports.Close()
 	s.disconnect()
 	if s.log != nil {
 		if err := s.log.Close(); err != nil {
@@ -376,13 +323,6 @@ func (s *Server) release() {
 		}
 	}
 	s.audit.Close()
-}
-
-// closePorts closes the ports for clients. It may be called twice.
-func (s *Server) closePorts() {
-	for _, l := range s.listeners() {
-		l.Close()
-	}
 }
 
 // disconnect closes all connections to other servers. It may be called twice.
@@ -415,7 +355,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 
 // AwaitServing waits until clients are served.
 func (s *Server) AwaitServing(ctx context.Context) error {
-	for !s.gate.Pass(time.Second, ctx.Done()) {
+	for !s.clients.AwaitLeader(time.Second, ctx.Done()) {
 		if ctx.Err() != nil {
 			return fmt.Errorf("quoll: not serving yet: %w", context.Cause(ctx))
 		}
@@ -442,12 +382,12 @@ func (s *Server) Done() <-chan struct{} { return s.ended }
 func (s *Server) Err() error { return s.cause() }
 
 // ClientAddr returns the address for clients. If there is only one with TLS, it returns that.
-func (s *Server) ClientAddr() string { return s.listeners()[0].Addr().String() }
+func (s *Server) ClientAddr() string { return s.ports.Primary().Addr().String() }
 
 // SecureClientAddr returns the address for clients with TLS, or "" if there is no separate one.
 func (s *Server) SecureClientAddr() string {
-	if s.secured == nil {
+	if s.ports.Secure == nil {
 		return ""
 	}
-	return s.secured.Addr().String()
+	return s.ports.Secure.Addr().String()
 }

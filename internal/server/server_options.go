@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"quoll/internal/clients"
 	"quoll/internal/storage"
 	"quoll/log"
 	"quoll/replica"
@@ -20,13 +21,21 @@ const (
 	resendVoteMost = 200
 )
 
-// keepTime is how long clients stay connected to a server that lost its leader because a connection broke. An election
-// is much faster if it is possible at all.
-const keepTime = time.Second
-
 // segmentMost is the largest size of a segment of the log. A segment is filled with zeros before it is used and
 // deleted as a whole, so it must not be too large. It must not be too small either, because a new one costs time.
 const segmentMost = 16 << 20
+
+// readerWait is how long a server must be without a leader before it enters read-only mode. As in
+// ZooKeeper, tickTime applies instead if it is longer.
+const readerWait = 2 * time.Second
+
+// clientLimits returns the limits for client connections.
+func clientLimits(c *Config) clients.Limits {
+	return clients.Limits{
+		MaxBuffer: c.MaxBuffer, MaxCnxns: c.MaxCnxns, MaxClientCnxns: c.MaxClientCnxns, Servers: len(c.Servers),
+		HandshakeTimeout: c.HandshakeTimeout, Grace: c.TickTime, MinSessionMs: minSessionMs(c), ReportTicks: ticks(c.TickTime / 2),
+	}
+}
 
 // ticks returns d in ticks of the Replica, at least one.
 func ticks(d time.Duration) int { return max(1, int(d/tick)) }
@@ -57,7 +66,7 @@ func replicaConfig(c *Config, ensemble *zab.Ensemble, boot uint64) replica.Confi
 		SyncTicks:    ticks(c.TickTime) * c.SyncLimit,
 		PingTicks:    ticks(c.TickTime / 2),
 		GraceTicks:   ticks(c.TickTime),
-		KeepTicks:    ticks(keepTime),
+		KeepTicks:    ticks(clients.KeepTime),
 		MinSessionMs: minSessionMs(c), MaxSessionMs: int32(c.MaxSessionTimeout.Milliseconds()),
 		FinalizeTicks: finalizeWait, ResendTicks: resendVote, MaxResendTicks: resendVoteMost,
 		LocalSessions: c.LocalSessions, LocalUpgrades: c.LocalSessionsUpgrading,

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"io"
 
+	"quoll/internal/clients"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/replica"
-	"quoll/session"
 	"quoll/tree"
 )
 
@@ -53,7 +53,7 @@ func (s *Server) openReplica(recovery *log.Recovery, early *preloadedTree) error
 			return err
 		}
 	}
-	s.watches = &lockedWatches{table: session.NewWatches(s.boot)}
+	s.watches = clients.NewWatches(s.boot)
 	core := replicaConfig(&s.cfg, s.ensemble, s.boot)
 	s.listConfig(&core)
 	s.newEnsemble = core.Anew

@@ -216,7 +216,7 @@ var own = []Mutant{
 		Expect: []string{"C-EPHLIFE"},
 		Tests:  "./internal/integration",
 		Edits: []Edit{{
-			File: "internal/server/client_table.go",
+			File: "internal/clients/table.go",
 			Old:  `	if heard {`,
 			New:  `	if heard && id == 0 {`,
 		}},

@@ -1,11 +1,11 @@
 //go:build unix
 
-package server
+package clients
 
 import "syscall"
 
-// maxOpenFiles returns how many file descriptors this process may open.
-func maxOpenFiles() int64 {
+// MaxOpenFiles returns the file descriptor limit of this process, or -1 if it is unknown.
+func MaxOpenFiles() int64 {
 	var limit syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
 		return -1

@@ -1,4 +1,4 @@
-package server
+package clients
 
 import (
 	"crypto/tls"
@@ -11,37 +11,37 @@ import (
 )
 
 const (
-	tlsPiece   = 64 << 10    // how much is encrypted at once
-	drainTime  = time.Second // in which a refused client may read the reason
-	drainBytes = 64 << 10    // how much a refused client may still send
+	tlsPiece   = 64 << 10    // bytes encrypted at a time
+	drainTime  = time.Second // how long a rejected client has to read the reason
+	drainBytes = 64 << 10    // how much a rejected client may still send
 )
 
-// tlsSocket is TLS on a socket. An idle client still has no buffer but those of crypto/tls, and tryWrite still does
-// not wait. For that, crypto/tls does not use the socket after the handshake: it gets the received bytes from
-// tlsTransport, and its output is collected there.
+// tlsSocket adds TLS to a socket while keeping its properties: an idle client holds no buffers
+// beyond those of crypto/tls, and tryWrite does not block. To that end crypto/tls never touches the
+// socket after the handshake; it reads from and writes to the buffers of tlsTransport.
 type tlsSocket struct {
 	*tls.Conn
 	transport tlsTransport
 	encrypted int // how many of the next bytes to write are already encrypted and in transport.out
 }
 
-// tlsTransport is the connection that crypto/tls uses.
+// tlsTransport is the net.Conn that crypto/tls sees.
 type tlsTransport struct {
 	net.Conn
-	established bool    // the handshake is done; from now on Read and Write do not wait
-	in          []byte  // received, for crypto/tls to read
-	from        *[]byte // the buffer of in, if it is one of readBuffers
+	established bool    // the handshake is done: Read and Write no longer block
+	in          []byte  // received bytes that crypto/tls has yet to read
+	from        *[]byte // the backing buffer of in, if it is from readBuffers
 
-	mu  sync.Mutex // guards out: the reader may also write, because TLS answers some messages
-	out *[]byte    // encrypted output, in one of readBuffers; nil if there is none
+	mu  sync.Mutex // guards out: the reader also writes, because TLS replies to some messages
+	out *[]byte    // encrypted output, in a buffer from readBuffers; nil if empty
 }
 
-// errNoData tells crypto/tls that it may read again later.
+// errNoData is a temporary error, after which crypto/tls can read again.
 var errNoData net.Error = noDataError{}
 
 type noDataError struct{}
 
-func (noDataError) Error() string   { return "nothing has come" }
+func (noDataError) Error() string   { return "no data available" }
 func (noDataError) Timeout() bool   { return true }
 func (noDataError) Temporary() bool { return true }
 
@@ -82,7 +82,7 @@ func (c *tlsTransport) takeOutput() *[]byte {
 	return out
 }
 
-// returnOutput puts the part of out that was not written in front of newer output.
+// returnOutput puts rest, the unwritten part of out, back in front of any newer output.
 func (c *tlsTransport) returnOutput(out *[]byte, rest []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -94,7 +94,7 @@ func (c *tlsTransport) returnOutput(out *[]byte, rest []byte) {
 	c.out = out
 }
 
-// releaseBuffer gives a buffer back to readBuffers, unless it has grown.
+// releaseBuffer returns a buffer to readBuffers, unless it has grown too large.
 func releaseBuffer(b *[]byte) {
 	if b != nil && cap(*b) <= keptBuffer {
 		*b = (*b)[:0]
@@ -102,8 +102,8 @@ func releaseBuffer(b *[]byte) {
 	}
 }
 
-// startTLS makes the TLS handshake as a server. first is what the client has already sent. It waits until the read
-// deadline.
+// startTLS performs the server side of the TLS handshake, blocking until the read deadline at most.
+// first holds the bytes already read from the client.
 func (k *socket) startTLS(config *tls.Config, first []byte) error {
 	s := &tlsSocket{transport: tlsTransport{Conn: k.Conn, in: first}}
 	s.Conn = tls.Server(&s.transport, config)
@@ -111,7 +111,7 @@ func (k *socket) startTLS(config *tls.Config, first []byte) error {
 		k.drain()
 		return err
 	}
-	if k.raw == nil { // no socket of the operating system: crypto/tls may wait
+	if k.raw == nil { // not an operating system socket, so crypto/tls may block
 		k.Conn = s.Conn
 		return nil
 	}
@@ -120,7 +120,8 @@ func (k *socket) startTLS(config *tls.Config, first []byte) error {
 	return nil
 }
 
-// drain waits until a refused client has read the reason. Closing a socket with unread input would destroy it.
+// drain gives a rejected client time to read the reason. Closing a socket with unread input resets
+// the connection, which would discard it.
 func (k *socket) drain() {
 	k.SetReadDeadline(time.Now().Add(drainTime))
 	if c, ok := k.Conn.(interface{ CloseWrite() error }); ok && c.CloseWrite() == nil {
@@ -128,7 +129,7 @@ func (k *socket) drain() {
 	}
 }
 
-// receiveTLS waits for the client, as receive does, and decrypts what came.
+// receiveTLS waits for input, as receive does, and decrypts it.
 func (k *socket) receiveTLS() error {
 	s := k.tls
 	for {
@@ -141,7 +142,7 @@ func (k *socket) receiveTLS() error {
 		if !errors.Is(err, errNoData) {
 			return err
 		}
-		kept := k.in // the beginning of a request
+		kept := k.in // an incomplete request
 		k.in = nil
 		err = k.raw.Read(k.onReadable)
 		received := k.in
@@ -156,8 +157,8 @@ func (k *socket) receiveTLS() error {
 	}
 }
 
-// tryWriteTLS is tryWrite with TLS. A part of the returned rest may be encrypted already, so the rest must be written
-// next.
+// tryWriteTLS is tryWrite with TLS. Part of the returned rest may already be encrypted, so it must
+// be the next thing written.
 func (k *socket) tryWriteTLS(b []byte) (rest []byte, err error) {
 	s := k.tls
 	for {
@@ -202,19 +203,19 @@ func (k *socket) writeTLS(b []byte, r progressListener) error {
 			r.noteProgress()
 		}
 		releaseBuffer(out)
-		k.SetWriteDeadline(time.Time{}) // or every later tryWriteRaw would fail
+		k.SetWriteDeadline(time.Time{}) // otherwise every later tryWriteRaw would fail
 	}
 }
 
-// endTLS sends the end of the TLS connection, for clients that read up to it. No other goroutine may write.
+// endTLS sends close_notify, for clients that read until EOF. No other goroutine may be writing.
 func (k *socket) endTLS() {
 	if k.tls != nil && k.tls.CloseWrite() == nil {
-		k.SetWriteDeadline(time.Time{}) // CloseWrite has made it pass, and the record is not in the socket yet
+		k.SetWriteDeadline(time.Time{}) // CloseWrite expired the deadline before the record was sent
 		_, _ = k.tryWriteTLS(nil)
 	}
 }
 
-// certificate returns the certificate that the client has shown in its TLS handshake; nil: it has none.
+// certificate returns the certificate that the client presented, or nil.
 func (k *socket) certificate() *x509.Certificate {
 	c, ok := k.Conn.(*tls.Conn)
 	if k.tls != nil {

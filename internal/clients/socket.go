@@ -1,4 +1,4 @@
-package server
+package clients
 
 import (
 	"io"
@@ -9,26 +9,26 @@ import (
 )
 
 const (
-	readBuffer   = 16 << 10         // first size of a read buffer
-	keptBuffer   = 64 << 10         // larger buffers are given back when empty
+	readBuffer   = 16 << 10         // initial size of a read buffer
+	keptBuffer   = 64 << 10         // larger buffers are not reused
 	writeTimeout = 30 * time.Second // a client that reads nothing for this long is disconnected
-	writePiece   = 128 << 10        // the client must read this much in writeTimeout
+	writePiece   = 128 << 10        // the client must read this much within writeTimeout
 )
 
-// socket is the connection of one client. It is made for tens of thousands of idle clients: one that waits has no
-// buffer, and a write takes what the system accepts at once without waiting. One goroutine reads and one writes at a
-// time.
+// socket is a client's network connection, designed for tens of thousands of idle clients: it holds
+// no buffer while it waits, and it can write without blocking. At most one goroutine reads and one
+// writes at a time.
 type socket struct {
 	net.Conn
-	raw syscall.RawConn // nil if Conn is no socket of the operating system
+	raw syscall.RawConn // nil if Conn is not an operating system socket
 
-	in       *[]byte // received and not handled yet; nil if there is nothing
+	in       *[]byte // received but not yet handled; nil if empty
 	readErr  error
-	out      []byte // the rest of what tryWriteRaw writes
+	out      []byte // what tryWriteRaw has yet to write
 	writeErr error
-	tls      *tlsSocket // nil without TLS, or if Conn does it
+	tls      *tlsSocket // nil without TLS, or if Conn itself is the TLS connection
 
-	// The methods readable and writable: a method value allocates, so they are made once.
+	// The methods readable and writable. Creating a method value allocates, so it is done once.
 	onReadable, onWritable func(fd uintptr) bool
 }
 
@@ -41,14 +41,14 @@ func (k *socket) fd() (n int) {
 	return n
 }
 
-// readBuffers are buffers for sockets that have received something.
+// readBuffers pools the buffers of sockets that have pending input.
 var readBuffers = sync.Pool{New: func() any {
 	b := make([]byte, 0, readBuffer)
 	return &b
 }}
 
-// receive waits for the client and returns everything that was received and not handled. The bytes are valid until
-// keep, which must be called before the next receive.
+// receive waits for input and returns all unhandled bytes. They are valid until keep, which must be
+// called before the next receive.
 func (k *socket) receive() ([]byte, error) {
 	if k.tls != nil {
 		k.readErr = k.receiveTLS()
@@ -70,7 +70,7 @@ func (k *socket) fill(read func([]byte) (int, error)) error {
 	}
 	b := *k.in
 	if len(b) == cap(b) {
-		b = append(make([]byte, 0, 2*cap(b)), b...) // it grows only when it is full, so a client cannot make it large by announcing much
+		b = append(make([]byte, 0, 2*cap(b)), b...) // grows only when full, so announcing a large request allocates nothing
 	}
 	n, err := read(b[len(b):cap(b)])
 	if n <= 0 {
@@ -81,10 +81,10 @@ func (k *socket) fill(read func([]byte) (int, error)) error {
 		return err
 	}
 	*k.in = b[:len(b)+n]
-	return nil // an error comes again
+	return nil // the next read returns any error again
 }
 
-// keep stores the end of the received bytes that is not handled yet.
+// keep retains rest, the unhandled tail of the input, and releases the buffer if it is empty.
 func (k *socket) keep(rest []byte) {
 	b := (*k.in)[:cap(*k.in)]
 	*k.in = b[:copy(b, rest)]
@@ -97,7 +97,7 @@ func (k *socket) keep(rest []byte) {
 	k.in = nil
 }
 
-// tryWrite writes as much of b as the system accepts at once, and returns the rest.
+// tryWrite writes as much of b as the kernel accepts without blocking, and returns the rest.
 func (k *socket) tryWrite(b []byte) (rest []byte, err error) {
 	if k.tls != nil {
 		return k.tryWriteTLS(b)
@@ -118,10 +118,10 @@ func (k *socket) tryWriteRaw(b []byte) (rest []byte, err error) {
 	return rest, err
 }
 
-// progressListener is told when a slow client has read some more.
+// progressListener is notified whenever a slow client has read more.
 type progressListener interface{ noteProgress() }
 
-// write writes all of b. It may take long, as long as the client goes on reading.
+// write writes all of b. It may take arbitrarily long, provided that the client keeps reading.
 func (k *socket) write(b []byte, r progressListener) error {
 	if k.tls != nil {
 		return k.writeTLS(b, r)
@@ -139,5 +139,5 @@ func (k *socket) write(b []byte, r progressListener) error {
 		b = b[n:]
 		r.noteProgress()
 	}
-	return k.SetWriteDeadline(time.Time{}) // or every later tryWrite would fail
+	return k.SetWriteDeadline(time.Time{}) // otherwise every later tryWrite would fail
 }

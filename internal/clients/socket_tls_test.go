@@ -1,4 +1,4 @@
-package server
+package clients
 
 import (
 	"bytes"
@@ -16,8 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// withTLS returns the server's side of a connection after its handshake. The client copies what it gets to w.
-func withTLS(t *testing.T, w io.Writer) *clientConn {
+// withTLS returns the server side of a connection after its handshake. The client copies its input
+// to w.
+func withTLS(t *testing.T, w io.Writer) *conn {
 	keys := httptest.NewTLSServer(nil)
 	defer keys.Close()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -34,12 +35,12 @@ func withTLS(t *testing.T, w io.Writer) *clientConn {
 	nc, err := l.Accept()
 	require.NoError(t, err)
 	t.Cleanup(func() { nc.Close() })
-	c := new(Server).newConn(nc)
+	c := new(Manager).newConn(nc)
 	require.NoError(t, c.sock.startTLS(keys.TLS, nil))
 	return c
 }
 
-// An answer that could not be written is an error with TLS, too. Later answers must not follow a hole.
+// A failed write is an error with TLS too, so that no later response follows a gap.
 func TestFailedWriteWithTLS(t *testing.T) {
 	c := withTLS(t, io.Discard)
 	require.NoError(t, c.sock.write([]byte("first"), c))
@@ -47,7 +48,7 @@ func TestFailedWriteWithTLS(t *testing.T) {
 	require.Error(t, c.sock.write([]byte("second"), c))
 }
 
-// A client that reads up to the end of TLS, as openssl does, gets that end. Then it hangs up.
+// A client that reads until close_notify, as openssl does, receives it and hangs up.
 func TestEndOfTLS(t *testing.T) {
 	c := withTLS(t, io.Discard)
 	c.sock.endTLS()
@@ -56,7 +57,7 @@ func TestEndOfTLS(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// When the socket is full the rest is given back, and the client gets each byte once.
+// When the socket is full, tryWrite returns the rest and the client receives each byte once.
 func TestFullSocketWithTLS(t *testing.T) {
 	r, w := io.Pipe()
 	defer r.Close()

@@ -1,4 +1,4 @@
-package server
+package clients
 
 import (
 	"log/slog"
@@ -8,46 +8,46 @@ import (
 	"testing/synctest"
 	"time"
 
-	"quoll/replica"
-	"quoll/transport/wire"
-
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"quoll/metrics"
+	"quoll/replica"
+	"quoll/transport/wire"
 )
 
-// waiting runs f in a bubble, with a connection of a server that serves and has nothing else. It returns how long f took, and its error.
-func waiting(t *testing.T, f func(c *clientConn) error) (took time.Duration, err error) {
+// waiting runs f in a bubble, on a connection of a Manager that has a leader but no event loop. It
+// returns how long f took, and its error.
+func waiting(t *testing.T, f func(c *conn) error) (took time.Duration, err error) {
 	synctest.Test(t, func(*testing.T) {
-		c := &clientConn{s: &Server{started: time.Now(), cfg: Config{MaxBuffer: 1000}}}
+		c := &conn{m: New(Options{Limits: Limits{MaxBuffer: 1000}, Metrics: new(metrics.Set)})}
 		c.TimeoutMs = 10_000
-		c.s.since.Store(time.Hour.Milliseconds())
-		c.s.gate.Init()
-		c.s.gate.Set(true)
-		c.s.writable.Init(2)
+		c.m.leaseSince.Store(time.Hour.Milliseconds())
+		c.m.gate.Set(true)
 		err = f(c)
-		took = time.Since(c.s.started)
+		took = time.Since(c.m.started)
 	})
 	return took, err
 }
 
-// How long a client waits before it is sent away, for each thing that it may wait for.
-func TestPatience(t *testing.T) {
+// How long a client waits for each resource before it is rejected.
+func TestTimeouts(t *testing.T) {
 	for name, want := range map[string]struct {
 		took time.Duration
 		why  error
-		do   func(c *clientConn) error
+		do   func(c *conn) error
 	}{
-		"a leader, without a session": {0, replica.RefusedNoLeader, func(c *clientConn) error {
-			c.s.gate.Set(false)
+		"a leader, without a session": {0, replica.RefusedNoLeader, func(c *conn) error {
+			c.m.gate.Set(false)
 			return c.awaitLeader()
 		}},
-		"a session": {10 * time.Second, refusedNoAnswer, (*clientConn).awaitSession},
-		"a session, while the leader goes": {3 * time.Second, replica.RefusedNoLeader, func(c *clientConn) error {
-			time.AfterFunc(2500*time.Millisecond, func() { c.s.gate.Set(false) })
+		"a session": {10 * time.Second, refusedNoResponse, (*conn).awaitSession},
+		"a session, while the leader goes": {3 * time.Second, replica.RefusedNoLeader, func(c *conn) error {
+			time.AfterFunc(2500*time.Millisecond, func() { c.m.gate.Set(false) })
 			return c.awaitSession()
 		}},
-		"room for a write": {10 * time.Second, refusedNoAnswer, func(c *clientConn) error {
-			c.s.writable.Add(2)
+		"room for a write": {10 * time.Second, refusedNoResponse, func(c *conn) error {
+			c.m.writable.Add(RequestBytes)
 			_, err := c.handle(wire.AppendRequest(nil, 1, wire.OpSetData, nil))
 			return err
 		}},
@@ -58,16 +58,16 @@ func TestPatience(t *testing.T) {
 	}
 }
 
-// A connection gets less memory when all together have too much.
+// Each connection's limit shrinks when all connections together use too much memory.
 func TestShareOfAConnection(t *testing.T) {
-	var s Server
-	s.clientBytes.Store(clientBytes)
-	require.Equal(t, connPipeBytes, s.share(connPipeBytes, pipeShare))
-	s.clientBytes.Add(1)
-	require.Equal(t, pipeShare, s.share(connPipeBytes, pipeShare))
+	var m Manager
+	m.memory.Store(MemoryBytes)
+	require.Equal(t, connPipeBytes, m.share(connPipeBytes, pipeShare))
+	m.memory.Add(1)
+	require.Equal(t, pipeShare, m.share(connPipeBytes, pipeShare))
 }
 
-// A request is timed once, from its own arrival, unless a later one was answered before it.
+// A request is timed once, from its own arrival, unless a later request completed first.
 func TestRequestTimes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var r requestTimes
@@ -89,7 +89,7 @@ func TestRequestTimes(t *testing.T) {
 	})
 }
 
-// What is ordinary is no warning, neither alone nor in the sum.
+// Routine refusals are not warnings, either individually or in the summary.
 func TestLevelOfRefusals(t *testing.T) {
 	for level, ordinary := range map[string]bool{"level=INFO": true, "level=WARN": false} {
 		var text strings.Builder

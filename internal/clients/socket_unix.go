@@ -1,6 +1,6 @@
 //go:build unix
 
-package server
+package clients
 
 import (
 	"errors"
@@ -19,7 +19,8 @@ func (k *socket) init(nc net.Conn) {
 	}
 }
 
-// readable reads what has come. It returns false if there is nothing: then the runtime waits and calls it again.
+// readable reads the available input. If there is none it returns false, and the runtime calls it
+// again when there is.
 func (k *socket) readable(fd uintptr) bool {
 	k.readErr = k.fill(func(b []byte) (n int, err error) {
 		for err = syscall.EINTR; err == syscall.EINTR; {
@@ -30,7 +31,8 @@ func (k *socket) readable(fd uintptr) bool {
 	return !errors.Is(k.readErr, syscall.EAGAIN)
 }
 
-// writable writes until the system accepts no more. It always returns true, so the runtime never waits.
+// writable writes until the kernel accepts no more. It always returns true, so the runtime never
+// waits.
 func (k *socket) writable(fd uintptr) bool {
 	for len(k.out) > 0 {
 		n, err := syscall.Write(int(fd), k.out)

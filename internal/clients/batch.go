@@ -1,0 +1,79 @@
+package clients
+
+import "quoll/replica"
+
+const (
+	queuedBatches = 256 // waiting for the loop; their bytes count against RequestBytes
+	spareBatches  = 64  // kept for reuse, 11 KB each
+)
+
+// Batch holds consecutive requests of one connection that need the event loop. Batches are reused,
+// so a busy connection allocates only one block per batch, for the request bodies.
+type Batch struct {
+	handled []replica.Handled
+	bytes   int // total size of the request bodies
+	cost    int // total replica.Cost of the writes
+}
+
+// newBatch returns an empty batch, reusing one if possible.
+func (m *Manager) newBatch() *Batch {
+	select {
+	case b := <-m.spare:
+		return b
+	default:
+		return new(Batch)
+	}
+}
+
+func (b *Batch) add(h replica.Handled) {
+	b.handled = append(b.handled, h)
+	b.bytes += len(h.Request.Body)
+	if h.Step == replica.StepSubmit {
+		b.cost += replica.Cost(&h.Request)
+	}
+}
+
+// copyBodies copies the request bodies from the connection's read buffer into one block. This is
+// the only time the server copies a request. Otherwise a request that waits for the quorum would
+// pin a whole read buffer.
+func (b *Batch) copyBodies() {
+	block := make([]byte, 0, b.bytes)
+	for i := range b.handled {
+		block = b.handled[i].Own(block)
+	}
+}
+
+// recycle makes b available for reuse.
+func (m *Manager) recycle(b *Batch) {
+	clear(b.handled)
+	b.handled, b.bytes, b.cost = b.handled[:0], 0, 0
+	select {
+	case m.spare <- b:
+	default:
+	}
+}
+
+// submit hands b to the loop, blocking while its queue is full. It reports false if the server
+// stops.
+func (m *Manager) submit(b *Batch) bool {
+	b.copyBodies()
+	m.writable.Add(b.cost)
+	select {
+	case m.batches <- b:
+		return true
+	case <-m.stopped:
+		return false
+	}
+}
+
+// Batches returns the channel on which connections hand their batches to the loop.
+func (m *Manager) Batches() <-chan *Batch { return m.batches }
+
+// Proceed passes the requests in b to the Replica. The caller must not use b afterwards.
+func (m *Manager) Proceed(b *Batch, act *replica.Actions) {
+	m.openCost += b.cost // submit has charged it to writable
+	for i := range b.handled {
+		m.replica.Proceed(&b.handled[i], act)
+	}
+	m.recycle(b)
+}

@@ -1,0 +1,378 @@
+package clients
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/netip"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"quoll/metrics"
+	"quoll/replica"
+	"quoll/secure"
+	"quoll/transport/backup"
+	"quoll/transport/wire"
+	"quoll/zab"
+)
+
+const (
+	wordTimeout   = time.Second // for a four-letter word when file descriptors are scarce
+	lookupTimeout = time.Second // for the reverse DNS lookup of a client
+	idleTime      = time.Second // a connection that is idle this long releases its buffers
+	batchFrames   = 64          // requests handled before the locks are released
+	batchOut      = 256 << 10
+	electionShare = 8 // a handshake waits for a leader for 1/8 of the session timeout
+)
+
+// conn is one client connection: a replica.Conn, its socket and the lock that guards them.
+//
+// One goroutine, the reader, handles requests as they arrive and writes the responses that need no
+// transaction. The shared writers (writers.go) write those that the loop produces. Each write takes
+// all of Out.
+type conn struct {
+	m      *Manager
+	sock   socket
+	remote netip.AddrPort
+	since  time.Time
+
+	mu sync.Mutex // guards the fields from Conn to dropped
+	replica.Conn
+	arrivals requestTimes
+	writing  bool   // a goroutine is writing and continues until Out is empty
+	spare    []byte // the buffer for the next Out
+	stats    connStats
+	times    metrics.Client
+
+	countedBytes int  // this connection's part of Manager.memory
+	dropped      bool // the connection has ended and countedBytes is 0
+
+	changed chan struct{} // wakes the reader: the handshake is decided or a writer made progress
+	decided atomic.Bool   // the handshake is decided
+	closed  chan struct{} // closed by close
+	once    sync.Once     // makes close idempotent
+
+	active      atomic.Bool   // the client showed a sign of life since the last report
+	blocked     atomic.Bool   // the reader is throttled, so the client's silence is not its fault
+	outboxLists atomic.Uint32 // the outbox lists that hold this connection: listAnswered, listNotified
+
+	// Only the reader uses the following fields.
+	lastBatch    time.Time // when the last batch arrived
+	wasIdle      bool      // the last batch was the first, or came after idleTime
+	onlyReads    bool      // the handshake happened in read-only mode
+	isClient     bool      // the first bytes were a request rather than a four-letter word
+	wordsOnly    bool      // file descriptors are scarce: only a four-letter word is allowed
+	hostResolved bool      // the host name was looked up
+	tlsFirst     bool      // the connection starts with a TLS handshake
+	tlsPossible  bool      // the first byte decides whether the connection uses TLS
+}
+
+// read handles the client's requests until the connection ends.
+//
+// A goroutine's stack never shrinks back to its initial size, and even a ping makes it grow. So
+// after an idle period this goroutine handles what has arrived and exits, and a new one with a
+// small stack waits for the next request.
+func (c *conn) read() {
+	for {
+		if err := c.receive(); err != nil {
+			c.m.logger.Debug("client gone", "client", c, "why", err)
+			c.m.removeClient(c, err)
+			return
+		}
+		if c.wasIdle {
+			c.releaseMemory()
+			c.m.wg.Go(c.read)
+			return
+		}
+	}
+}
+
+// releaseMemory drops the buffers of a connection that has been idle.
+func (c *conn) releaseMemory() {
+	c.wasIdle = false
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.spare = nil
+	if len(c.Out) == 0 {
+		c.Out = nil
+	}
+}
+
+// receive waits for input and handles it: a TLS handshake, a four-letter word, a backup request or
+// client requests.
+func (c *conn) receive() error {
+	if c.tlsFirst {
+		c.tlsFirst = false
+		if err := c.startTLS(nil); err != nil {
+			return err
+		}
+	}
+	buf, err := c.sock.receive()
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return refusedSilence
+	} else if err != nil {
+		return err
+	}
+	if !c.isClient && c.tlsPossible {
+		c.tlsPossible = false
+		if secure.BeginsTLS(buf[0]) {
+			first := bytes.Clone(buf)
+			c.sock.keep(nil)
+			return c.startTLS(first)
+		}
+	}
+	if !c.isClient && len(buf) >= 4 {
+		if string(buf[:4]) == backup.Word {
+			return c.backup(buf)
+		}
+		if c.fourLetterWord(buf) {
+			return net.ErrClosed
+		}
+		if c.wordsOnly {
+			return refusedFiles
+		}
+		c.isClient = true
+	}
+	rest, err := c.handle(buf)
+	if err == nil {
+		c.sock.keep(rest)
+	}
+	return err
+}
+
+// handle handles all complete requests in buf and returns the rest.
+func (c *conn) handle(buf []byte) ([]byte, error) {
+	for {
+		frame, _, err := c.m.frame(buf)
+		if frame == nil || err != nil {
+			return buf, err
+		}
+		if err = c.awaitLeader(); err != nil {
+			return nil, err
+		}
+		if err = c.awaitRoom(frame); err != nil {
+			return nil, err
+		}
+		if buf, err = c.handleBatch(buf); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// frame splits the first request off buf. It returns a nil frame if the request is incomplete.
+func (m *Manager) frame(buf []byte) (frame, rest []byte, err error) {
+	if len(buf) < 4 {
+		return nil, buf, nil
+	}
+	n := int32(binary.BigEndian.Uint32(buf))
+	if n <= 0 || int(n) > m.limits.MaxBuffer {
+		return nil, nil, wrongLength(buf, m.limits.MaxBuffer)
+	}
+	if len(buf) < 4+int(n) {
+		return nil, buf, nil
+	}
+	return buf[4 : 4+n : 4+n], buf[4+n:], nil
+}
+
+// handleBatch handles several requests under one acquisition of the locks, submits those that need
+// a transaction to the loop, and writes the responses to the others.
+func (c *conn) handleBatch(buf []byte) (rest []byte, err error) {
+	c.resolveHost()
+	var b *Batch
+	now := time.Now()
+	m := c.m
+	counts := m.metrics.Begin(now)
+	m.treeMu.RLock()
+	c.mu.Lock()
+	for n := 0; n < batchFrames && len(c.Out) < batchOut && !c.Joining(); n++ {
+		frame, next, ferr := m.frame(buf)
+		if frame == nil || ferr != nil {
+			err = ferr
+			break
+		}
+		if m.replica.Holds(&c.Conn, frame) {
+			break
+		}
+		c.prepareLogin(frame)
+		out := len(c.Out)
+		h := m.replica.Handle(&c.Conn, frame)
+		m.audit.Submitted(c.ID, c.remote.Addr(), &h)
+		buf = next
+		c.received(frame, now)
+		c.count(&counts, frame, max(0, len(c.Out)-out), now)
+		if h.AuthFailed {
+			m.stats.authFailed.Add(1)
+		}
+		if h.Step == replica.StepClose {
+			err = net.ErrClosed
+			break
+		}
+		if h.Step != replica.StepNone {
+			c.arrivals.sent(h.Seq, now)
+			if b == nil {
+				b = m.newBatch()
+			}
+			b.add(h)
+		}
+	}
+	joining := c.Joining()
+	if c.ReadOnly && !c.decided.Load() && c.Open() { // read-only sessions bypass the loop
+		c.decided.Store(true)
+		_ = c.sock.SetReadDeadline(time.Time{}) // an error surfaces in the next read
+	}
+	c.updateUsage()
+	c.active.Store(true)
+	c.mu.Unlock()
+	m.treeMu.RUnlock()
+	if slow, op := counts.End(); slow != nil {
+		c.slowRead(slow, wire.Op(op))
+	}
+	c.lastBatch, c.wasIdle = now, now.Sub(c.lastBatch) > idleTime
+	if b != nil && !m.submit(b) {
+		return nil, net.ErrClosed
+	}
+	if ferr := c.flush(); ferr != nil {
+		return nil, ferr
+	}
+	if joining {
+		return buf, c.awaitSession()
+	}
+	return buf, err
+}
+
+// awaitSession blocks until the handshake is accepted or refused, at most for the session timeout.
+// No request is read meanwhile. Without a leader it waits only as long as an election should take,
+// because the client is then better off on another server.
+func (c *conn) awaitSession() error {
+	c.mu.Lock()
+	timeout := time.Duration(c.TimeoutMs) * time.Millisecond
+	c.mu.Unlock()
+	share := min(timeout/electionShare, KeepTime)
+	deadline, election := time.NewTimer(timeout), time.NewTimer(share)
+	defer deadline.Stop()
+	defer election.Stop()
+	for !c.decided.Load() {
+		select {
+		case <-c.changed:
+			continue
+		case <-election.C:
+			if c.m.Admits() {
+				election.Reset(share)
+				continue
+			}
+			return replica.RefusedNoLeader
+		case <-c.closed:
+		case <-c.m.stopped:
+		case <-deadline.C:
+			return refusedNoResponse
+		}
+		return net.ErrClosed
+	}
+	c.m.logger.Debug("client has a session", "client", c)
+	return c.sock.SetReadDeadline(time.Time{})
+}
+
+// resolveHost looks up the client's host name, once, and only if an ACL uses the host scheme.
+func (c *conn) resolveHost() {
+	if c.hostResolved {
+		return
+	}
+	c.m.treeMu.RLock()
+	asked := c.m.replica.Tree().HasHostACL()
+	c.m.treeMu.RUnlock()
+	if !asked {
+		return
+	}
+	select {
+	case c.m.lookups <- struct{}{}:
+		defer func() { <-c.m.lookups }()
+	case <-c.closed:
+		return
+	case <-c.m.stopped:
+		return
+	}
+	c.hostResolved = true
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+	names, err := net.DefaultResolver.LookupAddr(ctx, c.remote.Addr().String())
+	if err != nil {
+		return
+	}
+	c.mu.Lock()
+	for _, name := range names {
+		c.AddAuth([]zab.AuthID{{Scheme: zab.SchemeHost, ID: strings.TrimSuffix(name, ".")}})
+	}
+	c.mu.Unlock()
+}
+
+// reject closes the connection and records the reason for the log.
+func (c *conn) reject(r replica.Refusal) {
+	c.mu.Lock()
+	c.NoteRefusal(r)
+	c.mu.Unlock()
+	c.close()
+}
+
+// close closes the connection and reports whether this was the first call. Any goroutine may call
+// it; the reader and the writer notice.
+func (c *conn) close() (first bool) {
+	c.once.Do(func() {
+		first = true
+		close(c.closed)
+		c.sock.Close()
+	})
+	return first
+}
+
+// removeClient removes a finished connection and its watches. The loop learns of it after all of
+// the connection's requests. err is a replica.Refusal, or the error that ended the connection.
+func (m *Manager) removeClient(c *conn, err error) {
+	if r, ok := errors.AsType[replica.Refusal](err); ok {
+		select {
+		case <-c.closed: // already closed for another reason
+		case <-m.stopped:
+		default:
+			c.mu.Lock()
+			c.NoteRefusal(r)
+			c.mu.Unlock()
+		}
+	}
+	_ = c.flush() // writes the final responses, such as the one to closeSession
+	m.treeMu.RLock()
+	c.mu.Lock()
+	if r := c.Refusal(); r != nil {
+		m.refusals.log(c.remote, c.Session, r)
+	}
+	c.unanswered()
+	open := c.Joining() || !c.Idle()
+	heard := c.Open() && c.active.Load() && !c.ReadOnly
+	m.replica.Drop(&c.Conn)
+	c.dropped = true
+	c.updateUsage()
+	c.mu.Unlock()
+	m.treeMu.RUnlock()
+	m.table.remove(c, heard)
+	m.audit.Disconnected(c.ID)
+	m.metrics.Dropped.Add(1)
+	c.close()
+	if open {
+		b := m.newBatch()
+		b.add(replica.Handled{Step: replica.StepGone, Ticket: replica.Ticket{Conn: c.ID}})
+		m.submit(b)
+	}
+}
+
+// LogValue identifies a client in the log the same way as the cons command.
+func (c *conn) LogValue() slog.Value {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slog.GroupValue(slog.String("address", c.remote.String()), slog.String("session", fmt.Sprintf("0x%x", uint64(c.Session))),
+		slog.Duration("timeout", time.Duration(c.TimeoutMs)*time.Millisecond))
+}

@@ -1,0 +1,24 @@
+// Package clients serves the client connections of a server: it accepts them, reads their
+// requests, answers reads, hands writes to the event loop in batches, and writes responses and
+// watch events. The protocol itself is implemented by replica.Replica.
+//
+// Locks are taken in this order: the tree lock, the connection table, a connection, the watches.
+//
+// Invariants of sessions:
+//   - A session has at most one live connection. A successful handshake closes the previous one,
+//     and none of its queued requests is handled afterwards.
+//   - A connection is closed when its session ends.
+//   - Every sign of life is reported to the leader, even if the connection has closed since.
+//   - A client that the server is throttling counts as alive, but only while it is throttled.
+//   - An idle client is disconnected before the leader can expire its session. Idleness is measured
+//     in ticks, so a pause of the process does not count.
+//   - No handshake succeeds and no connection stays open beyond the lease (see session.Lease).
+//   - All clients are disconnected before a snapshot is installed.
+//
+// Invariants of I/O:
+//   - Responses are written intact and in request order, however slowly the client reads.
+//   - Neither the event loop nor a shared writer ever waits for a client.
+//   - Memory is bounded. At a limit the server stops reading requests; a client that does not read
+//     its watch events is disconnected. A closed connection returns all that was charged to it.
+//   - An idle connection holds one goroutine and no buffer. A batch of writes allocates once.
+package clients

@@ -1,0 +1,140 @@
+package clients
+
+import (
+	"context"
+	"log/slog"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"quoll/internal/auditlog"
+	"quoll/internal/flow"
+	"quoll/metrics"
+	"quoll/replica"
+	"quoll/secure"
+)
+
+// Options are the dependencies and settings of a Manager.
+type Options struct {
+	Limits Limits
+	Ports  Ports
+
+	// Replica belongs to the event loop, which holds TreeMu for writing while it changes the tree.
+	// Connections handle their requests under the read lock.
+	Replica *replica.Replica
+	TreeMu  *sync.RWMutex
+	Watches *Watches // the table that Replica uses
+
+	Auth Authenticator
+	TLS  *secure.Credentials // nil if no client port uses TLS
+
+	Audit      *auditlog.Log // may be nil
+	Metrics    *metrics.Set
+	WriteTimes *metrics.WriteTimes
+	Logger     *slog.Logger
+}
+
+// Limits are the parts of the configuration that apply to connections.
+type Limits struct {
+	MaxBuffer        int // the largest request, in bytes
+	MaxCnxns         int // 0 means unlimited
+	MaxClientCnxns   int // per IP address; 0 means unlimited
+	Servers          int // in the ensemble; file descriptors are reserved for each
+	HandshakeTimeout time.Duration
+	Grace            time.Duration // see session.Lease
+	MinSessionMs     int32         // the shortest session timeout
+	ReportTicks      int           // between reports of active sessions to the leader
+}
+
+// Manager owns the client connections of one server. Only the event loop may call Proceed,
+// AfterTurn, Tick, ReportDue, Sessions, Answer, Install, Flush and the methods of replica.Sink. The
+// other methods are safe for concurrent use.
+type Manager struct {
+	limits     Limits
+	ports      Ports
+	replica    *replica.Replica
+	treeMu     *sync.RWMutex
+	watches    *Watches
+	auth       Authenticator
+	tls        *secure.Credentials
+	commands   Commands
+	audit      *auditlog.Log
+	metrics    *metrics.Set
+	writeTimes *metrics.WriteTimes
+	logger     *slog.Logger
+
+	table    table
+	files    files
+	lookups  chan struct{} // a semaphore for reverse DNS lookups
+	refusals refusals
+	stats    stats
+
+	started       time.Time    // the origin of clock
+	gate          flow.Gate    // open while the server has a confirmed leader
+	leaseSince    atomic.Int64 // the Replica's Lease.SinceMs, published for the connections
+	servesReaders atomic.Bool  // read-only mode is active
+	reportIn      int          // ticks until the next report; used by the loop
+
+	batches  chan *Batch  // to the loop
+	spare    chan *Batch  // back from the loop, for reuse
+	writable flow.Budget  // writes in flight, up to RequestBytes
+	openCost int          // the part of writable that the Replica holds; used by the loop
+	memory   atomic.Int64 // held by all connections; see conn.updateUsage
+	outbox   outbox       // from the loop to the writers
+
+	stopped <-chan struct{}
+	wg      sync.WaitGroup
+}
+
+// New returns a Manager that accepts no connections until Start is called.
+func New(o Options) *Manager {
+	m := &Manager{
+		limits: o.Limits, ports: o.Ports, replica: o.Replica, treeMu: o.TreeMu, watches: o.Watches, auth: o.Auth, tls: o.TLS,
+		audit: o.Audit, metrics: o.Metrics, writeTimes: o.WriteTimes, logger: o.Logger,
+		lookups: make(chan struct{}, nameLookups), refusals: refusals{logger: o.Logger, metrics: o.Metrics}, started: time.Now(),
+		batches: make(chan *Batch, queuedBatches), spare: make(chan *Batch, spareBatches),
+	}
+	m.table.init()
+	m.files.init(o.Limits.Servers)
+	m.gate.Init()
+	m.writable.Init(RequestBytes)
+	m.outbox.init(runtime.GOMAXPROCS(0))
+	return m
+}
+
+// Start starts the goroutines that accept connections and write responses. To stop them, cancel
+// ctx and call Close.
+func (m *Manager) Start(ctx context.Context, commands Commands) {
+	m.stopped, m.commands = ctx.Done(), commands
+	if n := m.files.left(0); n < fewClients {
+		m.logger.Warn("few clients can connect: raise the file descriptor limit (ulimit -n, LimitNOFILE)", "clients", n, "limit", m.files.limit())
+	}
+	for _, l := range m.ports.all() {
+		m.wg.Go(func() { m.accept(ctx, l) })
+	}
+	for range cap(m.outbox.wake) {
+		m.wg.Go(func() { m.writeClients(ctx) })
+	}
+}
+
+// Close closes the ports and all connections. The context of Start must have ended.
+func (m *Manager) Close() {
+	m.gate.Shut()
+	m.ports.Close()
+	m.table.closeAll()
+}
+
+// Wait blocks until all goroutines have exited. Call it after Close, when Connect is no longer
+// being called.
+func (m *Manager) Wait() { m.wg.Wait() }
+
+// AfterTurn publishes the Replica's state to the connections. The loop calls it after every turn.
+func (m *Manager) AfterTurn() {
+	m.leaseSince.Store(m.replica.Lease().SinceMs)
+	m.gate.Set(m.replica.Assured())
+	waiting, _ := m.replica.Backlog()
+	m.writable.Add(waiting - m.openCost) // releases the writes that have completed
+	m.openCost = waiting
+	m.observeReaders()
+}

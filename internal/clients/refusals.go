@@ -1,0 +1,146 @@
+package clients
+
+import (
+	"context"
+	"encoding/binary"
+	"log/slog"
+	"maps"
+	"net/netip"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"quoll/metrics"
+	"quoll/replica"
+	"quoll/zab"
+)
+
+// The reasons for rejecting a client. The protocol's own are in replica/refusal.go.
+var (
+	refusedAddressLimit = replica.Refusal{Why: "too many connections from this address (maxClientCnxns)"}
+	refusedTotalLimit   = replica.Refusal{Why: "too many connections (maxCnxns)"}
+	refusedFiles        = replica.Refusal{Why: "the remaining file descriptors are reserved for the server: raise the limit (ulimit -n, LimitNOFILE)"}
+	refusedSilence      = replica.Refusal{Why: "no handshake received in time"}
+	refusedTLS          = replica.Refusal{Why: "the TLS handshake failed"}
+	refusedLength       = replica.Refusal{Why: "invalid request length"}
+	refusedNoResponse   = replica.Refusal{Why: "no response within the session timeout"}
+	refusedIdleSession  = replica.Refusal{Why: "the client was idle for its whole session timeout"}
+	refusedEvents       = replica.Refusal{Why: "the client does not keep up with its watch events"}
+	refusedNotReading   = replica.Refusal{Why: "the client does not read its responses"}
+	refusedExpired      = replica.Refusal{Why: "the session has ended", Ordinary: true}
+	refusedBySystem     = replica.Refusal{Why: "failed to accept the connection"}
+	refusedInstall      = replica.Refusal{Why: "the server is installing a snapshot from the leader, so watches must be set again", Ordinary: true}
+)
+
+const (
+	refusalPeriod = time.Minute
+	refusalLines  = 10 // per reason and period; the rest are only counted
+)
+
+// refusals logs why clients were rejected. Thousands may be rejected at once, or the same one every
+// second, so it logs a few per reason and period, at most one per address, and the number of the
+// others when the period ends.
+type refusals struct {
+	logger      *slog.Logger
+	metrics     *metrics.Set
+	hasUnlogged atomic.Bool // some refusals were counted but not logged
+
+	mu      sync.Mutex
+	since   time.Time
+	reasons map[string]*refusalCount `rest:"kept"`
+}
+
+type refusalCount struct {
+	level    slog.Level
+	hosts    map[netip.Addr]bool // already logged in this period
+	unlogged int
+}
+
+// LogRefusal logs, subject to the same rate limit as for connections, that a client was refused.
+func (m *Manager) LogRefusal(from netip.AddrPort, r *replica.Refusal) { m.refusals.log(from, 0, r) }
+
+// log logs that a client was rejected. from is invalid if the address is unknown.
+func (l *refusals) log(from netip.AddrPort, id zab.SessionID, r *replica.Refusal) {
+	switch r.Why {
+	case refusedLength.Why:
+		l.metrics.LargeRequests.Add(1)
+	case refusedTLS.Why:
+		l.metrics.Handshakes.Add(1)
+	case refusedSilence.Why:
+		l.metrics.Silent.Add(1)
+	}
+	level := slog.LevelWarn
+	if r.Ordinary {
+		level = slog.LevelInfo
+	}
+	if !l.due(from.Addr(), level, r.Why) {
+		return
+	}
+	attrs := []slog.Attr{slog.String("address", from.String()), slog.String("why", r.Why)}
+	if r.Detail != "" {
+		attrs = append(attrs, slog.String("detail", r.Detail))
+	}
+	if id != 0 {
+		attrs = append(attrs, slog.String("session", "0x"+strconv.FormatUint(uint64(id), 16)))
+	}
+	l.logger.LogAttrs(context.Background(), level, "client sent away", attrs...)
+}
+
+// due reports whether a refusal should be logged, and counts it if not.
+func (l *refusals) due(host netip.Addr, level slog.Level, why string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.period(time.Now())
+	r := l.reasons[why]
+	if r == nil {
+		r = &refusalCount{level: level, hosts: map[netip.Addr]bool{}}
+		l.reasons[why] = r
+	}
+	if r.hosts[host] || len(r.hosts) >= refusalLines {
+		r.unlogged++
+		l.hasUnlogged.Store(true)
+		return false
+	}
+	r.hosts[host] = true
+	return true
+}
+
+// tick logs the suppressed counts when the period ends.
+func (l *refusals) tick(now time.Time) {
+	if l.hasUnlogged.Load() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.period(now)
+	}
+}
+
+// period starts a new period if the current one is over. The caller holds mu.
+func (l *refusals) period(now time.Time) {
+	if now.Sub(l.since) < refusalPeriod {
+		return
+	}
+	for _, why := range slices.Sorted(maps.Keys(l.reasons)) {
+		if r := l.reasons[why]; r.unlogged > 0 {
+			l.logger.Log(context.Background(), r.level, "more clients sent away", "connections", r.unlogged, "why", why)
+		}
+	}
+	l.since, l.reasons = now, map[string]*refusalCount{}
+	l.hasUnlogged.Store(false)
+}
+
+// wrongLength explains an invalid request length, which usually means a different protocol.
+func wrongLength(b []byte, limit int) replica.Refusal {
+	n := int32(binary.BigEndian.Uint32(b))
+	switch word := string(b[:4]); {
+	case b[0] == 0x16 && b[1] == 3:
+		return refusedLength.With("the client speaks TLS on a plaintext port")
+	case slices.Contains([]string{"GET ", "HEAD", "POST", "PUT ", "OPTI"}, word):
+		return refusedLength.With("the client speaks HTTP")
+	case int(n) > limit && n < 1<<29: // so the first byte is not a letter
+		return refusedLength.With("%d bytes exceed jute.maxbuffer (%d)", n, limit)
+	default:
+		return refusedLength.With("%q is neither a request nor a four-letter word", word)
+	}
+}

@@ -1,0 +1,99 @@
+package clients
+
+import (
+	"sync"
+
+	"quoll/session"
+	"quoll/transport/wire"
+	"quoll/tree"
+)
+
+// Watches is a session.Watches behind a mutex, because connections add watches concurrently.
+type Watches struct {
+	mu    sync.Mutex
+	table *session.Watches
+}
+
+// NewWatches returns an empty table whose hashes are seeded with seed.
+func NewWatches(seed uint64) *Watches { return &Watches{table: session.NewWatches(seed)} }
+
+// Add sets a watch.
+func (w *Watches) Add(c session.ConnID, path string, m session.Mode) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.table.Add(c, path, m)
+}
+
+// Has reports whether c has a watch of type t on path.
+func (w *Watches) Has(c session.ConnID, path string, t session.WatcherType) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.table.Has(c, path, t)
+}
+
+// Remove removes a watch and reports whether it existed.
+func (w *Watches) Remove(c session.ConnID, path string, t session.WatcherType) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.table.Remove(c, path, t)
+}
+
+// RemoveConn removes all watches of c.
+func (w *Watches) RemoveConn(c session.ConnID) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.table.RemoveConn(c)
+}
+
+// Trigger calls emit for each connection whose watch the event fires.
+func (w *Watches) Trigger(e wire.EventType, path []byte, emit func(session.ConnID)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.table.Trigger(e, path, emit)
+}
+
+func (w *Watches) total() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	_, _, watches := w.table.Totals()
+	return watches
+}
+
+func (w *Watches) count(c session.ConnID) int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.table.Count(c)
+}
+
+// Views is a tree.Views behind a mutex, because connections take frozen views of the tree
+// concurrently. Releasing a view changes the tree, so that is left to the event loop.
+type Views struct {
+	mu    sync.Mutex
+	table tree.Views
+	done  []*tree.View
+}
+
+// Take returns a frozen view of t.
+func (v *Views) Take(t *tree.Tree) *tree.View {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.table.Take(t)
+}
+
+// Drop marks a view for release by the next Sweep.
+func (v *Views) Drop(view *tree.View) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.done = append(v.done, view)
+}
+
+// Sweep releases the dropped views. Only the event loop calls it.
+func (v *Views) Sweep() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, view := range v.done {
+		v.table.Drop(view)
+	}
+	clear(v.done)
+	v.done = v.done[:0]
+}

@@ -1,0 +1,120 @@
+package clients
+
+import (
+	"net/netip"
+	"time"
+
+	"quoll/session"
+	"quoll/transport/admin"
+	"quoll/transport/wire"
+	"quoll/zab"
+)
+
+// Stats are the counters for all connections together.
+type Stats struct {
+	Connections    int
+	Watches        int
+	Received, Sent int64 // packets
+	Rejected       int64 // connections refused by a limit
+	AuthFailed     int64
+	Latency        admin.Latency
+	Memory         int64 // bytes of queued requests and unread responses
+}
+
+// Stats returns the current counters.
+func (m *Manager) Stats() Stats {
+	return Stats{
+		Connections: m.table.count(), Watches: m.watches.total(), Received: m.stats.received.Load(), Sent: m.stats.sent.Load(),
+		Rejected: m.stats.rejected.Load(), AuthFailed: m.stats.authFailed.Load(), Latency: m.stats.latency.read(), Memory: m.memory.Load(),
+	}
+}
+
+// Reset zeroes the packet and latency counters of the server or of every connection.
+func (m *Manager) Reset(what admin.ResetScope) {
+	if what == admin.ResetServer {
+		m.stats.latency.reset()
+		m.stats.received.Store(0)
+		m.stats.sent.Store(0)
+		return
+	}
+	for _, c := range m.table.all() {
+		c.mu.Lock()
+		c.stats.received, c.stats.sent = 0, 0
+		c.stats.latency.reset()
+		c.mu.Unlock()
+	}
+}
+
+// Watches lists the data watches.
+func (m *Manager) Watches() []admin.Watch {
+	sessions := map[session.ConnID]zab.SessionID{}
+	for _, c := range m.table.all() {
+		c.mu.Lock()
+		sessions[c.ID] = c.Session
+		c.mu.Unlock()
+	}
+	m.watches.mu.Lock()
+	defer m.watches.mu.Unlock()
+	var all []admin.Watch
+	for path, id := range m.watches.table.ByPath() {
+		all = append(all, admin.Watch{Path: path, Session: uint64(sessions[id])})
+	}
+	return all
+}
+
+// TopWatcher returns the client with the most watches, and their number.
+func (m *Manager) TopWatcher() (remote netip.AddrPort, watches int) {
+	for _, c := range m.table.all() {
+		if n := m.watches.count(c.ID); n > watches {
+			remote, watches = c.remote, n
+		}
+	}
+	return remote, watches
+}
+
+// Connections lists the connections, oldest first.
+func (m *Manager) Connections() []admin.Connection {
+	var all []admin.Connection
+	for _, c := range m.table.all() {
+		all = append(all, c.describe())
+	}
+	return all
+}
+
+func (c *conn) describe() admin.Connection {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	st := &c.stats
+	last := st.lastOp
+	if last == wire.OpNotification && c.Open() {
+		last = wire.OpCreateSession // the connection has sent no request yet
+	}
+	timeout := time.Duration(c.TimeoutMs) * time.Millisecond
+	if timeout == 0 {
+		timeout = c.m.limits.HandshakeTimeout
+	}
+	return admin.Connection{
+		Remote: c.remote, Secure: st.secure, Reading: true, Outstanding: int64(c.Pending()), Received: st.received, Sent: st.sent,
+		Session: uint64(c.Session), LastOperation: shortName(last), Established: c.since,
+		Timeout: timeout, LastCxid: int64(st.lastXid),
+		LastZxid: uint64(c.LastZxid), LastResponse: st.lastResponse, LastLatency: st.lastLatency.Milliseconds(),
+		Latency: st.latency.read(),
+	}
+}
+
+// shortName returns the abbreviation that the cons command shows for an operation.
+func shortName(op wire.Op) string {
+	names := map[wire.Op]string{
+		wire.OpNotification: "NA", wire.OpCreate: "CREA", wire.OpDelete: "DELE", wire.OpExists: "EXIS", wire.OpGetData: "GETD",
+		wire.OpSetData: "SETD", wire.OpGetACL: "GETA", wire.OpSetACL: "SETA", wire.OpGetChildren: "GETC", wire.OpSync: "SYNC",
+		wire.OpPing: "PING", wire.OpGetChildren2: "GETC", wire.OpMulti: "MULT", wire.OpCreate2: "CREA", wire.OpAuth: "AUTH",
+		wire.OpSetWatches: "SETW", wire.OpSetWatches2: "STW2", wire.OpAddWatch: "ADDW", wire.OpWhoAmI: "WHOA",
+		wire.OpCloseSession: "CLOS", wire.OpCheckWatches: "CHKW", wire.OpRemoveWatches: "REMW", wire.OpGetEphemerals: "GETE",
+		wire.OpGetAllChildrenNumber: "GETACN", wire.OpMultiRead: "MLTR", wire.OpCreateContainer: "CREA", wire.OpCreateTTL: "CREA",
+		wire.OpCreateSession: "SESS",
+	}
+	if name, ok := names[op]; ok {
+		return name
+	}
+	return "UNKN"
+}

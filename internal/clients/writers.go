@@ -1,0 +1,247 @@
+package clients
+
+import (
+	"context"
+	"errors"
+	"net"
+	"os"
+	"sync"
+
+	"quoll/internal/flow"
+	"quoll/replica"
+)
+
+// outbox queues the connections for which the loop has produced output. A connection is in each
+// list at most once, so the lists are bounded and the loop never blocks here.
+type outbox struct {
+	mu       sync.Mutex
+	answered fifo
+	notified fifo // events only: responses must not wait behind a znode's many watchers
+	turns    int  // connections taken from answered since the last one from notified
+	wake     chan struct{}
+}
+
+// The bits of conn.outboxLists.
+const (
+	listAnswered = 1 << iota
+	listNotified
+)
+
+// answersPerEvent is how many connections from answered are served for each one from notified, so
+// that neither list starves.
+const answersPerEvent = 4
+
+func (o *outbox) init(writers int) { o.wake = make(chan struct{}, writers) }
+
+// add queues connections and wakes the writers.
+func (o *outbox) add(answered, notified []*conn) {
+	o.mu.Lock()
+	o.answered.add(answered)
+	o.notified.add(notified)
+	o.mu.Unlock()
+	for range min(len(answered)+len(notified), cap(o.wake)) {
+		flow.Signal(o.wake)
+	}
+}
+
+// next returns the connection to write to next, or nil.
+func (o *outbox) next() *conn {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.notified.len() > 0 && (o.answered.len() == 0 || o.turns >= answersPerEvent) {
+		o.turns = 0
+		c := o.notified.next()
+		c.outboxLists.And(^uint32(listNotified)) // before Out is taken, so that later output queues c again
+		return c
+	}
+	if o.answered.len() == 0 {
+		return nil
+	}
+	o.turns++
+	c := o.answered.next()
+	c.outboxLists.And(^uint32(listAnswered))
+	return c
+}
+
+// fifo is a queue of connections.
+type fifo struct {
+	conns []*conn
+	from  int
+}
+
+func (f *fifo) len() int { return len(f.conns) - f.from }
+
+func (f *fifo) add(conns []*conn) { f.conns = append(f.conns, conns...) }
+
+// keptConns is the largest capacity that an empty queue retains.
+const keptConns = 4096
+
+func (f *fifo) next() *conn {
+	c := f.conns[f.from]
+	f.conns[f.from] = nil
+	f.from++
+	switch {
+	case f.from < len(f.conns):
+	case cap(f.conns) > keptConns:
+		*f = fifo{}
+	default:
+		f.conns, f.from = f.conns[:0], 0
+	}
+	return c
+}
+
+// writeClients is a goroutine that writes the loop's output to clients. A few of them serve all
+// connections, so they never wait for a client: what a socket does not accept immediately is left
+// to a goroutine of its own.
+func (m *Manager) writeClients(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-m.outbox.wake:
+		}
+		for c := m.outbox.next(); c != nil; c = m.outbox.next() {
+			c.writeResponses()
+		}
+	}
+}
+
+// Flush hands the connections with new output to the writers.
+func (m *Manager) Flush() {
+	t := &m.table
+	if len(t.answered)+len(t.notified) == 0 {
+		return
+	}
+	m.outbox.add(t.answered, t.notified)
+	clear(t.answered)
+	clear(t.notified)
+	t.answered, t.notified = t.answered[:0], t.notified[:0]
+}
+
+// writeResponses writes as much of Out as the socket accepts without blocking.
+func (c *conn) writeResponses() {
+	if !c.beginWrite() {
+		return // the active writer also takes the new output
+	}
+	var out replica.Outgoing
+	more, err := c.nextOutput(&out)
+	for more && err == nil {
+		var rest []byte
+		if !out.Long() {
+			rest, err = c.sock.tryWrite(out.Next())
+		}
+		if err == nil && (len(rest) > 0 || out.Long()) {
+			left := out
+			c.m.wg.Go(func() { _ = c.writeAll(rest, &left) })
+			return
+		}
+		if err == nil {
+			more, err = c.nextOutput(&out)
+		}
+	}
+	_ = c.endWrite(&out, err)
+}
+
+// flush writes all of Out, and then returns an error if the connection is to be closed. Only the
+// reader calls it. It blocks while another goroutine is writing, so no more requests are read from
+// a client that does not read its responses.
+func (c *conn) flush() error {
+	for !c.beginWrite() {
+		select {
+		case <-c.changed:
+		case <-c.closed:
+			return net.ErrClosed
+		}
+	}
+	return c.writeAll(nil, new(replica.Outgoing))
+}
+
+// writeAll writes first, then the rest of out, then Out until it is empty. It may block on the
+// client.
+func (c *conn) writeAll(first []byte, out *replica.Outgoing) error {
+	err := c.sock.write(first, c)
+	for more := true; more && err == nil; {
+		for part := out.Next(); len(part) > 0 && err == nil; part = out.Next() {
+			err = c.sock.write(part, c)
+		}
+		if err == nil {
+			more, err = c.nextOutput(out)
+		}
+	}
+	return c.endWrite(out, err)
+}
+
+// noteProgress records that the client is reading. It is therefore alive, even if its next request
+// has not been read yet.
+func (c *conn) noteProgress() {
+	c.active.Store(true)
+	flow.Signal(c.changed)
+}
+
+// endWrite finishes a write that beginWrite allowed. It closes the connection after an error.
+func (c *conn) endWrite(out *replica.Outgoing, err error) error {
+	switch {
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		out.Drop()
+		c.reject(refusedNotReading)
+	case err != nil:
+		out.Drop()
+		c.close()
+	}
+	flow.Signal(c.changed)
+	return err
+}
+
+// beginWrite reports whether the caller may write. If another goroutine is already writing, that
+// one also takes the new output.
+func (c *conn) beginWrite() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.writing {
+		return false
+	}
+	c.writing = true
+	return true
+}
+
+// nextOutput moves all of Out to out and recycles the buffer that was just written. If Out is empty
+// it ends the write and reports false, with an error if the connection is to be closed.
+func (c *conn) nextOutput(out *replica.Outgoing) (more bool, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if spare := out.Spare(); spare != nil && cap(spare) <= keptBuffer {
+		c.spare = spare
+	}
+	c.sent()
+	if slow := c.times.Written(c.m.metrics); slow != nil {
+		c.logSlow(slow, c.Session)
+	}
+	c.Sending = 0
+	if c.Paused() {
+		c.resumeReads()
+	}
+	c.Sending = c.Unread()
+	c.countOutput()
+	*out = c.m.replica.Take(&c.Conn, c.spare)
+	if !out.Empty() {
+		c.spare = nil
+		c.updateUsage()
+		return true, nil
+	}
+	c.writing = false
+	c.updateUsage()
+	if c.Close {
+		return false, net.ErrClosed
+	}
+	return false, nil
+}
+
+// resumeReads generates the responses that were deferred until the client had read earlier ones.
+// The caller holds c.mu, which is released briefly because the tree lock must be taken first.
+func (c *conn) resumeReads() {
+	c.mu.Unlock()
+	c.m.treeMu.RLock()
+	defer c.m.treeMu.RUnlock()
+	c.mu.Lock()
+	c.m.replica.Resume(&c.Conn)
+}

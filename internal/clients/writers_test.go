@@ -1,0 +1,60 @@
+package clients
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// An event for many watchers neither delays responses nor starves, and no connection is in a list
+// twice.
+func TestEventsDoNotDelayResponses(t *testing.T) {
+	m := &Manager{}
+	m.table.init()
+	m.outbox.init(2)
+	conns := make([]*conn, 10_000)
+	for i := range conns {
+		conns[i] = &conn{}
+	}
+	for range 2 {
+		for _, c := range conns {
+			m.table.addNotified(c)
+		}
+		m.Flush()
+	}
+	answered := conns[len(conns)-10:]
+	for _, c := range answered {
+		m.table.addAnswered(c)
+		m.table.addNotified(c)
+		m.table.addAnswered(c)
+	}
+	m.Flush()
+	require.Len(t, m.outbox.wake, 2, "all writers are awake, and no token is left over")
+	var order []*conn
+	for c := m.outbox.next(); c != nil; c = m.outbox.next() {
+		order = append(order, c)
+	}
+	require.Len(t, order, len(conns)+len(answered), "a connection with an event and a response is in both lists")
+	for i, c := range answered {
+		require.Same(t, c, order[i+i/answersPerEvent])
+	}
+	require.Same(t, conns[0], order[answersPerEvent])
+	for _, c := range conns {
+		require.Zero(t, c.outboxLists.Load())
+	}
+	m.table.addNotified(conns[0]) // once written to, it can be listed again
+	m.Flush()
+	require.Same(t, conns[0], m.outbox.next())
+	require.Nil(t, m.outbox.next())
+}
+
+// After a turn, the loop's lists hold no reference to a connection.
+func TestWritersTakeTheConnections(t *testing.T) {
+	m := new(Manager)
+	m.outbox.init(1)
+	m.table.addAnswered(new(conn))
+	m.table.addNotified(new(conn))
+	m.Flush()
+	require.Equal(t, []*conn{nil, nil}, slices.Concat(m.table.answered[:1], m.table.notified[:1]))
+}
