@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"quoll/internal/server"
+	"quoll/metrics"
 	"quoll/transport/admin"
 )
 
@@ -50,3 +51,13 @@ func (s *Server) ClientAddr() string { return s.impl.ClientAddr() }
 
 // SecureClientAddr returns the TLS client address, or "" if there is no separate TLS port.
 func (s *Server) SecureClientAddr() string { return s.impl.SecureClientAddr() }
+
+// AdminAddr returns the address of the admin server, or "" if it is disabled or its port is in use.
+func (s *Server) AdminAddr() string { return s.impl.AdminAddr() }
+
+// MetricsAddr returns the address of the Prometheus endpoint, the plain one if there is also one
+// with TLS. It returns "" if the endpoint is disabled or its port is in use.
+func (s *Server) MetricsAddr() string { return s.impl.MetricsAddr() }
+
+// Metrics returns all metrics under their Prometheus names.
+func (s *Server) Metrics() []metrics.Metric { return s.impl.Metrics() }

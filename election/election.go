@@ -63,10 +63,7 @@ type Election struct {
 	identity Identity
 
 	connected zab.Set
-	peers     []zab.ServerID // the same, sorted
-	// heard is the newest notification of each connected server. It is deleted when the connection changes and at
-	// Start.
-	heard map[zab.ServerID]Notification
+	*contacts // a pointer, so that Election stays comparable
 
 	finalizing bool // a quorum has the same vote; it waits finalTicks more for a better one
 	finalTicks int
@@ -76,6 +73,13 @@ type Election struct {
 
 	sinceSent int // ticks since the notification was sent to all
 	resend    int // ticks until it is sent again: doubled each time, reset by any news
+}
+
+// contacts is what an Election knows about the connected servers.
+type contacts struct {
+	peers []zab.ServerID // sorted
+	// heard is the latest notification of each. It is dropped when the connection changes and at Start.
+	heard map[zab.ServerID]Notification
 }
 
 // maxRound is far beyond what adding one at a time can reach. A higher one is a fault of the sender.
@@ -95,7 +99,7 @@ func New(cfg Config) *Election {
 	if cfg.MaxResendTicks == 0 {
 		cfg.MaxResendTicks = 10 * cfg.ResendTicks
 	}
-	return &Election{cfg: cfg, heard: make(map[zab.ServerID]Notification)}
+	return &Election{cfg: cfg, contacts: &contacts{heard: make(map[zab.ServerID]Notification)}}
 }
 
 // Identity says to which ensemble a server belongs.

@@ -29,7 +29,9 @@ type Options struct {
 	For     time.Duration // then nothing new is asked for
 	Seed    uint64        // of the workload and the choice of servers
 
-	// Dial connects to a server. Nil: by TCP.
+	// Dialer makes the TCP connections if Dial is nil.
+	Dialer net.Dialer
+	// Dial connects to a server.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Authenticate is called on each connection when the server has given it a session. Nil: clients prove nothing.
 	Authenticate func(conn net.Conn, address string) error
@@ -91,7 +93,7 @@ func Start(ctx context.Context, opts Options) (*Run, error) {
 		opts.Pipeline = defaultPipeline
 	}
 	if opts.Dial == nil {
-		opts.Dial = new(net.Dialer).DialContext
+		opts.Dial = opts.Dialer.DialContext
 	}
 	if opts.Session == 0 {
 		opts.Session = defaultSession
