@@ -13,8 +13,11 @@ VERSION   = $(shell packaging/version)
 BIN       = bin/quoll
 SEEDS    ?= 2000
 MUTANTS  ?= 20
+# Campaigns start at a fresh seed, which their command line shows. SEED=N repeats one.
+SEED     := $(shell od -An -N4 -tu4 /dev/urandom | tr -d ' ')
+SPAN      = $(SEED)-$(shell expr $(SEED) + $(SEEDS) - 1)
 
-.PHONY: help build install package run test race race-servers fuzz bench pgo microbench cover fmt vet lint check interop sim sim-fixed shell mutants jepsen defects docs clean
+.PHONY: help build install package run test race race-servers fuzz bench pgo microbench cover fmt vet lint api check properties interop sim sim-fixed shell mutants jepsen defects docs clean
 
 help: ## print the targets
 	@awk -F':.*## ' '/^[a-z]+:.*## /{printf "  make %-10s %s\n", $$1, $$2}' Makefile
@@ -42,7 +45,10 @@ race-servers: # what has most of the goroutines, without a test of amounts that 
 	$(RACE) -skip '^TestOverload$$' . ./internal/... ./transport/... ./jepsen/shell
 	$(RACE) -run Beside ./log
 
-fuzz: ## every fuzz target for FUZZTIME
+properties: ## the property tests, with a fresh SEED
+	RAPID_SEED=$(SEED) $(GO) test -count=1 $$($(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | awk '/pgregory.net\/rapid/{print $$1}')
+
+fuzz: properties ## every fuzz target for FUZZTIME
 	@for p in $$($(GO) list ./...); do for f in $$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz'); do \
 	$(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$p || exit 1; done; done
 
@@ -86,27 +92,30 @@ lint: ## golangci-lint and unreachable functions
 	@out=$$($(DEADCODE) -test ./...) && test -z "$$out" || { echo "$$out"; exit 1; }
 	@out=$$($(DEADCODE) ./... | grep -Ev '$(FOR_TESTS)'); test -z "$$out" || { echo "only tests call: $$out"; exit 1; }
 
-check: vet lint test ## what a commit must pass; lint also refuses files that are not formatted
+api: ## check that the released Go API is intact
+	$(GO) run ./internal/apicheck
+
+check: vet lint api test ## what a commit must pass; lint also refuses files that are not formatted
 
 interop: build ## the test suites of clients that others wrote, against bin/quoll
 	jepsen/compat/run
 	jepsen/compat/import
 
 sim: sim-fixed ## the simulator: a fixed set of seeds, then SEEDS fresh ones, whose base is printed
-	bin/quoll sim --seeds random+$(SEEDS)
+	bin/quoll sim --seeds $(SPAN)
 
 sim-fixed: build
 	bin/quoll sim --seeds 1-500
 
 shell: ## whole servers in memory under random clients and faults: SEEDS fresh seeds, whose first is printed
-	$(GO) test ./jepsen/shell -run TestRuns -v -timeout 0 -seeds random+$(SEEDS)
+	$(GO) test ./jepsen/shell -run TestRuns -v -timeout 0 -seeds $(SPAN)
 
 mutants: ## every deliberate bug and MUTANTS drawn ones, and which check finds each
 	$(GO) run ./jepsen/mutants/run
 	$(GO) run ./jepsen/mutants/run -draw $(MUTANTS)
 
 jepsen: build ## real processes, real clients, real faults: six runs in a few minutes
-	bin/quoll jepsen --matrix quick --for 6m --out build/jepsen $(JEPSEN)
+	bin/quoll jepsen --matrix quick --for 6m --seed $(SEED) --out build/jepsen $(JEPSEN)
 
 defects: ## servers with a deliberate bug, and which check of the harness finds it
 	$(GO) run ./jepsen/defects/run

@@ -58,7 +58,7 @@ var layers = []layer{
 	{"transport/web", "", false},
 	{"metrics", "", false},
 	{"config", "log/vfs membership properties sasl secure transport transport/admin transport/backup tree zab", false},
-	{".", "config internal/server replica transport/admin tree zab", false},
+	{".", "config internal/server metrics replica transport/admin tree zab", false},
 	{"internal/auth", "config kerberos metrics replica sasl secure transport transport/admin zab", false},
 	{"internal/storage", "config internal/flow log log/vfs metrics replica tree zab", false},
 	{"internal/integration", "", false},
@@ -95,11 +95,13 @@ var layers = []layer{
 	{"cmd/internal/top", "transport/fourletter", true},
 
 	{"zab/zabtest", "election zab", false},
+	{"internal/proptest", "", false},
+	{"internal/apicheck", "", false},
 	{"jepsen/check", "jepsen/history jepsen/model transport/wire zab", false},
 	{"jepsen/sim", "replica election jepsen/check jepsen/history jepsen/model jepsen/shrink jepsen/workload log log/vfs membership session " +
 		"transport/jute transport/wire tree zab zab/zabtest", false},
 	{"jepsen/shrink", "", true},
-	{"jepsen/shell", ". jepsen/certificates jepsen/check jepsen/driver jepsen/history jepsen/shrink jepsen/sim jepsen/workload log log/vfs secure transport/admin transport/memnet zab", false},
+	{"jepsen/shell", ". config election tree jepsen/certificates jepsen/check jepsen/driver jepsen/history jepsen/shrink jepsen/sim jepsen/workload log log/vfs secure transport/admin transport/memnet zab", false},
 	{"jepsen/workload", "jepsen/history transport/wire zab", false},
 	{"jepsen/certificates", "secure", false},
 	{"jepsen/cluster", "jepsen/certificates jepsen/network transport/client transport/wire", false},

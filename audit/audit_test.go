@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	_ "quoll/internal/proptest"
 )
 
 func TestEvent(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"quoll/datadir"
+	_ "quoll/internal/proptest"
 	"quoll/log/vfs"
 	"quoll/tree"
 	"quoll/zab"

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"quoll/election"
+	_ "quoll/internal/proptest"
 	"quoll/zab"
 )
 

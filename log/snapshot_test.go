@@ -24,8 +24,9 @@ import (
 func TestSnapshotRoundTrip(t *testing.T) {
 	for _, size := range []int{0, 1, 1000, 3 << 20} {
 		state := make([]byte, size)
+		r := rand.New(rand.NewPCG(1, 1))
 		for i := range state { // compressible, but not too much
-			state[i] = byte(rand.Uint32() % 7)
+			state[i] = byte(r.Uint32() % 7)
 		}
 		a, b := newDriver(t, options(), nil), newDriver(t, options(), nil)
 		require.NoError(t, a.open())
@@ -146,12 +147,10 @@ func TestSnapshotIsSyncedInPieces(t *testing.T) {
 		return vfs.Effect{}
 	})
 	require.NoError(t, d.open())
-	noise := make([]byte, 1<<16)
+	noise, source := make([]byte, 1<<16), rand.NewChaCha8([32]byte{})
 	require.NoError(t, d.log.CreateSnapshot(zx(1, 1), func(w io.Writer) error {
 		for range 200 {
-			for i := range noise {
-				noise[i] = byte(rand.Uint32())
-			}
+			source.Read(noise)
 			if _, err := w.Write(noise); err != nil {
 				return err
 			}

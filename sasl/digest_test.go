@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	_ "quoll/internal/proptest"
 )
 
 // The example of RFC 2831, section 4.

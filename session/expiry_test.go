@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	_ "quoll/internal/proptest"
 	"quoll/session"
 	"quoll/zab"
 )
@@ -18,6 +19,7 @@ func zxid(n uint64) zab.Zxid { return zab.Zxid(n) }
 // expiryModel keeps the last touch of every session and looks at all of them all the time.
 type expiryModel struct {
 	bucket   int64
+	longest  int64 // timeout so far
 	sessions map[zab.SessionID]*modelSession
 	servers  map[uint64]*modelServer
 }
@@ -43,6 +45,11 @@ func (m *expiryModel) at(server uint64) *modelServer {
 		m.servers[server] = &modelServer{}
 	}
 	return m.servers[server]
+}
+
+// forget drops the servers whose lease ended more than the longest timeout ago, with their reports.
+func (m *expiryModel) forget(now int64) {
+	maps.DeleteFunc(m.servers, func(_ uint64, s *modelServer) bool { return s.until+m.longest < now })
 }
 
 // advance returns who expires at now, by edge and then by id.
@@ -83,7 +90,7 @@ func TestExpiryModel(t *testing.T) {
 				m.sessions[id] = s
 			}
 			s.over = max(s.over, now+max(s.timeout, timeout))
-			s.timeout = timeout
+			s.timeout, m.longest = timeout, max(m.longest, timeout)
 		}
 		t.Repeat(map[string]func(*rapid.T){
 			"add": add, "addMore": add,
@@ -123,6 +130,7 @@ func TestExpiryModel(t *testing.T) {
 				at, until := server.Draw(t, "server"), now+rapid.Int64Range(0, 9).Draw(t, "for")
 				e.Grant(at, until, now)
 				m.at(at).until = max(m.at(at).until, until)
+				m.forget(now)
 			},
 			"remove": func(t *rapid.T) {
 				id := id.Draw(t, "id")

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	_ "quoll/internal/proptest"
 	"quoll/transport/wire"
 	"quoll/zab"
 )

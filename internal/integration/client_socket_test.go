@@ -59,10 +59,11 @@ func TestIdleSessionIsSmall(t *testing.T) {
 	for range sessions {
 		conns = append(conns, session())
 	}
-	for runtime.NumGoroutine() > goroutines+sessions {
-		runtime.Gosched() // a reader that has left its connection to the next is there for a moment
+	// A reader that has handed its connection over takes a moment to exit. The baseline may include
+	// some of those, so only the upper bound is exact.
+	for deadline := time.Now().Add(time.Minute); runtime.NumGoroutine() > goroutines+sessions; runtime.Gosched() {
+		require.True(t, time.Now().Before(deadline), "more than one goroutine per idle session")
 	}
-	require.Equal(t, goroutines+sessions, runtime.NumGoroutine())
 	each := (memoryInUse() - before) / sessions
 	t.Logf("%d bytes for each session, with the client's end", each)
 	require.Less(t, each, budget)

@@ -33,9 +33,7 @@ func largeSnapshotIsLoaded(t *testing.T, damage bool) {
 	c, err := a.dial()
 	require.NoError(t, err)
 	data := make([]byte, 400_000)
-	for i := range data {
-		data[i] = byte(rand.Uint32())
-	}
+	rand.NewChaCha8([32]byte{}).Read(data)
 	for i := range 16 {
 		_, err = c.Create(t.Context(), "/n"+string(rune('a'+i)), data, nil, wire.Persistent)
 		require.NoError(t, err)

@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	_ "quoll/internal/proptest"
 )
 
 // purging is a directory whose first file is deleted right after it was listed.

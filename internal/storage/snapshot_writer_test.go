@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"quoll/config"
+	_ "quoll/internal/proptest"
 	"quoll/tree"
 	"quoll/zab"
 )

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -21,7 +20,7 @@ import (
 )
 
 var (
-	seeds    = flag.String("seeds", "1-50", "seeds to run: 17, or 1-50; random+500: so many, from one that is drawn and printed")
+	seeds    = flag.String("seeds", "1-50", "seeds to run: 17, or 1-50")
 	planFile = flag.String("plan", "", "run the plan in this `file`, and no seeds")
 	times    = flag.Int("times", 1, "how often each runs: its goroutines run in another order each time")
 	smaller  = flag.Duration("shrink", 0, "look for a smaller plan that fails, for this long")
@@ -114,10 +113,6 @@ func readPlan(t *testing.T, name string) (plan shell.Plan) {
 
 // span reads the flag seeds.
 func span(text string) (first, count uint64, err error) {
-	if n, found := strings.CutPrefix(text, "random+"); found {
-		_, err = fmt.Sscan(n, &count)
-		return uint64(rand.Uint32()), count, err
-	}
 	from, to, found := strings.Cut(text, "-")
 	if !found {
 		to = from

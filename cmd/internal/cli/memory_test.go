@@ -5,6 +5,7 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -35,12 +36,14 @@ func TestHeadroomFollowsTheHeap(t *testing.T) {
 		metrics.Read(now)
 		return now[0].Value.Uint64()
 	}
-	large := make([]byte, 256<<20)
-	for percent() > 30 {
-		runtime.GC()
+	settlesAt := func(want int) func() bool {
+		return func() bool {
+			runtime.GC() // the adjustment runs in a finalizer, some time after a collection
+			return max(int(percent())-want, want-int(percent())) <= want/10
+		}
 	}
+	large := make([]byte, 8*leastHeadroom)
+	require.Eventually(t, settlesAt(12), time.Minute, time.Millisecond, "the headroom is an eighth of this heap")
 	runtime.KeepAlive(large)
-	for percent() < defaultPercent {
-		runtime.GC()
-	}
+	require.Eventually(t, settlesAt(defaultPercent), time.Minute, time.Millisecond, "a small heap gets Go's default")
 }

@@ -66,7 +66,7 @@ func (p *probes) during(ctx context.Context, f func() error) (waits table.Waits,
 	var running sync.WaitGroup
 	probe := func(kind measure.Kind, once func() error) {
 		running.Go(func() {
-			for !over.Load() {
+			for first := true; first || !over.Load(); first = false { // at least once, however quick f is
 				due := clock.Now()
 				if failed := once(); failed != nil {
 					recorder.Fail(kind, due, failed.Error())

@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	_ "quoll/internal/proptest"
 	"quoll/transport/fourletter"
 )
 

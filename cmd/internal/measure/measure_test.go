@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	_ "quoll/internal/proptest"
 )
 
 func TestParseMix(t *testing.T) {

@@ -137,7 +137,7 @@ func (c *check) run(ctx context.Context, scratch, variable string, limit time.Du
 	defer cancel()
 	cmd := bounded(running, c.command[0], c.command[1:]...)
 	cmd.Dir = cmp.Or(c.dir, tmp)
-	cmd.Env = append(cmd.Environ(), variable, "TMPDIR="+tmp, "RAPID_NOFAILFILE=true", "RAPID_SHRINKTIME=1ms")
+	cmd.Env = append(cmd.Environ(), variable, "TMPDIR="+tmp, "RAPID_SHRINKTIME=1ms")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // some tests start processes, which have to end with them
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	var out tail

@@ -8,8 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -198,11 +196,6 @@ func (h *hunt) test(ctx context.Context, v *verdict, overlay, tests string) erro
 	}
 	test := exec.CommandContext(ctx, "go", append(command, tests)...)
 	test.Dir = h.root
-	// rapid keeps what failed, to try it first the next time: not when a mutant failed.
-	kept := filepath.Join(h.root, tests, "testdata", "rapid")
-	if _, err := os.Stat(kept); errors.Is(err, fs.ErrNotExist) {
-		defer os.RemoveAll(kept) // at worst it is tried
-	}
 	out, err := test.CombinedOutput()
 	switch found := failedTest.FindSubmatch(out); {
 	case ctx.Err() != nil:
