@@ -17,22 +17,22 @@ import (
 
 // commandLine is the command line; a field is a command or a group of commands.
 type commandLine struct {
-	Serve servecmd.Commands `embed:""`
-	Znode znodecmd.Commands `embed:""`
-	Ops   opscmd.Commands   `embed:""`
-	Data  datacmd.Commands  `embed:""`
-	Test  testcmd.Commands  `embed:""`
+	Serve servecmd.Commands `embed:"" group:"Server commands:"`
+	Znode znodecmd.Commands `embed:"" group:"Znode commands:"`
+	Ops   opscmd.Commands   `embed:"" group:"Operations commands:"`
+	Data  datacmd.Commands  `embed:"" group:"Data commands:"`
+	Test  testcmd.Commands  `embed:"" group:"Testing commands:"`
 
-	Version  cli.VersionCmd `cmd:"" help:"Print the version of this program; so does --version."`
-	Manual   manualCmd      `cmd:"" hidden:"" help:"Print the manual page, for man."`
-	Complete completeCmd    `cmd:"" hidden:"" help:"Print what may stand for the last word of a command line."`
-	Help     helpCmd        `cmd:"" help:"Say what a command does; so does COMMAND --help."`
+	Version  cli.VersionCmd `cmd:"" group:"Other commands:" help:"Print the version. Same as --version."`
+	Manual   manualCmd      `cmd:"" group:"Other commands:" hidden:"" help:"Print the man page."`
+	Complete completeCmd    `cmd:"" group:"Other commands:" hidden:"" help:"Print shell completions for the last word of a command line."`
+	Help     helpCmd        `cmd:"" group:"Other commands:" help:"Show help for a command. Same as COMMAND --help."`
 }
 
-// exit is thrown by the parser when it has done the work itself, as for --help.
+// exit is the panic value that unwinds the parser after it has handled a flag such as --help.
 type exit int
 
-// Run does what args say and returns the exit code.
+// Run executes a command line, given without the program name, and returns its exit code.
 func Run(args []string, c *cli.Console) (code int) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -43,20 +43,7 @@ func Run(args []string, c *cli.Console) (code int) {
 			code = int(e)
 		}
 	}()
-	var commands commandLine
-	parser, err := kong.New(&commands,
-		kong.Name("quoll"),
-		kong.Description("A coordination service that every ZooKeeper client can use, and its tools."),
-		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
-		kong.Writers(c.Out, c.Err),
-		kong.Exit(func(code int) { panic(exit(code)) }),
-		kong.Bind(c),
-		testcmd.Variables(),
-	)
-	if err != nil {
-		panic(err) // the struct tags above are wrong
-	}
-	parsed, err := parser.Parse(arrange(servecmd.MarkJVMFlags(args)))
+	parsed, err := parse(args, c)
 	if err != nil {
 		fmt.Fprintln(c.Err, "quoll:", err)
 		fmt.Fprintln(c.Err, "quoll: see", usage(parsed, args, err))
@@ -74,4 +61,22 @@ func Run(args []string, c *cli.Console) (code int) {
 		return cli.ExitFailure
 	}
 	return 0
+}
+
+// parse parses and validates a command line without running it.
+func parse(args []string, c *cli.Console) (*kong.Context, error) {
+	return newParser(c).Parse(arrange(servecmd.MarkJVMFlags(args)))
+}
+
+func newParser(c *cli.Console) *kong.Kong {
+	return kong.Must(&commandLine{},
+		kong.Name("quoll"),
+		kong.Description("A ZooKeeper-compatible coordination service and its tools."),
+		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),
+		kong.Help(printHelp),
+		kong.Writers(c.Out, c.Err),
+		kong.Exit(func(code int) { panic(exit(code)) }),
+		kong.Bind(c),
+		testcmd.Variables(),
+	)
 }

@@ -10,7 +10,7 @@ import (
 
 // helpCmd is only listed: arrange turns it into COMMAND --help.
 type helpCmd struct {
-	Command string `arg:"" optional:"" help:"The command to tell of; all when none is given."`
+	Command string `arg:"" optional:"" help:"Command to describe. Without one, list all commands."`
 }
 
 // Run performs the command.

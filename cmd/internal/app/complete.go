@@ -12,7 +12,7 @@ import (
 // completeCmd answers the shells' completion functions in packaging/completions: what may stand for the last word of a
 // command line, one a line, with a tab and its explanation behind it. Nothing means the name of a file.
 type completeCmd struct {
-	Words []string `arg:"" optional:"" help:"The command line behind the name of the program, up to the word that is being typed."`
+	Words []string `arg:"" optional:"" help:"Arguments after the program name, up to and including the word being completed."`
 }
 
 // Run performs the command.

@@ -7,11 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/alecthomas/kong"
 	"github.com/stretchr/testify/require"
 
 	"quoll/cmd/internal/cli"
-	"quoll/cmd/internal/testcmd"
+	"quoll/cmd/internal/clitest"
 )
 
 // documented are the command lines of a page: indented lines that begin with quoll or bin/quoll, a backslash at the end taking in
@@ -55,10 +54,44 @@ func TestDocumentedCommands(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.MkdirAll("build/zookeeper", 0o755)) // what `make` has put there
 	for _, line := range lines {
-		var commands commandLine
-		parser, err := kong.New(&commands, kong.Bind(&cli.Console{}), testcmd.Variables())
-		require.NoError(t, err)
-		_, err = parser.Parse(arrange(words(line)))
+		_, err = parse(words(line), &cli.Console{})
 		require.NoError(t, err, line)
+	}
+}
+
+// Every command's help ends with examples, and each example parses as that command.
+func TestExamples(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.MkdirAll("build/zookeeper", 0o755))
+	for _, command := range model().Leaves(false) {
+		help := clitest.Invoke(t, "", "help", command.Name)
+		require.Zero(t, help.Code, help.Err)
+		_, text, _ := strings.Cut(help.Out, "\nExamples:\n")
+		require.Contains(t, text, "  quoll "+command.Name, "%s needs an Examples method: see cli.Command", command.Name)
+		for line := range strings.Lines(text) {
+			args := words(line)
+			if len(args) == 0 {
+				continue // a comment
+			}
+			require.Equal(t, "quoll", args[0], line)
+			if args[1] == "help" { // arrange would turn it into --help, which exits
+				require.Zero(t, clitest.Invoke(t, "", args[1:]...).Code, line)
+				continue
+			}
+			parsed, err := parse(args[1:], &cli.Console{})
+			require.NoError(t, err, line)
+			require.Equal(t, command.Name, parsed.Selected().Name, line)
+		}
+	}
+}
+
+// The help lists each visible command under the heading of its group.
+func TestHelpShowsGroups(t *testing.T) {
+	help := clitest.Invoke(t, "", "help").Out
+	for _, command := range model().Leaves(true) {
+		require.NotNil(t, command.Group, command.Name)
+		_, section, _ := strings.Cut(help, "\n"+command.Group.Title)
+		section, _, _ = strings.Cut(section, "\n\n")
+		require.Contains(t, section, "\n  "+command.Name+" ")
 	}
 }

@@ -9,7 +9,17 @@ import (
 	"quoll/cmd/internal/cli"
 )
 
-// manualCmd prints the manual page, in the language of man(7), from the same description as --help.
+// environment lists the environment variables that the program reads.
+var environment = []struct{ name, help string }{
+	{"GOGC", "Garbage collection target of the Go runtime. If it is unset, Quoll tunes it to the size of the heap."},
+	{"GOMEMLIMIT", "Soft memory limit of the Go runtime. If it is unset, Quoll derives it from the container's memory limit."},
+	{"KRB5CCNAME", "Credential cache for --auth kerberos. Default: /tmp/krb5cc_UID."},
+	{"KRB5_CONFIG", "Kerberos configuration for --auth kerberos. Default: /etc/krb5.conf."},
+	{"NOTIFY_SOCKET", "Socket on which serve reports readiness and status to systemd."},
+	{"USER", "User name for the audit log, if the operating system does not report one."},
+}
+
+// manualCmd prints the man page in man(7) format, from the same descriptions as --help.
 type manualCmd struct{}
 
 // Run performs the command.
@@ -24,28 +34,32 @@ func (manualCmd) Run(c *cli.Console, parsed *kong.Context) error {
 	for _, command := range parsed.Model.Leaves(true) {
 		m.command(command)
 	}
+	m.line(".SH ENVIRONMENT")
+	for _, v := range environment {
+		m.entry(v.name, v.help)
+	}
 	m.line(".SH FILES")
-	m.entry("/etc/quoll/zoo.cfg", "The configuration that the service reads, as for Apache ZooKeeper.")
-	m.entry("/var/lib/quoll", "Its data, unless zoo.cfg says otherwise.")
-	m.entry("/etc/default/quoll", "OPTIONS= there are further flags of quoll serve for the service, such as -Djute.maxbuffer=4194304.")
+	m.entry("/etc/quoll/zoo.cfg", "Configuration of the service, in Apache ZooKeeper's format.")
+	m.entry("/var/lib/quoll", "Data directory of the service, unless zoo.cfg names another.")
+	m.entry("/etc/default/quoll", "OPTIONS= in this file passes extra flags to quoll serve, such as -Djute.maxbuffer=4194304.")
 	m.line(".SH EXIT STATUS")
 	m.entry("0", "Success.")
-	m.entry("1", "Something failed or was refused.")
-	m.entry("2", "The command line makes no sense.")
+	m.entry("1", "The command failed or was refused.")
+	m.entry("2", "The command line is invalid.")
 	return c.Printf("%s", m.text.String())
 }
 
-// manual is a page that grows.
+// manual accumulates the man page.
 type manual struct{ text strings.Builder }
 
 func (m *manual) line(format string, args ...any) { fmt.Fprintf(&m.text, format+"\n", args...) }
 
-// entry is a term and what it means.
+// entry adds a term and its definition.
 func (m *manual) entry(term, text string) {
 	m.line(".TP\n.B %s\n%s", roff(term), roff(text))
 }
 
-// command describes one with its arguments and flags.
+// command describes a command with its arguments, flags and examples.
 func (m *manual) command(node *kong.Node) {
 	m.line(".SS %s", roff(strings.TrimPrefix(node.Summary(), "quoll ")))
 	m.line("%s", roff(node.Help))
@@ -63,9 +77,10 @@ func (m *manual) command(node *kong.Node) {
 			m.entry(flag.String(), flag.Help)
 		}
 	}
+	m.line(".PP\nExamples:\n.PP\n.EX\n%s\n.EE", roff(strings.Join(examples(node), "\n")))
 }
 
-// roff writes text so that man shows it as it is.
+// roff escapes text so that man shows it verbatim.
 func roff(text string) string {
 	lines := strings.Split(strings.NewReplacer(`\`, `\e`, "-", `\-`, "^", `\(ha`, "~", `\(ti`, "`", `\(ga`, "'", `\(aq`).Replace(text), "\n")
 	for i, line := range lines {

@@ -7,21 +7,17 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/stretchr/testify/require"
 
+	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
-	"quoll/cmd/internal/testcmd"
 )
 
-func model(t *testing.T) *kong.Node {
-	parser, err := kong.New(&commandLine{}, testcmd.Variables())
-	require.NoError(t, err)
-	return parser.Model.Node
-}
+func model() *kong.Node { return newParser(&cli.Console{}).Model.Node }
 
 // The manual page has every command and flag that --help shows, and no line that man would take for a request of its own.
 func TestManual(t *testing.T) {
 	r := clitest.Invoke(t, "", "manual")
 	require.Zero(t, r.Code, r.Err)
-	for _, command := range model(t).Leaves(true) {
+	for _, command := range model().Leaves(true) {
 		require.Contains(t, r.Out, "\n.SS "+roff(command.Name))
 		for _, flag := range flagsOf(command) {
 			if flag.Name != "help" {
@@ -30,7 +26,7 @@ func TestManual(t *testing.T) {
 		}
 	}
 	for line := range strings.Lines(r.Out) {
-		require.Regexp(t, `^(\.(TH|SH|SS|TP|PP|B|I) |\.(TP|PP)$|[^.'])`, strings.TrimSuffix(line, "\n"))
+		require.Regexp(t, `^(\.(TH|SH|SS|TP|PP|B|I) |\.(TP|PP|EX|EE)$|[^.'])`, strings.TrimSuffix(line, "\n"))
 	}
 	require.Equal(t, `a\-b\ec`+"\n"+`\&.SH \(aq`, roff("a-b\\c\n.SH '"))
 }

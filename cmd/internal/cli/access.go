@@ -14,7 +14,7 @@ import (
 
 // AccessFlags say how a command that opens sessions gets in: with which certificates, and as whom.
 type AccessFlags struct {
-	Auth []string `sep:"none" placeholder:"SCHEME:AUTH" help:"Identity to add, such as digest:user:password. sasl:user:password logs in, and kerberos does with the ticket of kinit."`
+	Auth []string `sep:"none" placeholder:"SCHEME:AUTH" help:"Credentials, such as digest:user:password. Use sasl:user:password for SASL, or kerberos for the ticket from kinit. Repeatable."`
 	TLSFlags
 }
 

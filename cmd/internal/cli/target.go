@@ -11,9 +11,9 @@ import (
 
 // Target says which servers a command talks to, and as whom.
 type Target struct {
-	Server  []string      `default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"Servers to try, in this order. A path behind the last one is the root for this command, as in a:2181,b:2181/app."`
-	Timeout time.Duration `default:"10s" help:"Give up after this time; also the session's time-out."`
-	Output  string        `short:"o" enum:"text,json" default:"text" help:"Form of the output: text or json."`
+	Server  []string      `default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"Servers to try, in order. A path after the last one is a chroot, as in a:2181,b:2181/app."`
+	Timeout time.Duration `default:"10s" help:"Timeout for the command, and session timeout."`
+	Output  string        `short:"o" enum:"text,json" default:"text" help:"Output format: text or json."`
 	AccessFlags
 }
 

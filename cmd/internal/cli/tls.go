@@ -13,10 +13,10 @@ import (
 
 // TLSFlags say how a command that talks to servers is a client with TLS.
 type TLSFlags struct {
-	TLSCA   string `name:"tls-ca" placeholder:"FILE" help:"Use TLS, and trust servers with a certificate of these authorities: PEM, or a trust store."`
-	TLSCert string `name:"tls-cert" placeholder:"FILE" help:"Use TLS, and show this certificate: PEM, with its private key or with --tls-key."`
-	TLSKey  string `name:"tls-key" placeholder:"FILE" help:"The private key of --tls-cert."`
-	Client  string `name:"client-configuration" placeholder:"FILE" help:"Properties of a ZooKeeper client: zookeeper.client.secure and zookeeper.ssl.*."`
+	TLSCA   string `name:"tls-ca" placeholder:"FILE" help:"Use TLS and trust these CAs: a PEM file or a trust store."`
+	TLSCert string `name:"tls-cert" placeholder:"FILE" help:"Use TLS and present this client certificate: a PEM file that includes the private key, unless --tls-key is given."`
+	TLSKey  string `name:"tls-key" placeholder:"FILE" help:"Private key for --tls-cert."`
+	Client  string `name:"client-configuration" placeholder:"FILE" help:"ZooKeeper client properties file with zookeeper.client.secure and zookeeper.ssl.* settings."`
 }
 
 // Credentials returns what the flags ask for; nil: connections without TLS.

@@ -20,6 +20,9 @@ const unknownCommit = "unknown"
 // VersionCmd prints what the build recorded.
 type VersionCmd struct{}
 
+// Examples implements Command.
+func (VersionCmd) Examples() string { return "quoll version" }
+
 // Run performs the command.
 func (VersionCmd) Run(c *Console) error {
 	words := []string{"quoll", Release()}

@@ -10,9 +10,9 @@ import (
 
 // severalServers are the flags of a command that asks each of several servers by four-letter words.
 type severalServers struct {
-	Timeout time.Duration `default:"5s" help:"Give up on a server after this time."`
-	Servers string        `arg:"" optional:"" default:"127.0.0.1:2181" placeholder:"HOST:PORT,..." help:"The servers."`
-	At      string        `name:"server" placeholder:"HOST:PORT,..." help:"The same as the argument."`
+	Timeout time.Duration `default:"5s" help:"Timeout for each server."`
+	Servers string        `arg:"" optional:"" default:"127.0.0.1:2181" placeholder:"HOST:PORT,..." help:"Servers to query, as HOST:PORT,..."`
+	At      string        `name:"server" placeholder:"HOST:PORT,..." help:"Same as the argument."`
 	cli.TLSFlags
 }
 

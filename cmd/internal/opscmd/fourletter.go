@@ -13,10 +13,10 @@ import (
 
 // fourLetterCmd asks a server about itself.
 type fourLetterCmd struct {
-	Timeout time.Duration `default:"10s" help:"Give up after this time."`
-	Word    string        `arg:"" help:"The word: ruok srvr stat mntr conf cons dump envi wchs isro ..."`
-	Server  string        `arg:"" optional:"" default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"The server."`
-	At      string        `name:"server" placeholder:"HOST:PORT" help:"The same as the argument."`
+	Timeout time.Duration `default:"10s" help:"Timeout for the query."`
+	Word    string        `arg:"" help:"Word to send: ruok, srvr, stat, mntr, conf, cons, dump, envi, wchs, isro and others."`
+	Server  string        `arg:"" optional:"" default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"Server to query, as HOST:PORT."`
+	At      string        `name:"server" placeholder:"HOST:PORT" help:"Same as the argument."`
 	cli.TLSFlags
 }
 

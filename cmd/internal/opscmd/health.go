@@ -10,9 +10,9 @@ import (
 
 // healthCmd is what a load balancer, a container's probe or a script asks before it sends clients to a server.
 type healthCmd struct {
-	Timeout time.Duration `default:"5s" help:"Give up after this time."`
-	Server  string        `arg:"" optional:"" default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"The server."`
-	At      string        `name:"server" placeholder:"HOST:PORT" help:"The same as the argument."`
+	Timeout time.Duration `default:"5s" help:"Timeout for the query."`
+	Server  string        `arg:"" optional:"" default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"Server to query, as HOST:PORT."`
+	At      string        `name:"server" placeholder:"HOST:PORT" help:"Same as the argument."`
 	cli.TLSFlags
 }
 

@@ -22,10 +22,10 @@ import (
 // them in an order in which a new server never costs the ensemble its quorum.
 type memberCmd struct {
 	cli.Target
-	Wait    time.Duration `default:"10m" help:"How long a new server may take to get all data."`
-	Replace []string      `placeholder:"N" help:"With add: servers that leave in the same moment in which the new ones vote."`
-	Action  string        `arg:"" enum:"list,add,remove,promote,demote" default:"list" help:"list, add, remove, promote (an observer votes) or demote (a voter becomes an observer)."`
-	Servers []string      `arg:"" optional:"" help:"With add: N=HOST:PORT:PORT[:observer][;CLIENTPORT], as in a server.N line. Else the numbers of servers."`
+	Wait    time.Duration `default:"10m" help:"How long to wait for a new server to sync."`
+	Replace []string      `placeholder:"N" help:"With add: remove these servers in the same change that makes the new ones voters."`
+	Action  string        `arg:"" enum:"list,add,remove,promote,demote" default:"list" help:"list, add, remove, promote (observer to voter) or demote (voter to observer)."`
+	Servers []string      `arg:"" optional:"" help:"With add: N=HOST:PORT:PORT[:observer][;CLIENTPORT], as in a server.N line. Otherwise server IDs."`
 }
 
 // Validate is called by the command line's parser.

@@ -14,11 +14,11 @@ import (
 // topCmd shows live who uses servers how much. It works with Apache ZooKeeper, too.
 type topCmd struct {
 	severalServers
-	Every   time.Duration `default:"2s" help:"Time between two readings."`
-	Once    bool          `help:"Print one table and end. So it does anyway if the output is no terminal."`
-	JSON    bool          `name:"json" help:"Print JSON, once."`
-	Rows    int           `default:"10" help:"Rows of each list, if the output is no terminal."`
-	Watches bool          `help:"Show how many watches each client has. A server with very many needs a moment to list them."`
+	Every   time.Duration `default:"2s" help:"Sampling interval."`
+	Once    bool          `help:"Print one table and exit. This is the default when the output is not a terminal."`
+	JSON    bool          `name:"json" help:"Print one sample as JSON and exit."`
+	Rows    int           `default:"10" help:"Rows per list when the output is not a terminal."`
+	Watches bool          `help:"Show the number of watches per client. This can be slow on a server with very many watches."`
 }
 
 // Validate is called by the command line's parser.

@@ -18,9 +18,9 @@ import (
 
 // certsCmd makes certificates for people who have nobody to issue them.
 type certsCmd struct {
-	Days  int      `default:"730" help:"How long the certificates are valid."`
-	Dir   string   `arg:"" type:"path" help:"Where to keep them. An authority that is there already issues the new ones, which is how certificates are renewed."`
-	Names []string `arg:"" optional:"" help:"Names and addresses of all servers, as clients and zoo.cfg write them. Without any: those of the certificate that is there, or of this machine."`
+	Days  int      `default:"730" help:"Validity of the certificates, in days."`
+	Dir   string   `arg:"" type:"path" help:"Output directory. If it already holds a CA, that CA issues the new certificates, which renews them."`
+	Names []string `arg:"" optional:"" help:"Host names and addresses of all servers, as clients and zoo.cfg spell them. Default: those in the existing certificate, or this machine's."`
 }
 
 // authorityYears is how long the authority lives: everybody who trusts it has to be visited when it ends.

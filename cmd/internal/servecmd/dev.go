@@ -27,9 +27,9 @@ const devReady = 30 * time.Second
 // devCmd runs an ensemble on the loopback interface, all of it in this process, until interrupted.
 type devCmd struct {
 	Servers    int    `default:"3" help:"Number of servers, 1 to 9."`
-	Dir        string `type:"path" help:"Where to keep the data. Without it a temporary directory is used and removed at the end."`
-	ClientPort int    `default:"2181" help:"The client port of the first server; the others follow. 0: any free ports."`
-	TLS        bool   `name:"tls" help:"Clients and servers use TLS, with certificates that are made for it."`
+	Dir        string `type:"path" help:"Data directory. Default: a temporary directory that is removed on exit."`
+	ClientPort int    `default:"2181" help:"Client port of the first server; the others use the following ports. 0 picks free ports."`
+	TLS        bool   `name:"tls" help:"Generate certificates and use TLS for client and quorum connections."`
 	logging    `set:"log_level=error"`
 }
 

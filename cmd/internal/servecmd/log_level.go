@@ -10,8 +10,8 @@ import (
 
 // logging is how a command that runs servers reports what happens to them.
 type logging struct {
-	LogLevel  slog.Level `default:"${log_level=info}" help:"Least level to report: debug, info, warn or error. SIGUSR1 switches to debug, and the next one back."`
-	LogFormat string     `enum:"text,json" default:"text" help:"How a line of the log is written: text or json."`
+	LogLevel  slog.Level `default:"${log_level=info}" help:"Minimum log level: debug, info, warn or error. SIGUSR1 toggles debug logging."`
+	LogFormat string     `enum:"text,json" default:"text" help:"Log format: text or json."`
 }
 
 func (l logging) handler(to io.Writer, level slog.Leveler) slog.Handler {

@@ -20,13 +20,13 @@ const shutdownTimeout = 5 * time.Second
 
 // serveCmd runs one server in the foreground. SIGTERM and SIGINT end it with exit code 0.
 type serveCmd struct {
-	Define []string `short:"D" sep:"none" placeholder:"NAME=VALUE" help:"A property, as -Dzookeeper.snapCount=5000 or -Djute.maxbuffer=4194304; zoo.cfg overrides most."`
+	Define []string `short:"D" sep:"none" placeholder:"NAME=VALUE" help:"Set a system property, such as -Dzookeeper.snapCount=5000 or -Djute.maxbuffer=4194304. zoo.cfg overrides most of them."`
 	logging
-	Profile string `type:"existingdir" placeholder:"DIR" help:"SIGUSR2 begins a profile of the processor there, and the next one ends it and adds one of allocations."`
+	Profile string `type:"existingdir" placeholder:"DIR" help:"Directory for profiles. SIGUSR2 starts a CPU profile; the next one stops it and also writes an allocation profile."`
 
 	JVMFlag []string `hidden:"" sep:"none" name:"jvm-flag"` // by markJVMFlags
 
-	Config string `arg:"" type:"path" name:"zoo.cfg" help:"The configuration, as for Apache ZooKeeper."`
+	Config string `arg:"" type:"path" name:"zoo.cfg" help:"Configuration file, in Apache ZooKeeper's format."`
 }
 
 // Run performs the command.

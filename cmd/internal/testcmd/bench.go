@@ -14,21 +14,21 @@ import (
 
 // benchCmd puts load on any servers that speak ZooKeeper's protocol.
 type benchCmd struct {
-	Servers  []string      `aliases:"server" default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"Servers; the connections are spread over them."`
-	Mix      string        `default:"set=100" placeholder:"OP=WEIGHT,..." help:"What to do: get set exists ls create create+delete sync syncget."`
-	Conns    int           `default:"16" help:"Connections, a session each."`
-	Inflight int           `default:"32" help:"Requests in flight on each."`
-	Size     int           `default:"100" help:"Bytes of data in a znode."`
-	Keys     int           `default:"1000" help:"Znodes to read and write."`
+	Servers  []string      `aliases:"server" default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"Servers to spread the connections over."`
+	Mix      string        `default:"set=100" placeholder:"OP=WEIGHT,..." help:"Operation mix. Operations: get, set, exists, ls, create, create+delete, sync, syncget."`
+	Conns    int           `default:"16" help:"Number of connections, each with its own session."`
+	Inflight int           `default:"32" help:"Requests in flight per connection."`
+	Size     int           `default:"100" help:"Data size of a znode, in bytes."`
+	Keys     int           `default:"1000" help:"Number of znodes to read and write."`
 	Duration time.Duration `default:"10s" help:"How long to measure."`
-	Warmup   time.Duration `default:"2s" help:"How long to run before that."`
-	Rate     float64       `placeholder:"OPS" help:"Open loop: start so many operations a second, whatever the answers do, and count latency from when each was due."`
-	Timeout  time.Duration `default:"10s" help:"Time-out of the sessions."`
-	JSON     string        `name:"json" placeholder:"FILE" help:"Write the report as JSON too; - is standard output, without the text."`
-	Fill     int           `placeholder:"N" help:"Create N znodes as fast as it goes, leave them there, and report that."`
-	Gap      bool          `help:"One writer, one write at a time, that goes on when servers die: how long is nothing acknowledged?"`
-	Keep     bool          `help:"Leave the znodes of the run."`
-	Seed     uint64        `default:"1" help:"Of the choice of operations and znodes."`
+	Warmup   time.Duration `default:"2s" help:"How long to run before measuring."`
+	Rate     float64       `placeholder:"OPS" help:"Run an open loop: start this many operations per second regardless of replies, and measure latency from when each was due."`
+	Timeout  time.Duration `default:"10s" help:"Session timeout."`
+	JSON     string        `name:"json" placeholder:"FILE" help:"Also write the report as JSON to this file; - prints only the JSON to standard output."`
+	Fill     int           `placeholder:"N" help:"Create N znodes as fast as possible, keep them, and report the rate."`
+	Gap      bool          `help:"Measure failover: send one write at a time, continue when servers fail, and report how long no write was acknowledged."`
+	Keep     bool          `help:"Keep the benchmark's znodes."`
+	Seed     uint64        `default:"1" help:"Random seed for choosing operations and znodes."`
 	cli.AccessFlags
 }
 

@@ -10,12 +10,12 @@ import (
 
 // Commands are the commands of this package, in the order of the help.
 type Commands struct {
-	Bench   benchCmd   `cmd:"" help:"Put load on servers and measure them."`
-	Compare compareCmd `cmd:"" help:"Measure Quoll, Apache ZooKeeper and etcd side by side."`
-	Null    nullCmd    `cmd:"" hidden:"" help:"Answer every request at once, from nothing: what does the load generator cost?"`
-	Idle    idleCmd    `cmd:"" hidden:"" help:"Open sessions that only ping."`
-	Sim     simCmd     `cmd:"" help:"Run simulated ensembles under faults and check all that they promise."`
-	Jepsen  jepsenCmd  `cmd:"" help:"Test an ensemble of real processes: load, faults, and a judgement of what clients saw."`
+	Bench   benchCmd   `cmd:"" help:"Measure the throughput and latency of servers under load."`
+	Compare compareCmd `cmd:"" help:"Benchmark Quoll, Apache ZooKeeper and etcd side by side."`
+	Null    nullCmd    `cmd:"" hidden:"" help:"Run a server that replies at once without doing any work, to measure the load generator."`
+	Idle    idleCmd    `cmd:"" hidden:"" help:"Hold idle sessions open."`
+	Sim     simCmd     `cmd:"" help:"Run simulated ensembles with injected faults and check their guarantees."`
+	Jepsen  jepsenCmd  `cmd:"" help:"Run real servers under load and faults, and check the clients' history."`
 }
 
 // Variables are what the help texts of commands refer to.

@@ -15,21 +15,21 @@ import (
 
 // compareCmd measures Quoll, Apache ZooKeeper and etcd side by side, prints the table and writes the results.
 type compareCmd struct {
-	ZooKeeper string        `name:"zookeeper" type:"existingdir" placeholder:"DIR" help:"Where the jars of Apache ZooKeeper are; without, only goals that are not relative to it are judged."`
-	Etcd      string        `type:"existingfile" placeholder:"FILE" help:"The etcd server; without, its column stays empty."`
+	ZooKeeper string        `name:"zookeeper" type:"existingdir" placeholder:"DIR" help:"Directory with Apache ZooKeeper's jars. Without it, goals relative to ZooKeeper are not checked."`
+	Etcd      string        `type:"existingfile" placeholder:"FILE" help:"The etcd binary. Without it, etcd's column is empty."`
 	EtcdLoad  string        `type:"existingfile" placeholder:"FILE" help:"The load generator for etcd."`
 	Only      []string      `placeholder:"NAME,..." help:"Rows to measure: ${compare_rows}."`
-	Quick     bool          `help:"Small sizes and short times, to see that everything can be measured; its figures count for nothing."`
-	Duration  time.Duration `help:"How long to measure each workload (10s; quick: 2s)."`
-	Warmup    time.Duration `help:"How long to run before that (3s; quick: 1s)."`
-	Long      time.Duration `help:"How long to write for the lowest second (5m; quick: 10s)."`
-	Fill      int           `help:"Znodes to create, and to restart with (1000000; quick: 20000)."`
-	Idle      int           `help:"Sessions that only ping (20000; quick: 1000)."`
-	Large     int           `help:"Children of the largest family; the other large things shrink with it (1000000; quick: 20000)."`
-	Repeat    int           `help:"How often to kill a leader, to restart and to list, for the median (3; quick: 1)."`
-	Servers   int           `default:"3" help:"Servers of each system."`
-	Profile   string        `type:"existingdir" placeholder:"DIR" help:"Have Quoll's servers write a profile of each run of load there, numbered by server process; what they cost is in the figures."`
-	Out       string        `type:"path" placeholder:"DIR" help:"Write results.json, table.md and chart.svg there."`
+	Quick     bool          `help:"Use small sizes and short runs as a smoke test; the results are not meaningful."`
+	Duration  time.Duration `help:"How long to measure each workload. Default: 10s, or 2s with --quick."`
+	Warmup    time.Duration `help:"How long to run before measuring. Default: 3s, or 1s with --quick."`
+	Long      time.Duration `help:"How long to write when looking for the slowest second. Default: 5m, or 10s with --quick."`
+	Fill      int           `help:"Number of znodes to create and to restart with. Default: 1000000, or 20000 with --quick."`
+	Idle      int           `help:"Number of idle sessions. Default: 20000, or 1000 with --quick."`
+	Large     int           `help:"Number of children of the largest znode; the other large workloads scale with it. Default: 1000000, or 20000 with --quick."`
+	Repeat    int           `help:"Repetitions of the failover, restart and listing measurements, whose median is reported. Default: 3, or 1 with --quick."`
+	Servers   int           `default:"3" help:"Number of servers per system."`
+	Profile   string        `type:"existingdir" placeholder:"DIR" help:"Make Quoll's servers write a profile of each load run to this directory, numbered by process. The results include the overhead."`
+	Out       string        `type:"path" placeholder:"DIR" help:"Write results.json, table.md and chart.svg to this directory."`
 }
 
 // Validate is called by the command line's parser.

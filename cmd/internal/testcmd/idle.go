@@ -9,10 +9,10 @@ import (
 
 // idleCmd holds sessions that only ping. Only quoll compare starts it, in processes of their own.
 type idleCmd struct {
-	Servers  []string      `required:"" placeholder:"HOST:PORT" help:"Servers; the sessions are spread over them."`
-	Sessions int           `default:"1000" help:"How many."`
+	Servers  []string      `required:"" placeholder:"HOST:PORT" help:"Servers to spread the sessions over."`
+	Sessions int           `default:"1000" help:"Number of sessions."`
 	Watch    string        `placeholder:"PATH" help:"Znode that every session watches."`
-	Timeout  time.Duration `default:"30s" help:"Time-out of the sessions; each pings three times in it."`
+	Timeout  time.Duration `default:"30s" help:"Session timeout; each session pings three times per timeout."`
 	cli.TLSFlags
 }
 

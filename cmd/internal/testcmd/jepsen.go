@@ -22,34 +22,34 @@ import (
 // jepsenCmd tests an ensemble of real processes: clients work, faults are done to it, and what the
 // clients saw is judged.
 type jepsenCmd struct {
-	Target    string `default:"quoll" placeholder:"WHAT" help:"quoll, zookeeper, or HOST:PORT,... of servers that run already; there it works below a znode of its own and removes it."`
-	Binary    string `type:"path" placeholder:"FILE" help:"The quoll to test. Default: this one."`
-	ZooKeeper string `name:"zookeeper" type:"existingdir" placeholder:"DIR" help:"Where the jars of Apache ZooKeeper are: with --target zookeeper."`
-	Servers   int    `default:"3" help:"How many servers are started."`
+	Target    string `default:"quoll" placeholder:"WHAT" help:"quoll, zookeeper, or HOST:PORT,... of running servers. On running servers the test works under its own znode and removes it afterwards."`
+	Binary    string `type:"path" placeholder:"FILE" help:"The quoll binary to test. Default: this one."`
+	ZooKeeper string `name:"zookeeper" type:"existingdir" placeholder:"DIR" help:"With --target zookeeper: directory with Apache ZooKeeper's jars."`
+	Servers   int    `default:"3" help:"Number of servers to start."`
 
-	Workload []string      `placeholder:"NAME,..." help:"What clients do, one run each; list: print the workloads. Default: register."`
-	Nemesis  []string      `placeholder:"NAME,..." help:"What is done to the servers; all: whatever can be done here; few: three of those; members: those that change the ensemble; none; list: print the faults. Default: kill, pause and partitions. Not for servers that run already."`
-	Matrix   string        `enum:",quick,full" default:"" placeholder:"WHICH" help:"Many runs: quick or full, instead of --workload and --nemesis."`
-	For      time.Duration `default:"30s" help:"How long a run lasts; with --matrix, how long all of them may."`
-	Rate     float64       `default:"300" help:"Requests per second of all clients together; 0: as fast as the workload thinks."`
-	Clients  int           `default:"10" help:"How many clients there are."`
-	Pipeline int           `default:"8" help:"How many requests of a client may be open at once."`
-	Session  time.Duration `default:"4s" help:"Timeout that sessions ask for."`
-	Seed     string        `default:"random" placeholder:"N" help:"Decides the workload and the faults; random: one that is drawn and printed."`
-	Network  string        `enum:"auto,namespaces,proxies,none" default:"auto" help:"What lies between the servers."`
-	LinkTLS  bool          `name:"link-tls" help:"The servers that are started talk to each other with TLS."`
-	Strict   bool          `help:"Judge plain reads as if they were linearizable, which no such server promises."`
-	Search   time.Duration `default:"30s" help:"How long the search of one history for an order may take."`
+	Workload []string      `placeholder:"NAME,..." help:"Client workloads, one run each; list prints them. Default: register."`
+	Nemesis  []string      `placeholder:"NAME,..." help:"Faults to inject: names, all (every fault available here), few (three of those), members (membership changes) or none; list prints them. Default: kill, pause and partitions. Not available for running servers."`
+	Matrix   string        `enum:",quick,full" default:"" placeholder:"WHICH" help:"Run the quick or full test matrix instead of --workload and --nemesis."`
+	For      time.Duration `default:"30s" help:"Duration of a run; with --matrix, of all runs together."`
+	Rate     float64       `default:"300" help:"Total requests per second; 0 leaves the pace to the workload."`
+	Clients  int           `default:"10" help:"Number of clients."`
+	Pipeline int           `default:"8" help:"Maximum requests in flight per client."`
+	Session  time.Duration `default:"4s" help:"Session timeout to request."`
+	Seed     string        `default:"random" placeholder:"N" help:"Seed for the workload and the faults; random picks one and prints it."`
+	Network  string        `enum:"auto,namespaces,proxies,none" default:"auto" help:"Network between the servers: auto, namespaces, proxies or none."`
+	LinkTLS  bool          `name:"link-tls" help:"Use TLS between the servers that the test starts."`
+	Strict   bool          `help:"Check plain reads for linearizability, which neither Quoll nor ZooKeeper guarantees."`
+	Search   time.Duration `default:"30s" help:"Time limit for the linearizability search of one history."`
 
-	Break string `placeholder:"COMMAND" help:"With servers that run already: breaks something, every few seconds."`
-	Heal  string `placeholder:"COMMAND" help:"Undoes --break."`
+	Break string `placeholder:"COMMAND" help:"With running servers: shell command that injects a fault, run every few seconds."`
+	Heal  string `placeholder:"COMMAND" help:"Shell command that undoes --break."`
 	cli.AccessFlags
 
-	Judge string `type:"existingfile" placeholder:"FILE" help:"Run nothing: judge the history.json.gz of an earlier run again."`
+	Judge string `type:"existingfile" placeholder:"FILE" help:"Check the history.json.gz of an earlier run instead of running a test."`
 
-	Out  string `type:"path" placeholder:"DIR" default:"jepsen-results" help:"Where reports go, a directory for each run."`
-	Keep bool   `help:"Keep the servers' directories although all is well."`
-	JSON bool   `name:"json" help:"Print a line of JSON for each run."`
+	Out  string `type:"path" placeholder:"DIR" default:"jepsen-results" help:"Directory for reports, with one subdirectory per run."`
+	Keep bool   `help:"Keep the servers' directories even if the run passes."`
+	JSON bool   `name:"json" help:"Print one JSON line per run."`
 }
 
 // The defaults of --workload and --nemesis.

@@ -8,8 +8,8 @@ import (
 // nullCmd runs a server that answers every request at once and does nothing. quoll compare starts it, to measure the load
 // generator.
 type nullCmd struct {
-	Address string `default:"127.0.0.1:0" help:"Where to listen; the address is printed."`
-	Size    int    `default:"100" help:"Bytes of data in every znode."`
+	Address string `default:"127.0.0.1:0" help:"Address to listen on; it is printed at startup."`
+	Size    int    `default:"100" help:"Data size of every znode, in bytes."`
 }
 
 // Run performs the command.

@@ -20,24 +20,24 @@ import (
 
 // simCmd runs simulated ensembles under faults and checks them.
 type simCmd struct {
-	Seeds string `xor:"what" placeholder:"A-B" help:"Run the seeds from A to B; random+N: N seeds from one that is drawn and printed. Default: random+1000, or with --for as many as the time allows."`
-	Seed  string `xor:"what" placeholder:"N" help:"Run one seed; random: one that is drawn and printed."`
-	Plan  string `xor:"what" type:"path" placeholder:"FILE" help:"Run a plan from a file, as --shrink writes it."`
+	Seeds string `xor:"what" placeholder:"A-B" help:"Run seeds A to B, or random+N for N seeds from a random start, which is printed. Default: random+1000, or as many as --for allows."`
+	Seed  string `xor:"what" placeholder:"N" help:"Run one seed; random picks one and prints it."`
+	Plan  string `xor:"what" type:"path" placeholder:"FILE" help:"Run a plan file written by --shrink."`
 
-	Servers   string        `placeholder:"A-B" help:"How many servers vote, such as 3-5 or 3. Default: 1 to 7, mostly 3 and 5."`
-	Observers int           `default:"2" help:"How many observers there are, at most."`
-	Faults    []string      `placeholder:"NAME,..." help:"Only these kinds of fault, all of them in each run; list: print the kinds. Default: each seed draws some."`
-	Workload  string        `placeholder:"NAME" help:"What clients do. Default: each seed draws it."`
-	Checks    []string      `placeholder:"NAME,..." help:"Only these checks count, such as I-LC,C-SESS: would they notice what another one sees first? Default: all."`
-	For       time.Duration `placeholder:"TIME" help:"Begin no run after this time."`
-	Workers   int           `placeholder:"N" help:"Runs at once. Default: one for each processor."`
-	Stop      bool          `help:"End at the first seed that fails."`
+	Servers   string        `placeholder:"A-B" help:"Number of voters, such as 3 or 3-5. Default: 1 to 7, mostly 3 or 5."`
+	Observers int           `default:"2" help:"Maximum number of observers."`
+	Faults    []string      `placeholder:"NAME,..." help:"Inject exactly these kinds of fault in every run; list prints the kinds. Default: a random subset per seed."`
+	Workload  string        `placeholder:"NAME" help:"Client workload. Default: a random one per seed."`
+	Checks    []string      `placeholder:"NAME,..." help:"Count only these checks, such as I-LC,C-SESS, to see whether they catch a bug that another check reports first. Default: all."`
+	For       time.Duration `placeholder:"TIME" help:"Start no new run after this long."`
+	Workers   int           `placeholder:"N" help:"Number of concurrent runs. Default: one per CPU."`
+	Stop      bool          `help:"Stop at the first failing seed."`
 
-	Trace     bool          `help:"Print what happens in a run, step by step, and write it to files. Needs --seed or --plan."`
-	Out       string        `type:"path" placeholder:"DIR" help:"Where files go: with --trace the steps as .jsonl, .shiviz and .viewer.json, with --shrink the plan. Default: steps to sim-traces, plans to the working directory."`
-	Shrink    bool          `help:"Reduce the first run that fails, and write its plan to a file."`
-	ShrinkFor time.Duration `default:"2m" placeholder:"TIME" help:"How long to try that."`
-	JSON      bool          `name:"json" help:"Print a line of JSON for each failure, and one for the sum."`
+	Trace     bool          `help:"Print each step of a run and write the trace to files. Requires --seed or --plan."`
+	Out       string        `type:"path" placeholder:"DIR" help:"Output directory for the .jsonl, .shiviz and .viewer.json files of --trace and the plan of --shrink. Default: sim-traces for traces, the working directory for plans."`
+	Shrink    bool          `help:"Minimize the first failing run and write its plan to a file."`
+	ShrinkFor time.Duration `default:"2m" placeholder:"TIME" help:"Time limit for --shrink."`
+	JSON      bool          `name:"json" help:"Print one JSON line per failure and one for the summary."`
 }
 
 // The counts of seeds that are run when none are named.

@@ -15,7 +15,7 @@ import (
 type lsCmd struct {
 	cli.Target
 	Recursive bool `short:"R" help:"List the whole subtree, with full paths."`
-	Stat      bool `short:"s" help:"Print what is known of the znode, too."`
+	Stat      bool `short:"s" help:"Also print the znode's metadata."`
 	watchFlag
 	Path cli.ZnodePath `arg:"" default:"/" help:"Path of the znode."`
 }
@@ -89,7 +89,7 @@ func (l *lsCmd) print(c *cli.Console, names []string, stat wire.Stat) error {
 // getCmd prints data.
 type getCmd struct {
 	cli.Target
-	Stat bool `short:"s" help:"Print what is known of the znode, too."`
+	Stat bool `short:"s" help:"Also print the znode's metadata."`
 	watchFlag
 	Path cli.ZnodePath `arg:"" help:"Path of the znode."`
 }
@@ -150,7 +150,7 @@ func (cmd *statCmd) Run(c *cli.Console) error {
 // getACLCmd prints who may do what with a znode, one entry a line, as setAcl and create take them.
 type getACLCmd struct {
 	cli.Target
-	Stat bool          `short:"s" help:"Print what is known of the znode, too."`
+	Stat bool          `short:"s" help:"Also print the znode's metadata."`
 	Path cli.ZnodePath `arg:"" help:"Path of the znode."`
 }
 
@@ -179,7 +179,7 @@ func (g *getACLCmd) Run(c *cli.Console) error {
 // syncCmd brings a server up to date.
 type syncCmd struct {
 	cli.Target
-	Path cli.ZnodePath `arg:"" default:"/" help:"Path of a znode; any will do."`
+	Path cli.ZnodePath `arg:"" default:"/" help:"Path of any znode."`
 }
 
 // Run performs the command.
@@ -218,7 +218,7 @@ func (w *whoamiCmd) Run(c *cli.Console) error {
 // never have any.
 type ephemeralsCmd struct {
 	cli.Target
-	Path cli.ZnodePath `arg:"" default:"/" help:"Path of the znode."`
+	Path cli.ZnodePath `arg:"" default:"/" help:"Root of the subtree."`
 }
 
 // Run performs the command.
@@ -254,7 +254,7 @@ func (cmd *ephemeralsCmd) Run(c *cli.Console) error {
 // countCmd prints how many znodes there are below one.
 type countCmd struct {
 	cli.Target
-	Path cli.ZnodePath `arg:"" default:"/" help:"Path of the znode."`
+	Path cli.ZnodePath `arg:"" default:"/" help:"Root of the subtree."`
 }
 
 // Run performs the command.

@@ -84,7 +84,7 @@ func follow(t *cli.Target, c *cli.Console, s *client.Client, q *eventQueue, stat
 
 // watchFlag is for commands that read: they may wait for the next change.
 type watchFlag struct {
-	Watch bool `short:"w" help:"Then wait until it changes, and print how."`
+	Watch bool `short:"w" help:"Then wait for the next change and print the event."`
 }
 
 // reading is with for a command that reads, and that may wait for an event afterwards.
@@ -112,8 +112,8 @@ func reading(t *cli.Target, c *cli.Console, w watchFlag, f func(ctx context.Cont
 // watchCmd prints all that happens to a znode.
 type watchCmd struct {
 	cli.Target
-	Recursive bool          `short:"R" help:"And to all below it."`
-	Path      cli.ZnodePath `arg:"" help:"Path of the znode; it may be missing still."`
+	Recursive bool          `short:"R" help:"Also watch all descendants."`
+	Path      cli.ZnodePath `arg:"" help:"Path of the znode, which need not exist yet."`
 }
 
 // Run performs the command. The watch is set again on each new connection; what happened between two of them is not told,

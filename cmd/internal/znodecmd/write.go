@@ -16,8 +16,8 @@ import (
 // setCmd replaces data.
 type setCmd struct {
 	cli.Target
-	Version int32         `short:"v" default:"-1" help:"Only when the znode has this version; -1: any."`
-	Stat    bool          `short:"s" help:"Print what is known of the znode afterwards."`
+	Version int32         `short:"v" default:"-1" help:"Fail unless the znode has this version; -1 matches any."`
+	Stat    bool          `short:"s" help:"Print the znode's metadata afterwards."`
 	Path    cli.ZnodePath `arg:"" help:"Path of the znode."`
 	Data    string        `arg:"" help:"New data; - reads it from standard input."`
 }
@@ -64,14 +64,14 @@ func argument(c *cli.Console, s string) ([]byte, error) {
 // createCmd creates a znode.
 type createCmd struct {
 	cli.Target
-	Ephemeral  bool         `short:"e" help:"It lives as long as this command, which runs until it is interrupted."`
-	Sequential bool         `short:"s" help:"Append the parent's counter to the name."`
-	Container  bool         `short:"c" help:"It goes when its last child has gone."`
-	TTL        milliseconds `short:"t" placeholder:"TIME" help:"It goes when it was not changed and had no children for this time, such as 90s, or 90000 in milliseconds."`
-	ACL        string       `placeholder:"SCHEME:ID:PERMS,..." help:"Who may do what, PERMS out of cdrwa; all may do all when not given."`
+	Ephemeral  bool         `short:"e" help:"Create an ephemeral znode and keep its session open until interrupted."`
+	Sequential bool         `short:"s" help:"Append a sequence number to the name."`
+	Container  bool         `short:"c" help:"Create a container, which the server deletes once its last child is gone."`
+	TTL        milliseconds `short:"t" placeholder:"TIME" help:"Create a TTL znode, which expires after this long without changes or children: 90s, or 90000 in milliseconds."`
+	ACL        string       `placeholder:"SCHEME:ID:PERMS,..." help:"ACL of the znode; PERMS is a subset of cdrwa. Default: world:anyone:cdrwa."`
 	Path       string       `arg:"" help:"Path of the znode."`
-	Data       string       `arg:"" optional:"" help:"Its data; - reads it from standard input."`
-	Who        string       `arg:"" optional:"" name:"acl" help:"The same as --acl."`
+	Data       string       `arg:"" optional:"" help:"Initial data; - reads it from standard input."`
+	Who        string       `arg:"" optional:"" name:"acl" help:"Same as --acl."`
 }
 
 // milliseconds is a time that may be given as ZooKeeper's shell takes it: as their number.
@@ -197,11 +197,11 @@ func parseACL(s string) ([]wire.ACL, error) {
 // setACLCmd replaces who may do what with a znode.
 type setACLCmd struct {
 	cli.Target
-	Version   int32         `short:"v" default:"-1" help:"Only when the list has this version (aclVersion); -1: any."`
-	Recursive bool          `short:"R" help:"Also of all znodes below it."`
-	Stat      bool          `short:"s" help:"Print what is known of the znode afterwards."`
+	Version   int32         `short:"v" default:"-1" help:"Fail unless the ACL has this version (aclVersion); -1 matches any."`
+	Recursive bool          `short:"R" help:"Also set the ACL of all descendants."`
+	Stat      bool          `short:"s" help:"Print the znode's metadata afterwards."`
 	Path      cli.ZnodePath `arg:"" help:"Path of the znode."`
-	ACL       string        `arg:"" placeholder:"SCHEME:ID:PERMS,..." help:"Who may do what, PERMS out of cdrwa."`
+	ACL       string        `arg:"" placeholder:"SCHEME:ID:PERMS,..." help:"New ACL, as SCHEME:ID:PERMS,... where PERMS is a subset of cdrwa."`
 }
 
 // Validate is called by the command line's parser.
@@ -260,8 +260,8 @@ func setBelow(ctx context.Context, s *client.Client, root string, acl []wire.ACL
 // deleteCmd deletes a znode.
 type deleteCmd struct {
 	cli.Target
-	Recursive bool          `short:"r" help:"Delete all below it too: all of it, or nothing when something stands against it."`
-	Version   int32         `short:"v" default:"-1" help:"Only when the znode has this version; -1: any."`
+	Recursive bool          `short:"r" help:"Also delete all descendants. Nothing is deleted if an ACL protects any of them."`
+	Version   int32         `short:"v" default:"-1" help:"Fail unless the znode has this version; -1 matches any."`
 	Path      cli.ZnodePath `arg:"" help:"Path of the znode."`
 }
 

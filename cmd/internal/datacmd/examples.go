@@ -1,0 +1,42 @@
+package datacmd
+
+// Examples implements cli.Command.
+func (*backupCmd) Examples() string {
+	return `# Back up a data directory; the server may be running.
+quoll backup /var/lib/quoll /backup
+# Back up over the network.
+quoll backup --server zoo1:2181 --auth digest:super:PASSWORD /backup`
+}
+
+// Examples implements cli.Command.
+func (*archiveCmd) Examples() string { return `quoll archive /var/lib/quoll /backup/archive` }
+
+// Examples implements cli.Command.
+func (*restoreCmd) Examples() string {
+	return `# Create a data directory from a backup.
+quoll restore /backup/snapshot.0000010000000072 /var/lib/restored
+# Restore to a point in time.
+quoll restore /backup/archive /var/lib/restored --to '2026-01-31 12:00'
+# Restore one subtree into a running ensemble.
+quoll restore --path /app --server zoo1:2181 /backup/snapshot.0000010000000072`
+}
+
+// Examples implements cli.Command.
+func (*importCmd) Examples() string {
+	return `quoll import --dry-run /var/lib/zookeeper
+quoll import /var/lib/zookeeper /var/lib/quoll`
+}
+
+// Examples implements cli.Command.
+func (*inspectCmd) Examples() string {
+	return `quoll inspect /var/lib/quoll
+# List the transactions that touched a subtree.
+quoll inspect /var/lib/quoll --path /app`
+}
+
+// Examples implements cli.Command.
+func (*fsckCmd) Examples() string {
+	return `quoll fsck /etc/quoll/zoo.cfg
+# Apply the proposed repair. Stop the server first.
+quoll fsck --repair /etc/quoll/zoo.cfg`
+}

@@ -1,0 +1,35 @@
+package testcmd
+
+// Examples implements cli.Command.
+func (*benchCmd) Examples() string {
+	return `quoll bench --servers zoo1:2181,zoo2:2181 --mix get=90,set=10
+# Measure latency at a fixed rate.
+quoll bench --rate 5000 --duration 1m`
+}
+
+// Examples implements cli.Command.
+func (*compareCmd) Examples() string {
+	return `quoll compare --quick --zookeeper build/zookeeper`
+}
+
+// Examples implements cli.Command.
+func (*nullCmd) Examples() string { return `quoll null --address 127.0.0.1:2181` }
+
+// Examples implements cli.Command.
+func (*idleCmd) Examples() string {
+	return `quoll idle --servers 127.0.0.1:2181 --sessions 5000`
+}
+
+// Examples implements cli.Command.
+func (*simCmd) Examples() string {
+	return `quoll sim --seeds 1-1000 --servers 3-5
+# Minimize a failing run.
+quoll sim --seed 42 --shrink`
+}
+
+// Examples implements cli.Command.
+func (*jepsenCmd) Examples() string {
+	return `quoll jepsen --workload append,bank --nemesis all --for 2m
+# Test an ensemble that is already running.
+quoll jepsen --target zoo1:2181,zoo2:2181,zoo3:2181`
+}

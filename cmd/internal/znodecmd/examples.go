@@ -1,0 +1,63 @@
+package znodecmd
+
+// Examples implements cli.Command.
+func (*lsCmd) Examples() string {
+	return `quoll ls /app
+quoll ls -R / --server zoo1:2181,zoo2:2181`
+}
+
+// Examples implements cli.Command.
+func (*getCmd) Examples() string {
+	return `quoll get /app/config
+quoll get -o json /app/config`
+}
+
+// Examples implements cli.Command.
+func (*setCmd) Examples() string {
+	return `quoll set /app/config enabled
+# Read the data from standard input, and fail unless the version is 3.
+quoll set -v 3 /app/config -`
+}
+
+// Examples implements cli.Command.
+func (*createCmd) Examples() string {
+	return `quoll create /app hello
+# Hold an ephemeral, sequential znode until interrupted.
+quoll create -e -s /app/worker-`
+}
+
+// Examples implements cli.Command.
+func (*deleteCmd) Examples() string {
+	return `quoll delete /app/config
+quoll delete -r /app`
+}
+
+// Examples implements cli.Command.
+func (*deleteAllCmd) Examples() string { return `quoll deleteall /app` }
+
+// Examples implements cli.Command.
+func (*statCmd) Examples() string { return `quoll stat /app` }
+
+// Examples implements cli.Command.
+func (*getACLCmd) Examples() string { return `quoll getAcl /app` }
+
+// Examples implements cli.Command.
+func (*setACLCmd) Examples() string {
+	return `# Give bob full access to a subtree, and everyone else read access.
+quoll setAcl -R /app sasl:bob:cdrwa,world:anyone:r`
+}
+
+// Examples implements cli.Command.
+func (*ephemeralsCmd) Examples() string { return `quoll getEphemerals /app/locks` }
+
+// Examples implements cli.Command.
+func (*countCmd) Examples() string { return `quoll getAllChildrenNumber /app` }
+
+// Examples implements cli.Command.
+func (*watchCmd) Examples() string { return `quoll watch -R /app` }
+
+// Examples implements cli.Command.
+func (*syncCmd) Examples() string { return `quoll sync --server zoo2:2181` }
+
+// Examples implements cli.Command.
+func (*whoamiCmd) Examples() string { return `quoll whoami --auth digest:bob:secret` }
