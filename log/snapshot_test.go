@@ -24,9 +24,9 @@ import (
 func TestSnapshotRoundTrip(t *testing.T) {
 	for _, size := range []int{0, 1, 1000, 3 << 20} {
 		state := make([]byte, size)
-		r := rand.New(rand.NewPCG(1, 1))
+		random := rand.New(rand.NewPCG(1, 1))
 		for i := range state { // compressible, but not too much
-			state[i] = byte(r.Uint32() % 7)
+			state[i] = byte(random.Uint32() % 7)
 		}
 		a, b := newDriver(t, options(), nil), newDriver(t, options(), nil)
 		require.NoError(t, a.open())
