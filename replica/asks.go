@@ -105,7 +105,7 @@ func (p *Replica) answerAsks(out *Actions) bool {
 	applied := p.tree.Applied()
 	kept := p.asks[:0]
 	for _, a := range p.asks {
-		if a.confirmed && a.at <= applied {
+		if a.confirmed && a.at <= applied && !p.barUndecided(&a) {
 			barred := p.bar(&a, out)
 			if !barred {
 				out.Answers = append(out.Answers, Answer{Ticket: a.Ticket, Revalidation: a.revalidation})

@@ -121,6 +121,13 @@ func (p *Replica) ownEarly(r *zab.Request) {
 	}
 }
 
+// barUndecided reports whether the response to a handshake has to wait, because the leader has
+// rejected a local session's ID but has not said yet whether it can bar it. The first lease says so.
+func (p *Replica) barUndecided(a *ask) bool {
+	v := a.revalidation
+	return v != nil && !v.Valid && isLocal(v.Session) && !p.leaderTakesIDs() && !p.Assured()
+}
+
 // bar handles the end of a session that began as a local one: the client at a has asked for it, and the leader does not know it. It returns
 // whether the client gets another answer than the leader's, or a later one.
 func (p *Replica) bar(a *ask, out *Actions) bool {
