@@ -56,7 +56,7 @@ bench: build build/zookeeper build/etcd build/etcdload ## Quoll, Apache ZooKeepe
 	bin/quoll compare --zookeeper build/zookeeper --etcd build/etcd --etcd-load build/etcdload --out build/bench $(BENCH)
 
 build/zookeeper: jepsen/compat/pom.xml # the jars of Apache ZooKeeper, from Maven Central
-	mvn -q -f $< dependency:copy-dependencies -DoutputDirectory=$(CURDIR)/$@
+	rm -rf $@ && mvn -q -f $< dependency:copy-dependencies -DoutputDirectory=$(CURDIR)/$@
 
 build/etcd: cmd/etcdload/go.mod # the server of etcd, as new as the client there, by way of a module that is thrown away
 	rm -rf $@-module && mkdir -p $@-module && cd $@-module && $(GO) mod init etcd && \

@@ -74,6 +74,7 @@ type Conn struct {
 	frame        int       // where in Out the last reply begins
 	lists        []list    // long ones, whose names are missing in Out
 	unreadEvents int       // bytes of events in Out
+	withheld     *withheld // replayed watches that wait for authentication (withheld.go)
 	refusal      *Refusal  // why it is ended
 	written      int       // size of the largest write since none was open
 	wide         bool      // a read that waits may be answered with more than the data of one znode
@@ -156,6 +157,7 @@ func (p *Replica) Handle(c *Conn, frame []byte) Handled {
 		return Handled{Step: StepClose}
 	}
 	xid, op := h.Xid, h.Op
+	p.replayWithheld(c) // the host may have added an identity, such as the client's host name
 	switch {
 	case op == wire.OpAuth:
 		return Handled{AuthFailed: !p.authenticate(c, xid, d)}
@@ -257,6 +259,7 @@ func (p *Replica) authenticate(c *Conn, xid zab.Xid, d jute.Decoder) bool {
 		return false
 	}
 	c.answer(xid, 0, wire.OK)
+	p.replayWithheld(c)
 	return true
 }
 
@@ -433,6 +436,9 @@ func (p *Replica) Event(c *Conn, e wire.EventType, path []byte, z zab.Zxid, acl 
 const eventBytes = wire.LengthSize + 16 + 3*4
 
 func (c *Conn) event(e wire.EventType, path []byte, z int64) {
+	if c.withheld != nil {
+		c.forgetWithheld(string(path), firedBy(e))
+	}
 	c.Frames++
 	c.unreadEvents += eventBytes + len(path)
 	c.Out = slices.Grow(c.Out, eventBytes+len(path)) // one allocation for each of the many who are told

@@ -33,6 +33,7 @@ func (p *Replica) login(c *Conn, xid zab.Xid, d jute.Decoder) Handled {
 		}
 		if err == nil && (len(ids) == 0 || c.AddAuth(ids)) {
 			c.answerToken(xid, wire.OK, answer)
+			p.replayWithheld(c)
 			return Handled{}
 		}
 		refusal = refusedLogin

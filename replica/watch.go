@@ -22,13 +22,13 @@ func (p *Replica) rewatch(c *Conn, op wire.Op, d *jute.Decoder) wire.Code {
 	}
 	since := zab.Zxid(max(req.RelativeZxid, 0)) // a negative one is no zxid: nothing was seen
 	for _, path := range req.Data {
-		p.catchUp(c, session.CatchUpData, path, since)
+		p.catchUp(c, replayedWatch{path, session.CatchUpData}, since)
 	}
 	for _, path := range req.Exist {
-		p.catchUp(c, session.CatchUpExist, path, since)
+		p.catchUp(c, replayedWatch{path, session.CatchUpExist}, since)
 	}
 	for _, path := range req.Child {
-		p.catchUp(c, session.CatchUpChild, path, since)
+		p.catchUp(c, replayedWatch{path, session.CatchUpChild}, since)
 	}
 	for _, path := range req.Persistent {
 		p.watches.Add(c.ID, path, session.Persistent)
@@ -39,20 +39,27 @@ func (p *Replica) rewatch(c *Conn, op wire.Op, d *jute.Decoder) wire.Code {
 	return wire.OK
 }
 
-// catchUp fires or registers one watch, whatever the ACL says, as ZooKeeper does. It tells that something has
-// changed and not what. Some clients set their watches first and prove who they are afterwards: with an event kept
-// from them they would have neither event nor watch.
-func (p *Replica) catchUp(c *Conn, kind session.CatchUpKind, path string, since zab.Zxid) {
+// catchUp replays one watch: it either sends the event that the client missed and returns true, or
+// registers the watch. Anyone may learn that a znode does not exist, as exists shows; every other
+// event requires READ. A watch on an unreadable znode is treated the same whether or not the znode
+// has changed, so that checkWatches cannot reveal a change either.
+func (p *Replica) catchUp(c *Conn, w replayedWatch, since zab.Zxid) (fired bool) {
 	var stat wire.Stat
-	n, exists := p.tree.Lookup([]byte(path))
+	path := []byte(w.path)
+	n, exists := p.tree.Lookup(path)
 	if exists {
-		_, stat = p.shown([]byte(path), n)
+		_, stat = p.shown(path, n)
 	}
-	if e, fire := session.CatchUp(kind, exists, stat.Mzxid, stat.Pzxid, since); fire {
-		c.event(e, []byte(path), -1)
-	} else {
-		p.watches.Add(c.ID, path, kind.Mode())
+	denied := exists && !p.rules.Check(p.tree.ACL(n), wire.PermRead, c.Auth)
+	if e, missed := session.CatchUp(w.kind, exists, stat.Mzxid, stat.Pzxid, since); missed && !denied {
+		c.event(e, path, -1)
+		return true
 	}
+	p.watches.Add(c.ID, w.path, w.kind.Mode())
+	if denied || !exists { // a missing znode may be created with an ACL that denies READ
+		c.withhold(w, since)
+	}
+	return false
 }
 
 func (p *Replica) readAddWatch(c *Conn, d *jute.Decoder) wire.Code {
@@ -73,11 +80,16 @@ func (p *Replica) readAddWatch(c *Conn, d *jute.Decoder) wire.Code {
 }
 
 func (p *Replica) readCheckWatches(c *Conn, d *jute.Decoder) wire.Code {
-	return watcher(d, func(path string, t session.WatcherType) bool { return p.watches.Has(c.ID, path, t) })
+	return watcher(d, func(path string, t session.WatcherType) bool {
+		return p.watches.Has(c.ID, path, t) || len(c.findWithheld(path, t)) > 0
+	})
 }
 
 func (p *Replica) readRemoveWatches(c *Conn, d *jute.Decoder) wire.Code {
-	return watcher(d, func(path string, t session.WatcherType) bool { return p.watches.Remove(c.ID, path, t) })
+	return watcher(d, func(path string, t session.WatcherType) bool {
+		withheld := c.forgetWithheld(path, t)
+		return p.watches.Remove(c.ID, path, t) || withheld
+	})
 }
 
 func watcher(d *jute.Decoder, found func(path string, t session.WatcherType) bool) wire.Code {

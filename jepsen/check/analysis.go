@@ -54,6 +54,7 @@ type pathChange struct {
 type caughtUp struct {
 	path  string
 	mode  watchMode
+	acl   []wire.ACL     // of the znode; nil if it does not exist
 	fires wire.EventType // 0: the watch is registered
 }
 

@@ -1,6 +1,8 @@
 package check_test
 
 import (
+	"slices"
+
 	"quoll/jepsen/history"
 	"quoll/transport/wire"
 )
@@ -370,9 +372,12 @@ var aloneStories = []example{
 func watchAlone() []example {
 	var all []example
 	for _, s := range watchStories {
-		if s.name != "somebody hears of what he may not read" {
+		if !slices.Contains(leaks, s.name) {
 			all = append(all, without(s.name, s.tell, s.want))
 		}
 	}
 	return all
 }
+
+// leaks are the stories that only the committed sequence can expose, because it alone has the ACLs.
+var leaks = []string{"somebody hears of what he may not read", "setWatches leaks an event", "a withheld event follows the wrong identity"}

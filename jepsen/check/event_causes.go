@@ -128,12 +128,12 @@ func (e *eventChecker) checkMadeUp(x *history.Event) string {
 		if m.used || m.path != x.Path || !slices.Contains(m.kinds, x.Type) {
 			continue
 		}
-		if x.At.Before(o.Call) || o.Known() && o.Return.Before(x.At) {
+		if x.At.Before(o.Call) || o.Known() && o.Return.Before(x.At) && !e.mayBeWithheld(o, x.Path) {
 			outside = true
 			continue
 		}
 		m.used = true
-		if !e.p.missedAny(x, o) {
+		if !e.mayBeWithheld(o, x.Path) && !e.p.missedAny(x, o) {
 			return fmt.Sprintf("%s has missed no such change", e.s.op(m.op))
 		}
 		return ""
@@ -142,6 +142,13 @@ func (e *eventChecker) checkMadeUp(x *history.Event) string {
 		return "it was made up, but outside of a setWatches"
 	}
 	return "no setWatches had to make it up"
+}
+
+// mayBeWithheld reports whether the event of a replayed watch may have waited for its connection to
+// authenticate.
+func (e *eventChecker) mayBeWithheld(setWatches *history.Operation, path string) bool {
+	ops := e.s.conns[e.conn]
+	return e.p.restricted.has(path) && !slices.Equal(setWatches.Auth, e.s.h.Ops[ops[len(ops)-1]].Auth)
 }
 
 // missedAny reports whether a client that sets its watches again may have missed a change that did not

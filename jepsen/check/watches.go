@@ -59,6 +59,7 @@ type watchReplay struct {
 	vague   bool // the identities changed while it was open
 	next    int  // the first commit that is not played
 	due     []expectedEvent
+	late    []expectedEvent // withheld events that may follow a later authentication
 }
 
 // play returns the events that a connection must get, in order, up to the last zxid that it has seen. Each answer has a
@@ -161,25 +162,57 @@ func (w *watchReplay) answer(i int, o *history.Operation) {
 		add(watchesChildren)
 	}
 	for _, c := range w.s.rewatch[i] {
-		if c.fires == 0 {
-			w.set(c.path, w.watches[c.path]|c.mode)
-		} else {
-			w.due = append(w.due, expectedEvent{zxid: -1, kind: c.fires, path: c.path, op: i})
+		w.replay(i, &c)
+	}
+}
+
+// replay applies one path of a setWatches. A watch on a znode that the connection may not read stays
+// registered and reports nothing (CVE-2026-59739), unless the connection authenticates later.
+func (w *watchReplay) replay(op int, c *caughtUp) {
+	o := &w.s.h.Ops[op]
+	denied := c.acl != nil && !model.Allows(c.acl, wire.PermRead, o.Auth)
+	if c.fires != 0 && !denied {
+		w.due = append(w.due, expectedEvent{zxid: -1, kind: c.fires, path: c.path, op: op})
+		return
+	}
+	w.set(c.path, w.watches[c.path]|c.mode)
+	if c.mode&oneShot == 0 || slices.Equal(o.Auth, w.auth) {
+		return
+	}
+	if c.fires != 0 && model.Allows(c.acl, wire.PermRead, w.auth) {
+		w.late = append(w.late, expectedEvent{zxid: -1, kind: c.fires, path: c.path, op: op})
+	}
+	if (denied || c.acl == nil) && w.s.changedAfter(c.path, o.Zxid) { // the second replay may see another state
+		for kind := wire.EventNodeCreated; kind <= wire.EventNodeChildrenChanged; kind++ {
+			if wakes(kind)&c.mode != 0 {
+				w.late = append(w.late, expectedEvent{zxid: -1, kind: kind, path: c.path, op: op})
+			}
 		}
 	}
 }
 
-// catchUp computes what setWatches does at a state of the tree. It ignores ACLs when it makes up events, because clients
-// may send their identities later.
+// changedAfter reports whether a znode, its children or its ACL changed after zxid.
+func (s *analysis) changedAfter(path string, zxid int64) bool {
+	touches := func(c model.Change) bool { return c.Path == path || parentOf(c.Path) == path }
+	last, _ := s.pos(zxid)
+	for i := last + 1; i < len(s.changes); i++ {
+		if op := &s.h.Commits[i].Op; op.Kind == wire.OpSetACL && op.Path == path || slices.ContainsFunc(s.changes[i], touches) {
+			return true
+		}
+	}
+	return false
+}
+
+// catchUp computes what each watch of a setWatches has missed at a state of the tree.
 func catchUp(t *model.Tree, o *history.Operation) []caughtUp {
 	re := o.Op.Rewatch
 	since := zab.Zxid(max(re.SinceZxid, 0))
 	var all []caughtUp
 	add := func(paths []string, mode watchMode, fires func(exists bool, stat *wire.Stat) wire.EventType) {
 		for _, path := range paths {
-			ask := history.Op{Kind: wire.OpExists, Path: path}
+			ask := history.Op{Kind: wire.OpGetACL, Path: path}
 			res := t.Read(o.Session, everybody, &ask)
-			all = append(all, caughtUp{path: path, mode: mode, fires: fires(res.Code == wire.OK, &res.Stat)})
+			all = append(all, caughtUp{path: path, mode: mode, acl: res.ACL, fires: fires(res.Code == wire.OK, &res.Stat)})
 		}
 	}
 	add(re.Data, watchesData, func(exists bool, stat *wire.Stat) wire.EventType {
@@ -201,7 +234,7 @@ func catchUp(t *model.Tree, o *history.Operation) []caughtUp {
 }
 
 // everybody is an identity that may read everything.
-var everybody = []zab.AuthID{{Scheme: "super"}}
+var everybody = []zab.AuthID{{Scheme: zab.SchemeSuper}}
 
 func missedChange(exists, changed bool, e wire.EventType) wire.EventType {
 	switch {
@@ -239,7 +272,7 @@ func (s *analysis) matchEvents(phantom, missing *report) {
 			continue
 		}
 		w := s.play(conn)
-		m := matcher{s: s, due: w.due, at: map[string][]int{}, spare: s.unansweredRewatch(conn), phantom: phantom, missing: missing}
+		m := matcher{s: s, due: w.due, at: map[string][]int{}, spare: append(s.unansweredRewatch(conn), w.late...), phantom: phantom, missing: missing}
 		for i := range w.due {
 			d := &w.due[i]
 			m.at[dueKey(d.zxid, d.kind, d.path)] = append(m.at[dueKey(d.zxid, d.kind, d.path)], i)
@@ -322,7 +355,7 @@ func (m *matcher) event(i int) {
 	case e.Zxid > 0 && !m.s.happened(e):
 		why = "nothing of the kind has happened"
 	case e.Zxid <= 0:
-		why = "no setWatches had to make it up"
+		why = "no setWatches replayed a watch that missed it and may report it"
 	}
 	m.phantom.add(e.At, nil, fmt.Sprintf("%s of change %s: %s", m.s.event(i), hex(e.Zxid), why))
 }

@@ -3,6 +3,7 @@ package check_test
 import (
 	"quoll/jepsen/history"
 	"quoll/transport/wire"
+	"quoll/zab"
 )
 
 const (
@@ -15,7 +16,43 @@ const (
 // two opens a watching client and a changing one.
 func two(b *build) (watcher, changer int) { return b.open(1), b.open(2) }
 
+var owner = []zab.AuthID{{Scheme: zab.SchemeDigest, ID: "owner:hash"}}
+
+// replayUnreadable has an anonymous client replay a watch that missed the creation of a znode that
+// only owner may read. It returns the connection and the unanswered setWatches.
+func replayUnreadable(b *build) (conn, op int) {
+	c, d := two(b)
+	secret := create("/a", "0")
+	secret.ACL = []wire.ACL{{Perms: wire.PermAll, Scheme: owner[0].Scheme, ID: owner[0].ID}}
+	b.do(d, secret)
+	c = b.reopen(c)
+	return c, b.call(c, rewatch(0, history.Rewatch{Exist: []string{"/a"}}))
+}
+
+// authenticateLate delivers the withheld event after the client has authenticated as ids.
+func authenticateLate(b *build, ids []zab.AuthID) {
+	c, x := replayUnreadable(b)
+	b.answer(x, b.at())
+	b.auth = ids
+	b.tell(c, 0, created, "/a")
+	b.do(c, get("/a"))
+}
+
 var watchStories = []example{
+	{"setWatches withholds an event", func(b *build) {
+		c, x := replayUnreadable(b)
+		b.answer(x, b.at())
+		b.ping(c, b.at())
+	}, nil},
+	{"setWatches leaks an event", func(b *build) {
+		c, x := replayUnreadable(b)
+		b.tell(c, 0, created, "/a")
+		b.answer(x, b.at())
+	}, fails("C-WATCH2")},
+	{"a withheld event follows authentication", func(b *build) { authenticateLate(b, owner) }, nil},
+	{"a withheld event follows the wrong identity", func(b *build) {
+		authenticateLate(b, []zab.AuthID{{Scheme: zab.SchemeDigest, ID: "other:hash"}})
+	}, fails("C-WATCH2")},
 	{"one-shot watches", func(b *build) {
 		c, d := two(b)
 		b.do(c, watch(wire.OpExists, "/a"))

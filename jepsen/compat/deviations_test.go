@@ -13,7 +13,7 @@ import (
 	"quoll/transport/wire"
 )
 
-// deviation is something that Quoll does otherwise than ZooKeeper 3.9.5, on purpose. The random
+// deviation is something that Quoll does otherwise than ZooKeeper 3.9.6, on purpose. The random
 // sequences keep off it, or do not see it, in the way that is told at the place.
 type deviation struct {
 	name   string
@@ -203,6 +203,16 @@ var deviations = []deviation{
 		"a negative zxid", "setWatches takes it for 0; ZooKeeper finds that all has changed, what was there from the start too",
 		func(v *visit) { v.setWatches(-1, "/zookeeper/quota", false) },
 		[2]string{`NodeChildrenChanged "/zookeeper/quota", Ok`, "Ok"},
+	},
+	{
+		"withheld events", "a replayed watch on an unreadable znode reports its event after authentication; ZooKeeper drops both",
+		func(v *visit) {
+			v.create(wire.OpCreate, "/secret", list("digest", digest("u1:p")), 0)
+			v.setWatches(0, "/secret", false)
+			v.setWatches(0, "/absent", false)
+			v.tell(v.send(0, []request{auth("u1:p")}))
+		},
+		[2]string{`Ok, Ok, NodeDeleted "/absent", Ok, Ok`, `Ok, Ok, NodeDeleted "/absent", Ok, Ok, NodeChildrenChanged "/secret"`},
 	},
 	{
 		"negative counts", "no vector has one; ZooKeeper takes all but -1 for 0",

@@ -23,6 +23,9 @@ type draw struct {
 	xid    zab.Xid
 	zxids  *zxidMap
 	within bool // a multi
+
+	// replays: one-shot watches are replayed, and every ACL grants READ to all. Deviation "withheld events".
+	replays bool
 }
 
 func pick[T any](d *draw, from ...T) T { return from[d.IntN(len(from))] }
@@ -207,7 +210,7 @@ func (d *draw) acl() []entry {
 		return nil
 	case n < 64:
 		return []entry{}
-	case n < 65: // deviation "a null id"
+	case n < 65 && !d.replays: // deviation "a null id"
 		return []entry{{31, []byte("auth"), nil}}
 	}
 	var all []entry
@@ -219,6 +222,8 @@ func (d *draw) acl() []entry {
 	}
 	if d.once(4) {
 		all = append(all, openList...)
+	} else if d.replays {
+		all = append(all, entry{int32(wire.PermRead), []byte("world"), []byte("anyone")})
 	}
 	return all
 }
@@ -295,8 +300,12 @@ func (d *draw) watches(r *record, op wire.Op) {
 	if op == wire.OpSetWatches {
 		lists = lists[:3]
 	}
-	for _, name := range lists {
-		r.strings(name, d.paths())
+	for i, name := range lists {
+		paths := d.paths()
+		if oneShot := i < 3; oneShot && !d.replays {
+			paths = paths[:0]
+		}
+		r.strings(name, paths)
 	}
 }
 

@@ -4,7 +4,7 @@
   <groupId>quoll</groupId>
   <artifactId>compat</artifactId>
   <version>1</version>
-  <properties><zookeeper>3.9.5</zookeeper></properties> <!-- another one: mvn -Dzookeeper=3.4.14 -->
+  <properties><zookeeper>3.9.6</zookeeper></properties> <!-- another one: mvn -Dzookeeper=3.4.14 -->
   <dependencies>
     <dependency><groupId>org.apache.zookeeper</groupId><artifactId>zookeeper</artifactId><version>${zookeeper}</version></dependency>
     <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId><version>1.5.0</version></dependency>

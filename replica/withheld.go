@@ -1,0 +1,124 @@
+package replica
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"quoll/session"
+	"quoll/zab"
+)
+
+// A replayed watch must not reveal a change to a znode that the connection may not read
+// (CVE-2026-59739). Dropping the event would break clients that send setWatches first and
+// authenticate afterwards, so the connection remembers such watches and replays them again whenever
+// it gains an identity.
+//
+// What is remembered is the client's request (kind, path and last seen zxid), never an event. The
+// second replay reads the current tree under the current ACLs. It therefore covers changes made in
+// between, and it reveals nothing that a fresh setWatches would not.
+//
+// Persistent watches are not remembered. They never report what a client missed while it was
+// disconnected, and the time before it authenticates counts as part of that gap.
+
+const (
+	// maxWithheldBytes bounds the remembered watches of one connection. Further watches are still
+	// registered, but an event that they may not report is lost, as it is in ZooKeeper.
+	maxWithheldBytes = 4 << 20
+	// withheldOverhead is the approximate size of a remembered watch, excluding its path.
+	withheldOverhead = 64
+)
+
+// replayedWatch is a one-shot watch from a setWatches request.
+type replayedWatch struct {
+	path string
+	kind session.CatchUpKind
+}
+
+// watcherType returns the type under which checkWatches and removeWatches know the watch.
+func (w replayedWatch) watcherType() session.WatcherType {
+	if w.kind == session.CatchUpChild {
+		return session.WatcherChildren
+	}
+	return session.WatcherData
+}
+
+// withheld holds the replayed watches of a connection whose events may have to wait until it
+// authenticates. A connection that has none keeps a nil pointer.
+type withheld struct {
+	since      map[replayedWatch]zab.Zxid // the last zxid that the client had seen
+	bytes      int
+	identities int // len(Conn.Auth) at the last replay; identities are only ever added
+}
+
+// withhold remembers a watch for the next replay, if it fits.
+func (c *Conn) withhold(w replayedWatch, since zab.Zxid) {
+	if c.withheld == nil {
+		c.withheld = &withheld{since: map[replayedWatch]zab.Zxid{}, identities: len(c.Auth)}
+	}
+	h := c.withheld
+	if earlier, ok := h.since[w]; ok {
+		h.since[w] = min(earlier, since)
+	} else if size := withheldOverhead + len(w.path); h.bytes+size <= maxWithheldBytes {
+		h.since[w] = since
+		h.bytes += size
+	}
+}
+
+// findWithheld returns the remembered watches on path that have type t.
+func (c *Conn) findWithheld(path string, t session.WatcherType) (found []replayedWatch) {
+	if c.withheld == nil {
+		return nil
+	}
+	for _, kind := range [...]session.CatchUpKind{session.CatchUpData, session.CatchUpExist, session.CatchUpChild} {
+		w := replayedWatch{path, kind}
+		if _, ok := c.withheld.since[w]; ok && (t == session.WatcherAny || t == w.watcherType()) {
+			found = append(found, w)
+		}
+	}
+	return found
+}
+
+// forgetWithheld drops the remembered watches on path that have type t, and reports whether there
+// were any.
+func (c *Conn) forgetWithheld(path string, t session.WatcherType) bool {
+	found := c.findWithheld(path, t)
+	for _, w := range found {
+		delete(c.withheld.since, w)
+		c.withheld.bytes -= withheldOverhead + len(path)
+	}
+	if len(found) > 0 && len(c.withheld.since) == 0 {
+		c.withheld = nil
+	}
+	return len(found) > 0
+}
+
+// firedBy returns the type of the one-shot watches that a client discards when it receives e.
+func firedBy(e session.EventType) session.WatcherType {
+	switch e {
+	case session.NodeDeleted:
+		return session.WatcherAny
+	case session.NodeChildrenChanged:
+		return session.WatcherChildren
+	default:
+		return session.WatcherData
+	}
+}
+
+// replayWithheld replays the remembered watches if the connection has gained an identity since
+// they were last replayed.
+func (p *Replica) replayWithheld(c *Conn) {
+	h := c.withheld
+	if h == nil || h.identities == len(c.Auth) || c.Close {
+		return
+	}
+	c.withheld = nil
+	watches := slices.SortedFunc(maps.Keys(h.since), func(a, b replayedWatch) int {
+		return cmp.Or(cmp.Compare(a.path, b.path), cmp.Compare(a.kind, b.kind))
+	})
+	for _, w := range watches {
+		if p.catchUp(c, w, h.since[w]) {
+			p.watches.Remove(c.ID, w.path, w.watcherType()) // the first replay registered it
+		}
+	}
+}
