@@ -306,8 +306,8 @@ func TestRepliesKeepTheOrderOfRequests(t *testing.T) {
 	})
 }
 
-// Some clients set their watches first and prove who they are afterwards, as the Erlang client does. What they missed
-// is told all the same, and a watch that missed nothing stays.
+// Some clients, such as the Erlang one, replay their watches before they authenticate. They receive
+// the missed events after authenticating and not before, and a watch that missed nothing stays armed.
 func TestWatchesBeforeAuth(t *testing.T) {
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
 		owner, c := e.session(0), e.session(0)
@@ -323,11 +323,12 @@ func TestWatchesBeforeAuth(t *testing.T) {
 			RelativeZxid: seen, Data: []string{"/changed", "/same"}, Exist: []string{"/parent/new"}, Child: []string{"/parent"},
 		}
 		c.say(request(wire.XidSetWatches, wire.OpSetWatches, watches.Append))
-		c.fires(wire.EventNodeDataChanged, "/changed")
-		c.fires(wire.EventNodeCreated, "/parent/new")
-		c.fires(wire.EventNodeChildrenChanged, "/parent")
 		require.Equal(t, wire.XidSetWatches, c.reply().Xid)
+		c.rests()
 		c.does(wire.XidAuth, wire.OpAuth, auth("digest", "u:p"))
+		c.fires(wire.EventNodeDataChanged, "/changed")
+		c.fires(wire.EventNodeChildrenChanged, "/parent")
+		c.fires(wire.EventNodeCreated, "/parent/new")
 		owner.does(6, wire.OpSetData, setData("/changed", "2", -1))
 		owner.does(7, wire.OpSetData, setData("/same", "1", -1))
 		c.fires(wire.EventNodeDataChanged, "/same")

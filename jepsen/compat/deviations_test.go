@@ -131,9 +131,9 @@ var deviations = []deviation{
 		[2]string{"Ok 3, Ok 4", "Ok 3, Ok 3"},
 	},
 	{
-		"deleteContainer by a client", "it would delete any empty znode, whatever its list says: only the leader's reaper may",
+		"deleteContainer by a client", "refused like any unknown operation; ZooKeeper closes the connection without a reply",
 		func(v *visit) { v.do(wire.OpDeleteContainer, path("/missing")) },
-		[2]string{"NoNode", "Unimplemented, closed"},
+		[2]string{"closed", "Unimplemented, closed"},
 	},
 	{
 		"createSession within a session", "ZooKeeper answers with the record of a handshake, which no client expects; chance decides how that reads",
