@@ -66,7 +66,9 @@ var layers = []layer{
 	{"internal/auditlog", "audit replica session transport/jute transport/wire tree zab", false},
 	{"internal/clients", "internal/auditlog internal/flow metrics replica secure session transport transport/admin transport/backup " +
 		"transport/wire tree zab", false},
-	{"internal/server", "audit config election internal/auditlog internal/auth internal/clients internal/flow internal/storage log log/vfs membership metrics replica restore secure session transport transport/admin transport/backup transport/client " +
+	{"internal/ops", "audit config internal/auditlog internal/auth internal/clients internal/storage log membership metrics restore replica secure " +
+		"transport transport/admin transport/backup transport/client transport/web transport/wire tree zab", false},
+	{"internal/server", "audit config election internal/auditlog internal/auth internal/clients internal/flow internal/ops internal/storage log log/vfs membership metrics replica restore secure session transport transport/admin transport/backup transport/client " +
 		"transport/jute transport/web transport/wire tree zab", false},
 
 	{"cmd/quoll", "cmd/internal/app cmd/internal/cli", false},

@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	_ "quoll/internal/proptest"
 	"quoll/metrics"
 	"quoll/replica"
 	"quoll/transport/wire"
@@ -21,7 +20,7 @@ import (
 // returns how long f took, and its error.
 func waiting(t *testing.T, f func(c *conn) error) (took time.Duration, err error) {
 	synctest.Test(t, func(*testing.T) {
-		c := &conn{m: New(Options{Limits: Limits{MaxBuffer: 1000}, Metrics: new(metrics.Set)})}
+		c := &conn{m: New(Options{Limits: Limits{MaxBuffer: 1000}, Shared: NewShared(1), Metrics: new(metrics.Set)})}
 		c.TimeoutMs = 10_000
 		c.m.leaseSince.Store(time.Hour.Milliseconds())
 		c.m.gate.Set(true)

@@ -20,11 +20,8 @@ type Options struct {
 	Limits Limits
 	Ports  Ports
 
-	// Replica belongs to the event loop, which holds TreeMu for writing while it changes the tree.
-	// Connections handle their requests under the read lock.
-	Replica *replica.Replica
-	TreeMu  *sync.RWMutex
-	Watches *Watches // the table that Replica uses
+	Replica *replica.Replica // owned by the event loop
+	Shared  *Shared          // Replica was created with its Watches and Views
 
 	Auth Authenticator
 	TLS  *secure.Credentials // nil if no client port uses TLS
@@ -90,7 +87,7 @@ type Manager struct {
 // New returns a Manager that accepts no connections until Start is called.
 func New(o Options) *Manager {
 	m := &Manager{
-		limits: o.Limits, ports: o.Ports, replica: o.Replica, treeMu: o.TreeMu, watches: o.Watches, auth: o.Auth, tls: o.TLS,
+		limits: o.Limits, ports: o.Ports, replica: o.Replica, treeMu: &o.Shared.TreeMu, watches: &o.Shared.Watches, auth: o.Auth, tls: o.TLS,
 		audit: o.Audit, metrics: o.Metrics, writeTimes: o.WriteTimes, logger: o.Logger,
 		lookups: make(chan struct{}, nameLookups), refusals: refusals{logger: o.Logger, metrics: o.Metrics}, started: time.Now(),
 		batches: make(chan *Batch, queuedBatches), spare: make(chan *Batch, spareBatches),
@@ -117,6 +114,9 @@ func (m *Manager) Start(ctx context.Context, commands Commands) {
 		m.wg.Go(func() { m.writeClients(ctx) })
 	}
 }
+
+// Ports returns the listeners.
+func (m *Manager) Ports() Ports { return m.ports }
 
 // Close closes the ports and all connections. The context of Start must have ended.
 func (m *Manager) Close() {

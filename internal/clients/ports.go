@@ -35,16 +35,16 @@ func listen(network transport.Network, address string) (net.Listener, error) {
 }
 
 // Primary returns the plaintext listener, or the TLS listener if there is no other.
-func (p *Ports) Primary() net.Listener { return p.all()[0] }
+func (p Ports) Primary() net.Listener { return p.all()[0] }
 
 // Close closes the listeners. It may be called more than once.
-func (p *Ports) Close() {
+func (p Ports) Close() {
 	for _, l := range p.all() {
 		l.Close()
 	}
 }
 
-func (p *Ports) all() (all []net.Listener) {
+func (p Ports) all() (all []net.Listener) {
 	for _, l := range []net.Listener{p.Plain, p.Secure} {
 		if l != nil {
 			all = append(all, l)

@@ -8,14 +8,25 @@ import (
 	"quoll/tree"
 )
 
+// Shared holds the locks that let connections use the Replica concurrently with the event loop.
+type Shared struct {
+	// TreeMu is held for writing while the loop changes the tree, and for reading while a connection
+	// handles requests.
+	TreeMu  sync.RWMutex
+	Watches Watches
+	Views   Views
+}
+
+// NewShared returns the shared state for a new Replica. seed seeds the hashes of the watch table.
+func NewShared(seed uint64) *Shared {
+	return &Shared{Watches: Watches{table: session.NewWatches(seed)}}
+}
+
 // Watches is a session.Watches behind a mutex, because connections add watches concurrently.
 type Watches struct {
 	mu    sync.Mutex
 	table *session.Watches
 }
-
-// NewWatches returns an empty table whose hashes are seeded with seed.
-func NewWatches(seed uint64) *Watches { return &Watches{table: session.NewWatches(seed)} }
 
 // Add sets a watch.
 func (w *Watches) Add(c session.ConnID, path string, m session.Mode) {

@@ -290,7 +290,7 @@ func TestAdminRestoreLimits(t *testing.T) {
 		<-ended
 		synctest.Wait()
 		free.Store(10)
-		expect(http.StatusInsufficientStorage, "has room for 0")
+		expect(http.StatusInsufficientStorage, "has 0 MB free")
 		free.Store(1 << 30)
 		limit := debug.SetMemoryLimit(1 << 20)
 		expect(http.StatusInsufficientStorage, "GOMEMLIMIT")

@@ -2,7 +2,9 @@ package server
 
 import (
 	"quoll/internal/clients"
+	"quoll/internal/ops"
 	"quoll/internal/storage"
+	"quoll/metrics"
 	"quoll/replica"
 	"quoll/transport/admin"
 	"quoll/zab"
@@ -15,8 +17,17 @@ func (s *Server) Reach(servers []ServerSpec) { s.setServers(servers) }
 
 // OpenSnapshotFrom is the last step of the command snapshot.
 func (s *Server) OpenSnapshotFrom(z zab.Zxid) (*admin.Snapshot, error) {
-	return openSnapshotFrom(s.log, z)
+	return ops.OpenSnapshotFrom(s.log, z)
 }
+
+// Metrics returns all metrics under their Prometheus names.
+func (s *Server) Metrics() []metrics.Metric { return s.ops.Export() }
+
+// MetricsAddr returns the address of the metrics port, or "" if it is not open.
+func (s *Server) MetricsAddr() string { return s.ops.MetricsAddr() }
+
+// AdminAddr returns the address of the admin server, or "" if it is not open.
+func (s *Server) AdminAddr() string { return s.ops.AdminAddr() }
 
 // RequestBytes returns what counts against requestBytes.
 func (s *Server) RequestBytes() int { return s.clients.WriteBudget().Used() }

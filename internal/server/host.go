@@ -36,16 +36,8 @@ func (s *host) Send(a *replica.Actions) {
 
 // Persist implements replica.Host.
 func (s *host) Persist(a *replica.Actions) {
-	(*Server)(s).countPersist(a.Persist)
+	s.meter.Appending(a.Persist, s.store.Appended(), s.replica.Leads())
 	s.store.Append(a.Persist, a.AfterSync)
-	if !s.replica.Leads() {
-		return
-	}
-	for i := range a.Persist {
-		if r := &a.Persist[i]; r.Kind == zab.RecordTxn {
-			s.proposals.add(int64(len(r.Data)))
-		}
-	}
 }
 
 // Answer implements replica.Host.
@@ -97,20 +89,16 @@ func (s *host) Apply(a *replica.Actions) {
 	if a.Install != 0 {
 		s.clients.Install(s.store.TakeReceived(a.Install))
 	}
-	commits := &s.metrics.LearnedCommits
-	if s.replica.Leads() {
-		commits = &s.metrics.Commits
-	}
-	commits.Add(int64(len(a.Deliver)))
+	s.meter.Committed(len(a.Deliver), s.replica.Leads())
 	for rest := a.Deliver; len(rest) > 0; {
 		n := chunk(rest)
-		s.writeTimes.BeginApply(s.replica.Leads())
-		s.treeMu.Lock()
+		s.meter.Writes.BeginApply(s.replica.Leads())
+		s.shared.TreeMu.Lock()
 		for _, txn := range rest[:n] {
-			(*Server)(s).countApply(txn)
+			s.meter.Applying(txn)
 			s.replica.Apply(txn, s.clients)
 		}
-		s.treeMu.Unlock()
+		s.shared.TreeMu.Unlock()
 		rest = rest[n:]
 	}
 	s.clients.Flush()

@@ -76,7 +76,7 @@ func (h linkHandler) LinkMessages(link zab.LinkID, messages []*zab.Message) {
 			e.bytes += m.Txns[i].Size()
 		}
 	}
-	h.s.store.Admit(e.bytes, h.s.stopped)
+	h.s.store.Admit(e.bytes, h.s.ctx.Done())
 	h.s.post(e)
 }
 

@@ -13,7 +13,7 @@ import (
 // Txns from a link wait while the disk has too many; other messages do not.
 func TestTxnsWaitForTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &Server{inbox: make(chan event, inboxEvents), stopped: make(chan struct{})}
+		s := &Server{inbox: make(chan event, inboxEvents), ctx: t.Context()}
 		s.store = storage.New(nil, storage.Options{Config: &s.cfg})
 		h := linkHandler{s}
 		txns := func() []*zab.Message {

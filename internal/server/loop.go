@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"quoll/internal/ops"
 	"quoll/internal/storage"
 	"quoll/replica"
 	"quoll/zab"
@@ -33,7 +34,7 @@ type event struct {
 func (s *Server) post(e event) {
 	select {
 	case s.inbox <- e:
-	case <-s.stopped:
+	case <-s.ctx.Done():
 	}
 }
 
@@ -41,8 +42,8 @@ func (s *Server) post(e event) {
 func (s *Server) loop(ctx context.Context) {
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
-	s.ticked = time.Now()
-	s.replica.Clock(s.ticked.UnixMilli())
+	clock := tickClock{counted: time.Now()}
+	s.replica.Clock(clock.counted.UnixMilli())
 	s.replica.Start(&s.act)
 	s.turn()
 	for {
@@ -50,7 +51,10 @@ func (s *Server) loop(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			s.tick()
+			now := time.Now()
+			for range clock.due(now) {
+				s.tick(now)
+			}
 		case e := <-s.inbox:
 			s.hear(e)
 		case b := <-s.clients.Batches():
@@ -59,14 +63,14 @@ func (s *Server) loop(ctx context.Context) {
 		}
 		s.collect()
 		s.turn()
-		s.views.Sweep()
+		s.shared.Views.Sweep()
 	}
 }
 
 // collect takes more inputs into the same turn. They share one write and one fsync.
 func (s *Server) collect() {
 	now := time.Now()
-	s.writeTimes.Turn(now)
+	s.meter.Writes.Turn(now)
 	s.replica.Clock(now.UnixMilli())
 	if n, grown := s.store.Durable(); grown {
 		s.replica.Durable(n, &s.act)
@@ -93,76 +97,38 @@ func (s *Server) turn() {
 	s.forgetAside()
 }
 
-// roleStatus is what other goroutines may know of the Replica. A value is never changed after it was published.
-type roleStatus struct {
-	serving     bool
-	role        zab.Role
-	phase       zab.Phase
-	sync        string
-	learners    []zab.LearnerStatus
-	since       time.Time // when serving began
-	members     zab.Membership
-	outstanding int
-	local       int // sessions
-	leader      zab.ServerID
-	logged      zab.Zxid // the last txn in the log
-}
-
 // publish updates the state that other goroutines read: the gate after every turn, the rest when the role has changed
 // or a report to the leader is due.
 func (s *Server) publish() {
 	p := s.replica
 	z, old := p.Zab(), s.role.Load()
-	same := old.serving == p.Serving() && old.role == z.Role() && old.phase == z.Phase()
-	replaced := old.members.Since != z.Membership().Since
+	same := old.Serving == p.Serving() && old.State == z.Role() && old.Phase == z.Phase()
+	replaced := old.Members.Since != z.Membership().Since
 	if same && !replaced && !s.clients.ReportDue() {
 		return
 	}
-	r := &roleStatus{
-		serving: p.Serving(), role: z.Role(), phase: z.Phase(), sync: z.SyncMode(),
-		learners: z.Learners(), since: old.since, members: *z.Membership(), outstanding: p.Open(), local: p.LocalSessions(),
-		leader: z.Leader(), logged: z.LastLogged(),
+	r := &ops.Role{
+		Serving: p.Serving(), Since: old.Since, State: z.Role(), Phase: z.Phase(), Sync: z.SyncMode(), Left: z.Left(),
+		Incarnation: z.Incarnation(), Leader: z.Leader(), Learners: z.Learners(), Members: *z.Membership(), Logged: z.LastLogged(),
+		Outstanding: p.Open(), LocalSessions: p.LocalSessions(),
 	}
 	if !same {
-		s.logger.Info("role", "role", r.role.String(), "phase", r.phase.String(), "epoch", z.Epoch(), "leader", z.Leader(),
+		s.logger.Info("role", "role", r.State.String(), "phase", r.Phase.String(), "epoch", z.Epoch(), "leader", z.Leader(),
 			"zxid", z.LastLogged(), "left", string(z.Left()))
 	}
 	if !z.AwaitsSnapshot() {
 		s.store.DropReceived()
 	}
-	if r.serving && !old.serving {
-		r.since = time.Now()
+	if r.Serving && !old.Serving {
+		r.Since = time.Now()
 	}
-	s.countRole(old, r, z.Left())
+	s.meter.RoleChanged(old, r)
 	s.role.Store(r)
 }
 
-// A busy machine may delay ticks. They are made up, a few at a time, so that the loop can look at
-// messages between them. After a pause of more than pauseMost they are dropped: the process was
-// stopped, and the others only seem silent.
-const (
-	catchUp   = 4
-	pauseMost = time.Second
-)
-
-func (s *Server) tick() {
-	now := time.Now()
-	if now.Sub(s.ticked) > pauseMost {
-		s.ticked = now.Add(-tick)
-	}
-	for range catchUp {
-		if now.Sub(s.ticked) < tick {
-			break
-		}
-		s.ticked = s.ticked.Add(tick)
-		s.tickOnce(now)
-	}
-}
-
-func (s *Server) tickOnce(now time.Time) {
+func (s *Server) tick(now time.Time) {
 	s.store.Tick(now)
-	s.writeTimes.Publish()
-	s.metrics.Slow.Tick(now)
+	s.meter.Tick(now)
 	s.replica.Tick(&s.act)
 	s.clients.Tick(now, &s.act)
 }

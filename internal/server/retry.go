@@ -30,8 +30,8 @@ func (s *Server) retry(open func() error) error {
 		}
 		select {
 		case <-time.After(retryPause):
-		case <-s.stopped:
-			return errors.Join(err, s.cause())
+		case <-s.ctx.Done():
+			return errors.Join(err, s.Err())
 		}
 	}
 }

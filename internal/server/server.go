@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,20 +15,15 @@ import (
 	"quoll/internal/auditlog"
 	"quoll/internal/auth"
 	"quoll/internal/clients"
+	"quoll/internal/ops"
 	"quoll/internal/storage"
 	"quoll/log"
 	"quoll/log/vfs"
-	"quoll/metrics"
 	"quoll/replica"
 	"quoll/transport"
 	"quoll/transport/admin"
-	"quoll/transport/web"
 	"quoll/zab"
 )
-
-// tick is the unit of time of the Replica. It limits how fast an election can be, and is far below every limit that an
-// operator sets in units of tickTime.
-const tick = 10 * time.Millisecond
 
 // ErrClosed is returned by Err after Shutdown.
 var ErrClosed = errors.New("quoll: server is shut down")
@@ -57,17 +50,11 @@ type Server struct {
 	cfg      Config
 	ensemble *zab.Ensemble
 	logger   *slog.Logger
-	started  time.Time
 	boot     uint64 // a random number for this process, used in zab.RequestID and as hash seed
 
 	replica *replica.Replica // used by loop, but Handle and Drop by all connections, which hold treeMu for reading
 	act     replica.Actions  // owned by loop
-
-	// treeMu is held for writing while txns are applied, and for reading while requests are
-	// handled. Order of locks: treeMu, then a connection's mu, then the watches'.
-	treeMu  sync.RWMutex
-	watches *clients.Watches
-	views   clients.Views
+	shared  *clients.Shared
 
 	log   *log.Log
 	store *storage.Store
@@ -77,14 +64,10 @@ type Server struct {
 	auth  *auth.Authenticator
 	audit *auditlog.Log // nil: there is no audit log
 
-	metricsPort, secureMetricsPort, adminPort *web.Port                        // nil: there is none
-	plainNetwork                              transport.Network                // for ports that the server does not wait for
-	refreshed                                 atomic.Pointer[[]metrics.Metric] // by refreshMetrics
-	snapshotPace                              pace
-	restorer                                  restorer
+	plainNetwork transport.Network // for ports that the server does not wait for
 
-	ports   clients.Ports
 	clients *clients.Manager
+	ops     *ops.Service
 
 	inbox chan event // links, mesh, disk and snapshots
 
@@ -104,19 +87,13 @@ type Server struct {
 	asideForgotten bool
 	aside          bool // the data are to be moved when the server has ended
 
-	ticked     time.Time
-	proposals  sizes
-	metrics    metrics.Set
-	writeTimes metrics.WriteTimes
-	roles      metrics.Roles              // used by the loop
-	role       atomic.Pointer[roleStatus] // published by loop for four-letter words
-	words      *admin.Words
+	meter ops.Meter
+	role  atomic.Pointer[ops.Role]
 
-	stop    context.CancelCauseFunc
-	stopped <-chan struct{}
-	cause   func() error
-	wg      sync.WaitGroup
-	ended   chan struct{} // closed when all goroutines have ended
+	stop  context.CancelCauseFunc
+	ctx   context.Context
+	wg    sync.WaitGroup
+	ended chan struct{} // closed when all goroutines have ended
 }
 
 // Start runs a server until ctx ends, Shutdown is called or its disk breaks a promise. It returns
@@ -132,18 +109,15 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		cfg: cfg, ensemble: ensemble, logger: cfg.Logger, started: time.Now(),
-		boot:  randomUint64(),
+		cfg: cfg, ensemble: ensemble, logger: cfg.Logger, boot: randomUint64(),
 		inbox: make(chan event, inboxEvents),
-		ended: make(chan struct{}), restorer: restorer{jobs: make(chan *restoreJob)},
+		ended: make(chan struct{}),
 	}
 	if s.logger == nil {
 		s.logger = slog.New(slog.DiscardHandler)
 	}
 	s.quotaLog.logger = s.logger
-	s.metrics.Clock, s.metrics.OpNames = time.Now, opNames()
-	s.metrics.Slow.Threshold, s.metrics.Slow.Logger = max(0, cfg.RequestWarning), s.logger
-	s.writeTimes.Init(&s.metrics)
+	s.meter.Init(&cfg, s.logger)
 	if s.cfg.FS == nil {
 		s.cfg.FS = vfs.OS()
 	}
@@ -155,20 +129,21 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	}
 	s.plainNetwork = s.cfg.Network
 	s.cfg.Network = retryingNetwork{s.cfg.Network, s}
-	ctx, s.stop = context.WithCancelCause(ctx)
-	s.stopped, s.cause = ctx.Done(), func() error { return context.Cause(ctx) }
+	s.ctx, s.stop = context.WithCancelCause(ctx)
 	s.logger.Debug("configuration", "config", s.cfg)
-	if err := s.open(); err != nil {
+	ports := clients.Ports{Mixed: cfg.MixedClientPort}
+	if err := s.open(&ports); err != nil {
 		s.stop(err)
+		ports.Close()
 		s.release()
 		return nil, err
 	}
-	s.run(ctx)
+	s.run(s.ctx)
 	return s, nil
 }
 
 // open does everything that can fail: it opens the ports, the log and the newest snapshot.
-func (s *Server) open() error {
+func (s *Server) open(ports *clients.Ports) error {
 	if err := s.awaitAddresses(); err != nil {
 		return err
 	}
@@ -176,11 +151,10 @@ func (s *Server) open() error {
 		return err
 	}
 	var err error
-	if s.auth, err = auth.Open(&s.cfg, &s.metrics, s.logger); err != nil {
+	if s.auth, err = auth.Open(&s.cfg, &s.meter.Set, s.logger); err != nil {
 		return err
 	}
-	s.ports.Mixed = s.cfg.MixedClientPort
-	if err = s.ports.Listen(s.cfg.Network, s.cfg.ClientAddress, s.cfg.SecureClientAddress); err != nil {
+	if err = ports.Listen(s.cfg.Network, s.cfg.ClientAddress, s.cfg.SecureClientAddress); err != nil {
 		return err
 	}
 	early := s.preload()
@@ -197,20 +171,20 @@ func (s *Server) open() error {
 	}
 	s.logRecovery(recovery)
 	s.audit.Started(recovery.State.History.Last())
-	s.metrics.Loading.Time(time.Since(s.started), 1)
+	s.meter.Loaded()
 	s.store = storage.New(s.log, s.storageOptions())
 	s.clients = clients.New(clients.Options{
-		Limits: clientLimits(&s.cfg), Ports: s.ports, Replica: s.replica, TreeMu: &s.treeMu, Watches: s.watches,
-		Auth: s.auth, TLS: s.auth.TLS.Clients, Audit: s.audit, Metrics: &s.metrics, WriteTimes: &s.writeTimes, Logger: s.logger,
+		Limits: clientLimits(&s.cfg), Ports: *ports, Replica: s.replica, Shared: s.shared,
+		Auth: s.auth, TLS: s.auth.TLS.Clients, Audit: s.audit, Metrics: &s.meter.Set, WriteTimes: &s.meter.Writes, Logger: s.logger,
 	})
-	s.role.Store(&roleStatus{})
-	s.words = admin.NewWords(source{s}, admin.CurrentVersion(), s.cfg.FourLetterWords)
-	if len(s.cfg.Servers) == 0 {
-		return nil
+	s.role.Store(&ops.Role{})
+	if len(s.cfg.Servers) > 0 {
+		if err := s.openLinks(); err != nil {
+			return err
+		}
 	}
-	s.metrics.Causes.Declare(append(slices.Sorted(maps.Values(causes)), otherCause)...)
-	s.roles.Start(&s.metrics, s.started)
-	return s.openLinks()
+	s.ops = ops.New(s.opsOptions())
+	return nil
 }
 
 // openAudit opens the audit log, if it is enabled.
@@ -289,13 +263,11 @@ func (s *Server) run(ctx context.Context) {
 		s.toSave = s.startListWriter(ctx, s.cfg.SaveServers, "the configuration")
 	}
 	s.toRemember = s.startListWriter(ctx, s.cfg.RememberServers, config.LastServersName)
-	s.clients.Start(ctx, source{s})
+	s.ops.Start(ctx)
+	s.clients.Start(ctx, s.ops)
 	s.wg.Go(func() { s.loop(ctx) })
 	s.wg.Go(func() { s.store.Run(ctx) })
-	s.wg.Go(func() { s.refreshMetrics(ctx) })
-	s.wg.Go(func() { s.restorer.run(ctx, s) })
 	s.wg.Go(func() { s.auth.Run(ctx) })
-	s.openPorts(ctx)
 	go s.join(ctx)
 }
 
@@ -305,17 +277,17 @@ func (s *Server) join(ctx context.Context) {
 	s.clients.Close()
 	s.disconnect() // the others look for another leader at once
 	s.wg.Wait()
+	s.ops.Wait() // first, because a restore opens client connections
 	s.clients.Wait()
 	s.release()
 	if s.aside {
 		s.moveAside()
 	}
-	s.logger.Info("server ended", "why", s.cause())
+	s.logger.Info("server ended", "why", s.Err())
 	close(s.ended)
 }
 
 func (s *Server) release() {
-	s.ports.Close()
 	s.disconnect()
 	if s.log != nil {
 		if err := s.log.Close(); err != nil {
@@ -359,35 +331,29 @@ func (s *Server) AwaitServing(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return fmt.Errorf("quoll: not serving yet: %w", context.Cause(ctx))
 		}
-		if err := s.cause(); err != nil {
+		if err := s.Err(); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Status describes the server as its four-letter words do. It walks the data directory for its size.
-func (s *Server) Status() admin.Status {
-	v := source{s}
-	st := v.Status()
-	st.OpenFiles, st.MaxFiles = v.OpenFiles()
-	st.DataDirSize, st.LogDirSize = v.DiskUsage()
-	return st
-}
+// Status returns what the four-letter words report. It walks the data directories for their size.
+func (s *Server) Status() admin.Status { return s.ops.FullStatus() }
 
 // Done is closed when the server has ended and everything is joined.
 func (s *Server) Done() <-chan struct{} { return s.ended }
 
 // Err tells why the server ended: ErrClosed after Shutdown, nil while it runs.
-func (s *Server) Err() error { return s.cause() }
+func (s *Server) Err() error { return context.Cause(s.ctx) }
 
 // ClientAddr returns the address for clients. If there is only one with TLS, it returns that.
-func (s *Server) ClientAddr() string { return s.ports.Primary().Addr().String() }
+func (s *Server) ClientAddr() string { return s.clients.Ports().Primary().Addr().String() }
 
 // SecureClientAddr returns the address for clients with TLS, or "" if there is no separate one.
 func (s *Server) SecureClientAddr() string {
-	if s.ports.Secure == nil {
-		return ""
+	if l := s.clients.Ports().Secure; l != nil {
+		return l.Addr().String()
 	}
-	return s.ports.Secure.Addr().String()
+	return ""
 }

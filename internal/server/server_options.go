@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"quoll/internal/clients"
+	"quoll/internal/ops"
 	"quoll/internal/storage"
 	"quoll/log"
 	"quoll/replica"
@@ -36,9 +37,6 @@ func clientLimits(c *Config) clients.Limits {
 		HandshakeTimeout: c.HandshakeTimeout, Grace: c.TickTime, MinSessionMs: minSessionMs(c), ReportTicks: ticks(c.TickTime / 2),
 	}
 }
-
-// ticks returns d in ticks of the Replica, at least one.
-func ticks(d time.Duration) int { return max(1, int(d/tick)) }
 
 // treeOptions are those of the znode tree.
 func treeOptions(c *Config, hashSeed uint64) tree.Options {
@@ -102,18 +100,30 @@ func (s *Server) logOptions() log.Options {
 		FS: c.FS, Dir: absolute(c.DataLogDir), SnapDir: absolute(c.DataDir), Server: c.MyID,
 		Alone:        len(s.ensemble.Voters()) == 1 && s.ensemble.IsVoter(c.MyID),
 		SegmentBytes: min(c.PreAllocSize, segmentMost), NoSync: c.NoSync, Autocreate: !c.RequireInitialize, NewID: s.boot,
-		Now: time.Now, OnSync: storage.SyncObserver(&s.metrics, c.FsyncWarning, s.logger),
+		Now: time.Now, OnSync: storage.SyncObserver(&s.meter.Set, c.FsyncWarning, s.logger),
 	}
 }
 
 // storageOptions connects the store to the event loop and the links.
 func (s *Server) storageOptions() storage.Options {
 	return storage.Options{
-		Config: &s.cfg, Tree: treeOptions(&s.cfg, s.boot), Views: &s.views, Live: s.replica.Tree,
-		Metrics: &s.metrics, WriteTimes: &s.writeTimes, Logger: s.logger,
+		Config: &s.cfg, Tree: treeOptions(&s.cfg, s.boot), Views: &s.shared.Views, Live: s.replica.Tree,
+		Metrics: &s.meter.Set, WriteTimes: &s.meter.Writes, Logger: s.logger,
 		Send:         func(env zab.Envelope) { s.links.Send(env) },
 		DiskFull:     func(full bool) { s.post(event{Input: replica.Input{Kind: replica.DiskIsFull, Yes: full}}) },
 		SnapshotDone: func(done *storage.Snapshot) { s.post(event{snapshot: done}) },
 		Fail:         s.fail,
+	}
+}
+
+// opsOptions gives the operators' commands access to the other parts of the server.
+func (s *Server) opsOptions() ops.Options {
+	cfg := s.cfg
+	cfg.Network = s.plainNetwork // the server does not wait for its HTTP ports
+	return ops.Options{
+		Config: cfg, Ensemble: s.ensemble, Tree: treeOptions(&cfg, 0), Tick: tick,
+		Loop:    ops.Loop{Role: s.role.Load, Expiries: s.requestExpiries, Snapshot: s.requestSnapshot, ReadTree: s.readTree},
+		Clients: s.clients, Views: &s.shared.Views, Auth: s.auth, Audit: s.audit, Log: s.log, Store: s.store, Links: s.links,
+		Meter: &s.meter, Logger: s.logger,
 	}
 }

@@ -53,11 +53,11 @@ func (s *Server) openReplica(recovery *log.Recovery, early *preloadedTree) error
 			return err
 		}
 	}
-	s.watches = clients.NewWatches(s.boot)
+	s.shared = clients.NewShared(s.boot)
 	core := replicaConfig(&s.cfg, s.ensemble, s.boot)
 	s.listConfig(&core)
 	s.newEnsemble = core.Anew
-	s.replica = replica.New(core, recovery.State, t, s.watches, &s.views)
+	s.replica = replica.New(core, recovery.State, t, &s.shared.Watches, &s.shared.Views)
 	return s.checkAlone()
 }
 

@@ -1,4 +1,4 @@
-package server
+package ops
 
 import (
 	"context"
@@ -17,10 +17,10 @@ import (
 	"quoll/zab"
 )
 
-// restorer makes the tree what operators send, one restore at a time. It is a client of this server without a socket, so all that
-// it writes goes the way of other writes, through the leader.
+// restorer runs one restore at a time. It is an in-process client of this server, so its writes go
+// through the leader like any others.
 type restorer struct {
-	busy atomic.Bool // from the first byte of a file to the end of its restore
+	busy atomic.Bool // from the first byte of an upload to the end of its restore
 	pace pace
 	jobs chan *restoreJob
 }
@@ -28,46 +28,46 @@ type restorer struct {
 type restoreJob struct {
 	tree   *tree.Tree
 	client *admin.Client
-	done   chan restoreResult // has room for one
+	done   chan restoreResult // buffered
 }
 
 type restoreResult struct {
 	restored *admin.Restored
-	err      error // a Refusal
+	err      error // an admin.Refusal
 }
 
 const (
-	restoreSession = 30 * time.Second // the longest time without a leader that a restore lives through
-	restoreWait    = 3 * time.Second  // for a leader, before it begins
+	restoreSession = 30 * time.Second // the longest loss of the leader that a restore survives
+	restoreWait    = 3 * time.Second  // for a leader, before the restore begins
 )
 
-// run is the goroutine of the restorer.
-func (r *restorer) run(ctx context.Context, s *Server) {
+// runRestores executes restore jobs until ctx ends.
+func (s *Service) runRestores(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case job := <-r.jobs:
+		case job := <-s.restorer.jobs:
 			restored, err := s.restoreTree(ctx, job)
 			if err != nil {
-				r.failed(s, job.client, err)
+				s.restoreFailed(job.client, err)
 			}
 			job.done <- restoreResult{restored, err}
-			r.busy.Store(false)
+			s.restorer.busy.Store(false)
 		}
 	}
 }
 
-// failed notes a restore that has failed. It does not count for the pace.
-func (r *restorer) failed(s *Server, who *admin.Client, err error) {
-	r.pace.forget()
-	s.metrics.RestoreErrors.Add(1)
+// restoreFailed records a failed restore, which does not count against the rate limit.
+func (s *Service) restoreFailed(who *admin.Client, err error) {
+	s.restorer.pace.forget()
+	s.meter.Set.RestoreErrors.Add(1)
 	s.logger.Warn("restore failed", "client", who.Address, "user", who.User(), "err", err)
 	s.audit.Restored(who.Address.Addr(), s.provedBy(who), audit.Failure)
 }
 
-// restoreTree makes the tree of the ensemble that of a file.
-func (s *Server) restoreTree(ctx context.Context, job *restoreJob) (*admin.Restored, error) {
+// restoreTree makes the ensemble's tree equal to the one in job.
+func (s *Service) restoreTree(ctx context.Context, job *restoreJob) (*admin.Restored, error) {
 	who, began := job.client, time.Now()
 	s.logger.Info("restore begins", "client", who.Address, "user", who.User(), "of", job.tree.Applied(), "znodes", job.tree.NodeCount()-1)
 	soon, cancel := context.WithTimeout(ctx, restoreWait)
@@ -86,28 +86,27 @@ func (s *Server) restoreTree(ctx context.Context, job *restoreJob) (*admin.Resto
 		if errors.Is(err, client.ErrNotSent) || errors.Is(err, client.ErrConnectionLoss) || errors.Is(err, client.ErrSessionExpired) {
 			code = http.StatusServiceUnavailable
 		}
-		return nil, admin.Refuse(code, "%v; a part may be restored, and the next restore of this file does the rest", err)
+		return nil, admin.Refuse(code, "%v; the restore may be incomplete: send the same file again to finish it", err)
 	}
 	restored := &admin.Restored{
 		Zxid: uint64(c.LastZxid()), Created: result.Created, Overwritten: result.Overwritten, Deleted: result.Deleted, Notes: result.Notes(),
 	}
-	_ = c.Close(ctx) // else the session expires
+	_ = c.Close(ctx) // otherwise the session expires
 	took := time.Since(began)
-	s.metrics.Restores.Time(took, 1)
+	s.meter.Set.Restores.Time(took, 1)
 	s.logger.Info("restore ended", "client", who.Address, "user", who.User(), "of", job.tree.Applied(), "created", result.Created,
 		"overwritten", result.Overwritten, "deleted", result.Deleted, "notes", restored.Notes, "took", took)
 	s.audit.Restored(who.Address.Addr(), s.provedBy(who), audit.Success)
 	return restored, nil
 }
 
-// provedBy returns the identities of an operator.
-func (s *Server) provedBy(who *admin.Client) []zab.AuthID {
-	options := treeOptions(&s.cfg, 0)
-	return s.identities(tree.NewRules(options), who)
+// provedBy returns an operator's identities.
+func (s *Service) provedBy(who *admin.Client) []zab.AuthID {
+	return s.identities(tree.NewRules(s.treeOptions), who)
 }
 
 // connectInside opens an in-process connection with the address and identities of an operator.
-func (s *Server) connectInside(who *admin.Client) net.Conn {
+func (s *Service) connectInside(who *admin.Client) net.Conn {
 	ids := s.provedBy(who)
 	for _, scheme := range s.cfg.RequireAuth { // the admin server has already authenticated the operator
 		ids = append(ids, zab.AuthID{Scheme: scheme, ID: auth.SuperName})

@@ -1,0 +1,36 @@
+package ops
+
+import (
+	"io"
+	"net/netip"
+	"slices"
+
+	"quoll/transport/backup"
+	"quoll/tree"
+	"quoll/zab"
+)
+
+// Backup implements clients.Commands. It streams the whole tree from the files on disk, without
+// involving the event loop.
+//
+// A backup contains ACL-protected znodes and session passwords. It is therefore restricted to the
+// superuser, and to local clients if 4lw.commands.whitelist names the command. "*" does not count,
+// because operators set it with commands in mind that expose no data.
+func (s *Service) Backup(w io.Writer, remote netip.AddrPort, digest string) (err error) {
+	ids, _ := tree.NewRules(s.treeOptions).Authenticate(zab.SchemeDigest, []byte(digest))
+	super := slices.ContainsFunc(ids, func(id zab.AuthID) bool { return id.Scheme == zab.SchemeSuper })
+	switch local := remote.Addr().IsLoopback() && slices.Contains(s.cfg.FourLetterWords, backup.Word); {
+	case !super && !local:
+		err = backup.Refuse(w, "only the super user may ask for a backup (--auth digest:super:PASSWORD), or a client on the server's own host "+
+			"if 4lw.commands.whitelist there names "+backup.Word)
+	case !s.clients.Admits():
+		err = backup.Refuse(w, "the server has no leader and its data may be stale: use another server, or back up this one's data directory")
+	default:
+		var applied zab.Zxid
+		s.loop.ReadTree(func(t *tree.Tree) { applied = t.Applied() })
+		s.logger.Info("backup begins", "client", remote, "zxid", applied)
+		err = backup.Send(w, s.log, applied)
+		s.logger.Info("backup ended", "client", remote, "zxid", applied, "err", err)
+	}
+	return err
+}

@@ -1,0 +1,158 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"quoll/metrics"
+	"quoll/transport/admin"
+	"quoll/tree"
+	"quoll/zab"
+)
+
+// Export returns all metrics under their Prometheus names.
+func (s *Service) Export() []metrics.Metric {
+	status := s.Status()
+	status.OpenFiles, status.MaxFiles = s.OpenFiles()
+	return append(status.Metrics(), s.Metrics()...)
+}
+
+// Metrics implements admin.Meter.
+func (s *Service) Metrics() []metrics.Metric {
+	r := s.loop.Role()
+	role := metrics.NewLabelled("quoll_role", "1 for the server's current role.", "role")
+	for _, mode := range []admin.Mode{"", admin.ModeLeader, admin.ModeFollower, admin.ModeObserver, admin.ModeStandalone, admin.ModeReadOnly} {
+		name, is := string(mode), 0.0
+		if mode == "" {
+			name = "looking"
+		}
+		if mode == s.mode(r) {
+			is = 1
+		}
+		role.Set(name, is)
+	}
+	written := int64(0)
+	if _, at := s.store.LastSnapshot(); !at.IsZero() {
+		written = at.Unix()
+	}
+	all := append(s.meter.Set.Metrics(), role,
+		metrics.NewGauge("quoll_epoch", "Epoch of the last transaction in the log.", uint64(r.Logged.Epoch())),
+		metrics.NewGauge("quoll_epoch_txns", "Counter of the last transaction in the log within its epoch.", r.Logged.Counter()),
+		metrics.NewGauge("quoll_client_bytes", "Memory held by queued requests and unread responses.", s.clients.Stats().Memory),
+		metrics.NewGauge("quoll_last_snapshot_seconds", "When the last snapshot was written, in Unix seconds; 0 if none since startup.", written))
+	all = append(all, s.shared()...)
+	if refreshed := s.refreshed.Load(); refreshed != nil {
+		all = append(all, *refreshed...)
+	}
+	if r.State == zab.Leading && len(s.cfg.Servers) > 0 {
+		all = append(all, s.learnerMetrics(r)...)
+	}
+	return all
+}
+
+// learnerMetrics reports the progress of this leader's followers and observers.
+func (s *Service) learnerMetrics(r *Role) []metrics.Metric {
+	lag := metrics.NewLabelled("quoll_follower_lag", "On the leader: transactions that a follower has not acknowledged.", "server")
+	synced := metrics.NewLabelled("quoll_learner_synced", "On the leader: 1 if a follower or observer has the leader's history.", "server")
+	silent := metrics.NewLabelled("quoll_learner_silent_ms", "On the leader: milliseconds since the last message from a follower or observer.", "server")
+	for i := range r.Learners {
+		l := &r.Learners[i]
+		name, is := l.Server.String(), 0.0
+		if l.Synced {
+			is = 1
+		}
+		synced.Set(name, is)
+		silent.Set(name, float64(l.SinceTicks*s.tick.Milliseconds()))
+		if l.Votes {
+			lag.Set(name, float64(lagOf(l.Acked, r.Logged)))
+		}
+	}
+	return []metrics.Metric{lag, synced, silent}
+}
+
+// lagOf returns the number of transactions after acked, up to last. If acked is from an older
+// epoch, only the current epoch counts.
+func lagOf(acked, last zab.Zxid) uint64 {
+	switch {
+	case acked >= last:
+		return 0
+	case acked.Epoch() == last.Epoch():
+		return last.Counter() - acked.Counter()
+	default:
+		return last.Counter()
+	}
+}
+
+// diskCheck is the interval between measurements of free disk space.
+const diskCheck = 10 * time.Second
+
+// refreshMetrics takes the slow measurements in the background, so that no scrape waits for them,
+// and advances the quantile window.
+func (s *Service) refreshMetrics(ctx context.Context) {
+	check, minute := time.NewTicker(diskCheck), time.NewTicker(time.Minute)
+	defer check.Stop()
+	defer minute.Stop()
+	var sizes subtreeSizes
+	var hour metrics.LastHour
+	for {
+		sizes.measure(s)
+		all := append([]metrics.Metric{s.freeSpace(), s.mostWatches(), s.behindSnapshot(), hour.Growth(s.troubles())}, sizes.metrics...)
+		s.refreshed.Store(&all)
+		select {
+		case <-ctx.Done():
+			return
+		case <-check.C:
+		case <-minute.C:
+			s.meter.Set.Minute()
+			hour.Minute(s.troubles())
+		}
+	}
+}
+
+func (s *Service) freeSpace() metrics.Metric {
+	free := metrics.NewLabelled("quoll_disk_free_bytes", "Free space on a directory's file system.", "directory")
+	for _, d := range [][2]string{{"dataDir", s.cfg.DataDir}, {"dataLogDir", s.cfg.DataLogDir}} {
+		if n, err := s.cfg.FS.Free(d[1]); err == nil && n < 1<<62 {
+			free.Set(d[0], float64(n))
+		}
+	}
+	return free
+}
+
+// subtreeSizes caches the sizes of the top-level subtrees. Measuring them visits every znode.
+type subtreeSizes struct {
+	metrics []metrics.Metric
+	zxid    zab.Zxid  // at which they were measured
+	next    time.Time // the earliest time of the next measurement
+}
+
+// sizeShare limits measuring to 1/500 of one CPU.
+const sizeShare = 500
+
+func (z *subtreeSizes) measure(s *Service) {
+	start := time.Now()
+	if start.Before(z.next) {
+		return
+	}
+	var view *tree.View
+	s.loop.ReadTree(func(t *tree.Tree) {
+		if z.metrics == nil || t.Applied() != z.zxid {
+			view = s.views.Take(t)
+		}
+	})
+	if view == nil {
+		return
+	}
+	znodes := metrics.NewLabelled("quoll_subtree_znodes", "Znodes in a top-level subtree, sampled periodically.", "key")
+	bytes := metrics.NewLabelled("quoll_subtree_bytes", "Bytes of paths and data in a top-level subtree, sampled periodically.", "key")
+	subtrees, largest := view.Subtrees(metrics.SubtreeLimit)
+	for _, subtree := range subtrees {
+		name := cmp.Or(subtree.Name, metrics.OtherSubtrees)
+		znodes.Set(name, float64(subtree.Znodes))
+		bytes.Set(name, float64(subtree.Bytes))
+	}
+	z.metrics, z.zxid = []metrics.Metric{znodes, bytes, mostChildren(largest)}, view.Zxid()
+	s.views.Drop(view)
+	z.next = time.Now().Add(sizeShare * time.Since(start))
+}

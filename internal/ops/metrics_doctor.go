@@ -1,0 +1,77 @@
+package ops
+
+import (
+	"time"
+
+	"quoll/metrics"
+	"quoll/tree"
+)
+
+// This file has the metrics for `quoll doctor`: values to compare between servers, recent incidents
+// and the largest consumers. None of them adds work to a request.
+
+// The thresholds from which a label names the client with the most watches or the znode with the
+// most children. Below them the label would change constantly, and Prometheus keeps every label
+// value for weeks.
+const (
+	manyWatches  = 10_000
+	manyChildren = 10_000
+)
+
+// shared returns the values that should be equal on all servers of an ensemble.
+func (s *Service) shared() []metrics.Metric {
+	return []metrics.Metric{
+		metrics.NewDecimal("quoll_clock_seconds", "This host's clock, in Unix seconds.", float64(time.Now().UnixMicro())/1e6),
+		metrics.NewGauge("quoll_settings_hash", "Hash of the settings that should be the same on all servers.", int64(s.cfg.SharedHash())),
+	}
+}
+
+// troubles counts the events that should be rare.
+func (s *Service) troubles() metrics.Metric {
+	all := metrics.NewLabelled("quoll_last_hour", "Occurrences in the last hour of events that should be rare.", "count")
+	for _, c := range []struct {
+		name string
+		n    int64
+	}{
+		{"elections", s.meter.Set.Lookings.Load()},
+		{"slow_fsyncs", s.meter.Set.SlowFsyncs.Load()},
+		{"snapshot_errors", s.meter.Set.SnapshotErrors.Load()},
+		{"connections_rejected", s.clients.Stats().Rejected},
+		{"large_requests", s.meter.Set.LargeRequests.Load()},
+		{"failed_logins", s.clients.Stats().AuthFailed},
+		{"failed_handshakes", s.meter.Set.Handshakes.Load()},
+	} {
+		all.Set(c.name, float64(c.n))
+	}
+	return all
+}
+
+// behindSnapshot reports how much of the log a restart would replay.
+func (s *Service) behindSnapshot() metrics.Metric {
+	behind := s.loop.Role().Logged.Counter()
+	if all := s.log.Snapshots(); len(all) > 0 {
+		behind = lagOf(all[len(all)-1], s.loop.Role().Logged)
+	}
+	return metrics.NewGauge("quoll_txns_after_snapshot", "Transactions of the current epoch that a restart would replay after the newest snapshot.", behind)
+}
+
+// mostWatches names the client with the most watches.
+func (s *Service) mostWatches() metrics.Metric {
+	m := metrics.NewLabelled("quoll_most_watches", "Watch count of the client with the most watches, if at least 10,000.", "client")
+	if s.clients.Stats().Watches < manyWatches {
+		return m
+	}
+	if client, most := s.clients.TopWatcher(); most >= manyWatches {
+		m.Set(client.String(), float64(most))
+	}
+	return m
+}
+
+// mostChildren names the znode with the most children.
+func mostChildren(f tree.Family) metrics.Metric {
+	m := metrics.NewLabelled("quoll_most_children", "Child count of the znode with the most children, if at least 10,000; sampled periodically.", "path")
+	if f.Children >= manyChildren {
+		m.Set(f.Parent, float64(f.Children))
+	}
+	return m
+}

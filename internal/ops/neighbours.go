@@ -1,0 +1,63 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"strconv"
+
+	"quoll/transport/admin"
+)
+
+// maxSrvrBytes exceeds the size of any response to srvr.
+const maxSrvrBytes = 4 << 10
+
+// Ask implements admin.Neighbour.
+func (s *Service) Ask(ctx context.Context, m *admin.MemberStatus) (string, error) {
+	address, guessed := s.clientAddressOf(m)
+	conn, err := s.cfg.Network.Dial(ctx, address)
+	if err == nil && guessed && hostOf(conn.LocalAddr()) == hostOf(conn.RemoteAddr()) { // this server would ask itself
+		conn.Close()
+		return "", admin.ErrNoClientPort
+	}
+	if err == nil && guessed && s.ports.Plain == nil {
+		conn, err = s.auth.TLS.Clients.Connect(ctx, conn, address)
+	}
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	if _, err = io.WriteString(conn, string(admin.Srvr)); err != nil {
+		return "", err
+	}
+	answer, err := io.ReadAll(io.LimitReader(conn, maxSrvrBytes))
+	if len(answer) == 0 {
+		return "", cmp.Or(ctx.Err(), err, errors.New("the server closed the connection without responding"))
+	}
+	return string(answer), nil
+}
+
+func hostOf(a net.Addr) string {
+	host, _, _ := net.SplitHostPort(a.String())
+	return host
+}
+
+// clientAddressOf returns a member's client address. Old-style server lines omit it; then it
+// guesses that the member uses the same port as this server.
+func (s *Service) clientAddressOf(m *admin.MemberStatus) (address string, guessed bool) {
+	host, port, err := net.SplitHostPort(m.ClientAddress)
+	if err != nil {
+		own := s.ports.Plain
+		if own == nil {
+			own = s.ports.Secure
+		}
+		host, port, guessed = "", strconv.Itoa(portOf(own)), true
+	}
+	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
+		host, _, _ = net.SplitHostPort(m.QuorumAddress)
+	}
+	return net.JoinHostPort(host, port), guessed
+}

@@ -1,0 +1,53 @@
+package ops
+
+import (
+	"slices"
+
+	"quoll/replica"
+	"quoll/transport/admin"
+	"quoll/transport/wire"
+	"quoll/tree"
+	"quoll/zab"
+)
+
+var refusedAction = replica.Refusal{Why: "not authorized for this admin server command"}
+
+// Right implements admin.Guard. As in ZooKeeper, the ACL of / decides who may run commands. But
+// ZooKeeper accepts any user and password if that ACL is open; here it must name the user.
+func (s *Service) Right(c *admin.Client) admin.Right {
+	options := s.treeOptions
+	options.SkipACL = false // skipACL applies only to znodes
+	rules := tree.NewRules(options)
+	ids := s.identities(rules, c)
+	if slices.ContainsFunc(ids, func(id zab.AuthID) bool { return id.Scheme == zab.SchemeSuper }) {
+		return admin.MayReadAll
+	}
+	named := slices.DeleteFunc(s.rootACL(), func(entry wire.ACL) bool { return entry.Scheme == zab.SchemeWorld })
+	if len(named) > 0 && rules.Check(named, wire.PermAdmin, ids) {
+		return admin.MayAct
+	}
+	s.clients.LogRefusal(c.Address, &refusedAction)
+	return admin.NoRight
+}
+
+// identities authenticates an admin server client as the client port would.
+func (s *Service) identities(rules *tree.Rules, c *admin.Client) []zab.AuthID {
+	if c.Certificate != nil {
+		return s.auth.Subject(c.Certificate)
+	}
+	ids, _ := rules.Authenticate(zab.SchemeDigest, []byte(c.Digest))
+	return ids
+}
+
+func (s *Service) rootACL() (acl []wire.ACL) {
+	s.loop.ReadTree(func(t *tree.Tree) {
+		root, _ := t.Lookup([]byte("/"))
+		acl = slices.Clone(t.ACL(root))
+	})
+	return acl
+}
+
+// Acting implements admin.Guard.
+func (s *Service) Acting(command string, c *admin.Client) {
+	s.logger.Info("admin server command", "command", command, "client", c.Address, "user", c.User())
+}
