@@ -8,6 +8,7 @@ import (
 
 	"quoll/jepsen/cluster"
 	"quoll/transport/client"
+	"quoll/transport/fourletter"
 )
 
 // Target is what is tested: servers that are started here, from their zoo.cfg, or an ensemble that runs
@@ -55,9 +56,12 @@ func (t *Target) version(ctx context.Context, address string) string {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	text, err := t.Access.FourLetterWord(ctx, address, "srvr")
-	if err != nil {
+	status := fourletter.ReadSrvr(text)
+	switch {
+	case err != nil || status.Version == "":
 		return "unknown"
+	case status.Built == "":
+		return status.Version
 	}
-	line, _, _ := strings.Cut(text, "\n")
-	return strings.TrimPrefix(line, "Zookeeper version: ")
+	return status.Version + ", " + status.Built
 }

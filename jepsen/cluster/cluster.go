@@ -17,6 +17,7 @@ import (
 	"quoll/jepsen/certificates"
 	"quoll/jepsen/network"
 	"quoll/transport/client"
+	"quoll/transport/fourletter"
 )
 
 // Options say what to run. Command makes the command line of one server from its zoo.cfg.
@@ -449,9 +450,7 @@ func (c *Cluster) Mode(ctx context.Context, i int) string {
 	ctx, cancel := context.WithTimeout(ctx, modeTimeout)
 	defer cancel()
 	text, _ := c.Ask(ctx, i, "srvr") // no answer: it does not serve
-	_, rest, _ := strings.Cut(text, "\nMode: ")
-	mode, _, _ := strings.Cut(rest, "\n")
-	return mode
+	return fourletter.ReadSrvr(text).Mode
 }
 
 // poll is how often a condition of other processes is looked at: there is no event to wait for.

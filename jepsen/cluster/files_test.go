@@ -65,10 +65,7 @@ func TestClientsLeaveFileDescriptors(t *testing.T) {
 		require.NoError(t, err, "write %d", i)
 	}
 	for i := range c.Servers() {
-		require.NoError(t, cluster.Await(ctx, "an answer to an operator", func() bool {
-			text, _ := c.Ask(ctx, i, "srvr")
-			return bytes.Contains([]byte(text), []byte("Mode: "))
-		}))
+		require.NoError(t, cluster.Await(ctx, "an answer to an operator", func() bool { return c.Mode(ctx, i) != "" }))
 	}
 	require.NoError(t, c.Failed())
 }

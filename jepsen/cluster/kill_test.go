@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -17,6 +16,7 @@ import (
 
 	"quoll/jepsen/cluster"
 	"quoll/transport/client"
+	"quoll/transport/fourletter"
 	"quoll/transport/wire"
 	"quoll/zab"
 )
@@ -125,13 +125,11 @@ func awaitWrites(t *testing.T, ctx context.Context, c *cluster.Cluster, i int, n
 	require.NoError(t, cluster.Await(ctx, "writes", func() bool {
 		text, err := c.Ask(ctx, i, "srvr")
 		require.NoError(t, err)
-		_, rest, serves := strings.Cut(text, "\nZxid: ")
-		if !serves {
+		status := fourletter.ReadSrvr(text)
+		if status.Mode == "" {
 			return false
 		}
-		var z zab.Zxid
-		_, err = fmt.Sscanf(rest, "0x%x", &z)
-		require.NoError(t, err, text)
+		z := zab.Zxid(status.Zxid)
 		if z.Epoch() != first.Epoch() {
 			first = z
 		}

@@ -27,6 +27,7 @@ import (
 
 	"quoll/jepsen/cluster"
 	"quoll/transport/client"
+	"quoll/transport/fourletter"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
 )
@@ -190,8 +191,7 @@ func startZooKeeper(t *testing.T, rnd *rand.Rand) *cluster.Cluster {
 func versionOf(t *testing.T, c *cluster.Cluster) string {
 	text, err := c.Ask(t.Context(), 0, "srvr")
 	require.NoError(t, err)
-	_, rest, _ := strings.Cut(text, "version: ")
-	version, _, _ := strings.Cut(rest, "-")
+	version, _, _ := strings.Cut(fourletter.ReadSrvr(text).Version, "-")
 	return version
 }
 

@@ -22,6 +22,8 @@ type Srvr struct {
 	Connections    int64 // with that of the question
 	Outstanding    int64
 	Znodes         int64
+
+	Built string // the rest of the version line, such as "built on 2026-01-10 10:00 UTC"
 }
 
 // ReadSrvr reads an answer to srvr.
@@ -33,7 +35,8 @@ func ReadSrvr(answer string) (s Srvr) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
 		switch name {
 		case "Zookeeper version":
-			s.Version, _, _ = strings.Cut(value, ",")
+			s.Version, s.Built, _ = strings.Cut(value, ",")
+			s.Built = strings.TrimSpace(s.Built)
 		case "Latency min/avg/max":
 			if parts := strings.Split(value, "/"); len(parts) == 3 {
 				average, _ := number(parts[1])
@@ -56,6 +59,11 @@ func ReadSrvr(answer string) (s Srvr) {
 
 // Idle reports whether a server answers that it does not serve clients.
 func Idle(answer string) bool { return strings.Contains(answer, "not currently serving requests") }
+
+// Refused reports whether a reply says that the word is not in the server's whitelist.
+func Refused(answer string) bool {
+	return strings.HasSuffix(strings.TrimSpace(answer), " is not executed because it is not in the whitelist.")
+}
 
 // Numbers are those of mntr by their names, without the prefix zk_.
 type Numbers map[string]float64

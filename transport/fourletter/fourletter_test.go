@@ -18,7 +18,7 @@ const (
 func TestReadSrvr(t *testing.T) {
 	require.Equal(t, Srvr{
 		Mode: "leader", Version: "3.9.5-293c895a", Zxid: 0x10000001d, Average: 0.9764, Longest: 12,
-		Received: 371, Sent: 411, Connections: 3, Outstanding: 2, Znodes: 46,
+		Received: 371, Sent: 411, Connections: 3, Outstanding: 2, Znodes: 46, Built: "built on 2026-01-10 10:00 UTC",
 	}, ReadSrvr(ofZooKeeper))
 	require.Equal(t, Srvr{}, ReadSrvr(idle))
 	require.True(t, Idle(idle))

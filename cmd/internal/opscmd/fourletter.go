@@ -9,6 +9,7 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/transport/client"
+	"quoll/transport/fourletter"
 )
 
 // fourLetterCmd asks a server about itself.
@@ -71,7 +72,7 @@ func (f *fourLetterCmd) ask(c *cli.Console) (string, error) {
 		return "", c.Unreached("--server", []string{server}, f.Timeout, f.Named(err))
 	}
 	answer = strings.TrimSuffix(answer, "\n")
-	if refusesWord(answer) {
+	if fourletter.Refused(answer) {
 		return "", fmt.Errorf("%s: %s %w", server, answer, errWordRefused)
 	}
 	return answer, nil
@@ -79,8 +80,3 @@ func (f *fourLetterCmd) ask(c *cli.Console) (string, error) {
 
 // errWordRefused is the error of a word that the server does not allow.
 var errWordRefused = errors.New("4lw.commands.whitelist in its zoo.cfg allows words.") //nolint:staticcheck // the end of two sentences
-
-// refusesWord reports whether an answer is that a word is not allowed, in the words of ZooKeeper.
-func refusesWord(answer string) bool {
-	return strings.HasSuffix(answer, " is not executed because it is not in the whitelist.")
-}

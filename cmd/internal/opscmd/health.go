@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quoll/cmd/internal/cli"
+	"quoll/transport/fourletter"
 )
 
 // healthCmd is what a load balancer, a container's probe or a script asks before it sends clients to a server.
@@ -31,10 +32,8 @@ func (h *healthCmd) Run(c *cli.Console) error {
 	if err != nil {
 		return err
 	}
-	for line := range strings.Lines(answer) {
-		if mode, found := strings.CutPrefix(line, "Mode: "); found {
-			return c.Printf("%s\n", strings.TrimSpace(mode))
-		}
+	if mode := fourletter.ReadSrvr(answer).Mode; mode != "" {
+		return c.Printf("%s\n", mode)
 	}
 	server, _ := question.server()
 	return fmt.Errorf("%s serves no clients: %s", server, strings.TrimSpace(answer))

@@ -14,6 +14,7 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
+	"quoll/transport/fourletter"
 )
 
 // A server starts from a zoo.cfg and properties, serves, ends on a signal with 0 and keeps its
@@ -87,7 +88,7 @@ func TestDev(t *testing.T) {
 	for _, host := range hosts {
 		code, out, errs := clitest.Do(t, "4lw", "srvr", host)
 		require.Zero(t, code, errs)
-		modes[regexp.MustCompile(`Mode: (\w+)`).FindStringSubmatch(out)[1]]++
+		modes[fourletter.ReadSrvr(out).Mode]++
 	}
 	require.Equal(t, map[string]int{"leader": 1, "follower": 2}, modes)
 	code, _, errs := clitest.Do(t, "create", "--server", hosts[0], "/a", "x")
