@@ -100,7 +100,7 @@ var layers = []layer{
 	{"internal/proptest", "", false},
 	{"internal/apicheck", "", false},
 	{"jepsen/check", "jepsen/history jepsen/model transport/wire zab", false},
-	{"jepsen/sim", "replica election jepsen/check jepsen/history jepsen/model jepsen/shrink jepsen/workload log log/vfs membership session " +
+	{"jepsen/sim", "replica election internal/storage jepsen/check jepsen/history jepsen/model jepsen/shrink jepsen/workload log log/vfs membership session " +
 		"transport/jute transport/wire tree zab zab/zabtest", false},
 	{"jepsen/shrink", "", true},
 	{"jepsen/shell", ". config election tree jepsen/certificates jepsen/check jepsen/driver jepsen/history jepsen/shrink jepsen/sim jepsen/workload log log/vfs secure transport/admin transport/memnet zab", false},

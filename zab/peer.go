@@ -357,6 +357,16 @@ func (p *Peer) commit(z Zxid, out *Actions) {
 	p.deliver(out)
 }
 
+// Recommit reports that the recovered history was already known to be committed up to z before the
+// restart, and delivers those transactions. Call it before any other input. It ignores a zxid that
+// is not in the history.
+func (p *Peer) Recommit(z Zxid, out *Actions) {
+	if p.history.Contains(z) {
+		p.commit(z, out)
+	}
+	p.check()
+}
+
 // deliver hands out the txns that are committed and durable here (R16). A commit that comes before the local sync
 // waits for it, or a crash could leave a tree with txns that are not in its log (ZOOKEEPER-4882).
 func (p *Peer) deliver(out *Actions) {

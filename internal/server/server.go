@@ -173,6 +173,7 @@ func (s *Server) open(ports *clients.Ports) error {
 	s.audit.Started(recovery.State.History.Last())
 	s.meter.Loaded()
 	s.store = storage.New(s.log, s.storageOptions())
+	s.replica.Recommit(storage.ReadCommitted(s.cfg.FS, s.cfg.DataDir, recovery.State.Tail), &s.act)
 	s.clients = clients.New(clients.Options{
 		Limits: clientLimits(&s.cfg), Ports: *ports, Replica: s.replica, Shared: s.shared,
 		Auth: s.auth, TLS: s.auth.TLS.Clients, Audit: s.audit, Metrics: &s.meter.Set, WriteTimes: &s.meter.Writes, Logger: s.logger,
@@ -277,6 +278,7 @@ func (s *Server) join(ctx context.Context) {
 	s.clients.Close()
 	s.disconnect() // the others look for another leader at once
 	s.wg.Wait()
+	s.store.Flush()
 	s.ops.Wait() // first, because a restore opens client connections
 	s.clients.Wait()
 	s.release()

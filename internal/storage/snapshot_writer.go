@@ -117,8 +117,8 @@ func (n *snapshotter) due() bool {
 		replayCost(n.txns, n.bytes) >= n.limit.replay && !time.Now().Before(n.notBefore)
 }
 
-// Applied counts applied transactions and starts a snapshot if one is due.
-func (n *snapshotter) Applied(txns []zab.Txn) {
+// count counts applied transactions and starts a snapshot if one is due.
+func (n *snapshotter) count(txns []zab.Txn) {
 	n.txns += len(txns)
 	n.secondTxns += len(txns)
 	for i := range txns {

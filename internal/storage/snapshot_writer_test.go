@@ -76,7 +76,7 @@ func TestSnapshotInCalm(t *testing.T) {
 	n := scheduler(cfg)
 	now := time.Now()
 	second := func(txns int) (begun bool) {
-		n.Applied(make([]zab.Txn, txns))
+		n.count(make([]zab.Txn, txns))
 		now = now.Add(time.Second)
 		n.Tick(now)
 		if begun = n.busy; begun {

@@ -12,6 +12,8 @@
 //     (R17). A requested snapshot includes everything applied before the request.
 //   - A received snapshot must hold the tree of the zxid it was announced with. It replaces the
 //     live tree only when the event loop takes it (R10).
+//   - The commit position reaches the disk within a second of being applied, and never delays a
+//     write. It is believed only for a log that holds the very transaction it was recorded for.
 //
 // Unless its comment says otherwise, a method may be called only by the server's event loop.
 package storage
@@ -32,7 +34,7 @@ import (
 // Options connects a Store to its server. The callbacks Send, DiskFull, SnapshotDone and Fail run
 // on background goroutines.
 type Options struct {
-	Config     *config.Config // for the snapshot and purge settings
+	Config     *config.Config // for the data directory and the snapshot and purge settings
 	Tree       tree.Options   // for the trees of received snapshots
 	Views      replica.ViewTable
 	Metrics    *metrics.Set
@@ -56,11 +58,13 @@ type Store struct {
 	writer
 	snapshotter
 	receiver
+	commits commitRecorder
 }
 
 // New returns a Store for an open log. The caller closes the log after Run has returned.
 func New(l *log.Log, opts Options) *Store {
 	s := &Store{receiver: receiver{log: l, opts: &opts}}
+	s.commits = commitRecorder{disk: opts.Config.FS, dir: opts.Config.DataDir, logger: opts.Logger, changed: make(chan struct{}, 1)}
 	s.writer.init(l, &opts)
 	s.snapshotter.init(l, &opts)
 	return s
@@ -71,6 +75,19 @@ func (s *Store) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { s.writer.run(ctx) })
 	wg.Go(func() { s.prepareSegments(ctx) })
+	wg.Go(func() { s.commits.run(ctx) })
 	s.snapshotter.run(ctx)
 	wg.Wait()
 }
+
+// Applied reports that txns, which are committed, have been applied to the tree. It starts a
+// snapshot if one is due.
+func (s *Store) Applied(txns []zab.Txn) {
+	if len(txns) > 0 {
+		s.commits.note(txns[len(txns)-1])
+	}
+	s.count(txns)
+}
+
+// Flush records the final commit position. Call it after Run and the event loop have returned.
+func (s *Store) Flush() { s.commits.flush() }

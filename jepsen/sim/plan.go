@@ -15,6 +15,7 @@ type Plan struct {
 	Voters     int    `json:"voters"`
 	Observers  int    `json:"observers,omitempty"`
 	Spares     int    `json:"spares,omitempty"`    // machines that are in no list at first
+	ReadOnly   bool   `json:"readOnly,omitempty"`  // servers restart from their recorded commit position
 	Unvouched  bool   `json:"unvouched,omitempty"` // the operator does not declare new servers as new
 	Groups     bool   `json:"groups,omitempty"`    // hierarchical quorums
 	Weights    []int  `json:"weights,omitempty"`   // of the voters; empty: all weigh the same
@@ -154,6 +155,7 @@ func Draw(seed uint64, l Limits) Plan {
 	p.Operations = 20 + int(p.FaultUs/1_000_000)*d.from(5, 40)
 	d.faults(&p, l.Faults)
 	weigh(&p, &drawer{r: rand.New(rand.NewPCG(seed, 2))})
+	p.ReadOnly = rand.New(rand.NewPCG(seed, 27)).IntN(4) == 0
 	p.Unvouched = rand.New(rand.NewPCG(seed, 3)).IntN(3) == 0
 	p.LocalSessions = rand.New(rand.NewPCG(seed, 4)).IntN(4) == 0
 	p.Timeouts = rand.New(rand.NewPCG(seed, 5)).IntN(2) == 0

@@ -3,7 +3,9 @@ package sim
 import (
 	"errors"
 	"io"
+	"math"
 
+	"quoll/internal/storage"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/replica"
@@ -43,6 +45,9 @@ func (s *server) peerConfig() replica.Config {
 		FinalizeTicks: 2, ResendTicks: 10, MaxResendTicks: 40, MinSessionMs: 200, MaxSessionMs: 60_000,
 		Reconfig: true, LocalSessions: p.LocalSessions, LocalUpgrades: p.LocalSessions,
 		ReapTicks: 50, ReapBatch: 10, NeverUsedMs: 500, ListMost: 3,
+	}
+	if p.ReadOnly {
+		c.ReaderTicks = math.MaxInt32 // enables Recommit; no simulated client accepts a read-only server
 	}
 	s.config.read(&c)
 	return c
@@ -122,6 +127,10 @@ func (s *server) begin(rec *log.Recovery, t *tree.Tree) {
 			" last=" + rec.State.History.Last().String() + " snapshot=" + rec.State.Snapshot.String() + silent(rec.State.Silent)
 	})
 	s.peer.Clock(s.wallMs())
+	s.peer.Recommit(storage.ReadCommitted(s.mem, dataDir, rec.State.Tail), &s.act)
+	if len(s.act.Deliver) > 0 {
+		s.w.cover.Add("recovery: commit position applied")
+	}
 	s.peer.Start(&s.act)
 	s.turn()
 	if !s.up {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"quoll/election"
+	"quoll/internal/storage"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/replica"
@@ -358,8 +359,12 @@ func (s *server) Answer(a *replica.Actions) {
 
 // Apply implements replica.Host.
 func (s *server) Apply(a *replica.Actions) {
-	if s.up {
-		s.apply(a)
+	if !s.up {
+		return
+	}
+	s.apply(a)
+	if n := len(a.Deliver); n > 0 && s.up && s.w.plan.ReadOnly {
+		_ = storage.WriteCommitted(s.mem, dataDir, a.Deliver[n-1]) // as in a server, a failure only leaves the hint stale
 	}
 }
 
