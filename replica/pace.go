@@ -94,9 +94,7 @@ func OpOf(frame []byte) wire.Op {
 
 // PathOf returns the path of the znode that a frame reads; nil if it reads none, or several. It points into the frame.
 func PathOf(frame []byte) []byte {
-	switch OpOf(frame) {
-	case wire.OpExists, wire.OpGetData, wire.OpGetACL, wire.OpGetChildren, wire.OpGetChildren2, wire.OpGetAllChildrenNumber:
-	default:
+	if op := OpOf(frame); !op.IsRead() || !op.Info().HasPath {
 		return nil
 	}
 	const pathAt = 12 // behind xid, operation and the length of the path

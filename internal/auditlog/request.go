@@ -32,7 +32,7 @@ func requestedChanges(who audit.Event, op wire.Op, body []byte) []audit.Event {
 		operations := wire.NewMultiReader(&d, op)
 		for o := (wire.MultiOp{}); operations.Next(&o); {
 			e := who
-			e.Operation, e.Path = operationName(o.Op), string(o.Path)
+			e.Operation, e.Path = o.Op.Info().Audit, string(o.Path)
 			if e.Operation == audit.OpCreate {
 				e.Type = znodeType(o.Op, o.Flags)
 			}
@@ -44,7 +44,7 @@ func requestedChanges(who audit.Event, op wire.Op, body []byte) []audit.Event {
 		return all
 	}
 	e := who
-	switch e.Operation = operationName(op); e.Operation {
+	switch e.Operation = op.Info().Audit; e.Operation {
 	case "":
 		return nil
 	case audit.OpCreate:
@@ -55,28 +55,12 @@ func requestedChanges(who audit.Event, op wire.Op, body []byte) []audit.Event {
 		var r wire.SetACLRequest
 		r.Decode(&d)
 		e.Path, e.ACL = string(r.Path), aclText(r.ACL)
-	case audit.OpReconfig:
 	default:
-		e.Path = string(d.Buffer())
+		if op.Info().HasPath {
+			e.Path = string(d.Buffer())
+		}
 	}
 	return []audit.Event{e}
-}
-
-func operationName(op wire.Op) string {
-	switch op {
-	case wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL:
-		return audit.OpCreate
-	case wire.OpDelete:
-		return audit.OpDelete
-	case wire.OpSetData:
-		return audit.OpSetData
-	case wire.OpSetACL:
-		return audit.OpSetACL
-	case wire.OpReconfig:
-		return audit.OpReconfig
-	default:
-		return ""
-	}
 }
 
 // znodeTypes are ZooKeeper's names for the create modes.

@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"cmp"
 	"net/netip"
 	"time"
 
@@ -95,26 +96,9 @@ func (c *conn) describe() admin.Connection {
 	}
 	return admin.Connection{
 		Remote: c.remote, Secure: st.secure, Reading: true, Outstanding: int64(c.Pending()), Received: st.received, Sent: st.sent,
-		Session: uint64(c.Session), LastOperation: shortName(last), Established: c.since,
+		Session: uint64(c.Session), LastOperation: cmp.Or(last.Info().Abbrev, "UNKN"), Established: c.since,
 		Timeout: timeout, LastCxid: int64(st.lastXid),
 		LastZxid: uint64(c.LastZxid), LastResponse: st.lastResponse, LastLatency: st.lastLatency.Milliseconds(),
 		Latency: st.latency.read(),
 	}
-}
-
-// shortName returns the abbreviation that the cons command shows for an operation.
-func shortName(op wire.Op) string {
-	names := map[wire.Op]string{
-		wire.OpNotification: "NA", wire.OpCreate: "CREA", wire.OpDelete: "DELE", wire.OpExists: "EXIS", wire.OpGetData: "GETD",
-		wire.OpSetData: "SETD", wire.OpGetACL: "GETA", wire.OpSetACL: "SETA", wire.OpGetChildren: "GETC", wire.OpSync: "SYNC",
-		wire.OpPing: "PING", wire.OpGetChildren2: "GETC", wire.OpMulti: "MULT", wire.OpCreate2: "CREA", wire.OpAuth: "AUTH",
-		wire.OpSetWatches: "SETW", wire.OpSetWatches2: "STW2", wire.OpAddWatch: "ADDW", wire.OpWhoAmI: "WHOA",
-		wire.OpCloseSession: "CLOS", wire.OpCheckWatches: "CHKW", wire.OpRemoveWatches: "REMW", wire.OpGetEphemerals: "GETE",
-		wire.OpGetAllChildrenNumber: "GETACN", wire.OpMultiRead: "MLTR", wire.OpCreateContainer: "CREA", wire.OpCreateTTL: "CREA",
-		wire.OpCreateSession: "SESS",
-	}
-	if name, ok := names[op]; ok {
-		return name
-	}
-	return "UNKN"
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"log/slog"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -130,17 +131,10 @@ func (m *Meter) RoleChanged(old, r *Role) {
 // opNames returns ZooKeeper's names for the operations, by the low byte of their opcode.
 func opNames() map[uint8]string {
 	names := map[uint8]string{}
-	for op, name := range map[wire.Op]string{
-		wire.OpAddWatch: "add_watch", wire.OpCheck: "check", wire.OpCheckWatches: "check_watches", wire.OpCloseSession: "close_session",
-		wire.OpCreate: "create", wire.OpCreate2: "create", wire.OpCreateContainer: "create", wire.OpCreateTTL: "create",
-		wire.OpCreateSession: "create_session", wire.OpDelete: "delete", wire.OpExists: "exists", wire.OpGetACL: "get_acl",
-		wire.OpGetAllChildrenNumber: "get_all_children_number", wire.OpGetChildren: "get_children", wire.OpGetChildren2: "get_children",
-		wire.OpGetData: "get_data", wire.OpGetEphemerals: "get_ephemerals", wire.OpMulti: "multi", wire.OpMultiRead: "multi_read",
-		wire.OpPing: "ping", wire.OpReconfig: "reconfig", wire.OpRemoveWatches: "remove_watches", wire.OpSetACL: "set_acl",
-		wire.OpSetData: "set_data", wire.OpSetWatches: "set_watches", wire.OpSetWatches2: "set_watches", wire.OpSync: "sync",
-		wire.OpWhoAmI: "who_am_i",
-	} {
-		names[uint8(op)] = name
+	for op := wire.Op(math.MinInt8); op <= math.MaxInt8; op++ {
+		if name := op.Info().Metric; name != "" {
+			names[uint8(op)] = name
+		}
 	}
 	return names
 }
