@@ -35,7 +35,7 @@ var layers = []layer{
 	{"transport/wire/wiretest", "transport/wire zab", true},
 	{"tree/slab", "", true},
 	{"tree", "transport/jute transport/wire tree/slab zab", true},
-	{"zkdata", "transport/jute transport/wire tree/slab", false},
+	{"zkdata", "transport/jute transport/wire tree/slab zab", false},
 	{"session", "transport/wire tree tree/slab zab", true},
 	{"replica", "election membership session transport/jute transport/wire tree zab", true},
 
@@ -106,7 +106,7 @@ var layers = []layer{
 	{"jepsen/shell", ". config election tree jepsen/certificates jepsen/check jepsen/driver jepsen/history jepsen/shrink jepsen/sim jepsen/workload log log/vfs secure transport/admin transport/memnet zab", false},
 	{"jepsen/workload", "jepsen/history transport/wire zab", false},
 	{"jepsen/certificates", "secure", false},
-	{"jepsen/cluster", "jepsen/certificates jepsen/network transport/client transport/fourletter transport/wire", false},
+	{"jepsen/cluster", "jepsen/certificates jepsen/network transport/client transport/fourletter transport/wire zab", false},
 	{"jepsen/network", "", false},
 	{"jepsen/nemesis", "jepsen/cluster jepsen/network", false},
 	{"jepsen/driver", "jepsen/history jepsen/workload transport/jute transport/wire zab", false},

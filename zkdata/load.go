@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"quoll/transport/wire"
+	"quoll/zab"
 )
 
 // LoadOptions say what Load puts up with.
@@ -40,7 +41,7 @@ type Report struct {
 
 // lostACL is the list of a znode whose own one is in no file. A ZooKeeper, 3.5 at least, can lose one that was new when a snapshot
 // began, and answers nobody who asks for the znode then. Here a super user can, and give it another list.
-var lostACL = wire.AppendACLs(nil, []wire.ACL{{Perms: wire.PermAll, Scheme: "super", ID: "lost"}})
+var lostACL = wire.AppendACLs(nil, []wire.ACL{{Perms: wire.PermAll, Scheme: zab.SchemeSuper, ID: "lost"}})
 
 // ErrGap says that logs do not have all txns.
 var ErrGap = errors.New("txns are missing")

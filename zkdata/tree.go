@@ -9,6 +9,7 @@ import (
 
 	"quoll/transport/jute"
 	"quoll/transport/wire"
+	"quoll/zab"
 )
 
 // Tree is what a ZooKeeper holds in memory: znodes and sessions after one txn.
@@ -96,7 +97,7 @@ func New() *Tree {
 
 // complete adds the znodes that every ZooKeeper of today has: 3.4 had no configPath.
 func (t *Tree) complete() {
-	readOnly := wire.AppendACLs(nil, []wire.ACL{{Perms: wire.PermRead, Scheme: "world", ID: "anyone"}})
+	readOnly := wire.AppendACLs(nil, []wire.ACL{{Perms: wire.PermRead, Scheme: zab.SchemeWorld, ID: "anyone"}})
 	for _, path := range []string{zkPath, quotaPath, configPath} {
 		if t.lookup([]byte(path)) != 0 {
 			continue

@@ -10,6 +10,7 @@ import (
 
 	"quoll/transport/client"
 	"quoll/transport/wire"
+	"quoll/zab"
 )
 
 // Change is a change of who is in the ensemble. Servers are counted from 0.
@@ -53,7 +54,7 @@ func (c *Cluster) reconfigureOnce(ctx context.Context, change Change) ([]int, er
 		return nil, err
 	}
 	defer s.Abandon()
-	if err = s.Auth(ctx, "digest", []byte(superUser)); err != nil {
+	if err = s.Auth(ctx, zab.SchemeDigest, []byte(superUser)); err != nil {
 		return nil, err
 	}
 	if _, err = s.Sync(ctx, configPath); err != nil {

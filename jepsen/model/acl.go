@@ -12,7 +12,7 @@ import (
 // Allows reports whether a connection with these identities has one of perms on a znode with this
 // list: the super identity has all, and any entry can add permissions while none can remove them.
 func Allows(acl []wire.ACL, perms wire.Perm, auth []zab.AuthID) bool {
-	isSuper := func(id zab.AuthID) bool { return id.Scheme == "super" }
+	isSuper := func(id zab.AuthID) bool { return id.Scheme == zab.SchemeSuper }
 	gives := func(entry wire.ACL) bool {
 		is := func(id zab.AuthID) bool { return id.Scheme == entry.Scheme && matches(entry, id.ID) }
 		return entry.Perms&perms != 0 && (isWorld(entry) || slices.ContainsFunc(auth, is))
@@ -20,18 +20,18 @@ func Allows(acl []wire.ACL, perms wire.Perm, auth []zab.AuthID) bool {
 	return slices.ContainsFunc(auth, isSuper) || slices.ContainsFunc(acl, gives)
 }
 
-func isWorld(entry wire.ACL) bool { return entry.Scheme == "world" && entry.ID == "anyone" }
+func isWorld(entry wire.ACL) bool { return entry.Scheme == zab.SchemeWorld && entry.ID == "anyone" }
 
 // matches compares an entry with an identity of the same scheme.
 func matches(entry wire.ACL, id string) bool {
 	switch entry.Scheme {
-	case "digest", "sasl", "x509":
+	case zab.SchemeDigest, zab.SchemeSASL, zab.SchemeX509:
 		return entry.ID == id
-	case "ip":
+	case zab.SchemeIP:
 		network, ok := parseNetwork(entry.ID)
 		addr, err := netip.ParseAddr(id)
 		return ok && err == nil && network.Contains(addr)
-	case "host":
+	case zab.SchemeHost:
 		return strings.HasSuffix("."+id, "."+entry.ID)
 	default:
 		return false
@@ -41,14 +41,14 @@ func matches(entry wire.ACL, id string) bool {
 // valid reports whether a list may have this entry as it is. An unknown scheme may not.
 func valid(entry wire.ACL) bool {
 	switch entry.Scheme {
-	case "world":
+	case zab.SchemeWorld:
 		return isWorld(entry)
-	case "digest": // as Java splits, which forgets empty parts at the end
+	case zab.SchemeDigest: // as Java splits, which forgets empty parts at the end
 		return len(strings.Split(strings.TrimRight(entry.ID, ":"), ":")) == 2
-	case "ip":
+	case zab.SchemeIP:
 		_, ok := parseNetwork(entry.ID)
 		return ok
-	case "host":
+	case zab.SchemeHost:
 		return !slices.Contains(strings.Split(entry.ID, "."), "")
 	default:
 		return false
@@ -72,10 +72,10 @@ func fixUp(acl []wire.ACL, auth []zab.AuthID) (fixed []wire.ACL, ok bool) {
 	for i, entry := range acl {
 		switch {
 		case slices.Contains(acl[:i], entry):
-		case entry.Scheme == "auth":
+		case entry.Scheme == zab.SchemeAuth:
 			before := len(fixed)
 			for _, id := range auth {
-				if id.Scheme == "digest" {
+				if id.Scheme == zab.SchemeDigest {
 					fixed = append(fixed, wire.ACL{Perms: entry.Perms, Scheme: id.Scheme, ID: id.ID})
 				}
 			}
@@ -98,7 +98,7 @@ func redact(acl []wire.ACL, auth []zab.AuthID) []wire.ACL {
 	}
 	acl = slices.Clone(acl)
 	for i := range acl {
-		if acl[i].Scheme == "digest" {
+		if acl[i].Scheme == zab.SchemeDigest {
 			user, _, _ := strings.Cut(acl[i].ID, ":")
 			acl[i].ID = user + ":x"
 		}

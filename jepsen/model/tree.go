@@ -48,7 +48,7 @@ const (
 // New returns the tree of a server that has applied nothing. What is there from the
 // start was created by no txn, so it counts as child but not as create.
 func New() *Tree {
-	readOnly := []wire.ACL{{Perms: wire.PermRead, Scheme: "world", ID: "anyone"}}
+	readOnly := []wire.ACL{{Perms: wire.PermRead, Scheme: zab.SchemeWorld, ID: "anyone"}}
 	return &Tree{
 		sessions: map[zab.SessionID]int32{},
 		znodes: map[string]znode{

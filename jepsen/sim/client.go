@@ -221,8 +221,8 @@ func (c *client) welcome(body []byte) {
 // authenticate sends credentials. The answer has an xid of its own.
 func (c *client) authenticate() {
 	credentials := "user" + itoa(int64(c.id)) + ":secret"
-	c.auth = []zab.AuthID{{Scheme: "digest", ID: tree.GenerateDigest("SHA1", credentials)}}
-	r := wire.AuthRequest{Scheme: "digest", Auth: []byte(credentials)}
+	c.auth = []zab.AuthID{{Scheme: zab.SchemeDigest, ID: tree.GenerateDigest("SHA1", credentials)}}
+	r := wire.AuthRequest{Scheme: zab.SchemeDigest, Auth: []byte(credentials)}
 	b := binary.BigEndian.AppendUint32(nil, uint32(0xfffffffc)) // wire.XidAuth
 	c.send(r.Append(binary.BigEndian.AppendUint32(b, uint32(wire.OpAuth))))
 }

@@ -261,9 +261,9 @@ func (d *scriptClient) created(c *command, o *history.Op) error {
 	case !given:
 		o.ACL = wire.OpenACL
 	case acl == "auth":
-		o.ACL = []wire.ACL{{Perms: wire.PermAll, Scheme: "auth"}}
+		o.ACL = []wire.ACL{{Perms: wire.PermAll, Scheme: zab.SchemeAuth}}
 	case acl == "read":
-		o.ACL = []wire.ACL{{Perms: wire.PermRead, Scheme: "world", ID: "anyone"}}
+		o.ACL = []wire.ACL{{Perms: wire.PermRead, Scheme: zab.SchemeWorld, ID: "anyone"}}
 	default:
 		return fmt.Errorf("acl=%s: auth or read", acl)
 	}

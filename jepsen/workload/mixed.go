@@ -6,6 +6,7 @@ import (
 
 	"quoll/jepsen/history"
 	"quoll/transport/wire"
+	"quoll/zab"
 )
 
 // mixed asks for everything that there is, on a few paths, with right versions and wrong ones.
@@ -115,13 +116,13 @@ func (g *mixed) create(r *rand.Rand, path string) history.Op {
 func (g *mixed) acl(r *rand.Rand) []wire.ACL {
 	switch r.IntN(5) {
 	case 0:
-		return []wire.ACL{{Perms: wire.PermAll &^ wire.PermWrite, Scheme: "world", ID: "anyone"}}
+		return []wire.ACL{{Perms: wire.PermAll &^ wire.PermWrite, Scheme: zab.SchemeWorld, ID: "anyone"}}
 	case 1:
-		return []wire.ACL{{Perms: wire.PermAll &^ wire.PermRead, Scheme: "world", ID: "anyone"}}
+		return []wire.ACL{{Perms: wire.PermAll &^ wire.PermRead, Scheme: zab.SchemeWorld, ID: "anyone"}}
 	case 2:
 		return []wire.ACL{
-			{Perms: wire.PermAdmin | wire.PermRead, Scheme: "world", ID: "anyone"},
-			{Perms: wire.PermAll, Scheme: "digest", ID: "user:3HvbXeXiX4ntoNlqyi8Cc8Hjqsw="},
+			{Perms: wire.PermAdmin | wire.PermRead, Scheme: zab.SchemeWorld, ID: "anyone"},
+			{Perms: wire.PermAll, Scheme: zab.SchemeDigest, ID: "user:3HvbXeXiX4ntoNlqyi8Cc8Hjqsw="},
 		}
 	default:
 		return wire.OpenACL
