@@ -1,0 +1,145 @@
+package clients
+
+import (
+	"io"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/transport/jute"
+	"quoll/transport/wire"
+)
+
+// noise returns n bytes that differ for each seed.
+func noise(seed byte, n int) []byte {
+	b := make([]byte, n)
+	_, _ = rand.NewChaCha8([32]byte{seed}).Read(b)
+	return b
+}
+
+// A client queues many large reads behind a write and reads the responses one by one. Meanwhile the
+// server holds only a few of them and keeps serving others.
+func TestSlowReaderGetsTheRightBytes(t *testing.T) {
+	inRig(t, func(r *rig) {
+		c, other := r.connect(), r.connect()
+		data := map[string][]byte{}
+		for i := range 30 {
+			name := strconv.Itoa(i)
+			data[name] = noise(byte(i), 1000+i%3*i*7000) // both smaller and larger than keptBuffer
+			c.call(c.create("/"+name, data[name]))
+		}
+		names := slices.Sorted(maps.Keys(data))
+		requests := [][]byte{c.set("/", "")}
+		xid := c.xid
+		for _, name := range names {
+			requests = append(requests, c.read(wire.OpGetData, "/"+name), c.read(wire.OpGetChildren, "/"))
+		}
+		c.write(requests...)
+		next := func() *jute.Decoder {
+			other.call(other.set("/", "busy"))
+			require.Less(r, r.m.Stats().Memory, int64(2*connOutBytes))
+			got, body := c.response()
+			require.Equal(r, xid, got)
+			xid++
+			return body
+		}
+		next()
+		for _, name := range names {
+			require.True(r, slices.Equal(data[name], next().Buffer()), name)
+			list := next()
+			children := make([]string, list.Int())
+			for i := range children {
+				children[i] = string(list.Buffer())
+			}
+			require.ElementsMatch(r, append([]string{"zookeeper"}, names...), children)
+		}
+	})
+}
+
+// A kernel socket accepts part of a response. The shared writer returns at once, and the rest still
+// precedes all later output.
+func TestSharedWriterNeverWaitsForAClient(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer l.Close()
+	reader, err := net.Dial("tcp", l.Addr().String())
+	require.NoError(t, err)
+	defer reader.Close()
+	nc, err := l.Accept()
+	require.NoError(t, err)
+	require.NoError(t, nc.(*net.TCPConn).SetWriteBuffer(64<<10))
+	shared := NewShared(1)
+	m := newManager(newReplica(t, shared), shared, Ports{})
+	c := m.newConn(nc)
+
+	var sent []byte
+	for i := range 100 {
+		response := noise(byte(i), 50_000)
+		sent = append(sent, response...)
+		c.mu.Lock()
+		c.Out, c.Close = append(c.Out, response...), i == 99
+		c.mu.Unlock()
+		c.writeResponses()
+	}
+	got, err := io.ReadAll(reader)
+	require.NoError(t, err)
+	require.True(t, slices.Equal(sent, got))
+	m.Wait()
+}
+
+func TestClientThatIgnoresItsEventsIsDisconnected(t *testing.T) {
+	inRig(t, func(r *rig) {
+		watcher, c := r.connect(), r.connect()
+		path := "/" + strings.Repeat("x", 50_000)
+		c.call(c.create(path, nil))
+		watcher.call(watcher.request(wire.OpAddWatch, (&wire.AddWatchRequest{Path: []byte(path)}).Append))
+		r.m.memory.Add(MemoryBytes + 1) // reduces the limit to eventShare
+		writes := 0
+		for ; watcher.connected(); writes++ {
+			require.Less(r, writes*len(path), 3*eventShare)
+			c.call(c.set(path, ""))
+		}
+		require.Greater(r, writes*len(path), eventShare)
+		require.Zero(r, r.m.Stats().Watches)
+	})
+}
+
+func TestClosedConnectionReturnsItsMemory(t *testing.T) {
+	inRig(t, func(r *rig) {
+		c := r.connect()
+		c.call(c.create("/a", make([]byte, 50_000)))
+		requests := [][]byte{c.set("/", "")}
+		for range 200 {
+			requests = append(requests, c.read(wire.OpGetData, "/a"))
+		}
+		_, err := c.Write(slices.Concat(requests...))
+		require.NoError(r, err)
+		synctest.Wait()
+		require.Positive(r, r.m.writable.Used(), "a write is charged before the loop takes it")
+		r.settle()
+		require.Positive(r, r.m.Stats().Memory)
+		c.Close()
+		r.settle()
+		require.Zero(r, r.m.Stats().Memory)
+		require.Zero(r, r.m.writable.Used())
+	})
+}
+
+func TestIdleConnectionHoldsNoBuffers(t *testing.T) {
+	inRig(t, func(r *rig) {
+		c := r.connect()
+		c.call(c.create("/a", make([]byte, 10_000)))
+		c.get("/a")
+		r.run(2 * idleTime)
+		c.ping()
+		idle := r.m.table.all()[0]
+		require.Zero(r, cap(idle.Out)+cap(idle.spare))
+	})
+}

@@ -1,0 +1,271 @@
+package clients
+
+import (
+	"context"
+	"encoding/binary"
+	"io"
+	"log/slog"
+	"net"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/metrics"
+	"quoll/replica"
+	"quoll/transport/jute"
+	"quoll/transport/memnet"
+	"quoll/transport/wire"
+	"quoll/tree"
+	"quoll/zab"
+)
+
+const (
+	tick           = 100 * time.Millisecond
+	sessionTimeout = 4 * time.Second
+)
+
+// rig is a Manager around the Replica of a standalone server, on an in-memory network and a fake
+// clock. The test plays the event loop, so nothing is committed or expired unless it says so.
+type rig struct {
+	*testing.T
+	m       *Manager
+	replica *replica.Replica
+	shared  *Shared
+	act     replica.Actions
+	network *memnet.Network
+	sockets chan *hookedConn // the server's side of each new connection
+
+	logged, durable uint64 // records
+}
+
+func inRig(t *testing.T, test func(r *rig)) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &rig{T: t, shared: NewShared(1), network: memnet.New(), sockets: make(chan *hookedConn, 1)}
+		r.replica = newReplica(t, r.shared)
+		l, err := r.network.Host("127.0.0.1").Listen("127.0.0.1:2181")
+		require.NoError(t, err)
+		r.m = newManager(r.replica, r.shared, Ports{Plain: hookedListener{l, r.sockets}})
+		ctx, cancel := context.WithCancel(t.Context())
+		r.m.Start(ctx, nil)
+		defer func() {
+			cancel()
+			r.m.Close()
+			r.m.Wait()
+		}()
+		r.replica.Start(&r.act)
+		r.run(time.Second)
+		require.True(t, r.m.Admits())
+		test(r)
+	})
+}
+
+func newReplica(t *testing.T, shared *Shared) *replica.Replica {
+	ensemble, err := zab.NewEnsemble(zab.EnsembleConfig{Voters: []zab.ServerID{1}})
+	require.NoError(t, err)
+	return replica.New(replica.Config{
+		ID: 1, Ensemble: ensemble, Boot: 1, TickMs: tick.Milliseconds(), BucketTicks: 1, InitTicks: 100, SyncTicks: 100, PingTicks: 5,
+		GraceTicks: 10, FinalizeTicks: 2, ResendTicks: 2, MaxResendTicks: 20, MinSessionMs: 1000, MaxSessionMs: 60_000, ListMost: 10,
+	}, zab.State{}, tree.New(tree.Options{}), &shared.Watches, &shared.Views)
+}
+
+func newManager(p *replica.Replica, shared *Shared, ports Ports) *Manager {
+	set, times := &metrics.Set{Clock: time.Now}, new(metrics.WriteTimes)
+	times.Init(set)
+	return New(Options{
+		Limits: Limits{MaxBuffer: 1 << 20, MaxClientCnxns: 3, HandshakeTimeout: time.Second, Grace: time.Second, MinSessionMs: 1000, ReportTicks: 5},
+		Ports:  ports, Replica: p, Shared: shared, Metrics: set, WriteTimes: times, Logger: slog.New(slog.DiscardHandler),
+	})
+}
+
+// settle runs turns until nothing more happens. No time passes.
+func (r *rig) settle() {
+	for {
+		for len(r.m.Batches()) > 0 {
+			r.m.Proceed(<-r.m.Batches(), &r.act)
+		}
+		if r.durable < r.logged {
+			r.durable = r.logged
+			r.replica.Durable(r.durable, &r.act)
+		}
+		r.replica.Turn((*rigHost)(r), &r.act)
+		r.m.AfterTurn()
+		r.shared.Views.Sweep()
+		synctest.Wait()
+		if len(r.m.Batches()) == 0 && r.durable == r.logged {
+			return
+		}
+	}
+}
+
+// run lets d pass, with ticks.
+func (r *rig) run(d time.Duration) {
+	for range d / tick {
+		time.Sleep(tick)
+		r.replica.Tick(&r.act)
+		r.m.Tick(time.Now(), &r.act)
+		r.settle()
+	}
+}
+
+func (r *rig) alive(id zab.SessionID) bool {
+	_, ok := r.replica.Tree().Session(id)
+	return ok
+}
+
+// rigHost implements replica.Host with a disk that forgets.
+type rigHost rig
+
+func (h *rigHost) PutAside(why string)               { h.Fatal(why) }
+func (h *rigHost) Send(*replica.Actions)             {}
+func (h *rigHost) Persist(a *replica.Actions)        { h.logged += uint64(len(a.Persist)) }
+func (h *rigHost) Answer(a *replica.Actions)         { h.m.Answer(a) }
+func (h *rigHost) Close(*replica.Actions) bool       { return true }
+func (h *rigHost) Clients() ([]zab.SessionID, int64) { return h.m.Sessions() }
+
+func (h *rigHost) Apply(a *replica.Actions) {
+	h.shared.TreeMu.Lock()
+	for _, txn := range a.Deliver {
+		h.replica.Apply(txn, h.m)
+	}
+	h.shared.TreeMu.Unlock()
+	h.m.Flush()
+}
+
+type hookedListener struct {
+	net.Listener
+	accepted chan<- *hookedConn
+}
+
+func (l hookedListener) Accept() (net.Conn, error) {
+	nc, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	c := &hookedConn{Conn: nc}
+	l.accepted <- c
+	return c, nil
+}
+
+// hookedConn is the server's side of a connection.
+type hookedConn struct {
+	net.Conn
+	closed    atomic.Bool
+	afterRead atomic.Pointer[func()]
+	onClose   atomic.Pointer[func()]
+}
+
+func (c *hookedConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if f := c.afterRead.Swap(nil); f != nil {
+		(*f)()
+	}
+	return n, err
+}
+
+func (c *hookedConn) Close() error {
+	if f := c.onClose.Swap(nil); f != nil {
+		(*f)()
+	}
+	c.closed.Store(true)
+	return c.Conn.Close()
+}
+
+// client speaks the protocol frame by frame.
+type client struct {
+	net.Conn
+	r       *rig
+	server  *hookedConn
+	session wire.ConnectResponse
+	xid     zab.Xid
+}
+
+func (r *rig) dial() *client {
+	nc, err := r.network.Host("127.0.0.2").Dial(r.Context(), "127.0.0.1:2181")
+	require.NoError(r, err)
+	r.Cleanup(func() { nc.Close() })
+	c := &client{Conn: nc, r: r, server: <-r.sockets}
+	r.settle()
+	return c
+}
+
+// greet sends a handshake for the given session, or for a new one if it is zero.
+func (c *client) greet(old wire.ConnectResponse) {
+	req := wire.ConnectRequest{TimeoutMs: int32(sessionTimeout.Milliseconds()), SessionID: old.SessionID, Password: old.Password}
+	c.write(wire.EndFrame(req.Append(wire.BeginFrame(nil)), 0))
+}
+
+func (r *rig) resume(old wire.ConnectResponse) *client {
+	c := r.dial()
+	c.greet(old)
+	d := jute.NewDecoder(c.frame())
+	c.session.Decode(&d)
+	require.NoError(r, d.Err())
+	return c
+}
+
+func (r *rig) connect() *client { return r.resume(wire.ConnectResponse{}) }
+
+func (c *client) connected() bool { return !c.server.closed.Load() }
+
+func (c *client) write(frames ...[]byte) {
+	_, err := c.Write(slices.Concat(frames...))
+	require.NoError(c.r, err)
+	c.r.settle()
+}
+
+func (c *client) request(op wire.Op, body func([]byte) []byte) []byte {
+	c.xid++
+	return wire.AppendRequest(nil, c.xid, op, body)
+}
+
+func (c *client) create(path string, data []byte) []byte {
+	return c.request(wire.OpCreate, (&wire.CreateRequest{Path: []byte(path), Data: data, ACL: wire.OpenACL}).Append)
+}
+
+func (c *client) set(path, data string) []byte {
+	return c.request(wire.OpSetData, (&wire.SetDataRequest{Path: []byte(path), Data: []byte(data), Version: -1}).Append)
+}
+
+func (c *client) read(op wire.Op, path string) []byte {
+	return c.request(op, (&wire.PathWatchRequest{Path: []byte(path)}).Append)
+}
+
+func (c *client) ping() { c.call(c.request(wire.OpPing, nil)) }
+
+// frame reads the next frame, which must arrive without the help of time or the loop.
+func (c *client) frame() []byte {
+	c.r.Helper()
+	c.SetReadDeadline(time.Now().Add(time.Millisecond))
+	var length [wire.LengthSize]byte
+	_, err := io.ReadFull(c, length[:])
+	require.NoError(c.r, err)
+	frame := make([]byte, binary.BigEndian.Uint32(length[:]))
+	_, err = io.ReadFull(c, frame)
+	require.NoError(c.r, err)
+	return frame
+}
+
+// response reads a successful response and returns its xid and body.
+func (c *client) response() (zab.Xid, *jute.Decoder) {
+	c.r.Helper()
+	d := jute.NewDecoder(c.frame())
+	var h wire.ReplyHeader
+	h.Decode(&d)
+	require.Equal(c.r, wire.OK, h.Code)
+	return h.Xid, &d
+}
+
+func (c *client) call(request []byte) *jute.Decoder {
+	c.r.Helper()
+	c.write(request)
+	_, body := c.response()
+	return body
+}
+
+func (c *client) get(path string) string {
+	return string(c.call(c.read(wire.OpGetData, path)).Buffer())
+}
