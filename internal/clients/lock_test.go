@@ -1,4 +1,4 @@
-package integration
+package clients
 
 import (
 	"bytes"
@@ -12,8 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The Replica gets a connection only while its lock is held. The race detector sees a fault here only in the rare run in which the
-// Replica ends a connection that is being written, so this test reads the code.
+// A connection is passed to the Replica only with its lock held. The race detector would notice a
+// violation only in the rare run where the Replica ends a connection during a write, so this test
+// inspects the source.
 func TestConnectionsAreLocked(t *testing.T) {
 	names, err := filepath.Glob("*.go")
 	require.NoError(t, err)
