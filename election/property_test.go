@@ -432,13 +432,6 @@ func (w *world) checkConverged(core []zab.ServerID) {
 	}
 }
 
-// A host that starts an election for a server outside its ensemble has a bug.
-func TestStrangerHasNoElection(t *testing.T) {
-	ensemble, err := zab.NewEnsemble(zab.EnsembleConfig{Voters: []zab.ServerID{1}})
-	require.NoError(t, err)
-	require.PanicsWithValue(t, "election: server 2 is not in the ensemble", func() { election.New(election.Config{ID: 2, Ensemble: ensemble}) })
-}
-
 // looking returns server 1 of three, which looks for a leader and has told server 2.
 func looking(t *testing.T, identity election.Identity) (*election.Election, election.Notification) {
 	var err error

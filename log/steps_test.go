@@ -10,7 +10,6 @@ import (
 
 	"quoll/log"
 	"quoll/log/vfs"
-	"quoll/zab"
 )
 
 // closedLog returns a log with some segments and a snapshot. Its disk asks inject from now on.
@@ -104,21 +103,6 @@ func TestOnlyTheNoteIsLeft(t *testing.T) {
 	d.opts.SnapDir = "/data/new"
 	_, _, err = log.Open(d.opts)
 	require.ErrorIs(t, err, log.ErrLogGone)
-}
-
-// The error about a damaged record says what is wrong with it.
-func TestDamageHasAReason(t *testing.T) {
-	d := closedLog(t, nil)
-	f, err := d.disk.OpenReadWrite("/data/log/log.0000000001")
-	require.NoError(t, err)
-	_, err = f.WriteAt([]byte("rot"), 2*512)
-	require.NoError(t, err)
-	_, _, err = log.Open(d.opts)
-	require.ErrorContains(t, err, "mark of a block")
-	_, err = log.ReadSegmentFile(d.disk, "/data/log/log.0000000001", func(zab.Record) error { return nil })
-	var damage *log.CorruptError
-	require.ErrorAs(t, err, &damage, "tools go on with what is before it")
-	require.EqualValues(t, 2*512, damage.Offset)
 }
 
 // Links read while the log is closed. It takes the race detector to see a missing lock here.

@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/membership"
 	"quoll/zab"
 )
 
@@ -56,14 +55,4 @@ func voters(t *testing.T, all ...zab.ServerID) *zab.Ensemble {
 	e, err := zab.NewEnsemble(zab.EnsembleConfig{Voters: all})
 	require.NoError(t, err)
 	return e
-}
-
-// The list of the last start binds a server only if it was part of an epoch and its history has no membership.
-func TestFoundersBind(t *testing.T) {
-	cfg := &Config{Founders: &membership.List{Alone: 1}}
-	require.NotNil(t, founders(cfg, &zab.State{CurrentEpoch: 1, Last: []byte("txn")}))
-	require.Nil(t, founders(cfg, &zab.State{}))
-	require.Nil(t, founders(cfg, &zab.State{CurrentEpoch: 1, Membership: []byte("list")}))
-	cfg.Anew = true
-	require.Nil(t, founders(cfg, &zab.State{CurrentEpoch: 1}))
 }

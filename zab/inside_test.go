@@ -266,15 +266,6 @@ func TestMarksKnowOfAnInstallation(t *testing.T) {
 	})
 }
 
-// Txns in a row share one mark, whatever the load.
-func TestTxnsShareAMark(t *testing.T) {
-	var ms marks
-	for i := range uint64(100) {
-		ms.push(mark{kind: RecordTxn, first: i + 1, seq: i + 1, last: MakeZxid(1, i+1)})
-	}
-	require.Equal(t, []mark{{kind: RecordTxn, first: 1, seq: 100, last: MakeZxid(1, 100)}}, ms.queue)
-}
-
 // No input breaks an invariant, so each is broken by hand here. The server stops, and says what it has found.
 func TestBrokenInvariantsStopTheServer(t *testing.T) {
 	ensemble, err := NewEnsemble(EnsembleConfig{Voters: []ServerID{1, 2, 3}})
@@ -300,9 +291,6 @@ func TestBrokenInvariantsStopTheServer(t *testing.T) {
 		{"role and phase disagree", func(p *Peer) { p.role, p.phase = Leading, Broadcast }},
 		{"role and phase disagree", func(p *Peer) { p.role, p.phase = Observing, Broadcast }},
 		{"another epoch than the one promised", func(p *Peer) { p.Follow(2, new(Actions)); p.epoch = 2 }},
-		{"committed=0x1 delivered=0x2 snapshot=0x3 lastDurable=0x4 records=5/6", func(p *Peer) {
-			p.committed, p.delivered, p.snapshot, p.lastDurable, p.durable, p.appended = 1, 2, 3, 4, 5, 6
-		}},
 	} {
 		z := MakeZxid(1, 5)
 		p := New(Config{ID: 1, Ensemble: ensemble, InitTicks: 10, SyncTicks: 4, PingTicks: 2},

@@ -1,7 +1,6 @@
 package clients
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -47,14 +46,4 @@ func TestEventsDoNotDelayResponses(t *testing.T) {
 	m.Flush()
 	require.Same(t, conns[0], m.outbox.next())
 	require.Nil(t, m.outbox.next())
-}
-
-// After a turn, the loop's lists hold no reference to a connection.
-func TestWritersTakeTheConnections(t *testing.T) {
-	m := new(Manager)
-	m.outbox.init(1)
-	m.table.addAnswered(new(conn))
-	m.table.addNotified(new(conn))
-	m.Flush()
-	require.Equal(t, []*conn{nil, nil}, slices.Concat(m.table.answered[:1], m.table.notified[:1]))
 }

@@ -22,7 +22,7 @@ var own = []Mutant{
 		Title:  "a read that waited is answered after its session was closed in the same batch",
 		Rules:  "R29",
 		Expect: []string{"C-WATCH1", "C-WATCH2", "C-WATCH3"},
-		Tests:  "./internal/integration",
+		Tests:  "./replica",
 		Edits: []Edit{{
 			File: "replica/conn.go",
 			Old:  `	if c.Close {`,
@@ -34,7 +34,7 @@ var own = []Mutant{
 		Title:  "a write is no sign of life before the next report of its server",
 		Rules:  "R25",
 		Expect: []string{"C-EPHLIFE", "C-SESS", "L-SESS"},
-		Tests:  "./internal/integration",
+		Tests:  "./replica",
 		Edits: []Edit{{
 			File: "replica/requests.go",
 			Old:  `	case r.ID.Boot != 0:`,
@@ -57,7 +57,7 @@ var own = []Mutant{
 		Title:  "a session is called expired whose end is only proposed",
 		Rules:  "R25",
 		Expect: []string{"C-SESS"},
-		Tests:  "./internal/integration",
+		Tests:  "./replica",
 		Edits: []Edit{{
 			File: "replica/lead.go",
 			Old:  `; there && !p.lead.pending.Alive(q.Session) {`,
@@ -83,7 +83,7 @@ var own = []Mutant{
 		Rules:  "R26 R29",
 		Expect: []string{"C-FIFO"},
 		Faults: []string{"farewells"},
-		Tests:  "./internal/integration",
+		Tests:  "./replica",
 		Edits: []Edit{{
 			File: "replica/requests.go",
 			Old: `		if wire.Op(r.Op) == wire.OpCloseSession {
