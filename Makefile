@@ -1,13 +1,16 @@
-# One or two lines a target; `make` alone prints them. `make check` is what a commit must pass.
+# `make` lists the targets. `make check` is what a commit must pass.
 GO        ?= go
 LINT      = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 GOFUMPT   = $(GO) run mvdan.cc/gofumpt@v0.12.0
 DEADCODE  = $(GO) run golang.org/x/tools/cmd/deadcode@v0.52.0
-# In Go 1.26 all threads run the timers of a synctest bubble with one context of the race detector, which then crashes now and then.
-RACE      = GOTOOLCHAIN=go1.27.3 $(GO) test -race
+# Profile-guided optimization would compile every package a second time.
+TEST      = $(GO) test -pgo=off
+# Go 1.26 runs the timers of a synctest bubble in one race detector context from all threads, which
+# occasionally crashes the detector.
+RACE      = GOTOOLCHAIN=go1.27.3 $(TEST) -race
 FUZZTIME ?= 15s
 SERVERS  ?= 3
-# The commit goes in by hand: Go's own stamp is missing in a worktree, and switched off in many environments.
+# Pass the commit explicitly: Go's VCS stamp is missing in a worktree, and often disabled.
 REVISION  = $(shell git ls-files --error-unmatch go.mod >/dev/null 2>&1 && git describe --always --abbrev=40 --dirty=-modified --exclude '*')
 VERSION   = $(shell packaging/version)
 BIN       = bin/quoll
@@ -17,77 +20,81 @@ MUTANTS  ?= 20
 SEED     := $(shell od -An -N4 -tu4 /dev/urandom | tr -d ' ')
 SPAN      = $(SEED)-$(shell expr $(SEED) + $(SEEDS) - 1)
 
-.PHONY: help build install package run test race race-servers fuzz bench pgo microbench cover fmt vet lint api check properties interop sim sim-fixed shell mutants jepsen defects docs clean
+.PHONY: help build install package run test test-all race race-servers fuzz bench pgo microbench cover fmt vet lint api check properties interop sim sim-fixed shell mutants jepsen defects docs clean
 
-help: ## print the targets
-	@awk -F':.*## ' '/^[a-z]+:.*## /{printf "  make %-10s %s\n", $$1, $$2}' Makefile
+help: ## list the targets
+	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-10s %s\n", $$1, $$2}' Makefile
 
-build: ## bin/quoll
+build: ## build bin/quoll
 	$(GO) build -ldflags '-X "main.revision=$(REVISION)" -X "main.version=$(VERSION)"' -o $(BIN) ./cmd/quoll
 
-install: build ## the program, its manual page, completions and service, below PREFIX=/usr/local
+install: build ## install the program, man page, completions and service under PREFIX=/usr/local
 	PREFIX=$(PREFIX) DESTDIR=$(DESTDIR) packaging/install
 
-package: build ## archives, .deb and .rpm for Linux on amd64 and arm64, in build/package
+package: build ## build archives, .deb and .rpm for Linux on amd64 and arm64 in build/package
 	for arch in amd64 arm64; do $(MAKE) build BIN=build/package/$$arch/quoll GOOS=linux GOARCH=$$arch CGO_ENABLED=0 && \
 	packaging/pack build/package/$$arch/quoll $$arch $(VERSION) || exit 1; done
 
-run: build ## an ensemble of SERVERS servers on this machine, clients on 127.0.0.1:2181 and up
+run: build ## run a local ensemble of SERVERS servers, with client ports from 127.0.0.1:2181
 	bin/quoll dev --servers $(SERVERS)
 
-test: ## everything that must hold, in minutes
-	$(GO) test ./...
+# rapid divides its number of checks by five under -short; 500 keeps the usual 100.
+test: ## run the tests with fixed seeds, except the long ones
+	RAPID_CHECKS=500 $(TEST) -vet=off -short ./...
 
-race: ## the same under the race detector
+test-all: ## run all tests with fixed seeds
+	$(TEST) ./...
+
+race: ## run all tests under the race detector
 	$(RACE) ./...
 
-race-servers: # what has most of the goroutines, without a test of amounts that takes long with the detector
+race-servers: # the packages with most of the goroutines; TestOverload is too slow under the detector
 	$(RACE) -skip '^TestOverload$$' . ./internal/... ./transport/... ./jepsen/shell
 	$(RACE) -run Beside ./log
 
-properties: ## the property tests, with a fresh SEED
-	RAPID_SEED=$(SEED) $(GO) test -count=1 $$($(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | awk '/pgregory.net\/rapid/{print $$1}')
+properties: ## run the property tests with a fresh SEED
+	RAPID_SEED=$(SEED) $(TEST) -count=1 $$($(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | awk '/pgregory.net\/rapid/{print $$1}')
 
-fuzz: properties ## every fuzz target for FUZZTIME
+fuzz: properties ## run the properties, then every fuzz target for FUZZTIME
 	@for p in $$($(GO) list ./...); do for f in $$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz'); do \
 	$(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$p || exit 1; done; done
 
-bench: build build/zookeeper build/etcd build/etcdload ## Quoll, Apache ZooKeeper and etcd side by side, and the ratios
+bench: build build/zookeeper build/etcd build/etcdload ## benchmark Quoll against Apache ZooKeeper and etcd
 	bin/quoll compare --zookeeper build/zookeeper --etcd build/etcd --etcd-load build/etcdload --out build/bench $(BENCH)
 
-build/zookeeper: jepsen/compat/pom.xml # the jars of Apache ZooKeeper, from Maven Central
+build/zookeeper: jepsen/compat/pom.xml # Apache ZooKeeper's jars, from Maven Central
 	rm -rf $@ && mvn -q -f $< dependency:copy-dependencies -DoutputDirectory=$(CURDIR)/$@
 
-build/etcd: cmd/etcdload/go.mod # the server of etcd, as new as the client there, by way of a module that is thrown away
+build/etcd: cmd/etcdload/go.mod # the etcd server that matches the client, built in a throwaway module
 	rm -rf $@-module && mkdir -p $@-module && cd $@-module && $(GO) mod init etcd && \
 	$(GO) get go.etcd.io/etcd/server/v3@$$(awk '$$1 == "go.etcd.io/etcd/client/v3" {print $$2}' $(CURDIR)/$<) && \
 	$(GO) build -o ../etcd go.etcd.io/etcd/server/v3 && rm -rf ../etcd-module
 
-build/etcdload: $(wildcard cmd/etcdload/* cmd/internal/measure/*.go) # the load generator for etcd, a module of its own
+build/etcdload: $(wildcard cmd/etcdload/* cmd/internal/measure/*.go) # the etcd load generator, a separate module
 	cd cmd/etcdload && $(GO) test . && $(GO) build -o $(CURDIR)/$@ .
 
-# The profile that the compiler is guided by: the servers under the loads that count.
-pgo: build ## make cmd/quoll/default.pgo anew
+# The profile for profile-guided optimization comes from servers under the main benchmark loads.
+pgo: build ## regenerate cmd/quoll/default.pgo
 	rm -rf build/profile && mkdir -p build/profile
 	bin/quoll compare --only writes,creates,reads,mixed,linear,one-write --duration 10s --warmup 2s --profile build/profile > /dev/null
 	$(GO) tool pprof -proto build/profile/*.cpu.pprof > cmd/quoll/default.pgo
 
-microbench: ## every benchmark of the packages
+microbench: ## run the Go benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
-cover: ## test coverage, by function in cover.out
+cover: ## measure test coverage into cover.out
 	$(GO) test -coverpkg=./... -coverprofile=cover.out ./... && $(GO) tool cover -func=cover.out | tail -1
 
 fmt: ## format all Go files
 	$(GOFUMPT) -l -w .
 
-vet: ## go vet
+vet: ## run go vet
 	$(GO) vet ./...
 
-# What only tests call is there for tests, for programs written earlier, or one half of a protocol.
+# Code that only tests may call: test support, deprecated API, and the client half of a protocol.
 FOR_TESTS = deprecated.go:|hooks.go:|^jepsen/|^transport/memnet/|^transport/wire/|^log/vfs/fault.go:|test/
 
-lint: ## golangci-lint and unreachable functions
+lint: ## run golangci-lint and look for unreachable functions
 	$(LINT) run ./...
 	@out=$$($(DEADCODE) -test ./...) && test -z "$$out" || { echo "$$out"; exit 1; }
 	@out=$$($(DEADCODE) ./... | grep -Ev '$(FOR_TESTS)'); test -z "$$out" || { echo "only tests call: $$out"; exit 1; }
@@ -95,33 +102,33 @@ lint: ## golangci-lint and unreachable functions
 api: ## check that the released Go API is intact
 	$(GO) run ./internal/apicheck
 
-check: vet lint api test ## what a commit must pass; lint also refuses files that are not formatted
+check: vet lint api test ## run what a commit must pass; lint also rejects unformatted files
 
-interop: build ## the test suites of clients that others wrote, against bin/quoll
+interop: build ## run third-party client test suites against bin/quoll
 	jepsen/compat/run
 	jepsen/compat/import
 
-sim: sim-fixed ## the simulator: a fixed set of seeds, then SEEDS fresh ones, whose base is printed
+sim: sim-fixed ## run the simulator on seeds 1-500, then on SEEDS seeds from a fresh SEED
 	bin/quoll sim --seeds $(SPAN)
 
 sim-fixed: build
 	bin/quoll sim --seeds 1-500
 
-shell: ## whole servers in memory under random clients and faults: SEEDS fresh seeds, whose first is printed
+shell: ## run whole servers in memory under faults, on SEEDS seeds from a fresh SEED
 	$(GO) test ./jepsen/shell -run TestRuns -v -timeout 0 -seeds $(SPAN)
 
-mutants: ## every deliberate bug and MUTANTS drawn ones, and which check finds each
+mutants: ## check that every hand-written mutant is caught, then try MUTANTS random ones
 	$(GO) run ./jepsen/mutants/run
 	$(GO) run ./jepsen/mutants/run -draw $(MUTANTS)
 
-jepsen: build ## real processes, real clients, real faults: six runs in a few minutes
+jepsen: build ## run real processes under faults: six runs from a fresh SEED, a few minutes
 	bin/quoll jepsen --matrix quick --for 6m --seed $(SEED) --out build/jepsen $(JEPSEN)
 
-defects: ## servers with a deliberate bug, and which check of the harness finds it
+defects: ## check that the harness catches servers with deliberate bugs
 	$(GO) run ./jepsen/defects/run
 
-docs: ## the documentation of every package, as text, in build/docs
+docs: ## write the documentation of every package to build/docs
 	@mkdir -p build/docs && for p in $$($(GO) list ./...); do $(GO) doc -all $$p > build/docs/$$(echo $$p | tr / .).txt; done
 
-clean: ## remove what the other targets made
+clean: ## remove build output
 	rm -rf bin build cover.out

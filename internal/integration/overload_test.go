@@ -158,6 +158,9 @@ const floodHeap = server.RequestBytes + floodConns*(8*floodSize+512<<10) +
 // clients and lose nothing: every write is answered and there, pings and reads of others are answered all along, no
 // session ends, the leader stays, and every queue keeps its bound.
 func TestOverload(t *testing.T) {
+	if testing.Short() {
+		t.Skip("moves a lot of data")
+	}
 	for _, test := range []struct {
 		name string
 		slow func(server, leader int) bool

@@ -34,6 +34,9 @@ func quollBinary(t *testing.T) string {
 
 // A whole run: servers are killed and cut off, and come back; nothing is lost; the report has it all.
 func TestRun(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs real processes in real time")
+	}
 	dir := t.TempDir()
 	told := 0
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
@@ -74,6 +77,9 @@ func TestRun(t *testing.T) {
 // Servers that do not come back have not kept a promise; what clients saw is judged all the same, the report is
 // complete, and the directories stay.
 func TestServerThatDoesNotComeBack(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs real processes in real time")
+	}
 	dir := t.TempDir()
 	target := campaign.Quoll(quollBinary(t))
 	serve := target.Command

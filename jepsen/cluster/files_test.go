@@ -20,6 +20,9 @@ import (
 // Clients connect until no more are taken. What they leave is enough for the server: its log goes on in new files,
 // snapshots are written, a server that comes back is synced, operators get answers, and the log says what to raise.
 func TestClientsLeaveFileDescriptors(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs real processes in real time")
+	}
 	const limit, clients = 250, 300
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()

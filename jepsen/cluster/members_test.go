@@ -13,6 +13,9 @@ import (
 
 // An ensemble of real processes loses a server, gets a new one with the same number and an empty disk, and loses its leader.
 func TestReconfigure(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs real processes in real time")
+	}
 	binary := quollBinary(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()

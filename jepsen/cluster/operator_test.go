@@ -65,6 +65,9 @@ func (o *operation) read(path string) string {
 
 // Three servers are switched from plain links to TLS in the three rounds of docs/SECURITY.md.
 func TestRollingSwitchToTLS(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs real processes in real time")
+	}
 	keys, err := certificates.Write(t.TempDir(), []string{"127.0.0.1"}, time.Now())
 	require.NoError(t, err)
 	o := startOperation(t, cluster.Options{Size: 3, Command: cluster.Quoll(quollBinary(t))})
@@ -111,6 +114,9 @@ func TestRollingUpgrade(t *testing.T) {
 
 // An ensemble grows from one server to five, changes every machine and shrinks to three, with the commands of docs/OPERATE.md.
 func TestGrowReplaceShrink(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs real processes in real time")
+	}
 	const machines = 10
 	binary := quollBinary(t)
 	o := startOperation(t, cluster.Options{Size: machines, Command: cluster.Quoll(binary), Reconfig: true, Extra: []string{"standaloneEnabled=false"}})
@@ -159,6 +165,9 @@ func TestGrowReplaceShrink(t *testing.T) {
 
 // All servers lose the server.N lines of their zoo.cfg, one after the other, and go on as the ensemble that they were.
 func TestEmptyConfiguration(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs real processes in real time")
+	}
 	o := startOperation(t, cluster.Options{Size: 3, Command: cluster.Quoll(quollBinary(t))})
 	o.underLoad(func() {
 		for i := range 3 {

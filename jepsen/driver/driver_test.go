@@ -128,6 +128,9 @@ func TestSilence(t *testing.T) {
 
 // Some clients fall silent for longer than their session lasts, without a word, and come back with it.
 func TestAbsentClients(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs in real time")
+	}
 	const timeout = 300 * time.Millisecond
 	address := answering(t, int32(timeout.Milliseconds()), func(h wire.RequestHeader, _ *jute.Decoder) ([]byte, bool) {
 		return replyFrame(h.Xid, int64(h.Xid), wire.NoNode, nil), true
@@ -160,6 +163,9 @@ func TestAbsentClients(t *testing.T) {
 // The rate is that of the requests and not of the answers: what a stall held up leaves later, its time counts from
 // when it was due, and what never left is counted.
 func TestOpenLoop(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs in real time")
+	}
 	const rate, length, stall = 400, 2 * time.Second, 600 * time.Millisecond
 	begin := time.Now()
 	answer := func(h wire.RequestHeader) ([]byte, bool) {

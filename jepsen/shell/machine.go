@@ -193,7 +193,7 @@ func (h logHandler) Handle(_ context.Context, r slog.Record) error {
 		h.m.w.sleepUntil(h.m.stalls.Load())
 	case r.Message == "snapshot written" && !h.ending.Load():
 		h.m.snapshots.Add(1)
-	case strings.Contains(r.Message, "damaged"): // no disk here changes what was durable
+	case strings.Contains(r.Message, "damaged"), strings.Contains(r.Message, "corrupt"): // no disk here changes what was durable
 		h.m.w.fail("I-RECOVER", "server %d: %s%s", h.m.id, r.Message, b.String())
 	}
 	return nil

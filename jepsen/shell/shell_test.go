@@ -28,8 +28,10 @@ var (
 	keep     = flag.Bool("keep", false, "keep the transcripts of all runs")
 )
 
-// mostFailures ends a batch: more of them say nothing new.
-const mostFailures = 10
+const (
+	maxFailures = 10 // ends a batch: more would add nothing
+	shortSeeds  = 20 // with -short
+)
 
 // Whatever breaks, clients get what they are promised by the real servers.
 func TestRuns(t *testing.T) {
@@ -37,6 +39,9 @@ func TestRuns(t *testing.T) {
 	require.NoError(t, err)
 	first, count, err := span(*seeds)
 	require.NoError(t, err)
+	if testing.Short() {
+		count = min(count, shortSeeds)
+	}
 	if *planFile == "" {
 		t.Logf("seeds %d-%d", first, first+count-1)
 	} else {
@@ -57,7 +62,7 @@ func TestRuns(t *testing.T) {
 			}
 		})
 	}
-	for i := uint64(0); i < count*uint64(*times) && sum.failures() < mostFailures; i++ {
+	for i := uint64(0); i < count*uint64(*times) && sum.failures() < maxFailures; i++ {
 		j := job{Keep: *keep}
 		if *planFile == "" {
 			j.Plan = shell.Draw(first + i/uint64(*times))

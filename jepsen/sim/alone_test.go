@@ -15,6 +15,9 @@ import (
 // Good runs pass the checks that know only what clients saw: the histories are judged as if
 // the committed sequence were unknown.
 func TestNoFalseAlarmWithoutCommits(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a campaign that tests the checkers")
+	}
 	limits := check.DefaultLimits
 	limits.Moves = false
 	for seed := uint64(1); seed <= 50; seed++ {
@@ -28,6 +31,9 @@ func TestNoFalseAlarmWithoutCommits(t *testing.T) {
 
 // The same histories with a fault planted are no good ones: a read shows what nobody wrote, an event comes twice.
 func TestPlantedFaultsShowWithoutCommits(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a campaign that tests the checkers")
+	}
 	limits := check.DefaultLimits
 	limits.Moves = false
 	planted, caught := map[string]int{}, map[string]int{}

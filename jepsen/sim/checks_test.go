@@ -45,6 +45,9 @@ func TestUnknownCheck(t *testing.T) {
 
 // Each check has something to judge in a few runs: one that never has would find nothing.
 func TestEveryCheckJudges(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a campaign that tests the checkers")
+	}
 	idle := slices.DeleteFunc(Checks(), func(name string) bool { return name == panicked || name == Hang })
 	cover := Coverage{}
 	for seed := uint64(1); len(idle) > 0; seed++ {

@@ -219,6 +219,9 @@ func (c *lateConn) Read(b []byte) (int, error) {
 
 // A server with a bad way to its leader is behind, and nothing else is wrong.
 func TestDoctorFindsLag(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs in real time")
+	}
 	t.Parallel()
 	network := &lateNetwork{}
 	servers, hosts := patients(t, func(i int, cfg *quoll.Config) {
@@ -252,6 +255,9 @@ func TestDoctorFindsLag(t *testing.T) {
 
 // Without its followers a leader is told from one that is alone, and a process that is stopped from one that has ended.
 func TestDoctorFindsWhoIsMissing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs in real time")
+	}
 	t.Parallel()
 	specs := clitest.Ensemble(t, 3, "")[0].Servers
 	lines := ""

@@ -17,6 +17,9 @@ import (
 // A correct server that holds data is found correct under every workload, one after the other, and has the same data
 // afterwards.
 func TestJepsenLeavesATargetAsItWas(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs in real time")
+	}
 	s := &clitest.Shell{T: t, Server: clitest.StartServer(t)}
 	for _, path := range []string{"/r0", "/r0/x", "/bank", "/lock", "/w", "/tests"} { // names that workloads use, too
 		s.Must("create " + path + " precious")
