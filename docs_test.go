@@ -49,7 +49,7 @@ func (c *citations) faults(text string) []string {
 }
 
 // Whatever code and docs cite is in the repository: pages by their names, rules as docs/PROTOCOL.md and
-// docs/TESTING.md explain them.
+// docs/SIMULATOR.md explain them.
 func TestCitations(t *testing.T) {
 	listing, err := exec.Command("git", "ls-files", "--cached", "--others", "--exclude-standard", "*.go", "*.md", "*.trace", "*.scenario").Output()
 	if err != nil {
@@ -69,7 +69,7 @@ func TestCitations(t *testing.T) {
 			c.pages = append(c.pages, path.Base(file))
 		}
 	}
-	for _, m := range defined.FindAllStringSubmatch(texts["docs/PROTOCOL.md"]+texts["docs/TESTING.md"], -1) {
+	for _, m := range defined.FindAllStringSubmatch(texts["docs/PROTOCOL.md"]+texts["docs/SIMULATOR.md"], -1) {
 		c.rules = append(c.rules, strings.Split(m[1], ", ")...)
 	}
 	for file, text := range texts {

@@ -10,7 +10,7 @@
 //   - A connection is one link. Its number is never used again, so late messages of an old connection can be
 //     recognized (R6).
 //   - On a link messages arrive in the order of Send, whole, at most once, without a gap: what is
-//     lost is lost together with everything after it, and the link with it (N2 in docs/TESTING.md). A
+//     lost is lost together with everything after it, and the link with it (N2 in docs/SIMULATOR.md). A
 //     stream (snapshot or history) sits in that order like any message (R15).
 //   - Each connection has one goroutine that reads and one that writes; a frame may also be written by the caller
 //     of Send when nothing is queued (direct). Every queue is limited in bytes, and a full one closes the connection. While

@@ -248,7 +248,7 @@ func (d *drawer) configuration(p *Plan) {
 	p.PauseFactor = int64(d.oneOf(20, 100, 300))
 }
 
-// Fault is a kind of fault, with the nemeses of docs/TESTING.md that it stands for.
+// Fault is a kind of fault, with the nemeses of docs/SIMULATOR.md that it stands for.
 type Fault struct {
 	Name  string
 	About string

@@ -65,8 +65,8 @@ func FuzzReadPlan(f *testing.F) {
 	})
 }
 
-// The plans of testdata/plans are runs that have failed once, as --shrink left them; docs/TESTING.md says what was
-// wrong. They must never fail again. A plan finds its bug as long as the order of events stays, so each
+// The plans of testdata/plans are runs that once failed, as --shrink left them.
+// They must never fail again. A plan finds its bug as long as the order of events stays, so each
 // bug has a test of its own too, and where it could be put back it is a mutant.
 func TestPlansThatFailed(t *testing.T) {
 	names, err := filepath.Glob("testdata/plans/*.plan.json")

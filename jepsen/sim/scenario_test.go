@@ -49,11 +49,11 @@ var (
 	opening = regexp.MustCompile(`^ZOOKEEPER-(\d+(?:, \d+)*)[:,].+ Quoll: .+`)
 )
 
-// The table of docs/TESTING.md and the files say the same: each file that it names exists, each file
+// The table of docs/REGRESSIONS.md and the files say the same: each file that it names exists, each file
 // that is named after a bug is in the line of that bug, and each begins with what the bug was.
 func TestKnownBugsAreListed(t *testing.T) {
 	const root = "../.."
-	doc, err := os.ReadFile(root + "/docs/TESTING.md")
+	doc, err := os.ReadFile(root + "/docs/REGRESSIONS.md")
 	require.NoError(t, err)
 	_, table, ok := strings.Cut(string(doc), "\n## Known bugs of such systems\n")
 	require.True(t, ok)
