@@ -45,7 +45,7 @@ func (s *Subtree) compareLists(ctx context.Context) error {
 			it.action = LeftOut
 		case r.Code == wire.NoNode:
 			it.action = Created
-		case r.Code == wire.NoAuth: // nobody can say
+		case r.Code == wire.NoAuth: // unreadable, so it counts as different
 			it.action, it.data, it.acl = Overwritten, true, true
 		case r.Code != wire.OK:
 			return &client.Error{Op: wire.OpGetACL, Path: s.path(it.id), Code: r.Code}
@@ -76,7 +76,8 @@ func (s *Subtree) found(it *item, have *wire.ACLResponse) {
 	case have.Stat.EphemeralOwner != 0:
 		it.action, it.blocked = Kept, true
 	default:
-		it.acl = !slices.Equal(have.ACL, want) && !slices.Equal(have.ACL, creatable(want))
+		it.interim = s.isInterim(have, creatable(want))
+		it.acl = !it.interim && !slices.Equal(have.ACL, want) && !slices.Equal(have.ACL, creatable(want))
 		it.data = !s.isUsage(it.id) && int(have.Stat.DataLength) != len(s.Tree.Data(it.id))
 		if it.acl || it.data {
 			it.action = Overwritten

@@ -18,9 +18,12 @@ const (
 	countAll  = 10 * countMost
 )
 
-// Count makes the parents among the znodes that are there count on from where they were. It returns those that are too far
-// behind, with the number that comes next.
+// Count advances the sequence counter of each restored parent to its value in the backup, so that
+// no sequential name repeats. It describes the parents that are too far behind to catch up.
 func (s *Subtree) Count(ctx context.Context, c *client.Client) (behind []string, err error) {
+	if s.counted {
+		return s.behind, nil
+	}
 	var paths []string
 	var want []int32
 	for i := range s.items {
@@ -47,7 +50,7 @@ func (s *Subtree) Count(ctx context.Context, c *client.Client) (behind []string,
 			far, err = true, nil
 		}
 		if far {
-			behind = append(behind, fmt.Sprintf("%s counts on from %d, and was at %d", paths[i], creates(stat), want[i]))
+			behind = append(behind, fmt.Sprintf("%s continues at %d, but had reached %d", paths[i], creates(stat), want[i]))
 		}
 	}
 	return behind, err

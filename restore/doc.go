@@ -1,15 +1,17 @@
-// Package restore makes the tree of servers that run what a file has, through ordinary requests of a client. quoll restore
-// --path does so from outside, the command restore of the admin server inside a server.
+// Package restore restores a backup to a running ensemble through ordinary client requests. quoll
+// restore --path uses it from outside, and the admin server's restore command from inside a server.
 //
-// Read takes a backup, or a snapshot of Apache ZooKeeper, and gives its tree. Subtree compares a part of that tree with
-// the servers and writes what differs. Whole does it with all of the tree, and deletes what the file does not have.
+// Read returns the tree in a backup or an Apache ZooKeeper snapshot. Subtree compares part of that
+// tree with the ensemble and writes the differences. Whole does so for the entire tree, and also
+// deletes what the file does not have.
 //
-// What must hold:
+// Invariants:
 //
-//   - All that is written goes through the leader, a znode at a time. So servers always agree, and what was interrupted leaves
-//     a tree that is good, and can be begun again.
-//   - What is equal already is not written.
-//   - Ephemerals are left alone: those of the file have no session any more, and those of the servers have one.
+//   - Every write goes through the leader, one znode at a time. Servers therefore always agree, and
+//     an interrupted restore leaves a valid tree and can be run again.
+//   - A znode that already matches is not written.
+//   - An ACL that could block the restore is set last, and no other client gains access meanwhile.
+//   - Sessions and ephemerals are left alone: those in the file are skipped, and live ones stay.
 //
-// It imports a client and what reads files, and must never import the server.
+// The package must never import the server.
 package restore

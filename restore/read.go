@@ -10,15 +10,15 @@ import (
 	"quoll/zkdata"
 )
 
-// The reasons why Read does not even begin.
+// Errors for input that Read cannot start on.
 var (
-	ErrEmpty   = errors.New("there is nothing in it")
-	ErrSize    = errors.New("a backup tells that it is whole by its size, and the size was not said")
-	ErrUnknown = errors.New("it is neither a backup nor a snapshot of a ZooKeeper")
+	ErrEmpty   = errors.New("it is empty")
+	ErrSize    = errors.New("a backup is verified against its size, which was not given")
+	ErrUnknown = errors.New("it is neither a backup nor a ZooKeeper snapshot")
 )
 
-// Read returns the tree in a file, which it reads and verifies to the end: a backup, or a snapshot of Apache ZooKeeper,
-// compressed or not. size is that of the file; below 0: nobody knows.
+// Read reads and verifies a whole backup, or an Apache ZooKeeper snapshot that may be compressed,
+// and returns its tree. size is the length of the file, or negative if unknown.
 func Read(r io.Reader, size int64) (t *tree.Tree, err error) {
 	in := bufio.NewReaderSize(r, 256<<10)
 	head, err := in.Peek(log.SnapshotHead)

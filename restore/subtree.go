@@ -9,31 +9,31 @@ import (
 	"quoll/tree"
 )
 
-// Action is what is done with a znode.
+// Action is what a restore does with a znode.
 type Action uint8
 
 // The actions.
 const (
-	Same        Action = iota // it is there as it was
+	Same        Action = iota // it matches the backup
 	Created                   // it was missing
-	Overwritten               // it was another
-	Kept                      // it is another, and stays
-	LeftOut                   // it was ephemeral: its session is gone
-	Deleted                   // the file does not have it
+	Overwritten               // it differed
+	Kept                      // it differs, and is left alone
+	LeftOut                   // it is ephemeral in the backup
+	Deleted                   // the backup does not have it
 )
 
-// String returns the word for people.
+// String returns the action as it is printed.
 func (a Action) String() string {
 	return [...]string{"same", "create", "overwrite", "keep", "leave out", "delete"}[a]
 }
 
-// Subtree brings a part of a tree back.
+// Subtree restores part of a tree to a running ensemble.
 type Subtree struct {
 	Tree      *tree.Tree
 	Path      string
 	Root      string // client.Options.Root
-	Overwrite bool   // znodes that are there get the data and the ACL that they had
-	DryRun    bool   // only say what would be done
+	Overwrite bool   // give existing znodes the data and ACL of the backup
+	DryRun    bool   // only report what would be done
 
 	// exact deletes what the tree does not have. What another client does meanwhile then is a conflict, and no error.
 	exact     bool
@@ -44,6 +44,11 @@ type Subtree struct {
 	client *client.Client
 	items  []item
 	extras []extra
+
+	self    []wire.ClientInfo // the identities of client
+	grant   []wire.ACL        // what an interim ACL adds; nil: none is needed
+	counted bool              // Restore has called Count already
+	behind  []string          // and this was the result
 }
 
 // item is a znode that is to come back.
@@ -54,17 +59,21 @@ type item struct {
 	action  Action
 	data    bool // differ
 	acl     bool
+	interim bool // it has, or is about to get, an interim ACL
 	fixed   bool // every server has it, and nobody may change it: only its children count
 	blocked bool // an ephemeral of the servers has this path, or one above
 	crowded bool // the servers have children that the tree does not have
 }
 
-// Restore compares the servers with the tree and brings back what is missing, the znodes above Path too. It calls report with
-// each znode, parents first. What was interrupted can be begun again.
+// Restore compares the ensemble with the tree and creates what is missing, including the ancestors
+// of Path. It calls report for each znode, parents first. An interrupted restore can be run again.
 func (s *Subtree) Restore(ctx context.Context, c *client.Client, report func(Action, string) error) error {
-	s.client = c
+	s.client, s.counted = c, false
 	above, err := s.list()
 	if err != nil {
+		return err
+	}
+	if err = s.identify(ctx); err != nil {
 		return err
 	}
 	if err = s.compare(ctx); err != nil {
@@ -85,6 +94,9 @@ func (s *Subtree) Restore(ctx context.Context, c *client.Client, report func(Act
 		if err = s.deleteExtras(ctx); err == nil {
 			err = s.write(ctx)
 		}
+		if err == nil {
+			err = s.seal(ctx)
+		}
 		if err != nil {
 			return err
 		}
@@ -96,7 +108,7 @@ func (s *Subtree) Restore(ctx context.Context, c *client.Client, report func(Act
 func (s *Subtree) list() (above int, err error) {
 	top, ok := s.Tree.Lookup([]byte(s.Path))
 	if !ok {
-		return 0, fmt.Errorf("there is no %q in the backup, which is of zxid %v", s.Path, s.Tree.Applied())
+		return 0, fmt.Errorf("there is no %q in the backup, which was taken at zxid %v", s.Path, s.Tree.Applied())
 	}
 	for i, char := range s.Path {
 		if parent, _ := s.Tree.Lookup([]byte(s.Path[:i])); char == '/' && i > 0 {

@@ -11,22 +11,23 @@ import (
 	"quoll/tree"
 )
 
-// Result says what Whole has done.
+// Result describes what Whole did.
 type Result struct {
 	Created, Overwritten, Deleted int
-	Kept                          int      // znodes of the file in whose place, or above it, the servers have an ephemeral
+	Kept                          int      // znodes of the file that a live ephemeral blocks
 	LeftOut                       int      // ephemerals of the file
-	Behind                        []string // znodes whose sequential children may get numbers again that there were already
+	Behind                        []string // parents whose sequence numbers may repeat
 }
 
 // rounds is how often Whole compares again because something came in between.
 const rounds = 20
 
-// Whole makes the tree of the servers what t is: it brings back what is missing or different, and deletes what t does not have.
-// Ephemerals of the servers stay, with the znodes above them. c has the rights of the super user. After an error a part is done,
-// and the next call does the rest.
+// Whole makes the ensemble's tree equal to t: it restores what is missing or different and deletes
+// what t does not have. Live ephemerals and their ancestors stay. c must be the superuser. After an
+// error the restore is partial, and the next call completes it.
 //
-// What other clients write meanwhile may stay, or be lost: where they make a change impossible, Whole compares again.
+// Concurrent writes by other clients may survive or be lost. If one conflicts with a change, Whole
+// compares again.
 func Whole(ctx context.Context, c *client.Client, t *tree.Tree) (*Result, error) {
 	result, noLimits := &Result{}, false
 	var last error
@@ -49,7 +50,7 @@ func Whole(ctx context.Context, c *client.Client, t *tree.Tree) (*Result, error)
 			return result, err
 		}
 	}
-	return nil, fmt.Errorf("others keep changing what is to be restored, or the connection is lost again and again: %w", last)
+	return nil, fmt.Errorf("other clients keep changing the znodes being restored, or the connection keeps failing: %w", last)
 }
 
 func (r *Result) add(a Action, _ string) error {
@@ -69,28 +70,29 @@ func (r *Result) add(a Action, _ string) error {
 	return nil
 }
 
-// Notes says in words what is not as in the file.
+// Notes describes how the result differs from the file.
 func (r *Result) Notes() (notes []string) {
 	if r.LeftOut > 0 {
-		notes = append(notes, fmt.Sprintf("%d ephemerals of the file are left out: their sessions are gone", r.LeftOut))
+		notes = append(notes, fmt.Sprintf("%d ephemerals in the file were skipped: their sessions are gone", r.LeftOut))
 	}
 	if r.Kept > 0 {
-		notes = append(notes, fmt.Sprintf("%d znodes of the file are not there: an ephemeral of a living session has their place, or that of a znode above", r.Kept))
+		notes = append(notes, fmt.Sprintf("%d znodes in the file were not restored: a live session's ephemeral occupies their path or an ancestor's", r.Kept))
 	}
 	for _, text := range r.Behind {
-		notes = append(notes, "numbers of sequential znodes may come twice: "+text)
+		notes = append(notes, "sequence numbers may repeat: "+text)
 	}
 	return notes
 }
 
-// Limits are what servers take.
+// Limits describe what the servers accept.
 type Limits struct {
 	Request int         // bytes
-	Rules   *tree.Rules // for access control lists
-	TTL     bool        // znodes may have a time to live
+	Rules   *tree.Rules // for ACLs
+	TTL     bool        // TTL znodes are allowed
 }
 
-// Check returns an error if servers would refuse a znode of t. So it is known before the first one is written.
+// Check returns an error if the servers would reject a znode of t, so that a restore can fail
+// before its first write.
 func Check(t *tree.Tree, l Limits) (err error) {
 	var request []byte
 	top, _ := t.Lookup([]byte("/"))
@@ -107,14 +109,14 @@ func Check(t *tree.Tree, l Limits) (err error) {
 		})
 		switch {
 		case refused >= 0:
-			err = fmt.Errorf("%q: its access control list has the scheme %s, which this server does not take as it is there: switch it on in zoo.cfg",
+			err = fmt.Errorf("%q: its ACL has an entry of the scheme %s that this server rejects: enable the scheme in zoo.cfg",
 				path, acl[refused].Scheme)
 		case len(request)+headerBytes > l.Request:
-			err = fmt.Errorf("%q has %d bytes, and this server takes requests of %d: raise jute.maxbuffer on all servers", path, len(t.Data(id)), l.Request)
+			err = fmt.Errorf("%q has %d bytes, but this server limits requests to %d: raise jute.maxbuffer on all servers", path, len(t.Data(id)), l.Request)
 		case tree.TTL(t.Owner(id)) > 0 && !l.TTL:
-			err = fmt.Errorf("%q has a time to live, and this server lets none have one: write extendedTypesEnabled=true in zoo.cfg on all servers", path)
+			err = fmt.Errorf("%q is a TTL znode, which this server does not allow: set extendedTypesEnabled=true in zoo.cfg on all servers", path)
 		case !tree.ValidatePath(path):
-			err = fmt.Errorf("%q: no client can ask for this path", path)
+			err = fmt.Errorf("%q: not a valid znode path", path)
 		}
 		return err == nil
 	})

@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"slices"
 
 	"quoll/transport/client"
 	"quoll/transport/wire"
@@ -22,14 +23,19 @@ const requestBytes = 200
 func (s *Subtree) write(ctx context.Context) error {
 	var todo []change
 	for i := range s.items {
-		switch it := &s.items[i]; it.action {
+		it := &s.items[i]
+		it.interim = it.interim || s.needsInterim(it)
+		switch it.action {
 		case Created:
 			todo = append(todo, change{it, s.createOp(it.id)})
 		case Overwritten:
+			if it.acl && it.interim {
+				todo = append(todo, change{it, wire.OpSetACL})
+			}
 			if it.data {
 				todo = append(todo, change{it, wire.OpSetData})
 			}
-			if it.acl {
+			if it.acl && !it.interim {
 				todo = append(todo, change{it, wire.OpSetACL})
 			}
 		default: // nothing is to be done
@@ -45,8 +51,8 @@ func (s *Subtree) write(ctx context.Context) error {
 		case r.Code == wire.OK:
 			return nil
 		}
-		c.item.action = Kept
-		if r.Code == wire.NodeExists && !s.exact { // somebody else was faster
+		c.item.action, c.item.interim = Kept, false
+		if r.Code == wire.NodeExists && !s.exact { // another client created it first
 			return nil
 		}
 		return s.refused(c.op, s.path(c.item.id), r.Code)
@@ -67,6 +73,9 @@ func (s *Subtree) createOp(id tree.NodeID) wire.Op {
 // request returns what appends the record of a request.
 func (s *Subtree) request(c *change) func([]byte) []byte {
 	path, data, acl := s.whole(s.path(c.item.id)), s.Tree.Data(c.item.id), creatable(s.Tree.ACL(c.item.id))
+	if c.item.interim {
+		acl = slices.Concat(acl, s.grant)
+	}
 	create := wire.CreateRequest{Path: path, Data: data, ACL: acl}
 	switch c.op {
 	case wire.OpSetData:

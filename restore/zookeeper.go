@@ -11,7 +11,7 @@ import (
 	"quoll/zkdata"
 )
 
-// Znodes returns the znodes of a ZooKeeper as ours.
+// Znodes iterates over a ZooKeeper tree as Quoll znodes.
 func Znodes(t *zkdata.Tree) iter.Seq[*tree.Znode] {
 	return func(yield func(*tree.Znode) bool) {
 		var to tree.Znode
@@ -30,7 +30,7 @@ func Znodes(t *zkdata.Tree) iter.Seq[*tree.Znode] {
 	}
 }
 
-// FromZooKeeper returns the tree of a ZooKeeper as ours.
+// FromZooKeeper converts a ZooKeeper tree to a Quoll tree.
 func FromZooKeeper(from *zkdata.Tree) (*tree.Tree, error) {
 	content := tree.Content{Zxid: zab.Zxid(from.Last), Znodes: Znodes(from)}
 	for _, id := range slices.Sorted(maps.Keys(from.Sessions())) {

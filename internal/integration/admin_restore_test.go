@@ -136,7 +136,7 @@ func TestAdminRestore(t *testing.T) {
 		require.Equal(t, 2, answer.Created)
 		require.Equal(t, 3, answer.Overwritten)
 		require.Equal(t, 4, answer.Deleted)
-		require.Equal(t, []string{"1 ephemerals of the file are left out: their sessions are gone"}, answer.Notes)
+		require.Equal(t, []string{"1 ephemerals in the file were skipped: their sessions are gone"}, answer.Notes)
 		e.converge()
 		want := content(restored(t, file))
 		have := content(restored(t, e.snapshot(e.leader())))
