@@ -16,29 +16,31 @@ import (
 	"quoll/zab"
 )
 
-// Saved says what is in a backup, or in a directory that was made of one.
+// Saved describes a backup, or a directory that was restored from one.
 type Saved struct {
-	File   string // its path
+	File   string // path of the snapshot file
 	Zxid   zab.Zxid
 	Znodes int
 	Bytes  int64
 	Digest uint64
 }
 
-// Backup writes the tree of a server, which may be running, into a file: the newest snapshot and the log behind it make the state
-// after the last txn that is not after at. An existing file is not replaced; a directory gets a file with the name of a snapshot.
-//
-// The file gets its name when it is durable and has been read back.
+// Backup writes the tree of a server, which may be running, to a file. The newest snapshot and the
+// log after it yield the state after the last txn that is not later than at. See Save for the file.
 func Backup(ctx context.Context, p Place, at zab.Zxid, disk vfs.FS, file string) (*Saved, error) {
+	p, err := p.resolved()
+	if err != nil {
+		return nil, err
+	}
 	s, err := Open(p)
 	if err != nil {
 		return nil, err
 	}
 	defer s.Close()
 	if errors.Is(s.Refusal, log.ErrLogGone) { // an old snapshot alone would pass for a backup
-		return nil, fmt.Errorf("%w; --log-dir names it here", s.Refusal)
+		return nil, fmt.Errorf("%w; name the log directory with --log-dir", s.Refusal)
 	} else if s.Refusal != nil {
-		return nil, fmt.Errorf("%w; quoll fsck %s says what can be kept", s.Refusal, Quoted(p.Dir))
+		return nil, fmt.Errorf("%w; quoll fsck %s reports what can be saved", s.Refusal, Quoted(p.Dir))
 	}
 	t, err := s.Tree(at)
 	if err != nil {
@@ -47,19 +49,20 @@ func Backup(ctx context.Context, p Place, at zab.Zxid, disk vfs.FS, file string)
 	return Save(ctx, t, disk, file)
 }
 
-// Save writes a tree into a backup file; see Backup. The caller has no other use for the tree: its memory is needed to read the
-// file back.
+// Save writes a tree to a backup file, which gets its name once it is durable and has been read
+// back. An existing file is an error. If file is a directory, the backup gets a snapshot's name in
+// it. Save consumes the tree: it needs the memory to verify the file.
 func Save(ctx context.Context, t *tree.Tree, disk vfs.FS, file string) (*Saved, error) {
-	if _, err := disk.List(file); err == nil {
+	saved := &Saved{File: file}
+	saved.of(t)
+	_, notDirectory := disk.List(file)
+	if notDirectory == nil {
 		file = path.Join(file, log.SnapshotName(t.Applied()))
-	}
-	if _, err := disk.Stat(file); err == nil {
-		return nil, fmt.Errorf("%s exists already: name another file, or a directory, in which each backup has a name of its own", file)
+	} else if _, err := disk.Stat(file); err == nil {
+		return nil, fmt.Errorf("%s exists already: name another file, or a directory, in which each backup is named after its zxid", file)
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	saved := &Saved{File: file}
-	saved.of(t)
 	temporary := path.Join(path.Dir(file), log.TemporaryName(path.Base(file)))
 	if err := clearAway(disk, temporary); err != nil {
 		return nil, err
@@ -70,8 +73,11 @@ func Save(ctx context.Context, t *tree.Tree, disk vfs.FS, file string) (*Saved, 
 	}
 	*t = tree.Tree{}
 	release()
-	if err = saved.verify(ctx, disk, temporary); err == nil {
-		err = publish(disk, temporary, file)
+	if err = saved.verify(ctx, disk, temporary); err == nil && notDirectory == nil {
+		err = saved.chooseName(ctx, disk, file)
+	}
+	if err == nil {
+		err = publish(disk, temporary, saved.File)
 	}
 	if err != nil {
 		_ = disk.Remove(temporary)
@@ -80,26 +86,44 @@ func Save(ctx context.Context, t *tree.Tree, disk vfs.FS, file string) (*Saved, 
 	return saved, nil
 }
 
+// chooseName finds a name in a directory of backups. A backup of the same tree, as an idle server
+// yields, is replaced, so that it does not look old to a retention job. Any other file is kept: it
+// may be the backup of another history with the same zxid.
+func (s *Saved) chooseName(ctx context.Context, disk vfs.FS, name string) error {
+	for n := 1; ; n++ {
+		if s.File = name; n > 1 {
+			s.File = fmt.Sprintf("%s.%d", name, n)
+		}
+		if _, err := disk.Stat(s.File); err != nil {
+			return ignoring(err, fs.ErrNotExist)
+		}
+		release()
+		if old, err := readTree(ctx, disk, s.File); ctx.Err() != nil || err == nil && old.Digest() == s.Digest {
+			return context.Cause(ctx)
+		}
+	}
+}
+
 func (s *Saved) of(t *tree.Tree) {
 	s.Zxid, s.Znodes, s.Digest = t.Applied(), t.NodeCount()-1, t.Digest()
 }
 
-// clearAway removes a file that an earlier attempt did not complete.
+// clearAway removes a file that an earlier attempt left incomplete.
 func clearAway(disk vfs.FS, temporary string) error {
 	err := disk.Remove(temporary)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("remove what an interrupted command left: %w", err)
+		return fmt.Errorf("remove the temporary file of an interrupted command: %w", err)
 	}
 	return nil
 }
 
-// release gives the memory of what is not used any more to what comes next.
+// release frees the memory of a discarded tree for the next one.
 func release() {
 	runtime.GC()
 	debug.FreeOSMemory()
 }
 
-// verify reads a file as a server does, to the last znode.
+// verify reads a file back as a server would, to the last znode.
 func (s *Saved) verify(ctx context.Context, disk vfs.FS, name string) error {
 	t, err := readTree(ctx, disk, name)
 	read := Saved{File: s.File, Bytes: s.Bytes}
@@ -110,12 +134,12 @@ func (s *Saved) verify(ctx context.Context, disk vfs.FS, name string) error {
 		err = fmt.Errorf("%d znodes at %v were written, and %d at %v can be read", s.Znodes, s.Zxid, read.Znodes, read.Zxid)
 	}
 	if err != nil && ctx.Err() == nil {
-		err = fmt.Errorf("the file is not what was written to it: check the disk of %s: %w", name, err)
+		err = fmt.Errorf("%s does not read back as it was written; check its disk: %w", name, err)
 	}
 	return err
 }
 
-// interruptible ends what writes a tree when ctx ends.
+// interruptible makes write fail once ctx ends.
 func interruptible(ctx context.Context, write func(io.Writer) error) func(io.Writer) error {
 	return func(w io.Writer) error {
 		return write(writerFunc(func(b []byte) (int, error) {

@@ -1,16 +1,19 @@
-// Package datadir reads, judges, copies and makes the data directories of servers, for the commands of operators: inspect,
-// fsck, backup, restore.
+// Package datadir reads, checks, backs up, archives and restores the data directories of servers.
+// It is the library behind quoll inspect, fsck, backup, archive and restore.
 //
-// A directory is opened by log.Open, as by the server itself, on a disk that keeps all changes in memory (log.Freeze). So
-// the rules about what a log holds and when it must be refused are those of package log and stand nowhere else, nothing is
-// changed, no lock is taken, and a server may write there meanwhile.
+// A directory is opened with log.Open, as the server opens it, but on a disk that keeps all changes
+// in memory (log.Freeze). The rules for what a log holds and when it is refused therefore exist
+// only in package log. Reading changes nothing, takes no lock, and is safe while the server runs.
 //
-// What must hold:
+// Invariants:
 //
-//   - Only Repair and Restore write into a directory. Each of their steps leaves one from which a server refuses to start or
-//     starts with what was wanted, and they can be begun again after a crash at any point.
-//   - Nothing is deleted. What is replaced is moved to quarantine/, as the server does it.
-//   - A backup is a snapshot file: cp and the file initialize restore it as well.
+//   - Only Repair and Restore write to a data directory. After a crash at any step, a server either
+//     refuses the directory or starts with the old or the intended data, and the same call completes
+//     the work.
+//   - No data are deleted. Replaced files are moved to quarantine/, as the server does.
+//   - A backup is an ordinary snapshot file.
+//   - Find returns exactly the moment that was asked for, or fails. A moment that an archive once
+//     held stays reachable, whatever is archived later.
 //
-// It imports log, tree and what they speak of, and must never import the server.
+// The package must never import the server.
 package datadir

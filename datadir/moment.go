@@ -1,97 +1,234 @@
 package datadir
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
+	"strings"
 	"time"
 
-	"quoll/log/vfs"
+	"quoll/internal/layout"
+	"quoll/log"
 	"quoll/tree"
 	"quoll/zab"
 )
 
-// Moment is a point in a history: after a txn, or at a time. The zero Moment is its end.
+// Moment is a point in a history: just after a txn, or a time. The zero Moment is its end.
 type Moment struct {
 	Zxid zab.Zxid
 	Time time.Time
 }
 
-// latest is a zxid behind all others.
+// latest is a zxid after all others.
 const latest = ^zab.Zxid(0)
 
-// Find returns the place that has a moment, and the zxid of that moment there: the newest run of an archive that goes back so
-// far, or p itself.
+// Find returns the place that holds a moment, and the moment's zxid there. p is a data directory,
+// an archive or a file. Find fails unless the data prove what the tree was at that moment: a zxid
+// that the history does not contain and a time in a gap of an archive are errors.
 func Find(p Place, m Moment) (Place, zab.Zxid, error) {
+	disk := p.options().FS
+	runs, err := layout.Runs(disk, p.Dir)
+	if err != nil {
+		return m.inFile(p)
+	}
+	s := search{Moment: m, archive: len(runs) > 0}
 	places := []Place{p}
-	if all, err := runs(cmp.Or(p.FS, vfs.OS()), p.Dir); err == nil && len(all) > 0 {
+	if s.archive {
 		places = nil
-		for _, run := range slices.Backward(all) {
+		for _, run := range slices.Backward(runs) {
 			places = append(places, Place{FS: p.FS, Dir: run})
 		}
 	}
 	if m == (Moment{}) {
 		return places[0], latest, nil
 	}
-	var failure error
-	for _, p := range places {
-		z, err := m.in(p)
-		if err == nil {
-			return p, z, nil
+	for _, place := range places {
+		if err = s.in(place); err != nil {
+			return p, 0, err
 		}
-		failure = err // the oldest says how far back it is possible to go
+		if s.found != nil && m.Zxid == 0 { // a zxid may occur in two histories, a time cannot
+			break
+		}
 	}
-	return p, 0, failure
+	if s.found == nil {
+		return p, 0, s.failure(p)
+	}
+	return s.found.place, s.found.zxid, nil
 }
 
-// in returns the zxid of the moment in a place.
-func (m Moment) in(p Place) (zab.Zxid, error) {
+// inFile is Find for a single file.
+func (m Moment) inFile(p Place) (Place, zab.Zxid, error) {
+	if m == (Moment{}) {
+		return p, latest, nil
+	}
 	source, err := Look(p)
 	if err != nil {
-		return 0, err
+		return p, 0, err
 	}
 	defer source.Close()
-	store, ok := source.(*Store)
+	if m.Zxid != source.Last() {
+		err = fmt.Errorf("%s holds the tree at %v only: other moments need a data directory or an archive", p.Dir, source.Last())
+	}
+	return p, m.Zxid, err
+}
+
+// search looks for a moment in the spans of one or more logs, newest first.
+type search struct {
+	Moment
+	archive bool
+
+	found *match
+	next  zab.Zxid // a newer span continues after this txn, and only after the time sought
+	held  []string // what was seen instead, newest first
+}
+
+// match is a moment that was found.
+type match struct {
+	place Place
+	zxid  zab.Zxid
+	sum   uint32 // of the txn; 0: only a snapshot holds it
+}
+
+// in searches one log. The spans are read only if the log as it stands lacks the moment.
+func (s *search) in(p Place) error {
+	opts := p.options()
+	checked := layout.Checked(opts.FS, p.Dir)
+	if !s.archive { // the server itself keeps this log up to date
+		checked = s.Time
+	}
+	if hit, err := s.try(p, checked); hit || err != nil {
+		return err
+	}
+	spans, err := layout.Spans(opts.FS, opts.Dir)
+	if err != nil {
+		return err
+	}
+	for _, span := range slices.Backward(spans) {
+		view, verr := span.View(opts.FS, opts.SnapDir, opts.Dir)
+		if verr != nil {
+			return verr
+		}
+		hit, terr := s.try(Place{FS: view, Dir: p.Dir, LogDir: p.LogDir}, time.Time{})
+		if hit && terr == nil {
+			return nil // the caller reads through the view
+		}
+		if view.Close(); terr != nil {
+			return terr
+		}
+	}
+	return nil
+}
+
+// try reports whether one history holds the moment. It is known to be complete up to checked.
+func (s *search) try(p Place, checked time.Time) (bool, error) {
+	store, err := Open(p)
+	if err == nil {
+		defer store.Close()
+		err = store.Refusal
+	}
+	if c, ok := errors.AsType[*log.CorruptError](err); ok && (s.archive || c.Damaged()) || s.archive && errors.Is(err, ErrNoData) {
+		s.note("unreadable: " + strings.TrimPrefix(err.Error(), "log: "))
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	z, ok := s.Zxid, store.Recovery.State.History.Contains(s.Zxid)
+	if s.Zxid == 0 {
+		if z, ok, err = s.byTime(store, checked); err != nil {
+			return false, err
+		}
+	} else {
+		s.note(store.ranges())
+	}
+	if !ok || z < store.First() {
+		return false, nil
+	}
+	m := &match{place: p, zxid: z}
+	if before, inLog := store.Recovery.State.History.Floor(z); inLog {
+		err = store.Each(before, z, func(txn zab.Txn) error { m.sum = crc32.ChecksumIEEE(txn.Data) | 1; return nil })
+	}
 	switch {
-	case !ok && m.Zxid != 0:
-		return m.Zxid, nil
-	case !ok:
-		return 0, errors.New("a time wants a data directory or an archive: a file holds the tree of one moment only")
-	case m.Zxid == 0:
-		return store.until(m.Time)
-	case m.Zxid < store.First():
-		return 0, fmt.Errorf("zxid %v: the data begin at %v", m.Zxid, store.First())
+	case s.found == nil || s.found.sum == 0 && m.sum != 0:
+		s.found = m
+	case m.sum != 0 && m.sum != s.found.sum:
+		err = fmt.Errorf("zxid %v names different txns in %s and in %s, because the server started a new history: "+
+			"name one of these runs, or a time", z, p.Dir, s.found.place.Dir)
 	}
-	return m.Zxid, nil
+	return true, err
 }
 
-// until returns the last txn in front of the first one that was made after t, by the clocks of the leaders.
-func (s *Store) until(t time.Time) (zab.Zxid, error) {
-	last, first := s.Horizon(), time.Time{}
-	err := s.Each(s.Horizon(), s.last, func(txn zab.Txn) error {
-		h, err := tree.DecodeHeader(txn.Data)
-		if err != nil {
-			return err
+// byTime returns the last txn before the first one that its leader stamped later than the time
+// sought, and whether it is certain that no txn is missing in between.
+func (s *search) byTime(store *Store, checked time.Time) (z zab.Zxid, ok bool, err error) {
+	var first, last time.Time
+	z, base := store.Horizon(), store.First()
+	err = store.Each(z, store.last, func(txn zab.Txn) error {
+		h, derr := tree.DecodeHeader(txn.Data)
+		if last = time.UnixMilli(h.TimeMs); first.IsZero() && txn.Zxid >= base {
+			first = last
 		}
-		at := time.UnixMilli(h.TimeMs)
-		if first.IsZero() {
-			first = at
+		if ok = ok || last.After(s.Time); !ok {
+			z = txn.Zxid
 		}
-		if at.After(t) {
-			return errFound
-		}
-		last = txn.Zxid
-		return nil
+		return derr
 	})
-	if err != nil && !errors.Is(err, errFound) {
-		return 0, err
+	switch {
+	case err != nil:
+		return 0, false, err
+	case first.IsZero():
+		s.note(fmt.Sprintf("the tree at %v, whose time is unknown", store.last))
+	default:
+		end := slices.MaxFunc([]time.Time{last, checked}, time.Time.Compare)
+		if !s.archive {
+			end = last
+		}
+		s.note(fmt.Sprintf("%s to %s (zxids %v to %v)", timeText(first), timeText(end), base, store.last))
 	}
-	if last == s.Horizon() {
-		return 0, fmt.Errorf("the log begins at %v", first.UTC().Format(time.RFC3339))
+	if z == store.Horizon() {
+		if ok {
+			s.next = z
+		}
+		return 0, false, nil
 	}
-	return last, nil
+	return z, ok || z == s.next || !s.Time.After(last) || !s.Time.After(checked), nil
 }
 
-// errFound ends a reading that has found what it looked for.
-var errFound = errors.New("found")
+func (s *search) note(text string) {
+	if !slices.Contains(s.held, text) {
+		s.held = append(s.held, text)
+	}
+}
+
+// failure explains that the moment was not found, and what can be had instead.
+func (s *search) failure(p Place) error {
+	what := "zxid " + s.Zxid.String()
+	if s.Zxid == 0 {
+		what = "the tree as of " + timeText(s.Time)
+	}
+	slices.Reverse(s.held)
+	return fmt.Errorf("%s does not hold %s; choose a zxid or a time from what it holds:\n  %s", p.Dir, what, strings.Join(s.held, "\n  "))
+}
+
+// ranges lists the zxids that Tree can reach, one range per epoch.
+func (s *Store) ranges() string {
+	const most = 8 // older epochs are summarized
+	first := s.First()
+	ends := slices.DeleteFunc(slices.Clone(s.Recovery.State.History.Ends()), func(z zab.Zxid) bool { return z < first })
+	var parts []string
+	if first != 0 && (len(ends) == 0 || ends[0].Epoch() != first.Epoch()) {
+		parts = append(parts, first.String())
+	}
+	for _, end := range ends {
+		parts = append(parts, fmt.Sprintf("%v to %v", max(first, zab.MakeZxid(end.Epoch(), 1)), end))
+	}
+	if len(parts) > most {
+		parts = slices.Replace(parts, 1, len(parts)-most+2, "...")
+	}
+	if len(parts) == 0 {
+		return "no txns"
+	}
+	return "zxids " + strings.Join(parts, ", ")
+}
+
+func timeText(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }

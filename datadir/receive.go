@@ -10,8 +10,8 @@ import (
 	"quoll/zab"
 )
 
-// Receive asks the server at the other end of a new connection for its tree, as it is after one txn. auth is user:password of
-// the super user, or empty.
+// Receive fetches the tree from the server at the other end of a new connection, as of a single
+// txn. auth is the superuser's user:password, or empty.
 func Receive(ctx context.Context, conn io.ReadWriter, auth string) (*tree.Tree, error) {
 	r := &receiver{ctx: ctx, tree: tree.New(options())}
 	_, err := conn.Write(backup.AppendRequest(nil, auth))
@@ -24,7 +24,7 @@ func Receive(ctx context.Context, conn io.ReadWriter, auth string) (*tree.Tree, 
 	return r.tree, err
 }
 
-// receiver builds a tree of a backup that comes.
+// receiver builds a tree from an incoming backup.
 type receiver struct {
 	ctx    context.Context
 	tree   *tree.Tree

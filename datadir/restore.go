@@ -20,6 +20,9 @@ import (
 //
 // A server that finds the directory half made refuses it, or still has the data that were there; the same call completes it.
 func Restore(ctx context.Context, from Place, at zab.Zxid, to Place, aside bool) (saved *Saved, moved []string, err error) {
+	if to, err = to.resolved(); err != nil {
+		return nil, nil, err
+	}
 	opts := to.options()
 	for _, dir := range directoriesOf(opts) {
 		if err = opts.FS.MkdirAll(dir); err == nil {

@@ -142,8 +142,11 @@ func TestRestoreRefuses(t *testing.T) {
 	w.open()
 	w.snapshot()
 	w.create("/later", "", 0)
-	_, err = datadir.Backup(ctx, datadir.Place{FS: disk, Dir: dataDir}, latest, backups, "/backup/old")
-	require.ErrorContains(t, err, "--log-dir names it here")
+	later, err := datadir.Backup(ctx, datadir.Place{FS: disk, Dir: dataDir}, latest, backups, "/backup/later")
+	require.NoError(t, err)
+	require.Equal(t, w.last(), later.Zxid, "the log directory is found")
+	_, err = datadir.Backup(ctx, datadir.Place{FS: disk, Dir: dataDir, LogDir: dataDir}, latest, backups, "/backup/old")
+	require.ErrorIs(t, err, log.ErrLogGone)
 
 	full := vfs.NewFault(newDisk(t, "/var", dataDir, logDir), vfs.FullWhile(func() bool { return true }))
 	_, _, err = datadir.Restore(ctx, from, latest, place(full), false)

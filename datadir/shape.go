@@ -7,7 +7,7 @@ import (
 	"quoll/tree"
 )
 
-// Part is a subtree, or a family: siblings whose names differ by a number only.
+// Part is a subtree, or a family of siblings whose names differ only by a number or UUID.
 type Part struct {
 	Path   string `json:"path"`             // of a family with # for the number
 	Family int    `json:"family,omitempty"` // how many siblings; 0: it is a subtree
@@ -15,7 +15,7 @@ type Part struct {
 	Bytes  int64  `json:"bytes"` // of paths and data, with all that is below
 }
 
-// Shape says where the bytes of a tree are.
+// Shape lists the largest parts of a tree.
 type Shape struct {
 	Subtrees []Part `json:"subtrees"` // largest first; without those that hold little but another one
 	Families []Part `json:"families"`
@@ -28,7 +28,7 @@ const (
 	onlyChild = 95
 )
 
-// ShapeOf measures a tree. Each list has at most n parts.
+// ShapeOf measures a tree and returns at most n parts in each list.
 func ShapeOf(t *tree.Tree, n int) Shape {
 	m := measure{tree: t, most: n}
 	root, _ := t.Lookup(nil)
@@ -123,7 +123,8 @@ func (m *measure) join(parent tree.NodeID, name string) string {
 	return string(path) + name
 }
 
-// Pattern appends a name with # in place of each number and of each UUID, and reports whether there was one.
+// Pattern appends name to b with each number and UUID replaced by #, and reports whether it
+// replaced any.
 func Pattern(b, name []byte) (pattern []byte, numbered bool) {
 	for i := 0; i < len(name); {
 		n := uuid(name[i:])

@@ -13,18 +13,18 @@ import (
 	"quoll/zab"
 )
 
-// Source is what can be looked into: the directories of a server, or one file of them, a backup among others. What a part of
-// them cannot tell is an error that says so.
+// Source is stored data that can be inspected: a server's directories, or a single snapshot, backup
+// or log segment. Asking a file for something that it does not hold is an error.
 type Source interface {
-	// Tree returns the tree after the last txn that is not after z.
+	// Tree returns the tree after the last txn that is not later than z.
 	Tree(z zab.Zxid) (*tree.Tree, error)
-	// Txns gives f all txns, in order. They die with the call.
+	// Txns calls f with every txn in order. A txn is only valid during the call.
 	Txns(f func(*Txn) error) error
 	// Last returns the zxid of the last txn.
 	Last() zab.Zxid
-	// Damage is what is wrong; nil: nothing was found.
+	// Damage returns the corruption that was found, or nil.
 	Damage() error
-	// Close gives the files back.
+	// Close releases the files.
 	Close()
 }
 
@@ -39,13 +39,13 @@ func Look(p Place) (Source, error) {
 	case err != nil:
 		return nil, err
 	case p.LogDir != "":
-		return nil, fmt.Errorf("%s is a file: a directory for the log goes with a data directory only", p.Dir)
+		return nil, fmt.Errorf("%s is a file: a log directory only applies to a data directory", p.Dir)
 	case kind == log.SegmentFile:
 		return openSegment(disk, p.Dir)
 	case kind == log.SnapshotFile:
 		return openSnapshot(disk, p.Dir)
 	}
-	return nil, fmt.Errorf("%s: neither a data directory nor a segment of a log, a snapshot or a backup", p.Dir)
+	return nil, fmt.Errorf("%s: neither a data directory nor a log segment, snapshot or backup", p.Dir)
 }
 
 // Txns implements Source.
@@ -68,7 +68,7 @@ func openSnapshot(disk vfs.FS, name string) (*Snapshot, error) {
 	return &Snapshot{zxid: t.Applied(), tree: t}, nil
 }
 
-// ReadBackup reads the tree in a snapshot file and verifies both.
+// ReadBackup reads and verifies the tree in a snapshot file.
 func ReadBackup(disk vfs.FS, name string) (*tree.Tree, error) {
 	return readTree(context.Background(), disk, name)
 }
@@ -84,7 +84,7 @@ func copyBackup(ctx context.Context, from vfs.FS, name string, to vfs.FS, copied
 	return t, consistent(name, z, t, err)
 }
 
-// restorer returns what reads a tree until ctx ends.
+// restorer returns a function that reads a tree, and fails once ctx ends.
 func restorer(ctx context.Context, t **tree.Tree) func(io.Reader) error {
 	return func(r io.Reader) (err error) {
 		*t, err = tree.Restore(options(), readerFunc(func(b []byte) (int, error) {
@@ -97,10 +97,10 @@ func restorer(ctx context.Context, t **tree.Tree) func(io.Reader) error {
 	}
 }
 
-// consistent checks that a file holds the tree that it says.
+// consistent checks that a tree has the zxid in its file's header.
 func consistent(name string, z zab.Zxid, t *tree.Tree, err error) error {
 	if err == nil && t.Applied() != z {
-		err = fmt.Errorf("%s: %w: it says that it is of %v, and holds the tree of %v", name, log.ErrBadSnapshot, z, t.Applied())
+		err = fmt.Errorf("%s: %w: its header has zxid %v, but its tree has %v", name, log.ErrBadSnapshot, z, t.Applied())
 	}
 	return err
 }
@@ -115,7 +115,7 @@ func (s *Snapshot) Tree(z zab.Zxid) (*tree.Tree, error) {
 
 // Txns implements Source: there are none.
 func (s *Snapshot) Txns(func(*Txn) error) error {
-	return errors.New("a snapshot holds a tree and no txns: look into the directory of the log, or a segment of it")
+	return errors.New("a snapshot holds a tree and no txns: inspect the data directory or a log segment")
 }
 
 // Last implements Source.
@@ -127,17 +127,17 @@ func (s *Snapshot) Damage() error { return nil }
 // Close implements Source.
 func (s *Snapshot) Close() {}
 
-// Segment is one file of a log.
+// Segment is a single log file.
 type Segment struct {
 	*log.Segment
 	First   zab.Zxid
-	Count   int // txns, without those that were taken back
-	Retired int // txns that were taken back
+	Count   int // txns, excluding truncated ones
+	Retired int // truncated txns
 
 	disk   vfs.FS
 	name   string
 	last   zab.Zxid
-	dead   map[int]bool // txns that were taken back, by their places in the file
+	dead   map[int]bool // truncated txns, by their index in the file
 	damage error
 }
 
@@ -173,7 +173,7 @@ func openSegment(disk vfs.FS, name string) (*Segment, error) {
 
 // Tree implements Source: there is none.
 func (s *Segment) Tree(zab.Zxid) (*tree.Tree, error) {
-	return nil, errors.New("a segment of a log holds txns and no tree: look into the data directory, or a snapshot")
+	return nil, errors.New("a log segment holds txns and no tree: name the data directory or a snapshot")
 }
 
 // Txns implements Source.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 
+	"quoll/internal/layout"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/membership"
@@ -14,7 +15,7 @@ import (
 	"quoll/zab"
 )
 
-// Place says where the data of a server are.
+// Place locates the data of a server.
 type Place struct {
 	FS     vfs.FS // nil: the disk of the machine
 	Dir    string // dataDir
@@ -25,14 +26,24 @@ func (p *Place) options() log.Options {
 	return log.Options{FS: cmp.Or(p.FS, vfs.OS()), Dir: cmp.Or(p.LogDir, p.Dir), SnapDir: p.Dir, Autocreate: true}
 }
 
-// ErrNoData says that there is nothing of a server in a directory.
-var ErrNoData = errors.New("there are no data of a server")
+// resolved fills in the log directory that the server recorded, unless the caller named one.
+func (p *Place) resolved() (r Place, err error) {
+	r = *p
+	if _, notDirectory := p.options().FS.List(p.Dir); notDirectory == nil && p.LogDir == "" {
+		r.Dir, r.LogDir, err = layout.Resolve(p.options().FS, p.Dir)
+	}
+	return r, err
+}
 
-// Store is what is in the directories of a server, as it was when it was opened.
+// ErrNoData reports that a directory holds neither snapshots nor a log.
+var ErrNoData = errors.New("no Quoll data found")
+
+// Store is a read-only view of a server's directories as they were when it was opened.
 type Store struct {
 	Recovery *log.Recovery
 	Server   zab.ServerID // that wrote the log last
-	// Refusal is why a server would not go on with these data; nil when it would. What can be read is there all the same.
+	// Refusal is the reason why a server would not start from these data, or nil. Whatever is
+	// readable is still available.
 	Refusal error
 
 	log    *log.Log
@@ -40,7 +51,8 @@ type Store struct {
 	last   zab.Zxid
 }
 
-// Open reads the directories of a server, which may be running. What is damaged is left out: see Refusal.
+// Open reads the directories of a server, which may be running. Corrupt parts are left out and
+// reported in Refusal.
 func Open(p Place) (*Store, error) {
 	opts := p.options()
 	frozen, err := freeze(opts)
@@ -63,8 +75,8 @@ func Open(p Place) (*Store, error) {
 	return s, nil
 }
 
-// Copy returns a disk on which the directories of a server are as they are now, and whose changes stay in memory. The caller
-// closes it.
+// Copy returns a disk that shows a server's directories as they are now and keeps all changes in
+// memory. The caller closes it.
 func Copy(p Place) (*vfs.Overlay, error) { return freeze(p.options()) }
 
 // freeze is log.Freeze for directories that have data.
@@ -76,7 +88,7 @@ func freeze(opts log.Options) (*vfs.Overlay, error) {
 	segments, err := log.Segments(frozen, opts.Dir)
 	snaps, serr := log.SnapshotFiles(frozen, opts.SnapDir)
 	if err = errors.Join(err, serr); err == nil && len(segments)+len(snaps) == 0 {
-		err = fmt.Errorf("%w: no snapshot.* in %s and no log.* in %s; name the directories as zoo.cfg does, dataDir and dataLogDir",
+		err = fmt.Errorf("%w: no snapshot.* in %s and no log.* in %s; pass the zoo.cfg, or its dataDir and dataLogDir",
 			ErrNoData, opts.SnapDir, opts.Dir)
 	}
 	if err != nil {
@@ -86,7 +98,7 @@ func freeze(opts log.Options) (*vfs.Overlay, error) {
 	return frozen, nil
 }
 
-// owner returns the server that wrote the log last, 1 when nobody can tell.
+// owner returns the server that last wrote the log, or 1 if that is unknown.
 func owner(opts log.Options) zab.ServerID {
 	segments, err := log.Segments(opts.FS, opts.Dir)
 	for i := len(segments) - 1; err == nil && i >= 0; i-- {
@@ -110,16 +122,16 @@ func open(opts log.Options) (opened, error) {
 	return opened{l, r}, err
 }
 
-// Close gives the files back.
+// Close releases the files.
 func (s *Store) Close() {
 	_ = s.log.Close() // its changes are in memory
 	s.frozen.Close()
 }
 
-// Last returns the last txn of the history.
+// Last returns the zxid of the last txn.
 func (s *Store) Last() zab.Zxid { return s.last }
 
-// First returns the zxid from which on Tree can go anywhere.
+// First returns the oldest zxid that Tree can reach.
 func (s *Store) First() zab.Zxid {
 	if horizon := s.log.Horizon(); horizon == 0 {
 		return 0
@@ -152,7 +164,7 @@ func (s *Store) Snapshots() (all []SnapshotFile) {
 	return all
 }
 
-// Each gives f the txns of (from, to] in their order. They die with the call.
+// Each calls f with the txns of (from, to] in order. Their data are only valid during the call.
 func (s *Store) Each(from, to zab.Zxid, f func(zab.Txn) error) error {
 	return s.log.Read(from, to, func(txns []zab.Txn) error {
 		for _, t := range txns {
@@ -172,7 +184,7 @@ func (s *Store) floor(z zab.Zxid) (zab.Zxid, bool) {
 	return s.Recovery.State.History.Floor(z + 1)
 }
 
-// Tree returns the tree after the last txn that is not after z.
+// Tree returns the tree after the last txn that is not later than z.
 func (s *Store) Tree(z zab.Zxid) (*tree.Tree, error) {
 	to, ok := s.floor(z)
 	var from zab.Zxid
@@ -182,7 +194,7 @@ func (s *Store) Tree(z zab.Zxid) (*tree.Tree, error) {
 		}
 	}
 	if !ok || from == 0 && s.log.Horizon() != 0 {
-		return nil, fmt.Errorf("zxid %v: the data begin at %v", z, s.First())
+		return nil, fmt.Errorf("zxid %v: the oldest available tree is at %v", z, s.First())
 	}
 	t := tree.New(options())
 	if from != 0 {
@@ -199,11 +211,11 @@ func (s *Store) replay(t *tree.Tree, to zab.Zxid) error {
 	return s.Each(t.Applied(), to, func(txn zab.Txn) error { return apply(t, txn, &r) })
 }
 
-// apply is Tree.Apply for txns that may not fit: a server stops then, and says so.
+// apply is Tree.Apply with an error instead of a panic for a txn that does not fit.
 func apply(t *tree.Tree, txn zab.Txn, r *tree.Result) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("the log contradicts the tree, and a server would stop at it: %v", p)
+			err = fmt.Errorf("the log is inconsistent with the tree, and a server would stop here: %v", p)
 		}
 	}()
 	t.Apply(txn, r)
@@ -213,7 +225,7 @@ func apply(t *tree.Tree, txn zab.Txn, r *tree.Result) (err error) {
 // options are those of a tree that is only read and copied.
 func options() tree.Options { return tree.Options{Go: func(f func()) { go f() }} }
 
-// Members returns the servers of the ensemble that a tree names, a line each as in zoo.cfg.
+// Members returns the ensemble members that a tree lists, as zoo.cfg lines.
 func Members(t *tree.Tree) []string {
 	var members []string
 	for line := range strings.Lines(string(membership.Shown(t.Membership()))) {

@@ -10,7 +10,7 @@ import (
 	"quoll/zab"
 )
 
-// Txn is a txn and what it did. It dies with the call that gets it.
+// Txn is a txn with its operations. It is only valid during the call that receives it.
 type Txn struct {
 	tree.Header
 	Zxid  zab.Zxid
@@ -37,7 +37,7 @@ func describing(f func(*Txn) error) func(zab.Txn) error {
 	}
 }
 
-// Op is what a txn, or a part of one, did.
+// Op is one operation of a txn.
 type Op struct {
 	Zxid    zab.Zxid
 	Time    time.Time
@@ -51,7 +51,7 @@ type Op struct {
 	Code    wire.Code // why it failed
 }
 
-// Filter chooses among the txns of a log.
+// Filter selects operations by subtree and session.
 type Filter struct {
 	Path    string // and all below it; empty: any
 	Session zab.SessionID
@@ -68,7 +68,7 @@ func (f *Filter) wants(session zab.SessionID, op *tree.TxnOp) bool {
 	return below && (rest == "" || rest[0] == '/')
 }
 
-// Ops calls add with the parts of a txn that a filter wants.
+// Ops calls add with each operation of txn that matches the filter.
 func (f *Filter) Ops(txn *Txn, add func(*Op)) {
 	for i := range txn.Ops {
 		op := &txn.Ops[i]
@@ -81,7 +81,7 @@ func (f *Filter) Ops(txn *Txn, add func(*Op)) {
 	}
 }
 
-// Epoch is what happened in one.
+// Epoch summarizes the txns of one epoch.
 type Epoch struct {
 	Epoch  uint32
 	First  zab.Zxid
@@ -94,10 +94,10 @@ type Epoch struct {
 	Ops    map[string]int // by name of the request
 }
 
-// Epochs adds txns up.
+// Epochs accumulates txns by epoch.
 type Epochs struct{ List []Epoch }
 
-// Add takes the next txn in.
+// Add counts the next txn.
 func (e *Epochs) Add(txn *Txn) {
 	at := time.UnixMilli(txn.TimeMs)
 	n := len(e.List)

@@ -35,6 +35,7 @@ type writer struct {
 	session zab.SessionID
 	now     int64
 	result  tree.Result
+	away    bool // txns do not reach the log
 
 	digests map[zab.Zxid]uint64 // of all trees that were ever there, dead branches too
 }
@@ -101,7 +102,9 @@ func (w *writer) do(req zab.Request) {
 	w.now += 1000
 	data := w.pending.Prepare(&req, z, w.now, nil)
 	txn := zab.Txn{Zxid: z, Data: data}
-	w.append(zab.Record{Kind: zab.RecordTxn, Zxid: z, Data: data})
+	if !w.away {
+		w.append(zab.Record{Kind: zab.RecordTxn, Zxid: z, Data: data})
+	}
 	w.txns = append(w.txns, txn)
 	w.tree.Apply(txn, &w.result)
 	w.pending.Committed(z)

@@ -52,10 +52,10 @@ func Find(dir, logDir string) (*Files, error) {
 	case len(f.Snapshots) == 0 && len(f.Logs) == 0:
 		return nil, fmt.Errorf("%w in %s: name the dataDir of its zoo.cfg", ErrNoData, f.SnapDir)
 	case len(f.Logs) == 0 && logDir != "" && f.LogDir != f.SnapDir:
-		return nil, fmt.Errorf("%w in %s: there is no log; name the dataLogDir of its zoo.cfg", ErrNoData, f.LogDir)
-	case len(f.Logs) == 0 && logDir == "" && f.Snapshots[len(f.Snapshots)-1].Zxid > 0:
-		return nil, fmt.Errorf("there are snapshots in %s, but no log: name the dataLogDir of its zoo.cfg as well;"+
-			" if the snapshots are all that is left, name %s once more for it", f.SnapDir, dir)
+		return nil, fmt.Errorf("%w in %s: there is no log; check dataLogDir in its zoo.cfg, and that the disk is mounted", ErrNoData, f.LogDir)
+	case len(f.Logs) == 0 && logDir == "": // even beside snapshot.0, which is all that a server has before its first restart
+		return nil, fmt.Errorf("%s has snapshots but no log: pass ZooKeeper's zoo.cfg, or name its dataLogDir with --log-dir;"+
+			" if the log is lost, --log-dir %s accepts losing every txn after the newest snapshot", f.SnapDir, dir)
 	}
 	return f, nil
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 
 	"quoll/transport/wire"
 	"quoll/zab"
@@ -20,6 +21,8 @@ type LoadOptions struct {
 	Gaps bool
 	// To is the last txn that counts; 0: all of them.
 	To Zxid
+	// BytesRead, if set, counts the bytes read so far, for a progress display.
+	BytesRead *atomic.Int64
 }
 
 // Report says what Load has read.
@@ -70,7 +73,7 @@ func LoadSnapshot(r io.Reader) (*Tree, *Report, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	t.Last = t.end.zxid
+	t.Last = max(t.end.zxid, t.Newest())
 	l := loader{report: &Report{}, tree: t}
 	return t, l.report, l.finish()
 }
@@ -90,13 +93,18 @@ type loader struct {
 type interruptible struct {
 	ctx context.Context
 	io.Reader
+	count *atomic.Int64 // may be nil
 }
 
 func (r interruptible) Read(b []byte) (int, error) {
 	if err := r.ctx.Err(); err != nil {
 		return 0, err
 	}
-	return r.Reader.Read(b)
+	n, err := r.Reader.Read(b)
+	if r.count != nil {
+		r.count.Add(int64(n))
+	}
+	return n, err
 }
 
 // open opens a file for reading only.
@@ -105,7 +113,7 @@ func (l *loader) open(path string) (io.Reader, func(), error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return interruptible{l.ctx, file}, func() { _ = file.Close() }, nil
+	return interruptible{l.ctx, file, l.options.BytesRead}, func() { _ = file.Close() }, nil
 }
 
 // readSnapshot takes the newest snapshot that is whole.

@@ -95,6 +95,18 @@ func New() *Tree {
 	return t
 }
 
+// Newest returns the highest zxid in the stat of any znode. Snapshots are fuzzy, so it can be
+// higher than Last.
+func (t *Tree) Newest() Zxid {
+	var newest int64
+	for id := uint32(1); id < t.nodes.Len(); id++ {
+		if n := t.at(id); n.parent != 0 || id == rootID {
+			newest = max(newest, n.mzxid, n.pzxid)
+		}
+	}
+	return Zxid(newest)
+}
+
 // complete adds the znodes that every ZooKeeper of today has: 3.4 had no configPath.
 func (t *Tree) complete() {
 	readOnly := wire.AppendACLs(nil, []wire.ACL{{Perms: wire.PermRead, Scheme: zab.SchemeWorld, ID: "anyone"}})

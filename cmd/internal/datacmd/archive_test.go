@@ -35,5 +35,5 @@ func TestArchiveCommand(t *testing.T) {
 	require.Equal(t, []string{"2"}, once(t, restored, "get /a"))
 	r = clitest.Invoke(t, "", "archive", "--once", t.TempDir(), archive)
 	require.Equal(t, 1, r.Code)
-	require.Contains(t, r.Err, "no data of a server")
+	require.Contains(t, r.Err, "no Quoll data")
 }

@@ -1,10 +1,12 @@
 package datacmd
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
+	"path"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -12,40 +14,38 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/datadir"
+	"quoll/internal/source"
 	"quoll/log/vfs"
 	"quoll/transport/client"
-	"quoll/zab"
+	"quoll/tree"
 )
 
-// newest is a zxid behind all others.
-const newest = ^zab.Zxid(0)
-
-// backupCmd writes the tree of a server into one file.
+// backupCmd writes a server's tree to a single file.
 type backupCmd struct {
-	LogDir  string        `type:"path" placeholder:"DIR" help:"The directory of the log, where dataLogDir names one."`
-	Server  []string      `placeholder:"HOST:PORT" help:"Ask these servers, in this order, instead of reading a data directory."`
-	Auth    string        `placeholder:"digest:super:PASSWORD" help:"With --server: the super user, who alone may ask from other machines."`
-	Timeout time.Duration `default:"10s" help:"With --server: give one up that says nothing for so long."`
+	LogDir  string        `type:"path" placeholder:"DIR" help:"The server's dataLogDir, if it cannot be found automatically."`
+	Server  []string      `placeholder:"HOST:PORT" help:"Fetch the backup from the first of these servers that provides it, instead of reading a directory."`
+	Auth    string        `placeholder:"digest:super:PASSWORD" help:"With --server: the superuser's credentials, which remote backups require."`
+	Timeout time.Duration `default:"10s" help:"With --server: give up on a server that sends nothing for this long."`
 	cli.TLSFlags
 	JSON bool   `name:"json" help:"Print JSON."`
-	From string `arg:"" type:"path" name:"dir" help:"The data directory of a server, which may be running; with --server the file to write."`
-	File string `arg:"" optional:"" type:"path" name:"file" help:"The file to write; in a directory it gets a name with its zxid."`
+	From string `arg:"" type:"path" name:"dir" help:"The zoo.cfg or data directory of a server, which may be running, or an archive. With --server: the file to write."`
+	File string `arg:"" optional:"" type:"path" name:"file" help:"The file to write, or - for standard output. In a directory, the file is named after its zxid."`
 }
 
-// Validate is called by the command line's parser.
+// Validate is called by the command-line parser.
 func (b *backupCmd) Validate() error {
 	digest, isDigest := strings.CutPrefix(b.Auth, "digest:")
 	switch {
 	case len(b.Server) == 0 && b.File == "":
-		return errors.New("want a data directory and the file to write, or --server HOST:PORT and the file")
+		return errors.New("expected a data directory and the file to write, or --server HOST:PORT and the file")
 	case len(b.Server) == 0 && b.Auth != "":
-		return errors.New("--auth goes together with --server")
+		return errors.New("--auth requires --server")
 	case len(b.Server) > 0 && (b.File != "" || b.LogDir != ""):
-		return errors.New("--server asks a running server: it does not go together with directories")
+		return errors.New("--server fetches from a running server and cannot be combined with directories")
 	case b.Auth != "" && (!isDigest || !strings.Contains(digest, ":")):
-		return errors.New("--auth: want digest:super:PASSWORD")
+		return errors.New("--auth: expected digest:super:PASSWORD")
 	case b.Timeout <= 0:
-		return fmt.Errorf("--timeout %v: want a positive time", b.Timeout)
+		return fmt.Errorf("--timeout %v: expected a positive duration", b.Timeout)
 	}
 	_, err := b.servers()
 	return err
@@ -57,7 +57,7 @@ func (b *backupCmd) servers() ([]string, error) {
 	}
 	servers, root, err := client.ParseServers(strings.Join(b.Server, ","))
 	if err == nil && root != "" {
-		err = errors.New("a backup has the whole tree: leave out the path")
+		err = errors.New("a backup holds the whole tree: remove the path")
 	}
 	if err != nil {
 		err = fmt.Errorf("--server: %w", err)
@@ -78,33 +78,68 @@ func newBackupText(s *datadir.Saved) backupText {
 	return backupText{File: s.File, Zxid: s.Zxid.String(), Znodes: s.Znodes, Bytes: s.Bytes, Digest: cli.Hex(s.Digest)}
 }
 
-// keepPrivate has only their owner read the files that this process makes from now on. A copy of a tree has what ACLs protect,
-// and the passwords of sessions.
+// keepPrivate makes the files that this process creates readable by their owner only. A copy of a
+// tree holds data that ACLs protect, and session passwords.
 func keepPrivate() { syscall.Umask(0o077) }
 
 // Run performs the command.
 func (b *backupCmd) Run(c *cli.Console) error {
 	keepPrivate()
-	cli.ManageMemory(slog.New(slog.DiscardHandler))
-	began := time.Now()
-	saved, err := b.save(c.Ctx)
+	began, meter := time.Now(), &source.Meter{}
+	disk, file := meter.FS(c.Ctx, vfs.OS()), filepath.ToSlash(cmp.Or(b.File, b.From))
+	piped := file == source.Stdio || file == "/dev/stdout"
+	if piped {
+		if isTerminal(c.Out) {
+			return errors.New("standard output is a terminal: redirect it to a file or a pipe")
+		}
+		disk, file = vfs.NewMem(), "backup" // so that nothing is sent before it has been verified
+	}
+	t, from, err := b.tree(c, meter)
 	if err != nil {
 		return err
 	}
-	if b.JSON {
+	if !piped && (holds(from, file) || holds(from, path.Dir(file)) && strings.HasPrefix(path.Base(file), "snapshot.")) {
+		return fmt.Errorf("%s: the server would take the backup for one of its snapshots; name another directory", file)
+	}
+	var saved *datadir.Saved
+	err = metered(c, "writing and verifying", meter, func() (serr error) {
+		saved, serr = datadir.Save(c.Ctx, t, disk, file)
+		return serr
+	})
+	if err == nil && piped {
+		out, size := c.Out, saved.Bytes
+		_, err = source.Abandon(c.Ctx, func() (int64, error) { return send(out, disk, file, size) })
+		saved.File, c = source.Stdio, &cli.Console{Out: c.Err}
+	}
+	switch {
+	case err != nil:
+		return err
+	case b.JSON:
 		return c.JSON(newBackupText(saved))
 	}
-	return c.Printf("%s: %d znodes at zxid %v, %s, read back after %v\n",
+	return c.Printf("%s: %d znodes at zxid %v, %s, written and verified in %v\n",
 		saved.File, saved.Znodes, saved.Zxid, bytesText(saved.Bytes), time.Since(began).Round(time.Millisecond))
 }
 
-func (b *backupCmd) save(ctx context.Context) (*datadir.Saved, error) {
-	if len(b.Server) == 0 {
-		return datadir.Backup(ctx, place(b.From, b.LogDir), newest, vfs.OS(), filepath.ToSlash(b.File))
+// tree returns the tree to back up, and the directories that it comes from, if any.
+func (b *backupCmd) tree(c *cli.Console, meter *source.Meter) (t *tree.Tree, from source.Location, err error) {
+	if len(b.Server) > 0 {
+		cli.ManageMemory(slog.New(slog.DiscardHandler))
+		err = metered(c, "receiving", meter, func() error { t, err = b.receive(c.Ctx, meter); return err })
+		return t, from, err
 	}
-	t, err := b.receive(ctx)
+	t, s, err := loadTree(c, b.From, source.Options{LogDir: b.LogDir, Meter: meter})
 	if err != nil {
-		return nil, err
+		return nil, from, err
 	}
-	return datadir.Save(ctx, t, vfs.OS(), filepath.ToSlash(b.From))
+	return t, s.Location, nil
+}
+
+func send(w io.Writer, disk vfs.FS, name string, size int64) (int64, error) {
+	f, err := disk.Open(name)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	return io.Copy(w, io.NewSectionReader(f, 0, size))
 }

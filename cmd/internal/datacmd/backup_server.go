@@ -10,12 +10,13 @@ import (
 	"time"
 
 	"quoll/datadir"
+	"quoll/internal/source"
 	"quoll/secure"
 	"quoll/tree"
 )
 
-// receive gets the tree of the first server that gives it.
-func (b *backupCmd) receive(ctx context.Context) (*tree.Tree, error) {
+// receive fetches the tree from the first server that provides it.
+func (b *backupCmd) receive(ctx context.Context, meter *source.Meter) (*tree.Tree, error) {
 	servers, err := b.servers()
 	if err != nil {
 		return nil, err
@@ -26,7 +27,7 @@ func (b *backupCmd) receive(ctx context.Context) (*tree.Tree, error) {
 	}
 	var failures []error
 	for _, server := range servers {
-		t, err := b.ask(ctx, server, credentials)
+		t, err := b.ask(ctx, server, credentials, meter)
 		if err == nil || ctx.Err() != nil {
 			return t, err
 		}
@@ -35,7 +36,7 @@ func (b *backupCmd) receive(ctx context.Context) (*tree.Tree, error) {
 	return nil, errors.Join(failures...)
 }
 
-func (b *backupCmd) ask(ctx context.Context, server string, credentials *secure.Credentials) (*tree.Tree, error) {
+func (b *backupCmd) ask(ctx context.Context, server string, credentials *secure.Credentials, meter *source.Meter) (*tree.Tree, error) {
 	d := net.Dialer{Timeout: b.Timeout}
 	plain, err := d.DialContext(ctx, "tcp", server)
 	if err != nil {
@@ -51,23 +52,26 @@ func (b *backupCmd) ask(ctx context.Context, server string, credentials *secure.
 			return nil, b.Named(err)
 		}
 	}
-	t, err := datadir.Receive(ctx, &patient{conn, b.Timeout}, strings.TrimPrefix(b.Auth, "digest:"))
+	t, err := datadir.Receive(ctx, &timedConn{conn, b.Timeout, meter}, strings.TrimPrefix(b.Auth, "digest:"))
 	if errors.Is(err, io.EOF) {
-		err = fmt.Errorf("it ended the connection: is it a Quoll that knows of backups? (%w)", err)
+		err = fmt.Errorf("the server closed the connection: is it a Quoll server? (%w)", err)
 	}
 	return t, err
 }
 
-// patient is a connection on which something has to come from time to time.
-type patient struct {
+// timedConn is a connection on which each read has a timeout.
+type timedConn struct {
 	net.Conn
-	patience time.Duration
+	timeout time.Duration
+	meter   *source.Meter
 }
 
 // Read implements io.Reader.
-func (p *patient) Read(b []byte) (int, error) {
-	if err := p.SetReadDeadline(time.Now().Add(p.patience)); err != nil {
+func (c *timedConn) Read(b []byte) (int, error) {
+	if err := c.SetReadDeadline(time.Now().Add(c.timeout)); err != nil {
 		return 0, err
 	}
-	return p.Conn.Read(b)
+	n, err := c.Conn.Read(b)
+	c.meter.Read.Add(int64(n))
+	return n, err
 }

@@ -50,7 +50,7 @@ func TestBackupAndRestore(t *testing.T) {
 	require.Contains(t, r.Err, "--aside")
 	r = clitest.Invoke(t, "", "restore", dir, restored, "--aside")
 	require.Zero(t, r.Code, r.Err)
-	require.Contains(t, r.Err, "put aside: "+filepath.Join(restored, "quarantine", "log.0000000001"))
+	require.Contains(t, r.Err, "quarantined: "+filepath.Join(restored, "quarantine", "log.0000000001"))
 	require.Equal(t, []string{"later"}, once(t, restored, "get /app"))
 	r = clitest.Invoke(t, "", "restore", dir, restored, "--aside", "--to", between)
 	require.Zero(t, r.Code, r.Err)
@@ -58,7 +58,7 @@ func TestBackupAndRestore(t *testing.T) {
 
 	r = clitest.Invoke(t, "", "restore", dir, restored, "--aside", "--to", "1999-01-01 00:00")
 	require.Equal(t, 1, r.Code)
-	require.Contains(t, r.Err, "the log begins at")
+	require.Contains(t, r.Err, "does not hold the tree as of 1999")
 	require.Equal(t, []string{"hello"}, once(t, restored, "get /app"), "nothing was put aside")
 }
 
@@ -97,8 +97,8 @@ func TestBackupFromAServer(t *testing.T) {
 	r = clitest.Invoke(t, "", "backup", "--server", open.Server, t.TempDir())
 	require.Zero(t, r.Code, r.Err)
 	for args, want := range map[string]string{
-		"a":                         "want a data directory and the file",
-		"--server a b c":            "does not go together with directories",
+		"a":                         "expected a data directory and the file",
+		"--server a b c":            "cannot be combined with directories",
 		"--server a/b c":            "whole tree",
 		"--server a --auth super c": "digest:super:PASSWORD",
 	} {

@@ -79,7 +79,7 @@ func TestFsckOfAMember(t *testing.T) {
 	require.NoError(t, os.Rename(segment, segment+".old"))
 	r = clitest.Invoke(t, "", "fsck", config)
 	require.Equal(t, 2, r.Code)
-	require.Contains(t, r.Err, "no data of a server")
+	require.Contains(t, r.Err, "no Quoll data")
 }
 
 // What decides besides the log is decided by the server itself: here, that the data of an ensemble are not served by one alone.

@@ -3,92 +3,104 @@ package datacmd
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strconv"
 	"strings"
 
 	"quoll/cmd/internal/cli"
 	"quoll/datadir"
+	"quoll/internal/source"
 	"quoll/tree"
 	"quoll/zab"
 )
 
-// inspectCmd looks into the files of a server.
+// inspectCmd shows what a server's files hold.
 type inspectCmd struct {
-	LogDir  string         `type:"path" placeholder:"DIR" help:"The directory of the log, where dataLogDir names one."`
-	Path    *cli.ZnodePath `placeholder:"PATH" help:"Print the txns of a znode and of all below it; with --at or --data the znode itself."`
-	Session hexadecimal    `placeholder:"0xID" help:"Print the txns of a session."`
-	At      *hexadecimal   `placeholder:"0xZXID" help:"Print the tree as it was after this txn."`
-	Data    bool           `help:"Print the data of the znode of --path and nothing else."`
-	Top     int            `default:"10" help:"How many of the largest subtrees and families to print."`
-	JSON    bool           `name:"json" help:"Print JSON: one document, or one on a line for each txn or znode."`
-	File    string         `arg:"" type:"path" name:"file" help:"A data directory, also that of a server that runs; a segment of a log, a snapshot or a backup. Those of a ZooKeeper, too."`
+	LogDir  string         `type:"path" placeholder:"DIR" help:"The server's dataLogDir, if it cannot be found automatically."`
+	Path    *cli.ZnodePath `placeholder:"PATH" help:"List the txns of this subtree. With --at or --data, show the subtree itself."`
+	Session hexadecimal    `placeholder:"0xID" help:"List the txns of this session."`
+	At      *bareMoment    `placeholder:"0xZXID|TIME" help:"Show the tree as it was after this txn, or at this time."`
+	Data    bool           `help:"Print only the data of the znode that --path names."`
+	Top     int            `default:"10" help:"How many of the largest subtrees and families to list."`
+	JSON    bool           `name:"json" help:"Print JSON: one document, or one line per txn or znode."`
+	File    string         `arg:"" type:"path" name:"file" help:"A zoo.cfg, data directory, archive, log segment, snapshot or backup, of Quoll or ZooKeeper; - reads standard input. The server may be running."`
 }
 
-// hexadecimal is a zxid or the id of a session.
+// bareMoment is a moment whose zxid may lack the 0x.
+type bareMoment moment
+
+// UnmarshalText is called by the command-line parser.
+func (m *bareMoment) UnmarshalText(text []byte) error {
+	if _, err := strconv.ParseUint(string(text), 16, 64); err == nil {
+		text = append([]byte("0x"), text...)
+	}
+	return (*moment)(m).UnmarshalText(text)
+}
+
+// hexadecimal is a session ID.
 type hexadecimal uint64
 
-// UnmarshalText is called by the command line's parser.
+// UnmarshalText is called by the command-line parser.
 func (h *hexadecimal) UnmarshalText(text []byte) error {
 	n, err := strconv.ParseUint(strings.TrimPrefix(strings.ToLower(string(text)), "0x"), 16, 64)
 	if err != nil {
-		return fmt.Errorf("%q: want a hexadecimal number such as 0x10000000a", text)
+		return fmt.Errorf("%q: expected a hexadecimal number such as 0x10000000a", text)
 	}
 	*h = hexadecimal(n)
 	return nil
 }
 
-// Validate is called by the command line's parser.
+// Validate is called by the command-line parser.
 func (i *inspectCmd) Validate() error {
 	switch {
 	case i.Data && i.Path == nil:
-		return errors.New("--data wants --path: the znode whose data to print")
+		return errors.New("--data requires --path, the znode whose data to print")
 	case i.Session != 0 && (i.At != nil || i.Data):
-		return errors.New("--session prints txns, and --at and --data a tree: they do not go together")
+		return errors.New("--session lists txns and cannot be combined with --at or --data")
 	case i.Top < 0:
-		return fmt.Errorf("--top %d: want a number of subtrees", i.Top)
+		return fmt.Errorf("--top %d: expected a number of subtrees", i.Top)
 	}
 	return nil
 }
 
-// place names directories as a server does.
-func place(dir, logDir string) datadir.Place {
-	p := datadir.Place{Dir: filepath.ToSlash(dir)}
-	if logDir != "" {
-		p.LogDir = filepath.ToSlash(logDir)
-	}
-	return p
-}
-
-// Run performs the command.
+// Run performs the command. It shows what can be read of a corrupt source, and then fails.
 func (i *inspectCmd) Run(c *cli.Console) error {
-	source, err := datadir.Look(place(i.File, i.LogDir))
+	o := source.Options{LogDir: i.LogDir, Meter: &source.Meter{}}
+	if i.At != nil {
+		o.At = datadir.Moment(*i.At)
+	}
+	s, err := openSource(c, i.File, o)
 	if err != nil {
-		if source = lookZooKeeper(c.Ctx, i.File, i.LogDir); source == nil {
-			return err
-		}
+		return err
 	}
-	defer source.Close()
-	if damage := source.Damage(); damage != nil {
-		fmt.Fprintf(c.Err, "quoll: a server would refuse this, and what can be read is shown; quoll fsck says what to do: %v\n", cli.Plain(damage))
-	}
+	defer s.Close()
 	switch {
 	case i.At != nil || i.Data:
-		return i.tree(c, source)
+		err = i.tree(c, s, o.Meter)
 	case i.Path != nil || i.Session != 0:
-		return i.txns(c, source)
+		err = i.txns(c, s)
+		warnOfGaps(c, s)
 	default:
-		return i.summary(c, source)
+		err = i.summary(c, s, o.Meter)
+	}
+	if damage := s.Damage(); damage != nil && c.Ctx.Err() == nil {
+		return errors.Join(err, fmt.Errorf("only part of the data could be read: %s", cli.Plain(s.Explain(damage))))
+	}
+	return err
+}
+
+// warnOfGaps reports where the txns that were listed from an archive are incomplete.
+func warnOfGaps(c *cli.Console, s *source.Source) {
+	if archive, ok := s.Source.(*source.Archive); ok {
+		for _, gap := range gapsOf(archive) {
+			fmt.Fprintln(c.Err, "quoll:", gap)
+		}
 	}
 }
 
-// tree prints a tree as it was.
-func (i *inspectCmd) tree(c *cli.Console, source datadir.Source) error {
-	at := source.Last()
-	if i.At != nil {
-		at = zab.Zxid(*i.At)
-	}
-	t, err := source.Tree(at)
+// tree prints the tree as it was at a moment.
+func (i *inspectCmd) tree(c *cli.Console, s *source.Source, meter *source.Meter) error {
+	var t *tree.Tree
+	err := metered(c, "reading", meter, func() (terr error) { t, terr = s.Tree(s.Zxid); return terr })
 	if err != nil {
 		return err
 	}
@@ -114,15 +126,15 @@ func (i *inspectCmd) tree(c *cli.Console, source datadir.Source) error {
 			}
 			out.json(z)
 		} else {
-			s := t.Stat(id)
-			out.printf("%s  %d bytes  version %d  mzxid %v%s\n", cli.Printable(path), s.DataLength, s.Version, s.Mzxid, ownerText(t.Owner(id)))
+			stat := t.Stat(id)
+			out.printf("%s  %d bytes  version %d  mzxid %v%s\n", cli.Printable(path), stat.DataLength, stat.Version, stat.Mzxid, ownerText(t.Owner(id)))
 		}
 		return out.err == nil && c.Ctx.Err() == nil && !i.Data
 	})
 	return errors.Join(out.flush(), c.Ctx.Err())
 }
 
-// ownerText says what a znode is when it is not persistent.
+// ownerText describes a znode that is not plainly persistent.
 func ownerText(owner zab.SessionID) string {
 	switch {
 	case owner == 0:
@@ -130,7 +142,7 @@ func ownerText(owner zab.SessionID) string {
 	case uint64(owner) == 1<<63:
 		return "  container"
 	case uint64(owner)>>56 == 0xff:
-		return "  with a time to live"
+		return "  TTL"
 	}
 	return "  ephemeral of " + cli.Hex(uint64(owner))
 }
@@ -148,14 +160,14 @@ type change struct {
 	Error   string `json:"error,omitempty"`
 }
 
-// txns prints those of a znode or a session.
-func (i *inspectCmd) txns(c *cli.Console, source datadir.Source) error {
+// txns lists the txns of a subtree or a session.
+func (i *inspectCmd) txns(c *cli.Console, s datadir.Source) error {
 	filter := datadir.Filter{Session: zab.SessionID(i.Session)}
 	if i.Path != nil {
 		filter.Path = i.Path.String()
 	}
 	out := newLines(c)
-	err := source.Txns(func(txn *datadir.Txn) error {
+	err := s.Txns(func(txn *datadir.Txn) error {
 		filter.Ops(txn, func(op *datadir.Op) {
 			r := change{
 				Zxid: op.Zxid.String(), Time: timeText(op.Time), Session: cli.Hex(uint64(op.Session)), Op: op.Op.String(), Multi: op.Multi,

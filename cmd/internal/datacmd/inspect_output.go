@@ -77,6 +77,7 @@ type overview struct {
 	Segments  int            `json:"segments,omitempty"`
 	LogBytes  int64          `json:"logBytes,omitempty"`
 	Snapshots []snapshotFile `json:"snapshots,omitempty"`
+	Runs      []runSummary   `json:"runs,omitempty"`
 	Tree      *treeSummary   `json:"tree,omitempty"`
 	Epochs    []epochSummary `json:"epochs,omitempty"`
 	Notes     []string       `json:"notes,omitempty"`
@@ -85,6 +86,14 @@ type overview struct {
 type snapshotFile struct {
 	Zxid  string `json:"zxid"`
 	Bytes int64  `json:"bytes"`
+}
+
+// runSummary is a gapless part of an archive.
+type runSummary struct {
+	Run   string `json:"run"`
+	First string `json:"first"`
+	Last  string `json:"last"`
+	Until string `json:"completeUntil,omitempty"`
 }
 
 type treeSummary struct {
@@ -119,13 +128,19 @@ func (o *overview) text(out *lines) {
 	}
 	row("zxid", "%s", o.Zxid)
 	if o.First != "" {
-		row("history", "from %s on", o.First)
+		row("history", "since %s", o.First)
 	}
 	if o.Segments > 0 {
 		row("log", "%s, %s", countText(o.Segments, "segment"), bytesText(o.LogBytes))
 	}
 	for _, s := range o.Snapshots {
 		row("snapshot", "%s, %s", s.Zxid, bytesText(s.Bytes))
+	}
+	for _, r := range o.Runs {
+		if r.Until != "" {
+			r.Until = ", complete until " + r.Until
+		}
+		row(r.Run, "%s to %s%s", r.First, r.Last, r.Until)
 	}
 	if t := o.Tree; t != nil {
 		row("znodes", "%d, %d of them ephemeral, %s of paths and data", t.Znodes, t.Ephemerals, bytesText(t.Bytes))

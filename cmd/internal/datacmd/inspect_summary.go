@@ -4,41 +4,51 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
 	"quoll/cmd/internal/cli"
 	"quoll/datadir"
+	"quoll/internal/source"
+	"quoll/zab"
 )
 
-// summary prints what is in a data directory or a file.
-func (i *inspectCmd) summary(c *cli.Console, source datadir.Source) error {
-	o := overview{File: i.File, Zxid: source.Last().String()}
-	if damage := source.Damage(); damage != nil {
+// summary prints an overview of a source.
+func (i *inspectCmd) summary(c *cli.Console, from *source.Source, meter *source.Meter) error {
+	o := overview{File: i.File, Zxid: from.Last().String()}
+	if damage := from.Damage(); damage != nil {
 		o.Refusal = cli.Plain(damage)
 	}
-	history, whole := true, true
-	switch s := source.(type) {
+	hasTxns, hasTree := true, true
+	switch s := from.Source.(type) {
 	case *datadir.Store:
 		o.store(s)
 	case *datadir.Snapshot:
-		o.Kind, history = "snapshot", false
-	case *zooKeeperData:
-		whole, history = o.zooKeeper(s)
+		o.Kind, hasTxns = "snapshot", false
+	case *source.Archive:
+		o.Kind, hasTree = "archive", s.Damage() == nil
+	case *source.ZooKeeper:
+		hasTree, hasTxns = o.zooKeeper(s)
 	case *datadir.Segment:
-		o.Kind, whole = "segment", false
+		o.Kind, hasTree = "segment", false
 		o.Server, o.Accepted, o.Current = s.Server.String(), uint32(s.Accepted), uint32(s.Current)
 		o.LogBytes, o.Segments = s.End, 1
 	}
-	var err error
-	if whole {
-		err = o.tree(source, i.Top)
-	}
-	if history && err == nil {
-		err = o.epochs(c, source)
-	}
+	err := metered(c, "reading", meter, func() (rerr error) {
+		if hasTree {
+			rerr = o.tree(from, i.Top)
+		}
+		if hasTxns && rerr == nil {
+			rerr = o.epochs(c, from)
+		}
+		return rerr
+	})
 	if err != nil {
 		return err
+	}
+	if archive, ok := from.Source.(*source.Archive); ok {
+		o.archive(archive)
 	}
 	if i.JSON {
 		return c.JSON(o)
@@ -46,6 +56,54 @@ func (i *inspectCmd) summary(c *cli.Console, source datadir.Source) error {
 	out := newLines(c)
 	o.text(out)
 	return out.flush()
+}
+
+// archive lists the runs of an archive whose txns have been read.
+func (o *overview) archive(a *source.Archive) {
+	for _, part := range a.Parts {
+		if part.Err != nil {
+			continue
+		}
+		run := runSummary{Run: path.Base(part.Run), First: part.First.String(), Last: part.Last.String()}
+		if !part.Until.IsZero() {
+			run.Until = timeText(part.Until)
+		}
+		o.Runs = append(o.Runs, run)
+	}
+	o.Notes = append(o.Notes, gapsOf(a)...)
+}
+
+// gapsOf describes what is missing from an archive whose txns have been read.
+func gapsOf(a *source.Archive) (gaps []string) {
+	var last zab.Zxid
+	for _, part := range a.Parts {
+		if part.Err != nil {
+			gaps = append(gaps, fmt.Sprintf("a part of %s cannot be restored: %v", path.Base(part.Run), part.Err))
+			continue
+		}
+		if part.Gap {
+			gaps = append(gaps, fmt.Sprintf("gap after zxid %v: txns are missing, or a new history starts; %s resumes at %v",
+				last, path.Base(part.Run), part.First))
+		}
+		last = part.Last
+	}
+	return gaps
+}
+
+// zooKeeper fills in what is specific to ZooKeeper's files, and reports what they hold.
+func (o *overview) zooKeeper(s *source.ZooKeeper) (hasTree, hasTxns bool) {
+	o.Kind = "data of a ZooKeeper"
+	for _, f := range s.Files.Snapshots {
+		o.Snapshots = append(o.Snapshots, snapshotFile{f.Zxid.String(), f.Size})
+	}
+	for _, f := range s.Files.Logs {
+		o.Segments++
+		o.LogBytes += f.Size
+	}
+	if s.State != nil {
+		o.Notes = append(o.Notes, fmt.Sprintf("ZooKeeper's digest of %d znodes is %s", s.State.Count(), cli.Hex(s.State.Digest())))
+	}
+	return s.State != nil, len(s.Files.Logs) > 0
 }
 
 func (o *overview) store(s *datadir.Store) {
@@ -58,8 +116,8 @@ func (o *overview) store(s *datadir.Store) {
 	}
 }
 
-func (o *overview) tree(source datadir.Source, top int) error {
-	t, err := source.Tree(source.Last())
+func (o *overview) tree(s datadir.Source, top int) error {
+	t, err := s.Tree(s.Last())
 	if err != nil {
 		return err
 	}
@@ -70,9 +128,9 @@ func (o *overview) tree(source datadir.Source, top int) error {
 	return nil
 }
 
-func (o *overview) epochs(c *cli.Console, source datadir.Source) error {
+func (o *overview) epochs(c *cli.Console, s datadir.Source) error {
 	var epochs datadir.Epochs
-	err := source.Txns(func(txn *datadir.Txn) error { epochs.Add(txn); return c.Ctx.Err() })
+	err := s.Txns(func(txn *datadir.Txn) error { epochs.Add(txn); return c.Ctx.Err() })
 	for _, e := range epochs.List {
 		o.Epochs = append(o.Epochs, epochSummary{
 			Epoch: e.Epoch, First: e.First.String(), Last: e.Last.String(), Txns: e.Txns, Failed: e.Failed, Bytes: e.Bytes,

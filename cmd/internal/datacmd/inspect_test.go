@@ -65,10 +65,11 @@ func TestInspect(t *testing.T) {
 	require.Contains(t, segment.Out, "segment")
 
 	for args, want := range map[string]string{
-		"--data":                   "--data wants --path",
+		"--data":                   "--data requires --path",
 		"--at 1x":                  "hexadecimal number",
-		"--session 1 --at 1":       "do not go together",
-		"--path /none --at 0xffff": "there is no /none in the tree",
+		"--session 1 --at 1":       "cannot be combined",
+		"--path /none --data":      "there is no /none in the tree",
+		"--at 0xffff":              "does not hold zxid 0xffff",
 		"--log-dir " + t.TempDir(): "dataLogDir",
 	} {
 		r := clitest.Invoke(t, "", append([]string{"inspect", dir}, strings.Fields(args)...)...)

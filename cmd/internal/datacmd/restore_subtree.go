@@ -1,43 +1,36 @@
 package datacmd
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"strings"
 
 	"quoll/cmd/internal/cli"
-	"quoll/datadir"
+	"quoll/internal/source"
 	"quoll/restore"
 	"quoll/transport/client"
-	"quoll/zab"
+	"quoll/tree"
 )
 
-// restored is what became of a znode, in machine-readable output.
+// restored is what happened to a znode, in machine-readable output.
 type restored struct {
 	Action string `json:"action"`
 	Path   string `json:"path"`
 }
 
-// subtree brings a part of a backup back to servers that run.
-func (r *restoreCmd) subtree(c *cli.Console, from datadir.Place, at zab.Zxid) error {
-	source, err := datadir.Look(from)
-	if err != nil {
-		return err
-	}
-	defer source.Close()
-	t, err := source.Tree(at)
-	if err != nil {
-		return err
-	}
+// subtree restores part of a tree to a running ensemble.
+func (r *restoreCmd) subtree(c *cli.Console, t *tree.Tree, meter *source.Meter) error {
 	opts, err := r.Options()
 	if err != nil {
 		return err
 	}
 	s := restore.Subtree{Tree: t, Path: r.Path.String(), Root: opts.Root, Overwrite: r.Overwrite, DryRun: r.DryRun}
 	counts := map[restore.Action]int{}
-	out := newLines(c)
+	var listing bytes.Buffer // printed once the progress line is gone
+	out := newLines(&cli.Console{Out: &listing})
 	return r.Within(c, 0, func(ctx context.Context, session *client.Client) error {
-		err := s.Restore(ctx, session, func(a restore.Action, path string) error {
+		report := func(a restore.Action, path string) error {
 			counts[a]++
 			switch {
 			case r.JSON || r.Output == "json":
@@ -46,11 +39,13 @@ func (r *restoreCmd) subtree(c *cli.Console, from datadir.Place, at zab.Zxid) er
 				out.printf("%s %s\n", a, cli.Printable(path))
 			}
 			return out.err
-		})
+		}
+		err := metered(c, "restoring", meter, func() error { return s.Restore(ctx, session, report) })
 		if err != nil {
 			return err
 		}
-		if err = out.flush(); err != nil {
+		_ = out.flush() // to memory
+		if _, err = listing.WriteTo(c.Out); err != nil {
 			return err
 		}
 		fmt.Fprintln(c.Err, countsText(counts, r.DryRun))
@@ -59,13 +54,13 @@ func (r *restoreCmd) subtree(c *cli.Console, from datadir.Place, at zab.Zxid) er
 		}
 		behind, err := s.Count(ctx, session)
 		for _, text := range behind {
-			fmt.Fprintf(c.Err, "numbers of sequential znodes may come twice: %s\n", text)
+			fmt.Fprintf(c.Err, "sequence numbers may repeat: %s\n", text)
 		}
 		return err
 	})
 }
 
-// countsText sums up what was done with the znodes.
+// countsText summarizes what happened to the znodes.
 func countsText(counts map[restore.Action]int, dry bool) string {
 	parts := []string{fmt.Sprintf("%d created", counts[restore.Created])}
 	for _, p := range []struct {
@@ -73,9 +68,9 @@ func countsText(counts map[restore.Action]int, dry bool) string {
 		text   string
 	}{
 		{restore.Overwritten, "%d overwritten"},
-		{restore.Same, "%d as they were"},
-		{restore.Kept, "%d kept, though they are others than in the backup (--overwrite)"},
-		{restore.LeftOut, "%d ephemeral, left out"},
+		{restore.Same, "%d unchanged"},
+		{restore.Kept, "%d kept although they differ from the backup (see --overwrite)"},
+		{restore.LeftOut, "%d ephemeral and skipped"},
 	} {
 		if n := counts[p.action]; n > 0 {
 			parts = append(parts, fmt.Sprintf(p.text, n))
@@ -83,7 +78,7 @@ func countsText(counts map[restore.Action]int, dry bool) string {
 	}
 	text := strings.Join(parts, ", ")
 	if dry {
-		return "nothing was changed; it would be: " + text
+		return "dry run, nothing was changed: " + text
 	}
 	return text
 }

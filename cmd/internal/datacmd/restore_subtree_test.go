@@ -28,14 +28,14 @@ func TestRestoreSubtree(t *testing.T) {
 		require.Zero(t, done.Code, done.Err)
 		return done
 	}
-	require.Equal(t, clitest.Result{Err: "0 created, 7 as they were\n"}, restore("--path", "/team/app"))
+	require.Equal(t, clitest.Result{Err: "0 created, 7 unchanged\n"}, restore("--path", "/team/app"))
 
 	s.Must("set /team/app/a changed")
 	s.Must("delete -r /team/app/c")
 	s.Must("delete /team/app/b")
 	s.Must("create /team/app/new n")
 	want := clitest.Result{Out: "keep /team/app/a\ncreate /team/app/b\ncreate /team/app/c\ncreate /team/app/c/d\n"}
-	want.Err = "nothing was changed; it would be: 3 created, 3 as they were, 1 kept, though they are others than in the backup (--overwrite)\n"
+	want.Err = "dry run, nothing was changed: 3 created, 3 unchanged, 1 kept although they differ from the backup (see --overwrite)\n"
 	require.Equal(t, want, restore("--path", "/team/app", "--dry-run"))
 	require.Equal(t, want.Out, restore("--path", "/team/app").Out)
 	require.Equal(t, "changed", s.Must("get /team/app/a"))
@@ -57,4 +57,32 @@ func TestRestoreSubtree(t *testing.T) {
 	require.Contains(t, r.Err, `there is no "/none" in the backup`)
 	r = clitest.Invoke(t, "", "restore", backup)
 	require.Equal(t, cli.ExitUsage, r.Code)
+}
+
+// ACLs that would lock the restoring client out are set last, and an interrupted restore is
+// completed by the next one.
+func TestRestoreACLsLast(t *testing.T) {
+	from, dir := standalone(t)
+	for _, line := range []string{
+		"create /app top", "create /app/q", "create -s /app/q/n-", "create -s /app/q/n-", "delete /app/q/n-0000000001",
+		"setAcl /app/q world:anyone:r", "setAcl /app world:anyone:r",
+	} {
+		from.Must(line)
+	}
+	for _, c := range []struct{ before, flag string }{
+		{"ls /", "--timeout=10s"},
+		{"ls /", "--auth=digest:me:secret"},
+		{"create --acl world:anyone:r,ip:127.0.0.1:cdrwa /app top", "--timeout=10s"}, // interrupted
+		{"create --acl world:anyone:ra /app other", "--overwrite"},
+	} {
+		to, _ := standalone(t)
+		to.Must(c.before)
+		r := clitest.Invoke(t, "", "restore", dir, "--path", "/app", "--server", to.Server, c.flag)
+		require.Zero(t, r.Code, r.Err)
+		require.NotContains(t, r.Err, "may repeat")
+		for _, line := range []string{"get /app", "getAcl /app", "getAcl /app/q", "ls /app/q"} {
+			require.Equal(t, from.Must(line), to.Must(line), "%s after %v", line, c)
+		}
+		require.Contains(t, to.Must("stat /app/q"), "cversion = 3")
+	}
 }

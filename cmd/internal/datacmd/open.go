@@ -1,0 +1,55 @@
+package datacmd
+
+import (
+	"errors"
+	"log/slog"
+	"path/filepath"
+	"time"
+
+	"quoll/cmd/internal/cli"
+	"quoll/datadir"
+	"quoll/internal/source"
+	"quoll/tree"
+)
+
+// place names a server's directories.
+func place(dir, logDir string) datadir.Place {
+	return datadir.Place{Dir: filepath.ToSlash(dir), LogDir: filepath.ToSlash(logDir)}
+}
+
+// openSource is source.Open with a progress display. o.Meter is required.
+func openSource(c *cli.Console, name string, o source.Options) (s *source.Source, err error) {
+	if name == source.Stdio && isTerminal(c.In) {
+		return nil, errors.New("standard input is a terminal: redirect it from a file or a pipe")
+	}
+	cli.ManageMemory(slog.New(slog.DiscardHandler))
+	o.Stdin = c.In
+	err = metered(c, "reading", o.Meter, func() error {
+		s, err = source.Open(c.Ctx, name, o)
+		return err
+	})
+	return s, err
+}
+
+// loadTree returns the tree that a source holds at o.At, and the source, which it has closed.
+func loadTree(c *cli.Console, name string, o source.Options) (t *tree.Tree, s *source.Source, err error) {
+	if s, err = openSource(c, name, o); err != nil {
+		return nil, nil, err
+	}
+	defer s.Close()
+	err = metered(c, "reading", o.Meter, func() error {
+		t, err = s.Load()
+		return err
+	})
+	return t, s, err
+}
+
+// moment is a flag that takes a zxid or a time.
+type moment datadir.Moment
+
+// UnmarshalText is called by the command-line parser.
+func (m *moment) UnmarshalText(text []byte) error {
+	parsed, err := source.ParseMoment(string(text), time.Now())
+	*m = moment(parsed)
+	return err
+}

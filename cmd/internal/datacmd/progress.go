@@ -1,0 +1,51 @@
+package datacmd
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"golang.org/x/term"
+
+	"quoll/cmd/internal/cli"
+	"quoll/internal/source"
+)
+
+// progressEvery is how often the progress line is redrawn. A quicker command shows none.
+const progressEvery = 500 * time.Millisecond
+
+// isTerminal reports whether a stream is a terminal. /dev/null is not.
+func isTerminal(stream any) bool {
+	f, ok := stream.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+// metered runs f, which must print nothing. If standard error is a terminal, it shows meanwhile
+// what f has read and written.
+func metered(c *cli.Console, doing string, m *source.Meter, f func() error) error {
+	if !isTerminal(c.Err) {
+		return f()
+	}
+	return showProgress(c.Err, doing, m, f)
+}
+
+func showProgress(w io.Writer, doing string, m *source.Meter, f func() error) error {
+	const clearLine = "\r\x1b[K"
+	done := make(chan error)
+	go func() { done <- f() }()
+	ticker := time.NewTicker(progressEvery)
+	defer ticker.Stop()
+	for began, drawn := time.Now(), false; ; drawn = true {
+		select {
+		case err := <-done:
+			if drawn {
+				fmt.Fprint(w, clearLine)
+			}
+			return err
+		case <-ticker.C:
+			fmt.Fprintf(w, "%s%s: %s read, %s written, %v", clearLine, doing,
+				bytesText(m.Read.Load()), bytesText(m.Written.Load()), time.Since(began).Truncate(time.Second))
+		}
+	}
+}

@@ -1,0 +1,74 @@
+package source
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"quoll/properties"
+)
+
+// Config is a zoo.cfg as the data tools read it. Unlike a server they do not validate it: the file
+// may be ZooKeeper's, and myid or the key stores may be missing on a host that is being restored.
+type Config struct {
+	Path       string
+	DataDir    string
+	DataLogDir string            // empty: DataDir
+	Keys       map[string]string // every setting in the file
+}
+
+// maxConfig bounds the size of a file that is taken for a zoo.cfg, in bytes.
+const maxConfig = 1 << 20
+
+// errNoConfig reports that a file is not a zoo.cfg.
+var errNoConfig = errors.New("not a directory, nor a zoo.cfg that sets dataDir")
+
+func readConfig(name string) (*Config, error) {
+	keys, err := ReadProperties(name)
+	c := &Config{Path: name, DataDir: keys["dataDir"], DataLogDir: keys["dataLogDir"], Keys: keys}
+	if _, unreadable := errors.AsType[*os.PathError](err); c.DataDir == "" && !unreadable {
+		return nil, fmt.Errorf("%s: %w", name, errNoConfig)
+	}
+	return c, err
+}
+
+// ReadProperties returns the settings of a Java properties file. The last one of each key counts.
+func ReadProperties(name string) (map[string]string, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }()
+	text, err := io.ReadAll(io.LimitReader(f, maxConfig+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(text) > maxConfig {
+		return nil, fmt.Errorf("%s is too large for a configuration file", name)
+	}
+	lines, faults := properties.Parse(text)
+	keys := map[string]string{}
+	for _, line := range lines {
+		keys[line.Key] = line.Value
+	}
+	if len(faults) > 0 {
+		err = fmt.Errorf("%s:%d: %w", name, faults[0].Line, faults[0].Err)
+	}
+	return keys, err
+}
+
+// checkCreatable refuses to create a directory that the server might not use: it resolves a relative
+// path against its own working directory, and does not expand quotes, variables or comments.
+func (c *Config) checkCreatable() error {
+	for _, key := range []string{"dataDir", "dataLogDir"} {
+		dir := c.Keys[key]
+		if _, err := os.Stat(dir); dir != "" && err != nil && (!filepath.IsAbs(dir) || strings.ContainsAny(dir, `$#;"'`)) {
+			return fmt.Errorf("%s: %s=%s does not exist and is not a plain absolute path: correct it, or create the directory "+
+				"and run this command in the server's working directory", c.Path, key, dir)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+package source
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"quoll/datadir"
+	"quoll/internal/layout"
+	"quoll/log/vfs"
+)
+
+// Stdio is the name that stands for standard input or standard output.
+const Stdio = "-"
+
+// Location is where the data of one server are.
+type Location struct {
+	datadir.Place         // both directories are set
+	Config        *Config // the zoo.cfg that named them, if any
+}
+
+// Locate finds the directories of a server from its zoo.cfg or from either directory. logDir, if
+// set, overrides the log directory.
+func Locate(name, logDir string) (Location, error) {
+	if name == Stdio {
+		return Location{}, errors.New("expected a data directory or a zoo.cfg, not -")
+	}
+	info, err := os.Stat(name)
+	if err != nil {
+		return Location{}, err
+	}
+	var l Location
+	dataDir := name
+	switch {
+	case !info.IsDir():
+		if l.Config, err = readConfig(name); err != nil {
+			return l, err
+		}
+		dataDir, logDir = l.Config.DataDir, cmp.Or(logDir, l.Config.DataLogDir, l.Config.DataDir)
+	case logDir == "":
+		if dataDir, logDir, err = layout.Resolve(vfs.OS(), filepath.ToSlash(name)); err != nil {
+			return l, err
+		}
+	}
+	dataDir, err = filepath.Abs(dataDir)
+	logDir, lerr := filepath.Abs(logDir)
+	if layout.Same(vfs.OS(), dataDir, logDir) {
+		logDir = dataDir
+	}
+	l.Dir, l.LogDir = filepath.ToSlash(dataDir), filepath.ToSlash(logDir)
+	return l, errors.Join(err, lerr)
+}
+
+// Destination is Locate for directories that are about to be written, and need not exist yet.
+func Destination(name, logDir string) (Location, error) {
+	l, err := Locate(name, logDir)
+	if _, serr := os.Stat(name); errors.Is(serr, fs.ErrNotExist) && name != Stdio && !strings.HasSuffix(name, ".cfg") {
+		return Location{Place: datadir.Place{Dir: filepath.ToSlash(name), LogDir: filepath.ToSlash(cmp.Or(logDir, name))}}, nil
+	}
+	if err != nil {
+		return l, err
+	}
+	disk := vfs.OS()
+	if runs, _ := layout.Runs(disk, l.Dir); len(runs) > 0 {
+		return l, fmt.Errorf("%s is an archive, not a data directory: the source comes first, the destination second", l.Dir)
+	}
+	if l.Config != nil {
+		return l, l.Config.checkCreatable()
+	}
+	if _, used, rerr := layout.Resolve(disk, l.Dir); rerr == nil && !layout.Same(disk, used, l.LogDir) && layout.HasLog(disk, used) {
+		return l, fmt.Errorf("the log of %s is in %s, not in %s: omit --log-dir, or pass the zoo.cfg if dataLogDir has changed",
+			l.Dir, used, l.LogDir)
+	}
+	return l, nil
+}
+
+// head returns the first bytes of a file, which tell its format.
+func head(name string) ([]byte, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }()
+	return io.ReadAll(io.LimitReader(f, headBytes))
+}
