@@ -2,10 +2,10 @@ package datacmd
 
 // Commands are the commands of this package, in the order of the help.
 type Commands struct {
-	Backup  backupCmd  `cmd:"" help:"Write the tree of a server, which may be running, into one file."`
-	Archive archiveCmd `cmd:"" help:"Keep copying the log of a server, so that restore --to can go to any moment."`
-	Restore restoreCmd `cmd:"" help:"Make a data directory of a backup, or bring a znode of it back to servers that run."`
-	Import  importCmd  `cmd:"" help:"Make a data directory of that of a ZooKeeper."`
-	Inspect inspectCmd `cmd:"" help:"Look into a data directory, a segment of a log, a snapshot or a backup."`
+	Backup  backupCmd  `cmd:"" help:"Back up a server's tree to a single file; the server may be running."`
+	Archive archiveCmd `cmd:"" help:"Continuously archive a server's log for point-in-time recovery."`
+	Restore restoreCmd `cmd:"" help:"Restore a data directory from a backup, or a subtree to a running ensemble."`
+	Import  importCmd  `cmd:"" help:"Import a ZooKeeper data directory or snapshot."`
+	Inspect inspectCmd `cmd:"" help:"Show the contents of a data directory, archive, log segment, snapshot or backup."`
 	Fsck    fsckCmd    `cmd:"" help:"Say whether a server can start from a data directory, what is damaged, and what mends it."`
 }

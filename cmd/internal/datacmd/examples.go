@@ -4,6 +4,8 @@ package datacmd
 func (*backupCmd) Examples() string {
 	return `# Back up a data directory; the server may be running.
 quoll backup /var/lib/quoll /backup
+# Write the backup to standard output.
+quoll backup /etc/quoll/zoo.cfg -
 # Back up over the network.
 quoll backup --server zoo1:2181 --auth digest:super:PASSWORD /backup`
 }
