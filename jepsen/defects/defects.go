@@ -1,29 +1,29 @@
-// Package defects holds what proves that the harness can fail: servers with a deliberate bug, each a mutant of
-// jepsen/mutants or a wrong configuration, with the workload and the faults under which clients notice.
-// Beside them stand honest runs that must pass.
+// Package defects shows that the harness can fail. It lists servers with a deliberate bug, either a
+// mutant from jepsen/mutants or an unsafe configuration, each with a workload and faults under
+// which clients notice it. It also lists correct servers, which must pass.
 //
-// A defect is data. The runner (jepsen/defects/run, `make defects`) builds each server with the
-// changed files as an overlay of the compiler, and has package campaign test it.
+// A defect is data. The runner (jepsen/defects/run, `make defects`) builds each server with a
+// compiler overlay and tests it with package campaign.
 package defects
 
 import "quoll/jepsen/mutants"
 
-// Defect is a server that breaks a promise, or, where Honest, one that keeps them all.
+// Defect is a server that violates a guarantee or, if Honest is set, a correct one.
 type Defect struct {
 	Name     string
 	What     string
-	Mutant   string         // of jepsen/mutants; empty: none
-	Edits    []mutants.Edit // beside those of the mutant
+	Mutant   string         // an ID from jepsen/mutants, or empty
+	Edits    []mutants.Edit // in addition to the mutant's
 	Config   []string       // lines for zoo.cfg
 	Workload string
 	Nemesis  []string
 	Rate     float64
-	Strict   bool // plain reads are judged as if they were linearizable
+	Strict   bool // check plain reads for linearizability
 	Honest   bool
 }
 
-// lazyDisk keeps what was written and not synced in the memory of the process, so that killing it is what
-// a loss of power is to a machine.
+// lazyDisk keeps unsynced writes in the process's memory, so that killing the process has the
+// effect of a power loss.
 var lazyDisk = []mutants.Edit{{
 	File: "log/vfs/os.go",
 	Old: `type osFile struct{ *os.File }
@@ -96,7 +96,7 @@ func (f osFile) Truncate(size int64) error { return errors.Join(f.flush(), f.Fil
 	File: "log/vfs/os.go",
 	Old:  `func (f osFile) Sync() error { return dataSync(f.File) }`,
 	New: `func (f osFile) Sync() error {
-	time.Sleep(20 * time.Millisecond) // as a disk that turns does: what is not durable yet is not so for long enough to be hit
+	time.Sleep(20 * time.Millisecond) // like a spinning disk, so that a kill can hit unsynced data
 	return errors.Join(f.flush(), dataSync(f.File))
 }`,
 }, {
@@ -109,20 +109,20 @@ func (f osFile) Truncate(size int64) error { return errors.Join(f.flush(), f.Fil
 )`,
 }}
 
-// All returns the defects, and the honest servers behind them.
+// All returns the defects, followed by the correct servers.
 func All() []Defect { return append(append([]Defect(nil), broken...), honest...) }
 
 var broken = []Defect{
 	{
-		Name: "stale-reads", What: "nothing: plain reads are taken for linearizable, which they are not",
+		Name: "stale-reads", What: "nothing: plain reads are wrongly expected to be linearizable",
 		Workload: "registers", Nemesis: []string{"pause", "slow-net"}, Strict: true,
 	},
 	{
-		Name: "no-fsync", What: "forceSync=no, and every kill is a loss of power", Edits: lazyDisk, Config: []string{"forceSync=no"},
+		Name: "no-fsync", What: "forceSync=no, and every kill is a power loss", Edits: lazyDisk, Config: []string{"forceSync=no"},
 		Workload: "set", Nemesis: []string{"kill-all"},
 	},
 	{
-		Name: "no-versions", What: "setData does not look at the version", Edits: []mutants.Edit{{
+		Name: "no-versions", What: "setData ignores the version", Edits: []mutants.Edit{{
 			File: "tree/prep.go",
 			Old: `	if !versionMatches(q.Version, n.version) {
 		return wire.BadVersion
@@ -158,7 +158,7 @@ var broken = []Defect{
 var honest = []Defect{
 	{Name: "honest", What: "nothing", Workload: "registers", Nemesis: []string{"kill", "isolate-leader", "pause"}, Honest: true},
 	{
-		Name: "honest-power", What: "nothing: every kill is a loss of power, and fsync is on", Edits: lazyDisk,
+		Name: "honest-power", What: "nothing: every kill is a power loss, and fsync is on", Edits: lazyDisk,
 		Workload: "set", Nemesis: []string{"kill-all", "kill"}, Honest: true,
 	},
 }

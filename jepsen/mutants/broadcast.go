@@ -1,6 +1,6 @@
 package mutants
 
-// broadcast are the mutants of acks, commits and what leaves a leader.
+// broadcast are the mutants of acks, commits and the leader's outgoing stream.
 var broadcast = []Mutant{
 	{
 		ID:      "M1",
@@ -38,9 +38,9 @@ var broadcast = []Mutant{
 	},
 	{
 		ID:      "M3a",
-		Title:   "half of the voters commit",
+		Title:   "half of the voters are enough to commit",
 		Rules:   "R14",
-		Adapted: "Only where acks are tallied. Ensemble.Quorum stays, because the checks count with it too.",
+		Adapted: "Only where acks are tallied. Ensemble.Quorum is unchanged, because the checks use it too.",
 		Expect:  []string{"I-COMMITQ", "I-LC", "I-DUR", "REFINE"},
 		Edits: []Edit{{
 			File: "zab/tally.go",
@@ -70,7 +70,7 @@ var broadcast = []Mutant{
 	},
 	{
 		ID:     "M3c",
-		Title:  "a learner counts as synced when its stream was sent",
+		Title:  "a learner counts as synced once its stream has been sent",
 		Rules:  "R14",
 		Expect: []string{"I-COMMITQ", "I-PROPEST", "I-LC", "REFINE"},
 		Edits: []Edit{{
@@ -89,7 +89,7 @@ var broadcast = []Mutant{
 		ID:      "M19",
 		Title:   "a gap between proposals is accepted",
 		Rules:   "R8 R32",
-		Adapted: "No link here loses a message from its middle, so the leader makes the gap as well: where its stream goes over from the log to memory (ZOOKEEPER-2418). The history, the log and its reader then take what comes.",
+		Adapted: "Links never lose a message in mid-stream, so the leader also creates the gap, where its stream switches from the log to memory (ZOOKEEPER-2418). The history, the log and its reader then accept it.",
 		Expect:  []string{"I-CHAIN", "I-MATCH", "I-CONN", "REFINE", "panic"},
 		Faults:  []string{"restarts", "power"},
 		Edits: append([]Edit{{
@@ -110,7 +110,7 @@ var broadcast = []Mutant{
 		ID:      "M20a",
 		Title:   "a commit is applied before its own fsync",
 		Rules:   "R16",
-		Adapted: "The server's own check of R16 goes, too, so that the simulator must see it.",
+		Adapted: "The server's own assertion of R16 is removed too, so that the simulator has to catch it.",
 		Expect:  []string{"I-APPLY", "C-DUR", "REFINE"},
 		Edits: []Edit{{
 			File: "zab/peer.go",

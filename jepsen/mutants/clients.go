@@ -1,12 +1,12 @@
 package mutants
 
-// clients are the mutants of sessions, watches and the order of answers.
+// clients are the mutants of sessions, watches and response order.
 var clients = []Mutant{
 	{
 		ID:      "M11",
 		Title:   "a follower expires sessions by its own clock",
 		Rules:   "R12 R25",
-		Adapted: "Only the leader has deadlines, so the server that took a session in gets one of its own: it forgets a session that has not been heard of here for its time-out, one that has moved away for instance.",
+		Adapted: "Only the leader tracks deadlines, so the server that accepted a session gets its own: it drops a session that was idle there for its timeout, such as one that has moved.",
 		Expect:  []string{"I-SESS", "I-TREE", "I-EPH", "C-READ", "panic"},
 		Faults:  []string{"clients"},
 		Edits: []Edit{{
@@ -88,7 +88,7 @@ func (t *Tree) Expire(id zab.SessionID) {
 	},
 	{
 		ID:     "M12a",
-		Title:  "a watch fires after the answer that shows its change",
+		Title:  "a watch fires after the response that shows its change",
 		Rules:  "R29",
 		Expect: []string{"C-WATCH1"},
 		Edits: []Edit{{
@@ -115,7 +115,7 @@ func (t *Tree) Expire(id zab.SessionID) {
 		ID:      "M12b",
 		Title:   "a watch fires when the next txn is applied",
 		Rules:   "R29",
-		Adapted: "Nothing can be read before a change is visible: the change and its events are one step. This is the other side, events that come late for everybody.",
+		Adapted: "A change and its events are one step, so events cannot come early. This is the opposite bug: events are late for every client.",
 		Expect:  []string{"C-WATCH1", "C-WATCH3"},
 		Edits: []Edit{{
 			File: "replica/replica.go",
@@ -145,7 +145,7 @@ func (t *Tree) Expire(id zab.SessionID) {
 	},
 	{
 		ID:     "M13a",
-		Title:  "sync is answered at once by the server that is asked",
+		Title:  "the server that receives a sync completes it at once",
 		Rules:  "R28",
 		Expect: []string{"C-SYNC", "C-LINW"},
 		Faults: []string{"partition"},
@@ -157,9 +157,9 @@ func (t *Tree) Expire(id zab.SessionID) {
 	},
 	{
 		ID:      "M13b",
-		Title:   "the leader answers sync without asking a quorum",
+		Title:   "the leader completes a sync without confirming its quorum",
 		Rules:   "R28",
-		Adapted: "ZOOKEEPER-1675: what was proposed before must be committed, and that is all.",
+		Adapted: "ZOOKEEPER-1675: the sync only waits until earlier proposals are committed.",
 		Expect:  []string{"C-SYNC", "C-LINW"},
 		Faults:  []string{"links", "pause", "starve"},
 		Edits: []Edit{{
@@ -183,7 +183,7 @@ func (t *Tree) Expire(id zab.SessionID) {
 	},
 	{
 		ID:     "M32b",
-		Title:  "a server that a session has left still writes for it",
+		Title:  "a session's old server still writes for it",
 		Rules:  "R27",
 		Expect: []string{"C-FIFO", "C-SESS", "C-LINW", "C-ONCE"},
 		Faults: []string{"clients", "partition"},
@@ -196,9 +196,9 @@ func (t *Tree) Expire(id zab.SessionID) {
 	},
 	{
 		ID:      "M33",
-		Title:   "a client is taken in that has seen more than the server",
+		Title:   "a server accepts a client that has seen a later zxid",
 		Rules:   "R27",
-		Adapted: "Two things keep such a client waiting: the zxid that it brings along, and the leader's answer about its session, which counts only when the server has applied what the leader had committed. Either alone is enough, so both go.",
+		Adapted: "Two things hold such a client back: the zxid that it presents, and the leader's validation of its session, which counts only once the server has applied what the leader had committed. Either is enough, so both are removed.",
 		Expect:  []string{"C-MONO", "C-RYW"},
 		Faults:  []string{"clients", "partition"},
 		Edits: []Edit{{
@@ -213,9 +213,9 @@ func (t *Tree) Expire(id zab.SessionID) {
 	},
 	{
 		ID:      "M34",
-		Title:   "the leader answers a write when it has proposed it",
+		Title:   "the leader responds to a write as soon as it proposes it",
 		Rules:   "R16",
-		Adapted: "A create or a delete of its own client, when no earlier request of that is open: their answers need nothing of the tree. The request stays in the queue, and its second answer is left out.",
+		Adapted: "Applies to a create or delete from the leader's own client with no earlier request in flight, since those responses do not need the tree. The request stays queued, and its second response is suppressed.",
 		Expect:  []string{"C-MONO", "C-RYW", "C-DUR", "C-READ", "C-WATCH1", "C-LINW"},
 		Faults:  []string{"leader", "power"},
 		Edits: []Edit{{
@@ -292,7 +292,7 @@ func (p *Replica) answerEarly(t Ticket, out *Actions) {
 	},
 	{
 		ID:     "M36",
-		Title:  "sessions expire by the clock on the wall",
+		Title:  "sessions expire by wall-clock time",
 		Rules:  "R31",
 		Expect: []string{"L-SESS", "C-EPHLIFE", "C-SESS"},
 		Faults: []string{"clock"},

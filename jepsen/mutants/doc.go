@@ -1,21 +1,16 @@
-// Package mutants holds the bugs that the checks must find: mutants, each a
-// small change of the production code. A check that never fired may be one that cannot; a mutant that
-// survives is a fault of the checks, or of the faults that the simulator draws.
+// Package mutants lists deliberate bugs that the checks must catch, each a small edit of the
+// production code. A check that has never fired may be unable to; a surviving mutant shows a gap in
+// the checks or in the simulator's faults.
 //
-// A mutant is data. Nothing of it is ever in the program: the runner (jepsen/mutants/run, `make
-// mutants`) gives the changed files to the compiler as an overlay, builds quoll, and has `quoll sim`
-// look for a seed that notices.
+// A mutant is data and never part of the program. The runner (jepsen/mutants/run, `make mutants`)
+// passes the edited files to the compiler as an overlay, builds quoll, and runs `quoll sim` until a
+// seed fails.
 //
-// Some lines of the table have no place in this code, since the design leaves no room for the bug:
-// there is no second goroutine that could ack, and no file of epochs. Such a mutant breaks what stands
-// in its place, and Adapted says what that is. Where a line names several bugs, each is a mutant of
-// its own: M3a, M3b, M3c.
+// M1 to M40 are known bugs of Zab implementations; a letter marks a variant, as in M3a. Where
+// Quoll's design leaves no room for the original bug (there is no second goroutine that could ack,
+// and no epoch file), the mutant breaks the corresponding mechanism, and Adapted explains how.
+// Mutants from M101 on are specific to Quoll, and most are bugs that it has had.
 //
-// From M101 on come bugs that this program has had: the simulator found each once, and must find it again.
-//
-// What must hold: every Old is in its file exactly once, so that a change of the production code that
-// a mutant rests on breaks the test here and not, silently, the mutant; and the changed file parses.
-// That it compiles, only the runner finds out.
-//
-// It must never import what it mutates.
+// The tests of this package check that every edit still applies and compiles, so a change of the
+// production code cannot disable a mutant silently. The package must never import what it mutates.
 package mutants

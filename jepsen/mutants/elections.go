@@ -1,11 +1,11 @@
 package mutants
 
-// elections are the mutants of the election. Nothing that it does can break more than liveness
-// (R24), and that hardly: a wrong decision costs a window of discovery. Its own tests ask for more.
+// elections are the mutants of leader election. An election can only harm liveness (R24), and
+// barely that: a wrong decision costs one discovery timeout. The package's own tests are stricter.
 var elections = []Mutant{
 	{
 		ID:      "M15a",
-		Title:   "a vote names what is applied, not what is accepted",
+		Title:   "a vote carries the last applied zxid instead of the last accepted",
 		Rules:   "R5",
 		Adapted: "ZOOKEEPER-2845.",
 		Expect:  []string{"I-ZXIDREAL", "L-LEADER", "panic"},
@@ -18,9 +18,9 @@ var elections = []Mutant{
 	},
 	{
 		ID:      "M24",
-		Title:   "a late joiner believes followers alone",
+		Title:   "a late joiner trusts followers without hearing from their leader",
 		Rules:   "R24",
-		Adapted: "A quorum of servers that follow makes a leader, though it does not say itself that it leads (ZOOKEEPER-569).",
+		Adapted: "A quorum of followers is enough to join a leader that does not itself claim to lead (ZOOKEEPER-569).",
 		Expect:  []string{"L-LEADER", "L-NOLIVELOCK", "L-JOIN", "L-OPS"},
 		Faults:  []string{"votes", "restarts", "leader"},
 		Tests:   "./election",

@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// Mandatory is the number of the last mutant that must be killed whatever else is.
+// Mandatory is the highest number among M1 to M40 that may never be exempted.
 const Mandatory = 15
 
 // Edit replaces Old by New in a file. Old must occur exactly once. It is matched against the code
@@ -27,31 +27,31 @@ type Edit struct {
 
 // Mutant is one bug.
 type Mutant struct {
-	ID    string // its line of the table, with a letter where that names several bugs; from M101 on our own
+	ID    string // such as M4, or M3a for a variant
 	Title string
-	Rules string // of docs/PROTOCOL.md that it breaks, separated by spaces
+	Rules string // the rules of docs/PROTOCOL.md that it breaks, separated by spaces
 	Edits []Edit
 
-	// Adapted says how the line of the table became this change; empty: it says just that.
+	// Adapted explains how the original bug was mapped to this code, if that is not obvious.
 	Adapted string
 
-	// Expect names the checks that may be the first to notice; REFINE is that of the paper's protocol
-	// and panic a broken invariant that the server itself has seen.
+	// Expect names the checks that may catch it first. REFINE is the check against the paper's
+	// protocol, and panic is an assertion in the server.
 	Expect []string
 
-	// Faults are kinds of fault of `quoll sim --faults` that it takes. They are forced only when the
-	// simulator's own draw does not find the mutant.
+	// Faults are the values of `quoll sim --faults` that expose it. They are forced only if
+	// ordinary seeds miss the mutant.
 	Faults []string
 
-	// Tests is a package whose tests notice what a run of the simulator may not show: that an election
-	// takes longer than it must, for instance. They are asked last.
+	// Tests is a package whose tests catch what the simulator may miss, such as a slow election.
+	// They run last.
 	Tests string
 
-	// Exempt is why nothing need notice; empty: something must.
+	// Exempt is the reason why it may survive. If empty, it must be caught.
 	Exempt string
 }
 
-// All returns every mutant, in the order of the table, then our own.
+// All returns every mutant, ordered by ID.
 func All() []Mutant {
 	all := slices.Concat(broadcast, synchronization, roles, elections, storage, trees, clients, own)
 	slices.SortFunc(all, func(a, b Mutant) int {
@@ -60,7 +60,7 @@ func All() []Mutant {
 	return all
 }
 
-// Number returns the number of the line of the table, 0 when the ID has none.
+// Number returns the number in the ID, or 0 if there is none.
 func (m *Mutant) Number() int {
 	n, err := strconv.Atoi(strings.Trim(m.ID, "Mabcdefgh"))
 	if err != nil {
@@ -69,13 +69,13 @@ func (m *Mutant) Number() int {
 	return n
 }
 
-// Mandatory reports whether it is one of those that must be killed whatever else is.
+// Mandatory reports whether the mutant may never be exempted.
 func (m *Mutant) Mandatory() bool {
 	n := m.Number()
 	return n > 0 && n <= Mandatory || n >= firstOwn
 }
 
-// Files returns the mutated files by name, made of those in the module at root.
+// Files applies the edits to the module at root and returns the edited files by name.
 func (m *Mutant) Files(root string) (map[string]string, error) {
 	sources, edits := map[string]string{}, map[string][]Edit{}
 	for _, e := range m.Edits {
@@ -122,13 +122,12 @@ func WithoutComments(source string) string {
 	return b.String() + source[done:]
 }
 
-// apply makes the edits of one file. All of them mean the file as it is, so none may touch what
-// another has replaced.
+// apply makes the edits of one file. They all refer to the original text and must not overlap.
 func apply(source string, edits []Edit) (string, error) {
 	at := func(e Edit) int { return strings.LastIndex(source, e.Old) }
 	for _, e := range edits {
 		if n := strings.Count(source, e.Old); n != 1 && e.Old != "" {
-			return "", fmt.Errorf("%s has %d times, and not once:\n%s", e.File, n, e.Old)
+			return "", fmt.Errorf("%s must contain this code once, but has %d matches:\n%s", e.File, n, e.Old)
 		}
 	}
 	edits = slices.SortedFunc(slices.Values(edits), func(a, b Edit) int { return at(a) - at(b) })
@@ -146,7 +145,7 @@ func apply(source string, edits []Edit) (string, error) {
 	return b.String(), nil
 }
 
-// Overlay writes the mutated files below dir and returns the path of what go build -overlay wants.
+// Overlay writes the edited files under dir and returns the argument for go build -overlay.
 func (m *Mutant) Overlay(root, dir string) (string, error) {
 	files, err := m.Files(root)
 	if err != nil {
@@ -155,7 +154,7 @@ func (m *Mutant) Overlay(root, dir string) (string, error) {
 	return WriteOverlay(root, filepath.Join(dir, m.ID), files)
 }
 
-// WriteOverlay does the same for any files, which are texts by name from root.
+// WriteOverlay is like Overlay for arbitrary file contents, keyed by path relative to root.
 func WriteOverlay(root, dir string, files map[string]string) (string, error) {
 	replace := map[string]string{}
 	for name, source := range files {

@@ -112,7 +112,7 @@ func TestEditsIgnoreComments(t *testing.T) {
 	for _, comment := range []string{"// About f.", "Why", "{ // f()"} {
 		m.Edits[0].Old = comment
 		_, err = m.Files(dir)
-		require.ErrorContains(t, err, "a.go has 0 times")
+		require.ErrorContains(t, err, "has 0 matches")
 	}
 }
 
@@ -129,8 +129,8 @@ func TestStaleEdits(t *testing.T) {
 		fault string
 	}{
 		"in any order": {[]mutants.Edit{edit("three", "3"), edit("one", "1")}, "1 two two 3", ""},
-		"gone":         {[]mutants.Edit{edit("four", "4")}, "", "a.go has 0 times"},
-		"ambiguous":    {[]mutants.Edit{edit("two", "2")}, "", "a.go has 2 times"},
+		"gone":         {[]mutants.Edit{edit("four", "4")}, "", "has 0 matches"},
+		"ambiguous":    {[]mutants.Edit{edit("two", "2")}, "", "has 2 matches"},
 		"appended":     {[]mutants.Edit{edit("", "4"), edit("one", "1")}, "1 two two three4", ""},
 		"overlapping":  {[]mutants.Edit{edit("one two two", "1"), edit("two three", "2")}, "", "overlap"},
 		"no such file": {[]mutants.Edit{{File: "b.go", Old: "one"}}, "", "b.go"},

@@ -1,14 +1,13 @@
 package mutants
 
-// firstOwn is the number of the first mutant that is not of the table: a bug that this program has had
-// and that the simulator found, put back. What has found it once must go on finding it.
+// firstOwn is the number of the first mutant that is specific to Quoll.
 const firstOwn = 101
 
-// own are those bugs, and one that a check of its own is for, in the order in which they were found; docs/TESTING.md says what each was.
+// own are bugs that Quoll has had, and bugs that a particular check exists to catch.
 var own = []Mutant{
 	{
 		ID:     "M101",
-		Title:  "the tree of a snapshot is forgotten with its leader, its installation is on its way to the disk",
+		Title:  "a received tree is dropped with its leader while its install record is being synced",
 		Rules:  "R6 R10",
 		Expect: []string{"panic"},
 		Edits: []Edit{{
@@ -19,7 +18,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M102",
-		Title:  "a read that waited is answered after its session was closed in the same batch",
+		Title:  "a queued read is served after its session was closed in the same batch",
 		Rules:  "R29",
 		Expect: []string{"C-WATCH1", "C-WATCH2", "C-WATCH3"},
 		Tests:  "./replica",
@@ -31,7 +30,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M103",
-		Title:  "a write is no sign of life before the next report of its server",
+		Title:  "a write does not refresh its session until the server's next report",
 		Rules:  "R25",
 		Expect: []string{"C-EPHLIFE", "C-SESS", "L-SESS"},
 		Tests:  "./replica",
@@ -43,7 +42,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M104",
-		Title:  "a vote stays what it was when the disk was still syncing",
+		Title:  "a vote is not updated when a pending fsync completes",
 		Rules:  "R5",
 		Expect: []string{"L-LEADER", "I-ZXIDREAL", "panic"},
 		Edits: []Edit{{
@@ -54,7 +53,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M105",
-		Title:  "a session is called expired whose end is only proposed",
+		Title:  "a session is reported expired while its close is only proposed",
 		Rules:  "R25",
 		Expect: []string{"C-SESS"},
 		Tests:  "./replica",
@@ -66,9 +65,9 @@ var own = []Mutant{
 	},
 	{
 		ID:      "M106",
-		Title:   "what closing a session will take is not counted when it gets another ephemeral",
+		Title:   "a new ephemeral znode is not checked against the size limit of closeSession",
 		Rules:   "R30",
-		Adapted: "No bug that this program has had, but ZooKeeper's 4306: the mutant that I-BUDGET is there for.",
+		Adapted: "ZOOKEEPER-4306, which Quoll never had. I-BUDGET exists to catch it.",
 		Expect:  []string{"I-BUDGET"},
 		Faults:  []string{"floods"},
 		Edits: []Edit{{
@@ -79,7 +78,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M107",
-		Title:  "what a client wrote before it said goodbye and hung up is dropped, and its closeSession is not",
+		Title:  "a disconnect drops a client's pending writes but not its closeSession",
 		Rules:  "R26 R29",
 		Expect: []string{"C-FIFO"},
 		Faults: []string{"farewells"},
@@ -105,7 +104,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M108",
-		Title:  "reads whose client has much to read already are left in front of a later write",
+		Title:  "reads of a throttled client stay queued in front of a later write",
 		Rules:  "R29",
 		Expect: []string{"panic"},
 		Faults: []string{"slow-readers"},
@@ -118,7 +117,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M109",
-		Title:  "a server that has lost the ensemble keeps its clients until their sessions are over",
+		Title:  "a partitioned server keeps its clients connected until their sessions expire",
 		Rules:  "R25 R27",
 		Expect: []string{"C-HOLD"},
 		Edits: []Edit{{
@@ -139,7 +138,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M110",
-		Title:  "a copy of another server's disk votes",
+		Title:  "a server with a copy of another server's disk votes",
 		Rules:  "R5",
 		Expect: []string{"I-RECOVER"},
 		Faults: []string{"directories"},
@@ -152,7 +151,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M111",
-		Title:  "an older log is taken for the one that belongs to the snapshots",
+		Title:  "an older log is accepted as matching the snapshots",
 		Rules:  "R19",
 		Expect: []string{"I-RECOVER"},
 		Faults: []string{"directories"},
@@ -165,7 +164,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M112",
-		Title:  "a client that has asked for more behind a write than it has read yet is sent away",
+		Title:  "a client with too many unread responses queued after a write is disconnected",
 		Rules:  "R29",
 		Expect: []string{"I-BUDGET"},
 		Faults: []string{"slow-readers"},
@@ -183,7 +182,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M113",
-		Title:  "the promise of a server that has lost its disk counts before all others have promised",
+		Title:  "a wiped server's promise counts before all others have promised",
 		Rules:  "R3 R5",
 		Expect: []string{"REFINE", "I-LC"},
 		Faults: []string{"directories", "power", "kill", "restarts", "oracle", "votes"},
@@ -200,7 +199,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M114",
-		Title:  "the silence of a server is taken for that of its clients",
+		Title:  "an unresponsive server is mistaken for idle clients",
 		Rules:  "R25",
 		Expect: []string{"C-EPHLIFE", "C-HOLD"},
 		Edits: []Edit{{
@@ -211,7 +210,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M115",
-		Title:  "the last word of a client goes with its connection",
+		Title:  "a client's last activity is forgotten when its connection closes",
 		Rules:  "R25",
 		Expect: []string{"C-EPHLIFE"},
 		Tests:  "./internal/integration",
@@ -223,7 +222,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M116",
-		Title:  "a change of the members is decided by the new ones alone",
+		Title:  "a membership change is decided by the new members alone",
 		Rules:  "R3 R12",
 		Expect: []string{"REFINE", "I-LC", "I-DUR"},
 		Faults: []string{"lists", "partition", "kill", "restarts"},
@@ -235,7 +234,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M117",
-		Title:  "a server with an empty disk counts at once in an ensemble that has begun",
+		Title:  "a server with an empty disk counts at once in an established ensemble",
 		Rules:  "R3 R5",
 		Expect: []string{"REFINE", "I-LC", "I-DUR"},
 		Faults: []string{"directories", "power", "kill", "restarts", "lists"},
@@ -247,7 +246,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M118",
-		Title:  "damage anywhere in the last segment is taken for a write that was cut off",
+		Title:  "corruption anywhere in the last segment is treated as a torn write",
 		Rules:  "R19",
 		Expect: []string{"I-RECOVER"},
 		Tests:  "./log",
@@ -259,7 +258,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M119",
-		Title:  "a log that has lost its last segments is taken for whole",
+		Title:  "a log that has lost its last segments is accepted as complete",
 		Rules:  "R19",
 		Expect: []string{"I-RECOVER"},
 		Tests:  "./log",
@@ -283,7 +282,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M121",
-		Title:  "a session that comes back with another time-out keeps the old one at the leader",
+		Title:  "the leader keeps the old timeout of a session that reconnects with another",
 		Rules:  "R25",
 		Expect: []string{"C-EPHLIFE", "C-HOLD", "L-SESS"},
 		Edits: []Edit{{
@@ -295,7 +294,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M122",
-		Title:  "a session never has a shorter time-out than it once had",
+		Title:  "a session's timeout never decreases",
 		Rules:  "R25",
 		Expect: []string{"L-SESS"},
 		Tests:  "./session",
@@ -309,7 +308,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M123",
-		Title:  "a leader gives its role up from time to time and says that its counter is used up",
+		Title:  "a leader periodically resigns, claiming that its counter is exhausted",
 		Rules:  "R22",
 		Expect: []string{"L-LEADER", "L-JOIN"},
 		Edits: []Edit{{
@@ -320,7 +319,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M124",
-		Title:  "the list of servers that founded an ensemble is a wish later",
+		Title:  "the initial server list later counts as a desired membership",
 		Rules:  "R12",
 		Expect: []string{"I-WISH"},
 		Faults: []string{"reconfig"},
@@ -333,7 +332,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M125",
-		Title:  "a change of the members is decided by the old ones alone",
+		Title:  "a membership change is decided by the old members alone",
 		Rules:  "R3 R14",
 		Expect: []string{"REFINE", "I-COMMITQ"},
 		Faults: []string{"roles", "lists", "partition"},
@@ -345,7 +344,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M126",
-		Title:  "the members that a client asks for count at once, without the joint step",
+		Title:  "a reconfig takes effect at once, without joint consensus",
 		Rules:  "R3 R14",
 		Expect: []string{"REFINE", "I-LC", "I-DUR", "I-LEAD1", "L-OPS"},
 		Faults: []string{"roles", "reconfig", "partition"},
@@ -357,7 +356,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M127",
-		Title:  "acks are counted by the configuration: also those of a voter that was made an observer",
+		Title:  "acks are counted by the configuration file, also from a voter demoted to observer",
 		Rules:  "R14",
 		Expect: []string{"REFINE", "I-COMMITQ"},
 		Faults: []string{"roles", "partition"},
@@ -369,7 +368,7 @@ var own = []Mutant{
 	},
 	{
 		ID:     "M128",
-		Title:  "a change of the members stays in force when its txn is cut off",
+		Title:  "a membership change stays in effect after its txn is truncated",
 		Rules:  "R9",
 		Expect: []string{"REFINE", "I-COMMITQ", "L-JOIN"},
 		Faults: []string{"roles", "dead-branch"},
@@ -394,7 +393,7 @@ var own = []Mutant{
 		}},
 	},
 	{
-		ID: "M130", Title: "a list that servers wish counts without a quorum of the old voters", Rules: "R14",
+		ID: "M130", Title: "a desired membership takes effect without a quorum of the old voters", Rules: "R14",
 		Edits:  []Edit{{File: "replica/members.go", Old: "next.Name, next.Old = l.Name, l", New: "next.Name, next.Old = l.Name, next"}},
 		Expect: []string{"I-JOINT"},
 	},

@@ -1,6 +1,6 @@
 package mutants
 
-// roles are the mutants of entering and leaving a role, and of what outlives it.
+// roles are the mutants of entering and leaving a role, and of state that outlives one.
 var roles = []Mutant{
 	{
 		ID:      "M9",
@@ -51,7 +51,7 @@ var roles = []Mutant{
 		ID:      "M16",
 		Title:   "NEWLEADER's ack races with those of proposals",
 		Rules:   "R7",
-		Adapted: "There is one goroutine and one ordered queue. Here NEWLEADER's ack leaves when the loop hears that its records are durable, and those of proposals when the disk says so.",
+		Adapted: "There is one goroutine and one ordered queue. The mutant sends NEWLEADER's ack when the loop learns that its records are durable, but proposal acks directly after the fsync.",
 		Expect:  []string{"I-CONN"},
 		Faults:  []string{"starve", "links"},
 		Edits: []Edit{{
@@ -105,7 +105,7 @@ func (p *Peer) ackNewLeader(out *Actions) {
 		ID:      "M17b",
 		Title:   "the leader's overlay outlives the role",
 		Rules:   "R6",
-		Adapted: "A server that leads again prepares on what its last leadership had outstanding.",
+		Adapted: "A re-elected leader prepares txns on top of what was outstanding in its previous term.",
 		Expect:  []string{"panic", "C-LINW", "C-READ", "C-MULTI", "C-DUR", "I-TREE"},
 		Faults:  []string{"leader", "partition"},
 		Edits: []Edit{{
@@ -210,7 +210,7 @@ func (p *Peer) writeLate(out *Actions) {
 	},
 	{
 		ID:     "M23",
-		Title:  "a leader goes on without a quorum that answers",
+		Title:  "a leader continues without a responsive quorum",
 		Rules:  "R23",
 		Expect: []string{"L-LEADER", "L-JOIN", "L-OPS", "L-CONV"},
 		Faults: []string{"partition"},

@@ -53,7 +53,7 @@ var storage = []Mutant{
 	},
 	{
 		ID:     "M20b",
-		Title:  "an error of fsync is ignored",
+		Title:  "an fsync error is ignored",
 		Rules:  "R20",
 		Expect: []string{"I-RECOVER", "I-DUR", "I-LC", "R20"},
 		Faults: []string{"fsync", "power"},
@@ -69,7 +69,7 @@ var storage = []Mutant{
 	},
 	{
 		ID:      "M21a",
-		Title:   "what recovery found, and the cut of a torn tail, is not synced",
+		Title:   "recovery syncs neither what it found nor the truncation of a torn tail",
 		Rules:   "R9 R19",
 		Adapted: "A truncation is a record and durable like any. The file is cut only when recovery finds a torn tail.",
 		Expect:  []string{"I-RECOVER", "I-DUR", "I-PROMISE", "I-ZXIDREAL"},
@@ -100,7 +100,7 @@ var storage = []Mutant{
 	},
 	{
 		ID:      "M21c",
-		Title:   "the directory is not synced after a snapshot gets its name",
+		Title:   "the directory is not synced after a snapshot is renamed",
 		Rules:   "R9 R10",
 		Adapted: "Epochs are records and need no file. What is renamed here is a snapshot.",
 		Expect:  []string{"I-RECOVER", "I-DUR"},
@@ -116,7 +116,7 @@ var storage = []Mutant{
 	},
 	{
 		ID:     "M21d",
-		Title:  "the directory is not synced after a segment was made",
+		Title:  "the directory is not synced after a segment is created",
 		Rules:  "R4 R19",
 		Expect: []string{"I-RECOVER", "I-DUR"},
 		Faults: []string{"power", "crash-point"},
@@ -131,9 +131,9 @@ var storage = []Mutant{
 	},
 	{
 		ID:      "M22a",
-		Title:   "a torn end of a segment that is not the last is passed over",
+		Title:   "a torn tail is ignored in a segment other than the last",
 		Rules:   "R19",
-		Adapted: "Three more checks stand behind that one: the header of the next segment, the order of zxids in the fold, and in the reader. All of them let the hole pass, as ZooKeeper does.",
+		Adapted: "Three more checks back this one up: the next segment's header, and the zxid order in the fold and in the reader. All of them are made to accept the hole, as ZooKeeper does.",
 		Expect:  []string{"I-RECOVER", "I-CHAIN", "I-MATCH", "I-DUR", "panic"},
 		Faults:  []string{"rot", "kill"},
 		Edits: append([]Edit{{
@@ -155,7 +155,7 @@ var storage = []Mutant{
 	{
 		Tests:  "./log",
 		ID:     "M22b",
-		Title:  "a checksum that is wrong ends the log",
+		Title:  "a bad checksum is treated as the end of the log",
 		Rules:  "R19",
 		Expect: []string{"I-RECOVER", "I-DUR", "I-LC"},
 		Faults: []string{"rot", "kill"},

@@ -1,10 +1,10 @@
 package mutants
 
-// synchronization are the mutants of discovery and of bringing a learner into line.
+// synchronization are the mutants of discovery and learner synchronization.
 var synchronization = []Mutant{
 	{
 		ID:      "M4",
-		Title:   "no TRUNC for a last zxid that lies in the leader's range and is no member",
+		Title:   "no TRUNC for a last zxid that is within the leader's range but not in its history",
 		Rules:   "R8",
 		Adapted: "Membership becomes a range test (ZOOKEEPER-1154).",
 		Expect:  []string{"I-MATCH", "I-PS", "I-CHAIN", "REFINE"},
@@ -17,7 +17,7 @@ var synchronization = []Mutant{
 	},
 	{
 		ID:     "M6a",
-		Title:  "a follower promises an epoch before that is durable",
+		Title:  "a follower promises an epoch before the promise is durable",
 		Rules:  "R3",
 		Expect: []string{"I-PROMISE", "I-ZXIDREAL", "I-LEAD2", "REFINE"},
 		Edits: []Edit{{
@@ -30,7 +30,7 @@ var synchronization = []Mutant{
 	},
 	{
 		ID:     "M6b",
-		Title:  "a leader tells its epoch before its own promise is durable",
+		Title:  "a leader announces its epoch before its own promise is durable",
 		Rules:  "R3",
 		Expect: []string{"I-PROMISE", "I-LEAD2"},
 		Edits: []Edit{{
@@ -85,7 +85,7 @@ var synchronization = []Mutant{
 	},
 	{
 		ID:     "M15b",
-		Title:  "ACKEPOCH names what is applied, not what is accepted",
+		Title:  "ACKEPOCH carries the last applied zxid instead of the last accepted",
 		Rules:  "R5",
 		Expect: []string{"I-ZXIDREAL", "I-CONN", "I-LC", "REFINE"},
 		Edits: []Edit{{
@@ -96,11 +96,11 @@ var synchronization = []Mutant{
 	},
 	{
 		ID:      "M26",
-		Title:   "a leader takes promises of servers that are more recent",
+		Title:   "a leader accepts promises from more up-to-date servers",
 		Rules:   "R24",
 		Expect:  []string{"I-LC", "I-TRUNC", "I-DUR", "REFINE", "panic"},
 		Faults:  []string{"oracle"},
-		Adapted: "Only a wrong election shows it, so it takes the adversary's oracle.",
+		Adapted: "It shows only after a wrong election, so it needs the adversarial election.",
 		Edits: []Edit{{
 			File: "zab/leader.go",
 			Old:  `	moreRecent := m.Epoch > p.currentEpoch || m.Epoch == p.currentEpoch && m.Zxid > p.history.Last()`,
@@ -111,7 +111,7 @@ var synchronization = []Mutant{
 		ID:      "M27a",
 		Title:   "an epoch that a follower has accepted is proposed again",
 		Rules:   "R3",
-		Adapted: "The do-not-count of ACKEPOCH makes that harmless, so it goes as well.",
+		Adapted: "ACKEPOCH's do-not-count flag would make this harmless, so it is removed too.",
 		Expect:  []string{"I-LEAD2", "I-LEAD1", "I-UNIQ", "REFINE"},
 		Faults:  []string{"oracle", "leader"},
 		Edits: []Edit{{
@@ -127,9 +127,9 @@ var synchronization = []Mutant{
 	{
 		Tests:   "./zab",
 		ID:      "M27b",
-		Title:   "a promise that was spent elsewhere is counted",
+		Title:   "a promise made to another leader is counted",
 		Rules:   "R3",
-		Adapted: "The other half alone: two leaders that choose the same epoch need one voter to go from one to the other.",
+		Adapted: "The other half of M27a: two leaders choose the same epoch, and one voter moves from one to the other.",
 		Expect:  []string{"I-LEAD2", "I-LEAD1", "I-UNIQ", "REFINE"},
 		Faults:  []string{"oracle", "links"},
 		Edits: []Edit{{
@@ -142,7 +142,7 @@ var synchronization = []Mutant{
 		ID:      "M28",
 		Title:   "txns of the new epoch are appended before NEWLEADER",
 		Rules:   "R13",
-		Adapted: "The leader puts NEWLEADER behind everything up to the cut, as ZooKeeper does, and the learner takes it.",
+		Adapted: "The leader sends NEWLEADER after everything up to the cut, as ZooKeeper does, and the learner accepts that.",
 		Expect:  []string{"REFINE", "I-EPOCH", "I-CEHIST", "I-COMMITQ", "I-CONN"},
 		Faults:  []string{"power", "restarts"},
 		Edits: []Edit{{
@@ -208,7 +208,7 @@ var synchronization = []Mutant{
 	},
 	{
 		ID:      "M40",
-		Title:   "the leader goes on comparing histories after its epoch is established",
+		Title:   "the leader keeps comparing histories after its epoch is established",
 		Rules:   "R24",
 		Adapted: "It compares with what it was when discovery ended; servers of the running epoch may come back.",
 		Expect:  []string{"L-JOIN", "L-CONV", "L-OPS", "L-LEADER"},

@@ -1,12 +1,12 @@
 package mutants
 
-// trees are the mutants of the state machine: what a txn says and what applying it does.
+// trees are the mutants of the state machine: preparing and applying txns.
 var trees = []Mutant{
 	{
 		ID:      "M10",
 		Title:   "closeSession forgets ephemerals that are being created",
 		Rules:   "R26",
-		Adapted: "It lists those in the tree and not those in the overlay (ZOOKEEPER-1208). The tree's own check goes, too, so that the simulator must see it.",
+		Adapted: "It lists those in the tree but not those in the overlay (ZOOKEEPER-1208). The tree's own assertion is removed too, so that the simulator has to catch it.",
 		Expect:  []string{"I-EPH", "C-EPHLIFE", "C-READ", "I-TREE", "panic", "I-SNAP"},
 		Faults:  []string{"clients"},
 		Edits: []Edit{{
@@ -29,9 +29,9 @@ var trees = []Mutant{
 	},
 	{
 		ID:      "M14",
-		Title:   "the number of a sequential znode is counted from the children after a restart",
+		Title:   "after a restart, sequence numbers are derived from the number of children",
 		Rules:   "R17 R18",
-		Adapted: "When a snapshot is read. The digest covers the counter and would notice at once, so it is made not to.",
+		Adapted: "Applied when a snapshot is loaded. The digest would reveal the wrong counter at once, so it is changed to ignore it.",
 		Expect:  []string{"I-SEQ", "I-STAT", "C-READ", "C-SEQ", "C-LINW", "panic", "I-TREE"},
 		Faults:  []string{"snapshot", "kill"},
 		Edits: []Edit{{
@@ -61,9 +61,9 @@ var trees = []Mutant{
 	},
 	{
 		ID:      "M30",
-		Title:   "a multi that fails keeps what came before the failure",
+		Title:   "a failed multi keeps the operations before the failure",
 		Rules:   "R18",
-		Adapted: "A zxid that is raised within a multi does not exist here: a txn is applied in one step of one goroutine.",
+		Adapted: "The zxid cannot be raised inside a multi, because one goroutine applies a txn in one step.",
 		Expect:  []string{"C-MULTI", "C-DUR", "C-READ", "C-LINW", "I-TREE"},
 		Edits: []Edit{{
 			File: "tree/prep_multi.go",
@@ -106,9 +106,9 @@ var trees = []Mutant{
 	},
 	{
 		ID:      "M31",
-		Title:   "what closeSession deletes does not change pzxid",
+		Title:   "deletions by closeSession do not update pzxid",
 		Rules:   "R17 R18",
-		Adapted: "Snapshots are exact and nothing is replayed on top of its own result, so a replay without the list of paths is no different. The stat that ZOOKEEPER-3249 was about is left behind on every server alike.",
+		Adapted: "Snapshots are exact and nothing is replayed over its own result, so the replay bug cannot occur. Instead, every server leaves the stat of ZOOKEEPER-3249 stale.",
 		Expect:  []string{"I-STAT", "C-READ", "C-WATCH2", "C-WATCH3", "I-TREE"},
 		Edits: []Edit{{
 			File: "tree/apply.go",

@@ -15,13 +15,14 @@ import (
 	"quoll/zab"
 )
 
-// archive keeps the records of log segments that a server removes, so that the end of a run knows all that was committed.
+// archive keeps the records of purged log segments, so that all commits are known at the end of a
+// run.
 type archive struct {
 	mu       sync.Mutex
 	segments map[uint64][]zab.Record // by sequence
 }
 
-// take reads a segment. The end of one may be torn.
+// take reads a segment, whose tail may be torn.
 func (a *archive) take(disk vfs.FS, name string) {
 	var records []zab.Record
 	s, _ := log.ReadSegmentFile(disk, name, func(r zab.Record) error {
@@ -40,8 +41,9 @@ func (a *archive) take(disk vfs.FS, name string) {
 	a.segments[s.Sequence] = records
 }
 
-// branch returns the txns that the log of a server has ever held and not taken back, as far as they are known to be part
-// of its history. They come after base, which is the last snapshot that it has got from a leader.
+// branch returns the txns that a server's log has ever held and not truncated, as far as they are
+// known to belong to its history. They follow base, the last snapshot that it received from a
+// leader.
 func (a *archive) branch() (base zab.Zxid, have []zab.Txn) {
 	var aside []zab.Txn
 	var snapshot zab.Zxid
@@ -62,7 +64,7 @@ func (a *archive) branch() (base zab.Zxid, have []zab.Txn) {
 			case zab.RecordAbandon:
 				installs = false
 			case zab.RecordCurrentEpoch:
-				if installs { // what it had before may be a dead branch: others know
+				if installs { // earlier records may be a dead branch; other servers have the real ones
 					installs, have, base = false, aside, snapshot
 				}
 			default:
@@ -72,7 +74,8 @@ func (a *archive) branch() (base zab.Zxid, have []zab.Txn) {
 	return base, have
 }
 
-// committed merges the branches of all servers, which agree at the end of a run. whole: nothing is missing at the beginning or in between.
+// committed merges the branches of all servers, which agree at the end of a run. whole reports that
+// the sequence has no gap, also not at its start.
 func (w *world) committed() (txns []zab.Txn, whole bool) {
 	all := map[zab.Zxid]zab.Txn{}
 	for _, m := range w.machines {
@@ -87,7 +90,7 @@ func (w *world) committed() (txns []zab.Txn, whole bool) {
 		whole = whole || base == 0
 		for _, t := range branch {
 			if old, ok := all[t.Zxid]; ok && !bytes.Equal(old.Data, t.Data) {
-				w.fail("I-AGREE", "%v is one txn in the log of server %d and another in that of a server before it", t.Zxid, m.id)
+				w.fail("I-AGREE", "txn %v in the log of server %d differs from that in another server's log", t.Zxid, m.id)
 			}
 			all[t.Zxid] = t
 		}
@@ -106,7 +109,8 @@ func (w *world) committed() (txns []zab.Txn, whole bool) {
 	return txns, true
 }
 
-// archived is the disk of a machine: it keeps what is removed of the log, and its log takes the time that the machine says.
+// archived is a machine's disk. It archives purged log segments and applies the machine's fsync
+// delay.
 type archived struct {
 	vfs.FS
 	m *machine
@@ -137,13 +141,13 @@ func (a *archived) file(f vfs.File, err error) (vfs.File, error) {
 	return &slowFile{File: f, m: a.m}, nil
 }
 
-// slowFile takes its time for an fsync of records. Other files are as fast as ever: a lock is held there that others wait
-// for, and a lock stops the clock of the bubble.
+// slowFile delays the fsync of log records. Other files are not delayed: they are synced under a
+// contended lock, and waiting for a lock stops the virtual clock.
 type slowFile struct {
 	vfs.File
 	m       *machine
 	mu      sync.Mutex
-	records bool // something but zeros was written since the last fsync
+	records bool // nonzero data was written since the last fsync
 }
 
 // WriteAt implements vfs.File.

@@ -8,13 +8,13 @@ import (
 	"quoll/log/vfs"
 )
 
-// kind is a kind of fault: do breaks something and returns what mends it after the time of the act; nil: nothing does.
+// kind is a kind of fault. do injects it and returns the function that undoes it, or nil.
 type kind struct {
 	name string
 	do   func(w *world, a *Act, m, other *machine) (undo func())
 }
 
-// kinds are what can go wrong. New ones come last, so that seeds keep their meaning.
+// kinds lists all faults. Add new ones at the end, so that seeds keep their meaning.
 var kinds = []kind{
 	{"kill", func(_ *world, _ *Act, m, _ *machine) func() {
 		m.stop((*vfs.Mem).Kill)
@@ -88,7 +88,7 @@ var kinds = []kind{
 		}
 		return nil
 	}},
-	{"leader comes last", func(w *world, a *Act, _, _ *machine) func() { // what it alone had on its disk was promised to nobody
+	{"leader comes last", func(w *world, a *Act, _, _ *machine) func() { // what only its disk held was never acknowledged
 		leader := w.machine(Leader)
 		w.allDown(func(i int) func(*vfs.Mem) *vfs.Mem { return w.powerLoss(a.N + i) })
 		for _, m := range w.machines {
@@ -100,12 +100,12 @@ var kinds = []kind{
 	}},
 }
 
-// powerLoss returns what leaves of a disk what a loss of power leaves.
+// powerLoss returns a function that gives a disk's contents after a power loss.
 func (w *world) powerLoss(n int) func(*vfs.Mem) *vfs.Mem {
 	return func(d *vfs.Mem) *vfs.Mem { return d.PowerLoss(w.plan.Seed<<16 + uint64(n)) }
 }
 
-// allDown ends all processes at the same moment.
+// allDown kills all servers at once.
 func (w *world) allDown(left func(i int) func(*vfs.Mem) *vfs.Mem) {
 	for i, m := range w.machines {
 		m.cut(left(i))
@@ -125,7 +125,7 @@ func (m *machine) restart() {
 // way is one direction between two hosts.
 type way struct{ from, to string }
 
-// block stops everything on some ways until it is undone. A way is free when nobody blocks it any more.
+// block drops all traffic in some directions until undone. Blocks may overlap.
 func (w *world) block(which func(from, to string) bool) (undo func()) {
 	id := len(w.blocks) + 1
 	for w.blocks[id] != nil {
@@ -157,7 +157,7 @@ func (w *world) block(which func(from, to string) bool) (undo func()) {
 	}
 }
 
-// healAgain blocks what is still to be blocked, after something was unblocked for another reason.
+// healAgain restores the blocks that are still in effect after the network was healed.
 func (w *world) healAgain() {
 	for _, id := range slices.Sorted(maps.Keys(w.blocks)) {
 		for v := range w.blocks[id] {
@@ -166,14 +166,14 @@ func (w *world) healAgain() {
 	}
 }
 
-// play performs the acts of a plan, each at its time, and ends them.
+// play injects the faults of the plan on schedule, and undoes them.
 func (w *world) play() {
 	type step struct {
 		at int64
 		do func()
 	}
 	var later []step
-	next := func(until int64) { // ends what is due before
+	next := func(until int64) { // undoes the faults that end before until
 		for {
 			i := -1
 			for j := range later {

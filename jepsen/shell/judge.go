@@ -15,10 +15,10 @@ import (
 	"quoll/zab"
 )
 
-// search is the time that the search for an order may take.
+// search limits the search for a linearization.
 const search = 2 * time.Second
 
-// judge compares what the clients saw with what the logs say was committed.
+// judge checks what the clients observed against what the logs show as committed.
 func (w *world) judge() {
 	if w.outcome == nil {
 		return
@@ -48,14 +48,14 @@ func (w *world) judge() {
 	}
 }
 
-// lateness is a time in which what a server says reaches clients late. Times are µs of the run.
+// lateness is a period in which a server's responses reach clients late, in µs of the run.
 type lateness struct {
 	server   string // its address
 	from, to int64
-	dialed   bool // only over a connection that was dialed then
+	dialed   bool // only on connections opened during the period
 }
 
-// late notes a lateness that begins now.
+// late records a lateness that starts now.
 func (w *world) late(address string, d time.Duration, dialed bool) {
 	now := w.elapsed()
 	w.mu.Lock()
@@ -63,7 +63,7 @@ func (w *world) late(address string, d time.Duration, dialed bool) {
 	w.lates = append(w.lates, lateness{address, now.Microseconds(), (now + d).Microseconds(), dialed})
 }
 
-// markLate marks the connections whose clients may have heard late of what the server said in time.
+// markLate marks the connections on which timely responses may have arrived late.
 func (w *world) markLate(h *history.History) {
 	for i := range h.Conns {
 		c := &h.Conns[i]
@@ -100,7 +100,7 @@ func (w *world) sequence(h *history.History) {
 	w.res.Commits = len(h.Commits)
 }
 
-// count sums a history up.
+// count fills in the totals and the hash of a history.
 func (w *world) count(h *history.History) {
 	sum := fnv.New64a()
 	w.res.Operations = len(h.Ops)
@@ -120,7 +120,7 @@ func add(sum hash.Hash64, numbers ...int64) {
 	}
 }
 
-// tell adds what clients did to the transcript.
+// tell appends the clients' operations to the transcript.
 func (w *world) tell(h *history.History) {
 	type line struct {
 		at   history.Moment
@@ -136,16 +136,16 @@ func (w *world) tell(h *history.History) {
 		c := &h.Conns[i]
 		say(c.Dialed, "client %d dials server %d as connection %d, for session %#x", c.Client, c.Server, i, c.Asked)
 		say(c.Joined, "client %d has session %#x with a timeout of %d ms on connection %d", c.Client, c.Session, c.TimeoutMs, i)
-		say(c.Closed, "client %d leaves connection %d", c.Client, i)
+		say(c.Closed, "client %d closes connection %d", c.Client, i)
 	}
 	for i := range h.Ops {
 		o := &h.Ops[i]
-		say(o.Call, "client %d asks %d: %v %s version %d, on connection %d", o.Client, o.Xid, o.Op.Kind, o.Op.Path, o.Op.Version, o.Conn)
-		say(o.Return, "client %d is answered %d: %s, zxid %#x", o.Client, o.Xid, o.Result.Code.Name(), o.Zxid)
+		say(o.Call, "client %d sends xid %d: %v %s version %d, on connection %d", o.Client, o.Xid, o.Op.Kind, o.Op.Path, o.Op.Version, o.Conn)
+		say(o.Return, "client %d receives xid %d: %s, zxid %#x", o.Client, o.Xid, o.Result.Code.Name(), o.Zxid)
 	}
 	for i := range h.Events {
 		e := &h.Events[i]
-		say(e.At, "client %d is told of %v %s, zxid %#x", e.Client, e.Type, e.Path, e.Zxid)
+		say(e.At, "client %d receives event %v %s, zxid %#x", e.Client, e.Type, e.Path, e.Zxid)
 	}
 	slices.SortFunc(lines, func(a, b line) int { return cmp.Compare(a.at.Seq, b.at.Seq) })
 	fmt.Fprintln(w.trace, "\nwhat the clients did:")

@@ -11,33 +11,33 @@ import (
 	"quoll/zab"
 )
 
-// checkPunctual demands that all servers have applied a write soon after it was answered, when nothing is broken and
-// nobody else works: a few messages take so long. Whoever waits for the next tick is late.
+// checkPunctual checks that, without faults or other load, all servers apply a write within a few
+// message delays of its response. A server that waits for its next tick is late.
 func (w *world) checkPunctual(ctx context.Context, clients *driver.Run) {
 	soon := 4*time.Duration(w.plan.LagUs+w.plan.SyncUs)*time.Microsecond + time.Millisecond
 	for _, m := range w.machines {
 		zxid, err := clients.Visit(ctx, int(m.id)-1)
 		if err != nil {
-			w.fail("SERVE", "server %d, when nothing is broken: %v", m.id, err)
+			w.fail("SERVE", "server %d fails without any fault: %v", m.id, err)
 			return
 		}
 		time.Sleep(soon)
 		for _, other := range w.machines {
 			if has := int64(other.server.Status().Zxid); has < zxid {
-				w.fail("LATE", "server %d is at %v, %v after server %d has answered for %v", other.id, zab.Zxid(has), soon, m.id, zab.Zxid(zxid))
+				w.fail("LATE", "server %d is still at %v, %v after server %d acknowledged %v", other.id, zab.Zxid(has), soon, m.id, zab.Zxid(zxid))
 			}
 		}
 	}
 }
 
-// mostLate is how old the state may be with which a server answers, whatever is broken: it leaves a leader that was silent for
-// syncLimit, and notices it at the next tick of its configuration.
-const mostLate = (syncLimit + 1) * tickTime
+// maxStaleness bounds the age of the state that a server responds with, under any fault: it
+// abandons a leader that was unresponsive for syncLimit, and notices that at its next tick.
+const maxStaleness = (syncLimit + 1) * tickTime
 
-// news says when a client first saw a zxid or a later one.
+// news records when a client first saw a zxid or a later one.
 type news struct{ at, zxid int64 }
 
-// checkLate demands that no server answers a client with a state that is too old.
+// checkLate checks that no server responds with state older than maxStaleness.
 func (w *world) checkLate(h *history.History) {
 	var known []news
 	for i := range h.Ops {
@@ -61,8 +61,8 @@ func (w *world) checkLate(h *history.History) {
 		if next == len(known) {
 			continue
 		}
-		if late := time.Duration(o.Call.At-known[next].at) * time.Microsecond; late > mostLate {
-			w.fail("LATE", "client %d asked server %d at %d ms and was answered as of %v, which was old for %v",
+		if late := time.Duration(o.Call.At-known[next].at) * time.Microsecond; late > maxStaleness {
+			w.fail("LATE", "client %d sent a request to server %d at %d ms and got the state at %v, which had been stale for %v",
 				o.Client, o.Server, o.Call.At/1000, zab.Zxid(o.Zxid), late)
 			return
 		}

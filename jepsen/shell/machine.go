@@ -16,30 +16,30 @@ import (
 	"quoll/zab"
 )
 
-// machine is a server with its disk and its place in the network. It outlives the server's process.
+// machine is a server's host, with its disk and network address. It outlives the server process.
 type machine struct {
 	w      *world
 	id     zab.ServerID
 	host   string
 	disk   *vfs.Mem
-	server *quoll.Server // nil: it is down
-	ending *atomic.Bool  // server is being stopped: that is no fault of its own
+	server *quoll.Server // nil while it is down
+	ending *atomic.Bool  // the server is being stopped, so its exit is expected
 	kept   archive
 
 	full      atomic.Bool
-	slow      atomic.Int64 // what an fsync of the log takes longer than it should, in µs
-	refuses   atomic.Int64 // how many connections are still refused by the system
-	snapshots atomic.Int64 // that were written so far
-	stalls    atomic.Int64 // until when the process stands still, in ms of the bubble's clock; 0: it runs
+	slow      atomic.Int64 // extra latency of a log fsync, in µs
+	refuses   atomic.Int64 // the number of upcoming accepts that fail
+	snapshots atomic.Int64 // written so far
+	stalls    atomic.Int64 // end of a pause, in ms of the run; 0 if it is running
 
 	mu      sync.Mutex
-	failing []failure // operations of the disk that fail once
+	failing []failure // disk operations that will fail once
 }
 
-// failure is an operation of the disk that fails, once.
+// failure is a disk operation that fails once.
 type failure struct {
 	kind vfs.OpKind
-	name string // what the name of the file contains
+	name string // a substring of the file name
 }
 
 // dataDir is the directory of a server on its disk.
@@ -68,7 +68,7 @@ func (m *machine) start() {
 		cfg.ObserverMasterPort = 2191
 	}
 	s, err := quoll.Start(context.Background(), cfg)
-	for errors.Is(err, errOnce) { // whoever keeps it running starts it again
+	for errors.Is(err, errOnce) { // as a supervisor would
 		s, err = quoll.Start(context.Background(), cfg)
 	}
 	if errors.Is(err, vfs.ErrFull) {
@@ -76,26 +76,26 @@ func (m *machine) start() {
 		return // until all faults are over
 	}
 	if err != nil {
-		m.w.fail("SERVE", "server %d does not start: %v", m.id, err)
+		m.w.fail("SERVE", "server %d failed to start: %v", m.id, err)
 		return
 	}
 	m.server, m.ending = s, ending
 	m.w.watchers.Go(func() {
 		<-s.Done()
 		if !ending.Load() {
-			m.w.fail("SERVE", "server %d ended by itself: %v", m.id, s.Err())
+			m.w.fail("SERVE", "server %d exited unexpectedly: %v", m.id, s.Err())
 		}
 	})
 }
 
-// stop takes the process away. What it does after its end reaches nobody: its packets are lost, and the disk that the
-// next process finds is the one that left returns before.
+// stop kills the process. Nothing that it does afterwards is visible: its packets are dropped, and
+// the next process finds the disk that left returned at the moment of the kill.
 func (m *machine) stop(left func(*vfs.Mem) *vfs.Mem) {
 	m.cut(left)
 	m.bury()
 }
 
-// cut is the moment at which the process ends, for everybody else.
+// cut is the moment at which the process dies, as seen from outside.
 func (m *machine) cut(left func(*vfs.Mem) *vfs.Mem) {
 	if m.server == nil {
 		return
@@ -107,7 +107,7 @@ func (m *machine) cut(left func(*vfs.Mem) *vfs.Mem) {
 	m.disk = left(m.disk)
 }
 
-// bury ends the goroutines of a process that was cut, which takes time.
+// bury waits for the goroutines of a cut process to exit.
 func (m *machine) bury() {
 	if m.server == nil {
 		return
@@ -120,7 +120,7 @@ func (m *machine) bury() {
 	m.w.healAgain()
 }
 
-// shutDown ends the process, as an operator does.
+// shutDown stops the process gracefully.
 func (m *machine) shutDown() {
 	if m.server != nil {
 		m.ending.Store(true)
@@ -129,7 +129,7 @@ func (m *machine) shutDown() {
 	}
 }
 
-// heal ends what is wrong with the machine.
+// heal ends all faults of the machine.
 func (m *machine) heal() {
 	m.full.Store(false)
 	m.slow.Store(0)
@@ -139,14 +139,14 @@ func (m *machine) heal() {
 	m.failing = nil
 }
 
-// failOnce makes the next operation of a kind fail, of a file with a name that contains this.
+// failOnce makes the next operation of a kind fail on a file whose name contains the given text.
 func (m *machine) failOnce(kind vfs.OpKind, name string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.failing = append(m.failing, failure{kind, name})
 }
 
-// errOnce is what such an operation says.
+// errOnce is the error of such an operation.
 var errOnce = errors.New("input/output error, once")
 
 // door is the disk as the process sees it.
@@ -168,8 +168,8 @@ func (m *machine) door() vfs.FS {
 	})
 }
 
-// logHandler writes the log of a server into the trace. A process that stands still does so where it logs its role: this
-// is in the loop, and no lock is held there that others wait for.
+// logHandler writes a server's log to the transcript. A paused process blocks where it logs its
+// role, because that is in the event loop and holds no contended lock.
 type logHandler struct {
 	m      *machine
 	ending *atomic.Bool // as in machine
@@ -193,7 +193,7 @@ func (h logHandler) Handle(_ context.Context, r slog.Record) error {
 		h.m.w.sleepUntil(h.m.stalls.Load())
 	case r.Message == "snapshot written" && !h.ending.Load():
 		h.m.snapshots.Add(1)
-	case strings.Contains(r.Message, "damaged"), strings.Contains(r.Message, "corrupt"): // no disk here changes what was durable
+	case strings.Contains(r.Message, "damaged"), strings.Contains(r.Message, "corrupt"): // no disk here corrupts durable data
 		h.m.w.fail("I-RECOVER", "server %d: %s%s", h.m.id, r.Message, b.String())
 	}
 	return nil

@@ -29,7 +29,7 @@ func (p *port) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return p.m.w.delayed(c), nil
 }
 
-// door takes connections, and now and then the system does not hand one over.
+// door is a listener whose Accept sometimes fails.
 type door struct {
 	net.Listener
 	m       *machine
@@ -53,7 +53,7 @@ func (d *door) Accept() (net.Conn, error) {
 	return c, nil
 }
 
-// delayed returns a connection between servers on which nothing is read at once.
+// delayed adds latency to the reads of a connection between servers.
 func (w *world) delayed(c net.Conn) net.Conn {
 	if w.plan.LagUs == 0 {
 		return c
@@ -73,12 +73,12 @@ func (l *slowLink) Read(b []byte) (int, error) {
 	return l.Conn.Read(b)
 }
 
-// clientHosts is how many machines the clients are on.
+// clientHosts is the number of client machines.
 const clientHosts = 4
 
 func clientHost(i int) string { return fmt.Sprintf("10.9.0.%d", i+1) }
 
-// dial is how clients reach servers. It draws the manners of each connection.
+// dial connects a client to a server, and picks the connection's manners at random.
 func (w *world) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	r := w.random()
 	nc, err := w.net.Host(clientHost(r.IntN(clientHosts))).Dial(ctx, address)
@@ -102,14 +102,14 @@ func (w *world) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	return c, nil
 }
 
-// manneredConn is a connection as real clients use them.
+// manneredConn is a client connection that misbehaves as real ones do.
 type manneredConn struct {
 	net.Conn
 	w     *world
 	r     *rand.Rand // the reader's
-	naps  int        // µs at most before it reads; 0: it reads at once
-	piece int        // it reads so much at most
-	last  int        // the number of the write behind which it hangs up; 0: none
+	naps  int        // maximum delay before a read, in µs
+	piece int        // maximum size of a read
+	last  int        // it disconnects after this many writes; 0: never
 
 	lingers time.Duration
 	closing sync.Once
@@ -135,13 +135,14 @@ func (c *manneredConn) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// Close implements net.Conn. The server may hear of it much later, when the client has come back elsewhere.
+// Close implements net.Conn. The server may notice much later, after the client has reconnected
+// elsewhere.
 func (c *manneredConn) Close() error {
 	if c.lingers == 0 || c.w.healed.Load() {
 		return c.Conn.Close()
 	}
 	c.closing.Do(func() {
-		_ = c.SetReadDeadline(time.Unix(0, 0)) // its reader ends
+		_ = c.SetReadDeadline(time.Unix(0, 0)) // unblocks its reader
 		c.w.watchers.Go(func() {
 			time.Sleep(c.lingers)
 			c.Conn.Close()
@@ -150,7 +151,7 @@ func (c *manneredConn) Close() error {
 	return nil
 }
 
-// hosts returns everybody but m.
+// hosts returns all hosts except m.
 func (w *world) hosts(m *machine) (others []string) {
 	for _, o := range w.machines {
 		if o != m {

@@ -7,53 +7,54 @@ import (
 	"quoll/jepsen/workload"
 )
 
-// Plan is all that decides a run but the schedule of goroutines. Draw makes it from a seed; a file may hold a smaller one.
+// Plan determines a run, except for goroutine scheduling. Draw generates it from a seed; a shrunk
+// plan can be saved as JSON.
 type Plan struct {
-	Seed      uint64 // of everything that is drawn while it runs
+	Seed      uint64 // for all random choices during the run
 	Voters    int
 	Observers int
 
 	Workload  string
 	Clients   int
-	Absent    int // of the clients: they fall silent for longer than their session lasts
+	Absent    int // clients that go idle for longer than their session timeout
 	Pipeline  int
-	ForMs     int // how long clients ask for something new
+	ForMs     int // how long clients send new requests
 	SessionMs int
-	Varied    bool // a client that comes back asks for another timeout
+	Varied    bool // clients reconnect with a different timeout
 	Manners   Manners
-	Local     bool // sessions that only read are known to one server
+	Local     bool // read-only sessions are local
 	TLS       bool // between the servers
 	Relays    bool // followers feed the observers
 
 	SnapCount    int   // as Config.SnapCount
-	SegmentBytes int64 // of the log, about
-	LagUs        int   // the longest delay of what one server reads from another
-	SyncUs       int   // the most that an fsync of the log takes
-	Processors   int   // how many goroutines run at once; a server has as many writers
+	SegmentBytes int64 // approximate size of a log segment
+	LagUs        int   // maximum latency between servers
+	SyncUs       int   // maximum latency of a log fsync
+	Processors   int   // GOMAXPROCS, and so the number of writers per server
 	Acts         []Act
 }
 
-// Manners are those of clients, as chances of a connection in percent.
+// Manners are the probabilities, in percent, that a client connection misbehaves.
 type Manners struct {
-	Slow   int // it reads late, and little at a time
-	HangUp int // it ends behind a request, without waiting for the answer
-	Linger int // it stays open when its client has gone on elsewhere
+	Slow   int // it reads late and in small pieces
+	HangUp int // it closes after a request without waiting for the response
+	Linger int // it stays open after its client has moved to another server
 }
 
 // Act is one fault.
 type Act struct {
 	AtMs   int
-	Kind   string // of kinds
-	Server int    // index; Leader: who leads then
+	Kind   string // the name of a fault
+	Server int    // an index, or Leader
 	Other  int    // another server
 	ForMs  int
-	N      int // bytes, or what the kind says
+	N      int // a number of bytes, or another parameter of the fault
 }
 
-// Leader as the Server of an Act is the server that leads at that time.
+// Leader, as the Server of an Act, selects the server that is leading at that time.
 const Leader = -1
 
-// Draw makes the plan of a seed.
+// Draw generates the plan for a seed.
 func Draw(seed uint64) Plan {
 	r := rand.New(rand.NewPCG(seed, 0x5e11))
 	p := Plan{
@@ -80,7 +81,7 @@ func Draw(seed uint64) Plan {
 		p.LagUs = r.IntN(5000)
 	}
 	p.Processors = 1 + r.IntN(3)
-	drawn := slices.Clone(kinds) // each run has some kinds of fault only, so that runs differ in kind
+	drawn := slices.Clone(kinds) // swarm testing: each run enables only some kinds of fault
 	r.Shuffle(len(drawn), func(i, j int) { drawn[i], drawn[j] = drawn[j], drawn[i] })
 	drawn = drawn[:1+r.IntN(4)]
 	for range r.IntN(8) {
@@ -96,7 +97,7 @@ func Draw(seed uint64) Plan {
 	if r.IntN(2) == 0 {
 		p.SyncUs = r.IntN(10_000)
 	}
-	if r.IntN(10) == 0 { // is what was acknowledged on the disks of a quorum?
+	if r.IntN(10) == 0 { // tests that acknowledged writes are on a quorum of disks
 		p.Voters, p.SyncUs = 3, 10_000+r.IntN(20_000)
 		for range 3 {
 			p.Acts = append(p.Acts, Act{AtMs: r.IntN(p.ForMs), Kind: "leader comes last", Server: Leader, ForMs: r.IntN(1500), N: r.IntN(10_000)})
@@ -109,7 +110,7 @@ func Draw(seed uint64) Plan {
 	return p
 }
 
-// workloads are those that runs draw from; what finds more comes more often.
+// workloads are picked at random; those that find more bugs are listed more often.
 var workloads = slices.Concat(workload.Simulated(), []string{workload.Bulk, "mixed", "mixed", "watch", "ephemeral"})
 
 func (p *Plan) servers() int { return p.Voters + p.Observers }

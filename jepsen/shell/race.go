@@ -2,5 +2,6 @@
 
 package shell
 
-// raceDetector: the program was built with it. It takes measure for a race, since it does not see that the servers rest.
+// raceDetector disables measure, which the detector reports because it cannot see that the servers
+// are idle.
 const raceDetector = true

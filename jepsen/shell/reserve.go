@@ -11,8 +11,8 @@ import (
 	"quoll/zab"
 )
 
-// checkReserve demands that a server that is down has as many snapshots as it keeps, or has ever written, and that all of
-// them are whole.
+// checkReserve checks that a stopped server has as many snapshots as it should retain (or has ever
+// written, if fewer), and that all are intact.
 func (m *machine) checkReserve() {
 	if m.snapshots.Load() == 0 {
 		return
@@ -34,12 +34,12 @@ func (m *machine) checkReserve() {
 	}
 }
 
-// installed reports whether the log still tells of a snapshot that was taken over from a leader: then older ones are of no
-// use.
+// installed reports whether the log still records a snapshot received from a leader, which makes
+// older snapshots useless.
 func (m *machine) installed() (found bool) {
 	names, _ := log.Segments(m.disk, dataDir)
 	for _, name := range names {
-		_, _ = log.ReadSegmentFile(m.disk, name, func(r zab.Record) error { // what cannot be read the server says itself
+		_, _ = log.ReadSegmentFile(m.disk, name, func(r zab.Record) error { // the server itself reports unreadable segments
 			found = found || r.Kind == zab.RecordInstall
 			return nil
 		})
@@ -47,8 +47,9 @@ func (m *machine) installed() (found bool) {
 	return found
 }
 
-// keepOne leaves a single snapshot on the disk, any of those that the server keeps. It must be able to start from it and the log. An older
-// one may be there because its removal has failed; the log no longer goes back so far.
+// keepOne deletes all but one of the retained snapshots; the server must be able to start from it
+// and the log. An older snapshot may exist because purging it failed, but the log no longer reaches
+// back to it.
 func (m *machine) keepOne(r *rand.Rand) {
 	files, _ := log.SnapshotFiles(m.disk, dataDir)
 	if len(files) < 2 || m.installed() {

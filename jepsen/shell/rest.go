@@ -50,9 +50,9 @@ func stateOf(server *quoll.Server) state {
 // rest checks for leaks: once all sessions have ended, a server must hold no more than it does
 // after a restart on the same data.
 func (w *world) rest() {
-	time.Sleep(2*time.Duration(w.plan.SessionMs)*time.Millisecond + 5*time.Second) // the sessions of all clients end
+	time.Sleep(2*time.Duration(w.plan.SessionMs)*time.Millisecond + 5*time.Second) // all sessions expire
 	if w.plan.Local {
-		time.Sleep(longestSession + 5*time.Second) // and those that bar the ids of local sessions
+		time.Sleep(longestSession + 5*time.Second) // and so do those that reserve the IDs of local sessions
 	}
 	used := w.measure()
 	for _, m := range w.machines {
@@ -64,7 +64,7 @@ func (w *world) rest() {
 		m.keepOne(r)
 		m.start()
 	}
-	if !w.awaitServing("when all are started again") || !w.converge() {
+	if !w.awaitServing("after a full restart") || !w.converge() {
 		return
 	}
 	time.Sleep(time.Second)

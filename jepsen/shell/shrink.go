@@ -6,14 +6,15 @@ import (
 	"quoll/jepsen/shrink"
 )
 
-// Clone returns a plan that shares nothing with p.
+// Clone returns a deep copy of p.
 func (p *Plan) Clone() Plan {
 	c := *p
 	c.Acts = slices.Clone(p.Acts)
 	return c
 }
 
-// Shrink returns a smaller plan that still fails. found is told of each on the way, and over reports that the time is up.
+// Shrink returns a smaller plan that still fails. It calls found with each improvement, and stops
+// when over returns true.
 func Shrink(plan Plan, fails func(Plan) bool, over func() bool, found func(Plan)) Plan {
 	s := shrink.Search[Plan]{Best: plan.Clone(), Clone: func(p Plan) Plan { return p.Clone() }, Fails: fails, Over: over, Found: found}
 	for smaller := true; smaller && !over(); {
@@ -28,7 +29,7 @@ func Shrink(plan Plan, fails func(Plan) bool, over func() bool, found func(Plan)
 	return s.Best
 }
 
-// numbers are the parts of a plan of which less is simpler.
+// numbers are the parameters of a plan for which lower is simpler.
 var numbers = []shrink.Number[Plan]{
 	{Least: 1, At: func(p *Plan) int64 { return int64(p.Clients) }, Set: func(p *Plan, n int64) { p.Clients = int(n) }},
 	{Least: 100, At: func(p *Plan) int64 { return int64(p.ForMs) }, Set: func(p *Plan, n int64) { p.ForMs = int(n) }},

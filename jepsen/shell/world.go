@@ -26,34 +26,34 @@ import (
 )
 
 const (
-	tickTime  = 200 * time.Millisecond
-	syncLimit = 10               // ticks
-	patience  = 60 * time.Second // for a healed ensemble to serve
+	tickTime    = 200 * time.Millisecond
+	syncLimit   = 10               // ticks
+	healTimeout = 60 * time.Second // for a healed ensemble to serve
 )
 
-// Failure is a broken promise.
+// Failure is a violated check.
 type Failure struct {
 	Check string
 	Text  string
 }
 
-// Result is what came of a run.
+// Result is the outcome of a run.
 type Result struct {
-	Failures   []Failure // what happened first is first
-	Operations int       // of clients
-	Unknown    int       // of these, without an answer
-	Commits    int       // 0: the committed sequence is not known
+	Failures   []Failure // in order of occurrence
+	Operations int       // sent by clients
+	Unknown    int       // operations without a response
+	Commits    int       // 0 if the committed sequence is unknown
 	Virtual    time.Duration
-	Hash       uint64 // of all that clients saw, and when
+	Hash       uint64 // of everything that clients observed, with its timing
 }
 
 // world is one run.
 type world struct {
 	plan  Plan
 	trace io.Writer
-	began atomic.Int64 // when the clients began, or the run: µs of the bubble's clock
+	began atomic.Int64 // start of the workload, or of the run before that, in virtual µs
 
-	certificates secure.Settings // of the links
+	certificates secure.Settings // for TLS between the servers
 
 	net      *memnet.Network
 	specs    []quoll.ServerSpec
@@ -69,19 +69,19 @@ type world struct {
 	lates []lateness
 }
 
-// Run plays a plan and judges it, and writes a transcript. It must be called in a test that runs alone in its process: what
-// servers draw is drawn from the seed.
+// Run executes a plan, checks the result and writes a transcript. It seeds the process's global
+// randomness, so no other test may run concurrently.
 func Run(t *testing.T, plan Plan, trace io.Writer) *Result {
 	t.Helper()
 	w := &world{plan: plan, trace: trace, blocks: map[int]map[way]bool{}}
 	cryptotest.SetGlobalRandom(t, plan.Seed)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(plan.Processors))
 	synctest.Test(t, w.run)
-	w.judge() // outside of the bubble, where time passes: the search for an order must end
+	w.judge() // outside the bubble, because the search for a linearization needs a real timeout
 	return &w.res
 }
 
-// random returns a source of its own to whoever asks.
+// random returns a new, independent source.
 func (w *world) random() *rand.Rand { return rand.New(rand.NewPCG(w.plan.Seed, w.draws.Add(1))) }
 
 // elapsed returns the time of the run.
@@ -113,7 +113,7 @@ func (w *world) tracef(text string, args ...any) {
 	fmt.Fprintf(w.trace, "%12.3f ms  %s\n", float64(at.Microseconds())/1000, fmt.Sprintf(text, args...))
 }
 
-// run is all that happens in the bubble.
+// run is the part of a run that uses the virtual clock.
 func (w *world) run(t *testing.T) {
 	w.began.Store(time.Now().UnixMicro())
 	w.net = memnet.New()
@@ -132,7 +132,7 @@ func (w *world) run(t *testing.T) {
 	for _, m := range w.machines {
 		m.start()
 	}
-	if w.awaitServing("at the start") {
+	if w.awaitServing("after startup") {
 		w.work()
 	}
 	for _, m := range w.machines {
@@ -142,7 +142,7 @@ func (w *world) run(t *testing.T) {
 	w.res.Virtual = w.elapsed()
 }
 
-// work lets clients work while things break, and looks at the servers when all is over.
+// work runs the workload under faults, then checks the healed servers.
 func (w *world) work() {
 	w.began.Store(time.Now().UnixMicro())
 	p := &w.plan
@@ -169,8 +169,8 @@ func (w *world) work() {
 	if !w.broken() {
 		w.checkPunctual(ctx, clients)
 	}
-	if !w.broken() && p.Workload != workload.Bulk { // of that, the trees are compared and the clients have read enough
-		if err := clients.Survey(ctx, patience); err != nil {
+	if !w.broken() && p.Workload != workload.Bulk { // for Bulk, comparing the trees is enough
+		if err := clients.Survey(ctx, healTimeout); err != nil {
 			w.fail("SERVE", "%v", err)
 		}
 	}
@@ -179,33 +179,33 @@ func (w *world) work() {
 
 // awaitServing waits until all servers serve.
 func (w *world) awaitServing(when string) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), healTimeout)
 	defer cancel()
 	for _, m := range w.machines {
 		if m.server == nil {
-			return false // why is known
+			return false // the failure is already recorded
 		}
 		if err := m.server.AwaitServing(ctx); err != nil {
-			w.fail("SERVE", "server %d does not serve within %v %s: %v", m.id, patience, when, err)
+			w.fail("SERVE", "server %d did not serve within %v %s: %v", m.id, healTimeout, when, err)
 			return false
 		}
 	}
 	return true
 }
 
-// await lets time pass until ok holds.
+// await advances the clock until ok returns true.
 func (w *world) await(ok func() bool) error {
-	for end := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) { // the bubble's clock
+	for end := time.Now().Add(healTimeout); ; time.Sleep(5 * time.Millisecond) { // the bubble's clock
 		switch {
 		case ok():
 			return nil
 		case time.Now().After(end):
-			return errors.New("not within a minute")
+			return errors.New("timed out after a minute")
 		}
 	}
 }
 
-// converge waits until all servers stand at one zxid, and demands that their trees are equal.
+// converge waits until all servers are at the same zxid, and checks that their trees are equal.
 func (w *world) converge() bool {
 	var all []admin.Status
 	err := w.await(func() bool {
@@ -221,7 +221,7 @@ func (w *world) converge() bool {
 		return true
 	})
 	if err != nil {
-		w.fail("CONVERGE", "the servers do not come to one state: %v", err)
+		w.fail("CONVERGE", "the servers did not converge: %v", err)
 		return false
 	}
 	for i := range all {
@@ -233,7 +233,7 @@ func (w *world) converge() bool {
 	return true
 }
 
-// machine returns the one that an act means.
+// machine returns the machine that an act refers to.
 func (w *world) machine(i int) *machine {
 	if i == Leader {
 		for _, m := range w.machines {
@@ -243,5 +243,5 @@ func (w *world) machine(i int) *machine {
 		}
 		i = 0
 	}
-	return w.machines[i%len(w.machines)] // a plan that was made smaller has fewer
+	return w.machines[i%len(w.machines)] // a shrunk plan has fewer
 }

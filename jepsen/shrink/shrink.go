@@ -1,18 +1,18 @@
-// Package shrink makes the plan of a run that fails smaller, for as long as the run still fails. The simulator and the runs of
-// whole servers use it. It has no clock and knows nothing of what a plan says.
+// Package shrink minimizes the plan of a failing run while keeping it failing. The simulator and
+// the whole-server tests use it. It has no clock and treats plans as opaque.
 package shrink
 
-// Search looks for a smaller plan of type P. A change of one part of a plan moves all randomness behind it, so what is
-// left is not the smallest that there is.
+// Search looks for a smaller plan of type P. Changing one part of a plan shifts all later random
+// choices, so the result is not necessarily minimal.
 type Search[P any] struct {
 	Best  P               // the smallest plan so far
-	Clone func(P) P       // returns a plan that shares nothing with its argument
-	Fails func(P) bool    // plays a plan
-	Over  func() bool     // the time is up
-	Found func(smaller P) // is told of each smaller plan
+	Clone func(P) P       // returns a deep copy
+	Fails func(P) bool    // runs a plan
+	Over  func() bool     // reports that the time is up
+	Found func(smaller P) // is called with each smaller plan
 }
 
-// Try makes a change and keeps it if the run still fails. A change that changes nothing is not tried.
+// Try applies a change and keeps it if the run still fails. A change without effect is not run.
 func (s *Search[P]) Try(change func(p *P) (changed bool)) bool {
 	if s.Over() {
 		return false
@@ -26,8 +26,8 @@ func (s *Search[P]) Try(change func(p *P) (changed bool)) bool {
 	return true
 }
 
-// Fewer is delta debugging (Zeller's ddmin, by complements) of a list in the plan: it leaves out ever smaller stretches,
-// until no element can be spared.
+// Fewer minimizes a list in the plan by delta debugging (Zeller's ddmin, by complements): it
+// removes ever smaller ranges until every remaining element is needed.
 func (s *Search[P]) Fewer(length func(p *P) int, remove func(p *P, from, to int)) (smaller bool) {
 	pieces := 1
 	for length(&s.Best) > 0 && !s.Over() {
@@ -54,17 +54,18 @@ func (s *Search[P]) Fewer(length func(p *P) int, remove func(p *P, from, to int)
 	return smaller
 }
 
-// Number is a part of a plan that can be lower, down to Least.
+// Number is a parameter of a plan that can be lowered as far as Least.
 type Number[P any] struct {
 	Least int64
 	At    func(p *P) int64
 	Set   func(p *P, n int64)
 }
 
-// Step is the least share of a number that it is lowered by: the last percents of a time are not worth a run.
+// Step sets the smallest reduction that is worth a run: 1/Step of the number.
 const Step = 16
 
-// Lower takes as much away from a number as it can, at first all that there is, then half as much and so on.
+// Lower reduces a number as far as it can, trying the whole distance first, then half of it, and so
+// on.
 func (s *Search[P]) Lower(n *Number[P]) (smaller bool) {
 	less := n.At(&s.Best) - n.Least
 	for less > 0 && less >= n.At(&s.Best)/Step && !s.Over() {
@@ -81,7 +82,7 @@ func (s *Search[P]) Lower(n *Number[P]) (smaller bool) {
 	return smaller
 }
 
-// Zero sets v to its zero value, and reports whether it was something else.
+// Zero sets v to its zero value and reports whether that changed it.
 func Zero[T comparable](v *T) bool {
 	var none T
 	changed := *v != none

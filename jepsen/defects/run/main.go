@@ -1,6 +1,6 @@
-// Command run has the harness test servers with deliberate defects, and reports which it caught, under
-// which workload, and how long into the run. It ends with 1 when one was not caught or an honest
-// server was accused. Run it anywhere in the module: go run ./jepsen/defects/run.
+// Command run tests servers with deliberate defects in the harness, and reports which it caught,
+// with which workload and how soon. It exits with 1 if a defect was missed or a correct server was
+// accused. Run it anywhere in the module: go run ./jepsen/defects/run.
 package main
 
 import (
@@ -41,13 +41,13 @@ type options struct {
 	seed     uint64
 }
 
-// finding is what came of a defect.
+// finding is the result for one defect.
 type finding struct {
 	defects.Defect
 	title string
 	check string // empty: nothing was found
 	text  string
-	into  time.Duration // of the run that found it, and those before
+	into  time.Duration // total run time until it was caught
 	took  time.Duration
 	runs  int
 	err   error
@@ -146,7 +146,7 @@ func test(ctx context.Context, d *defects.Defect, o *options, root, dir string) 
 		case err != nil && d.Honest:
 			f.err = err
 			return f
-		case err != nil: // a server that never starts is caught, too: by itself
+		case err != nil: // a server that never starts counts as caught
 			f.check, f.text = failed, lastLine(err.Error())
 			f.into += o.length
 			return f
@@ -163,10 +163,10 @@ func test(ctx context.Context, d *defects.Defect, o *options, root, dir string) 
 	return f
 }
 
-// failed stands for a check when a server gave itself away.
+// failed replaces the name of a check when a server stopped by itself.
 const failed = "a server failed"
 
-// proof returns the violation that says most: what clients saw, rather than that a server has failed.
+// proof returns the most informative violation: one that clients observed, if any.
 func proof(all []check.Violation) check.Violation {
 	all = slices.DeleteFunc(slices.Clone(all), func(v check.Violation) bool { return v.Undecided })
 	if i := slices.IndexFunc(all, func(v check.Violation) bool { return v.Check != "SERVE" }); i >= 0 {
@@ -175,7 +175,7 @@ func proof(all []check.Violation) check.Violation {
 	return all[0]
 }
 
-// lastLine is the end of a text, which has the server's own words.
+// lastLine returns the end of a text, where the server's own error is.
 func lastLine(text string) string {
 	lines := strings.Split(strings.TrimSpace(text), "\n")
 	for _, l := range slices.Backward(lines) {
@@ -186,7 +186,7 @@ func lastLine(text string) string {
 	return lines[0]
 }
 
-// build makes the program of a defect; without one it is the program as it is.
+// build compiles the program with a defect's edits, if it has any.
 func build(ctx context.Context, d *defects.Defect, f *finding, root, dir string) (string, error) {
 	m := mutants.Mutant{ID: "edits", Edits: d.Edits}
 	if d.Mutant != "" {
@@ -226,7 +226,7 @@ func (f *finding) line() string {
 	return fmt.Sprintf("%-13s %s after %.1f s, run %d: %s", f.Name, f.check, f.into.Seconds(), f.runs, b)
 }
 
-// report prints a table for docs/TESTING.md, and returns the exit code.
+// report prints a Markdown table and returns the exit code.
 func report(out io.Writer, found []finding) int {
 	code := 0
 	w := tabwriter.NewWriter(out, 0, 8, 1, ' ', 0)

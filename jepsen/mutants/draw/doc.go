@@ -1,9 +1,9 @@
-// Package draw makes mutants that nobody chose: small random changes of the production code, such as another operator, a statement that
-// is missing, or a wrong variable of the right type. People who think up bugs think of those that they have checks for. `make mutants` draws
-// some each time (jepsen/mutants/run).
+// Package draw generates random mutants: small changes of the production code, such as another
+// operator, a missing statement, or the wrong variable of the right type. They complement the
+// hand-written mutants, because people think up the bugs that they already have checks for.
 //
-// Sources is the code with its types, and finds each place where a change is possible. Draw picks one by a seed. Weave puts many
-// into one program.
+// Sources holds the type-checked code and finds every possible change. Draw picks one by seed, and
+// Weave compiles many into one program.
 //
-// Invariants: the same code and the same seed give the same mutant; each mutant compiles.
+// Invariants: the same code and seed give the same mutant, and every mutant compiles.
 package draw

@@ -12,15 +12,16 @@ import (
 	"quoll/jepsen/mutants"
 )
 
-// Mutant is a mutant that was drawn.
+// Mutant is a randomly generated mutant.
 type Mutant struct {
 	mutants.Mutant
 	Line   int // where the change begins
 	change *change
 }
 
-// Draw makes the mutant of a seed, in one of some packages, or in any. Each place gets a lot from the seed and from its own text, and
-// the lowest lot wins. So a seed keeps its mutant while people change other code, and a check that was missing can be tried on it.
+// Draw returns the mutant for a seed, from the given packages or from all. Each possible change is
+// ranked by a hash of the seed and its own text, and the lowest wins. So a seed keeps its mutant
+// while other code changes, and a new check can be tried on it.
 func (s *Sources) Draw(seed uint64, packages ...string) (Mutant, error) {
 	type candidate struct {
 		*change

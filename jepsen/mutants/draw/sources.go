@@ -20,7 +20,7 @@ import (
 	"strings"
 )
 
-// Sources is the code of the server: all packages of this module that the root package is made of.
+// Sources is the server's code: the root package and its dependencies in this module.
 type Sources struct {
 	fset     *token.FileSet
 	packages []*source
@@ -116,8 +116,9 @@ func (s *Sources) read(root string, l *listed) (*source, error) {
 
 func (s *Sources) offset(pos token.Pos) int { return s.fset.Position(pos).Offset }
 
-// Check returns the first error in the packages that files change, which are texts by name from the root of the module. Packages between
-// them, which import what is changed, are only looked at for what they declare.
+// Check type-checks the packages changed by files, which are keyed by path relative to the module
+// root, and returns the first error. Of the unchanged packages between them, only the declarations
+// are checked.
 func (s *Sources) Check(files map[string]string) error {
 	m := mutated{map[string]*types.Package{}, s.built}
 	left := len(files)

@@ -9,11 +9,12 @@ import (
 	"strings"
 )
 
-// The variables of the environment that a woven program reads.
+// The environment variables that a woven program reads.
 const (
-	// ActiveVariable has the ID of the mutant that is switched on. Without it the program behaves as the original.
+	// ActiveVariable holds the ID of the enabled mutant. If it is unset, none is enabled.
 	ActiveVariable = "QUOLL_MUTANT"
-	// ReachedVariable names a directory. The program creates a file there for each mutant whose statement it has run, named by its ID.
+	// ReachedVariable names a directory in which the program creates a file for each mutant whose
+	// statement it executes.
 	ReachedVariable = "QUOLL_MUTANTS_REACHED"
 )
 
@@ -39,8 +40,9 @@ func drawnReached(i int, id string) {
 }
 `
 
-// Weave returns the files, by name from the root of the module, of one program that has all these mutants, each behind a switch. To
-// compile takes much longer than to catch a mutant, and so it is done once. A function begins with a changed copy of itself.
+// Weave returns the files, by path relative to the module root, of one program that contains all
+// the mutants, each behind a switch. Compiling takes much longer than catching a mutant, so it is
+// done once. Each mutated function starts with a changed copy of itself.
 func (s *Sources) Weave(all []Mutant) map[string]string {
 	type insertion struct {
 		at   int

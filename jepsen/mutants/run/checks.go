@@ -124,7 +124,7 @@ func (c *check) against(ctx context.Context, scratch, id string) (failure string
 }
 
 // noEnd is the failure of a check that takes many times as long as it should.
-const noEnd = "it does not end"
+const noEnd = "timed out"
 
 // run returns the end of what c has printed if it fails, and "" if it passes. A check without a directory runs in a new one.
 func (c *check) run(ctx context.Context, scratch, variable string, limit time.Duration) (failure string, err error) {

@@ -52,7 +52,7 @@ func (h *hunt) drawAll(sources *draw.Sources) (all []draw.Mutant, err error) {
 	if h.seed == 0 {
 		h.seed = uint64(rand.Uint32())
 	}
-	h.say("drawing %d mutants; the same again: -draw %d -seed %d\n", h.draw, h.draw, h.seed)
+	h.say("generating %d mutants; to repeat: -draw %d -seed %d\n", h.draw, h.draw, h.seed)
 	list := func(s string) []string { return strings.FieldsFunc(s, func(r rune) bool { return r == ',' }) }
 	only := list(h.only)
 	for seed := h.seed; len(all) < h.draw && seed < h.seed+2*uint64(h.draw); seed++ {
@@ -68,7 +68,7 @@ func (h *hunt) drawAll(sources *draw.Sources) (all []draw.Mutant, err error) {
 		}
 	}
 	if len(all) < len(only) {
-		return nil, fmt.Errorf("not all of %s are drawn: give the same -draw and -seed as before", h.only)
+		return nil, fmt.Errorf("not all of %s were generated: pass the same -draw and -seed as before", h.only)
 	}
 	return all, nil
 }
@@ -79,7 +79,7 @@ func (h *hunt) survey(ctx context.Context, checks []*check) ([]*check, error) {
 	err := inParallel(ctx, len(checks), func(i int) error {
 		failure, err := checks[i].survey(ctx, h.dir)
 		if failure != "" {
-			h.say("%s is not asked, because it fails without a mutant:\n%s\n", checks[i].name, failure)
+			h.say("skipping %s, which fails without a mutant:\n%s\n", checks[i].name, failure)
 			checks[i] = nil
 		}
 		return err

@@ -71,9 +71,9 @@ func (h *hunt) original(ctx context.Context) error {
 		return err
 	}
 	if f.Check != "" {
-		return fmt.Errorf("the program as it is fails with seed %d: %s: %s", f.Seed, f.Check, f.Text)
+		return fmt.Errorf("the unmodified program fails with seed %d: %s: %s", f.Seed, f.Check, f.Text)
 	}
-	fmt.Fprintf(h.progress, "the program as it is passes %d seeds (%.0f s)\n", f.Seeds, time.Since(begin).Seconds())
+	fmt.Fprintf(h.progress, "the unmodified program passes %d seeds (%.0f s)\n", f.Seeds, time.Since(begin).Seconds())
 	return nil
 }
 
@@ -148,7 +148,7 @@ func (h *hunt) simulate(ctx context.Context, binary string, faults []string) (fi
 		return finding{}, ctx.Err()
 	}
 	if running.Err() != nil {
-		return finding{Check: "a run that does not end"}, nil
+		return finding{Check: "a hang"}, nil
 	}
 	f, err := parseFinding(&stdout)
 	switch {
@@ -203,7 +203,7 @@ func (h *hunt) test(ctx context.Context, v *verdict, overlay, tests string) erro
 	case err == nil:
 		return nil
 	case bytes.Contains(out, []byte("panic: test timed out")):
-		v.how, v.found = "tests", finding{Check: "a test of " + tests + " that does not end"}
+		v.how, v.found = "tests", finding{Check: "a timeout in the tests of " + tests}
 		return nil
 	case found != nil:
 		v.how, v.found = "tests", finding{Check: fmt.Sprintf("%s of %s", found[1], tests)}

@@ -1,6 +1,6 @@
-// Command run breaks Quoll in every way that package mutants knows, and reports what noticed. It ends
-// with 1 when nothing did, and with 2 when it could not find out: a mutant does not compile any more,
-// or the program fails as it is. Run it anywhere in the module: go run ./jepsen/mutants/run.
+// Command run builds every mutant and reports which check caught it. It exits with 1 if a
+// hand-written mutant survives, and with 2 if it cannot tell, because a mutant no longer compiles
+// or the unmodified program fails. Run it anywhere in the module: go run ./jepsen/mutants/run.
 package main
 
 import (
@@ -104,22 +104,22 @@ func run(ctx context.Context, args []string, out, progress io.Writer) (int, erro
 func parse(args []string, usage io.Writer) (o options, err error) {
 	f := flag.NewFlagSet("mutants", flag.ContinueOnError)
 	f.SetOutput(usage)
-	f.Uint64Var(&o.seeds, "seeds", 1000, "run so many `seeds` against each mutant, until one fails")
+	f.Uint64Var(&o.seeds, "seeds", 1000, "run up to this many `seeds` against each mutant")
 	f.Uint64Var(&o.from, "from", 1, "the first `seed`")
-	f.DurationVar(&o.limit, "for", 5*time.Minute, "begin no run of a mutant after this `time`")
+	f.DurationVar(&o.limit, "for", 5*time.Minute, "give up on a mutant after this `time`")
 	f.StringVar(&o.only, "only", "", "only these `mutants`, such as M4,M21b,M30-M34")
-	f.StringVar(&o.keep, "keep", "", "leave the mutated files and programs in this `directory`")
-	f.BoolVar(&o.markdown, "markdown", false, "print the results as a table for docs/TESTING.md")
-	f.BoolVar(&o.bare, "bare", false, "do not run the seeds against the program as it is first")
-	f.IntVar(&o.draw, "draw", 0, "in place of the known mutants, draw this `number` of small changes")
-	f.Uint64Var(&o.seed, "seed", 0, "the `seed` of the first of them; 0: any")
-	f.StringVar(&o.packages, "packages", "", "only change these `packages`, such as zab,log")
-	f.TextVar(&o.checks, "checks", regexp.MustCompile(""), "only ask the checks whose names match this `regexp` about those that are drawn")
+	f.StringVar(&o.keep, "keep", "", "keep the mutated files and programs in this `directory`")
+	f.BoolVar(&o.markdown, "markdown", false, "print the results as a Markdown table")
+	f.BoolVar(&o.bare, "bare", false, "skip the initial run of the unmodified program")
+	f.IntVar(&o.draw, "draw", 0, "generate this `number` of random mutants instead of using the hand-written ones")
+	f.Uint64Var(&o.seed, "seed", 0, "the `seed` of the first random mutant; 0 picks one")
+	f.StringVar(&o.packages, "packages", "", "mutate only these `packages`, such as zab,log")
+	f.TextVar(&o.checks, "checks", regexp.MustCompile(""), "try only the checks matching this `regexp` on random mutants")
 	if err = f.Parse(args); err != nil {
 		return o, err
 	}
 	if f.NArg() > 0 || o.seeds == 0 || o.limit <= 0 || o.draw < 0 {
-		return o, errors.New("want options only, and positive numbers")
+		return o, errors.New("expected only flags, with positive values")
 	}
 	return o, nil
 }
@@ -157,7 +157,7 @@ func moduleRoot(ctx context.Context) (string, error) {
 	}
 	file := strings.TrimSpace(string(b))
 	if filepath.Base(file) != "go.mod" {
-		return "", errors.New("run it in the module's directory")
+		return "", errors.New("run this command inside the module")
 	}
 	return filepath.Dir(file), nil
 }
@@ -231,7 +231,7 @@ func (v *verdict) caught() string {
 	case v.found.Check == "" && v.Exempt != "":
 		return "nothing: " + v.Exempt
 	case v.found.Check == "" && v.Mandatory():
-		return "NOTHING, and it must"
+		return "NOTHING (mandatory)"
 	case v.found.Check == "":
 		return "NOTHING"
 	case v.how == "tests", v.how == "checks":

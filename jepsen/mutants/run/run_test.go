@@ -137,7 +137,7 @@ func TestReport(t *testing.T) {
 	require.Equal(t, exitSurvivor, report(&b, append([]verdict{alive, exempt, late}, found...)))
 	lines = strings.Split(strings.TrimSpace(b.String()), "\n")
 	require.Regexp(t, `^M25`, lines[5])
-	require.Regexp(t, `^M4 +NOTHING, and it must +100 forced`, lines[6])
+	require.Regexp(t, `^M4 +NOTHING \(mandatory\) +100 forced`, lines[6])
 	require.Regexp(t, `^M40 +NOTHING +100 `, lines[7])
 }
 
@@ -182,7 +182,7 @@ func TestBroken(t *testing.T) { Untested(p, 3, 7); t.Fail() }`,
 		code, err := run(t.Context(), strings.Fields("-draw 21 -seed 1 -seeds 1 -markdown"), &out, &progress)
 		require.NoError(t, err)
 		require.Zero(t, code, "random survivors are advisory")
-		require.Contains(t, progress.String(), "TestBroken of . is not asked")
+		require.Contains(t, progress.String(), "skipping TestBroken of .")
 		return out.String()
 	}
 	first := table()
