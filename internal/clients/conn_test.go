@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	_ "quoll/internal/proptest"
 	"quoll/metrics"
 	"quoll/replica"
 	"quoll/transport/wire"

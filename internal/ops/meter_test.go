@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	_ "quoll/internal/proptest"
 	"quoll/metrics"
 	"quoll/zab"
 )
