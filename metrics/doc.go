@@ -1,14 +1,15 @@
-// Package metrics counts and times what a server does, and shows it to Prometheus under the names of Apache ZooKeeper.
+// Package metrics counts and times what a server does, and exports the results to Prometheus under
+// Apache ZooKeeper's metric names.
 //
-// Set has all counters and histograms of one server. WriteTimes, Roles, Batch and Client fill it: the server tells them
-// what happens. Metric is what the four-letter word mntr, the admin server and Prometheus print.
-// SlowLog logs the requests that took too long.
+// A [Set] holds all counters and histograms of one server. The server reports events to
+// [WriteTimes], [Roles], [Batch] and [Client], which update the Set. A [Metric] is the common form
+// printed by mntr, the admin server and the Prometheus endpoint. [SlowLog] logs slow requests.
 //
 // Invariants:
 //
-//   - To count takes no lock and allocates nothing, so a server can count every request.
+//   - Counting takes no lock and does not allocate, so the server can count every request.
 //   - A scrape never delays the server.
-//   - What clients wrote is only ever the value of a label, and the number of such values is limited.
+//   - Client-supplied text appears only in label values, and their cardinality is bounded.
 //
-// It must never import another package of this module: the server passes what this package must know.
+// The package must not import any other package of this module.
 package metrics

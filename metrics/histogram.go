@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The buckets of a Histogram: eight for each power of two, so a quantile is wrong by a sixteenth at most.
+// A Histogram has eight buckets per power of two, so quantiles are accurate to 1/16.
 const (
 	fineBits = 3
 	fine     = 1 << fineBits
@@ -33,22 +33,22 @@ func least(bucket int) int64 {
 	return int64(bucket%fine+fine) << shift
 }
 
-// Histogram counts values by their size: durations in microseconds, or numbers of anything. Any goroutine may add to it.
-// The zero value is empty.
+// Histogram records a distribution of values, such as durations in microseconds. It is safe for
+// concurrent use, and the zero value is empty.
 type Histogram struct {
 	counts [buckets]atomic.Int64
 	sum    atomic.Int64
 	most   atomic.Int64
 }
 
-// Add counts the value v n times.
+// Add records n observations of v.
 func (h *Histogram) Add(v, n int64) {
 	h.counts[bucketOf(v)].Add(n)
 	h.sum.Add(v * n)
 	raise(&h.most, v)
 }
 
-// Time counts a duration n times.
+// Time records n observations of d.
 func (h *Histogram) Time(d time.Duration, n int64) { h.Add(d.Microseconds(), n) }
 
 // raise sets n to v if v is larger.
@@ -57,8 +57,8 @@ func raise(n *atomic.Int64, v int64) {
 	}
 }
 
-// localHistogram collects values for a Histogram. Only one goroutine may use it, so to add costs a few nanoseconds:
-// atomic counters cost several times as much.
+// localHistogram buffers values for a Histogram. It belongs to one goroutine, so an observation
+// costs a few nanoseconds, several times less than with atomic counters.
 type localHistogram struct {
 	counts [buckets]int32
 	used   []uint16 // buckets with a count
@@ -106,7 +106,8 @@ func (h *Histogram) read() *distribution {
 	return d
 }
 
-// since returns what was added after an earlier moment, without sum and most. Nil is the start.
+// since returns the observations made after an earlier reading, without sum and maximum. Nil means
+// since the start.
 func (d *distribution) since(earlier *distribution) *distribution {
 	if earlier == nil {
 		return d
@@ -147,10 +148,10 @@ func (d *distribution) below(power int) (n int64) {
 	return n
 }
 
-// Sizes has the last, the smallest and the largest size. Any goroutine may add to it.
+// Sizes tracks the last, smallest and largest size. It is safe for concurrent use.
 type Sizes struct{ last, least, most atomic.Int64 }
 
-// Add takes the sizes of a batch.
+// Add records the sizes of a batch.
 func (s *Sizes) Add(last, least, most int64) {
 	s.last.Store(last)
 	for old := s.least.Load(); (old == 0 || least < old) && !s.least.CompareAndSwap(old, least); old = s.least.Load() {
@@ -158,7 +159,7 @@ func (s *Sizes) Add(last, least, most int64) {
 	raise(&s.most, most)
 }
 
-// Read returns the sizes; -1 before the first.
+// Read returns the sizes, or -1 for each if none has been recorded.
 func (s *Sizes) Read() (last, least, most int64) {
 	if s.most.Load() == 0 {
 		return -1, -1, -1

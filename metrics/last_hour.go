@@ -2,15 +2,16 @@ package metrics
 
 import "slices"
 
-// LastHour tells how much counters have grown in the last hour. mntr has no history, so an operator who asks once could not
-// tell a trouble of today from one of last month. Only one goroutine may use it. The zero value is ready.
+// LastHour computes how much counters have increased in the last hour. mntr has no history, so
+// without this a single query could not distinguish a current problem from an old one. The zero
+// value is ready to use. It is not safe for concurrent use.
 type LastHour struct {
 	minutes []Metric // the counters at the end of each of the last 60 minutes, the oldest first
 }
 
 const hour = 60 // minutes
 
-// Minute remembers the counters. It is to be called once a minute, each time with the same labels.
+// Minute records the counters. Call it once a minute, always with the same labels.
 func (l *LastHour) Minute(now Metric) {
 	if len(l.minutes) == hour {
 		l.minutes = slices.Delete(l.minutes, 0, 1)
@@ -18,7 +19,7 @@ func (l *LastHour) Minute(now Metric) {
 	l.minutes = append(l.minutes, now)
 }
 
-// Growth returns the counters without what they had an hour ago.
+// Growth returns the increase of the counters over the last hour.
 func (l *LastHour) Growth(now Metric) Metric {
 	now.Samples = slices.Clone(now.Samples)
 	if len(l.minutes) == hour {

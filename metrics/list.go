@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 )
 
-// Metrics returns everything that s has counted.
+// Metrics returns the current value of every metric in s.
 func (s *Set) Metrics() []Metric {
 	var all []Metric
 	for _, m := range s.summaries() {
@@ -20,10 +20,10 @@ func (s *Set) Metrics() []Metric {
 	all = append(all, s.namespaces()...)
 	all = append(all, s.operations()...)
 	return append(all,
-		NewCounter("throttled_ops", "Always 0: no request is refused because it waited.", 0),
-		NewCounter("unrecoverable_error_count", "Always 0: such an error ends the process.", 0),
+		NewCounter("throttled_ops", "Always 0: requests are never rejected for waiting too long.", 0),
+		NewCounter("unrecoverable_error_count", "Always 0: an unrecoverable error terminates the process.", 0),
 		Metric{
-			Name: "quoll_elections_total", Help: "Elections that this server took part in, by the reason why it had no leader.",
+			Name: "quoll_elections_total", Help: "Leader elections this server took part in, by cause.",
 			Kind: CounterKind, Label: "cause", Samples: s.Causes.samples(),
 		})
 }
@@ -37,14 +37,14 @@ func (s *Set) operations() []Metric {
 			counts[name] += n
 		}
 	}
-	all := []Metric{NewCounter("op_count_total", "Requests of clients.", total)}
+	all := []Metric{NewCounter("op_count_total", "Client requests.", total)}
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
-		all = append(all, NewCounter("op_count_"+name, "Requests of clients of this kind.", counts[name]))
+		all = append(all, NewCounter("op_count_"+name, "Client requests of this type.", counts[name]))
 	}
 	return all
 }
 
-// summary is a Histogram that is shown under ZooKeeper's name.
+// summary is a Histogram exported as a Prometheus summary under ZooKeeper's name.
 type summary struct {
 	name, help string
 	histogram  *Histogram
@@ -54,23 +54,23 @@ type summary struct {
 
 func (s *Set) summaries() []summary {
 	return []summary{
-		{"readlatency", "Time from the arrival of a read to its answer, in ms.", &s.Reads, Millis, detailed},
-		{"updatelatency", "Time from the arrival of a write of this server's clients to its answer, in ms.", &s.Updates, Millis, detailed},
+		{"readlatency", "Read latency from arrival to response, in ms.", &s.Reads, Millis, detailed},
+		{"updatelatency", "Write latency from arrival to response for this server's clients, in ms.", &s.Updates, Millis, detailed},
 		{"quorum_ack_latency", "On the leader: time from a proposal until a quorum has it on disk, in ms.", &s.Acked, Millis, detailed},
-		{"propagation_latency", "Time from the proposal of a txn, by the leader's clock, until this server has applied it, in ms.", &s.Propagated, Millis, detailed},
-		{"fsynctime", "Duration of an fsync of the log, in ms.", &s.Fsyncs, Millis, medianOnly},
-		{"sync_processor_batch_size", "Records of the log in one fsync.", &s.FsyncRecords, Plain, medianOnly},
+		{"propagation_latency", "Time from a proposal, by the leader's clock, until this server applies it, in ms.", &s.Propagated, Millis, detailed},
+		{"fsynctime", "Transaction log fsync duration, in ms.", &s.Fsyncs, Millis, medianOnly},
+		{"sync_processor_batch_size", "Log records per fsync (group commit size).", &s.FsyncRecords, Plain, medianOnly},
 		{"snapshottime", "Time to write a snapshot, in ms. Requests do not wait for it.", &s.Snapshots, Millis, medianOnly},
-		{"restore_time", "Time to make the tree what an operator has sent, in ms.", &s.Restores, Millis, medianOnly},
-		{"dbinittime", "Time to load the data at the start, in ms.", &s.Loading, Millis, medianOnly},
-		{"election_time", "Duration of an election, in ms.", &s.Elections, Millis, medianOnly},
-		{"unavailable_time", "Time in which this server could not serve, in ms.", &s.Unavailable, Millis, medianOnly},
-		{"follower_sync_time", "Time until this follower had the leader's history, in ms.", &s.Synced, Millis, medianOnly},
-		{"observer_sync_time", "Time until this observer had the leader's history, in ms.", &s.ObserverSynced, Millis, medianOnly},
-		{"node_created_watch_count", "Watch events of a txn that created a znode.", &s.Watches[Created], Plain, medianOnly},
-		{"node_deleted_watch_count", "Watch events of a txn that deleted a znode.", &s.Watches[Deleted], Plain, medianOnly},
-		{"node_changed_watch_count", "Watch events of a txn that changed the data of a znode.", &s.Watches[DataChanged], Plain, medianOnly},
-		{"node_children_watch_count", "Watch events of a txn that changed the children of a znode.", &s.Watches[ChildrenChanged], Plain, medianOnly},
+		{"restore_time", "Duration of a restore through the admin server, in ms.", &s.Restores, Millis, medianOnly},
+		{"dbinittime", "Time to load the data at startup, in ms.", &s.Loading, Millis, medianOnly},
+		{"election_time", "Leader election duration, in ms.", &s.Elections, Millis, medianOnly},
+		{"unavailable_time", "Duration of periods in which this server was not serving, in ms.", &s.Unavailable, Millis, medianOnly},
+		{"follower_sync_time", "Time this follower took to synchronize with the leader, in ms.", &s.Synced, Millis, medianOnly},
+		{"observer_sync_time", "Time this observer took to synchronize with the leader, in ms.", &s.ObserverSynced, Millis, medianOnly},
+		{"node_created_watch_count", "NodeCreated watch events per transaction.", &s.Watches[Created], Plain, medianOnly},
+		{"node_deleted_watch_count", "NodeDeleted watch events per transaction.", &s.Watches[Deleted], Plain, medianOnly},
+		{"node_changed_watch_count", "NodeDataChanged watch events per transaction.", &s.Watches[DataChanged], Plain, medianOnly},
+		{"node_children_watch_count", "NodeChildrenChanged watch events per transaction.", &s.Watches[ChildrenChanged], Plain, medianOnly},
 	}
 }
 
@@ -81,52 +81,52 @@ type counter struct {
 
 func (s *Set) counters() []counter {
 	return []counter{
-		{"bytes_received_count", "Bytes of requests from clients.", &s.BytesReceived},
-		{"response_bytes", "Bytes of answers to clients.", &s.ResponseBytes},
-		{"watch_bytes", "Bytes of watch events to clients.", &s.WatchBytes},
-		{"connection_request_count", "Requests for a session, new or known.", &s.ConnectRequests},
-		{"connection_revalidate_count", "Clients that came back with a session.", &s.Revalidations},
-		{"connection_drop_count", "Connections of clients that have ended.", &s.Dropped},
-		{"sessionless_connections_expired", "Connections that were closed because no request came.", &s.Silent},
-		{"stale_sessions_expired", "On the leader: sessions that have expired.", &s.Expired},
-		{"large_requests_rejected", "Requests above jute.maxbuffer.", &s.LargeRequests},
-		{"unsuccessful_handshake", "TLS handshakes with clients that failed.", &s.Handshakes},
-		{"quoll_server_logins_total", "Connections of other servers that have logged in.", &s.ServerLogins},
-		{"quoll_server_logins_refused_total", "Connections of other servers that were refused because they did not log in, or failed to.", &s.RefusedServers},
-		{"request_throttle_wait_count", "Requests that waited because too many had no answer.", &s.Waits},
-		{"looking_count", "How often this server began to look for a leader.", &s.Lookings},
-		{"proposal_count", "On the leader: txns proposed.", &s.Proposals},
-		{"commit_count", "On the leader: txns committed.", &s.Commits},
-		{"learner_proposal_received_count", "On a follower or observer: txns received.", &s.LearnedProposals},
-		{"learner_commit_received_count", "On a follower or observer: committed txns.", &s.LearnedCommits},
-		{"diff_count", "On the leader: followers and observers that got the txns that they lacked.", &s.Diffs},
-		{"snap_count", "On the leader: followers and observers that got a whole snapshot.", &s.Snaps},
+		{"bytes_received_count", "Request bytes received from clients.", &s.BytesReceived},
+		{"response_bytes", "Response bytes sent to clients.", &s.ResponseBytes},
+		{"watch_bytes", "Watch event bytes sent to clients.", &s.WatchBytes},
+		{"connection_request_count", "Requests to create or resume a session.", &s.ConnectRequests},
+		{"connection_revalidate_count", "Requests to resume an existing session.", &s.Revalidations},
+		{"connection_drop_count", "Client connections closed.", &s.Dropped},
+		{"sessionless_connections_expired", "Connections closed because they sent no request.", &s.Silent},
+		{"stale_sessions_expired", "On the leader: expired sessions.", &s.Expired},
+		{"large_requests_rejected", "Requests rejected for exceeding jute.maxbuffer.", &s.LargeRequests},
+		{"unsuccessful_handshake", "Failed client TLS handshakes.", &s.Handshakes},
+		{"quoll_server_logins_total", "Inbound peer connections that authenticated.", &s.ServerLogins},
+		{"quoll_server_logins_refused_total", "Inbound peer connections refused for missing or failed authentication.", &s.RefusedServers},
+		{"request_throttle_wait_count", "Requests delayed by backpressure.", &s.Waits},
+		{"looking_count", "Times this server started looking for a leader.", &s.Lookings},
+		{"proposal_count", "On the leader: transactions proposed.", &s.Proposals},
+		{"commit_count", "On the leader: transactions committed.", &s.Commits},
+		{"learner_proposal_received_count", "On a follower or observer: proposals received.", &s.LearnedProposals},
+		{"learner_commit_received_count", "On a follower or observer: commits received.", &s.LearnedCommits},
+		{"diff_count", "On the leader: learners synchronized by sending the missing transactions (DIFF).", &s.Diffs},
+		{"snap_count", "On the leader: learners synchronized by sending a snapshot (SNAP).", &s.Snaps},
 		{"snapshot_error_count", "Snapshots that could not be written.", &s.SnapshotErrors},
-		{"snapshot_rate_limited_count", "Snapshots that an operator asked for too soon after the last one.", &s.SnapshotsTooSoon},
-		{"restore_error_count", "Restores that an operator asked for and that failed, also because of the file.", &s.RestoreErrors},
-		{"restore_rate_limited_count", "Restores that an operator asked for too soon after the last one.", &s.RestoresTooSoon},
-		{"fsync_threshold_exceed_count", "Writes to the log that took longer than fsync.warningthresholdms.", &s.SlowFsyncs},
+		{"snapshot_rate_limited_count", "Snapshot commands rejected by the rate limit.", &s.SnapshotsTooSoon},
+		{"restore_error_count", "Failed restore commands, including those with an invalid file.", &s.RestoreErrors},
+		{"restore_rate_limited_count", "Restore commands rejected by the rate limit.", &s.RestoresTooSoon},
+		{"fsync_threshold_exceed_count", "Log writes that took longer than fsync.warningthresholdms.", &s.SlowFsyncs},
 	}
 }
 
-// timing is a Histogram that is shown with its buckets, so that it can be added up over servers.
+// timing is a Histogram exported with its buckets, so that it can be aggregated across servers.
 type timing struct {
 	name, help, label, value string
 	histogram                *Histogram
 }
 
-// timed returns them, those of one metric together.
+// timed returns all timings, grouped by metric name.
 func (s *Set) timed() []timing {
 	const (
 		write    = "quoll_write_stage_seconds"
 		requests = "quoll_request_seconds"
 	)
 	all := []timing{
-		{requests, "Time from the arrival of a request to its answer.", "kind", "read", &s.Reads},
+		{requests, "Request latency from arrival to response.", "kind", "read", &s.Reads},
 		{requests, "", "kind", "write", &s.Updates},
 	}
 	for stage := range Stages {
-		all = append(all, timing{write, "Time of each stage of a write of this server's clients.", "stage", stage.String(), &s.Stages[stage]})
+		all = append(all, timing{write, "Duration of each stage of a write by this server's clients.", "stage", stage.String(), &s.Stages[stage]})
 	}
 	return all
 }
@@ -142,7 +142,7 @@ func (s *Set) timings() (all []Metric) {
 	return all
 }
 
-// The buckets that are shown: from 64 microseconds to 17 seconds, each twice as long as the one before.
+// The exported buckets range from 64 microseconds to 17 seconds in powers of two.
 const firstPower, lastPower = 6, 24
 
 func (s *Set) bucketed(label string, h *Histogram) Sample {
@@ -155,8 +155,8 @@ func (s *Set) bucketed(label string, h *Histogram) Sample {
 
 // namespaces returns the traffic of each top-level znode.
 func (s *Set) namespaces() []Metric {
-	reads := Metric{Name: "read_per_namespace", Help: "Bytes of reads by this server's clients, by top-level znode.", Kind: SummaryKind, Label: "key"}
-	writes := Metric{Name: "write_per_namespace", Help: "Bytes of txns, by top-level znode.", Kind: SummaryKind, Label: "key"}
+	reads := Metric{Name: "read_per_namespace", Help: "Bytes read by this server's clients, by top-level znode.", Kind: SummaryKind, Label: "key"}
+	writes := Metric{Name: "write_per_namespace", Help: "Transaction bytes, by top-level znode.", Kind: SummaryKind, Label: "key"}
 	for _, t := range s.Subtrees.all() {
 		if n := t.Reads.Load(); n > 0 {
 			reads.Samples = append(reads.Samples, Sample{Label: s.Subtrees.label(t), Spread: &Spread{Count: n, Sum: t.ReadBytes.Load()}})

@@ -5,58 +5,58 @@ import (
 	"strings"
 )
 
-// Kind is the type of a Metric, as Prometheus knows them.
+// Kind is the Prometheus type of a Metric.
 type Kind uint8
 
-// The kinds.
+// The metric types.
 const (
 	GaugeKind     Kind = iota // goes up and down
-	CounterKind               // only goes up
-	SummaryKind               // has quantiles of the last one or two minutes
-	HistogramKind             // has buckets, which can be added up over servers
+	CounterKind               // only increases
+	SummaryKind               // has quantiles over the last one to two minutes
+	HistogramKind             // has buckets, which can be aggregated across servers
 )
 
-// Unit says what the numbers of a Spread are.
+// Unit is the unit of the values in a Spread.
 type Unit uint8
 
 // The units.
 const (
-	Plain   Unit = iota // numbers of something, or bytes
+	Plain   Unit = iota // counts or bytes
 	Millis              // microseconds, shown in milliseconds, as in ZooKeeper
-	Seconds             // microseconds, shown in seconds, as in most metrics of Prometheus
+	Seconds             // microseconds, shown in seconds, as is conventional in Prometheus
 )
 
 // shown returns n as Prometheus sees it.
 func (u Unit) shown(n int64) float64 { return float64(n) / [...]float64{1, 1e3, 1e6}[u] }
 
-// Metric is a name with its value, or with one value for each label.
+// Metric is a named metric with one sample, or one sample per label value.
 type Metric struct {
 	Name    string
 	Help    string
 	Kind    Kind
 	Unit    Unit
-	Decimal bool   // its value is not always a whole number
-	Label   string // the name of the label; empty: there is one sample
+	Decimal bool   // values may be fractional
+	Label   string // the label name, or empty if there is a single sample
 	Samples []Sample
 }
 
 // Sample is one value of a Metric.
 type Sample struct {
-	Label  string // the value of the label; clients may have written it
+	Label  string // the label value, which may be client-supplied
 	Value  float64
-	Spread *Spread // in place of Value in a summary or histogram
+	Spread *Spread // replaces Value in a summary or histogram
 }
 
-// Spread says how values are distributed, in the unit of the Metric.
+// Spread is a distribution of values, in the Metric's unit.
 type Spread struct {
 	Count, Sum  int64
 	Least, Most int64
-	Quantiles   []Quantile // none: only Count and Sum are known
-	Idle        bool       // there were no values in the time of the quantiles
+	Quantiles   []Quantile // empty if only Count and Sum are known
+	Idle        bool       // nothing was observed in the quantile window
 	Buckets     []Bucket
 }
 
-// Quantile is the value that a share of all values does not exceed.
+// Quantile is the value that the given share of all observations does not exceed.
 type Quantile struct {
 	Share float64
 	Value int64
@@ -75,26 +75,26 @@ func NewCounter[N ~int | ~int64 | ~uint64](name, help string, value N) Metric {
 	return Metric{Name: name, Help: help, Kind: CounterKind, Samples: []Sample{{Value: float64(value)}}}
 }
 
-// NewDecimal returns a gauge whose value is not always a whole number.
+// NewDecimal returns a gauge with a fractional value.
 func NewDecimal(name, help string, value float64) Metric {
 	return Metric{Name: name, Help: help, Decimal: true, Samples: []Sample{{Value: value}}}
 }
 
-// NewLabelled returns a gauge that gets its values from Set.
+// NewLabelled returns a labeled gauge with no samples. Add them with [Metric.Set].
 func NewLabelled(name, help, label string) Metric {
 	return Metric{Name: name, Help: help, Label: label}
 }
 
-// Set adds the value for a label.
+// Set adds a sample with the given label value.
 func (m *Metric) Set(label string, value float64) {
 	m.Samples = append(m.Samples, Sample{Label: label, Value: value})
 }
 
-// OwnPrefix begins the names that ZooKeeper does not have.
+// OwnPrefix is the prefix of metrics that ZooKeeper does not have.
 const OwnPrefix = "quoll_"
 
-// PlainName returns the name of a sample in mntr, without the prefix zk_: the label comes first, as in ZooKeeper.
-// What is not plain text in a label is escaped as in Go, and so are spaces.
+// PlainName returns a sample's name in mntr, without the zk_ prefix. The label comes first, as in
+// ZooKeeper, with spaces and non-printable or non-ASCII characters escaped as in Go.
 func (m *Metric) PlainName(s *Sample) string {
 	name := strings.TrimPrefix(m.Name, OwnPrefix)
 	if short, timed := strings.CutSuffix(name, "_seconds"); timed && m.Unit == Seconds {
@@ -107,8 +107,8 @@ func (m *Metric) PlainName(s *Sample) string {
 	return strings.ReplaceAll(label[1:len(label)-1], " ", `\x20`) + "_" + name
 }
 
-// Whole returns the values of s in whole numbers: milliseconds where ZooKeeper has them, and microseconds for the
-// durations that only Quoll has.
+// Whole converts s to the integers that mntr prints: milliseconds for ZooKeeper's metrics, and
+// microseconds for Quoll's own.
 func (m *Metric) Whole(s *Spread) *Spread {
 	if m.Unit != Millis {
 		return s

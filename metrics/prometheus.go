@@ -21,10 +21,11 @@ import (
 // Source returns all metrics of a server.
 type Source func() []Metric
 
-// scrapeAge is how long one answer is given to all who ask: a thousand scrapes at once cost as much as one.
+// scrapeAge is how long a response is cached, so that concurrent scrapes cost as much as one.
 const scrapeAge = time.Second
 
-// Handler answers Prometheus at /metrics. process adds the metrics of the process and its memory (exportJvmInfo).
+// Handler serves the Prometheus endpoint at /metrics. If process is true, it includes process and
+// memory metrics (exportJvmInfo).
 func Handler(source Source, process bool, now func() time.Time) http.Handler {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collector{source})
@@ -38,8 +39,8 @@ func Handler(source Source, process bool, now func() time.Time) http.Handler {
 	return mux
 }
 
-// scrapes keeps the last answer for scrapeAge. It is always in the plain text format: in OpenMetrics counters would have
-// other names than in ZooKeeper.
+// scrapes caches the last response for scrapeAge. It always uses the plain text format, because
+// OpenMetrics would rename ZooKeeper's counters.
 type scrapes struct {
 	from prometheus.Gatherer
 	now  func() time.Time
@@ -83,10 +84,11 @@ func (s *scrapes) answer() ([]byte, error) {
 	return s.text, nil
 }
 
-// collector gives the metrics of a Source to a registry.
+// collector adapts a Source to a Prometheus registry.
 type collector struct{ source Source }
 
-// Describe implements prometheus.Collector. It promises nothing, because the metrics depend on the server's role.
+// Describe implements prometheus.Collector. It describes nothing, because the set of metrics
+// depends on the server's role.
 func (collector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
@@ -111,7 +113,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// validLabel quotes what is no UTF-8: Prometheus takes nothing else.
+// validLabel quotes a label that is not valid UTF-8, which Prometheus requires.
 func validLabel(label string) string {
 	if utf8.ValidString(label) {
 		return label
@@ -143,7 +145,8 @@ func (m *Metric) sample(desc *prometheus.Desc, s *Sample, labels []string) (prom
 	return prometheus.NewConstMetric(desc, prometheus.GaugeValue, s.Value, labels...)
 }
 
-// memory returns the metrics of a JVM that have a counterpart here, so that alerts about its heap still work.
+// memory returns the JVM metrics that have a Go equivalent, so that existing heap alerts keep
+// working.
 func memory() []Metric {
 	samples := []runtimemetrics.Sample{
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/unused:bytes"}, {Name: "/sched/goroutines:goroutines"},
@@ -158,8 +161,8 @@ func memory() []Metric {
 		return Metric{Name: name, Help: help, Label: "area", Samples: []Sample{{Label: "heap", Value: value}}}
 	}
 	return []Metric{
-		heap("jvm_memory_bytes_used", "Bytes of the heap in use.", float64(used)),
-		heap("jvm_memory_bytes_max", "The memory limit of the process (GOMEMLIMIT); -1: none.", most),
-		NewGauge("jvm_threads_current", "Goroutines.", samples[2].Value.Uint64()),
+		heap("jvm_memory_bytes_used", "Heap bytes in use.", float64(used)),
+		heap("jvm_memory_bytes_max", "Memory limit of the process (GOMEMLIMIT), or -1 if there is none.", most),
+		NewGauge("jvm_threads_current", "Number of goroutines.", samples[2].Value.Uint64()),
 	}
 }

@@ -2,8 +2,8 @@ package metrics
 
 import "time"
 
-// Batch counts the requests that a connection handles together. The counters of the Set are shared by all connections, so
-// a Batch adds to them once for many requests.
+// Batch counts the requests that a connection handles together. The Set's counters are shared by
+// all connections, so a Batch updates them once for many requests.
 type Batch struct {
 	set *Set
 	now time.Time // when the requests came
@@ -22,10 +22,10 @@ type Batch struct {
 	last, least, most int64 // sizes of answers
 }
 
-// Begin returns a Batch for requests that came now.
+// Begin returns a Batch for requests that arrived at now.
 func (s *Set) Begin(now time.Time) Batch { return Batch{set: s, now: now} }
 
-// Answer counts the answer to a request, made at once.
+// Answer records the size of a response that was produced immediately.
 func (b *Batch) Answer(size int) {
 	if size == 0 {
 		return
@@ -37,7 +37,7 @@ func (b *Batch) Answer(size int) {
 	}
 }
 
-// Request counts a request: its bytes and its operation.
+// Request records a request's size and operation.
 func (b *Batch) Request(bytes int, op uint8) {
 	b.bytes += int64(bytes)
 	if op != b.op {
@@ -47,7 +47,7 @@ func (b *Batch) Request(bytes int, op uint8) {
 	b.ops++
 }
 
-// Read counts a read: the path of its znode, nil if it has none, and the size of its answer.
+// Read records a read: its path, or nil if it has none, and the size of its response.
 func (b *Batch) Read(path []byte, size int, answered bool) {
 	if answered {
 		b.answered++
@@ -79,7 +79,7 @@ func (b *Batch) flushReads() {
 	}
 }
 
-// End adds everything to the Set. If the reads took too long it returns the last of them, to be logged.
+// End adds the batch to the Set. If the reads were slow, it returns the last one for logging.
 func (b *Batch) End() (slow *SlowRequest, op uint8) {
 	b.set.BytesReceived.Add(b.bytes)
 	b.flushOps()
@@ -97,7 +97,7 @@ func (b *Batch) End() (slow *SlowRequest, op uint8) {
 	return slow, b.readOp
 }
 
-// Client has the times of one connection that are still needed. The lock of the connection guards it.
+// Client holds the pending timings of one connection. The connection's lock guards it.
 type Client struct {
 	made    answers // answers to writes that are not given to the socket yet
 	sent    answers // that the socket is taking
@@ -107,18 +107,18 @@ type Client struct {
 	head    int         // of waiting
 }
 
-// answers counts answers to writes.
+// answers counts responses to writes.
 type answers struct {
 	n     int64
 	since time.Time    // when the first one was made
 	slow  *SlowRequest // one of them that took too long, or nil
 }
 
-// writtenSample says of how many writes to the socket one is timed: reading the clock for each would cost more than all
-// other metrics.
+// writtenSample is the sampling interval for timing socket writes. Reading the clock for each one
+// would cost more than all other metrics together.
 const writtenSample = 4
 
-// Answered notes that the answer to a write was made.
+// Answered records that the response to a write was produced.
 func (c *Client) Answered(now time.Time) {
 	if c.made.n == 0 {
 		c.made.since = now
@@ -126,8 +126,8 @@ func (c *Client) Answered(now time.Time) {
 	c.made.n++
 }
 
-// Catch returns a SlowRequest for the write that was just answered, or nil if it is not to be logged. Written returns it
-// again, with its last stage. Of the answers that the socket takes together one is enough.
+// Catch returns a SlowRequest for the write just answered, or nil if it should not be logged.
+// Written returns it again with the final stage added. At most one is kept per socket write.
 func (c *Client) Catch(set *Set, took time.Duration, now time.Time) *SlowRequest {
 	switch {
 	case !set.Slow.IsSlow(took):
@@ -142,8 +142,8 @@ func (c *Client) Catch(set *Set, took time.Duration, now time.Time) *SlowRequest
 	return nil
 }
 
-// Written notes that the socket has taken all it was given, and gets now what was made since. It returns a slow request to
-// be logged, or nil.
+// Written records that the socket has accepted the previous output and is now given the responses
+// produced since. It returns a slow request to log, or nil.
 func (c *Client) Written(set *Set) (slow *SlowRequest) {
 	if c.sent.n > 0 {
 		c.written++
@@ -172,8 +172,8 @@ func (c *Client) reply(set *Set) (slow *SlowRequest) {
 	return slow
 }
 
-// Wait notes that n requests wait now for a write before them, and reports whether this is one more than before. Only
-// reads are timed.
+// Wait records that n requests are now queued behind an earlier write, and reports whether that is
+// more than before. Only reads are timed.
 func (c *Client) Wait(n int, isRead bool, now time.Time) bool {
 	if n <= len(c.waiting)-c.head {
 		return false
@@ -188,7 +188,7 @@ func (c *Client) Wait(n int, isRead bool, now time.Time) bool {
 	return true
 }
 
-// Waiting notes that only n requests still wait: the others have their answers.
+// Waiting records that only n requests are still queued; the others have been answered.
 func (c *Client) Waiting(n int, set *Set) {
 	if len(c.waiting)-c.head <= n {
 		return

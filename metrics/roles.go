@@ -2,16 +2,16 @@ package metrics
 
 import "time"
 
-// Role is what a member of an ensemble does at one moment.
+// Role is the current role of an ensemble member.
 type Role struct {
 	Looking  bool // for a leader
 	Leads    bool
 	Observes bool
 	Serves   bool   // clients
-	Number   uint64 // another one for each role that the server enters
+	Number   uint64 // changes whenever the server enters a new role
 }
 
-// Roles times elections and what follows them. Only one goroutine may use it.
+// Roles times elections, synchronization and unavailability. It is not safe for concurrent use.
 type Roles struct {
 	set       *Set
 	role      Role
@@ -20,16 +20,16 @@ type Roles struct {
 	following time.Time // since when it has known a leader
 }
 
-// Start notes that a server has started: it looks for a leader.
+// Start records that the server has started and is looking for a leader.
 func (r *Roles) Start(set *Set, now time.Time) {
 	*r = Roles{set: set, role: Role{Looking: true}, looking: now, unserved: now}
 	set.Lookings.Add(1)
 	set.Causes.Add("start")
 }
 
-// Change notes what the server does from now on. cause says why the role before was left.
+// Change records a new role. cause says why the server left the previous one.
 func (r *Roles) Change(to Role, cause string, now time.Time) {
-	if to.Number != r.role.Number && !to.Looking && !r.role.Looking { // it has looked for so short a time that nobody saw it
+	if to.Number != r.role.Number && !to.Looking && !r.role.Looking { // the election was too short to be observed
 		r.Change(Role{Looking: true, Number: to.Number}, cause, now)
 	}
 	from := r.role

@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// Stage is a part of the time that a write takes, measured on the server that the client is connected to.
+// Stage is one part of a write's latency, measured on the server that the client is connected to.
 type Stage int
 
-// The stages, in their order. Together they are the time from the arrival of the request until the client's socket has
-// taken the answer.
+// The stages, in order. Together they span from the arrival of the request until the client's
+// socket has accepted the response.
 const (
-	Queue  Stage = iota // until this server's disk is given the txn: on a follower, to the leader and back
+	Queue  Stage = iota // until the txn is submitted to the local disk, via the leader
 	Fsync               // until the txn is on this disk
 	Quorum              // until it is known that a quorum has the txn on disk
-	Apply               // until the txn has changed the tree and the answer is made
-	Reply               // until the client's socket has taken the answer
+	Apply               // until the txn has changed the tree and the response is built
+	Reply               // until the client's socket has accepted the response
 
 	Stages
 )
@@ -26,10 +26,10 @@ var stageNames = [Stages]string{"queue", "fsync", "quorum", "apply", "reply"}
 // String returns the value of the label stage.
 func (s Stage) String() string { return stageNames[s] }
 
-// Change is what a watch event tells of.
+// Change is the type of a watch event.
 type Change int
 
-// The changes of a znode.
+// The watch event types.
 const (
 	Created Change = iota
 	Deleted
@@ -39,40 +39,41 @@ const (
 	Changes
 )
 
-// Set has the counters and histograms of one server. Durations are in microseconds. It is ready when it has its clock.
+// Set holds the counters and histograms of one server. Durations are in microseconds. Clock must be
+// set before use.
 type Set struct {
 	Clock func() time.Time
 
 	Stages     [Stages]Histogram // of writes of this server's clients
-	Reads      Histogram         // from the arrival of a read until its answer is made
-	Updates    Histogram         // the same of writes
+	Reads      Histogram         // from the arrival of a read until its response is built
+	Updates    Histogram         // the same for writes
 	Acked      Histogram         // on the leader: from the proposal of a txn until a quorum has it
 	Propagated Histogram         // from the leader's proposal, by its clock, until this server has applied the txn
 
 	Fsyncs       Histogram // of the log
 	FsyncRecords Histogram // records in one fsync
-	Snapshots    Histogram // duration of writing one
-	Restores     Histogram // duration of one that an operator asked for
-	Loading      Histogram // of the data at the start
+	Snapshots    Histogram // time to write a snapshot
+	Restores     Histogram // duration of a restore command
+	Loading      Histogram // time to load the data at startup
 	Elections    Histogram
 	Unavailable  Histogram // time without service
 
-	// Time from the end of an election until a follower or observer has the leader's history.
+	// Time from the end of an election until a follower or observer is synchronized.
 	Synced, ObserverSynced Histogram
 
 	Watches [Changes]Histogram // events that one txn has triggered
-	Answers Sizes              // bytes of answers to clients
+	Answers Sizes              // response sizes in bytes
 
 	BytesReceived, ResponseBytes, WatchBytes atomic.Int64
 	ConnectRequests, Revalidations           atomic.Int64
-	Dropped                                  atomic.Int64 // connections that have ended
+	Dropped                                  atomic.Int64 // closed connections
 	LargeRequests                            atomic.Int64 // above jute.maxbuffer
-	Handshakes                               atomic.Int64 // of TLS that failed
-	ServerLogins, RefusedServers             atomic.Int64 // servers that have connected and logged in, or should have
-	Silent                                   atomic.Int64 // connections that were closed because no request came
-	Waits                                    atomic.Int64 // requests that waited for memory
+	Handshakes                               atomic.Int64 // failed TLS handshakes
+	ServerLogins, RefusedServers             atomic.Int64 // inbound peers that passed or failed authentication
+	Silent                                   atomic.Int64 // connections closed for sending no request
+	Waits                                    atomic.Int64 // requests delayed by backpressure
 	Proposals, Commits                       atomic.Int64 // on the leader
-	LearnedProposals, LearnedCommits         atomic.Int64 // on the others
+	LearnedProposals, LearnedCommits         atomic.Int64 // on followers and observers
 	Diffs, Snaps                             atomic.Int64 // learners that got txns, or a whole snapshot
 	Expired                                  atomic.Int64 // sessions
 	SnapshotErrors, SlowFsyncs               atomic.Int64
@@ -92,17 +93,18 @@ type Set struct {
 	recent [2]map[*Histogram]*distribution
 }
 
-// ByName counts things by a name. The names are few: the server chooses them.
+// ByName counts events by name. The server chooses the names, so there are few.
 type ByName struct {
 	mu     sync.Mutex
 	names  []string
 	counts []int64
 }
 
-// Add counts a name once.
+// Add increments the count for name.
 func (b *ByName) Add(name string) { b.add(name, 1) }
 
-// Declare makes names known with a count of 0. Prometheus sees no increase in a counter that begins with 1.
+// Declare registers names with a count of 0, because Prometheus does not see an increase in a
+// counter that first appears with the value 1.
 func (b *ByName) Declare(names ...string) {
 	for _, name := range names {
 		b.add(name, 0)
@@ -130,8 +132,8 @@ func (b *ByName) samples() (all []Sample) {
 	return all
 }
 
-// Minute moves the window of the quantiles. It is to be called once a minute, so the window is between one and two minutes
-// long.
+// Minute advances the quantile window. Call it once a minute, so that the window spans one to two
+// minutes.
 func (s *Set) Minute() {
 	now := map[*Histogram]*distribution{}
 	for _, m := range s.summaries() {
@@ -146,7 +148,7 @@ func (s *Set) Minute() {
 	s.recent[0], s.recent[1] = s.recent[1], now
 }
 
-// The quantiles that are shown: those of all versions of ZooKeeper.
+// The exported quantiles cover those of all ZooKeeper versions.
 var (
 	medianOnly = []float64{0.5}
 	detailed   = []float64{0.5, 0.9, 0.95, 0.99, 0.999}

@@ -15,10 +15,11 @@ const (
 	slowPath   = 200 // bytes of a path that a line shows
 )
 
-// SlowLog logs requests that took too long, with the time of each stage. When a disk is slow there are thousands of them in
-// a second. So it logs some in a period, and then the number of the others. A request that is fast costs one comparison.
+// SlowLog logs slow requests with the time spent in each stage. A slow disk can cause thousands per
+// second, so it logs a few per period and then the number of the rest. A fast request costs one
+// comparison.
 type SlowLog struct {
-	Threshold time.Duration // from here on a request is slow; 0: none is
+	Threshold time.Duration // minimum duration of a slow request; 0 disables the log
 	Logger    *slog.Logger
 
 	now atomic.Int64 // when Tick was called, in nanoseconds since 1970
@@ -30,14 +31,14 @@ type SlowLog struct {
 	longest time.Duration // of them
 }
 
-// SlowRequest is a request that is to be logged. What is not known stays empty.
+// SlowRequest describes a request to be logged. Unknown fields are left empty.
 type SlowRequest struct {
 	Operation  string
 	Path       []byte // of its znode
 	Client     string // its address
 	Session    uint64
-	Unanswered int           // the client left before this number of answers
-	Time       time.Duration // since the request came
+	Unanswered int           // requests outstanding when the client disconnected
+	Time       time.Duration // since the request arrived
 
 	stages   []slog.Attr
 	answered time.Time // when the answer was made
@@ -48,10 +49,10 @@ func (r *SlowRequest) stage(s Stage, d time.Duration) {
 	r.stages = append(r.stages, slog.Duration(s.String(), shown(d)))
 }
 
-// shown is a duration as a line has it: in tenths of a millisecond.
+// shown rounds a duration to tenths of a millisecond for the log.
 func shown(d time.Duration) time.Duration { return d.Round(100 * time.Microsecond) }
 
-// Catch returns a SlowRequest for a request that took this long, or nil if it is not to be logged.
+// Catch returns a SlowRequest for a request of this duration, or nil if it should not be logged.
 func (l *SlowLog) Catch(took time.Duration) *SlowRequest {
 	if !l.IsSlow(took) {
 		return nil
@@ -67,7 +68,7 @@ func (l *SlowLog) count(took time.Duration) {
 	l.longest = max(l.longest, took)
 }
 
-// IsSlow reports whether a request that took this long is slow.
+// IsSlow reports whether a request of this duration is slow.
 func (l *SlowLog) IsSlow(took time.Duration) bool { return l.Threshold > 0 && took >= l.Threshold }
 
 func (l *SlowLog) caught(took time.Duration) *SlowRequest {
@@ -84,7 +85,7 @@ func (l *SlowLog) caught(took time.Duration) *SlowRequest {
 	return &SlowRequest{Time: took}
 }
 
-// Log writes the line of a request that Catch returned.
+// Log logs a request that Catch returned.
 func (l *SlowLog) Log(r *SlowRequest) {
 	attrs := make([]slog.Attr, 0, 12)
 	if r.Operation != "" {
@@ -101,7 +102,8 @@ func (l *SlowLog) Log(r *SlowRequest) {
 	l.Logger.LogAttrs(context.Background(), slog.LevelWarn, "slow request", append(attrs, r.stages...)...)
 }
 
-// Tick is to be called every few milliseconds. At the end of a period it logs how many requests were only counted.
+// Tick must be called every few milliseconds. At the end of a period, it logs the number of slow
+// requests that were not logged individually.
 func (l *SlowLog) Tick(now time.Time) {
 	l.now.Store(now.UnixNano())
 	l.mu.Lock()
@@ -117,8 +119,8 @@ func (l *SlowLog) Tick(now time.Time) {
 	}
 }
 
-// passed reports whether a slow request's time has passed since a moment. It does not read the clock, so it may be some
-// milliseconds late.
+// passed reports whether Threshold has elapsed since the given time. It uses the time of the last
+// Tick, so it may be a few milliseconds late.
 func (l *SlowLog) passed(since time.Time) bool {
 	return l.IsSlow(time.Duration(l.now.Load() - since.UnixNano()))
 }

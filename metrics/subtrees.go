@@ -9,11 +9,12 @@ import (
 	"sync/atomic"
 )
 
-// SubtreeLimit is how many top-level znodes have counters of their own. Clients choose the names, so there may be any
-// number of them.
+// SubtreeLimit is the number of top-level znodes that have their own counters. Clients choose the
+// names, so the cardinality must be bounded.
 const SubtreeLimit = 100
 
-// OtherSubtrees is the label of all others. No znode has this name with a slash in it.
+// OtherSubtrees is the label for all remaining subtrees. It cannot collide with a znode name,
+// because it contains a slash.
 const OtherSubtrees = "/other"
 
 // Subtree counts the requests for one top-level znode and everything below it.
@@ -29,7 +30,7 @@ type Subtree struct {
 
 func (t *Subtree) total() int64 { return t.Reads.Load() + t.Writes.Load() }
 
-// Subtrees has the counters of all subtrees. Finding one takes no lock.
+// Subtrees holds the counters of all subtrees. Lookups take no lock.
 type Subtrees struct {
 	known atomic.Pointer[map[string]*Subtree] // never changed, but replaced
 	other Subtree
@@ -81,7 +82,7 @@ func (s *Subtrees) add(name string) *Subtree {
 	return t
 }
 
-// forget makes room when the table is full: it removes the subtrees without a request since the last call.
+// forget evicts, if the table is full, the subtrees with no request since the previous call.
 func (s *Subtrees) forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -122,7 +123,7 @@ func (s *Subtrees) label(t *Subtree) string {
 	return cmp.Or(t.name, "/")
 }
 
-// Has reports whether path belongs to t. It may say no for the root, whose counters Of finds.
+// Has reports whether path belongs to t. It may return false for the root; use [Subtrees.Of] then.
 func (t *Subtree) Has(path []byte) bool {
 	n := 1 + len(t.name)
 	return t.name != "" && len(path) >= n && string(path[1:n]) == t.name && (len(path) == n || path[n] == '/')

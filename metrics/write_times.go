@@ -5,18 +5,18 @@ import (
 	"time"
 )
 
-// Txn is what the metrics need to know of a txn.
+// Txn is the part of a transaction that the metrics need.
 type Txn struct {
 	Zxid    uint64
-	TimeMs  int64  // when the leader made it, on its clock
-	Path    []byte // of its znode; nil: it has none, or it failed
+	TimeMs  int64  // creation time, by the leader's clock
+	Path    []byte // nil if the transaction has no path or failed
 	Bytes   int
-	Expired bool // it ends a session that has expired
+	Expired bool // it closes an expired session
 }
 
-// WriteTimes times the stages of writes. The server's loop tells when txns go to the disk and when they are applied, the
-// goroutine of the disk tells when they are written. All txns of a turn of the loop share their times, so a txn costs
-// little.
+// WriteTimes times the stages of writes. The event loop reports when transactions are submitted to
+// the disk and when they are applied, and the log writer reports when they are durable. All
+// transactions of one loop turn share their timestamps, which keeps the cost per transaction low.
 type WriteTimes struct {
 	set *Set
 
@@ -46,17 +46,17 @@ type diskWrite struct {
 	durable     time.Time // zero: not yet
 }
 
-// Init makes t ready for use. set gets all values.
+// Init prepares t to record into set.
 func (t *WriteTimes) Init(set *Set) { t.set = set }
 
-// Reading the clock takes a tenth of a microsecond, which is much when a turn is short. So the loop reads it once for
-// this number of answers.
+// clockUses is the number of responses that share one clock reading. A reading takes about 100 ns,
+// which is significant in a short turn.
 const clockUses = 16
 
-// Turn begins a turn of the loop.
+// Turn marks the start of a turn of the event loop.
 func (t *WriteTimes) Turn(now time.Time) { t.now, t.uses = now, 0 }
 
-// Now returns the time of an answer.
+// Now returns the timestamp for a response.
 func (t *WriteTimes) Now() time.Time {
 	if t.uses++; t.uses >= clockUses {
 		t.Turn(t.set.Clock())
@@ -64,7 +64,8 @@ func (t *WriteTimes) Now() time.Time {
 	return t.now
 }
 
-// Given notes that txns go to the disk now: their first and last zxid, and the number of their last record.
+// Given records that the transactions from first to last were submitted to the disk. record is the
+// number of their last log record.
 func (t *WriteTimes) Given(first, last, record uint64) {
 	w := diskWrite{first: first, last: last, record: record, given: t.set.Clock()}
 	t.mu.Lock()
@@ -75,7 +76,8 @@ func (t *WriteTimes) Given(first, last, record uint64) {
 	t.writes = append(t.writes, w)
 }
 
-// Written notes that all records up to a number are on disk since at. Any goroutine may call it.
+// Written records that all log records up to record became durable at the given time. It may be
+// called from any goroutine.
 func (t *WriteTimes) Written(record uint64, at time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -86,13 +88,13 @@ func (t *WriteTimes) Written(record uint64, at time.Time) {
 	}
 }
 
-// BeginApply notes that the loop begins to apply txns.
+// BeginApply records that the event loop is starting to apply transactions.
 func (t *WriteTimes) BeginApply(leads bool) {
 	t.Turn(t.set.Clock())
 	t.began, t.leads = t.now, leads
 }
 
-// Apply notes that the loop applies a txn now.
+// Apply records that the event loop is applying txn.
 func (t *WriteTimes) Apply(txn *Txn) {
 	t.countEvents()
 	if txn.Zxid > t.write.last || txn.Zxid < t.write.first {
@@ -117,8 +119,8 @@ func (t *WriteTimes) Apply(txn *Txn) {
 	t.subtree.WrittenBytes.Add(int64(txn.Bytes))
 }
 
-// find returns the write to disk that had a txn. It has no times if the txn came with a leader's snapshot or was on disk
-// at the start.
+// find returns the disk write that contained zxid. The result has no times if the transaction
+// arrived in a leader's snapshot or was already on disk at startup.
 func (t *WriteTimes) find(zxid uint64) diskWrite {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -130,8 +132,8 @@ func (t *WriteTimes) find(zxid uint64) diskWrite {
 	return diskWrite{first: zxid, last: zxid}
 }
 
-// Answered counts the answer to a write of this server's clients. came is when the write arrived, now is from Now. The
-// txn of the write is the one that is being applied.
+// Answered records the response to a local client's write, whose transaction is the one being
+// applied. came is the arrival time of the request, and now comes from Now.
 func (t *WriteTimes) Answered(came, now time.Time) {
 	t.updates.time(now.Sub(came))
 	if stages, known := t.stagesOf(came, now); known {
@@ -152,7 +154,8 @@ func (t *WriteTimes) stagesOf(came, now time.Time) (stages [Reply]time.Duration,
 	}, true
 }
 
-// Explain adds the time of each stage but the last one to a slow write, like Answered.
+// Explain adds the duration of every stage but the last to a slow write. The arguments are those of
+// Answered.
 func (t *WriteTimes) Explain(r *SlowRequest, came, now time.Time) {
 	if stages, known := t.stagesOf(came, now); known {
 		for s, d := range stages {
@@ -161,7 +164,7 @@ func (t *WriteTimes) Explain(r *SlowRequest, came, now time.Time) {
 	}
 }
 
-// Event counts a watch event that the present txn has triggered.
+// Event counts a watch event triggered by the current transaction.
 func (t *WriteTimes) Event(c Change) {
 	t.events[c]++
 	t.told = true
@@ -179,7 +182,7 @@ func (t *WriteTimes) countEvents() {
 	t.events, t.told = [Changes]int64{}, false
 }
 
-// Publish adds all values to the Set. The loop calls it with each tick.
+// Publish flushes the buffered values to the Set. The event loop calls it on every tick.
 func (t *WriteTimes) Publish() {
 	t.countEvents()
 	for stage := range t.stages {

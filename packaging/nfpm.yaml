@@ -1,4 +1,4 @@
-# What the .deb and the .rpm are made of. packaging/pack sets the variables.
+# Contents of the .deb and .rpm packages. packaging/pack sets the variables.
 name: quoll
 arch: ${ARCH}
 platform: linux
@@ -9,9 +9,9 @@ priority: optional
 maintainer: The Quoll authors
 license: Apache-2.0
 description: |
-  Coordination service for every ZooKeeper client
-  A server that Apache ZooKeeper's clients use unchanged, with its command line,
-  simulator and test tools.
+  ZooKeeper-compatible coordination service
+  A drop-in replacement for the Apache ZooKeeper server, with a command-line
+  client, a simulator and test tools.
 contents:
   - src: ${TREE}
     dst: /

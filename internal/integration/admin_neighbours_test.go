@@ -53,7 +53,7 @@ func TestOverviewOfAnEnsemble(t *testing.T) {
 
 		e.stop(3)
 		e.await("the end of the observer", func() bool {
-			return e.overview(follower).Text == "3 of 4 servers serve clients. Server 4 does not answer."
+			return e.overview(follower).Text == "3 of 4 servers are serving clients. Server 4 is not responding."
 		})
 		for i := range 3 {
 			if i != follower {
@@ -64,7 +64,7 @@ func TestOverviewOfAnEnsemble(t *testing.T) {
 			v = e.overview(follower)
 			return v.Health == "bad"
 		})
-		require.Equal(t, "This server has no leader, so it takes no writes. It reaches 1 of 3 voters, itself included.", v.Text)
+		require.Equal(t, "This server has no leader, so it accepts no writes. It can reach 1 of 3 voters, including itself.", v.Text)
 		require.Equal(t, "looking", v.Servers[follower].State)
 		require.Equal(t, "gone", v.Servers[leader].State)
 	})

@@ -1,4 +1,4 @@
-# Completion of quoll's command line for bash. The program itself says what fits; nothing means a file.
+# bash completion for quoll. The program lists the candidates; if there are none, complete file names.
 _quoll() {
 	local IFS=$'\n'
 	COMPREPLY=($("$1" complete -- "${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null | cut -f1))

@@ -1,4 +1,4 @@
-# Completion of quoll's command line for fish. The program itself says what fits; nothing means a file.
+# fish completion for quoll. The program lists the candidates; if there are none, complete file names.
 function __quoll_complete
     set -l words (commandline -opc) (commandline -ct)
     set -l found ($words[1] complete -- $words[2..-1] 2>/dev/null)

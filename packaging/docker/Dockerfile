@@ -1,7 +1,7 @@
-# An image that takes the environment variables of the official image of Apache ZooKeeper. From the root of a clone:
+# Accepts the same environment variables as the official Apache ZooKeeper image. From the repository root:
 #     docker build -f packaging/docker/Dockerfile -t quoll .
 FROM golang:1.26-alpine AS build
-# Nothing of these two is in the image, so any version will do.
+# These build tools are not in the final image, so their versions need no pinning.
 # hadolint ignore=DL3018
 RUN apk add --no-cache git make
 WORKDIR /src

@@ -126,7 +126,7 @@ func TestFilesStay(t *testing.T) {
 		c.write("data/myid", "7\n")
 		_, said, err := c.run()
 		require.NoError(t, err)
-		require.Contains(t, said, "myid says 7, so ZOO_MY_ID=2 has no effect")
+		require.Contains(t, said, "myid contains 7, so ZOO_MY_ID=2 has no effect")
 		require.Equal(t, "mine", c.read("conf/zoo.cfg"))
 		require.Equal(t, "7\n", c.read("data/myid"))
 	})

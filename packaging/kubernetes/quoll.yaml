@@ -1,11 +1,11 @@
-# An ensemble of three servers, one to a machine: kubectl apply -f packaging/kubernetes/quoll.yaml
-# Clients connect to quoll:2181. It needs Kubernetes 1.31 or later, and the image of packaging/docker/Dockerfile in a
-# registry of yours, whose name stands below.
+# A three-server ensemble, one server per node: kubectl apply -f packaging/kubernetes/quoll.yaml
+# Clients connect to quoll:2181. Requires Kubernetes 1.31 or later. Build the image from
+# packaging/docker/Dockerfile, push it to your registry and set its name below.
 #
-# To grow to five servers, or to shrink again, change `replicas` and the list in ZOO_SERVERS together and apply the file.
-# Kubernetes restarts the servers one by one with the new list, and it becomes the ensemble's when enough of them have it.
-# When two of five are taken away, clients may have to wait for a moment at each restart. The disks of servers that left
-# stay, and a server that comes back goes on with its own.
+# To scale to five servers or back to three, change `replicas` and ZOO_SERVERS together and apply the
+# file. Kubernetes restarts the pods one by one, and the new membership takes effect once a quorum of
+# both the old and the new voters has it. When scaling down from five, clients may stall briefly at
+# each restart. The volumes of removed servers are kept and reused if the servers return.
 apiVersion: v1
 kind: Service
 metadata:
@@ -16,7 +16,7 @@ spec:
   ports:
     - {name: client, port: 2181}
 ---
-# The names of the servers. They must be known before a server serves, since it first has to find the others.
+# DNS names for the servers. They must resolve before a pod is ready, because it needs its peers first.
 apiVersion: v1
 kind: Service
 metadata:
@@ -31,7 +31,7 @@ spec:
     - {name: quorum, port: 2888}
     - {name: election, port: 3888}
 ---
-# One server at a time may be taken away on purpose. With five servers two may: a majority has to stay.
+# Allow one voluntary disruption at a time. Five servers can tolerate two and still have a majority.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -51,7 +51,7 @@ spec:
   serviceName: quoll-servers
   replicas: 3
   ordinals: {start: 1} # quoll-1 is server 1
-  podManagementPolicy: Parallel # none is ready before a majority runs
+  podManagementPolicy: Parallel # no pod is ready until a majority is running
   selector:
     matchLabels: {app: quoll}
   template:
@@ -90,7 +90,7 @@ spec:
                 server.1=quoll-1.quoll-servers:2888:3888;2181
                 server.2=quoll-2.quoll-servers:2888:3888;2181
                 server.3=quoll-3.quoll-servers:2888:3888;2181
-          # Ready: clients are served. Alive: the server answers at all, also while it looks for a leader.
+          # Ready means serving clients. Live means responding, even while there is no leader.
           readinessProbe:
             exec: {command: [quoll, health]}
             periodSeconds: 5

@@ -11,35 +11,36 @@ import (
 	"strings"
 )
 
-// Right is what a user may do beyond what everybody may.
+// Right is a user's privilege level for admin commands.
 type Right uint8
 
-// The rights. Each has those before it.
+// The privilege levels. Each includes the previous ones.
 const (
 	NoRight    Right = iota
-	MayAct           // use commands that change something
-	MayReadAll       // have every znode, whatever its access control list says
+	MayAct           // run commands that change state
+	MayReadAll       // read every znode regardless of ACLs
 )
 
-// Guard is a Source that knows the rights of users. Without it, only clients on the same machine may act.
+// Guard is a Source that authorizes users. Without it, only local clients may run commands that
+// change state.
 type Guard interface {
-	// Right judges a login.
+	// Right returns the privilege level of a client's credentials.
 	Right(c *Client) Right
-	// Acting is called before a command that changes something.
+	// Acting is called before a command that changes state runs.
 	Acting(command string, c *Client)
 }
 
-// Client is who asks for a command that changes something.
+// Client identifies the caller of a command that changes state.
 type Client struct {
 	Address netip.AddrPort
-	Digest  string // user:password; empty: there is none
+	Digest  string // user:password, or empty
 
-	Certificate *x509.Certificate // nil: it does not want to be known by one
+	Certificate *x509.Certificate // nil unless the client authenticates with x509
 }
 
 func (c *Client) known() bool { return c.Digest != "" || c.Certificate != nil }
 
-// User returns the name without the password, or nothing.
+// User returns the user name, never the password. It may be empty.
 func (c *Client) User() string {
 	if c.Certificate != nil {
 		return c.Certificate.Subject.String()
@@ -51,10 +52,11 @@ func (c *Client) User() string {
 	return user
 }
 
-// newClient reads the login of a request: ZooKeeper's "digest user:password", or that of HTTP.
+// newClient parses the Authorization header: ZooKeeper's "digest user:password" or "x509", or HTTP
+// Basic.
 func newClient(r *http.Request) (*Client, error) {
 	c := &Client{}
-	c.Address, _ = netip.ParseAddrPort(r.RemoteAddr) // or it is not local
+	c.Address, _ = netip.ParseAddrPort(r.RemoteAddr) // an invalid address is not local
 	login := r.Header.Get("Authorization")
 	if login == "" {
 		return c, nil
@@ -65,32 +67,33 @@ func newClient(r *http.Request) (*Client, error) {
 		c.Digest = strings.TrimSpace(data)
 	case "x509":
 		if r.TLS == nil || len(r.TLS.PeerCertificates) == 0 {
-			return nil, errors.New("x509 needs a certificate, and the client has shown none")
+			return nil, errors.New("x509 authentication requires a client certificate")
 		}
 		c.Certificate = r.TLS.PeerCertificates[0]
 	case "basic":
 		text, err := base64.StdEncoding.DecodeString(strings.TrimSpace(data))
 		if err != nil {
-			return nil, errors.New("the login of HTTP is not in base64")
+			return nil, errors.New("the Basic credentials are not valid base64")
 		}
-		if c.Digest = string(text); r.Method != http.MethodPost { // a browser adds it to whatever a page of another site loads
-			return nil, errors.New("with a login of HTTP, use POST: curl -X POST -u USER")
+		if c.Digest = string(text); r.Method != http.MethodPost { // browsers attach cached credentials to cross-site GETs
+			return nil, errors.New("with Basic authentication, use POST: curl -X POST -u USER")
 		}
 	}
 	if !c.known() {
-		return nil, errors.New("want Authorization: digest USER:PASSWORD, or x509, or a login of HTTP")
+		return nil, errors.New("unsupported Authorization header: use digest USER:PASSWORD, x509 or Basic")
 	}
 	return c, nil
 }
 
-// fromPage reports whether a page in a browser sent the request. Browsers say so whenever a page could do harm.
+// fromPage reports whether a web page made the request. Browsers send these headers on every
+// request that could be a cross-site forgery.
 func fromPage(r *http.Request) bool {
 	site := r.Header.Get("Sec-Fetch-Site")
 	return r.Header.Get("Origin") != "" || site != "" && site != "none"
 }
 
-// isLocal reports whether the client is on this machine. A page in its browser that has found another name for this machine
-// is not, nor is who comes through a proxy that says so.
+// isLocal reports whether the client is on this host. A request under another host name (DNS
+// rebinding) or through a proxy that identifies itself is not local.
 func isLocal(r *http.Request, from netip.AddrPort) bool {
 	for _, proxied := range []string{"X-Forwarded-For", "X-Real-Ip", "Forwarded", "Via"} {
 		if r.Header.Get(proxied) != "" {
@@ -102,7 +105,7 @@ func isLocal(r *http.Request, from netip.AddrPort) bool {
 	return from.Addr().Unmap().IsLoopback() && (asked.Hostname() == "localhost" || err == nil && to.IsLoopback())
 }
 
-// Refusal is why a client does not get what it asked for, and the status of HTTP that says so.
+// Refusal is an error with an HTTP status code.
 type Refusal struct {
 	Code int
 	Text string
@@ -111,15 +114,15 @@ type Refusal struct {
 // Error returns the reason.
 func (r *Refusal) Error() string { return r.Text }
 
-// Refuse makes a Refusal.
+// Refuse returns a *Refusal with a formatted message.
 func Refuse(code int, format string, args ...any) error {
 	return &Refusal{code, fmt.Sprintf(format, args...)}
 }
 
-// admit returns nil if the client may use c, which changes something.
+// admit returns nil if the client may run c, a command that changes state.
 func (w *Words) admit(c *command, r *http.Request) error {
 	if fromPage(r) {
-		return Refuse(http.StatusForbidden, "%s changes something, so no page in a browser may ask for it: use curl", c.name)
+		return Refuse(http.StatusForbidden, "%s changes state and cannot be requested from a web page: use curl", c.name)
 	}
 	client, err := newClient(r)
 	if err != nil {
@@ -128,15 +131,15 @@ func (w *Words) admit(c *command, r *http.Request) error {
 	guard, guarded := w.source.(Guard)
 	switch local := isLocal(r, client.Address); {
 	case c.all && !client.known():
-		return Refuse(http.StatusUnauthorized, "%s is about all data: log in as the super user", c.name)
+		return Refuse(http.StatusUnauthorized, "%s accesses all data: authenticate as the super user", c.name)
 	case c.all && (!guarded || guard.Right(client) < MayReadAll):
-		return Refuse(http.StatusForbidden, "%s is about all data, also what access control lists protect: only the super user may ask for it", c.name)
+		return Refuse(http.StatusForbidden, "%s accesses all data regardless of ACLs: only the super user may run it", c.name)
 	case c.all, local:
 	case !client.known():
-		return Refuse(http.StatusUnauthorized, "%s changes something: ask on the machine of the server, at 127.0.0.1, or log in", c.name)
+		return Refuse(http.StatusUnauthorized, "%s changes state: authenticate, or connect to 127.0.0.1 on the server's host", c.name)
 	case !guarded || guard.Right(client) < MayAct:
-		return Refuse(http.StatusForbidden, "%s changes something, and this login does not allow it: "+
-			"the super user may, and whom the access control list of / names with the permission a", c.name)
+		return Refuse(http.StatusForbidden, "%s changes state, and these credentials do not permit it: "+
+			"authenticate as the super user, or as a user with admin permission in the ACL of /", c.name)
 	}
 	if guarded {
 		guard.Acting(c.name, client)

@@ -9,13 +9,14 @@ import (
 	"time"
 )
 
-// notServing is the answer of most words while there is no leader.
+// notServing is the response to most words while there is no leader.
 const notServing = "This ZooKeeper instance is not currently serving requests\n"
 
 // defaultTraceMask is what gtmk says before the first stmk.
 const defaultTraceMask = 306
 
-// Words answers four-letter words for one server. Any goroutine may use it.
+// Words answers the four-letter words and HTTP commands of one server. It is safe for concurrent
+// use.
 type Words struct {
 	source  Source
 	version string
@@ -26,8 +27,8 @@ type Words struct {
 	overviews overviewCache
 }
 
-// NewWords allows the words of a whitelist; "*" is all of them. srvr needs no place in it, as in ZooKeeper:
-// `zkServer.sh status` and many probes ask for nothing else.
+// NewWords returns a Words that enables the words in whitelist; "*" enables all. As in ZooKeeper,
+// srvr is always enabled, because `zkServer.sh status` and many probes depend on it.
 func NewWords(source Source, version Version, whitelist []string) *Words {
 	w := &Words{source: source, version: version.String(), host: hostProperties, allowed: map[Word]bool{TelnetClose: true, Srvr: true}}
 	w.mask.Store(defaultTraceMask)
@@ -42,8 +43,8 @@ func NewWords(source Source, version Version, whitelist []string) *Words {
 	return w
 }
 
-// Answer returns the text for a word, after which the connection is closed. Of what the client
-// sent behind the word, only its ArgumentBytes count; missing ones are zero.
+// Answer returns the response to a word; the caller then closes the connection. Only the first
+// word.ArgumentBytes() of argument are used, and missing bytes count as zero.
 func (w *Words) Answer(word Word, argument []byte) []byte {
 	rule, known := wordRules[word]
 	if !known {
@@ -64,7 +65,7 @@ func (w *Words) Answer(word Word, argument []byte) []byte {
 	return a.out
 }
 
-// measure adds to the status what rule prints and the source leaves out.
+// measure fills in the expensive status fields that rule prints.
 func (a *answer) measure(rule *wordRule) {
 	m, ok := a.words.source.(Measurer)
 	if !ok {
@@ -102,7 +103,7 @@ func (a *answer) pair(name, separator string, n int64) {
 	a.text("\n")
 }
 
-// decimal prints x as Java does: at most four digits behind the point, and at least one.
+// decimal formats x as Java does, with one to four decimal places.
 func decimal(x float64) string {
 	s := strconv.FormatFloat(math.Round(x*10000)/10000, 'f', -1, 64)
 	if !strings.Contains(s, ".") {
@@ -163,7 +164,7 @@ func (a *answer) srvr() {
 	a.numbers()
 }
 
-// stat is srvr with the clients in front of the numbers.
+// stat is srvr with the list of clients inserted before the statistics.
 func (a *answer) stat() {
 	a.versionLines()
 	a.text("Clients:\n")

@@ -86,7 +86,7 @@ func (q *query) environment() (object, error) {
 	return o, nil
 }
 
-// properties leaves out what is no property of Java.
+// properties omits the entries that are not Java system properties.
 func (q *query) properties() (object, error) {
 	o := object{}
 	for _, p := range q.words.host() {
@@ -223,7 +223,7 @@ func (q *query) watchesByPath() (object, error) {
 	return object{"path_to_session_ids": all}, nil
 }
 
-// addresses returns what ZooKeeper shows of a server that may have several addresses. Here it has one.
+// addresses returns ZooKeeper's multi-address object for a single address.
 func addresses(address string) object {
 	host, text, _ := net.SplitHostPort(address)
 	port, _ := strconv.Atoi(text)
@@ -257,10 +257,10 @@ func (q *query) zabState() (object, error) {
 func (q *query) setLogLevel() (object, error) {
 	var level slog.Level
 	if text := q.values.Get("level"); level.UnmarshalText([]byte(text)) != nil {
-		return nil, fmt.Errorf("level: %q is none: write set_log_level?level=debug, info, warn or error", text)
+		return nil, fmt.Errorf("invalid level %q: use set_log_level?level=debug, info, warn or error", text)
 	}
 	if l, ok := q.words.source.(Leveler); !ok || !l.SetLogLevel(level) {
-		return nil, errors.New("the program that runs this server does not let it change the level of the log")
+		return nil, errors.New("the program that embeds this server does not support changing the log level")
 	}
 	return object{"level": level.String()}, nil
 }

@@ -14,21 +14,22 @@ import (
 	"time"
 )
 
-// object is an answer in JSON.
+// object is a JSON response.
 type object = map[string]any
 
-// command is one command of ZooKeeper's admin server.
+// command serves one command. As in ZooKeeper, errors are reported in the JSON body with status
+// 200, unless they are a Refusal.
 type command struct {
 	name    string
 	aliases string
 	help    string
-	always  bool // answered while the server does not serve, too
+	always  bool // available even while the server is not serving
 	disk    bool // shows Measurer.DiskUsage
 	files   bool // shows Measurer.OpenFiles
-	action  bool // changes something: see admit
-	all     bool // gives or changes every znode
+	action  bool // changes state; see admit
+	all     bool // reads or changes every znode
 	run     func(*query) (object, error)
-	stream  func(*Words, http.ResponseWriter, *http.Request) error // in place of run, if the answer is no JSON
+	stream  func(*Words, http.ResponseWriter, *http.Request) error // replaces run if the body is not JSON
 }
 
 // query is a request for a command.
@@ -40,35 +41,35 @@ type query struct {
 
 // commands are those of ZooKeeper 3.9, by name, and set_log_level.
 var commands = []command{
-	{name: "configuration", aliases: "conf config", help: "The settings of this server.", run: (*query).configuration},
-	{name: "connection_stat_reset", aliases: "crst", help: "Set the counters of all connections to 0.", action: true, run: reset(ResetConnections)},
-	{name: "connections", aliases: "cons", help: "The connections of clients.", run: (*query).connections},
-	{name: "dirs", help: "Bytes in the directories of snapshots and logs.", disk: true, run: (*query).dirs},
-	{name: "dump", help: "Sessions and their ephemeral znodes.", run: (*query).dump},
-	{name: "environment", aliases: "env envi", help: "Process and machine.", always: true, run: (*query).environment},
-	{name: "get_trace_mask", aliases: "gtmk", help: "The trace mask, which has no effect.", always: true, run: (*query).traceMask},
-	{name: "hash", help: "The digest of the tree.", run: (*query).hash},
-	{name: "initial_configuration", aliases: "icfg", help: "Always null: the file may have passwords.", always: true, run: constant("initial_configuration", nil)},
-	{name: "is_read_only", aliases: "isro", help: "Whether only reads are served.", run: (*query).isReadOnly},
-	{name: "last_snapshot", aliases: "lsnp", help: "The last snapshot that was written.", run: (*query).lastSnapshot},
-	{name: "leader", aliases: "lead", help: "Who leads.", run: (*query).leader},
-	{name: "monitor", aliases: "mntr", help: "All metrics.", files: true, run: (*query).monitor},
+	{name: "configuration", aliases: "conf config", help: "Show this server's configuration.", run: (*query).configuration},
+	{name: "connection_stat_reset", aliases: "crst", help: "Reset the statistics of all connections.", action: true, run: reset(ResetConnections)},
+	{name: "connections", aliases: "cons", help: "List client connections.", run: (*query).connections},
+	{name: "dirs", help: "Show the size of the snapshot and log directories.", disk: true, run: (*query).dirs},
+	{name: "dump", help: "List sessions and their ephemeral znodes.", run: (*query).dump},
+	{name: "environment", aliases: "env envi", help: "Describe the process and host.", always: true, run: (*query).environment},
+	{name: "get_trace_mask", aliases: "gtmk", help: "Show the trace mask, which has no effect.", always: true, run: (*query).traceMask},
+	{name: "hash", help: "Show the digest of the tree.", run: (*query).hash},
+	{name: "initial_configuration", aliases: "icfg", help: "Always null, because zoo.cfg may contain passwords.", always: true, run: constant("initial_configuration", nil)},
+	{name: "is_read_only", aliases: "isro", help: "Show whether the server is in read-only mode.", run: (*query).isReadOnly},
+	{name: "last_snapshot", aliases: "lsnp", help: "Show the zxid and time of the latest snapshot.", run: (*query).lastSnapshot},
+	{name: "leader", aliases: "lead", help: "Show the current leader.", run: (*query).leader},
+	{name: "monitor", aliases: "mntr", help: "Show all metrics.", files: true, run: (*query).monitor},
 	{name: "observer_connection_stat_reset", aliases: "orst", help: "Does nothing: observers have no such counters.", action: true, run: constant("", nil)},
-	{name: "observers", aliases: "obsr", help: "The observers that this server feeds.", run: (*query).observers},
-	{name: "restore", aliases: "rest", help: "Make the tree of the ensemble that of a backup.", action: true, all: true, stream: (*Words).restore},
-	{name: "ruok", help: "Whether the process answers.", always: true, run: constant("", nil)},
-	{name: "server_stats", aliases: "srvr", help: "The most important numbers.", disk: true, run: (*query).serverStats},
-	{name: "set_log_level", help: "Set what is logged: ?level=debug, info, warn or error.", always: true, action: true, run: (*query).setLogLevel},
+	{name: "observers", aliases: "obsr", help: "List the observers that this server feeds.", run: (*query).observers},
+	{name: "restore", aliases: "rest", help: "Restore the ensemble from a backup.", action: true, all: true, stream: (*Words).restore},
+	{name: "ruok", help: "Check that the process is responding.", always: true, run: constant("", nil)},
+	{name: "server_stats", aliases: "srvr", help: "Show server statistics.", disk: true, run: (*query).serverStats},
+	{name: "set_log_level", help: "Set the log level: ?level=debug, info, warn or error.", always: true, action: true, run: (*query).setLogLevel},
 	{name: "set_trace_mask", aliases: "stmk", help: "Set the trace mask, which has no effect.", always: true, action: true, run: (*query).setTraceMask},
-	{name: "snapshot", aliases: "snap", help: "The whole tree at one txn, as quoll backup writes it.", action: true, all: true, stream: (*Words).snapshot},
-	{name: "stat_reset", aliases: "srst", help: "Set the counters of this server to 0.", action: true, run: reset(ResetServer)},
-	{name: "stats", aliases: "stat", help: "server_stats and connections.", disk: true, run: (*query).stats},
-	{name: "system_properties", aliases: "sysp", help: "Process and machine, under the names of Java.", always: true, run: (*query).properties},
-	{name: "voting_view", help: "The servers that vote, and their addresses.", run: (*query).votingView},
-	{name: "watch_summary", aliases: "wchs", help: "How many watches there are.", run: (*query).watchSummary},
-	{name: "watches", aliases: "wchc", help: "Watches by session.", run: (*query).watchesBySession},
-	{name: "watches_by_path", aliases: "wchp", help: "Watches by path.", run: (*query).watchesByPath},
-	{name: "zabstate", help: "The part of this server in the ensemble.", run: (*query).zabState},
+	{name: "snapshot", aliases: "snap", help: "Download a snapshot in the format of quoll backup.", action: true, all: true, stream: (*Words).snapshot},
+	{name: "stat_reset", aliases: "srst", help: "Reset the server statistics.", action: true, run: reset(ResetServer)},
+	{name: "stats", aliases: "stat", help: "Show server statistics and connections.", disk: true, run: (*query).stats},
+	{name: "system_properties", aliases: "sysp", help: "Describe the process and host as Java system properties.", always: true, run: (*query).properties},
+	{name: "voting_view", help: "List the voters and their addresses.", run: (*query).votingView},
+	{name: "watch_summary", aliases: "wchs", help: "Count watches.", run: (*query).watchSummary},
+	{name: "watches", aliases: "wchc", help: "List watches by session.", run: (*query).watchesBySession},
+	{name: "watches_by_path", aliases: "wchp", help: "List watches by path.", run: (*query).watchesByPath},
+	{name: "zabstate", help: "Show this server's role and Zab state.", run: (*query).zabState},
 }
 
 func findCommand(name string) *command {
@@ -79,7 +80,8 @@ func findCommand(name string) *command {
 	return &commands[i]
 }
 
-// Handler answers the commands at /commands, the probes /livez and /readyz, and browsers at /.
+// Handler serves the commands at /commands, the probes /livez and /readyz, and the status page at
+// /.
 func (w *Words) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /livez", func(out http.ResponseWriter, _ *http.Request) { plain(out, http.StatusOK, "ok") })
@@ -100,13 +102,13 @@ func plain(out http.ResponseWriter, code int, text string) {
 	_, _ = fmt.Fprintln(out, text) // an error means that the client is gone
 }
 
-// ready answers the probe of a load balancer or of Kubernetes.
+// ready serves the readiness probe for load balancers and Kubernetes.
 func (w *Words) ready(out http.ResponseWriter, r *http.Request) {
 	fresh := time.Duration(0)
 	if text := r.URL.Query().Get("fresh"); text != "" {
 		d, err := time.ParseDuration(text)
 		if err != nil || d <= 0 {
-			plain(out, http.StatusBadRequest, fmt.Sprintf("fresh: %q is not a duration: write fresh=2s", text))
+			plain(out, http.StatusBadRequest, fmt.Sprintf("fresh: %q is not a duration: use a value such as fresh=2s", text))
 			return
 		}
 		fresh = d
@@ -141,14 +143,14 @@ func (w *Words) command(out http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// obey runs a command, if the client may ask for it.
+// obey runs a command if the client is authorized.
 func (w *Words) obey(c *command, out http.ResponseWriter, r *http.Request) (object, error) {
 	if c.action {
 		if err := w.admit(c, r); err != nil {
 			return nil, err
 		}
 	} else if r.Method == http.MethodPost {
-		return nil, Refuse(http.StatusMethodNotAllowed, "%s changes nothing: use GET", c.name)
+		return nil, Refuse(http.StatusMethodNotAllowed, "%s is read-only: use GET", c.name)
 	}
 	if c.stream != nil {
 		return nil, c.stream(w, out, r)
@@ -199,19 +201,19 @@ td { padding: .2em 1.5em .2em 0; vertical-align: top }
 </style>
 <h1>Commands</h1>
 <table>
-{{range .}}<tr><td>{{if .Action}}{{.Name}}{{else}}<a href="/commands/{{.Name}}">{{.Name}}</a>{{end}}<td>{{.Help}}{{if .Action}} Only from this machine, or with a login.{{end}}
+{{range .}}<tr><td>{{if .Action}}{{.Name}}{{else}}<a href="/commands/{{.Name}}">{{.Name}}</a>{{end}}<td>{{.Help}}{{if .All}} Requires the super user.{{else if .Action}} Requires authentication or a local client.{{end}}
 {{end}}</table>
 `))
 
 // page lists all commands.
 func page(out http.ResponseWriter, _ *http.Request) {
 	type row struct {
-		Name, Help string
-		Action     bool
+		Name, Help  string
+		Action, All bool
 	}
 	var rows []row
 	for _, c := range commands {
-		rows = append(rows, row{c.name, c.help, c.action})
+		rows = append(rows, row{c.name, c.help, c.action, c.all})
 	}
 	var text bytes.Buffer
 	if err := pageText.Execute(&text, rows); err != nil {
@@ -248,7 +250,7 @@ func (q *query) setTraceMask() (object, error) {
 	text := q.values.Get("traceMask")
 	mask, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
-		return nil, fmt.Errorf("setTraceMask requires long traceMask argument: %q is none", text)
+		return nil, fmt.Errorf("setTraceMask requires long traceMask argument, got %q", text)
 	}
 	q.words.mask.Store(uint64(mask))
 	return q.traceMask()

@@ -61,7 +61,7 @@ func TestActions(t *testing.T) {
 	} {
 		code, body := request(s, refused.from, refused.url, refused.headers...)
 		require.Equal(t, refused.code, code, refused)
-		require.Contains(t, body, "stat_reset changes something")
+		require.Contains(t, body, "stat_reset changes state")
 	}
 	require.Empty(t, s.resets)
 	for _, allowed := range []string{local + "stat_reset", "http://localhost:8080/commands/crst", "http://[::1]/commands/srst"} {
@@ -96,14 +96,14 @@ func TestSetLogLevel(t *testing.T) {
 	}
 	const here = "127.0.0.1:4000"
 	server := leveled{server: leader(), yes: true, levels: &levels}
-	require.Contains(t, ask(server, "10.0.0.7:4000", "?level=debug"), "ask on the machine of the server")
-	require.Contains(t, ask(server, here, "?level=all"), `level: \"all\" is none`)
+	require.Contains(t, ask(server, "10.0.0.7:4000", "?level=debug"), "connect to 127.0.0.1")
+	require.Contains(t, ask(server, here, "?level=all"), `invalid level \"all\"`)
 	require.Empty(t, levels)
 	require.JSONEq(t, `{"command": "set_log_level", "error": null, "level": "DEBUG"}`, ask(server, here, "?level=debug"))
 	require.Equal(t, []slog.Level{slog.LevelDebug}, levels)
 	server.yes = false
-	require.Contains(t, ask(server, here, "?level=warn"), "does not let it change")
-	require.Contains(t, ask(leader(), here, "?level=warn"), "does not let it change")
+	require.Contains(t, ask(server, here, "?level=warn"), "does not support changing")
+	require.Contains(t, ask(leader(), here, "?level=warn"), "does not support changing")
 }
 
 // guarded is a server that knows ann, and super.
@@ -199,7 +199,7 @@ func TestProbes(t *testing.T) {
 	h := admin.NewWords(unready{leader()}, built, nil).Handler()
 	for url, want := range map[string]string{
 		"/livez": "200 ok\n", "/readyz": "200 ok\n", "/readyz?fresh=2s": "503 not ready: a quorum was heard 3s ago\n",
-		"/readyz?fresh=x": "400 fresh: \"x\" is not a duration: write fresh=2s\n", "/readyz?fresh=-1s": "400 fresh: \"-1s\" is not a duration: write fresh=2s\n",
+		"/readyz?fresh=x": "400 fresh: \"x\" is not a duration: use a value such as fresh=2s\n", "/readyz?fresh=-1s": "400 fresh: \"-1s\" is not a duration: use a value such as fresh=2s\n",
 	} {
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, url, nil))

@@ -1,15 +1,13 @@
-// Package admin is what operators and their tools see of a server: the four-letter words of the
-// client port, formatted to the byte as Apache ZooKeeper formats them, because scripts and client
-// libraries parse them (go-zookeeper srvr and cons, kazoo envi and ruok, dashboards mntr).
-//
-// It has the words, their whitelist and their text, and the same in JSON for ZooKeeper's admin server. It gets all values
-// from the server through Source.
+// Package admin implements the four-letter words, the admin server's HTTP commands and probes, and
+// the status page. The four-letter words match Apache ZooKeeper's format byte for byte, because
+// scripts and client libraries parse them: go-zookeeper reads srvr and cons, kazoo envi and ruok,
+// and dashboards mntr. All values come from the server through [Source].
 //
 // Invariants:
 //
-//   - A word outside the whitelist gets no information, not even whether the server serves.
-//   - While the server does not serve, only words that are about the process are answered.
-//   - An answer never contains a password or a digest.
+//   - A word that is not whitelisted reveals nothing, not even whether the server is serving.
+//   - While the server is not serving, only words about the process itself are answered.
+//   - A response never contains a password or a password digest.
 //
-// Of this module it imports only metrics. The server fills in Status, Connection, Watch and Session.
+// From this module, the package imports only metrics and transport/fourletter.
 package admin

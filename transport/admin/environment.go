@@ -12,8 +12,8 @@ import (
 // Property is one line of envi.
 type Property struct{ Name, Value string }
 
-// hostProperties describes the process under the names that ZooKeeper 3.9 prints. Those of a JVM
-// say what stands in its place.
+// hostProperties describes the process under the names that ZooKeeper 3.9 prints. The java.*
+// properties carry their Go equivalents.
 func hostProperties() []Property {
 	hostName, _ := os.Hostname()
 	workDir, _ := os.Getwd()
@@ -44,7 +44,7 @@ func hostProperties() []Property {
 	}
 }
 
-// memory returns what the runtime holds: free of live objects, and in all.
+// memory returns the runtime's free and total memory.
 func memory() (free, total uint64) {
 	samples := []metrics.Sample{
 		{Name: "/memory/classes/heap/objects:bytes"},

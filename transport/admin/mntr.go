@@ -16,10 +16,10 @@ func (a *answer) mntr() {
 	})
 }
 
-// emit takes one number of monitor: an int64 or a float64, or a string of what is no number.
+// emit receives one monitor value: an int64, a float64 or a string.
 type emit func(name string, value any)
 
-// monitor tells everything that mntr prints, in its order.
+// monitor emits everything that mntr prints, in order.
 func (w *Words) monitor(s *Status, tell emit) {
 	tell("version", w.version)
 	tell("server_state", string(s.Mode))
@@ -53,7 +53,7 @@ func (tell emit) metrics(all []metrics.Metric) {
 	}
 }
 
-// spread tells a distribution. Of some only the number and the sum are known.
+// spread emits a distribution. Some have only a count and a sum.
 func (tell emit) spread(name string, s *metrics.Spread) {
 	if s.Quantiles == nil {
 		tell("cnt_"+name, s.Count)
@@ -75,7 +75,7 @@ func (tell emit) spread(name string, s *metrics.Spread) {
 	}
 	tell.summary(&out)
 	if !out.Quantiles {
-		tell("p50_"+name, out.P50) // ZooKeeper tells it to Prometheus only
+		tell("p50_"+name, out.P50) // ZooKeeper exports this only to Prometheus
 	}
 }
 

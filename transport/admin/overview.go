@@ -19,22 +19,22 @@ import (
 	"quoll/transport/fourletter"
 )
 
-// Neighbour is a Source that can ask the other servers of its ensemble.
+// Neighbour is a Source that can query the other servers of its ensemble.
 type Neighbour interface {
 	Member
-	// Ask sends srvr to the client port of a server and returns the answer.
+	// Ask sends srvr to a server's client port and returns the response.
 	Ask(ctx context.Context, m *MemberStatus) (string, error)
 }
 
-// ErrNoClientPort is returned by Ask if it is not known where a server takes clients.
-var ErrNoClientPort = errors.New("its server line in zoo.cfg does not say where it takes clients: add ;2181, or what its port is, to the line")
+// ErrNoClientPort is returned by Ask if the server's client port is unknown.
+var ErrNoClientPort = errors.New("client port unknown: append it to the server.N line in zoo.cfg, for example ;2181")
 
 const (
-	overviewAge = time.Second            // for so long all browsers get the same
-	askTime     = 800 * time.Millisecond // for the answer of another server
+	overviewAge = time.Second            // how long a response is cached
+	askTime     = 800 * time.Millisecond // timeout for querying another server
 )
 
-// health is what the page says first.
+// health is the overall state shown at the top of the page.
 type health string
 
 const (
@@ -210,23 +210,23 @@ func parseView(answer string, err error) (v serverView) {
 	case fourletter.Idle(answer):
 		return serverView{State: stateLooking}
 	default:
-		return serverView{State: stateGone, Why: fmt.Sprintf("it answers %.80q", answer)}
+		return serverView{State: stateGone, Why: fmt.Sprintf("unexpected response %.80q", answer)}
 	}
 }
 
-// why tells an operator why a server gave no answer.
+// why explains to an operator why a server did not respond.
 func why(err error) string {
 	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() || errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Sprintf("no answer within %v", askTime)
+		return fmt.Sprintf("no response within %v", askTime)
 	}
 	if errors.Is(err, syscall.ECONNREFUSED) {
-		return "connection refused: its process has ended, or does not take clients"
+		return "connection refused: the process is not running or not accepting clients"
 	}
 	return err.Error()
 }
 
-// compare finds out how far each server is behind the first. They answer one after the other, so while much is written each one seems to
-// be a little behind.
+// compare computes each server's lag behind the most advanced one. The servers respond at slightly
+// different times, so under heavy write load all of them appear to lag a little.
 func (o *overview) compare() {
 	last := uint64(0)
 	for i := range o.Servers {
@@ -245,7 +245,8 @@ func (o *overview) compare() {
 	}
 }
 
-// judge says in one sentence how the ensemble is. It says no more than this server can know: others may see servers that it does not.
+// judge summarizes the ensemble's health from this server's point of view. Other servers may be
+// able to reach members that this one cannot.
 func (o *overview) judge() {
 	serving, voters, voting, least := 0, 0, 0, ""
 	var without []string
@@ -265,10 +266,10 @@ func (o *overview) judge() {
 		case s.serves():
 			serving++
 		case s.State == stateGone:
-			without = append(without, fmt.Sprintf("Server %d does not answer.", s.ID))
+			without = append(without, fmt.Sprintf("Server %d is not responding.", s.ID))
 		case s.State == stateUnknown:
 			least = "At least "
-			without = append(without, fmt.Sprintf("Server %d cannot be asked.", s.ID))
+			without = append(without, fmt.Sprintf("Server %d cannot be queried.", s.ID))
 		default:
 			without = append(without, fmt.Sprintf("Server %d has no leader.", s.ID))
 		}
@@ -276,17 +277,17 @@ func (o *overview) judge() {
 	all := len(o.Servers)
 	switch {
 	case here.State == string(ModeReadOnly) || !here.serves():
-		o.Health, o.Text = bad, fmt.Sprintf("This server has no leader, so it takes no writes. It reaches %d of %d voters, itself included.", voting, voters)
+		o.Health, o.Text = bad, fmt.Sprintf("This server has no leader, so it accepts no writes. It can reach %d of %d voters, including itself.", voting, voters)
 	case all == 1:
-		o.Health, o.Text = good, "This server serves clients."
+		o.Health, o.Text = good, "This server is serving clients."
 	case serving == all:
-		o.Health, o.Text = good, fmt.Sprintf("All %d servers serve clients.", all)
+		o.Health, o.Text = good, fmt.Sprintf("All %d servers are serving clients.", all)
 	default:
-		o.Health, o.Text = poor, fmt.Sprintf("%s%d of %d servers serve clients. %s", least, serving, all, strings.Join(without, " "))
+		o.Health, o.Text = poor, fmt.Sprintf("%s%d of %d servers are serving clients. %s", least, serving, all, strings.Join(without, " "))
 	}
 }
 
-// most returns the time that 99 of 100 took at most, in ms, or -1.
+// most returns the 99th percentile in ms, or -1 if there were no recent observations.
 func most(m *metrics.Metric) float64 {
 	for _, s := range m.Samples {
 		if s.Spread == nil || s.Spread.Idle {

@@ -89,7 +89,7 @@ func TestOverview(t *testing.T) {
 		s := &friendly{server: leader(), answers: map[int64]any{2: following, 3: following, 4: errors.New("no such host")}}
 		h := admin.NewWords(s, built, nil).Handler()
 		o, _ := look(t, h)
-		require.Equal(t, "poor: 3 of 4 servers serve clients. Server 4 does not answer.", o.Health+": "+o.Text)
+		require.Equal(t, "poor: 3 of 4 servers are serving clients. Server 4 is not responding.", o.Health+": "+o.Text)
 		require.Equal(t, "leader", o.Servers[0].State)
 		second := o.Servers[1]
 		require.Equal(t, "2 zoo2 follower 0x100000001a", fmt.Sprint(second.ID, " ", second.Host, " ", second.State, " ", second.Zxid))
@@ -103,7 +103,7 @@ func TestOverview(t *testing.T) {
 		require.EqualValues(t, 3, s.asked.Load())
 		time.Sleep(time.Second)
 		o, _ = look(t, h)
-		require.Equal(t, "good: All 4 servers serve clients.", o.Health+": "+o.Text)
+		require.Equal(t, "good: All 4 servers are serving clients.", o.Health+": "+o.Text)
 
 		s.status.Serving, s.status.Mode = false, ""
 		s.answers = map[int64]any{2: waiting, 3: nil, 4: "SSH-2.0-OpenSSH\r\n"}
@@ -111,16 +111,16 @@ func TestOverview(t *testing.T) {
 		began := time.Now()
 		o, _ = look(t, h)
 		require.Less(t, time.Since(began), time.Second)
-		require.Equal(t, "bad: This server has no leader, so it takes no writes. It reaches 2 of 4 voters, itself included.", o.Health+": "+o.Text)
+		require.Equal(t, "bad: This server has no leader, so it accepts no writes. It can reach 2 of 4 voters, including itself.", o.Health+": "+o.Text)
 		require.Equal(t, "looking looking gone gone", fmt.Sprint(o.Servers[0].State, " ", o.Servers[1].State, " ", o.Servers[2].State, " ", o.Servers[3].State))
-		require.Equal(t, "no answer within 800ms", o.Servers[2].Why)
-		require.Equal(t, `it answers "SSH-2.0-OpenSSH\r\n"`, o.Servers[3].Why)
+		require.Equal(t, "no response within 800ms", o.Servers[2].Why)
+		require.Equal(t, `unexpected response "SSH-2.0-OpenSSH\r\n"`, o.Servers[3].Why)
 
 		s.status.Serving, s.status.Mode = true, admin.ModeFollower
 		s.answers = map[int64]any{2: admin.ErrNoClientPort}
 		time.Sleep(time.Second)
 		o, _ = look(t, h)
-		require.Equal(t, "poor: At least 1 of 2 servers serve clients. Server 2 cannot be asked.", o.Health+": "+o.Text)
+		require.Equal(t, "poor: At least 1 of 2 servers are serving clients. Server 2 cannot be queried.", o.Health+": "+o.Text)
 	})
 }
 
@@ -129,7 +129,7 @@ func TestOverviewAlone(t *testing.T) {
 	s := leader()
 	s.status.Mode, s.status.Quorum, s.status.Leader = admin.ModeStandalone, nil, nil
 	o, _ := look(t, admin.NewWords(s, built, nil).Handler())
-	require.Equal(t, "good: This server serves clients.", o.Health+": "+o.Text)
+	require.Equal(t, "good: This server is serving clients.", o.Health+": "+o.Text)
 	require.Len(t, o.Servers, 1)
 }
 

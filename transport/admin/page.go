@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// The page at / asks for the overview again and again, and shows it. It is one answer without anything from elsewhere.
+// The status page polls /overview and renders it. It is a single response with no external
+// resources.
 var (
 	//go:embed page/page.html
 	pageHTML string
@@ -19,12 +20,12 @@ var (
 
 	pageWhole = strings.NewReplacer("{{style}}", pageStyle, "{{script}}", pageScript).Replace(pageHTML)
 
-	// pagePolicy lets the browser run this script and no other, and talk to this server alone.
+	// pagePolicy allows only the embedded script and style, and requests only to this server.
 	pagePolicy = "default-src 'none'; connect-src 'self'; img-src data:; style-src " + hashOf(pageStyle) + "; script-src " + hashOf(pageScript) +
 		"; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 )
 
-// hashOf names an inline style or script in a policy.
+// hashOf returns the Content-Security-Policy source for an inline style or script.
 func hashOf(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"

@@ -9,42 +9,42 @@ import (
 	"time"
 )
 
-// Restorer is a Source that makes the tree of its ensemble what operators send.
+// Restorer is a Source that can restore its ensemble from an uploaded backup.
 type Restorer interface {
-	// Restore reads the whole file before it changes anything. The error may be a Refusal. Once it has begun to change the tree, it
-	// goes on when ctx ends.
+	// Restore reads the whole file before it changes anything. Once it has started changing the
+	// tree, it continues even if ctx is canceled. The error may be a *Refusal.
 	Restore(ctx context.Context, f *File) (*Restored, error)
 }
 
-// File is a backup that an operator sends.
+// File is an uploaded backup.
 type File struct {
-	Client *Client // who sends it
+	Client *Client // the uploader
 	Body   io.Reader
-	Size   int64 // -1: not said
+	Size   int64 // -1 if unknown
 }
 
-// Restored says what a restore has done.
+// Restored is the result of a restore.
 type Restored struct {
 	Zxid                          uint64 // of the last txn of the restore
 	Created, Overwritten, Deleted int
-	Notes                         []string // what is not as in the file
+	Notes                         []string // remaining differences from the file
 }
 
-// restore takes a backup. It answers only if there is no error.
+// restore handles an uploaded backup. It writes a response only on success.
 func (w *Words) restore(out http.ResponseWriter, r *http.Request) error {
 	if r.Method != http.MethodPost {
-		return Refuse(http.StatusMethodNotAllowed, "restore takes a backup: curl -H 'Content-Type: application/octet-stream' --data-binary @FILE")
+		return Refuse(http.StatusMethodNotAllowed, "restore needs a backup in a POST body: curl -H 'Content-Type: application/octet-stream' --data-binary @FILE")
 	}
 	restorer, ok := w.source.(Restorer)
 	if !ok {
-		return Refuse(http.StatusNotImplemented, "this server restores nothing")
+		return Refuse(http.StatusNotImplemented, "this server does not support restore")
 	}
 	client, err := newClient(r)
 	if err != nil {
 		return err
 	}
 	patient := http.NewResponseController(out)
-	_ = patient.SetWriteDeadline(time.Time{}) // a large tree takes its time; where there are no deadlines, none is needed
+	_ = patient.SetWriteDeadline(time.Time{}) // a large tree takes long; the error only means no deadline support
 	done, err := restorer.Restore(r.Context(), &File{Client: client, Body: &upload{r.Body, patient}, Size: r.ContentLength})
 	_ = patient.SetWriteDeadline(time.Now().Add(patience))
 	if _, refused := errors.AsType[*Refusal](err); refused {
@@ -59,7 +59,7 @@ func (w *Words) restore(out http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// upload is a body that may take as long as something comes.
+// upload is a request body whose deadline is extended as long as data keeps arriving.
 type upload struct {
 	io.Reader
 	patient *http.ResponseController

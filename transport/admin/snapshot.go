@@ -10,26 +10,28 @@ import (
 	"time"
 )
 
-// Saver is a Source that gives its whole tree to operators.
+// Saver is a Source that can provide a snapshot of its tree.
 type Saver interface {
-	// Snapshot returns the tree as it is now. The error may be a Refusal.
+	// Snapshot returns the current tree. The error may be a *Refusal.
 	Snapshot(ctx context.Context) (*Snapshot, error)
 }
 
-// Snapshot is the tree at one txn, in a file that quoll restore takes. Who gets it closes File.
+// Snapshot is the tree at one zxid, in the format that quoll restore reads. The caller must close
+// File.
 type Snapshot struct {
 	Zxid uint64
 	Size int64
 	File io.ReadCloser
 }
 
-// patience is how long a client may take for each part of a snapshot.
+// A client has the time patience to receive each partBytes of a snapshot.
 const (
 	patience  = 30 * time.Second
 	partBytes = 256 << 10
 )
 
-// snapshot sends the tree, or with streaming=false leaves it in the data directory. It answers only if there is no error.
+// snapshot sends the tree or, with streaming=false, leaves it in the data directory. It writes a
+// response only on success.
 func (w *Words) snapshot(out http.ResponseWriter, r *http.Request) error {
 	streaming := true
 	if text := r.URL.Query().Get("streaming"); text != "" {
@@ -40,10 +42,10 @@ func (w *Words) snapshot(out http.ResponseWriter, r *http.Request) error {
 	}
 	saver, ok := w.source.(Saver)
 	if !ok {
-		return Refuse(http.StatusNotImplemented, "this server gives no snapshots")
+		return Refuse(http.StatusNotImplemented, "this server does not support snapshots")
 	}
 	patient := http.NewResponseController(out)
-	_ = patient.SetWriteDeadline(time.Time{}) // a large tree takes its time; where there are no deadlines, none is needed
+	_ = patient.SetWriteDeadline(time.Time{}) // a large tree takes long; the error only means no deadline support
 	_ = patient.SetReadDeadline(time.Time{})  // or the client seems to be gone
 	s, err := saver.Snapshot(r.Context())
 	if _, refused := errors.AsType[*Refusal](err); refused {

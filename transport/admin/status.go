@@ -8,38 +8,41 @@ import (
 	"quoll/metrics"
 )
 
-// Source is implemented by the server. Any number of goroutines may call its methods, and the caller may keep the
-// results. Each result is consistent; the results of two calls may differ.
+// Source is the server's side of this package. Its methods must be safe for concurrent use, and the
+// caller may keep their results. Each result is internally consistent, but two results may reflect
+// different moments.
 type Source interface {
-	// Status describes the server.
+	// Status is a point-in-time view of a server. Latencies run from a request's arrival to its
+	// response, in milliseconds, and cover the time since startup or the last srst.
 	Status() Status
-	// Connections lists the client connections, in the order in which they came.
+	// Connections lists the client connections, oldest first.
 	Connections() []Connection
 	// Watches lists the data watches, sorted by path, then by session.
 	Watches() []Watch
 	// Sessions lists all sessions that the server knows, sorted by id.
 	Sessions() []Session
-	// Reset sets counters to zero: those of every connection, or those of the server.
+	// Reset resets the statistics of all connections or of the server.
 	Reset(what ResetScope)
 }
 
-// Measurer is a Source whose Status leaves out values that take long to find out. Only the words that print them call
-// these methods, so that a probe that sends ruok or srvr every second costs little.
+// Measurer is a Source whose Status omits values that are expensive to compute. Only the words that
+// print them call these methods, so frequent ruok and srvr probes stay cheap.
 type Measurer interface {
-	// DiskUsage returns the bytes below the data and the log directory (conf, dirs).
+	// DiskUsage returns the size in bytes of the data and log directories (conf, dirs).
 	DiskUsage() (data, log int64)
-	// OpenFiles returns the file descriptors in use and allowed (mntr).
+	// OpenFiles returns the number of open file descriptors and their limit (mntr).
 	OpenFiles() (n, limit int64)
 }
 
-// Member is a Source that answers what only the HTTP commands and probes ask.
+// Member is a Source with the information that only HTTP commands and probes need.
 type Member interface {
-	// Ready returns nil, or why clients are not served now. If fresh is above 0, this server must have heard from a quorum,
-	// or from a leader who has, within that time.
+	// Ready returns nil if the server is serving clients, and the reason otherwise. If fresh is
+	// positive, the server must also have heard within that time from a quorum, or from a leader
+	// that has.
 	Ready(fresh time.Duration) error
-	// Members returns the servers of the ensemble, sorted by number.
+	// Members returns the servers of the ensemble, sorted by ID.
 	Members() []MemberStatus
-	// LastSnapshot returns the last one that was written; a zero time if there is none.
+	// LastSnapshot returns the latest snapshot written, or a zero time if there is none.
 	LastSnapshot() (zxid uint64, at time.Time)
 }
 
@@ -48,24 +51,24 @@ type MemberStatus struct {
 	ID       int64
 	Observer bool
 	Leads    bool
-	Synced   bool // known to the leader, and to the follower that feeds an observer: it has the leader's history
+	Synced   bool // synchronized with the leader; known only to the server that feeds it
 
 	QuorumAddress, ElectionAddress string // host:port
 	ClientAddress                  string // may be empty
 }
 
-// Meter is a Source that has more numbers than a Status. mntr prints them behind the others.
+// Meter is a Source with metrics beyond those in Status. mntr prints them last.
 type Meter interface {
 	Metrics() []metrics.Metric
 }
 
-// Leveler is a Source whose log can be told what to report.
+// Leveler is a Source whose log level can be changed.
 type Leveler interface {
-	// SetLogLevel reports whether it could.
+	// SetLogLevel sets the level and reports whether that is supported.
 	SetLogLevel(level slog.Level) bool
 }
 
-// ResetScope says which counters are reset.
+// ResetScope selects the statistics to reset.
 type ResetScope uint8
 
 // The scopes of crst and of srst.
@@ -74,7 +77,7 @@ const (
 	ResetServer
 )
 
-// Mode is what a server is to its clients, as srvr and mntr print it.
+// Mode is a server's role, as srvr and mntr print it.
 type Mode string
 
 // The modes.
@@ -95,7 +98,7 @@ type Status struct {
 	Latency     Latency
 	Received    int64 // packets from clients
 	Sent        int64 // packets to clients
-	Outstanding int64 // requests that wait for their answer
+	Outstanding int64 // requests awaiting a response
 	Connections int   // client connections
 	Zxid        uint64
 	NodeCount   int
@@ -104,7 +107,7 @@ type Status struct {
 	DataSize    int64 // bytes of paths and data in the tree
 	Sessions    int
 
-	LocalSessions int           // that no other server knows
+	LocalSessions int           // sessions known only to this server
 	Uptime        time.Duration // since the server began to serve
 
 	OpenFiles, MaxFiles int64 // file descriptors in use and allowed
@@ -113,12 +116,12 @@ type Status struct {
 	SlowFsyncs          int64 // that took longer than fsync.warningthresholdms
 	Dropped             int64 // connections refused over maxClientCnxns or maxCnxns
 
-	// Quorum describes a member of an ensemble. Nil: the server is standalone.
+	// Quorum describes an ensemble member. It is nil for a standalone server.
 	Quorum *Quorum
-	// Leader has values that only a leader knows. Nil on other servers.
+	// Leader is nil unless the server is the leader.
 	Leader *LeaderStatus
 
-	// Disk usage in bytes, below the data and the log directory.
+	// Sizes in bytes of the data and log directories.
 	DataDirSize, LogDirSize int64
 
 	Config  ConfigStatus
@@ -134,12 +137,12 @@ type Latency struct {
 	Avg      float64
 }
 
-// Sizes are byte counts; -1 before the first.
+// Sizes holds byte counts, or -1 if none has been recorded.
 type Sizes struct {
 	Last, Min, Max int64
 }
 
-// Quorum is a member's part in its ensemble.
+// Quorum describes a member's role in its ensemble.
 type Quorum struct {
 	// Peer is the state of the protocol: "leading - broadcast", "following - synchronization -
 	// diff", "looking".
@@ -164,7 +167,7 @@ type LeaderStatus struct {
 
 // ConfigStatus is what conf prints.
 type ConfigStatus struct {
-	ClientPort, SecureClientPort         int // -1: there is none
+	ClientPort, SecureClientPort         int // -1 if disabled
 	DataDir, DataLogDir                  string
 	TickTime                             time.Duration
 	MaxClientCnxns                       int // 0: no limit
@@ -184,14 +187,14 @@ type Digest struct {
 	Digest uint64
 }
 
-// Counter is one number that ZooKeeper does not have; its name is without the prefix zk_.
+// Counter is a metric that ZooKeeper does not have. Name excludes the zk_ prefix.
 type Counter struct {
 	Name  string
 	Value int64
 	Help  string // for Prometheus
 }
 
-// Summary is the distribution of something measured, for mntr.
+// Summary is a distribution of measurements, as mntr prints it.
 type Summary struct {
 	Name       string
 	Min, Max   int64
@@ -201,11 +204,11 @@ type Summary struct {
 	P99, P999  int64
 }
 
-// Connection is one client connection. Session is 0 until its handshake is done; what follows it
-// means something only then.
+// Connection describes one client connection. Session is 0 until the handshake completes, and the
+// fields after it are meaningful only from then on.
 type Connection struct {
 	Remote      netip.AddrPort
-	Secure      bool // it has TLS
+	Secure      bool // uses TLS
 	Reading     bool // waits for bytes from the client
 	Outstanding int64
 	Received    int64

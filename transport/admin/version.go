@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// ProtocolVersion is the release of Apache ZooKeeper that Quoll reports as its version, because clients
-// and scripts choose features by it.
+// ProtocolVersion is the Apache ZooKeeper release that Quoll reports as its version, because
+// clients and scripts select features by it.
 const ProtocolVersion = "3.9.5"
 
-// Version is what srvr, stat, mntr and envi say.
+// Version is the version that srvr, stat, mntr and envi report.
 type Version struct {
 	Number string    // X.Y.Z
 	Commit string    // letters, digits, dots and dashes
 	Built  time.Time // printed in UTC
 }
 
-// String prints the version in the one form that all known parsers take: go-zookeeper before
-// v1.0.4 wants this order of the date, and no character in the commit but those allowed here.
+// String formats the version in the only form that all known parsers accept. go-zookeeper before
+// v1.0.4 requires this date order and restricts the characters of the commit.
 func (v Version) String() string {
 	commit := strings.Map(func(r rune) rune {
 		switch {
@@ -34,7 +34,7 @@ func (v Version) String() string {
 	return v.Number + "-" + commit + ", built on " + v.Built.UTC().Format("01/02/2006 15:04") + " UTC"
 }
 
-// CurrentVersion describes the running program by the commit that Go stamps into it.
+// CurrentVersion returns the version of the running program, from the commit in its build info.
 func CurrentVersion() Version {
 	info, _ := debug.ReadBuildInfo()
 	return versionOf(info)

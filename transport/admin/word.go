@@ -1,10 +1,11 @@
 package admin
 
-// Word is a four-letter word: what an operator sends as the first four bytes of a connection
-// instead of the length of a frame.
+// Word is a four-letter word: a command sent as the first four bytes of a connection, in place of a
+// frame length.
 type Word string
 
-// The words. TelnetClose is what a telnet client sends on its way out; it has no answer.
+// The four-letter words. TelnetClose is what a telnet client sends when interrupted; it has no
+// response.
 const (
 	Conf        Word = "conf"
 	Cons        Word = "cons"
@@ -58,21 +59,21 @@ var wordRules = map[Word]wordRule{
 	TelnetClose: {write: func(*answer) {}, always: true, bare: true},
 }
 
-// Known tells whether the first four bytes of a connection are a word. None of the words is a
-// sound length of a frame, since each would be above 1.6 GB.
+// Known reports whether the first four bytes of a connection are a word. No word is a valid frame
+// length, since each would exceed 1.6 GB.
 func Known(first [4]byte) (Word, bool) {
 	return ParseWord(string(first[:]))
 }
 
-// ParseWord finds a word by its name.
+// ParseWord looks up a word by name.
 func ParseWord(name string) (Word, bool) {
 	_, ok := wordRules[Word(name)]
 	return Word(name), ok
 }
 
-// ArgumentBytes is the number of bytes behind the word that belong to it: stmk is followed by a
-// trace mask of eight bytes, big-endian. Anything more, such as the newline of a shell's echo, is
-// of no meaning.
+// ArgumentBytes returns the length of the argument that follows the word: eight bytes for stmk, a
+// big-endian trace mask, and none otherwise. Further bytes, such as the newline from echo, are
+// ignored.
 func (w Word) ArgumentBytes() int {
 	if w == Stmk {
 		return 8

@@ -1,13 +1,12 @@
-// Package web opens the ports on which operators' tools speak HTTP to a server.
-//
-// It limits how many of them may connect and how long each may take. What is answered belongs to other packages.
+// Package web runs a server's HTTP ports: the admin server and the metrics endpoint. It limits the
+// number and duration of connections; other packages supply the handlers.
 //
 // Invariants:
 //
-//   - The server goes on whatever happens at a port, also when another process has the port.
-//   - A client that sends or reads too slowly loses its connection.
+//   - No failure of a port stops the server, not even another process holding the address.
+//   - A client that sends or reads too slowly is disconnected.
 //
-// It must never import another package of this module.
+// The package must not import any other package of this module.
 package web
 
 import (
@@ -23,33 +22,33 @@ import (
 )
 
 const (
-	maxConns    = 32               // at once; others wait in the system's queue, where they take no file descriptor
-	headerTime  = 5 * time.Second  // for the head of a request
-	requestTime = 30 * time.Second // for a whole request, and then for its answer
-	retryPause  = 10 * time.Second // between attempts to open a port that another process has
+	maxConns    = 32               // others wait in the listen backlog and use no file descriptor
+	headerTime  = 5 * time.Second  // to read the request headers
+	requestTime = 30 * time.Second // to read the request, and again to write the response
+	retryPause  = 10 * time.Second // between attempts to bind a port that is in use
 	headerBytes = 16 << 10
 )
 
-// Network opens ports.
+// Network opens listeners.
 type Network interface {
 	Listen(address string) (net.Listener, error)
 }
 
-// Port is an address on which a server answers HTTP.
+// Port is an address on which the server serves HTTP.
 type Port struct {
-	Name    string // for the log: "metrics"
-	Key     string // of the setting that has the address
+	Name    string // for log messages, such as "metrics"
+	Key     string // the zoo.cfg key that sets the address
 	Address string
 	Handler http.Handler
 	Network Network
-	Secure  func(net.Listener) net.Listener // gives connections TLS; nil: they have none
+	Secure  func(net.Listener) net.Listener // adds TLS; nil means plain HTTP
 	Logger  *slog.Logger
 
 	mu    sync.Mutex
 	bound string
 }
 
-// Addr returns the address that was opened; empty: none yet, or p is nil.
+// Addr returns the bound address, or "" if p is nil or not yet open.
 func (p *Port) Addr() string {
 	if p == nil {
 		return ""
@@ -59,11 +58,11 @@ func (p *Port) Addr() string {
 	return p.bound
 }
 
-// Open opens the port. If that fails it logs why and returns nil; then Serve tries again.
+// Open binds the port. On failure it logs the error and returns nil, and Serve retries.
 func (p *Port) Open() net.Listener {
 	l, err := p.Network.Listen(p.Address)
 	if err != nil {
-		p.Logger.Warn("port cannot be opened; the server goes on without it and tries again: free the port, or choose another one in zoo.cfg",
+		p.Logger.Warn("port cannot be opened; continuing without it and retrying: free the port or choose another in zoo.cfg",
 			"port", p.Name, "address", p.Address, "key", p.Key, "err", err)
 		return nil
 	}
@@ -78,7 +77,7 @@ func (p *Port) opened(l net.Listener) {
 	p.Logger.Info("port opened", "port", p.Name, "address", l.Addr().String())
 }
 
-// Serve answers until ctx ends. l is what Open returned.
+// Serve serves requests until ctx is done. l is the result of Open.
 func (p *Port) Serve(ctx context.Context, l net.Listener) {
 	for l == nil {
 		select {
@@ -98,7 +97,7 @@ func (p *Port) Serve(ctx context.Context, l net.Listener) {
 		Handler: withTLS(p.Handler), ConnContext: keepTLS, ReadHeaderTimeout: headerTime, ReadTimeout: requestTime, WriteTimeout: requestTime,
 		MaxHeaderBytes: headerBytes, ErrorLog: slog.NewLogLogger(p.Logger.Handler(), slog.LevelDebug),
 	}
-	server.SetKeepAlivesEnabled(false) // so that others get their turn
+	server.SetKeepAlivesEnabled(false) // idle connections would use up maxConns
 	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
 	defer stop()
 	if err := server.Serve(limited); !errors.Is(err, http.ErrServerClosed) && ctx.Err() == nil {

@@ -7,12 +7,13 @@ import (
 	"net/http"
 )
 
-// tlsKey is that of a connection with TLS in the context of its requests.
+// tlsKey is the request context key for the TLS connection.
 type tlsKey struct{}
 
 type secured interface{ ConnectionState() tls.ConnectionState }
 
-// keepTLS is for connections with a handshake that net/http does not wait for, because they are not of the type that it looks for.
+// keepTLS stores a TLS connection in the context. net/http does not wait for the handshake of these
+// connections, because they are not a *tls.Conn.
 func keepTLS(ctx context.Context, c net.Conn) context.Context {
 	if s, ok := c.(secured); ok {
 		return context.WithValue(ctx, tlsKey{}, s)
@@ -20,10 +21,10 @@ func keepTLS(ctx context.Context, c net.Conn) context.Context {
 	return ctx
 }
 
-// withTLS tells a handler of the certificate of its client.
+// withTLS sets the request's TLS state, so that the handler can see the client certificate.
 func withTLS(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r.TLS = nil // of before the handshake
+		r.TLS = nil // captured before the handshake
 		if s, ok := r.Context().Value(tlsKey{}).(secured); ok {
 			if state := s.ConnectionState(); state.HandshakeComplete {
 				r.TLS = &state

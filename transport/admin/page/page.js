@@ -1,13 +1,13 @@
 'use strict'
 
-const every = 2000 // ms between questions
+const every = 2000 // ms between polls
 const points = 60 // of each curve
 const $ = id => document.getElementById(id)
-const cards = new Map() // by the number of the server
-let heard = 0 // when the server answered last
+const cards = new Map() // by server ID
+let heard = 0 // time of the last response
 let timer
 
-// element makes one with text, which stays text whatever is in it.
+// element creates an element. The text is never interpreted as markup.
 function element(name, className, text) {
   const e = document.createElement(name)
   if (className) e.className = className
@@ -21,7 +21,7 @@ function shape(name, attributes) {
   return e
 }
 
-// visible shows characters that are invisible, or that turn the text around.
+// visible escapes invisible and bidirectional control characters.
 const visible = text => text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, c => '\\u{' + c.codePointAt(0).toString(16) + '}')
 
 const whole = new Intl.NumberFormat('en')
@@ -71,7 +71,7 @@ function draw(card) {
   card.area.setAttribute('d', line && line + 'L' + (points - 1) + ' 20L' + from + ' 20Z')
 }
 
-const states = { gone: 'no answer', looking: 'no leader', unknown: 'not known', standalone: 'alone' }
+const states = { gone: 'unreachable', looking: 'no leader', unknown: 'unknown' }
 
 function showServer(s, view) {
   let card = cards.get(s.id)
@@ -80,11 +80,11 @@ function showServer(s, view) {
   card.root.className = 'server ' + (/^[a-z-]+$/.test(s.state) ? s.state : '')
   card.title.textContent = view.servers.length === 1 ? 'This server' : 'Server ' + s.id
   card.state.textContent = states[s.state] || s.state
-  const here = s.id === view.self && view.servers.length > 1 ? 'shows this page' : ''
+  const here = s.id === view.self && view.servers.length > 1 ? 'serving this page' : ''
   card.host.textContent = [s.host, here].filter(Boolean).join(' · ')
   card.host.hidden = !card.host.textContent
   card.why.hidden = serves
-  card.why.textContent = s.why || 'It runs, and takes no clients until it has a leader.'
+  card.why.textContent = s.why || 'Running, but not accepting clients until it has a leader.'
   card.rate.hidden = card.facts.hidden = !serves
   if (!serves) {
     card.rates = []
@@ -100,9 +100,9 @@ function showServer(s, view) {
   const rate = card.rates.at(-1)
   card.number.data = rate === undefined ? '–' : count(Math.round(rate))
   draw(card)
-  const rows = [['Clients', count(s.clients)], ['Latency', milliseconds(s.average) + ', at most ' + milliseconds(s.longest)], ['Waiting requests', count(s.waiting), s.waiting > 1000]]
-  if (view.servers.length > 1) rows.push(['Behind', s.behind < 0 ? 'an epoch' : s.behind ? count(s.behind) + ' txns' : 'nothing', s.behind < 0 || s.behind > 10000])
-  rows.push(['Last txn', s.zxid], ['Version', s.version.replace(/([0-9a-f]{7})[0-9a-f]{33}/, '$1'), view.servers.some(o => o.version && o.version !== s.version)])
+  const rows = [['Clients', count(s.clients)], ['Latency', milliseconds(s.average) + ' avg, ' + milliseconds(s.longest) + ' max'], ['Outstanding requests', count(s.waiting), s.waiting > 1000]]
+  if (view.servers.length > 1) rows.push(['Lag', s.behind < 0 ? 'an epoch or more' : s.behind ? count(s.behind) + ' txns' : 'none', s.behind < 0 || s.behind > 10000])
+  rows.push(['Last zxid', s.zxid], ['Version', s.version.replace(/([0-9a-f]{7})[0-9a-f]{33}/, '$1'), view.servers.some(o => o.version && o.version !== s.version)])
   list(card.facts, rows)
   return card
 }
@@ -110,7 +110,7 @@ function showServer(s, view) {
 function show(view) {
   $('health').className = view.health
   $('text').textContent = view.text
-  $('seen').textContent = view.servers.length > 1 ? 'As server ' + view.self + ' sees it, now.' : 'Now.'
+  $('seen').textContent = view.servers.length > 1 ? 'Live view from server ' + view.self + '.' : 'Live view.'
   document.title = (view.health === 'good' ? '' : '⚠ ') + view.text
   const shown = view.servers.map(s => showServer(s, view).root)
   for (const id of cards.keys()) if (!view.servers.some(s => s.id === id)) cards.delete(id)
@@ -128,21 +128,21 @@ function show(view) {
     return row
   }))
   const here = view.here
-  const latency = ms => ms < 0 ? 'none now' : milliseconds(ms)
-  const rows = [['Serves for', here.uptime ? time(here.uptime) : 'not now'], ['99 % of reads within', latency(here.reads)],
-    ['99 % of writes within', latency(here.writes)], ['Sessions', count(here.sessions)], ['Watches', count(here.watches)],
-    ['Ephemeral znodes', count(here.ephemerals)], ['Paths and data', bytes(here.bytes)]]
-  if (here.disk_free) rows.push(['Free on disk', bytes(here.disk_free), here.disk_free < 1e9])
+  const latency = ms => ms < 0 ? 'no recent requests' : milliseconds(ms)
+  const rows = [['Uptime', here.uptime ? time(here.uptime) : 'not serving'], ['Read latency, p99', latency(here.reads)],
+    ['Write latency, p99', latency(here.writes)], ['Sessions', count(here.sessions)], ['Watches', count(here.watches)],
+    ['Ephemeral znodes', count(here.ephemerals)], ['Data size', bytes(here.bytes)]]
+  if (here.disk_free) rows.push(['Free disk space', bytes(here.disk_free), here.disk_free < 1e9])
   list($('here').querySelector('dl'), rows)
   $('below').hidden = false
 }
 
-// lost says that the server of this page is gone, and that what is shown is old.
+// lost reports that this page's server is unreachable and that the data shown is stale.
 function lost() {
   $('health').className = 'lost'
-  $('text').textContent = 'The server of this page does not answer.'
-  $('seen').textContent = heard ? 'What you see is ' + time(Date.now() - heard) + ' old.' : 'It has not answered yet.'
-  document.title = '⚠ no answer'
+  $('text').textContent = 'This server is not responding.'
+  $('seen').textContent = heard ? 'The data shown is ' + time(Date.now() - heard) + ' old.' : 'No data has been received yet.'
+  document.title = '⚠ not responding'
 }
 
 async function ask() {
