@@ -63,6 +63,36 @@ func TestSlowReaderGetsTheRightBytes(t *testing.T) {
 	})
 }
 
+// Output buffers are recycled. Whatever the sizes of the responses and the pace of the client, none
+// is overwritten while it is being sent.
+func TestRecycledBuffersKeepTheStreamIntact(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		shared := NewShared(1)
+		m := newManager(newReplica(t, shared), shared, Ports{})
+		reader, nc := net.Pipe()
+		defer reader.Close()
+		c, random := m.newConn(nc), rand.New(rand.NewPCG(1, 2))
+		var unread []byte
+		for step := range 2000 {
+			if len(unread) == 0 || random.IntN(3) == 0 {
+				response := noise(byte(step), []int{10, 100, 1000, 2 * keptBuffer}[random.IntN(4)])
+				unread = append(unread, response...)
+				c.mu.Lock()
+				c.Out = append(c.Out, response...)
+				c.mu.Unlock()
+				c.writeResponses()
+			} else {
+				got := make([]byte, max(1, len(unread)-[]int{0, 5, 50, 500}[random.IntN(4)]))
+				_, err := io.ReadFull(reader, got)
+				require.NoError(t, err)
+				require.True(t, slices.Equal(unread[:len(got)], got), "step %d", step)
+				unread = unread[len(got):]
+			}
+			synctest.Wait()
+		}
+	})
+}
+
 // A kernel socket accepts part of a response. The shared writer returns at once, and the rest still
 // precedes all later output.
 func TestSharedWriterNeverWaitsForAClient(t *testing.T) {

@@ -192,15 +192,15 @@ func (r *rig) dial() *client {
 	return c
 }
 
-// greet sends a handshake for the given session, or for a new one if it is zero.
-func (c *client) greet(old wire.ConnectResponse) {
+// handshake returns a request for the given session, or for a new one if it is zero.
+func handshake(old wire.ConnectResponse) []byte {
 	req := wire.ConnectRequest{TimeoutMs: int32(sessionTimeout.Milliseconds()), SessionID: old.SessionID, Password: old.Password}
-	c.write(wire.EndFrame(req.Append(wire.BeginFrame(nil)), 0))
+	return wire.EndFrame(req.Append(wire.BeginFrame(nil)), 0)
 }
 
 func (r *rig) resume(old wire.ConnectResponse) *client {
 	c := r.dial()
-	c.greet(old)
+	c.write(handshake(old))
 	d := jute.NewDecoder(c.frame())
 	c.session.Decode(&d)
 	require.NoError(r, d.Err())

@@ -3,6 +3,7 @@ package clients
 import (
 	"io"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -40,6 +41,8 @@ func TestOldRequestsNeverFollowNewOnes(t *testing.T) {
 		c := r.resume(old.session)
 		c.call(c.set("/a", "new"))
 		close(descheduled)
+		synctest.Wait()
+		require.Zero(r, r.m.writable.Used(), "the write must not even reach the loop")
 		r.settle()
 		require.Equal(r, "new", c.get("/a"))
 	})
@@ -113,7 +116,7 @@ func TestPauseEndsTheLeaseButNoSession(t *testing.T) {
 		time.Sleep(time.Hour)
 
 		late := r.dial()
-		late.greet(wire.ConnectResponse{})
+		late.write(handshake(wire.ConnectResponse{}))
 		require.False(r, late.connected())
 		require.Equal(r, 2, r.replica.Tree().SessionCount())
 		asking.write(asking.read(wire.OpGetData, "/"))
@@ -125,6 +128,22 @@ func TestPauseEndsTheLeaseButNoSession(t *testing.T) {
 
 		r.run(time.Second)
 		require.Equal(r, c.session.SessionID, r.resume(c.session).session.SessionID)
+	})
+}
+
+// The process is paused between a handshake and its commit, and the loop wakes before any timer.
+func TestHandshakeIsNotConfirmedAfterTheLease(t *testing.T) {
+	inRig(t, func(r *rig) {
+		c := r.dial()
+		_, err := c.Write(handshake(wire.ConnectResponse{}))
+		require.NoError(r, err)
+		synctest.Wait()
+		r.m.started = r.m.started.Add(-time.Hour)
+		r.settle()
+		require.Equal(r, 1, r.replica.Tree().SessionCount())
+		require.False(r, c.connected())
+		response, _ := io.ReadAll(c)
+		require.Empty(r, response)
 	})
 }
 
