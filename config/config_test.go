@@ -73,7 +73,7 @@ DigestAuthenticationProvider.digestAlg: "ROT13" is not a supported hash algorith
 
 	cfg = config.Config{DataDir: "/data", SuperDigest: "super:abc"}
 	require.EqualError(t, cfg.Validate(), "DigestAuthenticationProvider.superDigest: "+
-		"what follows super: is no hash in base64: it must be that of super:password")
+		"the text after super: is not a base64 hash: use the hash of super:password")
 
 	cfg = config.Config{DataDir: "/data", Weights: map[zab.ServerID]int{1: 1}}
 	require.EqualError(t, cfg.Validate(), "groups and weights need servers: add the server.N lines of the ensemble")

@@ -46,9 +46,9 @@ func TestFaultyLines(t *testing.T) {
 		"DigestAuthenticationProvider.digestAlg=MD2": `DigestAuthenticationProvider.digestAlg: "MD2" is not a supported hash algorithm: ` +
 			"use SHA1, SHA-256, SHA-512, SHA3-256 or a similar one",
 		"DigestAuthenticationProvider.superDigest=secret": "DigestAuthenticationProvider.superDigest: " +
-			"must read user:hash, such as super:D/InIHSb7yEEbrWz8b9l71RjZJU=",
+			"must have the form user:hash, such as super:D/InIHSb7yEEbrWz8b9l71RjZJU=",
 		"DigestAuthenticationProvider.superDigest=super:secret": "DigestAuthenticationProvider.superDigest: " +
-			"what follows super: is no hash in base64: it must be that of super:password",
+			"the text after super: is not a base64 hash: use the hash of super:password",
 		"dataLogDir=":                      "dataLogDir: is empty",
 		"dataLogDir=C:\\users":             "dataLogDir: " + badEscape,
 		"dynamicConfigFile={dir}/none":     "dynamicConfigFile: open none: no such file or directory",
@@ -222,7 +222,7 @@ func TestFaultyDefines(t *testing.T) {
 	for define, want := range map[string]string{
 		"quoll.clusterName": "-Dquoll.clusterName: is empty",
 		"zookeeper.DigestAuthenticationProvider.superDigest=x": "-Dzookeeper.DigestAuthenticationProvider.superDigest: " +
-			"must read user:hash, such as super:D/InIHSb7yEEbrWz8b9l71RjZJU=",
+			"must have the form user:hash, such as super:D/InIHSb7yEEbrWz8b9l71RjZJU=",
 	} {
 		_, _, err := read(t, files{"zoo.cfg": base}, define)
 		require.EqualError(t, err, want)

@@ -38,7 +38,7 @@ var stricter = map[string]string{
 	"the minimum is 10ms":                  "no network is as fast as this tickTime",
 	"too small: the minimum is 1":          "a limit of 0 ticks is always exceeded",
 	"is not a supported hash":              "ZooKeeper refuses each addauth instead",
-	"must read user:hash":                  "nobody would be super",
+	"must have the form user:hash":         "nobody would be super",
 	"is not set, so no client":             "ZooKeeper runs, and nobody can connect",
 	"has quotes":                           "the data would be in another directory than is meant",
 	`"0" is not a port`:                    "the others could not connect",

@@ -7,23 +7,26 @@ import (
 	"quoll/zab"
 )
 
-// Sink receives, while txns are applied, what local connections must be told, in the order in
-// which they must be told it: the events of a txn before its reply, and both before anything of
-// the next txn (R29). Paths and results are valid during the call only.
+// Sink receives the notifications for local connections while transactions are applied, in the
+// order in which clients must see them: a transaction's watch events precede its reply, and both
+// precede anything from the next transaction (R29). Paths and results are valid only during the
+// call.
 type Sink interface {
-	// Event tells a connection of a change; who may not read the znode is not told (CVE-2024-23944): acl says who may.
+	// Event notifies a connection of a change. The connection must have READ permission under acl,
+	// or the event is dropped (CVE-2024-23944).
 	Event(c session.ConnID, e session.EventType, path []byte, z zab.Zxid, acl []wire.ACL)
-	// Before is called before a write of t is applied while barriers are open: those that its
-	// connection asked for earlier are answered now, with the state that the write will change.
+	// Before is called just before the write of t is applied, if any barriers are pending. Barriers
+	// that the same connection requested earlier are completed now, against the state that precedes
+	// the write.
 	Before(t Ticket)
-	// Reply answers a write.
+	// Reply delivers the result of a write.
 	Reply(t Ticket, r *tree.Result)
-	// Closed tells that a session is over, by its client's wish or by expiry.
+	// Closed reports that a session has been closed by its client or has expired.
 	Closed(id zab.SessionID)
 }
 
-// Apply applies a committed txn. The shell calls it for each txn of Deliver, in order, holding
-// the lock that keeps readers out.
+// Apply applies a committed transaction. The host calls it for each transaction in Deliver, in
+// order, while holding the tree's write lock.
 func (p *Replica) Apply(txn zab.Txn, sink Sink) {
 	r := &p.result
 	req, own := p.answers(txn)
@@ -57,10 +60,12 @@ func (p *Replica) Apply(txn zab.Txn, sink Sink) {
 	}
 }
 
-// LastResult returns what the txn that was applied last has done. It is valid until the next one is applied.
+// LastResult returns the result of the most recently applied transaction. It is valid until the
+// next call to Apply.
 func (p *Replica) LastResult() *tree.Result { return &p.result }
 
-// answers takes the open request that a txn answers, if it came from a connection of this server.
+// answers removes and returns the pending request that produced txn, if that request came from one
+// of this server's connections.
 func (p *Replica) answers(txn zab.Txn) (request, bool) {
 	h, err := tree.DecodeHeader(txn.Data)
 	if err != nil || h.ID.Boot != p.cfg.Boot || h.ID.N == 0 {
@@ -68,28 +73,28 @@ func (p *Replica) answers(txn zab.Txn) (request, bool) {
 	}
 	req, ok := p.requests.pop(h.ID.N)
 	if ok && req.ID != h.ID {
-		panic("quoll: txn " + txn.Zxid.String() + " answers a request that is not the oldest open one")
+		panic("quoll: txn " + txn.Zxid.String() + " completes a request that is not the oldest pending one")
 	}
 	return req, ok
 }
 
-// firing is the event that watches are being triggered for.
+// firing holds the event for which watches are currently being triggered.
 type firing struct {
 	sink Sink
 	kind session.EventType
 	path []byte
 	zxid zab.Zxid
 	acl  []wire.ACL
-	emit func(session.ConnID) // tell
+	emit func(session.ConnID) // tell, bound once to avoid an allocation per event
 }
 
 func (f *firing) tell(id session.ConnID) { f.sink.Event(id, f.kind, f.path, f.zxid, f.acl) }
 
-// fire triggers the watches that a change touches: the znode's first, then its parent's.
+// fire triggers the watches affected by a change: first the znode's own, then its parent's.
 func (p *Replica) fire(c *tree.Change, z zab.Zxid, sink Sink) {
 	f := &p.firing
 	f.sink, f.zxid = sink, z
-	f.kind, f.path, f.acl = wire.EventType(c.Type), c.Path, c.ACL // the values are the same
+	f.kind, f.path, f.acl = wire.EventType(c.Type), c.Path, c.ACL // both types use the same values
 	p.watches.Trigger(f.kind, f.path, f.emit)
 	if c.Type == tree.DataChanged {
 		return
@@ -99,13 +104,13 @@ func (p *Replica) fire(c *tree.Change, z zab.Zxid, sink Sink) {
 	p.watches.Trigger(f.kind, f.path, f.emit)
 }
 
-// Install makes the tree of a leader's snapshot this server's. No watch could tell what a whole tree
-// changed, and no open request could be answered from it, so the shell closes all connections of
-// clients before it calls this: their requests and questions are void. Like Apply it needs the
-// lock that keeps readers out.
+// Install replaces the tree with one from the leader's snapshot. Watches cannot report what changed
+// between the two trees, and pending requests cannot be completed from a snapshot. The host
+// therefore disconnects all clients first, and their requests are discarded. Like Apply, Install
+// requires the tree's write lock.
 func (p *Replica) Install(t *tree.Tree) {
 	p.tree = t
 	p.requests = requestQueue{lastN: p.requests.lastN}
 	p.asks, p.resumptions = nil, resumptions{}
-	p.awaitsFirst = false // which membership was the first cannot be told any more
+	p.awaitsFirst = false // a snapshot does not show which membership came first
 }

@@ -8,51 +8,51 @@ import (
 	"quoll/zab"
 )
 
-// ask is a question of a local connection that the leader answers without a txn: a barrier, or
-// whether a session may move here.
+// ask is a request from a local connection that the leader resolves without a transaction: either a
+// barrier (sync) or a revalidation, which moves a session to this server.
 type ask struct {
 	Ticket
 	id           uint64
-	revalidation *zab.Revalidation // nil: a barrier
+	revalidation *zab.Revalidation // nil for a barrier
 	confirmed    bool
-	at           zab.Zxid // confirmed: to be answered once this is applied
+	at           zab.Zxid // once confirmed, respond when this zxid is applied
 }
 
-// Answer is the outcome of a request that took no txn.
+// Answer is the outcome of a request that did not become a transaction.
 type Answer struct {
 	Ticket
-	Xid  zab.Xid // of a refused write
+	Xid  zab.Xid // set for a rejected write
 	Code wire.Code
-	// Revalidation is set for the handshake of a session that exists already; Valid tells.
+	// Revalidation is set for a handshake that resumes a session. Its Valid field is the verdict.
 	Revalidation *zab.Revalidation
-	Closed       bool // its session is closed, which was a local one
+	Closed       bool // the request closed a local session
 }
 
-// Sync asks for a barrier: its answer comes when everything is applied here that was committed
-// when the leadership was confirmed by a quorum, which happens after this call (R28).
+// Sync requests a barrier. A quorum confirms the leader at some point after this call, and the
+// barrier completes once this server has applied everything that was committed by then (R28).
 func (p *Replica) Sync(t Ticket, out *Actions) { p.ask(ask{Ticket: t}, out) }
 
-// Revalidate asks whether a session may be served here from now on (R27).
+// Revalidate asks the leader to move a session to this server (R27).
 func (p *Replica) Revalidate(t Ticket, r zab.Revalidation, out *Actions) {
 	p.resume(t, r.Session)
 	p.ask(ask{Ticket: t, revalidation: &r}, out)
 }
 
 func (p *Replica) ask(a ask, out *Actions) {
-	p.requests.lastN++ // one sequence for all ids of this process
+	p.requests.lastN++ // all IDs of this process come from one sequence
 	a.id = p.requests.lastN
 	if a.revalidation != nil {
 		a.revalidation.ID = zab.RequestID{Boot: p.cfg.Boot, N: a.id}
 	}
 	p.asks = append(p.asks, a)
 	if p.serving {
-		p.forward(out) // what came before a barrier is proposed before it
+		p.forward(out) // writes that precede a barrier are proposed before it
 		p.pose(&p.asks[len(p.asks)-1], out)
 	}
 	p.advance(out)
 }
 
-// pose brings a question to the leader.
+// pose sends an ask to the leader, or resolves it here if it concerns a local session.
 func (p *Replica) pose(a *ask, out *Actions) {
 	switch {
 	case a.revalidation == nil:
@@ -66,8 +66,8 @@ func (p *Replica) pose(a *ask, out *Actions) {
 	}
 }
 
-// askAgain poses what the last leader left open. What it confirmed stays confirmed: the zxid to
-// wait for is committed, so it is in every later history.
+// askAgain resends the asks that the previous leader did not resolve. Confirmed ones stay
+// confirmed: the zxid that they wait for is committed, so every later history contains it.
 func (p *Replica) askAgain(out *Actions) {
 	for i := range p.asks {
 		if !p.asks[i].confirmed {
@@ -84,7 +84,7 @@ func (p *Replica) confirmed(b zab.BarrierDone, out *Actions) {
 	}
 }
 
-// asked finds an open question; their numbers ascend.
+// asked finds a pending ask by ID. The asks are sorted by ID.
 func (p *Replica) asked(id uint64) *ask {
 	i, ok := slices.BinarySearchFunc(p.asks, id, func(a ask, id uint64) int { return cmp.Compare(a.id, id) })
 	if !ok {
@@ -100,7 +100,8 @@ func (p *Replica) revalidated(m *zab.Message) {
 	}
 }
 
-// answerAsks answers the questions whose zxid is applied. It reports whether there were any.
+// answerAsks completes the confirmed asks whose zxid has been applied, and reports whether there
+// were any.
 func (p *Replica) answerAsks(out *Actions) bool {
 	applied := p.tree.Applied()
 	kept := p.asks[:0]

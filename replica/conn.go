@@ -10,100 +10,105 @@ import (
 	"quoll/zab"
 )
 
-// outcome is the outcome of a request that took no txn: a barrier, or a write that was refused.
+// outcome is the result of a request that did not become a transaction: a barrier or a rejected
+// write.
 type outcome struct {
 	seq  uint64
 	xid  zab.Xid
 	code wire.Code
 
-	closed bool // it was the closeSession of a local session
+	closed bool // the request closed a local session
 }
 
-// connState is how far a client connection has come.
+// connState is the stage that a client connection has reached.
 type connState uint8
 
 const (
-	greeting connState = iota // nothing came yet: the next frame is a ConnectRequest
-	joining                   // its session is being created or moved here
+	greeting connState = iota // the next frame must be a ConnectRequest
+	joining                   // the session is being created or moved here
 	open
-	ending // nothing that comes is looked at any more
+	ending // further input is ignored
 )
 
-// Conn is what the core knows of a client connection. All of it belongs to whoever holds the
-// connection's lock; Handle also needs the tree's read lock, Reply, Event and Settle are called
-// where the tree cannot change.
+// Conn is the core's state for one client connection. All fields are guarded by the host's lock for
+// that connection. Handle also requires the tree's read lock, and Reply, Event and Settle must be
+// called while the tree cannot change.
 type Conn struct {
 	ID      session.ConnID
 	Session zab.SessionID
-	Auth    []zab.AuthID // replaced, never changed in place: requests on their way share it
+	Auth    []zab.AuthID // copy-on-write, because requests in flight share it
 
-	// Login judges the tokens of its login with SASL; nil: there is none.
+	// Login verifies the client's SASL tokens. It is nil when no exchange is in progress.
 	Login Login
 
-	// Password is that of the session; before it exists, random bytes for a new one.
+	// Password is the session's password. Before the handshake, the host fills it with random bytes
+	// for a new session.
 	Password  [wire.PasswordSize]byte
 	TimeoutMs int32
 
-	// ReadOnly: there is no leader, so the client may only read (read_only.go). The host says it before the first frame.
+	// ReadOnly means that there is no leader and the client may only read (read_only.go). The host
+	// sets it before the first frame.
 	ReadOnly bool
 
-	// Out is what the client is to read next, whole frames in order, but for the names of long lists:
-	// whoever writes it to the socket Takes it.
+	// Out holds the frames to send to the client, in order. They are complete except for the names
+	// in long child lists, so the host must use Take to obtain them.
 	Out []byte
 
-	// Frames counts what was appended to Out. Whoever takes Out may set it back.
+	// Frames counts the frames appended to Out. The host may reset it when it takes Out.
 	Frames int64
 
-	// OutLimit is how many bytes are answered to reads behind a write before the client has read any of it
-	// (pace.go). 0: DefaultOutLimit.
+	// OutLimit is the number of unread response bytes at which the server pauses reads that were
+	// queued behind a write (pace.go). Zero means DefaultOutLimit.
 	OutLimit int
 
-	// Sending is how many bytes of what was taken from Out the client has not read yet. Whoever takes Out says it.
+	// Sending is the number of bytes that the host has taken from Out but the client has not read
+	// yet. The host maintains it.
 	Sending int
 
-	// Close asks for the connection to be closed once Out is written.
+	// Close tells the host to close the connection once Out has been written.
 	Close bool
 
 	state        connState
-	wantsBool    bool // the client's ConnectRequest carried readOnly, so the response must
+	wantsBool    bool // the ConnectRequest had the readOnly flag, so the response needs it
 	pipe         session.Pipeline
 	seq          uint64
-	outcomes     []outcome // answers without a txn that came while an earlier request was open
-	heardAt      int64     // tick of the last report that named the session, or of the handshake
-	LastZxid     zab.Zxid  // of the last reply
-	frame        int       // where in Out the last reply begins
-	lists        []list    // long ones, whose names are missing in Out
-	unreadEvents int       // bytes of events in Out
+	outcomes     []outcome // outcomes that arrived while an earlier request was pending
+	heardAt      int64     // tick of the handshake, or of the last report that included the session
+	LastZxid     zab.Zxid  // zxid of the last reply
+	frame        int       // offset of the last reply in Out
+	lists        []list    // long child lists whose names are not in Out yet
+	unreadEvents int       // bytes of watch events in Out
 	withheld     *withheld // replayed watches that wait for authentication (withheld.go)
-	refusal      *Refusal  // why it is ended
-	written      int       // size of the largest write since none was open
-	wide         bool      // a read that waits may be answered with more than the data of one znode
+	refusal      *Refusal  // why the server is closing the connection
+	written      int       // size of the largest write since no write was pending
+	wide         bool      // a queued read may return more than one znode's data
 }
 
-// Step says what the shell must do for a frame, besides writing out Conn.Out.
+// Step tells the host what to do with a frame, in addition to writing Conn.Out.
 type Step uint8
 
-// The steps.
+// The possible steps.
 const (
-	StepNone       Step = iota // answered, or waiting its turn in the connection's pipeline
-	StepSubmit                 // Handled.Request goes to Submit
-	StepSync                   // the ticket goes to Sync
-	StepRevalidate             // Handled.Revalidation goes to Revalidate
+	StepNone       Step = iota // already served, or queued in the connection's pipeline
+	StepSubmit                 // pass Handled.Request to Submit
+	StepSync                   // pass the ticket to Sync
+	StepRevalidate             // pass Handled.Revalidation to Revalidate
 	StepClose                  // close the connection
-	StepGone                   // the connection has ended: Gone
+	StepGone                   // the connection has ended: call Gone
 )
 
-// Handled is the result of a frame.
+// Handled is the result of handling one frame.
 type Handled struct {
 	Step
 	Ticket
 	Request      zab.Request
 	Revalidation zab.Revalidation
-	AuthFailed   bool // an identity was refused
+	AuthFailed   bool // the client's credentials were rejected
 }
 
-// Own moves the body of the request from the frame that it aliases to the end of b, and returns b. b must have
-// room for it, since what it held before would stay behind in the old array, and is never changed again.
+// Own copies the request's body, which aliases the frame, to the end of b and returns the extended
+// slice. The appended bytes must not be modified afterwards. b must have enough capacity: if it
+// grew, the bodies appended earlier would remain in the old array.
 func (h *Handled) Own(b []byte) []byte {
 	n := len(b)
 	b = append(b, h.Request.Body...)
@@ -111,20 +116,21 @@ func (h *Handled) Own(b []byte) []byte {
 	return b
 }
 
-// Open reports whether the session of c is set up.
+// Open reports whether the connection has an established session.
 func (c *Conn) Open() bool { return c.state == open }
 
-// Joining reports whether c waits for its session: nothing more is to be read from it meanwhile.
+// Joining reports whether the connection is waiting for its session. The host must not read from it
+// in the meantime.
 func (c *Conn) Joining() bool { return c.state == joining }
 
-// Idle reports whether no request of c is unanswered.
+// Idle reports whether the connection has no pending requests.
 func (c *Conn) Idle() bool { return c.pipe.Idle() }
 
-// openBytes is what a request that waits costs beside its frame.
+// openBytes is the memory overhead of a pending request, excluding its frame.
 const openBytes = 64
 
-// Waiting returns what the requests of c take that wait for answers, about. The shell reads no more from
-// the client while it is too much.
+// Waiting returns the approximate memory used by the connection's pending requests. The host
+// applies backpressure by not reading from the client while this is too high.
 func (c *Conn) Waiting() int { return c.pipe.Bytes() + c.pipe.Len()*openBytes }
 
 func (c *Conn) ticket() Ticket {
@@ -132,12 +138,14 @@ func (c *Conn) ticket() Ticket {
 	return Ticket{Conn: c.ID, Seq: c.seq}
 }
 
-// Handle takes the next frame of c. Reads are answered at once into c.Out when no earlier write
-// of the connection is open, and wait behind it otherwise, so that replies keep the order of
-// requests (R29). The frame is not kept, but Handled.Request aliases it: whoever reuses the frame before the
-// request is answered copies the body, for many requests at a time (Handled.Own).
+// Handle processes the next frame from c. A read is served into c.Out immediately, unless an
+// earlier write from the same connection is pending. In that case it is queued, so that replies
+// keep the order of requests (R29).
+//
+// Handle does not retain the frame, but Handled.Request aliases it. A caller that reuses the frame
+// before the request completes must copy the body; Handled.Own does that for a batch of requests.
 func (p *Replica) Handle(c *Conn, frame []byte) Handled {
-	if c.Close { // its session is over: from here on it is told of no change, so it must not see one
+	if c.Close { // it receives no more events, so it must not see any more changes
 		return Handled{}
 	}
 	switch c.state {
@@ -145,7 +153,7 @@ func (p *Replica) Handle(c *Conn, frame []byte) Handled {
 		return p.greet(c, frame)
 	case joining:
 		return Handled{Step: StepClose}
-	case ending: // the replies before the end are on their way, and what follows it is ignored
+	case ending: // earlier replies are still being sent; later requests are ignored
 		return Handled{}
 	case open:
 	}
@@ -168,7 +176,7 @@ func (p *Replica) Handle(c *Conn, frame []byte) Handled {
 	case c.ReadOnly && p.answerReader(c, xid, op):
 	case op == wire.OpSync:
 		t := p.takeTurn(c, xid, op)
-		c.pipe.PushRead(frame) // answered like a read once the barrier in front of it is through
+		c.pipe.PushRead(frame) // served like a read once the barrier ahead of it completes
 		return Handled{Step: StepSync, Ticket: t}
 	case op == wire.OpCloseSession || op.IsWrite():
 		if op == wire.OpCloseSession {
@@ -191,8 +199,8 @@ func (p *Replica) Handle(c *Conn, frame []byte) Handled {
 	return Handled{}
 }
 
-// takeTurn enters a write or a barrier into the pipeline. Reads that wait for the client are answered now: they must not
-// see what comes behind them.
+// takeTurn adds a write or a barrier to the pipeline. Reads that were paused for a slow client are
+// served now, because they must not see the effects of a later request.
 func (p *Replica) takeTurn(c *Conn, xid zab.Xid, op wire.Op) Ticket {
 	t := c.ticket()
 	c.pipe.PushWrite(t.Seq, xid, op)
@@ -202,7 +210,7 @@ func (p *Replica) takeTurn(c *Conn, xid zab.Xid, op wire.Op) Ticket {
 	return t
 }
 
-// greet takes the ConnectRequest, with ZooKeeper's checks in ZooKeeper's order.
+// greet handles the ConnectRequest. It makes the same checks as ZooKeeper, in the same order.
 func (p *Replica) greet(c *Conn, frame []byte) Handled {
 	var req wire.ConnectRequest
 	d := jute.NewDecoder(frame)
@@ -211,7 +219,7 @@ func (p *Replica) greet(c *Conn, frame []byte) Handled {
 		c.NoteRefusal(refusedHandshake)
 		return Handled{Step: StepClose}
 	}
-	if seen := zab.Zxid(max(req.LastZxidSeen, 0)); seen > p.tree.Applied() { // it tries another server (R27)
+	if seen := zab.Zxid(max(req.LastZxidSeen, 0)); seen > p.tree.Applied() { // the client will try another server (R27)
 		c.NoteRefusal(refusedFuture.With("client %v, server %v, session %#x", seen, p.tree.Applied(), uint64(req.SessionID)))
 		return Handled{Step: StepClose}
 	}
@@ -235,21 +243,22 @@ func (p *Replica) greet(c *Conn, frame []byte) Handled {
 	return h
 }
 
-// limitTimeout gives a client that comes back no longer time-out than the session was opened with. That one is in the log. A longer one would be
-// known to two servers only, and a leader that begins after them would end the session while its client counts on it.
+// limitTimeout caps a reconnecting client's timeout at the one with which its session was created,
+// which is the one in the log. Only this server and the current leader would know of a longer
+// timeout, so a later leader could expire the session while the client still relied on it.
 func (p *Replica) limitTimeout(c *Conn, id zab.SessionID) {
 	if s, ok := p.tree.Session(id); ok {
 		c.TimeoutMs = min(c.TimeoutMs, s.TimeoutMs)
 	}
 }
 
-// authenticate answers an auth packet at once: its reply may overtake earlier requests',
-// and what it adds holds for requests that come after it.
+// authenticate handles an auth packet immediately. Its reply may overtake the replies to earlier
+// requests, and the new identities apply to all later requests.
 func (p *Replica) authenticate(c *Conn, xid zab.Xid, d jute.Decoder) bool {
 	var req wire.AuthRequest
 	req.Decode(&d)
 	if d.Err() == nil && req.Scheme == zab.SchemeEnsemble && !p.isEnsemble(string(req.Auth)) {
-		c.End(refusedEnsemble.With("%.40q", req.Auth)) // without an answer: after a refusal it would not try another server
+		c.End(refusedEnsemble.With("%.40q", req.Auth)) // no reply: a rejected client would not try another server
 		return false
 	}
 	ids, ok := p.rules.Authenticate(req.Scheme, req.Auth)
@@ -263,10 +272,12 @@ func (p *Replica) authenticate(c *Conn, xid zab.Xid, d jute.Decoder) bool {
 	return true
 }
 
-// maxAuthBytes bounds the identities of a connection: they travel with each of its writes.
+// maxAuthBytes bounds the size of a connection's identities, which are sent with each of its
+// writes.
 const maxAuthBytes = 64 << 10
 
-// AddAuth adds identities to those of c, and reports whether there is room for them.
+// AddAuth adds identities to the connection. If they would exceed the size limit, it adds none and
+// returns false.
 func (c *Conn) AddAuth(ids []zab.AuthID) bool {
 	next, size := append([]zab.AuthID(nil), c.Auth...), 0
 	for _, id := range ids {
@@ -288,13 +299,14 @@ func (c *Conn) AddAuth(ids []zab.AuthID) bool {
 	return true
 }
 
-// Joined completes the handshake of c with a new session.
+// joined completes the handshake and attaches the session to the connection.
 func (c *Conn) joined(id zab.SessionID, now int64) {
 	c.Session, c.state, c.heardAt = id, open, now
 	c.welcome(wire.ConnectResponse{TimeoutMs: c.TimeoutMs, SessionID: id, Password: c.Password[:]})
 }
 
-// refused tells the client that its session is over (or its password wrong: 2.2), and ends c.
+// refused tells the client that its session has expired and closes the connection. A wrong password
+// gets the same response.
 func (c *Conn) refused(id zab.SessionID) {
 	c.welcome(wire.ConnectResponse{Password: make([]byte, wire.PasswordSize)})
 	c.End(refusedOver.With("session %#x", uint64(id)))
@@ -309,8 +321,8 @@ func (c *Conn) welcome(resp wire.ConnectResponse) {
 
 func (c *Conn) finish() { c.state, c.Close = ending, true }
 
-// Reply answers the write of t with the result of its txn, and then the reads that waited behind
-// it: they see the state right after their own write and nothing later of their connection.
+// Reply sends the result of the write identified by t, and then serves the reads queued behind it.
+// Those reads see the state right after that write, and no later write from their own connection.
 func (p *Replica) Reply(c *Conn, t Ticket, r *tree.Result) {
 	switch {
 	case c.Close:
@@ -321,13 +333,13 @@ func (p *Replica) Reply(c *Conn, t Ticket, r *tree.Result) {
 	case c.state == joining && r.Opened != 0:
 		c.joined(r.Opened, p.now)
 		return
-	case c.state == joining: // without a word to the client, like the next
+	case c.state == joining: // close without a response, as in the next case
 		c.End(refusedSession.With("%s", r.Code.Name()))
 		return
 	case r.Code == wire.SessionMoved:
 		c.End(RefusedMoved)
 		return
-	case r.Op == wire.OpCreateSession: // its local session is one of the ensemble now (local.go)
+	case r.Op == wire.OpCreateSession: // its local session has become global (local.go)
 		if r.Opened != c.Session {
 			c.End(refusedSession.With("%s", r.Code.Name()))
 		}
@@ -349,17 +361,17 @@ func (p *Replica) Reply(c *Conn, t Ticket, r *tree.Result) {
 	p.drain(c)
 }
 
-// Before answers the barriers that c asked for before the write of t, and the reads behind them,
-// because the txn of that write is about to be applied: the quorum that committed it has confirmed
-// the leader since (R28), everything that the barriers cover is applied, and the reads must
-// not see the later write of their own session (R29).
+// Before completes the barriers that c requested before the write of t, and serves the reads queued
+// behind them. It runs just before that write is applied, so that those reads do not see a later
+// write from their own session (R29). Completing the barriers is safe: the quorum that committed
+// the write has also confirmed the leader (R28), and everything that they cover has been applied.
 func (p *Replica) Before(c *Conn, t Ticket) {
 	for !c.Close && c.pipe.SkipBarrier(t.Seq) {
 		p.drain(c)
 	}
 }
 
-// Settle answers a request of c that took no txn.
+// Settle completes a request that did not become a transaction.
 func (p *Replica) Settle(c *Conn, a *Answer) {
 	switch {
 	case c.Close:
@@ -370,19 +382,20 @@ func (p *Replica) Settle(c *Conn, a *Answer) {
 		c.joined(a.Revalidation.Session, p.now)
 	case a.Revalidation != nil:
 		c.refused(a.Revalidation.Session)
-	case a.Code == wire.SessionMoved: // its client has come back over another connection
+	case a.Code == wire.SessionMoved: // the client has resumed the session on another connection
 		c.End(RefusedMoved)
-	case c.state == joining: // a new session that the full disk refuses
+	case c.state == joining: // a new session was rejected because the disk is full
 		c.End(refusedSession.With("the disk is full"))
-	case c.pipe.Answered(a.Seq): // a barrier that a later write confirmed
+	case c.pipe.Answered(a.Seq): // a later write has already confirmed this barrier
 	default:
 		c.outcomes = append(c.outcomes, outcome{seq: a.Seq, xid: a.Xid, code: a.Code, closed: a.Closed})
 		p.drain(c)
 	}
 }
 
-// drain answers what waited behind the request that was answered last, up to the next open one. Where there is none it
-// leaves off when the client has enough to read.
+// drain serves the requests queued behind the one that just completed, up to the next pending write
+// or barrier. If there is no such write or barrier, it pauses once the client has enough unread
+// output.
 func (p *Replica) drain(c *Conn) {
 	for !c.Close {
 		if n := c.Sending + c.Unread(); n > c.outLimit() && !c.pipe.Open() {
@@ -403,18 +416,18 @@ func (p *Replica) drain(c *Conn) {
 		}
 		s := c.outcomes[i]
 		switch {
-		case s.closed || s.code == wire.EphemeralOnLocalSession: // the ensemble has no part in it, so its zxid says nothing
+		case s.closed || s.code == wire.EphemeralOnLocalSession: // decided locally, so no zxid applies
 			c.answer(s.xid, 0, s.code)
 		case s.code != wire.OK:
 			c.answer(s.xid, int64(p.tree.Applied()), s.code)
 		}
 		if i == 0 {
-			c.outcomes = c.outcomes[1:] // nearly always
+			c.outcomes = c.outcomes[1:] // the common case
 		} else {
 			c.outcomes = slices.Delete(c.outcomes, i, i+1)
 		}
 		c.pipe.Complete(seq)
-		if c.state == ending && c.pipe.Len() == 0 { // a closeSession that was refused ends the connection all the same
+		if c.state == ending && c.pipe.Len() == 0 { // even a rejected closeSession ends the connection
 			if !s.closed {
 				c.NoteRefusal(refusedClosing)
 			}
@@ -423,8 +436,8 @@ func (p *Replica) drain(c *Conn) {
 	}
 }
 
-// Event appends a watch event, unless the connection may not read what it tells of. A client that
-// has asked for the end is told of what comes before it.
+// Event appends a watch event, unless acl denies the connection READ. A client that has sent
+// closeSession still receives the events that precede the close.
 func (p *Replica) Event(c *Conn, e wire.EventType, path []byte, z zab.Zxid, acl []wire.ACL) {
 	if c.state < open || c.Close || !p.rules.Check(acl, wire.PermRead, c.Auth) {
 		return
@@ -432,7 +445,7 @@ func (p *Replica) Event(c *Conn, e wire.EventType, path []byte, z zab.Zxid, acl 
 	c.event(e, path, int64(z))
 }
 
-// eventBytes is the frame of an event without its path.
+// eventBytes is the size of an event frame, excluding the path.
 const eventBytes = wire.LengthSize + 16 + 3*4
 
 func (c *Conn) event(e wire.EventType, path []byte, z int64) {
@@ -441,19 +454,19 @@ func (c *Conn) event(e wire.EventType, path []byte, z int64) {
 	}
 	c.Frames++
 	c.unreadEvents += eventBytes + len(path)
-	c.Out = slices.Grow(c.Out, eventBytes+len(path)) // one allocation for each of the many who are told
+	c.Out = slices.Grow(c.Out, eventBytes+len(path)) // at most one allocation per watcher
 	c.Out = wire.AppendEvent(c.Out, z, &wire.WatcherEvent{Type: e, State: wire.StateSyncConnected, Path: path})
 }
 
-// Drop forgets the watches of a connection that is gone.
+// Drop releases the watches and the unsent output of a closed connection.
 func (p *Replica) Drop(c *Conn) {
-	c.finish() // later answers have no client any more
+	c.finish() // discard later results
 	p.watches.RemoveConn(c.ID)
 	rest := p.Take(c, nil)
 	rest.Drop()
 }
 
-// begin appends the header of a reply, its length still open; end closes it.
+// begin appends a reply header with a placeholder for the length, which end fills in.
 func (c *Conn) begin(xid zab.Xid, z zab.Zxid, code wire.Code) (start int) {
 	start = len(c.Out)
 	c.frame = start
@@ -467,14 +480,14 @@ func (c *Conn) end(start int) {
 	c.Out = wire.EndFrame(c.Out, start)
 }
 
-// answer appends a reply without a body.
+// answer appends a reply that has no body.
 func (c *Conn) answer(xid zab.Xid, z int64, code wire.Code) {
 	c.Frames++
 	c.Out = wire.AppendReply(c.Out, wire.ReplyHeader{Xid: xid, Zxid: z, Code: code})
 }
 
-// WaitingReads returns how many requests wait behind a write of the same connection, to be answered from the tree.
+// WaitingReads returns the number of reads queued behind the connection's own writes.
 func (c *Conn) WaitingReads() int { return c.pipe.Reads() }
 
-// Pending returns how many requests of the client have no answer yet.
+// Pending returns the number of the client's requests that have no response yet.
 func (c *Conn) Pending() int { return c.pipe.Len() }

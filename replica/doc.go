@@ -1,10 +1,12 @@
-// Package replica is the core of a server: elections, Zab, sessions, the tree and the order of answers, as one state machine
-// without goroutine, lock, clock, randomness, file, socket or logger. The same inputs give the same outputs, bit by bit.
-// quoll.Server hosts it in production; the simulator (jepsen/sim) hosts several at once and replays a run from its seed.
+// Package replica is the deterministic core of a server. It combines leader election, Zab,
+// sessions, the data tree and response ordering in one state machine that uses no goroutines,
+// locks, clocks, randomness, files, sockets or logging. The same inputs always produce exactly the
+// same outputs. quoll.Server hosts one replica in production; the simulator (jepsen/sim) hosts
+// several and can replay any run from its seed.
 //
-// A host tells a Replica what happened, and then has Turn call it back for what is to be done:
+// The host reports events to the Replica and then calls Turn, which calls back with the work to do:
 //
-//	r := replica.New(config, state, tree, watches, views) // what recovery found
+//	r := replica.New(config, state, tree, watches, views) // the state recovered from disk
 //	r.Start(&actions)
 //	r.Turn(host, &actions)
 //	for {
@@ -12,16 +14,17 @@
 //		select {
 //		case <-ticks:
 //			r.Tick(&actions)
-//		case m := <-messages: // of other servers
+//		case m := <-messages: // from other servers
 //			r.Receive(m.link, m.message, &actions)
-//		case w := <-writes: // what Handle made of a client's request
+//		case w := <-writes: // client requests returned by Handle
 //			r.Submit(w.Ticket, w.Request, &actions)
-//		case n := <-synced: // as many records are durable
+//		case n := <-synced: // the first n records are durable
 //			r.Durable(n, &actions)
 //		}
 //		r.Turn(host, &actions) // Send, Persist, Answer, Apply, Close
 //	}
 //
-// Its duties: one goroutine does all this. Records reach the disk in their order, and what is to wait for them waits. A host
-// that cannot keep that promise ends the process. Reads of clients (Handle) may run beside the loop, but not beside Apply.
+// The host must run this loop on a single goroutine, write records to disk in order, and hold back
+// messages that depend on a record until it is durable. A host that cannot do so must exit. Client
+// reads (Handle) may run concurrently with the loop, but not with Apply.
 package replica

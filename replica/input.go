@@ -5,23 +5,23 @@ import (
 	"quoll/zab"
 )
 
-// InputKind says what an Input tells.
+// InputKind identifies the event that an Input reports.
 type InputKind uint8
 
-// The kinds of Input, with the fields that they have.
+// The kinds of Input. Each comment lists the fields that the kind uses.
 const (
 	NoInput      InputKind = iota
-	LinkIsUp               // Link, Server, Yes: this server has dialed
+	LinkIsUp               // Link, Server, Yes (this server dialed)
 	LinkIsDown             // Link
 	MessagesCame           // Link, Messages
-	LinkMoves              // Link: a snapshot or another long message goes on
+	LinkMoves              // Link (a snapshot or another long message is making progress)
 	VoteCame               // Server, Vote
 	MeshIsUp               // Server
 	MeshIsDown             // Server
-	DiskIsFull             // Yes, or no more
+	DiskIsFull             // Yes (false once space is available again)
 )
 
-// Input is what other tasks of a process tell its loop about servers and the disk. Hosts queue it.
+// Input is a network or disk event. The host's other goroutines queue these for its event loop.
 type Input struct {
 	Kind     InputKind
 	Yes      bool
@@ -31,7 +31,7 @@ type Input struct {
 	Vote     election.Notification
 }
 
-// Proceed does for a client's frame what Handle has left to the loop.
+// Proceed performs the step that Handle left to the event loop.
 func (p *Replica) Proceed(h *Handled, out *Actions) {
 	switch h.Step {
 	case StepSubmit:
@@ -46,7 +46,7 @@ func (p *Replica) Proceed(h *Handled, out *Actions) {
 	}
 }
 
-// Hear tells the Replica what in says, as the method of the same meaning does.
+// Hear dispatches an Input to the corresponding method of the Replica.
 func (p *Replica) Hear(in *Input, out *Actions) {
 	switch in.Kind {
 	case LinkIsUp:

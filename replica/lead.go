@@ -10,48 +10,49 @@ import (
 	"quoll/zab"
 )
 
-// leading is what only the leader has: the overlay of changes that are proposed and not yet
-// applied, the deadlines of sessions, and who serves them. It dies with the role (R6).
+// leading is the state that only a leader has: the overlay of proposed but unapplied changes, and
+// the deadline and owner of each session. It is discarded when the server stops leading (R6).
 type leading struct {
 	pending *tree.Pending
 	expiry  *session.Expiry
 	owners  *session.Owners
 	reapAt  int64
 
-	// Of servers that ask whether they may go on: the process behind each link, when each was last told yes, and
-	// the questions that wait for a quorum.
+	// Lease state: the boot ID of the process behind each link, the tick of each process's last
+	// grant, and the lease requests that are waiting for a quorum.
 	boots          map[zab.LinkID]uint64
 	granted        map[uint64]int64 `rest:"kept"`
 	leaseQuestions []leaseQuestion
 
-	wishes   map[zab.ServerID]*wish // lists that servers want to become the membership
-	wishedAt zab.Zxid               // the membership that they are to replace
-	awaits   string                 // what a change waits for
+	wishes   map[zab.ServerID]*wish // the membership that each server wants
+	wishedAt zab.Zxid               // the membership that those would replace
+	awaits   string                 // what a membership change is waiting for
 	reformAt int64
 	refused  RefusedChange
 
-	questions []question // in the order in which they came
+	questions []question // in arrival order
 
-	// held are requests of learners that came while too much was outstanding, in order. Each server has FlyingBytes
-	// with its leader at most, so that is the bound for each of them here.
+	// held contains the learners' requests that arrived while too much was outstanding, in arrival
+	// order. It is bounded because each server has at most FlyingBytes in flight to its leader.
 	held []heldRequest
 
-	// taken is the number of the last request that was proposed for each server, by Boot. A server
-	// whose link broke and that comes back in the same epoch sends everything unanswered again. Here
-	// the initial history does not decide about it: this leadership has gone on behind that, and some
-	// of the requests may be proposed and not committed yet. They come in order, so one number says
-	// which.
+	// taken maps each server's boot ID to the number of its last proposed request. A server that
+	// reconnects within the same epoch resends all its pending requests. The epoch's initial
+	// history cannot filter out the duplicates, because this leader may have proposed some of them
+	// since without committing them yet. Requests arrive in order, so one number per server is
+	// enough.
 	taken map[uint64]uint64 `rest:"kept"`
 }
 
-// heldRequest is a request of a learner that is to be proposed when there is room.
+// heldRequest is a learner's request that will be proposed when the leader has capacity.
 type heldRequest struct {
 	zab.Request
 	origin zab.ServerID
 }
 
-// begin starts a leadership. Every session gets a full timeout: this leader does not know when the last
-// leader heard of it (R25), nor which server may still answer its client by that one's word.
+// begin initializes the state of a new leader. Every session gets a full timeout, because this
+// leader does not know when its predecessor last heard from the client (R25), or which servers
+// still hold a lease from that predecessor.
 func (l *leading) begin(p *Replica) {
 	l.pending = tree.NewPending(p.tree)
 	l.expiry = session.NewExpiry(p.cfg.BucketTicks)
@@ -67,7 +68,7 @@ func (l *leading) begin(p *Replica) {
 	})
 }
 
-// QuotaWarnings returns what a leader has found out about quotas since the last call, for the host to log.
+// QuotaWarnings returns the leader's quota warnings since the last call, for the host to log.
 func (p *Replica) QuotaWarnings() []tree.QuotaWarning {
 	if p.lead.pending == nil {
 		return nil
@@ -75,7 +76,7 @@ func (p *Replica) QuotaWarnings() []tree.QuotaWarning {
 	return p.lead.pending.QuotaWarnings()
 }
 
-// take reports whether a request is new to this leadership, and notes it.
+// take records a request and reports whether this leader is seeing it for the first time.
 func (l *leading) take(id zab.RequestID) bool {
 	if id.N <= l.taken[id.Boot] {
 		return false
@@ -86,7 +87,7 @@ func (l *leading) take(id zab.RequestID) bool {
 
 func ticksOf(ms int32, tickMs int64) int64 { return (int64(ms) + tickMs - 1) / tickMs }
 
-// opened notes a session whose createSession was applied.
+// opened starts tracking a session after its createSession has been applied.
 func (l *leading) opened(r *tree.Result, now, tickMs int64) {
 	if l.pending == nil {
 		return
@@ -96,7 +97,7 @@ func (l *leading) opened(r *tree.Result, now, tickMs int64) {
 	l.owners.Move(r.Opened, r.ID.Boot)
 }
 
-// closed forgets a session whose closeSession was applied.
+// closed stops tracking a session after its closeSession has been applied.
 func (l *leading) closed(id zab.SessionID) {
 	if l.pending == nil {
 		return
@@ -105,34 +106,35 @@ func (l *leading) closed(id zab.SessionID) {
 	l.owners.Forget(id)
 }
 
-// moved reports whether r comes from a server that the session has left (R27). What the leader
-// itself asks for comes from no server, a new session has no owner yet, and closing is allowed
-// to the old owner as to any.
+// moved reports whether r comes from a server that no longer owns the session (R27). Three kinds of
+// request are exempt: the leader's own, which have no origin; createSession, which has no owner
+// yet; and closeSession, which any server may send.
 func (p *Replica) moved(r *zab.Request) bool {
 	op := wire.Op(r.Op)
 	if r.ID.Boot == 0 || op == wire.OpCreateSession || op == wire.OpCloseSession {
 		return false
 	}
 	s, ok := p.tree.Session(r.Session)
-	if !ok { // expired, most likely: the prepare step knows
+	if !ok { // most likely expired, which Prepare will detect
 		owner, owned := p.lead.owners.Owner(r.Session)
-		return owned && owner != r.ID.Boot // its createSession is under way: see ownEarly
+		return owned && owner != r.ID.Boot // its createSession is in flight; see ownEarly
 	}
 	if _, owned := p.lead.owners.Owner(r.Session); !owned && s.Last.Boot != 0 && s.Last.Boot != r.ID.Boot {
-		return true // no server has shown it to this leader, and the last leader had it elsewhere
+		return true // no server has claimed it under this leader, and its last write came from another
 	}
 	return !p.lead.owners.Admit(r.Session, r.ID.Boot)
 }
 
-// Expiries calls f with every session, in no order, and with the ticks until it expires if nothing more is heard of
-// it. Only a leader knows.
+// Expiries calls f for every session, in no particular order, with the number of ticks until it
+// expires if its client stays idle. It does nothing unless this server is the leader.
 func (p *Replica) Expiries(f func(id zab.SessionID, ticks int64)) {
 	if p.lead.expiry != nil {
 		p.lead.expiry.Each(func(id zab.SessionID, at int64) { f(id, at-p.now) })
 	}
 }
 
-// Touch tells which sessions of local connections were heard from since the last call. Report does that, and more.
+// Touch tells the leader which of this server's clients have been active since the last call.
+// Report does the same and also renews the lease.
 func (p *Replica) Touch(ids []zab.SessionID, out *Actions) {
 	if p.serving {
 		if ids = p.hearLocally(ids); len(ids) > 0 {
@@ -141,7 +143,8 @@ func (p *Replica) Touch(ids []zab.SessionID, out *Actions) {
 	}
 }
 
-// name tells the leader of sessions. It returns what is on its way to another server, nil when this one leads.
+// name reports active sessions to the leader. It returns the IDs that are now in flight, or nil if
+// this server is the leader.
 func (p *Replica) name(ids []zab.SessionID, out *Actions) []zab.SessionID {
 	if p.Leads() {
 		p.heardOf(ids, p.cfg.Boot)
@@ -158,8 +161,9 @@ func (p *Replica) heardOf(ids []zab.SessionID, boot uint64) {
 	}
 }
 
-// renew notes that a server has heard from the client of a session. It is the one that the client is connected to,
-// unless another one has shown the session since: then this is the last word of a connection that has ended.
+// renew extends a session because a server has heard from its client. That server is recorded as
+// the client's current one, unless another server has claimed the session since; in that case this
+// is a late report about a closed connection.
 func (l *leading) renew(id zab.SessionID, boot uint64, now int64) {
 	if l.expiry.TouchAt(id, boot, now) {
 		return
@@ -169,11 +173,12 @@ func (l *leading) renew(id zab.SessionID, boot uint64, now int64) {
 	}
 }
 
-// expireMost bounds the sessions that end in one tick: what else the turn has to do must not wait for
-// those of a machine with ten thousand clients that died.
+// expireMost bounds the number of sessions expired per tick, so that the failure of a machine with
+// ten thousand clients does not stall the event loop.
 const expireMost = 100
 
-// expire ends the sessions whose clients were silent for too long: only here, and only as a txn (R12, R25).
+// expire closes the sessions whose clients have been idle for too long. Only the leader does this,
+// and always through a transaction (R12, R25).
 func (p *Replica) expire(out *Actions) {
 	p.ids = p.ids[:0]
 	p.lead.expiry.Advance(p.now, expireMost, func(id zab.SessionID) { p.ids = append(p.ids, id) })
@@ -185,8 +190,8 @@ func (p *Replica) expire(out *Actions) {
 	}
 }
 
-// reap proposes the removal of containers that are empty and of TTL znodes that are too old. The
-// prepare step looks again, in order, so that a child created meanwhile is safe.
+// reap proposes the deletion of empty containers and expired TTL znodes. Prepare checks each one
+// again in transaction order, so a child created in the meantime is safe.
 func (p *Replica) reap(out *Actions) {
 	if p.cfg.ReapTicks == 0 || p.now < p.lead.reapAt {
 		return
@@ -206,29 +211,31 @@ func (p *Replica) reap(out *Actions) {
 	}
 }
 
-// question is a revalidation that waits until this leader has applied what was committed when it
-// came: others may have applied that before, since this server's own disk need not be among the
-// quorum (R16), and a session that it does not know yet would be taken for an expired one.
+// question is a revalidation that waits until the leader has applied everything that was committed
+// when it arrived. Followers can be ahead of the leader, whose own disk need not be part of the
+// quorum (R16). Without the wait, the leader could mistake a new session for an expired one.
 type question struct {
 	zab.Revalidation
-	link zab.LinkID // to the server that asks; 0: this one
+	link zab.LinkID // link to the requesting server, or 0 for this server
 	at   zab.Zxid
 }
 
-// question takes a revalidation of a learner, or of this server itself.
+// question queues a revalidation from a learner or from the leader itself.
 func (p *Replica) question(link zab.LinkID, r zab.Revalidation, out *Actions) {
 	p.lead.questions = append(p.lead.questions, question{Revalidation: r, link: link, at: p.zab.Committed()})
 	p.answerQuestions(out)
 }
 
-// answerQuestions answers those whose zxid is applied. It reports whether there were any.
+// answerQuestions resolves the revalidations whose zxid has been applied, and reports whether there
+// were any.
 func (p *Replica) answerQuestions(out *Actions) bool {
 	l := &p.lead
 	n := 0
 	for ; n < len(l.questions) && l.questions[n].at <= p.tree.Applied(); n++ {
 		q := &l.questions[n]
 		if _, there := p.tree.Session(q.Session); there && !p.lead.pending.Alive(q.Session) {
-			// Its end is proposed and may never be committed: "expired" would be a word too early.
+			// The session's close is proposed but may never commit, so it is too early to say
+			// "expired".
 			q.at = p.zab.LastLogged()
 			break
 		}
@@ -244,9 +251,9 @@ func (p *Replica) answerQuestions(out *Actions) bool {
 	return n > 0
 }
 
-// moveSession answers, on the leader, whether a session lives, and moves it to the asking server. None
-// whose end is under way comes here: its question waits.
-// The password is checked before anything changes: who knows only an id must not be able to end a client's connection.
+// moveSession reports whether a session is alive and, if so, moves it to the requesting server. It
+// runs on the leader, and never for a session whose close is in flight. The password is checked
+// first, so that knowing a session ID is not enough to disconnect its client.
 func (p *Replica) moveSession(r *zab.Revalidation) bool {
 	s, ok := p.tree.Session(r.Session)
 	if !ok || string(s.Password[:]) != string(r.Password) {

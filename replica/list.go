@@ -7,36 +7,36 @@ import (
 	"quoll/tree"
 )
 
-// ViewTable is tree.Views as a Replica uses it. The shell passes one behind a lock, since connections take
-// and drop views beside each other.
+// ViewTable is the part of tree.Views that a Replica uses. The server guards it with a lock,
+// because connections take and drop views concurrently.
 type ViewTable interface {
 	Take(t *tree.Tree) *tree.View
 	Drop(v *tree.View)
 }
 
-// DefaultListMost is the ListMost of a Config that names none: encoding as many names takes a
-// fraction of a millisecond.
+// DefaultListMost is the default for Config.ListMost. Encoding that many names takes a fraction of
+// a millisecond.
 const DefaultListMost = 10_000
 
-// list is the names in a reply to getChildren that are too many to be encoded where they are asked for:
-// all writes would wait for it, and behind them all reads. Their place in Conn.Out stays empty. They are
-// put there, from a view of the tree at the zxid of the reply, by whoever writes Out to the socket.
-// What is said to the client meanwhile joins Out behind the reply, so the order stays (R29).
+// list stands for the names in a getChildren reply that is too long to encode under the tree lock,
+// where it would block all writes and, behind them, all reads. The reply leaves a gap in Conn.Out,
+// which the goroutine that writes to the socket fills from a copy-on-write view of the tree at the
+// reply's zxid. Later output is appended after the reply, so the order is preserved (R29).
 //
-// It lost: to go on with the encoding between writes and start over when the family has changed, which
-// ends never where children come and go all the time.
+// The alternative, encoding between writes and restarting whenever the children change, would never
+// finish on a busy znode.
 type list struct {
-	frame int // where in Out the frame begins
-	at    int // where in Out the names belong
+	frame int // offset of the frame in Out
+	at    int // offset of the gap in Out
 	count int
 	view  *tree.View
 	node  tree.NodeID
 }
 
-// listBytes is what a name takes in a reply, about.
+// listBytes is the estimated size of one name in a reply.
 const listBytes = 16
 
-// appendList appends the names of the children of n, or leaves the place for them.
+// appendList appends the names of n's children, or leaves a gap for them if there are many.
 func (p *Replica) appendList(c *Conn, n tree.NodeID) {
 	count := p.tree.NumChildren(n)
 	if count < p.cfg.ListMost {
@@ -47,7 +47,7 @@ func (p *Replica) appendList(c *Conn, n tree.NodeID) {
 	c.lists = append(c.lists, list{frame: c.frame, at: len(c.Out), count: count, view: p.views.Take(p.tree), node: n})
 }
 
-// Unread is what the client has not read yet, in bytes; of lists about.
+// Unread returns the number of bytes waiting in Out, including an estimate for long lists.
 func (c *Conn) Unread() int {
 	n := len(c.Out)
 	for i := range c.lists {
@@ -56,18 +56,18 @@ func (c *Conn) Unread() int {
 	return n
 }
 
-// Outgoing is what a client is to read next. It belongs to whoever took it from its Conn: all of its
-// parts are to be asked for, or it is to be dropped.
+// Outgoing is output that the host has taken from a Conn. The host must either consume all its
+// parts with Next or call Drop.
 type Outgoing struct {
 	views ViewTable
 	out   []byte
-	from  int // what of out was handed out
+	from  int // out[:from] has been returned
 	lists []list
-	more  bool // reads wait for the client to have read this
+	more  bool // paused reads can resume once the client has read this
 }
 
-// Take takes all of Out with its lists; spare is the memory of the next Out. The caller holds the lock
-// of c.
+// Take removes all pending output from c, including long lists, and reuses spare as the next Out
+// buffer. The caller must hold the connection's lock.
 func (p *Replica) Take(c *Conn, spare []byte) Outgoing {
 	o := Outgoing{views: p.views, out: c.Out, lists: c.lists, more: c.pipe.Ready()}
 	if len(c.Out) > 0 {
@@ -77,17 +77,19 @@ func (p *Replica) Take(c *Conn, spare []byte) Outgoing {
 	return o
 }
 
-// Spare returns the memory of Out, for another Take once all parts are written; nil: it had none.
+// Spare returns the output buffer for reuse in another Take once all parts have been written. It
+// returns nil if there was no buffer.
 func (o *Outgoing) Spare() []byte { return o.out[:0] }
 
-// Empty reports whether there is nothing.
+// Empty reports whether there is no output.
 func (o *Outgoing) Empty() bool { return len(o.out) == 0 && len(o.lists) == 0 }
 
-// Long reports whether there is more to do than to write what is there: lists to encode, or further reads to answer.
+// Long reports whether there is work beyond writing the buffer: lists to encode, or paused reads to
+// resume.
 func (o *Outgoing) Long() bool { return len(o.lists) > 0 || o.more }
 
-// Next returns the next part; one without bytes is the end. It takes as long as there are names to encode,
-// and may run beside everything else.
+// Next returns the next part of the output, or an empty slice at the end. Encoding a long list
+// takes time, but it needs no lock and may run concurrently with anything else.
 func (o *Outgoing) Next() []byte {
 	if len(o.lists) == 0 {
 		part := o.out[o.from:]
@@ -96,7 +98,7 @@ func (o *Outgoing) Next() []byte {
 	}
 	l := o.lists[0]
 	o.lists = o.lists[1:]
-	if l.at > len(o.out) { // the client was given up, and Out with it
+	if l.at > len(o.out) { // the client was disconnected and its output discarded
 		o.views.Drop(l.view)
 		return o.Next()
 	}
@@ -111,7 +113,7 @@ func (o *Outgoing) Next() []byte {
 	return part
 }
 
-// Drop gives up what was not asked for.
+// Drop releases the parts that Next has not returned.
 func (o *Outgoing) Drop() {
 	for i := range o.lists {
 		o.views.Drop(o.lists[i].view)

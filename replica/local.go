@@ -10,34 +10,37 @@ import (
 	"quoll/zab"
 )
 
-// A local session is known to one server alone. It costs the ensemble nothing: no txn opens or ends it, and the leader does not hear of its
-// client. Most clients of a large ensemble only read and watch, so most sessions stay local for ever.
+// A local session is known to only one server. It costs the ensemble nothing: no transaction opens
+// or closes it, and the leader never hears of its client. Most clients of a large ensemble only
+// read and watch, so most sessions stay local.
 //
-// The first write makes the session one of the ensemble: a createSession with its id goes to the leader right before the write. From then
-// on this server treats it like any other session. So each write that the leader orders belongs to a session that it knows, and no rule
-// about order, owners or ephemerals has an exception for local sessions.
+// The first write upgrades the session to a global one: the server sends a createSession with the
+// same ID to the leader, just ahead of the write, and from then on treats the session like any
+// other. Every write that the leader orders thus belongs to a session that it knows, and the rules
+// for ordering, ownership and ephemerals need no exceptions for local sessions.
 //
-// A client can go on with a local session on its own server only. Another server tells it that the session is over. But the first server may
-// still have a write of this client that it has not sent, and that write would bring the session back. So the other server first opens a
-// session with this id that no client can use (bar). After that, the write fails.
+// A client can resume a local session only on the server that created it; any other server reports
+// it as expired. However, the first server may still hold an unsent write from that client, and the
+// upgrade would revive the session. So before it responds, the other server bars the ID by creating
+// a session with that ID that no client can use. The late write then fails.
 
-// localMark is set in the ids of local sessions, and stays when they become sessions of the ensemble. The ids that leaders make
-// have the epoch there, which does not grow so large.
+// localMark is set in the IDs of local sessions, and stays set after an upgrade. In IDs assigned by
+// a leader this bit is part of the epoch, which never grows that large.
 const localMark = zab.SessionID(1) << 55
 
-// isLocal reports whether a session began as a local one.
+// isLocal reports whether a session was created as a local session.
 func isLocal(id zab.SessionID) bool { return id&localMark != 0 && id>>56 != readerSessions>>56 }
 
-// barXid marks the createSession of bar in the log. Those of clients have 0.
+// barXid identifies a createSession issued by bar in the log. A client's createSession has xid 0.
 const barXid = wire.XidNotification
 
-// localSession is a local session, whether its client is connected or not.
+// localSession is the state of a local session, which may outlive its client's connection.
 type localSession struct {
 	timeoutMs int32
 	password  [wire.PasswordSize]byte
 }
 
-// localSessions are those of this server.
+// localSessions holds this server's local sessions.
 type localSessions struct {
 	byID   map[zab.SessionID]*localSession
 	expiry *session.Expiry
@@ -52,11 +55,11 @@ func (l *localSessions) remove(id zab.SessionID) {
 	l.expiry.Remove(id)
 }
 
-// LocalSessions returns how many sessions only this server knows.
+// LocalSessions returns the number of sessions that only this server knows.
 func (p *Replica) LocalSessions() int { return len(p.locals.byID) }
 
-// leaderTakesIDs is what a leader adds to the answer for a lease: it opens sessions with the id that the request names. Leaders of older
-// versions do not, and their answer has no password.
+// leaderTakesIDs is the marker that a leader puts in the password field of a lease grant, to
+// advertise that it can create a session with a given ID. Older releases leave the field empty.
 var leaderTakesIDs = []byte{1}
 
 // opensLocally reports whether new sessions are local.
@@ -64,20 +67,20 @@ func (p *Replica) opensLocally() bool { return p.cfg.LocalSessions && p.leaderTa
 
 func (p *Replica) leaderTakesIDs() bool { return p.Leads() || p.standing.leaderTakesIDs }
 
-// openLocally begins a local session for the client that waits at t. create is its createSession.
+// openLocally creates a local session for the client waiting on t, from its createSession request.
 func (p *Replica) openLocally(t Ticket, create *zab.Request, out *Actions) {
 	d := jute.NewDecoder(create.Body)
 	s := &localSession{timeoutMs: d.Int()}
 	password := d.Buffer()
 	copy(s.password[:], password)
-	p.requests.lastN++ // one sequence for all ids of this process
+	p.requests.lastN++ // all IDs of this process come from one sequence
 	id := sessionsOf(p.cfg.ID) | localMark | zab.SessionID(p.cfg.Boot+p.requests.lastN)&(localMark-1)
 	p.locals.byID[id] = s
 	p.ask(ask{Ticket: t, revalidation: &zab.Revalidation{Session: id, Password: password, TimeoutMs: s.timeoutMs}}, out)
 }
 
-// resumeLocally answers whether a client may go on with a local session. It returns false if this server has no such session: then
-// the leader decides.
+// resumeLocally revalidates a local session and stores the verdict in r. It returns false if this
+// server has no such session, in which case the leader decides.
 func (p *Replica) resumeLocally(r *zab.Revalidation) bool {
 	s := p.locals.byID[r.Session]
 	if s == nil {
@@ -90,8 +93,9 @@ func (p *Replica) resumeLocally(r *zab.Revalidation) bool {
 	return true
 }
 
-// writeLocally takes a write of a local session. It returns whether that is all. Otherwise the session is one of the ensemble now, and the
-// write follows its createSession.
+// writeLocally handles a write from a local session, and returns true if it has completed the
+// request. Otherwise it has upgraded the session, and the caller must queue the write after the
+// createSession.
 func (p *Replica) writeLocally(t Ticket, r *zab.Request, s *localSession, out *Actions) bool {
 	switch op := wire.Op(r.Op); {
 	case op == wire.OpCloseSession:
@@ -107,14 +111,15 @@ func (p *Replica) writeLocally(t Ticket, r *zab.Request, s *localSession, out *A
 	return false
 }
 
-// create asks the leader for a session with an id that this server has chosen.
+// create asks the leader to create a session with an ID chosen by this server.
 func (p *Replica) create(t Ticket, id zab.SessionID, xid zab.Xid, timeoutMs int32, password []byte) {
 	body := jute.AppendBuffer(jute.AppendInt(nil, timeoutMs), password)
 	p.requests.push(p.cfg.Boot, t, zab.Request{Session: id, Xid: xid, Op: int32(wire.OpCreateSession), Body: body})
 }
 
-// ownEarly notes on the leader which server a session belongs to whose id the server has chosen, before its createSession is applied. The
-// next request may be a write of this session from another server. For other sessions there is none: nobody knows the id yet.
+// ownEarly records the owner of a formerly local session as soon as the leader proposes its
+// createSession, because the very next request may be a write for that session from another server.
+// Ordinary sessions do not need this: their ID is unknown until the createSession is applied.
 func (p *Replica) ownEarly(r *zab.Request) {
 	if wire.Op(r.Op) == wire.OpCreateSession && isLocal(r.Session) && !p.lead.pending.Alive(r.Session) {
 		p.lead.owners.Move(r.Session, r.ID.Boot)
@@ -128,8 +133,8 @@ func (p *Replica) barUndecided(a *ask) bool {
 	return v != nil && !v.Valid && isLocal(v.Session) && !p.leaderTakesIDs() && !p.Assured()
 }
 
-// bar handles the end of a session that began as a local one: the client at a has asked for it, and the leader does not know it. It returns
-// whether the client gets another answer than the leader's, or a later one.
+// bar handles a handshake that tries to resume a local session that the leader has rejected. It
+// returns true if it has replaced or deferred the response to the client.
 func (p *Replica) bar(a *ask, out *Actions) bool {
 	v := a.revalidation
 	if v == nil || v.Valid || !isLocal(v.Session) || p.locals.byID[v.Session] != nil || !p.leaderTakesIDs() {
@@ -137,10 +142,10 @@ func (p *Replica) bar(a *ask, out *Actions) bool {
 	}
 	switch s, known := p.tree.Session(v.Session); {
 	case !known:
-		// It lives until no server can have a write of this client any more.
+		// The bar must last until no server can still hold a write from this client.
 		ms := max(p.cfg.MaxSessionMs, int32(2*int64(p.cfg.SyncTicks)*p.cfg.TickMs))
 		p.create(a.Ticket, v.Session, barXid, ms, make([]byte, wire.PasswordSize))
-	case string(s.Password[:]) == string(v.Password): // its server has made it one of the ensemble meanwhile: the client asks again
+	case string(s.Password[:]) == string(v.Password): // upgraded in the meantime, so the client must retry
 		out.Answers = append(out.Answers, Answer{Ticket: a.Ticket, Code: wire.SessionMoved})
 	default:
 		return false
@@ -148,7 +153,7 @@ func (p *Replica) bar(a *ask, out *Actions) bool {
 	return true
 }
 
-// hearLocally renews the local sessions among ids, and returns the others.
+// hearLocally renews the local sessions among ids and returns the remaining IDs.
 func (p *Replica) hearLocally(ids []zab.SessionID) []zab.SessionID {
 	if len(p.locals.byID) == 0 {
 		return ids
@@ -156,7 +161,8 @@ func (p *Replica) hearLocally(ids []zab.SessionID) []zab.SessionID {
 	return slices.DeleteFunc(ids, func(id zab.SessionID) bool { return isLocal(id) && p.locals.expiry.Touch(id, p.now) })
 }
 
-// expireLocally forgets the local sessions whose clients were silent for too long. Their connections are closed already (Silent).
+// expireLocally removes the local sessions whose clients have been idle for too long. Their
+// connections have already been closed (see Silent).
 func (p *Replica) expireLocally() {
 	if p.cfg.LocalSessions {
 		p.locals.expiry.Advance(p.now, expireMost, func(id zab.SessionID) { delete(p.locals.byID, id) })

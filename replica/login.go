@@ -9,19 +9,21 @@ import (
 	"quoll/zab"
 )
 
-// Login is the login of one client with SASL. The shell has one for each client that asks.
+// Login is one client's SASL exchange. The host creates one for each client that starts SASL.
 type Login interface {
-	// Next takes the client's next token and returns what to answer. With identities the client has them, and is logged in; an
-	// error is why it is not.
+	// Next processes the client's next token and returns the response token. It returns the
+	// client's identities once authentication has succeeded, or an error if it has failed.
 	Next(token []byte) (answer []byte, ids []zab.AuthID, err error)
 }
 
-// isEnsemble reports whether name is one of this ensemble. Without a name the client does not care.
+// isEnsemble reports whether name is one of this ensemble's names. An empty name matches any
+// ensemble.
 func (p *Replica) isEnsemble(name string) bool {
 	return name == "" || p.cfg.EnsembleNames == nil || slices.Contains(p.cfg.EnsembleNames, name)
 }
 
-// login takes a token of c. A client that fails is sent away, unless it may go on without a login.
+// login handles a SASL token. A client that fails to authenticate is disconnected, unless
+// authentication is optional.
 func (p *Replica) login(c *Conn, xid zab.Xid, d jute.Decoder) Handled {
 	var req wire.TokenRecord
 	req.Decode(&d)
@@ -55,14 +57,15 @@ func (p *Replica) login(c *Conn, xid zab.Xid, d jute.Decoder) Handled {
 	return Handled{AuthFailed: true}
 }
 
-// answerToken answers sasl. A refusal has a token, too, a null one: the Java client cannot read it otherwise, and tries for ever.
+// answerToken appends a SASL reply. Even a rejection carries a (null) token; without one, the Java
+// client cannot parse the reply and retries forever.
 func (c *Conn) answerToken(xid zab.Xid, code wire.Code, token []byte) {
 	start := c.begin(xid, 0, code)
 	c.Out = jute.AppendBuffer(c.Out, token)
 	c.end(start)
 }
 
-// unauthenticated reports whether c has to authenticate before it may ask for anything else.
+// unauthenticated reports whether c must authenticate before it may send other requests.
 func (p *Replica) unauthenticated(c *Conn) bool {
 	if len(p.cfg.RequireAuth) == 0 {
 		return false
@@ -70,7 +73,7 @@ func (p *Replica) unauthenticated(c *Conn) bool {
 	return !slices.ContainsFunc(c.Auth, func(id zab.AuthID) bool { return slices.Contains(p.cfg.RequireAuth, id.Scheme) })
 }
 
-// refuseUnauthenticated ends c.
+// refuseUnauthenticated rejects the request and closes the connection.
 func (p *Replica) refuseUnauthenticated(c *Conn, xid zab.Xid) Handled {
 	c.End(refusedUnauthenticated.With("schemes %s", strings.Join(p.cfg.RequireAuth, ", ")))
 	c.answer(xid, 0, wire.SessionClosedNoAuth)

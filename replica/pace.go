@@ -7,25 +7,26 @@ import (
 	"quoll/transport/wire"
 )
 
-// Reads that wait behind a write of their connection are answered when the write is. What they ask for may be
-// thousands of times larger than they are, so that is done in parts: the server answers until there is OutLimit in
-// Out, and goes on (Resume) when the client has read that.
+// Reads queued behind a write from the same connection are served when that write completes. Their
+// responses can be thousands of times larger than the requests, so the server paces them: it stops
+// when Out holds OutLimit bytes, and continues (Resume) after the client has read them.
 //
-// A later write must not be applied while such reads are left: they would see it (R29). So the shell does not hand on
-// a write, nor a barrier, while the answers in front of it are more than OutLimit together (Holds). What was in front
-// of a write that was handed on is answered in one go.
+// A later write must not be applied while such reads remain, or they would see it (R29). The host
+// therefore holds back a write or a barrier while the responses ahead of it would exceed OutLimit
+// (Holds). Once a write has been submitted, the reads ahead of it are served without pausing.
 
-// DefaultOutLimit is the OutLimit of a Conn that names none.
+// DefaultOutLimit is the default for Conn.OutLimit.
 const DefaultOutLimit = 1 << 20
 
-// forcedBytes is what a connection may have in Out at most when reads are answered in one go. They were measured
-// when the write behind them came, so it takes others who make a thousand times larger meanwhile what they read.
+// forcedBytes is the hard limit on Out when reads are served without pausing. Their size was
+// estimated when the following write arrived, so the limit is reached only if other clients have
+// since made the data vastly larger.
 const forcedBytes = 64 << 20
 
-// multiReads is how many times OutLimit the answer to one multiRead may take.
+// multiReads bounds the response to one multiRead, as a multiple of OutLimit.
 const multiReads = 64
 
-// answerBytes is about what an answer takes beside data and names.
+// answerBytes is the estimated size of a response, excluding data and names.
 const answerBytes = 100
 
 func (c *Conn) outLimit() int {
@@ -35,20 +36,22 @@ func (c *Conn) outLimit() int {
 	return c.OutLimit
 }
 
-// Paused reports whether reads wait for the client to have read: Resume answers them.
+// Paused reports whether queued reads are waiting for the client to consume its output. Resume
+// continues them.
 func (c *Conn) Paused() bool { return c.pipe.Ready() }
 
-// Waits reports whether answers wait to be written or made: no further request is to be handled first.
+// Waits reports whether there are long lists to encode or paused reads to serve. The host must not
+// handle another request until they are done.
 func (c *Conn) Waits() bool { return len(c.lists) > 0 || c.Paused() }
 
-// UnreadEvents returns how many bytes of events wait in Out.
+// UnreadEvents returns the number of bytes of watch events in Out.
 func (c *Conn) UnreadEvents() int { return c.unreadEvents }
 
-// Resume goes on with the answers to reads, after the client has read what was in Out. Like Handle it needs the
-// tree's read lock.
+// Resume continues paused reads after the client has consumed its output. Like Handle, it requires
+// the tree's read lock.
 func (p *Replica) Resume(c *Conn) { p.drain(c) }
 
-// Holds reports whether the client must read before the next frame of c is handled.
+// Holds reports whether frame must wait until the client has read more of its responses.
 func (p *Replica) Holds(c *Conn, frame []byte) bool {
 	if c.Waits() {
 		return true
@@ -58,7 +61,7 @@ func (p *Replica) Holds(c *Conn, frame []byte) bool {
 		return false
 	}
 	if !c.wide && reads*(answerBytes+max(p.tree.MaxData(), c.written)) <= c.outLimit() {
-		return false // nearly always, and without a look at what they ask for
+		return false // the common case, decided without decoding the reads
 	}
 	for c.pipe.Owed() <= c.outLimit() {
 		read, ok := c.pipe.Unmeasured()
@@ -70,7 +73,8 @@ func (p *Replica) Holds(c *Conn, frame []byte) bool {
 	return true
 }
 
-// Owes reports what Holds has found out about the answers in front of a frame, without a look at the tree.
+// Owes is like Holds, but uses only the estimates that Holds has already made, so it does not
+// access the tree.
 func (c *Conn) Owes(frame []byte) bool { return takesTurn(frame) && c.pipe.Owed() > c.outLimit() }
 
 // takesTurn reports whether a frame is a write or a barrier.
@@ -79,12 +83,12 @@ func takesTurn(frame []byte) bool {
 	return op.IsWrite() || op == wire.OpSync || op == wire.OpCloseSession
 }
 
-// isWide reports whether the answer to a read may be larger than the data of one znode.
+// isWide reports whether the response to a read can be larger than one znode's data.
 func isWide(op wire.Op) bool {
 	return op != wire.OpGetData && op != wire.OpExists && op != wire.OpPing
 }
 
-// OpOf returns the operation of a client's frame; 0 when it is too short to have one.
+// OpOf returns the opcode of a client frame, or 0 if the frame is too short to have one.
 func OpOf(frame []byte) wire.Op {
 	if len(frame) < 8 {
 		return wire.OpNotification
@@ -92,12 +96,13 @@ func OpOf(frame []byte) wire.Op {
 	return wire.Op(int32(binary.BigEndian.Uint32(frame[4:])))
 }
 
-// PathOf returns the path of the znode that a frame reads; nil if it reads none, or several. It points into the frame.
+// PathOf returns the path of the znode that a frame reads, or nil unless it reads exactly one. The
+// result aliases the frame.
 func PathOf(frame []byte) []byte {
 	if op := OpOf(frame); !op.IsRead() || !op.Info().HasPath {
 		return nil
 	}
-	const pathAt = 12 // behind xid, operation and the length of the path
+	const pathAt = 12 // after the xid, the opcode and the path's length
 	if len(frame) <= pathAt {
 		return nil
 	}
@@ -108,7 +113,7 @@ func PathOf(frame []byte) []byte {
 	return path[:n]
 }
 
-// measure returns about how large the answer to a read will be.
+// measure estimates the size of the response to a read.
 func (p *Replica) measure(c *Conn, frame []byte) int {
 	d := jute.NewDecoder(frame)
 	var h wire.RequestHeader
@@ -117,14 +122,14 @@ func (p *Replica) measure(c *Conn, frame []byte) int {
 		return answerBytes + p.shows(c, h.Op, d.Buffer())
 	}
 	ops, o, n := wire.NewMultiReader(&d, wire.OpMultiRead), wire.MultiOp{}, answerBytes
-	for n <= c.outLimit() && ops.Next(&o) { // more than that is too much in any case
+	for n <= c.outLimit() && ops.Next(&o) { // past the limit, the exact size does not matter
 		n += answerBytes + p.shows(c, o.Op, o.Path)
 	}
 	return n
 }
 
-// shows returns the size of what op shows of a znode. Its data may be what an open write of this connection is about to
-// put there.
+// shows estimates how many bytes of data or names op returns for a znode. It allows for a pending
+// write from the same connection replacing the data.
 func (p *Replica) shows(c *Conn, op wire.Op, path []byte) int {
 	if op != wire.OpGetData && op != wire.OpGetChildren && op != wire.OpGetChildren2 {
 		return 0

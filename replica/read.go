@@ -12,7 +12,7 @@ import (
 	"quoll/zab"
 )
 
-// read answers a frame that needs no txn from the tree as it stands.
+// read serves a request that needs no transaction from the current tree.
 func (p *Replica) read(c *Conn, frame []byte) {
 	d := jute.NewDecoder(frame)
 	var h wire.RequestHeader
@@ -23,7 +23,7 @@ func (p *Replica) read(c *Conn, frame []byte) {
 		c.answer(wire.XidPing, int64(z), wire.OK)
 		return
 	case wire.OpSetWatches, wire.OpSetWatches2:
-		code := p.rewatch(c, h.Op, &d) // its events come before its reply
+		code := p.rewatch(c, h.Op, &d) // the events precede the reply
 		c.answer(h.Xid, int64(z), code)
 		return
 	default:
@@ -45,9 +45,10 @@ func (p *Replica) read(c *Conn, frame []byte) {
 	c.end(start)
 }
 
-// readBody appends the body of the reply to an operation that needs no txn, unless it fails. known is false for an
-// operation that is not known, or that only a multi may hold. It is a switch and no table: through a
-// pointer to a function the decoder would be an allocation for each read.
+// readBody appends the reply body for an operation that needs no transaction, or returns its error
+// code. known is false for an unknown operation, or one that is valid only inside a multi. This is
+// a switch rather than a table because an indirect call would move the decoder to the heap on every
+// read.
 func (p *Replica) readBody(c *Conn, op wire.Op, d *jute.Decoder) (code wire.Code, known bool) {
 	switch op {
 	case wire.OpSync:
@@ -82,8 +83,8 @@ func (p *Replica) readBody(c *Conn, op wire.Op, d *jute.Decoder) (code wire.Code
 	return code, true
 }
 
-// node finds the znode of a request and checks that c may do perm with it. An empty path is the
-// root, as in ZooKeeper, but a null one is no path.
+// node looks up a znode and checks that c has one of the permissions in perm. As in ZooKeeper, an
+// empty path means the root, but a null path is malformed.
 func (p *Replica) node(c *Conn, path []byte, perm wire.Perm) (tree.NodeID, wire.Code) {
 	if path == nil {
 		return 0, wire.MarshallingError
@@ -108,7 +109,8 @@ func (p *Replica) readSync(c *Conn, d *jute.Decoder) wire.Code {
 	return wire.OK
 }
 
-// readExists watches also what does not exist, but nothing that c may not read.
+// readExists serves exists. It can set a watch on a missing znode, but not on one that c may not
+// read.
 func (p *Replica) readExists(c *Conn, d *jute.Decoder) wire.Code {
 	path, watch := d.Buffer(), d.Bool()
 	if d.Err() != nil {
@@ -148,7 +150,8 @@ func (p *Replica) appendData(c *Conn, path []byte, n tree.NodeID) {
 	c.Out = s.Append(jute.AppendBuffer(c.Out, data))
 }
 
-// shown is what a znode shows to clients: what the tree has, but for the membership and the usage of quotas.
+// shown returns a znode's data and stat as clients see them. They come straight from the tree,
+// except for the membership and for quota usage.
 func (p *Replica) shown(path []byte, n tree.NodeID) (data []byte, s wire.Stat) {
 	data, s = p.tree.Data(n), p.tree.Stat(n)
 	if usage, ok := p.tree.QuotaStats(path); ok {
@@ -163,16 +166,16 @@ func (p *Replica) shown(path []byte, n tree.NodeID) (data []byte, s wire.Stat) {
 		data = []byte(p.cfg.ConfigText)
 	}
 	s.DataLength = int32(len(data))
-	if len(data) == 0 { // a server that stands alone: in ZooKeeper nothing ever writes there
+	if len(data) == 0 { // standalone: ZooKeeper never writes this znode
 		s.Version, s.Mtime, s.Mzxid = 0, 0, 0
 	} else {
-		s.Version, s.Mtime = -1, p.cfg.ConfigMs // as ZooKeeper sets it at its start
+		s.Version, s.Mtime = -1, p.cfg.ConfigMs // as ZooKeeper sets them at startup
 	}
 	return data, s
 }
 
-// configPath shows the membership. It comes from the server's configuration until a leader has put it into the
-// tree, which is the first thing that it does.
+// configPath is the znode that exposes the membership. Its content comes from the server's
+// configuration until a leader stores it in the tree, which is the first thing that a leader does.
 const configPath = "/zookeeper/config"
 
 func (p *Replica) readACL(c *Conn, d *jute.Decoder) wire.Code {
@@ -225,8 +228,8 @@ func (p *Replica) appendChildren(c *Conn, n tree.NodeID) {
 	})
 }
 
-// readEphemerals lists the session's own ephemerals whose paths start with the prefix, which
-// need not end at a slash.
+// readEphemerals lists the session's own ephemerals whose paths start with a prefix. The prefix
+// need not end at a path separator.
 func (p *Replica) readEphemerals(c *Conn, d *jute.Decoder) wire.Code {
 	prefix := d.String()
 	if all := strings.TrimSpace(prefix); all == "" || all == "/" {
@@ -257,9 +260,9 @@ func (p *Replica) readDescendants(c *Conn, d *jute.Decoder) wire.Code {
 	return wire.OK
 }
 
-// readMulti answers each sub-operation for itself; one that may not be there spoils the whole.
-// Watch flags mean nothing here. Ops are small and what they read is not, so the answer has
-// a limit.
+// readMulti serves a multiRead. Each operation succeeds or fails on its own, but one that is not
+// allowed in a multiRead fails the whole request. Watch flags are ignored. The response size is
+// limited, because a small request can read a lot of data.
 func (p *Replica) readMulti(c *Conn, d *jute.Decoder) wire.Code {
 	ops := wire.NewMultiReader(d, wire.OpMultiRead)
 	start := len(c.Out)
@@ -288,7 +291,7 @@ func (p *Replica) readWhoAmI(c *Conn, _ *jute.Decoder) wire.Code {
 	c.Out = jute.AppendInt(c.Out, int32(len(c.Auth)))
 	for _, id := range c.Auth {
 		user := id.ID
-		if id.Scheme == zab.SchemeDigest { // never the hash
+		if id.Scheme == zab.SchemeDigest { // never reveal the hash
 			user, _, _ = strings.Cut(user, ":")
 		}
 		c.Out = jute.AppendString(c.Out, id.Scheme)

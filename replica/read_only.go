@@ -5,12 +5,14 @@ import (
 	"quoll/zab"
 )
 
-// Read-only mode: a server that has no leader shows its tree to clients that allow it. Their sessions live on this server alone, without
-// a txn, and end when there is a leader again. So nothing that the ensemble knows of can depend on them. A client with a session of the
-// ensemble is not served: that session may end elsewhere, and the client must learn that (R25).
+// In read-only mode, a server without a leader serves its tree to clients that opt in. Their
+// sessions exist only on this server, involve no transaction, and end when a leader is available
+// again, so no replicated state can depend on them. A client with a regular session is not served:
+// that session may expire elsewhere, and the client must find out (R25).
 
-// ServesReaders reports whether this server may show its tree without a leader. It waits for as long as an election takes, and a server
-// whose tree is empty does not: clients would take everything for deleted.
+// ServesReaders reports whether this server may serve reads without a leader. It first waits long
+// enough for an election to finish. It never serves an empty tree, because clients would conclude
+// that everything had been deleted.
 func (p *Replica) ServesReaders() bool {
 	return p.cfg.ReaderTicks > 0 && !p.serving && p.now-p.retired >= int64(p.cfg.ReaderTicks) && p.tree.Applied() != 0
 }
@@ -24,10 +26,12 @@ func (p *Replica) Recommit(z zab.Zxid, out *Actions) {
 	}
 }
 
-// readerSessions is the top byte of their ids, which no session of an ensemble has (sessionsOf).
+// readerSessions is the top byte of read-only session IDs. No regular session uses it (see
+// sessionsOf).
 const readerSessions = zab.SessionID(-1) << 56
 
-// greetReader begins a session that only reads. Such a client may come back with the id of another one.
+// greetReader creates a read-only session. The client may present the ID of an earlier read-only
+// session.
 func (p *Replica) greetReader(c *Conn, req *wire.ConnectRequest) Handled {
 	if !req.ReadOnly || req.SessionID != 0 && req.SessionID&readerSessions != readerSessions {
 		c.NoteRefusal(RefusedNoLeader)
@@ -38,7 +42,8 @@ func (p *Replica) greetReader(c *Conn, req *wire.ConnectRequest) Handled {
 	return Handled{}
 }
 
-// answerReader answers what a client that only reads cannot have, and the end of its session. It reports whether it did.
+// answerReader rejects writes and sync from a read-only client, and handles its closeSession. It
+// reports whether it has handled the request.
 func (p *Replica) answerReader(c *Conn, xid zab.Xid, op wire.Op) bool {
 	code := wire.NotReadOnly
 	switch {

@@ -2,55 +2,58 @@ package replica
 
 import "fmt"
 
-// Refusal is why a server ends the connection of a client by its own decision. Operators find it in the log.
+// Refusal is the reason why a server closes a client connection on its own initiative. It appears
+// in the log.
 type Refusal struct {
-	Why      string // the same text for all that are alike
-	Detail   string // may be empty
-	Ordinary bool   // it is no fault: sessions move and expire
+	Why      string // the same text for all refusals of one kind
+	Detail   string // optional
+	Ordinary bool   // part of normal operation, such as a session that moves or expires
 }
 
-// Error implements error: what handles requests returns a Refusal to have the connection ended.
+// Error implements error, so that a request handler can return a Refusal to close the connection.
 func (r Refusal) Error() string { return "client sent away: " + r.Why }
 
-// The refusals that need no detail, or get one from who makes them.
+// The standard refusals. Callers add details with With.
 var (
-	refusedHandshake       = Refusal{Why: "its first request is no handshake"}
-	refusedFuture          = Refusal{Why: "it has seen changes that this server does not have: another server is ahead, or data were deleted or restored here; in that case restart the client"}
-	refusedHeader          = Refusal{Why: "a request has no header"}
-	refusedIdentity        = Refusal{Why: "its credentials are not accepted"}
-	refusedSASL            = Refusal{Why: "it wants to authenticate with SASL, which this server cannot"}
-	refusedLogin           = Refusal{Why: "its login with SASL failed"}
-	refusedUnauthenticated = Refusal{Why: "it has to log in before it asks for anything else, and did not"}
-	refusedEnsemble        = Refusal{Why: "it wants another ensemble than this one"}
-	refusedOperation       = Refusal{Why: "it asks for an operation that there is not"}
-	refusedSession         = Refusal{Why: "no session could be made for it"}
-	refusedClosing         = Refusal{Why: "its session could not be closed, the disk is full: it will expire"}
+	refusedHandshake       = Refusal{Why: "no handshake: the first request is not a ConnectRequest"}
+	refusedFuture          = Refusal{Why: "the client has seen changes that this server does not have: either another server is ahead, or data was deleted or restored here and the client must be restarted"}
+	refusedHeader          = Refusal{Why: "a request is too short to have a header"}
+	refusedIdentity        = Refusal{Why: "the client's credentials were rejected"}
+	refusedSASL            = Refusal{Why: "the client tried SASL authentication, which is not configured on this server"}
+	refusedLogin           = Refusal{Why: "SASL authentication failed"}
+	refusedUnauthenticated = Refusal{Why: "the client sent a request before authenticating, and this server requires authentication"}
+	refusedEnsemble        = Refusal{Why: "the client asked for a different ensemble"}
+	refusedOperation       = Refusal{Why: "the client requested an unknown operation"}
+	refusedSession         = Refusal{Why: "failed to create a session"}
+	refusedClosing         = Refusal{Why: "failed to close the session because the disk is full; it will expire instead"}
 	refusedReads           = Refusal{Why: TooMuchToRead}
-	refusedOver            = Refusal{Why: "its session is over, or the password is not that of the session", Ordinary: true}
-	RefusedNoLeader        = Refusal{Why: "there is no leader: it may find a server that has one", Ordinary: true}
-	RefusedMoved           = Refusal{Why: "its session goes on over another connection", Ordinary: true}
+	refusedOver            = Refusal{Why: "the session has expired, or its password is wrong", Ordinary: true}
+	RefusedNoLeader        = Refusal{Why: "this server has no leader; the client can try another server", Ordinary: true}
+	RefusedMoved           = Refusal{Why: "the session has moved to another connection", Ordinary: true}
 )
 
-// TooMuchToRead is the Why of a client that was given up for what it asked to read.
+// TooMuchToRead is the Why of a client that was disconnected because the responses to its reads
+// were too large.
 const TooMuchToRead = "its reads are answered with too much at once"
 
-// With returns r with a detail.
+// With returns a copy of r with a formatted detail.
 func (r Refusal) With(format string, args ...any) Refusal {
 	r.Detail = fmt.Sprintf(format, args...)
 	return r
 }
 
-// NoteRefusal notes why c will be ended. What came first counts: the rest follows from it.
+// NoteRefusal records why c is about to be closed. Only the first reason is kept, because later
+// ones are its consequences.
 func (c *Conn) NoteRefusal(r Refusal) {
 	if c.refusal == nil && !c.Close {
 		c.refusal = &r
 	}
 }
 
-// Refusal returns why c was ended; nil: its client wished so, or is gone.
+// Refusal returns the reason why the server closed c, or nil if the client closed it or went away.
 func (c *Conn) Refusal() *Refusal { return c.refusal }
 
-// End ends c when Out is written.
+// End records r and has the host close c once Out has been written.
 func (c *Conn) End(r Refusal) {
 	c.NoteRefusal(r)
 	c.finish()

@@ -6,7 +6,7 @@ import (
 	"quoll/tree"
 )
 
-// appendResult appends the body of the reply to a write that succeeded.
+// appendResult appends the reply body for a successful write.
 func appendResult(b []byte, r *tree.Result) []byte {
 	switch r.Op {
 	case wire.OpCreate:
@@ -19,13 +19,13 @@ func appendResult(b []byte, r *tree.Result) []byte {
 		return r.Stat.Append(jute.AppendBuffer(b, r.Data))
 	case wire.OpMulti:
 		return appendMulti(b, r.Ops)
-	default: // delete, closeSession: no body
+	default: // delete and closeSession have no body
 		return b
 	}
 }
 
-// appendMulti appends the results of a multi. A multi that failed is a reply without an error
-// whose results carry the codes.
+// appendMulti appends the results of a multi. Even if the multi failed, the reply header says OK;
+// the individual results carry the error codes.
 func appendMulti(b []byte, ops []tree.OpResult) []byte {
 	for i := range ops {
 		o := &ops[i]

@@ -8,23 +8,24 @@ import (
 	"quoll/zab"
 )
 
-// Ticket names a request of a local client connection: the Seq-th that the connection gave away.
+// Ticket identifies a request from a local client connection. Seq numbers the requests that the
+// connection has submitted.
 type Ticket struct {
 	Conn session.ConnID
 	Seq  uint64
 }
 
-// request is a write of a local connection on its way.
+// request is a pending write from a local connection.
 type request struct {
 	Ticket
 	zab.Request
-	gone bool // the connection ended: to be sent now or never
+	gone bool // the connection has closed: send the request now or never
 }
 
-// cost is what a request takes in memory and on a link, about.
+// cost estimates the request's size in memory and on a link.
 func (r *request) cost() int { return Cost(&r.Request) }
 
-// Cost returns how many bytes a request counts in the queue of its server.
+// Cost returns the number of bytes that a request counts for in its server's queue.
 func Cost(r *zab.Request) int {
 	n := 64 + len(r.Body)
 	for i := range r.Auth {
@@ -33,19 +34,19 @@ func Cost(r *zab.Request) int {
 	return n
 }
 
-// requestQueue is the FIFO of local writes from submission to answer. Because a server forwards
-// in this order over one FIFO link, the leader prepares in the order of arrival, and a new epoch
-// starts with everything unanswered sent again in this order, the txns of a server's requests
-// commit in the order of the queue: an answer always belongs to its head.
+// requestQueue is the FIFO of local writes, from submission to completion. The server forwards them
+// in order over one FIFO link, the leader prepares them in arrival order, and a new epoch starts by
+// resending all pending ones in the same order. A server's requests therefore commit in queue
+// order, and a result always belongs to the head of the queue.
 type requestQueue struct {
 	queue  []request
-	head   int // queue[:head] is answered
-	sent   int // queue[head:sent] is with the leader
+	head   int // queue[:head] has completed
+	sent   int // queue[head:sent] is in flight to the leader
 	lastN  uint64
 	nbytes int  // cost of queue[head:]
 	flying int  // cost of queue[head:sent]
-	lost   bool // some that are not sent may be gone
-	freed  bool // what waited behind a reconfig may be sent
+	lost   bool // some unsent requests may be marked gone
+	freed  bool // a reconfig has completed, so the requests behind it may be sent
 }
 
 func (q *requestQueue) push(boot uint64, t Ticket, r zab.Request) {
@@ -60,8 +61,9 @@ func (q *requestQueue) push(boot uint64, t Ticket, r zab.Request) {
 	q.nbytes += q.queue[len(q.queue)-1].cost()
 }
 
-// next returns the next request to send, unless too much is under way already, or a reconfig: its answer comes with a
-// later txn than the one that begins the change, and would be overtaken.
+// next returns the next request to send. It returns nil if too many bytes are in flight, or if a
+// reconfig is. A reconfig completes with the second of its two transactions, so a later request
+// could overtake it.
 func (q *requestQueue) next() *request {
 	if q.sent == len(q.queue) || q.flying > FlyingBytes ||
 		q.sent > q.head && wire.Op(q.queue[q.sent-1].Op) == wire.OpReconfig {
@@ -73,18 +75,20 @@ func (q *requestQueue) next() *request {
 	return r
 }
 
-// unsend makes every unanswered request wait for sending again, but those of connections that are
-// gone: their clients may have gone on elsewhere since, and what they gave up must not come behind
-// what they did there.
+// unsend marks all pending requests for resending, except those from closed connections, which it
+// drops. Their clients may have continued on another server, and an abandoned write must not take
+// effect after the writes that they made there.
 func (q *requestQueue) unsend() {
 	q.sent, q.flying = q.head, 0
 	q.forget(func(r *request) bool { return r.gone })
 }
 
-// lose marks the requests of a connection that is gone. A client may hang up right after its last write, and the server
-// does what it has read, as ZooKeeper does. But it does it now or never: the client does not know, and may have gone on
-// elsewhere when there is another leader. What stands before a closeSession stays as the closeSession does, which must
-// not take effect without it, and comes last, so that no client goes on with that session.
+// lose marks the requests of a closed connection. A client may disconnect right after its last
+// write, and, like ZooKeeper, the server still executes what it has read. But it does so now or
+// never, because by the time there is a new leader the client may have continued elsewhere.
+//
+// The exception is a closeSession and the requests ahead of it, which stay queued: the close must
+// not take effect without them, and no client continues a session after closing it.
 func (q *requestQueue) lose(c session.ConnID) {
 	for i := len(q.queue) - 1; i >= q.head; i-- {
 		r := &q.queue[i]
@@ -98,8 +102,9 @@ func (q *requestQueue) lose(c session.ConnID) {
 	}
 }
 
-// strand gives up what is left of a connection whose session has moved on, its closeSession above all: any server may close a session, so
-// the next leader would end one that goes on elsewhere.
+// strand abandons the remaining requests of a connection whose session has moved. That matters most
+// for closeSession: any server may close a session, so the next leader would end one that is in use
+// elsewhere.
 func (q *requestQueue) strand(c session.ConnID) {
 	for i := q.head; i < len(q.queue); i++ {
 		if r := &q.queue[i]; r.Conn == c {
@@ -108,7 +113,7 @@ func (q *requestQueue) strand(c session.ConnID) {
 	}
 }
 
-// leave drops what is gone and could not be sent at once.
+// leave drops the requests of closed connections that could not be sent immediately.
 func (q *requestQueue) leave() {
 	if q.lost {
 		q.lost = false
@@ -116,7 +121,7 @@ func (q *requestQueue) leave() {
 	}
 }
 
-// forget drops requests that are not sent.
+// forget removes the unsent requests for which drop returns true.
 func (q *requestQueue) forget(drop func(*request) bool) {
 	kept := q.queue[:q.sent]
 	for i := q.sent; i < len(q.queue); i++ {
@@ -130,7 +135,7 @@ func (q *requestQueue) forget(drop func(*request) bool) {
 	q.queue = kept
 }
 
-// pop takes the head if its number is at most n.
+// pop removes and returns the head of the queue if its number is at most n.
 func (q *requestQueue) pop(n uint64) (request, bool) {
 	if q.head == len(q.queue) || q.queue[q.head].ID.N > n {
 		return request{}, false
@@ -147,15 +152,17 @@ func (q *requestQueue) pop(n uint64) (request, bool) {
 	return r, true
 }
 
-// Open returns the number of local writes without an answer.
+// Open returns the number of pending local writes.
 func (p *Replica) Open() int { return len(p.requests.queue) - p.requests.head }
 
-// Backlog returns what waits here for answers: the bytes of writes, about, and questions to the leader.
+// Backlog returns the approximate size of the pending writes, and the number of pending barriers
+// and revalidations.
 func (p *Replica) Backlog() (bytes, asks int) { return p.requests.nbytes, len(p.asks) }
 
-// Submit takes a client's write. It is answered once, by Sink.Reply when its txn is applied,
-// whatever happens to leaders in between; only the end of its connection, of this process or of
-// the session's patience leaves it open. The bytes of r belong to the Replica from here on.
+// Submit accepts a client's write. The write completes exactly once, through Sink.Reply when its
+// transaction is applied, regardless of leader changes. It stays without a response only if its
+// connection closes, this process exits or the session times out. The Replica takes ownership of
+// the bytes in r.
 func (p *Replica) Submit(t Ticket, r zab.Request, out *Actions) {
 	if p.full {
 		out.Answers = append(out.Answers, Answer{Ticket: t, Xid: r.Xid, Code: wire.SystemError})
@@ -171,26 +178,27 @@ func (p *Replica) Submit(t Ticket, r zab.Request, out *Actions) {
 	p.enqueue(t, &r, out)
 }
 
-// enqueue has a write go to the leader, unless it is the end of a local session.
+// enqueue queues a write for the leader, unless writeLocally can complete it.
 func (p *Replica) enqueue(t Ticket, r *zab.Request, out *Actions) {
 	if s := p.locals.byID[r.Session]; s == nil || !p.writeLocally(t, r, s, out) {
 		p.requests.push(p.cfg.Boot, t, *r)
 	}
 }
 
-// Gone tells that a connection has ended with requests open. The next Flush sends them, or they are dropped.
+// Gone reports that a connection has closed with requests pending. The next Flush either sends or
+// drops them.
 func (p *Replica) Gone(c session.ConnID) { p.requests.lose(c) }
 
 const (
-	forwardBytes = 1 << 20 // bounds one message of forwarded requests
-	// FlyingBytes bounds the requests that are with the leader: what a server that was cut off
-	// has gathered must not flood the links of the next leader.
+	forwardBytes = 1 << 20 // size limit for one message of forwarded requests
+	// FlyingBytes bounds the requests in flight to the leader, so that the backlog of a server that
+	// was partitioned does not flood the next leader's links.
 	FlyingBytes = 8 << 20
 )
 
-// DefaultLeadBytes bounds the txns of a leader that are not delivered yet. Quorums of other servers commit without
-// its own disk, so nothing else would bound what waits for that disk. All servers of a usual ensemble together
-// have less with their leader as long as its disk keeps up.
+// DefaultLeadBytes is the default limit on a leader's undelivered transactions. The other servers
+// can form a quorum without the leader's disk, so nothing else would bound the backlog for that
+// disk. While the disk keeps up, a typical ensemble has less than this in flight.
 const DefaultLeadBytes = 32 << 20
 
 // crowded reports whether a leader has so much outstanding that requests wait.
@@ -199,12 +207,12 @@ func (p *Replica) crowded() bool {
 	return n >= p.cfg.LeadBytes
 }
 
-// forward sends what was not sent yet: to the leader's own prepare step, or over the link.
+// forward passes the unsent requests to the leader. On the leader itself, it proposes them.
 func (p *Replica) forward(out *Actions) {
 	q := &p.requests
 	if p.Leads() {
 		for p.zab.Serving() && !p.crowded() {
-			// In turns, so that neither side waits for the end of the other's.
+			// Alternate between local and held requests, so that neither starves.
 			r := q.next()
 			if r != nil {
 				p.propose(&r.Request, p.cfg.ID, out)
@@ -228,7 +236,7 @@ func (p *Replica) forward(out *Actions) {
 		if len(p.reqs) == 0 {
 			return
 		}
-		m := &zab.Message{Kind: zab.Requests, Requests: slices.Clone(p.reqs)} // the message is not ours once it left
+		m := &zab.Message{Kind: zab.Requests, Requests: slices.Clone(p.reqs)} // a sent message must not share our buffer
 		clear(p.reqs)
 		if !p.zab.ToLeader(m, &out.Actions) {
 			return
@@ -236,7 +244,7 @@ func (p *Replica) forward(out *Actions) {
 	}
 }
 
-// proposeHeld proposes the oldest request that waits for room, and reports whether there was one.
+// proposeHeld proposes the oldest held request, and reports whether there was one.
 func (p *Replica) proposeHeld(out *Actions) bool {
 	if len(p.lead.held) == 0 {
 		return false
@@ -248,18 +256,20 @@ func (p *Replica) proposeHeld(out *Actions) bool {
 	return true
 }
 
-// sessionsOf returns what the ids of sessions begin with that a server took in: the low byte of its
-// number, as in ZooKeeper. 0xff marks znodes with a time to live, so numbers that end in it use 0xfe.
+// sessionsOf returns the ID prefix of the sessions that a server creates. As in ZooKeeper, it is
+// the low byte of the server's number. The prefix 0xff marks TTL znodes, so those servers use 0xfe
+// instead.
 func sessionsOf(origin zab.ServerID) zab.SessionID {
 	return zab.SessionID(min(origin.Number()&0xff, 0xfe) << 56)
 }
 
-// propose makes a txn of a request: its result, or the first check that it fails. A write that
-// fails is a txn too, so that its answer is ordered by a quorum like any other.
+// propose turns a request into a transaction that holds either its result or the first check that
+// it failed. Failed writes become transactions too, so that a quorum orders their responses like
+// any other.
 func (p *Replica) propose(r *zab.Request, origin zab.ServerID, out *Actions) {
 	z := p.zab.NextZxid()
-	if z == 0 { // the epoch's counter is used up (R22): the request stays queued for the next one
-		p.zab.Propose(nil, &out.Actions) // which gives the role up for that
+	if z == 0 { // the epoch's counter is exhausted (R22); the request waits for the next epoch
+		p.zab.Propose(nil, &out.Actions) // makes the leader step down
 		return
 	}
 	switch {
@@ -267,7 +277,7 @@ func (p *Replica) propose(r *zab.Request, origin zab.ServerID, out *Actions) {
 		if !isLocal(r.Session) {
 			r.Session = sessionsOf(origin)
 		}
-	case r.ID.Boot != 0: // a sign of life that is here before the next report of its server
+	case r.ID.Boot != 0: // a write renews its session without waiting for the next report
 		p.lead.renew(r.Session, r.ID.Boot, p.now)
 	}
 	code := wire.OK
@@ -296,8 +306,9 @@ func (p *Replica) propose(r *zab.Request, origin zab.ServerID, out *Actions) {
 	p.zab.Propose(slices.Clip(data), &out.Actions)
 }
 
-// fromLearner handles what a follower or observer passes on for its clients. Before its
-// NEWLEADER is acknowledged a link has nothing to pass on, so what comes is stale.
+// fromLearner handles the messages that a follower or observer sends on behalf of its clients. A
+// learner forwards nothing before it has acknowledged NEWLEADER, so anything that arrives earlier
+// is stale.
 func (p *Replica) fromLearner(link zab.LinkID, m *zab.Message, out *Actions) {
 	origin, ok := p.zab.Learner(link)
 	if !ok || !p.serving {
@@ -307,7 +318,7 @@ func (p *Replica) fromLearner(link zab.LinkID, m *zab.Message, out *Actions) {
 	case zab.Requests:
 		for i := range m.Requests {
 			if !p.zab.Serving() {
-				return // abdicated on the way: the learner sends them again to the next leader
+				return // stepped down; the learner resends the rest to the next leader
 			}
 			switch r := &m.Requests[i]; {
 			case !p.lead.take(r.ID):

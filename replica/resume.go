@@ -6,23 +6,25 @@ import (
 	"quoll/zab"
 )
 
-// A client that comes back with its session may have left an older connection to this server, with requests that were not handled
-// yet. It may have been connected to another server in between, and have written there. So nothing of the older connection may take
-// effect from the moment on at which the leader gives the session to this server again: the leader cannot tell two connections of one
-// server apart. Until the leader has answered, such requests wait here; then they are refused.
+// A client that resumes its session may have left an older connection to this server with
+// unprocessed requests. In between, it may have connected to another server and written there. The
+// leader cannot tell two connections to one server apart, so once it moves the session back here,
+// this server must ensure that no request from the older connection takes effect. Such requests are
+// held until the leader responds, and are then rejected.
 
-// resumption is a session that a new connection has asked for.
+// resumption tracks a session that a new connection is trying to resume.
 type resumption struct {
-	conn  session.ConnID // the last one that has asked. It need not be the last that was accepted
-	asked bool           // the leader has not answered that one yet
-	held  []request      // of other connections, in their order
+	conn  session.ConnID // the last connection to ask, not necessarily the last one accepted
+	asked bool           // the leader has not responded to that connection yet
+	held  []request      // requests from other connections, in order
 }
 
-// resumptions are those that are under way, or were decided a moment ago: a host may still pass on what it has taken from an older
-// connection.
+// resumptions holds the resumptions that are in progress or were decided recently. Decided ones are
+// kept for a while, because the host may still submit requests that it has already read from an
+// older connection.
 type resumptions struct {
 	sessions map[zab.SessionID]*resumption
-	decided  []decidedResumption // in the order of their time
+	decided  []decidedResumption // oldest first
 }
 
 type decidedResumption struct {
@@ -31,7 +33,8 @@ type decidedResumption struct {
 	until int64
 }
 
-// resume notes that connection t.Conn asks for a session, and takes back what its other connections have not sent to the leader yet.
+// resume records that connection t.Conn is resuming a session, and holds back the unsent requests
+// from the session's other connections.
 func (p *Replica) resume(t Ticket, id zab.SessionID) {
 	if p.resumptions.sessions == nil {
 		p.resumptions.sessions = map[zab.SessionID]*resumption{}
@@ -53,7 +56,8 @@ func (p *Replica) resume(t Ticket, id zab.SessionID) {
 	}
 }
 
-// left holds back a request of a connection whose session another one has asked for since, or refuses it. It reports whether it did.
+// left holds back or rejects a request if another connection has since asked for its session. It
+// reports whether it did either.
 func (p *Replica) left(t Ticket, req *zab.Request, out *Actions) bool {
 	r := p.resumptions.sessions[req.Session]
 	if r == nil || t.Conn == r.conn {
@@ -67,8 +71,8 @@ func (p *Replica) left(t Ticket, req *zab.Request, out *Actions) bool {
 	return true
 }
 
-// resumed takes the leader's answer for a connection that has asked for a session. over says that nothing of older connections may take
-// effect any more.
+// resumed handles the leader's verdict on a resumption. If over is true, requests from older
+// connections must no longer take effect.
 func (p *Replica) resumed(t Ticket, id zab.SessionID, over bool, out *Actions) {
 	r := p.resumptions.sessions[id]
 	if r == nil {
@@ -80,7 +84,7 @@ func (p *Replica) resumed(t Ticket, id zab.SessionID, over bool, out *Actions) {
 		switch q := &held[i]; {
 		case over && q.Conn != t.Conn:
 			out.Answers = append(out.Answers, Answer{Ticket: q.Ticket, Xid: q.Xid, Code: wire.SessionMoved})
-		case t.Conn != r.conn: // another one has asked since
+		case t.Conn != r.conn: // yet another connection has asked since
 			r.held = append(r.held, *q)
 		default:
 			p.enqueue(q.Ticket, &q.Request, out)
@@ -96,7 +100,8 @@ func (p *Replica) resumed(t Ticket, id zab.SessionID, over bool, out *Actions) {
 	p.resumptions.decided = append(p.resumptions.decided, decidedResumption{id, t.Conn, p.now + int64(p.cfg.GraceTicks)})
 }
 
-// forgetResumptions forgets, at each tick, what was decided long enough ago.
+// forgetResumptions runs on every tick and removes the decided resumptions whose grace period has
+// passed.
 func (p *Replica) forgetResumptions() {
 	d := p.resumptions.decided
 	for len(d) > 0 && d[0].until <= p.now {

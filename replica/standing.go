@@ -8,33 +8,38 @@ import (
 	"quoll/zab"
 )
 
-// standing is what this server knows of its lease: the leader's word that this server may go on serving clients
-// (session.Lease). On a link the question for it is a Revalidate of no session.
+// standing is this server's view of its lease, the leader's permission to keep serving clients
+// (session.Lease). On the wire, a lease request is a Revalidate message without a session.
 type standing struct {
-	question uint64 // the open question for the lease, by RequestID.N; 0: none
-	asked    int64  // when it was asked, in ms of the caller's clock
-	since    int64  // when the last one was asked that got an answer
-	answered int64  // tick of that answer
+	question uint64 // RequestID.N of the pending lease request, or 0
+	asked    int64  // when that request was sent, in ms on the host's clock
+	since    int64  // when the last granted request was sent
+	answered int64  // tick at which that grant arrived
 
-	leaderTakesIDs bool // of sessions (local.go), as far as is known
+	leaderTakesIDs bool // the leader is known to accept given session IDs (local.go)
 
-	confirmed bool // the leader has answered since this server got its role
-	reported  bool // this leader knows all clients of this server
+	confirmed bool // the leader has granted a lease since this server took its role
+	reported  bool // all of this server's clients have been reported to this leader
 
-	// unconfirmed are the sessions that leaders were told of since their last answer. A link that broke may have lost
-	// them, and for a client that has gone nobody tells the leader again. The first of them, as many as covered says, are
-	// known to have arrived when the open question is answered.
+	// unconfirmed holds the batches of sessions reported since the last grant. A broken link may
+	// have lost them, and a client that has since disconnected would not be reported again. The
+	// grant for the pending request proves that the first covered batches have arrived.
 	unconfirmed [][]zab.SessionID
 	covered     int
 }
 
-// silenceSpare is by how many ticks a connection is closed before the leader may end its session: the ticks of two servers do not
-// come at the same time.
+// silenceSpare is the safety margin, in ticks, between closing an idle connection and the earliest
+// time at which the leader may expire its session. It is needed because the ticks of two servers
+// are not aligned.
 const silenceSpare = 2
 
-// Silent is called for each connection before a Report, or as often while there is no leader, with whether something came from the client since the last one. It reports
-// whether the client was silent for so long that the leader may end its session. The host must close the connection then: after one
-// more answer the client would count on the session. Both count the same ticks, so a machine that is busy does not part them.
+// Silent reports whether a client has been idle for so long that the leader may expire its session.
+// The host must then close the connection, because one more response would make the client rely on
+// the session again.
+//
+// The host calls Silent for each connection before every Report, and at the same interval while
+// there is no leader. heard says whether the client has sent anything since the last call. Both
+// this check and expiry count ticks, so they stay in step on an overloaded machine.
 func (p *Replica) Silent(c *Conn, heard bool) bool {
 	if heard {
 		c.heardAt = p.now
@@ -43,8 +48,9 @@ func (p *Replica) Silent(c *Conn, heard bool) bool {
 	return c.Open() && c.Idle() && p.now-c.heardAt >= ticksOf(c.TimeoutMs, p.cfg.TickMs)-silenceSpare
 }
 
-// Report tells the leader from which sessions of local connections something came since the last call, and asks for the
-// lease. nowMs is a clock that only goes forward, also while the process stands still.
+// Report tells the leader which of this server's clients have been active since the last call, and
+// requests a lease. nowMs must come from a monotonic clock that keeps running while the process is
+// suspended.
 func (p *Replica) Report(ids []zab.SessionID, nowMs int64, out *Actions) {
 	if !p.serving {
 		return
@@ -61,7 +67,7 @@ func (p *Replica) Report(ids []zab.SessionID, nowMs int64, out *Actions) {
 	if p.Leads() {
 		p.lead.expiry.Report(p.cfg.Boot, p.now)
 	}
-	if st.question != 0 { // one at a time: the next question says how old the answer to this one is
+	if st.question != 0 { // one request at a time: the next one reports the age of this one's grant
 		return
 	}
 	p.requests.lastN++
@@ -73,8 +79,9 @@ func (p *Replica) Report(ids []zab.SessionID, nowMs int64, out *Actions) {
 	p.askLease(st.question, out)
 }
 
-// appendJoining appends the sessions that the leader has given to this server, and whose clients wait for that answer until this server has
-// caught up. These clients cannot ping, and will count their time-out from the answer.
+// appendJoining appends the sessions that the leader has moved here but whose handshake is waiting
+// for this server to catch up. Their clients cannot ping yet, and will measure their timeout from
+// the handshake response.
 func (p *Replica) appendJoining(ids []zab.SessionID) []zab.SessionID {
 	for i := range p.asks {
 		if v := p.asks[i].revalidation; v != nil && v.Valid {
@@ -84,8 +91,9 @@ func (p *Replica) appendJoining(ids []zab.SessionID) []zab.SessionID {
 	return ids
 }
 
-// Welcome is called when the handshake of c is decided, before the host sends the answer. If the lease has
-// run out while the client waited, the session may be about to end: then c ends without an answer. nowMs is the clock of Report.
+// Welcome must be called when the handshake of c has been decided, before the host sends the
+// response. If the lease ran out while the client was waiting, the session may be about to expire,
+// so the connection is closed without a response. nowMs uses the same clock as Report.
 func (p *Replica) Welcome(c *Conn, nowMs int64) {
 	if c.Open() && !p.Lease().Keeps(c.TimeoutMs, nowMs) {
 		c.Out = c.Out[:0]
@@ -93,8 +101,8 @@ func (p *Replica) Welcome(c *Conn, nowMs int64) {
 	}
 }
 
-// askLease asks the leader of a learner for the lease. The question says how long ago the last answer came. The leader knows from it
-// up to which time it has heard of all active sessions of this server.
+// askLease sends a learner's lease request to the leader. The request includes the age of the last
+// grant, from which the leader learns up to what time this server's activity reports are complete.
 func (p *Replica) askLease(n uint64, out *Actions) {
 	r := zab.Revalidation{ID: zab.RequestID{Boot: p.cfg.Boot, N: n}}
 	if p.standing.confirmed {
@@ -103,10 +111,11 @@ func (p *Replica) askLease(n uint64, out *Actions) {
 	p.zab.ToLeader(&zab.Message{Kind: zab.Revalidate, Revalidation: r}, &out.Actions)
 }
 
-// unreported reports whether the leader does not know the clients of this server yet. The next Report names all of them.
+// unreported reports whether the leader has yet to learn about this server's clients. If so, the
+// next Report must include all of them.
 func (p *Replica) unreported() bool { return p.serving && !p.standing.reported }
 
-// grantedBy takes a leader's answer to this learner's question for the lease.
+// grantedBy handles the leader's response to this learner's lease request.
 func (p *Replica) grantedBy(answer *zab.Revalidation) {
 	if answer.Session == 0 {
 		p.standing.leaderTakesIDs = len(answer.Password) > 0
@@ -114,7 +123,7 @@ func (p *Replica) grantedBy(answer *zab.Revalidation) {
 	}
 }
 
-// granted notes that question n for the lease is answered.
+// granted records that lease request n has been granted.
 func (p *Replica) granted(n uint64) {
 	if st := &p.standing; n != 0 && n == st.question {
 		st.question, st.since, st.answered, st.confirmed = 0, st.asked, p.now, true
@@ -122,17 +131,19 @@ func (p *Replica) granted(n uint64) {
 	}
 }
 
-// Assured reports whether this server may serve: it has a role in an epoch, and the leader has confirmed since that the epoch goes on.
+// Assured reports whether this server may serve clients: it has a role in an epoch, and the leader
+// has since confirmed that the epoch is still current.
 func (p *Replica) Assured() bool { return p.serving && p.standing.confirmed }
 
-// Lease returns for how long the clients of this server may be served, by the clock of Report.
+// Lease returns how long this server may serve its clients, on the clock passed to Report.
 func (p *Replica) Lease() session.Lease {
 	return session.Lease{SinceMs: p.standing.since, GraceMs: int64(p.cfg.GraceTicks) * p.cfg.TickMs}
 }
 
-// Keeps reports whether connections of clients are kept while there is no leader. An election after a broken link takes
-// milliseconds. When the leader was silent, or when there is no quorum or no disk, clients find another server sooner than
-// this one finds a leader. The same holds when an election takes too long.
+// Keeps reports whether client connections stay open while there is no leader. They do after a
+// broken link, because that election takes milliseconds. They do not if the leader was
+// unresponsive, the quorum is lost, the disk is full or hung, or the election takes too long:
+// clients will then find another server sooner than this one finds a leader.
 func (p *Replica) Keeps() bool {
 	switch p.zab.Left() {
 	case zab.LeaderSilent, zab.QuorumLost, zab.NoQuorumInTime, zab.DiskHangs, zab.DiskFull:
@@ -142,20 +153,21 @@ func (p *Replica) Keeps() bool {
 	}
 }
 
-// leaseQuestion is the question of a learner. It waits until a quorum has confirmed this leader.
+// leaseQuestion is a learner's lease request, which waits until a quorum has confirmed this leader.
 type leaseQuestion struct {
-	id   uint64 // of the confirmation
+	id   uint64 // ID of the quorum confirmation
 	link zab.LinkID
 	zab.Revalidation
 }
 
-// leaseAsked takes the question of a learner. One with the number 0 only says which process is behind the link.
+// leaseAsked handles a learner's lease request. Request number 0 asks for no lease; it only
+// identifies the process behind the link.
 func (p *Replica) leaseAsked(link zab.LinkID, r zab.Revalidation) {
 	l := &p.lead
 	if r.ID.N == 0 {
 		maps.DeleteFunc(l.boots, func(link zab.LinkID, _ uint64) bool { _, ok := p.zab.Learner(link); return !ok })
 		l.boots[link] = r.ID.Boot
-		l.expiry.Grant(r.ID.Boot, p.now+int64(p.cfg.GraceTicks), p.now) // it may serve clients by the word of the last leader
+		l.expiry.Grant(r.ID.Boot, p.now+int64(p.cfg.GraceTicks), p.now) // it may still hold a lease from the previous leader
 		return
 	}
 	if at, ok := l.granted[r.ID.Boot]; ok {
@@ -166,15 +178,16 @@ func (p *Replica) leaseAsked(link zab.LinkID, r zab.Revalidation) {
 	p.zab.Confirm(p.requests.lastN)
 }
 
-// grantLease answers the question that the confirmation id belongs to: one of this server, or of a learner.
+// grantLease grants the lease request that was waiting for confirmation id. The request may be this
+// server's own or a learner's.
 func (p *Replica) grantLease(id uint64, out *Actions) {
 	l, until := &p.lead, p.now+int64(p.cfg.GraceTicks)
 	switch {
-	case l.expiry == nil: // it was asked in another role
+	case l.expiry == nil: // requested in an earlier role
 	case id == p.standing.question:
 		p.granted(id)
 		l.expiry.Grant(p.cfg.Boot, until, p.now)
-	case len(l.leaseQuestions) > 0 && l.leaseQuestions[0].id == id: // they are confirmed in order
+	case len(l.leaseQuestions) > 0 && l.leaseQuestions[0].id == id: // confirmations arrive in order
 		q := l.leaseQuestions[0]
 		l.leaseQuestions = l.leaseQuestions[1:]
 		if _, ok := p.zab.Learner(q.link); !ok {

@@ -7,9 +7,9 @@ import (
 	"quoll/zab"
 )
 
-// rewatch registers the watches that a client brings along from another connection, and tells at
-// once of what they missed: whatever changed after the client's last zxid. That is why
-// mzxid, czxid and pzxid must be exact after any recovery (ZOOKEEPER-3145).
+// rewatch replays the watches that a client had on its previous connection, and immediately reports
+// the changes that they missed since the client's last seen zxid. This is why mzxid, czxid and
+// pzxid must be exact after any recovery (ZOOKEEPER-3145).
 func (p *Replica) rewatch(c *Conn, op wire.Op, d *jute.Decoder) wire.Code {
 	var req wire.SetWatchesRequest
 	if op == wire.OpSetWatches2 {
@@ -20,7 +20,7 @@ func (p *Replica) rewatch(c *Conn, op wire.Op, d *jute.Decoder) wire.Code {
 	if d.Err() != nil {
 		return wire.MarshallingError
 	}
-	since := zab.Zxid(max(req.RelativeZxid, 0)) // a negative one is no zxid: nothing was seen
+	since := zab.Zxid(max(req.RelativeZxid, 0)) // a negative value means that the client has seen nothing
 	for _, path := range req.Data {
 		p.catchUp(c, replayedWatch{path, session.CatchUpData}, since)
 	}
@@ -75,7 +75,7 @@ func (p *Replica) readAddWatch(c *Conn, d *jute.Decoder) wire.Code {
 	default:
 		return wire.MarshallingError
 	}
-	c.Out = jute.AppendInt(c.Out, int32(wire.OK)) // an ErrorResponse, though nothing failed
+	c.Out = jute.AppendInt(c.Out, int32(wire.OK)) // the protocol uses an ErrorResponse even on success
 	return wire.OK
 }
 

@@ -2,18 +2,18 @@ package session
 
 import "quoll/zab"
 
-// CatchUpKind is a list of setWatches, by which a client brings its standard watches along to
-// another connection.
+// CatchUpKind identifies one of the lists in setWatches, with which a client replays its one-shot
+// watches on a new connection.
 type CatchUpKind uint8
 
-// The lists. The persistent ones of setWatches2 are simply registered.
+// The lists of one-shot watches. The persistent watches in setWatches2 are simply registered.
 const (
-	CatchUpData  CatchUpKind = iota // set by getData, or by exists on a znode that was there
-	CatchUpExist                    // set by exists on a znode that was missing
+	CatchUpData  CatchUpKind = iota // set by getData, or by exists on an existing znode
+	CatchUpExist                    // set by exists on a missing znode
 	CatchUpChild                    // set by getChildren
 )
 
-// Mode returns the watch that is registered when nothing was missed.
+// Mode returns the mode in which the watch is registered if it missed nothing.
 func (k CatchUpKind) Mode() Mode {
 	if k == CatchUpChild {
 		return Child
@@ -21,9 +21,10 @@ func (k CatchUpKind) Mode() Mode {
 	return Data
 }
 
-// CatchUp decides about a watch of a client that reconnects. If fire is true, the event happened while
-// the client was away and is sent at once; otherwise the watch is registered. since is the last zxid
-// that the client saw; mzxid and pzxid are those of the znode, if it exists.
+// CatchUp decides what happens to a watch that a reconnecting client replays. If fire is true, the
+// client missed event e while it was disconnected; otherwise the caller registers the watch. since
+// is the last zxid that the client saw, and mzxid and pzxid belong to the znode, if it exists. The
+// caller must check the znode's ACL before it sends the event.
 //
 //	          missing        exists
 //	data      NodeDeleted    NodeDataChanged if mzxid > since

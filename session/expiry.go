@@ -9,19 +9,20 @@ import (
 	"quoll/zab"
 )
 
-// Expiry finds the sessions whose clients were silent for their timeout. Only a leader has one
-// (R25); its time is the leader's count of ticks, which never jumps (R31, ZOOKEEPER-2774).
+// Expiry finds the sessions whose clients have been idle for their whole timeout. Only the leader
+// has one (R25). It measures time in the leader's ticks, which never jump (R31, ZOOKEEPER-2774).
 //
-// The leader hears of a client through the server that the client is connected to. A session expires when its
-// timeout has passed since the last message of its client and the server has reported since then without naming it.
-// If the server does not report (it died or is cut off), it may still have answered its client until the end of its
-// lease (Grant), and the client counts its timeout from that answer. So the session then expires one timeout after
+// The leader learns of a client's activity from the server that the client is connected to. A
+// session expires when its timeout has passed since the client's last message and that server has
+// since sent a report that omits it. A server that stops reporting, because it crashed or is
+// partitioned, may keep responding to the client until its lease ends (Grant), and the client
+// measures its timeout from the last response. In that case the session expires one timeout after
 // the end of the lease. See Lease for the server's side.
 //
-// Sessions expire in buckets: a session touched at t expires at the first multiple of the bucket's length that
-// is later than t + timeout, so never early. Touch only stores the new deadline and leaves the session in its
-// bucket. When that bucket is due, the session either expires or moves to the bucket of its deadline: one move per
-// timeout, however often the session is touched.
+// Deadlines are grouped into buckets: a session touched at t expires at the first bucket boundary
+// after t + timeout, so never early. Touch only stores the new deadline. When a bucket is due, each
+// of its sessions either expires or moves to the bucket of its current deadline, so a session moves
+// once per timeout however often it is touched.
 type Expiry struct {
 	bucketTicks int64
 	entries     map[zab.SessionID]uint32 // live sessions
@@ -51,10 +52,10 @@ type server struct {
 	leaseEnd int64 // it may answer its clients until this tick without asking the leader again
 }
 
-// NewExpiry returns an Expiry without sessions whose buckets are bucketTicks long.
+// NewExpiry returns an empty Expiry whose buckets are bucketTicks long.
 func NewExpiry(bucketTicks int64) *Expiry {
 	if bucketTicks <= 0 {
-		panic("session: a bucket of expiry needs a length")
+		panic("session: the expiry bucket length must be positive")
 	}
 	return &Expiry{
 		bucketTicks: bucketTicks,
@@ -70,11 +71,11 @@ func (e *Expiry) edge(t int64) int64 { return t/e.bucketTicks + 1 }
 // Len returns the number of sessions.
 func (e *Expiry) Len() int { return len(e.entries) }
 
-// Add inserts a session, or gives a known one a new timeout in ticks, which begins now. now is never less than in
-// any call before.
+// Add inserts a session or changes its timeout, in ticks. The timeout starts at now, which must
+// never decrease between calls.
 //
-// When a client reconnects with a shorter timeout, the old one holds until the session is touched again, because
-// the client relies on it until it has the answer.
+// If a client reconnects with a shorter timeout, the old one applies until the session is touched
+// again, because the client relies on it until it receives the response.
 func (e *Expiry) Add(id zab.SessionID, timeoutTicks, now int64) {
 	timeout := int32(min(max(timeoutTicks, 0), math.MaxInt32))
 	e.longest = max(e.longest, int64(timeout))
@@ -112,8 +113,8 @@ func (e *Expiry) addToBucket(slot uint32, edge int64) {
 	e.buckets[edge] = append(bucket, slot)
 }
 
-// Touch starts the timeout of a session again, because its client has sent something. It returns false when the
-// session is not known: it has expired or is being closed, and a touch must not bring it back.
+// Touch restarts a session's timeout because its client was active. It returns false for an unknown
+// session: that session has expired or is being closed, and must not be revived.
 func (e *Expiry) Touch(id zab.SessionID, now int64) bool {
 	slot, ok := e.entries[id]
 	if ok {
@@ -132,8 +133,9 @@ func (e *Expiry) extend(slot uint32, now int64) {
 	}
 }
 
-// TouchAt is Touch for a session in a server's report. It returns whether the client is known to be connected to
-// that server. A late report of a server that the client has left never shortens the deadline.
+// TouchAt is Touch for a session listed in a server's report. It reports whether the client is
+// known to be connected to that server. A late report from a server that the client has left never
+// shortens the deadline.
 func (e *Expiry) TouchAt(id zab.SessionID, server uint64, now int64) bool {
 	slot, ok := e.entries[id]
 	if !ok {
@@ -147,20 +149,20 @@ func (e *Expiry) TouchAt(id zab.SessionID, server uint64, now int64) bool {
 	return true
 }
 
-// Move stores to which server the client of a session is connected.
+// Move records which server a session's client is connected to.
 func (e *Expiry) Move(id zab.SessionID, server uint64) {
 	if slot, ok := e.entries[id]; ok {
 		e.slots[slot].server = server
 	}
 }
 
-// Report stores that a server has reported all clients that were active up to a tick.
+// Report records that a server has reported all client activity up to a tick.
 func (e *Expiry) Report(boot uint64, upTo int64) {
 	s := e.serverOf(boot)
 	s.reported = max(s.reported, upTo)
 }
 
-// Grant stores until which tick a server may answer its clients without asking the leader again.
+// Grant records the tick until which a server may serve its clients without renewing its lease.
 func (e *Expiry) Grant(boot uint64, until, now int64) {
 	s := e.serverOf(boot)
 	s.leaseEnd = max(s.leaseEnd, until)
@@ -182,14 +184,15 @@ func (e *Expiry) clientSilent(s *deadline, now int64) bool {
 	return at == nil || at.reported >= s.expires || now >= at.leaseEnd+int64(s.timeout)
 }
 
-// Each calls f with every session, in no order, and with the tick at which it expires if it is not touched.
+// Each calls f for every session, in no particular order, with the tick at which it expires unless
+// it is touched.
 func (e *Expiry) Each(f func(id zab.SessionID, at int64)) {
 	for id, slot := range e.entries {
 		f(id, e.edge(e.slots[slot].expires)*e.bucketTicks)
 	}
 }
 
-// Remove forgets a session.
+// Remove stops tracking a session.
 func (e *Expiry) Remove(id zab.SessionID) {
 	if slot, ok := e.entries[id]; ok {
 		e.slots[slot].removed = true
@@ -197,7 +200,7 @@ func (e *Expiry) Remove(id zab.SessionID) {
 	}
 }
 
-// Reset gives every session its full timeout from now on.
+// Reset restarts every session's timeout at now.
 func (e *Expiry) Reset(now int64) {
 	for i := range e.slots {
 		s := &e.slots[i]
@@ -205,8 +208,9 @@ func (e *Expiry) Reset(now int64) {
 	}
 }
 
-// Advance removes sessions whose deadline has come, at most limit of them, and calls expired for each, ordered by
-// deadline and then by id. The others stay for the next call and can be touched until then. expired may use e.
+// Advance removes up to limit sessions whose deadline has passed, and calls expired for each,
+// ordered by deadline and then by ID. Any others remain until the next call and can still be
+// touched. expired may call methods of e.
 func (e *Expiry) Advance(now int64, limit int, expired func(id zab.SessionID)) {
 	for limit > 0 && len(e.buckets) > 0 && e.firstBucket <= now/e.bucketTicks {
 		edge := e.firstBucket

@@ -1,25 +1,29 @@
 package session
 
-// Lease says how long a server may serve its clients after it has lost its leader. A client that holds a lock must
-// learn that it is cut off before a leader ends its session and another client gets the lock.
+// Lease says how long a server may serve its clients after losing its leader. A client that holds a
+// lock must learn that it is partitioned before a leader expires its session and another client
+// acquires the lock.
 //
-// A server asks its leader for a lease again and again. The leader grants it when a quorum has confirmed, after the
-// question, that it leads. Both sides count from the question: the server closes a client's connection after a grace
-// and a third of the client's timeout, and no leader ends the session before a grace and the whole timeout
-// (Expiry.Grant). The two thirds between are for the client: to notice a dead connection by itself, which takes it two
-// thirds of its timeout at most, or to find another server. syncLimit and the intervals of pings and reports play no part.
+// A server renews its lease continuously. The leader grants each request once a quorum has
+// confirmed its leadership after receiving it. Both sides measure from the request: the server
+// closes a client's connection after the grace period plus a third of the client's timeout, and no
+// leader expires the session before the grace period plus the full timeout (Expiry.Grant). The
+// client has the remaining two thirds to detect a dead connection, which takes at most that long,
+// or to find another server. The guarantee does not depend on syncLimit or on the ping and report
+// intervals.
 //
-// All times are ms of the server's clock, which only goes forward and does not stop while the process is suspended.
+// All times are in ms on the server's monotonic clock, which keeps running while the process is
+// suspended.
 type Lease struct {
-	SinceMs int64 // when the server sent the question whose answer granted this lease
+	SinceMs int64 // when the server sent the request for this lease
 	GraceMs int64
 }
 
-// Keeps reports whether a client with this timeout may be answered and keeps its connection.
+// Keeps reports whether the server may still serve a client with this timeout.
 func (l Lease) Keeps(timeoutMs int32, nowMs int64) bool {
 	return nowMs-l.SinceMs <= l.GraceMs+int64(timeoutMs)/3
 }
 
-// Admits reports whether new connections are accepted. Without a lease they are refused, because a client finds another
-// server sooner than this server finds a leader.
+// Admits reports whether the server accepts new connections. Without a lease it rejects them,
+// because a client will find another server sooner than this one finds a leader.
 func (l Lease) Admits(nowMs int64) bool { return nowMs-l.SinceMs <= l.GraceMs }

@@ -2,46 +2,50 @@ package session
 
 import "quoll/zab"
 
-// Owners is the leader's table of which server may write for a session (R27). A server is identified
-// by the Boot of its requests, so a server that restarted counts as another one. The connection needs no
-// entry: a server closes the old connection of a session when a new one asks for the session.
+// Owners is the leader's record of which server may write for each session (R27). A server is
+// identified by the boot ID in its requests, so a restarted server counts as a different one.
+// Connections are not tracked, because a server closes a session's old connection when a new one
+// resumes it.
 //
-// An owner is set by Move alone, for every kind of connection and request, the leader's own
-// clients included: when a createSession of this leadership is applied, and when a revalidation
-// succeeds. Each of the spurious and the permanent "session moved" of ZooKeeper was a path on
-// which one of these was missing or happened again (ZOOKEEPER-484, 710, 907, 2886). In
-// particular the initial history that a new leader applies moves nothing: the table starts empty,
-// because the client of a session may have changed its server since.
+// Move is called in exactly two places, for all clients including the leader's own: when a
+// createSession from this leader's term is applied, and when a revalidation succeeds. Each of
+// ZooKeeper's spurious or permanent "session moved" errors came from a code path that skipped or
+// repeated one of these (ZOOKEEPER-484, 710, 907, 2886). In particular, applying the initial
+// history moves nothing: a new leader starts with an empty table, because clients may have changed
+// servers since.
 //
-// A session without an entry belongs to the first server that writes for it. That may be a server that the
-// client has left, with a request that the last leader never ordered. The order of the session's writes
-// stays right: the client gave that connection up without knowing the outcome of the request, and a request
-// is still ordered at most once. The server that the client is connected to now gets "moved" and closes the
-// connection. The client's next handshake is a Move, and from then on the owner is certain as long as this
-// leader leads. To avoid this reconnect, a new leader would have to wait until all servers report their
-// sessions: a round trip for every failover.
+// A session without an owner is assigned to the first server that writes for it. That may be a
+// server that the client has left, resending a request that the previous leader never ordered. The
+// session's writes are still correctly ordered: the client abandoned that connection without
+// knowing the request's outcome, and the request is ordered at most once. The client's current
+// server then gets SessionMoved and closes the connection. The next handshake is a Move, after
+// which the owner is certain for the rest of this leader's term. To avoid that reconnect, a new
+// leader would have to wait for all servers to report their sessions, which would add a round trip
+// to every failover.
 //
-// Do not ask about createSession, which has no owner yet, about closeSession, which any server may
-// forward, or about the leader's own requests.
+// Do not consult the table for createSession, which has no owner yet, for closeSession, which any
+// server may forward, or for the leader's own requests.
 type Owners struct {
 	owners map[zab.SessionID]uint64
 }
 
-// NewOwners returns an empty table, for a new leadership (R6).
+// NewOwners returns an empty table for a new leader (R6).
 func NewOwners() *Owners { return &Owners{owners: make(map[zab.SessionID]uint64)} }
 
-// Move makes the server of boot the owner of a session, whether or not it had one. The newest handshake wins.
+// Move makes the server with the given boot ID the owner of a session, replacing any previous
+// owner. The most recent handshake wins.
 func (o *Owners) Move(id zab.SessionID, boot uint64) { o.owners[id] = boot }
 
-// Owner returns the owner of a session; false when it has none yet.
+// Owner returns the boot ID of a session's owner, or false if it has none yet.
 func (o *Owners) Owner(id zab.SessionID) (boot uint64, ok bool) {
 	boot, ok = o.owners[id]
 	return boot, ok
 }
 
-// Admit reports whether the server of boot may write for a session, and makes it the owner if there is none. False
-// means SessionMoved: the txn is an error and changes nothing, and the server closes that client's connection
-// without an answer. Ask only about sessions that the tree has: the entry of a closed one would stay for ever.
+// Admit reports whether the server with the given boot ID may write for a session, and makes it the
+// owner if there is none. False means SessionMoved: the transaction records the error and changes
+// nothing, and the server closes the client's connection without a response. Call Admit only for
+// sessions that exist in the tree, because an entry for a closed session would never be removed.
 func (o *Owners) Admit(id zab.SessionID, boot uint64) bool {
 	owner, ok := o.owners[id]
 	if !ok {
@@ -51,7 +55,7 @@ func (o *Owners) Admit(id zab.SessionID, boot uint64) bool {
 	return owner == boot
 }
 
-// Forget drops a session whose closeSession is applied.
+// Forget removes a session after its closeSession has been applied.
 func (o *Owners) Forget(id zab.SessionID) { delete(o.owners, id) }
 
 // Len returns the number of sessions that have an owner.

@@ -8,23 +8,24 @@ import (
 	"quoll/zab"
 )
 
-// Pipeline is the queue of one client connection: its writes and barriers without an answer, and the
-// frames of reads and pings that came after them and must be answered after them (R29, ZOOKEEPER-1863).
-// While the Pipeline is idle, reads are answered at once and do not enter it. The zero value is an empty
-// pipeline and holds no memory.
+// Pipeline is the request queue of one client connection. It holds the pending writes and barriers,
+// and the frames of the reads and pings that arrived after them and must be served after them (R29,
+// ZOOKEEPER-1863). While it is idle, reads bypass it. The zero value is an empty pipeline that
+// holds no memory.
 //
-// Answers cannot come out of order. The caller numbers the connection's writes upwards and gives them
-// to the server in that order. The server forwards them in order over one link; after an election it
-// first sends the unanswered ones again, in order. The leader gives zxids in order of arrival, also to writes
-// that fail. Txns are applied in zxid order, and the answer is built when its txn is applied. So the first txn
-// to be applied belongs to the first open write. Complete panics if it does not, because a client would take
-// the answer for that of another request. A write that was refused before it became a txn has its answer
-// early; the caller keeps the answer until the write is at the head.
+// Writes always complete in order. The caller numbers them in ascending order and submits them in
+// that order. The server forwards them over one link, and after an election first resends the
+// pending ones in order. The leader assigns zxids in arrival order, even to writes that fail, and
+// each response is built when its transaction is applied, in zxid order. The next transaction to be
+// applied thus belongs to the oldest pending write. Complete panics if it does not, because the
+// client would attribute the response to the wrong request. A write that is rejected before it
+// becomes a transaction has its result early; the caller keeps that result until the write reaches
+// the head.
 //
-// Barriers (sync) are the exception: they are confirmed by a round of pings, so a later write may be
-// done first. Then the barrier is confirmed, too: the txn of that write was proposed after the barrier was
-// requested, and a quorum has acknowledged it since, which is all that a confirmation means (R28).
-// SkipBarrier takes such a barrier.
+// Barriers (sync) are the exception. A round of pings confirms them, so a later write may commit
+// first. That write confirms the barrier too: it was proposed after the barrier was requested and a
+// quorum has acknowledged it, which is all that a confirmation means (R28). SkipBarrier removes
+// such a barrier.
 type Pipeline struct {
 	open        queue[openRequest]
 	frames      queue[byte] // of each frame, in order: its length, the size of its answer if that is measured, its bytes
@@ -47,26 +48,27 @@ type openRequest struct {
 // frameHead is what stands before a frame: two numbers of four bytes.
 const frameHead = 8
 
-// Idle reports whether the pipeline is empty: a read may be answered at once.
+// Idle reports whether the pipeline is empty, in which case a read may be served immediately.
 func (p *Pipeline) Idle() bool { return p.open.len() == 0 && p.ready == 0 }
 
-// Len returns the number of requests that wait, reads included.
+// Len returns the number of queued requests, including reads.
 func (p *Pipeline) Len() int { return p.open.len() + int(p.reads) }
 
-// Bytes returns the size of the frames that wait, with eight bytes more for each. The caller stops reading from the
-// connection when it is too much.
+// Bytes returns the size of the queued frames, plus eight bytes for each. The caller stops reading
+// from the connection when this is too high.
 func (p *Pipeline) Bytes() int { return p.frames.len() }
 
-// Reads returns the number of frames that wait.
+// Reads returns the number of queued frames.
 func (p *Pipeline) Reads() int { return int(p.reads) }
 
-// Ready reports whether NextRead has a frame.
+// Ready reports whether NextRead would return a frame.
 func (p *Pipeline) Ready() bool { return p.ready > 0 }
 
-// Open reports whether a write or a barrier has no answer.
+// Open reports whether a write or a barrier is pending.
 func (p *Pipeline) Open() bool { return p.open.len() > 0 }
 
-// Unmeasured returns the first frame whose answer has no size yet. The caller passes the size to Measured.
+// Unmeasured returns the first frame whose response size has not been estimated. The caller passes
+// its estimate to Measured.
 func (p *Pipeline) Unmeasured() (frame []byte, ok bool) {
 	if p.unmeasured == 0 {
 		return nil, false
@@ -77,8 +79,8 @@ func (p *Pipeline) Unmeasured() (frame []byte, ok bool) {
 	return b[frameHead:end:end], true
 }
 
-// Measured stores the approximate size of the answer to the frame that Unmeasured returned last. The sum of the sizes
-// must stay below 2 GB, so the caller stops measuring when it has found enough.
+// Measured stores the estimated response size for the frame that Unmeasured last returned. The
+// total must stay below 2 GB, so the caller stops measuring once it has reached its limit.
 func (p *Pipeline) Measured(size int) {
 	b := p.frames.items()
 	b = b[len(b)-int(p.unmeasured):]
@@ -87,19 +89,20 @@ func (p *Pipeline) Measured(size int) {
 	p.answerBytes += int32(size)
 }
 
-// Owed returns the approximate size of the answers to all measured frames.
+// Owed returns the total estimated response size of the measured frames.
 func (p *Pipeline) Owed() int { return int(p.answerBytes) }
 
-// PushWrite appends a write, or a barrier if op is sync. Numbers rise, from 1 at least.
+// PushWrite appends a write, or a barrier if op is sync. Request numbers must be positive and
+// ascending.
 func (p *Pipeline) PushWrite(n uint64, xid zab.Xid, op wire.Op) {
 	if n <= p.last {
-		panic(fmt.Sprintf("session: request %d (xid %d, %v) is numbered like one before: the last was %d", n, xid, op, p.last))
+		panic(fmt.Sprintf("session: request %d (xid %d, %v) is out of sequence: the previous request was %d", n, xid, op, p.last))
 	}
 	p.last = n
 	p.open.push(openRequest{n: n, xid: xid, op: op})
 }
 
-// PushRead appends the frame of a request that is answered without a txn. The bytes are copied.
+// PushRead appends a copy of the frame of a request that needs no transaction.
 func (p *Pipeline) PushRead(frame []byte) {
 	if open := p.open.items(); len(open) > 0 {
 		open[len(open)-1].readsAfter++
@@ -114,8 +117,8 @@ func (p *Pipeline) PushRead(frame []byte) {
 	p.frames.push(frame...)
 }
 
-// Head returns the number of the open request whose answer is next. False means that there is
-// none, or that NextRead has frames to be answered before it.
+// Head returns the number of the write or barrier that must complete next. It returns false if
+// there is none, or if NextRead has frames to serve first.
 func (p *Pipeline) Head() (n uint64, ok bool) {
 	if p.ready > 0 || p.open.len() == 0 {
 		return 0, false
@@ -123,9 +126,9 @@ func (p *Pipeline) Head() (n uint64, ok bool) {
 	return p.open.items()[0].n, true
 }
 
-// Complete removes the head, whose answer is ready, and returns true. It returns false for a
-// request that was answered before. It panics for one that is not at the head: the answers of the
-// connection would leave in the wrong order.
+// Complete removes request n from the head and returns true, or returns false if n has already
+// completed. It panics if n is not at the head, because the connection's responses would be sent
+// out of order.
 func (p *Pipeline) Complete(n uint64) bool {
 	if n <= p.done {
 		return false
@@ -138,10 +141,10 @@ func (p *Pipeline) Complete(n uint64) bool {
 	return true
 }
 
-// SkipBarrier takes the head if it is a barrier that was asked for before request n, and reports
-// whether it did: the txn of write n, which is at hand, confirms it. The caller answers the
-// barrier, then the reads behind it, and tries again, until Complete can take n. The answer to the
-// barrier that comes later finds it Answered.
+// SkipBarrier removes the head if it is a barrier requested before write n, whose committed
+// transaction confirms it, and reports whether it did. The caller responds to the barrier, serves
+// the reads behind it, and repeats until Complete can remove n. When the barrier's own confirmation
+// arrives later, Answered reports true for it.
 func (p *Pipeline) SkipBarrier(n uint64) bool {
 	head, ok := p.Head()
 	if !ok || head >= n || p.open.items()[0].op != wire.OpSync {
@@ -151,7 +154,7 @@ func (p *Pipeline) SkipBarrier(n uint64) bool {
 	return true
 }
 
-// Answered reports whether request n was answered.
+// Answered reports whether request n has completed.
 func (p *Pipeline) Answered(n uint64) bool { return n <= p.done }
 
 func (p *Pipeline) take() {
@@ -164,14 +167,14 @@ func (p *Pipeline) take() {
 func (p *Pipeline) disorder(n uint64) string {
 	open := p.open.items()
 	if len(open) == 0 {
-		return fmt.Sprintf("session: answer to request %d, which was never sent: the last was %d", n, p.last)
+		return fmt.Sprintf("session: response to request %d, which was never sent: the last was %d", n, p.last)
 	}
-	return fmt.Sprintf("session: answer to request %d, but next are %d reads, then request %d (xid %d, %v)",
+	return fmt.Sprintf("session: response to request %d, but the pipeline starts with %d reads, then request %d (xid %d, %v)",
 		n, p.ready, open[0].n, open[0].xid, open[0].op)
 }
 
-// NextRead takes the next frame that may be answered now: one with no open request before it. The
-// bytes are valid until the next PushRead.
+// NextRead removes and returns the next frame that has no pending request ahead of it. The bytes
+// are valid until the next PushRead.
 func (p *Pipeline) NextRead() (frame []byte, ok bool) {
 	if p.ready == 0 {
 		return nil, false
@@ -187,8 +190,8 @@ func (p *Pipeline) NextRead() (frame []byte, ok bool) {
 	return frame, true
 }
 
-// The capacity that an empty queue keeps. A connection that was busy once must not hold on to
-// what it needed then: idle sessions come by the ten thousand.
+// The capacity that an empty queue retains. A server may have tens of thousands of idle
+// connections, so one that was once busy must release its buffers.
 const (
 	keepOpen  = 64
 	keepBytes = 4 << 10

@@ -250,17 +250,17 @@ func TestWriteConfirmsBarrier(t *testing.T) {
 
 func TestDisorderPanics(t *testing.T) {
 	var p session.Pipeline
-	require.PanicsWithValue(t, "session: answer to request 1, which was never sent: the last was 0", func() { p.Complete(1) })
+	require.PanicsWithValue(t, "session: response to request 1, which was never sent: the last was 0", func() { p.Complete(1) })
 	p.PushWrite(1, 7, wire.OpSetData)
 	p.PushWrite(3, 8, wire.OpSetData)
-	require.PanicsWithValue(t, "session: answer to request 3, but next are 0 reads, then request 1 (xid 7, setData)",
+	require.PanicsWithValue(t, "session: response to request 3, but the pipeline starts with 0 reads, then request 1 (xid 7, setData)",
 		func() { p.Complete(3) })
 	require.Panics(t, func() { p.PushWrite(3, 9, wire.OpSetData) })
 	require.True(t, p.Complete(1))
 	p.PushRead(nil)
 	p.PushWrite(4, 9, wire.OpSetData)
 	require.True(t, p.Complete(3))
-	require.PanicsWithValue(t, "session: answer to request 4, but next are 1 reads, then request 4 (xid 9, setData)",
+	require.PanicsWithValue(t, "session: response to request 4, but the pipeline starts with 1 reads, then request 4 (xid 9, setData)",
 		func() { p.Complete(4) }, "the read is still there")
 }
 

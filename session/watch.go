@@ -9,10 +9,10 @@ import (
 	"quoll/tree/slab"
 )
 
-// ConnID numbers a client connection of this server, never reused in the life of the process.
+// ConnID identifies a client connection of this server. IDs are never reused within a process.
 type ConnID uint64
 
-// EventType is the kind of a change, with the values that go to clients.
+// EventType is the kind of a change. Its values are those sent to clients.
 type EventType = wire.EventType
 
 // The events that watches report.
@@ -23,24 +23,25 @@ const (
 	NodeChildrenChanged = wire.EventNodeChildrenChanged
 )
 
-// Mode is what a watch waits for and whether it outlives its event; a connection may watch a path
-// in several. ZooKeeper keeps two tables, data and child: a persistent watch
-// stands in both, a recursive one in the data table only.
+// Mode says which changes a watch reports and whether it survives an event. A connection may watch
+// one path in several modes. ZooKeeper keeps a data table and a child table; a persistent watch is
+// in both, and a recursive watch only in the data table.
 type Mode uint8
 
 // The modes, as bits. Data and Child are the standard, one-shot watches.
 const (
-	Data                Mode = 1 << iota // of exists and getData
-	Child                                // of getChildren
-	Persistent                           // every event of the path itself
-	PersistentRecursive                  // the path and all below it, but never NodeChildrenChanged
+	Data                Mode = 1 << iota // set by exists and getData
+	Child                                // set by getChildren
+	Persistent                           // every event on the path itself
+	PersistentRecursive                  // the whole subtree, but never NodeChildrenChanged
 
 	standard  = Data | Child
 	dataTable = Data | Persistent | PersistentRecursive
 	allModes  = Data | Child | Persistent | PersistentRecursive
 )
 
-// WatcherType selects watches in checkWatches and removeWatches, with its wire values.
+// WatcherType selects the watches for checkWatches and removeWatches. Its values are those on the
+// wire.
 type WatcherType int32
 
 // The watcher types, with their numbers in checkWatches and removeWatches.
@@ -52,7 +53,7 @@ const (
 	WatcherPersistentRecursive WatcherType = 5
 )
 
-// Valid reports whether t is one of the types; any other is answered MarshallingError.
+// Valid reports whether t is a known type. A server responds to any other with MarshallingError.
 func (t WatcherType) Valid() bool { return t >= WatcherChildren && t <= WatcherPersistentRecursive }
 
 func (t WatcherType) modes() Mode {
@@ -117,11 +118,10 @@ func (x *watch) conn() uint32 { return x.connModes >> modeBits }
 
 func (x *watch) modes() Mode { return Mode(x.connModes) & allModes }
 
-// Watches is the table of which connections of this server wait for which changes. An event without
-// a watch costs one lookup. Adding, firing and removing a watch cost the same however many watches there
-// are on its path, of its connection or in all. A watch takes 37 bytes, a watched path 29 and its name,
-// a connection that watches 29. None of this has pointers, because the collector would scan millions of them
-// again and again.
+// Watches records which of this server's connections are watching for which changes. An event that
+// nothing watches costs one lookup, and adding, firing or removing a watch takes constant time. A
+// watch uses 37 bytes, a watched path 29 bytes plus its name, and a watching connection 29 bytes.
+// The records contain no pointers, so the garbage collector does not have to scan millions of them.
 type Watches struct {
 	seed uint64
 	gen  slab.Generation // never frozen
@@ -142,8 +142,8 @@ type Watches struct {
 	matches []ConnID // scratch of Trigger
 }
 
-// NewWatches returns a table without watches. The seed goes into the hashes of paths, so that clients
-// that do not know it cannot choose paths that are slow to find. No output depends on it.
+// NewWatches returns an empty table. The seed is mixed into path hashes, so that clients that do
+// not know it cannot cause collisions. No output depends on it.
 func NewWatches(seed uint64) *Watches {
 	w := &Watches{
 		seed: seed, gen: slab.NewGeneration(),
@@ -156,8 +156,8 @@ func NewWatches(seed uint64) *Watches {
 	return w
 }
 
-// Add registers a watch; if the connection has it already, nothing changes. The path need not
-// exist nor even be one.
+// Add registers a watch, unless the connection already has it. The path need not exist, or even be
+// valid.
 func (w *Watches) Add(c ConnID, path string, m Mode) {
 	p, conn := w.findPath([]byte(path)), w.findConn(c)
 	if p == 0 {
@@ -179,8 +179,8 @@ func (w *Watches) Has(c ConnID, path string, t WatcherType) bool {
 	return id != 0 && w.watches.At(id).modes()&t.modes() != 0
 }
 
-// Remove takes away the watches of type t that c has on path and reports whether there were any.
-// It makes no event: the client makes those itself.
+// Remove removes the watches of type t that c has on path, and reports whether there were any. It
+// emits no event; client libraries generate the removal events themselves.
 func (w *Watches) Remove(c ConnID, path string, t WatcherType) bool {
 	id := w.findWatch(w.findPath([]byte(path)), w.findConn(c))
 	if id == 0 {
@@ -194,7 +194,7 @@ func (w *Watches) Remove(c ConnID, path string, t WatcherType) bool {
 	return true
 }
 
-// RemoveConn takes away all watches of c. It touches no path that c did not watch.
+// RemoveConn removes all of c's watches. It visits only the paths that c watches.
 func (w *Watches) RemoveConn(c ConnID) {
 	conn := w.findConn(c)
 	if conn == 0 {
@@ -251,13 +251,13 @@ func present(m Mode) int {
 	return 0
 }
 
-// Trigger calls emit once for every connection that watches for this event on path, and removes the
-// standard watches that it fires. The order is the same for the same history of calls; nothing else is promised.
-// emit checks whether the connection may read the znode. If it may not, the watch is removed all the
-// same (CVE-2024-23944). path is that of a znode; emit must not use w.
+// Trigger calls emit once for each connection that watches path for this event, and removes the
+// one-shot watches that fire. The order is unspecified but deterministic. emit must check whether
+// the connection may read the znode; the watch is removed either way (CVE-2024-23944). path must be
+// a valid znode path, and emit must not use w.
 //
-// A txn triggers, for each change in order, first the event of the znode and then
-// NodeChildrenChanged on its parent, if the change made or deleted it.
+// For each change in a transaction, in order, the caller triggers the znode's own event and then,
+// for a create or delete, NodeChildrenChanged on its parent.
 func (w *Watches) Trigger(e EventType, path []byte, emit func(c ConnID)) {
 	if w.byPair.Len() == 0 {
 		return
@@ -316,13 +316,13 @@ func (w *Watches) addRecursiveWatchers(path []byte) {
 	}
 }
 
-// Totals counts the data table, as the command wchs shows it: the connections that watch, the
-// paths that are watched, and the pairs of both.
+// Totals returns the size of the data table as wchs shows it: the number of watching connections,
+// of watched paths, and of watches.
 func (w *Watches) Totals() (conns, paths, watches int) {
 	return w.dataConns, w.dataPaths, w.dataWatches
 }
 
-// Count returns how many of the watches that Totals counts are those of one connection.
+// Count returns the number of watches that one connection has in the data table.
 func (w *Watches) Count(c ConnID) int {
 	if conn := w.findConn(c); conn != 0 {
 		return int(w.conns.At(conn).inData)
@@ -330,8 +330,8 @@ func (w *Watches) Count(c ConnID) int {
 	return 0
 }
 
-// ByPath yields the data table path by path, for wchp. The order is arbitrary, but the same for
-// the same history of calls.
+// ByPath iterates over the data table grouped by path, for wchp. The order is unspecified but
+// deterministic.
 func (w *Watches) ByPath() iter.Seq2[string, ConnID] {
 	return func(yield func(string, ConnID) bool) {
 		for slot := uint32(1); slot < w.paths.Len(); slot++ {
@@ -347,7 +347,7 @@ func (w *Watches) ByPath() iter.Seq2[string, ConnID] {
 	}
 }
 
-// ByConn yields the data table connection by connection, in the order of their numbers, for wchc.
+// ByConn iterates over the data table grouped by connection, in ID order, for wchc.
 func (w *Watches) ByConn() iter.Seq2[ConnID, string] {
 	return func(yield func(ConnID, string) bool) {
 		var conns []*watchingConn

@@ -57,7 +57,7 @@ func (w *Watches) newConn(c ConnID) uint32 {
 	if slot != 0 {
 		w.freeConn = w.conns.At(slot).inData
 	} else if slot = w.conns.Extend(); slot >= 1<<(32-modeBits) {
-		panic("session: more connections than a watch can name")
+		panic("session: too many connections with watches")
 	}
 	*w.conns.Edit(slot) = watchingConn{id: c}
 	w.byConn.Insert(slot, w.hashConn(c))

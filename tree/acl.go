@@ -24,8 +24,8 @@ const (
 	superUser   = "super" // of SASL: may do what any other one may
 )
 
-// Rules judge access control lists. They never change: the identities of a connection come with
-// each call, as they were when its request arrived. Any goroutine may use them.
+// Rules evaluates ACLs. It is immutable and safe for concurrent use. Each call takes the identities
+// that the connection had when its request arrived.
 type Rules struct {
 	skip     bool
 	digest   bool
@@ -37,8 +37,8 @@ type Rules struct {
 	maxBytes int
 }
 
-// NewRules builds the rules that o asks for. It panics when o.DigestAlg is not ValidDigestAlg: the
-// code that reads the configuration must have refused it.
+// NewRules returns the rules configured by o. It panics unless o.DigestAlg satisfies
+// ValidDigestAlg, which the configuration parser must check.
 func NewRules(o Options) *Rules {
 	return &Rules{
 		skip:     o.SkipACL,
@@ -52,9 +52,9 @@ func NewRules(o Options) *Rules {
 	}
 }
 
-// Check reports whether a connection with these identities has any of the permissions in perm on
-// a znode with this list. There is no deny entry and no inheritance, so order does not matter. An
-// empty list lets everybody in.
+// Check reports whether acl grants any of the permissions in perm to a connection with these
+// identities. There are no deny entries and no inheritance, so the order of entries does not
+// matter. An empty ACL grants everything.
 func (r *Rules) Check(acl []wire.ACL, perm wire.Perm, ids []zab.AuthID) bool {
 	if r.skip || len(acl) == 0 {
 		return true
@@ -101,10 +101,10 @@ func (r *Rules) matches(entry *wire.ACL, id string) bool {
 	return false
 }
 
-// FixUp turns the list of a create or a setACL into the one that is stored: duplicates are
-// dropped, then `auth` becomes one entry for every authenticated identity of the connection. A
-// list that is empty, names an unknown scheme or an id its scheme does not allow, or says `auth`
-// for a connection that has not authenticated, is InvalidACL. The result may be acls itself.
+// FixUp converts the ACL in a create or setACL request to its stored form: it removes duplicates,
+// and then expands each `auth` entry to one entry per authenticated identity. It returns InvalidACL
+// if the ACL is empty, has an unknown scheme or an invalid ID, or uses `auth` on an unauthenticated
+// connection. The result may be acls itself.
 func (r *Rules) FixUp(acls []wire.ACL, ids []zab.AuthID) ([]wire.ACL, wire.Code) {
 	if len(acls) == 0 {
 		return nil, wire.InvalidACL
@@ -194,8 +194,8 @@ func (r *Rules) valid(scheme, id string) bool {
 	return false
 }
 
-// Redact returns the list as getACL shows it to these identities: without ADMIN on it, the hash
-// of a digest is replaced by "x". The result is acls itself when there is nothing to hide.
+// Redact returns the ACL as getACL shows it to these identities: unless they have ADMIN, digest
+// hashes are replaced by "x". The result is acls itself if there is nothing to hide.
 func (r *Rules) Redact(acls []wire.ACL, ids []zab.AuthID) []wire.ACL {
 	if r.Check(acls, wire.PermAdmin, ids) {
 		return acls
@@ -210,10 +210,11 @@ func (r *Rules) Redact(acls []wire.ACL, ids []zab.AuthID) []wire.ACL {
 	return redacted
 }
 
-// Authenticate returns the identities that an auth packet earns its connection. False refuses it:
-// the answer is AuthFailed and the connection closes. A digest never fails for a wrong password,
-// it is just another identity, but it fails without credentials (null). ip succeeds and adds
-// nothing: the address is known from the start. So does ensemble, whose name was judged before.
+// Authenticate returns the identities that an auth packet adds to its connection. If it returns
+// false, the server responds with AuthFailed and closes the connection. A wrong digest password
+// does not fail, it merely yields a different identity; null credentials do fail. The ip and
+// ensemble schemes succeed and add nothing: the address is known from the start, and the caller has
+// already checked the ensemble name.
 func (r *Rules) Authenticate(scheme string, auth []byte) ([]zab.AuthID, bool) {
 	switch {
 	case scheme == zab.SchemeIP, scheme == zab.SchemeEnsemble:
@@ -252,8 +253,8 @@ func findHash(alg string) (crypto.Hash, bool) {
 	return hash, ok
 }
 
-// ValidDigestAlg reports whether alg names a hash for the digest scheme, as Java names them:
-// SHA1, SHA-256, SHA-512, SHA3-256 and so on, in any case. Empty means SHA1.
+// ValidDigestAlg reports whether alg is the Java name of a supported hash for the digest scheme,
+// such as SHA1, SHA-256, SHA-512 or SHA3-256. Case is ignored, and empty means SHA1.
 func ValidDigestAlg(alg string) bool {
 	_, ok := findHash(alg)
 	return ok
@@ -267,8 +268,8 @@ func mustHash(alg string) crypto.Hash {
 	return hash
 }
 
-// GenerateDigest returns the digest id of credentials "user:password" for use in lists and as
-// SuperDigest. alg must be ValidDigestAlg, or it panics.
+// GenerateDigest returns the digest ID for the credentials "user:password", for use in ACLs and as
+// SuperDigest. It panics unless alg satisfies ValidDigestAlg.
 func GenerateDigest(alg, credentials string) string {
 	return digestID(mustHash(alg), []byte(credentials))
 }
@@ -283,21 +284,21 @@ func digestID(hash crypto.Hash, credentials []byte) string {
 	return strings.ToValidUTF8(user, "\uFFFD") + ":" + base64.StdEncoding.EncodeToString(h.Sum(nil))
 }
 
-// ValidateSuperDigest says what is wrong with an Options.SuperDigest for hash alg, which must be
-// ValidDigestAlg. With a wrong one there would be no super user, and no message. The error does not repeat the digest,
-// which may be a password that was put there by mistake.
+// ValidateSuperDigest checks an Options.SuperDigest against the hash alg, which must satisfy
+// ValidDigestAlg. An invalid value would otherwise silently disable the super user. The error omits
+// the digest, in case it is a password entered by mistake.
 func ValidateSuperDigest(alg, superDigest string) error {
 	size := mustHash(alg).Size()
 	user, encoded, ok := strings.Cut(superDigest, ":")
 	if !ok || user == "" {
-		return errors.New("must read user:hash, such as super:D/InIHSb7yEEbrWz8b9l71RjZJU=")
+		return errors.New("must have the form user:hash, such as super:D/InIHSb7yEEbrWz8b9l71RjZJU=")
 	}
 	sum, err := base64.StdEncoding.DecodeString(encoded)
 	if err != nil {
-		return fmt.Errorf("what follows %s: is no hash in base64: it must be that of %s:password", user, user)
+		return fmt.Errorf("the text after %s: is not a base64 hash: use the hash of %s:password", user, user)
 	}
 	if len(sum) != size {
-		return fmt.Errorf("the hash of %s has %d bytes, and the digest algorithm makes %d: generate it with that algorithm",
+		return fmt.Errorf("the hash for %s has %d bytes, but the digest algorithm produces %d: regenerate it with that algorithm",
 			user, len(sum), size)
 	}
 	return nil

@@ -11,13 +11,13 @@ import (
 	"quoll/zab"
 )
 
-// Apply carries out a committed txn and writes the outcome to r. Nothing else changes a tree. Txns
-// come in zxid order without gaps. A txn at or before Applied changes nothing, so a replay may start
-// before the snapshot that it builds on.
+// Apply applies a committed transaction and stores the outcome in r. It is the only way to modify a
+// tree. Transactions must arrive in zxid order without gaps. One at or before Applied has no
+// effect, so a replay may start earlier than its snapshot.
 //
-// A txn holds results, and what Prepare made fits the tree that it was prepared on. One that does
-// not decode or that contradicts the tree is a bug; Apply panics, since a server that went on
-// would diverge (R18).
+// A transaction holds results, and Prepare guarantees that it fits the tree that it was prepared
+// against. One that cannot be decoded or contradicts the tree is a bug, and Apply panics, because a
+// server that continued would diverge (R18).
 func (t *Tree) Apply(txn zab.Txn, r *Result) {
 	r.Reset()
 	r.Zxid = txn.Zxid
@@ -31,7 +31,7 @@ func (t *Tree) Apply(txn zab.Txn, r *Result) {
 		}
 		t.applied = txn.Zxid
 		if d.Len() != 0 {
-			d.Fail(fmt.Errorf("%d bytes too many", d.Len()))
+			d.Fail(fmt.Errorf("%d unexpected trailing bytes", d.Len()))
 		}
 	}
 	if err := d.Err(); err != nil {
@@ -95,7 +95,7 @@ func (t *Tree) applyChange(c *change, r *Result) wire.Stat {
 	case wire.OpCheck: // was checked when the txn was prepared
 		return wire.Stat{}
 	default:
-		r.contradicts(c.path, "an op that changes no znode")
+		r.contradicts(c.path, "the operation does not modify a znode")
 	}
 	return t.stat(t.at(id))
 }

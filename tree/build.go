@@ -13,32 +13,33 @@ import (
 	"quoll/zab"
 )
 
-// Content is a whole state that comes from elsewhere than our own txns, as when the data of a ZooKeeper move in. It is
-// written as a snapshot without a Tree in memory.
+// Content is a complete state from an external source, such as imported ZooKeeper data. It can be
+// written as a snapshot without building a Tree in memory.
 type Content struct {
-	Zxid     zab.Zxid // the state is that after this txn
+	Zxid     zab.Zxid // the last transaction included in the state
 	Sessions []Session
 
-	// Znodes gives out every znode: parents before their children, those from the newest to the oldest. It is called
-	// twice, and must give the same both times. A Znode may be changed when the next one is asked for.
+	// Znodes yields every znode, with parents before their children and siblings from newest to
+	// oldest. It is iterated twice and must yield the same sequence both times. It may reuse a
+	// Znode between iterations.
 	Znodes iter.Seq[*Znode]
 }
 
-// Znode is a znode with all that is stored of it.
+// Znode holds all the stored fields of a znode.
 type Znode struct {
 	Path []byte // "/" for the root
-	Data []byte // nil: null
-	ACL  []byte // the list as a jute vector
+	Data []byte // nil means null
+	ACL  []byte // encoded as a jute vector
 
 	Czxid, Mzxid, Pzxid zab.Zxid
 	Ctime, Mtime        int64
 	Version, Aversion   int32
-	Creates             int32         // children ever created
-	Owner               zab.SessionID // a session, or as in ZooKeeper's files what says that it is a container or has a time to live
+	Creates             int32         // number of children ever created
+	Owner               zab.SessionID // a session ID, or ZooKeeper's marker for a container or TTL znode
 }
 
-// Write writes the state in the format of View.Write. What Restore would refuse is not looked for: who is not certain of
-// the content restores it.
+// Write writes the state in the format of View.Write. It does not validate the content; to do that,
+// read the result back with Restore.
 func (c *Content) Write(w io.Writer) error {
 	lists := map[string]uint64{}
 	var order []string

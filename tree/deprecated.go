@@ -1,6 +1,6 @@
 package tree
 
-// Parent returns the parent of a path, aliasing it.
+// Parent returns the parent of a path. The result aliases the path.
 //
 // Deprecated: use Split.
 func Parent(path []byte) []byte {

@@ -8,18 +8,20 @@ import (
 	"quoll/zab"
 )
 
-// TxnOp is a part of a txn, for people who look at a log. Its bytes alias the txn.
+// TxnOp describes one operation in a transaction, for log inspection. Its slices alias the
+// transaction.
 type TxnOp struct {
 	Op    wire.Op
-	Code  wire.Code // why it failed; a part that failed has no other field but Op
+	Code  wire.Code // the error, if any; a failed operation has only Op and Code
 	Path  []byte
 	Data  []byte
-	Count int32 // the version after a setData, the aversion after a setACL, the creates of the parent after a create
+	Count int32 // new version (setData), new aversion (setACL) or the parent's create count (create)
 	Owner zab.SessionID
 }
 
-// DescribeTxn gives f the parts of a txn in their order: one, those of a multi, or the paths that go with a closed session,
-// each as a delete, and then the closeSession. The bytes may come from anywhere.
+// DescribeTxn calls f for each operation in a transaction, in order. A multi yields its operations.
+// A closeSession yields a delete for each ephemeral, followed by the closeSession itself. It is
+// safe to call on untrusted input.
 func DescribeTxn(data []byte, f func(*TxnOp)) (Header, error) {
 	d := jute.NewDecoder(data)
 	var h Header
@@ -59,8 +61,8 @@ func describe(op wire.Op, d *jute.Decoder, f func(*TxnOp)) {
 	}
 }
 
-// Preorder calls f with the znodes of a subtree, a parent before its children and the oldest sibling first, until f returns
-// false. depth is 0 for the top.
+// Preorder calls f for each znode in a subtree, parents before children and the oldest sibling
+// first, until f returns false. depth is 0 for top.
 func (t *Tree) Preorder(top NodeID, f func(id NodeID, depth int) bool) {
 	depth := 0
 	for id := top; f(id, depth); {
@@ -81,7 +83,7 @@ func (t *Tree) Preorder(top NodeID, f func(id NodeID, depth int) bool) {
 // Name returns the name of a znode, which is empty for the root. It aliases the tree.
 func (t *Tree) Name(n NodeID) []byte { return t.name(t.at(n)) }
 
-// TTL returns the time to live, in ms, that the owner of a znode stands for; 0: none.
+// TTL returns the TTL in ms that is encoded in a znode's owner, or 0 if there is none.
 func TTL(owner zab.SessionID) int64 {
 	if kindOf(owner) != expiring {
 		return 0
@@ -89,5 +91,6 @@ func TTL(owner zab.SessionID) int64 {
 	return ttlMs(owner)
 }
 
-// Owner returns what the owner of a znode says of it: the session of an ephemeral, 0 for a persistent one.
+// Owner returns a znode's stored owner, which is the session ID for an ephemeral znode and 0 for a
+// persistent one.
 func (t *Tree) Owner(n NodeID) zab.SessionID { return t.extra(t.at(n)).owner }

@@ -5,20 +5,20 @@ import (
 	"quoll/zab"
 )
 
-// The digest of a tree is a sum of 64-bit terms, three for each znode and one for each session, so
-// the order in which they came does not matter and a txn changes only the terms it touches:
+// A tree's digest is a sum of 64-bit terms, three per znode and one per session. It therefore does
+// not depend on insertion order, and a transaction updates only the terms that it touches:
 //
 //	create    path, acl, aversion, czxid, ctime, owner   changed by setACL
 //	content   path, data, version, mzxid, mtime          changed by setData
 //	children  path, pzxid, creates                       changed by create and delete of a child
 //	session   id, timeout, password, last request        changed by every txn of the session
 //
-// It is split this way because a create must not hash the data of its parent again. A path counts
-// as the hash of its names, folded from the root, which a walk over the tree carries along.
+// The terms are split so that a create need not rehash its parent's data. A path contributes the
+// hash of its components, folded from the root, which a tree walk computes incrementally.
 //
-// ZooKeeper's digest leaves out access control lists, sessions and what is below /zookeeper; this one
-// covers everything that is replicated. It detects divergence and damage. It does not protect against an
-// attacker who chooses data that collide.
+// ZooKeeper's digest omits ACLs, sessions and everything under /zookeeper; this one covers all
+// replicated state. It detects divergence and corruption, but it does not protect against an
+// attacker who chooses colliding data.
 const (
 	seedCreate   uint64 = 0xd1b54a32d192ed03
 	seedContent  uint64 = 0xabc98388fb8fac03
@@ -92,8 +92,8 @@ func sessionTerm(s *session) uint64 {
 	return slab.Fold(slab.Fold(h, s.last.Boot), s.last.N)
 }
 
-// Digest returns 64 bits that are equal for equal trees at equal zxids, on every server, and
-// different for different ones but for a chance of 2^-64.
+// Digest returns a 64-bit checksum of the tree. Equal trees at the same zxid have the same digest
+// on every server; different trees collide with probability 2^-64.
 func (t *Tree) Digest() uint64 { return digest(t.sum, t.applied, t.count) }
 
 func digest(sum uint64, applied zab.Zxid, count int) uint64 {

@@ -6,14 +6,15 @@ import (
 	"quoll/transport/wire"
 )
 
-// TxnInfo is what the metrics of a server need to know of each txn.
+// TxnInfo holds the fields of a transaction that the server's metrics need.
 type TxnInfo struct {
 	TimeMs  int64  // Header.TimeMs
-	Path    []byte // of its znode, in a multi that of the first op; nil: it has none, or it failed
-	Expired bool   // it ends a session that the leader has heard nothing of
+	Path    []byte // the znode's path (the first one in a multi); nil if there is none or it failed
+	Expired bool   // the transaction closes an expired session
 }
 
-// InfoOf reads it from the encoded txn without decoding the rest. Whatever the bytes are, it returns something.
+// InfoOf extracts a TxnInfo from an encoded transaction without decoding the rest. It accepts any
+// input.
 func InfoOf(txn []byte) (info TxnInfo) {
 	const idAt, opAt, timeAt = 16, 28, 32
 	if len(txn) < headerBytes+4 {

@@ -47,7 +47,7 @@ func (s *aclStore) add(raw string) aclID {
 	d := jute.NewDecoder([]byte(raw))
 	entry := aclEntry{acls: wire.DecodeACLs(&d), raw: raw, hash: slab.Hash(seedACL, []byte(raw))}
 	if d.Err() != nil || d.Len() != 0 {
-		panic("tree: an access control list that no txn can hold")
+		panic("tree: an ACL is not validly encoded")
 	}
 	var id aclID
 	if n := len(s.free); n > 0 {

@@ -12,8 +12,8 @@ import (
 // session, which no client can cause. So servers of every version can apply it, and snapshots need no extra field for
 // the membership.
 
-// AppendMembership appends the txn that makes text the membership. The txn answers the client's request with this id; the
-// zero id is nobody's.
+// AppendMembership appends a transaction that sets the membership to text. The transaction
+// completes the client request with the given ID, or none if the ID is zero.
 func (p *Pending) AppendMembership(text []byte, answers zab.RequestID, zxid zab.Zxid, nowMs int64, b []byte) []byte {
 	p.begin(preparation{zxid: zxid, nowMs: nowMs})
 	n := p.node([]byte(configPath))
@@ -33,8 +33,8 @@ func (p *Pending) MayReconfigure(auth []zab.AuthID) bool {
 // membershipVersion is the version that the znode always has, as in ZooKeeper.
 const membershipVersion = -1
 
-// MembershipOf returns the membership that a txn sets, if it sets one. Nearly all txns have a session; those are
-// recognized by their first 8 bytes.
+// MembershipOf returns the membership that a transaction sets, if any. Almost all transactions
+// belong to a session, and those are ruled out by their first 8 bytes.
 func MembershipOf(data []byte) (text []byte, ok bool) {
 	if len(data) < headerBytes || binary.BigEndian.Uint64(data) != 0 {
 		return nil, false
@@ -50,7 +50,7 @@ func MembershipOf(data []byte) (text []byte, ok bool) {
 	return c.data, d.Err() == nil && string(c.path) == configPath
 }
 
-// Membership returns the membership that the tree holds, nil if it has none.
+// Membership returns the membership stored in the tree, or nil if there is none.
 func (t *Tree) Membership() []byte {
 	id, ok := t.Lookup([]byte(configPath))
 	if !ok {

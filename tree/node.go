@@ -8,7 +8,7 @@ import (
 	"quoll/zab"
 )
 
-// NodeID addresses a znode in its tree. It is valid until the next Apply; 0 names none.
+// NodeID identifies a znode within its tree. It is valid until the next Apply; 0 means none.
 type NodeID uint32
 
 const rootID NodeID = 1
@@ -96,7 +96,7 @@ func (t *Tree) freeExtra(slot uint32) {
 // poisonedSlot is what is in freed slots when slab.PoisonFreed.
 const poisonedSlot = 0xdbdbdbdb
 
-// The persisted owner says what kind of znode it is.
+// The stored owner encodes the kind of znode.
 const (
 	ownerContainer zab.SessionID = math.MinInt64
 	ownerTTL       uint64        = 0xff << 56 // | the time to live in ms

@@ -1,51 +1,52 @@
 package tree
 
-// DefaultMaxTxnBytes is the MaxTxnBytes of Options that name none: well above the largest
-// request that the client port admits, well below the frame limit between servers.
+// DefaultMaxTxnBytes is the default for Options.MaxTxnBytes. It is well above the largest request
+// that the client port accepts, and well below the frame limit between servers.
 const DefaultMaxTxnBytes = 4 << 20
 
-// Options are the settings that decide how requests turn into txns and how access control lists
-// are judged. All servers of an ensemble should have the same; as txns carry results, trees stay
-// equal even when they do not.
+// Options controls how requests become transactions and how ACLs are evaluated. All servers in an
+// ensemble should use the same options, but because transactions carry results, their trees stay
+// equal even if they do not.
 type Options struct {
-	// ExtendedTypes allows znodes with a time to live (extendedTypesEnabled). Without it createTTL
-	// is answered Unimplemented.
+	// ExtendedTypes enables TTL znodes (extendedTypesEnabled). Without it, createTTL fails with
+	// Unimplemented.
 	ExtendedTypes bool
 
-	// EnforceQuota refuses writes that would exceed a hard limit of a quota (enforceQuota).
+	// EnforceQuota rejects writes that would exceed a quota's hard limit (enforceQuota).
 	EnforceQuota bool
 
-	// SkipACL lets every request pass every access control list (skipACL).
+	// SkipACL disables all ACL checks (skipACL).
 	SkipACL bool
 
-	// SuperDigest is the "super:hash" whose holder passes every check. Empty: there is none.
+	// SuperDigest is the "super:hash" identity that passes every ACL check. If it is empty, there
+	// is no such identity.
 	SuperDigest string
 
-	// DigestAlg is the hash of the digest scheme, as ValidDigestAlg takes it. Empty: SHA1.
+	// DigestAlg is the hash algorithm of the digest scheme (see ValidDigestAlg). Empty means SHA1.
 	DigestAlg string
 
-	// DigestDisabled takes the digest scheme away.
+	// DigestDisabled disables the digest scheme.
 	DigestDisabled bool
 
-	// SASL lets access control lists name users who log in with SASL. One of them, AnySASLUser, stands for all: whoever has
-	// logged in may do what it may. Empty: none does.
+	// SASL allows ACLs to name users who authenticate with SASL. If AnySASLUser is not empty, an
+	// entry for that user matches every SASL-authenticated client.
 	SASL        bool
 	AnySASLUser string
 
-	// X509 lets access control lists name users by the subject of their certificate.
+	// X509 allows ACLs to name users by their certificate's subject.
 	X509 bool
 
-	// MaxTxnBytes bounds every txn that an accepted request can cause, now or later: the txn of the
-	// request itself and the closeSession that must name all ephemerals of a session (R30,
-	// ZOOKEEPER-4306). 0: DefaultMaxTxnBytes.
+	// MaxTxnBytes bounds every transaction that an accepted request can cause: its own, and the
+	// eventual closeSession, which must list all the session's ephemerals (R30, ZOOKEEPER-4306).
+	// Zero means DefaultMaxTxnBytes.
 	MaxTxnBytes int
 
-	// HashSeed is the seed of the index of names, so that a client that does not know it cannot choose names
-	// that fall into one bucket. No output depends on it, and it may differ between servers. 0 is a seed, too.
+	// HashSeed seeds the name index, so that a client that does not know it cannot cause
+	// collisions. No output depends on it, and it may differ between servers. Zero is a valid seed.
 	HashSeed uint64
 
-	// Go runs f on another goroutine. Restore uses it to build a large tree with two processors; the result
-	// is the same. nil: Restore does everything itself.
+	// Go runs f on another goroutine. Restore uses it to build a large tree on two CPUs, with the
+	// same result. If it is nil, Restore runs on the calling goroutine alone.
 	Go func(f func())
 }
 

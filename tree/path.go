@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 )
 
-// The znodes that every tree has from its beginning. No txn creates them and none may delete them.
+// The znodes that every tree starts with. No transaction creates them, and none may delete them.
 const (
 	rootPath   = "/"
 	zkPath     = "/zookeeper"
@@ -13,10 +13,10 @@ const (
 	configPath = "/zookeeper/config"
 )
 
-// ValidatePath reports whether path may name a znode: it starts with '/', does not end with one
-// unless it is the root, has no empty component and none that is "." or "..", and no character
-// that ZooKeeper forbids. A create is judged by its final path, sequence number included; until
-// then only CheckPath holds.
+// ValidatePath reports whether path is a valid znode path. It must start with '/', must not end
+// with one unless it is the root, and must contain no empty, "." or ".." component and no character
+// that ZooKeeper forbids. For a create, this applies to the final path, including any sequence
+// number; before that, only CheckPath applies.
 func ValidatePath(path []byte) bool {
 	if len(path) == 0 || path[0] != '/' {
 		return false
@@ -77,16 +77,16 @@ func validRune(r rune) bool {
 	return true
 }
 
-// CheckPath is the weaker check that comes first for every write, before the tree is looked at:
-// the path has a '/' and no NUL. A failure is BadArguments, while a path that only ValidatePath
-// refuses may meet NoNode or NoAuth first.
+// CheckPath is the weaker check that a write undergoes before the tree is consulted: the path must
+// contain a '/' and no NUL. A failure results in BadArguments, whereas a path that only
+// ValidatePath rejects may fail with NoNode or NoAuth first.
 func CheckPath(path []byte) bool {
 	return bytes.IndexByte(path, '/') >= 0 && bytes.IndexByte(path, 0) < 0
 }
 
-// Split cuts a path that passed CheckPath at its last '/'. The parent of "/a" is "/", and so is
-// that of "/", whose name is empty. A name is also empty when path ends with '/': a sequential
-// create may complete it. Both results alias path.
+// Split splits a path that satisfies CheckPath at its last '/'. The parent of "/a" is "/", as is
+// the parent of "/", whose name is empty. The name is also empty if path ends with '/', which a
+// sequential create may complete. Both results alias path.
 func Split(path []byte) (parent, name []byte) {
 	i := bytes.LastIndexByte(path, '/')
 	if i <= 0 {
@@ -95,7 +95,7 @@ func Split(path []byte) (parent, name []byte) {
 	return path[:i], path[i+1:]
 }
 
-// Reserved reports whether path is one of the znodes that nobody may delete.
+// Reserved reports whether path is one of the znodes that cannot be deleted.
 func Reserved(path []byte) bool {
 	switch string(path) {
 	case rootPath, zkPath, quotaPath, configPath:

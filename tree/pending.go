@@ -9,10 +9,10 @@ import (
 	"quoll/zab"
 )
 
-// Pending is what the leader has proposed and its tree has not applied yet: an overlay on the
-// tree, against which the next request is prepared. It holds the state of a znode or a session
-// after the last txn that changed it, whole and not as a difference, so an entry stays right while
-// the tree below it catches up. It dies with the leader's role.
+// Pending is an overlay on the tree that holds the changes that the leader has proposed but not yet
+// applied. Each request is prepared against it. An entry holds the complete state of a znode or
+// session after its latest change, not a delta, so it stays correct while the tree catches up. The
+// overlay is discarded when the server stops leading.
 type Pending struct {
 	tree     *Tree
 	nodes    []pendingNode     // slab; 0 is none
@@ -96,8 +96,8 @@ type undoSession struct {
 	old   pendingSession
 }
 
-// NewPending starts with nothing outstanding. The tree must stand at the end of the history that
-// the leader continues.
+// NewPending returns an empty overlay. The tree must have applied the whole history that the leader
+// continues.
 func NewPending(t *Tree) *Pending {
 	return &Pending{
 		tree:     t,
@@ -108,10 +108,10 @@ func NewPending(t *Tree) *Pending {
 	}
 }
 
-// Committed forgets what txns up to z did. Call it when the tree has applied them.
+// Committed discards the changes of transactions up to z. Call it after the tree has applied them.
 func (p *Pending) Committed(z zab.Zxid) {
 	if z > p.tree.applied {
-		panic("tree: the overlay cannot forget what the tree has not applied")
+		panic("tree: the overlay cannot discard changes that the tree has not applied")
 	}
 	for p.done < len(p.queue) && p.queue[p.done].zxid <= z {
 		switch e := &p.queue[p.done]; {
@@ -250,7 +250,7 @@ func (p *Pending) session(id zab.SessionID) pendingSession {
 	return pendingSession{exists: true, bytes: int(p.tree.sessions.slots.At(i).bytes)}
 }
 
-// Alive reports whether a session may write: it exists and its close is not on the way (R26).
+// Alive reports whether a session may write: it exists, and no close is in flight for it (R26).
 func (p *Pending) Alive(id zab.SessionID) bool {
 	if s := p.sessions[id]; s != nil {
 		return s.exists && !s.closing

@@ -10,13 +10,13 @@ import (
 	"quoll/zab"
 )
 
-// Prepare turns a request into a txn, checked against the tree and all that is outstanding, and
-// appends its bytes to b. The checks come in ZooKeeper's order and the first that fails decides;
-// the txn then is an error txn. nowMs becomes the time of the txn. Zxids ascend
-// from call to call. req is not kept.
+// Prepare validates a request against the tree and the outstanding changes, and appends the
+// resulting transaction to b. The checks run in ZooKeeper's order, and the first failure produces
+// an error transaction. nowMs becomes the transaction's time. zxid must increase with each call.
+// req is not retained.
 //
-// createSession makes its id from the top byte of req.Session, which is the server that took the
-// connection in, and the zxid, unless req.Session is a whole id.
+// For createSession, the new ID combines the top byte of req.Session, which identifies the server
+// that accepted the connection, with the zxid, unless req.Session is already a complete ID.
 func (p *Pending) Prepare(req *zab.Request, zxid zab.Zxid, nowMs int64, b []byte) []byte {
 	if zxid <= p.current.zxid || zxid <= p.tree.applied {
 		panic("tree: zxids of prepared txns must ascend")
@@ -42,8 +42,8 @@ func (p *Pending) Prepare(req *zab.Request, zxid zab.Zxid, nowMs int64, b []byte
 	return b
 }
 
-// Refuse appends the error txn of a request that fails for a reason outside the tree, such as a
-// session that moved.
+// Refuse appends an error transaction for a request that fails for a reason outside the tree, such
+// as a moved session.
 func (p *Pending) Refuse(req *zab.Request, zxid zab.Zxid, nowMs int64, code wire.Code, b []byte) []byte {
 	if zxid <= p.current.zxid || code == wire.OK {
 		panic("tree: a refusal needs an ascending zxid and a reason")

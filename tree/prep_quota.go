@@ -9,19 +9,20 @@ import (
 // Pending has its own copy of all quotas, as they are after everything prepared so far. A leader's tree changes only by
 // what was prepared here, so the copy stays right without a look at the tree.
 
-// QuotaWarning is what operators should know about a quota.
+// QuotaWarning reports an exceeded or unparsable quota, for the operator's log.
 type QuotaWarning struct {
-	Path    string // that the quota is for
-	Limit   string // which one a write exceeds, as zookeeper_limits names it; empty: the limits cannot be read
-	Most    int64  // the limit
-	Usage   int64  // with the write
-	Refused bool   // the write was refused
+	Path    string // the znode that the quota applies to
+	Limit   string // the exceeded limit's name in zookeeper_limits; empty if the limits are unparsable
+	Most    int64  // the limit's value
+	Usage   int64  // usage including the write
+	Refused bool   // the write was rejected
 }
 
 // warningsMost bounds the warnings that wait for QuotaWarnings.
 const warningsMost = 16
 
-// QuotaWarnings returns the warnings since the last call, at most one for each limit. They are valid until the next request is prepared.
+// QuotaWarnings returns the warnings since the last call, at most one per limit. They are valid
+// until the next request is prepared.
 func (p *Pending) QuotaWarnings() []QuotaWarning {
 	w := p.warnings
 	p.warnings = w[:0]

@@ -178,8 +178,8 @@ func (t *Tree) findQuotas() quotas {
 	return found
 }
 
-// QuotaStats returns what clients read in a znode zookeeper_stats, in place of its data. ok is false for any other znode,
-// and where there is no quota.
+// QuotaStats returns the usage text that clients see as the data of a zookeeper_stats znode. ok is
+// false for any other znode, or if there is no quota.
 func (t *Tree) QuotaStats(path []byte) (text []byte, ok bool) {
 	if len(t.quotas) == 0 {
 		return nil, false

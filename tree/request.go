@@ -45,8 +45,8 @@ func decodeRequest(op wire.Op, body []byte) (request, error) {
 	return q, d.Err()
 }
 
-// CreatesEphemeral reports whether a request creates a znode that goes with its session, alone or in a multi. Servers ask before they pass on a
-// write of a local session.
+// CreatesEphemeral reports whether a request creates an ephemeral znode, directly or inside a
+// multi. A server checks this before it forwards a write from a local session.
 func CreatesEphemeral(op wire.Op, body []byte) bool {
 	if op != wire.OpMulti {
 		q, err := decodeRequest(op, body)

@@ -23,7 +23,7 @@ func TestRestoreRefusesImpossibleTrees(t *testing.T) {
 				tr.count++
 			}
 		},
-		"impossible name": func(tr *Tree) {
+		"invalid name": func(tr *Tree) {
 			id := tr.attach(rootID, []byte("a/b"), nil, node{acl: acl(tr)}, extra{})
 			tr.sum += tr.terms(slab.Hash(seedRoot, []byte("a/b")), tr.at(id))
 			tr.count++
@@ -33,19 +33,19 @@ func TestRestoreRefusesImpossibleTrees(t *testing.T) {
 			tr.sum += tr.terms(pathHash([]byte("/e")), tr.at(id))
 			tr.count++
 		},
-		"session's id": func(tr *Tree) {
+		"session ID": func(tr *Tree) {
 			tr.sessions.add(session{id: ownerContainer})
 			tr.sum += sessionTerm(&session{id: ownerContainer})
 		},
-		"no znode has": func(tr *Tree) {
+		"not used by any znode": func(tr *Tree) {
 			tr.acls.intern(wire.AppendACLs(nil, []wire.ACL{{Perms: 1, Scheme: "ip", ID: "::1"}}))
 		},
-		"digest":                      func(tr *Tree) { tr.sum++ },
-		"above":                       nil, // see below
-		"start with":                  nil,
-		"a length of":                 nil,
-		"unknown access control list": nil,
-		"counts":                      nil,
+		"digest":         func(tr *Tree) { tr.sum++ },
+		"above":          nil, // see below
+		"start with":     nil,
+		"invalid length": nil,
+		"unknown ACL":    nil,
+		"counts":         nil,
 	} {
 		tr := New(Options{})
 		if spoil != nil {
@@ -59,9 +59,9 @@ func TestRestoreRefusesImpossibleTrees(t *testing.T) {
 		case "above": // the first child of the root claims to hang two levels up
 			first := bytes.Index(b, []byte("\x09zookeeper"))
 			b[first-1] = 2
-		case "a length of":
+		case "invalid length":
 			b = bytes.Replace(b, []byte("\x09zookeeper"), []byte("\xff\xff\xff\xff\x7f"), 1)
-		case "unknown access control list":
+		case "unknown ACL":
 			b[bytes.Index(b, []byte("\x09zookeeper"))+len("\x09zookeeper")+statBytes] = 99
 		case "start with":
 			b[0]++

@@ -5,46 +5,46 @@ import (
 	"quoll/zab"
 )
 
-// Result is what a server needs to know of an applied txn: the reply, if the session is connected
-// here, and the changes that watches are told of. Apply resets and refills it, so one can serve
-// for ever without allocating. Paths alias the txn's bytes, lists belong to the tree and never
-// change; both may be kept as long as those.
+// Result is the outcome of an applied transaction: the reply, in case the session is connected to
+// this server, and the changes that trigger watches. Apply resets and refills it, so one Result can
+// be reused indefinitely without allocating. Paths alias the transaction's bytes and share their
+// lifetime. ACLs belong to the tree and are immutable, so they may be retained.
 type Result struct {
 	Header
 	Zxid zab.Zxid
-	Code wire.Code // of the reply's header: OK for a multi of which an op failed
-	Path []byte    // of a create, delete, setData or setACL: the znode's; a create's with its number
-	Stat wire.Stat // of that znode after the txn; zero for a delete
-	Data []byte    // of a reconfig: what /zookeeper/config shows; the server fills it in
+	Code wire.Code // for the reply header; OK even if an operation in a multi failed
+	Path []byte    // the znode created (with its sequence number), deleted or modified
+	Stat wire.Stat // that znode's stat afterwards; zero for a delete
+	Data []byte    // reconfig: the content of /zookeeper/config, filled in by the server
 	Ops  []OpResult
 
 	Changes []Change
 	Opened  zab.SessionID // createSession: the new session, whose record is Session
-	Closed  zab.SessionID // closeSession: the session that is gone
+	Closed  zab.SessionID // closeSession: the closed session
 	Session Session
 }
 
-// OpResult is the outcome of one op of a multi.
+// OpResult is the outcome of one operation in a multi.
 type OpResult struct {
-	Op   wire.Op   // type of the reply: every create but OpCreate is answered as OpCreate2; OpError
-	Code wire.Code // for OpError; OK in front of the op that failed
+	Op   wire.Op   // reply type: OpError on failure, OpCreate2 for every create except OpCreate
+	Code wire.Code // for OpError; OK for the operations before the one that failed
 	Path []byte
-	Stat wire.Stat // as it was after this op
+	Stat wire.Stat // the stat after this operation
 }
 
-// ChangeType says what happened to a znode. The values are those of the watch events.
+// ChangeType says what happened to a znode. Its values equal those of the watch events.
 type ChangeType uint8
 
-// The changes that watches are told of. A change of an access control list is none of them.
+// The changes that trigger watches. Changing an ACL triggers none.
 const (
 	Created     ChangeType = 1
 	Deleted     ChangeType = 2
 	DataChanged ChangeType = 3
 )
 
-// Change is one znode's change, in the order in which it happened. The lists decide who may hear
-// of it (CVE-2024-23944): that of the znode, also of one that is gone, and for Created and
-// Deleted that of its parent.
+// Change is a change to one znode; a Result lists them in order. The ACLs determine who may be
+// notified (CVE-2024-23944). ACL is the znode's own, even if it was deleted, and ParentACL is set
+// for Created and Deleted.
 type Change struct {
 	Type      ChangeType
 	Path      []byte
@@ -56,7 +56,7 @@ type Change struct {
 // not stay, nor the txn that it points into.
 const keptResults = 1024
 
-// Reset empties r and keeps its memory, unless that is much.
+// Reset empties r. It keeps the allocated memory unless that is large.
 func (r *Result) Reset() {
 	ops, changes := r.Ops[:0], r.Changes[:0]
 	if cap(ops) > keptResults {

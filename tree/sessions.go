@@ -8,15 +8,15 @@ import (
 	"quoll/zab"
 )
 
-// Session is what is replicated of a client session. Its owner and its deadline are not: only the
-// leader knows them, and a new leader starts them anew (R25).
+// Session is the replicated state of a client session. The owner and the deadline are not
+// replicated: only the leader knows them, and a new leader starts from scratch (R25).
 type Session struct {
 	ID             zab.SessionID
 	TimeoutMs      int32
 	Password       [16]byte
-	Last           zab.RequestID // of the session's last txn that had one
+	Last           zab.RequestID // from the session's last transaction that had a request ID
 	Ephemerals     int
-	EphemeralBytes int // what they take in the txn that closes the session (R30)
+	EphemeralBytes int // their size in the closeSession transaction (R30)
 }
 
 // sessionID is an index into the session table; 0 names none.
@@ -100,7 +100,7 @@ func (t *Tree) removeEphemeral(id NodeID, pathLen int) {
 	t.ephemerals--
 }
 
-// Session returns the record of a session, false when there is none.
+// Session returns a session's record, or false if it does not exist.
 func (t *Tree) Session(id zab.SessionID) (Session, bool) {
 	i, ok := t.sessions.byID[id]
 	if !ok {
@@ -119,8 +119,8 @@ func (s *session) public() Session {
 // SessionCount returns the number of sessions.
 func (t *Tree) SessionCount() int { return len(t.sessions.byID) }
 
-// EachSession calls f with every session, by ascending id, until f returns false. f must not keep
-// the pointer. It allocates; it is for a new leader and for reports.
+// EachSession calls f for every session in ID order, until f returns false. f must not retain the
+// pointer. EachSession allocates, and is meant for a new leader and for reports.
 func (t *Tree) EachSession(f func(*Session) bool) {
 	ids := make([]sessionID, 0, len(t.sessions.byID))
 	for i := sessionID(1); i < t.sessions.slots.Len(); i++ {
@@ -138,8 +138,8 @@ func (t *Tree) EachSession(f func(*Session) bool) {
 	}
 }
 
-// EachEphemeral calls f with the paths of a session's ephemerals, in no particular order, until f
-// returns false. A path dies with its call.
+// EachEphemeral calls f with the path of each of a session's ephemerals, in no particular order,
+// until f returns false. A path is valid only during the call.
 func (t *Tree) EachEphemeral(id zab.SessionID, f func(path []byte) bool) {
 	i, ok := t.sessions.byID[id]
 	if !ok {

@@ -13,9 +13,9 @@ import (
 	"quoll/zab"
 )
 
-// Restore reads a tree that View.Write wrote, to the end of r. It verifies everything that a tree
-// relies on, and the digest: damaged input is an error, never a panic, and takes no more memory
-// than the bytes that came account for.
+// Restore reads a tree written by View.Write, consuming all of r. It verifies the digest and all of
+// the tree's invariants. Corrupt input results in an error, never a panic, and memory use stays
+// proportional to the bytes read.
 func Restore(o Options, r io.Reader) (*Tree, error) {
 	x := restorer{snapshotReader: snapshotReader{r: r, buf: make([]byte, 0, firstBuffer)}, tree: empty(o)}
 	x.indexer.tree = x.tree
@@ -36,7 +36,7 @@ func Restore(o Options, r io.Reader) (*Tree, error) {
 }
 
 // errDamaged is what every impossible snapshot is.
-var errDamaged = errors.New("snapshot is damaged")
+var errDamaged = errors.New("snapshot is corrupt")
 
 // restorer builds a tree from the records of a snapshot.
 type restorer struct {
@@ -92,11 +92,11 @@ func (x *restorer) readACLs() {
 		d := jute.NewDecoder(raw)
 		acls := wire.DecodeACLs(&d)
 		if d.Err() != nil || d.Len() != 0 || string(wire.AppendACLs(nil, acls)) != string(raw) {
-			x.fail("an access control list does not decode")
+			x.fail("an ACL cannot be decoded")
 			return
 		}
 		if _, ok := x.tree.acls.byRaw[string(raw)]; ok {
-			x.fail("an access control list comes twice")
+			x.fail("duplicate ACL")
 			return
 		}
 		x.acls = append(x.acls, x.tree.acls.add(string(raw)))
@@ -114,7 +114,7 @@ func (x *restorer) readSessions() {
 		s.last = zab.RequestID{Boot: uint64(d.Long()), N: uint64(d.Long())}
 		copy(s.password[:], d.Rest())
 		if kindOf(s.id) != ephemeral || t.sessions.byID[s.id] != 0 {
-			x.fail("a session's id is impossible or comes twice")
+			x.fail("invalid or duplicate session ID")
 			return
 		}
 		t.sessions.add(s)
@@ -130,7 +130,7 @@ func (x *restorer) readNodes() {
 		}
 		up := x.uvarint()
 		if up >= uint64(len(x.ancestors)) {
-			x.fail("a znode hangs above the root")
+			x.fail("a znode's parent would be above the root")
 			return
 		}
 		x.ancestors = x.ancestors[:len(x.ancestors)-int(up)]
@@ -141,7 +141,7 @@ func (x *restorer) readNodes() {
 		}
 		parent := &x.ancestors[len(x.ancestors)-1]
 		if !validName(x.name) || x.tree.kindAt(parent.id) == ephemeral {
-			x.fail("a znode has an impossible name or parent")
+			x.fail("a znode has an invalid name or parent")
 			return
 		}
 		x.node(x.name)
@@ -174,7 +174,7 @@ func (x *restorer) node(name []byte) {
 	owned := kindOf(k.owner) == ephemeral
 	switch {
 	case list >= uint64(len(x.acls)):
-		x.fail("a znode has an unknown access control list")
+		x.fail("a znode has an unknown ACL")
 		return
 	case owned && (t.sessions.byID[k.owner] == 0 || len(x.ancestors) == 0):
 		x.fail("an ephemeral has no session")
@@ -217,7 +217,7 @@ func (x *restorer) data() []byte {
 func (x *restorer) finish() {
 	for _, id := range x.acls {
 		if x.tree.acls.refs[id] == 0 {
-			x.fail("an access control list that no znode has")
+			x.fail("an ACL is not used by any znode")
 		}
 	}
 	d := jute.NewDecoder(x.fixed(8))
@@ -225,10 +225,10 @@ func (x *restorer) finish() {
 		return
 	}
 	if want, got := uint64(d.Long()), x.tree.Digest(); want != got {
-		x.fail(fmt.Sprintf("its digest is %#x, that of its content %#x", want, got))
+		x.fail(fmt.Sprintf("digest mismatch: stored %#x, computed %#x", want, got))
 	}
 	if x.err == nil && !x.atEnd() {
-		x.fail("bytes after its end")
+		x.fail("unexpected bytes after the digest")
 	}
 	if x.err == nil {
 		x.tree.quotas = x.tree.findQuotas()
@@ -313,7 +313,7 @@ func (s *snapshotReader) uvarint() uint64 {
 func (s *snapshotReader) length() int {
 	n := s.uvarint()
 	if n > math.MaxInt32 {
-		s.err = fmt.Errorf("%w: a length of %d", errDamaged, n)
+		s.err = fmt.Errorf("%w: invalid length %d", errDamaged, n)
 		return 0
 	}
 	return int(n)

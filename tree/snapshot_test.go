@@ -149,7 +149,7 @@ func TestDamagedSnapshots(t *testing.T) {
 	_, err = tree.Restore(tree.Options{}, io.MultiReader(bytes.NewReader(file), iotest.ErrReader(io.ErrClosedPipe)))
 	require.ErrorIs(t, err, io.ErrClosedPipe)
 	_, err = tree.Restore(tree.Options{}, bytes.NewReader(append(bytes.Clone(file), 0)))
-	require.ErrorContains(t, err, "bytes after its end")
+	require.ErrorContains(t, err, "unexpected bytes after the digest")
 	for n := range file {
 		_, err := tree.Restore(tree.Options{}, bytes.NewReader(file[:n]))
 		require.ErrorIs(t, err, io.ErrUnexpectedEOF, "cut at %d", n)

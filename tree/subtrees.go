@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// SubtreeSize is how much a top-level znode holds, together with everything below it.
+// SubtreeSize is the size of a top-level znode, including all its descendants.
 type SubtreeSize struct {
-	Name   string // of the top-level znode; empty: all that are not named
+	Name   string // the top-level znode's name; empty for the total of all the others
 	Znodes int
-	Bytes  int64 // of paths and data, as DataSize counts them
+	Bytes  int64 // paths and data, as counted by DataSize
 }
 
 func (s *SubtreeSize) add(other SubtreeSize) {
@@ -18,8 +18,9 @@ func (s *SubtreeSize) add(other SubtreeSize) {
 	s.Bytes += other.Bytes
 }
 
-// Subtrees measures the top-level znodes. It returns the largest ones, at most limit of them, and behind them everything else
-// as one; and the znode with the most children, because it looks at every znode. Any goroutine may call it while the tree changes.
+// Subtrees returns the sizes of up to limit of the largest top-level subtrees, followed by one
+// entry for all the rest. Since it visits every znode, it also returns the one with the most
+// children. It is safe to call from any goroutine while the tree changes.
 func (v *View) Subtrees(limit int) (all []SubtreeSize, largest Family) {
 	parent := rootID
 	largest.Children = v.children(v.nodes.At(uint32(rootID)))
@@ -64,9 +65,9 @@ func (v *View) Subtrees(limit int) (all []SubtreeSize, largest Family) {
 	return all, largest
 }
 
-// Family is a znode and the number of its children.
+// Family is a znode and its number of children.
 type Family struct {
-	Parent   string // its path
+	Parent   string // the znode's path
 	Children int
 }
 

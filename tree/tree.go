@@ -9,8 +9,8 @@ import (
 	"quoll/zab"
 )
 
-// Tree is the committed state at one zxid. New or Restore makes one; see the package's
-// documentation for who may call what when.
+// Tree is the committed state at one zxid. Create one with New or Restore. See the package
+// documentation for the concurrency rules.
 type Tree struct {
 	options Options
 	rules   *Rules
@@ -72,30 +72,31 @@ func (t *Tree) at(id NodeID) *node { return t.nodes.At(uint32(id)) }
 
 func (t *Tree) edit(id NodeID) *node { return t.nodes.Edit(uint32(id)) }
 
-// Applied returns the zxid of the last txn in the tree.
+// Applied returns the zxid of the last applied transaction.
 func (t *Tree) Applied() zab.Zxid { return t.applied }
 
-// Rules returns the rules that the tree's options ask for.
+// Rules returns the ACL rules configured by the tree's options.
 func (t *Tree) Rules() *Rules { return t.rules }
 
-// NodeCount returns what ZooKeeper reports as znode_count: its map holds the root twice.
+// NodeCount returns ZooKeeper's znode_count, which counts the root twice.
 func (t *Tree) NodeCount() int { return t.count + 1 }
 
-// DataSize returns what ZooKeeper reports as approximate_data_size: the bytes of all paths and data.
+// DataSize returns ZooKeeper's approximate_data_size, the total size of all paths and data.
 func (t *Tree) DataSize() int64 { return t.dataSize }
 
-// MaxData returns an upper bound for the size of any znode's data without looking at them: a few thousand bytes, or
-// math.MaxInt32 when some znode is larger.
+// MaxData returns an upper bound on the size of any znode's data without visiting the znodes: a few
+// thousand bytes, or math.MaxInt32 if a larger znode exists.
 func (t *Tree) MaxData() int { return t.arena.MaxBlock() }
 
 // EphemeralCount returns the number of ephemerals.
 func (t *Tree) EphemeralCount() int { return t.ephemerals }
 
-// HasHostACL reports whether any znode's list names a host. Only then must the names of clients be looked up.
+// HasHostACL reports whether any ACL uses the host scheme. Clients' host names need to be resolved
+// only if one does.
 func (t *Tree) HasHostACL() bool { return t.acls.hosts > 0 }
 
-// Lookup finds the znode of a path. No rule of paths is checked: a path that cannot exist is not
-// found. The empty path is the root, as in ZooKeeper's map.
+// Lookup finds a znode by path. It does not validate the path; an invalid one is simply not found.
+// As in ZooKeeper, the empty path means the root.
 func (t *Tree) Lookup(path []byte) (NodeID, bool) {
 	if len(path) == 0 || len(path) == 1 && path[0] == '/' {
 		return rootID, true
@@ -133,13 +134,13 @@ func (t *Tree) child(parent NodeID, name []byte) NodeID {
 	}
 }
 
-// Stat returns what clients see of a znode.
+// Stat returns a znode's metadata.
 func (t *Tree) Stat(n NodeID) wire.Stat { return t.stat(t.at(n)) }
 
-// Data returns the data of a znode, nil when it is null. It aliases the tree.
+// Data returns a znode's data, or nil if it is null. The result aliases the tree.
 func (t *Tree) Data(n NodeID) []byte { return t.data(t.at(n)) }
 
-// ACL returns the access control list of a znode. It never changes and may be kept, not written.
+// ACL returns a znode's ACL. The result is immutable: it may be retained but not modified.
 func (t *Tree) ACL(n NodeID) []wire.ACL { return t.acls.at(t.at(n).acl).acls }
 
 // NumChildren returns the number of children of a znode.
@@ -148,8 +149,8 @@ func (t *Tree) NumChildren(n NodeID) int {
 	return int(k.numChildren())
 }
 
-// EachChild calls f with the names of a znode's children, the oldest first, until f returns
-// false. A name aliases the tree.
+// EachChild calls f with the name of each child of a znode, oldest first, until f returns false.
+// The names alias the tree.
 func (t *Tree) EachChild(n NodeID, f func(name []byte) bool) {
 	first := t.firstChild(n)
 	for id := first; id != 0; {
@@ -160,8 +161,8 @@ func (t *Tree) EachChild(n NodeID, f func(name []byte) bool) {
 	}
 }
 
-// Descendants returns the number of znodes below path, which is that of getAllChildrenNumber: 0
-// for a path that does not exist.
+// Descendants returns the number of znodes below path, as getAllChildrenNumber does, or 0 if the
+// path does not exist.
 func (t *Tree) Descendants(path []byte) int {
 	top, ok := t.Lookup(path)
 	if !ok {
@@ -213,12 +214,12 @@ func (t *Tree) AppendPath(n NodeID, b []byte) []byte {
 	return b
 }
 
-// EachReapable calls f with the paths of the containers and the znodes with a time to live that
-// may go at nowMs, until f returns false. A container goes when it has had children and lost them,
-// or had none for neverUsedMs (0: such a one stays); a znode with a time to live goes when it has no
-// children and nobody wrote to it for that time. A path dies with its call.
+// EachReapable calls f with the path of each container or TTL znode that may be deleted at nowMs,
+// until f returns false. A container qualifies once it has lost its last child, or has never had
+// one for neverUsedMs (0 disables that). A TTL znode qualifies if it has no children and has not
+// been modified for its TTL. A path is valid only during the call.
 //
-// It looks at one bit per znode and at the znodes whose bit is set.
+// It scans one bit per znode, and visits only the znodes whose bit is set.
 func (t *Tree) EachReapable(nowMs, neverUsedMs int64, f func(path []byte) bool) {
 	var path []byte
 	for i, word := range t.reapable.words {

@@ -39,13 +39,14 @@ const (
 	closeBytes  = headerBytes + 4 + 4
 )
 
-// Header starts every txn: whose request it carries out and when the leader prepared it.
+// Header starts every transaction. It identifies the request and records when the leader prepared
+// it.
 type Header struct {
 	Session zab.SessionID
-	ID      zab.RequestID // zero: nobody waits for the outcome across an election
+	ID      zab.RequestID // zero if no client waits for the result across an election
 	Xid     zab.Xid
 	Op      wire.Op
-	TimeMs  int64 // ms since 1970 on the leader's clock; the time of every stat the txn changes
+	TimeMs  int64 // Unix time in ms on the leader's clock, used for every stat that changes
 }
 
 func (h *Header) append(b []byte) []byte {
@@ -66,7 +67,7 @@ func (h *Header) decode(d *jute.Decoder) {
 	h.TimeMs = d.Long()
 }
 
-// DecodeHeader reads the header of a txn, which may come from anywhere.
+// DecodeHeader decodes a transaction's header. It is safe to call on untrusted input.
 func DecodeHeader(data []byte) (Header, error) {
 	var h Header
 	d := jute.NewDecoder(data)

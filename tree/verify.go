@@ -7,9 +7,9 @@ import (
 	"quoll/tree/slab"
 )
 
-// Verify recomputes from the znodes and the sessions everything that Apply keeps up to date: the digest,
-// the counts, every link and list, the index, the memory in use. Tests, the simulator and inspection use it;
-// it takes about as long as a restore.
+// Verify recomputes everything that Apply maintains incrementally (the digest, counters, links,
+// lists, index and memory usage) and reports any mismatch. Tests, the simulator and the inspection
+// tools use it. It takes about as long as Restore.
 func (t *Tree) Verify() error {
 	v := verifier{tree: t, refs: make([]uint32, len(t.acls.refs)), owned: map[sessionID]ephemeralCount{}}
 	if err := v.walk(); err != nil {
@@ -69,7 +69,7 @@ func (v *verifier) walk() error {
 		for id := k.firstChild(); id != 0; id = t.at(id).next {
 			child := t.at(id)
 			if child.parent != f.id || child.prev != prev {
-				return fmt.Errorf("znode %q: child %d hangs on %d behind %d", t.AppendPath(f.id, nil), id, child.parent, child.prev)
+				return fmt.Errorf("znode %q: child %d has parent %d and previous sibling %d", t.AppendPath(f.id, nil), id, child.parent, child.prev)
 			}
 			name := t.name(child)
 			stack = append(stack, frame{id: id, path: slab.Hash(f.path, name), pathLen: f.pathLen + 1 + len(name)})
@@ -93,7 +93,7 @@ func (v *verifier) checkNode(f frame, n *node) error {
 		v.blocks++
 	}
 	if f.id != rootID && t.child(n.parent, t.name(n)) != f.id {
-		return fmt.Errorf("the index does not lead to it")
+		return fmt.Errorf("missing from the index")
 	}
 	k := t.extra(n)
 	if n.extra != 0 {
@@ -110,7 +110,7 @@ func (v *verifier) checkNode(f frame, n *node) error {
 	case container, expiring:
 		v.special++
 		if t.reapable.words[f.id/64]&(1<<(f.id%64)) == 0 {
-			return fmt.Errorf("the reaper does not know it")
+			return fmt.Errorf("missing from the reaper's bitmap")
 		}
 	case persistent:
 	}
@@ -186,11 +186,11 @@ func (v *verifier) checkTotals() error {
 		{"slots of extras", uint64(v.extras + freeExtras), uint64(t.extras.Len() - 1)},
 		{"indexed znodes", uint64(v.count - 1), uint64(t.index.Len())},
 		{"blocks", uint64(v.blocks), uint64(t.arena.Used())},
-		{"containers and znodes with a time to live", uint64(v.special), uint64(special)},
+		{"containers and TTL znodes", uint64(v.special), uint64(special)},
 		{"access control lists", uint64(lists), uint64(len(t.acls.byRaw))},
 	} {
 		if c.found != c.kept {
-			return fmt.Errorf("%s: found %d, kept %d", c.what, c.found, c.kept)
+			return fmt.Errorf("%s: computed %d, stored %d", c.what, c.found, c.kept)
 		}
 	}
 	return nil
@@ -206,7 +206,7 @@ func (t *Tree) checkQuotas() error {
 		}
 	}
 	if !maps.Equal(found, t.quotas) {
-		return fmt.Errorf("quotas: found %+v, kept %+v", found, t.quotas)
+		return fmt.Errorf("quotas: computed %+v, stored %+v", found, t.quotas)
 	}
 	return nil
 }

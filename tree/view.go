@@ -10,8 +10,8 @@ import (
 	"quoll/zab"
 )
 
-// View is the tree as it was at Freeze. It shares the tree's chunks; the tree copies one before it
-// first changes it again, so that is all that a write waits for, and a View never changes.
+// View is an immutable snapshot of a tree, created by Freeze. It shares the tree's chunks, which
+// are copy-on-write, so a view delays a write only by the copying of a chunk.
 type View struct {
 	tree  *Tree
 	stamp uint32
@@ -28,8 +28,8 @@ type View struct {
 	digest       uint64
 }
 
-// Freeze makes a View of the tree. It copies the lists of chunks, a few bytes for each 20 KiB of
-// state. Release it, or the tree goes on copying.
+// Freeze returns a View of the tree. It copies only the chunk lists, a few bytes per 20 KiB of
+// state. The tree keeps copying chunks on write until the View is released.
 func (t *Tree) Freeze() *View {
 	return &View{
 		tree:  t,
@@ -48,10 +48,11 @@ func (t *Tree) Freeze() *View {
 	}
 }
 
-// Zxid returns the zxid of the last txn in the View.
+// Zxid returns the zxid of the last transaction in the View.
 func (v *View) Zxid() zab.Zxid { return v.zxid }
 
-// Release ends the View. The owner of the tree calls it, once, when nobody reads the View any more.
+// Release frees the View. The tree's owner must call it exactly once, after all readers have
+// finished.
 func (v *View) Release() {
 	v.tree.gen.Release(v.stamp)
 	*v = View{}
@@ -70,8 +71,9 @@ func (v *View) Release() {
 //	    uvarint list, counted from 0 | uvarint 0: null data, else data length + 1 | data
 //	digest 8
 //
-// up is how far above the znode before it the znode hangs: 0 makes it its child, 1 its sibling.
-// So no path and no link is stored, and none can be wrong. Siblings keep their order.
+// up gives a znode's position relative to the previous one: 0 for its child, 1 for its sibling, and
+// so on upwards. No paths or links are stored, so none can be inconsistent. Siblings keep their
+// order.
 const (
 	snapshotMagic  = "QUOLLT01"
 	sessionBytes   = 8 + 4 + 8 + 8 + 16
@@ -80,7 +82,8 @@ const (
 	firstBuffer    = 4 << 10 // buffers grow from this size: the simulator writes and reads thousands of small snapshots a second
 )
 
-// Write encodes the View, see the format above. Any goroutine may call it while the tree changes.
+// Write encodes the View in the snapshot format. It is safe to call from any goroutine while the
+// tree changes.
 func (v *View) Write(w io.Writer) error {
 	s := snapshotWriter{w: w, buf: make([]byte, 0, firstBuffer)}
 	lists, ids := v.usedACLs()

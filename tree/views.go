@@ -1,14 +1,14 @@
 package tree
 
-// Views hands out frozen views of a tree to slow readers, so that writes need not wait for them. Readers at the
-// same zxid share one View.
+// Views provides frozen views of a tree to slow readers, so that they do not block writes. Readers
+// at the same zxid share one View.
 type Views struct {
 	newest *View
 	users  map[*View]int
 }
 
-// Take returns a View of t as it is. Call it while t is read or at rest, never while t is written. The View
-// belongs to the caller until Drop.
+// Take returns a View of the current state of t, which is valid until Drop. It may run concurrently
+// with reads of t, but not with writes.
 func (v *Views) Take(t *Tree) *View {
 	if v.newest == nil || v.newest.tree != t || v.newest.zxid != t.applied {
 		v.newest = t.Freeze()
@@ -20,7 +20,8 @@ func (v *Views) Take(t *Tree) *View {
 	return v.newest
 }
 
-// Drop gives a View back; the last of its users releases it. Call it under the same conditions as Take.
+// Drop returns a View, and releases it if this was its last user. The same concurrency rules apply
+// as for Take.
 func (v *Views) Drop(view *View) {
 	if v.users[view]--; v.users[view] > 0 {
 		return
@@ -32,8 +33,8 @@ func (v *Views) Drop(view *View) {
 	view.Release()
 }
 
-// EachChild calls f with the names of a znode's children, as Tree.EachChild does. Any goroutine may call
-// it while the tree changes. A name aliases the View.
+// EachChild calls f with the name of each child of a znode, like Tree.EachChild. It is safe to call
+// from any goroutine while the tree changes. The names alias the View.
 func (v *View) EachChild(n NodeID, f func(name []byte)) {
 	k := extraOf(&v.extras, v.nodes.At(uint32(n)))
 	first := k.firstChild()
@@ -47,5 +48,5 @@ func (v *View) EachChild(n NodeID, f func(name []byte)) {
 	}
 }
 
-// Live returns how many views are not given back by all of their users.
+// Live returns the number of views still in use.
 func (v *Views) Live() int { return len(v.users) }

@@ -75,7 +75,7 @@ func TestLogSaysWhyClientsAreSentAway(t *testing.T) {
 				ahead.LastZxidSeen = 1 << 50
 				c.say(frame(ahead.Append(nil)))
 			}},
-			{"session is over", func(c *rawConn) { refused(c, wire.ConnectRequest{TimeoutMs: 5000, SessionID: 77}) }},
+			{"session has expired", func(c *rawConn) { refused(c, wire.ConnectRequest{TimeoutMs: 5000, SessionID: 77}) }},
 			{"5000000 bytes exceed jute.maxbuffer", func(c *rawConn) { c.say([]byte{0, 0x4c, 0x4b, 0x40}) }},
 			{"speaks HTTP", func(c *rawConn) { c.say([]byte("GET / HTTP/1.1\r\n\r\n")) }},
 			{"speaks TLS", func(c *rawConn) { c.say([]byte{0x16, 3, 1, 2, 0}) }},

@@ -91,7 +91,7 @@ func TestKerberos(t *testing.T) {
 			require.Equal(t, wire.SessionClosedNoAuth, code)
 			c.ends()
 			synctest.Wait()
-			said := log.with("its login with SASL failed")
+			said := log.with("SASL authentication failed")
 			require.Len(t, said, 1)
 			require.Contains(t, said[0], wrong.why)
 		}

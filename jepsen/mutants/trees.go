@@ -37,11 +37,11 @@ var trees = []Mutant{
 		Edits: []Edit{{
 			File: "tree/snapshot.go",
 			Old: `	if x.err == nil && !x.atEnd() {
-		x.fail("bytes after its end")
+		x.fail("unexpected bytes after the digest")
 	}
 `,
 			New: `	if x.err == nil && !x.atEnd() {
-		x.fail("bytes after its end")
+		x.fail("unexpected bytes after the digest")
 	}
 	t := x.tree
 	for id := uint32(1); id < t.extras.Len(); id++ {

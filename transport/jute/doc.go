@@ -1,5 +1,5 @@
-// Package jute encodes and decodes the primitives of ZooKeeper's serialization: big-endian, no
-// tags, no names, no alignment. Records live in transport/wire.
+// Package jute encodes and decodes the primitive types of ZooKeeper's serialization format, which
+// is big-endian and has no tags, names or alignment. Package transport/wire defines the records.
 //
 //	byte, boolean   1 byte; any value but 0 reads as true
 //	int, long       4, 8 bytes, two's complement
@@ -8,7 +8,7 @@
 //	vector          int count, elements           count -1: null, which is not empty
 //	record          its fields, one after another
 //
-// Encoding appends to a caller's slice. Decoding returns slices of its input, which die with it.
-// Two invariants hold for any input: a Decoder never panics, and it gives out no length or count
-// that the bytes it was given cannot hold. It imports nothing of ours.
+// Encoding appends to the caller's slice. Decoding returns slices that alias the input. Two
+// invariants hold for any input: a Decoder never panics, and it never returns a length or count
+// that its input is too short to hold. The package imports nothing else from this module.
 package jute

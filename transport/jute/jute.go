@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-// ErrShort is the error of a Decoder whose bytes ran out or whose lengths cannot be true.
+// ErrShort reports that a Decoder's input is truncated or contains an impossible length.
 var ErrShort = errors.New("jute: record is truncated or a length is out of range")
 
 // AppendBool appends one byte, 0 or 1.
@@ -35,18 +35,18 @@ func AppendString(b []byte, s string) []byte {
 	return append(AppendInt(b, int32(len(s))), s...)
 }
 
-// Decoder reads a record field by field. The first fault sticks: every later read returns a zero
-// value, and Err tells at the end, so that a record's decoder is straight-line code. It never
-// panics and never allocates more than the bytes it was given.
+// Decoder reads a record field by field. The first error is sticky: all later reads return zero
+// values, so a record's decoder can be straight-line code that checks Err at the end. A Decoder
+// never panics, and never allocates more than the size of its input.
 type Decoder struct {
 	buf []byte
 	err error
 }
 
-// NewDecoder reads from b, which it does not copy.
+// NewDecoder returns a Decoder that reads from b without copying it.
 func NewDecoder(b []byte) Decoder { return Decoder{buf: b} }
 
-// Err returns the first fault, or nil.
+// Err returns the first error, or nil.
 func (d *Decoder) Err() error { return d.err }
 
 // Len returns the number of bytes not yet read.
@@ -55,7 +55,7 @@ func (d *Decoder) Len() int { return len(d.buf) }
 // Rest returns the bytes not yet read, aliasing the input.
 func (d *Decoder) Rest() []byte { return d.buf }
 
-// Fail makes err the decoder's fault, unless it has one already.
+// Fail sets the decoder's error, unless it already has one.
 func (d *Decoder) Fail(err error) {
 	if d.err == nil {
 		d.err = err
@@ -73,7 +73,7 @@ func (d *Decoder) take(n int) []byte {
 	return b
 }
 
-// Skip passes over n bytes.
+// Skip discards n bytes.
 func (d *Decoder) Skip(n int) { d.take(n) }
 
 // Byte reads one byte.
@@ -120,11 +120,11 @@ func (d *Decoder) Buffer() []byte {
 	return b
 }
 
-// String reads a string; null reads as empty. It copies.
+// String reads a string and returns a copy. Null reads as empty.
 func (d *Decoder) String() string { return string(d.Buffer()) }
 
 // Count reads the length of a vector whose elements take at least size bytes each; null reads as
-// -1. A count that the remaining bytes cannot hold is a fault, so a caller may allocate it.
+// -1. A count that the remaining input cannot hold is an error, so the result is safe to allocate.
 func (d *Decoder) Count(size int) int {
 	n := int(d.Int())
 	if n < -1 || n > 0 && n > len(d.buf)/size {

@@ -8,7 +8,7 @@ import (
 	"quoll/zab"
 )
 
-// Perm is a set of permissions on a znode; unknown bits are kept.
+// Perm is a set of permissions on a znode. Unknown bits are preserved.
 type Perm int32
 
 // The permissions.
@@ -27,7 +27,7 @@ var permLetters = [...]struct {
 	letter byte
 }{{PermCreate, 'c'}, {PermDelete, 'd'}, {PermRead, 'r'}, {PermWrite, 'w'}, {PermAdmin, 'a'}}
 
-// String returns the letters of the permissions, as "cdrwa". Unknown bits have none.
+// String returns the permissions as letters, such as "cdrwa". Unknown bits are omitted.
 func (p Perm) String() string {
 	var b []byte
 	for _, l := range permLetters {
@@ -38,7 +38,7 @@ func (p Perm) String() string {
 	return string(b)
 }
 
-// ParsePerm reads permission letters in any order; false when one is not a permission.
+// ParsePerm parses permission letters in any order. It returns false for an unknown letter.
 func ParsePerm(s string) (Perm, bool) {
 	var p Perm
 next:
@@ -61,10 +61,11 @@ type ACL struct {
 	ID     string
 }
 
-// Text returns the entry as people write it: scheme:id:permissions. It is not called String, so that what programs print with %v stays.
+// Text formats the entry as scheme:id:permissions. It is not named String, so that the output of %v
+// stays unchanged.
 func (a ACL) Text() string { return a.Scheme + ":" + a.ID + ":" + a.Perms.String() }
 
-// Redacted returns the entry without what proves an identity: a digest has x in place of its hash.
+// Redacted returns the entry without its secret: the hash of a digest ID is replaced by x.
 func (a ACL) Redacted() ACL {
 	if a.Scheme == zab.SchemeDigest {
 		user, _, _ := strings.Cut(a.ID, ":")
@@ -73,7 +74,7 @@ func (a ACL) Redacted() ACL {
 	return a
 }
 
-// OpenACL is the list that allows everything to every client. It is shared, so do not change it.
+// OpenACL grants every permission to every client. It is shared and must not be modified.
 var OpenACL = []ACL{{Perms: PermAll, Scheme: zab.SchemeWorld, ID: "anyone"}}
 
 // openACL is OpenACL on the wire, the list of nearly every create.
@@ -93,8 +94,8 @@ func AppendACLs(b []byte, acls []ACL) []byte {
 	return b
 }
 
-// DecodeACLs reads a vector of entries; a null vector is nil. The result may be OpenACL itself,
-// so that the common create allocates nothing: it must not be changed.
+// DecodeACLs reads a vector of entries; a null vector is nil. The result must not be modified: it
+// may be OpenACL itself, which saves an allocation for most creates.
 func DecodeACLs(d *jute.Decoder) []ACL {
 	if bytes.HasPrefix(d.Rest(), openACL) {
 		d.Skip(len(openACL))
@@ -113,7 +114,7 @@ func DecodeACLs(d *jute.Decoder) []ACL {
 	return acls
 }
 
-// RawACLs reads over a vector of access control entries and returns its bytes, length included.
+// RawACLs skips a vector of ACL entries and returns its encoding, including the count.
 func RawACLs(d *jute.Decoder) []byte {
 	all := d.Rest()
 	for n := d.Count(12); n > 0; n-- {

@@ -2,8 +2,8 @@ package wire
 
 import "strconv"
 
-// Code is the outcome of a client request, replicated in txns and sent in replies. The values
-// are ZooKeeper's; clients fail on any other, so none is ever invented.
+// Code is the outcome of a client request. It is replicated in transactions and sent in replies.
+// Only ZooKeeper's values are used, because clients fail on any other.
 type Code int32
 
 // The codes a server sends.
@@ -71,8 +71,8 @@ var codeNames = map[Code]string{
 	QuotaExceeded: "QuotaExceeded", ThrottledOp: "ThrottledOp",
 }
 
-// Name returns ZooKeeper's name of the code, such as NoNode: for traces and machine-readable
-// output, where Error is for people.
+// Name returns ZooKeeper's name for the code, such as NoNode. Use it for traces and
+// machine-readable output, and Error for messages.
 func (c Code) Name() string {
 	if s, ok := codeNames[c]; ok {
 		return s

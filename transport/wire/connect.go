@@ -5,16 +5,17 @@ import (
 	"quoll/zab"
 )
 
-// PasswordSize is the size of a session's password. A server sends nothing else, not even when it
-// refuses: the C client reads a fixed number of bytes.
+// PasswordSize is the size of a session password. A server always sends this many bytes, even in a
+// rejection, because the C client reads a fixed size.
 const PasswordSize = 16
 
-// ConnectRequest opens a connection. It asks for a new session, or for an old one to go on.
+// ConnectRequest is the first frame on a connection. It creates a session or resumes an existing
+// one.
 type ConnectRequest struct {
 	Version      int32 // 0; servers ignore it
 	LastZxidSeen int64
 	TimeoutMs    int32
-	SessionID    zab.SessionID // 0: a new session
+	SessionID    zab.SessionID // 0 requests a new session
 	Password     []byte        // aliases the frame
 	ReadOnly     bool
 	HasReadOnly  bool // old clients end the record before ReadOnly
@@ -40,15 +41,16 @@ func (r *ConnectRequest) Decode(d *jute.Decoder) {
 	r.HasReadOnly, r.ReadOnly = decodeReadOnly(d)
 }
 
-// ConnectResponse answers it. TimeoutMs 0 and SessionID 0 say that the session has ended, or that its password was
-// wrong. The answer is the same on purpose, so that nobody can test passwords.
+// ConnectResponse is the response to a ConnectRequest. If TimeoutMs and SessionID are 0, the
+// session has expired or the password was wrong. The two cases are deliberately indistinguishable,
+// so that a client cannot probe for passwords.
 type ConnectResponse struct {
 	Version     int32
 	TimeoutMs   int32 // as negotiated
 	SessionID   zab.SessionID
 	Password    []byte // PasswordSize bytes; aliases the frame
-	ReadOnly    bool   // the server is a read-only one
-	HasReadOnly bool   // the request had it
+	ReadOnly    bool   // the server is in read-only mode
+	HasReadOnly bool   // the request included the ReadOnly field
 }
 
 // Append appends the record.

@@ -1,15 +1,15 @@
-// Package wire has the records of ZooKeeper's client protocol: operations, codes, headers,
-// requests and responses, as plain structs that append themselves to a slice and decode
-// themselves from one. It uses no socket, so the core may import it.
+// Package wire defines the records of ZooKeeper's client protocol: opcodes, error codes, headers,
+// requests and responses. Records are plain structs that append themselves to a slice and decode
+// themselves from one. The package does no I/O, so the deterministic core may import it.
 //
-// Both ends of a connection speak through it, so every record goes both ways. A record's Decode
-// is straight-line code over a jute.Decoder whose first fault sticks: look at Err at the end. A
-// decoded []byte aliases the frame and lives as long as it does; a decoded string is a copy. A
-// nil slice is jute's null, which is not the same as empty (a znode may hold null data), and
-// Append writes back what Decode read. Trailing bytes are no fault: ZooKeeper ignores them.
+// Both clients and servers use it, so every record can be encoded and decoded. Decode methods are
+// straight-line code over a jute.Decoder, whose first error is sticky: check Err at the end. A
+// decoded []byte aliases the frame and shares its lifetime; a decoded string is a copy. A nil slice
+// is jute's null, which differs from empty (a znode may hold null data), and Append writes back
+// what Decode read. Trailing bytes are ignored, as in ZooKeeper.
 //
-// After a frame's length and a RequestHeader comes the record of the operation; after the length
-// and a ReplyHeader without a code comes that of the result:
+// A request frame consists of a length, a RequestHeader and the operation's request record. A reply
+// frame consists of a length, a ReplyHeader and, if the code is OK, the result record:
 //
 //	operation                          request             result
 //	create                             CreateRequest       PathResponse
@@ -36,6 +36,6 @@
 //	whoAmI                             -                   WhoAmIResponse
 //	ping, closeSession                 -                   -
 //
-// The handshake, ConnectRequest and ConnectResponse, has no header around it. The layouts are
-// drawn in ZooKeeper's own zookeeper.jute; testdata/golden.txt holds frames of a real server.
+// The handshake (ConnectRequest and ConnectResponse) has no header. ZooKeeper's zookeeper.jute
+// defines the layouts, and testdata/golden.txt holds frames captured from a real server.
 package wire

@@ -7,16 +7,16 @@ import (
 	"quoll/zab"
 )
 
-// The xids with a meaning. Ordinary requests have positive ones, which the server sends back unchanged; a client may
-// also use 0.
+// The reserved xids. Ordinary requests use positive xids, or 0, which the server echoes in its
+// reply.
 const (
 	XidNotification zab.Xid = -1 // server to client only
-	XidPing         zab.Xid = -2 // of every answer to a ping, whatever its request said
-	XidAuth         zab.Xid = -4 // by custom; the answer may overtake others
-	XidSetWatches   zab.Xid = -8 // by custom
+	XidPing         zab.Xid = -2 // in every reply to a ping, regardless of the request's xid
+	XidAuth         zab.Xid = -4 // by convention; the reply may overtake others
+	XidSetWatches   zab.Xid = -8 // by convention
 )
 
-// RequestHeader opens every frame of a client after the handshake.
+// RequestHeader starts every client frame after the handshake.
 type RequestHeader struct {
 	Xid zab.Xid
 	Op  Op
@@ -33,10 +33,10 @@ func (h *RequestHeader) Decode(d *jute.Decoder) {
 	h.Op = Op(d.Int())
 }
 
-// ReplyHeader opens every frame of a server after the handshake. With a Code no body follows.
+// ReplyHeader starts every server frame after the handshake. If Code is not OK, no body follows.
 type ReplyHeader struct {
 	Xid  zab.Xid
-	Zxid int64 // last zxid applied when the reply was made; -1 on events that setWatches makes up
+	Zxid int64 // last applied zxid at the time of the reply; -1 for replayed watch events
 	Code Code
 }
 
@@ -54,14 +54,14 @@ func (h *ReplyHeader) Decode(d *jute.Decoder) {
 	h.Code = Code(d.Int())
 }
 
-// MultiHeader stands before each operation and each result of a multi, and ends the list.
+// MultiHeader precedes each operation and each result in a multi, and terminates the list.
 type MultiHeader struct {
 	Op   Op
 	Done bool
-	Code Code // in a request always -1
+	Code Code // always -1 in a request
 }
 
-// MultiEnd ends the operations, and the results, of a multi.
+// MultiEnd terminates the list of operations or results in a multi.
 var MultiEnd = MultiHeader{Op: -1, Done: true, Code: -1}
 
 // Append appends the record.
@@ -78,10 +78,10 @@ func (h *MultiHeader) Decode(d *jute.Decoder) {
 	h.Code = Code(d.Int())
 }
 
-// EventType says what has happened to a znode or to the session.
+// EventType says what happened to a znode or to the session.
 type EventType int32
 
-// The events. A server sends 1 to 4; EventNone is made by a client for its user.
+// The event types. A server sends 1 to 4; client libraries generate EventNone.
 const (
 	EventNone                EventType = -1 // the state of the session changed
 	EventNodeCreated         EventType = 1
@@ -90,7 +90,7 @@ const (
 	EventNodeChildrenChanged EventType = 4
 )
 
-// String returns ZooKeeper's name of the event.
+// String returns ZooKeeper's name for the event type.
 func (t EventType) String() string {
 	switch t {
 	case EventNone:
@@ -108,7 +108,7 @@ func (t EventType) String() string {
 	}
 }
 
-// The states that an event carries. A server only ever says StateSyncConnected.
+// The connection states that an event can carry. A server only ever sends StateSyncConnected.
 const (
 	StateExpired           int32 = -112
 	StateDisconnected      int32 = 0
@@ -137,54 +137,54 @@ func (e *WatcherEvent) Decode(d *jute.Decoder) {
 	e.Path = d.Buffer()
 }
 
-// LengthSize is the size of a frame's length, which does not count itself.
+// LengthSize is the size of a frame's length prefix. The length does not include the prefix.
 const LengthSize = 4
 
-// MaxFrame is ZooKeeper's default limit of an incoming frame (jute.maxbuffer), in bytes.
+// MaxFrame is ZooKeeper's default size limit for an incoming frame (jute.maxbuffer), in bytes.
 const MaxFrame = 0xfffff
 
 // replyHeaderSize is the size of an encoded ReplyHeader.
 const replyHeaderSize = 16
 
-// BeginFrame appends the room for a frame's length. The frame starts at the length b had before;
-// EndFrame takes that.
+// BeginFrame appends a placeholder for a frame's length. Pass the previous length of b to EndFrame
+// as start.
 func BeginFrame(b []byte) []byte { return append(b, 0, 0, 0, 0) }
 
-// EndFrame writes the length of the frame that starts at start and goes to the end of b. So a
-// frame is encoded where it leaves from, in the buffer of its connection.
+// EndFrame fills in the length of the frame that extends from start to the end of b. This lets
+// callers encode a frame directly into a connection's output buffer.
 func EndFrame(b []byte, start int) []byte {
 	binary.BigEndian.PutUint32(b[start:], uint32(len(b)-start-LengthSize))
 	return b
 }
 
-// AppendReply appends a whole frame of a reply without a body.
+// AppendReply appends a complete reply frame that has no body.
 func AppendReply(b []byte, h ReplyHeader) []byte {
 	start := len(b)
 	return EndFrame(h.Append(BeginFrame(b)), start)
 }
 
-// PatchCode writes the code into the header of a reply that is already encoded. frame starts at the frame's length.
+// PatchCode overwrites the code in an encoded reply. frame must start at the length prefix.
 func PatchCode(frame []byte, code Code) {
 	binary.BigEndian.PutUint32(frame[LengthSize+12:], uint32(code))
 }
 
-// FailReply drops the body of the reply that starts at start and goes to the end of b, and ends
-// it with code: no reply has both a code and a body.
+// FailReply discards the body of the reply that extends from start to the end of b, and sets its
+// code. A reply never has both an error code and a body.
 func FailReply(b []byte, start int, code Code) []byte {
 	b = b[:start+LengthSize+replyHeaderSize]
 	PatchCode(b[start:], code)
 	return EndFrame(b, start)
 }
 
-// AppendEvent appends a whole frame of a notification.
+// AppendEvent appends a complete notification frame.
 func AppendEvent(b []byte, zxid int64, e *WatcherEvent) []byte {
 	start := len(b)
 	b = ReplyHeader{Xid: XidNotification, Zxid: zxid}.Append(BeginFrame(b))
 	return EndFrame(e.Append(b), start)
 }
 
-// FrameLength reads a frame's length. It returns false when the length is not positive or above limit; then the
-// connection must be closed.
+// FrameLength decodes a frame's length prefix. It returns false if the length is not positive or
+// exceeds limit, in which case the connection must be closed.
 func FrameLength(b [LengthSize]byte, limit int) (n int, ok bool) {
 	n = int(int32(binary.BigEndian.Uint32(b[:])))
 	return n, n > 0 && n <= limit

@@ -2,19 +2,19 @@ package wire
 
 import "quoll/transport/jute"
 
-// MultiOp is one operation of a multi or a multiRead. Op says which fields count.
+// MultiOp is one operation in a multi or a multiRead. Op determines which fields apply.
 type MultiOp struct {
 	Op      Op
 	Path    []byte
 	Data    []byte     // creates, setData
-	ACL     []ACL      // creates; not to be changed after Next, see DecodeACLs
+	ACL     []ACL      // creates; read-only after Next, see DecodeACLs
 	Flags   CreateMode // creates
 	TTLMs   int64      // createTTL
 	Version int32      // delete, setData, check
 	Watch   bool       // getData, getChildren; ignored by servers
 }
 
-// Append appends the operation with its header. The list of them is closed by MultiEnd.
+// Append appends the operation and its header. Terminate the list with MultiEnd.
 func (o *MultiOp) Append(b []byte) []byte {
 	b = MultiHeader{Op: o.Op, Code: -1}.Append(b)
 	switch o.Op {
@@ -66,19 +66,19 @@ func (o *MultiOp) decode(d *jute.Decoder, kind Op) {
 	}
 }
 
-// MultiReader reads the operations of a multi one by one, so that a server holds none of them.
-// What it cannot read fails the Decoder, and with it the whole multi.
+// MultiReader decodes the operations of a multi one at a time, so that a server need not hold them
+// all. A malformed operation fails the Decoder, and thus the whole multi.
 type MultiReader struct {
 	d    *jute.Decoder
 	kind Op
 }
 
-// NewMultiReader reads from d, which stands after the RequestHeader. kind is OpMulti or
-// OpMultiRead and says which operations may be there.
+// NewMultiReader returns a reader for d, which must be positioned after the RequestHeader. kind is
+// OpMulti or OpMultiRead, and determines which operations are allowed.
 func NewMultiReader(d *jute.Decoder, kind Op) MultiReader { return MultiReader{d: d, kind: kind} }
 
-// Next reads the next operation into o, whose slices alias the frame. It is false at the end of
-// the list and at a fault; the Decoder's Err tells them apart.
+// Next decodes the next operation into o, whose slices alias the frame. It returns false at the end
+// of the list or on an error; check the Decoder's Err to tell which.
 func (r *MultiReader) Next(o *MultiOp) bool {
 	var h MultiHeader
 	h.Decode(r.d)
@@ -90,19 +90,19 @@ func (r *MultiReader) Next(o *MultiOp) bool {
 	return r.d.Err() == nil
 }
 
-// MultiResult is the result of one operation of a multi or a multiRead. Op says which fields
-// count; OpError is that of an operation that did not happen.
+// MultiResult is the result of one operation in a multi or a multiRead. Op determines which fields
+// apply, and is OpError if the operation did not take effect.
 type MultiResult struct {
 	Op       Op
-	Code     Code     // OpError. In a multi that failed OK says: undone because of a later one
+	Code     Code     // OpError; in a failed multi, OK means rolled back
 	Path     []byte   // creates
 	Stat     Stat     // create2, setData, getData
 	Data     []byte   // getData
 	Children []string // getChildren
 }
 
-// Append appends the result with its header. createContainer and createTTL answer as create2. The
-// list of results is closed by MultiEnd.
+// Append appends the result and its header. createContainer and createTTL are reported as create2.
+// Terminate the list with MultiEnd.
 func (r *MultiResult) Append(b []byte) []byte {
 	switch r.Op {
 	case OpError:
@@ -124,12 +124,12 @@ func (r *MultiResult) Append(b []byte) []byte {
 	}
 }
 
-// AppendMultiError appends the result of an operation that did not happen.
+// AppendMultiError appends the result of an operation that did not take effect.
 func AppendMultiError(b []byte, code Code) []byte {
 	return jute.AppendInt(MultiHeader{Op: OpError, Code: code}.Append(b), int32(code))
 }
 
-// Decode reads one result; false at the end of the list and at a fault.
+// Decode reads one result. It returns false at the end of the list or on an error.
 func (r *MultiResult) Decode(d *jute.Decoder) bool {
 	var h MultiHeader
 	h.Decode(d)

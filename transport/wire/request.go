@@ -7,15 +7,16 @@ import (
 	"quoll/zab"
 )
 
-// ErrMalformed is the error of a complete record with a value that is not allowed. A Decode of this package fails only
-// with it or with jute.ErrShort; a server answers both with MarshallingError.
+// ErrMalformed reports a complete record that contains an invalid value. Decode methods in this
+// package fail only with this error or jute.ErrShort; a server responds to both with
+// MarshallingError.
 var ErrMalformed = errors.New("wire: record is malformed")
 
-// CreateMode says what kind of znode a create makes: the flags of CreateRequest.
+// CreateMode is the kind of znode to create, as given in a CreateRequest's flags.
 type CreateMode int32
 
-// The modes. Any other value is BadArguments. Container counts only with OpCreateContainer, the
-// TTL modes only with OpCreateTTL.
+// The create modes. Any other value results in BadArguments. Container takes effect only with
+// OpCreateContainer, and the TTL modes only with OpCreateTTL.
 const (
 	Persistent              CreateMode = 0
 	Ephemeral               CreateMode = 1
@@ -29,7 +30,7 @@ const (
 // Valid reports whether ZooKeeper knows the mode.
 func (m CreateMode) Valid() bool { return m >= Persistent && m <= PersistentSequentialTTL }
 
-// Ephemeral reports whether the znode goes with its session.
+// Ephemeral reports whether the znode is deleted when its session ends.
 func (m CreateMode) Ephemeral() bool { return m == Ephemeral || m == EphemeralSequential }
 
 // Sequential reports whether the parent's counter is appended to the name.
@@ -37,14 +38,14 @@ func (m CreateMode) Sequential() bool {
 	return m == PersistentSequential || m == EphemeralSequential || m == PersistentSequentialTTL
 }
 
-// TTL reports whether the znode goes when its time is over.
+// TTL reports whether the znode is deleted when its TTL expires.
 func (m CreateMode) TTL() bool { return m == PersistentTTL || m == PersistentSequentialTTL }
 
-// CreateRequest asks for a znode.
+// CreateRequest is the request for create, create2 and createContainer.
 type CreateRequest struct {
 	Path  []byte
-	Data  []byte // nil: null
-	ACL   []ACL  // not to be changed after Decode, see DecodeACLs
+	Data  []byte // nil encodes null
+	ACL   []ACL  // read-only after Decode, see DecodeACLs
 	Flags CreateMode
 }
 
@@ -64,8 +65,8 @@ func (r *CreateRequest) Decode(d *jute.Decoder) {
 	r.Flags = CreateMode(d.Int())
 }
 
-// CreateTTLRequest asks for a znode that goes when it has had no children and no setData for a
-// time.
+// CreateTTLRequest creates a znode that is deleted once it has no children and has not been
+// modified for its TTL.
 type CreateTTLRequest struct {
 	CreateRequest
 	TTLMs int64
@@ -85,7 +86,7 @@ func (r *CreateTTLRequest) Decode(d *jute.Decoder) {
 // AnyVersion in a request matches every version.
 const AnyVersion int32 = -1
 
-// PathVersionRequest is that of delete, and of check within a multi.
+// PathVersionRequest is the request for delete, and for check inside a multi.
 type PathVersionRequest struct {
 	Path    []byte
 	Version int32
@@ -105,7 +106,7 @@ func (r *PathVersionRequest) Decode(d *jute.Decoder) {
 // SetDataRequest replaces the data of a znode.
 type SetDataRequest struct {
 	Path    []byte
-	Data    []byte // nil: null
+	Data    []byte // nil encodes null
 	Version int32
 }
 
@@ -126,7 +127,7 @@ func (r *SetDataRequest) Decode(d *jute.Decoder) {
 // SetACLRequest replaces the ACL of a znode.
 type SetACLRequest struct {
 	Path    []byte
-	ACL     []ACL // not to be changed after Decode, see DecodeACLs
+	ACL     []ACL // read-only after Decode, see DecodeACLs
 	Version int32 // compared with Stat.Aversion
 }
 
@@ -144,7 +145,7 @@ func (r *SetACLRequest) Decode(d *jute.Decoder) {
 	r.Version = d.Int()
 }
 
-// PathWatchRequest is that of exists, getData, getChildren and getChildren2.
+// PathWatchRequest is the request for exists, getData, getChildren and getChildren2.
 type PathWatchRequest struct {
 	Path  []byte
 	Watch bool
@@ -161,8 +162,8 @@ func (r *PathWatchRequest) Decode(d *jute.Decoder) {
 	r.Watch = d.Bool()
 }
 
-// PathRequest is that of getACL, sync, getAllChildrenNumber and deleteContainer, and of
-// getEphemerals, where Path is a plain prefix of strings.
+// PathRequest is the request for getACL, sync, getAllChildrenNumber and deleteContainer. It is also
+// used for getEphemerals, where Path is a plain string prefix.
 type PathRequest struct {
 	Path []byte
 }
@@ -173,13 +174,13 @@ func (r *PathRequest) Append(b []byte) []byte { return jute.AppendBuffer(b, r.Pa
 // Decode reads the record.
 func (r *PathRequest) Decode(d *jute.Decoder) { r.Path = d.Buffer() }
 
-// The modes of AddWatchRequest; any other is MarshallingError.
+// The modes of an AddWatchRequest. Any other value results in MarshallingError.
 const (
 	AddWatchPersistent          int32 = 0
 	AddWatchPersistentRecursive int32 = 1
 )
 
-// AddWatchRequest asks for a watch that stays when it fires.
+// AddWatchRequest sets a persistent watch, which stays registered after it fires.
 type AddWatchRequest struct {
 	Path []byte
 	Mode int32
@@ -196,7 +197,7 @@ func (r *AddWatchRequest) Decode(d *jute.Decoder) {
 	r.Mode = d.Int()
 }
 
-// The types of WatcherRequest; any other is MarshallingError.
+// The types of a WatcherRequest. Any other value results in MarshallingError.
 const (
 	WatcherChildren            int32 = 1
 	WatcherData                int32 = 2
@@ -205,7 +206,7 @@ const (
 	WatcherPersistentRecursive int32 = 5
 )
 
-// WatcherRequest is that of checkWatches and removeWatches.
+// WatcherRequest is the request for checkWatches and removeWatches.
 type WatcherRequest struct {
 	Path []byte
 	Type int32
@@ -222,8 +223,8 @@ func (r *WatcherRequest) Decode(d *jute.Decoder) {
 	r.Type = d.Int()
 }
 
-// SetWatchesRequest sets the watches of a client again on its new connection. setWatches has the
-// first three lists, setWatches2 all five. A null list is an error.
+// SetWatchesRequest replays a client's watches on a new connection. setWatches carries the first
+// three lists and setWatches2 all five. A null list is an error.
 type SetWatchesRequest struct {
 	RelativeZxid        int64 // last zxid the client has seen
 	Data                []string
@@ -291,12 +292,13 @@ func (r *AuthRequest) Decode(d *jute.Decoder) {
 	r.Auth = d.Buffer()
 }
 
-// ReconfigRequest changes who is in the ensemble. A nil list is null: not given.
+// ReconfigRequest changes the ensemble's membership. A nil list encodes null, which means not
+// given.
 type ReconfigRequest struct {
 	Joining    []byte
 	Leaving    []byte
 	NewMembers []byte
-	ConfigID   int64 // zxid of the configuration it starts from; -1: any
+	ConfigID   int64 // zxid of the expected current configuration, or -1 for any
 }
 
 // Append appends the record.
@@ -326,7 +328,8 @@ func (r *TokenRecord) Append(b []byte) []byte { return jute.AppendBuffer(b, r.To
 // Decode reads the record.
 func (r *TokenRecord) Decode(d *jute.Decoder) { r.Token = d.Buffer() }
 
-// AppendRequest appends a whole frame of a request. body appends its record; nil: it has none.
+// AppendRequest appends a complete request frame. body appends the request record, and is nil for
+// operations that have none.
 func AppendRequest(b []byte, xid zab.Xid, op Op, body func(b []byte) []byte) []byte {
 	start := len(b)
 	b = RequestHeader{Xid: xid, Op: op}.Append(BeginFrame(b))

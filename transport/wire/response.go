@@ -17,9 +17,9 @@ func AppendStrings(b []byte, v []string) []byte {
 // firstStrings bounds what a vector of strings allocates before its strings were read.
 const firstStrings = 1024
 
-// DecodeStrings reads a vector of strings; a null vector is nil, a null string is empty. A string
-// header takes more memory than the four bytes of an empty string, so a long vector grows with
-// what was really read.
+// DecodeStrings reads a vector of strings. A null vector is nil, and a null string is empty. A Go
+// string header is larger than the four bytes that encode an empty string, so a long vector is
+// grown as it is read rather than allocated up front.
 func DecodeStrings(d *jute.Decoder) []string {
 	n := d.Count(4)
 	if n < 0 || d.Err() != nil {
@@ -35,7 +35,7 @@ func DecodeStrings(d *jute.Decoder) []string {
 	return v
 }
 
-// PathResponse is that of create, with the name the znode got, and of sync.
+// PathResponse is the response to sync and to create, for which it holds the znode's final path.
 type PathResponse struct {
 	Path []byte
 }
@@ -46,7 +46,7 @@ func (r *PathResponse) Append(b []byte) []byte { return jute.AppendBuffer(b, r.P
 // Decode reads the record.
 func (r *PathResponse) Decode(d *jute.Decoder) { r.Path = d.Buffer() }
 
-// PathStatResponse is that of create2, createContainer and createTTL.
+// PathStatResponse is the response to create2, createContainer and createTTL.
 type PathStatResponse struct {
 	Path []byte
 	Stat Stat
@@ -63,9 +63,9 @@ func (r *PathStatResponse) Decode(d *jute.Decoder) {
 	r.Stat.Decode(d)
 }
 
-// DataResponse is that of getData and of reconfig.
+// DataResponse is the response to getData and reconfig.
 type DataResponse struct {
-	Data []byte // nil: null
+	Data []byte // nil encodes null
 	Stat Stat
 }
 
@@ -80,7 +80,7 @@ func (r *DataResponse) Decode(d *jute.Decoder) {
 	r.Stat.Decode(d)
 }
 
-// ACLResponse is that of getACL.
+// ACLResponse is the response to getACL.
 type ACLResponse struct {
 	ACL  []ACL
 	Stat Stat
@@ -95,7 +95,8 @@ func (r *ACLResponse) Decode(d *jute.Decoder) {
 	r.Stat.Decode(d)
 }
 
-// ChildrenResponse is that of getChildren, with names, and of getEphemerals, with paths.
+// ChildrenResponse is the response to getChildren, with names, and to getEphemerals, with full
+// paths.
 type ChildrenResponse struct {
 	Children []string
 }
@@ -106,7 +107,7 @@ func (r *ChildrenResponse) Append(b []byte) []byte { return AppendStrings(b, r.C
 // Decode reads the record.
 func (r *ChildrenResponse) Decode(d *jute.Decoder) { r.Children = DecodeStrings(d) }
 
-// Children2Response is that of getChildren2.
+// Children2Response is the response to getChildren2.
 type Children2Response struct {
 	Children []string
 	Stat     Stat // of the parent
@@ -123,7 +124,7 @@ func (r *Children2Response) Decode(d *jute.Decoder) {
 	r.Stat.Decode(d)
 }
 
-// CountResponse is that of getAllChildrenNumber.
+// CountResponse is the response to getAllChildrenNumber.
 type CountResponse struct {
 	Count int32
 }
@@ -134,8 +135,8 @@ func (r *CountResponse) Append(b []byte) []byte { return jute.AppendInt(b, r.Cou
 // Decode reads the record.
 func (r *CountResponse) Decode(d *jute.Decoder) { r.Count = d.Int() }
 
-// ErrorResponse is that of addWatch, with OK, and the result of an operation of a multi that did
-// not happen.
+// ErrorResponse is the response to addWatch, where it holds OK, and the result of an operation in a
+// multi that did not take effect.
 type ErrorResponse struct {
 	Code Code
 }
@@ -152,7 +153,7 @@ type ClientInfo struct {
 	User   string
 }
 
-// WhoAmIResponse is that of whoAmI.
+// WhoAmIResponse is the response to whoAmI.
 type WhoAmIResponse struct {
 	Identities []ClientInfo
 }

@@ -8,19 +8,19 @@ import (
 // StatSize is the size of an encoded Stat.
 const StatSize = 68
 
-// Stat is what a client learns about a znode besides its data, in wire order.
+// Stat is a znode's metadata. The fields are in wire order.
 type Stat struct {
-	Czxid          zab.Zxid // of the create
-	Mzxid          zab.Zxid // of the create or the last setData
-	Ctime          int64    // ms since 1970, the leader's clock
+	Czxid          zab.Zxid // zxid of the create
+	Mzxid          zab.Zxid // zxid of the last setData, or of the create
+	Ctime          int64    // Unix time in ms, on the leader's clock
 	Mtime          int64
 	Version        int32
 	Cversion       int32 // child creates + child deletes
 	Aversion       int32
-	EphemeralOwner zab.SessionID // 0 for all but ephemerals
+	EphemeralOwner zab.SessionID // 0 unless the znode is ephemeral
 	DataLength     int32
 	NumChildren    int32
-	Pzxid          zab.Zxid // of the create or the last create or delete of a child
+	Pzxid          zab.Zxid // zxid of the last create or delete of a child, or of the create
 }
 
 // Append appends the record.

@@ -18,12 +18,12 @@ const (
 	poisonByte  = 0xdb
 )
 
-// PoisonFreed makes freed blocks unreadable, so that a use after free is noticed. Tests
-// set it. Code that frees slots of a Table should poison them too.
+// PoisonFreed overwrites freed blocks, so that tests detect a use after free. Code that frees Table
+// slots should poison them too.
 var PoisonFreed = false
 
-// Block names bytes in an Arena: the chunk above, the offset in granules of 16 bytes below. 0 is
-// no block; chunk 0 is never used.
+// Block is the address of a byte string in an Arena. The high bits select the chunk, and the low
+// bits give the offset in 16-byte granules. Zero means no block; chunk 0 is never used.
 //
 //	31              11 10          0
 //	+-----------------+------------+
@@ -31,9 +31,9 @@ var PoisonFreed = false
 //	+-----------------+------------+
 type Block uint32
 
-// Arena keeps strings of bytes in chunks without pointers. A chunk serves one size class; which of
-// its slots are taken is in a bitmap beside it, so that freeing writes to no chunk that a view
-// shares. A chunk whose slots are all free goes back.
+// Arena stores byte strings in pointer-free chunks. Each chunk serves one size class. Its
+// allocation bitmap is stored separately, so that freeing a block never writes to a chunk shared
+// with a view. A chunk is released when all its slots are free.
 type Arena struct {
 	gen    *Generation
 	chunks Blocks
@@ -71,19 +71,20 @@ func classBytes(class uint8) int {
 	return (128 << step) + ((int(class)-8)%4+1)<<(step+5)
 }
 
-// Blocks is an Arena for reading: its chunks.
+// Blocks is a read-only handle to an Arena's chunks.
 type Blocks [][]byte
 
-// NewArena returns an empty Arena, whose chunks gen shares.
+// NewArena returns an empty Arena that uses gen for copy-on-write.
 func NewArena(gen *Generation) Arena {
 	return Arena{gen: gen, chunks: make(Blocks, 1), meta: make([]chunkMeta, 1)}
 }
 
-// Room reports whether the arena is far enough from the end of its address space (64 GiB of
-// small blocks, two million large ones) for everything that may be outstanding.
+// Room reports whether enough of the arena's address space (64 GiB of small blocks, two million
+// large ones) is left for all writes that may be in flight.
 func (a *Arena) Room() bool { return len(a.chunks)-len(a.vacant) < maxChunks-spareChunks }
 
-// MaxBlock returns an upper bound for the size of all blocks: a few thousand bytes, or math.MaxInt32 when one is larger.
+// MaxBlock returns an upper bound on the size of any block: a few thousand bytes, or math.MaxInt32
+// if a larger block exists.
 func (a *Arena) MaxBlock() int {
 	if a.large > 0 {
 		return math.MaxInt32
@@ -91,13 +92,13 @@ func (a *Arena) MaxBlock() int {
 	return maxSmall
 }
 
-// Blocks returns the Arena for reading. It is good until the next Edit, Alloc or Free.
+// Blocks returns a read-only handle that is valid until the next Edit, Alloc or Free.
 func (a *Arena) Blocks() Blocks { return a.chunks }
 
-// Share returns the Arena for reading, as it is when a view is frozen.
+// Share returns a read-only handle to the current contents, for a view that is being frozen.
 func (a *Arena) Share() Blocks { return slices.Clone(a.chunks) }
 
-// Used returns the number of blocks that are taken.
+// Used returns the number of allocated blocks.
 func (a *Arena) Used() (blocks int) {
 	for i := range a.meta {
 		blocks += int(a.meta[i].used)
@@ -132,7 +133,7 @@ func (a *Arena) Edit(b Block, n int) []byte {
 	return a.chunks.Bytes(b, n)
 }
 
-// Fits reports whether n bytes would get a block of the size that b has.
+// Fits reports whether n bytes belong to the same size class as b.
 func (a *Arena) Fits(b Block, n int) bool {
 	if b == 0 || n == 0 {
 		return b == 0 && n == 0
@@ -144,7 +145,7 @@ func (a *Arena) Fits(b Block, n int) bool {
 	return n <= maxSmall && classOf(n) == m.class
 }
 
-// Alloc returns a block of at least n bytes, whose content is arbitrary.
+// Alloc returns an uninitialized block of at least n bytes.
 func (a *Arena) Alloc(n int) Block {
 	switch {
 	case n == 0:
@@ -177,7 +178,7 @@ func (a *Arena) Alloc(n int) Block {
 	return Block(c<<blockBits) | Block(slot*size>>granuleBits)
 }
 
-// Free gives a block back. Its bytes stay where a view can see them.
+// Free releases a block. Existing views can still read its contents.
 func (a *Arena) Free(b Block) {
 	if b == 0 {
 		return
@@ -231,7 +232,7 @@ func (a *Arena) addChunk(n int, class uint8) uint32 {
 		return c
 	}
 	if len(a.chunks) == maxChunks {
-		panic("slab: the arena is full; its owner must refuse before (Room)")
+		panic("slab: the arena is full; the caller must check Room first")
 	}
 	a.chunks = append(a.chunks, chunk)
 	a.meta = append(a.meta, meta)

@@ -1,11 +1,12 @@
-// Package slab keeps millions of small things where the collector does not look: in chunks without
-// pointers, addressed by integers. The tree has its znodes here, the table of watches its paths.
+// Package slab stores millions of small objects without burdening the garbage collector: they live
+// in pointer-free chunks and are addressed by integers. The tree keeps its znodes here, and the
+// watch table its paths.
 //
-//	Table  records of one type, by slot
-//	Arena  strings of bytes, by Block
+//	Table  records of one type, addressed by slot
+//	Arena  byte strings, addressed by Block
 //	Index  finds a slot by the hash of its key
 //
-// All of them grow a chunk or a bucket at a time, so no single operation pays for all that came
-// before it. A Generation lets a view share chunks: they are copied when first written after it.
-// Nothing here is safe for use by several goroutines while one of them writes.
+// All three grow by one chunk or bucket at a time, so no single operation has to copy or rehash
+// everything. A Generation implements copy-on-write: views share chunks, which are copied on the
+// first write after a freeze. Nothing here is safe for concurrent use while any goroutine writes.
 package slab

@@ -7,17 +7,18 @@ import (
 
 const multiplier uint64 = 0x9fb21c651e98df25
 
-// Spread makes a seed's difference of a small number: it is v times an odd constant.
+// Spread turns a small number into a well-distributed seed offset by multiplying it by an odd
+// constant.
 func Spread(v uint64) uint64 { return v * multiplier }
 
-// Fold mixes v into h by a full 64x64 bit product, both halves of which count.
+// Fold mixes v into h using both halves of a full 64x64-bit product.
 func Fold(h, v uint64) uint64 {
 	hi, lo := bits.Mul64(h^v, multiplier)
 	return hi ^ lo ^ bits.RotateLeft64(h, 23)
 }
 
-// Hash hashes b under a seed. The seed goes into both factors of each product, so that
-// an attacker who does not know it cannot choose bytes that make a product vanish.
+// Hash returns the seeded hash of b. The seed enters both factors of every product, so an attacker
+// who does not know it cannot choose bytes that make a product zero.
 func Hash(seed uint64, b []byte) uint64 {
 	h := seed ^ uint64(len(b))*multiplier
 	for ; len(b) > 16; b = b[16:] {

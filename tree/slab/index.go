@@ -9,14 +9,14 @@ const (
 	pageBuckets  = 4096 / 64      // of a page
 )
 
-// Index finds ids by the hash of their key; the caller compares the keys. It is a linear hash table: it grows by
-// one bucket at a time, splitting the oldest unsplit one, so no insert has to rehash all the others. A bucket is one
-// line of the processor's cache, because fetching a line is the cost of a step in a large index. A search, an insert
-// and a remove fetch one line and seldom a second. Chains from id to id would save 4 bytes an id, and fetch a line for
-// each step.
+// Index finds IDs by the hash of their key; the caller compares the keys. It uses linear hashing:
+// the table grows by splitting one bucket at a time, oldest first, so no insert rehashes
+// everything. A bucket is one CPU cache line, because cache misses dominate the cost in a large
+// index. A search, insert or removal fetches one line and rarely a second. Chaining the IDs would
+// save 4 bytes each, but cost a cache miss per step.
 //
-// Buckets have chunks of their own, apart from the records: a split writes to no chunk that a view shares, and no
-// view needs the index.
+// Buckets are stored apart from the records, so a split never writes to a chunk shared with a view.
+// Views do not need the index.
 type Index struct {
 	main    buckets
 	spilled buckets // 1, 2, ...: ids whose own bucket is full
@@ -63,17 +63,17 @@ func (b *buckets) extend() uint32 {
 	return i
 }
 
-// NewIndex returns an Index of nothing.
+// NewIndex returns an empty Index.
 func NewIndex() Index {
 	var x Index
 	x.main.extend()
 	return x
 }
 
-// Len returns the number of ids.
+// Len returns the number of IDs.
 func (x *Index) Len() uint32 { return x.count }
 
-// Search goes through the ids under a hash. It is valid until the next change of the index.
+// Search iterates over the IDs stored under a hash. It is valid until the index changes.
 type Search struct {
 	x    *Index
 	at   *bucket
@@ -81,12 +81,12 @@ type Search struct {
 	hash uint32
 }
 
-// Search begins to go through the ids under hash.
+// Search returns an iterator over the IDs stored under hash.
 func (x *Index) Search(hash uint32) Search {
 	return Search{x: x, at: x.main.at(x.place(hash)), hash: hash}
 }
 
-// Next returns an id that was not returned yet, 0 when there is none.
+// Next returns the next ID, or 0 if there are no more.
 func (s *Search) Next() uint32 {
 	for {
 		b := s.at
@@ -123,7 +123,7 @@ func (x *Index) place(hash uint32) uint32 {
 	return hash & x.mask
 }
 
-// Insert adds id, which is not 0 and not in the index.
+// Insert adds id, which must be nonzero and not already in the index.
 func (x *Index) Insert(id uint32, hash uint32) {
 	x.push(entry{hash: hash, id: id})
 	if x.count++; uint64(x.count) > bucketLoad*uint64(x.main.n) {
@@ -158,7 +158,7 @@ func (x *Index) takeSpare() uint32 {
 	return i
 }
 
-// Remove takes out id, which is in the index under hash. The last id of the chain moves to its slot.
+// Remove deletes id, which must be stored under hash. The last ID in the chain takes its slot.
 func (x *Index) Remove(id uint32, hash uint32) {
 	var from, before *bucket // where id is; what the last spills from
 	slot := 0

@@ -8,25 +8,26 @@ import (
 const (
 	chunkBits = 8
 
-	// ChunkSlots is the number of slots in a chunk of a Table: what a write may have to copy while
-	// a view lives. A record's size should make it fill an allocation class of the runtime.
+	// ChunkSlots is the number of slots in a Table chunk, which is the unit that a write may have
+	// to copy while a view exists. Choose record sizes so that a chunk fills one of the runtime's
+	// size classes.
 	ChunkSlots = 1 << chunkBits
 )
 
-// Generation decides which chunks an owner shares with its views. Every chunk carries the stamp of
-// the generation that made or last copied it; freezing ends a generation, and a chunk whose stamp
-// is not newer than the newest living view is copied before it is written.
+// Generation tracks which chunks are shared with views, for copy-on-write. Each chunk is stamped
+// with the generation that created or last copied it, and a freeze ends the current generation. A
+// chunk whose stamp is not newer than the newest live view is copied before it is written.
 type Generation struct {
 	now    uint32   // stamp of the chunks made from now on
 	frozen uint32   // chunks stamped up to this are shared; 0: none
 	live   []uint32 // stamps of the views not yet released, ascending
 }
 
-// NewGeneration returns the first one, which is not shared.
+// NewGeneration returns the initial generation, which has no views.
 func NewGeneration() Generation { return Generation{now: 1} }
 
-// Freeze ends a generation: what was written so far stays as it is for a view. It returns the
-// stamp for Release.
+// Freeze ends the current generation, preserving everything written so far for a view. It returns
+// the stamp to pass to Release.
 func (g *Generation) Freeze() uint32 {
 	stamp := g.now
 	g.live = append(g.live, stamp)
@@ -35,10 +36,10 @@ func (g *Generation) Freeze() uint32 {
 	return stamp
 }
 
-// Views is how many views are not released.
+// Views returns the number of views that have not been released.
 func (g *Generation) Views() int { return len(g.live) }
 
-// Release says that the view with that stamp is gone.
+// Release records that the view with the given stamp is no longer in use.
 func (g *Generation) Release(stamp uint32) {
 	i := slices.Index(g.live, stamp)
 	if i < 0 {
@@ -51,9 +52,9 @@ func (g *Generation) Release(stamp uint32) {
 	}
 }
 
-// Table is a growing array of T in chunks that views can share. Slots are addressed from 1; slot 0
-// names nothing. A pointer from At is for reading and dies at the next Edit; one from Edit lives
-// as long as the generation.
+// Table is a growable array of T, stored in chunks that views can share. Slots are numbered from 1;
+// 0 means none. A pointer from At is read-only and valid until the next Edit. A pointer from Edit
+// is valid until the generation ends.
 type Table[T any] struct {
 	gen    *Generation
 	chunks []*[ChunkSlots]T
@@ -61,13 +62,13 @@ type Table[T any] struct {
 	slots  uint32   // handed out, slot 0 included
 }
 
-// NewTable returns an empty Table, whose chunks gen shares.
+// NewTable returns an empty Table that uses gen for copy-on-write.
 func NewTable[T any](gen *Generation) Table[T] { return Table[T]{gen: gen, slots: 1} }
 
-// Len returns the number of slots that were handed out, slot 0 included.
+// Len returns the number of allocated slots, including slot 0.
 func (t *Table[T]) Len() uint32 { return t.slots }
 
-// Share returns a table for reading, with the chunks as they are.
+// Share returns a read-only table that shares the current chunks.
 func (t *Table[T]) Share() Table[T] { return Table[T]{chunks: slices.Clone(t.chunks), slots: t.slots} }
 
 // At returns a slot for reading.
@@ -99,11 +100,11 @@ func prefault[T any](first *T) {
 	*first = zero
 }
 
-// Extend hands out the next slot, which is zero.
+// Extend allocates a new, zeroed slot and returns its number.
 func (t *Table[T]) Extend() uint32 {
 	i := t.slots
 	if i == math.MaxUint32 {
-		panic("slab: a table has no slot left")
+		panic("slab: the table is full")
 	}
 	if c := i >> chunkBits; int(c) == len(t.chunks) {
 		chunk := new([ChunkSlots]T)
