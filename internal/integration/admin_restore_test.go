@@ -184,7 +184,7 @@ func TestAdminRestoreRefuses(t *testing.T) {
 			code int
 			want string
 		}{
-			"empty":          {strings.NewReader(""), http.StatusBadRequest, "nothing in it"},
+			"empty":          {strings.NewReader(""), http.StatusBadRequest, "it is empty"},
 			"torn":           {strings.NewReader(file[:len(file)-5]), http.StatusBadRequest, "bad snapshot"},
 			"wrong":          {strings.NewReader(string(wrong)), http.StatusBadRequest, "cannot be restored"},
 			"longer":         {strings.NewReader(file + "x"), http.StatusBadRequest, "cannot be restored"},
