@@ -22,7 +22,7 @@ func TestPropertiesRepeat(t *testing.T) {
 
 // unseeded matches the uses of math/rand that take no source, and testing/quick, which seeds itself
 // from the clock.
-var unseeded = regexp.MustCompile(`\brand\.(N|Perm|Shuffle|(Int|Uint|Float)\d*[Nn]?)\([^,)]*\)|\bquick\.Check`)
+var unseeded = regexp.MustCompile(`[^.\w]rand\.(N|Perm|Shuffle|(Int|Uint|Float)\d*[Nn]?)\([^,)]*\)|\Wquick\.Check`)
 
 // No test of the module depends on a random seed.
 func TestEveryTestIsSeeded(t *testing.T) {
@@ -42,7 +42,7 @@ func TestEveryTestIsSeeded(t *testing.T) {
 		usesRapid[dir] = usesRapid[dir] || strings.Contains(source, `"pgregory.net/rapid"`)
 		seeded[dir] = seeded[dir] || strings.Contains(source, `_ "quoll/internal/proptest"`)
 		for _, call := range unseeded.FindAllString(source, -1) {
-			t.Errorf("%s: %s is not seeded: use rapid, or rand.New with a fixed source", name, call)
+			t.Errorf("%s: %s is not seeded: use rapid, or rand.New with a fixed source", name, call[1:])
 		}
 		return err
 	}))
