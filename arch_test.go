@@ -27,8 +27,9 @@ type layer struct {
 // layers is the architecture. Relax a line only with a reason in the commit that does it; add a
 // line with the package that it is for, since a line without one is a fault.
 var layers = []layer{
-	{"zab", "", true},
-	{"election", "zab", true},
+	{"internal/lineage", "", true},
+	{"zab", "internal/lineage", true},
+	{"election", "internal/lineage zab", true},
 	{"membership", "zab", true},
 	{"transport/jute", "", true},
 	{"transport/wire", "transport/jute zab", true},
@@ -37,7 +38,7 @@ var layers = []layer{
 	{"tree", "transport/jute transport/wire tree/slab zab", true},
 	{"zkdata", "transport/jute transport/wire tree/slab zab", false},
 	{"session", "transport/wire tree tree/slab zab", true},
-	{"replica", "election membership session transport/jute transport/wire tree zab", true},
+	{"replica", "election internal/lineage membership session transport/jute transport/wire tree zab", true},
 
 	{"properties", "", true},
 	{"secure", "properties", false},

@@ -1,6 +1,11 @@
 package election
 
-import "quoll/zab"
+import (
+	"slices"
+
+	"quoll/internal/lineage"
+	"quoll/zab"
+)
 
 // elected reports whether a quorum that includes this server has the same vote in this round, and the candidate is one
 // of them or leads already.
@@ -12,8 +17,7 @@ func (e *Election) elected() bool {
 	e.supporters.Add(e.cfg.ID)
 	all := e.allConnected()
 	for _, id := range e.cfg.Ensemble.Voters() {
-		// The promise of a server that may have lost its disk counts only when all voters are connected (zab.countAll).
-		if e.agrees(id) && (all || e.identity.Name == 0 || !e.heard[id].MaybeWiped) {
+		if e.agrees(id) && (all || !e.needsAllVoters(e.heard[id])) {
 			e.supporters.Add(id)
 		}
 	}
@@ -56,20 +60,63 @@ func (e *Election) allConnected() bool {
 	return true
 }
 
-// otherEnsemble reports whether the sender of n does not belong to the ensemble of this server. It has another history,
-// so no server of this ensemble can follow it, however long that history is.
-func (e *Election) otherEnsemble(n Notification) bool {
-	return e.identity.Name != 0 && n.Ensemble != e.identity.Name && (n.Founding || n.Ensemble != 0)
+// needsAllVoters reports whether Zab counts the sender of n only when every voter is connected: it
+// may have lost its disk, or it lacks the token that this server holds.
+func (e *Election) needsAllVoters(n Notification) bool {
+	if e.identity.Name != 0 {
+		return n.MaybeWiped
+	}
+	return lineage.Of(e.identity.HistoryName) != 0 && n.Ensemble == 0
 }
 
-// historyConnected reports whether a connected server has a history. Then this server must not start a new one.
-func (e *Election) historyConnected() bool {
+// otherEnsemble reports whether the sender of n has a different history, or none. This server must
+// then not adopt its vote, however recent that is. An empty server adopts any vote.
+func (e *Election) otherEnsemble(n Notification) bool {
+	own := e.identity.HistoryName
+	switch {
+	case e.identity.Name != 0:
+		return n.Ensemble != e.identity.Name && (n.Founding || n.Ensemble != 0)
+	case own == 0 && e.own.Zxid == 0:
+		return false
+	default:
+		established := !n.Founding && n.Ensemble != 0
+		return lineage.Of(n.Ensemble) != lineage.Of(own) || established && own != 0 && n.Ensemble != own
+	}
+}
+
+// mayJoin reports whether this server may follow a serving leader on that leader's word alone.
+func (e *Election) mayJoin(claim Notification) bool {
+	related := e.identity.Name == 0 && lineage.Of(claim.Ensemble) == lineage.Of(e.identity.HistoryName)
+	return related || !e.otherEnsemble(claim)
+}
+
+// Obstacles returns the other voters that cannot help this server to a quorum at present: those
+// that are not connected, those that hold a different history, and those that do not vote until a
+// leader has synced them.
+func (e *Election) Obstacles() (unreachable, foreign, unsynced []zab.ServerID) {
+	for _, id := range e.cfg.Ensemble.Voters() {
+		switch n := e.heard[id]; {
+		case id == e.cfg.ID:
+		case !e.connected.Has(id):
+			unreachable = append(unreachable, id)
+		case n.Ensemble != 0 && e.otherEnsemble(n):
+			foreign = append(foreign, id)
+		case n.hasNoVote() || e.needsAllVoters(n):
+			unsynced = append(unsynced, id)
+		}
+	}
+	return unreachable, foreign, unsynced
+}
+
+// historyKnown reports whether another server is known to hold data, even if it has disconnected
+// since. This server must then not bootstrap an empty ensemble.
+func (e *Election) historyKnown() bool {
 	for _, id := range e.peers {
 		if n := e.heard[id]; n.Ensemble != 0 || n.Vote.Epoch != 0 {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(e.cfg.Ensemble.Voters(), e.holdsData.Has)
 }
 
 // unanimous reports whether waiting for better votes is useless: the candidate leads already, or all connected servers
@@ -127,7 +174,7 @@ func (e *Election) claimsToLead(n Notification) bool {
 func (e *Election) servingLeader() zab.ServerID {
 	for _, id := range e.peers {
 		claim := e.heard[id]
-		if claim.Serves && claim.State == Leading && claim.Vote.Leader == id && !e.otherEnsemble(claim) &&
+		if claim.Serves && claim.State == Leading && claim.Vote.Leader == id && e.mayJoin(claim) &&
 			(id != e.failed || e.failedTicks <= 0) {
 			return id
 		}

@@ -62,6 +62,7 @@ type Election struct {
 
 	identity Identity
 
+	holdsData zab.Set // servers whose last notification named a history
 	connected zab.Set
 	*contacts // a pointer, so that Election stays comparable
 
@@ -199,6 +200,11 @@ func (e *Election) Receive(from zab.ServerID, n Notification, out *Out) {
 		e.resend = e.cfg.ResendTicks
 	}
 	e.heard[from] = n
+	if n.Ensemble != 0 {
+		e.holdsData.Add(from)
+	} else {
+		e.holdsData.Remove(from)
+	}
 	switch {
 	case e.state != Looking:
 		e.answer(from, n, out)
@@ -318,7 +324,7 @@ func (e *Election) evaluate(out *Out) {
 		e.decide(claim.Vote, claim.Round, out) // it knows the membership, which this server may not
 		return
 	}
-	if !e.elected() || e.startsHistory() && e.historyConnected() {
+	if !e.elected() || e.startsHistory() && e.historyKnown() {
 		e.finalizing = false
 		return
 	}

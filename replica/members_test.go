@@ -22,11 +22,15 @@ func TestChangeWaits(t *testing.T) {
 		{name: "a majority has it", now: three, next: five, having: ids(1, 2, 4), present: ids(1, 2, 3, 4)},
 		{name: "only new servers have it", now: three, next: five, having: ids(4, 5), present: ids(1, 2, 3, 4, 5), waits: "have the new list"},
 		{name: "one old server has it", now: three, next: five, having: ids(1, 4, 5), present: ids(1, 2, 3, 4, 5), waits: "have the new list"},
-		{name: "new servers are away", now: three, next: five, having: ids(1, 2), present: ids(1, 2), waits: "there and in sync"},
+		{name: "outsiders replace all", now: three, next: voters(t, 4, 5, 6), having: ids(4, 5, 6), present: ids(1, 2, 3, 4, 5, 6), waits: "more of servers [1 2 3]"},
+		{name: "one voter lists only itself", now: three, next: voters(t, 1), having: ids(1), present: ids(1, 2, 3), waits: "more of servers [2 3]"},
+		{name: "a voter consents to leave", now: three, next: voters(t, 1), having: ids(1, 3), present: ids(1, 2, 3)},
+		{name: "a minority is removed", now: five, next: three, having: ids(1, 2, 3), present: ids(1, 2, 3)},
+		{name: "new servers are away", now: three, next: five, having: ids(1, 2), present: ids(1, 2), waits: "start servers [3 4 5]"},
 		{name: "an earlier version stays", now: three, next: three, having: ids(1, 2), present: ids(1, 2, 3), earlier: ids(3), waits: "server 3 runs an earlier version"},
 		{
 			name: "earlier versions leave", now: three, next: voters(t, 1, 4, 5), having: ids(1, 4, 5), present: ids(1, 2, 3, 4, 5), earlier: ids(2, 3),
-			waits: "of the present list run this version",
+			waits: "of the current voters run this version",
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -22,6 +22,8 @@ type Config struct {
 	Founders *membership.List
 	// WishSince is what Wish returned when the host last ran with this list; 0: it is new to this server.
 	WishSince zab.Zxid
+	// EditSince is what Edit returned when the host last ran with this list; 0 if the list is new.
+	EditSince zab.Zxid
 	// Anew: the operator says that a new ensemble begins with these data, whatever others do who have them, too.
 	Anew bool
 	// Reconfig lets clients change the membership if the ACL of /zookeeper/config allows them to write it.
@@ -117,7 +119,8 @@ type Replica struct {
 	asks        []ask        // barriers and revalidations of local connections, until answered
 
 	wish      *wish    // the configuration's list
-	wishSince zab.Zxid // the membership that it is to replace; 0: not known yet
+	wishSince zab.Zxid // the membership that its voters are to replace; 0 if not known yet
+	editSince zab.Zxid // the same for its addresses and observers
 
 	awaitsFirst bool // the list was read before the ensemble had a membership, and the first one was not applied yet
 	tells       bool // the leader is to be told the wish
@@ -169,7 +172,7 @@ func New(cfg Config, state zab.State, t *tree.Tree, watches WatchTable, views Vi
 		InitTicks: cfg.InitTicks, SyncTicks: cfg.SyncTicks, PingTicks: cfg.PingTicks,
 	}
 	if cfg.Servers != nil {
-		p.wish, p.wishSince = newWish(cfg.Servers), cfg.WishSince
+		p.wish, p.wishSince, p.editSince = newWish(cfg.Servers), cfg.WishSince, cfg.EditSince
 		protocol.Memberships, state.Membership = members{}, t.Membership()
 		protocol.StartsEnsemble, protocol.FoundTicks = cfg.Anew, cfg.FoundTicks
 		if w := founders(&cfg, &state); w != nil {
@@ -198,7 +201,7 @@ func (p *Replica) Tick(out *Actions) {
 		p.election.Tick(&p.elect)
 		p.vote(out)
 	}
-	if p.serving && p.Leads() {
+	if p.serving && p.Leads() && !p.zab.Bootstrapping() {
 		p.expire(out)
 		p.reap(out)
 		p.reform(out)

@@ -201,10 +201,11 @@ const (
 // disk. While the disk keeps up, a typical ensemble has less than this in flight.
 const DefaultLeadBytes = 32 << 20
 
-// crowded reports whether a leader has so much outstanding that requests wait.
+// crowded reports whether a leader holds requests back: too much is outstanding, or its history
+// has no committed identity yet.
 func (p *Replica) crowded() bool {
 	_, n := p.zab.Outstanding()
-	return n >= p.cfg.LeadBytes
+	return n >= p.cfg.LeadBytes || p.zab.Bootstrapping()
 }
 
 // forward passes the unsent requests to the leader. On the leader itself, it proposes them.

@@ -38,6 +38,31 @@ type Znode struct {
 	Owner               zab.SessionID // a session ID, or ZooKeeper's marker for a container or TTL znode
 }
 
+// Content returns the tree as a Content, which reads it lazily: t must not change while that is used.
+func (t *Tree) Content() *Content {
+	c := &Content{Zxid: t.applied}
+	t.EachSession(func(s *Session) bool {
+		c.Sessions = append(c.Sessions, *s)
+		return true
+	})
+	c.Znodes = func(yield func(*Znode) bool) {
+		var z Znode
+		for id := rootID; id != 0; id = t.following(id, rootID) {
+			n := t.at(id)
+			k := t.extra(n)
+			z = Znode{
+				Path: t.AppendPath(id, nil), Data: t.data(n), ACL: []byte(t.acls.at(n.acl).raw),
+				Czxid: n.czxid, Mzxid: n.mzxid, Pzxid: k.pzxid, Ctime: n.ctime, Mtime: n.mtime,
+				Version: n.version, Aversion: n.aversion, Creates: k.creates, Owner: k.owner,
+			}
+			if !yield(&z) {
+				return
+			}
+		}
+	}
+	return c
+}
+
 // Write writes the state in the format of View.Write. It does not validate the content; to do that,
 // read the result back with Restore.
 func (c *Content) Write(w io.Writer) error {

@@ -166,7 +166,8 @@ func (p *Peer) admit(ln *learner, m *Message, out *Actions) bool {
 	}
 	l := p.asLeader
 	ln.stage = informed
-	ln.votes, ln.otherEnsemble, ln.maybeWiped = !m.Observer, p.fromOtherEnsemble(m), m.MaybeWiped
+	kin := p.kinshipOf(m)
+	ln.votes, ln.otherEnsemble, ln.maybeWiped = !m.Observer, kin == otherHistory, m.MaybeWiped || kin != sameHistory
 	ln.oldVersion = m.Members == 0
 	if ln.otherEnsemble {
 		return true // its promises were made to another ensemble
@@ -174,7 +175,7 @@ func (p *Peer) admit(ln *learner, m *Message, out *Actions) bool {
 	l.highest = max(l.highest, m.Epoch)
 	p.highestClaimed = max(p.highestClaimed, m.Epoch)
 	if ln.votes && p.sameMembership(m) {
-		if ln.counts = p.countsAtOnce(m); ln.counts {
+		if ln.counts = kin == sameHistory; ln.counts {
 			l.infos.Add(ln.server)
 		}
 		l.present.Add(ln.server)
@@ -208,13 +209,13 @@ func (p *Peer) tryEpoch(out *Actions) {
 
 func (p *Peer) invite(ln *learner, out *Actions) {
 	ln.stage = invited
-	out.afterSync(ln.link, &Message{Kind: LeaderInfo, Epoch: p.epoch, Ensemble: p.Name()})
+	out.afterSync(ln.link, &Message{Kind: LeaderInfo, Epoch: p.epoch, Ensemble: p.announcedName()})
 }
 
 // inviteOther sends LEADERINFO to a server with the history of another ensemble, which makes that server put its
 // data aside. A leader that never gets a quorum must not cause that, so the epoch has to be established first.
 func (p *Peer) inviteOther(ln *learner, out *Actions) {
-	if p.phase == Broadcast && ln.stage == informed {
+	if ln.otherEnsemble && p.phase == Broadcast && p.Name() != 0 && ln.stage == informed {
 		p.invite(ln, out)
 	}
 }
@@ -302,8 +303,8 @@ func (p *Peer) onAckEpoch(link LinkID, m *Message, out *Actions) {
 	// A server without weight cannot lead in place of this one. If neither has a txn, its later epoch is nothing to wait for.
 	harmless := m.Zxid == 0 && p.history.Last() == 0 && !p.Ensemble().Electable(ln.server)
 	if ln.votes && moreRecent && !harmless {
-		if p.startsHistory() {
-			p.leave(OtherHistory, out) // a server without a history must not start one now
+		if p.startsHistory() || p.holdsToken() {
+			p.leave(OtherHistory, out) // the history must start from the more recent data
 			return
 		}
 		p.refuse(ln, m.Kind, fmt.Sprintf("server %d is more recent: (%d %v), this one is at (%d %v)",
@@ -327,7 +328,7 @@ func (p *Peer) tryInitial(out *Actions) {
 		return
 	}
 	l.epochAcks.Add(p.cfg.ID)
-	if !p.Ensemble().Quorum(l.epochAcks) || p.startsHistory() && slices.ContainsFunc(l.learners, (*learner).historyUnknown) {
+	if !p.Ensemble().Quorum(l.epochAcks) || p.startsHistory() && slices.ContainsFunc(l.learners, (*learner).mayHaveHistory) {
 		return
 	}
 	p.phase = Synchronization
@@ -385,6 +386,9 @@ func (p *Peer) leaderTick(out *Actions) {
 	case p.phase != Broadcast && p.now-l.progress > int64(p.cfg.InitTicks):
 		p.leave(NoQuorumInTime, out)
 		return
+	case p.mustYield():
+		p.leave(OtherHistory, out)
+		return
 	case p.removed():
 		p.leave(Removed, out)
 		return
@@ -394,6 +398,9 @@ func (p *Peer) leaderTick(out *Actions) {
 		return
 	}
 	p.reconnectWiped(out)
+	for _, ln := range l.learners {
+		p.inviteOther(ln, out)
+	}
 	l.sentAt[p.now%int64(len(l.sentAt))] = l.sent
 	if p.phase >= Synchronization && p.now-l.rounds.pinged >= int64(p.cfg.PingTicks) {
 		l.rounds.due = true

@@ -104,9 +104,7 @@ func (p *Peer) tryEstablish(out *Actions) {
 		if ln.stage == synced {
 			p.upToDate(ln, out)
 		}
-		if ln.otherEnsemble {
-			p.inviteOther(ln, out)
-		}
+		p.inviteOther(ln, out)
 	}
 }
 

@@ -44,13 +44,15 @@ func (p *Peer) onLeaderInfo(link LinkID, m *Message, out *Actions) {
 	case m.Epoch == 0 || m.Epoch > MaxEpoch:
 		p.violation(link, m.Kind, fmt.Sprintf("epoch %d", m.Epoch), out)
 		return
+	case p.foreignLeader(m.Ensemble): // checked first, because epochs of different histories are unrelated
+		p.leaveOtherHistory(out, fmt.Sprintf("server %d leads another ensemble (%x) than the one that this data belongs to (%x)",
+			p.leader, m.Ensemble, p.members.last().Name))
+		return
+	case m.Ensemble == 0 && p.holdsToken():
+		p.leave(LeaderRefused, out) // a leader of an earlier release, which does not know tokens
+		return
 	case m.Epoch < p.acceptedEpoch:
 		p.violation(link, m.Kind, fmt.Sprintf("epoch %d, but %d is promised", m.Epoch, p.acceptedEpoch), out)
-		return
-	}
-	if name := p.Name(); m.Ensemble != 0 && name != 0 && m.Ensemble != name {
-		p.leaveOtherHistory(out, fmt.Sprintf("server %d leads another ensemble (%x) than the one that this data is of (%x)",
-			p.leader, m.Ensemble, name))
 		return
 	}
 	noCount := m.Epoch == p.acceptedEpoch
@@ -95,7 +97,10 @@ func (p *Peer) onTrunc(link LinkID, m *Message, out *Actions) {
 	if !p.setSyncMode(link, m, ModeTrunc, out) {
 		return
 	}
-	if m.Zxid >= p.history.Last() || !p.history.Contains(m.Zxid) {
+	// Within one history, the leader's last zxid before a learner's is always in the learner's
+	// history too. If it is not, the two hold different data, and asking again would not help.
+	unrelated := !p.history.Contains(m.Zxid)
+	if m.Zxid >= p.history.Last() || unrelated && p.cfg.Memberships == nil {
 		p.violation(link, m.Kind, fmt.Sprintf("to %v, which is not before %v in the history here",
 			m.Zxid, p.history.Last()), out)
 		return
@@ -105,7 +110,7 @@ func (p *Peer) onTrunc(link LinkID, m *Message, out *Actions) {
 	}
 	// Data of the first release have no name of an ensemble. If they have no txn in common with the leader's, they
 	// belong to another ensemble.
-	if m.Zxid < p.truncateLimit() || m.Zxid == 0 && p.cfg.Memberships != nil && p.members.last().Since == 0 {
+	if unrelated || m.Zxid < p.truncateLimit() || m.Zxid == 0 && p.cfg.Memberships != nil && p.members.last().Since == 0 {
 		p.leaveOtherHistory(out, fmt.Sprintf("leader %d has nothing after %v in common with this server, where %v is committed "+
 			"and %v is applied: the other servers have lost committed txns, or their data is another ensemble's",
 			p.leader, m.Zxid, p.truncateLimit(), p.delivered))

@@ -1,10 +1,6 @@
 package zab
 
-import (
-	"fmt"
-	"hash/fnv"
-	"slices"
-)
+import "slices"
 
 // Membership says which servers the ensemble consists of from one txn on. Each server uses the last one in its own
 // history, whether that is committed or not. Each txn is committed by a quorum of the membership that is in force at
@@ -15,6 +11,10 @@ type Membership struct {
 	Name     uint64    // of the ensemble, drawn at random when it was founded; servers with another name hold another history
 	Alone    bool      // set by a standalone server, which may become the first server of an ensemble
 	Text     []byte    // as in the txn; it is sent with a snapshot
+
+	// Origin is the zxid of restored, imported or recovered data whose history has not started
+	// yet. Name is then a token, Since is 0, and the configuration supplies the Ensemble.
+	Origin Zxid
 }
 
 // MembershipReader finds memberships in txns. The owner of a Peer implements it, because it knows how they are encoded.
@@ -79,18 +79,6 @@ func (p *Peer) Founding() bool {
 	return m.Since == 0 || m.Alone && m.Ensemble.VotersDigest() != p.cfg.Ensemble.VotersDigest()
 }
 
-// Name returns the name of the ensemble that this server belongs to, 0 if it belongs to none. The membership that founds
-// an ensemble counts only when it is known to be committed, because the founding may fail. That of a single server is
-// committed at once.
-func (p *Peer) Name() uint64 {
-	m := p.members.last()
-	first := len(p.members) == 1 || p.members[len(p.members)-2].Since == 0
-	if p.Founding() || first && m.Since > p.committed && len(m.Ensemble.Voters()) > 1 {
-		return 0
-	}
-	return m.Name
-}
-
 // MayLead reports whether this server may be elected. A server that a change removes may be elected as long as it does
 // not know that the change is committed: its history may be the only one that is recent enough to complete the change.
 func (p *Peer) MayLead() bool {
@@ -117,82 +105,20 @@ func (p *Peer) addMembership(ms *memberships, t Txn) bool {
 func (p *Peer) decodeMemberships(text []byte) memberships {
 	if p.cfg.Memberships != nil && len(text) > 0 {
 		if m := p.cfg.Memberships.Decode(text); m != nil {
+			if m.Origin != 0 {
+				m.Ensemble = p.cfg.Ensemble
+			}
 			return memberships{*m}
 		}
 	}
 	return memberships{{Ensemble: p.cfg.Ensemble}}
 }
 
-// addIdentity adds to a FOLLOWERINFO what the leader needs to decide whether the promises of this server count.
-func (p *Peer) addIdentity(m *Message) *Message {
-	if p.cfg.Memberships == nil {
-		return m
-	}
-	m.Ensemble, m.Members = p.Name(), p.Ensemble().VotersDigest()
-	m.Founder, m.MaybeWiped = m.Ensemble == 0, p.maybeWiped
-	return m
-}
-
-// fromOtherEnsemble reports whether the sender of a FOLLOWERINFO holds the history of another ensemble.
-func (p *Peer) fromOtherEnsemble(m *Message) bool {
-	name := p.Name()
-	return m.Ensemble != 0 && name != 0 && m.Ensemble != name
-}
-
-// sameMembership reports whether the sender of a FOLLOWERINFO uses the same membership as this leader. A server of
-// the first release does not send one, but the handshake of its link has compared the lists.
-func (p *Peer) sameMembership(m *Message) bool {
-	switch {
-	case m.Members == 0:
-		return true
-	case p.fromOtherEnsemble(m):
-		return false
-	case p.Founding():
-		return m.Founder && m.Members == p.cfg.Ensemble.VotersDigest()
-	default:
-		return true
-	}
-}
-
-// countsAtOnce reports whether the promises and acks of a server count from the start. A server whose disk may have
-// been wiped may have lost earlier promises. It counts at once only in a new ensemble, where there were none.
-// Elsewhere it is synced first.
-func (p *Peer) countsAtOnce(m *Message) bool {
-	return !m.MaybeWiped || p.Founding() && (p.currentEpoch == 0 || p.members.last().Alone)
-}
-
-// txnSum returns the fingerprint of the txn at z, 0 if the txn is not in memory. If two servers have different
-// fingerprints for one zxid, they hold different histories.
-func (p *Peer) txnSum(z Zxid) uint64 {
-	var data []byte
-	switch txns := p.window.txns; {
-	case p.cfg.Memberships == nil || z == 0:
-		return 0
-	case z == p.window.base:
-		data = p.window.baseData
-	default:
-		n := p.window.count(z)
-		if n == 0 || txns[n-1].Zxid != z {
-			return 0
-		}
-		data = txns[n-1].Data
-	}
-	return sumOf(data)
-}
-
-func sumOf(data []byte) uint64 {
-	if data == nil {
-		return 0
-	}
-	h := fnv.New64a()
-	_, _ = h.Write(data)
-	return h.Sum64() | 1
-}
-
-// waitsForVoters reports whether this leader has no history and waits for voters that may have one.
+// waitsForVoters reports whether this leader is about to start a history and still waits for voters
+// that may have more recent data.
 func (p *Peer) waitsForVoters() bool {
 	l := p.asLeader
-	if !p.Founding() || p.currentEpoch != 0 || p.now-l.since >= int64(p.cfg.FoundTicks) {
+	if !p.Founding() || p.currentEpoch != 0 && !p.holdsToken() || p.now-l.since >= int64(p.cfg.FoundTicks) {
 		return false
 	}
 	return slices.ContainsFunc(p.Ensemble().Voters(), func(id ServerID) bool { return !l.present.Has(id) })
@@ -252,45 +178,6 @@ func (p *Peer) MayVote() bool {
 // vote there may be no leader to send it that txn. To follow is always safe: the leader counts by its own membership.
 func (p *Peer) AskToVote(asked bool) { p.askedToVote = asked }
 
-// sameBranch reports whether the last txn of a learner is the one that this leader has at the same zxid. If it is not,
-// the learner's promise does not count. If that is so for a quorum of voters, it is this leader that holds the wrong
-// history.
-func (p *Peer) sameBranch(ln *learner, m *Message, out *Actions) bool {
-	sum := p.txnSum(m.Zxid)
-	if m.Sum == 0 || sum == 0 || m.Sum == sum || p.Founding() { // a server that founds an ensemble with this one gives up its own history
-		return true
-	}
-	l := p.asLeader
-	if ln.counts {
-		l.otherHistory.Add(ln.server)
-	}
-	if p.Ensemble().Quorum(l.otherHistory) {
-		p.leaveOtherHistory(out, fmt.Sprintf("most servers hold another history: theirs and this one's part before %v", m.Zxid))
-		return false
-	}
-	p.refuse(ln, m.Kind, fmt.Sprintf("server %d holds another history: theirs and this one's part before %v",
-		ln.server, m.Zxid), out)
-	return false
-}
-
-// verify compares the txn at z with the leader's fingerprint of it. It returns false if they differ. Equal zxids prove
-// nothing, because another ensemble uses the same numbers.
-func (p *Peer) verify(z Zxid, sum uint64, out *Actions) bool {
-	own := p.txnSum(z)
-	if sum == 0 || own == 0 || own == sum {
-		return true
-	}
-	p.leaveOtherHistory(out, fmt.Sprintf("the histories of this server and of leader %d part before %v, although both have it",
-		p.leader, z))
-	return false
-}
-
-// leaveOtherHistory leaves the role because this server's history is not that of the ensemble.
-func (p *Peer) leaveOtherHistory(out *Actions, why string) {
-	p.leave(OtherHistory, out)
-	out.OtherHistory = why
-}
-
 // after returns the membership that replaced the one in force at z.
 func (ms memberships) after(z Zxid) *Membership {
 	i := slices.IndexFunc(ms, func(m Membership) bool { return m.Since > z })
@@ -303,9 +190,17 @@ func (p *Peer) startsHistory() bool {
 	return p.Founding() && p.currentEpoch == 0 && p.history.Last() == 0
 }
 
-// historyUnknown reports whether a voter has not yet sent its last zxid.
-func (ln *learner) historyUnknown() bool {
-	return ln.votes && (ln.stage == informed || ln.stage == invited)
+// mayHaveHistory reports whether a learner holds data, or is a voter that has not yet reported its
+// last zxid.
+func (ln *learner) mayHaveHistory() bool {
+	return ln.otherEnsemble || ln.votes && (ln.stage == informed || ln.stage == invited)
+}
+
+// mustYield reports whether this leader would bootstrap an empty ensemble although a connected
+// server holds data.
+func (p *Peer) mustYield() bool {
+	return p.phase == Discovery && p.startsHistory() &&
+		slices.ContainsFunc(p.asLeader.learners, func(ln *learner) bool { return ln.otherEnsemble })
 }
 
 // truncateLimit returns the zxid up to which the history of this server must not be cut off. A standalone server has

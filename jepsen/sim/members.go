@@ -47,6 +47,8 @@ type configured struct {
 	digest   uint64           // of that
 	served   bool             // the machine has served with the list
 	since    zab.Zxid         // the membership that it was to replace; 0: not known yet
+	edit     zab.Zxid         // the same for the whole list
+	text     string           // of the list
 	mustJoin bool             // it was new when it got the list, and the ensemble was not
 }
 
@@ -59,6 +61,10 @@ func (c *configured) read(p *replica.Config) {
 	if d := e.VotersDigest(); d != c.digest {
 		c.digest, c.since, c.served = d, 0, false
 	}
+	if text := string(c.list.Append(nil)); text != c.text {
+		c.text, c.edit = text, 0
+	}
+	p.EditSince = c.edit
 	p.Ensemble, p.Servers, p.Founders, p.WishSince = e, c.list, c.before, c.since
 }
 

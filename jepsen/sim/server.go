@@ -290,7 +290,7 @@ func (s *server) turn() {
 	s.rounds = 0
 	s.peer.Turn(s, &s.act)
 	if s.up {
-		s.config.since = s.peer.Wish()
+		s.config.since, s.config.edit = s.peer.Wish(), s.peer.Edit()
 		if !s.config.served && s.peer.Serving() {
 			s.config.served, s.w.wished[s.config.digest] = true, max(s.w.wished[s.config.digest], s.logged)
 		}

@@ -1,0 +1,180 @@
+package zab
+
+import (
+	"fmt"
+	"hash/fnv"
+
+	"quoll/internal/lineage"
+)
+
+// Zxids do not identify a history, because every young ensemble uses the same ones. This file
+// keeps servers of different histories out of each other's quorums, using the identity in the
+// membership and a fingerprint of the last transaction.
+
+// Name returns the identity of this server's history, or 0 if it has none yet. A bootstrap can
+// fail, so its identity counts only once the bootstrap transaction is known to be committed: the
+// leader has said so, another transaction follows it (see Bootstrapping), or this server is the
+// only voter.
+func (p *Peer) Name() uint64 {
+	m := p.members.last()
+	if p.Founding() || p.Bootstrapping() && m.Since == p.history.Last() {
+		return 0
+	}
+	return m.Name
+}
+
+// Bootstrapping reports whether the first membership of the history is logged but not known to be
+// committed. The leader must propose nothing else until it is, so that a server can tell from its
+// log alone, after a restart, that its history has an identity.
+func (p *Peer) Bootstrapping() bool {
+	m := p.members.last()
+	first := len(p.members) == 1 || p.members[len(p.members)-2].Since == 0
+	return first && m.Since > p.committed && len(m.Ensemble.Voters()) > 1
+}
+
+// holdsToken reports whether this server has restored, imported or recovered data whose history
+// has not started yet.
+func (p *Peer) holdsToken() bool { return lineage.IsToken(p.members.last().Name) }
+
+// addIdentity adds to a FOLLOWERINFO what the leader needs to decide whether this server counts.
+func (p *Peer) addIdentity(m *Message) *Message {
+	if p.cfg.Memberships == nil {
+		return m
+	}
+	m.Ensemble, m.Members = p.members.last().Name, p.Ensemble().VotersDigest()
+	m.Founder, m.MaybeWiped = p.Name() == 0, p.maybeWiped
+	return m
+}
+
+// kinship is how a learner's history relates to the leader's.
+type kinship uint8
+
+const (
+	// sameHistory: the learner counts towards a quorum.
+	sameHistory kinship = iota
+	// unproven: the learner's disk may have replaced one that made promises. It counts after it
+	// has synced, or when every voter is connected.
+	unproven
+	// otherHistory: the learner never counts, and is told to quarantine its data once this
+	// leader's history is established.
+	otherHistory
+)
+
+// kinshipOf classifies the sender of a FOLLOWERINFO.
+func (p *Peer) kinshipOf(m *Message) kinship {
+	own, established := p.members.last().Name, p.Name() != 0
+	differs := m.Ensemble != 0 && m.Ensemble != own
+	// Nothing can have been promised before the first epoch, or to a standalone server.
+	nothingPromised := p.Founding() && (p.currentEpoch == 0 || p.members.last().Alone)
+	switch {
+	case differs && (!m.Founder || lineage.Of(m.Ensemble) != lineage.Of(own)):
+		return otherHistory
+	case differs && established, m.MaybeWiped && !nothingPromised:
+		return unproven
+	case m.Ensemble == 0 && !established && lineage.Of(own) != 0:
+		return unproven // only the holders of a token start its history on their own
+	default:
+		return sameHistory // which includes two attempts at the same bootstrap
+	}
+}
+
+// sameMembership reports whether the sender of a FOLLOWERINFO may bootstrap an ensemble with this
+// leader, if that is what it is doing. A server of the first release sends no digest, but the
+// handshake has already compared the server lists.
+func (p *Peer) sameMembership(m *Message) bool {
+	return m.Members == 0 || !p.Founding() || m.Founder && m.Members == p.cfg.Ensemble.VotersDigest()
+}
+
+// announcedName returns the identity that this leader sends in LEADERINFO.
+func (p *Peer) announcedName() uint64 {
+	if own := p.members.last().Name; lineage.Of(own) != 0 {
+		return own
+	}
+	return p.Name()
+}
+
+// foreignLeader reports whether a leader that announces this identity has a different history.
+func (p *Peer) foreignLeader(name uint64) bool {
+	own := p.members.last()
+	switch {
+	case name == 0, name == own.Name, p.history.Last() == 0:
+		return false
+	case p.Name() != 0, own.Alone && own.Name != 0:
+		return true
+	default:
+		return lineage.Of(name) != lineage.Of(own.Name)
+	}
+}
+
+// txnSum returns the fingerprint of the transaction at z, or 0 if it is not in memory. Two servers
+// with different fingerprints for one zxid hold different histories. A history that started from
+// a token has no transaction at its origin; the token's text, which includes the digest of the
+// tree, takes its place.
+func (p *Peer) txnSum(z Zxid) uint64 {
+	var data []byte
+	switch txns := p.window.txns; {
+	case p.cfg.Memberships == nil || z == 0:
+		return 0
+	case z == p.members[0].Origin:
+		data = p.members[0].Text
+	case z == p.window.base:
+		data = p.window.baseData
+	default:
+		n := p.window.count(z)
+		if n == 0 || txns[n-1].Zxid != z {
+			return 0
+		}
+		data = txns[n-1].Data
+	}
+	return sumOf(data)
+}
+
+func sumOf(data []byte) uint64 {
+	if data == nil {
+		return 0
+	}
+	h := fnv.New64a()
+	_, _ = h.Write(data)
+	return h.Sum64() | 1
+}
+
+// sameBranch reports whether a learner's last transaction equals this leader's at the same zxid.
+// If not, the learner's promise does not count. If a quorum of voters disagrees with this leader,
+// it is the leader that holds the wrong history.
+func (p *Peer) sameBranch(ln *learner, m *Message, out *Actions) bool {
+	sum := p.txnSum(m.Zxid)
+	// A server that bootstraps an ensemble with this one gives up its own history.
+	if m.Sum == 0 || sum == 0 || m.Sum == sum || p.Founding() {
+		return true
+	}
+	l := p.asLeader
+	if ln.counts {
+		l.otherHistory.Add(ln.server)
+	}
+	if p.Ensemble().Quorum(l.otherHistory) {
+		p.leaveOtherHistory(out, fmt.Sprintf("a quorum holds another history, which diverges from this server's before %v", m.Zxid))
+		return false
+	}
+	p.refuse(ln, m.Kind, fmt.Sprintf("server %d holds another history, which diverges from this server's before %v",
+		ln.server, m.Zxid), out)
+	return false
+}
+
+// verify compares the transaction at z with the leader's fingerprint of it, and leaves the role if
+// they differ. A missing fingerprint passes, except at the holder of a token: the tools give
+// different trees equal zxids, so it needs proof.
+func (p *Peer) verify(z Zxid, sum uint64, out *Actions) bool {
+	own := p.txnSum(z)
+	if own == sum || (sum == 0 || own == 0) && !p.holdsToken() {
+		return true
+	}
+	p.leaveOtherHistory(out, fmt.Sprintf("this server and leader %d both have zxid %v, but their histories differ there",
+		p.leader, z))
+	return false
+}
+
+// leaveOtherHistory leaves the role because this server's history is not the ensemble's.
+func (p *Peer) leaveOtherHistory(out *Actions, why string) {
+	p.leave(OtherHistory, out)
+	out.OtherHistory = why
+}
