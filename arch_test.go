@@ -51,7 +51,7 @@ var layers = []layer{
 	{"transport/backup", "zab", false},
 	{"internal/layout", "log log/vfs zab", false},
 	{"internal/source", "datadir internal/layout log log/vfs properties restore transport/wire tree zab zkdata", false},
-	{"datadir", "internal/layout log log/vfs membership transport/backup transport/jute transport/wire tree zab", false},
+	{"datadir", "config internal/startup internal/layout log log/vfs membership transport/backup transport/jute transport/wire tree zab", false},
 	{"restore", "log transport/client transport/jute transport/wire tree zab zkdata", false},
 	{"transport/memnet", "", false},
 	{"transport", "election transport/jute transport/memnet transport/wire zab", false},
@@ -64,6 +64,8 @@ var layers = []layer{
 	{".", "config internal/server metrics replica transport/admin tree zab", false},
 	{"internal/auth", "config kerberos metrics replica sasl secure transport transport/admin zab", false},
 	{"internal/storage", "config internal/flow log log/vfs metrics replica tree zab", false},
+	{"internal/startup", "config internal/lineage log log/vfs membership tree zab", false},
+	{"internal/members", "config internal/startup membership replica transport zab", false},
 	{"internal/integration", "", false},
 	{"internal/flow", "", false},
 	{"internal/auditlog", "audit replica session transport/jute transport/wire tree zab", false},
@@ -71,7 +73,7 @@ var layers = []layer{
 		"transport/wire tree zab", false},
 	{"internal/ops", "audit config internal/auditlog internal/auth internal/clients internal/storage log membership metrics restore replica secure " +
 		"transport transport/admin transport/backup transport/client transport/web transport/wire tree zab", false},
-	{"internal/server", "audit config election internal/auditlog internal/auth internal/clients internal/flow internal/ops internal/storage log log/vfs membership metrics replica restore secure session transport transport/admin transport/backup transport/client " +
+	{"internal/server", "internal/members internal/startup audit config election internal/auditlog internal/auth internal/clients internal/flow internal/ops internal/storage log log/vfs membership metrics replica restore secure session transport transport/admin transport/backup transport/client " +
 		"transport/jute transport/web transport/wire tree zab", false},
 
 	{"cmd/quoll", "cmd/internal/app cmd/internal/cli", false},
@@ -79,7 +81,7 @@ var layers = []layer{
 		"cmd/internal/znodecmd", false},
 	{"cmd/internal/cli", "kerberos log/vfs sasl secure transport transport/client transport/wire zab", false},
 	{"cmd/internal/clitest", ". cmd/internal/cli jepsen/cluster secure transport/backup transport/jute transport/wire zab", false},
-	{"cmd/internal/datacmd", ". cmd/internal/cli datadir internal/layout internal/source log log/vfs restore secure transport/client transport/wire tree zab zkdata", false},
+	{"cmd/internal/datacmd", "config internal/startup . cmd/internal/cli datadir internal/layout internal/source log log/vfs restore secure transport/client transport/wire tree zab zkdata", false},
 	{"cmd/internal/opscmd", "cmd/internal/cli cmd/internal/doctor cmd/internal/top config transport/client transport/fourletter " +
 		"transport/wire", false},
 	{"cmd/internal/servecmd", ". cmd/internal/cli config jepsen/cluster secure transport/backup zab", false},
@@ -103,7 +105,7 @@ var layers = []layer{
 	{"internal/proptest", "", false},
 	{"internal/apicheck", "", false},
 	{"jepsen/check", "jepsen/history jepsen/model transport/wire zab", false},
-	{"jepsen/sim", "replica election internal/storage jepsen/check jepsen/history jepsen/model jepsen/shrink jepsen/workload log log/vfs membership session " +
+	{"jepsen/sim", "internal/startup replica election internal/storage jepsen/check jepsen/history jepsen/model jepsen/shrink jepsen/workload log log/vfs membership session " +
 		"transport/jute transport/wire tree zab zab/zabtest", false},
 	{"jepsen/shrink", "", true},
 	{"jepsen/shell", ". config election tree jepsen/certificates jepsen/check jepsen/driver jepsen/history jepsen/shrink jepsen/sim jepsen/workload log log/vfs secure transport/admin transport/memnet zab", false},

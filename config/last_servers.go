@@ -1,15 +1,19 @@
 package config
 
 import (
+	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"quoll/log/vfs"
 	"quoll/membership"
 )
 
@@ -29,6 +33,24 @@ func (c *Config) identity() string {
 	dir, _ := filepath.Abs(d.DataDir)
 	return fmt.Sprintf("myid=%v host=%q dataDir=%q quoll.clusterName=%q sslQuorum=%t quorum.auth.serverRequireSasl=%t",
 		d.MyID, host, dir, d.ClusterName, d.LinkTLS, d.LinkLogin.Required)
+}
+
+// DataIsCopy reports whether the file LastServersName was written under another server id, host
+// name or data directory than this configuration's. c must have its defaults set.
+func (c *Config) DataIsCopy() bool {
+	f, err := cmp.Or(c.FS, vfs.OS()).Open(filepath.Join(c.DataDir, LastServersName))
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	first, _ := bufio.NewReader(io.NewSectionReader(f, 0, membership.MaxText)).ReadString('\n')
+	return placeOf(strings.TrimPrefix(first, identityMark)) != placeOf(c.identity())
+}
+
+// placeOf returns the part of an identity that a copy cannot keep.
+func placeOf(identity string) string {
+	place, _, _ := strings.Cut(identity, " quoll.clusterName=")
+	return place
 }
 
 // Remember writes l into the file LastServersName of the server with the configuration c. If no other server votes, it removes the file.
@@ -67,17 +89,45 @@ func (z *zooCfg) recallServers() {
 	if _, err = z.readFile(anew); err == nil {
 		return
 	}
-	advice := "write the server.N lines of that ensemble; or, if this server is to go on alone with the data, whatever the others do, create the file " + anew
+	advice := "restore the ensemble's server.N lines; or, to split this server off and lose the writes that only the others have, run `quoll recover` with this file"
 	z.readStandaloneID()
 	if now := z.cfg.identity(); now != was {
-		z.fail(setting{file: z.path}, "names no other servers, and the data belong to an ensemble, in which they were those of %s; this is %s: %s", was, now, advice)
+		z.fail(setting{file: z.path}, "names no other servers, but the data belongs to an ensemble, where it was that of %s; this is %s: %s", was, now, advice)
 		return
 	}
-	z.warn(setting{file: z.path}, "names no other servers, and the data belong to an ensemble: this server goes on in it, with the servers of %s; %s", path, advice)
+	z.warn(setting{file: z.path}, "names no other servers, but the data belongs to an ensemble: this server stays a member, using the servers in %s; %s", path, advice)
 	clear(z.servers)
 	z.standalone, z.cfg.Written, z.ready = false, written, strings.Contains(list, readyMark)
 	for _, s := range z.parse(path, text) {
 		z.put(s)
 		z.apply(s)
+	}
+}
+
+// recallOwnLine lets a member start with a server list that omits it, by which it consents to its
+// removal. It takes part as an observer at the address that it had.
+func (z *zooCfg) recallOwnLine() {
+	cfg := &z.cfg
+	if _, listed := z.servers[cfg.MyID]; listed || cfg.MyID == 0 {
+		return
+	}
+	path := filepath.Join(cfg.DataDir, LastServersName)
+	text, err := z.readFile(path)
+	first, list, _ := strings.Cut(string(text), "\n")
+	if err != nil || strings.TrimSpace(first) != identityMark+cfg.identity() {
+		return // a copy, or never a member: Validate reports the missing line
+	}
+	for line := range strings.Lines(list) {
+		value, own := strings.CutPrefix(strings.TrimSpace(line), "server."+cfg.MyID.String()+"=")
+		spec, _, err := parseServerSpec(value)
+		if !own || err != nil {
+			continue
+		}
+		spec.ID, spec.Observer = cfg.MyID, true
+		if _, given := z.settings["clientPort"]; given {
+			spec.ClientAddress = ""
+		}
+		z.servers[spec.ID], cfg.Servers = spec, append(cfg.Servers, spec)
+		z.warn(setting{file: z.path}, "has no server.%v line: this server consents to its removal, and listens at the address in %s", spec.ID, path)
 	}
 }

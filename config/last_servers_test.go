@@ -38,7 +38,7 @@ func TestLastServers(t *testing.T) {
 		require.Equal(t, member.Groups, cfg.Groups)
 		require.Equal(t, 2, cfg.Weights[3])
 		require.Equal(t, Written{Version: 7}, cfg.Written, "it is no wish")
-		require.Contains(t, fmt.Sprint(warnings), "this server goes on in it")
+		require.Contains(t, fmt.Sprint(warnings), "this server stays a member")
 	}
 	cfg, _, err := with("standaloneEnabled=false\nserver.2=s2:1:2")
 	require.NoError(t, err)

@@ -295,6 +295,7 @@ func (z *zooCfg) finishEnsemble() {
 		z.readStandaloneID()
 	default:
 		z.readMyID()
+		z.recallOwnLine()
 		z.adviseEnsemble(voters)
 	}
 }

@@ -54,6 +54,21 @@ func Read(path string, defines []string) (Config, []Warning, error) {
 	return read(path, text, defines, os.ReadFile)
 }
 
+// ReadAsWritten is like Read, but never completes the server list from the file LastServersName.
+// It is for tools that replace the ensemble which that file describes.
+func ReadAsWritten(path string, defines []string) (Config, []Warning, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return Config{}, nil, fmt.Errorf("configuration: %w", err)
+	}
+	return read(path, text, defines, func(name string) ([]byte, error) {
+		if filepath.Base(name) == LastServersName {
+			return nil, os.ErrNotExist
+		}
+		return os.ReadFile(name)
+	})
+}
+
 // read is Read with file access supplied by the caller.
 func read(path string, text []byte, defines []string,
 	readFile func(string) ([]byte, error),

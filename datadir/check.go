@@ -1,15 +1,19 @@
 package datadir
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 	"strconv"
 	"strings"
 
+	"quoll/config"
+	"quoll/internal/startup"
 	"quoll/log"
 	"quoll/log/vfs"
-	"quoll/membership"
 	"quoll/zab"
 )
 
@@ -27,8 +31,12 @@ const (
 type Case struct {
 	Place
 	Server     zab.ServerID // 0: as the file myid says, or the one that wrote the log
-	Voters     int          // of the ensemble; 0: as many as the data name
+	Voters     int          // of the ensemble; 0: as the configuration and the data say; 1 overrides both
 	Autocreate bool         // see log.Options
+
+	// Config, if not nil, is the server's configuration with its defaults set. It replaces Server
+	// and Autocreate.
+	Config *config.Config
 }
 
 // Remedy is a way on.
@@ -50,60 +58,81 @@ type Report struct {
 	repair func() ([]string, error) // nil: there is nothing that could be done without the operator's word
 }
 
-// Check finds out what a server would do with a data directory, by letting its recovery work on a copy in memory.
+// Check reports what a server would do with a data directory, by running the server's own startup
+// code on a copy in memory.
 func Check(c Case) (*Report, error) {
-	opts := c.options()
-	opts.Autocreate = c.Autocreate
-	frozen, err := freeze(opts)
+	place := c.Place
+	if opts := place.options(); opts.Dir != opts.SnapDir {
+		if _, err := opts.FS.List(opts.Dir); errors.Is(err, fs.ErrNotExist) { // a server would create it
+			disk := vfs.NewOverlay(opts.FS)
+			defer disk.Close()
+			if place.FS, err = disk, disk.MkdirAll(opts.Dir); err != nil {
+				return nil, err
+			}
+		}
+	}
+	frozen, err := Copy(place)
 	if err != nil {
 		return nil, err
 	}
 	defer frozen.Close()
-	r := &Report{opts: opts}
-	onDisk := opts.FS
-	opts.FS = frozen
-	if opts.Server = c.Server; opts.Server == 0 {
-		opts.Server = numberIn(opts)
+	onDisk, err := c.startupOptions(frozen)
+	if err != nil {
+		return nil, err
 	}
-	voters := c.Voters
-	if voters == 0 {
-		voters = votersOf(opts)
-	}
-	opts.Alone = voters == 1
-	r.opts = opts
-	r.opts.FS = onDisk
-
-	if z, ok := chosenTree(opts); ok {
+	r := &Report{opts: onDisk.Log}
+	o := onDisk
+	o.Log.FS = frozen
+	if z, ok := chosenTree(o.Log); ok {
 		r.goOn(z)
 		return r, nil
 	}
-	opts.FS = vfs.NewOverlay(opts.FS)
-	if err = unmark(opts); err != nil { // a mark without its snapshot says nothing
+	if err = unmark(o.Log); err != nil { // a mark without its snapshot means nothing
 		return nil, err
 	}
-	if voters > 1 {
-		opts.OthersVote = othersVote(opts)
+	found, err := startup.Inspect(o)
+	if err != nil {
+		return nil, err
 	}
-	found, err := open(opts)
-	var corrupt *log.CorruptError
-	switch {
-	case err == nil:
-		r.opened(found)
-		found.close()
+	if r.Refusal = found.Refusal(o.Log.SnapDir); r.Refusal != nil {
+		r.refused(o.Log, found)
 		return r, nil
-	case !errors.As(err, &corrupt):
+	}
+	data, err := startup.Apply(context.Background(), o, found)
+	if err != nil {
 		return nil, err
 	}
-	r.Verdict, r.Refusal = Refused, err
-	switch {
-	case !corrupt.Damaged():
-		r.arrange(opts)
-	case voters > 1:
-		r.learn(corrupt)
-	default:
-		r.save(opts, corrupt)
-	}
+	started := opened{data.Log, data.Recovery}
+	defer started.close()
+	r.repair = func() ([]string, error) { return startOnce(onDisk) }
+	r.starts(started, found)
 	return r, nil
+}
+
+// startupOptions returns the options of the server that c describes. frozen is a copy of its disk.
+func (c *Case) startupOptions(frozen vfs.FS) (o startup.Options, err error) {
+	place := c.options()
+	if c.Config != nil {
+		if o, err = startup.OptionsOf(c.Config); err != nil {
+			return o, err
+		}
+		o.Log.FS, o.Log.Dir, o.Log.SnapDir = place.FS, place.Dir, place.SnapDir
+	} else {
+		o.Log = place
+		place.FS = frozen
+		o.Log.Server, o.Log.Autocreate = cmp.Or(c.Server, numberIn(place)), c.Autocreate
+	}
+	o.Peers, o.SoleVoter = o.Peers || c.Voters > 1, c.Voters == 1
+	return o, nil
+}
+
+// startOnce does to the files what a start does.
+func startOnce(o startup.Options) ([]string, error) {
+	data, err := startup.OpenLog(context.Background(), o)
+	if err != nil {
+		return nil, err
+	}
+	return append(data.Moved, data.Recovery.Quarantined...), data.Log.Close()
 }
 
 // goOn is for data whose repair was interrupted when it had chosen the tree at z.
@@ -127,101 +156,82 @@ func numberIn(opts log.Options) zab.ServerID {
 	return owner(opts)
 }
 
-// othersVote returns log.Options.OthersVote for the data of opts.
-func othersVote(opts log.Options) func(bool) (bool, error) {
-	return func(bool) (bool, error) {
-		_, err := opts.FS.Stat(path.Join(opts.SnapDir, membership.AnewName)) // with it the old list does not count
-		return err != nil && votersOf(opts) > 1, nil
-	}
-}
-
-// votersOf returns how many voters the ensemble has according to the data, 1 when they name none.
-func votersOf(opts log.Options) int {
-	opts.Alone = true
-	found, err := open(opts)
-	if err != nil {
-		found, err = salvage(opts, err)
-	}
-	if err != nil {
-		return 1
-	}
-	s := Store{log: found.log, Recovery: found.recovery, last: found.last(), frozen: vfs.NewOverlay(opts.FS)}
-	defer s.Close()
-	t, err := s.Tree(s.last)
-	if err != nil {
-		return 1
-	}
-	list, err := membership.Parse(t.Membership())
-	if err != nil || list.Alone != 0 {
-		return 1
-	}
-	ensemble, err := list.Ensemble()
-	if err != nil {
-		return 1
-	}
-	return len(ensemble.Voters())
-}
-
-// opened looks at what a server starts with.
-func (r *Report) opened(found opened) {
-	rec := found.recovery
-	s := Store{log: found.log, Recovery: rec, last: found.last()}
-	if _, err := s.Tree(s.last); err != nil { // which a server builds next
-		r.Verdict, r.Refusal = Refused, err
+// starts completes the report for data from which a server starts.
+func (r *Report) starts(started opened, found *startup.Inspection) {
+	rec := started.recovery
+	s := Store{log: started.log, Recovery: rec, last: started.last()}
+	if _, err := s.Tree(s.last); err != nil { // a server builds it next
+		r.Verdict, r.Refusal, r.repair = Refused, err, nil
 		return
 	}
 	r.Zxid = s.last
+	r.note(rec)
+	var effects []string
+	switch d := startup.Decide(found.Facts); {
+	case d.Action == startup.Quarantine:
+		r.Damaged = append(r.Damaged, found.Problem.Error())
+		effects = append(effects, "moves all files to quarantine/, as the server does when it starts; it then syncs from the leader before it votes. "+
+			"If no other server has this data any more, run quoll recover instead, which keeps what can be read and loses the rest")
+	case d.Action == startup.Rejoin && found.Problem != nil:
+		r.Damaged = append(r.Damaged, found.Problem.Error())
+		effects = append(effects, "keeps the files and lets the server sync from the leader before it votes, as it does when it starts")
+	case d.Action == startup.NewHistory, d.Action == startup.FinishInstall:
+		r.Notes = append(r.Notes, "the data starts a new history, because "+d.Why)
+	}
+	for _, moved := range rec.Quarantined {
+		r.Damaged = append(r.Damaged, fmt.Sprintf("the snapshot %s is corrupt; an older one and the log replace it",
+			path.Join(r.opts.SnapDir, path.Base(moved))))
+		effects = append(effects, "moves the corrupt snapshots to quarantine/, as the server does when it starts")
+	}
+	if len(effects) == 0 {
+		r.repair = nil
+		return
+	}
+	r.Verdict, r.Remedies = Mendable, []Remedy{{Effect: effects[0]}}
+}
+
+// note records what is unusual but harmless.
+func (r *Report) note(rec *log.Recovery) {
 	note := func(format string, args ...any) { r.Notes = append(r.Notes, fmt.Sprintf(format, args...)) }
 	if t := rec.Torn; t != nil {
-		note("%s ends in the middle of a write at offset %d: a crash came, or a server is writing now; nobody was told that this was there",
+		note("%s ends in the middle of a write at offset %d, after a crash or because a server is writing; that write was never acknowledged",
 			t.Segment, t.Offset)
 	}
 	if rec.Abandoned != 0 {
-		note("a leader's snapshot at %v was not completely installed; the state before it goes on", rec.Abandoned)
+		note("a leader's snapshot at %v was not completely installed; the server continues from the previous state", rec.Abandoned)
 	}
 	if rec.From != 0 {
-		note("these are the data of server %v: server %v goes on with them", rec.From, r.opts.Server)
+		note("this is the data of server %v; server %v takes it over", rec.From, r.opts.Server)
 	}
 	if rec.State.Silent {
-		note("the server follows and does not vote until a leader has synced it")
+		note("the server does not vote until a leader has synced it")
 	}
 	if rec.Restored != 0 {
-		note("there is no log: it begins anew behind the snapshot at %v", rec.Restored)
+		note("there is no log; a new one starts after the snapshot at %v", rec.Restored)
 	}
 	if rec.Unused != 0 {
-		note("%s holds %d files log.* that are not used: the log is in %s", r.opts.SnapDir, rec.Unused, r.opts.Dir)
+		note("%s holds %d log.* files that are not used, because the log is in %s", r.opts.SnapDir, rec.Unused, r.opts.Dir)
 	}
 	if rec.Missing != 0 {
 		note("the snapshot at %v is missing; an older one and the log replace it", rec.Missing)
 	}
-	for _, moved := range rec.Quarantined {
-		r.Damaged = append(r.Damaged, fmt.Sprintf("the snapshot %s is damaged; an older one and the log replace it",
-			path.Join(r.opts.SnapDir, path.Base(moved))))
-	}
-	if len(r.Damaged) > 0 {
-		r.Verdict = Mendable
-		r.repair = r.recover
-		r.Remedies = []Remedy{{Effect: "puts the damaged snapshots into quarantine/, as the server does when it starts"}}
-	}
 }
 
-// recover does what a server does when it starts.
-func (r *Report) recover() ([]string, error) {
-	l, rec, err := log.Open(r.opts)
-	if err != nil {
-		return nil, err
+// refused completes the report for data from which no server starts.
+func (r *Report) refused(opts log.Options, found *startup.Inspection) {
+	r.Verdict = Refused
+	corrupt, _ := errors.AsType[*log.CorruptError](found.Problem)
+	switch {
+	case found.Log == startup.Corrupt && !found.Peers && corrupt.Damaged():
+		r.save(opts, corrupt)
+	case found.Log == startup.Unusable:
+		opts.FS = vfs.NewOverlay(opts.FS)
+		if moveLog(opts) == nil {
+			r.Remedies = []Remedy{{fmt.Sprintf("mv %s/log.* %s/", Quoted(opts.SnapDir), Quoted(opts.Dir)), "moves the log to where the configuration expects it"}}
+		}
+	case found.Problem != nil:
+		r.Remedies = []Remedy{{"quoll recover zoo.cfg", "if the missing files are lost for good: continues from what is left, and loses the writes that were only in them"}}
 	}
-	return rec.Quarantined, l.Close()
-}
-
-// learn is for a member of an ensemble whose log is damaged.
-func (r *Report) learn(corrupt *log.CorruptError) {
-	r.Verdict, r.Damaged = Mendable, []string{corrupt.Error()}
-	r.repair = func() ([]string, error) { return log.Quarantine(r.opts) }
-	r.Remedies = []Remedy{{
-		Effect: "puts all files into quarantine/, as the server does when it starts; it learns everything from the leader before it votes. " +
-			"If no other server has these data any more, --voters 1 keeps what can be read here",
-	}}
 }
 
 // save is for a server that is alone: what can be read is all that there is.
@@ -230,7 +240,7 @@ func (r *Report) save(opts log.Options, corrupt *log.CorruptError) {
 	found, err := salvage(opts, corrupt)
 	if err != nil {
 		r.Remedies = []Remedy{{
-			Command: fmt.Sprintf("quoll restore BACKUP %s", Quoted(opts.SnapDir)), Effect: "begins anew with a backup, when these files are moved away",
+			Command: fmt.Sprintf("quoll restore --aside BACKUP %s", Quoted(opts.SnapDir)), Effect: "replaces these files with a backup, and loses every write since it was taken",
 		}}
 		return
 	}
@@ -238,43 +248,8 @@ func (r *Report) save(opts log.Options, corrupt *log.CorruptError) {
 	found.close()
 	r.repair = func() ([]string, error) { return mend(r.opts) }
 	r.Remedies = []Remedy{{
-		Effect: fmt.Sprintf("goes on with the tree at %v, which is the last that can be read; what came later is lost, and the files of the log are in quarantine/", r.Zxid),
+		Effect: fmt.Sprintf("continues from the tree at %v, the last that can be read; later writes are lost, and the log is moved to quarantine/", r.Zxid),
 	}}
-}
-
-// arrange is for files that are whole and do not belong together. It tries the words that an operator may say.
-func (r *Report) arrange(opts log.Options) {
-	if errors.Is(r.Refusal, log.ErrVersion) {
-		return
-	}
-	for _, way := range []struct {
-		do     func(log.Options) error
-		remedy Remedy
-	}{
-		{moveLog, Remedy{fmt.Sprintf("mv %s/log.* %s/", Quoted(opts.SnapDir), Quoted(opts.Dir)), "brings the log to where the configuration says that it is"}},
-		{
-			func(o log.Options) error { return log.Mark(o.FS, o.Dir, log.SilentName) },
-			Remedy{"touch " + Quoted(path.Join(opts.Dir, log.SilentName)), "if other servers have newer data: this one learns them from the leader before it votes"},
-		},
-		{
-			func(o log.Options) error { return log.Mark(o.FS, o.SnapDir, log.InitializeName) },
-			Remedy{"touch " + Quoted(path.Join(opts.SnapDir, log.InitializeName)), "if no other server has newer data: this one goes on with what is here"},
-		},
-	} {
-		if opts.Alone && path.Base(way.remedy.Command) == log.SilentName {
-			continue // there is nobody to learn from
-		}
-		o := opts
-		o.FS = vfs.NewOverlay(opts.FS)
-		if way.do(o) != nil {
-			continue
-		}
-		if found, err := open(o); err == nil {
-			way.remedy.Effect += fmt.Sprintf(" (zxid %v)", found.last())
-			found.close()
-			r.Remedies = append(r.Remedies, way.remedy)
-		}
-	}
 }
 
 // moveLog brings a log that is beside the snapshots to the directory of the log.

@@ -1,9 +1,9 @@
 package datadir_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"io"
 	"path"
 	"slices"
 	"testing"
@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"quoll/datadir"
+	"quoll/internal/startup"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/tree"
@@ -20,18 +21,13 @@ import (
 
 // starts does what a server does with its data when it starts, and returns its tree.
 func (w *writer) starts(disk vfs.FS) (*tree.Tree, error) {
-	opts := w.opts
-	opts.FS = disk
-	l, r, err := log.Open(opts)
+	o := startup.Options{Log: w.opts}
+	o.Log.FS = disk
+	data, err := startup.Open(context.Background(), o)
 	if err != nil {
 		return nil, err
 	}
-	t := tree.New(tree.Options{})
-	if z := r.State.Snapshot; z != 0 {
-		if err = l.ReadSnapshot(z, func(from io.Reader) (err error) { t, err = tree.Restore(tree.Options{}, from); return err }); err != nil {
-			return nil, err
-		}
-	}
+	l, r, t := data.Log, data.Recovery, data.Tree
 	var result tree.Result
 	for _, txn := range r.State.Tail {
 		t.Apply(txn, &result)
@@ -103,7 +99,7 @@ func TestCheckAgreesWithTheServer(t *testing.T) {
 			require.Equal(t, started.Applied(), r.Zxid)
 			require.True(t, r.Zxid == 0 || w.digests[r.Zxid] == started.Digest())
 		} else {
-			require.Equal(t, err, r.Refusal)
+			require.EqualError(t, r.Refusal, err.Error())
 			require.NotEqual(t, datadir.Sound, r.Verdict)
 		}
 		if r.Verdict != datadir.Mendable {

@@ -80,6 +80,9 @@ func (l *Log) writeDirectoriesLocked() error {
 	if err != nil {
 		return fmt.Errorf("log: %s: %w", directoriesName, err)
 	}
+	if l.provisional.Load() {
+		return replaceFile(l.fs, l.opts.Dir, directoriesName, append(text, '\n'))
+	}
 	for _, dir := range l.dirs() {
 		if err := replaceFile(l.fs, dir, directoriesName, append(text, '\n')); err != nil {
 			return err
@@ -113,6 +116,20 @@ func replaceFile(disk vfs.FS, dir, name string, text []byte) error {
 	}
 	if err != nil {
 		return fmt.Errorf("log: write %s: %w", path.Join(dir, name), err)
+	}
+	return nil
+}
+
+// endProvisional makes the data directory name this log, before the record that lets the server
+// vote becomes durable. From then on the old log lacks promises, and must not be taken for current.
+func (l *Log) endProvisional() error {
+	if !l.provisional.Load() || l.fold.silent {
+		return nil
+	}
+	l.provisional.Store(false)
+	if err := l.writeDirectories(); err != nil {
+		l.provisional.Store(true)
+		return l.diskError("write", path.Join(l.opts.SnapDir, directoriesName), err)
 	}
 	return nil
 }

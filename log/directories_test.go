@@ -133,9 +133,9 @@ func TestLogDirectoryTakenOut(t *testing.T) {
 		d.opts.Dir = "/data/snap"
 		switch {
 		case !released:
-			refuses(t, d, log.ErrLogGone, "it was in /data/log", "write dataLogDir=/data/log", "/data/snap/silent")
+			refuses(t, d, log.ErrLogGone, "it was in /data/log", "set dataLogDir=/data/log")
 		case old:
-			refuses(t, d, log.ErrLogGone, "mount the directory of the log", "/data/snap/silent")
+			refuses(t, d, log.ErrLogGone, "mount the log directory")
 		}
 		move(t, d.disk, "/data/log", "/data/snap", "log.")
 		require.NoError(t, d.open())
@@ -149,7 +149,7 @@ func TestLogDirectoryEmpty(t *testing.T) {
 			return // nothing is left that could tell
 		}
 		move(t, d.disk, "/data/log", "/mnt", "")
-		refuses(t, d, log.ErrLogGone, "mount the directory of the log", "create the file /data/log/silent")
+		refuses(t, d, log.ErrLogGone, "mount the log directory")
 		whole := d.after(d.disk.Kill(), nil)
 		move(t, whole.disk, "/mnt", "/data/log", "")
 		require.NoError(t, whole.open())
@@ -180,7 +180,7 @@ func TestRestoredFromSnapshot(t *testing.T) {
 	d := lived(t, options(), true)
 	d.opts.Alone = true
 	move(t, d.disk, "/data/log", "/lost", "")
-	refuses(t, d, log.ErrLogGone, "create the file /data/snap/initialize")
+	refuses(t, d, log.ErrLogGone, "there are snapshots")
 	flip(t, d.disk, "/data/snap/snapshot.0000010000000057", 8*50)
 	touch(t, d.disk, "/data/snap/initialize")
 	for range 2 {
@@ -219,7 +219,7 @@ func TestLogDirectoryExchanged(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			d := lived(t, opts, false)
 			exchange(t, d)
-			refuses(t, d, log.ErrOtherLog, "/data/snap", "check dataDir and dataLogDir", "create the file /data/log/silent")
+			refuses(t, d, log.ErrOtherLog, "/data/snap", "check dataDir and dataLogDir")
 			right := d.after(d.disk.Kill(), nil)
 			right.opts.Dir = "/mnt"
 			require.NoError(t, right.open())
@@ -321,7 +321,7 @@ func TestLostEnd(t *testing.T) {
 	require.Equal(t, zx(1, 90), refused.Last)
 	d.opts.Alone = true
 	_, _, err = log.Open(d.opts)
-	require.ErrorContains(t, err, "create the file /data/initialize")
+	require.ErrorContains(t, err, "where it was durable once")
 	touch(t, d.disk, "/data/initialize")
 	for range 2 {
 		l, rec, err := log.Open(d.opts)
@@ -338,8 +338,7 @@ func TestDataOfAnotherServer(t *testing.T) {
 	for _, opts := range []log.Options{options(), oneDirectory()} {
 		eachAge(t, opts, func(t *testing.T, first *driver, _, _ bool) {
 			first.opts.Server = 4
-			refuses(t, first, log.ErrOtherServer, "belongs to server 3", "this is server 4", "check myid",
-				opts.Dir+"/silent", opts.SnapDir+"/initialize")
+			refuses(t, first, log.ErrOtherServer, "belongs to server 3", "this is server 4", "check myid")
 			touch(t, first.disk, opts.Dir+"/silent")
 			for k := 0; ; k++ {
 				d := first.after(first.disk.Kill(), vfs.CrashAt(k, k%2 == 0))

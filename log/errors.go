@@ -31,8 +31,7 @@ func (e *CorruptError) Error() string {
 	if !e.Damaged() {
 		return fmt.Sprintf("log: %s: %v", e.Segment, e.Err) // which says what to do
 	}
-	return fmt.Sprintf("log: %s is damaged at offset %d, after zxid %v: %v; restore the file, or"+
-		" move the data aside and let this server learn it again from the leader",
+	return fmt.Sprintf("log: %s is damaged at offset %d, after zxid %v: %v",
 		e.Segment, e.Offset, e.Last, e.Err)
 }
 

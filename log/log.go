@@ -37,6 +37,10 @@ type Options struct {
 	// Autocreate: an empty directory means a new server. Without it, and without a file "initialize" in Dir or
 	// SnapDir, the server may have lost its promises with its data: State.Silent.
 	Autocreate bool
+	// Silent has the effect of a file "silent" for this Open only.
+	Silent bool
+	// MinEpoch is the accepted epoch of a log that begins now, unless its snapshot's is higher.
+	MinEpoch zab.Epoch
 	// OthersVote reports whether the list of servers in the data has other voters, which the log cannot read itself. Then the server is
 	// not alone, whatever Alone says: an ensemble may have grown. Open asks only when that matters, before it takes over the log of
 	// another server or uses up a file "initialize" or "silent". After an error it does neither. silent: that file is there. May be nil.
@@ -115,9 +119,12 @@ type Log struct {
 	namesMu  sync.Mutex  // held while snapshots get their names and files are purged; lock it before mu
 	recorded directories // what that file says; guarded by namesMu
 	alone    bool        // as in directories.Alone
-	id       uint64      // see directories.ID
-	toRemove []*segment  // segments whose files are still to be removed, oldest first; guarded by namesMu
-	oldSnaps []zab.Zxid  // snapshots whose files are still to be removed; guarded by namesMu
+	// provisional is true while this log replaces a missing one and the server has not voted with it.
+	// The data directory then keeps naming the old log, which can still be brought back.
+	provisional atomic.Bool
+	id          uint64     // see directories.ID
+	toRemove    []*segment // segments whose files are still to be removed, oldest first; guarded by namesMu
+	oldSnaps    []zab.Zxid // snapshots whose files are still to be removed; guarded by namesMu
 
 	// spareMu is held while the next segment is made or taken; lock it before mu.
 	spareMu sync.Mutex

@@ -28,7 +28,9 @@ type recovery struct {
 func (r *recovery) hasInitialize() bool { return r.logs.initialize != "" || r.snaps.initialize != "" }
 
 // mustLearn reports whether there is a file silent: a leader must sync this server before it votes.
-func (r *recovery) mustLearn() bool { return r.logs.silent != "" || r.snaps.silent != "" }
+func (r *recovery) mustLearn() bool {
+	return r.log.opts.Silent || r.logs.silent != "" || r.snaps.silent != ""
+}
 
 func (r *recovery) run() error {
 	l := r.log
@@ -273,6 +275,7 @@ func (r *recovery) makeDurable() error {
 		return err
 	}
 	l.alone = l.alone && l.opts.Alone
+	l.provisional.Store(r.replacesLog())
 	markers := r.usedMarkers()
 	switch err := l.writeDirectories(); {
 	case isFull(err):

@@ -31,7 +31,7 @@ func (r *recovery) create() error {
 	r.New, r.Restored = z == 0, z
 	// The server that wrote the snapshot had the initial history of its epoch.
 	r.fold = fold{
-		accepted: z.Epoch(), current: z.Epoch(), snapshot: z, branch: newBranch(z),
+		accepted: max(z.Epoch(), l.opts.MinEpoch), current: z.Epoch(), snapshot: z, branch: newBranch(z),
 		silent:     !r.hasInitialize() && (r.mustLearn() || !l.opts.Autocreate),
 		maybeWiped: z == 0 && !r.hasInitialize(),
 	}
@@ -57,27 +57,15 @@ func (r *recovery) checkLost() error {
 	}
 	switch noted := cmp.Or(r.snaps.recorded, r.logs.recorded); {
 	case noted != nil && noted.Log != r.logs.dir:
-		return fmt.Errorf("%w: it was in %s; write dataLogDir=%s, or move the files log.* from there; %s",
-			gone, noted.Log, noted.Log, r.advice())
+		return fmt.Errorf("%w: it was in %s; set dataLogDir=%s, or move the files log.* from there", gone, noted.Log, noted.Log)
 	case noted != nil || len(r.log.snaps) > 0:
-		return fmt.Errorf("%w: mount the directory of the log; %s", gone, r.advice())
+		return fmt.Errorf("%w: mount the log directory", gone)
 	}
 	if theirs := cmp.Or(r.snaps.zookeeper, r.logs.zookeeper); theirs != "" {
 		return fmt.Errorf("%w: to go on with %s, stop that one and run quoll import; for a new tree name another directory, or create the file %s to begin it here",
 			ErrZooKeeper, theirs, path.Join(r.snaps.dir, initializeName))
 	}
 	return nil
-}
-
-// advice says what to do when the log is lost. A member of an ensemble gets the data from the leader, but must not vote
-// before, because its promises are lost.
-func (r *recovery) advice() string {
-	if !r.log.opts.Alone {
-		return fmt.Sprintf("if it is lost, create the file %s, and this server learns everything from the leader before it votes",
-			path.Join(r.logs.dir, silentName))
-	}
-	return fmt.Sprintf("if it is lost, create the file %s, and this server goes on with what is left",
-		path.Join(r.snaps.dir, initializeName))
 }
 
 // newestGood returns the newest snapshot that is whole, 0 if there is none.
@@ -123,20 +111,22 @@ func (r *recovery) checkLog() error {
 	switch {
 	case r.fromLogDir.missed(first):
 		err := fmt.Errorf("it ends before offset %d of %s, where it was durable once", r.fromLogDir.Offset, segmentName(r.fromLogDir.Segment))
-		if l.opts.Alone {
-			err = fmt.Errorf("%w (%s)", err, r.advice())
-		}
 		return r.corrupt(l.current.sequence, l.current.end, err)
 	case exchanged, r.fromSnapDir.missed(first):
-		return r.corrupt(l.current.sequence, 0, fmt.Errorf("%w: the snapshots in %s belong to a log that was in %s; check dataDir and dataLogDir; %s",
-			ErrOtherLog, r.snaps.dir, r.snaps.recorded.Log, r.advice()))
+		return r.corrupt(l.current.sequence, 0, fmt.Errorf("%w: the snapshots in %s belong to a log that was in %s; check dataDir and dataLogDir",
+			ErrOtherLog, r.snaps.dir, r.snaps.recorded.Log))
 	case r.owner != l.opts.Server && !l.opts.Alone && !l.alone:
-		return r.corrupt(l.current.sequence, 0, fmt.Errorf("%w: it belongs to server %d, and this is server %d; check myid and the directory;"+
-			" if this is a copy, create the file %s, and this server learns what is newer from the leader before it votes;"+
-			" only if no other server has newer data, as when a new ensemble begins with copies, create %s instead",
-			ErrOtherServer, r.owner, l.opts.Server, path.Join(r.logs.dir, silentName), path.Join(r.snaps.dir, initializeName)))
+		return r.corrupt(l.current.sequence, 0, fmt.Errorf("%w: it belongs to server %d, and this is server %d; check myid and dataDir",
+			ErrOtherServer, r.owner, l.opts.Server))
 	}
 	return nil
+}
+
+// replacesLog reports whether the data directory names another log than this one, which has not
+// been synced yet. A mistyped dataLogDir or a missing mount can then still be corrected.
+func (r *recovery) replacesLog() bool {
+	l, named := r.log, r.snaps.recorded
+	return l.opts.Silent && l.fold.silent && r.snaps != r.logs && named != nil && named.ID != 0 && named.ID != l.id
 }
 
 // checkAlone asks Options.OthersVote. A server that is alone may take any log and need not learn, so it must really be alone.

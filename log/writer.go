@@ -107,6 +107,9 @@ func (l *Log) Sync() error {
 	if p.records == 0 {
 		return nil
 	}
+	if err := l.endProvisional(); err != nil {
+		return err
+	}
 	if p.header != nil {
 		if err := l.beginSegment(); err != nil {
 			return err

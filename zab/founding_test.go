@@ -40,12 +40,21 @@ func greet(t *testing.T, leader *zab.Peer, id zab.ServerID, name byte, out *zab.
 	leader.Receive(zab.LinkID(id), said.AfterSync[0].Msg, out)
 }
 
-// A server that belongs to an ensemble does not help to found another one. A quorum of new servers founds one when it has waited for the rest.
-func TestOnlyNewServersFound(t *testing.T) {
+// Empty servers do not bootstrap an ensemble while a server with data is connected.
+func TestEmptyServersYieldToData(t *testing.T) {
 	leader, out := memberOf(t, 1, 0), new(zab.Actions)
 	leader.Lead(out)
 	greet(t, leader, 2, 7, out)
-	require.Zero(t, leader.Epoch())
+	greet(t, leader, 3, 0, out)
+	leader.Tick(out)
+	require.Equal(t, zab.Looking, leader.Role())
+	require.Zero(t, leader.CurrentEpoch())
+}
+
+// A quorum of empty servers bootstraps an ensemble after it has waited for the rest.
+func TestBootstrapWaitsForAbsentVoters(t *testing.T) {
+	leader, out := memberOf(t, 1, 0), new(zab.Actions)
+	leader.Lead(out)
 	greet(t, leader, 3, 0, out)
 	for range 3 {
 		require.Zero(t, leader.Epoch())

@@ -208,27 +208,6 @@ func TestStartSaysWhatIsWrong(t *testing.T) {
 			require.ErrorIs(t, err, syscall.EADDRINUSE)
 		}
 	})
-	run("directory of another member", func(t *testing.T, cfg quoll.Config, network *memnet.Network, disk *vfs.Mem) {
-		for id := range 3 {
-			cfg.Servers = append(cfg.Servers, quoll.ServerSpec{ID: zab.ServerID(id + 1), Host: "s1", LinkPort: 2888 + id, ElectionPort: 3888 + id})
-		}
-		first, err := server.Start(t.Context(), cfg) // without the others it does not serve
-		require.NoError(t, err)
-		require.NoError(t, first.Shutdown(context.Background()))
-		names, err := disk.List("/data")
-		require.NoError(t, err)
-		t.Log("nothing is damaged, so nothing is moved; a server that is alone may go on with it")
-		other := cfg
-		other.MyID = 2
-		err = startFails(t, other, func(c *quoll.Config) {
-			after, lerr := disk.List("/data")
-			require.NoError(t, lerr)
-			require.Equal(t, names, after)
-			c.Servers = nil
-		}, "belongs to server 1", "this is server 2", "check myid", "create the file /data/silent")
-		require.ErrorIs(t, err, log.ErrOtherServer)
-		require.NotContains(t, err.Error(), "damaged")
-	})
 	run("log in another directory", func(t *testing.T, cfg quoll.Config, _ *memnet.Network, _ *vfs.Mem) {
 		first, err := server.Start(t.Context(), cfg)
 		require.NoError(t, err)

@@ -30,7 +30,7 @@ func TestMemberDoesNotStandAlone(t *testing.T) {
 		_ = startFails(e.t, cfg, func(*quoll.Config) {
 			require.NoError(t, log.Mark(e.disks[0], "/data", "newensemble"))
 			require.NoError(t, log.Mark(e.disks[0], "/data", "lastservers"))
-		}, "belong to an ensemble of servers [1 2 3]", "create the file /data/newensemble")
+		}, "belongs to an ensemble", "quoll recover")
 		_, err := e.disks[0].Stat("/data/lastservers")
 		require.ErrorIs(t, err, fs.ErrNotExist, "it does not look for the old ensemble later")
 	})
@@ -61,7 +61,7 @@ func TestRefusedStartAloneChangesNothing(t *testing.T) {
 				_, err := server.Start(e.ctx, quoll.Config{
 					DataDir: "/data", MyID: c.alone, ClientAddress: "s2:2181", FS: disk, Network: e.net.Host("s2"), PreAllocSize: 1 << 20,
 				})
-				require.ErrorContains(e.t, err, "belong to an ensemble of servers [1 2 3]")
+				require.ErrorContains(e.t, err, "belongs to an ensemble")
 
 				l, found, err := log.Open(log.Options{FS: disk, Dir: "/data", Server: c.then, SegmentBytes: 1 << 20})
 				require.ErrorIs(e.t, err, c.refused)
@@ -135,14 +135,16 @@ func TestFirstServerOfAGrownEnsemble(t *testing.T) {
 	}
 	grown("a copy of its data does not vote for another server", func(e *ensemble) {
 		e.stop(2)
-		cfg := quoll.Config{
-			DataDir: "/data", MyID: 3, Servers: e.specs, ClientAddress: "s3:2181", FS: e.disks[0], Network: e.net.Host("s3"), PreAllocSize: 1 << 20,
-		}
-		report, err := datadir.Check(datadir.Case{Place: datadir.Place{FS: cfg.FS, Dir: "/data"}, Server: 3, Voters: 3})
+		report, err := datadir.Check(datadir.Case{Place: datadir.Place{FS: e.disks[0], Dir: "/data"}, Server: 3, Voters: 3})
 		require.NoError(e.t, err)
-		_, err = server.Start(e.ctx, cfg)
-		require.ErrorIs(e.t, err, log.ErrOtherServer)
-		require.ErrorIs(e.t, report.Refusal, log.ErrOtherServer, "fsck says the same")
+		require.Contains(e.t, report.Notes, "the server does not vote until a leader has synced it")
+		e.disks[2], e.disks[0] = e.disks[0], nil
+		e.adjust = nil
+		e.start(2)
+		time.Sleep(time.Minute)
+		ctx, cancel := context.WithTimeout(e.ctx, time.Minute)
+		defer cancel()
+		require.ErrorIs(e.t, e.servers[2].AwaitServing(ctx), context.DeadlineExceeded, "server 2 and the copy are no quorum")
 	})
 }
 
@@ -190,21 +192,4 @@ func TestListThatCannotBeKept(t *testing.T) {
 		return e
 	})}
 	require.ErrorIs(t, startFails(t, cfg, func(c *quoll.Config) { c.FS = disk }, "serverlist"), syscall.EIO)
-}
-
-// The file newensemble stays until the ensemble exists: a start in between has to know it, too.
-func TestNewEnsembleIsRemembered(t *testing.T) {
-	inEnsemble(t, 2, 0, nil, func(e *ensemble) {
-		e.settle()
-		for i := range e.servers {
-			e.stop(i)
-			require.NoError(t, log.Mark(e.disks[i], "/data", "newensemble"))
-		}
-		for i, want := range []error{nil, fs.ErrNotExist} {
-			e.start(i)
-			time.Sleep(5 * time.Second)
-			_, err := e.disks[0].Stat("/data/newensemble")
-			require.ErrorIs(t, err, want)
-		}
-	})
 }

@@ -159,7 +159,7 @@ func TestReconfigIsRefused(t *testing.T) {
 			_, _, err := c.Reconfig(e.ctx, r)
 			require.ErrorIs(t, err, code)
 			synctest.Wait()
-			require.Len(t, log.with("and was refused"), 1, "the log says why")
+			require.Len(t, log.with("change was refused"), 1, "the log says why")
 		}
 		refused(leaving("3"), wire.NoAuth)
 		require.NoError(t, c.Auth(e.ctx, "digest", []byte("super:test")))
@@ -339,9 +339,12 @@ func TestLogSaysWhatAListWaitsFor(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		said := log.with("waits_for")
 		require.Len(t, said, 1)
-		require.Contains(t, said[0], "restart more of them")
-		e.stop(1)
-		e.start(1)
+		require.Contains(t, said[0], "restart more of servers [2 3 4]")
+		for i := 1; i < 3; i++ {
+			e.stop(i)
+			e.start(i)
+			e.settle()
+		}
 		e.settle()
 		text, _ := dataOf(t, e.session(0).does(1, wire.OpGetData, plain("/zookeeper/config")))
 		require.Equal(t, 3, strings.Count(text, "participant"))

@@ -1,9 +1,6 @@
 package server
 
 import (
-	"slices"
-
-	"quoll/config"
 	"quoll/election"
 	"quoll/replica"
 	"quoll/transport"
@@ -17,7 +14,6 @@ func (s *Server) addresses(servers []ServerSpec) []transport.Address {
 	for _, m := range servers {
 		list = append(list, transport.Address{ID: m.ID, Link: m.LinkAddress(), Election: m.ElectionAddress(), Observer: s.cfg.ObserverAddress(m)})
 	}
-	s.dialed = servers
 	s.auth.SetPeers(servers)
 	return list
 }
@@ -32,27 +28,8 @@ func (s *Server) setServers(servers []ServerSpec) {
 	s.mesh.SetAddresses(members)
 }
 
-// foundServer gives the loop the address of a leader that another server has told.
-func (s *Server) foundServer(from zab.ServerID, a transport.Address) {
-	spec, err := config.ParseServerAddress(a.Link + ":" + portIn(a.Election))
-	if err != nil {
-		s.logger.Debug("a server has told an address that cannot be used", "from", from, "err", err)
-		return
-	}
-	spec.ID = a.ID
-	s.post(event{found: &spec})
-}
-
-// maxDialed bounds what addServer adds.
-const maxDialed = 1024
-
-// addServer connects to one more server, until the next membership says who the servers are.
-func (s *Server) addServer(spec ServerSpec) {
-	if len(s.dialed) < maxDialed && !slices.ContainsFunc(s.dialed, func(known ServerSpec) bool { return known.ID == spec.ID }) {
-		s.logger.Warn("the others name a leader that is not in this server's list, which is old: it connects where they say", "leader", spec.ID, "address", spec.LinkAddress())
-		s.setServers(append(slices.Clone(s.dialed), spec))
-	}
-}
+// foundServer passes to the loop the address of a leader that another server has reported.
+func (s *Server) foundServer(_ zab.ServerID, a transport.Address) { s.post(event{found: &a}) }
 
 // linkHandler gives to the loop what comes over the links to other servers. While it waits, the other server has to
 // wait, too.

@@ -7,6 +7,7 @@ import (
 	"quoll/internal/ops"
 	"quoll/internal/storage"
 	"quoll/replica"
+	"quoll/transport"
 	"quoll/zab"
 )
 
@@ -25,7 +26,7 @@ type event struct {
 	replica.Input
 	bytes    int // of the txns in Messages
 	snapshot *storage.Snapshot
-	found    *ServerSpec                        // a server that another one has told of
+	found    *transport.Address                 // a server that another one has told of
 	asksFor  chan<- *storage.Snapshot           // of what is applied now; the channel has room for the answer
 	expiries chan<- map[zab.SessionID]time.Time // asks when sessions expire; the channel has room for the answer
 }
@@ -89,12 +90,10 @@ func (s *Server) turn() {
 	s.store.EndTurn()
 	s.clients.AfterTurn()
 	s.publish()
-	s.observeMembers()
+	s.members.AfterTurn()
 	if w := s.replica.QuotaWarnings(); len(w) > 0 {
 		s.quotaLog.log(time.Now(), w)
 	}
-	s.forgetNewEnsemble()
-	s.forgetAside()
 }
 
 // publish updates the state that other goroutines read: the gate after every turn, the rest when the role has changed
@@ -142,7 +141,7 @@ func (s *Server) hear(e event) {
 		}
 	}
 	if e.found != nil {
-		s.addServer(*e.found)
+		s.members.Found(*e.found)
 	}
 	if e.asksFor != nil {
 		s.store.RequestSnapshot(e.asksFor)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quoll/config"
+	"quoll/internal/members"
 	"quoll/log/vfs"
 	"quoll/transport"
 )
@@ -55,7 +56,8 @@ func retries(attempts int, err error, attempt int) bool {
 // retryingNetwork tries again while a port is taken.
 type retryingNetwork struct {
 	transport.Network
-	s *Server
+	s     *Server
+	ports *members.Ports
 }
 
 // Listen listens at addr. It tries again while the port is taken. It is called before the server runs.
@@ -64,11 +66,10 @@ func (n retryingNetwork) Listen(addr string) (l net.Listener, err error) {
 		l, err = n.Network.Listen(addr)
 		return err
 	})
-	if groups := n.s.portGroups; err == nil && groups != nil {
-		groups[addr] = newPortGroup(l)
-		return groups[addr], nil
+	if err != nil {
+		return nil, err
 	}
-	return l, err
+	return n.ports.Extend(addr, l), nil
 }
 
 // awaitAddresses waits until the ports between servers are free. The client port is opened afterwards, so clients do

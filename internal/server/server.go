@@ -15,6 +15,7 @@ import (
 	"quoll/internal/auditlog"
 	"quoll/internal/auth"
 	"quoll/internal/clients"
+	"quoll/internal/members"
 	"quoll/internal/ops"
 	"quoll/internal/storage"
 	"quoll/log"
@@ -71,21 +72,8 @@ type Server struct {
 
 	inbox chan event // links, mesh, disk and snapshots
 
-	kept           keptList // this field and the next ones are used by the loop: see members.go
-	keptText       string
-	membersSince   zab.Zxid
-	dialed         []ServerSpec          // the servers whose addresses are known
-	savedSince     zab.Zxid              // the last membership that noteCommitted has looked at
-	toSave         listWriter            // into the configuration
-	toRemember     listWriter            // into dataDir
-	portGroups     map[string]*portGroup // by the address in the configuration; nil: clients may not change ports
-	missing        []zab.ServerID        // the last servers that observeMembers has warned about
-	waitsFor       string
-	refusedChange  replica.RefusedChange
-	quotaLog       quotaLog
-	newEnsemble    bool
-	asideForgotten bool
-	aside          bool // the data are to be moved when the server has ended
+	members  *members.Tracker
+	quotaLog quotaLog
 
 	meter ops.Meter
 	role  atomic.Pointer[ops.Role]
@@ -124,15 +112,16 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	if s.cfg.Network == nil {
 		s.cfg.Network = transport.TCP{}
 	}
+	var added *members.Ports
 	if cfg.ReconfigEnabled {
-		s.portGroups = map[string]*portGroup{}
+		added = members.NewPorts(s.cfg.Network.Listen)
 	}
 	s.plainNetwork = s.cfg.Network
-	s.cfg.Network = retryingNetwork{s.cfg.Network, s}
+	s.cfg.Network = retryingNetwork{s.cfg.Network, s, added}
 	s.ctx, s.stop = context.WithCancelCause(ctx)
 	s.logger.Debug("configuration", "config", s.cfg)
 	ports := clients.Ports{Mixed: cfg.MixedClientPort}
-	if err := s.open(&ports); err != nil {
+	if err := s.open(&ports, added); err != nil {
 		s.stop(err)
 		ports.Close()
 		s.release()
@@ -143,7 +132,7 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 }
 
 // open does everything that can fail: it opens the ports, the log and the newest snapshot.
-func (s *Server) open(ports *clients.Ports) error {
+func (s *Server) open(ports *clients.Ports, added *members.Ports) error {
 	if err := s.awaitAddresses(); err != nil {
 		return err
 	}
@@ -157,23 +146,12 @@ func (s *Server) open(ports *clients.Ports) error {
 	if err = ports.Listen(s.cfg.Network, s.cfg.ClientAddress, s.cfg.SecureClientAddress); err != nil {
 		return err
 	}
-	early := s.preload()
-	recovery, err := s.recover(early)
-	early.wait()
-	if err != nil {
+	if err = s.openData(added); err != nil {
 		return err
 	}
-	if err := s.openReplica(recovery, early); err != nil {
-		return err
-	}
-	if err := s.keepList(); err != nil {
-		return err
-	}
-	s.logRecovery(recovery)
-	s.audit.Started(recovery.State.History.Last())
+	s.audit.Started(s.replica.Zab().LastLogged())
 	s.meter.Loaded()
 	s.store = storage.New(s.log, s.storageOptions())
-	s.replica.Recommit(storage.ReadCommitted(s.cfg.FS, s.cfg.DataDir, recovery.State.Tail), &s.act)
 	s.clients = clients.New(clients.Options{
 		Limits: clientLimits(&s.cfg), Ports: *ports, Replica: s.replica, Shared: s.shared,
 		Auth: s.auth, TLS: s.auth.TLS.Clients, Audit: s.audit, Metrics: &s.meter.Set, WriteTimes: &s.meter.Writes, Logger: s.logger,
@@ -217,41 +195,6 @@ func (s *Server) openLinks() (err error) {
 	return err
 }
 
-// logRecovery logs what the recovery found, and limits that will cause trouble.
-func (s *Server) logRecovery(r *log.Recovery) {
-	st := &r.State
-	s.logger.Info("data loaded", "snapshot", st.Snapshot, "zxid", st.History.Last(), "accepted", st.AcceptedEpoch,
-		"current", st.CurrentEpoch, "segments", r.Segments, "bytes", r.Bytes)
-	if r.Torn != nil {
-		s.logger.Warn("the log ended in the middle of a write, as after a crash; it was cut there",
-			"segment", r.Torn.Segment, "offset", r.Torn.Offset, "zxid", r.Torn.Last, "why", r.Torn.Reason)
-	}
-	if r.Abandoned != 0 {
-		s.logger.Warn("a leader's snapshot was not completely installed; the state before it goes on", "snapshot", r.Abandoned)
-	}
-	for _, path := range r.Quarantined {
-		s.logger.Error("damaged snapshot put aside; an older one and the log replace it", "path", path)
-	}
-	if r.From != 0 {
-		s.logger.Warn("these were the data of another server: this one goes on with them", "was", r.From, "server", s.cfg.MyID)
-	}
-	if r.Unused != 0 {
-		s.logger.Warn("dataDir holds files log.* that are not used: the log is in dataLogDir; if they are what is missing, stop the server and move them there, and these aside",
-			"dataDir", s.cfg.DataDir, "dataLogDir", s.cfg.DataLogDir, "files", r.Unused)
-	}
-	if r.Restored != 0 {
-		s.logger.Warn("the log begins anew: what came after the snapshot is not here", "snapshot", r.Restored)
-	}
-	if r.New && !st.Silent {
-		s.logger.Warn("there are no data: this server begins with an empty tree; if it had any, stop it and check dataDir, dataLogDir and what is mounted there",
-			"dataDir", absolute(s.cfg.DataDir), "dataLogDir", absolute(s.cfg.DataLogDir))
-	}
-	if st.Silent {
-		s.logger.Warn("what this server has promised is not on its disk: it follows and does not vote until a leader has synced it; if there can be none, "+
-			"since no other server has newer data, create the file initialize in dataDir and start it again", "dataDir", s.cfg.DataDir)
-	}
-}
-
 func randomUint64() uint64 {
 	var b [8]byte
 	rand.Read(b[:]) // never fails: crypto/rand
@@ -260,14 +203,11 @@ func randomUint64() uint64 {
 
 // run starts the goroutines.
 func (s *Server) run(ctx context.Context) {
-	if s.cfg.ReconfigEnabled {
-		s.toSave = s.startListWriter(ctx, s.cfg.SaveServers, "the configuration")
-	}
-	s.toRemember = s.startListWriter(ctx, s.cfg.RememberServers, config.LastServersName)
 	s.ops.Start(ctx)
 	s.clients.Start(ctx, s.ops)
 	s.wg.Go(func() { s.loop(ctx) })
 	s.wg.Go(func() { s.store.Run(ctx) })
+	s.wg.Go(func() { s.members.Run(ctx) })
 	s.wg.Go(func() { s.auth.Run(ctx) })
 	go s.join(ctx)
 }
@@ -282,8 +222,8 @@ func (s *Server) join(ctx context.Context) {
 	s.ops.Wait() // first, because a restore opens client connections
 	s.clients.Wait()
 	s.release()
-	if s.aside {
-		s.moveAside()
+	if errors.Is(s.Err(), ErrDataAside) {
+		s.abandonData()
 	}
 	s.logger.Info("server ended", "why", s.Err())
 	close(s.ended)

@@ -1,13 +1,11 @@
 package server
 
 import (
-	"path/filepath"
 	"time"
 
 	"quoll/internal/clients"
 	"quoll/internal/ops"
 	"quoll/internal/storage"
-	"quoll/log"
 	"quoll/replica"
 	"quoll/tree"
 	"quoll/zab"
@@ -21,10 +19,6 @@ const (
 	resendVote     = 20
 	resendVoteMost = 200
 )
-
-// segmentMost is the largest size of a segment of the log. A segment is filled with zeros before it is used and
-// deleted as a whole, so it must not be too large. It must not be too small either, because a new one costs time.
-const segmentMost = 16 << 20
 
 // readerWait is how long a server must be without a leader before it enters read-only mode. As in
 // ZooKeeper, tickTime applies instead if it is longer.
@@ -82,26 +76,6 @@ func replicaConfig(c *Config, ensemble *zab.Ensemble, boot uint64) replica.Confi
 		p.ReapBatch = max(1, int(c.ContainerCheckInterval*time.Duration(c.ContainerMaxPerMinute)/time.Minute))
 	}
 	return p
-}
-
-// absolute returns the absolute path of a directory, so that it is still right when the server is started from another
-// directory.
-func absolute(dir string) string {
-	if whole, err := filepath.Abs(dir); err == nil {
-		return filepath.ToSlash(whole)
-	}
-	return dir
-}
-
-// logOptions are those of the write-ahead log.
-func (s *Server) logOptions() log.Options {
-	c := &s.cfg
-	return log.Options{
-		FS: c.FS, Dir: absolute(c.DataLogDir), SnapDir: absolute(c.DataDir), Server: c.MyID,
-		Alone:        len(s.ensemble.Voters()) == 1 && s.ensemble.IsVoter(c.MyID),
-		SegmentBytes: min(c.PreAllocSize, segmentMost), NoSync: c.NoSync, Autocreate: !c.RequireInitialize, NewID: s.boot,
-		Now: time.Now, OnSync: storage.SyncObserver(&s.meter.Set, c.FsyncWarning, s.logger),
-	}
 }
 
 // storageOptions connects the store to the event loop and the links.

@@ -239,9 +239,9 @@ var own = []Mutant{
 		Expect: []string{"REFINE", "I-LC", "I-DUR"},
 		Faults: []string{"directories", "power", "kill", "restarts", "lists"},
 		Edits: []Edit{{
-			File: "zab/membership.go",
-			Old:  `	return !m.MaybeWiped || p.Founding()`,
-			New:  `	return !m.MaybeWiped || p.epoch != 1 || p.Founding()`,
+			File: "zab/identity.go",
+			Old:  `m.MaybeWiped && !nothingPromised:`,
+			New:  `m.MaybeWiped && !nothingPromised && p.epoch == 1:`,
 		}},
 	},
 	{
@@ -324,7 +324,7 @@ var own = []Mutant{
 		Expect: []string{"I-WISH"},
 		Faults: []string{"reconfig"},
 		Edits: []Edit{{
-			File: "replica/members.go",
+			File: "replica/wish.go",
 			Old: `		p.wishSince = max(m.Since, readBefore)
 		p.awaitsFirst = m.Since == 0`,
 			New: `		p.wishSince = m.Since`,

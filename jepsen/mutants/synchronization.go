@@ -35,8 +35,8 @@ var synchronization = []Mutant{
 		Expect: []string{"I-PROMISE", "I-LEAD2"},
 		Edits: []Edit{{
 			File: "zab/leader.go",
-			Old:  `	out.afterSync(ln.link, &Message{Kind: LeaderInfo, Epoch: p.epoch, Ensemble: p.Name()})`,
-			New:  `	out.send(ln.link, &Message{Kind: LeaderInfo, Epoch: p.epoch, Ensemble: p.Name()})`,
+			Old:  `	out.afterSync(ln.link, &Message{Kind: LeaderInfo, Epoch: p.epoch, Ensemble: p.announcedName()})`,
+			New:  `	out.send(ln.link, &Message{Kind: LeaderInfo, Epoch: p.epoch, Ensemble: p.announcedName()})`,
 		}},
 	},
 	{

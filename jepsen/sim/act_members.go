@@ -9,8 +9,9 @@ import (
 // rollouts are the ways in which an operator brings a new list of servers to the machines.
 var rollouts = [...]string{"one after another", "some are forgotten", "all at once", "one after another"}
 
-// newList has the machines of a new list restarted with it, those that run and those that did not yet (N33). A machine that is not
-// in the list keeps its old one: operators do not touch a machine that they give away.
+// newList restarts the machines of a new server list with it, whether or not they have run before
+// (N33). A machine that the list omits either keeps its old list or gets the new one, and thereby
+// consents to leave.
 func newList(n *nemesis, a *Act, _ *server) {
 	w := n.w
 	cfg := zab.EnsembleConfig{}
@@ -35,11 +36,19 @@ func newList(n *nemesis, a *Act, _ *server) {
 	w.cover.Add("new list: " + rollouts[a.Other%len(rollouts)])
 	for _, k := range w.rnd.Perm(len(w.servers)) {
 		s := w.servers[k]
-		if list.Server(s.id) == nil || a.Other == 1 && w.chance(400) {
+		own := list
+		if list.Server(s.id) == nil {
+			if s.config.list == nil || !s.adopted() || w.chance(500) {
+				continue
+			}
+			own = listOf(&zab.EnsembleConfig{Voters: cfg.Voters, Observers: append([]zab.ServerID{s.id}, cfg.Observers...)})
+		}
+		if a.Other == 1 && w.chance(400) {
 			continue
 		}
 		n.later(at, func() {
-			s.config.list, s.config.mustJoin = list, !s.adopted()
+			s.config.list, s.config.mustJoin = own, !s.adopted()
+			s.subject.Observes = s.subject.Observes || own != list
 			s.crash(false)
 			s.restart()
 		})

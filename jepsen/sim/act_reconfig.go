@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"quoll/membership"
@@ -97,6 +98,21 @@ func (w *World) checkJoint(z zab.Zxid, l *membership.List) {
 	w.judged["I-JOINT"]++
 	if old.VotersDigest() != w.membership.voters {
 		w.fail("I-JOINT", 0, "%v begins a change from the voters %v, and these are not those of %v", z, old.Voters(), w.membership.zxid)
+	}
+	next := *l
+	next.Old = nil
+	e, err := next.Ensemble()
+	if err != nil || l.Request != (zab.RequestID{}) {
+		return
+	}
+	var configured zab.Set
+	for _, s := range w.servers {
+		if slices.Contains(s.config.everRead, e.VotersDigest()) {
+			configured.Add(s.id)
+		}
+	}
+	if !old.Quorum(configured) {
+		w.fail("I-WISH", 0, "%v changes the voters from %v to %v, and no quorum of the former was ever configured with that", z, old.Voters(), e.Voters())
 	}
 }
 

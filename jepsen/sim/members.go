@@ -49,6 +49,7 @@ type configured struct {
 	since    zab.Zxid         // the membership that it was to replace; 0: not known yet
 	edit     zab.Zxid         // the same for the whole list
 	text     string           // of the list
+	everRead []uint64         // digests of the voters of every list that the machine has started with
 	mustJoin bool             // it was new when it got the list, and the ensemble was not
 }
 
@@ -60,6 +61,7 @@ func (c *configured) read(p *replica.Config) {
 	}
 	if d := e.VotersDigest(); d != c.digest {
 		c.digest, c.since, c.served = d, 0, false
+		c.everRead = append(c.everRead, d)
 	}
 	if text := string(c.list.Append(nil)); text != c.text {
 		c.text, c.edit = text, 0

@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"context"
 	"errors"
 	"io"
 	"math"
 
+	"quoll/internal/startup"
 	"quoll/internal/storage"
 	"quoll/log"
 	"quoll/log/vfs"
@@ -53,6 +55,24 @@ func (s *server) peerConfig() replica.Config {
 	return c
 }
 
+// startupOptions lets the server's own startup code decide what to do with the disk.
+func (s *server) startupOptions() startup.Options {
+	o := startup.Options{Log: s.logOptions(s.fault)}
+	o.Peers, o.SoleVoter = !o.Log.Alone, o.Log.Alone
+	o.Decided = func(d startup.Decision, problem error) {
+		switch {
+		case problem == nil:
+		case d.Action == startup.Rejoin && s.wiped: // the operator has given it other data
+		case !s.faults.damaged:
+			s.w.fail("I-RECOVER", s.id, "finds fault with data that nothing has harmed: %v", problem)
+		case d.Action == startup.Quarantine:
+			s.w.cover.Add("recovery: damaged log put aside")
+			s.forget() // a crash here leaves a log that is refused again, or a silent server
+		}
+	}
+	return o
+}
+
 // boot starts a process on what the disk holds. It may find the disk full or crash on the way;
 // then the supervisor tries again.
 func (s *server) boot() {
@@ -66,20 +86,13 @@ func (s *server) boot() {
 	s.up = true
 	s.fault = vfs.NewFault(s.mem, s.inject)
 	note := s.readNote()
-	l, rec, err := log.Open(s.logOptions(s.fault))
-	var damage *log.CorruptError
-	if errors.As(err, &damage) && s.faults.damaged {
-		s.w.cover.Add("recovery: damaged log put aside")
-		s.forget() // a crash here leaves a log that is refused again, or a silent server
-		if _, err = log.Quarantine(s.logOptions(s.fault)); err == nil {
-			l, rec, err = log.Open(s.logOptions(s.fault))
-		}
-	}
+	data, err := startup.OpenLog(context.Background(), s.startupOptions())
 	if err != nil {
 		s.startFailed("recovery", err)
 		return
 	}
-	s.log = l
+	rec := data.Recovery
+	s.log = data.Log
 	s.coverRecovery(rec)
 	if s.faults.damaged {
 		s.taken = taken{}

@@ -7,5 +7,6 @@ type Commands struct {
 	Restore restoreCmd `cmd:"" help:"Restore a data directory from a backup, or a subtree to a running ensemble."`
 	Import  importCmd  `cmd:"" help:"Import a ZooKeeper data directory or snapshot."`
 	Inspect inspectCmd `cmd:"" help:"Show the contents of a data directory, archive, log segment, snapshot or backup."`
-	Fsck    fsckCmd    `cmd:"" help:"Say whether a server can start from a data directory, what is damaged, and what mends it."`
+	Fsck    fsckCmd    `cmd:"" help:"Check whether a server can start from a data directory, and repair it."`
+	Recover recoverCmd `cmd:"" help:"Start a new ensemble from the remaining data after a quorum is lost for good. Can lose writes."`
 }

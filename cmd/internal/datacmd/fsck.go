@@ -1,22 +1,23 @@
 package datacmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 
-	"quoll"
 	"quoll/cmd/internal/cli"
+	"quoll/config"
 	"quoll/datadir"
 )
 
-// fsckCmd judges the data directory of a server that does not run, and mends it.
+// fsckCmd checks and repairs the data directory of a stopped server.
 type fsckCmd struct {
-	LogDir string `type:"path" placeholder:"DIR" help:"The directory of the log, where dataLogDir names one."`
-	Voters int    `placeholder:"N" help:"How many servers of the ensemble vote; without it, as many as the data or the zoo.cfg name. 1: there is nobody from whom this server could learn again what it lost."`
-	Repair bool   `help:"Do what is proposed. What is replaced goes into the directory quarantine beside it."`
+	LogDir string `type:"path" placeholder:"DIR" help:"The log directory, if it differs from the one that zoo.cfg or the data directory names."`
+	Voters int    `placeholder:"N" help:"Number of voters; by default, what zoo.cfg and the data say. With 1, a repair keeps what can be read instead of syncing from a leader, which can lose acknowledged writes."`
+	Repair bool   `help:"Perform the proposed repair. Replaced files are moved to the quarantine directory."`
 	JSON   bool   `name:"json" help:"Print JSON."`
 	Dir    string `arg:"" type:"path" name:"dir" help:"The data directory, or the zoo.cfg that names it."`
 }
@@ -52,9 +53,9 @@ var verdicts = map[datadir.Verdict]string{
 
 // Run performs the command. Its exit codes are those of datadir.Verdict.
 func (f *fsckCmd) Run(c *cli.Console) error {
-	subject, cfg, err := f.subject()
+	subject, err := f.subject()
 	if err == nil {
-		err = f.check(c, subject, cfg)
+		err = f.check(c, subject)
 	}
 	if _, done := errors.AsType[cli.ExitCode](err); err == nil || done {
 		return err
@@ -63,41 +64,27 @@ func (f *fsckCmd) Run(c *cli.Console) error {
 	return cli.ExitCode(datadir.Refused)
 }
 
-// subject finds out what a server knows when it starts. Without a zoo.cfg there is no Config.
-func (f *fsckCmd) subject() (datadir.Case, *quoll.Config, error) {
+// subject collects what a server knows when it starts.
+func (f *fsckCmd) subject() (datadir.Case, error) {
 	subject := datadir.Case{Place: place(f.Dir, f.LogDir), Voters: f.Voters, Autocreate: true}
 	if info, err := os.Stat(f.Dir); err != nil || info.IsDir() {
-		return subject, nil, err
+		return subject, err
 	}
-	cfg, _, err := quoll.ReadConfig(f.Dir, nil)
+	cfg, _, err := config.Read(f.Dir, nil)
 	if err != nil {
-		return subject, nil, err
+		return subject, err
 	}
-	ensemble, err := cfg.Ensemble()
-	if err != nil {
-		return subject, nil, err
-	}
+	cfg.SetDefaults()
 	dir, err1 := filepath.Abs(cfg.DataDir)
-	logDir, err2 := filepath.Abs(cfg.DataLogDir)
-	if f.LogDir != "" || cfg.DataLogDir == "" {
-		logDir = f.LogDir
-	}
-	subject.Place, subject.Server, subject.Autocreate = place(dir, logDir), max(cfg.MyID, 1), !cfg.RequireInitialize
-	if f.Voters == 0 {
-		subject.Voters = len(ensemble.Voters())
-	}
-	return subject, &cfg, errors.Join(err1, err2)
+	logDir, err2 := filepath.Abs(cmp.Or(f.LogDir, cfg.DataLogDir))
+	subject.Place, subject.Config = place(dir, logDir), &cfg
+	return subject, errors.Join(err1, err2)
 }
 
-func (f *fsckCmd) check(c *cli.Console, subject datadir.Case, cfg *quoll.Config) error {
+func (f *fsckCmd) check(c *cli.Console, subject datadir.Case) error {
 	r, err := datadir.Check(subject)
 	if err != nil {
 		return err
-	}
-	if cfg != nil && r.Refusal == nil {
-		if r.Refusal = rehearse(c.Ctx, *cfg, subject.Place); r.Refusal != nil {
-			r.Verdict = datadir.Refused
-		}
 	}
 	found := f.finding(r)
 	if f.Repair && r.Verdict != datadir.Sound {
@@ -126,6 +113,9 @@ func (f *fsckCmd) finding(r *datadir.Report) finding {
 		if way.Command == "" {
 			way.Command = f.again()
 		}
+		if info, err := os.Stat(f.Dir); err == nil && !info.IsDir() {
+			way.Command = strings.Replace(way.Command, "recover zoo.cfg", "recover "+datadir.Quoted(f.Dir), 1)
+		}
 		found.Remedies = append(found.Remedies, remedyText(way))
 	}
 	return found
@@ -152,20 +142,20 @@ func (f *fsckCmd) print(c *cli.Console, r *datadir.Report, found *finding) error
 	case r.Refusal == nil:
 		out.printf("a server starts from %s, with zxid %v\n", f.Dir, r.Zxid)
 	case found.Moved != nil:
-		out.printf("mended: a server starts from %s\n", f.Dir)
+		out.printf("repaired: a server starts from %s\n", f.Dir)
 	default:
 		out.printf("a server does not start from %s as it is: %s\n", f.Dir, found.Refusal)
 	}
 	for _, text := range found.Damaged {
 		if text = strings.TrimPrefix(text, "log: "); text != found.Refusal {
-			out.printf("damaged: %s\n", text)
+			out.printf("problem: %s\n", text)
 		}
 	}
 	for _, text := range found.Notes {
 		out.printf("note: %s\n", text)
 	}
 	for _, name := range found.Moved {
-		out.printf("put aside: %s\n", name)
+		out.printf("quarantined: %s\n", name)
 	}
 	for _, way := range found.Remedies {
 		if found.Moved == nil {

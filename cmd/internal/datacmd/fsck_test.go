@@ -73,7 +73,7 @@ func TestFsckOfAMember(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "myid"), []byte("2\r\n"), 0o644))
 	r := clitest.Invoke(t, "", "fsck", config)
 	require.Zero(t, r.Code, r.Err)
-	require.Contains(t, r.Out, "these are the data of server 1: server 2 goes on with them")
+	require.Contains(t, r.Out, "this is the data of server 1; server 2 takes it over")
 
 	segment := filepath.Join(dir, "log.0000000001")
 	require.NoError(t, os.Rename(segment, segment+".old"))
@@ -100,7 +100,7 @@ func TestFsckRehearses(t *testing.T) {
 	require.NoError(t, err)
 	r := clitest.Invoke(t, "", "fsck", config)
 	require.Equal(t, 2, r.Code, r.Err)
-	require.Contains(t, r.Out, "create the file "+filepath.Join(data, "newensemble"))
+	require.Contains(t, r.Out, "quoll recover")
 	after, err := os.ReadDir(data)
 	require.NoError(t, err)
 	require.Equal(t, before, after)

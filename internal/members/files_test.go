@@ -1,4 +1,4 @@
-package server
+package members
 
 import (
 	"testing"
@@ -11,10 +11,10 @@ import (
 
 // While a list is written, the loop does not wait, and the newest of the next ones is kept.
 func TestNewestListIsWritten(t *testing.T) {
-	w := make(listWriter, 1)
+	w := newListWriter(func(config.DynamicList) error { return nil }, "")
 	for version := range zab.Zxid(3) {
 		w.offer(config.DynamicList{Version: version})
 	}
-	require.Len(t, w, 1)
-	require.EqualValues(t, 2, (<-w).Version)
+	require.Len(t, w.lists, 1)
+	require.EqualValues(t, 2, (<-w.lists).Version)
 }

@@ -1,16 +1,36 @@
-package server
+package members
 
 import (
+	"log/slog"
 	"net"
 	"slices"
 	"strconv"
 	"sync"
 
-	"quoll/membership"
+	"quoll/config"
 )
 
-// A client may give a server other ports (reconfig). The server opens them at once. The old ones stay open until it is
-// started again, because servers and clients that have missed the change still dial them.
+// Ports lets clients give a server other ports with reconfig. The server opens them at once. The
+// old ones stay open until it restarts, because peers that have missed the change still dial them.
+type Ports struct {
+	listen func(address string) (net.Listener, error)
+	groups map[string]*portGroup // by configured address
+}
+
+// NewPorts returns Ports that open further ports with listen.
+func NewPorts(listen func(address string) (net.Listener, error)) *Ports {
+	return &Ports{listen: listen, groups: map[string]*portGroup{}}
+}
+
+// Extend returns a listener that accepts from l and from the ports that later replace it. It is
+// called before the server runs. On a nil Ports it returns l.
+func (p *Ports) Extend(address string, l net.Listener) net.Listener {
+	if p == nil {
+		return l
+	}
+	p.groups[address] = newPortGroup(l)
+	return p.groups[address]
+}
 
 // portGroup is a listener to which ports can be added.
 type portGroup struct {
@@ -105,41 +125,25 @@ func withPort(address, port string) string {
 	return net.JoinHostPort(host, port)
 }
 
-// ownLine returns the line of this server in its configuration, with the ports that clients have given it since. The hosts stay:
-// the operator has said on which addresses the server listens. A server without a port for plain clients gets none.
-func (s *Server) ownLine(l *membership.List) ServerSpec {
-	own, _ := s.cfg.Self()
-	for _, spec := range s.allServers(l) {
-		if spec.ID == own.ID {
-			own.LinkPort, own.ElectionPort = spec.LinkPort, spec.ElectionPort
-		}
+// open opens those ports of own that are not open yet.
+func (p *Ports) open(cfg *config.Config, own config.ServerSpec, logger *slog.Logger) {
+	if p == nil {
+		return
 	}
-	now, then := l.Server(own.ID), s.kept.then.Server(own.ID)
-	if now == nil || then == nil || now.Client == then.Client || s.cfg.ClientAddress == "" {
-		return own
-	}
-	if port := portIn(now.Client); port != "" && port != portIn(s.cfg.ClientAddress) {
-		own.ClientAddress = withPort(s.cfg.ClientAddress, port)
-	}
-	return own
-}
-
-// openGivenPorts opens the ports of own that are not open yet.
-func (s *Server) openGivenPorts(own ServerSpec) {
-	link, election := s.cfg.ListenAddresses()
+	link, election := cfg.ListenAddresses()
 	for configured, port := range map[string]string{
-		link: strconv.Itoa(own.LinkPort), election: strconv.Itoa(own.ElectionPort), s.cfg.ClientAddress: portIn(own.ClientAddress),
+		link: strconv.Itoa(own.LinkPort), election: strconv.Itoa(own.ElectionPort), cfg.ClientAddress: portIn(own.ClientAddress),
 	} {
-		g := s.portGroups[configured]
+		g := p.groups[configured]
 		if g == nil || port == "" {
 			continue
 		}
-		switch added, err := g.add(port, s.plainNetwork.Listen); {
+		switch added, err := g.add(port, p.listen); {
 		case err != nil:
-			s.logger.Error("cannot open the port that a client has given to this server: give it another one, or free this one and restart the server",
+			logger.Error("cannot open the port that a client has given to this server: choose another one, or free this one and restart the server",
 				"port", port, "err", err)
 		case added:
-			s.logger.Info("listens on a new port; the old one stays open until the next start", "port", port, "old", configured)
+			logger.Info("listening on a new port; the old one stays open until the next start", "port", port, "old", configured)
 		}
 	}
 }

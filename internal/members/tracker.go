@@ -1,0 +1,176 @@
+package members
+
+import (
+	"fmt"
+	"hash/fnv"
+	"log/slog"
+	"math"
+	"time"
+
+	"quoll/config"
+	"quoll/internal/startup"
+	"quoll/membership"
+	"quoll/replica"
+	"quoll/zab"
+)
+
+// Options is what a Tracker needs from its server.
+type Options struct {
+	Config *config.Config // with defaults set
+	Logger *slog.Logger
+	Ports  *Ports // nil if clients may not change ports
+	// TookOver is true if the log was last written by another server.
+	TookOver bool
+	// SetPeers replaces the servers to dial.
+	SetPeers func([]config.ServerSpec)
+}
+
+// Tracker follows the membership of one server. Only the event loop calls its methods, except Run.
+type Tracker struct {
+	Options
+	replica *replica.Replica
+
+	notes     startup.Notes
+	notesText string // as it is on disk
+	mustJoin  bool   // see startup.MustJoin
+
+	adopted   zab.Zxid // the last membership whose addresses were taken
+	committed zab.Zxid // the last one that was known to be committed
+	dialed    []config.ServerSpec
+
+	toSave     listWriter // writes zoo.cfg
+	toRemember listWriter // writes lastservers
+	warned     warnings
+}
+
+// New reads the notes of the previous start and completes the replica's configuration.
+func New(o Options, core *replica.Config) *Tracker {
+	cfg := o.Config
+	t := &Tracker{
+		Options: o, dialed: cfg.Servers, notes: startup.ReadNotes(cfg.FS, cfg.DataDir), mustJoin: startup.MustJoin(cfg.FS, cfg.DataDir),
+		toRemember: newListWriter(cfg.RememberServers, config.LastServersName),
+	}
+	if cfg.ReconfigEnabled {
+		t.toSave = newListWriter(cfg.SaveServers, "the configuration")
+	}
+	core.Servers = cfg.Membership()
+	noteList(&t.notes, core.Servers, core.Ensemble, cfg.Written)
+	t.notes.Copy = t.notes.Copy || o.TookOver || cfg.DataIsCopy()
+	core.Founders, core.WishSince, core.EditSince = t.notes.Founders, t.notes.WishSince, t.notes.EditSince
+	core.FoundTicks = 2 * int(max(1, cfg.TickTime.Milliseconds()/core.TickMs))
+	if t.mustJoin {
+		core.FoundTicks = math.MaxInt32
+	}
+	return t
+}
+
+// noteList records which parts of the configured list were edited since the previous start.
+func noteList(n *startup.Notes, list *membership.List, voters *zab.Ensemble, written config.Written) {
+	h := fnv.New64a()
+	h.Write(list.Append(nil))
+	if n.List != h.Sum64() {
+		n.List, n.Then = h.Sum64(), nil
+	}
+	if written.Version != 0 && !written.Changed {
+		// The server wrote this list. The operator's last one stays known, in case it comes back.
+		n.WishSince, n.EditSince = replica.NoWish, replica.NoWish
+		return
+	}
+	// The version makes an edit of a written list new even if it restores the operator's last list.
+	if digest := voters.VotersDigest() ^ uint64(written.Version); n.Voters != digest {
+		n.Voters, n.WishSince = digest, 0
+	}
+	if digest := n.List ^ uint64(written.Version); n.Edited != digest {
+		n.Edited, n.EditSince = digest, 0
+	}
+}
+
+// Attach gives the Tracker the replica that was built from the configuration, and persists the
+// notes. The replica must not start if it fails.
+func (t *Tracker) Attach(r *replica.Replica) error {
+	t.replica = r
+	return t.writeNotes()
+}
+
+// writeNotes writes the notes if they have changed.
+func (t *Tracker) writeNotes() error {
+	t.notes.Founders, t.notes.WishSince, t.notes.EditSince = t.replica.Founders(), t.replica.Wish(), t.replica.Edit()
+	text := t.notes.Text()
+	if text == t.notesText {
+		return nil
+	}
+	if err := t.notes.Write(t.Config.FS, t.Config.DataDir); err != nil {
+		return err
+	}
+	t.notesText = text
+	return nil
+}
+
+// updateNotes is writeNotes for a running server. After a failure the server continues, but a later
+// start may take a stale list for an edited one.
+func (t *Tracker) updateNotes() {
+	if err := t.writeNotes(); err != nil {
+		t.Logger.Error("failed to write the serverlist file", "err", err)
+	}
+}
+
+// AfterTurn reacts to what the replica's last turn has changed.
+func (t *Tracker) AfterTurn() {
+	r := t.replica
+	m := r.Zab().Membership()
+	t.warned.update(r, t.Logger, t.Config.TickTime, time.Now)
+	if t.notes.WishSince != r.Wish() || t.notes.EditSince != r.Edit() {
+		t.updateNotes()
+	}
+	if m.Since != t.adopted {
+		t.adopt(m)
+	}
+	if m.Since != t.committed && m.Since <= r.Tree().Applied() && r.Serving() {
+		t.committed = m.Since
+		t.commit(m)
+	}
+}
+
+// adopt starts to use the addresses of a membership as soon as it is in the log.
+func (t *Tracker) adopt(m *zab.Membership) {
+	t.adopted = m.Since
+	l, err := membership.Parse(m.Text)
+	if m.Since == 0 || err != nil {
+		return
+	}
+	t.Logger.Info("members of the ensemble", "voters", m.Ensemble.Voters(), "zxid", m.Since, "ensemble", fmt.Sprintf("%x", m.Name))
+	if t.notes.Then == nil {
+		t.notes.Then = l
+	}
+	t.notes.Peers = startup.HasPeers(l, t.Config.MyID)
+	t.updateNotes()
+	if !t.notes.Copy {
+		t.dial(t.allServers(l))
+	}
+	if l.Request != (zab.RequestID{}) {
+		t.Ports.open(t.Config, t.ownLine(l), t.Logger)
+	}
+}
+
+// commit runs when a membership is committed and this server is in sync with its leader.
+func (t *Tracker) commit(m *zab.Membership) {
+	l, err := membership.Parse(m.Text)
+	if err != nil {
+		return
+	}
+	if t.mustJoin {
+		t.mustJoin = false
+		startup.Joined(t.Config.FS, t.Config.DataDir)
+	}
+	if t.notes.Copy {
+		if !belongs(t.Config, l) {
+			return
+		}
+		t.notes.Copy = false
+		t.updateNotes()
+		t.dial(t.allServers(l))
+	}
+	if l.Old == nil && !t.Config.Standalone() {
+		t.record(l)
+	}
+}

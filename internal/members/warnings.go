@@ -1,0 +1,57 @@
+package members
+
+import (
+	"log/slog"
+	"time"
+
+	"quoll/replica"
+	"quoll/zab"
+)
+
+// quietTicks is how long, in units of tickTime, a server may be without a leader before it logs
+// why, and the shortest interval between two such messages.
+const quietTicks = 3
+
+// warnings remembers what was logged, so that each condition is logged once.
+type warnings struct {
+	awaits    string
+	refused   replica.RefusedChange
+	unlisted  zab.ServerID // the last leader that a copy did not dial
+	obstacles string
+	checkAt   time.Time // when to look at the obstacles next; zero while serving
+}
+
+// update logs what has changed. It reads the clock only while the server has no leader.
+func (w *warnings) update(r *replica.Replica, logger *slog.Logger, tick time.Duration, now func() time.Time) {
+	if awaits := r.Awaits(); awaits != w.awaits {
+		if w.awaits = awaits; awaits != "" {
+			logger.Warn("some servers are configured with a different server list; the membership stays as it is for now", "waits_for", awaits)
+		}
+	}
+	if refused := r.RefusedChange(); refused != w.refused {
+		if w.refused = refused; refused.N > 0 {
+			logger.Warn("a client's membership change was refused; nothing has changed", "why", refused.Why)
+		}
+	}
+	if r.Serving() {
+		w.obstacles, w.checkAt = "", time.Time{}
+		return
+	}
+	at := now()
+	if at.Before(w.checkAt) {
+		return
+	}
+	due := !w.checkAt.IsZero()
+	w.checkAt = at.Add(quietTicks * tick)
+	obstacles := r.Obstacles()
+	if !due || obstacles == "" || obstacles == w.obstacles {
+		return
+	}
+	w.obstacles = obstacles
+	advice := "start the missing servers, or correct the server lines"
+	if z := r.Zab(); z.LastLogged() != 0 || z.Silent() {
+		advice += "; only if a quorum of these voters is lost for good, or this server is a clone, stop the remaining servers " +
+			"and run `quoll recover zoo.cfg` on each, which can lose acknowledged writes"
+	}
+	logger.Warn("no quorum", "voters", r.Zab().Ensemble().Voters(), "why", obstacles, "advice", advice)
+}

@@ -1,0 +1,61 @@
+package server
+
+import (
+	"errors"
+	"time"
+
+	"quoll/internal/clients"
+	"quoll/internal/members"
+	"quoll/internal/startup"
+	"quoll/internal/storage"
+	"quoll/replica"
+)
+
+// ErrDataAside is returned by Err after the server has quarantined data of another history.
+var ErrDataAside = errors.New("quoll: this server's data belonged to another history than its ensemble's and was quarantined")
+
+// startupOptions describes this server's directories to package startup.
+func (s *Server) startupOptions() (startup.Options, error) {
+	o, err := startup.OptionsOf(&s.cfg)
+	o.Tree, o.Logger = treeOptions(&s.cfg, s.boot), s.logger
+	o.Log.NewID, o.Log.Now = s.boot, time.Now
+	o.Log.OnSync = storage.SyncObserver(&s.meter.Set, s.cfg.FsyncWarning, s.logger)
+	return o, err
+}
+
+// openData opens the log, loads the tree and builds the Replica.
+func (s *Server) openData(ports *members.Ports) error {
+	o, err := s.startupOptions()
+	if err != nil {
+		return err
+	}
+	var data *startup.Data
+	if err = s.retry(func() (failed error) {
+		data, failed = startup.Open(s.ctx, o)
+		return failed
+	}); err != nil {
+		return err
+	}
+	s.log, s.shared = data.Log, clients.NewShared(s.boot)
+	core := replicaConfig(&s.cfg, s.ensemble, s.boot)
+	s.members = members.New(members.Options{
+		Config: &s.cfg, Logger: s.logger, Ports: ports, TookOver: data.Recovery.From != 0, SetPeers: s.setServers,
+	}, &core)
+	s.replica = replica.New(core, data.Recovery.State, data.Tree, &s.shared.Watches, &s.shared.Views)
+	s.replica.Recommit(storage.ReadCommitted(s.cfg.FS, s.cfg.DataDir, data.Recovery.State.Tail), &s.act)
+	return s.members.Attach(s.replica)
+}
+
+// abandonData quarantines the data of another history. The log must be closed.
+func (s *Server) abandonData() {
+	o, err := s.startupOptions()
+	var moved []string
+	if err == nil {
+		moved, err = startup.Abandon(o.Log)
+	}
+	if err != nil {
+		s.logger.Error("failed to quarantine the data; the next start tries again", "dataDir", s.cfg.DataDir, "err", err)
+		return
+	}
+	s.logger.Warn("data quarantined", "files", moved)
+}

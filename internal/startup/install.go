@@ -1,0 +1,198 @@
+package startup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"quoll/config"
+	"quoll/internal/lineage"
+	"quoll/log"
+	"quoll/tree"
+	"quoll/zab"
+)
+
+// seedPrefix, followed by the seed's epoch, names a complete snapshot that is about to replace all
+// data. Renaming a file to it is the commit point of Install.
+const seedPrefix = "seed."
+
+func parseSeedName(name string) (zab.Epoch, bool) {
+	number, ok := strings.CutPrefix(name, seedPrefix)
+	e, err := strconv.ParseUint(number, 10, zab.EpochBits)
+	if !ok || err != nil {
+		return 0, false
+	}
+	return zab.Epoch(e), true
+}
+
+func (l listing) seed() (file string, epoch zab.Epoch, ok bool) {
+	for name, at := range l {
+		if epoch, ok = parseSeedName(name); ok {
+			return at, epoch, true
+		}
+	}
+	return "", 0, false
+}
+
+// ensembleNotes returns the files that describe the ensemble which the data has belonged to.
+func ensembleNotes() []string { return []string{notesName, joinName, config.LastServersName} }
+
+// Install makes content the only data in the directories, as the seed of a new history. The content's
+// own zxid is ignored. Data that is already there is quarantined if replace is true; otherwise the
+// error matches log.ErrHoldsData. Install returns the new paths of the quarantined files.
+//
+// If it is interrupted, the directories keep their old data, or the next start or the next Install
+// completes the replacement.
+func Install(ctx context.Context, o log.Options, seed Seed, content *tree.Content, replace bool) (moved []string, err error) {
+	o = withDefaults(o)
+	if err = seed.Check(); err != nil {
+		return nil, err
+	}
+	for _, dir := range directories(o) {
+		if err = errors.Join(o.FS.MkdirAll(dir), o.FS.SyncDir(path.Dir(dir))); err != nil {
+			return nil, fmt.Errorf("create directory %s: %w", dir, err)
+		}
+	}
+	unlock, err := Lock(o)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	if moved, err = finishInstall(o); err != nil {
+		return moved, err
+	}
+	there, err := dataFiles(o)
+	if err != nil {
+		return moved, err
+	}
+	repeated := slices.Equal(there, []string{path.Join(o.SnapDir, log.SnapshotName(seed.Position))})
+	if len(there) > 0 && !repeated && !replace {
+		return moved, fmt.Errorf("%w: %s", log.ErrHoldsData, there[0])
+	}
+	more, err := install(ctx, o, seed, content)
+	return append(moved, more...), err
+}
+
+// dataFiles returns the paths of all segments and snapshots. Segments in the data directory are
+// included when the log directory is another one, because they would be mistaken for the log.
+func dataFiles(o log.Options) (all []string, err error) {
+	for _, dir := range directories(o) {
+		segments, err := log.Segments(o.FS, dir)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, segments...)
+	}
+	snapshots, err := log.SnapshotFiles(o.FS, o.SnapDir)
+	return append(all, snapshots...), err
+}
+
+// install is Install for a caller that holds the lock.
+func install(ctx context.Context, o log.Options, seed Seed, content *tree.Content) ([]string, error) {
+	if err := errors.Join(seed.Check(), o.FS.MkdirAll(o.Dir)); err != nil {
+		return nil, err
+	}
+	stamped, err := seed.stamp(content)
+	if err != nil {
+		return nil, err
+	}
+	temporary := log.TemporaryName("seed")
+	if err = remove(o, temporary); err != nil {
+		return nil, err
+	}
+	file := path.Join(o.SnapDir, temporary)
+	_, err = log.WriteSnapshotFile(o.FS, file, seed.Position, func(w io.Writer) error {
+		return stamped.Write(interruptible{ctx, w})
+	})
+	if err == nil {
+		err = errors.Join(verifySeed(o, file), ctx.Err())
+	}
+	if err != nil {
+		return nil, errors.Join(err, remove(o, temporary))
+	}
+	committed := path.Join(o.SnapDir, seedPrefix+strconv.Itoa(int(max(seed.Epoch, seed.Position.Epoch()))))
+	if err = o.FS.Rename(file, committed); err == nil {
+		err = o.FS.SyncDir(o.SnapDir)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return finishInstall(o)
+}
+
+// verifySeed reads a snapshot back, down to the last znode, before anything is replaced by it.
+func verifySeed(o log.Options, file string) error {
+	_, err := log.ReadSnapshotFile(o.FS, file, func(r io.Reader) error {
+		t, err := tree.Restore(tree.Options{Go: func(f func()) { go f() }}, r)
+		if err != nil {
+			return err
+		}
+		if _, ok := lineage.ParseOrigin(t.Membership()); !ok {
+			return errors.New("the tree has no " + configPath)
+		}
+		return nil
+	})
+	return err
+}
+
+// CompleteInstall completes an interrupted Install, if there is one. No server may be running.
+func CompleteInstall(o log.Options) error {
+	_, err := finishInstall(withDefaults(o))
+	return err
+}
+
+// finishInstall rolls a committed seed forward, if there is one. Each step can be repeated.
+func finishInstall(o log.Options) (moved []string, err error) {
+	names, err := list(o)
+	file, epoch, ok := names.seed()
+	if err != nil || !ok {
+		return nil, err
+	}
+	z, err := log.ReadSnapshotFile(o.FS, file, func(r io.Reader) error {
+		_, err := io.Copy(io.Discard, r)
+		return err
+	})
+	if err = errors.Join(err, o.FS.MkdirAll(o.Dir)); err != nil {
+		return nil, err
+	}
+	there, err := dataFiles(o)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range there {
+		to, err := log.Aside(o.FS, path.Dir(name), path.Base(name))
+		if err != nil {
+			return moved, err
+		}
+		moved = append(moved, to)
+	}
+	err = remove(o, append(ensembleNotes(), anewName, log.SilentName, log.InitializeName, log.MendingName, "directories")...)
+	if err == nil {
+		err = log.ReplaceFile(o.FS, o.SnapDir, log.InitializeName, fmt.Appendf(nil, minEpochFormat, epoch))
+	}
+	if err == nil {
+		err = o.FS.Rename(file, path.Join(o.SnapDir, log.SnapshotName(z)))
+	}
+	if err == nil {
+		err = o.FS.SyncDir(o.SnapDir)
+	}
+	return moved, err
+}
+
+// interruptible is a writer that fails once its context has ended.
+type interruptible struct {
+	ctx context.Context
+	w   io.Writer
+}
+
+func (w interruptible) Write(b []byte) (int, error) {
+	if err := w.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return w.w.Write(b)
+}

@@ -1,0 +1,106 @@
+package startup
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"strconv"
+	"strings"
+
+	"quoll/log"
+	"quoll/log/vfs"
+	"quoll/membership"
+	"quoll/zab"
+)
+
+const (
+	notesName = "serverlist" // in the data directory; see Notes
+	// joinName, in the data directory, says that an ensemble with data exists, which this server
+	// must join instead of bootstrapping an empty one.
+	joinName = "putaside"
+)
+
+// Notes is what a server remembers between starts about the server list in its configuration and
+// about its ensemble. A list is a desired membership only if it was edited since it was last read,
+// so a stale file never reverts a change.
+type Notes struct {
+	Voters    uint64           // digest of the voters in the list that was read last
+	WishSince zab.Zxid         // see replica.Config
+	Founders  *membership.List // the list with which this server would bootstrap an ensemble
+
+	Edited    uint64   // digest of the last list that an operator has written
+	EditSince zab.Zxid // see replica.Config
+
+	List uint64 // digest of the whole list that was read last, whoever wrote it
+	// Then is the membership at the time when the list was read, or nil if not known yet. It tells
+	// whether a configured address is newer than one that a client has set since.
+	Then *membership.List
+
+	Peers bool // the last membership had another voter; this outlives a corrupt log
+	Copy  bool // the directory was copied from another server, and has not joined an ensemble since
+}
+
+// thenPrefix starts the lines of Notes.Then, which membership.Parse takes for comments.
+const thenPrefix = "\n#then."
+
+// Text returns the content of the file. Released servers skip the comment lines before "#config".
+func (n *Notes) Text() string {
+	text := fmt.Sprintf("read=%x\nsince=%x\n%s\n#edited=%x\n#edit=%x\n#peers=%t\n#copy=%t\n#config=%x",
+		n.Voters, uint64(n.WishSince), n.Founders.Append(nil), n.Edited, uint64(n.EditSince), n.Peers, n.Copy, n.List)
+	if n.Then != nil {
+		text += thenPrefix + strings.ReplaceAll(string(n.Then.Append(nil)), "\n", thenPrefix)
+	}
+	return text
+}
+
+// Write replaces the file in the data directory.
+func (n *Notes) Write(disk vfs.FS, dir string) error {
+	return log.ReplaceFile(disk, dir, notesName, []byte(n.Text()))
+}
+
+// ReadNotes returns the zero Notes if the file is missing or corrupt.
+func ReadNotes(disk vfs.FS, dir string) Notes {
+	text, _ := readNote(disk, path.Join(dir, notesName))
+	return parseNotes(string(text))
+}
+
+func parseNotes(text string) (n Notes) {
+	read, rest, _ := strings.Cut(text, "\n")
+	since, rest, _ := strings.Cut(rest, "\n")
+	voters, err1 := strconv.ParseUint(strings.TrimPrefix(read, "read="), 16, 64)
+	zxid, err2 := strconv.ParseUint(strings.TrimPrefix(since, "since="), 16, 64)
+	founders, err := membership.Parse([]byte(rest))
+	if errors.Join(err, err1, err2) != nil {
+		return Notes{}
+	}
+	n = Notes{Voters: voters, WishSince: zab.Zxid(zxid), Founders: founders}
+	value := func(key string) string {
+		_, after, _ := strings.Cut(rest, "\n#"+key+"=")
+		line, _, _ := strings.Cut(after, "\n")
+		return line
+	}
+	n.List, _ = strconv.ParseUint(value("config"), 16, 64)
+	n.Peers, n.Copy = value("peers") == "true", value("copy") == "true"
+	if _, then, ok := strings.Cut(rest, thenPrefix); ok {
+		n.Then, _ = membership.Parse([]byte(strings.ReplaceAll(then, thenPrefix, "\n")))
+	}
+	if edit, err := strconv.ParseUint(value("edit"), 16, 64); err == nil {
+		n.EditSince = zab.Zxid(edit)
+		n.Edited, _ = strconv.ParseUint(value("edited"), 16, 64)
+	} else if n.Then != nil { // written by a released server
+		n.Edited, n.EditSince = n.List, n.Then.Version
+	}
+	return n
+}
+
+// MustJoin reports whether the server has given up its data for that of an ensemble, and has not
+// synced since. It must then not bootstrap an empty ensemble.
+func MustJoin(disk vfs.FS, dir string) bool {
+	_, err := disk.Stat(path.Join(dir, joinName))
+	return err == nil
+}
+
+// Joined records that the server has synced with an ensemble.
+func Joined(disk vfs.FS, dir string) {
+	_ = disk.Remove(path.Join(dir, joinName)) // a leftover only delays a later bootstrap
+}

@@ -1,0 +1,204 @@
+package startup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"quoll/config"
+	"quoll/log"
+	"quoll/tree"
+)
+
+// Data is the state from which a server starts.
+type Data struct {
+	Log      *log.Log
+	Recovery *log.Recovery
+	Tree     *tree.Tree // at Recovery.State.Snapshot; nil after OpenLog
+	Moved    []string   // the new paths of the files that Apply has quarantined
+}
+
+// Open inspects, decides and applies, and loads the tree. The caller closes the log.
+func Open(ctx context.Context, o Options) (*Data, error) {
+	o.setDefaults()
+	early := preload(&o)
+	d, err := OpenLog(ctx, o)
+	early.wait()
+	if err != nil {
+		return nil, err
+	}
+	if d.Tree, err = early.treeOf(&o, d.Log, d.Recovery.State.Snapshot); err == nil {
+		err = d.checkPeers(&o)
+	}
+	if err != nil {
+		return nil, errors.Join(err, d.Log.Close())
+	}
+	d.report(&o)
+	return d, nil
+}
+
+// OpenLog is Open without the tree.
+func OpenLog(ctx context.Context, o Options) (*Data, error) {
+	o.setDefaults()
+	// An ordinary start reads the log only once: it assumes that the server's own log is intact,
+	// and opening the log verifies that before it changes anything.
+	in, err := glance(&o)
+	if err != nil {
+		return nil, err
+	}
+	ordinary := in.Log == Own && !in.NewEnsemble && !in.Initialize && !in.Silent && owner(o.Log) == o.Log.Server
+	if ordinary {
+		d, err := Apply(ctx, o, in)
+		if !errors.As(err, new(*log.CorruptError)) {
+			return d, err
+		}
+	}
+	unlock, err := Lock(o.Log) // the files of a running server would look inconsistent
+	if err != nil {
+		return nil, err
+	}
+	in, err = Inspect(o)
+	unlock()
+	if err != nil {
+		return nil, err
+	}
+	return Apply(ctx, o, in)
+}
+
+// Refusal returns the error of a start that is refused, or nil.
+func (in *Inspection) Refusal(dataDir string) error {
+	switch d := Decide(in.Facts); {
+	case d.Action != Refuse:
+		return nil
+	case d.Why == "":
+		return in.Problem
+	case in.Problem == nil:
+		return fmt.Errorf("%s: %s", dataDir, d.Why)
+	default:
+		return fmt.Errorf("%w; %s", in.Problem, d.Why)
+	}
+}
+
+// Apply performs the decision for in, and opens the log.
+func Apply(ctx context.Context, o Options, in *Inspection) (*Data, error) {
+	o.setDefaults()
+	decision := Decide(in.Facts)
+	if o.Decided != nil {
+		o.Decided(decision, in.Problem)
+	}
+	opts := o.Log
+	opts.Alone, opts.MinEpoch = !in.Peers, in.minEpoch
+	var moved []string
+	var err error
+	switch decision.Action {
+	case Refuse:
+		return nil, in.Refusal(opts.SnapDir)
+	case Resume, Bootstrap:
+	case Rejoin:
+		opts.Silent = true
+		if in.Problem != nil {
+			o.Logger.Warn("this server rejoins as a non-voter and votes once a leader has synced it; its files are kept", "why", in.Problem)
+		}
+	case Quarantine:
+		if err = remove(opts, log.InitializeName); err == nil {
+			moved, err = log.Quarantine(opts)
+		}
+		if err != nil {
+			return nil, errors.Join(in.Problem, err)
+		}
+		opts.MinEpoch = 0
+		o.Logger.Error("the log is corrupt: its files are quarantined, and this server does not vote until a leader has synced it",
+			"why", in.Problem, "moved", moved)
+	case NewHistory, FinishInstall:
+		return restart(ctx, o, in, decision)
+	}
+	l, found, err := log.Open(opts)
+	if err != nil {
+		return nil, err
+	}
+	return &Data{Log: l, Recovery: found, Moved: moved}, nil
+}
+
+// restart performs an action that replaces the data, and then decides again.
+func restart(ctx context.Context, o Options, in *Inspection, decision Decision) (*Data, error) {
+	unlock, err := Lock(o.Log)
+	if err != nil {
+		return nil, err
+	}
+	var moved []string
+	if decision.Action == FinishInstall {
+		moved, err = finishInstall(o.Log)
+	} else {
+		moved, err = newHistory(ctx, &o, in)
+	}
+	unlock()
+	if err != nil {
+		return nil, err
+	}
+	o.Logger.Warn("the data starts a new history", "why", decision.Why, "quarantined", moved)
+	d, err := OpenLog(ctx, o)
+	if err == nil {
+		d.Moved = append(moved, d.Moved...)
+	}
+	return d, err
+}
+
+// checkPeers decides again with the stored membership, which an ordinary start learns only from
+// the loaded data.
+func (d *Data) checkPeers(o *Options) error {
+	text := d.Tree.Membership()
+	for _, txn := range d.Recovery.State.Tail {
+		if t, ok := tree.MembershipOf(txn.Data); ok {
+			text = t
+		}
+	}
+	in := Inspection{Facts: Facts{Log: Own, Standalone: o.Standalone, Peers: !o.SoleVoter && namesPeers(text, o.Log.Server)}}
+	return in.Refusal(o.Log.SnapDir)
+}
+
+// report logs what the start found.
+func (d *Data) report(o *Options) {
+	r, st, logger := d.Recovery, &d.Recovery.State, o.Logger
+	logger.Info("data loaded", "snapshot", st.Snapshot, "zxid", st.History.Last(), "accepted", st.AcceptedEpoch,
+		"current", st.CurrentEpoch, "segments", r.Segments, "bytes", r.Bytes)
+	if r.Torn != nil {
+		logger.Warn("the log ended in the middle of a write, as after a crash; the torn tail was truncated",
+			"segment", r.Torn.Segment, "offset", r.Torn.Offset, "zxid", r.Torn.Last, "why", r.Torn.Reason)
+	}
+	if r.Abandoned != 0 {
+		logger.Warn("a leader's snapshot was not completely installed; continuing from the previous state", "snapshot", r.Abandoned)
+	}
+	for _, path := range r.Quarantined {
+		logger.Error("corrupt snapshot quarantined; an older snapshot and the log replace it", "path", path)
+	}
+	if r.From != 0 {
+		logger.Warn("took over the data of another server", "was", r.From, "server", o.Log.Server)
+	}
+	if r.Unused != 0 {
+		logger.Warn("dataDir holds log.* files that are not used, because the log is in dataLogDir",
+			"dataDir", o.Log.SnapDir, "dataLogDir", o.Log.Dir, "files", r.Unused)
+	}
+	if r.Restored != 0 {
+		logger.Warn("a new log starts from a snapshot; later transactions are not on this server", "snapshot", r.Restored)
+	}
+	if r.New && !st.Silent {
+		logger.Warn("no data found: this server starts with an empty tree; if it had data, stop it and check dataDir, dataLogDir and their mounts",
+			"dataDir", o.Log.SnapDir, "dataLogDir", o.Log.Dir)
+	}
+	if st.Silent {
+		logger.Warn("this server does not vote until a leader has synced it, because its earlier promises are not on its disk", "dataDir", o.Log.SnapDir)
+	}
+}
+
+// Abandon quarantines all data of a stopped server, so that it joins an ensemble as an empty server
+// and takes the leader's data. It returns the new paths.
+func Abandon(o log.Options) (moved []string, err error) {
+	o = withDefaults(o)
+	if err = log.ReplaceFile(o.FS, o.SnapDir, joinName, []byte("see quarantine\n")); err != nil {
+		return nil, err
+	}
+	if err = remove(o, log.InitializeName, log.MendingName, anewName, notesName, config.LastServersName); err != nil {
+		return nil, err
+	}
+	return log.PutAside(o)
+}

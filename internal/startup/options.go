@@ -1,0 +1,77 @@
+package startup
+
+import (
+	"cmp"
+	"log/slog"
+	"path"
+	"path/filepath"
+	"slices"
+
+	"quoll/config"
+	"quoll/log"
+	"quoll/log/vfs"
+	"quoll/tree"
+)
+
+// Options is what the configuration contributes to a start.
+type Options struct {
+	// Log locates the data. Its fields Alone, Silent and MinEpoch are set by this package.
+	Log  log.Options
+	Tree tree.Options
+
+	Peers      bool   // the configuration names another voter
+	Standalone bool   // the configuration has no server lines
+	Voters     uint64 // digest of the configured voters
+	// Reconfig is true if clients can add voters that neither the configuration nor old data names.
+	Reconfig bool
+	// SoleVoter overrides all evidence of peers (fsck --voters 1).
+	SoleVoter bool
+
+	// Decided, if not nil, is called with each decision before it is applied.
+	Decided func(d Decision, problem error)
+	Logger  *slog.Logger // nil discards
+}
+
+// maxSegmentBytes bounds the size of a log segment. A segment is zero-filled before use and deleted
+// as a whole, so it must not be large; creating one takes time, so it must not be small.
+const maxSegmentBytes = 16 << 20
+
+// OptionsOf returns the options of the server with this configuration, whose defaults are set.
+func OptionsOf(c *config.Config) (Options, error) {
+	ensemble, err := c.Ensemble()
+	if err != nil {
+		return Options{}, err
+	}
+	return Options{
+		Log: log.Options{
+			FS: c.FS, Dir: absolute(c.DataLogDir), SnapDir: absolute(c.DataDir), Server: c.MyID,
+			SegmentBytes: min(c.PreAllocSize, maxSegmentBytes), NoSync: c.NoSync, Autocreate: !c.RequireInitialize,
+		},
+		Peers:      HasPeers(c.Membership(), c.MyID),
+		Standalone: c.Standalone(), Voters: ensemble.VotersDigest(), Reconfig: c.ReconfigEnabled, Logger: c.Logger,
+	}, nil
+}
+
+// absolute makes a path independent of the working directory, because the log records it.
+func absolute(dir string) string {
+	if whole, err := filepath.Abs(dir); err == nil {
+		return filepath.ToSlash(whole)
+	}
+	return dir
+}
+
+func (o *Options) setDefaults() {
+	o.Log = withDefaults(o.Log)
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+}
+
+func withDefaults(o log.Options) log.Options {
+	o.FS = cmp.Or(o.FS, vfs.OS())
+	o.Dir, o.SnapDir = path.Clean(cmp.Or(o.Dir, o.SnapDir)), path.Clean(cmp.Or(o.SnapDir, o.Dir))
+	return o
+}
+
+// directories returns the data directory, and the log directory if that is another one.
+func directories(o log.Options) []string { return slices.Compact([]string{o.SnapDir, o.Dir}) }
