@@ -6,11 +6,11 @@ import (
 	"quoll/zab"
 )
 
-// maxGuests limits the connections of guests on each port: servers that are no members.
+// maxGuests limits, per port, the connections from guests: peers that are not members.
 const maxGuests = 256
 
-// addressBook has the addresses of the members for one port. A server that
-// connects and is no member is a guest: it can reach this server, but has no address here and cannot be dialed.
+// addressBook holds the members' addresses for one port. A peer that connects but is not a member
+// is a guest: it can reach this server, but cannot be dialed.
 type addressBook struct {
 	mu        sync.Mutex
 	addresses map[zab.ServerID]string
@@ -55,7 +55,7 @@ func (c *addressBook) members() (ids []zab.ServerID) {
 	return ids
 }
 
-// addGuest counts the connection of a server if it is no member, and refuses it when there are too many.
+// addGuest counts the connection if the peer is not a member, and refuses it over the limit.
 func (c *addressBook) addGuest(id zab.ServerID) (guest bool, r *refusal) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -63,13 +63,13 @@ func (c *addressBook) addGuest(id zab.ServerID) (guest bool, r *refusal) {
 	case c.addresses[id] != "":
 		return false, nil
 	case c.guests >= maxGuests:
-		return false, refuse(causeBusy, "%d servers are connected that this one has no address of, and that is the limit", maxGuests)
+		return false, refuse(causeBusy, "too many connections from unknown peers: the limit is %d", maxGuests)
 	}
 	c.guests++
 	return true, nil
 }
 
-// removeGuest says that the connection of a guest has ended.
+// removeGuest records that a guest's connection has closed.
 func (c *addressBook) removeGuest() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -2,7 +2,7 @@ package transport
 
 import "quoll/transport/memnet"
 
-// Memory is a network inside a process.
+// Memory is an in-process network.
 //
 // Deprecated: use memnet.Network.
 type Memory struct{ *memnet.Network }
@@ -12,7 +12,7 @@ type Memory struct{ *memnet.Network }
 // Deprecated: use memnet.New.
 func NewMemory() *Memory { return &Memory{memnet.New()} }
 
-// Host returns the network as the named host sees it.
+// Host returns the named host's view of the network.
 //
 // Deprecated: use memnet.Network.Host.
 func (m *Memory) Host(name string) Network { return m.Network.Host(name) }

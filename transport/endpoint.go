@@ -19,14 +19,15 @@ const (
 	maxHandshakes = 64
 )
 
-// ErrShutdown is the error of a connection that ended because this server is going down.
+// ErrShutdown is the error of a connection that closed because this server is shutting down.
 var ErrShutdown = errors.New("transport: shut down")
 
-// errNoAddress is the error of a dial to a server that is no member.
-var errNoAddress = errors.New("transport: this server has no address of it: add it to the list of servers. Those that begin a new ensemble need the same list")
+// errNoAddress is returned when dialing a server that is not a member.
+var errNoAddress = errors.New("transport: no address for that server: add it to the server list; the initial members of an ensemble all need the same list")
 
-// endpoint is one of a server's ports with all its connections: it listens, dials, makes the handshakes and, at
-// shutdown, closes everything and waits for its goroutines. Links, Mesh and relay each contain one.
+// endpoint is one of a server's ports and all its connections. It listens, dials and performs
+// handshakes; at shutdown it closes everything and waits for its goroutines. Links, Mesh and relay
+// each embed one.
 type endpoint struct {
 	identity  Identity
 	channel   channel
@@ -53,7 +54,7 @@ func (e *endpoint) listen(listenAddr string) error {
 		listenAddr = own
 	}
 	if len(e.identity.Cluster) > maxCluster {
-		return fmt.Errorf("transport: cluster name of %d bytes: at most %d are allowed", len(e.identity.Cluster), maxCluster)
+		return fmt.Errorf("transport: the cluster name has %d bytes; the maximum is %d", len(e.identity.Cluster), maxCluster)
 	}
 	if own == "" {
 		return fmt.Errorf("transport: server %d has no address for its %s: add it to the configuration", e.identity.Self, e.channel)
@@ -88,7 +89,7 @@ func (e *endpoint) accept(serve func(net.Conn, hello)) {
 			if e.ctx.Err() != nil {
 				return
 			}
-			// Most likely there are no file descriptors left. Open connections go on, new ones wait.
+			// Most likely out of file descriptors. Open connections continue; new ones wait.
 			if skipped, ok := e.log.due("accept", ""); ok {
 				e.log.Error("cannot accept connections", "port", e.channel.String(), "err", err, "skipped", skipped)
 			}
@@ -108,7 +109,7 @@ func (e *endpoint) accept(serve func(net.Conn, hello)) {
 				e.receive(conn, serve)
 			})
 		default:
-			e.logRefusal(conn, refuse(causeBusy, "%d connections have not said hello yet", maxHandshakes))
+			e.logRefusal(conn, refuse(causeBusy, "%d handshakes are already in progress", maxHandshakes))
 			e.conns.drop(conn)
 		}
 	}
@@ -157,8 +158,8 @@ func (e *endpoint) acceptHello(conn net.Conn) (hello, error) {
 	return h, conn.SetDeadline(time.Time{})
 }
 
-// answerRefusal tells the other server if err is a refusal. That is for its operator; the reason is also in the log here. The other
-// server must close first: closing a connection with unread bytes resets it, and the refusal could be lost.
+// answerRefusal sends a refusal to the peer, for its operator's benefit. The peer must close first:
+// closing a connection with unread bytes resets it, which could discard the refusal.
 func answerRefusal(conn net.Conn, err error, encode func(*refusal) []byte) {
 	if r, ok := errors.AsType[*refusal](err); ok && r.answers() {
 		_, _ = conn.Write(encode(r))
@@ -185,8 +186,8 @@ func (e *endpoint) connect(ctx context.Context, server zab.ServerID) (net.Conn, 
 	conn, err := e.dial(ctx, e.identity.hello(server, v))
 	if r, ok := errors.AsType[*refusal](err); ok && r.peer && r.cause == causeVersion {
 		if e.logins.LogIn != nil {
-			return nil, v, refuse(causeLogin, "server %v runs an older release, which takes no logins: upgrade it, "+
-				"or write quorum.auth.learnerRequireSasl=false here until then", server)
+			return nil, v, refuse(causeLogin, "server %v runs an older release without quorum authentication: upgrade it, "+
+				"or set quorum.auth.learnerRequireSasl=false on this server until then", server)
 		}
 		v = version1
 		if conn, err = e.dial(ctx, e.identity.hello(server, v)); err == nil {
@@ -222,7 +223,8 @@ func (e *endpoint) dial(ctx context.Context, ours hello) (net.Conn, error) {
 	return conn, nil
 }
 
-// exchangeHello is the dialing side of the handshake. ours is what this server says, but for the login, which is nil if there is none.
+// exchangeHello is the dialing side of the handshake. ours is this server's hello, without the
+// mechanism. login is nil if this server does not authenticate.
 func (e *endpoint) exchangeHello(conn net.Conn, ours hello, login Login) error {
 	if err := conn.SetDeadline(now().Add(e.handshakeTimeout)); err != nil {
 		return err
@@ -236,7 +238,7 @@ func (e *endpoint) exchangeHello(conn net.Conn, ours hello, login Login) error {
 	}
 	h, err := readAnswer(conn, e.channel, ours.version)
 	if errors.Is(err, io.EOF) {
-		return fmt.Errorf("closed without an answer: is it a Quoll server, and this its %s? %w", e.channel, err)
+		return fmt.Errorf("connection closed during the handshake: check that this is the %s of a Quoll server: %w", e.channel, err)
 	}
 	if err != nil {
 		return err
@@ -247,7 +249,7 @@ func (e *endpoint) exchangeHello(conn net.Conn, ours hello, login Login) error {
 		return err
 	}
 	if h.mechanism != ours.mechanism {
-		return refuse(causeLogin, "server %v does not ask for the login that this server wants: it runs a release without logins, or is not what it says", server)
+		return refuse(causeLogin, "server %v did not request authentication: it runs a release without quorum authentication, or is an impostor", server)
 	}
 	if h.mechanism != "" {
 		if err := e.logIn(conn, server, login); err != nil {

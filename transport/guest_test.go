@@ -194,7 +194,7 @@ func TestTooManyGuests(t *testing.T) {
 		got := make([]byte, 1000)
 		n, err := late.Read(got)
 		require.NoError(t, err)
-		require.Contains(t, string(got[:n]), "256 servers are connected that this one has no address of")
+		require.Contains(t, string(got[:n]), "too many connections from unknown peers: the limit is 256")
 		require.NoError(t, late.Close())
 		member := visit(t, m, 2)
 		one.Notify(1007, note(1, 1))

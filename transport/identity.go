@@ -12,22 +12,22 @@ import (
 	"quoll/zab"
 )
 
-// Identity is what a server sends about itself in a handshake.
+// Identity is what a server announces about itself in a handshake.
 type Identity struct {
-	Cluster string // the ensemble's name, at most 255 bytes; two ensembles never mix
+	Cluster string // the ensemble's name, at most 255 bytes; peers must agree on it
 	Self    zab.ServerID
-	// Membership is the digest of ids, roles, groups and weights in the configuration: zab.Ensemble.Digest.
-	// A server of the first release talks only to those that have the same.
+	// Membership is the digest of the configured IDs, roles, groups and weights
+	// (zab.Ensemble.Digest). Protocol version 1 requires peers to have the same digest.
 	Membership uint64
 }
 
-// Address says where a member of the ensemble listens, as host:port. Names are resolved again at
-// every dial, so a server may move.
+// Address holds the host:port addresses of an ensemble member. Names are resolved on every dial, so
+// a server's IP address may change.
 type Address struct {
 	ID       zab.ServerID
 	Link     string
 	Election string
-	Observer string // where it takes observers while it follows; empty: nowhere
+	Observer string // where it accepts observers while following; may be empty
 }
 
 func (a Address) link() string     { return a.Link }
@@ -76,7 +76,7 @@ func (c channel) String() string {
 	case channelElection:
 		return "election port"
 	case channelObserver:
-		return "port for observers"
+		return "observer port"
 	default:
 		return fmt.Sprintf("port %q", byte(c))
 	}
@@ -102,9 +102,9 @@ const (
 )
 
 var causeNames = [causeLast]string{
-	causeStranger: "stranger", causeVersion: "version", causeChannel: "wrong port", causeMalformed: "malformed",
-	causeCluster: "wrong cluster", causeTarget: "not me", causeOwnID: "own id", causeUnknown: "unknown id",
-	causeMembership: "other membership", causeBusy: "busy", causeLogin: "login", causeRelay: "relay",
+	causeStranger: "unknown protocol", causeVersion: "version", causeChannel: "wrong port", causeMalformed: "malformed",
+	causeCluster: "wrong cluster", causeTarget: "wrong server", causeOwnID: "duplicate id", causeUnknown: "unknown id",
+	causeMembership: "membership mismatch", causeBusy: "busy", causeLogin: "authentication", causeRelay: "relay",
 }
 
 // String returns the word that logs use.
@@ -166,22 +166,23 @@ func (id Identity) hello(to zab.ServerID, v version) hello {
 	return h
 }
 
-// check says why a hello is refused, nil if it is not. The most useful reason comes first: a server of another
-// ensemble should learn that, and not that its id is unknown. want is the server that was dialed; 0 accepts any.
+// check returns the reason to refuse a hello, or nil. The most useful reason comes first: a server
+// from another ensemble should be told that, not that its ID is unknown. want is the server that
+// was dialed, or 0 to accept any.
 func (id Identity) check(h hello, want zab.ServerID, member func(zab.ServerID) bool) *refusal {
 	switch {
 	case h.cluster != id.Cluster:
 		return refuse(causeCluster, "this server belongs to cluster %q, the other to %q: check the addresses", id.Cluster, h.cluster)
 	case h.target != id.Self:
-		return refuse(causeTarget, "this is server %d, the other looks for server %d: check the addresses and myid", id.Self, h.target)
+		return refuse(causeTarget, "this is server %d, but the peer dialed server %d: check the addresses and myid", id.Self, h.target)
 	case h.sender == id.Self:
-		return refuse(causeOwnID, "both servers say that they are server %d: check myid", id.Self)
+		return refuse(causeOwnID, "both servers claim to be server %d: check myid", id.Self)
 	case !h.sender.Valid(), h.version == version1 && !member(h.sender):
 		return refuse(causeUnknown, "server %d is not in the configuration of server %d", h.sender, id.Self)
 	case want != 0 && h.sender != want:
-		return refuse(causeTarget, "dialed server %d, server %d answered: check the addresses and myid", want, h.sender)
+		return refuse(causeTarget, "dialed server %d, but reached server %d: check the addresses and myid", want, h.sender)
 	case h.version == version1 && h.membership != id.Membership:
-		return refuse(causeMembership, "servers %d and %d have different lists of servers, roles, groups or weights: make their configurations equal",
+		return refuse(causeMembership, "servers %d and %d have different server lists, roles, groups or weights: make their configurations match",
 			id.Self, h.sender)
 	default:
 		return nil
@@ -247,7 +248,7 @@ func refusalFrame(r *refusal) []byte {
 func readHello(r io.Reader, ch channel) (hello, error) {
 	v, err := readPreamble(r, ch)
 	if err == nil && (v < version1 || v > newest) {
-		err = refuse(causeVersion, "this server speaks versions %d to %d between servers, the other %d: run the same release",
+		err = refuse(causeVersion, "this server supports peer protocol versions %d to %d, but the peer uses %d: run the same release",
 			version1, newest, v)
 	}
 	if err != nil {
@@ -264,7 +265,7 @@ func readAnswer(r io.Reader, ch channel, v version) (hello, error) {
 	}
 	h, err := readHelloFrame(r, got)
 	if refused, ok := errors.AsType[*refusal](err); got != v && (err == nil || ok && !refused.peer) {
-		err = refuse(causeVersion, "asked in version %d between servers, answered in %d: run the same release", v, got)
+		err = refuse(causeVersion, "offered peer protocol version %d, but the peer replied with %d: run the same release", v, got)
 	}
 	return h, err
 }
@@ -372,14 +373,14 @@ func readPreamble(r io.Reader, ch channel) (version, error) {
 		}
 		if err != nil && n < len(b) {
 			if n > 0 {
-				return 0, refuse(causeStranger, "%s and then no more (%v)", describeUnknown(b[:n]), err)
+				return 0, refuse(causeStranger, "%s, then the stream ended (%v)", describeUnknown(b[:n]), err)
 			}
 			return 0, fmt.Errorf("read hello: %w", err)
 		}
 	}
 	v := version(binary.BigEndian.Uint16(b[len(magic)+1:]))
 	if got := channel(b[len(magic)]); got != ch {
-		return v, refuse(causeChannel, "this is the %s, the other wants the %s: check the two ports of its address", ch, got)
+		return v, refuse(causeChannel, "this is the %s, but the peer dialed the %s: check the order of the ports in the server.N line", ch, got)
 	}
 	return v, nil
 }

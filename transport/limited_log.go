@@ -10,12 +10,12 @@ import (
 const (
 	// repeatPeriod is how long the same problem with the same address is not logged again.
 	repeatPeriod = time.Minute
-	// maxProblems limits the memory for them, because anybody may connect from many addresses.
+	// maxProblems bounds the table, because anyone can connect from many addresses.
 	maxProblems = 1024
 )
 
-// limitedLog is a logger that logs a problem with an address once per period, because a misconfigured server or a port
-// scanner tries again for ever.
+// limitedLog logs each problem once per address and period, because a misconfigured server or a
+// port scanner retries forever.
 type limitedLog struct {
 	*slog.Logger
 	mu   sync.Mutex

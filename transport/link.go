@@ -120,9 +120,9 @@ func (l *link) enqueue(frame []byte, streams []stream) {
 	l.mu.Unlock()
 	switch {
 	case tooLong:
-		l.fail(fmt.Errorf("transport: link %d to server %d: message of %d bytes, frames have at most %d", l.id, l.server, len(frame), maxFrame))
+		l.fail(fmt.Errorf("transport: link %d to server %d: message of %d bytes exceeds the frame limit of %d", l.id, l.server, len(frame), maxFrame))
 	case full:
-		l.fail(fmt.Errorf("%w: link %d to server %d: %d bytes wait, %d more exceed the bound of %d: the server or the network to it is too slow",
+		l.fail(fmt.Errorf("%w: link %d to server %d: %d bytes are queued and %d more would exceed the limit of %d: the server or its network is too slow",
 			ErrQueueFull, l.id, l.server, queued, size, l.links.queueBytes))
 	}
 }

@@ -22,65 +22,68 @@ const (
 )
 
 var (
-	// ErrClosed is the error of LinkDown after Links.Close.
+	// ErrClosed is passed to LinkDown after Links.Close.
 	ErrClosed = errors.New("transport: link closed by this server")
-	// ErrQueueFull is the error of LinkDown when the other server reads more slowly than messages are sent.
+	// ErrQueueFull is passed to LinkDown when the peer reads more slowly than messages are sent.
 	ErrQueueFull = errors.New("transport: send queue is full")
 )
 
-// LinkHandler is implemented by the user of Links. For each link LinkUp comes first, then messages, then LinkDown
-// once. Calls for different links, and LinkProgress, come from different goroutines. While a call blocks, nothing is
-// read from that link; other links go on. Calls must return until Shutdown has returned.
+// LinkHandler receives the events of Links. For each link, LinkUp comes first, then messages, then
+// LinkDown exactly once. Calls for different links, and LinkProgress, come from different
+// goroutines. While a call blocks, nothing is read from that link, but other links continue. Calls
+// must keep returning until Shutdown has returned.
 type LinkHandler interface {
-	// LinkUp is called when a connection to server is open, after its handshake. dialed: Connect made it.
+	// LinkUp is called when the handshake with server has completed. dialed reports whether Connect
+	// opened the link.
 	LinkUp(link zab.LinkID, server zab.ServerID, dialed bool)
-	// LinkDown is called when a link has ended.
+	// LinkDown is called when a link has closed.
 	LinkDown(link zab.LinkID, err error)
-	// LinkMessages hands over messages that arrived together, in order. The callee owns the slice,
+	// LinkMessages delivers messages that arrived together, in order. The callee owns the slice,
 	// the messages and their bytes.
 	LinkMessages(link zab.LinkID, msgs []*zab.Message)
-	// LinkProgress is called while a stream is sent or received, and while the other server installs one: the link is
-	// alive although no message comes.
+	// LinkProgress is called while a stream is being sent or received, and while the peer installs
+	// one. It shows that the link is alive although no message arrives.
 	LinkProgress(link zab.LinkID)
 }
 
-// Storage is the source of the streams that are sent, and the place for snapshots that are received. Several links may
-// call it at the same time.
+// Storage supplies the snapshots and histories to send, and stores received snapshots. Several
+// links may call it concurrently.
 type Storage interface {
-	// OpenSnapshot opens the complete snapshot file of z and tells its size in bytes.
+	// OpenSnapshot opens the complete snapshot file at z and returns its size in bytes.
 	OpenSnapshot(z zab.Zxid) (io.ReadCloser, int64, error)
-	// Read calls f with the txns of (from, to], in order; f copies what it keeps.
+	// Read calls f with the transactions in (from, to], in order. f must copy what it keeps.
 	Read(from, to zab.Zxid, f func([]zab.Txn) error) error
-	// ReceiveSnapshot stores size bytes of r as the snapshot of z and verifies them. nil means that
-	// it is durable and whole. It runs in the link's reader: no message overtakes it.
+	// ReceiveSnapshot stores size bytes from r as the snapshot at z and verifies them. It returns
+	// nil only if the snapshot is complete and durable. It runs in the link's reader goroutine, so
+	// no message overtakes it.
 	ReceiveSnapshot(z zab.Zxid, size int64, r io.Reader) error
 }
 
-// LinksOptions says what Links need. The zero value of an option that has a default takes it.
+// LinksOptions configures Links. Zero values select the defaults.
 type LinksOptions struct {
 	Identity  Identity
 	Addresses []Address // of every member, this server included
 	Network   Network
-	Logins    Logins // with other servers
+	Logins    Logins // authentication between servers
 	Handler   LinkHandler
 	Storage   Storage
 
-	// ListenAddr is what to bind; empty is this server's own Address.Link.
+	// ListenAddr is the address to bind. It defaults to this server's own Address.Link.
 	ListenAddr string
-	// ObserverAddr is where observers may connect while this server follows; empty: nowhere.
+	// ObserverAddr is the optional address on which this server accepts observers while following.
 	ObserverAddr string
-	// QueueBytes bounds what waits to be written on one link; 0 is 64 MiB. A link that needs more
-	// is closed: its server is too slow to follow and has to synchronize again.
+	// QueueBytes bounds the send queue of one link, by default to 64 MiB. A link that exceeds it is
+	// closed: the peer is too slow to keep up and must synchronize again.
 	QueueBytes int
 	// WriteTimeout is how long a write may make no progress before the link is closed
-	// (ZOOKEEPER-4074); 0 is 10 s.
+	// (ZOOKEEPER-4074). The default is 10 s.
 	WriteTimeout time.Duration
-	Logger       *slog.Logger // nil is silent
+	Logger       *slog.Logger // nil disables logging
 }
 
-// Links are the connections between a leader and its learners. This server can have both roles: it dials its leader, and
-// accepts learners. A link that has ended is never opened again; a new one gets a new number. Learners need not be
-// members.
+// Links manages the connections between a leader and its learners. It covers both roles: it dials
+// the leader and accepts learners, which need not be members. A closed link is never reopened; a
+// new connection gets a new LinkID.
 type Links struct {
 	endpoint
 	handler      LinkHandler
@@ -94,8 +97,8 @@ type Links struct {
 	mu       sync.Mutex
 	open     map[zab.LinkID]*link
 	last     zab.LinkID         // number of the last link; the first is 1
-	dialing  *dialing           // nil: no Connect is in force
-	stopDial context.CancelFunc // ends the dialing in force
+	dialing  *dialing           // nil if no Connect is active
+	stopDial context.CancelFunc // cancels the active Connect
 	closed   bool               // Shutdown began
 
 	sending sync.Mutex          // held during Send, so that messages of several callers have one order
@@ -147,13 +150,13 @@ func StartLinks(opts LinksOptions) (*Links, error) {
 	return s, nil
 }
 
-// SetAddresses replaces the addresses of the members, from the next dial on. Links that are open stay.
+// SetAddresses replaces the members' addresses for future dials. Open links are not affected.
 func (s *Links) SetAddresses(members []Address) {
 	s.addresses.set(members, Address.link)
 	s.relay.addresses.set(members, Address.observer)
 }
 
-// Fed returns the observers that get everything through this server, which follows.
+// Fed returns the observers for which this follower is relaying.
 func (s *Links) Fed() zab.Set {
 	s.relay.mu.Lock()
 	defer s.relay.mu.Unlock()
@@ -164,7 +167,7 @@ func (s *Links) Fed() zab.Set {
 	return fed
 }
 
-// Addr returns the address that is bound.
+// Addr returns the bound address.
 func (s *Links) Addr() net.Addr { return s.listener.Addr() }
 
 // register makes the connection to the sender of h a link. by is the Connect that dialed it, nil for an accepted one. It returns nil if that
@@ -201,10 +204,10 @@ func (s *Links) find(id zab.LinkID) *link {
 	return s.open[id]
 }
 
-// Send queues a message, then the history that env asks for. It never blocks; an envelope for a
-// link that is gone is dropped, as everything after a break is (N2). On one link, messages
-// arrive in the order of the calls. The message may be shared and is not changed; a frame that does
-// not fit in the queue closes the link. A server of the first release is not sent what it does not know.
+// Send queues a message, followed by the history that env requests. It never blocks. Messages on
+// one link arrive in call order. An envelope for a closed link is dropped, like everything after a
+// connection failure (N2), and a frame that overflows the queue closes the link. The message is not
+// modified and may be shared. Messages that the peer's protocol version lacks are not sent.
 func (s *Links) Send(env zab.Envelope) {
 	l := s.find(env.Link)
 	if l == nil {
@@ -261,15 +264,16 @@ func (s *Links) encode(m *zab.Message, l *link) []byte {
 	return e.frame.out.buf
 }
 
-// Close ends a link. What is still queued is lost. LinkDown follows.
+// Close closes a link and discards its queue. LinkDown follows.
 func (s *Links) Close(id zab.LinkID) {
 	if l := s.find(id); l != nil {
 		l.fail(ErrClosed)
 	}
 }
 
-// Connect dials server until there is a link to it, and then no more. It replaces the Connect in
-// force; one to the same server goes on as it is. A server without an address is dialed once it has one.
+// Connect dials server until a link is established. It replaces an active Connect to another
+// server, and leaves one to the same server running. A server with no address is dialed as soon as
+// it has one.
 func (s *Links) Connect(server zab.ServerID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -290,7 +294,7 @@ func (s *Links) Connect(server zab.ServerID) {
 	})
 }
 
-// Disconnect ends the Connect in force. A link that it made stays.
+// Disconnect cancels the active Connect. A link that it has already established stays open.
 func (s *Links) Disconnect() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -355,8 +359,8 @@ func (s *Links) writePieces(conn net.Conn, p []byte, written func(int)) error {
 	return nil
 }
 
-// Shutdown closes the port and every link and waits until all that Links started has ended. Each
-// link's LinkDown comes before it returns.
+// Shutdown closes the port and all links, and waits for all goroutines. LinkDown is called for
+// every link before it returns.
 func (s *Links) Shutdown() {
 	s.mu.Lock()
 	s.closed = true

@@ -12,68 +12,70 @@ import (
 )
 
 const (
-	// defaultMaxToken bounds the tokens of a login, which may come from anywhere.
+	// defaultMaxToken bounds authentication tokens, which come from unauthenticated peers.
 	defaultMaxToken = 4 << 10
 	// tokenOverhead is what a frame has besides its token.
 	tokenOverhead = 8
 )
 
-// Logins make servers log in to each other, right behind the hellos of a connection. What the tokens say is the business of who
-// makes them. The zero value is for servers that do not log in.
+// Logins configures authentication between servers, which directly follows the hellos of a
+// connection. The tokens are opaque to this package. The zero value disables authentication.
 type Logins struct {
-	// Mechanism is the name of the way to log in. Both servers must have the same.
+	// Mechanism names the authentication mechanism. Both servers must use the same one.
 	Mechanism string
-	// LogIn begins the login of this server at another one, before it connects. It may wait for what it needs until ctx ends. Nil: this
-	// server does not log in.
+	// LogIn starts authenticating to another server, before it is dialed. It may block until ctx is
+	// done. If it is nil, this server does not authenticate to others.
 	LogIn func(ctx context.Context, server zab.ServerID, connection string) (Login, error)
-	// Refused is told when another server has refused the login of this one. May be nil.
+	// Refused, if not nil, is called when another server rejects this server's credentials.
 	Refused func(server zab.ServerID)
-	// Accept begins the login of a server that has connected. Nil: none can.
+	// Accept starts authenticating an inbound peer. If it is nil, peers cannot authenticate.
 	Accept func(connection string) Login
-	// Required refuses servers that connect and do not log in.
+	// Required rejects inbound peers that do not authenticate.
 	Required bool
-	// Advice tells the operator of a server that is not let in what to mend.
+	// Advice tells the operator of a rejected server what to fix.
 	Advice string
-	// MaxToken is the length of the longest token. 0: 4 KiB.
+	// MaxToken is the maximum token size in bytes. Zero means 4 KiB.
 	MaxToken int
-	// Judged is told how the login of a server that has connected ended. May be nil.
+	// Judged, if not nil, is called with the result of authenticating an inbound peer.
 	Judged func(accepted bool)
 }
 
-// Login is one login, as one of the two servers sees it.
+// Login is one side of an authentication exchange.
 type Login interface {
-	// Next takes the last token of the other server and returns what to send. It is first called on the server that was dialed,
-	// without a token. That server also sends the last one: done means there that answer is the last, and on the dialer that
-	// nothing more is to be sent.
+	// Next takes the peer's last token and returns the next one to send. The accepting server sends
+	// both the first token, for which Next is called without input, and the last. On that side,
+	// done means that answer is the last token; on the dialing side, that there is nothing more to
+	// send.
 	Next(token []byte) (answer []byte, done bool, err error)
 }
 
-// connection names a connection, so that a login on it is worth nothing on another.
+// connection returns the channel binding, which keeps an exchange from being replayed on another
+// connection.
 func (e *endpoint) connection(dialer, dialed zab.ServerID) string {
 	return fmt.Sprintf("%c/%v/%v", e.channel, dialer, dialed)
 }
 
-// checkLogin says why a hello is refused by which a server logs in, or does not. Nil: it is not.
+// checkLogin returns the reason to refuse a hello because of its authentication mechanism, or nil.
 func (e *endpoint) checkLogin(h hello) *refusal {
 	switch {
 	case h.version == version1 && e.logins.Required:
-		return refuse(causeLogin, "server %v runs an older release, which cannot log in, and server %v wants that: upgrade it, "+
-			"or write quorum.auth.serverRequireSasl=false here until then", h.sender, e.identity.Self)
+		return refuse(causeLogin, "server %v runs an older release without the authentication that server %v requires: upgrade it, "+
+			"or set quorum.auth.serverRequireSasl=false on this server until then", h.sender, e.identity.Self)
 	case h.mechanism == "" && e.logins.Required:
-		return refuse(causeLogin, "server %v does not log in, and server %v wants that: write quorum.auth.enableSasl=true and "+
+		return refuse(causeLogin, "server %v did not authenticate, which server %v requires: set quorum.auth.enableSasl=true and "+
 			"quorum.auth.learnerRequireSasl=true in its zoo.cfg", h.sender, e.identity.Self)
 	case h.mechanism != "" && e.logins.Accept == nil:
-		return refuse(causeLogin, "server %v takes no logins of servers: write quorum.auth.enableSasl=true in its zoo.cfg, "+
-			"and only then quorum.auth.learnerRequireSasl=true in those of others", e.identity.Self)
+		return refuse(causeLogin, "server %v does not accept quorum authentication: set quorum.auth.enableSasl=true in its zoo.cfg, "+
+			"before setting quorum.auth.learnerRequireSasl=true on the other servers", e.identity.Self)
 	case h.mechanism != "" && h.mechanism != e.logins.Mechanism:
-		return refuse(causeLogin, "server %v logs in with %.20q, server %v takes %s: give both the same login modules",
+		return refuse(causeLogin, "server %v authenticates with %.20q, but server %v expects %s: configure the same JAAS login modules on both",
 			h.sender, h.mechanism, e.identity.Self, e.logins.Mechanism)
 	default:
 		return nil
 	}
 }
 
-// countLogin tells Judged about a handshake that has ended.
+// countLogin reports the outcome of a handshake to Judged.
 func (e *endpoint) countLogin(h hello, err error) {
 	if e.logins.Judged == nil {
 		return
@@ -85,14 +87,14 @@ func (e *endpoint) countLogin(h hello, err error) {
 	}
 }
 
-// acceptLogin lets the server log in that has sent h. out is the hello for it, and goes out with the first token.
+// acceptLogin authenticates the sender of h. out is the hello in reply, sent with the first token.
 func (e *endpoint) acceptLogin(conn net.Conn, h hello, out []byte) error {
 	login := e.logins.Accept(e.connection(h.sender, e.identity.Self))
 	var token []byte
 	for {
 		answer, done, err := login.Next(token)
 		if err != nil {
-			r := refuse(causeLogin, "server %v is not let in by server %v, whose log says more: %s", h.sender, e.identity.Self, e.logins.Advice)
+			r := refuse(causeLogin, "server %v was rejected by server %v, whose log has details: %s", h.sender, e.identity.Self, e.logins.Advice)
 			r.why = err
 			return r
 		}
@@ -103,14 +105,14 @@ func (e *endpoint) acceptLogin(conn net.Conn, h hello, out []byte) error {
 			return nil
 		}
 		if token, err = readToken(conn, e.logins.MaxToken); err != nil {
-			return fmt.Errorf("server %v began to log in and did not go on: %w", h.sender, err)
+			return fmt.Errorf("server %v did not complete authentication: %w", h.sender, err)
 		}
 		out = nil
 	}
 }
 
-// beginLogin returns the login of this server at the target of ours, on the connection of its sender: this server, or an observer that it relays
-// for. Nil: there is none.
+// beginLogin starts authenticating to the target of ours, on behalf of its sender: this server or
+// an observer that it relays. It returns nil if authentication is disabled.
 func (e *endpoint) beginLogin(ctx context.Context, ours hello) (Login, error) {
 	if e.logins.LogIn == nil {
 		return nil, nil
@@ -119,12 +121,12 @@ func (e *endpoint) beginLogin(ctx context.Context, ours hello) (Login, error) {
 	defer cancel()
 	login, err := e.logins.LogIn(ctx, ours.target, e.connection(ours.sender, ours.target))
 	if err != nil {
-		return nil, refuse(causeLogin, "cannot log in to server %v: %v", ours.target, err)
+		return nil, refuse(causeLogin, "cannot authenticate to server %v: %v", ours.target, err)
 	}
 	return login, nil
 }
 
-// logIn logs this server in at another one, and makes sure that the other one may ask for that.
+// logIn authenticates this server to another one, and verifies the other server in turn.
 func (e *endpoint) logIn(conn net.Conn, server zab.ServerID, login Login) error {
 	for {
 		token, err := readToken(conn, e.logins.MaxToken)
@@ -136,7 +138,7 @@ func (e *endpoint) logIn(conn net.Conn, server zab.ServerID, login Login) error 
 		}
 		answer, done, err := login.Next(token)
 		if err != nil {
-			return refuse(causeLogin, "cannot log in to server %v: %v", server, err)
+			return refuse(causeLogin, "cannot authenticate to server %v: %v", server, err)
 		}
 		if done {
 			return nil
@@ -163,7 +165,7 @@ func readToken(r io.Reader, limit int) ([]byte, error) {
 		return nil, err
 	}
 	var token []byte
-	err = decodeShort(payload, kindToken, "in a login", func(d *decoder, n int) {
+	err = decodeShort(payload, kindToken, "during authentication", func(d *decoder, n int) {
 		d.fields(kindToken, n, 1)
 		token = d.bin()
 	})

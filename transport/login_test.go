@@ -91,7 +91,7 @@ func TestLoginStances(t *testing.T) {
 					synctest.Wait()
 					require.Equal(t, commits(1, 2), leader.received(1))
 				} else {
-					require.Equal(t, 1, learner.journal.count("(login)"), "one line a minute")
+					require.Equal(t, 1, learner.journal.count("(authentication)"), "one line a minute")
 				}
 				for _, s := range []interface{ stop(t *testing.T) }{one, two, learner, leader} {
 					s.stop(t)
@@ -137,9 +137,9 @@ func TestServerWithAWrongPassword(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		require.Empty(t, leader.links())
 		require.Empty(t, learner.links())
-		require.Equal(t, 1, leader.journal.count("address=h2 err=\"refused (login): server 2 is not let in by server 1, whose log says more: it needs the right word"))
+		require.Equal(t, 1, leader.journal.count("address=h2 err=\"refused (authentication): server 2 was rejected by server 1, whose log has details: it needs the right word"))
 		require.Equal(t, 1, leader.journal.count("a wrong password"))
-		require.Equal(t, 1, learner.journal.count("refused by the other server (login): "))
+		require.Equal(t, 1, learner.journal.count("refused by the other server (authentication): "))
 		require.Zero(t, learner.journal.count("a wrong password"), "that is for the operator of the other server")
 		require.Zero(t, leader.journal.count("secret")+learner.journal.count("secret"))
 		learner.stop(t)
@@ -172,8 +172,8 @@ func TestLongTokens(t *testing.T) {
 func TestLoginThatIsNone(t *testing.T) {
 	const opening = "QUOLLL\x00\x02\x00\x00\x00\x0e\x95\x60\xa4blue\x02\x01\xa4WORD"
 	for name, c := range map[string]struct{ sent, why string }{
-		"silence":         {"", "server 2 began to log in and did not go on"},
-		"a message":       {"\x00\x00\x00\x03\x92\x0a\x08", "kind 10 in a login"},
+		"silence":         {"", "server 2 did not complete authentication"},
+		"a message":       {"\x00\x00\x00\x03\x92\x0a\x08", "kind 10 during authentication"},
 		"10 MB":           {"\x00\xa0\x00\x00" + strings.Repeat("x", 5000), "a token of 10485760 bytes"},
 		"another's token": {"\x00\x00\x00\x14\x92\x62\xc4\x10secret for L/3/1", "a wrong password"},
 	} {
@@ -203,7 +203,7 @@ func TestReleasedServerAndLogins(t *testing.T) {
 			m := memnet.New()
 			leader := start(t, m, 1, func(o *transport.LinksOptions) { o.Logins = logins(s, "secret") })
 			if s == required {
-				require.Contains(t, knock(t, m, string(unhex(t, releasedLinkDialer))), "server 2 runs an older release, which cannot log in")
+				require.Contains(t, knock(t, m, string(unhex(t, releasedLinkDialer))), "server 2 runs an older release without the authentication")
 				leader.stop(t)
 				return
 			}
@@ -224,7 +224,7 @@ func TestReleasedServerAndLogins(t *testing.T) {
 		learner.Connect(1)
 		refuseVersion2(t, l, releasedLinkRefusal)
 		synctest.Wait()
-		require.Equal(t, 1, learner.journal.count("server 1 runs an older release, which takes no logins"))
+		require.Equal(t, 1, learner.journal.count("server 1 runs an older release without quorum authentication"))
 		require.NoError(t, l.Close())
 		learner.stop(t)
 	})

@@ -13,58 +13,62 @@ import (
 
 const (
 	defaultHeartbeat = time.Second
-	// missedHeartbeats is how many of them may stay away before a connection counts as dead.
+	// missedHeartbeats is the number of lost heartbeats after which a connection is considered
+	// dead.
 	missedHeartbeats = 3
 	meshPauseMin     = 10 * time.Millisecond
 	meshPauseMax     = time.Second
 )
 
-// MeshHandler is implemented by the user of a Mesh. Calls about one server come one after the other, calls about
-// different servers may come at the same time. Calls must return until Shutdown has returned.
+// MeshHandler receives the events of a Mesh. Calls about one server are serialized; calls about
+// different servers may be concurrent. Calls must keep returning until Shutdown has returned.
 type MeshHandler interface {
-	// Notification is called with a notification of server from. It may come before MeshUp, when the connection in the
-	// other direction is not open yet.
+	// Notification delivers a notification from a server. It may precede MeshUp if the connection
+	// in the other direction is not open yet.
 	Notification(from zab.ServerID, n election.Notification)
-	// MeshUp is called when notifications can be sent and received. Between a member and a guest one connection serves
-	// both directions.
+	// MeshUp is called when notifications can be both sent and received. Between a member and a
+	// guest, one connection serves both directions.
 	MeshUp(id zab.ServerID)
-	// MeshDown is called when one of the directions has ended.
+	// MeshDown is called when either direction has closed.
 	MeshDown(id zab.ServerID)
 }
 
-// MeshOptions says what a Mesh needs. The zero value of an option that has a default takes it.
+// MeshOptions configures a Mesh. Zero values select the defaults.
 type MeshOptions struct {
 	Identity  Identity
 	Addresses []Address // of every member, this server included
 	Network   Network
-	Logins    Logins // with other servers
+	Logins    Logins // authentication between servers
 	Handler   MeshHandler
-	// Found is called with the address of a leader that Addresses lack, as the member from has told it. Nil: nobody is asked.
+	// Found is called when the member from reports the address of a leader that is missing from
+	// Addresses. If it is nil, such addresses are not looked up.
 	Found func(from zab.ServerID, a Address)
 
-	// ListenAddr is what to bind; empty is this server's own Address.Election.
+	// ListenAddr is the address to bind. It defaults to this server's own Address.Election.
 	ListenAddr string
-	// Heartbeat is how often a connection is probed; three lost ones end it. 0 is 1 s.
+	// Heartbeat is the interval between probes, by default 1 s. Three lost heartbeats close the
+	// connection.
 	Heartbeat time.Duration
-	Logger    *slog.Logger // nil is silent
+	Logger    *slog.Logger // nil disables logging
 }
 
-// Mesh connects every member with every other for leader election, and for nothing else.
+// Mesh connects every pair of members for leader election.
 //
-// Each server dials all others and sends its notifications on the connection that it dialed. So there are two
-// connections for each pair of servers, one for each direction, and no conflict when both dial at the same time. A
-// server counts as connected when both are open; the dialed one counts from its first answer on. Dials to different
+// Each server dials all others and sends its notifications on the connection that it dialed. Each
+// pair therefore has one connection per direction, and simultaneous dials cannot conflict. A peer
+// counts as connected when both are open and it has replied on the outbound one. Dials to different
 // servers do not wait for each other (ZOOKEEPER-2930).
 //
-// A guest is a server whose address is not known here. It dials this server, which sends its notifications on the same
-// connection, after a frame that says so. When a guest becomes a member, it is dialed, and notifications go to the new
-// connection as soon as that is open.
+// A guest is a peer whose address this server does not know. The guest dials in, and this server
+// announces with a frame that it will send its notifications on the same connection. When a guest
+// becomes a member it is dialed, and notifications move to the new connection once it is open.
 //
-// Only the last notification for a server is kept, and it is sent again on every new connection. So notifications may
-// be lost, repeated and late, which the election allows.
+// Only the latest notification for each peer is kept, and it is resent on every new connection.
+// Notifications may thus be lost, duplicated or delayed, all of which the election tolerates.
 //
-// The dialer sends a heartbeat at once and then at each interval, and the other side sends it back. A side that receives
-// nothing for three intervals closes the connection, so a half-open connection lasts no longer than that.
+// The dialer sends a heartbeat immediately and then at every interval, and the other side echoes
+// it. Either side closes the connection after three intervals without traffic, which bounds the
+// life of a half-open connection.
 type Mesh struct {
 	endpoint
 	handler        MeshHandler
@@ -78,7 +82,7 @@ type Mesh struct {
 	peers   map[zab.ServerID]*meshPeer // servers that are dialed or connected, and some that were
 }
 
-// StartMesh binds the election port and starts to dial every other member.
+// StartMesh binds the election port and starts dialing the other members.
 func StartMesh(opts MeshOptions) (*Mesh, error) {
 	m := &Mesh{
 		endpoint: endpoint{
@@ -105,8 +109,8 @@ func StartMesh(opts MeshOptions) (*Mesh, error) {
 	return m, nil
 }
 
-// SetAddresses replaces the addresses of the members, from the next dial on. New ones are dialed at once, and
-// those that are gone no more; connections that are open stay.
+// SetAddresses replaces the members' addresses for future dials. New members are dialed
+// immediately, and removed ones are no longer dialed. Open connections are not affected.
 func (m *Mesh) SetAddresses(members []Address) {
 	m.addresses.set(members, Address.election)
 	m.mu.Lock()
@@ -158,11 +162,11 @@ func (m *Mesh) release(p *meshPeer) {
 	}
 }
 
-// Addr returns the address that is bound.
+// Addr returns the bound address.
 func (m *Mesh) Addr() net.Addr { return m.listener.Addr() }
 
-// Notify sends n to a server, in place of an older notification that has not left yet. It never blocks. Nothing is sent to
-// a server that is neither a member nor connected.
+// Notify sends n to a server, replacing any older notification that has not been sent yet. It never
+// blocks. Nothing is sent to a server that is neither a member nor connected.
 func (m *Mesh) Notify(to zab.ServerID, n election.Notification) {
 	m.mu.Lock()
 	p := m.peers[to]
@@ -172,8 +176,8 @@ func (m *Mesh) Notify(to zab.ServerID, n election.Notification) {
 	}
 }
 
-// Shutdown closes the port and every connection and waits until all that the Mesh started has
-// ended. MeshDown of every connected server comes before it returns.
+// Shutdown closes the port and all connections, and waits for all goroutines. MeshDown is called
+// for every connected server before it returns.
 func (m *Mesh) Shutdown() {
 	m.mu.Lock()
 	m.closed = true

@@ -280,7 +280,7 @@ func (p *meshPeer) serve(conn net.Conn, v version) {
 	ended := make(chan error, 1)
 	var beats chan time.Time // nil: no other goroutine writes on this connection
 	if host != nil {
-		m.log.Info("a server connected that this one has no address of", "server", p.id)
+		m.log.Info("unknown peer connected", "server", p.id)
 		beats = make(chan time.Time, 1)
 		m.wg.Go(func() { _ = p.sendAll(host, emptyFrame(kindGuest), beats, ended) })
 	}
@@ -303,7 +303,7 @@ func (p *meshPeer) serve(conn net.Conn, v version) {
 	})
 	ended <- err
 	p.callHandler(s, func() { p.setReceiver(nil) })
-	m.log.Info("election connection of a server ended", "server", p.id, "err", err)
+	m.log.Info("inbound election connection closed", "server", p.id, "err", err)
 }
 
 func (p *meshPeer) readNotification(s *receiver, kind uint8, n int, d *decoder) error {

@@ -277,8 +277,8 @@ func TestMeshRefusesOthers(t *testing.T) {
 		links.Connect(1)
 		time.Sleep(time.Second)
 		links.stop(t)
-		require.Equal(t, 1, v[1].journal.count("check the two ports"))
-		require.Equal(t, 1, links.journal.count("check the two ports"))
+		require.Equal(t, 1, v[1].journal.count("check the order of the ports"))
+		require.Equal(t, 1, links.journal.count("check the order of the ports"))
 
 		conn, err := m.Host("elsewhere").Dial(t.Context(), "h1:3888")
 		require.NoError(t, err)

@@ -119,7 +119,7 @@ func (d *decoder) start(b []byte) { d.in, d.err = cursor{buf: b}, nil }
 // end reports the first fault; bytes that nobody read are one.
 func (d *decoder) end() error {
 	if left := len(d.in.buf) - d.in.pos; left > 0 {
-		d.fail("%d bytes too many", left)
+		d.fail("%d trailing bytes", left)
 	}
 	return d.err
 }
@@ -138,7 +138,7 @@ func (d *decoder) peek() (code byte, ok bool) {
 		return 0, false
 	}
 	if d.left() == 0 {
-		d.fail("ends too early")
+		d.fail("truncated")
 		return 0, false
 	}
 	return d.in.buf[d.in.pos], true
@@ -169,7 +169,7 @@ func (d *decoder) uint(limit uint64) uint64 {
 		return 0
 	}
 	if !isUint(c) {
-		d.fail("code 0x%x, want a number from 0", c)
+		d.fail("code 0x%x, want an unsigned number", c)
 		return 0
 	}
 	before := d.in.pos
@@ -293,7 +293,7 @@ func (d *decoder) tuple(n int) {
 func (d *decoder) checkLength(err error, before, size int) bool {
 	switch {
 	case err != nil:
-		d.fail("ends too early")
+		d.fail("truncated")
 	case d.in.pos-before != size:
 		d.fail("%d bytes for what fits in %d", d.in.pos-before, size)
 	}

@@ -10,11 +10,11 @@ import (
 	"time"
 )
 
-// Network is where connections come from: TCP in production, a memnet.Host in tests.
+// Network provides connections: TCP in production, a memnet.Host in tests.
 type Network interface {
-	// Listen binds addr ("host:port") at once, or says why it cannot.
+	// Listen binds addr ("host:port") immediately or returns an error.
 	Listen(addr string) (net.Listener, error)
-	// Dial connects to addr, resolving its name anew each time, until ctx ends.
+	// Dial connects to addr, resolving its name on every call. It gives up when ctx is done.
 	Dial(ctx context.Context, addr string) (net.Conn, error)
 }
 
@@ -22,8 +22,8 @@ type Network interface {
 // kept during an election.
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 10 * time.Second, Interval: 5 * time.Second, Count: 4}
 
-// TCP is the real network. Its connections have TCP_NODELAY (Go's default, on which the latency of
-// a lone proposal depends) and keep-alive.
+// TCP is the real network. Its connections use keep-alive and TCP_NODELAY, Go's default, on which
+// the latency of a single proposal depends.
 type TCP struct{}
 
 // Listen binds a TCP port.
@@ -38,21 +38,21 @@ func (TCP) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", addr)
 }
 
-// ListenAdvice tells what to do about an error of Listen.
+// ListenAdvice suggests a remedy for an error from Listen.
 func ListenAdvice(err error) string {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return "another process has this port: stop it, or change the address of this server in every configuration"
+		return "another process has this port: stop it, or change this server's address in every configuration"
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return "this machine does not have that address: correct the address of this server, or listen on all addresses (quorumListenOnAllIPs=true, clientPortAddress=0.0.0.0)"
+		return "this machine does not have that address: correct this server's address, or listen on all addresses (quorumListenOnAllIPs=true, clientPortAddress=0.0.0.0)"
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
-		return "the system does not allow this port: use one above 1023, or run with the right to bind it"
+		return "permission denied for this port: use one above 1023, or grant the capability CAP_NET_BIND_SERVICE"
 	default:
-		return "check the address of this server in the configuration"
+		return "check this server's address in the configuration"
 	}
 }
 
-// dialCause sorts the errors of a dial, so that each sort is logged once per address and minute.
+// dialCause classifies a dial error, so that each class is logged once per address and minute.
 func dialCause(err error) string {
 	var dns *net.DNSError
 	var timeout net.Error

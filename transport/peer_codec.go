@@ -356,7 +356,7 @@ func (d *decoder) membershipFields(m *zab.Message, f fields) {
 func (d *decoder) membership() []byte {
 	b := d.bin()
 	if len(b) > zab.MaxMembership {
-		d.fail("a list of servers of %d bytes, want at most %d", len(b), zab.MaxMembership)
+		d.fail("a membership of %d bytes, want at most %d", len(b), zab.MaxMembership)
 		return nil
 	}
 	return b
@@ -371,7 +371,7 @@ func (d *decoder) session() zab.SessionID { return zab.SessionID(d.int(math.MinI
 func (d *decoder) server() zab.ServerID {
 	id := zab.ServerID(d.uint(math.MaxUint64))
 	if id != 0 && !id.Valid() {
-		d.fail("%d is no server", uint64(id))
+		d.fail("invalid server ID %d", uint64(id))
 		return 0
 	}
 	return id
@@ -561,7 +561,7 @@ func (d *decoder) notification(kind uint8, fields int) (n election.Notification,
 		n.AsksVote = marks&markAsksVote != 0
 	}
 	if n.State == 0 {
-		d.fail("no state")
+		d.fail("invalid state")
 	}
 	if err := d.end(); err != nil {
 		return election.Notification{}, err

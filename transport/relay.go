@@ -13,12 +13,13 @@ import (
 	"quoll/zab"
 )
 
-// A relay is a server that feeds observers while it follows (observerMasterPort). An observer connects to it instead of to
-// the leader, and the relay makes a second connection to the leader for it. What comes on one of the two goes out on the other, so for both
-// ends this is one link like any other. But the txns, which are almost all that a leader sends, travel to the relay only once: it gets
-// them as a follower anyway. On the links of its observers the leader only names them, and the relay puts them in.
+// A relay is a follower that feeds observers (observerMasterPort). An observer connects to the
+// relay instead of the leader, and the relay opens a second connection to the leader on its behalf.
+// It copies traffic between the two, so both ends see an ordinary link. Transactions, which make up
+// almost all of the leader's traffic, reach the relay only once, as a follower: on an observer's
+// link the leader only names them, and the relay fills them in.
 //
-//	observer ── hello ──► relay                          its port for observers
+//	observer ── hello ──► relay                          its observer port
 //	observer ── kindOnward: leader ──► relay ── hello: relay ──► leader
 //	observer ◄── kindOnward, or a refusal ── relay
 const (
@@ -134,11 +135,11 @@ func (r *relay) serve(conn net.Conn, h hello) {
 	if err = writeWithin(conn, onwardFrame(leader), relayTimeout); err != nil {
 		return
 	}
-	r.log.Info("feeds an observer", "server", h.sender, "leader", leader)
+	r.log.Info("relaying for an observer", "server", h.sender, "leader", leader)
 	r.countFed(h.sender, 1)
 	defer r.countFed(h.sender, -1)
 	err = r.pass(conn, onward, up)
-	r.log.Info("feeds an observer no more", "server", h.sender, "leader", leader, "err", err)
+	r.log.Info("stopped relaying for an observer", "server", h.sender, "leader", leader, "err", err)
 }
 
 func (r *relay) countFed(id zab.ServerID, by int) {
@@ -152,10 +153,10 @@ func (r *relay) countFed(id zab.ServerID, by int) {
 // connectOnward connects an observer to the leader that this server follows, too.
 func (r *relay) connectOnward(h hello, leader zab.ServerID) (up *link, conn net.Conn, err error) {
 	if up = r.awaitUp(leader); up == nil {
-		return nil, nil, refuse(causeRelay, "server %v does not follow server %v", r.identity.Self, leader)
+		return nil, nil, refuse(causeRelay, "server %v is not following server %v", r.identity.Self, leader)
 	}
 	if up.version != h.version {
-		return nil, nil, refuse(causeRelay, "server %v runs an older release, which feeds observers itself", leader)
+		return nil, nil, refuse(causeRelay, "server %v runs an older release that does not support relays", leader)
 	}
 	ours := r.identity.hello(leader, h.version)
 	ours.sender, ours.relay = h.sender, r.identity.Self
@@ -175,7 +176,7 @@ func (r *relay) pass(observer, leader net.Conn, up *link) error {
 	select {
 	case err = <-ended:
 	case <-up.done:
-		err = errors.New("this server has lost the leader")
+		err = errors.New("lost the connection to the leader")
 	case <-r.ctx.Done():
 		err = ErrShutdown
 	}
@@ -265,9 +266,9 @@ func (r *relay) find(first, last zab.Zxid, up *link) ([]zab.Txn, error) {
 		select {
 		case <-more:
 		case <-limit:
-			return nil, fmt.Errorf("the leader has committed %v, and it did not come here in time", last)
+			return nil, fmt.Errorf("timed out waiting for committed transaction %v", last)
 		case <-up.done:
-			return nil, errors.New("this server has lost the leader")
+			return nil, errors.New("lost the connection to the leader")
 		}
 	}
 }
@@ -291,7 +292,7 @@ func (r *relay) reach(ctx context.Context, leader zab.ServerID) net.Conn {
 	for _, id := range r.candidates(leader) {
 		conn, err := r.through(ctx, id, leader)
 		if err == nil {
-			r.log.Info("is fed by another server than the leader", "relay", id, "leader", leader)
+			r.log.Info("connected to the leader through a relay", "relay", id, "leader", leader)
 			return conn
 		}
 		if ctx.Err() != nil {
@@ -356,7 +357,7 @@ func readOnward(conn net.Conn, limit time.Duration) (leader zab.ServerID, err er
 	if err = conn.SetReadDeadline(now().Add(limit)); err != nil {
 		return 0, err
 	}
-	payload, err := readShort(conn, "name of a leader", maxHello)
+	payload, err := readShort(conn, "leader ID", maxHello)
 	if err != nil {
 		return 0, err
 	}

@@ -129,7 +129,7 @@ func TestReleasedServerWithAnotherList(t *testing.T) {
 		leader := start(t, m, 1, nil)
 		got := knock(t, m, string(unhex(t, strings.Replace(releasedLinkDialer, "2a0201", "2b0201", 1))))
 		require.Equal(t, releasedLinkDialer[:16], hex.EncodeToString([]byte(got[:8])))
-		require.Contains(t, got, "servers 1 and 2 have different lists of servers")
+		require.Contains(t, got, "servers 1 and 2 have different server lists")
 		leader.stop(t)
 	})
 }

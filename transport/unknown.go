@@ -22,19 +22,19 @@ const (
 func describeUnknown(b []byte) string {
 	switch {
 	case isZooKeeperElection(b):
-		return "a ZooKeeper server's election connection: Quoll servers do not form an ensemble with ZooKeeper servers"
+		return "a ZooKeeper server's election connection: Quoll and ZooKeeper servers cannot share an ensemble"
 	case isZooKeeperLearner(b):
-		return "a ZooKeeper server's quorum connection: Quoll servers do not form an ensemble with ZooKeeper servers"
+		return "a ZooKeeper server's quorum connection: Quoll and ZooKeeper servers cannot share an ensemble"
 	case isZooKeeperClient(b):
-		return "a ZooKeeper client: clients belong on the client port"
+		return "a ZooKeeper client: clients must use the client port"
 	case isHTTP(b):
-		return "an HTTP client: this port is for servers of the ensemble only"
+		return "an HTTP client: this port is only for ensemble members"
 	case len(b) >= 2 && b[0] == 0x16 && b[1] == 3:
-		return "a TLS client: this port does not speak TLS"
+		return "a TLS client: TLS is not enabled on this port"
 	case len(b) >= 4 && isWord(b[:4]):
-		return fmt.Sprintf("a four-letter command %q: those belong on the client port", b[:4])
+		return fmt.Sprintf("a four-letter command %q: send it to the client port", b[:4])
 	default:
-		return fmt.Sprintf("bytes of no protocol known here: %x", b)
+		return fmt.Sprintf("unrecognized bytes: %x", b)
 	}
 }
 

@@ -47,7 +47,7 @@ func TestStrangersOnThePort(t *testing.T) {
 			"GET / HTTP/1.1\r\nHost: h1\r\n\r\n":                                                      "HTTP client",
 			"\xff\xff\xff\xff\xff\xff\x00\x01\x00\x00\x00\x00\x00\x00\x00\x02\x00\x00\x00\x07h2:3888": "ZooKeeper server's election",
 			"\x00\x00\x00\x0b\x00\x00\x00\x02\x00\x00\x00\x00\x00\x00\x00\x14":                        "ZooKeeper server's quorum",
-			"\x8e\x00\x01\x02\x03\x04\x05\x06\x07\x08":                                                "bytes of no protocol",
+			"\x8e\x00\x01\x02\x03\x04\x05\x06\x07\x08":                                                "unrecognized bytes",
 			"ruok": "four-letter",
 		} {
 			leader.journal.b.Reset()
@@ -80,7 +80,7 @@ func TestRefusals(t *testing.T) {
 		want string
 	}{
 		"cluster": {other(func(id *transport.Identity) { id.Cluster = "red" }), "wrong cluster"},
-		"own id":  {other(func(id *transport.Identity) { id.Self = 1 }), "own id"},
+		"own id":  {other(func(id *transport.Identity) { id.Self = 1 }), "duplicate id"},
 		"no id":   {other(func(id *transport.Identity) { id.Self = 0 }), "unknown id"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -97,7 +97,7 @@ func TestRefusals(t *testing.T) {
 				to := zab.ServerID(1)
 				if c.id.Self == 1 {
 					to = 3
-					c.want = "not me"
+					c.want = "wrong server"
 				}
 				learner.Connect(to)
 				time.Sleep(30 * time.Second)
@@ -121,7 +121,7 @@ func TestOwnID(t *testing.T) {
 		m := memnet.New()
 		leader := start(t, m, 1, nil)
 		got := knock(t, m, string(transport.Opening(identity(1), 1)))
-		require.Contains(t, got, "both servers say that they are server 1")
+		require.Contains(t, got, "both servers claim to be server 1")
 		leader.stop(t)
 	})
 }
@@ -150,8 +150,8 @@ func TestDialingTheWrongPort(t *testing.T) {
 		answers <- "HTTP/1.1 400 Bad Request\r\n"
 		learner.Connect(1)
 		time.Sleep(time.Second)
-		require.Equal(t, 1, learner.journal.count("is it a Quoll server"))
-		require.Equal(t, 1, learner.journal.count("no protocol known here"))
+		require.Equal(t, 1, learner.journal.count("of a Quoll server"))
+		require.Equal(t, 1, learner.journal.count("unrecognized bytes"))
 		require.NoError(t, l.Close())
 		close(answers) // of every connection that was on its way
 		learner.stop(t)

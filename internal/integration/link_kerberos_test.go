@@ -141,7 +141,7 @@ func TestServersLogInWithKerberos(t *testing.T) {
 		}
 		e.converge()
 		require.NotContains(t, r.log.all(), "refused a connection")
-		require.NotContains(t, r.log.all(), "cannot log in")
+		require.NotContains(t, r.log.all(), "cannot authenticate")
 	})
 }
 
@@ -186,7 +186,7 @@ func TestServerWithAWrongKeytab(t *testing.T) {
 		e.stop(3)
 		require.NoError(t, kdctest.WriteKeytab(path, "zkquorum/s4", "HERE", "guessed", 1))
 		e.start(3)
-		r.says(e, "cannot connect to a server", "me=4", `cannot log in to server 1: no ticket for \"zkquorum/s1\": the KDC has another key than the keytab`)
+		r.says(e, "cannot connect to a server", "me=4", `cannot authenticate to server 1: no ticket for \"zkquorum/s1\": the KDC has another key than the keytab`)
 		require.False(t, e.status(3).Serving)
 		e.session(0).does(2, wire.OpCreate, create("/a", "x", 0))
 		require.NoError(t, os.WriteFile(path, right, 0o600))
@@ -230,8 +230,8 @@ func TestWhoIsNoServer(t *testing.T) {
 			r.forget()
 			principal = wrong.principal
 			e.start(3)
-			r.says(e, "refused a connection", "server 4 is not let in by server ", "it must present a Kerberos ticket issued to a server of this ensemble: "+wrong.why)
-			r.says(e, "cannot connect to a server", "me=4", "refused by the other server (login)", "whose log says more: it must present a Kerberos ticket")
+			r.says(e, "refused a connection", "server 4 was rejected by server ", "it must present a Kerberos ticket issued to a server of this ensemble: "+wrong.why)
+			r.says(e, "cannot connect to a server", "me=4", "refused by the other server (authentication)", "whose log has details: it must present a Kerberos ticket")
 			require.False(t, e.status(3).Serving)
 		}
 		e.stop(3)
@@ -253,9 +253,9 @@ func TestServersStartWithoutAKDC(t *testing.T) {
 		for i := range e.servers {
 			e.start(i)
 		}
-		r.says(e, "cannot connect to a server", `cannot log in to server 1: no ticket for \"zkquorum/s1\": `, "the KDC has not answered yet")
+		r.says(e, "cannot connect to a server", `cannot authenticate to server 1: no ticket for \"zkquorum/s1\": `, "the KDC has not answered yet")
 		r.forget()
-		r.says(e, "cannot connect to a server", `cannot log in to server 1: no ticket for \"zkquorum/s1\": `, "no answer over TCP from a KDC of HERE")
+		r.says(e, "cannot connect to a server", `cannot authenticate to server 1: no ticket for \"zkquorum/s1\": `, "no answer over TCP from a KDC of HERE")
 		require.NotContains(t, r.log.all(), "refused a connection", "nobody is dialed without a ticket")
 		since := time.Now()
 		e.stop(2)
@@ -284,7 +284,7 @@ func TestServersThatDoNotFit(t *testing.T) {
 			texts  []string
 		}{
 			{func(c *quoll.Config) { c.Login.File = loginFile(t, linkSections) }, []string{
-				"refused a connection", `server 4 logs in with \"DIGEST-MD5\", server `, " takes KERBEROS: give both the same login modules",
+				"refused a connection", `server 4 authenticates with \"DIGEST-MD5\", but server `, " expects KERBEROS: configure the same JAAS login modules on both",
 			}},
 			{func(c *quoll.Config) { c.LinkLogin.ServicePrincipal = "" }, []string{
 				"cannot connect to a server", "me=4", `the KDC does not know \"zkquorum/localhost@HERE\"`,

@@ -61,7 +61,7 @@ func TestServersLogIn(t *testing.T) {
 		e.session(0).does(2, wire.OpSetData, setData("/", "x", -1))
 		synctest.Wait()
 		text := log.all()
-		require.Contains(t, text, "server 3 is not let in by server 1, whose log says more: its user name and password must be listed for peers in the accepting server's JAAS file: the password is not that of")
+		require.Contains(t, text, "server 3 was rejected by server 1, whose log has details: its user name and password must be listed for peers in the accepting server's JAAS file: the password is not that of")
 		require.NotContains(t, text, "linksecret")
 		require.NotContains(t, text, "guessed")
 		file = right

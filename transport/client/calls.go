@@ -11,9 +11,8 @@ import (
 	"quoll/zab"
 )
 
-// The methods of this file each send one request and wait for its reply. A refusal is an *Error
-// that holds the server's code. When ctx ends first the request goes on without its caller, and
-// may happen.
+// Each method in this file sends one request and waits for its reply. A server error is returned as
+// an *Error. If ctx is done first, the request is not canceled and may still take effect.
 
 // decoder is a result that a reply's body is read into.
 type decoder interface {
@@ -34,7 +33,7 @@ func (c *Client) call(ctx context.Context, op wire.Op, path string, encode func(
 		}
 		return r, r.Err
 	case <-ctx.Done():
-		return Reply{}, fmt.Errorf("client: %s %s: no reply yet, the request may happen: %w", op, path, context.Cause(ctx))
+		return Reply{}, fmt.Errorf("client: %s %s: no reply yet; the request may still take effect: %w", op, path, context.Cause(ctx))
 	}
 }
 
@@ -54,19 +53,19 @@ func (c *Client) callDecode(
 	return zab.Zxid(r.Zxid), nil
 }
 
-// Create makes a znode and returns its path, with the number of a sequential one. Mode wire.Container makes a
-// container; for the TTL modes use CreateTTL. acl nil: wire.OpenACL.
+// Create creates a znode and returns its path, including any sequence number. Use wire.Container
+// for a container, and CreateTTL for the TTL modes. A nil acl means wire.OpenACL.
 func (c *Client) Create(ctx context.Context, path string, data []byte, acl []wire.ACL, mode wire.CreateMode) (string, error) {
 	op := wire.OpCreate
 	if mode == wire.Container {
-		op = wire.OpCreateContainer // of whose answer the name is the first field
+		op = wire.OpCreateContainer // its response also starts with the path
 	}
 	var result wire.PathResponse
 	_, err := c.callDecode(ctx, op, path, c.createRequest(path, data, acl, mode).Append, &result)
 	return c.relativePath(string(result.Path)), err
 }
 
-// Create2 is Create with the new znode's Stat.
+// Create2 is like Create but also returns the new znode's Stat.
 func (c *Client) Create2(ctx context.Context, path string, data []byte, acl []wire.ACL, mode wire.CreateMode) (string, wire.Stat, error) {
 	op := wire.OpCreate2
 	if mode == wire.Container {
@@ -77,8 +76,8 @@ func (c *Client) Create2(ctx context.Context, path string, data []byte, acl []wi
 	return c.relativePath(string(result.Path)), result.Stat, err
 }
 
-// CreateTTL makes a znode that is deleted when it was not changed and had no children for ttl, in whole
-// milliseconds. mode is one of the TTL modes.
+// CreateTTL creates a znode that is deleted once it has been unmodified and childless for ttl,
+// which is truncated to milliseconds. mode must be a TTL mode.
 func (c *Client) CreateTTL(
 	ctx context.Context, path string, data []byte, acl []wire.ACL, mode wire.CreateMode, ttl time.Duration,
 ) (string, wire.Stat, error) {
@@ -95,14 +94,14 @@ func (c *Client) createRequest(path string, data []byte, acl []wire.ACL, mode wi
 	return &wire.CreateRequest{Path: c.fullPath(path), Data: data, ACL: acl, Flags: mode}
 }
 
-// Delete removes a znode of this version, or wire.AnyVersion.
+// Delete deletes a znode if its version matches, or unconditionally with wire.AnyVersion.
 func (c *Client) Delete(ctx context.Context, path string, version int32) error {
 	r := wire.PathVersionRequest{Path: c.deletePath(path), Version: version}
 	_, err := c.call(ctx, wire.OpDelete, path, r.Append)
 	return err
 }
 
-// SetData replaces the data of a znode of this version, or wire.AnyVersion.
+// SetData replaces a znode's data if its version matches, or unconditionally with wire.AnyVersion.
 func (c *Client) SetData(ctx context.Context, path string, data []byte, version int32) (wire.Stat, error) {
 	r := wire.SetDataRequest{Path: c.fullPath(path), Data: data, Version: version}
 	var stat wire.Stat
@@ -110,12 +109,12 @@ func (c *Client) SetData(ctx context.Context, path string, data []byte, version 
 	return stat, err
 }
 
-// Exists returns the Stat of a znode, and an *Error with wire.NoNode if there is none.
+// Exists returns a znode's Stat, or an *Error with wire.NoNode if it does not exist.
 func (c *Client) Exists(ctx context.Context, path string) (wire.Stat, error) {
 	return c.exists(ctx, path, false)
 }
 
-// WatchExists is Exists and sets a watch, also on a missing znode.
+// WatchExists is like Exists but also sets a watch, even if the znode does not exist.
 func (c *Client) WatchExists(ctx context.Context, path string) (wire.Stat, error) {
 	return c.exists(ctx, path, true)
 }
@@ -127,12 +126,12 @@ func (c *Client) exists(ctx context.Context, path string, watch bool) (wire.Stat
 	return stat, err
 }
 
-// Data returns the data of a znode; nil is null.
+// Data returns a znode's data and Stat. Null data is returned as nil.
 func (c *Client) Data(ctx context.Context, path string) ([]byte, wire.Stat, error) {
 	return c.data(ctx, path, false)
 }
 
-// WatchData is Data and sets a watch.
+// WatchData is like Data but also sets a watch.
 func (c *Client) WatchData(ctx context.Context, path string) ([]byte, wire.Stat, error) {
 	return c.data(ctx, path, true)
 }
@@ -144,12 +143,12 @@ func (c *Client) data(ctx context.Context, path string, watch bool) ([]byte, wir
 	return result.Data, result.Stat, err
 }
 
-// Children returns the names of a znode's children, in no order, and its own Stat.
+// Children returns the names of a znode's children, unordered, and the znode's Stat.
 func (c *Client) Children(ctx context.Context, path string) ([]string, wire.Stat, error) {
 	return c.children(ctx, path, false)
 }
 
-// WatchChildren is Children and sets a watch.
+// WatchChildren is like Children but also sets a watch.
 func (c *Client) WatchChildren(ctx context.Context, path string) ([]string, wire.Stat, error) {
 	return c.children(ctx, path, true)
 }
@@ -161,7 +160,7 @@ func (c *Client) children(ctx context.Context, path string, watch bool) ([]strin
 	return result.Children, result.Stat, err
 }
 
-// ACL returns the access control list of a znode, which must not be changed.
+// ACL returns a znode's ACL. The caller must not modify it.
 func (c *Client) ACL(ctx context.Context, path string) ([]wire.ACL, wire.Stat, error) {
 	r := wire.PathRequest{Path: c.fullPath(path)}
 	var result wire.ACLResponse
@@ -169,7 +168,7 @@ func (c *Client) ACL(ctx context.Context, path string) ([]wire.ACL, wire.Stat, e
 	return result.ACL, result.Stat, err
 }
 
-// SetACL replaces the access control list of a znode whose Aversion is version, or
+// SetACL replaces a znode's ACL if its Aversion matches version, or unconditionally with
 // wire.AnyVersion.
 func (c *Client) SetACL(ctx context.Context, path string, acl []wire.ACL, version int32) (wire.Stat, error) {
 	r := wire.SetACLRequest{Path: c.fullPath(path), ACL: acl, Version: version}
@@ -178,15 +177,16 @@ func (c *Client) SetACL(ctx context.Context, path string, acl []wire.ACL, versio
 	return stat, err
 }
 
-// Sync brings the server up to date with the leader and returns its zxid: on Quoll a read after
-// it sees every write that was acknowledged before it began. path may be any.
+// Sync brings the server up to date with the leader and returns its zxid. On Quoll, a subsequent
+// read sees every write acknowledged before the call. The path has no effect.
 func (c *Client) Sync(ctx context.Context, path string) (zab.Zxid, error) {
 	r := wire.PathRequest{Path: c.fullPath(path)}
 	var result wire.PathResponse
 	return c.callDecode(ctx, wire.OpSync, path, r.Append, &result)
 }
 
-// Ephemerals returns the paths of this session's ephemerals that begin with prefix, in no order.
+// Ephemerals returns the paths of this session's ephemeral znodes that start with prefix,
+// unordered.
 func (c *Client) Ephemerals(ctx context.Context, prefix string) ([]string, error) {
 	r := wire.PathRequest{Path: []byte(c.opts.Root + prefix)}
 	var result wire.ChildrenResponse
@@ -197,7 +197,7 @@ func (c *Client) Ephemerals(ctx context.Context, prefix string) ([]string, error
 	return result.Children, err
 }
 
-// AllChildrenNumber returns the number of all descendants of a znode.
+// AllChildrenNumber returns the number of descendants of a znode.
 func (c *Client) AllChildrenNumber(ctx context.Context, path string) (int, error) {
 	r := wire.PathRequest{Path: c.fullPath(path)}
 	var result wire.CountResponse
@@ -205,7 +205,8 @@ func (c *Client) AllChildrenNumber(ctx context.Context, path string) (int, error
 	return int(result.Count), err
 }
 
-// Multi performs all ops or none. When one fails the error is its *Error, and the results have a code for each op.
+// Multi executes ops atomically. If one fails, the error is that operation's *Error, and the
+// results hold a code for each operation.
 func (c *Client) Multi(ctx context.Context, ops ...wire.MultiOp) ([]wire.MultiResult, error) {
 	results, err := c.multi(ctx, wire.OpMulti, c.fullPathOps(ops))
 	for i := range results {
@@ -221,8 +222,8 @@ func (c *Client) Multi(ctx context.Context, ops ...wire.MultiOp) ([]wire.MultiRe
 	return results, err
 }
 
-// MultiRead performs reads, getData and getChildren, each of which may fail by itself: the codes
-// are in the results.
+// MultiRead executes getData and getChildren operations. Each can fail independently, with its code
+// in the results.
 func (c *Client) MultiRead(ctx context.Context, ops ...wire.MultiOp) ([]wire.MultiResult, error) {
 	return c.multi(ctx, wire.OpMultiRead, c.fullPathOps(ops))
 }
@@ -251,7 +252,7 @@ func (c *Client) multi(ctx context.Context, op wire.Op, ops []wire.MultiOp) ([]w
 	return results, err
 }
 
-// AddWatch sets a watch that stays when it fires: wire.AddWatchPersistent or
+// AddWatch sets a persistent watch. mode is wire.AddWatchPersistent or
 // wire.AddWatchPersistentRecursive.
 func (c *Client) AddWatch(ctx context.Context, path string, mode int32) error {
 	r := wire.AddWatchRequest{Path: c.fullPath(path), Mode: mode}
@@ -263,29 +264,31 @@ func (c *Client) AddWatch(ctx context.Context, path string, mode int32) error {
 	return err
 }
 
-// CheckWatches asks whether this connection has a watch of this type, such as wire.WatcherAny;
-// wire.NoWatcher when not.
+// CheckWatches checks that this connection has a watch of the given type, such as wire.WatcherAny.
+// It fails with wire.NoWatcher if there is none.
 func (c *Client) CheckWatches(ctx context.Context, path string, watcherType int32) error {
 	r := wire.WatcherRequest{Path: c.fullPath(path), Type: watcherType}
 	_, err := c.call(ctx, wire.OpCheckWatches, path, r.Append)
 	return err
 }
 
-// RemoveWatches removes this connection's watches of this type; wire.NoWatcher when there is none.
+// RemoveWatches removes this connection's watches of the given type. It fails with wire.NoWatcher
+// if there is none.
 func (c *Client) RemoveWatches(ctx context.Context, path string, watcherType int32) error {
 	r := wire.WatcherRequest{Path: c.fullPath(path), Type: watcherType}
 	_, err := c.call(ctx, wire.OpRemoveWatches, path, r.Append)
 	return err
 }
 
-// Reconfig changes who is in the ensemble, and returns the new list as /zookeeper/config shows it, and the Stat of that znode.
+// Reconfig changes the ensemble's membership and returns the new data and Stat of
+// /zookeeper/config.
 func (c *Client) Reconfig(ctx context.Context, r wire.ReconfigRequest) ([]byte, wire.Stat, error) {
 	var result wire.DataResponse
 	_, err := c.callDecode(ctx, wire.OpReconfig, "/zookeeper/config", r.Append, &result)
 	return result.Data, result.Stat, err
 }
 
-// Auth adds an identity to the session, for this connection and all that follow.
+// Auth adds credentials to the session, for this and all later connections.
 func (c *Client) Auth(ctx context.Context, scheme string, auth []byte) error {
 	r := wire.AuthRequest{Scheme: scheme, Auth: auth}
 	if _, err := c.call(ctx, wire.OpAuth, "", r.Append); err != nil {
@@ -297,7 +300,7 @@ func (c *Client) Auth(ctx context.Context, scheme string, auth []byte) error {
 	return nil
 }
 
-// WhoAmI returns the identities of the connection, its address among them.
+// WhoAmI returns the connection's identities, including its IP address.
 func (c *Client) WhoAmI(ctx context.Context) ([]wire.ClientInfo, error) {
 	var result wire.WhoAmIResponse
 	_, err := c.callDecode(ctx, wire.OpWhoAmI, "", nil, &result)

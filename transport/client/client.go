@@ -17,38 +17,42 @@ import (
 // DialFunc opens a connection to a server.
 type DialFunc func(ctx context.Context, addr string) (net.Conn, error)
 
-// Options are the settings of a Client. Only Servers must be given.
+// Options configures a Client. Only Servers is required.
 type Options struct {
-	// Servers are tried in this order, host:port each, from the first one on.
+	// Servers lists the host:port addresses to try, in order.
 	Servers []string
-	// Root is a znode. All paths in calls, results and events are relative to it; "": the root of the tree.
-	// ZooKeeper's clients call it a chroot. See ParseServers.
+	// Root is the optional chroot: all paths in calls, results and events are relative to this
+	// znode. See ParseServers.
 	Root string
-	// SessionTimeout is asked of the server, which may give another; 0 is 10 s.
+	// SessionTimeout is the requested session timeout, by default 10 s. The server may grant a
+	// different one.
 	SessionTimeout time.Duration
-	// ConnectTimeout bounds one attempt, handshake included; 0 is SessionTimeout shared by the servers.
+	// ConnectTimeout bounds one connection attempt, including the handshake. It defaults to
+	// SessionTimeout divided by the number of servers.
 	ConnectTimeout time.Duration
-	// RetryPause is slept after each round of servers that all failed; 0 is 10 ms.
+	// RetryPause is the delay after all servers have failed once, by default 10 ms.
 	RetryPause time.Duration
-	// Dial opens connections; nil is TCP.
+	// Dial opens connections. Nil means TCP.
 	Dial DialFunc
-	// TLS makes them secure; nil: they are not.
+	// TLS, if not nil, enables TLS.
 	TLS *secure.Credentials
-	// User logs in on each connection; nil: the client does not.
+	// User, if not nil, authenticates each connection with SASL DIGEST-MD5.
 	User *User
-	// Login begins a login on a new connection to a server, host:port, and returns the first token. It takes the place of User.
+	// Login, if not nil, starts a SASL exchange with the server at host:port and returns the first
+	// token. It takes precedence over User.
 	Login func(server string) (login Login, first []byte, err error)
-	// Identities are added to each connection, after its login.
+	// Identities are added to each connection after SASL authentication.
 	Identities []Identity
-	// OnEvent is called for watch events and changes of the session; it may be nil. It runs in the session's
-	// goroutine.
+	// OnEvent, if not nil, is called for watch events and session state changes. It runs in the
+	// session's goroutine.
 	OnEvent func(Event)
-	// ReadOnly lets a server without a leader serve the client for the time being. There it may only read, and its session has another number.
+	// ReadOnly allows connecting to a server that has no leader. The client can only read there,
+	// and uses a temporary session with a different ID.
 	ReadOnly bool
-	// MaxFrame bounds a reply, in bytes; 0 is 64 MiB.
+	// MaxFrame is the maximum reply size in bytes, by default 64 MiB.
 	MaxFrame int
-	// MaxPending limits the requests that wait for a reply, without those whose replies are being read; 0 is
-	// 65536.
+	// MaxPending limits the requests awaiting a reply, not counting those whose replies are being
+	// read. The default is 65536.
 	MaxPending int
 }
 
@@ -75,7 +79,8 @@ func (o *Options) setDefaults() error {
 	return nil
 }
 
-// Connect opens a connection as a Client does, with TLS if the options have it. It is for programs that speak the protocol themselves.
+// Connect opens a connection as a Client would, with TLS if configured. It is for programs that
+// speak the protocol themselves.
 func (o *Options) Connect(ctx context.Context, server string) (net.Conn, error) {
 	return o.dialer()(ctx, server)
 }
@@ -99,15 +104,15 @@ func (o *Options) dialer() DialFunc {
 	}
 }
 
-// Event is a watch that fired, or, with Type wire.EventNone, a new state of the session.
+// Event is a watch event or, if Type is wire.EventNone, a session state change.
 type Event struct {
 	Type  wire.EventType
 	State int32  // wire.StateSyncConnected, StateDisconnected, StateExpired
-	Path  string // empty for the session's
+	Path  string // empty for a state change
 	Zxid  int64  // of the txn; -1 from servers before ZooKeeper 3.9
 }
 
-// Client is a session. All methods may be called from any goroutine.
+// Client is a ZooKeeper session. It is safe for concurrent use.
 type Client struct {
 	opts   Options
 	ctx    context.Context // ends with Close, Abandon and the end of the session
@@ -141,9 +146,9 @@ type Client struct {
 	server   atomic.Value // string
 }
 
-// Dial starts a session. Each server is tried once. A server that accepts the connection but does not serve yet, because
-// it has just started or waits for a quorum, is tried again until ctx ends or SessionTimeout has passed. The error is
-// that of the last try.
+// Dial starts a session. It tries each server once. A server that accepts the connection but is not
+// serving yet, because it is starting or waiting for a quorum, is retried until ctx is done or
+// SessionTimeout has elapsed. The error is that of the last attempt.
 func Dial(ctx context.Context, opts Options) (*Client, error) {
 	if err := opts.setDefaults(); err != nil {
 		return nil, err
@@ -191,34 +196,35 @@ func (c *Client) pause(ctx context.Context) bool {
 	}
 }
 
-// SessionID returns the number of the session.
+// SessionID returns the session ID.
 func (c *Client) SessionID() zab.SessionID { return zab.SessionID(c.session.Load()) }
 
-// Timeout returns the session's time-out as the server gave it.
+// Timeout returns the negotiated session timeout.
 func (c *Client) Timeout() time.Duration { return time.Duration(c.timeout.Load()) }
 
-// LastZxid returns the highest zxid of a reply. A server must have applied it before it accepts the session.
+// LastZxid returns the highest zxid seen in a reply. A server must have applied it before it
+// accepts the session.
 func (c *Client) LastZxid() zab.Zxid { return zab.Zxid(c.lastZxid.Load()) }
 
-// Server returns the address of the server that has the session, or had it last.
+// Server returns the address of the current or most recent server.
 func (c *Client) Server() string {
 	s, _ := c.server.Load().(string)
 	return s
 }
 
-// Done is closed when the session has ended, for whatever reason; see Err.
+// Done returns a channel that is closed when the session ends for any reason. See Err.
 func (c *Client) Done() <-chan struct{} { return c.done }
 
-// Err tells why the session has ended; nil while it goes on.
+// Err returns the reason that the session ended, or nil while it is active.
 func (c *Client) Err() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.ended
 }
 
-// Close ends the session on the server, which deletes its ephemerals, after all earlier requests. It waits for the
-// answer until ctx ends. Without a connection it does not wait, and the session lives until it expires. In any case the
-// client cannot be used after Close.
+// Close closes the session after all earlier requests, which deletes its ephemeral znodes. It waits
+// for the reply until ctx is done. If the client is disconnected, Close does not wait, and the
+// session lives until it expires. The client cannot be used afterwards.
 func (c *Client) Close(ctx context.Context) error {
 	c.mu.Lock()
 	connected := c.conn != nil && c.ended == nil && !c.closing
@@ -236,15 +242,15 @@ func (c *Client) Close(ctx context.Context) error {
 	return err
 }
 
-// Abandon closes the connection without ending the session, as a crash of the client would: the session lives until
-// it expires.
+// Abandon closes the connection but not the session, as a client crash would. The session lives
+// until it expires.
 func (c *Client) Abandon() {
 	c.end(ErrClosed)
 	c.Disconnect()
 	<-c.done
 }
 
-// Disconnect breaks the connection, if there is one. The session goes on with the next server.
+// Disconnect breaks the current connection, if any. The session continues on the next server.
 func (c *Client) Disconnect() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

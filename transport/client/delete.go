@@ -22,13 +22,13 @@ const (
 	pipelineWidth = 256
 )
 
-// ErrTreeChanging says that other clients kept creating znodes in the tree that DeleteAll should delete.
-var ErrTreeChanging = errors.New("client: others keep creating znodes there")
+// ErrTreeChanging is returned by DeleteAll if other clients keep creating znodes in the subtree.
+var ErrTreeChanging = errors.New("client: other clients keep creating znodes in the subtree")
 
-// DeleteAll deletes a znode and all below it, and returns how many znodes it has deleted. A tree of some thousand znodes
-// is deleted in one txn, so either all of it is deleted or nothing. A larger tree is deleted in several parts, after a
-// check that each znode may be deleted; only a change after that check can leave a part of it. An error names the znode
-// that cannot be deleted.
+// DeleteAll deletes a znode recursively and returns the number of znodes deleted. A subtree of up
+// to a few thousand znodes is deleted atomically in one transaction. A larger one is deleted in
+// batches after a permission check on all of it, so only a concurrent change can leave it partly
+// deleted. An error names the znode that could not be deleted.
 func (c *Client) DeleteAll(ctx context.Context, root string) (deleted int, err error) {
 	for range deleteRounds {
 		t, err := c.list(ctx, root)
@@ -59,8 +59,8 @@ func (c *Client) DeleteAll(ctx context.Context, root string) (deleted int, err e
 	return deleted, fmt.Errorf("delete %s: %w", root, ErrTreeChanging)
 }
 
-// Subtree returns the paths of a znode and of all below it, parents first. hidden are those of them whose ACL does not
-// let this client see their children.
+// Subtree returns the paths of a znode and all its descendants, parents first. hidden lists those
+// whose ACL prevents this client from listing their children.
 func (c *Client) Subtree(ctx context.Context, root string) (paths, hidden []string, err error) {
 	t, err := c.list(ctx, root)
 	if err != nil {
@@ -69,7 +69,7 @@ func (c *Client) Subtree(ctx context.Context, root string) (paths, hidden []stri
 	return t.paths, slices.Sorted(maps.Keys(t.hidden)), nil
 }
 
-// Stats returns the Stat of each of many znodes, in their order; nil for one that is not there.
+// Stats returns the Stat for each path, in order, with nil for a znode that does not exist.
 func (c *Client) Stats(ctx context.Context, paths []string) ([]*wire.Stat, error) {
 	stats := make([]*wire.Stat, len(paths))
 	send := func(i int, done func(Reply)) {
@@ -207,8 +207,9 @@ func (c *Client) mayDelete(ctx context.Context, t *subtree) error {
 	})
 }
 
-// Pipeline sends the requests 0 to n-1, width at a time, and returns the first error of judge,
-// after which it sends no more. judge runs in the caller's goroutine, and may keep the Body.
+// Pipeline sends requests 0 to n-1 with at most width in flight, and passes each reply to judge. It
+// stops at, and returns, the first error from judge. judge runs in the caller's goroutine and may
+// keep the Body.
 func Pipeline(ctx context.Context, n, width int, send func(i int, done func(Reply)), judge func(i int, r Reply) error) error {
 	type end struct {
 		i int

@@ -1,26 +1,26 @@
-// Package client is a pipelined client of ZooKeeper's protocol for the tools of this project: the
-// load generator, the command line, the test harness. It speaks to any server of that protocol.
+// Package client is a pipelined ZooKeeper client, used by this project's command line, load
+// generator and test harness. It works with any server that speaks the protocol.
 //
-// A Client is one session. Two goroutines serve it, however many requests are in flight: one runs
-// the session and reads (dials, shakes hands, hands replies to their requests, dials again), one
-// writes, and what gathered while it wrote leaves as one Write. Do is the core, and costs no
-// allocation: it appends the request to the output buffer and its callback to a queue. Everything
-// else is a few lines over it.
+// A [Client] is one session, served by two goroutines however many requests are in flight. One runs
+// the session: it dials, performs the handshake, dispatches replies and reconnects. The other
+// writes, batching whatever accumulated during its last write. [Client.Do] is the core and does not
+// allocate: it appends the request to the output buffer and its callback to a queue. The other
+// methods are thin wrappers around it.
 //
-// What a caller can rely on:
+// Guarantees:
 //
-//   - Requests leave in the order of the calls and their callbacks run in that order, each exactly
-//     once. Only auth replies may come out of turn.
-//   - A connection that breaks ends every request that was on it with ErrConnectionLoss: it may
-//     have happened or not. The session goes on with the next server.
-//   - Requests made while there is no connection wait for one, for at most the session's time-out;
-//     then they end with ErrNotSent, and have certainly not happened.
-//   - A session that a server calls over ends everything with ErrSessionExpired, for good.
-//   - Identities of Auth are given again to each new connection, before any request. Watches are
-//     not: the events of a new connection say that it is new, and a caller that watches reads again.
+//   - Requests are sent in call order, and their callbacks run in that order, exactly once each.
+//     Only auth replies may overtake others.
+//   - When a connection breaks, its requests fail with ErrConnectionLoss and may or may not have
+//     taken effect. The session continues on the next server.
+//   - Requests made while disconnected wait for a connection, for at most the session timeout. They
+//     then fail with ErrNotSent and have certainly not taken effect.
+//   - Once a server reports that the session has expired, all requests fail with ErrSessionExpired.
+//   - Credentials added with Auth are resent on each new connection, before any request. Watches
+//     are not: an event signals the new connection, and the caller must read and watch again.
 //
-// Callbacks run in the session's goroutine: they must not block, and must not call a method that
-// waits; Do is fine. The caller bounds what it has in flight, up to Options.MaxPending.
+// Callbacks run in the session's goroutine. They must not block or call a method that waits, but
+// may call Do. The caller limits its requests in flight, up to Options.MaxPending.
 //
-// It imports transport/wire, transport/jute and zab, and nothing of the server.
+// The package imports nothing from the server.
 package client

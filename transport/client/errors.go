@@ -6,27 +6,29 @@ import (
 	"quoll/transport/wire"
 )
 
-// The ways a request ends without a reply. Of all of them only ErrConnectionLoss and a context
-// that ended leave open whether the request happened.
+// Errors for requests that got no reply. Only ErrConnectionLoss and a done context leave it unknown
+// whether the request took effect.
 var (
-	// ErrConnectionLoss: the connection broke before the reply came.
-	ErrConnectionLoss = errors.New("client: connection lost before the reply; the request may have happened")
-	// ErrNotSent: no server accepted the session in time.
+	// ErrConnectionLoss means that the connection broke before the reply arrived.
+	ErrConnectionLoss = errors.New("client: connection lost before the reply; the request may have taken effect")
+	// ErrNotSent means that no server accepted the session in time.
 	ErrNotSent = errors.New("client: no server could be reached; the request was not sent")
-	// ErrNotServing: a server accepted the connection and closed it without an answer. It has just started or has no
-	// quorum, has too many connections from this address, or has not applied a txn that the session has seen.
-	ErrNotServing = errors.New("closed without an answer: the server does not serve yet, has no quorum, or has too many connections from here")
-	// ErrSessionExpired: a server says that the session has ended.
+	// ErrNotServing means that a server accepted the connection and closed it without replying. It
+	// may be starting, have no quorum, have too many connections from this address, or lack a
+	// transaction that the session has seen.
+	ErrNotServing = errors.New("connection closed without a reply: the server is starting, has no quorum, or has too many connections from this address")
+	// ErrSessionExpired means that a server reported the session as expired.
 	ErrSessionExpired = errors.New("client: session expired; dial a new one")
-	// ErrClosed: Close or Abandon was called.
+	// ErrClosed means that Close or Abandon was called.
 	ErrClosed = errors.New("client: closed")
-	// ErrTooManyPending: Options.MaxPending requests are waiting already. This one was not sent.
+	// ErrTooManyPending means that Options.MaxPending requests are already waiting. The request was
+	// not sent.
 	ErrTooManyPending = errors.New("client: too many requests in flight; the request was not sent")
-	// ErrProtocol: the server sent what the protocol does not allow; the connection was dropped.
-	ErrProtocol = errors.New("client: the server broke the protocol")
+	// ErrProtocol means that the server violated the protocol. The connection was closed.
+	ErrProtocol = errors.New("client: protocol violation by the server")
 )
 
-// Error is the refusal of a request by the server: errors.Is(err, wire.NoNode) finds its code.
+// Error is an error returned by the server. Test its code with errors.Is(err, wire.NoNode).
 type Error struct {
 	Op   wire.Op
 	Path string

@@ -10,13 +10,13 @@ import (
 // with the number of connections.
 const maxAnswer = 64 << 20
 
-// FourLetterWord asks a server one of ZooKeeper's four-letter words, such as srvr, and returns
-// its answer. A server that does not know the word closes without one.
+// FourLetterWord sends a four-letter word, such as srvr, to a server and returns the response. A
+// server closes the connection without a response if it does not know the word.
 func FourLetterWord(ctx context.Context, addr, word string) (string, error) {
 	return new(Options).FourLetterWord(ctx, addr, word)
 }
 
-// FourLetterWord asks one of the client's servers through the client's own network.
+// FourLetterWord sends a four-letter word to addr, using the dialer and TLS settings of o.
 func (o *Options) FourLetterWord(ctx context.Context, addr, word string) (string, error) {
 	if len(word) != 4 {
 		return "", fmt.Errorf("client: %q is not a four-letter word", word)
@@ -38,7 +38,7 @@ func (o *Options) FourLetterWord(ctx context.Context, addr, word string) (string
 		return "", fmt.Errorf("client: %s to %s: %w", word, addr, err)
 	}
 	if len(answer) == 0 {
-		return "", fmt.Errorf("client: %s to %s: closed without an answer; the server does not know the word", word, addr)
+		return "", fmt.Errorf("client: %s to %s: connection closed without a response; the server does not know the word", word, addr)
 	}
 	return string(answer), nil
 }

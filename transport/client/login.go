@@ -13,40 +13,41 @@ import (
 	"quoll/zab"
 )
 
-// User is a name and its password, to log in with SASL DIGEST-MD5.
+// User holds the credentials for SASL DIGEST-MD5.
 type User struct {
 	Name, Password string
 }
 
-// Login is a login with SASL in any way, as the client sees it.
+// Login is the client side of a SASL exchange, for any mechanism.
 type Login interface {
-	// Next takes what the server has answered and returns the next token.
+	// Next takes the server's last token and returns the next one to send.
 	Next(answer []byte) (token []byte, err error)
-	// Done reports whether nothing more is to be sent.
+	// Done reports whether the exchange is complete.
 	Done() bool
 }
 
-// Identity is what an auth request proves, such as the scheme digest with "user:password".
+// Identity holds the credentials of an auth request, such as "user:password" for the digest scheme.
 type Identity struct {
 	Scheme string
 	Auth   []byte
 }
 
-// IdentityError says that a server has refused one of Options.Identities.
+// IdentityError reports that the server rejected one of Options.Identities.
 type IdentityError struct {
 	Scheme string
 	Err    error
 }
 
-// Error names the scheme, and no secret.
+// Error names the scheme but not the credentials.
 func (e *IdentityError) Error() string {
-	return fmt.Sprintf("identity of the scheme %q: %v", e.Scheme, e.Err)
+	return fmt.Sprintf("credentials for scheme %q: %v", e.Scheme, e.Err)
 }
 
-// Unwrap returns the server's answer.
+// Unwrap returns the server's error.
 func (e *IdentityError) Unwrap() error { return e.Err }
 
-// Authenticate logs in and adds the identities, on a connection whose handshake is just done. A Client calls it itself.
+// Authenticate performs SASL authentication and adds the identities on a connection that has just
+// completed its handshake. A Client does this automatically.
 func (o *Options) Authenticate(conn net.Conn, server string) error {
 	if err := o.login(conn, server); err != nil {
 		return err
@@ -64,8 +65,8 @@ func (o *Options) Authenticate(conn net.Conn, server string) error {
 	return nil
 }
 
-// login logs in on a new connection, before any other request is sent: a server that demands a login ends a connection that asks
-// for anything else first. The login holds for the connection, so that each one begins with it.
+// login performs SASL authentication before any other request, because a server that requires it
+// closes a connection that starts with anything else. It applies to one connection only.
 func (o *Options) login(conn net.Conn, server string) error {
 	var login Login
 	token := []byte{}
@@ -74,7 +75,7 @@ func (o *Options) login(conn net.Conn, server string) error {
 	case o.Login != nil:
 		var err error
 		if login, token, err = o.Login(server); err != nil {
-			return fmt.Errorf("log in: %w", err)
+			return fmt.Errorf("authenticate: %w", err)
 		}
 	case user != nil:
 		login, who = sasl.NewLogin(sasl.ForClients, user.Name, user.Password, rand.Text()), fmt.Sprintf("as %q", user.Name)
@@ -89,7 +90,7 @@ func (o *Options) login(conn net.Conn, server string) error {
 			token, err = login.Next(r.Token)
 		}
 		if err != nil {
-			return fmt.Errorf("log in %s: %w", who, err)
+			return fmt.Errorf("authenticate %s: %w", who, err)
 		}
 	}
 	return nil
@@ -113,7 +114,7 @@ func exchange(conn net.Conn, xid zab.Xid, op wire.Op, request func([]byte) []byt
 	}
 	decode(&d)
 	if d.Err() != nil || h.Xid != xid {
-		return fmt.Errorf("%w: the answer to %v is %x", ErrProtocol, op, b)
+		return fmt.Errorf("%w: unexpected reply to %v: %x", ErrProtocol, op, b)
 	}
 	return nil
 }

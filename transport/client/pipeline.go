@@ -18,15 +18,15 @@ const (
 	maxKept = 1 << 20
 )
 
-// Reply is how a request ended.
+// Reply is the outcome of a request.
 type Reply struct {
-	Zxid int64     // last zxid applied by the server; a write's own
-	Code wire.Code // OK, or why the server refused
-	Body []byte    // the record of the result; dies when the callback returns
-	Err  error     // not nil: there was no reply, and the rest is zero
+	Zxid int64     // the server's last applied zxid; for a write, its own
+	Code wire.Code // OK or the server's error
+	Body []byte    // the encoded result; valid only during the callback
+	Err  error     // set if there was no reply; the other fields are then zero
 }
 
-// Failure returns Err, or else Code unless it is OK.
+// Failure returns Err if it is set, otherwise Code unless it is OK, otherwise nil.
 func (r *Reply) Failure() error {
 	if r.Err == nil && r.Code != wire.OK {
 		return r.Code
@@ -46,10 +46,11 @@ func (p *pending) end(r Reply) {
 	}
 }
 
-// Do sends a request and returns at once. encode appends the request's record; nil: there is none. It runs before Do
-// returns and must not call the Client. Its paths are full paths on the server, whatever Options.Root is. done runs
-// exactly once: in the session's goroutine with the reply or, when the client has ended or has too many requests in
-// flight, before Do returns. Do allocates nothing if the caller uses the same functions again.
+// Do sends a request and returns immediately. encode, if not nil, appends the request body. It runs
+// before Do returns, must not call the Client, and must use absolute paths regardless of
+// Options.Root. done runs exactly once: in the session's goroutine when the request completes, or
+// before Do returns if the client is closed or has too many requests in flight. Do does not
+// allocate if the caller reuses its functions.
 func (c *Client) Do(op wire.Op, encode func(b []byte) []byte, done func(Reply)) {
 	c.mu.Lock()
 	err := c.ended
@@ -211,7 +212,7 @@ func (c *Client) frame(b []byte) error {
 	}
 	p, ok := c.take(h.Xid)
 	if !ok {
-		return fmt.Errorf("%w: reply to xid %d, which is not next", ErrProtocol, h.Xid)
+		return fmt.Errorf("%w: out-of-order reply with xid %d", ErrProtocol, h.Xid)
 	}
 	if h.Zxid > c.lastZxid.Load() {
 		c.lastZxid.Store(h.Zxid)

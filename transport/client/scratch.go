@@ -12,9 +12,10 @@ import (
 	"quoll/transport/wire"
 )
 
-// Scratch makes a znode for a tool that works below it and deletes it at the end. Its name is prefix and a number; life is
-// how long the tool needs it at most, 0: for ever. stale are znodes with this prefix whose life is over, because their
-// tools were killed; the caller may delete them.
+// Scratch creates a temporary working znode for a tool, which the caller deletes when done. Its
+// name is prefix plus a random suffix. life is the longest time the tool needs it, or 0 for no
+// limit. stale lists znodes with the same prefix that have outlived their limit because their tool
+// was killed; the caller may delete them.
 func (c *Client) Scratch(ctx context.Context, prefix string, life time.Duration) (made string, stale []string, err error) {
 	made = prefix + strconv.FormatUint(rand.Uint64(), 36)
 	var data []byte

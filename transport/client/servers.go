@@ -12,10 +12,9 @@ import (
 // defaultPort is the port of an address without one.
 const defaultPort = "2181"
 
-// ParseServers reads the connect string of ZooKeeper's clients: servers with commas between them and,
-// behind the last one, the znode that is to be the root for this client, as in "a:2181,b:2181/app". The
-// results are for Options.Servers and Options.Root. A server without a port has 2181; blanks and a comma too
-// many do no harm.
+// ParseServers parses a ZooKeeper connection string: comma-separated servers followed by an
+// optional chroot, as in "a:2181,b:2181/app". The results are for Options.Servers and Options.Root.
+// The default port is 2181. Whitespace and extra commas are ignored.
 func ParseServers(text string) (servers []string, root string, err error) {
 	if scheme, _, found := strings.Cut(text, "://"); found {
 		return nil, "", fmt.Errorf("client: servers %q: want HOST:PORT,HOST:PORT, without %s://", text, scheme)
@@ -23,7 +22,7 @@ func ParseServers(text string) (servers []string, root string, err error) {
 	hosts, root, rooted := strings.Cut(text, "/")
 	if rooted {
 		if _, more, found := strings.Cut(root, ","); found && strings.Contains(more, ":") {
-			return nil, "", fmt.Errorf("client: servers %q: the path is that of all servers, and comes once, behind the last of them", text)
+			return nil, "", fmt.Errorf("client: servers %q: the chroot path must appear once, after the last server", text)
 		}
 		around := func(r rune) bool { return r == '/' || unicode.IsSpace(r) }
 		if root = strings.TrimFunc(root, around); root != "" {
@@ -39,7 +38,7 @@ func ParseServers(text string) (servers []string, root string, err error) {
 		servers = append(servers, address)
 	}
 	if len(servers) == 0 {
-		return nil, "", fmt.Errorf("client: servers %q: there is none; want HOST:PORT,HOST:PORT", text)
+		return nil, "", fmt.Errorf("client: servers %q: no server given; want HOST:PORT,HOST:PORT", text)
 	}
 	return servers, root, nil
 }
@@ -57,7 +56,7 @@ func address(host string) (string, error) {
 		return "", errors.New("want HOST:PORT")
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-		return "", fmt.Errorf("there is no port %q", port)
+		return "", fmt.Errorf("invalid port %q", port)
 	}
 	return net.JoinHostPort(name, port), nil
 }

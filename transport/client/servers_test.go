@@ -28,15 +28,15 @@ func TestParseServers(t *testing.T) {
 		require.Equal(t, want, append(servers, root), text)
 	}
 	for text, want := range map[string]string{
-		"":                "there is none",
-		" , ":             "there is none",
-		"/app":            "there is none",
-		"a:b":             `there is no port "b"`,
-		"a:0":             `there is no port "0"`,
-		"a:65536":         `there is no port "65536"`,
+		"":                "no server given",
+		" , ":             "no server given",
+		"/app":            "no server given",
+		"a:b":             `invalid port "b"`,
+		"a:0":             `invalid port "0"`,
+		"a:65536":         `invalid port "65536"`,
 		"a:1:2":           "want HOST:PORT",
 		"zk://a:1/app":    "without zk://",
-		"a:1/app,b:1/app": "comes once, behind the last",
+		"a:1/app,b:1/app": "must appear once, after the last",
 	} {
 		_, _, err := client.ParseServers(text)
 		require.ErrorContains(t, err, want, text)

@@ -25,7 +25,7 @@ type stream struct {
 
 func newStream(n *Network) *stream { return &stream{changed: sync.NewCond(&n.mu)} }
 
-// reset breaks the stream. lose: the bytes under way do not arrive.
+// reset breaks the stream. If lose is true, bytes in flight are discarded.
 func (s *stream) reset(lose bool) {
 	s.broken = true
 	if lose {
@@ -58,7 +58,7 @@ func (c *conn) fault(op string, err error) error {
 	return &net.OpError{Op: op, Net: "memory", Source: c.local, Addr: c.remote, Err: err}
 }
 
-// Read takes what has arrived, at least one byte.
+// Read blocks until at least one byte has arrived.
 func (c *conn) Read(p []byte) (int, error) {
 	c.network.mu.Lock()
 	defer c.network.mu.Unlock()
@@ -85,7 +85,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	}
 }
 
-// Write queues all of p. It waits while the stream is full.
+// Write queues all of p, blocking while the stream is full.
 func (c *conn) Write(p []byte) (int, error) {
 	c.network.mu.Lock()
 	defer c.network.mu.Unlock()
@@ -124,7 +124,7 @@ func (c *conn) push(p []byte) int {
 	return len(p)
 }
 
-// Close ends both directions. What was written still arrives.
+// Close closes both directions. Bytes already written are still delivered.
 func (c *conn) Close() error {
 	c.network.mu.Lock()
 	defer c.network.mu.Unlock()

@@ -1,6 +1,7 @@
-// Package memnet is a network inside a process, for tests and for ensembles in one process. Its connections are buffered
-// and have deadlines; a test can reset them in the middle of a frame, and partition the network.
+// Package memnet is an in-process network for tests and single-process ensembles. Its connections
+// are buffered and support deadlines. A test can reset them in the middle of a frame, or partition
+// the network.
 //
-// It waits on condition variables and timers only, so it runs inside a testing/synctest bubble. A Host has the methods of
-// transport.Network. The package imports nothing of this project.
+// It blocks only on condition variables and timers, so it works inside a testing/synctest bubble.
+// [Host] implements transport.Network. The package imports nothing from this module.
 package memnet

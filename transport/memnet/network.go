@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// Network connects hosts, which have names. It begins without partitions.
+// Network connects named hosts. It starts with no partitions.
 type Network struct {
 	mu        sync.Mutex // guards all hosts, listeners and connections, too
 	listeners map[string]*listener
@@ -28,7 +28,7 @@ func New() *Network {
 	return n
 }
 
-// Break resets every connection between hosts a and b. Bytes under way are lost.
+// Break resets every connection between hosts a and b. Bytes in flight are lost.
 func (n *Network) Break(a, b string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -40,8 +40,8 @@ func (n *Network) Break(a, b string) {
 	}
 }
 
-// BreakAfter lets limit more bytes pass from one host to another on each connection that is open, then resets the
-// connection. The bytes arrive first, so a frame can be cut at any byte (N5).
+// BreakAfter lets limit more bytes pass from one host to the other on each open connection, then
+// resets it. Those bytes are delivered, so a frame can be cut at any offset (N5).
 func (n *Network) BreakAfter(from, to string, limit int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -52,17 +52,17 @@ func (n *Network) BreakAfter(from, to string, limit int) {
 	}
 }
 
-// Block holds back everything that host from sends to host to: bytes, ends of connections and dials. Neither host is told,
-// as in a real partition (N6, N8). Unblock lets all of it arrive.
+// Block holds back all traffic from one host to another: data, closes and dials. As in a real
+// partition, neither host is notified (N6, N8). Unblock delivers everything that was held.
 func (n *Network) Block(from, to string) { n.setBlocked(true, route{from, to}) }
 
-// Unblock ends Block.
+// Unblock undoes Block.
 func (n *Network) Unblock(from, to string) { n.setBlocked(false, route{from, to}) }
 
 // Partition blocks both directions between a and b.
 func (n *Network) Partition(a, b string) { n.setBlocked(true, route{a, b}, route{b, a}) }
 
-// Heal ends Partition.
+// Heal undoes Partition.
 func (n *Network) Heal(a, b string) { n.setBlocked(false, route{a, b}, route{b, a}) }
 
 func (n *Network) setBlocked(blocked bool, routes ...route) {
@@ -78,7 +78,8 @@ func (n *Network) setBlocked(blocked bool, routes ...route) {
 	}
 }
 
-// Open returns the number of connections between a and b that neither end has closed or reset. b is a host, or one port of it as "host:port".
+// Open returns the number of connections between a and b that neither end has closed or reset. b is
+// a host or a "host:port".
 func (n *Network) Open(a, b string) int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -91,16 +92,16 @@ func (n *Network) Open(a, b string) int {
 	return open
 }
 
-// Host is the network as one host sees it.
+// Host is one host's view of the network.
 type Host struct {
 	network *Network
 	name    string
 }
 
-// Host returns the host of a name. It listens on addresses "name:port".
+// Host returns the named host, which can listen on addresses of the form "name:port".
 func (n *Network) Host(name string) *Host { return &Host{network: n, name: name} }
 
-// Listen takes connections for addr, whose host must be this one.
+// Listen accepts connections on addr, which must name this host.
 func (h *Host) Listen(addr string) (net.Listener, error) {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -123,7 +124,7 @@ func (h *Host) Listen(addr string) (net.Listener, error) {
 // firstPort is the first of the ports that connections are dialed from.
 const firstPort = 1 << 15
 
-// Dial connects to a listener. It waits while either direction is blocked.
+// Dial connects to a listener. It blocks while either direction is blocked.
 func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
