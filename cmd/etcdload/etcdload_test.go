@@ -22,7 +22,7 @@ func TestCommandLine(t *testing.T) {
 	require.Equal(t, measure.Mix{{Kind: measure.Get, Weight: 90}, {Kind: measure.Set, Weight: 10}}, o.mix)
 	require.True(t, o.asJSON)
 	for args, want := range map[string]string{
-		"--mix=ls": "nothing that is measured on etcd", "--mix=x": "is no operation", "--conns=0": "want more than 0", "more": "is no option",
+		"--mix=ls": "not supported on etcd", "--mix=x": "unknown operation", "--conns=0": "must be positive", "more": "unexpected argument",
 	} {
 		_, err := parse([]string{args})
 		require.ErrorContains(t, err, want)

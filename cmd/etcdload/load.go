@@ -53,7 +53,7 @@ func load(ctx context.Context, o *options) (*measure.Report, error) {
 		l.clients = append(l.clients, c)
 	}
 	if err := l.prepare(ctx); err != nil {
-		return nil, fmt.Errorf("put the keys of the run: %w", err)
+		return nil, fmt.Errorf("create the benchmark's keys: %w", err)
 	}
 	report := l.measure(ctx)
 	if err := context.Cause(ctx); err != nil {
@@ -62,7 +62,7 @@ func load(ctx context.Context, o *options) (*measure.Report, error) {
 	leave, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	if _, err := l.clients[0].Delete(leave, prefix, clientv3.WithPrefix()); err != nil {
-		return nil, fmt.Errorf("delete the keys of the run below %s: %w", prefix, err)
+		return nil, fmt.Errorf("delete the benchmark's keys under %s: %w", prefix, err)
 	}
 	return report, nil
 }

@@ -1,10 +1,10 @@
-// Command etcdload puts on etcd, through etcd's own client, the load that `quoll bench` puts on
-// servers of ZooKeeper's protocol, and reports it in the same form: the two can be put side by side.
+// Command etcdload loads etcd, through etcd's own client, the way quoll bench loads
+// ZooKeeper-protocol servers, and reports in the same format so that the two can be compared.
 //
-// A connection is a client with one server as its endpoint; a request in flight is a goroutine,
-// which is how etcd's client is used. The kinds of operation are those of `quoll bench`, as far as etcd has
-// them: set is a put to one of the keys, get a serializable read (from the server that the client is
-// connected to, as ZooKeeper's reads are), syncget a linearizable one.
+// A connection is a client with one server as its endpoint, and a request in flight is a goroutine,
+// which is how etcd's client is meant to be used. The operations are those of quoll bench that etcd
+// has: set is a put to one of the keys, get is a serializable read (served locally, like
+// ZooKeeper's reads), and syncget is a linearizable read.
 package main
 
 import (
@@ -77,26 +77,26 @@ func run(ctx context.Context, args []string, in io.Reader, out io.Writer) error 
 func parse(args []string) (*options, error) {
 	o := new(options)
 	f := flag.NewFlagSet("etcdload", flag.ContinueOnError)
-	endpoints := f.String("endpoints", "127.0.0.1:2379", "servers, host:port, separated by commas; the connections are spread over them")
-	f.StringVar(&o.mixText, "mix", "set=100", "what to do: set get syncget, each with a weight")
-	f.IntVar(&o.conns, "conns", 16, "connections, a client each")
-	f.IntVar(&o.inflight, "inflight", 32, "requests in flight on each")
-	f.IntVar(&o.size, "size", 100, "bytes in a value")
-	f.IntVar(&o.keys, "keys", 1000, "keys to read and write")
+	endpoints := f.String("endpoints", "127.0.0.1:2379", "servers to spread the connections over, as host:port,...")
+	f.StringVar(&o.mixText, "mix", "set=100", "operation mix: set, get and syncget, each with a weight")
+	f.IntVar(&o.conns, "conns", 16, "number of connections, each with its own client")
+	f.IntVar(&o.inflight, "inflight", 32, "requests in flight per connection")
+	f.IntVar(&o.size, "size", 100, "value size in bytes")
+	f.IntVar(&o.keys, "keys", 1000, "number of keys to read and write")
 	f.DurationVar(&o.duration, "duration", 10*time.Second, "how long to measure")
-	f.DurationVar(&o.warmup, "warmup", 2*time.Second, "how long to run before that")
-	f.Float64Var(&o.rate, "rate", 0, "open loop: start so many operations a second; 0: closed loop")
+	f.DurationVar(&o.warmup, "warmup", 2*time.Second, "how long to run before measuring")
+	f.Float64Var(&o.rate, "rate", 0, "open loop: start this many operations per second; 0 means a closed loop")
 	f.BoolVar(&o.asJSON, "json", false, "print the report as JSON")
-	f.BoolVar(&o.null, "null", false, "serve, without doing anything, what this program asks for, and print where")
+	f.BoolVar(&o.null, "null", false, "run a null server for this load generator and print its address")
 	if err := f.Parse(args); err != nil {
 		return nil, err
 	}
 	if f.NArg() > 0 {
-		return nil, fmt.Errorf("%q is no option; see --help", f.Arg(0))
+		return nil, fmt.Errorf("unexpected argument %q; see --help", f.Arg(0))
 	}
 	o.endpoints = strings.Split(*endpoints, ",")
 	if o.conns < 1 || o.inflight < 1 || o.keys < 1 || o.size < 0 || o.duration <= 0 || o.warmup < 0 || o.rate < 0 {
-		return nil, errors.New("--conns, --inflight, --keys and --duration: want more than 0; --size, --warmup and --rate: not less")
+		return nil, errors.New("--conns, --inflight, --keys and --duration must be positive; --size, --warmup and --rate must not be negative")
 	}
 	var err error
 	if o.mix, err = measure.ParseMix(o.mixText); err != nil {
@@ -104,7 +104,7 @@ func parse(args []string) (*options, error) {
 	}
 	for _, w := range o.mix {
 		if w.Kind != measure.Set && w.Kind != measure.Get && w.Kind != measure.SyncGet {
-			return nil, fmt.Errorf("--mix: %v is nothing that is measured on etcd; there are set get syncget", w.Kind)
+			return nil, fmt.Errorf("--mix: %v is not supported on etcd; the operations are set get syncget", w.Kind)
 		}
 	}
 	return o, nil

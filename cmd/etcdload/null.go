@@ -19,7 +19,7 @@ type nullServer struct {
 	value []byte
 }
 
-// Range has every key.
+// Range pretends that every key exists.
 func (s *nullServer) Range(_ context.Context, r *etcdserverpb.RangeRequest) (*etcdserverpb.RangeResponse, error) {
 	return &etcdserverpb.RangeResponse{
 		Header: &etcdserverpb.ResponseHeader{Revision: 1}, Count: 1,
@@ -27,12 +27,12 @@ func (s *nullServer) Range(_ context.Context, r *etcdserverpb.RangeRequest) (*et
 	}, nil
 }
 
-// Put takes everything.
+// Put discards the value.
 func (s *nullServer) Put(context.Context, *etcdserverpb.PutRequest) (*etcdserverpb.PutResponse, error) {
 	return &etcdserverpb.PutResponse{Header: &etcdserverpb.ResponseHeader{Revision: 1}}, nil
 }
 
-// DeleteRange has nothing to delete.
+// DeleteRange deletes nothing.
 func (s *nullServer) DeleteRange(context.Context, *etcdserverpb.DeleteRangeRequest) (*etcdserverpb.DeleteRangeResponse, error) {
 	return &etcdserverpb.DeleteRangeResponse{Header: &etcdserverpb.ResponseHeader{Revision: 1}}, nil
 }

@@ -1,6 +1,7 @@
-// Command quoll is the one binary of this project: servers, tools, benchmarks, tests of other
-// servers. Its commands parse, call a package that does the work, and print; none holds protocol.
+// Command quoll is the project's only binary: the server, its tools, and the benchmarks and test
+// harnesses. Commands parse their arguments, call a package that does the work, and print the
+// result; they contain no protocol logic. docs/CLI.md is the reference.
 //
-// Exit codes: 0 for success, 1 when something failed or was refused, 2 for a command line that
-// makes no sense. Results go to standard output, everything else to standard error.
+// The exit code is 0 on success, 1 if the command failed or was refused, and 2 for an invalid
+// command line. Results go to standard output and everything else to standard error.
 package main

@@ -1,7 +1,8 @@
-// Package fourletter reads what servers answer to the four-letter words srvr and mntr: ours, Apache ZooKeeper's, and whatever else
-// may listen at a port. The page of the admin server and the commands status, member, top and doctor use it.
+// Package fourletter parses replies to the four-letter words srvr and mntr, whether they come from
+// Quoll, Apache ZooKeeper or anything else that listens on the port. It is the only parser for
+// them: the admin page, the commands and the test harness all use it.
 //
-// What must hold: any text is an answer. What is missing or no number is 0, and no number is NaN or infinite.
+// Parsing never fails. A missing or malformed number is 0, and no number is NaN or infinite.
 package fourletter
 
 import (
@@ -10,23 +11,23 @@ import (
 	"strings"
 )
 
-// Srvr is an answer to srvr.
+// Srvr is a parsed reply to srvr.
 type Srvr struct {
-	Mode    string // such as leader; empty: the server serves no clients, or is none
-	Version string // without the time of its build
+	Mode    string // such as leader; empty if the server is not serving or is not a ZooKeeper server
+	Version string // without the build time
 	Zxid    uint64
 
-	Average, Longest float64 // time of a request, in ms
+	Average, Longest float64 // request latency in ms
 
-	Received, Sent int64 // since the start
-	Connections    int64 // with that of the question
+	Received, Sent int64 // since startup
+	Connections    int64 // including the connection that asked
 	Outstanding    int64
 	Znodes         int64
 
 	Built string // the rest of the version line, such as "built on 2026-01-10 10:00 UTC"
 }
 
-// ReadSrvr reads an answer to srvr.
+// ReadSrvr parses a reply to srvr.
 func ReadSrvr(answer string) (s Srvr) {
 	counts := map[string]*int64{
 		"Received": &s.Received, "Sent": &s.Sent, "Connections": &s.Connections, "Outstanding": &s.Outstanding, "Node count": &s.Znodes,
@@ -57,7 +58,7 @@ func ReadSrvr(answer string) (s Srvr) {
 	return s
 }
 
-// Idle reports whether a server answers that it does not serve clients.
+// Idle reports whether a reply says that the server is not serving clients.
 func Idle(answer string) bool { return strings.Contains(answer, "not currently serving requests") }
 
 // Refused reports whether a reply says that the word is not in the server's whitelist.
@@ -65,10 +66,10 @@ func Refused(answer string) bool {
 	return strings.HasSuffix(strings.TrimSpace(answer), " is not executed because it is not in the whitelist.")
 }
 
-// Numbers are those of mntr by their names, without the prefix zk_.
+// Numbers maps the names in a reply to mntr, without the zk_ prefix, to their values.
 type Numbers map[string]float64
 
-// ReadMntr reads an answer to mntr. What is no number is left out.
+// ReadMntr parses a reply to mntr. It omits values that are not numbers.
 func ReadMntr(answer string) Numbers {
 	all := Numbers{}
 	for line := range strings.Lines(answer) {
@@ -80,7 +81,7 @@ func ReadMntr(answer string) Numbers {
 	return all
 }
 
-// Labelled yields what mntr tells about several things under one name: their labels stand in front of it.
+// Labelled yields the labels and values of a labeled metric. In mntr the label precedes the name.
 func (n Numbers) Labelled(name string) iter.Seq2[string, float64] {
 	return func(yield func(string, float64) bool) {
 		for whole, value := range n {
@@ -91,7 +92,7 @@ func (n Numbers) Labelled(name string) iter.Seq2[string, float64] {
 	}
 }
 
-// Label returns what a label stands for. Ours escape what would end a line or a word.
+// Label unescapes a label. Quoll escapes characters that would end a line or a word.
 func Label(label string) string {
 	if text, err := strconv.Unquote(`"` + label + `"`); err == nil {
 		return text
@@ -99,11 +100,11 @@ func Label(label string) string {
 	return label
 }
 
-// number reads a number. One that no server can have counted is none, so sums of them stay finite.
+// number parses a number. It rejects values beyond any counter's range, so that sums stay finite.
 func number(text string) (n float64, ok bool) {
 	const most = 1 << 63
 	n, err := strconv.ParseFloat(text, 64)
-	if err != nil || !(n >= -most && n <= most) { // NaN is neither
+	if err != nil || !(n >= -most && n <= most) { // also rejects NaN
 		return 0, false
 	}
 	return n, true

@@ -36,8 +36,8 @@ func TestToolsGetIntoALockedServer(t *testing.T) {
 		r = run(command, "--auth=sasl:bob:sesame", "--auth", "digest:ann:sesame")
 		require.Zero(t, r.Code, r.Err)
 		require.NotZero(t, run(command).Code)
-		require.Contains(t, run(command, "--auth=sasl:bob:wrong").Err, "does not know this name with this password")
-		require.Contains(t, run(command, "--auth=sasl:bob:sesame", "--auth=nothing:x").Err, "--auth nothing:...: the server does not take")
+		require.Contains(t, run(command, "--auth=sasl:bob:wrong").Err, "wrong user name or password")
+		require.Contains(t, run(command, "--auth=sasl:bob:sesame", "--auth=nothing:x").Err, "--auth nothing:...: the server rejected")
 	}
 	reports, err := filepath.Glob(dir + "/out/*/report.*")
 	require.NoError(t, err)

@@ -8,7 +8,7 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// helpCmd is only listed: arrange turns it into COMMAND --help.
+// helpCmd exists only to be listed: arrange rewrites it to COMMAND --help.
 type helpCmd struct {
 	Command string `arg:"" optional:"" help:"Command to describe. Without one, list all commands."`
 }
@@ -16,13 +16,13 @@ type helpCmd struct {
 // Run performs the command.
 func (helpCmd) Run() error { return nil }
 
-// targetFlags are those of target, which may stand in front of the command.
+// targetFlags are the flags of cli.Target, which may precede the command.
 var targetFlags = []string{
 	"--server", "--timeout", "--auth", "--output", "-o", "--tls-ca", "--tls-cert", "--tls-key", "--client-configuration",
 }
 
-// arrange turns what people type by habit, most of them that of ZooKeeper's shell, into what the parser takes:
-// -server for --server, flags in front of the command, help COMMAND, --version.
+// arrange rewrites habitual spellings, mostly those of ZooKeeper's shell, into what the parser
+// accepts: -server for --server, flags before the command, help COMMAND, and --version.
 func arrange(args []string) []string {
 	args = slices.Clone(args)
 	for i, arg := range args {
@@ -55,7 +55,7 @@ func arrange(args []string) []string {
 	return args
 }
 
-// usage is the command that says how to type what could not be understood.
+// usage returns the help command to suggest after a parse error.
 func usage(parsed *kong.Context, args []string, err error) string {
 	var failure *kong.ParseError
 	if parsed == nil && errors.As(err, &failure) {
@@ -66,7 +66,7 @@ func usage(parsed *kong.Context, args []string, err error) string {
 	}
 	name := parsed.Selected().Name
 	if (name == "set" || name == "create") && strings.Contains(err.Error(), "unknown flag") && !slices.Contains(args, "--") {
-		return "quoll " + name + " --help; data that begin with - go behind --, as in quoll " + name + " /a -- -5"
+		return "quoll " + name + " --help; put -- before data that starts with a dash, as in quoll " + name + " /a -- -5"
 	}
 	return "quoll " + name + " --help"
 }

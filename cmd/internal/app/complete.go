@@ -9,8 +9,9 @@ import (
 	"quoll/cmd/internal/cli"
 )
 
-// completeCmd answers the shells' completion functions in packaging/completions: what may stand for the last word of a
-// command line, one a line, with a tab and its explanation behind it. Nothing means the name of a file.
+// completeCmd backs the shell completion functions in packaging/completions. It prints the
+// candidates for the last word of a command line, one per line, each followed by a tab and a
+// description. Empty output tells the shell to complete a file name.
 type completeCmd struct {
 	Words []string `arg:"" optional:"" help:"Arguments after the program name, up to and including the word being completed."`
 }
@@ -27,7 +28,8 @@ func (cmd completeCmd) Run(c *cli.Console, parsed *kong.Context) error {
 // completion is a word that the shell offers.
 type completion struct{ text, help string }
 
-// completions returns what may stand for the last of words. The command may stand behind flags, as arrange takes it.
+// completions returns the candidates for the last of words. As in arrange, flags may precede the
+// command.
 func completions(root *kong.Node, words []string) (found []completion) {
 	if len(words) == 0 {
 		words = []string{""}
@@ -86,8 +88,7 @@ func childNamed(root *kong.Node, name string) *kong.Node {
 	return nil
 }
 
-// flagsOf returns the flags that a command shows. Those of the whole program, which are shown while there is no
-// command, are few.
+// flagsOf returns the visible flags of a command, including the global ones.
 func flagsOf(node *kong.Node) (flags []*kong.Flag) {
 	for _, group := range node.AllFlags(true) {
 		flags = append(flags, group...)

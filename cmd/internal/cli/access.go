@@ -12,13 +12,13 @@ import (
 	"quoll/zab"
 )
 
-// AccessFlags say how a command that opens sessions gets in: with which certificates, and as whom.
+// AccessFlags are the credentials of a command that opens sessions: certificates and identities.
 type AccessFlags struct {
 	Auth []string `sep:"none" placeholder:"SCHEME:AUTH" help:"Credentials, such as digest:user:password. Use sasl:user:password for SASL, or kerberos for the ticket from kinit. Repeatable."`
 	TLSFlags
 }
 
-// Identities returns the options of a client for --auth. It reads no file.
+// Identities returns the client options for --auth. It reads no files.
 func (f *AccessFlags) Identities() (opts client.Options, err error) {
 	for _, a := range f.Auth {
 		scheme, auth, ok := strings.Cut(a, ":")
@@ -26,13 +26,13 @@ func (f *AccessFlags) Identities() (opts client.Options, err error) {
 		case a == kerberosLogin:
 			opts.Login = logInWithTicket
 		case !ok:
-			return opts, fmt.Errorf("--auth %s: want SCHEME:AUTH, such as digest:user:password", a)
+			return opts, fmt.Errorf("--auth %s: expected SCHEME:AUTH, such as digest:user:password", a)
 		case scheme != zab.SchemeSASL:
 			opts.Identities = append(opts.Identities, client.Identity{Scheme: scheme, Auth: []byte(auth)})
 		default:
 			name, password, _ := strings.Cut(auth, ":")
 			if err = sasl.Check(name, password); err == nil && opts.User != nil {
-				err = errors.New("a client logs in once")
+				err = errors.New("only one SASL identity is allowed")
 			}
 			if err != nil {
 				return opts, fmt.Errorf("--auth sasl:...: %w", err)
@@ -43,7 +43,7 @@ func (f *AccessFlags) Identities() (opts client.Options, err error) {
 	return opts, nil
 }
 
-// Access returns the options of a client for all of these flags.
+// Access returns the client options for all of these flags.
 func (f *AccessFlags) Access() (client.Options, error) {
 	opts, err := f.Identities()
 	if err == nil {
@@ -52,21 +52,23 @@ func (f *AccessFlags) Access() (client.Options, error) {
 	return opts, err
 }
 
-// Refused names the flag that a server did not take. Other errors stay as they are.
+// Refused rewrites an authentication or TLS error to name the flag that caused it. It returns other
+// errors unchanged.
 func (f *AccessFlags) Refused(err error) error {
 	if id, ok := errors.AsType[*client.IdentityError](err); ok {
-		return &explained{text: fmt.Sprintf("--auth %s:...: the server does not take this identity", id.Scheme), cause: err}
+		return &explained{text: fmt.Sprintf("--auth %s:...: the server rejected these credentials", id.Scheme), cause: err}
 	}
 	if refusal, ok := errors.AsType[*client.Error](err); !ok || refusal.Op != wire.OpSASL {
 		return f.Named(err)
 	}
 	if slices.Contains(f.Auth, kerberosLogin) {
-		return &explained{text: "--auth kerberos: the server does not take the ticket: its log says why", cause: err}
+		return &explained{text: "--auth kerberos: the server rejected the ticket; see its log for the reason", cause: err}
 	}
-	return &explained{text: "--auth sasl:...: the server does not know this name with this password, or has no logins", cause: err}
+	return &explained{text: "--auth sasl:...: authentication failed: wrong user name or password, or SASL is not configured on the server", cause: err}
 }
 
-// WithoutSecrets returns a command line for a report: of each --auth only the scheme is left.
+// WithoutSecrets returns a command line that is safe to put in a report: each --auth value is
+// reduced to its scheme.
 func WithoutSecrets(args []string) []string {
 	shown := slices.Clone(args)
 	for i, arg := range args {

@@ -11,15 +11,15 @@ import (
 	"quoll/transport/client"
 )
 
-// The exit codes.
+// Exit codes other than 0.
 const (
 	ExitFailure = 1
 	ExitUsage   = 2
 )
 
-// Console is what a command may touch of the world around it.
+// Console is a command's connection to the outside world.
 type Console struct {
-	Ctx context.Context // ends when the user interrupts
+	Ctx context.Context // canceled when the user interrupts the command
 	In  io.Reader
 	Out io.Writer
 	Err io.Writer
@@ -28,7 +28,7 @@ type Console struct {
 	// It is nil except in tests.
 	Network transport.Network
 
-	Command string // the one that runs, as it is typed
+	Command string // name of the running command
 }
 
 // Dialer returns the value for client.Options.Dial.
@@ -39,7 +39,7 @@ func (c *Console) Dialer() client.DialFunc {
 	return c.Network.Dial
 }
 
-// Terminal reports whether a person reads the output.
+// Terminal reports whether standard output is a terminal.
 func (c *Console) Terminal() bool {
 	f, ok := c.Out.(*os.File)
 	if !ok {
@@ -54,12 +54,12 @@ func (c *Console) Printf(format string, args ...any) error {
 	return err
 }
 
-// ExitCode is the error of a command that has said all and ends with this code.
+// ExitCode is an error that ends a command with this exit code and no further message.
 type ExitCode int
 
 func (e ExitCode) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 
-// Plain is an error without the name of the package that it comes from: whoever types commands knows none.
+// Plain returns an error's message without the package prefix, which means nothing to a user.
 func Plain(err error) string {
 	text := err.Error()
 	for _, name := range []string{"quoll: ", "campaign: ", "client: ", "log: "} {

@@ -15,7 +15,7 @@ import (
 	"quoll/transport/wire"
 )
 
-// explained is an error in words for the person who typed the command.
+// explained is an error reworded for the user of the command line.
 type explained struct {
 	text  string
 	cause error
@@ -27,10 +27,10 @@ func ExplainAs(text string, cause error) error { return &explained{text: text, c
 // Error implements error.
 func (e *explained) Error() string { return e.text }
 
-// Unwrap returns the error that was explained.
+// Unwrap returns the original error.
 func (e *explained) Unwrap() error { return e.cause }
 
-// Explain says what stopped a command in terms of what was typed, and what can be done.
+// Explain rewords a client error in terms of the command line and suggests a fix.
 func (c *Console) Explain(t *Target, err error) error {
 	var done *explained
 	var refusal *client.Error
@@ -40,8 +40,9 @@ func (c *Console) Explain(t *Target, err error) error {
 	return c.Unreached("--server", t.Server, t.Timeout, err)
 }
 
-// Unreached explains why no server did what it was asked for; flag is the one that names the servers.
-func (c *Console) Unreached(flag string, servers []string, patience time.Duration, err error) error {
+// Unreached explains a failure to get a response from any server. flag is the flag that names the
+// servers.
+func (c *Console) Unreached(flag string, servers []string, timeout time.Duration, err error) error {
 	var done *explained
 	var lookup *net.DNSError
 	var text string
@@ -50,66 +51,66 @@ func (c *Console) Unreached(flag string, servers []string, patience time.Duratio
 	case err == nil || errors.As(err, &done):
 		return err
 	case errors.As(err, &lookup):
-		text = fmt.Sprintf("there is no host %s; %s HOST:PORT says where the servers are", lookup.Name, flag)
+		text = fmt.Sprintf("unknown host %s; specify the servers with %s HOST:PORT", lookup.Name, flag)
 	case errors.Is(err, syscall.ECONNREFUSED):
-		text = fmt.Sprintf("connect to %s: nobody listens there; %s HOST:PORT says where the servers are", where, flag)
+		text = fmt.Sprintf("connect to %s: connection refused; specify the servers with %s HOST:PORT", where, flag)
 	case errors.Is(err, client.ErrNotServing):
-		text = fmt.Sprintf("%s: the server does not serve: it has no quorum, has just been started, has too many connections from here, "+
-			"or this is its port for TLS (--tls-ca); "+
-			"quoll 4lw srvr tells more", where)
+		text = fmt.Sprintf("%s: the server is not serving: it has no quorum, is still starting, has too many connections from this host, "+
+			"or expects TLS on this port (--tls-ca); "+
+			"run quoll 4lw srvr for details", where)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
-		text = fmt.Sprintf("%s: no answer from %s in %v (--timeout)", c.Command, where, patience)
+		text = fmt.Sprintf("%s: no response from %s within %v (--timeout)", c.Command, where, timeout)
 	default:
 		return err
 	}
 	return &explained{text: text, cause: err}
 }
 
-// TooLarge explains a connection that was lost to a request that the server did not take.
+// TooLarge explains a connection loss that was probably caused by an oversized request.
 func TooLarge(data []byte, err error) error {
 	if len(data) < wire.MaxFrame-1024 || !errors.Is(err, client.ErrConnectionLoss) {
 		return err
 	}
-	return &explained{cause: err, text: fmt.Sprintf("the server closed the connection instead of taking %d bytes of data; "+
-		"it takes %d unless jute.maxbuffer there says more", len(data), wire.MaxFrame)}
+	return &explained{cause: err, text: fmt.Sprintf("the server closed the connection after a request with %d bytes of data; "+
+		"the limit is %d bytes unless jute.maxbuffer is raised on the server", len(data), wire.MaxFrame)}
 }
 
-// refused says why a server refused a request.
+// refused explains an error code returned by a server.
 func (c *Console) refused(e *client.Error) string {
 	creates := c.Command == "create"
 	switch e.Code {
 	case wire.NoNode:
 		if creates {
-			return "there is no " + path.Dir(e.Path) + " to create it in"
+			return "parent znode " + path.Dir(e.Path) + " does not exist"
 		}
-		return "there is no such znode"
+		return "no such znode"
 	case wire.NodeExists:
-		return "it exists already"
+		return "znode already exists"
 	case wire.NotEmpty:
-		return "it has children; delete --recursive deletes them, too"
+		return "znode has children; use delete --recursive to delete them too"
 	case wire.BadVersion:
-		return "it has another version than --version says; stat prints it"
+		return "the version does not match --version; quoll stat shows the current one"
 	case wire.NoAuth:
-		return "not allowed: its ACL or its parent's forbids this to who we are; --auth SCHEME:AUTH proves an identity"
+		return "not allowed by the ACL of the znode or its parent; authenticate with --auth SCHEME:AUTH"
 	case wire.NoChildrenForEphemerals:
 		return path.Dir(e.Path) + " is ephemeral and cannot have children"
 	case wire.InvalidACL:
-		return "the server does not take this ACL: a scheme that it does not have, or an id that is none"
+		return "invalid ACL: unknown scheme or malformed ID"
 	case wire.Unimplemented:
-		return "the server does not have this operation; a time to live wants zookeeper.extendedTypesEnabled=true there"
+		return "the server does not support this operation; TTL znodes require zookeeper.extendedTypesEnabled=true on the server"
 	case wire.BadArguments:
 		if Undeletable(e.Path) {
-			return "every server has it, and nobody can delete it"
+			return "system znodes cannot be deleted"
 		}
-		return "the server does not take this path or these options"
+		return "the server rejected the path or the options"
 	case wire.QuotaExceeded:
-		return "the quota of a znode above it is used up"
+		return "the quota of an ancestor znode is exceeded"
 	default:
 		return e.Code.Error()
 	}
 }
 
-// Undeletable reports whether a znode is one that every server has and nobody deletes.
+// Undeletable reports whether path is a system znode, which always exists.
 func Undeletable(path string) bool {
 	switch path {
 	case "/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config":

@@ -11,10 +11,11 @@ import (
 	"quoll/transport/client"
 )
 
-// kerberosLogin is what --auth takes for a login with a ticket.
+// kerberosLogin is the --auth value that selects Kerberos authentication.
 const kerberosLogin = "kerberos"
 
-// logInWithTicket begins a login with the ticket that kinit has got. The variables are those of other programs with Kerberos.
+// logInWithTicket starts authentication with the ticket that kinit obtained. It honors the standard
+// Kerberos environment variables.
 func logInWithTicket(server string) (login client.Login, first []byte, err error) {
 	host, _, err := net.SplitHostPort(server)
 	if err != nil {

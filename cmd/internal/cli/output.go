@@ -18,14 +18,14 @@ func (c *Console) JSON(v any) error {
 	return e.Encode(v)
 }
 
-// JSONLine prints a value on a line of its own, for what has no end.
+// JSONLine prints a value on one line, for streaming output.
 func (c *Console) JSONLine(v any) error {
 	e := json.NewEncoder(c.Out)
 	e.SetEscapeHTML(false)
 	return e.Encode(v)
 }
 
-// Listing is the output of ls.
+// Listing is the JSON output of ls.
 type Listing struct {
 	Path      string   `json:"path"`
 	Recursive bool     `json:"recursive"`
@@ -33,8 +33,8 @@ type Listing struct {
 	Stat      *Znode   `json:"stat,omitempty"`
 }
 
-// Znode is a znode in machine-readable output. Zxids and session ids are hexadecimal strings:
-// they are longer than what a JSON number keeps.
+// Znode is a znode in JSON output. Zxids and session IDs are hexadecimal strings because they
+// exceed the precision of a JSON number.
 type Znode struct {
 	Path           string     `json:"path"`
 	Data           *znodeData `json:"data,omitempty"`
@@ -52,7 +52,8 @@ type Znode struct {
 	NumChildren    int32      `json:"numChildren"`
 }
 
-// znodeData is data as a string when it is one, in base64 otherwise; both null for null.
+// znodeData holds data as text if it is valid UTF-8 and as base64 otherwise. Both are null for null
+// data.
 type znodeData struct {
 	Text   *string `json:"text"`
 	Base64 []byte  `json:"base64,omitempty"`
@@ -89,7 +90,7 @@ func (z *Znode) WithACL(acl []wire.ACL) *Znode {
 
 func Hex(n uint64) string { return fmt.Sprintf("%#x", n) }
 
-// StatText prints a Stat with the labels of ZooKeeper's own shell, which scripts look for.
+// StatText formats a Stat with the labels of ZooKeeper's shell, which scripts rely on.
 func StatText(s wire.Stat) string {
 	var b strings.Builder
 	when := func(ms int64) string { return time.UnixMilli(ms).UTC().Format("Mon Jan 02 15:04:05 MST 2006") }

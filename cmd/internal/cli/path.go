@@ -8,7 +8,7 @@ import (
 // ZnodePath is an argument that names a znode.
 type ZnodePath string
 
-// String returns the path as servers take it.
+// String returns the normalized path.
 func (p ZnodePath) String() string { return string(p) }
 
 // UnmarshalText is called by the command line's parser.
@@ -18,8 +18,8 @@ func (p *ZnodePath) UnmarshalText(text []byte) error {
 	return err
 }
 
-// CleanPath reads a path as people type it: the slash in front may be missing, and there may be one behind. A name
-// that the server is to complete may be empty: then the slash behind has its meaning.
+// CleanPath normalizes a typed path, which may lack the leading slash or have a trailing one. For a
+// sequential znode the trailing slash is kept, because the server completes the empty name.
 func CleanPath(path string, sequential bool) (string, error) {
 	names := strings.Split(strings.TrimPrefix(path, "/"), "/")
 	if last := len(names) - 1; names[last] == "" && !sequential {
@@ -28,11 +28,11 @@ func CleanPath(path string, sequential bool) (string, error) {
 	for i, name := range names {
 		switch {
 		case name == "" && (i < len(names)-1 || !sequential):
-			return "", fmt.Errorf("%q is no path of a znode: there is an empty name between two slashes", path)
+			return "", fmt.Errorf("invalid znode path %q: empty name between two slashes", path)
 		case name == "." || name == "..":
-			return "", fmt.Errorf("%q is no path of a znode: there is no %s, paths begin at the root", path, name)
+			return "", fmt.Errorf("invalid znode path %q: %s is not allowed, paths are absolute", path, name)
 		case strings.ContainsRune(name, 0):
-			return "", fmt.Errorf("%q is no path of a znode: it has a null character", path)
+			return "", fmt.Errorf("invalid znode path %q: contains a null character", path)
 		}
 	}
 	return "/" + strings.Join(names, "/"), nil

@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// endings are the signals that end a command in good order. One that the parent process has switched off stays
-// so, as in a JVM: nohup and background jobs of scripts rely on it.
+// endings returns the signals that stop a command gracefully. A signal that the parent process
+// ignores stays ignored, as in a JVM; nohup and background jobs rely on that.
 func endings() []os.Signal {
 	signals := []os.Signal{syscall.SIGTERM}
 	for _, s := range []os.Signal{os.Interrupt, syscall.SIGHUP} {

@@ -9,7 +9,7 @@ import (
 	"quoll/transport/client"
 )
 
-// Target says which servers a command talks to, and as whom.
+// Target holds the client flags: which servers a command connects to, and with which credentials.
 type Target struct {
 	Server  []string      `default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"Servers to try, in order. A path after the last one is a chroot, as in a:2181,b:2181/app."`
 	Timeout time.Duration `default:"10s" help:"Timeout for the command, and session timeout."`
@@ -17,14 +17,14 @@ type Target struct {
 	AccessFlags
 }
 
-// Options returns those of a session, or what is wrong with the flags.
+// Options returns the session options, or an error if the flags are invalid.
 func (t *Target) Options() (client.Options, error) {
 	servers, root, err := client.ParseServers(strings.Join(t.Server, ","))
 	if err != nil {
 		return client.Options{}, fmt.Errorf("--server: %w", err)
 	}
 	if t.Timeout <= 0 {
-		return client.Options{}, fmt.Errorf("--timeout %v: want a positive time", t.Timeout)
+		return client.Options{}, fmt.Errorf("--timeout %v: must be positive", t.Timeout)
 	}
 	opts, err := t.Identities()
 	opts.Servers, opts.Root, opts.SessionTimeout = servers, root, t.Timeout
@@ -37,13 +37,13 @@ func (t *Target) Validate() error {
 	return err
 }
 
-// With runs f in a session that is closed afterwards. f has as long as --timeout says.
+// With runs f in a new session and closes it afterwards. --timeout limits the whole call.
 func (t *Target) With(c *Console, f func(ctx context.Context, s *client.Client) error) error {
 	return t.Within(c, t.Timeout, f)
 }
 
-// Within is with for what takes as many requests as there are znodes: then --timeout is for each of them, and
-// for the session to come about. limit 0: there is no other.
+// Within is like With but takes its own overall limit; 0 means none. It suits commands that send a
+// request per znode: --timeout then applies to connecting and to each request.
 func (t *Target) Within(c *Console, limit time.Duration, f func(ctx context.Context, s *client.Client) error) error {
 	opts, err := t.Options()
 	if err != nil {
@@ -52,7 +52,7 @@ func (t *Target) Within(c *Console, limit time.Duration, f func(ctx context.Cont
 	return t.session(c, opts, limit, f)
 }
 
-// Watching is within without a limit, for a command that waits for events.
+// Watching is like Within without a limit, and passes watch events to onEvent.
 func (t *Target) Watching(c *Console, onEvent func(client.Event), f func(ctx context.Context, s *client.Client) error) error {
 	opts, err := t.Options()
 	if err != nil {
@@ -81,7 +81,7 @@ func (t *Target) session(
 		return c.Explain(t, t.Refused(err))
 	}
 	err = f(ctx, s)
-	// The session goes in any case: a script that polls must not leave one behind each time.
+	// Always close the session, so that a polling script does not leak one per call.
 	leave, done := context.WithTimeout(context.WithoutCancel(ctx), t.Timeout)
 	defer done()
 	if left := s.Close(leave); err == nil {

@@ -8,15 +8,15 @@ import (
 	"quoll/log/vfs"
 )
 
-// tempLock is the file of a temporary directory that its process holds a lock on. The kernel drops it with the
-// process, however that ends: a directory whose lock is free is nobody's.
+// tempLock is the file in a temporary directory that the owning process keeps locked. The kernel
+// releases the lock however the process ends, so an unlocked directory is abandoned.
 const tempLock = "in-use"
 
-// tempName begins the names of the directories that temporary makes.
+// tempName is the name prefix of the directories that Temporary creates.
 const tempName = "quoll-dev-"
 
-// Temporary makes a directory that goes with the command: by remove, or, when its process was killed, by the next
-// command that wants one.
+// Temporary creates a directory that lasts as long as the command. It is deleted by remove or, if
+// the process is killed, by the next call of Temporary.
 func Temporary() (dir string, remove func(), err error) {
 	left, err := filepath.Glob(filepath.Join(os.TempDir(), tempName+"*", tempLock))
 	if err != nil {
@@ -24,11 +24,11 @@ func Temporary() (dir string, remove func(), err error) {
 	}
 	for _, lock := range left {
 		if held, failure := vfs.OS().Lock(lock); failure == nil {
-			_ = os.RemoveAll(filepath.Dir(lock)) // what cannot be removed now stays for the next one
+			_ = os.RemoveAll(filepath.Dir(lock)) // on failure the next call tries again
 			_ = held.Close()
 		}
 	}
-	const attempts = 10 // another command may take the directory for one that was left, until it is locked
+	const attempts = 10 // until it is locked, another command may mistake the directory for an abandoned one
 	for range attempts {
 		if dir, err = os.MkdirTemp("", tempName); err != nil {
 			return "", nil, err

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// Printable is a path as people can read it: in quotes when it has characters that a terminal would not print.
+// Printable returns path, quoted if it contains unprintable characters.
 func Printable(path string) string {
 	if utf8.ValidString(path) && !strings.ContainsFunc(path, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return path

@@ -11,7 +11,7 @@ import (
 	"quoll/secure"
 )
 
-// TLSFlags say how a command that talks to servers is a client with TLS.
+// TLSFlags configure TLS for a command that connects to servers.
 type TLSFlags struct {
 	TLSCA   string `name:"tls-ca" placeholder:"FILE" help:"Use TLS and trust these CAs: a PEM file or a trust store."`
 	TLSCert string `name:"tls-cert" placeholder:"FILE" help:"Use TLS and present this client certificate: a PEM file that includes the private key, unless --tls-key is given."`
@@ -19,7 +19,7 @@ type TLSFlags struct {
 	Client  string `name:"client-configuration" placeholder:"FILE" help:"ZooKeeper client properties file with zookeeper.client.secure and zookeeper.ssl.* settings."`
 }
 
-// Credentials returns what the flags ask for; nil: connections without TLS.
+// Credentials loads the TLS credentials that the flags name. It returns nil for plaintext.
 func (f *TLSFlags) Credentials() (*secure.Credentials, error) {
 	var s secure.Settings
 	use := false
@@ -33,7 +33,7 @@ func (f *TLSFlags) Credentials() (*secure.Credentials, error) {
 		}
 	}
 	if f.TLSKey != "" && f.TLSCert == "" {
-		return nil, errors.New("--tls-key: needs the certificate, --tls-cert")
+		return nil, errors.New("--tls-key requires --tls-cert")
 	}
 	if f.TLSCA != "" {
 		s.TrustStore = secure.Store{Location: f.TLSCA}
@@ -48,7 +48,8 @@ func (f *TLSFlags) Credentials() (*secure.Credentials, error) {
 	return credentials, f.Named(err)
 }
 
-// Named says an error of TLS with the flags that were typed, where they and no file say what to use.
+// Named rewrites a TLS error to name the flags instead of the equivalent properties, unless the
+// settings came from a properties file.
 func (f *TLSFlags) Named(err error) error {
 	_, files := errors.AsType[*secure.Error](err)
 	_, handshake := errors.AsType[*secure.HandshakeError](err)

@@ -7,17 +7,17 @@ import (
 	"strings"
 )
 
-// The Makefile names the source that it builds from, since Go's own stamp is missing in a worktree of git, and
-// switched off in many environments. Both are empty when go build was called by hand.
+// Version and Revision come from the Makefile, because Go's own VCS stamp is missing in a git
+// worktree and disabled in many environments. Both are empty after a plain go build.
 var (
-	Version  string // the newest tag and how far the source has come since, as packaging/version prints it
-	Revision string // the commit, with -modified if its tree had been changed
+	Version  string // the latest tag and the distance from it, as packaging/version prints them
+	Revision string // the commit, followed by -modified if the tree had uncommitted changes
 )
 
-// unknownCommit stands for one that nobody has recorded.
+// unknownCommit is reported when the build recorded no commit.
 const unknownCommit = "unknown"
 
-// VersionCmd prints what the build recorded.
+// VersionCmd prints the version, the commit and the Go version.
 type VersionCmd struct{}
 
 // Examples implements Command.
@@ -32,7 +32,7 @@ func (VersionCmd) Run(c *Console) error {
 	return c.Printf("%s %s\n", strings.Join(words, " "), runtime.Version())
 }
 
-// Release names this build for people and packages.
+// Release returns the version of this build.
 func Release() string {
 	if Version != "" {
 		return Version
@@ -41,10 +41,10 @@ func Release() string {
 	return moduleVersion(info)
 }
 
-// moduleVersion is the version of Quoll in a program that the Go command has built: of the main module, or of one
-// that another program takes in.
+// moduleVersion returns the version of the quoll module in a Go binary, whether it is the main
+// module or a dependency.
 func moduleVersion(info *debug.BuildInfo) string {
-	const unnamed = "(devel)" // as the Go command says it
+	const unnamed = "(devel)" // the Go command's spelling
 	if info == nil {
 		return unnamed
 	}
@@ -60,7 +60,7 @@ func moduleVersion(info *debug.BuildInfo) string {
 	return unnamed
 }
 
-// Commit names the source that this program was built from.
+// Commit returns the commit that this binary was built from.
 func Commit() string {
 	if hash, modified := strings.CutSuffix(Revision, "-modified"); modified {
 		return hash + ", with changes"
@@ -75,7 +75,7 @@ func Commit() string {
 	return stamped(info.Settings)
 }
 
-// stamped finds the commit in what the Go command has recorded of itself.
+// stamped returns the commit from the Go command's VCS stamp.
 func stamped(settings []debug.BuildSetting) string {
 	hash, changes := unknownCommit, ""
 	for _, s := range settings {

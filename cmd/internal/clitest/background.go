@@ -14,7 +14,7 @@ import (
 	"quoll/cmd/internal/cli"
 )
 
-// output is a writer that many may use, and that lets a test wait for what is written.
+// output is a concurrency-safe writer whose lines a test can wait for.
 type output struct {
 	mu    sync.Mutex
 	text  strings.Builder
@@ -47,7 +47,7 @@ func (o *output) String() string {
 	return o.text.String()
 }
 
-// command is a command line that runs beside the test.
+// command is a command line that runs concurrently with the test.
 type command struct {
 	t        *testing.T
 	Out, Err *output
@@ -86,7 +86,7 @@ func (c *command) End() int {
 	return <-c.Code
 }
 
-// Do runs a command line to its end.
+// Do runs a command line to completion.
 func Do(t *testing.T, args ...string) (code int, out, errs string) {
 	t.Helper()
 	c := Begin(t, args...)

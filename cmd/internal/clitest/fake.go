@@ -16,7 +16,8 @@ import (
 	"quoll/zab"
 )
 
-// FakeServer is a single server with a map for a tree: enough of ZooKeeper for the commands.
+// FakeServer is a single server that keeps its tree in a map: just enough ZooKeeper to test the
+// commands.
 type FakeServer struct {
 	Addr string
 
@@ -25,9 +26,9 @@ type FakeServer struct {
 	zxid     int64
 	Sessions int64
 	conns    []net.Conn
-	Expire   bool    // the next handshake of a session that exists is refused
-	DieAt    wire.Op // instead of answering this one; 0: never
-	dead     bool    // it did
+	Expire   bool    // reject the next attempt to resume a session
+	DieAt    wire.Op // die on receiving this operation; 0 means never
+	dead     bool    // DieAt has triggered
 	count    map[wire.Op]int
 	Identity []string
 }
@@ -127,7 +128,7 @@ func (f *FakeServer) serve(conn net.Conn) {
 	}
 }
 
-// greet returns the answer to a handshake; nil: the connection is closed.
+// greet returns the reply to a handshake, or nil to close the connection.
 func (f *FakeServer) greet(d *jute.Decoder) []byte {
 	f.Mu.Lock()
 	defer f.Mu.Unlock()
@@ -147,7 +148,7 @@ func (f *FakeServer) greet(d *jute.Decoder) []byte {
 	return wire.EndFrame(welcome.Append(wire.BeginFrame(nil)), 0)
 }
 
-// answer returns the answer to a request; nil: the connection is closed.
+// answer returns the reply to a request, or nil to close the connection.
 func (f *FakeServer) answer(h wire.RequestHeader, d *jute.Decoder) []byte {
 	f.Mu.Lock()
 	defer f.Mu.Unlock()
@@ -203,7 +204,7 @@ func (f *FakeServer) deleteMany(d *jute.Decoder, b []byte) []byte {
 	return wire.MultiEnd.Append(results)
 }
 
-// onNode performs the operations on a znode that must be there.
+// onNode performs the operations that require an existing znode.
 func (f *FakeServer) onNode(op wire.Op, d *jute.Decoder, b []byte) ([]byte, wire.Code) {
 	p := d.String()
 	n := f.nodes[p]

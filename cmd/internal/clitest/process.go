@@ -12,7 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// asCommand, in the environment, makes this test binary the command itself: signals need a process.
+// AsCommand is the environment variable that makes a test binary act as quoll. Tests of signals
+// need a real process.
 const AsCommand = "QUOLL_TEST_AS_COMMAND"
 
 // Process is a command line in a process of its own. Its standard error is a pipe.

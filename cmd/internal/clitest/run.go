@@ -11,7 +11,7 @@ import (
 	"quoll/cmd/internal/cli"
 )
 
-// Result is what a command left behind.
+// Result is the exit code and output of a command.
 type Result struct {
 	Code     int
 	Out, Err string
@@ -24,7 +24,7 @@ func Invoke(t *testing.T, stdin string, args ...string) Result {
 	return Result{code, out.String(), errs.String()}
 }
 
-// SignalWriter hands out what is written to it.
+// SignalWriter sends each write to the channel.
 type SignalWriter chan string
 
 func (w SignalWriter) Write(b []byte) (int, error) {
@@ -32,7 +32,7 @@ func (w SignalWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Shell types commands for one server and expects them to succeed.
+// Shell runs client commands against one server.
 type Shell struct {
 	T      *testing.T
 	Server string

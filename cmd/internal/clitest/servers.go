@@ -34,7 +34,7 @@ func ZooCfg(t *testing.T, text string) string {
 	return path
 }
 
-// StartServer starts a server of its own within the test.
+// StartServer starts a standalone server that lives until the test ends, and returns its address.
 func StartServer(t *testing.T, change ...func(*quoll.Config)) string {
 	cfg := quoll.Config{DataDir: t.TempDir(), ClientAddress: "127.0.0.1:0", NoSync: true, MaxClientCnxns: -1}
 	for _, f := range change {
@@ -55,7 +55,8 @@ func RunServer(t *testing.T, cfg quoll.Config) *quoll.Server {
 	return s
 }
 
-// ConnServer returns the address of a port of this test. Each connection is closed when handle is done with it.
+// ConnServer listens on a loopback port and returns its address. It calls handle for each
+// connection and then closes it.
 func ConnServer(t *testing.T, handle func(net.Conn)) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -74,7 +75,7 @@ func ConnServer(t *testing.T, handle func(net.Conn)) string {
 	return l.Addr().String()
 }
 
-// ClosedPort returns an address on this machine that this test holds and on which nobody listens.
+// ClosedPort returns a loopback address that the test holds but does not listen on.
 func ClosedPort(t *testing.T) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -85,7 +86,7 @@ func ClosedPort(t *testing.T) string {
 	return conn.LocalAddr().String()
 }
 
-// TLSSettings reads the lines that were printed for zoo.cfg.
+// TLSSettings parses the zoo.cfg lines that quoll certs prints.
 func TLSSettings(t *testing.T, text, prefix string) (s secure.Settings) {
 	for line := range strings.Lines(text) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), "=")

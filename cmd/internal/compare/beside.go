@@ -44,7 +44,7 @@ func (c *comparison) beside(row, what string, do func(ctx context.Context, e *en
 			ratios = append(ratios, loaded.Total.Latency.P99/alone.Total.Latency.P99)
 		}
 		c.result.Set(row, e.system, median(ratios))
-		c.result.Note(row, "runs without and with %s in turn, %d writes a second, %d %[1]s in all", what, writesBeside, all)
+		c.result.Note(row, "alternating runs without and with %s, %d writes per second, %d %[1]s in total", what, writesBeside, all)
 	}
 	return nil
 }

@@ -33,8 +33,8 @@ type comparison struct {
 	credentials *secure.Credentials // of clients
 }
 
-// Run measures what the options ask for. It returns the result also when a part failed, with an error that tells of all
-// failures. The result is nil when nothing could begin.
+// Run performs the selected measurements. If some fail, it returns the partial result and an error
+// that lists all failures. The result is nil if nothing could start.
 func Run(ctx context.Context, o Options) (*table.Result, error) {
 	o.setDefaults()
 	dir, err := os.MkdirTemp("", "quoll-compare-")
@@ -47,7 +47,7 @@ func Run(ctx context.Context, o Options) (*table.Result, error) {
 	}
 	err = c.measure()
 	if err != nil && ctx.Err() == nil || c.keep {
-		c.progress("quoll: the servers' directories, with their logs, are kept: %s", dir)
+		c.progress("quoll: kept the servers' directories and logs: %s", dir)
 	} else {
 		os.RemoveAll(dir)
 	}
@@ -99,7 +99,7 @@ func pause(ctx context.Context, d time.Duration) error {
 // server is killed, where some always do.
 func (c *comparison) addRun(row string, system table.System, report *measure.Report) {
 	if failed := report.Total.Failed; failed > 0 && !strings.HasPrefix(row, "gap") {
-		c.result.Note(row, "%s failed %d operations of %d", system, failed, failed+report.Total.Acked)
+		c.result.Note(row, "%s: %d of %d operations failed", system, failed, failed+report.Total.Acked)
 	}
 	c.progress("%s, %s: %s", row, system, report.Text())
 	c.result.Runs = append(c.result.Runs, table.Run{Row: row, System: system, Report: report})

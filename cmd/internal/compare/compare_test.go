@@ -65,7 +65,7 @@ func TestFailedOperationsAreNoted(t *testing.T) {
 	c := &comparison{Options: Options{Progress: io.Discard}, result: &table.Result{Rows: selectRows([]string{"writes", "gap"})}}
 	c.addRun("writes", table.Etcd, &measure.Report{Total: measure.OpReport{Acked: 90, Failed: 10}})
 	c.addRun("gap", table.Etcd, &measure.Report{Total: measure.OpReport{Acked: 90, Failed: 10}})
-	require.Equal(t, "etcd failed 10 operations of 100", c.result.Row("writes").Note)
+	require.Equal(t, "etcd: 10 of 100 operations failed", c.result.Row("writes").Note)
 	require.Empty(t, c.result.Row("gap").Note)
 	require.Len(t, c.result.Runs, 2)
 }
@@ -81,7 +81,7 @@ func TestLoaderLimits(t *testing.T) {
 	c.addRun("reads", table.Quoll, report(700))
 	c.addRun("reads", table.Etcd, report(900)) // whose loader is another
 	c.noteLoaderLimits()
-	require.Equal(t, "quoll was at 70 % of what the loader can do against a server that answers at once", c.result.Row("reads").Note)
+	require.Equal(t, "quoll reached 70 % of the load generator's limit, measured against the null server", c.result.Row("reads").Note)
 }
 
 // The open loops have the same rate for all systems, one that ZooKeeper can do with ease.

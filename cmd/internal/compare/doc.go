@@ -1,9 +1,10 @@
-// Package compare measures Quoll, Apache ZooKeeper and etcd side by side. The command quoll compare runs it.
+// Package compare benchmarks Quoll, Apache ZooKeeper and etcd side by side, for quoll compare.
 //
-// All systems run on this machine at the same time, with as many servers each and with every write synced to disk. Each
-// workload loads one system after the other, while the others are idle. So the ratio of two figures counts, and not the
-// figures. The load generator does not know which system it loads: Quoll and ZooKeeper get the same bytes.
+// All systems run on this machine at the same time, with the same number of servers and every write
+// synced to disk. Each workload loads one system at a time while the others are idle, so the ratios
+// are meaningful and the absolute figures are not. The load generator does not know which system it
+// loads: Quoll and ZooKeeper receive the same bytes.
 //
-// The work is cut into stages, and a stage begins with fresh servers (stages.go). The rows of the table and their goals
-// are in rows.go. Package table judges the figures and prints them.
+// The work is divided into stages, each of which starts fresh servers (stages.go). The table's rows
+// and their goals are in rows.go. Package table evaluates and prints the results.
 package compare

@@ -17,7 +17,7 @@ import (
 func (c *comparison) certificates() error {
 	dir := filepath.Join(c.dir, "certificates")
 	if out, err := exec.CommandContext(c.ctx, c.Program, "certs", dir).CombinedOutput(); err != nil {
-		return fmt.Errorf("make certificates: %w: %s", err, strings.TrimSpace(string(out)))
+		return fmt.Errorf("generate certificates: %w: %s", err, strings.TrimSpace(string(out)))
 	}
 	var err error
 	c.tlsFiles = tlsFiles{authority: filepath.Join(dir, "ca.pem"), server: filepath.Join(dir, "server.pem")}

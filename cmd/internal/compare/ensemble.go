@@ -154,7 +154,7 @@ func (c *comparison) loadNow(e *ensemble, o load.Options) (*measure.Report, erro
 	report, leftover, err := load.Run(c.ctx, o)
 	if leftover != nil && !e.leftoverTold {
 		e.leftoverTold = true
-		c.progress("%s: %v; this is told of the first run only", e.system, leftover)
+		c.progress("%s: %v; reported for the first run only", e.system, leftover)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", e.system, err)

@@ -125,7 +125,7 @@ func (e *etcd) load(ctx context.Context, o load.Options) (*measure.Report, error
 	}
 	report := new(measure.Report)
 	if err := json.Unmarshal(out.Bytes(), report); err != nil {
-		return nil, fmt.Errorf("etcd: the report of %s: %w", e.loader, err)
+		return nil, fmt.Errorf("etcd: parse the report of %s: %w", e.loader, err)
 	}
 	return report, nil
 }

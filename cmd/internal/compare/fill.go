@@ -33,7 +33,7 @@ func (c *comparison) fill() error {
 		}
 	}
 	c.result.Note("fill", "%d znodes of 100 bytes", c.Fill)
-	c.result.Note("rss", "by how much the RSS of the average server grew in the fill, for each of %d znodes; the servers had been warmed up", c.Fill)
+	c.result.Note("rss", "RSS growth of the average server, after warm-up, while creating %d znodes, per znode", c.Fill)
 	return nil
 }
 
@@ -74,12 +74,12 @@ func (c *comparison) fillEnsemble(e *ensemble) error {
 func (c *comparison) javaHeap(e *ensemble) float64 {
 	out, err := exec.CommandContext(c.ctx, "jcmd", strconv.Itoa(e.Pid(0)), "GC.class_histogram").Output()
 	if err != nil {
-		c.result.Note("heap", "no figure of %s: jcmd: %v", e.system, err)
+		c.result.Note("heap", "no result for %s: jcmd: %v", e.system, err)
 		return 0
 	}
 	bytes, ok := histogramTotal(string(out))
 	if !ok {
-		c.result.Note("heap", "no figure of %s: the answer of jcmd has no total", e.system)
+		c.result.Note("heap", "no result for %s: jcmd's output has no total", e.system)
 	}
 	return bytes
 }
@@ -116,8 +116,8 @@ func (c *comparison) heap() error {
 	if err = errors.Join(err, server.Shutdown(ctx)); err != nil {
 		return fmt.Errorf("row heap: %w", err)
 	}
-	c.result.Note("heap", "Quoll's is of a server within the process that measures (runtime.MemStats.HeapAlloc after a collection, "+
-		"so much more after %d znodes than before), ZooKeeper's of a class histogram by jcmd", c.Fill)
+	c.result.Note("heap", "Quoll is measured on an in-process server (growth of runtime.MemStats.HeapAlloc after a collection, "+
+		"over %d znodes), ZooKeeper with a jcmd class histogram", c.Fill)
 	return nil
 }
 

@@ -46,7 +46,7 @@ func (c *comparison) gapRow(row string, choose chooseVictim) error {
 		return nil
 	}
 	if c.Servers < 3 {
-		c.result.Note(row, "takes three servers at least")
+		c.result.Note(row, "requires at least three servers")
 		return nil
 	}
 	for _, e := range c.ensembles {

@@ -53,7 +53,7 @@ func (c *comparison) idleRow(row string, where func(*ensemble) []string, args ..
 		}
 		c.result.Set(row, e.system, (after-before)*float64(e.Size())/float64(c.Idle)/1e3)
 	}
-	c.result.Note(row, "by how much the RSS of all %d servers together grows with %d sessions, for each of them", c.Servers, c.Idle)
+	c.result.Note(row, "RSS growth of all %d servers together with %d sessions, per session", c.Servers, c.Idle)
 	return nil
 }
 

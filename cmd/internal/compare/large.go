@@ -46,9 +46,9 @@ func (c *comparison) large() (err error) {
 	c.result.Note("values", "%d setData of %d bytes, then as many getData", largeValues, largeValue)
 	c.result.Note("multis", "%d of %d creates, then as many of as many deletes", largeMultis, largeMulti)
 	c.result.Note("watches", "one change of a znode that %d sessions watch", c.Large/watchingPart)
-	c.result.Note("expiry", "%d sessions of a process that is killed", c.Large/expiringPart)
+	c.result.Note("expiry", "%d sessions of a killed process", c.Large/expiringPart)
 	c.result.Note("ephemerals", "%d of them", c.Large/tenthPart)
-	c.result.Note("list", "%d getChildren of %d children, and as many in one flight behind a write", largeLists, c.Large)
+	c.result.Note("list", "%d getChildren of %d children, and as many pipelined after a write", largeLists, c.Large)
 	return err
 }
 

@@ -123,7 +123,7 @@ func (r *largeRun) watches() (do func() error, err error) {
 	err = r.openOthers(r.size/watchingPart, watchingTimeout, "--watch="+path)
 	return func() error {
 		_, failed := r.session.SetData(r.ctx, path, nil, wire.AnyVersion)
-		return errors.Join(failed, r.others.Await("hear of the change"))
+		return errors.Join(failed, r.others.Await("receive the watch event"))
 	}, err
 }
 
@@ -170,7 +170,7 @@ func (r *largeRun) lists(n int) (func() error, error) {
 		r.session.Do(wire.OpGetChildren, get.Append, func(reply client.Reply) {
 			err := reply.Failure()
 			if err == nil && (len(reply.Body) < 4 || int(binary.BigEndian.Uint32(reply.Body)) != n) {
-				err = fmt.Errorf("the list has not %d names", n)
+				err = fmt.Errorf("the list does not have %d names", n)
 			}
 			answer <- err
 		})

@@ -51,7 +51,7 @@ func oneShot(ctx context.Context, args []string) (ms float64, err error) {
 		err = errors.New("the root has no znode \"zookeeper\"")
 	}
 	if err != nil {
-		return 0, fmt.Errorf("%s: %w; it said: %s", strings.Join(args, " "), err, out)
+		return 0, fmt.Errorf("%s: %w; output: %s", strings.Join(args, " "), err, out)
 	}
 	return took.Seconds() * 1e3, nil
 }

@@ -83,7 +83,7 @@ func (c *comparison) noteLoaderLimits() {
 		for _, l := range c.result.Loader {
 			same := l.Protocol == protocol && l.Mix == run.Report.Mix && l.Conns == run.Report.Conns
 			if same && run.Report.Conns > 1 && run.Report.Total.Rate > nearLimit*l.Rate {
-				c.result.Note(run.Row, "%s was at %.0f %% of what the loader can do against a server that answers at once",
+				c.result.Note(run.Row, "%s reached %.0f %% of the load generator's limit, measured against the null server",
 					run.System, 100*run.Report.Total.Rate/l.Rate)
 			}
 		}

@@ -31,7 +31,7 @@ func (c *comparison) lowest() error {
 		if low := report.Total.LowestSecond; low != nil && report.Total.Rate > 0 {
 			c.result.Set("lowest", e.system, 100*float64(*low)/report.Total.Rate)
 		}
-		c.result.Note("lowest", "%s began %d snapshots on server 1", e.system, begun)
+		c.result.Note("lowest", "%s started %d snapshots on server 1", e.system, begun)
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func (c *comparison) memberGaps() error {
 		for row, all := range gaps {
 			c.result.Set(row, e.system, median(all))
 		}
-		c.result.Note("gap-remove", "%s: %.1f ms when nothing is changed", e.system, median(gaps[noChange]))
+		c.result.Note("gap-remove", "%s: %.1f ms without a membership change", e.system, median(gaps[noChange]))
 	}
 	return nil
 }

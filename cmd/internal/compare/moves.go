@@ -28,7 +28,7 @@ func (c *comparison) tool(args ...string) (seconds, memory float64, err error) {
 	out, err := cmd.CombinedOutput()
 	seconds = watch.Now().Seconds()
 	if err != nil {
-		return 0, 0, fmt.Errorf("quoll %s: %w; it said: %s", strings.Join(args, " "), err, out)
+		return 0, 0, fmt.Errorf("quoll %s: %w; output: %s", strings.Join(args, " "), err, out)
 	}
 	if used, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
 		memory = float64(used.Maxrss) * 1024
@@ -99,7 +99,7 @@ func (c *comparison) besideBackup() error {
 		out, err := exec.CommandContext(ctx, c.Program, "backup", "--server="+e.Servers()[0], file).CombinedOutput()
 		_ = os.Remove(file)
 		if err != nil {
-			return fmt.Errorf("quoll backup: %w; it said: %s", err, out)
+			return fmt.Errorf("quoll backup: %w; output: %s", err, out)
 		}
 		return nil
 	})

@@ -81,7 +81,7 @@ func (c *comparison) linear() error {
 	if err != nil {
 		return fmt.Errorf("row %s: %w", linearWorkload.row, err)
 	}
-	c.result.Note(linearWorkload.row, "ZooKeeper's figure is that of its plain reads, since its sync is no barrier; etcd's is that of its linearizable reads")
+	c.result.Note(linearWorkload.row, "ZooKeeper's result is for plain reads, since its sync is not a barrier; etcd's is for linearizable reads")
 	return nil
 }
 

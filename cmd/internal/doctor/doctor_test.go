@@ -79,37 +79,37 @@ var illnesses = []struct {
 	make    func(s []Server)
 	want    []string
 }{
-	{"one server is down", NotReached, func(s []Server) { lost(&s[2], Unreachable, "nothing listens there"); set(&s[0], "synced_followers", 1) }, []string{
-		"s3: cannot be reached: nothing listens there",
+	{"one server is down", NotReached, func(s []Server) { lost(&s[2], Unreachable, "connection refused"); set(&s[0], "synced_followers", 1) }, []string{
+		"s3: cannot be reached: connection refused",
 	}},
-	{"one server is stopped", StandsStill, func(s []Server) { lost(&s[1], Silent, "nothing came in 5s"); set(&s[0], "synced_followers", 1) }, []string{
-		"s2: takes connections and does not answer: nothing came in 5s",
+	{"one server is stopped", StandsStill, func(s []Server) { lost(&s[1], Silent, "no response within 5s"); set(&s[0], "synced_followers", 1) }, []string{
+		"s2: accepts connections but does not respond: no response within 5s",
 	}},
 	{"two servers are down", NoQuorum, func(s []Server) {
 		lost(&s[0], Unreachable, "x")
 		lost(&s[1], Silent, "y")
 		lost(&s[2], Idle, "")
-	}, []string{"s3: no quorum: answers come from 1 of 3 servers, and 2 are needed", "s1: cannot be reached: x", "s2: takes connections and does not answer: y"}},
+	}, []string{"s3: no quorum: 1 of 3 servers respond, and 2 are needed", "s1: cannot be reached: x", "s2: accepts connections but does not respond: y"}},
 	{"servers do not reach each other", NoQuorum, func(s []Server) {
 		for i := range s {
 			lost(&s[i], Idle, "")
 		}
-	}, []string{"s1, s2, s3: no leader, though 3 of 3 servers answer"}},
+	}, []string{"s1, s2, s3: no leader, although 3 of 3 servers respond"}},
 	{"one server is cut off", CutOff, func(s []Server) { lost(&s[1], Idle, ""); set(&s[0], "synced_followers", 1) }, []string{
-		"s2: runs and serves no clients: it does not find the leader",
+		"s2: is running but not serving clients: it cannot find the leader",
 	}},
 	{"one server only serves readers", CutOff, func(s []Server) { s[1].Mode = "read-only"; set(&s[0], "synced_followers", 1) }, []string{
-		"s2: runs and serves no clients: it does not find the leader",
+		"s2: is running but not serving clients: it cannot find the leader",
 	}},
 	{"one server gets a snapshot", CutOff, func(s []Server) {
 		lost(&s[1], Idle, "")
 		set(&s[0], "synced_followers", 1, "pending_syncs", 1)
-	}, []string{"s2: serves no clients: the leader sends data to 1 server"}},
+	}, []string{"s2: is not serving clients: the leader is syncing 1 server"}},
 	{"a server stands alone", Apart, func(s []Server) {
 		s[2].Mode, s[2].Zxid, s[2].Settings = "standalone", 1, map[string]string{}
 		delete(s[2].Numbers, "quorum_size")
-	}, []string{"s3: 1 of 3 servers stand alone (mode standalone)"}},
-	{"two ensembles", Apart, func(s []Server) { s[2].Mode = "leader" }, []string{"s1, s3: 2 servers lead"}},
+	}, []string{"s3: 1 of 3 servers are standalone"}},
+	{"two ensembles", Apart, func(s []Server) { s[2].Mode = "leader" }, []string{"s1, s3: 2 servers claim to be the leader"}},
 	{"a follower that is not asked", FollowerMissing, func(s []Server) { set(&s[0], "quorum_size", 5, "synced_followers", 3) }, []string{
 		"s1: leads with 3 of 4 followers",
 	}},
@@ -122,11 +122,11 @@ var illnesses = []struct {
 		"s2: slow disk: 2 writes to the log took longer than fsync.warningthresholdms in the last hour",
 	}},
 	{"little room", NoRoom, func(s []Server) { set(&s[0], "dataLogDir_disk_free_bytes", 200<<20) }, []string{
-		"s1: the disk is nearly full: 200 MB are free for dataLogDir",
+		"s1: the disk is nearly full: 200 MB free for dataLogDir",
 	}},
 	{"little room for much data", NoRoom, func(s []Server) {
 		set(&s[0], "dataLogDir_disk_free_bytes", 5<<30, "dataDir_disk_free_bytes", 5<<30, "approximate_data_size", 2<<30)
-	}, []string{"s1: the disk is nearly full: 5.0 GB are free for dataDir and dataLogDir"}},
+	}, []string{"s1: the disk is nearly full: 5.0 GB free for dataDir and dataLogDir"}},
 	{"elections", ManyElections, func(s []Server) {
 		set(&s[0], "elections_last_hour", 4)
 		set(&s[2], "elections_last_hour", 1200, "leader_silent_elections_total", 2)
@@ -134,23 +134,23 @@ var illnesses = []struct {
 	{"waiting writes", SlowWrites, func(s []Server) {
 		s[1].Outstanding = 2000
 		set(&s[1], "p99_updatelatency", 300, "p99_quorum_write_stage_us", 280000)
-	}, []string{"s2: requests wait: one write in a hundred takes 300 ms or more; without an answer now: 2,000"}},
+	}, []string{"s2: requests are queuing: p99 write latency is 300 ms; outstanding now: 2,000"}},
 	{"stalls", SlowWrites, func(s []Server) { s[1].Outstanding = 1; set(&s[1], "p99_updatelatency", 1300) }, []string{
-		"s2: requests wait: one write in a hundred takes 1300 ms or more; without an answer now: 1",
+		"s2: requests are queuing: p99 write latency is 1300 ms; outstanding now: 1",
 	}},
 	{"waiting requests, with srvr alone", SlowWrites, func(s []Server) {
 		for i := range s {
 			s[i].Numbers, s[i].Settings = nil, nil
 		}
 		s[0].Latency = 150
-	}, []string{"s1: requests wait: a request takes 150 ms on average; without an answer now: 40"}},
+	}, []string{"s1: requests are queuing: average latency is 150 ms; outstanding now: 40"}},
 	{"few files", FewFiles, func(s []Server) { set(&s[2], "open_file_descriptor_count", 16500) }, []string{"s3: 16,500 of 20,000 file descriptors are in use"}},
 	{"snapshots fail", SnapshotsFail, func(s []Server) { set(&s[2], "snapshot_errors_last_hour", 1) }, []string{"s3: 1 snapshot could not be written in the last hour"}},
 	{"old snapshot", OldSnapshot, func(s []Server) { set(&s[2], "txns_after_snapshot", 12345678) }, []string{
-		"s3: the newest snapshot is old: 12,345,678 changes came after it",
+		"s3: the latest snapshot is old: 12,345,678 transactions since then",
 	}},
 	{"refused clients", ClientsRefused, func(s []Server) { set(&s[0], "connections_rejected_last_hour", 3) }, []string{
-		"s1: 3 connections refused in the last hour, because there were too many",
+		"s1: 3 connections refused in the last hour because of connection limits",
 	}},
 	{"large requests", LargeRequests, func(s []Server) { set(&s[0], "large_requests_last_hour", 1) }, []string{"s1: 1 request above jute.maxbuffer in the last hour"}},
 	{"wrong passwords", LoginsFail, func(s []Server) { set(&s[0], "failed_logins_last_hour", 100) }, []string{"s1: 100 logins failed in the last hour"}},
@@ -185,9 +185,9 @@ var illnesses = []struct {
 	{"settings", SettingsDiffer, func(s []Server) {
 		s[1].Settings["syncLimit"], s[1].Settings[membership] = "7", "server.1=b\n"
 		set(&s[1], "settings_hash", 5)
-	}, []string{"s2: has other settings: syncLimit=7, others have 5; another list of servers (server.N)"}},
+	}, []string{"s2: has different settings: syncLimit=7, others have 5; different server.N lines"}},
 	{"settings that conf does not show", SettingsDiffer, func(s []Server) { set(&s[1], "settings_hash", 5) }, []string{
-		"s2: has other settings: its zoo.cfg says something else about what all servers share, such as tickTime, syncLimit, jute.maxbuffer or skipACL",
+		"s2: has different settings: its zoo.cfg differs in a setting that all servers should share, such as tickTime, syncLimit, jute.maxbuffer or skipACL",
 	}},
 }
 
@@ -221,7 +221,7 @@ func TestLag(t *testing.T) {
 	before := ensemble(3)
 	after := later(before)
 	after[2].Zxid = before[0].Zxid - 1
-	require.Equal(t, []string{"s3: is more than a second behind the others: 1 change"}, found(Examine(before, after)))
+	require.Equal(t, []string{"s3: is more than a second behind the others: 1 transaction"}, found(Examine(before, after)))
 	after[2].Zxid = 1<<40 + 5
 	require.Equal(t, []string{"s3: is more than a second behind the others"}, found(Examine(before, after)))
 	set(&before[2], "p50_fsynctime", 200)
@@ -242,7 +242,7 @@ func TestHealthy(t *testing.T) {
 			all[i].Settings = nil
 		}
 		require.Empty(t, found(Examine(all, later(all))))
-		require.Contains(t, Hidden(all), "refuses the word conf")
+		require.Contains(t, Hidden(all), "conf is not in the whitelist")
 		for i := range all {
 			all[i].Numbers = nil
 		}

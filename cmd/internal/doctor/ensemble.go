@@ -23,7 +23,8 @@ func with(servers []Server, is func(*Server) bool) (all []Server) {
 	return all
 }
 
-// voters returns how many servers vote: what one of them says, or else the number of those that were asked.
+// voters returns the number of voters as reported by a server, or else the number of servers
+// queried.
 func voters(servers []Server) int {
 	for i := range servers {
 		if n, ok := servers[i].Numbers["quorum_size"]; ok {
@@ -39,12 +40,12 @@ func unavailable(servers []Server) (all []Finding) {
 	votes := len(with(serving, func(s *Server) bool { return s.Mode != "observer" }))
 	idle := with(servers, func(s *Server) bool { return !s.serves() && s.State <= Idle })
 	n := voters(servers)
-	meaning := "No other server serves clients either."
+	meaning := "No other server is serving clients either."
 	switch {
 	case votes > n/2+1:
-		meaning = "The others serve clients."
+		meaning = "The other servers are serving clients."
 	case len(serving) > 0:
-		meaning = "The others serve clients. If one more fails, none does."
+		meaning = "The other servers are serving clients, but one more failure would lose the quorum."
 	case len(servers) == 1:
 		meaning = "Clients cannot use it."
 	}
@@ -53,12 +54,12 @@ func unavailable(servers []Server) (all []Finding) {
 		case Unreachable:
 			all = append(all, Finding{
 				NotReached, s.Name, "cannot be reached: " + s.Why, meaning,
-				"start it there (systemctl start quoll). If it runs, look at clientPort in its zoo.cfg, and at the firewall.",
+				"start it (systemctl start quoll). If it is running, check clientPort in its zoo.cfg and the firewall.",
 			})
 		case Silent:
 			all = append(all, Finding{
-				StandsStill, s.Name, "takes connections and does not answer: " + s.Why, meaning + " The process or its machine stands still.",
-				"look at the machine: memory, disks (dmesg), a stopped process (kill -CONT PID). Then restart the server.",
+				StandsStill, s.Name, "accepts connections but does not respond: " + s.Why, meaning + " The process or its machine is stalled.",
+				"check the machine for memory pressure, disk errors (dmesg) and a stopped process (kill -CONT PID), then restart the server.",
 			})
 		default:
 		}
@@ -71,36 +72,36 @@ func unavailable(servers []Server) (all []Finding) {
 		}
 	case len(servers) == 1:
 		all = append(all, Finding{
-			NoQuorum, idle[0].Name, "runs and serves no clients: it has no leader", "It works when a majority of the servers run and reach each other.",
-			"ask all servers: quoll doctor --server HOST:PORT,HOST:PORT,... It says which are missing.",
+			NoQuorum, idle[0].Name, "is running but not serving clients: it has no leader", "It can serve only when a majority of the voters are running and can reach each other.",
+			"run quoll doctor --server HOST:PORT,HOST:PORT,... with all servers to see which are missing.",
 		})
 	case len(idle) <= n/2:
 		all = append(all, Finding{
-			NoQuorum, names(idle), fmt.Sprintf("no quorum: answers come from %d of %d servers, and %d are needed", len(idle), n, n/2+1),
-			"No client can read or write. Nothing is lost.", "start the servers that do not answer.",
+			NoQuorum, names(idle), fmt.Sprintf("no quorum: %d of %d servers respond, and %d are needed", len(idle), n, n/2+1),
+			"No client can read or write. No data is lost.", "start the servers that do not respond.",
 		})
 	default:
 		all = append(all, Finding{
-			NoQuorum, names(idle), fmt.Sprintf("no leader, though %d of %d servers answer", len(idle), n), "No client can read or write. Nothing is lost.",
-			"let the servers reach each other at the two ports of their server.N lines in zoo.cfg (2888 and 3888, say), with the same lines on all servers. Their logs say what fails.",
+			NoQuorum, names(idle), fmt.Sprintf("no leader, although %d of %d servers respond", len(idle), n), "No client can read or write. No data is lost.",
+			"check that the servers can reach each other on both ports of their server.N lines (usually 2888 and 3888), and that zoo.cfg has the same lines everywhere. Their logs show what fails.",
 		})
 	}
 	return all
 }
 
-// cutOff describes a server that runs beside an ensemble that serves.
+// cutOff describes a server that is running but has not joined the serving quorum.
 func cutOff(s *Server, serving []Server, meaning string) Finding {
 	for i := range serving {
 		if n := serving[i].Numbers["pending_syncs"]; n > 0 {
 			return Finding{
-				CutOff, s.Name, "serves no clients: the leader sends data to " + plural(n, "server"), meaning,
-				"wait. If it does not end, the network or a disk is too slow for initLimit in zoo.cfg: raise it on all servers.",
+				CutOff, s.Name, "is not serving clients: the leader is syncing " + plural(n, "server"), meaning,
+				"wait. If the sync never finishes, the network or a disk is too slow for initLimit: raise it in zoo.cfg on all servers.",
 			}
 		}
 	}
 	return Finding{
-		CutOff, s.Name, "runs and serves no clients: it does not find the leader", meaning,
-		"let it reach the other servers at the two ports of their server.N lines in zoo.cfg, and them reach it. Its log says what fails.",
+		CutOff, s.Name, "is running but not serving clients: it cannot find the leader", meaning,
+		"check that it and the other servers can reach each other on both ports of their server.N lines in zoo.cfg. Its log shows what fails.",
 	}
 }
 
@@ -109,23 +110,24 @@ func apart(servers []Server) (all []Finding) {
 	if len(servers) < 2 {
 		return nil
 	}
-	const remedy = "write the same server.N lines into zoo.cfg on all servers, restart them, and ask only the servers of one ensemble here."
+	const remedy = "give all servers the same server.N lines in zoo.cfg and restart them. Pass doctor the servers of only one ensemble."
 	alone := with(servers, func(s *Server) bool { return s.Mode == "standalone" })
 	if len(alone) > 0 {
 		all = append(all, Finding{
-			Apart, names(alone), fmt.Sprintf("%d of %d servers stand alone (mode standalone)", len(alone), len(servers)),
-			"Each has data of its own: what a client writes to one, the others never see.", remedy,
+			Apart, names(alone), fmt.Sprintf("%d of %d servers are standalone", len(alone), len(servers)),
+			"Each has its own data, so a write to one is never seen by the others.", remedy,
 		})
 	}
 	if leaders := with(servers, func(s *Server) bool { return s.Mode == "leader" }); len(leaders) > 1 {
 		all = append(all, Finding{
-			Apart, names(leaders), plural(float64(len(leaders)), "server") + " lead", "These are different ensembles, with different data.", remedy,
+			Apart, names(leaders), plural(float64(len(leaders)), "server") + " claim to be the leader", "These are different ensembles, with different data.", remedy,
 		})
 	}
 	return all
 }
 
-// missingFollowers finds a leader without some of its followers. Servers that were asked and do not serve have a finding of their own.
+// missingFollowers finds a leader that lacks followers. Queried servers that are not serving have
+// their own finding.
 func missingFollowers(servers []Server) []Finding {
 	known := len(with(servers, func(s *Server) bool { return !s.serves() }))
 	for i := range servers {
@@ -136,9 +138,9 @@ func missingFollowers(servers []Server) []Finding {
 			continue
 		}
 		return []Finding{{
-			FollowerMissing, s.Name, fmt.Sprintf("leads with %.0f of %.0f followers", synced, followers),
-			"The ensemble lives through fewer failures than it should.",
-			"quoll member list --server " + s.Name + " names the servers: start those that do not serve, and ask them here, too.",
+			FollowerMissing, s.Name, fmt.Sprintf("the leader has %.0f of %.0f followers", synced, followers),
+			"The ensemble tolerates fewer failures than it should.",
+			"quoll member list --server " + s.Name + " lists the members. Start those that are not serving, and pass them to doctor too.",
 		}}
 	}
 	return nil
@@ -148,7 +150,7 @@ func missingFollowers(servers []Server) []Finding {
 func lagging(before, now []Server) (all []Finding) {
 	last := uint64(0)
 	for i := range before {
-		changes := before[i].Zxid & zxidCounter // 0: an epoch has begun, and only an Apache ZooKeeper that leads says so
+		changes := before[i].Zxid & zxidCounter // 0: a new epoch without writes, which only an Apache ZooKeeper leader reports
 		if before[i].serves() && before[i].Mode != "standalone" && changes > 0 {
 			last = max(last, before[i].Zxid)
 		}
@@ -159,21 +161,22 @@ func lagging(before, now []Server) (all []Finding) {
 			continue
 		}
 		fact := "is more than a second behind the others"
-		if n := last - s.Zxid; n < 1<<32 { // they are of one epoch
-			fact += ": " + plural(float64(n), "change")
+		if n := last - s.Zxid; n < 1<<32 { // same epoch
+			fact += ": " + plural(float64(n), "transaction")
 		}
 		all = append(all, Finding{
-			Lag, s.Name, fact, "Its clients read old data.",
-			"look at the network between it and the leader, and at the load of its machine.",
+			Lag, s.Name, fact, "Its clients read stale data.",
+			"check the network between it and the leader, and the load on its machine.",
 		})
 	}
 	return all
 }
 
-// manyElections is how many a server may see in an hour: its own start, and the restart of two others.
+// manyElections is the hourly count that is reported. A rolling restart of three servers causes up
+// to three.
 const manyElections = 4
 
-// elections finds an ensemble that loses its leader again and again.
+// elections finds an ensemble that repeatedly loses its leader.
 func elections(members []Server) []Finding {
 	var worst *Server
 	for i := range members {
@@ -191,25 +194,25 @@ func elections(members []Server) []Finding {
 			cause, most = label, n
 		}
 	}
-	remedy := "the logs say at each one why: look for \"election\"."
+	remedy := "search the logs for \"election\"; they give the cause of each one."
 	if advice, ok := advices[cause]; ok {
 		remedy = advice
 	}
 	return []Finding{{
-		ManyElections, worst.Name, plural(worst.Numbers["elections_last_hour"], "election") + " in the last hour", "During each one no client can write.", remedy,
+		ManyElections, worst.Name, plural(worst.Numbers["elections_last_hour"], "election") + " in the last hour", "No client can write during an election.", remedy,
 	}}
 }
 
-// advices are what to do about the most frequent cause of elections, by its name in mntr.
+// advices maps the most frequent cause of elections, by its name in mntr, to a remedy.
 var advices = map[string]string{
-	"leader_silent": "most often the leader was not heard in time: look at the network and for a machine that stands still (swap, a busy host). A higher syncLimit in zoo.cfg bears longer pauses.",
-	"quorum_lost":   "most often the leader lost its followers: look at the network and for machines that stand still (swap, a busy host). A higher syncLimit in zoo.cfg bears longer pauses.",
-	"leader_gone":   "most often the leader's process ended or its connection broke: its log and journalctl -u quoll say why.",
-	"disk_hangs":    "most often a disk took too long: give the log a disk of its own with dataLogDir in zoo.cfg.",
-	"disk_full":     "a disk was full: make room, or see autopurge.snapRetainCount in zoo.cfg.",
+	"leader_silent": "the usual cause was a leader timeout. Check the network and look for a stalled machine (swapping, an overloaded host). A higher syncLimit in zoo.cfg tolerates longer pauses.",
+	"quorum_lost":   "the usual cause was that the leader lost its followers. Check the network and look for stalled machines (swapping, an overloaded host). A higher syncLimit in zoo.cfg tolerates longer pauses.",
+	"leader_gone":   "the usual cause was that the leader exited or its connection broke. Check its log and journalctl -u quoll.",
+	"disk_hangs":    "the usual cause was a slow disk. Give the log a dedicated disk with dataLogDir in zoo.cfg.",
+	"disk_full":     "a disk was full. Free some space, or check autopurge.snapRetainCount in zoo.cfg.",
 }
 
-// alike finds the servers whose value is not that of most others.
+// alike returns the most common value and the indexes of those that differ.
 func alike(values []string) (usual string, others []int) {
 	count := map[string]int{}
 	for _, v := range values {
@@ -228,7 +231,7 @@ func alike(values []string) (usual string, others []int) {
 	return usual, others
 }
 
-// versions finds servers of another version than most.
+// versions finds servers whose version differs from the majority's.
 func versions(members []Server) (all []Finding) {
 	values := make([]string, len(members))
 	for i := range members {
@@ -238,7 +241,7 @@ func versions(members []Server) (all []Finding) {
 	for _, i := range others {
 		all = append(all, Finding{
 			VersionsDiffer, members[i].Name, fmt.Sprintf("has version %s, others have %s", values[i], usual),
-			"That is meant for the time of an upgrade only.", "finish the upgrade: install the same package on all servers.",
+			"Mixed versions are meant only for a rolling upgrade.", "finish the upgrade: install the same package on all servers.",
 		})
 	}
 	return all
@@ -260,7 +263,7 @@ func settings(members []Server) (all []Finding) {
 		for _, i := range others {
 			text := fmt.Sprintf("%s=%s, others have %s", key, values[i], usual)
 			if key == membership {
-				text = "another list of servers (server.N)"
+				text = "different server.N lines"
 			}
 			differences[i] = append(differences[i], text)
 		}
@@ -275,7 +278,7 @@ func settings(members []Server) (all []Finding) {
 	if found {
 		return all
 	}
-	// Only servers of one version make the hash of the same settings.
+	// The settings hash is comparable only between servers of the same version.
 	told = with(members, func(s *Server) bool {
 		return s.Numbers["settings_hash"] != 0 && s.Mode != "standalone" && s.Version == members[0].Version
 	})
@@ -285,22 +288,22 @@ func settings(members []Server) (all []Finding) {
 	}
 	_, others := alike(hashes)
 	for _, i := range others {
-		all = append(all, differs(told[i].Name, "its zoo.cfg says something else about what all servers share, such as tickTime, syncLimit, jute.maxbuffer or skipACL"))
+		all = append(all, differs(told[i].Name, "its zoo.cfg differs in a setting that all servers should share, such as tickTime, syncLimit, jute.maxbuffer or skipACL"))
 	}
 	return all
 }
 
 func differs(server, fact string) Finding {
 	return Finding{
-		SettingsDiffer, server, "has other settings: " + fact, "What holds for clients then depends on the server that they get, or on the one that leads.",
-		"write the same values into zoo.cfg on all servers, and restart those that had others, one after the other.",
+		SettingsDiffer, server, "has different settings: " + fact, "Behavior then depends on which server a client connects to, or on which one leads.",
+		"put the same values in zoo.cfg on all servers, and restart the changed ones one at a time.",
 	}
 }
 
-// wrongClock is the difference between two clocks from which on one is wrong, in seconds: NTP keeps them within milliseconds.
+// wrongClock is the clock skew, in seconds, that is reported. NTP keeps it within milliseconds.
 const wrongClock = 1
 
-// clocks finds machines with another time than the others. The clock of who asks counts as one of them.
+// clocks finds machines whose clock differs from the others. The local clock counts as one of them.
 func clocks(members []Server) (all []Finding) {
 	ahead := func(s *Server) float64 { return s.Numbers["clock_seconds"] - s.Asked }
 	told := with(members, func(s *Server) bool { return s.Numbers["clock_seconds"] != 0 })
@@ -322,8 +325,8 @@ func clocks(members []Server) (all []Finding) {
 		if off > wrongClock+s.Doubt {
 			all = append(all, Finding{
 				ClockOff, s.Name, fmt.Sprintf("its clock is %.1f seconds %s", off, way),
-				"Times of znodes, their time to live and the end of certificates are wrong, and logs of different servers do not fit together.",
-				"switch on NTP there: timedatectl set-ntp true.",
+				"This distorts znode timestamps, TTLs and certificate expiry, and the servers' logs do not line up.",
+				"enable NTP on that machine: timedatectl set-ntp true.",
 			})
 		}
 	}

@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// Illness is what is wrong, the worst first.
+// Illness is a kind of problem. Lower values are more severe.
 type Illness uint8
 
-// The illnesses.
+// The kinds of problem.
 const (
 	NoQuorum Illness = iota
 	Apart
@@ -39,24 +39,25 @@ const (
 	SettingsDiffer
 )
 
-// Finding is one thing that is wrong.
+// Finding is one problem.
 type Finding struct {
 	Illness Illness
-	Server  string // its name; several have commas between them
-	Fact    string // what is, with its number
-	Meaning string // why that is bad
-	Remedy  string // the command or setting that mends it
+	Server  string // one name, or several separated by commas
+	Fact    string // what was observed
+	Meaning string // why it matters
+	Remedy  string // the command or setting that fixes it
 }
 
-// causes are the illnesses of any server that explain another one.
+// causes lists, for an illness, the illnesses on any server that explain it.
 var causes = map[Illness][]Illness{
 	ManyElections:   {SlowDisk, NoRoom},
 	Lag:             {SlowDisk, NoRoom},
-	FollowerMissing: {SlowDisk, NoRoom}, // the leader gives up a follower whose disk stands still
+	FollowerMissing: {SlowDisk, NoRoom}, // the leader drops a follower whose disk stalls
 	SlowWrites:      {SlowDisk, NoRoom, Lag},
 }
 
-// Settled reports whether a third look is of no use: no server comes, goes, or may be about to serve.
+// Settled reports whether another sample is pointless: no server changed state or may be about to
+// serve.
 func Settled(before, now []Server) bool {
 	for i := range now {
 		if now[i].State == Idle || before[i].State != now[i].State {
@@ -66,8 +67,9 @@ func Settled(before, now []Server) bool {
 	return true
 }
 
-// Examine returns what is wrong, the worst first. It gets the same servers at two moments, a second or more apart: what is only so at one
-// of them is the life of a healthy ensemble.
+// Examine returns the findings, most severe first. It takes two samples of the same servers, at
+// least a second apart, and ignores what appears in only one, since healthy ensembles have
+// transients.
 func Examine(before, now []Server) []Finding {
 	earlier := judge(before)
 	all := slices.DeleteFunc(judge(now), func(f Finding) bool { return !lasts(f, before, earlier) })
@@ -86,9 +88,9 @@ func Examine(before, now []Server) []Finding {
 // lasts reports whether a finding was there before.
 func lasts(f Finding, before []Server, earlier []Finding) bool {
 	switch f.Illness {
-	case NoQuorum: // of which others may be to blame now
+	case NoQuorum: // the set of servers may have changed
 		return !slices.ContainsFunc(before, func(s Server) bool { return s.serves() })
-	case NotReached, StandsStill, CutOff: // a server that does not serve may go from one to the other
+	case NotReached, StandsStill, CutOff: // a server that is not serving may move between these
 		return slices.ContainsFunc(before, func(s Server) bool { return s.Name == f.Server && !s.serves() })
 	case Apart, ManyElections, ManyChildren: // these are about all servers
 		return slices.ContainsFunc(earlier, func(e Finding) bool { return e.Illness == f.Illness })
@@ -97,7 +99,7 @@ func lasts(f Finding, before []Server, earlier []Finding) bool {
 	}
 }
 
-// judge returns what is wrong at one moment.
+// judge returns the findings of one sample.
 func judge(servers []Server) (all []Finding) {
 	all = append(unavailable(servers), missingFollowers(servers)...)
 	members := slices.DeleteFunc(slices.Clone(servers), func(s Server) bool { return !s.serves() })

@@ -8,25 +8,26 @@ import (
 const (
 	longWait = 100 // ms
 	manyWait = 10  // requests
-	// stall is the time in ms that one write in a hundred may not take, however few wait. If none waits, it may have been an election.
+	// stall is the p99 write latency, in ms, that is reported however few requests wait. If none
+	// waits, an election may have caused it.
 	stall = 1000
 )
 
 // writes finds a server whose clients wait.
 func writes(s *Server) []Finding {
 	slowest, recent := s.Numbers["p99_updatelatency"]
-	fact := fmt.Sprintf("one write in a hundred takes %.0f ms or more", slowest)
+	fact := fmt.Sprintf("p99 write latency is %.0f ms", slowest)
 	if !recent { // Apache ZooKeeper without Numbers, or an old one
 		slowest = s.Latency
-		fact = fmt.Sprintf("a request takes %.0f ms on average", slowest)
+		fact = fmt.Sprintf("average latency is %.0f ms", slowest)
 	}
 	if waits := slowest >= longWait && s.Outstanding >= manyWait || slowest >= stall && s.Outstanding > 0; !waits {
 		return nil
 	}
 	f := Finding{
-		Illness: SlowWrites, Fact: fmt.Sprintf("requests wait: %s; without an answer now: %s", fact, digits(s.Outstanding)),
-		Meaning: "Clients are slow, and lose their sessions when it gets worse.",
-		Remedy:  "send less, or in larger pieces (multi). quoll status shows which server has the most clients and requests.",
+		Illness: SlowWrites, Fact: fmt.Sprintf("requests are queuing: %s; outstanding now: %s", fact, digits(s.Outstanding)),
+		Meaning: "Clients are slow, and will lose their sessions if it gets worse.",
+		Remedy:  "reduce the load, or batch writes with multi. quoll status shows which server has the most clients and requests.",
 	}
 	longest := 0.0
 	for _, stage := range stages {
@@ -40,21 +41,21 @@ func writes(s *Server) []Finding {
 // stages are the parts of a write by their names in mntr, and what it means when one takes the longest.
 var stages = []struct{ name, meaning, remedy string }{
 	{
-		"queue", "Most of the time they wait for their turn: the leader or this server has more to do than it can.",
-		"send less, or in larger pieces (multi), or give the servers faster processors.",
+		"queue", "Most of the time is spent in the queue: the leader or this server is overloaded.",
+		"reduce the load, batch writes with multi, or give the servers faster CPUs.",
 	},
-	{"fsync", "Most of the time they wait for this server's disk.", ownDisk},
+	{"fsync", "Most of the time is spent waiting for this server's disk.", ownDisk},
 	{
-		"quorum", "Most of the time they wait until a majority has them on disk: the other servers' disks or the network are slow.",
-		"compare the disks with quoll 4lw mntr (zk_p50_fsynctime), and look at the network between the servers.",
+		"quorum", "Most of the time is spent waiting for a quorum: the other servers' disks or the network are slow.",
+		"compare the disks with quoll 4lw mntr (zk_p50_fsynctime), and check the network between the servers.",
 	},
 	{
-		"apply", "Most of the time they wait until they are applied: there are very large changes, or many watches are triggered at once.",
-		"make smaller changes, and let fewer clients watch the same znodes.",
+		"apply", "Most of the time is spent applying writes: they are very large, or trigger many watches at once.",
+		"make smaller writes, and have fewer clients watch the same znodes.",
 	},
 }
 
-// Limits of what clients should do in an hour.
+// Hourly counts of failures that are reported.
 const (
 	manyLogins     = 60
 	manyHandshakes = 60
@@ -63,49 +64,49 @@ const (
 // clients finds clients that are refused.
 func clients(s *Server) (all []Finding) {
 	last := func(name string) float64 { return s.Numbers[name+"_last_hour"] }
-	const inTheLog = " Its log names them: look for \"client sent away\"."
+	const inTheLog = " Search the server's log for \"client sent away\" to identify it."
 	if n := last("connections_rejected"); n > 0 {
 		all = append(all, Finding{
-			Illness: ClientsRefused, Fact: plural(n, "connection") + " refused in the last hour, because there were too many",
-			Meaning: "Clients cannot connect." + inTheLog,
-			Remedy:  "raise maxClientCnxns (for one address) or maxCnxns (for all) in zoo.cfg, and find out why a client opens so many.",
+			Illness: ClientsRefused, Fact: plural(n, "connection") + " refused in the last hour because of connection limits",
+			Meaning: "A client cannot connect." + inTheLog,
+			Remedy:  "raise maxClientCnxns (per address) or maxCnxns (total) in zoo.cfg, and find out why the client opens so many connections.",
 		})
 	}
 	if n := last("large_requests"); n > 0 {
 		all = append(all, Finding{
 			Illness: LargeRequests, Fact: plural(n, "request") + " above jute.maxbuffer in the last hour",
-			Meaning: "The server ends the connection of such a client, which then tries the same again." + inTheLog,
-			Remedy:  "store less in one znode, or raise jute.maxbuffer in zoo.cfg on all servers and in the clients.",
+			Meaning: "The server closes the client's connection, and the client then retries the same request." + inTheLog,
+			Remedy:  "store less data per znode, or raise jute.maxbuffer in zoo.cfg on all servers and in the clients.",
 		})
 	}
 	if n := last("failed_logins"); n >= manyLogins {
 		all = append(all, Finding{
-			Illness: LoginsFail, Fact: plural(n, "login") + " failed in the last hour", Meaning: "A client has a wrong password, or somebody guesses." + inTheLog,
-			Remedy: "give the client the right one.",
+			Illness: LoginsFail, Fact: plural(n, "authentication attempt") + " failed in the last hour", Meaning: "A client has the wrong password, or someone is guessing passwords." + inTheLog,
+			Remedy: "correct the client's credentials.",
 		})
 	}
 	if n := last("failed_handshakes"); n >= manyHandshakes {
 		all = append(all, Finding{
 			Illness: HandshakesFail, Fact: plural(n, "TLS handshake") + " failed in the last hour",
 			Meaning: "A client has no certificate that this server trusts, or does not trust the server's." + inTheLog,
-			Remedy:  "give the client a certificate of the right authority: see ssl.trustStore.location in zoo.cfg.",
+			Remedy:  "give the client a certificate from a trusted CA; see ssl.trustStore.location in zoo.cfg.",
 		})
 	}
 	return all
 }
 
-// Limits of what one client may watch, and of the children that one znode may have.
+// Watches per client and children per znode that are reported.
 const (
 	tooManyWatches  = 100_000
 	tooManyChildren = 100_000
 )
 
-// watches finds a client that watches very much.
+// watches finds a client with too many watches.
 func watches(s *Server) (all []Finding) {
 	f := Finding{
 		Illness: ManyWatches,
-		Meaning: "They take memory, and the client sends them all again each time it connects.",
-		Remedy:  "watch the parent once, with a persistent recursive watch (addWatch), in place of each znode.",
+		Meaning: "Watches use memory, and the client resends all of them on every reconnection.",
+		Remedy:  "use one persistent recursive watch (addWatch) on the parent instead of one watch per znode.",
 	}
 	for client, n := range s.Numbers.Labelled("most_watches") {
 		if n >= tooManyWatches {
@@ -136,7 +137,7 @@ func children(members []Server) []Finding {
 	}
 	return []Finding{{
 		ManyChildren, names(members), "the znode " + strconv.Quote(path) + " has " + digits(most) + " children",
-		"Each client that lists them gets all names at once. Clients in Java refuse an answer above 1 MB (jute.maxbuffer).",
-		"delete what is not needed any more, or spread the children over several parents.",
+		"Listing them returns all names in one reply, and Java clients reject replies above 1 MB (jute.maxbuffer).",
+		"delete the children that are no longer needed, or spread them over several parents.",
 	}}
 }

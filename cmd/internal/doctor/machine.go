@@ -34,12 +34,12 @@ func size(bytes float64) string {
 
 const (
 	slowFsync  = 50 // ms: a hard disk without a cache takes 10
-	fewFsyncs  = 10 // say nothing yet about a disk
-	ownDisk    = "give the log a disk of its own, best an SSD: move it with dataLogDir in zoo.cfg. Look at what else writes to this one (iostat -x 1)."
-	diskCounts = "Each write waits until a majority of the disks have it. When one stands still for long, sessions expire."
+	fewFsyncs  = 10 // fewer samples say nothing about a disk
+	ownDisk    = "give the log a dedicated disk, preferably an SSD, with dataLogDir in zoo.cfg. Check what else writes to this one (iostat -x 1)."
+	diskCounts = "Every write waits for a majority of the disks. If one stalls for long, sessions expire."
 )
 
-// disk finds a disk that takes long to store the log.
+// disk finds a slow log disk.
 func disk(s *Server) []Finding {
 	n := s.Numbers
 	if hangs := n["slow_fsyncs_last_hour"]; hangs > 0 {
@@ -58,10 +58,11 @@ func disk(s *Server) []Finding {
 	return []Finding{{Illness: SlowDisk, Fact: fmt.Sprintf("slow disk: a write to the log takes %.0f ms", typical), Meaning: diskCounts, Remedy: ownDisk}}
 }
 
-// leastRoom is what the log needs for its next segments, in bytes.
+// leastRoom is the free space, in bytes, that the log needs for its next segments.
 const leastRoom = 256 << 20
 
-// room finds a disk that will soon be full. The next snapshots need room beside the present ones, and so does the log.
+// room finds a disk that will soon be full. The next snapshots and the log need space in addition
+// to the current ones.
 func room(s *Server) []Finding {
 	need := max(leastRoom, 3*s.Numbers["approximate_data_size"])
 	least := math.Inf(1)
@@ -76,13 +77,14 @@ func room(s *Server) []Finding {
 	}
 	slices.Sort(dirs)
 	return []Finding{{
-		Illness: NoRoom, Fact: fmt.Sprintf("the disk is nearly full: %s are free for %s", size(least), strings.Join(dirs, " and ")),
-		Meaning: "A server whose disk is full cannot write, and leaves the ensemble until there is room.",
-		Remedy:  "make room, or use a larger disk. autopurge.snapRetainCount=3 and autopurge.purgeInterval=1 in zoo.cfg remove old snapshots and logs.",
+		Illness: NoRoom, Fact: fmt.Sprintf("the disk is nearly full: %s free for %s", size(least), strings.Join(dirs, " and ")),
+		Meaning: "A server with a full disk cannot write, and leaves the ensemble until space is freed.",
+		Remedy:  "free some space or use a larger disk. autopurge.snapRetainCount=3 and autopurge.purgeInterval=1 in zoo.cfg remove old snapshots and logs.",
 	}}
 }
 
-// longReplay is the number of txns that a start needs about ten seconds for. A snapshot is due long before.
+// longReplay is the number of transactions that take about ten seconds to replay at startup. A
+// snapshot is due long before that.
 const longReplay = 10_000_000
 
 // snapshots finds snapshots that are not written.
@@ -90,38 +92,38 @@ func snapshots(s *Server) []Finding {
 	if n := s.Numbers["snapshot_errors_last_hour"]; n > 0 {
 		return []Finding{{
 			Illness: SnapshotsFail, Fact: plural(n, "snapshot") + " could not be written in the last hour",
-			Meaning: "Nothing is lost, but the log grows, and a start has to read all of it.",
-			Remedy:  "its log says why: look for \"snapshot failed\". Most often the disk is full, or the directory belongs to another user.",
+			Meaning: "No data is lost, but the log keeps growing and must be replayed at startup.",
+			Remedy:  "search its log for \"snapshot failed\". Usually the disk is full or the directory belongs to another user.",
 		}}
 	}
 	if n := s.Numbers["txns_after_snapshot"]; n >= longReplay {
 		return []Finding{{
-			Illness: OldSnapshot, Fact: "the newest snapshot is old: " + plural(n, "change") + " came after it",
-			Meaning: "A start has to apply them all again, and the log cannot be removed.",
-			Remedy:  "remove snapCount from zoo.cfg, or make it smaller: without it a snapshot is written when a start would take long.",
+			Illness: OldSnapshot, Fact: "the latest snapshot is old: " + plural(n, "transaction") + " since then",
+			Meaning: "They must all be replayed at startup, and the log cannot be purged.",
+			Remedy:  "lower snapCount in zoo.cfg or remove it. Without it, the server takes a snapshot whenever startup would become slow.",
 		}}
 	}
 	return nil
 }
 
-// fewDays are those before the end of a certificate in which it should be renewed.
+// fewDays is how many days before its expiry a certificate is reported.
 const fewDays = 14
 
-// certificates finds those that end.
+// certificates finds certificates that are expired, about to expire or unusable.
 func certificates(s *Server) (all []Finding) {
 	for _, c := range [][2]string{{"client", "clients"}, {"quorum", "the other servers"}, {"metrics", "Prometheus"}} {
 		days, has := s.Numbers["tls_"+c[0]+"_certificate_days"]
-		f := Finding{Meaning: "Then connections with TLS fail.", Remedy: "replace the file by a new certificate: the server reads it without a restart. quoll certs makes some."}
+		f := Finding{Meaning: "TLS connections will then fail.", Remedy: "replace the certificate file; the server reloads it without a restart. quoll certs can issue a new one."}
 		switch {
 		case !has:
 			continue
 		case s.Numbers["tls_"+c[0]+"_certificate_broken"] != 0:
 			f.Illness, f.Fact = CertificateBroken, "the new certificate for "+c[1]+" cannot be used"
-			f.Meaning, f.Remedy = "The old one stays in force until it ends, in "+plural(days, "day")+".", "its log says what is wrong with the file: look for \"new certificates\"."
+			f.Meaning, f.Remedy = "The old one stays in effect until it expires in "+plural(days, "day")+".", "search its log for \"failed to reload certificates\" to see what is wrong with the file."
 		case days < 0:
-			f.Illness, f.Fact, f.Meaning = CertificateEnded, "the certificate for "+c[1]+" has ended", "Connections with TLS fail."
+			f.Illness, f.Fact, f.Meaning = CertificateEnded, "the certificate for "+c[1]+" has expired", "TLS connections fail."
 		case days < fewDays:
-			f.Illness, f.Fact = CertificateEnds, "the certificate for "+c[1]+" ends in "+plural(days, "day")
+			f.Illness, f.Fact = CertificateEnds, "the certificate for "+c[1]+" expires in "+plural(days, "day")
 		default:
 			continue
 		}
@@ -130,7 +132,7 @@ func certificates(s *Server) (all []Finding) {
 	return all
 }
 
-// fullFiles is the part of the file descriptors that may be in use.
+// fullFiles is the fraction of file descriptors in use that is reported.
 const fullFiles = 0.8
 
 // files finds a process that is near its limit of file descriptors.
@@ -141,7 +143,7 @@ func files(s *Server) []Finding {
 	}
 	return []Finding{{
 		Illness: FewFiles, Fact: fmt.Sprintf("%s of %s file descriptors are in use", digits(used), digits(limit)),
-		Meaning: "Each client takes one. At the limit new clients are refused.",
+		Meaning: "Each client uses one. At the limit, new clients are refused.",
 		Remedy:  "raise LimitNOFILE in its systemd unit (systemctl edit quoll), or ulimit -n, and restart it.",
 	}}
 }
@@ -157,7 +159,7 @@ func zxids(s *Server) []Finding {
 	}
 	return []Finding{{
 		Illness: ZxidsRunOut, Fact: fmt.Sprintf("%.0f %% of the zxids of this epoch are used", 100*used),
-		Meaning: "At the end the leader gives up, in the middle of the work, and an election follows.",
-		Remedy:  "restart the leader at a quiet time: the next one begins a new epoch.",
+		Meaning: "When they run out, the leader steps down whatever the load, which causes an election.",
+		Remedy:  "restart the leader at a quiet time; the next leader starts a new epoch.",
 	}}
 }

@@ -6,40 +6,41 @@ import (
 	"quoll/transport/fourletter"
 )
 
-// State is how a server has answered.
+// State is how a server responded.
 type State uint8
 
 // The states.
 const (
 	Serving     State = iota // it serves clients
-	Idle                     // it answers, and serves no clients
-	Silent                   // it took the connection and did not answer in time
-	Unreachable              // there is no connection
+	Idle                     // it responds but is not serving clients
+	Silent                   // it accepted the connection but did not respond in time
+	Unreachable              // the connection failed
 )
 
-// Server is what one server has said of itself at one moment.
+// Server is one sample of one server.
 type Server struct {
-	Name  string // as the user calls it: HOST:PORT
+	Name  string // HOST:PORT as the user typed it
 	State State
-	Why   string // of a server that does not answer: what the attempt has ended with
+	Why   string // the error, if the server did not respond
 
-	// From the word srvr, while it serves.
+	// From srvr, if the server is serving.
 	Mode, Version string
 	Zxid          uint64
 	Outstanding   float64 // requests
 	Latency       float64 // average, in ms
 
-	Numbers  fourletter.Numbers // from the word mntr; nil: it was refused
-	Settings map[string]string  // from the word conf; nil: it was refused
+	Numbers  fourletter.Numbers // from mntr; nil if it was refused
+	Settings map[string]string  // from conf; nil if it was refused
 
-	// Asked is when mntr was asked, by the clock of who asks, in seconds since 1970, and Doubt how wrong that may be.
+	// Asked is the local Unix time, in seconds, at which mntr was sent, and Doubt is its
+	// uncertainty.
 	Asked, Doubt float64
 }
 
 // serves reports whether clients can write through the server.
 func (s *Server) serves() bool { return s.State == Serving && s.Mode != "read-only" }
 
-// ParseSettings reads an answer to conf. The lines of the servers are together under "membership".
+// ParseSettings parses a reply to conf. It joins the server.N lines under the key "membership".
 func ParseSettings(answer string) map[string]string {
 	all := map[string]string{}
 	for line := range strings.Lines(answer) {
@@ -57,17 +58,18 @@ func ParseSettings(answer string) map[string]string {
 
 const membership = "membership"
 
-// Hidden says what the servers do not tell, and how to change that; empty if they tell all.
+// Hidden says which checks were skipped because servers refused a word, and how to allow it. It
+// returns "" if none was.
 func Hidden(servers []Server) string {
 	refuses := func(has func(*Server) bool) []Server {
 		return with(servers, func(s *Server) bool { return s.serves() && !has(s) })
 	}
-	const remedy = " In zoo.cfg there, 4lw.commands.whitelist=srvr,mntr,conf allows what is needed; it counts after a restart."
+	const remedy = " To allow it, set 4lw.commands.whitelist=srvr,mntr,conf in zoo.cfg and restart."
 	if all := refuses(func(s *Server) bool { return s.Numbers != nil }); len(all) > 0 {
-		return names(all) + ": refuses the word mntr, so disks, memory and clients were not examined." + remedy
+		return names(all) + ": mntr is not in the whitelist, so disks, memory and clients were not examined." + remedy
 	}
 	if all := refuses(func(s *Server) bool { return s.Settings != nil }); len(all) > 0 {
-		return names(all) + ": refuses the word conf, so settings were not compared one by one." + remedy
+		return names(all) + ": conf is not in the whitelist, so individual settings were not compared." + remedy
 	}
 	return ""
 }

@@ -1,6 +1,6 @@
-// Command flat measures what must not grow with the work: the time of an operation from 10 to ten
-// million znodes and from 1 to ten million watches, the memory that each of them takes, and the
-// collector's time. It prints the figures that docs/PERFORMANCE.md explains. The data is the same in every run.
+// Command flat measures the costs that must not grow with scale: the time per operation from 10 to
+// ten million znodes and from 1 to ten million watches, the memory for each, and garbage collection
+// time. It prints the figures that docs/PERFORMANCE.md explains. Every run uses the same data.
 package main
 
 import (
@@ -20,7 +20,7 @@ import (
 func main() {
 	runtime.LockOSThread()
 	p := printer{os.Stdout}
-	most := flag.Int("most", 10_000_000, "the largest number of znodes and of watches")
+	most := flag.Int("most", 10_000_000, "maximum number of znodes and of watches")
 	only := flag.String("only", "", "znodes or watches")
 	flag.Parse()
 	fmt.Fprintf(p, "%s, %d cores, %s\n", runtime.Version(), runtime.NumCPU(), time.Now().UTC().Format(time.DateTime))
@@ -31,9 +31,9 @@ func main() {
 		p.rows(*most, func(n int) []float64 { return znodes(realShape{}, n) }, 10, 1000, 100_000, 1_000_000, 10_000_000)
 	}
 	if *only != "znodes" {
-		p.title("watches, each on a path of its own, a thousand to a connection", watchColumns)
+		p.title("watches on distinct paths, a thousand per connection", watchColumns)
 		p.rows(*most, func(n int) []float64 { return watches(n, spread{}) }, 1, 1000, 100_000, 1_000_000, 10_000_000)
-		p.title("watches of one path, each of a connection of its own", watchColumns)
+		p.title("watches on one path, one per connection", watchColumns)
 		p.rows(*most, func(n int) []float64 { return watches(n, crowded{}) }, 1, 1000, 100_000, 1_000_000)
 	}
 }

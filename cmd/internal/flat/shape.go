@@ -43,7 +43,7 @@ const (
 )
 
 func (realShape) name() string {
-	return "paths of 115 bytes, 57 of 100 with data, a tenth in one family, the others in families of eight"
+	return "paths of 115 bytes, 57 percent with data, a tenth under one parent, the rest in groups of eight siblings"
 }
 
 func (realShape) path(leaf int) []byte {

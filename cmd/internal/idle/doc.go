@@ -1,9 +1,10 @@
-// Package idle opens many sessions that do nothing but ping, on any servers that speak ZooKeeper's protocol. The package
-// compare measures with them what a session costs a server, and what happens when many of them expire or watch one znode.
+// Package idle opens many sessions that only ping, on any servers that speak ZooKeeper's protocol.
+// Package compare uses them to measure what a session costs a server, and what happens when many
+// sessions expire or watch the same znode.
 //
-// The sessions live in processes of their own, since one process has too few file descriptors for all of them: Start
-// starts the processes, and in each of them the command quoll idle calls Hold.
+// The sessions live in separate processes because one process has too few file descriptors: Start
+// launches the processes, and in each of them quoll idle calls Hold.
 //
-// The package does without the client of transport/client: what that client costs for each session must not limit how
-// many sessions a server gets.
+// The package does not use transport/client, whose cost per session would limit the number of
+// sessions.
 package idle

@@ -25,8 +25,8 @@ type Options struct {
 	TLS      *secure.Credentials // nil: the connections are plain
 }
 
-// Hold holds sessions for the process that called Start. It writes "ready" to out when all are open, and "told" when each
-// had an event of its watch. It closes them when in ends.
+// Hold holds sessions for the process that called Start. It writes "ready" to out once all are
+// open, and "told" once each has received a watch event. It closes them at the end of in.
 func Hold(ctx context.Context, o Options, in io.Reader, out io.Writer) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -43,8 +43,8 @@ func Hold(ctx context.Context, o Options, in io.Reader, out io.Writer) error {
 	pinged := make(chan error, 1)
 	go func() { pinged <- s.Ping(pinging) }()
 	if err := s.Open(ctx, o.Servers, o.Sessions); err != nil {
-		return fmt.Errorf("open %d sessions, of which %d are there: %w; "+
-			"each takes a file descriptor here and one on its server (ulimit -n)", o.Sessions, s.Len(), err)
+		return fmt.Errorf("open %d sessions, failed after %d: %w; "+
+			"each needs a file descriptor here and one on its server (ulimit -n)", o.Sessions, s.Len(), err)
 	}
 	if _, err := io.WriteString(out, "ready\n"); err != nil {
 		return err
@@ -76,8 +76,9 @@ type process struct {
 	stderr bytes.Buffer
 }
 
-// Start opens n sessions in processes of their own and waits until all are open. program is quoll, and args are more flags
-// of its command idle. The processes that it returns with an error have to be closed or killed, too.
+// Start opens n sessions in child processes and waits until all are open. program is the quoll
+// binary, and args are extra flags for its idle command. Even after an error, the caller must close
+// or kill the returned processes.
 func Start(program string, servers []string, n int, args ...string) (all Processes, err error) {
 	for left := n; left > 0; left -= perProcess {
 		command := []string{"idle", "--servers=" + strings.Join(servers, ","), "--sessions=" + strconv.Itoa(min(left, perProcess))}
@@ -100,8 +101,8 @@ func Start(program string, servers []string, n int, args ...string) (all Process
 	return all, all.Await("open its sessions")
 }
 
-// Await waits until every process has written a line, as Hold does when its sessions are open and when they had an event.
-// what is what a process did not do if it ends before.
+// Await waits until every process has written a line, as Hold does when its sessions are open and
+// when they have received an event. what describes the awaited step for the error message.
 func (all Processes) Await(what string) error {
 	for i, p := range all {
 		if _, err := p.out.ReadString('\n'); err != nil {
@@ -119,7 +120,8 @@ func (all Processes) Kill() {
 	}
 }
 
-// Close closes all sessions and ends the processes. Its error tells what went wrong in them since Start.
+// Close closes all sessions and ends the processes. It returns any errors that they have had since
+// Start.
 func (all Processes) Close() (err error) {
 	for _, p := range all {
 		_ = p.in.Close() // an error means that the process has ended, and Wait tells why

@@ -20,8 +20,8 @@ import (
 // dialers is how many sessions are opened at the same time. More would only fill the backlog of the listener.
 const dialers = 32
 
-// Sessions are sessions that only ping. Ping runs from before Open until Close or Abandon; no two of the other methods run
-// at the same time.
+// Sessions is a set of sessions that only ping. Ping runs from before Open until Close or Abandon;
+// the other methods must not be called concurrently.
 type Sessions struct {
 	Timeout time.Duration       // of the sessions, each of which pings three times in it
 	Watch   string              // path of a znode that every session watches; "": none
@@ -193,7 +193,7 @@ func readWelcome(in io.Reader) error {
 		return d.Err()
 	}
 	if welcome.SessionID == 0 {
-		return errors.New("the server gave no session")
+		return errors.New("the server refused the session")
 	}
 	return nil
 }
@@ -201,8 +201,8 @@ func readWelcome(in io.Reader) error {
 // pingParts is in how many parts the sessions ping, one part after the other. Real clients do not ping all at once either.
 const pingParts = 50
 
-// Ping sends the pings of all sessions that are open, until ctx ends. It begins before Open: the first sessions must not
-// wait until the last one is open.
+// Ping pings all open sessions until ctx is canceled. Start it before Open, so that the first
+// sessions do not expire while the rest are opened.
 func (s *Sessions) Ping(ctx context.Context) error {
 	frame := wire.AppendRequest(nil, wire.XidPing, wire.OpPing, nil)
 	ticker := time.NewTicker(s.Timeout / 3 / pingParts)

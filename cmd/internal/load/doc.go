@@ -1,7 +1,7 @@
-// Package load is the load generator: it puts operations on any servers that speak ZooKeeper's protocol, over many
-// sessions, and measures the answers. The command quoll bench runs it, and so does the package compare, for every row
-// that needs load.
+// Package load is the load generator. It sends operations over many sessions to any servers that
+// speak ZooKeeper's protocol, and measures the replies. quoll bench runs it, as does package
+// compare for every row that needs load.
 //
-// It does not know which system it loads, so that figures of two systems can be compared. What it measures is counted
-// by the package measure, as in the load generator for etcd.
+// It does not know which system it loads, so results are comparable between systems. Like the load
+// generator for etcd, it records them with package measure.
 package load

@@ -75,15 +75,15 @@ func TestValidate(t *testing.T) {
 	good := Options{Servers: []string{"127.0.0.1:1/app"}, Mix: "get=1", Conns: 1, Inflight: 1, Keys: 1, Duration: time.Second}
 	require.NoError(t, good.Validate())
 	for want, change := range map[string]func(o *Options){
-		"--conns=0":              func(o *Options) { o.Conns = 0 },
-		"--inflight=32769":       func(o *Options) { o.Inflight = maxInflight + 1 },
-		"--size=-1":              func(o *Options) { o.Size = -1 },
-		"--keys=0":               func(o *Options) { o.Keys = 0 },
-		"--duration=0s":          func(o *Options) { o.Duration = 0 },
-		"--rate and --fill":      func(o *Options) { o.Rate = -1 },
-		"exclude each other":     func(o *Options) { o.Fill, o.Gap = 1, true },
-		"--servers":              func(o *Options) { o.Servers = []string{"a:b:c"} },
-		`"jump" is no operation`: func(o *Options) { o.Mix = "jump" },
+		"--conns=0":                func(o *Options) { o.Conns = 0 },
+		"--inflight=32769":         func(o *Options) { o.Inflight = maxInflight + 1 },
+		"--size=-1":                func(o *Options) { o.Size = -1 },
+		"--keys=0":                 func(o *Options) { o.Keys = 0 },
+		"--duration=0s":            func(o *Options) { o.Duration = 0 },
+		"--rate and --fill":        func(o *Options) { o.Rate = -1 },
+		"cannot be combined":       func(o *Options) { o.Fill, o.Gap = 1, true },
+		"--servers":                func(o *Options) { o.Servers = []string{"a:b:c"} },
+		`unknown operation "jump"`: func(o *Options) { o.Mix = "jump" },
 	} {
 		o := good
 		change(&o)

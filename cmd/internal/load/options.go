@@ -38,21 +38,21 @@ const (
 	maxSize = wire.MaxFrame - 1024
 )
 
-// Validate returns what is wrong with the options, by the names of the flags.
+// Validate checks the options. Its errors name the corresponding flags.
 func (o *Options) Validate() error {
 	switch {
 	case o.Conns < 1 || o.Inflight < 1 || o.Inflight > maxInflight:
-		return fmt.Errorf("--conns=%d --inflight=%d: want at least 1 of each, and at most %d in flight", o.Conns, o.Inflight, maxInflight)
+		return fmt.Errorf("--conns=%d --inflight=%d: each must be at least 1, with at most %d in flight", o.Conns, o.Inflight, maxInflight)
 	case o.Size < 0 || o.Size > maxSize:
-		return fmt.Errorf("--size=%d: want 0 to %d", o.Size, maxSize)
+		return fmt.Errorf("--size=%d: must be 0 to %d", o.Size, maxSize)
 	case o.Keys < 1:
-		return fmt.Errorf("--keys=%d: want at least 1", o.Keys)
+		return fmt.Errorf("--keys=%d: must be at least 1", o.Keys)
 	case o.Duration <= 0 || o.Warmup < 0:
-		return fmt.Errorf("--duration=%v --warmup=%v: want a time to measure", o.Duration, o.Warmup)
+		return fmt.Errorf("--duration=%v --warmup=%v: the duration must be positive and the warm-up not negative", o.Duration, o.Warmup)
 	case o.Rate < 0 || o.Fill < 0:
-		return errors.New("--rate and --fill: want positive numbers")
+		return errors.New("--rate and --fill must be positive")
 	case o.Fill > 0 && o.Gap || o.Rate > 0 && (o.Gap || o.Fill > 0):
-		return errors.New("--fill, --gap and --rate exclude each other")
+		return errors.New("--fill, --gap and --rate cannot be combined")
 	}
 	if _, _, err := o.hosts(); err != nil {
 		return err

@@ -26,8 +26,8 @@ type run struct {
 	clock  measure.Stopwatch // since the workers began
 }
 
-// Run performs a run whose options Validate accepts and, unless they are to stay, removes the znodes that it made.
-// leftover tells of znodes that could not be removed; the report is as good as without them.
+// Run performs a run with valid options and then removes its znodes, unless the options keep them.
+// leftover reports znodes that could not be removed; it does not affect the report.
 func Run(ctx context.Context, o Options) (report *measure.Report, leftover, err error) {
 	r, err := newRun(o)
 	if err != nil {
@@ -47,8 +47,8 @@ func Run(ctx context.Context, o Options) (report *measure.Report, leftover, err 
 	ctx = context.WithoutCancel(ctx)
 	if !r.Keep && (r.Fill == 0 || err != nil) {
 		if failed := r.remove(ctx, admin); failed != nil {
-			return report, fmt.Errorf("%s and the znodes below it are still there: %w; "+
-				"once the servers serve again, quoll delete --recursive removes them", r.home, failed), err
+			return report, fmt.Errorf("could not remove %s and its descendants: %w; "+
+				"run quoll delete --recursive once the servers are back", r.home, failed), err
 		}
 	}
 	if closed := admin.Close(ctx); err == nil {

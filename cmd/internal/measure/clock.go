@@ -5,22 +5,22 @@ import (
 	"time"
 )
 
-// Stopwatch tells the time since a run began, on the monotonic clock.
+// Stopwatch measures the time since the start of a run, on the monotonic clock.
 type Stopwatch struct{ start time.Time }
 
-// StartWatch returns a Stopwatch that begins now.
+// StartWatch returns a Stopwatch that starts now.
 func StartWatch() Stopwatch { return Stopwatch{start: time.Now()} }
 
 // Now returns the time since the start.
 func (w Stopwatch) Now() time.Duration { return time.Since(w.start) }
 
-// CPU counts the processor time that this process uses.
+// CPU measures the CPU time of this process.
 type CPU struct {
 	watch Stopwatch
 	used  time.Duration
 }
 
-// StartCPU begins to count.
+// StartCPU starts measuring.
 func StartCPU() CPU { return CPU{watch: StartWatch(), used: processTime()} }
 
 // Cores returns how many cores the process kept busy, on average, since the start.

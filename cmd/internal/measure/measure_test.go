@@ -146,5 +146,5 @@ func TestLoaderCores(t *testing.T) {
 		require.Less(t, n, 1<<30)
 	}
 	r := NewReport(Setup{Cores: 1.25}, NewRecorder(0, ms))
-	require.Contains(t, r.Text(), "the loader kept 1.25 cores busy\n")
+	require.Contains(t, r.Text(), "the load generator kept 1.25 cores busy\n")
 }

@@ -47,8 +47,8 @@ type Weighted struct {
 	Weight int
 }
 
-// ParseMix reads kind=weight,...; a kind alone weighs 100. delete needs something to delete, so it
-// comes only with create.
+// ParseMix parses kind=weight,...; the default weight is 100. Deletes need something to delete, so
+// they exist only as create+delete.
 func ParseMix(s string) (Mix, error) {
 	var mix Mix
 	for item := range strings.SplitSeq(s, ",") {
@@ -57,7 +57,7 @@ func ParseMix(s string) (Mix, error) {
 		if weighed {
 			n, err := strconv.Atoi(value)
 			if err != nil || n < 1 || n > 1_000_000 {
-				return nil, fmt.Errorf("--mix: weight of %q: want a number from 1 to 1000000", item)
+				return nil, fmt.Errorf("--mix: the weight of %q must be a number from 1 to 1000000", item)
 			}
 			w.Weight = n
 		}
@@ -68,7 +68,7 @@ func ParseMix(s string) (Mix, error) {
 			}
 		}
 		if !found {
-			return nil, fmt.Errorf("--mix: %q is no operation; there are get set exists ls create create+delete sync syncget", name)
+			return nil, fmt.Errorf("--mix: unknown operation %q; the operations are get set exists ls create create+delete sync syncget", name)
 		}
 		mix = append(mix, w)
 	}

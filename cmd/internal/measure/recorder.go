@@ -20,8 +20,8 @@ const (
 	MaxRecorders = 16
 )
 
-// Recorder gathers what was measured in a window of time. Connections that share one take turns;
-// the recorders of a run are merged when it has ended.
+// Recorder collects the measurements of a time window. Connections may share one; the recorders of
+// a run are merged at its end.
 type Recorder struct {
 	from, to time.Duration // the window; to 0: open
 
@@ -41,15 +41,16 @@ type kindRecord struct {
 	failed  int64
 }
 
-// NewRecorder returns a recorder of the window between two times of a run; to 0 leaves it open.
+// NewRecorder returns a recorder for the window between two times of a run. If to is 0, the window
+// has no end.
 func NewRecorder(from, to time.Duration) *Recorder {
 	return &Recorder{from: from, to: to, errors: map[string]int64{}}
 }
 
 func (r *Recorder) within(t time.Duration) bool { return t >= r.from && (r.to == 0 || t < r.to) }
 
-// Ack records an operation that was due at one time and acknowledged at another. Latency belongs
-// to the time when it was due, however late the answer: so nothing is left out because it was slow.
+// Ack records an operation that was due at one time and acknowledged at another. Its latency counts
+// toward the time it was due, however late the reply, which avoids coordinated omission.
 func (r *Recorder) Ack(k Kind, due, end time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -74,7 +75,7 @@ func (r *Recorder) Ack(k Kind, due, end time.Duration) {
 	r.last = max(r.last, at)
 }
 
-// Fail records an operation that ended without success.
+// Fail records a failed operation.
 func (r *Recorder) Fail(k Kind, due time.Duration, reason string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -84,7 +85,7 @@ func (r *Recorder) Fail(k Kind, due time.Duration, reason string) {
 	}
 }
 
-// Skip records that n operations were due in the window and never begun.
+// Skip records that n operations were due in the window but never started.
 func (r *Recorder) Skip(n int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -108,7 +109,7 @@ func grow[T any](s []T, i int) []T {
 	return slices.Grow(s, i+1-len(s))[:i+1]
 }
 
-// Merge adds what other recorded; nobody writes to either any more.
+// Merge adds other's measurements. Neither recorder may still be written to.
 func (r *Recorder) Merge(other *Recorder) {
 	for k := range r.kinds {
 		to, from := &r.kinds[k], &other.kinds[k]

@@ -11,7 +11,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Report is the outcome of a run. Times are in milliseconds, rates in operations a second.
+// Report is the outcome of a run. Times are in milliseconds and rates in operations per second.
 type Report struct {
 	Command  string   `json:"command"`
 	Servers  []string `json:"servers"`
@@ -36,7 +36,7 @@ type Report struct {
 	SessionsLost int64            `json:"sessionsLost,omitempty"`
 }
 
-// OpReport is that of one kind of operation.
+// OpReport is the outcome for one kind of operation.
 type OpReport struct {
 	Op           string    `json:"op"`
 	Acked        int64     `json:"acked"`
@@ -46,8 +46,8 @@ type OpReport struct {
 	Latency      Latencies `json:"latencyMs"`
 }
 
-// Latencies are percentiles in milliseconds. Count is of the operations that were due in the
-// window: in an open loop also those that were answered after it.
+// Latencies are percentiles in milliseconds. Count covers the operations that were due in the
+// window, including, in an open loop, those answered after it.
 type Latencies struct {
 	Count int64   `json:"count"`
 	Mean  float64 `json:"mean"`
@@ -70,7 +70,7 @@ func newLatencies(h *hdrhistogram.Histogram) Latencies {
 	}
 }
 
-// Setup is what a report repeats of how its run was asked for.
+// Setup is the configuration of a run, as repeated in its report.
 type Setup struct {
 	Servers  []string
 	Mix      string
@@ -84,7 +84,7 @@ type Setup struct {
 	Cores    float64       // that the loader kept busy
 }
 
-// NewReport makes the report of what was recorded.
+// NewReport builds a report from the recorded measurements.
 func NewReport(p Setup, r *Recorder) *Report {
 	window := r.window()
 	report := &Report{
@@ -133,7 +133,7 @@ func newOpReport(name string, rec *kindRecord, window time.Duration) OpReport {
 	return o
 }
 
-// Text is the report for people.
+// Text formats the report for a terminal.
 func (r *Report) Text() string {
 	var b strings.Builder
 	loop := "closed loop"
@@ -161,7 +161,7 @@ func (r *Report) Text() string {
 	t.Flush()
 	fmt.Fprintf(&b, "\nlongest gap between acknowledgements: %.1f ms, at %.3f s\n", r.LongestGap, r.LongestGapAt)
 	if r.LoaderCores > 0 {
-		fmt.Fprintf(&b, "the loader kept %.2f cores busy\n", r.LoaderCores)
+		fmt.Fprintf(&b, "the load generator kept %.2f cores busy\n", r.LoaderCores)
 	}
 	for _, reason := range slices.Sorted(maps.Keys(r.Errors)) {
 		fmt.Fprintf(&b, "failed with %s: %d\n", reason, r.Errors[reason])

@@ -1,5 +1,6 @@
-// Package null is a server of ZooKeeper's protocol that does nothing: it answers at once, from
-// nothing. A load generator against it measures itself, and so says up to where it can be believed.
+// Package null is a ZooKeeper-protocol server that replies immediately and stores nothing. Running
+// a load generator against it measures the generator, and so shows the rate up to which its results
+// can be trusted.
 package null
 
 import (
@@ -16,14 +17,14 @@ import (
 	"quoll/zab"
 )
 
-// Server has every znode that it is asked about, with the same data.
+// Server pretends that every znode exists, with the same data.
 type Server struct {
 	Data []byte
 
 	sessions atomic.Int64
 }
 
-// Serve takes connections until the listener is closed.
+// Serve accepts connections until the listener is closed.
 func (s *Server) Serve(l net.Listener) error {
 	for {
 		conn, err := l.Accept()

@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// Run serves for the process that called Start, as the command quoll null: it writes to out where it listens, and ends
-// when in does. size is the bytes of data in every znode.
+// Run implements quoll null for the process that called Start. It writes its address to out and
+// returns at the end of in. size is the data size of every znode, in bytes.
 func Run(ctx context.Context, address string, size int, in io.Reader, out io.Writer) error {
 	l, err := net.Listen("tcp", address)
 	if err != nil {
@@ -37,8 +37,9 @@ func Run(ctx context.Context, address string, size int, in io.Reader, out io.Wri
 	}
 }
 
-// Start starts a program that serves as Run does, and returns where it listens. The program ends with its standard input,
-// so it does not outlive this process even if that is killed. etcd's load generator has such a server, too.
+// Start launches a program that serves like Run and returns its address. The program exits when its
+// standard input closes, so it cannot outlive this process. The etcd load generator includes such a
+// server too.
 func Start(program string, args ...string) (address string, stop func(), err error) {
 	cmd := exec.Command(program, args...)
 	in, err := cmd.StdinPipe()
@@ -62,7 +63,7 @@ func Start(program string, args ...string) (address string, stop func(), err err
 	if err != nil {
 		stop()
 		if errors.Is(err, io.EOF) {
-			err = fmt.Errorf("the null server %s did not tell its address: %s", program, stderr.String())
+			err = fmt.Errorf("the null server %s did not print its address: %s", program, stderr.String())
 		}
 		return "", nil, err
 	}

@@ -8,7 +8,7 @@ import (
 	"quoll/transport/client"
 )
 
-// severalServers are the flags of a command that asks each of several servers by four-letter words.
+// severalServers are the flags of a command that sends four-letter words to several servers.
 type severalServers struct {
 	Timeout time.Duration `default:"5s" help:"Timeout for each server."`
 	Servers string        `arg:"" optional:"" default:"127.0.0.1:2181" placeholder:"HOST:PORT,..." help:"Servers to query, as HOST:PORT,..."`
@@ -31,13 +31,13 @@ func (s *severalServers) Validate() error {
 	return err
 }
 
-// ask returns the answer of one server to a word.
+// ask returns one server's reply to a word.
 func (s *severalServers) ask(c *cli.Console, server, word string) (string, error) {
 	question := fourLetterCmd{Timeout: s.Timeout, Word: word, Server: server, TLSFlags: s.TLSFlags}
 	return question.ask(c)
 }
 
-// askAll asks all servers at the same time, and returns the answers in the order of the servers.
+// askAll queries the servers concurrently and returns the results in their order.
 func askAll[T any](c *cli.Console, servers []string, ask func(server string) T) ([]T, error) {
 	all := make([]T, len(servers))
 	var asked sync.WaitGroup

@@ -17,10 +17,10 @@ import (
 	"quoll/transport/fourletter"
 )
 
-// doctorCmd asks servers what status asks, and more if they allow it, and says what is wrong with them.
+// doctorCmd collects srvr, and mntr and conf where they are allowed, and reports what is wrong.
 type doctorCmd struct{ severalServers }
 
-// secondLook is the time after which the doctor asks again. What has gone by then was no illness.
+// secondLook is the pause between two samples. A problem that clears within it is not reported.
 const secondLook = time.Second
 
 // Run performs the command. Its exit code is 1 if something is wrong.
@@ -30,7 +30,7 @@ func (d *doctorCmd) Run(c *cli.Console) error {
 		return err
 	}
 	before, err := d.look(c, servers, nil)
-	for patience := time.Now().Add(d.Timeout); err == nil; {
+	for deadline := time.Now().Add(d.Timeout); err == nil; {
 		select {
 		case <-c.Ctx.Done():
 			return c.Ctx.Err()
@@ -40,15 +40,15 @@ func (d *doctorCmd) Run(c *cli.Console) error {
 		if now, err = d.look(c, servers, before); err != nil {
 			break
 		}
-		if doctor.Settled(before, now) || time.Now().After(patience) {
+		if doctor.Settled(before, now) || time.Now().After(deadline) {
 			return diagnose(c, now, doctor.Examine(before, now))
 		}
-		before = now // a server that has just been started has time until it serves
+		before = now // give a server that has just started time to begin serving
 	}
 	return err
 }
 
-// look asks all servers. One that has stood still before is not waited for again.
+// look samples all servers. It does not wait again for one that was unresponsive before.
 func (d *doctorCmd) look(c *cli.Console, servers []string, before []doctor.Server) ([]doctor.Server, error) {
 	silent := map[string]doctor.Server{}
 	for _, s := range before {
@@ -64,7 +64,7 @@ func (d *doctorCmd) look(c *cli.Console, servers []string, before []doctor.Serve
 	})
 }
 
-// visit asks one server.
+// visit samples one server.
 func (d *doctorCmd) visit(c *cli.Console, server string) doctor.Server {
 	s := doctor.Server{Name: server}
 	answer, err := d.ask(c, server, "srvr")
@@ -77,7 +77,7 @@ func (d *doctorCmd) visit(c *cli.Console, server string) doctor.Server {
 		s.State = doctor.Idle
 		return s
 	case status.Mode == "":
-		s.State, s.Why = doctor.Unreachable, "no ZooKeeper is there, but something that answers "+strconv.Quote(answer[:min(len(answer), 60)])
+		s.State, s.Why = doctor.Unreachable, "not a ZooKeeper server; it replied "+strconv.Quote(answer[:min(len(answer), 60)])
 		return s
 	}
 	s.Mode, s.Version, s.Zxid = status.Mode, status.Version, status.Zxid
@@ -94,7 +94,7 @@ func (d *doctorCmd) visit(c *cli.Console, server string) doctor.Server {
 	case errors.Is(err, errWordRefused):
 	case err != nil:
 		return unheard(s, err, d.Timeout)
-	case fourletter.Idle(answer): // since a moment
+	case fourletter.Idle(answer): // it has just stopped serving
 		return doctor.Server{Name: server, State: doctor.Idle}
 	default:
 		s.Settings = doctor.ParseSettings(answer)
@@ -102,26 +102,26 @@ func (d *doctorCmd) visit(c *cli.Console, server string) doctor.Server {
 	return s
 }
 
-// unheard adds to s why it has not answered.
-func unheard(s doctor.Server, err error, patience time.Duration) doctor.Server {
+// unheard records in s why the server did not reply.
+func unheard(s doctor.Server, err error, timeout time.Duration) doctor.Server {
 	s.State, s.Why = doctor.Unreachable, cli.Plain(err)
 	late := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
 	operation, network := errors.AsType[*net.OpError](err)
 	lookup, unknown := errors.AsType[*net.DNSError](err)
 	switch {
 	case unknown:
-		s.Why = "there is no host " + strconv.Quote(lookup.Name)
+		s.Why = "unknown host " + strconv.Quote(lookup.Name)
 	case errors.Is(err, syscall.ECONNREFUSED):
-		s.Why = "nothing listens there"
+		s.Why = "connection refused"
 	case late && network && operation.Op == "dial":
-		s.Why = fmt.Sprintf("no answer from this address in %v", patience)
+		s.Why = fmt.Sprintf("connection timed out after %v", timeout)
 	case late:
-		s.State, s.Why = doctor.Silent, fmt.Sprintf("nothing came in %v", patience)
+		s.State, s.Why = doctor.Silent, fmt.Sprintf("no response within %v", timeout)
 	}
 	return s
 }
 
-// diagnose prints the findings, or that there are none, and what could not be examined.
+// diagnose prints the findings and what could not be examined.
 func diagnose(c *cli.Console, servers []doctor.Server, findings []doctor.Finding) error {
 	for _, f := range findings {
 		if err := c.Printf("%s: %s\n    %s\n    What to do: %s\n", f.Server, printable(f.Fact), f.Meaning, f.Remedy); err != nil {
@@ -134,10 +134,10 @@ func diagnose(c *cli.Console, servers []doctor.Server, findings []doctor.Finding
 	if len(findings) > 0 {
 		return cli.ExitCode(cli.ExitFailure)
 	}
-	return c.Printf("%s: nothing wrong\n", cli.ServerCount(len(servers)))
+	return c.Printf("%s: no problems found\n", cli.ServerCount(len(servers)))
 }
 
-// printable keeps what a server says from the terminal's controls.
+// printable replaces control characters, so that a server's reply cannot drive the terminal.
 func printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {

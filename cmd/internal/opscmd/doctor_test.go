@@ -58,7 +58,7 @@ func diagnosis(t *testing.T, hosts string, flags ...string) (facts []string) {
 		}
 	}
 	require.Empty(t, r.Err)
-	if strings.HasSuffix(r.Out, "nothing wrong\n") {
+	if strings.HasSuffix(r.Out, "no problems found\n") {
 		require.Zero(t, r.Code)
 	} else {
 		require.Equal(t, cli.ExitFailure, r.Code)
@@ -88,16 +88,16 @@ func finds(t *testing.T, hosts string, want ...string) {
 // Servers that have just been started, and may not serve yet, are healthy.
 func TestDoctorFindsNothing(t *testing.T) {
 	_, hosts := patients(t, nil)
-	finds(t, hosts, "^3 servers: nothing wrong$")
-	finds(t, clitest.StartServer(t, func(cfg *quoll.Config) { cfg.FourLetterWords = []string{"*"} }), "^one server: nothing wrong$")
+	finds(t, hosts, "^3 servers: no problems found$")
+	finds(t, clitest.StartServer(t, func(cfg *quoll.Config) { cfg.FourLetterWords = []string{"*"} }), "^one server: no problems found$")
 }
 
 // A server that refuses words is judged by the others, and the user learns how to allow them.
 func TestDoctorWithoutWords(t *testing.T) {
 	server := clitest.StartServer(t)
 	r := clitest.Invoke(t, "", "doctor", server)
-	require.Equal(t, clitest.Result{Out: "one server: nothing wrong\n", Err: server + ": refuses the word mntr, so disks, memory and clients were not examined." +
-		" In zoo.cfg there, 4lw.commands.whitelist=srvr,mntr,conf allows what is needed; it counts after a restart.\n"}, r)
+	require.Equal(t, clitest.Result{Out: "one server: no problems found\n", Err: server + ": mntr is not in the whitelist, so disks, memory and clients were not examined." +
+		" To allow it, set 4lw.commands.whitelist=srvr,mntr,conf in zoo.cfg and restart.\n"}, r)
 }
 
 // smallDisk has little room.
@@ -135,15 +135,15 @@ func TestDoctorFindsIllnesses(t *testing.T) {
 		},
 		"small disk": {
 			change: func(cfg *quoll.Config) { cfg.FS = smallDisk{cfg.FS} },
-			want:   `^s3: the disk is nearly full: 200 MB are free for dataDir and dataLogDir$`,
+			want:   `^s3: the disk is nearly full: 200 MB free for dataDir and dataLogDir$`,
 		},
 		"other settings": {
 			change: func(cfg *quoll.Config) { cfg.SyncLimit = 9 },
-			want:   `^s3: has other settings: syncLimit=9, others have 5$`,
+			want:   `^s3: has different settings: syncLimit=9, others have 5$`,
 		},
 		"other settings that conf does not show": {
 			change: func(cfg *quoll.Config) { cfg.MaxBuffer = 5 << 20 },
-			want:   `^s3: has other settings: its zoo.cfg says something else`,
+			want:   `^s3: has different settings: its zoo.cfg differs in a setting`,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -247,7 +247,7 @@ func TestDoctorFindsLag(t *testing.T) {
 		}
 		done <- fault
 	}()
-	finds(t, hosts, `^s3: is more than a second behind the others: [\d,]+ changes$`)
+	finds(t, hosts, `^s3: is more than a second behind the others: [\d,]+ transactions$`)
 	stop()
 	require.NoError(t, <-done)
 	require.NoError(t, user.Close(t.Context()))
@@ -278,10 +278,10 @@ func TestDoctorFindsWhoIsMissing(t *testing.T) {
 	}
 	hosts := strings.Join(addresses, ",")
 	require.NoError(t, all[1].Process.Signal(syscall.SIGSTOP))
-	finds(t, hosts, "^s2: takes connections and does not answer: nothing came in")
+	finds(t, hosts, "^s2: accepts connections but does not respond: no response within")
 	require.NoError(t, all[1].Process.Kill())
 	require.Error(t, all[1].Wait())
-	finds(t, hosts, "^s2: cannot be reached: nothing listens there$")
+	finds(t, hosts, "^s2: cannot be reached: connection refused$")
 	require.NoError(t, all[0].Process.Kill())
 	require.Error(t, all[0].Wait())
 	said := diagnosis(t, hosts)
@@ -289,8 +289,8 @@ func TestDoctorFindsWhoIsMissing(t *testing.T) {
 		said = diagnosis(t, hosts)
 	}
 	require.Equal(t, []string{
-		"s3: no quorum: answers come from 1 of 3 servers, and 2 are needed",
-		"s1: cannot be reached: nothing listens there",
-		"s2: cannot be reached: nothing listens there",
+		"s3: no quorum: 1 of 3 servers respond, and 2 are needed",
+		"s1: cannot be reached: connection refused",
+		"s2: cannot be reached: connection refused",
 	}, said)
 }

@@ -12,7 +12,7 @@ import (
 	"quoll/transport/fourletter"
 )
 
-// fourLetterCmd asks a server about itself.
+// fourLetterCmd sends a four-letter word to a server.
 type fourLetterCmd struct {
 	Timeout time.Duration `default:"10s" help:"Timeout for the query."`
 	Word    string        `arg:"" help:"Word to send: ruok, srvr, stat, mntr, conf, cons, dump, envi, wchs, isro and others."`
@@ -21,7 +21,7 @@ type fourLetterCmd struct {
 	cli.TLSFlags
 }
 
-// server returns the address of the one to ask.
+// server returns the address of the server to query.
 func (f *fourLetterCmd) server() (string, error) {
 	text := f.Server
 	if f.At != "" {
@@ -29,7 +29,7 @@ func (f *fourLetterCmd) server() (string, error) {
 	}
 	servers, _, err := client.ParseServers(text)
 	if err == nil && len(servers) > 1 {
-		err = fmt.Errorf("%s: a word is for one server", text)
+		err = fmt.Errorf("%s: expected a single server", text)
 	}
 	if err != nil {
 		return "", err
@@ -40,7 +40,7 @@ func (f *fourLetterCmd) server() (string, error) {
 // Validate is called by the command line's parser.
 func (f *fourLetterCmd) Validate() error {
 	if len(f.Word) != 4 {
-		return fmt.Errorf("%q is no four-letter word; srvr, mntr and ruok are some", f.Word)
+		return fmt.Errorf("%q is not a four-letter word; try srvr, mntr or ruok", f.Word)
 	}
 	_, err := f.server()
 	return err
@@ -55,7 +55,7 @@ func (f *fourLetterCmd) Run(c *cli.Console) error {
 	return c.Printf("%s\n", answer)
 }
 
-// ask returns the server's answer.
+// ask returns the server's reply.
 func (f *fourLetterCmd) ask(c *cli.Console) (string, error) {
 	server, err := f.server()
 	if err != nil {
@@ -78,5 +78,5 @@ func (f *fourLetterCmd) ask(c *cli.Console) (string, error) {
 	return answer, nil
 }
 
-// errWordRefused is the error of a word that the server does not allow.
-var errWordRefused = errors.New("4lw.commands.whitelist in its zoo.cfg allows words.") //nolint:staticcheck // the end of two sentences
+// errWordRefused reports a word that is not in the server's whitelist.
+var errWordRefused = errors.New("Add it to 4lw.commands.whitelist in the server's zoo.cfg.") //nolint:staticcheck // the end of two sentences

@@ -9,7 +9,7 @@ import (
 	"quoll/transport/fourletter"
 )
 
-// healthCmd is what a load balancer, a container's probe or a script asks before it sends clients to a server.
+// healthCmd is the readiness check for load balancers, container probes and scripts.
 type healthCmd struct {
 	Timeout time.Duration `default:"5s" help:"Timeout for the query."`
 	Server  string        `arg:"" optional:"" default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"Server to query, as HOST:PORT."`
@@ -17,7 +17,7 @@ type healthCmd struct {
 	cli.TLSFlags
 }
 
-// question is the four-letter word that every server answers, whatever its whitelist is.
+// question is srvr, which every server answers regardless of its whitelist.
 func (h *healthCmd) question() *fourLetterCmd {
 	return &fourLetterCmd{Timeout: h.Timeout, Word: "srvr", Server: h.Server, At: h.At, TLSFlags: h.TLSFlags}
 }
@@ -36,5 +36,5 @@ func (h *healthCmd) Run(c *cli.Console) error {
 		return c.Printf("%s\n", mode)
 	}
 	server, _ := question.server()
-	return fmt.Errorf("%s serves no clients: %s", server, strings.TrimSpace(answer))
+	return fmt.Errorf("%s is not serving clients: %s", server, strings.TrimSpace(answer))
 }

@@ -21,7 +21,7 @@ func TestHealth(t *testing.T) {
 		idle = wordServer(t, "This ZooKeeper instance is not currently serving requests\n")
 		r := clitest.Invoke(t, "", "health", idle)
 		require.Equal(t, cli.ExitFailure, r.Code)
-		require.Contains(t, r.Err, idle+" serves no clients: This ZooKeeper instance is not currently serving requests")
+		require.Contains(t, r.Err, idle+" is not serving clients: This ZooKeeper instance is not currently serving requests")
 	})
 	require.Equal(t, cli.ExitFailure, clitest.Invoke(t, "", "health", idle).Code, "it is gone")
 	require.Equal(t, cli.ExitUsage, clitest.Invoke(t, "", "health", "a:1,b:1").Code)

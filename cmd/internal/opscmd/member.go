@@ -18,8 +18,8 @@ import (
 	"quoll/transport/wire"
 )
 
-// memberCmd shows who is in an ensemble, and changes it while it runs. The server's request reconfig does each change; this command puts
-// them in an order in which a new server never costs the ensemble its quorum.
+// memberCmd lists and changes the members of a running ensemble. Each change is a reconfig request;
+// the command orders them so that a new server never costs the ensemble its quorum.
 type memberCmd struct {
 	cli.Target
 	Wait    time.Duration `default:"10m" help:"How long to wait for a new server to sync."`
@@ -34,9 +34,9 @@ func (cmd *memberCmd) Validate() error {
 	case cmd.Action == "list" && len(cmd.Servers) > 0:
 		return fmt.Errorf("list takes no servers; did you mean member add %s?", cmd.Servers[0])
 	case cmd.Action != "list" && len(cmd.Servers) == 0:
-		return errors.New("name the servers")
+		return errors.New("expected at least one server")
 	case cmd.Action != "add" && len(cmd.Replace) > 0:
-		return errors.New("--replace goes together with add")
+		return errors.New("--replace requires add")
 	}
 	for _, text := range cmd.Servers {
 		var err error
@@ -59,18 +59,18 @@ func (cmd *memberCmd) Validate() error {
 
 func checkNumber(text string) error {
 	if _, err := strconv.ParseUint(text, 10, 63); err != nil {
-		return fmt.Errorf("%q is not the number of a server; quoll member list shows them", text)
+		return fmt.Errorf("%q is not a server ID; quoll member list shows them", text)
 	}
 	return nil
 }
 
-// member is a server of the ensemble, as a server.N line says it.
+// member is one server.N line of the membership.
 type member struct {
 	Number  string `json:"number"`
 	Role    string `json:"role"`    // participant or observer
 	Address string `json:"address"` // host:port:port
-	Clients string `json:"clients"` // host:port, from which the host may be missing
-	State   string `json:"state"`   // what it says of itself
+	Clients string `json:"clients"` // host:port; the host is optional
+	State   string `json:"state"`   // the mode that the server reports
 }
 
 const (
@@ -78,11 +78,11 @@ const (
 	observer = "observer"
 )
 
-// parseMember reads N=HOST:PORT:PORT[:ROLE][;CLIENTS], with server. before it or not.
+// parseMember parses N=HOST:PORT:PORT[:ROLE][;CLIENTS], with an optional "server." prefix.
 func parseMember(text string) (member, error) {
 	number, value, ok := strings.Cut(strings.TrimPrefix(strings.TrimSpace(text), "server."), "=")
 	if _, err := strconv.ParseUint(number, 10, 63); !ok || err != nil {
-		return member{}, fmt.Errorf("%q: want N=HOST:PORT:PORT, as in 4=zoo4:2888:3888", text)
+		return member{}, fmt.Errorf("%q: expected N=HOST:PORT:PORT, as in 4=zoo4:2888:3888", text)
 	}
 	address, clients, _ := strings.Cut(value, ";")
 	spec, err := config.ParseServerAddress(address)
@@ -104,20 +104,20 @@ func (m *member) line() string {
 	return "server." + m.Number + "=" + m.Address + ":" + m.Role + ";" + m.Clients
 }
 
-// clientAddress returns where clients connect. Without a host of their own it is that of the server.
+// clientAddress returns the address for clients. Its host defaults to the server's.
 func (m *member) clientAddress() string {
 	host, port, err := net.SplitHostPort(m.Clients)
 	if err != nil {
 		host, port = "", m.Clients
 	}
 	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-		spec, _ := config.ParseServerAddress(m.Address) // it was read before
+		spec, _ := config.ParseServerAddress(m.Address) // validated by parseMember
 		host = spec.Host
 	}
 	return net.JoinHostPort(host, port)
 }
 
-// members are those of the ensemble, with the version of the list: a change is refused if another one came before it.
+// members is the membership with its version, which makes a change fail if another one came first.
 type members struct {
 	list    []member
 	version int64
@@ -143,7 +143,7 @@ func loadMembers(ctx context.Context, s *client.Client) (*members, error) {
 		}
 	}
 	if len(all.list) == 0 {
-		return nil, errors.New("this server stands alone: with standaloneEnabled=false and its own server.N line in zoo.cfg it is an ensemble that can grow")
+		return nil, errors.New("this server is standalone; to make it an ensemble that can grow, add standaloneEnabled=false and its own server.N line to zoo.cfg")
 	}
 	return all, nil
 }
@@ -152,7 +152,7 @@ func (all *members) number(n string) (*member, error) {
 	if i := slices.IndexFunc(all.list, func(m member) bool { return m.Number == n }); i >= 0 {
 		return &all.list[i], nil
 	}
-	return nil, fmt.Errorf("there is no server %s in the ensemble; quoll member list shows who is", n)
+	return nil, fmt.Errorf("server %s is not a member; quoll member list shows the members", n)
 }
 
 // Run performs the command.
@@ -182,7 +182,7 @@ func (cmd *memberCmd) Run(c *cli.Console) error {
 	})
 }
 
-// show prints the ensemble with what each server says of itself.
+// show prints the members with the mode that each one reports.
 func (cmd *memberCmd) show(c *cli.Console, all *members) error {
 	for i := range all.list {
 		if mode := cmd.mode(c, &all.list[i]); mode != "" {
@@ -203,7 +203,7 @@ func (cmd *memberCmd) show(c *cli.Console, all *members) error {
 	return w.Flush()
 }
 
-// mode asks a server for its mode, such as follower; "" if it does not serve.
+// mode returns a server's mode, such as follower, or "" if it is not serving.
 func (cmd *memberCmd) mode(c *cli.Console, m *member) string {
 	question := fourLetterCmd{Timeout: 2 * time.Second, Word: "srvr", Server: m.clientAddress(), TLSFlags: cmd.TLSFlags}
 	answer, err := question.ask(c)
@@ -213,7 +213,8 @@ func (cmd *memberCmd) mode(c *cli.Console, m *member) string {
 	return fourletter.ReadSrvr(answer).Mode
 }
 
-// add lets new servers learn as observers first, which costs the quorum nothing. When they serve, they get the role that they are to have.
+// add first lets new servers sync as observers, which does not affect the quorum. Once they serve,
+// they get their final role.
 func (cmd *memberCmd) add(ctx context.Context, c *cli.Console, s *client.Client, all *members) error {
 	var learners, wanted []string
 	var added []member
@@ -223,7 +224,7 @@ func (cmd *memberCmd) add(ctx context.Context, c *cli.Console, s *client.Client,
 			return err
 		}
 		if old, _ := all.number(m.Number); old != nil {
-			return fmt.Errorf("server %s is in the ensemble, as %s; promote and demote change its role", m.Number, old.line())
+			return fmt.Errorf("server %s is already a member, as %s; use promote or demote to change its role", m.Number, old.line())
 		}
 		wanted = append(wanted, m.line())
 		m.Role = observer
@@ -257,13 +258,13 @@ func (cmd *memberCmd) awaitServing(ctx context.Context, c *cli.Console, added []
 		m := &added[i]
 		for told := false; cmd.mode(c, m) == ""; told = true {
 			if !told {
-				fmt.Fprintf(c.Err, "server %s is an observer now; waiting until it serves clients at %s\n", m.Number, m.clientAddress())
+				fmt.Fprintf(c.Err, "server %s added as an observer; waiting for it to serve clients at %s\n", m.Number, m.clientAddress())
 			}
 			select {
 			case <-ctx.Done():
-				return fmt.Errorf("server %s does not serve clients at %s. It stays an observer, which costs the others nothing: start it, then "+
-					"quoll member promote %s, or take it out with quoll member remove %s", m.Number, m.clientAddress(), m.Number, m.Number)
-			case <-time.After(200 * time.Millisecond): // between questions over the network
+				return fmt.Errorf("server %s does not serve clients at %s. It remains an observer, which does not affect the quorum. Start it and run "+
+					"quoll member promote %s, or remove it with quoll member remove %s", m.Number, m.clientAddress(), m.Number, m.Number)
+			case <-time.After(200 * time.Millisecond): // polling interval
 			}
 		}
 	}
@@ -279,7 +280,7 @@ func (cmd *memberCmd) remove(ctx context.Context, s *client.Client, all *members
 	return cmd.change(ctx, s, all, nil, cmd.Servers)
 }
 
-// give gives servers a role.
+// give changes the role of servers.
 func (cmd *memberCmd) give(ctx context.Context, s *client.Client, all *members, role string) error {
 	var lines []string
 	for _, n := range cmd.Servers {
@@ -288,7 +289,7 @@ func (cmd *memberCmd) give(ctx context.Context, s *client.Client, all *members, 
 			return err
 		}
 		if m.Role == role {
-			return fmt.Errorf("server %s is %s already", n, map[string]string{voter: "a participant", observer: "an observer"}[role])
+			return fmt.Errorf("server %s is already %s", n, map[string]string{voter: "a participant", observer: "an observer"}[role])
 		}
 		m.Role = role
 		lines = append(lines, m.line())
@@ -296,7 +297,7 @@ func (cmd *memberCmd) give(ctx context.Context, s *client.Client, all *members, 
 	return cmd.change(ctx, s, all, lines, nil)
 }
 
-// change asks the leader for one change of the list that all is.
+// change sends one reconfig request, conditional on the version of all.
 func (cmd *memberCmd) change(ctx context.Context, s *client.Client, all *members, joining, leaving []string) error {
 	r := wire.ReconfigRequest{ConfigID: all.version}
 	if len(joining) > 0 {
@@ -311,12 +312,12 @@ func (cmd *memberCmd) change(ctx context.Context, s *client.Client, all *members
 		return err
 	}
 	text, known := map[wire.Code]string{
-		wire.NewConfigNoQuorum:  "too few of the servers that would vote are there and in sync, so the ensemble would stand still. Start them first; the leader's log names them",
-		wire.ReconfigInProgress: "another change is under way. Try again when it is done",
-		wire.ReconfigDisabled:   "the ensemble does not take changes from clients. Write reconfigEnabled=true into the zoo.cfg of all servers and restart them one by one",
-		wire.BadVersion:         "somebody else has changed the ensemble in the meantime. Look at quoll member list, then try again",
-		wire.NoAuth:             "not allowed. Log in as the super user, for example with --auth digest:super:PASSWORD",
-		wire.BadArguments:       "the leader cannot make this list; its log says why",
+		wire.NewConfigNoQuorum:  "too few of the new voters are running and in sync to form a quorum. Start them first; the leader's log names them",
+		wire.ReconfigInProgress: "another membership change is in progress. Try again when it has finished",
+		wire.ReconfigDisabled:   "dynamic reconfiguration is disabled. Set reconfigEnabled=true in zoo.cfg on all servers and restart them one at a time",
+		wire.BadVersion:         "the membership has changed in the meantime. Check quoll member list and try again",
+		wire.NoAuth:             "not allowed. Authenticate as the superuser, for example with --auth digest:super:PASSWORD",
+		wire.BadArguments:       "the leader rejected the new membership; see its log for the reason",
 	}[refusal.Code]
 	if !known {
 		return err

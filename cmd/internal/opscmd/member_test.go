@@ -59,11 +59,11 @@ func TestMember(t *testing.T) {
 	require.Equal(t, "1 participant follower\n2 participant follower\n3 participant follower\n", roles())
 
 	r := s.Run("member remove 3")
-	require.Contains(t, r.Err, "Log in as the super user")
+	require.Contains(t, r.Err, "Authenticate as the superuser")
 	r = s.Run("member add --wait=300ms " + line(3) + super)
-	require.Contains(t, r.Err, "It stays an observer")
+	require.Contains(t, r.Err, "It remains an observer")
 	require.Equal(t, "1 participant follower\n2 participant follower\n3 participant follower\n4 observer does not serve\n", roles())
-	require.Contains(t, s.Run("member add "+line(3)+super).Err, "server 4 is in the ensemble")
+	require.Contains(t, s.Run("member add "+line(3)+super).Err, "server 4 is already a member")
 	s.Must("member remove 4" + super)
 
 	require.NoError(t, servers[2].Shutdown(t.Context()))
@@ -75,25 +75,25 @@ func TestMember(t *testing.T) {
 	s.Must("member demote 4" + super)
 	require.Eventually(t, func() bool { return roles() == "1 participant follower\n2 participant follower\n4 observer observer\n" }, 10*time.Second, 50*time.Millisecond)
 	s.Must("member promote 4" + super)
-	require.Contains(t, s.Run("member promote 4"+super).Err, "server 4 is a participant already")
-	require.Contains(t, s.Run("member remove 9"+super).Err, "there is no server 9")
+	require.Contains(t, s.Run("member promote 4"+super).Err, "server 4 is already a participant")
+	require.Contains(t, s.Run("member remove 9"+super).Err, "server 9 is not a member")
 }
 
 // What cannot be meant is refused before a server is asked.
 func TestMemberUsage(t *testing.T) {
 	for line, want := range map[string]string{
 		"list 4":                  "did you mean member add 4",
-		"add":                     "name the servers",
-		"add zoo4:2888:3888":      "want N=HOST:PORT:PORT",
+		"add":                     "expected at least one server",
+		"add zoo4:2888:3888":      "expected N=HOST:PORT:PORT",
 		"add 4=zoo4:2888":         `"zoo4:2888" is not host`,
-		"remove zoo4":             "is not the number of a server",
-		"promote 4 --replace=3":   "goes together with add",
-		"add 4=a:1:2 --replace=c": "is not the number of a server",
+		"remove zoo4":             "is not a server ID",
+		"promote 4 --replace=3":   "requires add",
+		"add 4=a:1:2 --replace=c": "is not a server ID",
 	} {
 		r := clitest.Invoke(t, "", append([]string{"member", "--server=127.0.0.1:1"}, strings.Fields(line)...)...)
 		require.Equal(t, cli.ExitUsage, r.Code, line)
 		require.Contains(t, r.Err, want, line)
 	}
 	r := clitest.Invoke(t, "", "member", "--server="+clitest.StartServer(t))
-	require.Contains(t, r.Err, "this server stands alone")
+	require.Contains(t, r.Err, "this server is standalone")
 }

@@ -11,25 +11,25 @@ import (
 	"quoll/cmd/internal/cli"
 )
 
-// screen is the terminal of a command that shows the same page again and again. What was on the terminal before comes back
-// when the command ends.
+// screen is a full-screen terminal display. The terminal's previous content returns when the
+// command ends.
 type screen struct {
 	out    *os.File
-	before *term.State // nil: there is no keyboard
+	before *term.State // nil if standard input is not a terminal
 	in     *os.File
 }
 
-// The control sequences that every terminal of today knows.
+// Control sequences that all current terminals support.
 const (
-	enterScreen = "\x1b[?1049h\x1b[?25l" // another page than the one with the command line, without a cursor
+	enterScreen = "\x1b[?1049h\x1b[?25l" // switch to the alternate screen and hide the cursor
 	leaveScreen = "\x1b[?25h\x1b[?1049l"
 	topLeft     = "\x1b[H"
-	endLine     = "\x1b[K\r\n" // and clear what the line had before
+	endLine     = "\x1b[K\r\n" // clear the rest of the line
 	clearBelow  = "\x1b[J"
 )
 
-// openScreen takes the terminal until leave is called; ok is false if the output is none. The context ends when the user
-// presses q or Ctrl-C.
+// openScreen takes over the terminal until leave is called; ok is false if the output is not a
+// terminal. The context is canceled when the user presses q or Ctrl-C.
 func openScreen(c *cli.Console) (s *screen, ctx context.Context, leave func(), ok bool) {
 	out, isFile := c.Out.(*os.File)
 	if !isFile || !term.IsTerminal(int(out.Fd())) {
@@ -38,12 +38,12 @@ func openScreen(c *cli.Console) (s *screen, ctx context.Context, leave func(), o
 	s = &screen{out: out}
 	ctx, stop := context.WithCancel(c.Ctx)
 	if in, isFile := c.In.(*os.File); isFile && term.IsTerminal(int(in.Fd())) {
-		if before, err := term.MakeRaw(int(in.Fd())); err == nil { // else Ctrl-C is a signal
+		if before, err := term.MakeRaw(int(in.Fd())); err == nil { // otherwise Ctrl-C still works as a signal
 			s.in, s.before = in, before
 			go awaitKey(in, stop)
 		}
 	}
-	_, _ = fmt.Fprint(out, enterScreen) // a terminal that is gone ends the command by a signal
+	_, _ = fmt.Fprint(out, enterScreen) // if the terminal is gone, SIGHUP ends the command
 	return s, ctx, func() {
 		stop()
 		_, _ = fmt.Fprint(out, leaveScreen)
@@ -53,8 +53,8 @@ func openScreen(c *cli.Console) (s *screen, ctx context.Context, leave func(), o
 	}, true
 }
 
-// awaitKey calls stop when a key is pressed that ends a command, or when there is no keyboard any more. Otherwise it waits
-// until the process ends.
+// awaitKey calls stop when the user presses a quit key or the input is closed. Otherwise it blocks
+// until the process exits.
 func awaitKey(in *os.File, stop func()) {
 	defer stop()
 	const ctrlC, ctrlD = 3, 4

@@ -11,11 +11,11 @@ import (
 	"quoll/transport/fourletter"
 )
 
-// statusCmd shows several servers side by side. It asks what every server answers, so it needs no whitelist, and works
-// with Apache ZooKeeper too.
+// statusCmd shows several servers side by side. It uses only srvr, so it needs no whitelist and
+// also works with Apache ZooKeeper.
 type statusCmd struct{ severalServers }
 
-// serverStatus is what one server has answered to srvr.
+// serverStatus is one server's reply to srvr.
 type serverStatus struct {
 	fourletter.Srvr
 	err error // nil: the server serves clients
@@ -40,7 +40,7 @@ func (s *statusCmd) Run(c *cli.Console) error {
 	return showStatus(c, servers, all)
 }
 
-// readStatus reads an answer to srvr.
+// readStatus parses a reply to srvr.
 func readStatus(answer string) serverStatus {
 	s := serverStatus{Srvr: fourletter.ReadSrvr(answer)}
 	if s.Mode == "" {
@@ -54,7 +54,7 @@ func showStatus(c *cli.Console, servers []string, all []serverStatus) error {
 	for i := range all {
 		if all[i].err == nil {
 			serving++
-			if changes := all[i].Zxid << 32; changes != 0 { // 0: an Apache ZooKeeper has begun to lead, and nothing has changed since
+			if changes := all[i].Zxid << 32; changes != 0 { // 0: a new Apache ZooKeeper leader with no writes in its epoch
 				last = max(last, all[i].Zxid)
 			}
 		}
@@ -78,12 +78,12 @@ func showStatus(c *cli.Console, servers []string, all []serverStatus) error {
 		}
 	}
 	if serving < len(servers) {
-		return fmt.Errorf("%d of %d servers serve clients", serving, len(servers))
+		return fmt.Errorf("%d of %d servers are serving clients", serving, len(servers))
 	}
 	return nil
 }
 
-// behind returns how many txns are between two zxids. Txns are counted within an epoch only.
+// behind returns the number of transactions between two zxids, which is known only within an epoch.
 func behind(zxid, last uint64) string {
 	const epoch = 1 << 32 // at least
 	last = max(last, zxid)

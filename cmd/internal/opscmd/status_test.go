@@ -55,7 +55,7 @@ func TestStatus(t *testing.T) {
 	require.Equal(t, cli.ExitFailure, r.Code)
 	require.Contains(t, r.Out, servers[0])
 	require.Contains(t, r.Err, idle+": This ZooKeeper instance is not currently serving requests")
-	require.Contains(t, r.Err, "1 of 2 servers serve clients")
+	require.Contains(t, r.Err, "1 of 2 servers are serving clients")
 	require.Equal(t, cli.ExitUsage, clitest.Invoke(t, "", "status", "http://a").Code)
 }
 

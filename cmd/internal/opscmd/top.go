@@ -11,7 +11,7 @@ import (
 	"quoll/cmd/internal/top"
 )
 
-// topCmd shows live who uses servers how much. It works with Apache ZooKeeper, too.
+// topCmd shows the load on servers as it happens. It also works with Apache ZooKeeper.
 type topCmd struct {
 	severalServers
 	Every   time.Duration `default:"2s" help:"Sampling interval."`
@@ -24,12 +24,12 @@ type topCmd struct {
 // Validate is called by the command line's parser.
 func (t *topCmd) Validate() error {
 	if t.Every < 100*time.Millisecond {
-		return fmt.Errorf("--every %v is too short: at least 100ms", t.Every)
+		return fmt.Errorf("--every %v: must be at least 100ms", t.Every)
 	}
 	return t.severalServers.Validate()
 }
 
-// topReading is what one server has answered.
+// topReading is one sample of one server.
 type topReading struct {
 	top.Reading
 	err     error    // nil: it serves clients
@@ -73,14 +73,14 @@ func (t *topCmd) Run(c *cli.Console) error {
 		fmt.Fprintln(c.Err, note)
 	}
 	if n := serving(now); n < len(now) {
-		return fmt.Errorf("%d of %d servers serve clients", n, len(now))
+		return fmt.Errorf("%d of %d servers are serving clients", n, len(now))
 	}
 	return nil
 }
 
-// live shows one table after the other until the user has seen enough.
+// live refreshes the display until the user quits.
 func (t *topCmd) live(c *cli.Console, s *screen, servers []string) error {
-	title := fmt.Sprintf("%s, every %v. q ends.\n\n", strings.Join(servers, ","), t.Every)
+	title := fmt.Sprintf("%s, every %v. Press q to quit.\n\n", strings.Join(servers, ","), t.Every)
 	if err := s.show(title); err != nil {
 		return err
 	}
@@ -105,12 +105,12 @@ func (t *topCmd) live(c *cli.Console, s *screen, servers []string) error {
 		before = now
 	}
 	if c.Ctx.Err() != nil {
-		return nil // that is how this command ends
+		return nil // the normal way to quit
 	}
 	return err
 }
 
-// next asks again when it is time.
+// next waits for the interval and takes another sample.
 func (t *topCmd) next(c *cli.Console, servers []string) ([]topReading, error) {
 	select {
 	case <-c.Ctx.Done():
@@ -120,10 +120,10 @@ func (t *topCmd) next(c *cli.Console, servers []string) ([]topReading, error) {
 	}
 }
 
-// topStart is from when on the readings count their time.
+// topStart is the origin of the samples' timestamps.
 var topStart = time.Now()
 
-// look asks all servers.
+// look samples all servers.
 func (t *topCmd) look(c *cli.Console, servers []string) ([]topReading, error) {
 	return askAll(c, servers, func(server string) topReading {
 		r := topReading{Reading: top.Reading{Server: server, At: time.Since(topStart).Seconds()}}
@@ -173,7 +173,7 @@ func serving(all []topReading) (n int) {
 	return n
 }
 
-// notes says which servers do not answer, and which words they refuse.
+// notes lists the servers that did not reply and the words that they refused.
 func (t *topCmd) notes(all []topReading) (notes []string) {
 	for i := range all {
 		r := &all[i]
@@ -181,7 +181,7 @@ func (t *topCmd) notes(all []topReading) (notes []string) {
 			notes = append(notes, fmt.Sprintf("%s: %s", r.Server, cli.Printable(cli.Plain(r.err))))
 		}
 		if len(r.refused) > 0 {
-			notes = append(notes, fmt.Sprintf("%s: refuses %s, so a part is missing: add that to 4lw.commands.whitelist in its zoo.cfg",
+			notes = append(notes, fmt.Sprintf("%s: refuses %s, so the output is incomplete: extend 4lw.commands.whitelist in its zoo.cfg",
 				r.Server, strings.Join(r.refused, " and ")))
 		}
 	}

@@ -75,8 +75,8 @@ func TestTopUnderLoad(t *testing.T) {
 func TestTopWithoutServers(t *testing.T) {
 	r := clitest.Invoke(t, "", "top", fmt.Sprintf("127.0.0.1:%d", clitest.FreePort(t)))
 	require.Equal(t, cli.ExitFailure, r.Code)
-	require.Contains(t, r.Err, "nobody listens there")
-	require.Contains(t, r.Err, "0 of 1 servers serve clients")
+	require.Contains(t, r.Err, "connection refused")
+	require.Contains(t, r.Err, "0 of 1 servers are serving clients")
 	require.Empty(t, r.Out)
 	r = clitest.Invoke(t, "", "top", "--every", "0s")
 	require.Equal(t, cli.ExitUsage, r.Code)

@@ -16,24 +16,25 @@ import (
 	"quoll/secure"
 )
 
-// certsCmd makes certificates for people who have nobody to issue them.
+// certsCmd generates a private CA and certificates, for sites without a CA of their own.
 type certsCmd struct {
 	Days  int      `default:"730" help:"Validity of the certificates, in days."`
 	Dir   string   `arg:"" type:"path" help:"Output directory. If it already holds a CA, that CA issues the new certificates, which renews them."`
 	Names []string `arg:"" optional:"" help:"Host names and addresses of all servers, as clients and zoo.cfg spell them. Default: those in the existing certificate, or this machine's."`
 }
 
-// authorityYears is how long the authority lives: everybody who trusts it has to be visited when it ends.
+// authorityYears is the CA's lifetime. It is long because replacing the CA means updating every
+// client.
 const authorityYears = 20
 
 // Validate is called by the command line's parser.
 func (c *certsCmd) Validate() error {
 	if c.Days < 1 || c.Days > 365*authorityYears {
-		return fmt.Errorf("--days %d: want 1 to %d", c.Days, 365*authorityYears)
+		return fmt.Errorf("--days %d: must be 1 to %d", c.Days, 365*authorityYears)
 	}
 	for _, name := range c.Names {
 		if strings.ContainsAny(name, "/ \t") || strings.Count(name, ":") == 1 {
-			return fmt.Errorf("%q is no name of a host: leave out the port", name)
+			return fmt.Errorf("invalid host name %q: omit the port and any path", name)
 		}
 	}
 	return nil
@@ -49,7 +50,7 @@ func (c *certsCmd) Run(console *cli.Console) error {
 	return console.Printf("%s", c.text(certsLines, names))
 }
 
-// make writes all files, and returns whom the server's certificate is for.
+// make writes all files and returns the names in the server certificate.
 func (c *certsCmd) make() (names []string, until time.Time, err error) {
 	if err = os.MkdirAll(c.Dir, 0o755); err != nil {
 		return nil, until, err
@@ -71,7 +72,7 @@ func (c *certsCmd) make() (names []string, until time.Time, err error) {
 		until = authority.Cert.NotAfter
 	}
 	for name, hosts := range map[string][]string{"server": names, "client": nil} {
-		id, issueErr := authority.Issue("quoll "+name, hosts, now.Add(-time.Hour), until) // clocks differ
+		id, issueErr := authority.Issue("quoll "+name, hosts, now.Add(-time.Hour), until) // allow for clock skew
 		if issueErr == nil {
 			issueErr = c.writeIdentity(name, id, authority, password)
 		}
@@ -83,14 +84,14 @@ func (c *certsCmd) make() (names []string, until time.Time, err error) {
 		c.write("client.properties", 0o644, []byte(c.text(clientProperties, names))))
 }
 
-// authority returns the one of the directory, or makes it.
+// authority loads the directory's CA, or creates one.
 func (c *certsCmd) authority(now time.Time) (*secure.Authority, error) {
 	cert, certErr := os.ReadFile(c.file("ca.pem"))
 	key, keyErr := os.ReadFile(c.file("ca.key"))
 	switch {
 	case errors.Is(certErr, fs.ErrNotExist) && errors.Is(keyErr, fs.ErrNotExist):
 	case certErr != nil || keyErr != nil:
-		return nil, fmt.Errorf("ca.pem and ca.key belong together: %w", errors.Join(certErr, keyErr))
+		return nil, fmt.Errorf("the CA needs both ca.pem and ca.key: %w", errors.Join(certErr, keyErr))
 	default:
 		a, err := secure.ParseAuthority(cert, key)
 		if err != nil {
@@ -108,7 +109,7 @@ func (c *certsCmd) authority(now time.Time) (*secure.Authority, error) {
 	return a, errors.Join(c.write("ca.key", 0o600, key), c.write("ca.pem", 0o644, cert))
 }
 
-// hosts returns what the server's certificate is for. It always works on the machine of a server, too.
+// hosts returns the names for the server certificate. They always include the loopback names.
 func (c *certsCmd) hosts() ([]string, error) {
 	names := c.Names
 	if len(names) == 0 {
@@ -131,7 +132,7 @@ func (c *certsCmd) hosts() ([]string, error) {
 	return names, nil
 }
 
-// password returns that of the stores, which have to have one.
+// password returns the password of the key stores, which require one.
 func (c *certsCmd) password() (string, error) {
 	old, err := os.ReadFile(c.file("password"))
 	if err == nil || !errors.Is(err, fs.ErrNotExist) {
@@ -165,7 +166,7 @@ func (c *certsCmd) writeTrust(authority *secure.Authority, password string) erro
 
 func (c *certsCmd) file(name string) string { return filepath.Join(c.Dir, name) }
 
-// write replaces a file at once: a server may be reading it.
+// write replaces a file atomically, because a server may be reading it.
 func (c *certsCmd) write(name string, mode fs.FileMode, data []byte) error {
 	f, err := os.CreateTemp(c.Dir, "."+name+"-*")
 	if err != nil {
@@ -189,13 +190,13 @@ zookeeper.ssl.keyStore.location={{.Dir}}/client.pem
 zookeeper.ssl.trustStore.location={{.Dir}}/ca.pem
 `
 
-// certsLines are what to write where.
-const certsLines = `# zoo.cfg: TLS for clients. A line clientPort stays open beside it, for as long as it is there.
+// certsLines tell the user how to configure servers and clients.
+const certsLines = `# zoo.cfg: TLS for clients. The plaintext port stays open until you remove clientPort.
 secureClientPort=2281
 ssl.keyStore.location={{.Dir}}/server.pem
 ssl.trustStore.location={{.Dir}}/ca.pem
 
-# zoo.cfg: TLS between the servers. See docs/SECURITY.md for an ensemble that runs.
+# zoo.cfg: TLS between the servers. To enable it in a running ensemble, see docs/SECURITY.md.
 sslQuorum=true
 ssl.quorum.keyStore.location={{.Dir}}/server.pem
 ssl.quorum.trustStore.location={{.Dir}}/ca.pem
@@ -203,7 +204,7 @@ ssl.quorum.trustStore.location={{.Dir}}/ca.pem
 # Clients:
 # quoll ls / --server {{.Host}}:2281 --tls-ca {{.Dir}}/ca.pem --tls-cert {{.Dir}}/client.pem
 # zkCli.sh -server {{.Host}}:2281 -client-configuration {{.Dir}}/client.properties
-# Java key stores are client.p12 and client.jks with trust.p12 and trust.jks; their password is in the file password.
+# Java key stores are client.p12 and client.jks with trust.p12 and trust.jks; the password is in the file named password.
 `
 
 func (c *certsCmd) text(text string, names []string) string {
@@ -211,7 +212,7 @@ func (c *certsCmd) text(text string, names []string) string {
 	dir := strings.ReplaceAll(filepath.ToSlash(c.Dir), `\`, `\\`)
 	err := template.Must(template.New("").Parse(text)).Execute(&b, map[string]string{"Dir": dir, "Host": names[0]})
 	if err != nil {
-		panic(err) // a text above is wrong
+		panic(err) // the template is invalid
 	}
 	return b.String()
 }

@@ -52,7 +52,7 @@ func TestCertificatesForClients(t *testing.T) {
 	for want, flags := range map[string][]string{
 		"was shown none that it trusts: see --tls-cert":  {ca},
 		"that is not trusted here: add that to --tls-ca": {cert},
-		"--tls-key: needs the certificate":               {"--tls-key=x"},
+		"--tls-key requires --tls-cert":                  {"--tls-key=x"},
 		"--client-configuration: open nowhere":           {"--client-configuration=nowhere"},
 		"--tls-ca: cannot be read":                       {"--tls-ca=nowhere"},
 	} {
@@ -66,9 +66,9 @@ func TestCertificatesRefused(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "ca.pem"), []byte("x"), 0o600))
 	for want, args := range map[string][]string{
-		"ca.pem and ca.key belong together": {dir},
-		"leave out the port":                {dir, "zoo1:2181"},
-		"--days 0: want 1":                  {dir, "--days=0"},
+		"the CA needs both ca.pem and ca.key": {dir},
+		"omit the port":                       {dir, "zoo1:2181"},
+		"--days 0: must be 1":                 {dir, "--days=0"},
 	} {
 		r := clitest.Invoke(t, "", append([]string{"certs"}, args...)...)
 		require.NotZero(t, r.Code)

@@ -17,14 +17,14 @@ import (
 	"quoll/zab"
 )
 
-// devTick is the tickTime of a local ensemble: sessions of two seconds and up are possible.
+// devTick is the tickTime of a local ensemble. It allows session timeouts from two seconds.
 const devTick = time.Second
 
-// devReady bounds the first election: far more than it takes, so that a machine under load waits
-// and a broken one says so.
+// devReady bounds the first election. It is generous, so that only a broken machine reaches it and
+// not a busy one.
 const devReady = 30 * time.Second
 
-// devCmd runs an ensemble on the loopback interface, all of it in this process, until interrupted.
+// devCmd runs a whole ensemble in this process, on the loopback interface, until interrupted.
 type devCmd struct {
 	Servers    int    `default:"3" help:"Number of servers, 1 to 9."`
 	Dir        string `type:"path" help:"Data directory. Default: a temporary directory that is removed on exit."`
@@ -36,10 +36,10 @@ type devCmd struct {
 // Validate refuses a number of servers that makes no sense on one machine.
 func (d *devCmd) Validate() error {
 	if d.Servers < 1 || d.Servers > 9 {
-		return fmt.Errorf("--servers %d: 1 to 9", d.Servers)
+		return fmt.Errorf("--servers %d: must be 1 to 9", d.Servers)
 	}
 	if d.ClientPort < 0 || d.ClientPort+d.Servers > 65536 {
-		return fmt.Errorf("--client-port %d: there is no such port", d.ClientPort)
+		return fmt.Errorf("--client-port %d: port out of range", d.ClientPort)
 	}
 	return nil
 }
@@ -79,21 +79,22 @@ func (d *devCmd) Run(c *cli.Console) (err error) {
 	for i, s := range servers {
 		hosts[i] = s.ClientAddr()
 	}
-	_ = c.Printf("%s\n", strings.Join(hosts, ",")) // the servers serve whether anybody reads it or not
-	fmt.Fprintf(c.Err, "%s serving after %v, data in %s, interrupt to stop\n", cli.ServerCount(len(servers)), time.Since(began).Round(time.Millisecond), dir)
+	_ = c.Printf("%s\n", strings.Join(hosts, ",")) // keep serving even if nothing reads the output
+	fmt.Fprintf(c.Err, "%s serving after %v, data in %s; press Ctrl-C to stop\n", cli.ServerCount(len(servers)), time.Since(began).Round(time.Millisecond), dir)
 	if d.TLS {
 		fmt.Fprintf(c.Err, devClients, hosts[0], filepath.Join(dir, "tls"))
 	}
 	return until(c, logger.Logger, servers...)
 }
 
-// devClients tells how to connect with TLS: the server, the directory with the certificates.
+// devClients shows how to connect with TLS. Its arguments are the server and the certificate
+// directory.
 const devClients = `quoll ls / --server %[1]s --client-configuration %[2]s/client.properties
 zkCli.sh -server %[1]s -client-configuration %[2]s/client.properties
 KazooClient(hosts="%[1]s", use_ssl=True, ca="%[2]s/ca.pem", certfile="%[2]s/client.pem", keyfile="%[2]s/client.pem")
 `
 
-// secure makes certificates, and has the servers use them.
+// secure generates certificates and configures the servers to use them.
 func (d *devCmd) secure(dir string, configs []quoll.Config) error {
 	certs := certsCmd{Dir: dir, Days: 365}
 	if _, _, err := certs.make(); err != nil {
@@ -110,7 +111,7 @@ func (d *devCmd) secure(dir string, configs []quoll.Config) error {
 	return nil
 }
 
-// configs describes the ensemble. One server stands alone.
+// configs describes the ensemble. A single server is standalone.
 func (d *devCmd) configs(dir string, ports []int) []quoll.Config {
 	specs := make([]quoll.ServerSpec, d.Servers)
 	for i := range specs {
@@ -130,7 +131,7 @@ func (d *devCmd) configs(dir string, ports []int) []quoll.Config {
 			MaxClientCnxns:  -1,
 			FourLetterWords: []string{"*", backup.Word},
 			ExtendedTypes:   true,
-			BindAttempts:    1, // a person waits
+			BindAttempts:    1, // fail fast: the command is interactive
 		}
 		if len(specs) > 1 {
 			configs[i].Servers = specs
@@ -139,13 +140,13 @@ func (d *devCmd) configs(dir string, ports []int) []quoll.Config {
 	return configs
 }
 
-// takePorts reserves two ports for each server. Those that the kernel chooses will not do: it can give them to another socket
-// before the server listens.
+// takePorts reserves two ports for each server. Ephemeral ports will not do, because the kernel
+// could reassign one before the server listens on it.
 func (d *devCmd) takePorts() (ports []int, release func(), err error) {
 	if ports, release, err = cluster.TakePorts(2 * d.Servers); err != nil {
 		return nil, nil, fmt.Errorf("no free ports for the servers: %w", err)
 	}
-	if lock := ports[0] - 1; lock < d.ClientPort+d.Servers && d.ClientPort <= ports[len(ports)-1] { // the user wants some for clients
+	if lock := ports[0] - 1; lock < d.ClientPort+d.Servers && d.ClientPort <= ports[len(ports)-1] { // they overlap the client ports
 		defer release()
 		return d.takePorts()
 	}
@@ -166,10 +167,10 @@ func (d *devCmd) start(c *cli.Console, logger *serverLog, configs []quoll.Config
 	return servers, nil
 }
 
-// stopAfter ends servers because of an error, which it returns.
+// stopAfter shuts the servers down after an error and returns that error.
 func stopAfter(err error, servers []*quoll.Server) error {
 	if failure := shutdown(servers); failure != nil {
-		return fmt.Errorf("%w (and then: %w)", err, failure)
+		return fmt.Errorf("%w (shutdown also failed: %w)", err, failure)
 	}
 	return err
 }

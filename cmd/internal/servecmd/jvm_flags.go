@@ -5,23 +5,24 @@ import (
 	"strings"
 )
 
-// jvmFlag is the hidden flag of serve under which the flags of a JVM reach it, in order to be named in the log.
+// jvmFlag is the hidden flag through which serve receives JVM flags, so that it can log them.
 const jvmFlag = "--jvm-flag="
 
-// jvmFlags begin the flags that java takes, beside -D. Start scripts of ZooKeeper hand them over in $JVMFLAGS and
-// $SERVER_JVMFLAGS.
+// jvmFlags are the prefixes of java's flags other than -D. ZooKeeper's start scripts pass them in
+// $JVMFLAGS and $SERVER_JVMFLAGS.
 var jvmFlags = strings.Fields("-X -ea -enableassertions -da -disableassertions -esa -enablesystemassertions " +
 	"-dsa -disablesystemassertions -verbose -server -client -d32 -d64 -showversion --show-version -splash: " +
 	"-agentlib: -agentpath: -javaagent: --enable- --disable- --illegal-access --finalization= --sun-misc- --add- --limit- --patch-module")
 
-// jvmFlagsWithValue take the next argument, unless there is a = in them.
+// jvmFlagsWithValue consume the next argument unless they contain =.
 var jvmFlagsWithValue = strings.Fields("-cp -classpath --class-path -p --module-path --upgrade-module-path --add-modules " +
 	"--limit-modules --add-exports --add-opens --add-reads --patch-module -jar")
 
-// classOfZooKeeper begins the name of the class that scripts of ZooKeeper start.
+// classOfZooKeeper is the prefix of the main class that ZooKeeper's scripts start.
 const classOfZooKeeper = "org.apache.zookeeper."
 
-// MarkJVMFlags lets serve be called as java is: what only means something to a JVM becomes a value of jvmFlag.
+// MarkJVMFlags lets serve be invoked like java: arguments that only a JVM understands become values
+// of jvmFlag.
 func MarkJVMFlags(args []string) []string {
 	if len(args) == 0 || args[0] != "serve" {
 		return args
@@ -45,7 +46,8 @@ func MarkJVMFlags(args []string) []string {
 	return marked
 }
 
-// splitQuoted undoes quotes around a whole variable: "$JVMFLAGS" is one argument, or an empty one.
+// splitQuoted undoes the quoting of a whole variable: "$JVMFLAGS" arrives as one argument, possibly
+// empty.
 func splitQuoted(args []string) (split []string) {
 	for _, arg := range args {
 		switch {

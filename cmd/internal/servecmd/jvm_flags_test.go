@@ -36,7 +36,7 @@ func TestMarkJVMFlags(t *testing.T) {
 func TestServeWithJVMFlags(t *testing.T) {
 	cfg := clitest.ZooCfg(t, fmt.Sprintf("dataDir=%s\nclientPort=%d\nclientPortAddress=127.0.0.1\n", filepath.Join(t.TempDir(), "data"), clitest.FreePort(t)))
 	server := clitest.Begin(t, "serve", "-Xmx1g", "-server", "-cp", "/lib/*", cfg)
-	server.Await(server.Err, `level=WARN msg="there is no JVM: flags without effect" flags="-Xmx1g -server -cp /lib/\*"`)
+	server.Await(server.Err, `level=WARN msg="ignoring JVM flags" flags="-Xmx1g -server -cp /lib/\*"`)
 	server.Await(server.Err, `clients are served`)
 	require.Zero(t, server.End(), server.Err)
 }

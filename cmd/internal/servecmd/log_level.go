@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// logging is how a command that runs servers reports what happens to them.
+// logging holds the log flags of the commands that run servers.
 type logging struct {
 	LogLevel  slog.Level `default:"${log_level=info}" help:"Minimum log level: debug, info, warn or error. SIGUSR1 toggles debug logging."`
 	LogFormat string     `enum:"text,json" default:"text" help:"Log format: text or json."`
@@ -22,12 +22,12 @@ func (l logging) handler(to io.Writer, level slog.Leveler) slog.Handler {
 	return slog.NewTextHandler(to, options)
 }
 
-// serverLog is the log of a command that runs servers. Its level may be changed while they run.
+// serverLog is the log of a command that runs servers. Its level can change at run time.
 type serverLog struct {
 	*slog.Logger
-	usual slog.Level // the command line's
+	usual slog.Level // the level from the command line
 
-	mu    sync.Mutex // so that lines about changes are in the order of the changes
+	mu    sync.Mutex // keeps the messages about level changes in order
 	level slog.LevelVar
 }
 
@@ -38,7 +38,7 @@ func (l logging) open(to io.Writer) *serverLog {
 	return s
 }
 
-// change sets the level. The line that tells of it is written at any level.
+// change sets the level and logs the change, whatever the level.
 func (s *serverLog) change(to slog.Level, by string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

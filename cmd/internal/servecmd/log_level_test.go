@@ -76,7 +76,7 @@ func TestLogFormatOfNotes(t *testing.T) {
 	reader.set(false)
 	log.Info("read")
 	output.drain()
-	for _, want := range []string{"log lines were dropped, nobody read them", "read"} {
+	for _, want := range []string{"log lines were dropped because the reader did not keep up", "read"} {
 		text, err := reader.took.ReadBytes('\n')
 		require.NoError(t, err)
 		var line struct {

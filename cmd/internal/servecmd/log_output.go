@@ -10,24 +10,24 @@ import (
 )
 
 const (
-	logQueue    = 1024            // lines that wait for the reader of the log
-	logBytes    = 4 << 20         // more than that of them, and no further one waits
-	logPatience = 2 * time.Second // for that reader, at the end of the process
+	logQueue        = 1024            // maximum number of queued lines
+	logBytes        = 4 << 20         // lines are dropped while more bytes than this are queued
+	logFlushTimeout = 2 * time.Second // how long to wait for the reader at exit
 )
 
-// logOutput is where commands that run servers write their log. A goroutine hands the lines on, so that no
-// server ever waits for the reader of its log, which may be slow, stand still or be gone. What the reader does
-// not take is dropped, and the next line that it takes says how much that was.
+// logOutput decouples servers from the reader of their log, which may be slow, stalled or gone. A
+// goroutine forwards the lines. Lines that the reader does not accept are dropped, and their count
+// is logged before the next line that gets through.
 type logOutput struct {
 	to      io.Writer
 	notes   slog.Handler // writes to the same place
 	lines   chan logLine
-	waiting atomic.Int64 // bytes of them
+	waiting atomic.Int64 // bytes in lines
 	dropped atomic.Int64 // lines
 	closed  chan struct{}
 }
 
-// logLine is a line, or a mark: written is closed when all lines before it are.
+// logLine is a line or a barrier: written is closed once all earlier lines are written.
 type logLine struct {
 	text    []byte
 	written chan<- struct{}
@@ -42,7 +42,7 @@ func newLogOutput(to io.Writer, notes slog.Handler) *logOutput {
 	return o
 }
 
-// Write takes one line or more. It never waits and never fails.
+// Write queues one or more lines. It never blocks and never fails.
 func (o *logOutput) Write(text []byte) (int, error) {
 	if o.waiting.Load() > logBytes {
 		o.dropped.Add(1)
@@ -75,10 +75,10 @@ func (o *logOutput) run() {
 	}
 }
 
-// hand gives a line to the reader, behind a note of those that were dropped before it.
+// hand writes a line, preceded by a note if lines were dropped.
 func (o *logOutput) hand(text []byte) bool {
 	if n := o.dropped.Load(); n > 0 {
-		note := slog.NewRecord(time.Now(), slog.LevelWarn, "log lines were dropped, nobody read them", 0)
+		note := slog.NewRecord(time.Now(), slog.LevelWarn, "log lines were dropped because the reader did not keep up", 0)
 		note.Add("lines", n)
 		if o.notes.Handle(context.Background(), note) != nil {
 			return false
@@ -89,21 +89,21 @@ func (o *logOutput) hand(text []byte) bool {
 	return err == nil
 }
 
-// close hands on what was written before it. It reports false when the reader does not take it in time;
-// writing there again would wait for ever.
+// close flushes the queue. It reports false if the reader does not accept the lines in time, in
+// which case another write could block forever.
 func (o *logOutput) close() bool {
 	defer close(o.closed)
 	written := make(chan struct{})
-	patience := time.After(logPatience)
+	timeout := time.After(logFlushTimeout)
 	select {
 	case o.lines <- logLine{written: written}:
-	case <-patience:
+	case <-timeout:
 		return false
 	}
 	select {
 	case <-written:
 		return true
-	case <-patience:
+	case <-timeout:
 		return false
 	}
 }

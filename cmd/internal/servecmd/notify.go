@@ -11,21 +11,21 @@ import (
 )
 
 const (
-	roleInterval   = 2 * time.Second // how often the role is looked at
-	notifyPatience = time.Second     // for a listener that does not read
+	roleInterval  = 2 * time.Second // how often the role is polled
+	notifyTimeout = time.Second     // write timeout, in case the listener does not read
 )
 
-// announce tells the service manager that started this process how the server is: ready when clients are served, its
-// role, and that it ends. It speaks the protocol of sd_notify(3), datagrams to the socket that $NOTIFY_SOCKET names, and
-// does nothing when there is none. The caller ends it when the server has ended.
+// announce reports the server's state to the service manager: readiness once it serves clients, its
+// role, and shutdown. It sends sd_notify(3) datagrams to $NOTIFY_SOCKET and does nothing if that is
+// unset. The caller calls end after the server has stopped.
 func announce(ctx context.Context, logger *slog.Logger, server *quoll.Server) (end func()) {
 	name := os.Getenv("NOTIFY_SOCKET")
 	if name == "" {
 		return func() {}
 	}
-	conn, err := net.Dial("unixgram", name) // a name that begins with @ is an abstract one, for Go as for systemd
+	conn, err := net.Dial("unixgram", name) // a leading @ means an abstract socket, in Go as in systemd
 	if err != nil {
-		logger.Warn("the service manager cannot be told how this server is", "err", err)
+		logger.Warn("cannot notify the service manager", "err", err)
 		return func() {}
 	}
 	done := make(chan struct{})
@@ -40,19 +40,19 @@ func announce(ctx context.Context, logger *slog.Logger, server *quoll.Server) (e
 // announceTo returns when ctx or the server ends.
 func announceTo(ctx context.Context, conn net.Conn, server *quoll.Server) {
 	tell := func(text string) {
-		_ = conn.SetWriteDeadline(time.Now().Add(notifyPatience))
-		_, _ = conn.Write([]byte(text)) // whoever does not listen misses nothing that the log does not say
+		_ = conn.SetWriteDeadline(time.Now().Add(notifyTimeout))
+		_, _ = conn.Write([]byte(text)) // the log has the same information
 	}
-	tell("STATUS=Starting, no clients are served yet")
+	tell("STATUS=Starting, not serving clients yet")
 	if server.AwaitServing(ctx) == nil {
 		tell("READY=1")
 	}
 	look := time.NewTicker(roleInterval)
 	defer look.Stop()
 	for said := ""; ; {
-		status := "STATUS=No clients are served: there is no leader"
+		status := "STATUS=Not serving clients: no leader"
 		if mode := server.Status().Mode; mode != "" {
-			status = "STATUS=Clients are served, mode " + string(mode)
+			status = "STATUS=Serving clients, mode " + string(mode)
 		}
 		if status != said {
 			tell(status)

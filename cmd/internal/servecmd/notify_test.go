@@ -28,9 +28,9 @@ func TestAnnounce(t *testing.T) {
 	t.Setenv("NOTIFY_SOCKET", "notify")
 
 	c := clitest.Begin(t, "serve", alone(t))
-	require.Equal(t, "STATUS=Starting, no clients are served yet", hear())
+	require.Equal(t, "STATUS=Starting, not serving clients yet", hear())
 	require.Equal(t, "READY=1", hear())
-	for heard := ""; heard != "STATUS=Clients are served, mode standalone"; {
+	for heard := ""; heard != "STATUS=Serving clients, mode standalone"; {
 		heard = hear()
 		require.Contains(t, heard, "STATUS=")
 	}
@@ -45,7 +45,7 @@ func TestAnnounceToNobody(t *testing.T) {
 	c := clitest.Begin(t, "serve", alone(t))
 	c.Await(c.Err, "clients are served")
 	require.Zero(t, c.End(), c.Err)
-	require.Contains(t, c.Err.String(), "the service manager cannot be told")
+	require.Contains(t, c.Err.String(), "cannot notify the service manager")
 }
 
 // alone makes a zoo.cfg of a server without others.

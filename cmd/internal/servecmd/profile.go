@@ -12,19 +12,19 @@ import (
 	"syscall"
 )
 
-// profiler writes profiles of this process, for go tool pprof: of the processor over a time, and at its end of
-// what was allocated since the process began and what is still in use.
+// profiler writes profiles for go tool pprof: a CPU profile of an interval and, at its end, a
+// profile of all allocations since the process started and of the memory still in use.
 type profiler struct {
 	dir string
 	n   int
-	cpu *os.File // of the profile under way
+	cpu *os.File // the CPU profile in progress
 
 	signals chan os.Signal
 }
 
-// newProfiler listens to SIGUSR2, which would end the process else.
+// newProfiler subscribes to SIGUSR2, which would otherwise kill the process.
 func newProfiler(dir string) *profiler {
-	p := &profiler{dir: dir, signals: make(chan os.Signal, 8)} // ending one takes a moment, and the next may begin meanwhile
+	p := &profiler{dir: dir, signals: make(chan os.Signal, 8)} // buffered: the next signal may arrive while a profile is being written
 	signal.Notify(p.signals, syscall.SIGUSR2)
 	return p
 }
@@ -33,7 +33,7 @@ func (p *profiler) file(kind string) (*os.File, error) {
 	return os.Create(filepath.Join(p.dir, fmt.Sprintf("quoll-%d-%d.%s.pprof", os.Getpid(), p.n, kind)))
 }
 
-// toggle begins a profile, or ends the one under way. It returns what it did.
+// toggle starts a profile or stops the one in progress, and describes what it did.
 func (p *profiler) toggle() (did string, err error) {
 	if p.cpu == nil {
 		return p.begin()
@@ -46,7 +46,7 @@ func (p *profiler) toggle() (did string, err error) {
 	if err = errors.Join(err, failed); failed != nil {
 		return "", err
 	}
-	return "ended, " + name + " and " + f.Name(), errors.Join(err, pprof.Lookup("allocs").WriteTo(f, 0), f.Close())
+	return "stopped, wrote " + name + " and " + f.Name(), errors.Join(err, pprof.Lookup("allocs").WriteTo(f, 0), f.Close())
 }
 
 func (p *profiler) begin() (did string, err error) {
@@ -59,10 +59,10 @@ func (p *profiler) begin() (did string, err error) {
 		return "", errors.Join(err, f.Close())
 	}
 	p.cpu = f
-	return "begun, " + f.Name(), nil
+	return "started, writing " + f.Name(), nil
 }
 
-// run toggles at each SIGUSR2. A profile under way when ctx ends is ended.
+// run toggles profiling on each SIGUSR2. It finishes a profile in progress when ctx is canceled.
 func (p *profiler) run(ctx context.Context, log *slog.Logger) {
 	defer signal.Stop(p.signals)
 	for ctx.Err() == nil || p.cpu != nil {
@@ -74,7 +74,7 @@ func (p *profiler) run(ctx context.Context, log *slog.Logger) {
 			}
 		}
 		if did, err := p.toggle(); err != nil {
-			log.Error("no profile", "err", err)
+			log.Error("profiling failed", "err", err)
 		} else {
 			log.Info("profile", "what", did)
 		}

@@ -34,12 +34,12 @@ func TestProfiles(t *testing.T) {
 		}
 	}
 	toggle := func() { require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGUSR2)) }
-	for _, what := range []string{"begun", "ended", "begun"} {
+	for _, what := range []string{"started", "stopped", "started"} {
 		toggle()
 		said(what)
 	}
 	cancel()
-	said("ended")
+	said("stopped")
 	running.Wait()
 	for _, name := range []string{"1.cpu", "1.allocs", "2.cpu", "2.allocs"} {
 		files, err := filepath.Glob(filepath.Join(dir, "quoll-*-"+name+".pprof"))

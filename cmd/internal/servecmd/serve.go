@@ -14,17 +14,17 @@ import (
 	"quoll/config"
 )
 
-// shutdownTimeout bounds a graceful end. What was acknowledged is on disk before it begins, so
-// that giving up on it loses nothing.
+// shutdownTimeout bounds a graceful shutdown. Acknowledged writes are already on disk, so giving up
+// loses nothing.
 const shutdownTimeout = 5 * time.Second
 
-// serveCmd runs one server in the foreground. SIGTERM and SIGINT end it with exit code 0.
+// serveCmd runs one server in the foreground. SIGTERM and SIGINT stop it with exit code 0.
 type serveCmd struct {
 	Define []string `short:"D" sep:"none" placeholder:"NAME=VALUE" help:"Set a system property, such as -Dzookeeper.snapCount=5000 or -Djute.maxbuffer=4194304. zoo.cfg overrides most of them."`
 	logging
 	Profile string `type:"existingdir" placeholder:"DIR" help:"Directory for profiles. SIGUSR2 starts a CPU profile; the next one stops it and also writes an allocation profile."`
 
-	JVMFlag []string `hidden:"" sep:"none" name:"jvm-flag"` // by markJVMFlags
+	JVMFlag []string `hidden:"" sep:"none" name:"jvm-flag"` // filled by MarkJVMFlags
 
 	Config string `arg:"" type:"path" name:"zoo.cfg" help:"Configuration file, in Apache ZooKeeper's format."`
 }
@@ -34,7 +34,7 @@ func (s *serveCmd) Run(c *cli.Console) error {
 	logger, end := outlive(c, s.logging)
 	defer end()
 	if len(s.JVMFlag) > 0 {
-		logger.Warn("there is no JVM: flags without effect", "flags", strings.Join(s.JVMFlag, " "))
+		logger.Warn("ignoring JVM flags", "flags", strings.Join(s.JVMFlag, " "))
 	}
 	cfg, warnings, err := quoll.ReadConfig(s.Config, s.Define)
 	for _, w := range warnings {
@@ -65,7 +65,7 @@ func (s *serveCmd) Run(c *cli.Console) error {
 	}
 }
 
-// serve runs one server to its end.
+// serve runs one server until it stops.
 func serve(c *cli.Console, cfg quoll.Config) error {
 	server, err := start(c, cfg)
 	if err != nil && c.Ctx.Err() != nil {
@@ -83,8 +83,8 @@ func serve(c *cli.Console, cfg quoll.Config) error {
 	return until(c, cfg.Logger, server)
 }
 
-// start starts a server. The end of the command ends the attempt, which may take long. A server that runs is not
-// ended by it, but shut down in good order.
+// start starts a server, which may take long. Interrupting the command aborts the startup, but
+// leaves a running server to be shut down gracefully.
 func start(c *cli.Console, cfg quoll.Config) (*quoll.Server, error) {
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(c.Ctx))
 	stop := context.AfterFunc(c.Ctx, func() { cancel(context.Cause(c.Ctx)) })
@@ -92,8 +92,8 @@ func start(c *cli.Console, cfg quoll.Config) (*quoll.Server, error) {
 	return quoll.Start(ctx, cfg)
 }
 
-// faults prints what is wrong with a configuration, one fault on a line, and returns the sum of
-// them. Another error is returned as it is.
+// faults prints configuration errors, one per line, and returns a summary. It returns any other
+// error unchanged.
 func faults(c *cli.Console, err error) error {
 	if _, ok := errors.AsType[*quoll.ConfigError](err); !ok {
 		return err
@@ -103,12 +103,12 @@ func faults(c *cli.Console, err error) error {
 		fmt.Fprintln(c.Err, line)
 	}
 	if len(lines) == 1 {
-		return errors.New("the configuration has a fault, nothing was started")
+		return errors.New("the configuration has an error; nothing was started")
 	}
-	return fmt.Errorf("the configuration has %d faults, nothing was started", len(lines))
+	return fmt.Errorf("the configuration has %d errors; nothing was started", len(lines))
 }
 
-// until waits for the end of the command or of one of the servers, then ends them all.
+// until waits until the command is interrupted or a server stops, then shuts all servers down.
 func until(c *cli.Console, logger *slog.Logger, servers ...*quoll.Server) error {
 	ended := make(chan *quoll.Server, len(servers))
 	for _, s := range servers {
@@ -127,7 +127,7 @@ func until(c *cli.Console, logger *slog.Logger, servers ...*quoll.Server) error 
 	return errors.Join(failure, shutdown(servers))
 }
 
-// shutdown ends servers, all at once and within shutdownTimeout.
+// shutdown stops the servers concurrently, within shutdownTimeout.
 func shutdown(servers []*quoll.Server) error {
 	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()

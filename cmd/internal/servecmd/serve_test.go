@@ -51,11 +51,11 @@ func TestServeFaults(t *testing.T) {
 	require.Equal(t, cli.ExitFailure, code)
 	require.Empty(t, out)
 	require.Equal(t, cfg+":2: clientPort: \"x\" is not a port: 1..65535\n"+cfg+":3: tickTime: \"y\" is not a number\n"+
-		"quoll: the configuration has 2 faults, nothing was started\n", errs)
+		"quoll: the configuration has 2 errors; nothing was started\n", errs)
 
 	code, _, errs = clitest.Do(t, "serve", clitest.ZooCfg(t, "dataDir=/nowhere\n"))
 	require.Equal(t, cli.ExitFailure, code)
-	require.True(t, strings.HasSuffix(errs, "\nquoll: the configuration has a fault, nothing was started\n"))
+	require.True(t, strings.HasSuffix(errs, "\nquoll: the configuration has an error; nothing was started\n"))
 
 	code, _, errs = clitest.Do(t, "serve", "/nowhere/zoo.cfg")
 	require.Equal(t, cli.ExitFailure, code)
@@ -83,7 +83,7 @@ func TestDev(t *testing.T) {
 	dev := clitest.Begin(t, "dev", "--client-port", "0")
 	hosts := strings.Split(dev.Await(dev.Out, `^(\S+)$`)[1], ",")
 	require.Len(t, hosts, 3)
-	dev.Await(dev.Err, `^3 servers serving after .*, data in .*, interrupt to stop$`)
+	dev.Await(dev.Err, `^3 servers serving after .*, data in .*; press Ctrl-C to stop$`)
 	modes := map[string]int{}
 	for _, host := range hosts {
 		code, out, errs := clitest.Do(t, "4lw", "srvr", host)

@@ -10,11 +10,11 @@ import (
 	"quoll/cmd/internal/cli"
 )
 
-// outlive makes a command that runs servers independent of who reads what it prints, and opens their log. SIGQUIT
-// prints all goroutines and lets the servers go on, as a JVM prints its threads; SIGUSR1 changes the log's level. The
-// caller ends it when the servers have ended.
+// outlive opens the log of a command that runs servers and makes the process independent of
+// whatever reads its output. SIGQUIT dumps all goroutines without exiting, like a JVM's thread
+// dump, and SIGUSR1 toggles the log level. The caller calls end after the servers have stopped.
 func outlive(c *cli.Console, l logging) (servers *serverLog, end func()) {
-	signal.Ignore(syscall.SIGPIPE) // or a write to a reader that is gone would end the process
+	signal.Ignore(syscall.SIGPIPE) // otherwise writing to a closed pipe would kill the process
 	output, log := c.Err, newLogOutput(c.Err, l.handler(c.Err, nil))
 	c.Err, servers = log, l.open(log)
 	quit, level, ended := make(chan os.Signal, 1), make(chan os.Signal, 1), make(chan struct{})

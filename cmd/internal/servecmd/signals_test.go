@@ -40,7 +40,7 @@ func TestServeWithReaderThatStandsStill(t *testing.T) {
 		code, _, errs := clitest.Do(t, "create", "--server", address, fmt.Sprintf("/a%d", i))
 		require.Zero(t, code, errs)
 	}
-	p.Await(t, "quoll.(*Server).loop")
+	p.Await(t, ".(*Server).loop")
 	p.EndsWell(t)
 }
 
@@ -49,7 +49,7 @@ func TestDevOutlivesItsReaders(t *testing.T) {
 	p := clitest.StartProcess(t, "dev", "--client-port", "0", "--log-level", "info", "--dir", t.TempDir())
 	p.Await(t, "3 servers serving")
 	require.NoError(t, p.Process.Signal(syscall.SIGQUIT))
-	p.Await(t, "quoll.(*Server).loop")
+	p.Await(t, ".(*Server).loop")
 	require.NoError(t, p.Log.Close())
 	require.NoError(t, p.Process.Signal(syscall.SIGQUIT))
 	p.EndsWell(t) // and logs why, to nobody
@@ -128,7 +128,7 @@ func TestLogOutputGoesOn(t *testing.T) {
 	}
 	log.drain()
 	lines := bufio.NewScanner(&reader.took)
-	for _, want := range []string{"^line 0$", `level=WARN msg="log lines were dropped, nobody read them" lines=2$`, "^line 3$", "^line 4$"} {
+	for _, want := range []string{"^line 0$", `level=WARN msg="log lines were dropped because the reader did not keep up" lines=2$`, "^line 3$", "^line 4$"} {
 		require.True(t, lines.Scan())
 		require.Regexp(t, want, lines.Text())
 	}

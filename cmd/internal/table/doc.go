@@ -1,5 +1,5 @@
-// Package table is the outcome of a comparison: rows with a figure for each system, goals, and what
-// the two have to say to each other; as text, Markdown, JSON and a chart.
+// Package table holds the outcome of a comparison: rows with a figure for each system, their goals,
+// and whether the goals were met. It renders them as text, Markdown, JSON and a chart.
 //
-// It measures nothing and knows no system but by its name.
+// It measures nothing and knows the systems only by name.
 package table

@@ -2,7 +2,7 @@ package table
 
 import "quoll/cmd/internal/measure"
 
-// Large is how long small requests of other clients waited while something large was done, and before it.
+// Large records the latency of other clients' small requests before and during a large operation.
 type Large struct {
 	Row    string  `json:"row"`
 	System System  `json:"system"`
@@ -11,7 +11,7 @@ type Large struct {
 	During Waits   `json:"during"`
 }
 
-// Waits are those of the probes: small reads and small writes on every server.
+// Waits are the latencies of the probes: small reads and writes on every server.
 type Waits struct {
 	Read  measure.Latencies `json:"readMs"`
 	Write measure.Latencies `json:"writeMs"`
@@ -20,7 +20,7 @@ type Waits struct {
 // Longest is the longest wait of any probe, in ms.
 func (w *Waits) Longest() float64 { return max(w.Read.Max, w.Write.Max) }
 
-// NewWaits reads them off the report of the probes.
+// NewWaits extracts the latencies from the probes' report.
 func NewWaits(r *measure.Report) (w Waits) {
 	for _, o := range r.Ops {
 		switch o.Op {
@@ -35,7 +35,7 @@ func NewWaits(r *measure.Report) (w Waits) {
 
 func (r *Result) largeGrid() grid {
 	g := grid{{
-		"large thing", "system", "took ms", "read p99.9 ms", "max", "max before", "write p99.9 ms", "max", "max before",
+		"large operation", "system", "took ms", "read p99.9 ms", "max", "max before", "write p99.9 ms", "max", "max before",
 	}}
 	for i := range r.Large {
 		l := &r.Large[i]

@@ -28,7 +28,7 @@ type Result struct {
 	Failures []string          `json:"failures,omitempty"` // of rows, which then lack figures
 }
 
-// Fact is something to know of the machine or of the software.
+// Fact describes the machine or the software.
 type Fact struct {
 	Name  string `json:"name"`
 	Value string `json:"value"`
@@ -41,8 +41,8 @@ type Run struct {
 	Report *measure.Report `json:"report"`
 }
 
-// LoaderCost is what a loader does against a server that answers at once: no figure of a real
-// server beyond a good part of it is worth anything.
+// LoaderCost is a load generator's performance against the null server. A real server's figure that
+// comes close to it measures the generator, not the server.
 type LoaderCost struct {
 	Protocol System  `json:"protocol"` // whose it is
 	Mix      string  `json:"mix"`
@@ -54,7 +54,7 @@ type LoaderCost struct {
 	PerOp    float64 `json:"cpuPerOpUs"` // processor time of the loader
 }
 
-// NewLoaderCost reads the cost off the report of a run.
+// NewLoaderCost extracts the cost from the report of a run.
 func NewLoaderCost(protocol System, r *measure.Report) LoaderCost {
 	c := LoaderCost{
 		Protocol: protocol, Mix: r.Mix, Conns: r.Conns, Inflight: r.Inflight,
@@ -66,7 +66,7 @@ func NewLoaderCost(protocol System, r *measure.Report) LoaderCost {
 	return c
 }
 
-// Row returns the row of a name; nil: there is none.
+// Row returns the row with this name, or nil.
 func (r *Result) Row(name string) *Row {
 	i := slices.IndexFunc(r.Rows, func(row Row) bool { return row.Name == name })
 	if i < 0 {
@@ -75,7 +75,7 @@ func (r *Result) Row(name string) *Row {
 	return &r.Rows[i]
 }
 
-// Set gives a row the figure of a system. A row that was not asked for takes none.
+// Set records a system's figure in a row. It ignores rows that were not selected.
 func (r *Result) Set(name string, s System, v float64) {
 	row := r.Row(name)
 	if row == nil {
@@ -163,7 +163,7 @@ func (r *Result) Text() string {
 	return b.String()
 }
 
-// Markdown is all of it for a document, with what has to be known to read it.
+// Markdown renders the whole result, with the context needed to interpret it.
 func (r *Result) Markdown() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Measured %s with `%s`.\n\n", r.Started.UTC().Format("2006-01-02 15:04 MST"), r.Command)
@@ -204,7 +204,7 @@ func (g grid) markdown(b *strings.Builder) {
 // remarks are the notes of the rows and what went wrong.
 func (r *Result) remarks() (all []string) {
 	if r.Quick {
-		all = append(all, "A quick run: it shows that everything can be measured; its figures count for nothing.")
+		all = append(all, "This was a quick run: it checks that everything can be measured, but its figures are not meaningful.")
 	}
 	for i := range r.Rows {
 		if note := r.Rows[i].Note; note != "" {
@@ -217,14 +217,14 @@ func (r *Result) remarks() (all []string) {
 	return all
 }
 
-// Write puts results.json, table.md and chart.svg into a directory, which is made.
+// Write creates dir and writes results.json, table.md and chart.svg to it.
 func (r *Result) Write(dir string) error {
 	text, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
 		return fmt.Errorf("write the results: %w", err)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("make the directory of the results: %w", err)
+		return fmt.Errorf("create the results directory: %w", err)
 	}
 	for _, f := range []struct {
 		name string

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// System names who was measured.
+// System names a measured system.
 type System string
 
 // The systems, in the order of columns.
@@ -17,7 +17,7 @@ const (
 	Etcd      System = "etcd"
 )
 
-// Systems are all of them.
+// Systems lists all systems.
 var Systems = []System{Quoll, ZooKeeper, Etcd}
 
 // Row is one line of the table.
@@ -32,16 +32,16 @@ type Row struct {
 	Note    string             `json:"note,omitempty"`
 }
 
-// Goal is what a row asks of Quoll. Only one of the two is set.
+// Goal is Quoll's target in a row. Only one of its fields is set.
 type Goal struct {
 	Ratio float64 `json:"ratio,omitempty"` // how many times better than ZooKeeper
 	Value float64 `json:"value,omitempty"` // in the row's unit
 }
 
-// Verdict says what became of the goals of a row.
+// Verdict says whether a row met its goals.
 type Verdict string
 
-// The verdicts. Open is that of a row that was not measured.
+// The verdicts. Open means that the row was not measured.
 const (
 	Open    Verdict = "-"
 	Missed  Verdict = "missed"
@@ -49,8 +49,8 @@ const (
 	Beyond  Verdict = "stretch"
 )
 
-// Times returns how many times better than b the figure a is: over 1 is better, whichever way the
-// row counts.
+// Times returns how many times better a is than b. Above 1 is better, whether the row prefers high
+// or low values.
 func (r *Row) Times(a, b System) (float64, bool) {
 	x, y := r.Figures[a], r.Figures[b]
 	if x <= 0 || y <= 0 {
@@ -62,7 +62,7 @@ func (r *Row) Times(a, b System) (float64, bool) {
 	return x / y, true
 }
 
-// Attained returns which part of a goal Quoll has attained: 1 is all of it.
+// Attained returns the fraction of a goal that Quoll reached; 1 means that it is met.
 func (r *Row) Attained(g Goal) (float64, bool) {
 	if g.Ratio > 0 {
 		times, ok := r.Times(Quoll, ZooKeeper)
@@ -79,7 +79,7 @@ func (r *Row) Attained(g Goal) (float64, bool) {
 	}
 }
 
-// Verdict judges the row.
+// Verdict checks the row against its goals.
 func (r *Row) Verdict() Verdict {
 	goal, known := r.Attained(r.Goal)
 	stretch, further := r.Attained(r.Stretch)

@@ -105,7 +105,7 @@ func TestText(t *testing.T) {
 	r := sample()
 	r.Quick, r.Failures = true, []string{"no java"}
 	require.Contains(t, r.Text(), "failed: no java\n")
-	require.Contains(t, r.Text(), "count for nothing")
+	require.Contains(t, r.Text(), "not meaningful")
 }
 
 func TestMarkdown(t *testing.T) {
@@ -174,7 +174,7 @@ func TestWrite(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, string(text))
 	}
-	require.ErrorContains(t, r.Write(filepath.Join(dir, "table.md")), "directory of the results")
+	require.ErrorContains(t, r.Write(filepath.Join(dir, "table.md")), "results directory")
 }
 
 // The large things have a table of their own, with what was before.

@@ -127,6 +127,6 @@ func TestBenchCannotCleanUp(t *testing.T) {
 	require.Positive(t, report.Total.Acked)
 	require.Equal(t, 1, strings.Count(r.Err, "\n"), r.Err)
 	require.Contains(t, r.Err, benchRoot+"/")
-	require.Contains(t, r.Err, "are still there")
+	require.Contains(t, r.Err, "could not remove")
 	require.Contains(t, r.Err, "quoll delete --recursive")
 }

@@ -18,5 +18,5 @@ type Commands struct {
 	Jepsen  jepsenCmd  `cmd:"" help:"Run real servers under load and faults, and check the clients' history."`
 }
 
-// Variables are what the help texts of commands refer to.
+// Variables returns the values that help texts interpolate.
 func Variables() kong.Vars { return kong.Vars{"compare_rows": strings.Join(compare.RowNames(), " ")} }

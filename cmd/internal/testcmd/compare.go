@@ -36,22 +36,22 @@ type compareCmd struct {
 func (m *compareCmd) Validate() error {
 	switch {
 	case m.Duration < 0 || m.Warmup < 0 || m.Long < 0 || m.Fill < 0 || m.Idle < 0 || m.Large < 0 || m.Repeat < 0:
-		return errors.New("--duration, --warmup, --long, --fill, --idle, --large and --repeat: want positive values")
+		return errors.New("--duration, --warmup, --long, --fill, --idle, --large and --repeat must be positive")
 	case m.Servers < 1:
-		return fmt.Errorf("--servers=%d: want at least 1", m.Servers)
+		return fmt.Errorf("--servers=%d: must be at least 1", m.Servers)
 	case (m.Etcd == "") != (m.EtcdLoad == ""):
-		return errors.New("--etcd and --etcd-load: want both or none")
+		return errors.New("--etcd and --etcd-load must be used together")
 	}
 	known := compare.RowNames()
 	for _, name := range m.Only {
 		if !slices.Contains(known, name) {
-			return fmt.Errorf("--only: there is no row %q; there are: %s", name, strings.Join(known, " "))
+			return fmt.Errorf("--only: unknown row %q; the rows are: %s", name, strings.Join(known, " "))
 		}
 	}
 	return nil
 }
 
-// Run performs the command. What was measured is printed and written even when something failed.
+// Run performs the command. It prints and writes the results even if some measurements failed.
 func (m *compareCmd) Run(c *cli.Console) error {
 	program, err := os.Executable()
 	if err != nil {

@@ -43,9 +43,9 @@ func TestCompareKeepsEvidence(t *testing.T) {
 func TestCompareCommandLine(t *testing.T) {
 	for args, want := range map[string]string{
 		"--only=writes,nothing": `there is no row "nothing"; there are: writes creates`,
-		"--duration=-1s":        "want positive values",
-		"--servers=0":           "want at least 1",
-		"--etcd=" + os.Args[0]:  "--etcd and --etcd-load: want both or none",
+		"--duration=-1s":        "must be positive",
+		"--servers=0":           "must be at least 1",
+		"--etcd=" + os.Args[0]:  "--etcd and --etcd-load must be used together",
 	} {
 		r := clitest.Invoke(t, "", "compare", args)
 		require.Equal(t, cli.ExitUsage, r.Code, args)

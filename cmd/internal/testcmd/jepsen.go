@@ -64,32 +64,32 @@ const listThem = "list"
 func (j *jepsenCmd) Validate() error {
 	for _, name := range j.Workload {
 		if name != listThem && !slices.Contains(workload.Names(), name) {
-			return fmt.Errorf("--workload %s: it is one of %s", name, strings.Join(workload.Names(), " "))
+			return fmt.Errorf("--workload %s: must be one of %s", name, strings.Join(workload.Names(), " "))
 		}
 	}
 	for _, name := range j.Nemesis {
 		if name != listThem && name != noneOfThem && !slices.Contains(campaign.Groups, name) && !slices.Contains(nemesis.Names(), name) {
-			return fmt.Errorf("--nemesis %s: it is all, few, members, none or of %s", name, strings.Join(nemesis.Names(), " "))
+			return fmt.Errorf("--nemesis %s: must be all, few, members, none or a list of %s", name, strings.Join(nemesis.Names(), " "))
 		}
 	}
 	switch {
 	case j.For <= 0 || j.Rate < 0 || j.Clients < 1 || j.Pipeline < 1 || j.Session <= 0 || j.Servers < 1 || j.Search <= 0:
-		return errors.New("--for, --clients, --pipeline, --session, --servers and --search: want positive numbers")
+		return errors.New("--for, --clients, --pipeline, --session, --servers and --search must be positive")
 	case j.Target == "zookeeper" && j.ZooKeeper == "":
-		return errors.New("--target zookeeper: say with --zookeeper where its jars are; `make build/zookeeper` fetches them")
+		return errors.New("--target zookeeper requires --zookeeper DIR with the jars; `make build/zookeeper` fetches them")
 	case (j.Break != "" || j.Heal != "") && !j.running():
-		return errors.New("--break and --heal are for servers that run already: this command breaks its own itself")
+		return errors.New("--break and --heal apply only to running servers; use --nemesis for servers that the test starts")
 	case (len(j.Auth) > 0 || j.TLSFlags != cli.TLSFlags{}) && !j.running():
-		return errors.New("--auth, --tls-* and --client-configuration are for servers that run already: name them with --target")
+		return errors.New("--auth, --tls-* and --client-configuration apply only to running servers; name them with --target")
 	case j.LinkTLS && j.running():
-		return errors.New("--link-tls is for servers that this command starts: the others have sslQuorum in their zoo.cfg")
+		return errors.New("--link-tls applies only to servers that the test starts; running servers use sslQuorum in their zoo.cfg")
 	case j.Break == "" != (j.Heal == ""):
-		return errors.New("--break and --heal belong together")
+		return errors.New("--break and --heal must be used together")
 	case j.running() && slices.ContainsFunc(j.Nemesis, func(name string) bool { return name != noneOfThem && name != listThem }):
-		return fmt.Errorf("--nemesis %s: servers that run already cannot be broken from here; --break and --heal can", strings.Join(j.Nemesis, ","))
+		return fmt.Errorf("--nemesis %s: cannot inject faults into running servers; use --break and --heal", strings.Join(j.Nemesis, ","))
 	}
 	if least := campaign.QuickLength(); j.Matrix == campaign.Quick && j.For < least {
-		return fmt.Errorf("--matrix quick: its runs alone take %v, and --for is %v", least, j.For)
+		return fmt.Errorf("--matrix quick: the runs take %v, but --for is %v", least, j.For)
 	}
 	if _, err := j.target(); err != nil {
 		return err
@@ -111,7 +111,7 @@ func (j *jepsenCmd) seed() (uint64, error) {
 	}
 	var n uint64
 	if _, err := fmt.Sscan(j.Seed, &n); err != nil {
-		return 0, fmt.Errorf("--seed %s: want a number, or random", j.Seed)
+		return 0, fmt.Errorf("--seed %s: expected a number or random", j.Seed)
 	}
 	return n, nil
 }
@@ -167,15 +167,15 @@ func (j *jepsenCmd) all(c *cli.Console, runs []campaign.Options, one func(*campa
 	}
 	missing := unmade(runs, done)
 	if len(missing) > 0 {
-		fmt.Fprintf(c.Err, "there was no time for %s\n", strings.Join(missing, " "))
+		fmt.Fprintf(c.Err, "skipped for lack of time: %s\n", strings.Join(missing, " "))
 	}
 	switch {
 	case failed > 0:
 		return fmt.Errorf("%d of %d runs found a violation; the reports are in %s", failed, done, j.Out)
 	case done == 0:
-		return fmt.Errorf("no run fits into %v", j.For)
+		return fmt.Errorf("%v is too short for a run", j.For)
 	case j.Matrix == campaign.Quick && done < len(runs):
-		return fmt.Errorf("only %d of %d runs were made in %v: give --for more", done, len(runs), j.For)
+		return fmt.Errorf("only %d of %d runs fit into %v: increase --for", done, len(runs), j.For)
 	}
 	fmt.Fprintf(c.Err, "%d runs, no violation; the reports are in %s\n", done, j.Out)
 	return nil
@@ -209,7 +209,7 @@ func (j *jepsenCmd) target() (campaign.Target, error) {
 		t.Access, err = j.Access()
 		return t, err
 	case j.Target != "quoll":
-		return campaign.Target{}, fmt.Errorf("--target %s: it is quoll, zookeeper, or addresses such as localhost:2181", j.Target)
+		return campaign.Target{}, fmt.Errorf("--target %s: expected quoll, zookeeper, or addresses such as localhost:2181", j.Target)
 	}
 	binary := j.Binary
 	if binary == "" {

@@ -30,7 +30,7 @@ func progress(c *cli.Console, p driver.Progress, faults []nemesis.Fault, total t
 	if now == "" {
 		now = " none"
 	}
-	fmt.Fprintf(c.Err, "  %3.0f s of %.0f: %d of %d clients connected, %d answers in the last second, %d in all, %d unknown; %d faults, now:%s\n",
+	fmt.Fprintf(c.Err, "  %3.0f s of %.0f: %d of %d clients connected, %d replies in the last second, %d in total, %d unknown; %d faults, now:%s\n",
 		p.Elapsed.Seconds(), total.Seconds(), p.Connected, p.Clients, p.AcknowledgedInSecond, p.OK+p.Failed, p.Unknown, len(faults), now)
 }
 
@@ -57,11 +57,11 @@ func (j *jepsenCmd) report(c *cli.Console, res *campaign.Result, dir string) err
 		return json.NewEncoder(c.Out).Encode(run)
 	}
 	f := res.Figures
-	fmt.Fprintf(c.Out, "%s %s, %s: %d requests, %.0f a second, p50 %.1f ms, p99 %.1f ms, longest gap %.2f s, of writes %.2f s, %d unknown, %d late, %d not sent, %d faults\n",
+	fmt.Fprintf(c.Out, "%s %s, %s: %d requests, %.0f per second, p50 %.1f ms, p99 %.1f ms, longest gap %.2f s, in writes %.2f s, %d unknown, %d late, %d not sent, %d faults\n",
 		res.Options.Target.Name, res.Version, res.Options.Workload, f.Asked, f.PerSec, float64(f.P50)/1e3, float64(f.P99)/1e3,
 		float64(f.Gap)/1e6, float64(f.WriteGap)/1e6, f.Errors["unknown"], f.Late, f.Unsent, len(res.Faults))
 	for _, kind := range res.NeverDone() {
-		fmt.Fprintf(c.Out, "  never done: %s\n", kind)
+		fmt.Fprintf(c.Out, "  never injected: %s\n", kind)
 	}
 	printVerdicts(c, res.Verdicts)
 	fmt.Fprintf(c.Out, "  report: %s\n", filepath.Join(dir, "report.html"))
@@ -77,10 +77,10 @@ func printVerdicts(c *cli.Console, all []campaign.Verdict) {
 			holds = append(holds, v.Check)
 		case campaign.NotApplicable:
 		default:
-			fmt.Fprintf(c.Out, "  %s %s: %s\n    What should hold: %s\n", v.Check, v.Outcome, v.Why, v.Means)
+			fmt.Fprintf(c.Out, "  %s %s: %s\n    Expected: %s\n", v.Check, v.Outcome, v.Why, v.Means)
 		}
 	}
-	fmt.Fprintf(c.Out, "  hold: %s\n", strings.Join(holds, " "))
+	fmt.Fprintf(c.Out, "  passed: %s\n", strings.Join(holds, " "))
 }
 
 // judge looks at the history of an earlier run again.

@@ -23,14 +23,14 @@ import (
 // What cannot be asked for is refused before anything is started.
 func TestJepsenRefuses(t *testing.T) {
 	for args, want := range map[string]string{
-		"--target a:1,b:2 --nemesis kill":       "--nemesis kill: servers that run already cannot be broken from here",
-		"--target a:1 --nemesis none --break x": "--break and --heal belong together",
-		"--break x --heal y":                    "are for servers that run already",
-		"--matrix quick --for 1m":               "--matrix quick: its runs alone take 2m30s, and --for is 1m0s",
-		"--workload nothing":                    "--workload nothing: it is one of append",
-		"--nemesis earthquake":                  "--nemesis earthquake: it is all, few, members, none or of kill",
-		"--target zookeeper":                    "say with --zookeeper where its jars are",
-		"--clients 0":                           "want positive numbers",
+		"--target a:1,b:2 --nemesis kill":       "--nemesis kill: cannot inject faults into running servers",
+		"--target a:1 --nemesis none --break x": "--break and --heal must be used together",
+		"--break x --heal y":                    "apply only to running servers",
+		"--matrix quick --for 1m":               "--matrix quick: the runs take 2m30s, but --for is 1m0s",
+		"--workload nothing":                    "--workload nothing: must be one of append",
+		"--nemesis earthquake":                  "--nemesis earthquake: must be all, few, members, none or a list of kill",
+		"--target zookeeper":                    "requires --zookeeper DIR",
+		"--clients 0":                           "must be positive",
 	} {
 		code, _, errs := clitest.Do(t, append([]string{"jepsen"}, strings.Fields(args)...)...)
 		require.Equal(t, cli.ExitUsage, code, args)
@@ -67,18 +67,18 @@ func TestMatrixCutShort(t *testing.T) {
 
 	made, errs, err = run(campaign.Quick, 200*time.Millisecond, slow)
 	require.Equal(t, 2, made)
-	require.EqualError(t, err, "only 2 of 6 runs were made in 200ms: give --for more")
-	require.Contains(t, errs, "there was no time for bank lock watch registers")
+	require.EqualError(t, err, "only 2 of 6 runs fit into 200ms: increase --for")
+	require.Contains(t, errs, "skipped for lack of time: bank lock watch registers")
 
 	made, errs, err = run(campaign.Full, 200*time.Millisecond, slow)
 	require.NoError(t, err, "a full one takes what time there is")
 	require.Equal(t, 2, made)
-	require.Contains(t, errs, "no time for counter")
+	require.Contains(t, errs, "lack of time: counter")
 	require.NotContains(t, errs, "append")
 	require.Contains(t, errs, "2 runs, no violation")
 
 	_, _, err = run(campaign.Full, time.Millisecond, good)
-	require.EqualError(t, err, "no run fits into 1ms")
+	require.EqualError(t, err, "1ms is too short for a run")
 
 	_, _, err = run(campaign.Full, time.Hour, func(n int, _ *campaign.Options) (bool, error) { return n != 2, nil })
 	require.ErrorContains(t, err, "1 of 20 runs found a violation")

@@ -64,26 +64,26 @@ func (s *simCmd) Validate() error {
 	for _, name := range s.Faults {
 		known := func(f sim.Fault) bool { return f.Name == name }
 		if name != allFaults && !slices.ContainsFunc(sim.Faults(), known) {
-			return fmt.Errorf("--faults %s: there is no such kind; --faults list prints them", name)
+			return fmt.Errorf("--faults %s: unknown kind; --faults list prints them", name)
 		}
 	}
 	for _, name := range s.Checks {
 		if !slices.Contains(sim.Checks(), name) {
-			return fmt.Errorf("--checks %s: there is no such check; they are %s", name, strings.Join(sim.Checks(), " "))
+			return fmt.Errorf("--checks %s: unknown check; the checks are %s", name, strings.Join(sim.Checks(), " "))
 		}
 	}
 	one := s.Seed != "" || s.Plan != ""
 	switch {
 	case s.Workload != "" && !slices.Contains(workload.Names(), s.Workload):
-		return fmt.Errorf("--workload %s: it is one of %s", s.Workload, strings.Join(workload.Names(), " "))
+		return fmt.Errorf("--workload %s: must be one of %s", s.Workload, strings.Join(workload.Names(), " "))
 	case s.For < 0 || s.Workers < 0 || s.ShrinkFor <= 0:
-		return errors.New("--for, --workers and --shrink-for: want positive numbers")
+		return errors.New("--for, --workers and --shrink-for must be positive")
 	case s.Trace && !one:
-		return errors.New("--trace prints one run: name it with --seed or --plan")
+		return errors.New("--trace requires --seed or --plan")
 	case s.Trace && s.JSON:
-		return errors.New("--trace and --json exclude each other: the steps are written as JSON, too")
+		return errors.New("--trace and --json cannot be combined; --trace already writes the steps as JSON")
 	case s.Plan != "" && (s.Servers != "" || s.Faults != nil || s.Workload != "" || s.Checks != nil):
-		return errors.New("--plan: the plan says which servers, faults, workload and checks")
+		return errors.New("--plan already determines the servers, faults, workload and checks")
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func (s *simCmd) Validate() error {
 func (s *simCmd) limits() (sim.Limits, error) {
 	l := sim.Limits{Observers: s.Observers, Faults: s.Faults, Workload: s.Workload, Checks: s.Checks}
 	if s.Observers < 0 || s.Observers > 9 {
-		return l, fmt.Errorf("--observers %d: 0 to 9", s.Observers)
+		return l, fmt.Errorf("--observers %d: must be 0 to 9", s.Observers)
 	}
 	if s.Observers == 0 {
 		l.Observers = -1
@@ -107,7 +107,7 @@ func (s *simCmd) limits() (sim.Limits, error) {
 	a, err := strconv.Atoi(least)
 	b, err2 := strconv.Atoi(most)
 	if err != nil || err2 != nil || a < 1 || b < a || b > 9 {
-		return l, fmt.Errorf("--servers %s: want a number of 1 to 9, or two, such as 3-5", s.Servers)
+		return l, fmt.Errorf("--servers %s: expected a number from 1 to 9, or a range such as 3-5", s.Servers)
 	}
 	l.Voters = [2]int{a, b}
 	return l, nil
@@ -122,7 +122,7 @@ func (s *simCmd) span() (base *uint64, count uint64, err error) {
 	case s.Seed != "":
 		seed, bad := strconv.ParseUint(s.Seed, 10, 64)
 		if bad != nil {
-			return nil, 0, fmt.Errorf("--seed %s: want a number, or random", s.Seed)
+			return nil, 0, fmt.Errorf("--seed %s: expected a number or random", s.Seed)
 		}
 		return &seed, 1, nil
 	case s.Seeds == "" && s.For > 0:
@@ -142,7 +142,7 @@ func (s *simCmd) span() (base *uint64, count uint64, err error) {
 			return &from, to - from + 1, nil
 		}
 	}
-	return nil, 0, fmt.Errorf("--seeds %s: want two numbers, such as 1-1000, or random+1000", s.Seeds)
+	return nil, 0, fmt.Errorf("--seeds %s: expected a range such as 1-1000, or random+1000", s.Seeds)
 }
 
 // Run performs the command.

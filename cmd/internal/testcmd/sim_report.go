@@ -141,7 +141,7 @@ func writeFile(path string, write func(w io.Writer) error) error {
 // shrink reduces a failure and writes its plan.
 func (r *simReport) shrink(f *sim.Failure) error {
 	if f.Violation.Check == sim.Hang {
-		fmt.Fprintln(r.Err, "a run that hangs is not reduced: each try would leave another one behind")
+		fmt.Fprintln(r.Err, "cannot shrink a run that hangs: each attempt would leave a goroutine behind")
 		return nil
 	}
 	begin := time.Now()
@@ -178,7 +178,7 @@ func (r *simReport) shrink(f *sim.Failure) error {
 }
 
 func planSize(p *sim.Plan) string {
-	return fmt.Sprintf("%d acts, %d servers, %d clients with %d operations, %.1f s of faults",
+	return fmt.Sprintf("%d actions, %d servers, %d clients with %d operations, %.1f s of faults",
 		len(p.Acts), p.Voters+p.Observers, p.Clients, p.Operations, float64(p.FaultUs)/1e6)
 }
 
@@ -229,7 +229,7 @@ func (r *simReport) progress(p *sim.Progress, workers int) {
 func pace(s *sim.Summary, workers int) string {
 	seconds := max(s.Wall.Seconds(), 1e-9)
 	virtual := time.Duration(s.VirtualUs) * time.Microsecond
-	return fmt.Sprintf("%.1f a second, simulated %v (%.0f times real time, %.0f a worker), %d faults, %d situations",
+	return fmt.Sprintf("%.1f per second, simulated %v (%.0f times real time, %.0f per worker), %d faults, %d situations",
 		float64(s.Seeds)/seconds, virtual.Round(time.Second), virtual.Seconds()/seconds, virtual.Seconds()/seconds/float64(workers),
 		faultsIn(s.Cover), len(s.Cover))
 }
@@ -269,7 +269,7 @@ func (r *simReport) summary(s *sim.Summary, workers int) error {
 		})
 		return r.failed
 	}
-	r.print("seeds: %d in %v: %s\n%d steps, %d operations of clients, %d txns committed, hash %s, %d failed\n",
+	r.print("seeds: %d in %v: %s\n%d steps, %d client operations, %d txns committed, hash %s, %d failed\n",
 		s.Seeds, s.Wall.Round(time.Millisecond), pace(s, workers), s.Steps, s.Ops, s.Commits, hash, len(s.Failures))
 	return r.failed
 }

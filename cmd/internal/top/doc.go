@@ -1,12 +1,11 @@
-// Package top says who uses servers how much: their clients, the subtrees, the operations. It compares what the servers have
-// answered to four-letter words at two moments, and makes a table of what has happened between them.
+// Package top breaks down the load on servers by client, subtree and operation. It compares two
+// samples of their replies to four-letter words and tabulates the difference.
 //
-// It asks nothing itself: `quoll top` does, and prints the table. The answers may come from Apache ZooKeeper, too.
+// It does no I/O: quoll top takes the samples and prints the table. The replies may also come from
+// Apache ZooKeeper.
 //
 // Invariants:
 //
-//   - Whatever the answers are, a rate is a number and not negative.
-//   - What clients or servers have written cannot control the terminal that shows the table.
-//
-// It must never import another package of this module.
+//   - Whatever the replies are, every rate is a non-negative number.
+//   - Text from clients or servers cannot control the terminal that shows the table.
 package top

@@ -7,45 +7,45 @@ import (
 	"quoll/transport/fourletter"
 )
 
-// Reading is what one server has said of itself at one moment. Its counters count from the server's start, or from the last
-// time that somebody has set them to zero.
+// Reading is one sample of one server. Its counters run from the server's startup or from their
+// last reset.
 type Reading struct {
-	Server string  // as the user calls it: HOST:PORT
+	Server string  // HOST:PORT as the user typed it
 	At     float64 // seconds, by any clock
-	Mode   string  // empty: it serves no clients
+	Mode   string  // empty if the server is not serving
 
 	Received, Sent, Waiting, Clients float64
 
-	Connections map[string]Connection // by the client's address; nil: the server has not told
-	Numbers     map[string]float64    // of mntr, without the prefix zk_; nil: the server has not told
-	Watches     map[string]float64    // by session; nil: nobody has asked
+	Connections map[string]Connection // by client address; nil if cons was refused
+	Numbers     map[string]float64    // from mntr, without the zk_ prefix; nil if it was refused
+	Watches     map[string]float64    // by session; nil if not requested
 }
 
 // Connection is one client connection.
 type Connection struct {
-	Session, Last           string // its number, and its last operation
+	Session, Last           string // session ID and last operation
 	Received, Sent, Waiting float64
-	Average, Longest        float64 // time of a request in ms
+	Average, Longest        float64 // request latency in ms
 }
 
-// number reads a number; what no server can have counted is 0.
+// number parses a number. Anything outside a counter's range is 0.
 func number(text string) float64 {
 	const most = 1 << 63
 	n, err := strconv.ParseFloat(text, 64)
-	if err != nil || !(n >= 0 && n <= most) { // NaN is neither
+	if err != nil || !(n >= 0 && n <= most) { // also rejects NaN
 		return 0
 	}
 	return n
 }
 
-// Srvr takes an answer to srvr. Without it the reading is of a server that does not serve.
+// Srvr records a reply to srvr. Without one, the server counts as not serving.
 func (r *Reading) Srvr(answer string) {
 	s := fourletter.ReadSrvr(answer)
 	r.Mode = s.Mode
 	r.Received, r.Sent, r.Waiting, r.Clients = float64(s.Received), float64(s.Sent), float64(s.Outstanding), float64(s.Connections)
 }
 
-// Mntr takes an answer to mntr. What it shows counts something, so nothing is below 0.
+// Mntr records a reply to mntr. Only counts are used, so negative values become 0.
 func (r *Reading) Mntr(answer string) {
 	r.Numbers = fourletter.ReadMntr(answer)
 	for name, n := range r.Numbers {
@@ -53,7 +53,8 @@ func (r *Reading) Mntr(answer string) {
 	}
 }
 
-// Cons takes an answer to cons, which has a line for each connection: /10.0.0.7:41822[1](queued=0,recved=12,sid=0x1...).
+// Cons records a reply to cons, which has a line per connection:
+// /10.0.0.7:41822[1](queued=0,recved=12,sid=0x1...).
 func (r *Reading) Cons(answer string) {
 	r.Connections = map[string]Connection{}
 	for line := range strings.Lines(answer) {
@@ -88,7 +89,7 @@ func (r *Reading) Cons(answer string) {
 	}
 }
 
-// Wchc takes an answer to wchc: the number of each session, and below it the paths that it watches.
+// Wchc records a reply to wchc: each session ID, followed by the paths that it watches.
 func (r *Reading) Wchc(answer string) {
 	r.Watches = map[string]float64{}
 	session := ""

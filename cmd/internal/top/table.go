@@ -9,7 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// Table returns the usage for people to read, with this number of rows of each list but that of the servers.
+// Table formats the usage as text, with at most this many rows in each list except that of the
+// servers.
 func (u *Usage) Table(rows int) string {
 	var b strings.Builder
 	t := table{w: tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0), rows: rows}
@@ -100,7 +101,7 @@ func printable(text string) string {
 	return strconv.Quote(text)
 }
 
-// amount has as many digits as people compare.
+// amount formats a number with few enough digits to compare at a glance.
 func amount(n float64) string {
 	if n >= 10 || n == float64(int64(n)) {
 		return strconv.FormatFloat(n, 'f', 0, 64)
@@ -108,7 +109,7 @@ func amount(n float64) string {
 	return strconv.FormatFloat(n, 'f', 1, 64)
 }
 
-// known is an amount; -: the server does not tell, or there was nothing to measure.
+// known formats an amount, or "-" if the server does not report it or there was nothing to measure.
 func known(n *float64) string {
 	if n == nil {
 		return "-"

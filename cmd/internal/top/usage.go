@@ -9,9 +9,9 @@ import (
 	"quoll/transport/fourletter"
 )
 
-// Usage says who has used servers how much between two readings. All rates are per second, all times in ms. The lists begin
-// with whoever has used the most; subtrees and operations that were not used are left out. A value of which the servers tell
-// nothing is nil.
+// Usage is the load between two readings. Rates are per second and times are in ms. Lists are
+// sorted by descending load and omit unused subtrees and operations. A value that the servers do
+// not report is nil.
 type Usage struct {
 	Servers    []Server    `json:"servers"`
 	Clients    []Client    `json:"clients"`
@@ -19,7 +19,7 @@ type Usage struct {
 	Operations []Operation `json:"operations"`
 }
 
-// Server is what one server has done for its clients. Servers are in the order in which they were asked.
+// Server is the load on one server. Servers keep the order in which they were given.
 type Server struct {
 	Name     string   `json:"server"`
 	Mode     string   `json:"mode"`
@@ -46,7 +46,7 @@ type Client struct {
 	Last     string   `json:"last"`
 }
 
-// Subtree is a top-level znode with all below it.
+// Subtree is a top-level znode and its descendants.
 type Subtree struct {
 	Name         string  `json:"subtree"`
 	Reads        float64 `json:"reads"`
@@ -61,7 +61,7 @@ type Operation struct {
 	Rate float64 `json:"requests"`
 }
 
-// Compare returns what has happened between two readings of the same servers.
+// Compare returns the usage between two readings of the same servers.
 func Compare(before, now []Reading) Usage {
 	u := Usage{Servers: []Server{}, Clients: []Client{}, Subtrees: []Subtree{}, Operations: []Operation{}}
 	subtrees, operations := map[string]Subtree{}, map[string]float64{}

@@ -23,7 +23,7 @@ type lsCmd struct {
 // Validate is called by the command line's parser.
 func (l *lsCmd) Validate() error {
 	if l.Recursive && l.Watch {
-		return errors.New("--recursive and --watch do not go together; quoll watch --recursive follows a tree")
+		return errors.New("--recursive and --watch cannot be combined; use quoll watch --recursive to follow a subtree")
 	}
 	return l.Target.Validate()
 }
@@ -47,13 +47,14 @@ func (l *lsCmd) Run(c *cli.Console) error {
 	})
 }
 
-// subtree lists a znode and all below it. What an ACL hides is named, and is a failure: the list is not whole.
+// subtree lists a znode and its descendants. If an ACL hides some, it fails and names the first,
+// because the list is incomplete.
 func (l *lsCmd) subtree(ctx context.Context, c *cli.Console, s *client.Client) error {
 	paths, hidden, err := s.Subtree(ctx, l.Path.String())
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(paths, func(a, b string) int { // each znode in front of what is below it, and then its siblings
+	slices.SortFunc(paths, func(a, b string) int { // depth-first order
 		return strings.Compare(strings.ReplaceAll(a, "/", "\x00"), strings.ReplaceAll(b, "/", "\x00"))
 	})
 	var stat wire.Stat
@@ -94,8 +95,8 @@ type getCmd struct {
 	Path cli.ZnodePath `arg:"" help:"Path of the znode."`
 }
 
-// Run performs the command. Into a file or a pipe go the data and nothing else, so that a copy is equal to them; a
-// terminal gets the end of the line.
+// Run performs the command. A file or pipe receives exactly the data; a terminal also gets a
+// newline.
 func (g *getCmd) Run(c *cli.Console) error {
 	return reading(&g.Target, c, g.watchFlag, func(ctx context.Context, s *client.Client) error {
 		read := s.Data
@@ -147,7 +148,7 @@ func (cmd *statCmd) Run(c *cli.Console) error {
 	})
 }
 
-// getACLCmd prints who may do what with a znode, one entry a line, as setAcl and create take them.
+// getACLCmd prints an ACL, one entry per line, in the syntax that setAcl and create accept.
 type getACLCmd struct {
 	cli.Target
 	Stat bool          `short:"s" help:"Also print the znode's metadata."`
@@ -214,8 +215,8 @@ func (w *whoamiCmd) Run(c *cli.Console) error {
 	})
 }
 
-// ephemeralsCmd lists ephemerals with their owners. ZooKeeper's shell lists those of its own session; this one would
-// never have any.
+// ephemeralsCmd lists ephemeral znodes with their owners. ZooKeeper's shell lists only those of its
+// own session, but a one-shot command never has any.
 type ephemeralsCmd struct {
 	cli.Target
 	Path cli.ZnodePath `arg:"" default:"/" help:"Root of the subtree."`
@@ -224,7 +225,7 @@ type ephemeralsCmd struct {
 // Run performs the command.
 func (cmd *ephemeralsCmd) Run(c *cli.Console) error {
 	return cmd.Within(c, 0, func(ctx context.Context, s *client.Client) error {
-		paths, _, err := s.Subtree(ctx, cmd.Path.String()) // below an ephemeral, whose ACL may hide that, there is nothing
+		paths, _, err := s.Subtree(ctx, cmd.Path.String()) // an ephemeral has no children for its ACL to hide
 		if err != nil {
 			return err
 		}
@@ -251,7 +252,7 @@ func (cmd *ephemeralsCmd) Run(c *cli.Console) error {
 	})
 }
 
-// countCmd prints how many znodes there are below one.
+// countCmd prints the number of descendants of a znode.
 type countCmd struct {
 	cli.Target
 	Path cli.ZnodePath `arg:"" default:"/" help:"Root of the subtree."`

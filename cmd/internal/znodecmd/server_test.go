@@ -37,9 +37,9 @@ func TestDeleteAllOrNothing(t *testing.T) {
 			}
 			s.Must("setAcl /t/held world:anyone:crwa")
 			for line, want := range map[string]string{
-				"delete -r /":                "every server has it",
-				"delete -r /zookeeper":       "every server has it",
-				"deleteall /zookeeper/quota": "every server has it",
+				"delete -r /":                "system znodes cannot be deleted",
+				"delete -r /zookeeper":       "system znodes cannot be deleted",
+				"deleteall /zookeeper/quota": "system znodes cannot be deleted",
 				"delete -r /t":               "delete /t/held/x: not allowed",
 				"deleteall /t":               "deleteall /t/held/x: not allowed",
 			} {
@@ -78,10 +78,10 @@ func TestLogIn(t *testing.T) {
 	require.Equal(t, "x", s.Must("get /mine --auth=sasl:bob:a:secret"))
 	for auth, want := range map[string]string{
 		"":                                "",
-		"--auth=sasl:bob:wrong":           "--auth sasl:...: the server does not know this name with this password",
-		"--auth=sasl:eve:a:secret":        "--auth sasl:...: the server does not know this name with this password",
+		"--auth=sasl:bob:wrong":           "--auth sasl:...: authentication failed: wrong user name or password",
+		"--auth=sasl:eve:a:secret":        "--auth sasl:...: authentication failed: wrong user name or password",
 		"--auth=sasl::a:secret":           "there is no name to log in with",
-		"--auth=sasl:a:b --auth=sasl:b:c": "a client logs in once",
+		"--auth=sasl:a:b --auth=sasl:b:c": "only one SASL identity is allowed",
 	} {
 		r := s.Run("get /mine " + auth)
 		require.NotZero(t, r.Code, auth)
@@ -90,7 +90,7 @@ func TestLogIn(t *testing.T) {
 	}
 	plain := &clitest.Shell{T: t, Server: clitest.StartServer(t)}
 	r := plain.Run("ls / --auth=sasl:bob:a:secret")
-	require.Contains(t, r.Err, "or has no logins")
+	require.Contains(t, r.Err, "or SASL is not configured")
 }
 
 // What follows the servers is the root for a command, as for ZooKeeper's clients.
@@ -102,7 +102,7 @@ func TestRootOfACommand(t *testing.T) {
 	require.Equal(t, "/x/0000000000\n", app.Must("create -s /x/"))
 	require.Equal(t, "data", all.Must("get /app/x"))
 	require.Equal(t, "/\n/x\n/x/0000000000\n", app.Must("ls -R"))
-	require.Contains(t, app.Run("delete -r /").Err, "every server has it")
+	require.Contains(t, app.Run("delete -r /").Err, "system znodes cannot be deleted")
 	app.Must("delete -r /x")
 	require.Equal(t, "/app\n", all.Must("ls -R /app"))
 }

@@ -10,12 +10,12 @@ import (
 	"quoll/transport/wire"
 )
 
-// eventQueue takes the events of a session, which must not wait, for a command that prints them. The zero value is
-// not ready: see newEventQueue.
+// eventQueue buffers a session's events for the command that prints them, so that the session never
+// blocks. Create it with newEventQueue.
 type eventQueue struct {
 	mu    sync.Mutex
 	queue []client.Event
-	some  chan struct{} // holds a word when there is something in queue
+	some  chan struct{} // signaled when queue is not empty
 }
 
 func newEventQueue() *eventQueue { return &eventQueue{some: make(chan struct{}, 1)} }
@@ -39,7 +39,7 @@ func (q *eventQueue) take() []client.Event {
 	return all
 }
 
-// event is one in machine-readable output.
+// event is a watch event in JSON output.
 type event struct {
 	Type string `json:"type"`
 	Path string `json:"path"`
@@ -57,8 +57,8 @@ func printEvent(t *cli.Target, c *cli.Console, e client.Event) error {
 	return c.JSONLine(out)
 }
 
-// follow prints events until the command is interrupted, the session is over, or done says so. state is told of each
-// new state of the session.
+// follow prints events until the command is interrupted, the session ends, or done returns true. It
+// calls state for each change of the session's state.
 func follow(t *cli.Target, c *cli.Console, s *client.Client, q *eventQueue, state func(int32) error, done func() bool) error {
 	for {
 		for _, e := range q.take() {
@@ -82,12 +82,12 @@ func follow(t *cli.Target, c *cli.Console, s *client.Client, q *eventQueue, stat
 	}
 }
 
-// watchFlag is for commands that read: they may wait for the next change.
+// watchFlag lets a read command wait for the next change.
 type watchFlag struct {
 	Watch bool `short:"w" help:"Then wait for the next change and print the event."`
 }
 
-// reading is with for a command that reads, and that may wait for an event afterwards.
+// reading is like Target.With, and then waits for an event if --watch is set.
 func reading(t *cli.Target, c *cli.Console, w watchFlag, f func(ctx context.Context, s *client.Client) error) error {
 	if !w.Watch {
 		return t.With(c, f)
@@ -109,15 +109,15 @@ func reading(t *cli.Target, c *cli.Console, w watchFlag, f func(ctx context.Cont
 	})
 }
 
-// watchCmd prints all that happens to a znode.
+// watchCmd prints every change to a znode.
 type watchCmd struct {
 	cli.Target
 	Recursive bool          `short:"R" help:"Also watch all descendants."`
 	Path      cli.ZnodePath `arg:"" help:"Path of the znode, which need not exist yet."`
 }
 
-// Run performs the command. The watch is set again on each new connection; what happened between two of them is not told,
-// and that is said.
+// Run performs the command. It sets the watch again after each reconnection and warns that changes
+// in between are not reported.
 func (w *watchCmd) Run(c *cli.Console) error {
 	q := newEventQueue()
 	return w.Watching(c, q.add, func(ctx context.Context, s *client.Client) error {
@@ -135,9 +135,9 @@ func (w *watchCmd) Run(c *cli.Console) error {
 					return err
 				}
 				if lost {
-					fmt.Fprintln(c.Err, "connected again; what happened meanwhile is not told")
+					fmt.Fprintln(c.Err, "reconnected; changes made while disconnected are not reported")
 				} else {
-					fmt.Fprintf(c.Err, "watching %s, interrupt to stop\n", w.Path)
+					fmt.Fprintf(c.Err, "watching %s; press Ctrl-C to stop\n", w.Path)
 				}
 			}
 			return nil

@@ -13,7 +13,7 @@ import (
 func TestWatch(t *testing.T) {
 	s := &clitest.Shell{T: t, Server: clitest.StartServer(t)}
 	w := clitest.Begin(t, "watch", "--server="+s.Server, "-R", "/a")
-	w.Await(w.Err, "^watching /a, interrupt to stop$")
+	w.Await(w.Err, "^watching /a; press Ctrl-C to stop$")
 	s.Must("create /a")
 	s.Must("create /a/b")
 	s.Must("delete -r /a")

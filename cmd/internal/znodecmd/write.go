@@ -37,7 +37,7 @@ func (cmd *setCmd) Run(c *cli.Console) error {
 	})
 }
 
-// changed prints what a znode is after a change, where that is wanted.
+// changed prints a znode's metadata after a write, if requested.
 func changed(t *cli.Target, c *cli.Console, path cli.ZnodePath, stat wire.Stat, wanted bool) error {
 	switch {
 	case t.Output == "json":
@@ -49,7 +49,7 @@ func changed(t *cli.Target, c *cli.Console, path cli.ZnodePath, stat wire.Stat, 
 	}
 }
 
-// argument returns the data that an argument stands for.
+// argument returns the data for an argument, reading standard input for "-".
 func argument(c *cli.Console, s string) ([]byte, error) {
 	if s != "-" {
 		return []byte(s), nil
@@ -74,7 +74,8 @@ type createCmd struct {
 	Who        string       `arg:"" optional:"" name:"acl" help:"Same as --acl."`
 }
 
-// milliseconds is a time that may be given as ZooKeeper's shell takes it: as their number.
+// milliseconds is a duration that also accepts a bare number of milliseconds, as ZooKeeper's shell
+// does.
 type milliseconds time.Duration
 
 // UnmarshalText is called by the command line's parser.
@@ -84,17 +85,17 @@ func (m *milliseconds) UnmarshalText(text []byte) error {
 		d, err = time.ParseDuration(string(text) + "ms")
 	}
 	if err != nil || d < time.Millisecond {
-		return fmt.Errorf("%q: want a time of a millisecond or more, such as 90s, or 90000 in milliseconds", text)
+		return fmt.Errorf("%q: expected a duration of at least 1ms, such as 90s, or 90000 in milliseconds", text)
 	}
 	*m = milliseconds(d)
 	return nil
 }
 
-// mode returns the mode of the flags, or why there is none.
+// mode returns the create mode that the flags select.
 func (cmd *createCmd) mode() (wire.CreateMode, error) {
 	switch {
 	case cmd.Ephemeral && (cmd.Container || cmd.TTL > 0), cmd.Container && (cmd.Sequential || cmd.TTL > 0):
-		return 0, errors.New("only --sequential goes together with --ephemeral or --ttl, and nothing with --container")
+		return 0, errors.New("only --sequential can be combined with --ephemeral or --ttl, and --container must be used alone")
 	case cmd.Container:
 		return wire.Container, nil
 	case cmd.TTL > 0 && cmd.Sequential:
@@ -112,13 +113,13 @@ func (cmd *createCmd) mode() (wire.CreateMode, error) {
 	}
 }
 
-// request is what the flags and arguments ask for, or what is wrong with them.
+// request validates the flags and arguments and returns what they ask for.
 func (cmd *createCmd) request() (mode wire.CreateMode, path string, acl []wire.ACL, err error) {
 	if mode, err = cmd.mode(); err != nil {
 		return 0, "", nil, err
 	}
 	if cmd.ACL != "" && cmd.Who != "" {
-		return 0, "", nil, errors.New("--acl and a list behind the data do not go together")
+		return 0, "", nil, errors.New("--acl and the ACL argument cannot be combined")
 	}
 	if acl, err = parseACL(cmd.ACL + cmd.Who); err != nil {
 		return 0, "", nil, err
@@ -173,7 +174,8 @@ func (cmd *createCmd) Run(c *cli.Console) error {
 	})
 }
 
-// parseACL reads a list of scheme:id:perms. An id may hold colons itself. Empty: nil.
+// parseACL parses a list of scheme:id:perms, where id may contain colons. It returns nil for an
+// empty string.
 func parseACL(s string) ([]wire.ACL, error) {
 	if s == "" {
 		return nil, nil
@@ -183,18 +185,18 @@ func parseACL(s string) ([]wire.ACL, error) {
 		scheme, rest, _ := strings.Cut(entry, ":")
 		last := strings.LastIndexByte(rest, ':')
 		if last < 0 {
-			return nil, fmt.Errorf("--acl: %q: want SCHEME:ID:PERMS, such as world:anyone:r", entry)
+			return nil, fmt.Errorf("--acl: %q: expected SCHEME:ID:PERMS, such as world:anyone:r", entry)
 		}
 		perms, ok := wire.ParsePerm(rest[last+1:])
 		if !ok || perms == 0 {
-			return nil, fmt.Errorf("--acl: %q: permissions are letters out of cdrwa, not %q", entry, rest[last+1:])
+			return nil, fmt.Errorf("--acl: %q: permissions must be letters from cdrwa, not %q", entry, rest[last+1:])
 		}
 		acl = append(acl, wire.ACL{Perms: perms, Scheme: scheme, ID: rest[:last]})
 	}
 	return acl, nil
 }
 
-// setACLCmd replaces who may do what with a znode.
+// setACLCmd replaces the ACL of a znode.
 type setACLCmd struct {
 	cli.Target
 	Version   int32         `short:"v" default:"-1" help:"Fail unless the ACL has this version (aclVersion); -1 matches any."`
@@ -207,7 +209,7 @@ type setACLCmd struct {
 // Validate is called by the command line's parser.
 func (cmd *setACLCmd) Validate() error {
 	if cmd.Recursive && cmd.Version != wire.AnyVersion {
-		return errors.New("--recursive and --version do not go together")
+		return errors.New("--recursive and --version cannot be combined")
 	}
 	if cmd.ACL == "" {
 		return errors.New("a znode needs an ACL, such as world:anyone:cdrwa")
@@ -240,7 +242,8 @@ func (cmd *setACLCmd) Run(c *cli.Console) error {
 	})
 }
 
-// setBelow gives all znodes below root an ACL, the deepest first: the list may take away the right to go on.
+// setBelow sets the ACL of all descendants of root, deepest first, because the new ACL may revoke
+// the permission to continue.
 func setBelow(ctx context.Context, s *client.Client, root string, acl []wire.ACL) error {
 	paths, hidden, err := s.Subtree(ctx, root)
 	if err != nil {
@@ -268,7 +271,7 @@ type deleteCmd struct {
 // Validate is called by the command line's parser.
 func (d *deleteCmd) Validate() error {
 	if d.Recursive && d.Version != wire.AnyVersion {
-		return errors.New("--recursive and --version do not go together")
+		return errors.New("--recursive and --version cannot be combined")
 	}
 	return d.Target.Validate()
 }
@@ -281,7 +284,7 @@ func (d *deleteCmd) Run(c *cli.Console) error {
 	return d.With(c, func(ctx context.Context, s *client.Client) error { return s.Delete(ctx, d.Path.String(), d.Version) })
 }
 
-// deleteAllCmd is delete --recursive by the name that ZooKeeper's shell has for it.
+// deleteAllCmd is ZooKeeper's name for delete --recursive.
 type deleteAllCmd struct {
 	cli.Target
 	Path cli.ZnodePath `arg:"" help:"Path of the znode."`
@@ -290,10 +293,10 @@ type deleteAllCmd struct {
 // Run performs the command.
 func (d *deleteAllCmd) Run(c *cli.Console) error { return deleteAll(c, &d.Target, d.Path) }
 
-// deleteAll deletes a tree, and says how much of it is gone when it could not delete all.
+// deleteAll deletes a subtree. If it fails, the error says how much was deleted.
 func deleteAll(c *cli.Console, t *cli.Target, path cli.ZnodePath) error {
 	if cli.Undeletable(path.String()) {
-		return fmt.Errorf("%s %s: every server has it, and nobody can delete it; name what is to go below it; nothing was deleted", c.Command, path)
+		return fmt.Errorf("%s %s: system znodes cannot be deleted; name its children instead; nothing was deleted", c.Command, path)
 	}
 	return t.Within(c, 0, func(ctx context.Context, s *client.Client) error {
 		deleted, err := s.DeleteAll(ctx, path.String())
@@ -303,6 +306,6 @@ func deleteAll(c *cli.Console, t *cli.Target, path cli.ZnodePath) error {
 		if deleted == 0 {
 			return fmt.Errorf("%w; nothing was deleted", c.Explain(t, err))
 		}
-		return fmt.Errorf("%w; %d znodes were deleted before that, and others are still there", c.Explain(t, err), deleted)
+		return fmt.Errorf("%w; %d znodes were deleted before the error, and the rest remain", c.Explain(t, err), deleted)
 	})
 }
