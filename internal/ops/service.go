@@ -33,6 +33,7 @@ type Role struct {
 	Leader      zab.ServerID
 	Learners    []zab.LearnerStatus
 	Members     zab.Membership
+	Awaits      string   // what a membership change through zoo.cfg is waiting for, on the leader
 	Logged      zab.Zxid // the last transaction in the log
 
 	Outstanding   int // requests in flight

@@ -102,7 +102,7 @@ func (s *Service) quorum(r *Role, st *admin.Status) {
 	}
 	sizes := &s.meter.proposals
 	st.Leader = &admin.LeaderStatus{
-		Learners: len(r.Learners), Uptime: time.Since(r.Since),
+		Learners: len(r.Learners), Uptime: time.Since(r.Since), PendingChange: r.Awaits,
 		Proposals: admin.Sizes{Last: sizes.last.Load(), Min: sizes.least.Load(), Max: sizes.most.Load()},
 	}
 	for _, l := range r.Learners {

@@ -159,9 +159,15 @@ func (a *answer) hash() {
 	}
 }
 
+// srvr is the only word that the default whitelist allows, so it also carries a pending membership
+// change. That line comes last and only in a state that ZooKeeper does not have, so parsers written
+// for ZooKeeper find every line where they expect it.
 func (a *answer) srvr() {
 	a.versionLines()
 	a.numbers()
+	if l := a.status.Leader; l != nil && l.PendingChange != "" {
+		a.text("Pending membership change: ", l.PendingChange, "\n")
+	}
 }
 
 // stat is srvr with the list of clients inserted before the statistics.

@@ -163,6 +163,10 @@ type LeaderStatus struct {
 	PendingSyncs             int
 	Uptime                   time.Duration // as a leader
 	Proposals                Sizes
+
+	// PendingChange says, in one line, what a membership change through zoo.cfg is waiting for. It
+	// is empty if no change is waiting.
+	PendingChange string
 }
 
 // ConfigStatus is what conf prints.

@@ -25,6 +25,10 @@ type Srvr struct {
 	Znodes         int64
 
 	Built string // the rest of the version line, such as "built on 2026-01-10 10:00 UTC"
+
+	// PendingChange is what a membership change through zoo.cfg is waiting for. Only a Quoll leader
+	// reports it.
+	PendingChange string
 }
 
 // ReadSrvr parses a reply to srvr.
@@ -46,6 +50,8 @@ func ReadSrvr(answer string) (s Srvr) {
 			}
 		case "Zxid":
 			s.Zxid, _ = strconv.ParseUint(strings.TrimPrefix(value, "0x"), 16, 64)
+		case "Pending membership change":
+			s.PendingChange = value
 		case "Mode":
 			s.Mode = value
 		default:

@@ -22,6 +22,7 @@ func TestReadSrvr(t *testing.T) {
 	}, ReadSrvr(ofZooKeeper))
 	require.Equal(t, Srvr{}, ReadSrvr(idle))
 	require.True(t, Idle(idle))
+	require.Equal(t, "too few: start [4]", ReadSrvr(ofZooKeeper+"Pending membership change: too few: start [4]\n").PendingChange)
 	require.Equal(t, Srvr{Mode: "x"}, ReadSrvr("Mode: x\r\nReceived: -5\nSent: many\nLatency min/avg/max: 1/NaN/-1\nZxid: none\nConnections"))
 }
 

@@ -95,6 +95,9 @@ var illnesses = []struct {
 			lost(&s[i], Idle, "")
 		}
 	}, []string{"s1, s2, s3: no leader, although 3 of 3 servers respond"}},
+	{"a membership change lacks a quorum", ChangeWaits, func(s []Server) { s[0].PendingChange = "restart servers [2 3]" }, []string{
+		"s1: a membership change is waiting: restart servers [2 3]",
+	}},
 	{"one server is cut off", CutOff, func(s []Server) { lost(&s[1], Idle, ""); set(&s[0], "synced_followers", 1) }, []string{
 		"s2: is running but not serving clients: it cannot find the leader",
 	}},
@@ -111,7 +114,7 @@ var illnesses = []struct {
 	}, []string{"s3: 1 of 3 servers are standalone"}},
 	{"two ensembles", Apart, func(s []Server) { s[2].Mode = "leader" }, []string{"s1, s3: 2 servers claim to be the leader"}},
 	{"a follower that is not asked", FollowerMissing, func(s []Server) { set(&s[0], "quorum_size", 5, "synced_followers", 3) }, []string{
-		"s1: leads with 3 of 4 followers",
+		"s1: the leader has 3 of 4 followers",
 	}},
 	{"slow disk", SlowDisk, func(s []Server) { set(&s[1], "p50_fsynctime", 80, "p99_updatelatency", 2000) }, []string{"s2: slow disk: a write to the log takes 80 ms"}},
 	{"slow disk of an Apache ZooKeeper", SlowDisk, func(s []Server) {
@@ -320,4 +323,28 @@ func TestAnyAnswer(t *testing.T) {
 			require.NotEmpty(t, f.Fact)
 		}
 	})
+}
+
+// Recovery is suggested exactly when no server has a leader, always with its condition and its
+// price, and no advice involves a marker file.
+func TestRecoveryIsTheLastResort(t *testing.T) {
+	cases := [][]Server{{{Name: "s1", State: Idle}}, {{Name: "s1", Mode: "read-only"}}}
+	for _, c := range illnesses {
+		servers := ensemble(3)
+		c.make(servers)
+		cases = append(cases, servers)
+	}
+	suggested := 0
+	for _, servers := range cases {
+		for _, f := range Examine(servers, servers) {
+			require.NotRegexp(t, `newensemble|initialize|silent|lastservers`, f.Meaning+f.Remedy)
+			if f.Illness != NoQuorum {
+				require.NotContains(t, f.Remedy, "recover")
+				continue
+			}
+			suggested++
+			require.Regexp(t, `Only if .* gone for good .* quoll recover zoo\.cfg .* can lose acknowledged writes`, f.Remedy)
+		}
+	}
+	require.GreaterOrEqual(t, suggested, 4)
 }

@@ -34,6 +34,15 @@ func voters(servers []Server) int {
 	return len(servers)
 }
 
+const (
+	outage = "No client can write. Waiting loses no data."
+
+	// lastResort ends every remedy for a missing quorum. A server without a leader replies with
+	// ZooKeeper's fixed sentence, which monitors match, so only its log can name the voters.
+	lastResort = " Only if a majority of the voters is gone for good (search the log for \"no quorum\" to see who they are), " +
+		"stop the remaining servers and run quoll recover zoo.cfg on each; it can lose acknowledged writes."
+)
+
 // unavailable finds the servers that do not serve clients.
 func unavailable(servers []Server) (all []Finding) {
 	serving := with(servers, (*Server).serves)
@@ -73,17 +82,17 @@ func unavailable(servers []Server) (all []Finding) {
 	case len(servers) == 1:
 		all = append(all, Finding{
 			NoQuorum, idle[0].Name, "is running but not serving clients: it has no leader", "It can serve only when a majority of the voters are running and can reach each other.",
-			"run quoll doctor --server HOST:PORT,HOST:PORT,... with all servers to see which are missing.",
+			"run quoll doctor --server HOST:PORT,HOST:PORT,... with all servers to see which are missing." + lastResort,
 		})
 	case len(idle) <= n/2:
 		all = append(all, Finding{
 			NoQuorum, names(idle), fmt.Sprintf("no quorum: %d of %d servers respond, and %d are needed", len(idle), n, n/2+1),
-			"No client can read or write. No data is lost.", "start the servers that do not respond.",
+			outage, "start the servers that do not respond." + lastResort,
 		})
 	default:
 		all = append(all, Finding{
-			NoQuorum, names(idle), fmt.Sprintf("no leader, although %d of %d servers respond", len(idle), n), "No client can read or write. No data is lost.",
-			"check that the servers can reach each other on both ports of their server.N lines (usually 2888 and 3888), and that zoo.cfg has the same lines everywhere. Their logs show what fails.",
+			NoQuorum, names(idle), fmt.Sprintf("no leader, although %d of %d servers respond", len(idle), n), outage,
+			"check that the servers can reach each other on both ports of their server.N lines (usually 2888 and 3888), and that zoo.cfg has the same lines everywhere. Their logs show what fails." + lastResort,
 		})
 	}
 	return all
@@ -144,6 +153,19 @@ func missingFollowers(servers []Server) []Finding {
 		}}
 	}
 	return nil
+}
+
+// pendingChange finds a leader that holds back a membership change made in zoo.cfg.
+func pendingChange(s *Server) []Finding {
+	if s.PendingChange == "" {
+		return nil
+	}
+	return []Finding{{
+		Illness: ChangeWaits, Fact: "a membership change is waiting: " + s.PendingChange,
+		Meaning: "Some servers have different server.N lines in zoo.cfg. The membership stays as it is until a quorum of both the current and the new voters has them.",
+		Remedy: "if the change is intended, put the new lines in zoo.cfg on the servers named above and restart them one at a time. " +
+			"If not, restore the old lines where they were changed and restart those servers.",
+	}}
 }
 
 // lagging finds servers that lack what another one had a second ago.

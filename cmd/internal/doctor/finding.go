@@ -21,6 +21,7 @@ const (
 	ManyElections
 	Lag
 	FollowerMissing
+	ChangeWaits
 	SlowWrites
 	FewFiles
 	SnapshotsFail
@@ -108,7 +109,7 @@ func judge(servers []Server) (all []Finding) {
 	}
 	for i := range members {
 		s := &members[i]
-		for _, examine := range []func(*Server) []Finding{disk, room, snapshots, certificates, files, writes, clients, watches, zxids} {
+		for _, examine := range []func(*Server) []Finding{pendingChange, disk, room, snapshots, certificates, files, writes, clients, watches, zxids} {
 			for _, f := range examine(s) {
 				f.Server = s.Name
 				all = append(all, f)

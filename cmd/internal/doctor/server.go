@@ -28,6 +28,7 @@ type Server struct {
 	Zxid          uint64
 	Outstanding   float64 // requests
 	Latency       float64 // average, in ms
+	PendingChange string  // what a membership change is waiting for; only a leader knows
 
 	Numbers  fourletter.Numbers // from mntr; nil if it was refused
 	Settings map[string]string  // from conf; nil if it was refused

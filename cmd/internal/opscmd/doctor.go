@@ -82,6 +82,7 @@ func (d *doctorCmd) visit(c *cli.Console, server string) doctor.Server {
 	}
 	s.Mode, s.Version, s.Zxid = status.Mode, status.Version, status.Zxid
 	s.Outstanding, s.Latency = float64(status.Outstanding), status.Average
+	s.PendingChange = status.PendingChange
 
 	start := time.Now()
 	if answer, err = d.ask(c, server, "mntr"); err == nil {

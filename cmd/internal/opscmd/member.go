@@ -1,6 +1,7 @@
 package opscmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,6 +72,8 @@ type member struct {
 	Address string `json:"address"` // host:port:port
 	Clients string `json:"clients"` // host:port; the host is optional
 	State   string `json:"state"`   // the mode that the server reports
+
+	PendingChange string `json:"pendingChange,omitempty"` // on the leader: what a change through zoo.cfg is waiting for
 }
 
 const (
@@ -182,14 +185,14 @@ func (cmd *memberCmd) Run(c *cli.Console) error {
 	})
 }
 
-// show prints the members with the mode that each one reports.
+// show prints the members with the mode that each one reports, and any change that is waiting.
 func (cmd *memberCmd) show(c *cli.Console, all *members) error {
+	pending := ""
 	for i := range all.list {
-		if mode := cmd.mode(c, &all.list[i]); mode != "" {
-			all.list[i].State = mode
-		} else {
-			all.list[i].State = "does not serve"
-		}
+		m := &all.list[i]
+		status := cmd.status(c, m)
+		m.State, m.PendingChange = cmp.Or(status.Mode, "does not serve"), status.PendingChange
+		pending = cmp.Or(pending, status.PendingChange)
 	}
 	if cmd.Output == "json" {
 		return c.JSON(all.list)
@@ -200,17 +203,20 @@ func (cmd *memberCmd) show(c *cli.Console, all *members) error {
 		m := &all.list[i]
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", m.Number, m.Role, m.Address, m.clientAddress(), m.State)
 	}
+	if pending != "" {
+		fmt.Fprintf(w, "\nA membership change in zoo.cfg is waiting: %s\n", printable(pending))
+	}
 	return w.Flush()
 }
 
-// mode returns a server's mode, such as follower, or "" if it is not serving.
-func (cmd *memberCmd) mode(c *cli.Console, m *member) string {
+// status returns a member's reply to srvr. Its Mode is empty if the member is not serving.
+func (cmd *memberCmd) status(c *cli.Console, m *member) fourletter.Srvr {
 	question := fourLetterCmd{Timeout: 2 * time.Second, Word: "srvr", Server: m.clientAddress(), TLSFlags: cmd.TLSFlags}
 	answer, err := question.ask(c)
 	if err != nil {
-		return ""
+		return fourletter.Srvr{}
 	}
-	return fourletter.ReadSrvr(answer).Mode
+	return fourletter.ReadSrvr(answer)
 }
 
 // add first lets new servers sync as observers, which does not affect the quorum. Once they serve,
@@ -256,7 +262,7 @@ func (cmd *memberCmd) awaitServing(ctx context.Context, c *cli.Console, added []
 	defer cancel()
 	for i := range added {
 		m := &added[i]
-		for told := false; cmd.mode(c, m) == ""; told = true {
+		for told := false; cmd.status(c, m).Mode == ""; told = true {
 			if !told {
 				fmt.Fprintf(c.Err, "server %s added as an observer; waiting for it to serve clients at %s\n", m.Number, m.clientAddress())
 			}

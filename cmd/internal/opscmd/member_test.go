@@ -97,3 +97,32 @@ func TestMemberUsage(t *testing.T) {
 	r := clitest.Invoke(t, "", "member", "--server="+clitest.StartServer(t))
 	require.Contains(t, r.Err, "this server is standalone")
 }
+
+// While too few servers have a new server list, member list and doctor say so. Both need only the
+// default whitelist.
+func TestPendingChange(t *testing.T) {
+	configs := ensembleOnLoopback(t, 4, 3)
+	var hosts []string
+	for i := range configs {
+		configs[i].ReconfigEnabled = false
+		hosts = append(hosts, configs[i].ClientAddress)
+	}
+	servers := clitest.RunServers(t, configs[:3])
+	s := &clitest.Shell{T: t, Server: hosts[0]}
+	require.NotContains(t, s.Must("member list"), "waiting")
+	require.NotContains(t, s.Must("member list -o json"), "pendingChange")
+
+	require.NoError(t, servers[2].Shutdown(t.Context()))
+	configs[2].Servers = configs[3].Servers
+	clitest.RunServer(t, configs[2])
+	var why string
+	require.Eventually(t, func() bool {
+		_, why, _ = strings.Cut(s.Run("member list").Out, "A membership change in zoo.cfg is waiting: ")
+		return why != ""
+	}, time.Minute, 100*time.Millisecond)
+	require.Contains(t, why, "too few")
+	require.Contains(t, s.Must("member list -o json"), `"pendingChange"`)
+	r := clitest.Invoke(t, "", "doctor", strings.Join(hosts[:3], ","))
+	require.Equal(t, cli.ExitFailure, r.Code)
+	require.Contains(t, r.Out, ": a membership change is waiting: ")
+}
