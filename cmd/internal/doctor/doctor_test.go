@@ -156,13 +156,13 @@ var illnesses = []struct {
 		"s1: 3 connections refused in the last hour because of connection limits",
 	}},
 	{"large requests", LargeRequests, func(s []Server) { set(&s[0], "large_requests_last_hour", 1) }, []string{"s1: 1 request above jute.maxbuffer in the last hour"}},
-	{"wrong passwords", LoginsFail, func(s []Server) { set(&s[0], "failed_logins_last_hour", 100) }, []string{"s1: 100 logins failed in the last hour"}},
+	{"wrong passwords", LoginsFail, func(s []Server) { set(&s[0], "failed_logins_last_hour", 100) }, []string{"s1: 100 authentication attempts failed in the last hour"}},
 	{"strange certificates", HandshakesFail, func(s []Server) { set(&s[0], "failed_handshakes_last_hour", 100) }, []string{
 		"s1: 100 TLS handshakes failed in the last hour",
 	}},
-	{"certificate ends", CertificateEnds, func(s []Server) { set(&s[0], "tls_client_certificate_days", 1) }, []string{"s1: the certificate for clients ends in 1 day"}},
+	{"certificate ends", CertificateEnds, func(s []Server) { set(&s[0], "tls_client_certificate_days", 1) }, []string{"s1: the certificate for clients expires in 1 day"}},
 	{"certificate has ended", CertificateEnded, func(s []Server) { set(&s[0], "tls_quorum_certificate_days", -1) }, []string{
-		"s1: the certificate for the other servers has ended",
+		"s1: the certificate for the other servers has expired",
 	}},
 	{"certificate is broken", CertificateBroken, func(s []Server) { set(&s[0], "tls_client_certificate_broken", 1) }, []string{
 		"s1: the new certificate for clients cannot be used",

@@ -51,8 +51,8 @@ func TestLogLevelWhileServing(t *testing.T) {
 	}
 	require.NoError(t, p.Process.Signal(syscall.SIGUSR1))
 	changed("INFO", "DEBUG", "SIGUSR1")
-	require.Contains(t, command("?level=loud"), `level: \"loud\" is none`)
-	require.Contains(t, command(""), `level: \"\" is none`)
+	require.Contains(t, command("?level=loud"), `invalid level \"loud\"`)
+	require.Contains(t, command(""), `invalid level \"\"`)
 	require.Contains(t, command("?level=error"), `"level": "ERROR"`)
 	changed("DEBUG", "ERROR", "set_log_level")
 	require.NoError(t, p.Process.Signal(syscall.SIGUSR1))

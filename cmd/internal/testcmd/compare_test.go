@@ -26,7 +26,7 @@ func TestCompareKeepsEvidence(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, kept, 1)
 	home := filepath.Dir(filepath.Dir(filepath.Dir(filepath.Dir(kept[0]))))
-	require.Contains(t, r.Err, "are kept: "+home+"\n")
+	require.Contains(t, r.Err, "directories and logs: "+home+"\n")
 
 	// What there is is written all the same, with what went wrong.
 	text, err := os.ReadFile(filepath.Join(out, "results.json"))
@@ -42,7 +42,7 @@ func TestCompareKeepsEvidence(t *testing.T) {
 // A command line that makes no sense is refused before anything starts.
 func TestCompareCommandLine(t *testing.T) {
 	for args, want := range map[string]string{
-		"--only=writes,nothing": `there is no row "nothing"; there are: writes creates`,
+		"--only=writes,nothing": `unknown row "nothing"; the rows are: writes creates`,
 		"--duration=-1s":        "must be positive",
 		"--servers=0":           "must be at least 1",
 		"--etcd=" + os.Args[0]:  "--etcd and --etcd-load must be used together",

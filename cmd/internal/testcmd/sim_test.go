@@ -109,7 +109,7 @@ func TestSimShrink(t *testing.T) {
 	require.Equal(t, cli.ExitFailure, code)
 	small := filepath.Join(dir, "seed-7.plan.json")
 	require.Contains(t, errs, "  replay: quoll sim --plan "+small+" --trace\n")
-	require.Contains(t, errs, "reduced to 0 acts, 2 servers, 1 clients")
+	require.Contains(t, errs, "reduced to 0 actions, 2 servers, 1 clients")
 	_, out, _ := clitest.Do(t, "sim", "--plan", small)
 	require.Contains(t, out, "FAILED seed 7: L-JOIN")
 }
