@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"strings"
 
-	"quoll/log/vfs"
+	"quoll/internal/atomicfile"
 	"quoll/properties"
 	"quoll/zab"
 )
@@ -188,22 +188,11 @@ func keepCopy(path string, text []byte, mode fs.FileMode) error {
 	}
 }
 
-// replaceFile writes a file so that a crash leaves the old one or the new one. mode matters: a zoo.cfg may have passwords.
+// replaceFile atomically replaces a file, or the target of a symbolic link. The mode matters because
+// a zoo.cfg may hold passwords.
 func replaceFile(path string, text []byte, mode fs.FileMode) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".tmp")
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.Remove(f.Name()) }() // after the rename there is none
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err = os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	return vfs.OS().SyncDir(filepath.Dir(path))
+	return atomicfile.WriteMode(path, text, mode)
 }

@@ -8,6 +8,7 @@ import (
 	"path"
 	"strings"
 
+	"quoll/internal/atomicfile"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/tree"
@@ -167,11 +168,7 @@ func keep(opts log.Options, t *tree.Tree) error {
 
 // publish gives a file that is durable its name.
 func publish(disk vfs.FS, temporary, name string) error {
-	err := disk.Rename(temporary, name)
-	if err == nil {
-		err = disk.SyncDir(path.Dir(name))
-	}
-	if err != nil {
+	if err := atomicfile.Publish(disk, temporary, name); err != nil {
 		return fmt.Errorf("rename %s to %s: %w", temporary, name, err)
 	}
 	return nil

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"path"
 
+	"quoll/internal/atomicfile"
 	"quoll/log/vfs"
 )
 
@@ -92,29 +92,9 @@ func (l *Log) writeDirectoriesLocked() error {
 	return nil
 }
 
-// replaceFile gives a file another content in one step.
+// replaceFile replaces a file atomically, through a temporary name that recovery cleans up.
 func replaceFile(disk vfs.FS, dir, name string, text []byte) error {
-	temporary := path.Join(dir, temporaryPrefix+name)
-	file, err := disk.Create(temporary)
-	if errors.Is(err, fs.ErrExist) { // a crash left it
-		if err = disk.Remove(temporary); err == nil {
-			file, err = disk.Create(temporary)
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("log: create %s: %w", temporary, err)
-	}
-	_, err = file.WriteAt(text, 0)
-	if err == nil {
-		err = file.Sync()
-	}
-	if err = errors.Join(err, file.Close()); err == nil {
-		err = disk.Rename(temporary, path.Join(dir, name))
-	}
-	if err == nil {
-		err = disk.SyncDir(dir)
-	}
-	if err != nil {
+	if err := atomicfile.Write(disk, path.Join(dir, name), path.Join(dir, temporaryPrefix+name), text); err != nil {
 		return fmt.Errorf("log: write %s: %w", path.Join(dir, name), err)
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/atomicfile"
 	"quoll/secure"
 )
 
@@ -168,19 +169,7 @@ func (c *certsCmd) file(name string) string { return filepath.Join(c.Dir, name) 
 
 // write replaces a file atomically, because a server may be reading it.
 func (c *certsCmd) write(name string, mode fs.FileMode, data []byte) error {
-	f, err := os.CreateTemp(c.Dir, "."+name+"-*")
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	err = errors.Join(err, f.Chmod(mode), f.Close())
-	if err == nil {
-		err = os.Rename(f.Name(), c.file(name))
-	}
-	if err != nil {
-		_ = os.Remove(f.Name())
-	}
-	return err
+	return atomicfile.WriteMode(c.file(name), data, mode)
 }
 
 // clientProperties are for ZooKeeper's own clients.
