@@ -1,6 +1,10 @@
-// Package audit writes the audit log: a line for each change that clients ask for, with who asked, from where, and what came of
-// it, in the form of ZooKeeper's.
+// Package audit writes the audit log in ZooKeeper's format: one line for each change that a client
+// requests, with the client's identities, its address and the result.
 //
-// What must hold: what clients wrote stays text. No path and no name begins a line, ends a field, or reaches a terminal as a command;
-// and nobody waits for the disk of the log but its own goroutine. The package knows no server and no protocol.
+// Invariants:
+//   - Client input is escaped. No path or name can start a line, end a field or send control
+//     sequences to a terminal.
+//   - Only the log's own goroutine ever waits for the disk.
+//
+// The package knows nothing about the server or its protocol.
 package audit

@@ -7,19 +7,19 @@ import (
 	"unicode/utf8"
 )
 
-// Event is one line. Fields that are empty are left out.
+// Event is one line of the audit log. Empty fields are omitted.
 type Event struct {
 	Session   uint64
-	User      string // the client's identities, with commas between them
+	User      string // the client's identities, comma-separated
 	IP        string
 	Operation string // such as OpCreate
 	Path      string
-	Type      string // of a znode that was to be created, such as persistent
+	Type      string // type of the znode to create, such as persistent
 	ACL       string
 	Result    string // Success, Failure or Invoked
 }
 
-// The operations, as ZooKeeper names them. It has no OpRestore.
+// The operations, under ZooKeeper's names. OpRestore is specific to Quoll.
 const (
 	OpStart           = "serverStart"
 	OpStop            = "serverStop"
@@ -37,13 +37,13 @@ const (
 const (
 	Success = "success"
 	Failure = "failure"
-	Invoked = "invoked" // it was asked for, and the log ends before it is done
+	Invoked = "invoked" // requested, but the outcome is unknown
 )
 
-// head stands in front of each line, behind the time, as the configuration of logging that comes with ZooKeeper writes it.
+// head follows the timestamp on each line, as in ZooKeeper's default logging configuration.
 const head = " INFO audit.Slf4jAuditLogger: "
 
-// Append appends the line.
+// Append appends the event's line to b.
 func (e *Event) Append(b []byte, at time.Time) []byte {
 	b = append(at.AppendFormat(b, "2006-01-02 15:04:05,000"), head...)
 	if e.Session != 0 {
@@ -64,10 +64,10 @@ func (e *Event) Append(b []byte, at time.Time) []byte {
 	return append(append(append(b, "result="...), e.Result...), '\n')
 }
 
-// appendText writes what is no printable character, and the backslash, as Go and most languages do in a string.
+// appendText appends s, escaping backslashes and unprintable characters as in a Go string literal.
 func appendText(b []byte, s string) []byte {
 	for i := 0; i < len(s); {
-		if c := s[i]; c >= ' ' && c < 0x7f && c != '\\' { // nearly all
+		if c := s[i]; c >= ' ' && c < 0x7f && c != '\\' { // the common case
 			b = append(b, c)
 			i++
 			continue

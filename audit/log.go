@@ -8,12 +8,13 @@ import (
 )
 
 const (
-	bufferBytes = 16 << 20        // of lines that wait for the disk; what comes then is lost
-	moveCheck   = time.Second     // between looks whether the file was moved away
-	patience    = 2 * time.Second // for who reads the lines, at the end
+	bufferBytes = 16 << 20        // lines waiting for the disk; further lines are dropped
+	moveCheck   = time.Second     // interval between checks for log rotation
+	patience    = 2 * time.Second // how long Close waits for the output
 )
 
-// Log writes lines to a file, or to standard output. Its methods may be called from any goroutine and never wait for the disk.
+// Log writes audit events to a file or to standard output. It is safe for concurrent use, and Add
+// never waits for the disk.
 type Log struct {
 	path   string
 	now    func() time.Time
@@ -21,18 +22,19 @@ type Log struct {
 
 	mu    sync.Mutex
 	lines []byte
-	count int // of lines
+	count int // number of lines
 	lost  int
 	ended bool
 	wake  chan struct{}
 	done  chan struct{}
 
-	// The rest belongs to the goroutine.
+	// The remaining fields belong to the writer goroutine.
 	file    *os.File
 	checked time.Time
 }
 
-// Open begins to write to the end of a file; "": to standard output. failed is called with lines that could not be written.
+// Open returns a Log that appends to the file at path, or to standard output if path is empty. It
+// calls failed with the number of lines that could not be written.
 func Open(path string, now func() time.Time, failed func(err error, lines int)) (*Log, error) {
 	l := &Log{path: path, now: now, failed: failed, wake: make(chan struct{}, 1), done: make(chan struct{}), file: os.Stdout}
 	if path != "" {
@@ -49,7 +51,7 @@ func (l *Log) open() (err error) {
 	return err
 }
 
-// Add writes a line.
+// Add queues an event.
 func (l *Log) Add(e *Event) {
 	now := l.now()
 	l.mu.Lock()
@@ -68,7 +70,7 @@ func (l *Log) Add(e *Event) {
 	}
 }
 
-// Close writes what waits, for some seconds at most, and ends the log.
+// Close flushes queued lines, waiting a few seconds at most, and closes the log.
 func (l *Log) Close() {
 	l.mu.Lock()
 	l.ended = true
@@ -92,7 +94,7 @@ func (l *Log) run() {
 		l.lines, l.count, l.lost = spare[:0], 0, 0
 		l.mu.Unlock()
 		if lost > 0 {
-			l.failed(fmt.Errorf("more than %d MB of lines waited for the disk", bufferBytes>>20), lost)
+			l.failed(fmt.Errorf("more than %d MB of lines were waiting for the disk", bufferBytes>>20), lost)
 		}
 		if len(lines) > 0 {
 			if err := l.write(lines); err != nil {
@@ -111,7 +113,7 @@ func (l *Log) run() {
 	}
 }
 
-// write begins the file anew when it was moved away, as programs do that rotate logs.
+// write appends lines, reopening the file if log rotation has moved it.
 func (l *Log) write(lines []byte) error {
 	if now := l.now(); l.path != "" && (l.file == nil || now.Sub(l.checked) > moveCheck) {
 		l.checked = now

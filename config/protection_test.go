@@ -103,9 +103,9 @@ func TestLinkLogin(t *testing.T) {
 // What TLS cannot do as it is told is a fault, once it is switched on.
 func TestTLSFaults(t *testing.T) {
 	for line, want := range map[string]string{
-		"ssl.clientAuth=must":            "is none of need, want and none",
-		"ssl.ocsp=true":                  "use lists of revoked ones",
-		"ssl.enabledProtocols=TLSv1.1":   "write TLSv1.2,TLSv1.3",
+		"ssl.clientAuth=must":            "is not one of need, want or none",
+		"ssl.ocsp=true":                  "use revocation lists",
+		"ssl.enabledProtocols=TLSv1.1":   "use TLSv1.2,TLSv1.3",
 		"ssl.keyStore.type=BCFKS":        "convert it with keytool",
 		"ssl.hostnameVerification=maybe": "neither true nor false",
 	} {

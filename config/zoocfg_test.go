@@ -457,7 +457,7 @@ func TestWarnings(t *testing.T) {
 		"sslQuorumReloadCertFiles=false":                      "zoo.cfg:3: sslQuorumReloadCertFiles: ignored: certificates are always reloaded when they change",
 		"secureClientPort=1\nssl.sslProvider=OPENSSL":         "zoo.cfg:4: ssl.sslProvider: Go's TLS is used: ignored",
 		"secureClientPort=1\nssl.keystore.type=JKS":           "zoo.cfg:4: ssl.keystore.type: unknown key, ignored",
-		"sslQuorum=true\nssl.quorum.protocol=TLSv1.1,TLSv1.2": "zoo.cfg:4: ssl.quorum.protocol: TLSv1.1 is broken and not spoken: ignored",
+		"sslQuorum=true\nssl.quorum.protocol=TLSv1.1,TLSv1.2": "zoo.cfg:4: ssl.quorum.protocol: TLSv1.1 is insecure and not supported: ignored",
 		"requireClientAuthScheme=sasl": "zoo.cfg:3: requireClientAuthScheme: ignored, as in ZooKeeper: " +
 			"set enforce.auth.enabled=true and enforce.auth.schemes",
 		"kerberos.canonicalizeHostNames=true": "zoo.cfg:3: kerberos.canonicalizeHostNames: ignored: use the host names of the servers' principals " +

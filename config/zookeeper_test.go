@@ -40,7 +40,7 @@ var stricter = map[string]string{
 	"is not a supported hash":              "ZooKeeper refuses each addauth instead",
 	"must have the form user:hash":         "nobody would be super",
 	"is not set, so no client":             "ZooKeeper runs, and nobody can connect",
-	"has quotes":                           "the data would be in another directory than is meant",
+	"has typographic quotes":               "the data would be in another directory than is meant",
 	`"0" is not a port`:                    "the others could not connect",
 	"does not vote":                        "the weight of a server that is not listed",
 	"is not a weight":                      "a negative weight",
@@ -51,7 +51,7 @@ var stricter = map[string]string{
 	"no client can authenticate with sasl": "ZooKeeper runs, and refuses everything",
 	`metricsProvider.httpHost: "5`:         "ZooKeeper ends a moment later",
 	"use a port number, 0 for any free":    "ZooKeeper ends a moment later",
-	"is no rule: write DEFAULT":            "clients would not get the names that are meant",
+	"is not a valid rule: use DEFAULT":     "clients would not get the names that are meant",
 }
 
 // Whatever zoo.cfg ZooKeeper reads, Quoll reads it too, or has a reason.

@@ -13,15 +13,15 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 )
 
-// Ticket is what a client shows to one server.
+// Ticket is a service ticket with its session key.
 type Ticket struct {
 	Ticket  messages.Ticket
 	Session types.EncryptionKey
-	Name    types.PrincipalName // of the client
+	Name    types.PrincipalName // the client's name
 	Realm   string
 }
 
-// Login is the login of a client with a ticket, as the client sees it.
+// Login is the client side of a GSSAPI exchange.
 type Login struct {
 	ticket Ticket
 	key    types.EncryptionKey
@@ -30,17 +30,18 @@ type Login struct {
 	done   bool
 }
 
-// NewLogin begins one and returns the first token.
+// NewLogin starts an exchange and returns its first token.
 func NewLogin(ticket Ticket) (l *Login, first []byte, err error) {
 	l = &Login{ticket: ticket}
 	first, err = l.request()
 	return l, first, err
 }
 
-// Done reports whether the client is logged in. The server has proved that it could open the ticket.
+// Done reports whether the exchange is complete and the server has proved that it could decrypt the
+// ticket.
 func (l *Login) Done() bool { return l.done }
 
-// Next takes what the server has answered and returns the next token. After the last answer there is none.
+// Next takes the server's reply and returns the next token, or nil after the final reply.
 func (l *Login) Next(answer []byte) (token []byte, err error) {
 	if l.chosen {
 		l.done = true
@@ -50,14 +51,15 @@ func (l *Login) Next(answer []byte) (token []byte, err error) {
 	return l.choose(answer)
 }
 
-// request shows the ticket, for any connection.
+// request presents the ticket without a channel binding.
 func (l *Login) request() ([]byte, error) {
 	token, from, err := l.ticket.request(make([]byte, bindingBytes), 0)
 	l.key, l.next = from.SubKey, uint64(from.SeqNumber)
 	return token, err
 }
 
-// request returns a first token, and what the ticket's owner says in it. binding is that of the connection, and flags are those of GSS-API.
+// request returns an initial token and the authenticator in it. binding is the channel binding, and
+// gss holds the GSS-API flags.
 func (t *Ticket) request(binding []byte, gss uint32) (token []byte, from types.Authenticator, err error) {
 	if from, err = types.NewAuthenticator(t.Realm, t.Name); err != nil {
 		return nil, from, err
@@ -81,17 +83,17 @@ func (t *Ticket) request(binding []byte, gss uint32) (token []byte, from types.A
 	return token, from, err
 }
 
-// choose takes which layers of protection the server has, and wants none.
+// choose reads the security layers that the server offers and selects none.
 func (l *Login) choose(answer []byte) ([]byte, error) {
 	var offer gssapi.WrapToken
 	if offer.Unmarshal(answer, true) != nil {
-		return nil, errors.New("the server has no login with Kerberos")
+		return nil, errors.New("the server does not support Kerberos authentication")
 	}
 	if right, err := offer.Verify(l.key, keyusage.GSSAPI_ACCEPTOR_SEAL); !right || err != nil {
-		return nil, errors.New("the server could not open the ticket: it is another one than it says")
+		return nil, errors.New("the server could not decrypt the ticket, so its identity is unproven")
 	}
 	if len(offer.Payload) < 4 || offer.Payload[0]&1 == 0 {
-		return nil, errors.New("the server wants requests protected by SASL")
+		return nil, errors.New("the server requires a SASL security layer, which is not supported")
 	}
 	kind, err := crypto.GetEtype(l.key.KeyType)
 	if err != nil {

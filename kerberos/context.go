@@ -26,9 +26,9 @@ import (
 )
 
 const (
-	// maxSkew is how far the clocks of a client, a server and the KDC may differ.
+	// maxSkew is the allowed clock skew between client, server and KDC.
 	maxSkew = 5 * time.Minute
-	// MaxToken bounds the tokens of who logs in. A ticket of Active Directory has up to 48 KB.
+	// MaxToken is the maximum size of a token. Active Directory tickets can reach 48 KB.
 	MaxToken = 64 << 10
 )
 
@@ -43,25 +43,27 @@ var (
 	requestID = []byte{1, 0}
 	replyID   = []byte{2, 0}
 
-	errToken = errors.New("its token is none of Kerberos")
+	errToken = errors.New("its token is not a Kerberos token")
 )
 
-// Context is what a client and this server share after a ticket: a key, and numbers for messages.
+// Context is a GSS-API security context: the key and sequence numbers that a client and this server
+// share.
 type Context struct {
 	service *Service
-	binding []byte // of the connection that the ticket must be for; nil: it is for any
+	binding []byte // the required channel binding, or nil
 	key     types.EncryptionKey
 	flags   byte
 	next    uint64
 }
 
-// Begin returns a context for a client that connects.
+// Begin returns a new context for an inbound client.
 func (s *Service) Begin() *Context { return &Context{service: s} }
 
-// Accept takes the ticket of a client, and returns the client's principal. If the client wants the server to prove itself, the answer does.
+// Accept verifies a client's ticket and returns its principal. If the client requests mutual
+// authentication, the reply carries the server's proof.
 func (c *Context) Accept(token []byte) (answer []byte, client string, err error) {
 	defer func() {
-		if recover() != nil { // in the library, which reads what anybody may send
+		if recover() != nil { // the library can panic on malformed input
 			answer, client, err = nil, "", errToken
 		}
 	}()
@@ -74,20 +76,20 @@ func (c *Context) Accept(token []byte) (answer []byte, client string, err error)
 	}
 	from, ticket := &request.Authenticator, &request.Ticket.DecryptedEncPart
 	if slices.ContainsFunc(ticket.CName.NameString, func(part string) bool { return strings.Contains(part, "/") }) {
-		return nil, "", fmt.Errorf("a part of its principal %.100q has a / in it, so that it looks like another one", ticket.CName.NameString)
+		return nil, "", fmt.Errorf("a component of its principal %.100q contains a /, which makes the name ambiguous", ticket.CName.NameString)
 	}
 	if err = c.checkBinding(request); err != nil {
 		return nil, "", err
 	}
 	if !c.service.once(sha256.Sum256(request.EncryptedAuthenticator.Cipher)) {
-		return nil, "", errors.New("its token was used before: it may be a repeated one")
+		return nil, "", errors.New("its token was used before: this may be a replay")
 	}
 	c.flags, c.next, c.key = fromAcceptor, uint64(uint32(from.SeqNumber)), ticket.Key
 	if len(from.SubKey.KeyValue) > 0 {
 		c.key = from.SubKey
 	}
 	if !isModern(c.key.KeyType) {
-		return nil, "", fmt.Errorf("its ticket has an encryption of type %d: allow AES for it", c.key.KeyType)
+		return nil, "", fmt.Errorf("its ticket uses the unsupported encryption type %d: enable AES for the principal", c.key.KeyType)
 	}
 	if types.IsFlagSet(&request.APOptions, flags.APOptionMutualRequired) {
 		if answer, err = c.reply(ticket.Key, from); err != nil {
@@ -97,11 +99,11 @@ func (c *Context) Accept(token []byte) (answer []byte, client string, err error)
 	return answer, ticket.CName.PrincipalNameString() + "@" + ticket.CRealm, nil
 }
 
-// parseRequest reads the first token of a client: the name of the mechanism, and Kerberos' request.
+// parseRequest parses a client's initial token: the mechanism OID and an AP-REQ.
 func parseRequest(token []byte) (*messages.APReq, error) {
 	switch {
 	case len(token) == 0:
-		return nil, errors.New("it shows no ticket of Kerberos: does it log in with a name and a password?")
+		return nil, errors.New("it presented no Kerberos ticket: is it configured for password authentication?")
 	case len(token) > MaxToken:
 		return nil, errors.New("its token is too long")
 	}
@@ -115,7 +117,7 @@ func parseRequest(token []byte) (*messages.APReq, error) {
 	return request, nil
 }
 
-// verify opens a ticket and what the client has sent with it.
+// verify decrypts and validates a ticket and its authenticator.
 func (c *Context) verify(request *messages.APReq) error {
 	t := &request.Ticket
 	key, err := c.service.key(t.SName, t.Realm, t.EncPart.KVNO, t.EncPart.EType)
@@ -124,7 +126,7 @@ func (c *Context) verify(request *messages.APReq) error {
 	}
 	text, err := crypto.DecryptEncPart(t.EncPart, key, keyusage.KDC_REP_TICKET)
 	if err != nil || t.DecryptedEncPart.Unmarshal(text) != nil {
-		return fmt.Errorf("its ticket does not open with the key in the keytab: make the keytab anew for %.100q", t.SName.PrincipalNameString())
+		return fmt.Errorf("cannot decrypt its ticket: regenerate the keytab for %.100q", t.SName.PrincipalNameString())
 	}
 	ticket, from, now := &t.DecryptedEncPart, &request.Authenticator, c.service.now()
 	begins := ticket.StartTime
@@ -137,15 +139,15 @@ func (c *Context) verify(request *messages.APReq) error {
 	case ticket.EndTime.Add(maxSkew).Before(now):
 		return errors.New("its ticket has expired: it needs a new one")
 	case request.DecryptAuthenticator(ticket.Key) != nil, !from.CName.Equal(ticket.CName), from.CRealm != ticket.CRealm:
-		return errors.New("its ticket belongs to somebody else")
+		return errors.New("its ticket belongs to another principal")
 	}
 	if skew := now.Sub(from.CTime); skew.Abs() > maxSkew {
-		return fmt.Errorf("its clock differs by %v from that of this server: set both", skew.Round(time.Second))
+		return fmt.Errorf("its clock differs from this server's by %v: synchronize the clocks", skew.Round(time.Second))
 	}
 	return nil
 }
 
-// isModern reports whether messages can be protected with a key of this type as RFC 4121 does it.
+// isModern reports whether a key of this type supports RFC 4121 message protection.
 func isModern(kind int32) bool {
 	switch kind {
 	case etypeID.AES128_CTS_HMAC_SHA1_96, etypeID.AES256_CTS_HMAC_SHA1_96, etypeID.AES128_CTS_HMAC_SHA256_128, etypeID.AES256_CTS_HMAC_SHA384_192:
@@ -155,7 +157,8 @@ func isModern(kind int32) bool {
 	}
 }
 
-// reply proves that this server has opened the ticket. It brings a new key, so that nothing recorded fits to it.
+// reply proves that this server has decrypted the ticket. It carries a fresh key, so recorded
+// messages cannot be replayed.
 func (c *Context) reply(session types.EncryptionKey, from *types.Authenticator) ([]byte, error) {
 	c.key = newKey(c.key)
 	var first [4]byte
@@ -177,14 +180,15 @@ func (c *Context) reply(session types.EncryptionKey, from *types.Authenticator) 
 	return frame(replyID, asn1tools.AddASNAppTag(text, asnAppTag.APREP))
 }
 
-// newKey returns a random key of the same type. The library makes those of the newest type too short.
+// newKey returns a random key of the same type. The library generates keys of the newest type too
+// short.
 func newKey(like types.EncryptionKey) types.EncryptionKey {
 	value := make([]byte, len(like.KeyValue))
 	_, _ = rand.Read(value)
 	return types.EncryptionKey{KeyType: like.KeyType, KeyValue: value}
 }
 
-// frame puts the name of the mechanism in front of a message of Kerberos.
+// frame prefixes a Kerberos message with the mechanism OID.
 func frame(id, message []byte) ([]byte, error) {
 	token, err := asn1.Marshal(gssapi.OIDKRB5.OID())
 	return asn1tools.AddASNAppTag(slices.Concat(token, id, message), 0), err
@@ -204,12 +208,12 @@ func (c *Context) Wrap(message []byte) ([]byte, error) {
 	return token.Marshal()
 }
 
-// Unwrap returns a message that the client has signed.
+// Unwrap verifies a message that the client has signed and returns its payload.
 func (c *Context) Unwrap(token []byte) ([]byte, error) {
 	if len(token) < gssapi.HdrLen || len(token) > MaxToken {
 		return nil, errToken
 	}
-	// Some clients turn what is behind the header to the right.
+	// Some clients rotate the bytes after the header to the right.
 	body := token[gssapi.HdrLen:]
 	if turned := int(binary.BigEndian.Uint16(token[6:])); turned > 0 && len(body) > 0 {
 		turned %= len(body)
@@ -220,7 +224,7 @@ func (c *Context) Unwrap(token []byte) ([]byte, error) {
 		return nil, errToken
 	}
 	if right, err := w.Verify(c.key, keyusage.GSSAPI_INITIATOR_SEAL); !right || err != nil {
-		return nil, errors.New("its message is not signed with the key of its ticket")
+		return nil, errors.New("its message is not signed with the ticket's session key")
 	}
 	return w.Payload, nil
 }

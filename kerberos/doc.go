@@ -1,8 +1,12 @@
-// Package kerberos takes the tickets with which clients and servers of Kerberos log in, and gets those with which this server logs in at
-// others. It has the keys of the server, from a keytab, the security context of GSS-API (RFC 4121) that a ticket begins, and as much of the
-// protocol of a KDC (RFC 4120) as a keytab needs.
+// Package kerberos verifies the Kerberos tickets of clients and peers, and obtains the tickets with
+// which this server authenticates to its peers. It implements keytab handling, the GSS-API security
+// context (RFC 4121), and as much of the KDC protocol (RFC 4120) as a keytab needs. Package sasl
+// builds client authentication on top of it, and internal/auth decides which peers to admit.
 //
-// What a login is beyond that is the business of package sasl for clients, and of the root for servers. What must hold: a ticket counts only
-// for this server, within its time, and each use of it once, for a server on one connection only; nothing that comes from the network ends
-// the process; no error has a key; nobody who dials waits for a KDC that has been silent before.
+// Invariants:
+//   - A ticket is accepted only if it is for this server and currently valid.
+//   - Each authenticator is accepted once, and a peer's only on the connection it was made for.
+//   - No network input can crash the process.
+//   - No error contains a key.
+//   - Dialing a peer never waits for a KDC that has already failed to respond.
 package kerberos

@@ -25,24 +25,24 @@ import (
 )
 
 const (
-	answerTime = 3 * time.Second // for a KDC, before the next one is asked
+	answerTime = 3 * time.Second // timeout before the next KDC is tried
 	maxAnswer  = 1 << 20
-	maxHops    = 5 // between realms
+	maxHops    = 5 // cross-realm referrals
 	granting   = "krbtgt"
 )
 
-// modernTypes are those of keys that a login may have, the one first that is asked for first.
+// modernTypes lists the supported encryption types in order of preference.
 var modernTypes = []int32{etypeID.AES256_CTS_HMAC_SHA1_96, etypeID.AES128_CTS_HMAC_SHA1_96, etypeID.AES256_CTS_HMAC_SHA384_192, etypeID.AES128_CTS_HMAC_SHA256_128}
 
-// Door is how this package reaches the network.
+// Door provides network access to the KDC.
 type Door struct {
 	// Dial opens a TCP connection.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
-	// LookupSRV is that of net.Resolver.
+	// LookupSRV behaves like net.Resolver.LookupSRV.
 	LookupSRV func(ctx context.Context, service, proto, name string) (string, []*net.SRV, error)
 }
 
-// account is a principal with its keys, which asks its KDC for tickets.
+// account is a principal and its keys, used to request tickets from the KDC.
 type account struct {
 	name     types.PrincipalName
 	realm    string
@@ -51,14 +51,14 @@ type account struct {
 	door     Door
 }
 
-// grant is a ticket as a KDC gives it out.
+// grant is a ticket as issued by a KDC.
 type grant struct {
 	ticket messages.Ticket
 	key    types.EncryptionKey
 	ends   time.Time
 }
 
-// logIn returns the ticket with which the KDC gives out others.
+// logIn obtains a ticket-granting ticket.
 func (a *account) logIn(ctx context.Context) (g grant, err error) {
 	defer giveUp(&err)
 	a.settings.LibDefaults.DefaultTktEnctypeIDs = nil
@@ -76,7 +76,7 @@ func (a *account) logIn(ctx context.Context) (g grant, err error) {
 		}
 	}
 	if stamp.PADataValue == nil {
-		return g, fmt.Errorf("the keytab has no key of AES for %q: make it anew with ktadd", a)
+		return g, fmt.Errorf("the keytab has no AES key for %q: regenerate it with ktadd", a)
 	}
 	request, err := messages.NewASReqForTGT(a.realm, a.settings, a.name)
 	if err != nil {
@@ -105,7 +105,7 @@ func (a *account) logIn(ctx context.Context) (g grant, err error) {
 	return grant{reply.Ticket, reply.DecryptedEncPart.Key, reply.DecryptedEncPart.EndTime}, nil
 }
 
-// timestamp proves to the KDC that the key is there.
+// timestamp returns pre-authentication data that proves possession of the key.
 func timestamp(key types.EncryptionKey, version int) ([]byte, error) {
 	text, err := types.GetPAEncTSEncAsnMarshalled()
 	if err != nil {
@@ -118,7 +118,7 @@ func timestamp(key types.EncryptionKey, version int) ([]byte, error) {
 	return encrypted.Marshal()
 }
 
-// ticketFor returns a ticket for a service. On the way to another realm there are tickets for the KDCs of others.
+// ticketFor obtains a service ticket, following cross-realm referrals.
 func (a *account) ticketFor(ctx context.Context, g grant, service, realm string) (_ grant, err error) {
 	defer giveUp(&err)
 	a.settings.LibDefaults.DefaultTGSEnctypeIDs = modernTypes
@@ -153,29 +153,30 @@ func (a *account) ticketFor(ctx context.Context, g grant, service, realm string)
 			return g, nil
 		}
 		if at = parts[len(parts)-1]; arrived {
-			realm = at // the KDC knows better where the service is
+			realm = at // the KDC referred us to another realm
 		}
 	}
-	return g, fmt.Errorf("the KDCs send from one to the other for %q: check the realms that trust each other", service+"@"+realm)
+	return g, fmt.Errorf("too many KDC referrals for %q: check the cross-realm trust configuration", service+"@"+realm)
 }
 
 // String returns the name of the principal.
 func (a *account) String() string { return a.name.PrincipalNameString() + "@" + a.realm }
 
 var (
-	errSilent   = errors.New("no answer over TCP from a KDC")
-	errAnswer   = errors.New("the answer of the KDC does not fit to the question, or its clock differs from that of this server: set both")
-	errOtherKey = errors.New("the KDC has another key than the keytab: make the keytab anew with ktadd")
+	errSilent   = errors.New("no response over TCP from any KDC")
+	errAnswer   = errors.New("the KDC's response does not match the request, or its clock differs from this server's: synchronize the clocks")
+	errOtherKey = errors.New("the keytab's key does not match the KDC's: regenerate the keytab with ktadd")
 )
 
-// giveUp makes an error of a panic in the library, which reads what comes from the network.
+// giveUp converts a panic in the library, which parses network input, into an error.
 func giveUp(err *error) {
 	if recover() != nil {
 		*err = errAnswer
 	}
 }
 
-// ask sends a request to the KDCs of a realm, one after the other until one answers. about is the principal that the request is about.
+// ask tries the KDCs of a realm in turn until one responds. about is the principal that the request
+// concerns.
 func (a *account) ask(ctx context.Context, realm string, request []byte, about string) ([]byte, error) {
 	addresses, err := a.addresses(ctx, realm)
 	if err != nil {
@@ -194,10 +195,10 @@ func (a *account) ask(ctx context.Context, realm string, request []byte, about s
 		}
 		return answer, nil
 	}
-	return nil, fmt.Errorf("%w of %s: is it running, and its address in krb5.conf right? %s", errSilent, realm, strings.Join(silent, "; "))
+	return nil, fmt.Errorf("%w of %s: is it running, and is its address in krb5.conf correct? %s", errSilent, realm, strings.Join(silent, "; "))
 }
 
-// addresses returns where the KDCs of a realm are.
+// addresses returns the addresses of a realm's KDCs.
 func (a *account) addresses(ctx context.Context, realm string) (all []string, err error) {
 	for _, r := range a.settings.Realms {
 		if r.Realm == realm {
@@ -208,7 +209,7 @@ func (a *account) addresses(ctx context.Context, realm string) (all []string, er
 		return all, nil
 	}
 	if !a.settings.LibDefaults.DNSLookupKDC {
-		return nil, fmt.Errorf("krb5.conf names no kdc for %s: write one in its section realms, or dns_lookup_kdc = true", realm)
+		return nil, fmt.Errorf("krb5.conf names no kdc for %s: add one under [realms], or set dns_lookup_kdc = true", realm)
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
@@ -219,10 +220,10 @@ func (a *account) addresses(ctx context.Context, realm string) (all []string, er
 	if len(all) > 0 {
 		return all, nil
 	}
-	return nil, fmt.Errorf("no KDC of %s is known: write one in krb5.conf: %w", realm, err)
+	return nil, fmt.Errorf("no KDC found for %s: add one to krb5.conf: %w", realm, err)
 }
 
-// exchange sends a request to one KDC and returns its answer.
+// exchange sends a request to one KDC and returns its response.
 func exchange(ctx context.Context, door Door, address string, request []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
@@ -233,13 +234,13 @@ func exchange(ctx context.Context, door Door, address string, request []byte) ([
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	answer, err := converse(conn, request)
-	if err != nil && ctx.Err() != nil { // that is why it was closed
-		return nil, fmt.Errorf("nothing came for %v", answerTime)
+	if err != nil && ctx.Err() != nil { // the timeout closed the connection
+		return nil, fmt.Errorf("timed out after %v", answerTime)
 	}
 	return answer, err
 }
 
-// converse writes a request and reads the answer, each behind its length (RFC 4120, 7.2.2).
+// converse writes a request and reads the response, both length-prefixed (RFC 4120, 7.2.2).
 func converse(conn net.Conn, request []byte) ([]byte, error) {
 	if _, err := conn.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(request))), request...)); err != nil {
 		return nil, err
@@ -250,7 +251,7 @@ func converse(conn net.Conn, request []byte) ([]byte, error) {
 	}
 	n := binary.BigEndian.Uint32(length[:])
 	if n > maxAnswer {
-		return nil, errors.New("it is no KDC")
+		return nil, errors.New("not a KDC")
 	}
 	answer, err := io.ReadAll(io.LimitReader(conn, int64(n)))
 	if err == nil && len(answer) < int(n) {
@@ -259,7 +260,7 @@ func converse(conn net.Conn, request []byte) ([]byte, error) {
 	return answer, err
 }
 
-// refused tells what to mend when a KDC says no.
+// refused converts a KDC error code into an error with advice.
 func refused(code int32, about string) error {
 	switch code {
 	case errorcode.KDC_ERR_C_PRINCIPAL_UNKNOWN, errorcode.KDC_ERR_S_PRINCIPAL_UNKNOWN:
@@ -267,9 +268,9 @@ func refused(code int32, about string) error {
 	case errorcode.KDC_ERR_PREAUTH_FAILED:
 		return errOtherKey
 	case errorcode.KRB_AP_ERR_SKEW:
-		return errors.New("the clock of this server differs from that of the KDC: set both")
+		return errors.New("this server's clock differs from the KDC's: synchronize the clocks")
 	case errorcode.KDC_ERR_ETYPE_NOSUPP:
-		return fmt.Errorf("the KDC has no key of AES for %q: allow AES for it, and make its keytab anew", about)
+		return fmt.Errorf("the KDC has no AES key for %q: enable AES for it and regenerate its keytab", about)
 	default:
 		return fmt.Errorf("the KDC refuses %q: %s", about, errorcode.Lookup(code))
 	}

@@ -168,18 +168,18 @@ func TestRefusedTickets(t *testing.T) {
 	disguised := issueTo(t, types.PrincipalName{NameType: nametype.KRB_NT_PRINCIPAL, NameString: []string{"zookeeper/zoo2"}}, keys, zoo1, kind, 0, time.Hour)
 	good := first(issue(t, keys, zoo1, kind, 0, time.Hour))
 	for want, token := range map[string][]byte{
-		`ticket is for "zookeeper/zoo2@HERE", and this server is "zookeeper/zoo1@HERE"`: first(issue(t, keys, "zookeeper/zoo2", kind, 0, time.Hour)),
-		"does not open with the key in the keytab":                                      first(issue(t, keysOf(t, "other", 1, zoo1), zoo1, kind, 0, time.Hour)),
-		"has expired":              first(issue(t, keys, zoo1, kind, -time.Hour, -6*time.Minute)),
-		"not valid yet":            first(issue(t, keys, zoo1, kind, 6*time.Minute, time.Hour)),
-		"belongs to somebody else": first(eve),
-		`ticket is for "@HERE"`:    first(nameless),
-		"allow AES for it":         first(issue(t, keys, zoo1, etypeID.RC4_HMAC, 0, time.Hour)),
-		"looks like another one":   first(disguised),
-		"its token is too long":    make([]byte, 10<<20),
-		"it shows no ticket":       nil,
-		errToken.Error():           good[:len(good)-1],
-		"none of Kerberos":         []byte("charset=utf-8,username=\"bob\""),
+		`ticket is for "zookeeper/zoo2@HERE", but this server is "zookeeper/zoo1@HERE"`: first(issue(t, keys, "zookeeper/zoo2", kind, 0, time.Hour)),
+		"cannot decrypt its ticket":       first(issue(t, keysOf(t, "other", 1, zoo1), zoo1, kind, 0, time.Hour)),
+		"has expired":                     first(issue(t, keys, zoo1, kind, -time.Hour, -6*time.Minute)),
+		"not valid yet":                   first(issue(t, keys, zoo1, kind, 6*time.Minute, time.Hour)),
+		"belongs to another principal":    first(eve),
+		`ticket is for "@HERE"`:           first(nameless),
+		"enable AES for the principal":    first(issue(t, keys, zoo1, etypeID.RC4_HMAC, 0, time.Hour)),
+		"makes the name ambiguous":        first(disguised),
+		"its token is too long":           make([]byte, 10<<20),
+		"it presented no Kerberos ticket": nil,
+		errToken.Error():                  good[:len(good)-1],
+		"not a Kerberos token":            []byte("charset=utf-8,username=\"bob\""),
 	} {
 		answer, client, err := s.Begin().Accept(token)
 		require.ErrorContains(t, err, want)
@@ -188,7 +188,7 @@ func TestRefusedTickets(t *testing.T) {
 	}
 	s.now = func() time.Time { return time.Now().Add(10 * time.Minute) }
 	_, _, err := s.Begin().Accept(good)
-	require.ErrorContains(t, err, "its clock differs by 10m")
+	require.ErrorContains(t, err, "its clock differs from this server's by 10m")
 }
 
 // Uses are forgotten when they cannot be repeated any more.
@@ -216,7 +216,7 @@ func TestKeytabChanges(t *testing.T) {
 	changed, err := s.Refresh()
 	require.NoError(t, err)
 	require.False(t, changed)
-	for text, want := range map[string]string{"": "is no keytab", "\x05\x02\x00\x00\x00\x10secretkey": "is no keytab", "secret": "is no keytab"} {
+	for text, want := range map[string]string{"": "is not a keytab", "\x05\x02\x00\x00\x00\x10secretkey": "is not a keytab", "secret": "is not a keytab"} {
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		_, err = s.Refresh()
 		require.ErrorContains(t, err, want)

@@ -15,13 +15,14 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 )
 
-// refusedPause is the least time between two tickets for a service that refuses them.
+// refusedPause is the minimum interval between new tickets for a service that rejects them.
 const refusedPause = 10 * time.Second
 
-// OwnTickets are those with which this server logs in at others. They are got with a keytab before somebody needs them, and again in the
-// middle of their time, so that the KDC may be away for the other half.
+// OwnTickets holds the tickets with which this server authenticates to its peers. They are obtained
+// with a keytab before they are needed and renewed halfway through their lifetime, so the KDC can
+// be down for the other half.
 type OwnTickets struct {
-	owner         *Service // its keytab and name are the same as those for tickets of others
+	owner         *Service // supplies the keytab and principal
 	configuration string
 	door          Door
 
@@ -33,26 +34,27 @@ type OwnTickets struct {
 // ownTicket is the ticket for one service.
 type ownTicket struct {
 	Ticket
-	got, ends time.Time     // ends is zero while there is none
-	refused   bool          // by the service
-	err       error         // why the last attempt brought none
+	got, ends time.Time     // ends is zero until there is a ticket
+	refused   bool          // the service rejected it
+	err       error         // error of the last attempt
 	tried     chan struct{} // closed after the first attempt
 }
 
-// OpenTickets reads the keytab of a principal. configuration is a krb5.conf, which knows where the KDC is.
+// OpenTickets loads a principal's keytab. configuration is the path of the krb5.conf that locates
+// the KDC.
 func OpenTickets(keytab, principal, configuration string, door Door, now func() time.Time) (*OwnTickets, error) {
 	if principal == "" || principal == "*" {
-		return nil, errors.New(`there is no principal to log in as: write principal="NAME/HOST@REALM"`)
+		return nil, errors.New(`no principal to authenticate as: add principal="NAME/HOST@REALM"`)
 	}
 	if !strings.Contains(principal, "@") {
 		realm, err := DefaultRealm(configuration)
 		if realm == "" {
-			return nil, errors.Join(fmt.Errorf("the principal %q has no realm, and %s no default_realm: write it as %s@REALM", principal, configuration, principal), err)
+			return nil, errors.Join(fmt.Errorf("the principal %q has no realm, and %s has no default_realm: write it as %s@REALM", principal, configuration, principal), err)
 		}
 		principal += "@" + realm
 	}
 	if settings, err := config.Load(configuration); settings == nil {
-		return nil, fmt.Errorf("there is no KDC to get tickets from: %w", err)
+		return nil, fmt.Errorf("cannot locate a KDC: %w", err)
 	}
 	owner, err := Open(keytab, principal, now)
 	if err != nil {
@@ -61,10 +63,11 @@ func OpenTickets(keytab, principal, configuration string, door Door, now func() 
 	return &OwnTickets{owner: owner, configuration: configuration, door: door, tickets: map[string]*ownTicket{}, wanted: make(chan struct{}, 1)}, nil
 }
 
-// Principal returns whose tickets they are.
+// Principal returns the principal that owns the tickets.
 func (o *OwnTickets) Principal() string { return o.owner.Principal() }
 
-// Want says for which services there are to be tickets, such as zkquorum/zoo1.example.com. A realm may follow.
+// Want sets the services to keep tickets for, such as zkquorum/zoo1.example.com, with an optional
+// @REALM.
 func (o *OwnTickets) Want(services []string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -80,7 +83,7 @@ func (o *OwnTickets) Want(services []string) {
 	o.wake()
 }
 
-// Wanted says when Renew has to be called before its time.
+// Wanted is signaled when Renew should be called ahead of schedule.
 func (o *OwnTickets) Wanted() <-chan struct{} { return o.wanted }
 
 func (o *OwnTickets) wake() {
@@ -90,7 +93,8 @@ func (o *OwnTickets) wake() {
 	}
 }
 
-// Refused says that a service did not take its ticket. There may be a new key, so Renew gets another one.
+// Refused reports that a service rejected its ticket. Its key may have changed, so Renew obtains a
+// new ticket.
 func (o *OwnTickets) Refused(service string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -100,18 +104,19 @@ func (o *OwnTickets) Refused(service string) {
 	}
 }
 
-// Get returns the ticket for a service. Until the KDC was asked for the first one, it waits, as long as ctx lasts.
+// Get returns the ticket for a service. It waits for the first attempt to obtain one, or until ctx
+// ends.
 func (o *OwnTickets) Get(ctx context.Context, service string) (Ticket, error) {
 	o.mu.Lock()
 	t := o.tickets[service]
 	o.mu.Unlock()
 	if t == nil {
-		return Ticket{}, fmt.Errorf("nobody has asked for a ticket for %q", service)
+		return Ticket{}, fmt.Errorf("no ticket was requested for %q", service)
 	}
 	select {
 	case <-t.tried:
 	case <-ctx.Done():
-		return Ticket{}, fmt.Errorf("no ticket for %q: the KDC has not answered yet: is it running, and its address in %s right?", service, o.configuration)
+		return Ticket{}, fmt.Errorf("no ticket for %q: the KDC has not responded yet: is it running, and is its address in %s correct?", service, o.configuration)
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -121,12 +126,12 @@ func (o *OwnTickets) Get(ctx context.Context, service string) (Ticket, error) {
 	case t.err != nil:
 		return Ticket{}, fmt.Errorf("no ticket for %q: %w", service, t.err)
 	default:
-		return Ticket{}, fmt.Errorf("the ticket for %q has ended, and there is no new one yet", service)
+		return Ticket{}, fmt.Errorf("the ticket for %q has expired and has not been renewed yet", service)
 	}
 }
 
-// Renew gets the tickets that are missing or will end. It is called often and does nothing most of the time. Its error is the first about
-// those that are still good; of others Get tells.
+// Renew obtains tickets that are missing or due for renewal. It is cheap enough to call often. It
+// returns the first failure to renew a ticket that is still valid; Get reports the other failures.
 func (o *OwnTickets) Renew(ctx context.Context) error {
 	changed, broken := o.owner.Refresh()
 	due := o.due(changed)
@@ -139,7 +144,7 @@ func (o *OwnTickets) Renew(ctx context.Context) error {
 		if failed == nil {
 			name, realm := o.resolve(a.settings, service)
 			if got, err = a.ticketFor(ctx, g, name, realm); errors.Is(err, errSilent) {
-				failed = err // or each of the others would wait for the same KDC
+				failed = err // do not wait for the same KDC again for each service
 			}
 		}
 		if err = o.store(service, got, err); broken == nil {
@@ -149,10 +154,11 @@ func (o *OwnTickets) Renew(ctx context.Context) error {
 	return broken
 }
 
-// now returns the time as a KDC has it. Go's other clock may stand still while a machine sleeps, and tickets end then, too.
+// now returns wall-clock time. The monotonic clock can stop while a machine is suspended, but
+// tickets still expire.
 func (o *OwnTickets) now() time.Time { return o.owner.now().Round(0) }
 
-// due returns the services that need a ticket. changed says that there is a new keytab.
+// due returns the services that need a new ticket. changed means that the keytab was replaced.
 func (o *OwnTickets) due(changed bool) (services []string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -166,7 +172,7 @@ func (o *OwnTickets) due(changed bool) (services []string) {
 	return services
 }
 
-// logIn asks the KDC for the ticket that is good for others. The configuration may have changed since the last time.
+// logIn rereads the configuration and obtains a ticket-granting ticket.
 func (o *OwnTickets) logIn(ctx context.Context) (*account, grant, error) {
 	settings, err := config.Load(o.configuration)
 	if settings == nil {
@@ -180,7 +186,8 @@ func (o *OwnTickets) logIn(ctx context.Context) (*account, grant, error) {
 	return a, g, err
 }
 
-// resolve returns the name of a service and its realm, which is that of this server unless the configuration or the name say another one.
+// resolve splits a service into its name and realm. The realm defaults to this server's, unless the
+// name or the configuration specifies another.
 func (o *OwnTickets) resolve(settings *config.Config, service string) (name, realm string) {
 	name, realm, _ = strings.Cut(service, "@")
 	_, host, _ := strings.Cut(name, "/")
@@ -195,13 +202,14 @@ func (o *OwnTickets) RealmOf(host string) string {
 	return o.owner.realm
 }
 
-// store keeps what came of a request for a ticket. It returns the error if there is an older ticket, which goes on.
+// store records the outcome of a ticket request. It returns the error if an older ticket remains in
+// use.
 func (o *OwnTickets) store(service string, got grant, err error) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	t := o.tickets[service]
 	if t == nil {
-		return nil // it is not wanted any more
+		return nil // no longer wanted
 	}
 	now := o.now()
 	if t.err == nil && t.ends.IsZero() {
@@ -213,7 +221,7 @@ func (o *OwnTickets) store(service string, got grant, err error) error {
 		return nil
 	}
 	if now.Before(t.ends) {
-		return fmt.Errorf("the ticket for %q is good until %s, and there is no new one: %w", service, t.ends.Format(time.RFC3339), err)
+		return fmt.Errorf("the ticket for %q is valid until %s but could not be renewed: %w", service, t.ends.Format(time.RFC3339), err)
 	}
 	return nil
 }

@@ -90,7 +90,7 @@ func TestTicketsAreRenewed(t *testing.T) {
 		require.NoError(t, l.Renew(t.Context()))
 		require.True(t, l.has("zk/zoo2"))
 		_, err := l.Get(t.Context(), "zk/zoo1")
-		require.ErrorContains(t, err, "nobody has asked")
+		require.ErrorContains(t, err, "no ticket was requested")
 	})
 }
 
@@ -106,14 +106,14 @@ func TestKDCIsAway(t *testing.T) {
 		since := time.Now()
 		err := l.Renew(t.Context())
 		require.ErrorContains(t, err, `the ticket for "zk/zoo1" is good until`)
-		require.ErrorContains(t, err, "no answer over TCP from a KDC of HERE: is it running, and its address in krb5.conf right? kdc:88: ")
+		require.ErrorContains(t, err, "no response over TCP from any KDC of HERE: is it running, and is its address in krb5.conf correct? kdc:88: ")
 		require.Equal(t, answerTime, time.Since(since), "it is waited for once")
 		require.True(t, l.has("zk/zoo1"))
 		time.Sleep(30 * time.Minute)
 		require.NoError(t, l.Renew(t.Context()), "who needs the ticket is told")
 		since = time.Now()
 		_, err = l.Get(t.Context(), "zk/zoo1")
-		require.ErrorContains(t, err, `no ticket for "zk/zoo1": no answer over TCP`)
+		require.ErrorContains(t, err, `no ticket for "zk/zoo1": no response over TCP`)
 		require.Zero(t, time.Since(since))
 		l.kdc.SetSilent(false)
 		require.NoError(t, l.Renew(t.Context()))
@@ -128,7 +128,7 @@ func TestFirstTicket(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		_, err := l.Get(ctx, "zk/zoo1")
-		require.ErrorContains(t, err, "the KDC has not answered yet")
+		require.ErrorContains(t, err, "the KDC has not responded yet")
 		go func() {
 			time.Sleep(time.Minute)
 			_ = l.Renew(t.Context())
@@ -178,7 +178,7 @@ func TestKDCRefuses(t *testing.T) {
 		}
 		fails("zk/zoo9", `the KDC does not know "zk/zoo9@HERE": create it with addprinc`)
 		require.NoError(t, kdctest.WriteKeytab(l.keytab, "learner/zoo1", realm, "guessed secret", 1))
-		fails("zk/zoo8", "the KDC has another key than the keytab: make the keytab anew with ktadd")
+		fails("zk/zoo8", "the keytab's key does not match the KDC's: regenerate the keytab with ktadd")
 		require.NoError(t, os.WriteFile(l.conf, []byte("[libdefaults]\ndefault_realm = HERE\n"), 0o600))
 		fails("zk/zoo7", "krb5.conf names no kdc for HERE")
 		require.NoError(t, os.Remove(l.conf))
@@ -188,12 +188,12 @@ func TestKDCRefuses(t *testing.T) {
 		l.kdc = kdctest.New(func() time.Time { return time.Now().Add(10 * time.Minute) })
 		l.key("secret", 1)
 		l.open()
-		fails("zk/zoo1", "the clock of this server differs from that of the KDC: set both")
+		fails("zk/zoo1", "this server's clock differs from the KDC's: synchronize the clocks")
 		require.NoError(t, kdctest.WriteKeytab(l.keytab, "learner/zoo2", realm, "secret", 1))
 		_, err := OpenTickets(l.keytab, "learner/zoo1@HERE", l.conf, Door{}, time.Now)
 		require.ErrorContains(t, err, `has no key for "learner/zoo1@HERE", but for ["learner/zoo2@HERE"]`)
 		_, err = OpenTickets(l.keytab, "*", l.conf, Door{}, time.Now)
-		require.ErrorContains(t, err, "there is no principal")
+		require.ErrorContains(t, err, "no principal to authenticate as")
 	})
 }
 

@@ -16,34 +16,37 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 )
 
-// PeerMechanism names the login of one server at another:
+// PeerMechanism names the exchange with which one server authenticates to another:
 //
-//	dialed server:  a nonce
-//	dialer:         its ticket, with a checksum over the connection and the nonce
-//	dialed server:  the proof that it has opened the ticket
+//	acceptor:  a nonce
+//	dialer:    its ticket, with a checksum over the connection and the nonce
+//	acceptor:  proof that it has decrypted the ticket
 //
-// Tickets and proof are tokens of GSS-API, and the checksum is its binding to a channel. So what is recorded on one connection is worth
-// nothing on another, nor after a restart, when uses of tickets are forgotten.
+// The ticket and the proof are GSS-API tokens, and the checksum is the channel binding. A recorded
+// exchange therefore cannot be replayed on another connection, even after a restart has emptied the
+// replay cache.
 const PeerMechanism = "KERBEROS"
 
 const (
 	bindingBytes = md5.Size
-	wantsProof   = 2 // a flag of GSS-API: the server has to prove itself
+	wantsProof   = 2 // the GSS-API flag for mutual authentication
 )
 
-// PeerExchange is the login of another server, as the one sees it that was dialed.
+// PeerExchange is the accepting side of peer authentication.
 type PeerExchange struct {
 	service           *Service
 	connection, nonce string
 	asked             bool
 }
 
-// BeginPeer starts the login of a server that has connected. connection tells this connection from others. nonce is random and never used again.
+// BeginPeer starts authenticating an inbound peer. connection identifies the connection, and nonce
+// must be random and never reused.
 func (s *Service) BeginPeer(connection, nonce string) *PeerExchange {
 	return &PeerExchange{service: s, connection: connection, nonce: nonce}
 }
 
-// Next takes the next token and returns what to answer. With a principal the other server is that one, and the exchange is over.
+// Next takes the peer's next token and returns the reply. A non-empty principal means that the peer
+// is authenticated and the exchange is complete.
 func (e *PeerExchange) Next(token []byte) (answer []byte, principal string, err error) {
 	if !e.asked {
 		e.asked = true
@@ -54,14 +57,16 @@ func (e *PeerExchange) Next(token []byte) (answer []byte, principal string, err 
 	return c.Accept(token)
 }
 
-// binding returns the checksum of a connection (RFC 4121, 4.1.1.2), which has no addresses here: those may be translated on the way.
+// binding returns the channel binding of a connection (RFC 4121, 4.1.1.2). It omits the addresses,
+// which NAT may change.
 func binding(connection string, nonce []byte) []byte {
 	data := append([]byte(connection+" "), nonce...)
 	sum := md5.Sum(append(binary.LittleEndian.AppendUint32(make([]byte, 16), uint32(len(data))), data...))
 	return sum[:]
 }
 
-// checkBinding refuses a ticket that was shown on another connection, or by somebody who does not want to know who this server is.
+// checkBinding rejects a token that was made for another connection or does not request mutual
+// authentication.
 func (c *Context) checkBinding(request *messages.APReq) error {
 	sum := request.Authenticator.Cksum
 	switch {
@@ -69,29 +74,30 @@ func (c *Context) checkBinding(request *messages.APReq) error {
 		return nil
 	case sum.CksumType != chksumtype.GSSAPI, len(sum.Checksum) < 4+bindingBytes, !bytes.Equal(sum.Checksum[4:4+bindingBytes], c.binding),
 		!types.IsFlagSet(&request.APOptions, flags.APOptionMutualRequired):
-		return errors.New("its token belongs to another connection: it may be a repeated one")
+		return errors.New("its token belongs to another connection: this may be a replay")
 	default:
 		return nil
 	}
 }
 
-// PeerLogin is the login of this server at another one.
+// PeerLogin is the dialing side of peer authentication.
 type PeerLogin struct {
 	ticket     Ticket
 	connection string
-	from       types.Authenticator // what this server has said of itself; empty: nothing yet
+	from       types.Authenticator // the authenticator that was sent; empty before then
 	done       bool
 }
 
-// NewPeerLogin begins one.
+// NewPeerLogin starts an exchange on the given connection.
 func NewPeerLogin(ticket Ticket, connection string) *PeerLogin {
 	return &PeerLogin{ticket: ticket, connection: connection}
 }
 
-// Done reports whether this server is logged in, and the other one has proved that it is whom the ticket is for.
+// Done reports whether the exchange is complete and the peer has proved that it is the ticket's
+// service.
 func (l *PeerLogin) Done() bool { return l.done }
 
-// Next takes what the other server has said and returns the next token. After the last answer there is none.
+// Next takes the peer's message and returns the next token, or nil after the final reply.
 func (l *PeerLogin) Next(answer []byte) (token []byte, err error) {
 	if l.from.AVNO == 0 {
 		token, l.from, err = l.ticket.request(binding(l.connection, answer), wantsProof)
@@ -102,10 +108,11 @@ func (l *PeerLogin) Next(answer []byte) (token []byte, err error) {
 	return nil, err
 }
 
-// check demands the proof that the other server has opened the ticket: it repeats the time that only the ticket's key shows.
+// check verifies that the peer decrypted the ticket: its reply must echo a timestamp that only the
+// session key reveals.
 func (l *PeerLogin) check(answer []byte) (err error) {
 	defer func() {
-		if recover() != nil { // in the library, which reads what anybody may send
+		if recover() != nil { // the library can panic on malformed input
 			err = errProof
 		}
 	}()
@@ -123,4 +130,4 @@ func (l *PeerLogin) check(answer []byte) (err error) {
 	return nil
 }
 
-var errProof = errors.New("the server could not open the ticket: it is another one than it says")
+var errProof = errors.New("the server could not decrypt the ticket, so its identity is unproven")

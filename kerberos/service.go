@@ -14,11 +14,11 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 )
 
-// Service is this server, as clients have tickets for it.
+// Service is this server's Kerberos identity: a service principal and its keys.
 type Service struct {
 	path  string
-	name  string // its principal, without the realm; empty: any that the keytab has
-	realm string // empty: any
+	name  string // the principal without its realm; empty accepts any in the keytab
+	realm string // empty accepts any
 	now   func() time.Time
 
 	mu    sync.Mutex
@@ -27,14 +27,14 @@ type Service struct {
 	used  uses
 }
 
-// fileState tells one state of a file from another.
+// fileState is used to detect that a file has changed.
 type fileState struct {
 	modified time.Time
 	size     int64
 }
 
-// Open reads the keys of a principal, such as zookeeper/zoo1.example.com@EXAMPLE.COM, from a keytab. Without a name, or with *, the server is
-// every principal that the keytab has.
+// Open loads the keys of a principal, such as zookeeper/zoo1.example.com@EXAMPLE.COM, from a
+// keytab. If principal is empty or "*", tickets for every principal in the keytab are accepted.
 func Open(path, principal string, now func() time.Time) (*Service, error) {
 	s := &Service{path: path, now: now, used: uses{}}
 	if principal != "*" {
@@ -44,7 +44,8 @@ func Open(path, principal string, now func() time.Time) (*Service, error) {
 	return s, err
 }
 
-// Refresh reads the keytab again if it has changed. If the new one cannot be used, the old keys stay in force.
+// Refresh reloads the keytab if it has changed. If the new file is unusable, the previous keys stay
+// in effect.
 func (s *Service) Refresh() (changed bool, err error) {
 	info, err := os.Stat(s.path)
 	if err != nil {
@@ -67,7 +68,7 @@ func (s *Service) Refresh() (changed bool, err error) {
 		return false, fmt.Errorf("%s: %w", s.path, err)
 	}
 	if names := s.others(keys); names != nil {
-		return false, fmt.Errorf("%s has no key for %q, but for %q", s.path, s.Principal(), names)
+		return false, fmt.Errorf("%s has no key for %q, only for %q", s.path, s.Principal(), names)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -75,18 +76,18 @@ func (s *Service) Refresh() (changed bool, err error) {
 	return true, nil
 }
 
-// parseKeys reads a keytab. It does not repeat what the library says, which may hold the file.
+// parseKeys parses a keytab. It hides the library's error, which may quote the file.
 func parseKeys(text []byte) (keys *keytab.Keytab, err error) {
 	keys = keytab.New()
 	defer func() {
 		if recover() != nil || err != nil || len(keys.Entries) == 0 {
-			err = errors.New("is no keytab, or has no key: make it with kadmin's ktadd")
+			err = errors.New("is not a keytab, or holds no keys: create it with kadmin's ktadd")
 		}
 	}()
 	return keys, keys.Unmarshal(text)
 }
 
-// others returns whose keys there are if none is for this server.
+// others returns the keytab's principals, if none of them is this server's.
 func (s *Service) others(keys *keytab.Keytab) (names []string) {
 	for i := range keys.Entries {
 		p := &keys.Entries[i].Principal
@@ -103,7 +104,7 @@ func (s *Service) is(name, realm string) bool {
 	return (s.name == "" || s.name == name) && (s.realm == "" || s.realm == realm)
 }
 
-// Principal returns the name of the server; empty: it is every one that the keytab has.
+// Principal returns the server's principal, or "" if it accepts all principals in the keytab.
 func (s *Service) Principal() string {
 	if s.realm == "" {
 		return s.name
@@ -111,15 +112,15 @@ func (s *Service) Principal() string {
 	return s.name + "@" + s.realm
 }
 
-// Realm returns the realm of the server, as far as its principal says it.
+// Realm returns the realm in the server's principal, if any.
 func (s *Service) Realm() string { return s.realm }
 
-// OtherServiceError is the fault of a ticket for another service.
+// OtherServiceError reports a ticket that was issued for a different service.
 type OtherServiceError struct{ Asked, Own string }
 
-// Error tells what clients have to mend.
+// Error implements error.
 func (e *OtherServiceError) Error() string {
-	return fmt.Sprintf("its ticket is for %.100q, and this server is %q: clients must use the name of the server that the principal has", e.Asked, e.Own)
+	return fmt.Sprintf("its ticket is for %.100q, but this server is %q: clients must connect using the host name in the principal", e.Asked, e.Own)
 }
 
 func (s *Service) keytab() *keytab.Keytab {
@@ -128,34 +129,35 @@ func (s *Service) keytab() *keytab.Keytab {
 	return s.keys
 }
 
-// key returns the key that opens a ticket for name.
+// key returns the key that decrypts a ticket for name.
 func (s *Service) key(name types.PrincipalName, realm string, version int, kind int32) (types.EncryptionKey, error) {
 	switch key, _, err := s.keytab().GetEncryptionKey(name, realm, version, kind); {
 	case !s.is(name.PrincipalNameString(), realm):
 		return key, &OtherServiceError{name.PrincipalNameString() + "@" + realm, s.Principal()}
 	case err != nil:
-		return key, fmt.Errorf("its ticket is for %.100q, and the keytab has no key for that with version %d and type %d: add it with ktadd",
+		return key, fmt.Errorf("its ticket is for %.100q, but the keytab has no key for it with version %d and type %d: add it with ktadd",
 			name.PrincipalNameString()+"@"+realm, version, kind)
 	default:
 		return key, nil
 	}
 }
 
-// once reports whether a use of a ticket is new, and remembers it as long as it could be repeated.
+// once reports whether an authenticator is new, and remembers it for as long as it could be
+// replayed.
 func (s *Service) once(use [32]byte) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.used.add(use, s.now())
 }
 
-// uses are those of tickets, with their times.
+// uses is the replay cache: recent authenticators and their times.
 type uses map[[32]byte]time.Time
 
 func (u uses) add(use [32]byte, now time.Time) bool {
 	if _, again := u[use]; again {
 		return false
 	}
-	if len(u)&(len(u)-1) == 0 { // whenever their number has doubled, or halved
+	if len(u)&(len(u)-1) == 0 { // sweep when the size is a power of two
 		for old, at := range u {
 			if now.Sub(at) > 2*maxSkew {
 				delete(u, old)
@@ -166,7 +168,7 @@ func (u uses) add(use [32]byte, now time.Time) bool {
 	return true
 }
 
-// DefaultRealm returns the realm that a krb5.conf names.
+// DefaultRealm returns the default_realm of a krb5.conf.
 func DefaultRealm(path string) (string, error) {
 	c, err := config.Load(path)
 	if c == nil {

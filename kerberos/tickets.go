@@ -10,16 +10,17 @@ import (
 	"github.com/jcmturner/gokrb5/v8/credentials"
 )
 
-// Service names of ZooKeeper's servers: this, and the host.
+// service is the prefix of ZooKeeper's service principals. The host name follows it.
 const service = "zookeeper/"
 
-// TicketFor returns the ticket for the server on a host. It uses what kinit has left in a cache: a file, with or without FILE: in front.
-// configuration is a krb5.conf, which knows where to ask for more tickets.
+// TicketFor returns a ticket for the server on host, using the credential cache that kinit wrote.
+// cache is a path with an optional FILE: prefix, and configuration is the krb5.conf that locates
+// the KDC.
 func TicketFor(host, cache, configuration string) (Ticket, error) {
 	cache = strings.TrimPrefix(cache, "FILE:")
 	c, err := loadCache(cache)
 	if err != nil {
-		return Ticket{}, fmt.Errorf("no ticket can be read in %s: run kinit with KRB5CCNAME=FILE:%s: %w", cache, cache, err)
+		return Ticket{}, fmt.Errorf("cannot read a ticket from %s: run kinit with KRB5CCNAME=FILE:%s: %w", cache, cache, err)
 	}
 	settings, err := config.Load(configuration)
 	if settings == nil {
@@ -38,11 +39,11 @@ func TicketFor(host, cache, configuration string) (Ticket, error) {
 	return t, nil
 }
 
-// loadCache reads a cache of tickets. The library ends the process on a damaged one.
+// loadCache reads a credential cache. The library panics on a corrupt one.
 func loadCache(path string) (c *credentials.CCache, err error) {
 	defer func() {
 		if recover() != nil {
-			err = errors.New("is damaged")
+			err = errors.New("is corrupt")
 		}
 	}()
 	return credentials.LoadCCache(path)

@@ -3,13 +3,14 @@ package log
 import "io"
 
 const (
-	aheadBytes   = 512 << 10 // size of a block: large enough that handing it over costs little
+	aheadBytes   = 512 << 10 // large enough that passing a block between goroutines is cheap
 	aheadBlocks  = 3
-	aheadAtFirst = 16 << 10 // size of the first block, because most snapshots are small
+	aheadAtFirst = 16 << 10 // the first block is small, because most snapshots are
 )
 
-// ReadAhead calls use in another goroutine with the bytes of r, and reads r some blocks ahead of it in this one. Restoring a
-// snapshot gets faster by that: one goroutine decompresses while the other builds the tree. It returns the error of use.
+// ReadAhead runs use on a new goroutine and feeds it the contents of r, reading several blocks
+// ahead on the calling goroutine. This speeds up loading a snapshot: one goroutine decompresses
+// while the other builds the tree. It returns the error of use.
 func ReadAhead(r io.Reader, use func(io.Reader) error) (err error) {
 	a, done := newAhead(), make(chan struct{})
 	go func() {
@@ -21,18 +22,18 @@ func ReadAhead(r io.Reader, use func(io.Reader) error) (err error) {
 	return err
 }
 
-// ahead is the reader that use gets.
+// ahead is the reader that ReadAhead passes to use.
 type ahead struct {
 	full, spare chan []byte
-	block, rest []byte // the block that use reads, and the part of it that is not read yet
-	err         error  // what comes after the last block; written before full is closed
+	block, rest []byte // the current block, and its unread part
+	err         error  // returned after the last block; set before full is closed
 }
 
 func newAhead() *ahead {
 	return &ahead{full: make(chan []byte, aheadBlocks), spare: make(chan []byte, aheadBlocks)}
 }
 
-// fill reads r to its end, or until done is closed: then use has returned.
+// fill reads r until it ends or done is closed, which means that use has returned.
 func (a *ahead) fill(r io.Reader, done <-chan struct{}) {
 	defer close(a.full)
 	for round := 0; a.err == nil; round++ {
@@ -40,7 +41,7 @@ func (a *ahead) fill(r io.Reader, done <-chan struct{}) {
 		switch {
 		case round == 0:
 			b = make([]byte, aheadAtFirst)
-		case round <= aheadBlocks: // the first block is too small to be used again
+		case round <= aheadBlocks: // the small first block is not reused
 			b = make([]byte, aheadBytes)
 		default:
 			select {

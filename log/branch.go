@@ -7,34 +7,34 @@ import (
 	"quoll/zab"
 )
 
-// recordPlace is where a record is: after the record with crc before it, at an offset of a segment.
+// recordPlace locates a record: its segment and offset, and the CRC of the preceding record.
 type recordPlace struct {
 	segment *segment
 	offset  int64
 	before  uint32
 }
 
-// extent is a row of txns that follow each other in a segment, without records of a dead branch between them. A
-// reader starts at the place and stops at last.
+// extent indexes a run of consecutive transactions in one segment, with no records of a dead branch
+// in between. A reader starts at recordPlace and stops at last.
 type extent struct {
 	recordPlace
 	first, last zab.Zxid
 }
 
-// extentBytes is how many bytes of log an extent covers. A reader that looks for a txn skips no more than that.
+// extentBytes limits the size of an extent, and so how far a reader scans to find a transaction.
 const extentBytes = 256 << 10
 
-// branch is a history and where its txns are.
+// branch is a history together with the index that locates its transactions.
 type branch struct {
 	history zab.History
-	horizon zab.Zxid // every txn after it is in an extent; a member
-	extents []extent // ascending
-	broken  bool     // the next txn does not lie behind the last one
+	horizon zab.Zxid // a zxid in the history; all later txns are indexed
+	extents []extent // in zxid order
+	broken  bool     // the next txn is not contiguous with the last, so it starts a new extent
 }
 
 func newBranch(base zab.Zxid) branch { return branch{history: zab.NewHistory(base), horizon: base} }
 
-// add appends a txn that follows the last one.
+// add appends a transaction, which must directly follow the last one.
 func (b *branch) add(z zab.Zxid, at recordPlace) {
 	if !b.history.Append(z) {
 		panic(fmt.Sprintf("log: txn %v cannot follow %v", z, b.history.Last()))
@@ -50,7 +50,7 @@ func (b *branch) add(z zab.Zxid, at recordPlace) {
 	b.extents = append(b.extents, extent{recordPlace: at, first: z, last: z})
 }
 
-// truncate drops everything after p, a member.
+// truncate drops everything after p, which must be in the history.
 func (b *branch) truncate(p zab.Zxid) {
 	b.history.Truncate(p)
 	for n := len(b.extents); n > 0 && b.extents[n-1].first > p; n-- {
@@ -63,7 +63,7 @@ func (b *branch) truncate(p zab.Zxid) {
 	b.broken = true
 }
 
-// forget drops the extents in segments that keep refuses, from the oldest on, and the history before them.
+// forget drops the oldest extents, and their history, up to the first segment that keep accepts.
 func (b *branch) forget(keep func(*segment) bool) {
 	for len(b.extents) > 0 && !keep(b.extents[0].segment) {
 		b.horizon = b.extents[0].last

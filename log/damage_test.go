@@ -203,7 +203,7 @@ func TestRefusals(t *testing.T) {
 		},
 		"header of the first": {
 			break_: func(d *driver, files []string) { flip(t, d.disk, files[0], 100) },
-			want:   "header of the segment is not whole",
+			want:   "segment header is incomplete",
 		},
 		"end of a segment in the middle": {
 			break_: func(d *driver, files []string) {

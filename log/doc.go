@@ -1,28 +1,30 @@
-// Package log stores what a server must not lose: one write-ahead log, and snapshots.
+// Package log stores the state that a server must not lose: a write-ahead log and snapshots.
 //
-// The log is a single append-only stream of typed records (zab.Record). What a server knows after
-// a crash is the fold of that stream, so every "durable before" of the protocol is the order in
-// which records were appended (R2), and there is no second file that could disagree. Snapshots
-// are whole files that exist or do not; they let the log forget its beginning.
+// The log is a single append-only stream of typed records (zab.Record). A server's state after a
+// crash is the result of replaying (folding) that stream. Every "durable before" requirement of the
+// protocol therefore reduces to the order in which records are appended (R2), and no second file
+// can disagree. A snapshot is a file that either exists completely or not at all; it allows the
+// start of the log to be purged.
 //
 // Invariants:
 //
-//   - A record is durable when the Sync after it has returned. Recovery then finds it, or refuses.
-//   - Each record's checksum starts from that of its predecessor (R19), and each Sync writes one
-//     block that begins in a sector of its own with a mark. A mark proves that everything before
-//     it was durable when it was written. So a torn tail can be distinguished from damage: if a mark
-//     follows the bad bytes, durable data is damaged (CorruptError); if not, a crash interrupted the last
-//     write, and the tail is cut off.
-//   - What was durable is never written again, and no sector of it.
-//   - A truncation and the installation of a snapshot are records too (R9, R10): they take effect
-//     in one step with the record that completes them, and a dead branch is never read again.
-//   - After a failed write or fsync every later call fails with the same error (R20). Only a full
-//     disk may be waited out (FullError).
-//   - Damaged files are never deleted, but moved to another directory.
+//   - A record is durable once the next Sync returns. Recovery then either finds it or refuses to
+//     open the log.
+//   - Record checksums are chained (R19), and each Sync writes one sector-aligned block that starts
+//     with a mark. A mark proves that everything before it was durable when it was written, which
+//     distinguishes corruption from a torn tail. If a mark follows the bad bytes, durable data is
+//     corrupt (CorruptError). Otherwise a crash interrupted the last write, and the tail is
+//     truncated.
+//   - A sector that holds durable data is never written again.
+//   - Truncations and snapshot installations are records too (R9, R10). They take effect atomically
+//     with the record that completes them, and a dead branch is never read again.
+//   - After a failed write or fsync, every later call fails with the same error (R20). Only a full
+//     disk can be retried (FullError).
+//   - Corrupt files are quarantined, never deleted.
 //
-// One goroutine, the log writer, owns Append, Sync, Idle and Close. Everything else may be called
-// beside it from any goroutine.
+// A single goroutine, the log writer, calls Append, Sync, Idle and Close. All other methods are
+// safe for concurrent use.
 //
-// It imports zab for the types of records and log/vfs for the disk, and must never import os.
-// docs/FORMATS.md draws the files.
+// The package reaches the disk only through log/vfs and must not import os. docs/FORMATS.md
+// describes the files.
 package log

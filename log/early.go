@@ -7,17 +7,17 @@ import (
 	"quoll/zab"
 )
 
-// Early is the newest snapshot in a directory whose log is not open yet. Restoring a large snapshot takes as long as
-// Open, which reads all of the log, so both may run at the same time. Open then says which snapshot belongs to the history;
-// if it is another one, the restored state must be thrown away.
+// Early is the newest snapshot in a directory whose log is not open yet. Loading a large snapshot
+// takes as long as Open, which reads the whole log, so Early lets the two run concurrently. If Open
+// then chooses a different snapshot, the caller must discard what it loaded.
 type Early struct {
 	Zxid zab.Zxid
-	Size int64 // of the file
+	Size int64 // file size in bytes
 	opts Options
 }
 
-// FindEarly finds the newest snapshot by name. It returns nil if there is none, or if the directory cannot be read; Open
-// will return the error.
+// FindEarly returns the newest snapshot, judging by file names. It returns nil if there is none or
+// the directory cannot be read, in which case Open reports the error.
 func FindEarly(opts Options) *Early {
 	opts.setDefaults()
 	names, err := opts.FS.List(opts.SnapDir)
@@ -41,13 +41,13 @@ func FindEarly(opts Options) *Early {
 
 func (e *Early) path() string { return path.Join(e.opts.SnapDir, snapshotName(e.Zxid)) }
 
-// Read is ReadSnapshot.
+// Read behaves like Log.ReadSnapshot.
 func (e *Early) Read(restore func(io.Reader) error) error {
 	r, size, err := openSnapshot(e.opts.FS, e.path())
 	if err != nil {
 		return err
 	}
 	err = decodeSnapshot(r, e.Zxid, size, nil, restore)
-	_ = r.Close() // only read
+	_ = r.Close() // read-only
 	return err
 }

@@ -6,27 +6,28 @@ import (
 	"quoll/zab"
 )
 
-// fold is the state that results from the records up to some point. Append and recovery use the same code, so the
-// log never writes a record that a recovery would refuse.
+// fold is the state produced by replaying records up to some point. Append and recovery share this
+// code, so the log never writes a record that recovery would reject.
 type fold struct {
 	accepted   zab.Epoch
 	current    zab.Epoch
-	silent     bool     // the server lost its log or has a copy of another's, and no leader has synced it since
-	maybeWiped bool     // the directory was empty without the file initialize, and the server has been in no epoch since
-	snapshot   zab.Zxid // the newest that a record names
+	silent     bool     // the log was lost or copied from another server, and no leader has synced it since
+	maybeWiped bool     // the directory was empty without an "initialize" file, and no epoch was entered since
+	snapshot   zab.Zxid // the newest snapshot that a record mentions
 	branch     branch
-	installing *branch // the generation that is being installed (R10)
+	installing *branch // the generation (a snapshot and the txns after it) being installed (R10)
 }
 
-// step is a row of the table that says what a record does. Of the rows of its kind, exactly one
-// matches any fold and record.
+// step is one row of the replay table. For any fold and record, exactly one row of the record's
+// kind matches.
 type step struct {
 	name string
 	when func(f *fold, r *record) bool
 	then func(f *fold, r *record, at recordPlace) error
 }
 
-// steps defines what each record does. A row with refuse is for records that no server writes.
+// steps defines the effect of each record. Rows that call refuse cover records that a correct
+// server never writes.
 var steps = [...][]step{
 	zab.RecordTxn: {
 		{
@@ -46,7 +47,7 @@ var steps = [...][]step{
 		{
 			"txn that leaves a gap", // ZOOKEEPER-4925
 			func(f *fold, r *record) bool { return !f.newest().history.Last().Precedes(r.zxid()) },
-			refuse("a txn that does not follow the last"),
+			refuse("transaction out of sequence"),
 		},
 	},
 	zab.RecordAcceptedEpoch: {
@@ -58,7 +59,7 @@ var steps = [...][]step{
 		{
 			"promise broken", // ZOOKEEPER-2307
 			func(f *fold, r *record) bool { return validEpoch(r) && r.epoch() < f.accepted },
-			refuse("the accepted epoch falls back"),
+			refuse("the accepted epoch decreases"),
 		},
 		{"promise of no epoch", badEpoch, refuse("an epoch out of range")},
 	},
@@ -80,12 +81,12 @@ var steps = [...][]step{
 		{
 			"return to an old epoch",
 			func(f *fold, r *record) bool { return validEpoch(r) && r.epoch() < f.current },
-			refuse("the current epoch falls back"),
+			refuse("the current epoch decreases"),
 		},
 		{
 			"epoch that was not promised",
 			func(f *fold, r *record) bool { return validEpoch(r) && r.epoch() > f.accepted },
-			refuse("the current epoch passes the accepted epoch"),
+			refuse("the current epoch exceeds the accepted epoch"),
 		},
 		{"history of no epoch", badEpoch, refuse("an epoch out of range")},
 	},
@@ -127,7 +128,7 @@ var steps = [...][]step{
 			"generation dropped",
 			func(f *fold, _ *record) bool { return f.installing != nil },
 			func(f *fold, _ *record, _ recordPlace) error {
-				// The dropped txns lie behind the last one of the history.
+				// The dropped transactions remain in the file after the history's last one.
 				f.installing, f.branch.broken = nil, true
 				return nil
 			},
@@ -147,10 +148,10 @@ var steps = [...][]step{
 	},
 }
 
-// refuse returns the action of a row that no server writes.
+// refuse returns the action for an invalid record.
 func refuse(what string) func(*fold, *record, recordPlace) error {
 	return func(f *fold, r *record, _ recordPlace) error {
-		return fmt.Errorf("%s: %#x, behind zxid %v, accepted epoch %d, current epoch %d",
+		return fmt.Errorf("%s: %#x, after zxid %v, accepted epoch %d, current epoch %d",
 			what, r.value, f.newest().history.Last(), f.accepted, f.current)
 	}
 }
@@ -161,7 +162,7 @@ func (f *fold) mayEnter(r *record) bool {
 	return validEpoch(r) && r.epoch() >= f.current && r.epoch() <= f.accepted
 }
 
-// newest returns the branch that txns are appended to.
+// newest returns the branch to which transactions are appended.
 func (f *fold) newest() *branch {
 	if f.installing != nil {
 		return f.installing
@@ -169,13 +170,14 @@ func (f *fold) newest() *branch {
 	return &f.branch
 }
 
-// enter makes e the current epoch. The history is now that of its leader, so a server that had lost its log may vote
-// again.
+// enter makes e the current epoch. The history now matches that epoch's leader, so a server that
+// had lost its log may vote again.
 func (f *fold) enter(e zab.Epoch) {
 	f.current, f.silent, f.maybeWiped = e, false, false
 }
 
-// apply adds one record. It returns an error, and changes nothing, for a record that no server writes there.
+// apply replays one record. If the record is invalid at this point, it returns an error and changes
+// nothing.
 func (f *fold) apply(r *record, at recordPlace) error {
 	if int(r.kind) >= len(steps) {
 		return fmt.Errorf("record of unknown kind %d", r.kind)

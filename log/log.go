@@ -15,27 +15,29 @@ import (
 	"quoll/zab"
 )
 
-// Options say where the log is and how it is written.
+// Options configures where the log is stored and how it is written.
 type Options struct {
-	FS      vfs.FS       // nil: the disk of the machine
-	Dir     string       // of the log; made if missing
-	SnapDir string       // of the snapshots; empty: Dir
-	Server  zab.ServerID // the server that owns the log; data of another server may be taken over, see Recovery.From
-	// Alone: no other server votes, so this one cannot get lost data from a leader.
+	FS      vfs.FS       // nil means the real file system
+	Dir     string       // log directory; created if missing
+	SnapDir string       // snapshot directory; defaults to Dir
+	Server  zab.ServerID // the log's owner; see Recovery.From for adopting another server's data
+	// Alone means that no other server votes, so lost data cannot be recovered from a leader.
 	Alone bool
 
-	SegmentBytes  int64 // a segment takes no new block from here on; 0: 64 MiB
-	PreallocBytes int64 // size that a segment is made with; 0: SegmentBytes
+	SegmentBytes  int64 // size at which a new segment starts; defaults to 64 MiB
+	PreallocBytes int64 // size to which a segment is preallocated; defaults to SegmentBytes
 
-	// NewID names a log that begins now, so that an old one of the same server is not taken for it later: a number that no other process
-	// has. 0: the log gets its name from a later process.
+	// NewID identifies a newly created log, so that an older log of the same server is never
+	// mistaken for it. It must be unique to this process. If it is 0, a later process assigns the
+	// ID.
 	NewID uint64
 
-	// NoSync leaves out the fsync of Sync. What was acknowledged can then be lost with the power,
-	// though not with the process.
+	// NoSync makes Sync skip the fsync. Acknowledged writes then survive a process crash but not a
+	// power loss.
 	NoSync bool
-	// Autocreate: an empty directory means a new server. Without it, and without a file "initialize" in Dir or
-	// SnapDir, the server may have lost its promises with its data: State.Silent.
+	// Autocreate treats an empty directory as a new server. Without it, and without an "initialize"
+	// file in Dir or SnapDir, the server may have lost its promises along with its data, and
+	// State.Silent is set.
 	Autocreate bool
 	// Silent has the effect of a file "silent" for this Open only.
 	Silent bool
@@ -46,11 +48,11 @@ type Options struct {
 	// another server or uses up a file "initialize" or "silent". After an error it does neither. silent: that file is there. May be nil.
 	OthersVote func(silent bool) (bool, error)
 
-	Now    func() time.Time // for OnSync; nil: no times
-	OnSync func(SyncEvent)  // called by Sync when a block is durable; may be nil
+	Now    func() time.Time // clock for SyncEvent; if nil, durations are zero
+	OnSync func(SyncEvent)  // optional; called by Sync once a block is durable
 }
 
-// setDefaults fills in the disk and the directories.
+// setDefaults fills in the file system and directories.
 func (o *Options) setDefaults() {
 	if o.FS == nil {
 		o.FS = vfs.OS()
@@ -61,60 +63,60 @@ func (o *Options) setDefaults() {
 	o.Dir, o.SnapDir = path.Clean(o.Dir), path.Clean(o.SnapDir)
 }
 
-// SyncEvent tells what a Sync did.
+// SyncEvent describes a completed Sync.
 type SyncEvent struct {
 	Records int
-	Bytes   int           // written, with padding
-	Write   time.Duration // in the write
-	Sync    time.Duration // in the fsync
+	Bytes   int           // bytes written, including padding
+	Write   time.Duration // time spent writing
+	Sync    time.Duration // time spent in fsync
 }
 
 const defaultSegmentBytes = 64 << 20
 
-// Names in the directories that are neither segments nor snapshots.
+// Files other than segments and snapshots.
 const (
 	lockName       = "LOCK"
-	initializeName = "initialize" // made by the operator: the server may vote with what is here, even if that is nothing
-	silentName     = "silent"     // made by Quarantine or the operator: a leader must sync this server before it votes
-	quarantineName = "quarantine" // directory of what was damaged
+	initializeName = "initialize" // created by the operator: the server may vote with this data, even if there is none
+	silentName     = "silent"     // created by Quarantine or the operator: the server must sync before it votes
+	quarantineName = "quarantine" // directory for corrupt files
 )
 
-// Recovery is what Open found.
+// Recovery describes what Open found.
 type Recovery struct {
 	State       zab.State
-	Torn        *TornTail    // the end of the log that a crash left unfinished, if it did
-	Abandoned   zab.Zxid     // snapshot whose installation a crash left unfinished, or 0
-	Quarantined []string     // damaged snapshots that were moved aside: their new paths
-	Missing     zab.Zxid     // newest snapshot according to the log, if it is gone; an older one serves
-	New         bool         // there was nothing: this server begins with an empty tree
-	From        zab.ServerID // the server that owned these data until now, 0 if it was this one
-	Restored    zab.Zxid     // snapshot from which a new log continues, because the operator asked for it; or 0
-	Unused      int          // segments of another log beside the snapshots; they are not read
+	Torn        *TornTail    // the incomplete write that was truncated, if any
+	Abandoned   zab.Zxid     // snapshot whose installation was interrupted by a crash, or 0
+	Quarantined []string     // new paths of corrupt snapshots that were quarantined
+	Missing     zab.Zxid     // newest snapshot that the log mentions, if it is gone and an older one is used
+	New         bool         // there was no data, so the server starts with an empty tree
+	From        zab.ServerID // previous owner of adopted data, or 0
+	Restored    zab.Zxid     // snapshot from which the operator had a new log started, or 0
+	Unused      int          // number of another log's segments in the snapshot directory, which are ignored
 	Segments    int
-	Bytes       int64 // of log that were read
+	Bytes       int64 // bytes of log read
 }
 
-// TornTail is an end of the log that was written but never durable, so it was never acknowledged. It is cut off before
-// Open returns.
+// TornTail describes an incomplete write at the end of the log. It never became durable, so it was
+// never acknowledged. Open truncates it.
 type TornTail struct {
 	Segment string
-	Offset  int64    // where the log ends now
-	Last    zab.Zxid // last txn before that
-	Reason  string   // what is wrong with what followed
+	Offset  int64    // new end of the log
+	Last    zab.Zxid // last txn before Offset
+	Reason  string   // what was wrong with the truncated bytes
 }
 
-// Log is an open log with its snapshots.
+// Log is an open write-ahead log and its snapshots.
 type Log struct {
 	opts  Options
 	fs    vfs.FS
 	locks []interface{ Close() error }
 
-	// The log writer owns these; it alone changes them.
-	chain       uint32   // crc of the last record appended
-	current     *segment // the one that is written to
-	markWritten bool     // a mark behind the last block has been written
-	mark        []byte   // for confirm, of a sector
-	scratch     record   // for Append; on its stack it would be allocated for every record
+	// Only the log writer changes these fields.
+	chain       uint32   // CRC of the last appended record
+	current     *segment // the segment being written
+	markWritten bool     // the mark after the last block is already written
+	mark        []byte   // one-sector buffer for writeMark
+	scratch     record   // used by Append; a local variable would escape to the heap for every record
 
 	namesMu  sync.Mutex  // held while snapshots get their names and files are purged; lock it before mu
 	recorded directories // what that file says; guarded by namesMu
@@ -126,24 +128,24 @@ type Log struct {
 	toRemove    []*segment // segments whose files are still to be removed, oldest first; guarded by namesMu
 	oldSnaps    []zab.Zxid // snapshots whose files are still to be removed; guarded by namesMu
 
-	// spareMu is held while the next segment is made or taken; lock it before mu.
+	// spareMu is held while the next segment is created or taken. Lock it before mu.
 	spareMu sync.Mutex
-	spare   vfs.File    // the next segment, preallocated; nil if there is none; guarded by spareMu
-	filled  atomic.Bool // spare is full of zeros
+	spare   vfs.File    // the preallocated next segment, or nil; guarded by spareMu
+	filled  atomic.Bool // spare has been zero-filled
 
 	mu        sync.Mutex
-	err       error      // the error that ended the log; it stays (R20)
-	fold      fold       // of everything appended
+	err       error      // the error that failed the log; never cleared (R20)
+	fold      fold       // state after all appended records
 	segments  []*segment // oldest first, current last
-	durable   position   // end of what is known to be on disk
+	durable   position   // end of the data known to be on disk
 	pending   pending
 	snaps     []zab.Zxid // complete snapshots in SnapDir, ascending
-	received  []zab.Zxid // those taken from others and not installed yet; not to be purged
-	tempCount int        // numbers temporary files
+	received  []zab.Zxid // snapshots received but not yet installed, which must not be purged
+	tempCount int        // counter for temporary file names
 }
 
-// Open recovers the log in a directory and locks the directory. It returns a CorruptError for damage that a crash
-// cannot have caused. When it returns, everything in State is durable (R19).
+// Open locks the log's directories and recovers the log. It returns a CorruptError for corruption
+// that a crash cannot explain. On success, everything in State is durable (R19).
 func Open(opts Options) (*Log, *Recovery, error) {
 	opts.setDefaults()
 	if opts.SegmentBytes <= 0 {
@@ -153,7 +155,7 @@ func Open(opts Options) (*Log, *Recovery, error) {
 		opts.PreallocBytes = opts.SegmentBytes
 	}
 	if opts.Server == 0 {
-		return nil, nil, errors.New("log: open: server id 0 names nobody")
+		return nil, nil, errors.New("log: open: server ID 0 is invalid")
 	}
 	l := &Log{opts: opts, fs: opts.FS}
 	rec, err := l.open()
@@ -177,7 +179,7 @@ func (l *Log) open() (*Recovery, error) {
 	return r.Recovery, nil
 }
 
-// dirs returns the directory, or both if there are two.
+// dirs returns the distinct directories of the log and the snapshots.
 func (l *Log) dirs() []string {
 	if l.opts.Dir == l.opts.SnapDir {
 		return []string{l.opts.Dir}
@@ -185,7 +187,7 @@ func (l *Log) dirs() []string {
 	return []string{l.opts.Dir, l.opts.SnapDir}
 }
 
-// lockDir makes a directory if it is missing and locks it.
+// lockDir locks a directory, creating it if necessary.
 func (l *Log) lockDir(dir string) error {
 	if err := l.makeDir(dir); err != nil {
 		return err
@@ -202,8 +204,9 @@ func (l *Log) lockDir(dir string) error {
 	return nil
 }
 
-// makeDir makes a directory and its missing parents, with durable names: a file is lost if any name on its path is. Each
-// level is durable before the next is made, so only the last one that exists may not be durable yet.
+// makeDir durably creates a directory and its missing parents, since a file is lost if any
+// directory on its path is. Each level is synced before the next is created, so after a crash only
+// the deepest existing one may still need a sync.
 func (l *Log) makeDir(dir string) error {
 	var missing []string
 	there := dir
@@ -213,13 +216,13 @@ func (l *Log) makeDir(dir string) error {
 		}
 		missing = append(missing, there)
 	}
-	// The parent may not be readable, or be on a file system that is read-only.
+	// The parent may be unreadable or on a read-only file system.
 	if err := l.fs.SyncDir(path.Dir(there)); err != nil && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, syscall.EROFS) {
 		return fmt.Errorf("log: sync directory %s: %w", path.Dir(there), err)
 	}
 	for _, d := range slices.Backward(missing) {
 		if err := l.fs.MkdirAll(d); err != nil {
-			return fmt.Errorf("log: make directory %s: %w; make it writable for this user", d, err)
+			return fmt.Errorf("log: create directory %s: %w; make it writable for this user", d, err)
 		}
 		if err := l.fs.SyncDir(path.Dir(d)); err != nil {
 			return fmt.Errorf("log: sync directory %s: %w", path.Dir(d), err)
@@ -228,7 +231,7 @@ func (l *Log) makeDir(dir string) error {
 	return nil
 }
 
-// Close makes everything appended durable, unless the log has failed, and unlocks the directory.
+// Close syncs all appended records, unless the log has failed, and unlocks its directories.
 func (l *Log) Close() error {
 	err := l.Sync()
 	if err == nil {
@@ -243,7 +246,7 @@ func (l *Log) Close() error {
 	return err
 }
 
-// release closes all files and locks. Readers keep the files that they read.
+// release closes all files and locks. Segments stay open while readers use them.
 func (l *Log) release() {
 	l.mu.Lock()
 	if l.err == nil {
@@ -255,32 +258,32 @@ func (l *Log) release() {
 	l.segments = nil
 	l.mu.Unlock()
 	if l.spare != nil {
-		_ = l.spare.Close() // never written to
+		_ = l.spare.Close() // holds no records
 	}
 	for _, lock := range l.locks {
-		_ = lock.Close() // the process's end would do it too
+		_ = lock.Close() // process exit would release it too
 	}
 	l.locks = nil
 }
 
-// unref gives a reference to a segment back. The caller holds mu.
+// unref drops a reference to a segment. The caller holds mu.
 func (l *Log) unref(s *segment) {
 	s.refs--
 	if s.refs == 0 && s.file != nil {
-		_ = s.file.Close() // what it held is durable or was never promised
+		_ = s.file.Close() // its records are either durable or were never acknowledged
 	}
 }
 
-// Err returns the error that ended the log, nil while it works. A caller that can ignore the error of another method must
-// check Err, too: a process without a log must stop (R20).
+// Err returns the error that failed the log, or nil while it works. A caller that tolerates another
+// method's error must also check Err, because a server whose log has failed must stop (R20).
 func (l *Log) Err() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.err
 }
 
-// fail ends the log. After a failed write or fsync the content of the disk is unknown, and a second fsync may succeed
-// although data is lost (R20).
+// fail permanently fails the log. After a failed write or fsync the file's contents are unknown,
+// and a second fsync may succeed even though data was lost (R20).
 func (l *Log) fail(op, name string, err error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -290,8 +293,8 @@ func (l *Log) fail(op, name string, err error) error {
 	return l.err
 }
 
-// diskError returns a FullError for a full disk and ends the log for any other error. Do not use it for an fsync, where
-// every error is final.
+// diskError returns a FullError if the disk is full and fails the log for any other error. Do not
+// use it for fsync, where every error is fatal.
 func (l *Log) diskError(op, name string, err error) error {
 	if isFull(err) {
 		return optionalError(op, name, err)
@@ -299,7 +302,7 @@ func (l *Log) diskError(op, name string, err error) error {
 	return l.fail(op, name, err)
 }
 
-// Free returns how many bytes may still be written beside the log.
+// Free returns the free space, in bytes, of the file system that holds the log.
 func (l *Log) Free() (uint64, error) {
 	n, err := l.fs.Free(l.opts.Dir)
 	if err != nil {
@@ -308,23 +311,23 @@ func (l *Log) Free() (uint64, error) {
 	return n, nil
 }
 
-// Horizon returns the zxid after which the log has every txn of the current history.
+// Horizon returns the zxid after which the log holds every transaction of the current history.
 func (l *Log) Horizon() zab.Zxid {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.fold.branch.horizon
 }
 
-// Snapshots returns the zxids of the snapshots from which, with the log, the current history can
-// be rebuilt, ascending. One that was received and is not installed yet is not among them.
+// Snapshots returns, in ascending order, the zxids of the snapshots from which the log can rebuild
+// the current history. It excludes received snapshots that are not installed yet.
 func (l *Log) Snapshots() []zab.Zxid {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.usable()
 }
 
-// usable is Snapshots for callers that hold mu. It leaves out snapshots that are not in the history any more, after a
-// truncation or an installation (R9).
+// usable is Snapshots for callers that hold mu. It omits snapshots that a truncation or an
+// installation has removed from the history (R9).
 func (l *Log) usable() []zab.Zxid {
 	b := &l.fold.branch
 	return slices.DeleteFunc(slices.Clone(l.snaps), func(z zab.Zxid) bool {

@@ -14,36 +14,38 @@ import (
 	"quoll/zab"
 )
 
-// This file is for tools that read the files of a server, which may be running, or single files that were copied. It
-// changes only the files that it is told to write.
+// This file serves tools that read copied files or the files of a server, which may be running. It
+// modifies only the files that it is asked to write.
 
-// InitializeName and SilentName are the files by which an operator says what the data in a directory are worth; see
-// docs/FORMATS.md.
+// InitializeName and SilentName are the marker files with which an operator declares whether a
+// server may vote with the data in a directory. See docs/FORMATS.md.
 const (
 	InitializeName = initializeName
 	SilentName     = silentName
 )
 
-// MendingName is a file beside the snapshots with the name and the digest of the one that a repair has chosen. While it is there, no server starts.
+// MendingName is a file in the snapshot directory that holds the name and digest of the snapshot
+// chosen by a repair in progress. No server starts while it exists.
 const MendingName = "mending"
 
-// LockName is the file whose lock a server holds while it runs.
+// LockName is the file that a running server keeps locked.
 const LockName = lockName
 
-// Aside moves a file into quarantine/ beside it, durably, and returns its new path. Nobody may have the log open.
+// Aside durably moves a file into the quarantine subdirectory and returns its new path. The log
+// must not be open.
 func Aside(disk vfs.FS, dir, name string) (string, error) { return quarantine(disk, dir, name) }
 
-// FileKind says what a file is, by its first bytes.
+// FileKind is the type of a file, as identified by its magic bytes.
 type FileKind uint8
 
-// The kinds of files.
+// The file types.
 const (
 	UnknownFile FileKind = iota
 	SegmentFile
 	SnapshotFile
 )
 
-// KindOf tells what kind of file a name is of. A file may have been renamed.
+// KindOf identifies a file by its contents, so it also recognizes renamed files.
 func KindOf(disk vfs.FS, name string) (FileKind, error) {
 	file, err := disk.Open(name)
 	if err != nil {
@@ -63,8 +65,8 @@ func KindOf(disk vfs.FS, name string) (FileKind, error) {
 	return UnknownFile, nil
 }
 
-// ReadSnapshotFile gives the state in a snapshot file of any name to restore, and returns the zxid that it was taken at. What
-// restore builds may be used only if there is no error.
+// ReadSnapshotFile passes the state in a snapshot file, whatever its name, to restore and returns
+// the snapshot's zxid. On error, the caller must discard what restore built.
 func ReadSnapshotFile(disk vfs.FS, name string, restore func(io.Reader) error) (zab.Zxid, error) {
 	return readSnapshotFile(disk, name, nil, restore)
 }
@@ -83,17 +85,18 @@ func readSnapshotFile(disk vfs.FS, name string, tee io.Writer, restore func(io.R
 	if _, err := file.ReadAt(head[:], 0); err != nil && !errors.Is(err, io.EOF) {
 		return 0, fmt.Errorf("log: read snapshot %s: %w", name, err)
 	}
-	z, _ := SnapshotZxid(head[:]) // if it is none, decodeSnapshot says so
+	z, _ := SnapshotZxid(head[:]) // decodeSnapshot reports a bad header
 	if err := decodeSnapshot(io.NewSectionReader(file, 0, size), z, size, tee, restore); err != nil {
 		return 0, fmt.Errorf("log: snapshot %s: %w", name, err)
 	}
 	return z, nil
 }
 
-// SnapshotHead is how many bytes of a file SnapshotZxid needs.
+// SnapshotHead is the number of leading bytes that SnapshotZxid needs.
 const SnapshotHead = snapshotHeader
 
-// SnapshotZxid returns the zxid of a snapshot whose file begins with head; ok is false if that is no snapshot.
+// SnapshotZxid returns the zxid of the snapshot file that starts with head, or false if it is not a
+// snapshot.
 func SnapshotZxid(head []byte) (z zab.Zxid, ok bool) {
 	if len(head) < snapshotHeader || !bytes.HasPrefix(head, []byte(snapshotMagic)) {
 		return 0, false
@@ -101,13 +104,13 @@ func SnapshotZxid(head []byte) (z zab.Zxid, ok bool) {
 	return zab.Zxid(binary.LittleEndian.Uint64(head[16:])), true
 }
 
-// ReadSnapshotFrom is ReadSnapshotFile for a file of that size which comes from r.
+// ReadSnapshotFrom is like ReadSnapshotFile, but reads a file of the given size from r.
 func ReadSnapshotFrom(r io.Reader, z zab.Zxid, size int64, restore func(io.Reader) error) error {
 	return decodeSnapshot(r, z, size, nil, restore)
 }
 
-// CopySnapshotFile copies a snapshot file, byte for byte, and verifies it and gives its state to restore on the way. The copy
-// is as WriteSnapshotFile leaves it.
+// CopySnapshotFile copies a snapshot file byte for byte, verifying it and passing its state to
+// restore as it goes. The copy has the same durability as a file from WriteSnapshotFile.
 func CopySnapshotFile(from vfs.FS, name string, to vfs.FS, copied string, restore func(io.Reader) error) (zab.Zxid, error) {
 	var z zab.Zxid
 	_, err := newSnapshotFile(to, copied, func(f *snapshotFile) (err error) {
@@ -117,52 +120,56 @@ func CopySnapshotFile(from vfs.FS, name string, to vfs.FS, copied string, restor
 	return z, err
 }
 
-// WriteSnapshotFile makes a new snapshot file of any name, which is durable when it returns. Its name is not: that is for
-// the caller, who may want to look at the file first. What fails leaves no file.
+// WriteSnapshotFile creates a snapshot file with the given name and syncs its contents. Syncing the
+// directory is left to the caller, which may want to verify the file first. On error, no file is
+// left behind.
 func WriteSnapshotFile(disk vfs.FS, name string, z zab.Zxid, write func(io.Writer) error) (size int64, err error) {
 	return newSnapshotFile(disk, name, func(f *snapshotFile) error { return encodeSnapshot(f, z, write) })
 }
 
-// SnapshotName is the name that a server's snapshot at z has in its directory.
+// SnapshotName returns the file name of the snapshot at z.
 func SnapshotName(z zab.Zxid) string { return snapshotName(z) }
 
-// SegmentName is the name of a segment in the directory of the log.
+// SegmentName returns the file name of a log segment.
 func SegmentName(sequence uint64) string { return segmentName(sequence) }
 
-// TemporaryName is a name for a file that is being written in a server's directory. The server removes it when it starts.
+// TemporaryName returns a name for an incomplete file in a server's directory. The server removes
+// such files at startup.
 func TemporaryName(name string) string { return temporaryPrefix + name }
 
-// Segment is what the header of a segment says: where the log stood when it began.
+// Segment describes a segment file. Most fields come from its header, which records the state of
+// the log when the segment began.
 type Segment struct {
 	Server   zab.ServerID
 	Sequence uint64
 	Accepted zab.Epoch
 	Current  zab.Epoch
-	Last     zab.Zxid // txn before its first one, of the generation that txns are appended to
-	Before   Tail     // where the log ends in the segment before
-	Size     int64    // of the file
-	Tail              // where its last good record ends
+	Last     zab.Zxid // the txn before the segment's first, in the generation being appended to
+	Before   Tail     // end of the log in the previous segment
+	Size     int64    // file size
+	Tail              // end of the last valid record
 }
 
-// Tail is the end of a record.
+// Tail identifies the end of a record.
 type Tail struct {
 	End   int64  // offset in the file
-	Chain uint32 // crc of the record, which rests on all before it
+	Chain uint32 // the record's CRC, which is chained to all earlier ones
 }
 
-// Meets reports whether a segment that ends at t is the one before s.
+// Meets reports whether s directly continues a segment that ends at t.
 func (t Tail) Meets(s *Segment) bool {
 	return align(t.End) == s.Before.End && t.Chain == s.Before.Chain
 }
 
-// ReadSegmentHeader reads what the header of a segment says.
+// ReadSegmentHeader reads only the header of a segment.
 func ReadSegmentHeader(disk vfs.FS, name string) (*Segment, error) {
 	return ReadSegmentFile(disk, name, nil)
 }
 
-// ReadSegmentFile gives f the records of a segment, dead branches included, and says what its header says. Data of a record
-// die with the call. The end of the segment in which a server writes may be torn: then the error is a CorruptError, and
-// everything before it is good.
+// ReadSegmentFile calls f for each record of a segment, including those of dead branches, and
+// returns the header. A record's data is valid only during the call. The segment that a server is
+// writing may end in a torn write; the error is then a CorruptError, and all records before it are
+// valid.
 func ReadSegmentFile(disk vfs.FS, name string, f func(zab.Record) error) (*Segment, error) {
 	file, err := disk.Open(name)
 	if err != nil {
@@ -191,8 +198,8 @@ func ReadSegmentFile(disk vfs.FS, name string, f func(zab.Record) error) (*Segme
 	return s, s.read(file, name, f)
 }
 
-// ReadSegmentBehind is ReadSegmentFile for what is behind the end of a record. If the segment does not go through that end, the
-// first record is an error.
+// ReadSegmentBehind is like ReadSegmentFile, but starts after the record that ends at t. If the
+// segment has no such record, reading the first one fails.
 func ReadSegmentBehind(disk vfs.FS, name string, t Tail, f func(zab.Record) error) (*Segment, error) {
 	s, err := ReadSegmentHeader(disk, name)
 	if err != nil || t.End <= s.End {
@@ -231,7 +238,7 @@ func (s *Segment) read(file vfs.File, name string, f func(zab.Record) error) err
 	}
 }
 
-// public is the record as the core knows it: recordOf the other way round.
+// public converts a decoded record to a zab.Record. It is the inverse of recordOf.
 func (r *record) public() zab.Record {
 	k := zab.RecordKind(r.kind)
 	switch k {
@@ -265,8 +272,9 @@ func list(disk vfs.FS, dir string, wanted func(string) bool) (paths []string, er
 	return paths, nil
 }
 
-// Freeze returns a disk on which the directories of a log stay as they are now, so that Open finds there what it would find
-// if the server that writes them ended at this moment. Changes stay in memory. The caller closes it.
+// Freeze returns a point-in-time view of a log's directories, in which Open finds what it would
+// find if the running server crashed now. Changes to the view stay in memory. The caller must close
+// it.
 func Freeze(opts Options) (*vfs.Overlay, error) {
 	opts.setDefaults()
 	for attempt := 1; ; attempt++ {
@@ -280,23 +288,25 @@ func Freeze(opts Options) (*vfs.Overlay, error) {
 			return nil, err
 		}
 		if _, lerr := opts.FS.List(opts.Dir); lerr != nil {
-			return nil, err // it is not a file that was purged meanwhile
+			return nil, err // not a race with a purge
 		}
 	}
 }
 
-// freezeAttempts bounds how often a server may purge files while they are opened: it does that once in minutes.
+// freezeAttempts limits retries when a server purges files while Freeze opens them. Purges are
+// minutes apart.
 const freezeAttempts = 10
 
 func freeze(o *vfs.Overlay, opts Options) error {
-	// What is known of the log comes first, the log last, its newest part in front: so nothing tells of what is not there.
+	// Open the metadata and snapshots first and the segments last, newest first, so that nothing in
+	// the view refers to data that the view lacks.
 	dirs := []string{opts.SnapDir}
 	if opts.Dir != opts.SnapDir {
 		dirs = append(dirs, opts.Dir)
 	}
 	for _, dir := range dirs {
 		if f, err := o.Open(path.Join(dir, directoriesName)); err == nil {
-			_ = f.Close() // it stays open below
+			_ = f.Close() // the overlay keeps the underlying file open
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("log: open %s: %w", path.Join(dir, directoriesName), err)
 		}
@@ -310,7 +320,7 @@ func freeze(o *vfs.Overlay, opts Options) error {
 		if oerr != nil {
 			return fmt.Errorf("log: open snapshot %s: %w", name, oerr)
 		}
-		_ = f.Close() // it stays open below
+		_ = f.Close() // the overlay keeps the underlying file open
 	}
 	segments, err := Segments(o, opts.Dir)
 	if err != nil {
@@ -325,8 +335,9 @@ func freeze(o *vfs.Overlay, opts Options) error {
 	return nil
 }
 
-// freezeSegment opens a segment. One that may be growing loses what is written from now on. It reports whether the one
-// before it may be growing, too: this one has no header yet then.
+// freezeSegment opens a segment and, if it may still be growing, hides later writes to it. It
+// reports whether the previous segment may be growing too, which is the case if this one has no
+// header yet.
 func freezeSegment(o *vfs.Overlay, name string, growing bool) (bool, error) {
 	f, err := o.OpenReadWrite(name)
 	if err != nil {
@@ -355,8 +366,9 @@ func freezeSegment(o *vfs.Overlay, name string, growing bool) (bool, error) {
 	return err != nil, nil
 }
 
-// written returns the end of the last sector that is not all zeros. It reads backwards: a server writes a block when the one
-// before is whole, so what is in front of the first that is found is whole, too.
+// written returns the end of the last nonzero sector. It scans backwards: a server writes a block
+// only after the previous one is complete, so everything before the first block found is complete
+// too.
 func written(f vfs.File, size int64) (int64, error) {
 	buf := make([]byte, min(scanBytes, align(size)))
 	for end := size; end > 0; {

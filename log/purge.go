@@ -11,13 +11,13 @@ import (
 	"quoll/zab"
 )
 
-// Purge removes old files. It keeps the newest usable snapshots, keep of them and at least two, and the log after the
-// oldest of these. With fewer snapshots it removes only segments that hold nothing but dead branches. It returns the
-// horizon: the log has every txn after it.
+// Purge removes old files. It retains the newest keep usable snapshots (at least two) and the log
+// after the oldest of them. If there are fewer snapshots, it removes only segments that hold
+// nothing but dead branches. It returns the horizon, after which the log holds every transaction.
 func (l *Log) Purge(keep int) (zab.Zxid, error) {
 	l.namesMu.Lock()
 	defer l.namesMu.Unlock()
-	// This comes first, so that the segment that the file names still exists.
+	// Update the "directories" file first, so that it never names a purged segment.
 	if err := l.writeDirectoriesLocked(); err != nil && !isFull(err) {
 		return l.Horizon(), err
 	}
@@ -26,8 +26,8 @@ func (l *Log) Purge(keep int) (zab.Zxid, error) {
 	if err != nil {
 		return horizon, err
 	}
-	// Oldest first, and each removal is durable before the next, so that a crash leaves no gap. Removals that failed
-	// the last time come first.
+	// Remove the oldest first and sync each removal, so that a crash cannot leave a gap. Removals
+	// that failed last time are at the front.
 	for len(l.toRemove) > 0 {
 		if err := l.remove(l.opts.Dir, segmentName(l.toRemove[0].sequence)); err != nil {
 			return horizon, err
@@ -43,13 +43,14 @@ func (l *Log) Purge(keep int) (zab.Zxid, error) {
 	return horizon, nil
 }
 
-// retire decides which files may be removed and forgets them, so that no new reader uses them.
+// retire selects the files to remove and hides them from new readers.
 func (l *Log) retire(keep int) (old []zab.Zxid, horizon zab.Zxid, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	b := &l.fold.branch
 	if l.err != nil || l.pending.changesNeeds {
-		// What is needed depends on records that are not durable yet: the next time will do.
+		// Which files are needed depends on records that are not durable yet. Leave it to the next
+		// purge.
 		return nil, b.horizon, l.err
 	}
 	oldest := b.horizon
@@ -86,7 +87,8 @@ func (l *Log) retire(keep int) (old []zab.Zxid, horizon zab.Zxid, err error) {
 	return old, b.horizon, nil
 }
 
-// remove removes a file, durably. It may be gone already: a removal that failed may have happened.
+// remove durably removes a file. It may already be gone, because a removal can take effect and
+// still report an error.
 func (l *Log) remove(dir, name string) error {
 	err := l.fs.Remove(path.Join(dir, name))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -98,9 +100,10 @@ func (l *Log) remove(dir, name string) error {
 	return nil
 }
 
-// Quarantine moves all files of the log to a directory of their own, after Open has refused them, and returns the new
-// paths. After the next Open the server must not vote until a leader has synced it, because its promises are lost. If a
-// crash interrupts it, the next Open refuses the rest or starts in the same way.
+// Quarantine moves all files of a log that Open has refused into a subdirectory and returns their
+// new paths. The server's promises are lost with them, so after the next Open it must not vote
+// until a leader has synced it. If a crash interrupts Quarantine, the next Open either refuses the
+// remaining files or starts in that same non-voting state.
 func Quarantine(opts Options) ([]string, error) {
 	opts.setDefaults()
 	l := &Log{opts: opts, fs: opts.FS}
@@ -114,11 +117,11 @@ func Quarantine(opts Options) ([]string, error) {
 	if err := r.list(); err != nil {
 		return nil, err
 	}
-	if err := Mark(l.fs, opts.Dir, silentName); err != nil { // an empty directory must not mean a new server
+	if err := Mark(l.fs, opts.Dir, silentName); err != nil { // so that the empty directory is not taken for a new server
 		return nil, err
 	}
-	// Snapshots first, then segments from the oldest on: the part of a log that is left has lost
-	// its beginning and cannot be taken for a good one.
+	// Move the snapshots first, then the segments, oldest first. Whatever a crash leaves behind
+	// then lacks its beginning and cannot pass for a valid log.
 	var moved []string
 	move := func(dir, name string) error {
 		to, err := quarantine(l.fs, dir, name)
@@ -138,7 +141,7 @@ func Quarantine(opts Options) ([]string, error) {
 	return moved, nil
 }
 
-// Mark makes an empty file, such as SilentName, durably, if it is not there.
+// Mark durably creates an empty marker file, such as SilentName, unless it exists.
 func Mark(disk vfs.FS, dir, name string) error {
 	f, err := disk.Create(path.Join(dir, name))
 	if errors.Is(err, fs.ErrExist) {
@@ -153,7 +156,7 @@ func Mark(disk vfs.FS, dir, name string) error {
 	return nil
 }
 
-// quarantine moves a damaged file to a directory beside it, durably, and returns its new path.
+// quarantine durably moves a file into the quarantine subdirectory and returns its new path.
 func quarantine(disk vfs.FS, dir, name string) (string, error) {
 	aside := path.Join(dir, quarantineName)
 	to := path.Join(aside, name)
@@ -174,7 +177,7 @@ func quarantine(disk vfs.FS, dir, name string) (string, error) {
 		err = errors.Join(disk.SyncDir(aside), disk.SyncDir(dir))
 	}
 	if err != nil {
-		return to, fmt.Errorf("log: move %s aside: %w", path.Join(dir, name), err)
+		return to, fmt.Errorf("log: quarantine %s: %w", path.Join(dir, name), err)
 	}
 	return to, nil
 }

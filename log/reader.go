@@ -9,21 +9,21 @@ import (
 	"quoll/zab"
 )
 
-// view is a part of the history at one moment. It holds references to the segments, so that their files stay open after
-// a purge, and a copy of the block that was not written yet.
+// view is a stable range of the history. It holds references that keep its segments open across a
+// purge, and a copy of the block that is not yet written.
 type view struct {
 	extents []extent
-	ends    map[*segment]int64 // what is durable of each
-	pending []byte             // of segment, from base on
+	ends    map[*segment]int64 // durable end of each segment
+	pending []byte             // the unwritten block, which starts at base in segment
 	segment *segment
 	base    int64
 }
 
-// Read gives f the txns of (from, to] in order, in batches. It reads the history as it is when it
-// is called, what was appended and is not durable yet included, and never a dead branch
-// (ZOOKEEPER-2846). The txns and their bytes are valid until f returns; an error of f ends the
-// reading. ErrNotInLog says that from or to is not in the history or that the log has forgotten
-// it. Read may be called beside everything else.
+// Read passes the transactions in (from, to] to f, in order and in batches. It sees the history as
+// of the call, including records that are not durable yet, and never a dead branch
+// (ZOOKEEPER-2846). The transactions and their data are valid only until f returns, and an error
+// from f stops the read. Read returns ErrNotInLog if from or to is not in the history or has been
+// purged. It is safe for concurrent use.
 func (l *Log) Read(from, to zab.Zxid, f func([]zab.Txn) error) error {
 	v, err := l.view(from, to)
 	if err != nil || v == nil {
@@ -41,12 +41,12 @@ func (l *Log) Read(from, to zab.Zxid, f func([]zab.Txn) error) error {
 		}
 	}
 	if r.last != to {
-		return fmt.Errorf("log: read (%v,%v]: the index ends at %v", from, to, r.last)
+		return fmt.Errorf("log: read (%v,%v]: the index ends early, at %v", from, to, r.last)
 	}
 	return nil
 }
 
-// view returns nil if there is nothing between from and to.
+// view returns a view of (from, to], or nil if that range is empty.
 func (l *Log) view(from, to zab.Zxid) (*view, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -94,7 +94,7 @@ func (l *Log) releaseView(v *view) {
 	}
 }
 
-// source returns what a scanner reads a segment from, and its end.
+// source returns a reader for a segment, and the offset at which to stop.
 func (v *view) source(s *segment) (io.ReaderAt, int64) {
 	if s != v.segment {
 		return s.file, v.ends[s]
@@ -102,7 +102,7 @@ func (v *view) source(s *segment) (io.ReaderAt, int64) {
 	return &joined{file: s, at: v.base, rest: v.pending}, v.base + int64(len(v.pending))
 }
 
-// joined reads a file up to at and continues with bytes in memory.
+// joined reads from a file up to the offset at, and from memory after it.
 type joined struct {
 	file *segment
 	at   int64
@@ -128,7 +128,7 @@ func (j *joined) ReadAt(b []byte, off int64) (int, error) {
 	return n, nil
 }
 
-// reader gathers txns into batches.
+// reader collects transactions into batches.
 type reader struct {
 	from, last zab.Zxid
 	f          func([]zab.Txn) error
@@ -136,13 +136,13 @@ type reader struct {
 	batch      []zab.Txn
 }
 
-// read gives the txns of an extent that are wanted, up to one, to f.
+// read passes the requested transactions of an extent, through upTo, to f.
 func (r *reader) read(v *view, e *extent, upTo zab.Zxid) error {
 	src, end := v.source(e.segment)
 	sc := newScanner(src, e.segment.sequence, e.offset, end, e.before, r.buf)
 	var rec record
 	for r.last < upTo {
-		if !sc.ready() { // what the batch holds is about to be overwritten
+		if !sc.ready() { // the batch points into the buffer that is about to be refilled
 			if err := r.flush(); err != nil {
 				return err
 			}
@@ -150,7 +150,7 @@ func (r *reader) read(v *view, e *extent, upTo zab.Zxid) error {
 		err := sc.next(&rec)
 		switch {
 		case errors.Is(err, errEnd):
-			return damaged("it ends after %v, before %v", r.last, upTo)
+			return damaged("the segment ends at %v, before %v", r.last, upTo)
 		case err != nil:
 			return err
 		}

@@ -9,7 +9,7 @@ import (
 	"quoll/zab"
 )
 
-// A record, little-endian:
+// Record layout, little-endian:
 //
 //	0        4         8      9         17
 //	+--------+---------+------+---------+----------------------+
@@ -17,21 +17,21 @@ import (
 //	+--------+---------+------+---------+----------------------+
 //	                   |<------------- length ---------------->|
 //
-// crc is the CRC32C of everything after itself, started from the crc of the record before. So it
-// names its predecessor: a record that is whole but follows another one does not check.
+// crc is the CRC32C of the rest of the record, seeded with the previous record's crc. This chains
+// the records: an intact record in the wrong place fails its check.
 //
-// The records of one Sync are a block. It starts at a multiple of the sector size with a mark and
-// is filled up with zeros to the next one, because a write that the power fails under may spoil
-// any sector it touches, and must then spoil nothing older. Within a block crc and length never lie
-// across the end of a sector: zeros fill a gap that is too short for them, so that a reader can tell
-// padding from a record by the eight bytes in front of it. A mark is a record too:
+// The records of one Sync form a block. A block starts with a mark at a sector boundary and is
+// zero-padded to the next boundary, because a power failure can destroy any sector being written,
+// and that must not affect older data. The crc and length fields never straddle a sector boundary;
+// a gap too short for them is zero-filled, so a reader can distinguish padding from a record by the
+// next eight bytes. A mark is itself a record:
 //
 //	kind   kindMark
-//	value  its own offset in the segment; lowest bit: all before it is durable
-//	data   crc of the record before it
+//	value  its own offset in the segment; the low bit is set if all earlier data is durable
+//	data   crc of the previous record
 //
-// Its crc starts from the number of the segment, so that it can be checked wherever it is found.
-// Kinds are those of zab.RecordKind; their numbers are the file format.
+// A mark's crc is seeded with the segment number instead, so it can be verified even after corrupt
+// bytes. The other kinds are those of zab.RecordKind, whose values are part of the file format.
 const (
 	crcBytes     = 4
 	frameBytes   = crcBytes + 4 // crc, length
@@ -43,25 +43,25 @@ const (
 	markIsSynced = 1
 	markMagic    = 0x6b72616d
 
-	// MaxData is the largest data of a record, in bytes.
+	// MaxData is the maximum size of a record's data, in bytes.
 	MaxData = 64 << 20
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// record is a decoded record. data is that of the reader's buffer.
+// record is a decoded record. Its data points into the scanner's buffer.
 type record struct {
 	kind   uint8
 	value  uint64
 	data   []byte
-	offset int64  // of its first byte in the segment
-	before uint32 // crc of its predecessor
+	offset int64  // position in the segment
+	before uint32 // CRC of the previous record
 }
 
 func (r *record) zxid() zab.Zxid   { return zab.Zxid(r.value) }
 func (r *record) epoch() zab.Epoch { return zab.Epoch(r.value) }
 
-// appendRecord encodes a record behind b and returns its crc.
+// appendRecord appends the encoding of r to b and also returns its CRC.
 func appendRecord(b []byte, before uint32, r *record) ([]byte, uint32) {
 	at := len(b)
 	b = append(b, 0, 0, 0, 0)
@@ -74,7 +74,7 @@ func appendRecord(b []byte, before uint32, r *record) ([]byte, uint32) {
 	return b, crc
 }
 
-// recordOf turns what the core hands out into what is written.
+// recordOf converts a zab.Record to its on-disk form.
 func recordOf(r *zab.Record) record {
 	switch r.Kind {
 	case zab.RecordTxn, zab.RecordTruncate, zab.RecordInstall, zab.RecordSnapshot:
@@ -88,10 +88,11 @@ func recordOf(r *zab.Record) record {
 	}
 }
 
-// markSeed is what the crc of a mark starts from: another number for another segment.
+// markSeed returns the CRC seed for the marks of a segment. It differs between segments.
 func markSeed(sequence uint64) uint32 { return uint32(sequence) ^ uint32(sequence>>32) ^ markMagic }
 
-// appendMark encodes the mark at offset of a segment. before is the crc of the last record.
+// appendMark appends the mark for the given segment and offset. before is the previous record's
+// CRC.
 func appendMark(b []byte, sequence uint64, offset int64, synced bool, before uint32) ([]byte, uint32) {
 	value := uint64(offset)
 	if synced {
@@ -102,7 +103,8 @@ func appendMark(b []byte, sequence uint64, offset int64, synced bool, before uin
 	return appendRecord(b, markSeed(sequence), &record{kind: kindMark, value: value, data: data[:]})
 }
 
-// parseMark reports whether b starts with the mark of that place, and what it says.
+// parseMark decodes the mark at the start of b. ok is false unless it is a valid mark for this
+// segment and offset.
 func parseMark(b []byte, sequence uint64, offset int64) (before, crc uint32, synced, ok bool) {
 	if len(b) < markBytes || b[frameBytes] != kindMark {
 		return 0, 0, false, false
@@ -119,7 +121,8 @@ func parseMark(b []byte, sequence uint64, offset int64) (before, crc uint32, syn
 	return binary.LittleEndian.Uint32(b[headBytes:]), crc, value&markIsSynced != 0, true
 }
 
-// gapAt returns how many bytes at offset are left empty because a frame does not fit there.
+// gapAt returns how many bytes to skip at offset so that a frame does not straddle a sector
+// boundary.
 func gapAt(offset int64) int64 {
 	if left := sectorBytes - offset%sectorBytes; left < frameBytes {
 		return left
@@ -127,5 +130,5 @@ func gapAt(offset int64) int64 {
 	return 0
 }
 
-// align returns the first multiple of the sector size that is not below n.
+// align rounds n up to a multiple of the sector size.
 func align(n int64) int64 { return (n + sectorBytes - 1) &^ (sectorBytes - 1) }

@@ -8,35 +8,36 @@ import (
 	"io"
 )
 
-// errEnd is the end of what a scanner may read, or zeros where a block could start.
+// errEnd means that the scanner has reached its limit, or found zeros where a block would start.
 var errEnd = errors.New("end of the segment")
 
-// damage says that the bytes are not those that were written. Any other error of a scanner comes from the disk.
+// damage is the error for bytes that differ from what was written. Apart from errEnd, any other
+// scanner error is an I/O error.
 type damage struct{ what string }
 
 func (d damage) Error() string { return d.what }
 
 func damaged(format string, args ...any) error { return damage{fmt.Sprintf(format, args...)} }
 
-// scanner reads the records of a segment in order. It allocates one buffer, which it fills with
-// large reads and which grows only for a record that is longer, never past end.
+// scanner reads the records of a segment in order. It fills a single buffer with large reads, and
+// grows it only for a longer record, never beyond end.
 type scanner struct {
 	src      io.ReaderAt
 	sequence uint64
-	end      int64  // reads nothing at or after this
-	chain    uint32 // crc of the record before off
-	needMark bool   // a block starts at off
+	end      int64  // read limit
+	chain    uint32 // CRC of the previous record
+	needMark bool   // the next record starts a block, so it must be a mark
 
 	buf  []byte
-	fill int   // bytes in buf
-	pos  int   // of the next record in buf
-	base int64 // offset in the segment of buf[0]
+	fill int   // valid bytes in buf
+	pos  int   // index of the next record in buf
+	base int64 // segment offset of buf[0]
 }
 
 const scanBytes = 256 << 10
 
-// newScanner reads src from off to end. chain is the crc of the record before off. buf is
-// used if it is long enough.
+// newScanner returns a scanner for src from off to end. chain is the CRC of the record before off.
+// It reuses buf if that is large enough.
 func newScanner(src io.ReaderAt, sequence uint64, off, end int64, chain uint32, buf []byte) *scanner {
 	if want := max(sectorBytes, min(scanBytes, end-off)); int64(len(buf)) < want {
 		buf = make([]byte, want)
@@ -46,8 +47,8 @@ func newScanner(src io.ReaderAt, sequence uint64, off, end int64, chain uint32, 
 
 func (s *scanner) offset() int64 { return s.base + int64(s.pos) }
 
-// peek returns the next n bytes, fewer only at the end. It invalidates what it returned before,
-// and the data of records, unless ready said otherwise.
+// peek returns the next n bytes, or fewer at the end. Unless ready returned true, it may invalidate
+// earlier results and the data of earlier records.
 func (s *scanner) peek(n int64) ([]byte, error) {
 	n = min(n, s.end-s.offset())
 	if int64(s.fill-s.pos) >= n {
@@ -69,8 +70,8 @@ func (s *scanner) peek(n int64) ([]byte, error) {
 	return s.buf[:n], nil
 }
 
-// ready reports whether next will do without reading, so that the data of records returned before
-// stay valid.
+// ready reports whether next can run without refilling the buffer, which leaves the data of earlier
+// records valid.
 func (s *scanner) ready() bool {
 	for p := s.pos; ; {
 		at := s.base + int64(p)
@@ -97,9 +98,9 @@ func (s *scanner) ready() bool {
 	}
 }
 
-// next decodes a record; marks are checked and skipped. Its error is errEnd, a damage, or that of
-// the disk; in the first two cases offset is the end of the last record that is good or, if that
-// was the end of its block, where the next block belongs.
+// next decodes the next record, verifying and skipping marks. It fails with errEnd, a damage or an
+// I/O error. After the first two, offset is the end of the last valid record or, if that record
+// ended its block, the start of the next block.
 func (s *scanner) next(r *record) error {
 	for {
 		if err := s.skipGap(); err != nil {
@@ -115,7 +116,7 @@ func (s *scanner) next(r *record) error {
 			if allZero(b) {
 				return errEnd
 			}
-			return damaged("%d bytes at the end are no record", len(b))
+			return damaged("the last %d bytes are not a record", len(b))
 		}
 		if binary.LittleEndian.Uint64(b) == 0 {
 			if s.offset()%sectorBytes == 0 {
@@ -133,7 +134,7 @@ func (s *scanner) next(r *record) error {
 	}
 }
 
-// skipGap goes over the end of a sector that is too short for a frame.
+// skipGap skips the end of a sector if it is too short for a frame.
 func (s *scanner) skipGap() error {
 	gap := gapAt(s.offset())
 	if gap == 0 {
@@ -144,13 +145,13 @@ func (s *scanner) skipGap() error {
 		return err
 	}
 	if !allZero(b) {
-		return damaged("something fills the gap at the end of a sector")
+		return damaged("nonzero padding at the end of a sector")
 	}
 	s.pos += len(b)
 	return nil
 }
 
-// skipPadding goes from the last record of a block to where the next one starts.
+// skipPadding skips from the last record of a block to the start of the next.
 func (s *scanner) skipPadding() error {
 	pad := align(s.offset()) - s.offset()
 	b, err := s.peek(pad)
@@ -158,17 +159,17 @@ func (s *scanner) skipPadding() error {
 		return err
 	}
 	if !allZero(b) {
-		return damaged("something follows the end of a block")
+		return damaged("nonzero padding at the end of a block")
 	}
 	s.pos += len(b)
 	s.needMark = true
 	return nil
 }
 
-// decode takes a record of that length, or a mark, from the buffer.
+// decode consumes a record or mark of the given length.
 func (s *scanner) decode(r *record, length uint32) (mark bool, err error) {
 	if length < bodyBytes || length > bodyBytes+MaxData || int64(length) > s.end-s.offset()-frameBytes {
-		return false, damaged("impossible length %d of a record", length)
+		return false, damaged("invalid record length %d", length)
 	}
 	b, err := s.peek(frameBytes + int64(length))
 	if err != nil {
@@ -182,7 +183,7 @@ func (s *scanner) decode(r *record, length uint32) (mark bool, err error) {
 	case s.needMark:
 		return false, damaged("a block does not start with a mark")
 	case crc32.Update(s.chain, castagnoli, b[crcBytes:]) != crc:
-		return false, damaged("checksum of a record of %d bytes", len(b))
+		return false, damaged("checksum mismatch in a record of %d bytes", len(b))
 	}
 	*r = record{
 		kind:   b[frameBytes],
@@ -199,23 +200,23 @@ func (s *scanner) decode(r *record, length uint32) (mark bool, err error) {
 func (s *scanner) mark(b []byte) error {
 	before, crc, _, ok := parseMark(b, s.sequence, s.offset())
 	if !ok || len(b) != markBytes {
-		return damaged("mark of a block")
+		return damaged("invalid block mark")
 	}
 	if before != s.chain {
-		return damaged("a block that follows another record")
+		return damaged("a block does not continue the checksum chain")
 	}
 	s.chain, s.needMark = crc, false
 	s.pos += len(b)
 	return nil
 }
 
-// evidence is what a segment holds behind the last record that is good.
+// evidence summarizes what a segment holds after its last valid record.
 type evidence struct {
-	any    bool // it is not all zeros
-	synced bool // a mark: what is before it was durable once
+	any    bool // some bytes are nonzero
+	synced bool // a mark proves that the bytes before it were once durable
 }
 
-// survey looks for evidence in all sectors from off on.
+// survey examines every sector from off to end for evidence.
 func survey(src io.ReaderAt, sequence uint64, off, end int64) (evidence, error) {
 	var e evidence
 	buf := make([]byte, min(scanBytes, max(0, end-off)))
@@ -235,13 +236,13 @@ func survey(src io.ReaderAt, sequence uint64, off, end int64) (evidence, error) 
 		}
 		off += int64(len(b))
 		if rest := off % sectorBytes; off < end && rest != 0 {
-			off -= rest // a mark must not fall between two reads
+			off -= rest // so that no mark is split between two reads
 		}
 	}
 	return e, nil
 }
 
-// allZero compares words while it can: most of what it sees is preallocated space.
+// allZero compares a word at a time, because most of its input is preallocated space.
 func allZero(b []byte) bool {
 	for len(b) >= 8 {
 		if binary.LittleEndian.Uint64(b) != 0 {

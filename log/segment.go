@@ -15,60 +15,60 @@ import (
 	"quoll/zab"
 )
 
-// A segment is a file log.<sequence>: a header, then blocks. The header, little-endian, is filled
-// with zeros up to a multiple of the sector size:
+// A segment is a file named log.<sequence> that holds a header followed by blocks. The header is
+// little-endian and zero-padded to a multiple of the sector size:
 //
 //	 0  magic      8 bytes "quolllog"
-//	 8  crc        u32     CRC32C of everything after it, up to size
-//	12  size       u32     of the header; the first block starts here
-//	16  version    u16     1, or 2 if the number of the server is not 1 to 255; another is refused
-//	18  server     u8      whose log this is; 0 in version 2
-//	19  flags      u8      1 silent, 2 a generation is being installed, 4 blank
-//	20  chain      u32     crc of the last record of the segment before
-//	24  sequence   u64     as in the name
-//	32  previous   u64     where the segment before ends; what it holds behind that is not log
+//	 8  crc        u32     CRC32C of the rest of the header
+//	12  size       u32     header size, and so the offset of the first block
+//	16  version    u16     1, or 2 if the server ID is outside 1-255; others are refused
+//	18  server     u8      the log's owner; 0 in version 2
+//	19  flags      u8      1 silent, 2 installing a generation, 4 possibly wiped
+//	20  chain      u32     crc of the previous segment's last record
+//	24  sequence   u64     as in the file name
+//	32  previous   u64     end of the log in the previous segment; later bytes are ignored
 //	40  accepted   u32     accepted epoch
 //	44  current    u32     current epoch
-//	48  snapshot   u64     zxid of the newest snapshot that a record names
-//	    server     u64     in version 2 only: its number
+//	48  snapshot   u64     zxid of the newest snapshot that a record mentions
+//	    server     u64     the server ID, in version 2 only
 //	56  history            base u64, count u32, count x u64: last zxid of each epoch after base
-//	    aside              the same, if flags say so
+//	    installing         the same for the generation being installed, if flag 2 is set
 //
-// From accepted on it is the fold of everything before, so that older segments can go. The header
-// is durable before the first block is written; a file whose header is not whole and that holds
-// no mark was never used.
+// The fields from accepted onward are the fold of all earlier records, which allows older segments
+// to be purged. The header is durable before the first block is written, so a file with an
+// incomplete header and no mark was never used.
 const (
 	segmentMagic   = "quolllog"
 	segmentVersion = 1
-	wideVersion    = 2 // with the server in 8 bytes: older programs do not know such servers
+	wideVersion    = 2 // has an 8-byte server ID, which the first release does not support
 	segmentPrefix  = "log."
 	flagSilent     = 1
 	flagInstalling = 2
-	flagMaybeWiped = 4 // unknown to the first release, which passes over it
+	flagMaybeWiped = 4 // ignored by the first release
 	crcOffset      = 8
 	fixedHeader    = 56
 
-	// headerEpochs is how many epochs a header lists at most. Of the rest only the end is kept:
-	// no truncation goes back so far.
+	// headerEpochs is the maximum number of epochs listed in a header. Of older epochs only the
+	// final zxid is kept, since no truncation reaches that far back.
 	headerEpochs = 4096
 	maxHeader    = 128 << 10
 )
 
-// segment is a file of the log. The log holds one reference to it and each reader one; the file
-// is closed with the last, so that purging never hurts a reader.
+// segment is one log file. The log and each reader hold a reference, and the file is closed when
+// the last is dropped, so a purge never disturbs a reader.
 type segment struct {
 	sequence uint64
 	file     vfs.File // nil until the file exists
-	header   int64    // size of the header
-	end      int64    // where the next block goes; what is before it is durable
-	filled   bool     // it was filled with zeros before it was used (Prepare)
+	header   int64    // header size
+	end      int64    // offset of the next block; everything before it is durable
+	filled   bool     // zero-filled by Prepare before use
 	refs     int      // guarded by Log.mu
 }
 
-// segmentName has room for more segments than a disk will see, so that names sort.
+// segmentName pads the sequence number so that names sort in order.
 func segmentName(sequence uint64) string { return fmt.Sprintf("%s%010d", segmentPrefix, sequence) }
 
-// parseSegmentName is strict, so that a copy or a backup beside the log is not taken for a part of it.
+// parseSegmentName is strict, so that a stray copy or backup is not mistaken for part of the log.
 func parseSegmentName(name string) (uint64, bool) {
 	digits, ok := strings.CutPrefix(name, segmentPrefix)
 	if !ok {
@@ -78,14 +78,14 @@ func parseSegmentName(name string) (uint64, bool) {
 	return n, err == nil && n > 0 && segmentName(n) == name
 }
 
-// header is what the header of a segment says.
+// header is a decoded segment header.
 type header struct {
 	server   zab.ServerID
 	sequence uint64
 	chain    uint32
 	previous int64
 	size     int64
-	fold     fold // without extents; the horizon is the last zxid
+	fold     fold // has no extents; its horizon is its last zxid
 }
 
 func (h *header) encode() []byte {
@@ -101,7 +101,7 @@ func (h *header) encode() []byte {
 	}
 	b := make([]byte, 0, sectorBytes)
 	b = append(b, segmentMagic...)
-	b = append(b, 0, 0, 0, 0, 0, 0, 0, 0) // crc and size, below
+	b = append(b, 0, 0, 0, 0, 0, 0, 0, 0) // crc and size are filled in below
 	version, server := uint16(segmentVersion), h.server.Number()
 	if server == 0 || server > math.MaxUint8 {
 		version, server = wideVersion, 0
@@ -140,10 +140,10 @@ func appendBranch(b []byte, br *branch) []byte {
 	return b
 }
 
-// errNoHeader is a file without a whole header.
-var errNoHeader = errors.New("the header of the segment is not whole")
+// errNoHeader means that a file lacks a complete, valid header.
+var errNoHeader = errors.New("the segment header is incomplete or corrupt")
 
-// decodeHeader reads the header from the start of a file. b may be longer.
+// decodeHeader decodes the header at the start of b, which may extend beyond it.
 func decodeHeader(b []byte) (*header, error) {
 	if len(b) < sectorBytes || !bytes.HasPrefix(b, []byte(segmentMagic)) {
 		return nil, errNoHeader
@@ -207,8 +207,8 @@ func decodeBranch(b []byte, br *branch) (rest []byte, ok bool) {
 	return b, true
 }
 
-// createSegment makes a preallocated file whose name is durable and whose content is zeros. A
-// file of that name is left over from an attempt that did not get to its header.
+// createSegment durably creates a preallocated, empty segment file. An existing file of that name
+// is left over from an attempt that never wrote a header, and is replaced.
 func (l *Log) createSegment(sequence uint64) (vfs.File, error) {
 	name := path.Join(l.opts.Dir, segmentName(sequence))
 	if _, err := l.fs.Stat(name); err == nil {
@@ -223,7 +223,7 @@ func (l *Log) createSegment(sequence uint64) (vfs.File, error) {
 	if err = file.Preallocate(l.opts.PreallocBytes); err != nil {
 		err = l.diskError("preallocate", name, err)
 		_ = file.Close()
-		_ = l.fs.Remove(name) // it would be in the way of nothing
+		_ = l.fs.Remove(name) // a leftover would be harmless
 		return nil, err
 	}
 	if err = file.Sync(); err == nil {

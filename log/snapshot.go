@@ -17,19 +17,19 @@ import (
 	"quoll/zab"
 )
 
-// A snapshot is a file snapshot.<zxid>, the zxid in 16 digits of hex. It is the same on every
-// server, so that it can be sent as it is; numbers are little-endian:
+// A snapshot is a file named snapshot.<zxid>, with the zxid as 16 hex digits. It holds nothing
+// specific to a server, so it can be sent unchanged. Numbers are little-endian:
 //
 //	 0  magic    8 bytes "quollsnp"
-//	 8  version  u32     2 is not 1: refused
+//	 8  version  u32     1; others are refused
 //	12  zero     u32
-//	16  zxid     u64     the state is that after this txn
+//	16  zxid     u64     the last txn included in the state
 //	24  state            one zstd stream
 //	-16 magic    4 bytes "seal"
-//	-12 length   u64     of the file
+//	-12 length   u64     file size
 //	-4  crc      u32     CRC32C of everything before it
 //
-// A file gets its name when it is complete and durable; the seal is the last that is written.
+// The seal is written last, and the file gets its final name only when it is complete and durable.
 const (
 	snapshotMagic   = "quollsnp"
 	sealMagic       = "seal"
@@ -39,10 +39,10 @@ const (
 	sealBytes       = 16
 	minSnapshot     = snapshotHeader + sealBytes
 
-	// snapshotWindow bounds what a stream can make its reader allocate, in bytes.
+	// snapshotWindow bounds the memory, in bytes, that a stream can make its decoder allocate.
 	snapshotWindow = 1 << 20
-	// snapshotSync is how much of a snapshot may wait to be written, in bytes. An fsync of the log
-	// can wait for all of it; so it is handed to the disk in pieces.
+	// snapshotSync is how many bytes of a snapshot are written between fsyncs. An fsync of the log
+	// may have to wait for all unsynced data on the disk, so the amount is kept small.
 	snapshotSync = 4 << 20
 )
 
@@ -57,7 +57,7 @@ func parseSnapshotName(name string) (zab.Zxid, bool) {
 	return zab.Zxid(n), err == nil && snapshotName(zab.Zxid(n)) == name
 }
 
-// A temporary file has no claim to be complete.
+// temporaryPrefix marks files that may be incomplete.
 const temporaryPrefix = "unfinished."
 
 func isTemporary(name string) bool { return strings.HasPrefix(name, temporaryPrefix) }
@@ -66,8 +66,8 @@ func badSnapshot(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{ErrBadSnapshot}, args...)...)
 }
 
-// snapshotFile writes a snapshot's bytes one after another and keeps their checksum. It hands them
-// to the disk in pieces. It remembers an error of the disk, to be told from one of the source.
+// snapshotFile writes a snapshot sequentially, computing its checksum and syncing periodically. It
+// remembers a disk error so that it can be distinguished from an error of the data's source.
 type snapshotFile struct {
 	file   vfs.File
 	size   int64
@@ -99,7 +99,8 @@ func (f *snapshotFile) sync() error {
 	return f.err
 }
 
-// newSnapshotFile makes a file, which is durable when it returns; its name is not. What fails leaves no file.
+// newSnapshotFile creates a file and syncs its contents, but not its directory. On error it removes
+// the file.
 func newSnapshotFile(disk vfs.FS, name string, fill func(*snapshotFile) error) (size int64, err error) {
 	file, err := disk.Create(name)
 	if err != nil {
@@ -115,14 +116,14 @@ func newSnapshotFile(disk vfs.FS, name string, fill func(*snapshotFile) error) (
 	if err == nil {
 		return f.size, nil
 	}
-	_ = disk.Remove(name) // its name says that it is not whole; in a server the next Open removes it, too
+	_ = disk.Remove(name) // best effort: the name marks it as incomplete, and Open removes such files
 	if f.err != nil {
 		return 0, optionalError("write", name, f.err)
 	}
 	return 0, err
 }
 
-// snapshotHead and seal are what surrounds the stream.
+// snapshotHead returns the header that precedes the stream. seal writes the trailer.
 func snapshotHead(z zab.Zxid) []byte {
 	b := append(make([]byte, 0, snapshotHeader), snapshotMagic...)
 	b = binary.LittleEndian.AppendUint64(b, snapshotVersion)
@@ -139,7 +140,7 @@ func (f *snapshotFile) seal() error {
 	return err
 }
 
-// encodeSnapshot writes a whole snapshot file.
+// encodeSnapshot writes a complete snapshot file.
 func encodeSnapshot(f *snapshotFile, z zab.Zxid, write func(io.Writer) error) error {
 	if _, err := f.Write(snapshotHead(z)); err != nil {
 		return err
@@ -148,15 +149,15 @@ func encodeSnapshot(f *snapshotFile, z zab.Zxid, write func(io.Writer) error) er
 	enc.Reset(f)
 	err := write(enc)
 	if err = errors.Join(err, enc.Close()); err != nil {
-		return err // what failed is not used again
+		return err // do not reuse an encoder that failed
 	}
 	enc.Reset(nil)
 	encoders.Put(enc)
 	return f.seal()
 }
 
-// encoders keeps encoders for the next snapshot: making one clears megabytes, which matters when
-// snapshots are small and many. What an encoder writes does not depend on what it wrote before.
+// encoders pools zstd encoders. Creating one clears megabytes of memory, which matters when
+// snapshots are small and frequent. An encoder's output does not depend on its earlier use.
 var encoders = sync.Pool{New: func() any {
 	enc, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest),
 		zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(snapshotWindow), zstd.WithEncoderCRC(false))
@@ -166,40 +167,40 @@ var encoders = sync.Pool{New: func() any {
 	return enc
 }}
 
-// checkHead judges the first bytes of a snapshot.
+// checkHead validates a snapshot's header.
 func checkHead(b []byte, z zab.Zxid) error {
 	version := binary.LittleEndian.Uint64(b[8:])
 	named := zab.Zxid(binary.LittleEndian.Uint64(b[16:]))
 	switch {
 	case !bytes.HasPrefix(b, []byte(snapshotMagic)):
-		return badSnapshot("no snapshot at all")
+		return badSnapshot("not a snapshot file")
 	case version != snapshotVersion:
-		return badSnapshot("version %d, which this program does not know", version)
+		return badSnapshot("unsupported version %d", version)
 	case named != z:
-		return badSnapshot("of zxid %v, not %v", named, z)
+		return badSnapshot("holds zxid %v, expected %v", named, z)
 	}
 	return nil
 }
 
-// checkSeal judges the last bytes of a snapshot; crc is that of everything before them.
+// checkSeal validates a snapshot's trailer. crc covers everything before it.
 func checkSeal(b []byte, size int64, crc uint32) error {
 	const summed = sealBytes - 4
 	switch {
 	case !bytes.HasPrefix(b, []byte(sealMagic)):
-		return badSnapshot("no seal")
+		return badSnapshot("the trailer is missing")
 	case binary.LittleEndian.Uint64(b[4:]) != uint64(size):
-		return badSnapshot("sealed at another length than %d", size)
+		return badSnapshot("the trailer does not match the file size %d", size)
 	case binary.LittleEndian.Uint32(b[summed:]) != crc32.Update(crc, castagnoli, b[:summed]):
-		return badSnapshot("checksum")
+		return badSnapshot("checksum mismatch")
 	}
 	return nil
 }
 
-// partReader reads a part of a snapshot file, keeps its checksum and copies the bytes to tee. It
-// remembers an error of its source, which the decoder would wrap.
+// partReader reads one part of a snapshot file, computes its checksum and copies it to tee. It
+// remembers its source's error, which the decoder would otherwise wrap.
 type partReader struct {
 	r    io.Reader
-	tee  io.Writer // nil: none
+	tee  io.Writer // optional
 	left int64
 	crc  uint32
 	err  error
@@ -223,19 +224,19 @@ func (b *partReader) Read(p []byte) (int, error) {
 	}
 	switch {
 	case errors.Is(err, io.EOF) && b.left > 0:
-		b.err = badSnapshot("it ends %d bytes early", b.left+sealBytes)
+		b.err = badSnapshot("truncated by %d bytes", b.left+sealBytes)
 	case err != nil && !errors.Is(err, io.EOF):
 		b.err = err
 	}
 	return n, b.err
 }
 
-// decodeSnapshot reads a snapshot file of that size from r, gives what it holds to restore and
-// verifies all of it. restore must be ready to forget everything: the checksum comes last. tee,
-// if there is one, gets the bytes of the file, those of a bad one too.
+// decodeSnapshot reads a snapshot file of the given size from r, passes its state to restore and
+// verifies the whole file. The checksum comes last, so the caller must be prepared to discard what
+// restore built. If tee is not nil, it receives the file's bytes even when they are corrupt.
 func decodeSnapshot(r io.Reader, z zab.Zxid, size int64, tee io.Writer, restore func(io.Reader) error) error {
 	if size < minSnapshot {
-		return badSnapshot("%d bytes are too few", size)
+		return badSnapshot("too short (%d bytes)", size)
 	}
 	head := &partReader{r: r, tee: tee, left: snapshotHeader}
 	var b [snapshotHeader]byte
@@ -256,7 +257,7 @@ func decodeSnapshot(r io.Reader, z zab.Zxid, size int64, tee io.Writer, restore 
 	return checkSeal(b[:sealBytes], size, stream.crc)
 }
 
-// sourceError returns the error of the source if there was one, else err.
+// sourceError returns the error of b's source if there is one, and err otherwise.
 func sourceError(b *partReader, err error) error {
 	if b.err != nil {
 		return b.err
@@ -264,7 +265,7 @@ func sourceError(b *partReader, err error) error {
 	return err
 }
 
-// stateReader is what restore reads the state from. It turns errors of the decoder into ErrBadSnapshot.
+// stateReader is the reader passed to restore. It converts decoder errors to ErrBadSnapshot.
 type stateReader struct {
 	r   io.Reader
 	err error
@@ -288,7 +289,7 @@ func decompress(stream *partReader, restore func(io.Reader) error) error {
 	defer dec.Close()
 	state := &stateReader{r: dec}
 	if err := restore(state); err != nil {
-		if state.err != nil { // it says more than the error of restore
+		if state.err != nil { // the root cause of restore's error
 			return state.err
 		}
 		return fmt.Errorf("restore: %w", err)
@@ -296,11 +297,11 @@ func decompress(stream *partReader, restore func(io.Reader) error) error {
 	var more [1]byte
 	switch n, err := io.ReadFull(state, more[:]); {
 	case n > 0:
-		return badSnapshot("something follows the state")
+		return badSnapshot("unexpected data after the state")
 	case !errors.Is(err, io.EOF):
 		return err
 	case stream.left > 0:
-		return badSnapshot("something follows the stream")
+		return badSnapshot("unexpected data after the compressed stream")
 	}
 	return nil
 }

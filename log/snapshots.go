@@ -11,9 +11,9 @@ import (
 	"quoll/zab"
 )
 
-// CreateSnapshot writes the state after z, which must be committed (R17), as a snapshot. write
-// gets a stream that is compressed. When it returns nil the snapshot is durable under its name;
-// until then it does not exist. It may run beside everything else.
+// CreateSnapshot writes a snapshot of the state at z, which must be committed (R17). The output of
+// write is compressed. The snapshot appears atomically, and is durable when CreateSnapshot returns
+// nil. It is safe for concurrent use.
 func (l *Log) CreateSnapshot(z zab.Zxid, write func(io.Writer) error) error {
 	temporary, err := l.store(z, func(f *snapshotFile) error { return encodeSnapshot(f, z, write) })
 	if err != nil {
@@ -22,10 +22,9 @@ func (l *Log) CreateSnapshot(z zab.Zxid, write func(io.Writer) error) error {
 	return l.publish(z, temporary, false)
 }
 
-// ReceiveSnapshot stores the snapshot file of another server: size bytes from r. While they
-// arrive, restore is given the state; what it builds may be used only if ReceiveSnapshot returns
-// nil. Half a snapshot leaves no trace. A received one is not part of the history before it has
-// been installed by records (R10).
+// ReceiveSnapshot stores another server's snapshot file, reading size bytes from r and passing the
+// state to restore as it arrives. On error, nothing is stored and the caller must discard what
+// restore built. A received snapshot joins the history only when log records install it (R10).
 func (l *Log) ReceiveSnapshot(z zab.Zxid, size int64, r io.Reader, restore func(io.Reader) error) error {
 	temporary, err := l.store(z, func(f *snapshotFile) error {
 		return decodeSnapshot(r, z, size, f, restore)
@@ -36,7 +35,7 @@ func (l *Log) ReceiveSnapshot(z zab.Zxid, size int64, r io.Reader, restore func(
 	return l.publish(z, temporary, true)
 }
 
-// store writes a snapshot under a temporary name, which it returns, and makes it durable.
+// store writes and syncs a snapshot under a temporary name, which it returns.
 func (l *Log) store(z zab.Zxid, fill func(*snapshotFile) error) (string, error) {
 	l.mu.Lock()
 	l.tempCount++
@@ -46,7 +45,8 @@ func (l *Log) store(z zab.Zxid, fill func(*snapshotFile) error) (string, error) 
 	if err != nil {
 		return "", err
 	}
-	// Even a failed fsync is bad for this file only, and no server has relied on that (R20).
+	// Even a failed fsync is not fatal here: it affects only this file, on which nothing relies yet
+	// (R20).
 	_, err = newSnapshotFile(l.fs, temporary, func(f *snapshotFile) error {
 		if ferr := fill(f); ferr != nil {
 			return fmt.Errorf("log: snapshot %v: %w", z, ferr)
@@ -59,8 +59,8 @@ func (l *Log) store(z zab.Zxid, fill func(*snapshotFile) error) (string, error) 
 	return temporary, nil
 }
 
-// publish gives a complete snapshot its name. namesMu keeps Purge from removing the file before it is in the list of
-// snapshots.
+// publish gives a complete snapshot its final name. Holding namesMu stops Purge from removing the
+// file before it is listed.
 func (l *Log) publish(z zab.Zxid, temporary string, received bool) error {
 	l.namesMu.Lock()
 	defer l.namesMu.Unlock()
@@ -71,7 +71,7 @@ func (l *Log) publish(z zab.Zxid, temporary string, received bool) error {
 	if err := l.fs.SyncDir(l.opts.SnapDir); err != nil {
 		return l.fail("sync", l.opts.SnapDir, err)
 	}
-	l.oldSnaps = slices.DeleteFunc(l.oldSnaps, func(old zab.Zxid) bool { return old == z }) // this file is a new one
+	l.oldSnaps = slices.DeleteFunc(l.oldSnaps, func(old zab.Zxid) bool { return old == z }) // cancel a pending removal of this name
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if i, found := slices.BinarySearch(l.snaps, z); !found {
@@ -83,14 +83,14 @@ func (l *Log) publish(z zab.Zxid, temporary string, received bool) error {
 	return nil
 }
 
-// hasSnapshot is for those who hold mu.
+// hasSnapshot reports whether the snapshot at z exists. The caller holds mu.
 func (l *Log) hasSnapshot(z zab.Zxid) bool {
 	_, ok := slices.BinarySearch(l.snaps, z)
 	return ok
 }
 
-// OpenSnapshot returns the bytes of a snapshot file and their number, to be sent to another
-// server. Purging does not disturb the reader, who closes it.
+// OpenSnapshot returns the raw contents and size of a snapshot file, for sending to another server.
+// A purge does not affect the reader, which the caller must close.
 func (l *Log) OpenSnapshot(z zab.Zxid) (io.ReadCloser, int64, error) {
 	name := path.Join(l.opts.SnapDir, snapshotName(z))
 	l.mu.Lock()
@@ -109,7 +109,7 @@ func openSnapshot(disk vfs.FS, name string) (io.ReadCloser, int64, error) {
 	}
 	size, err := file.Size()
 	if err != nil {
-		_ = file.Close() // only read
+		_ = file.Close() // read-only
 		return nil, 0, fmt.Errorf("log: size of snapshot %s: %w", name, err)
 	}
 	return struct {
@@ -118,40 +118,40 @@ func openSnapshot(disk vfs.FS, name string) (io.ReadCloser, int64, error) {
 	}{io.NewSectionReader(file, 0, size), file}, size, nil
 }
 
-// ReadSnapshot gives the state of a snapshot to restore and verifies the file. What restore
-// builds may be used only if ReadSnapshot returns nil.
+// ReadSnapshot passes a snapshot's state to restore and verifies the file. On error, the caller
+// must discard what restore built.
 func (l *Log) ReadSnapshot(z zab.Zxid, restore func(io.Reader) error) error {
 	r, size, err := l.OpenSnapshot(z)
 	if err != nil {
 		return err
 	}
 	err = decodeSnapshot(r, z, size, nil, restore)
-	_ = r.Close() // only read
+	_ = r.Close() // read-only
 	if err != nil {
 		return fmt.Errorf("log: snapshot %v: %w", z, err)
 	}
 	return nil
 }
 
-// verifySnapshot checks a file without looking into the stream: if every byte is as it was
-// written, it holds what was written. ErrBadSnapshot says that it does not.
+// verifySnapshot checks a snapshot's checksum without decompressing it, and returns ErrBadSnapshot
+// if the file is corrupt.
 func (l *Log) verifySnapshot(z zab.Zxid) error {
 	r, size, err := l.OpenSnapshot(z)
 	if err != nil {
 		return err
 	}
 	err = checkFile(r, z, size)
-	_ = r.Close() // only read
+	_ = r.Close() // read-only
 	if err != nil {
 		return fmt.Errorf("log: snapshot %v: %w", z, err)
 	}
 	return nil
 }
 
-// checkFile verifies the bytes of a snapshot file.
+// checkFile verifies the header, trailer and checksum of a snapshot file.
 func checkFile(r io.Reader, z zab.Zxid, size int64) error {
 	if size < minSnapshot {
-		return badSnapshot("%d bytes are too few", size)
+		return badSnapshot("too short (%d bytes)", size)
 	}
 	var b [snapshotHeader]byte
 	if _, err := io.ReadFull(r, b[:]); err != nil {

@@ -7,34 +7,35 @@ import (
 	"quoll/zab"
 )
 
-// headerState is the result of reading the header of a segment.
+// headerState is the outcome of reading a segment's header.
 type headerState uint8
 
 const (
-	headerMissing headerState = iota // not whole
+	headerMissing headerState = iota // incomplete or corrupt
 	headerGood
-	headerUnknown  // of a version that this program does not know
-	headerMismatch // whole, but not of this place in the log
+	headerUnknown  // has an unsupported version
+	headerMismatch // valid, but does not belong at this point in the log
 	numHeaderStates
 )
 
-// finding is everything that decides what happens to a segment.
+// finding holds the facts that decide what recovery does with a segment.
 type finding struct {
 	header  headerState
-	newest  bool // no segment behind it has a whole header
-	needed  bool // it is the oldest, and not the first that this server ever made
-	damaged bool // it holds something behind its last good record, or less than it should
-	proof   bool // a mark behind the damage says that what is damaged was durable
+	newest  bool // no later segment has a valid header
+	needed  bool // it is the oldest remaining segment, but not the log's first
+	damaged bool // it has bytes after its last valid record, or ends too early
+	proof   bool // a later mark proves that the bad bytes were once durable
 }
 
-// verdict is a row of the table that says what happens to a segment.
+// verdict is one row of the recovery table.
 type verdict struct {
 	name string
 	when func(f finding) bool
 	then func(r *recovery, s *segment, t *tail) error
 }
 
-// verdicts says which segments are used, cut or refused (R19). Exactly one row matches any finding.
+// verdicts decides whether a segment is kept, truncated or refused (R19). Exactly one row matches
+// any finding.
 var verdicts = []verdict{
 	{
 		"whole",
@@ -53,7 +54,7 @@ var verdicts = []verdict{
 		(*recovery).refuseTail,
 	},
 	{
-		// The header is durable before the first block, so nothing was ever in it.
+		// The header is durable before the first block, so this file never held a record.
 		"segment never begun",
 		func(f finding) bool { return f.header == headerMissing && f.newest && !f.proof && !f.needed },
 		(*recovery).drop,
@@ -66,29 +67,29 @@ var verdicts = []verdict{
 	{
 		"other version",
 		func(f finding) bool { return f.header == headerUnknown },
-		refuseHeader(fmt.Errorf("%w: start the newer program that has written it", ErrVersion)),
+		refuseHeader(fmt.Errorf("%w: run the newer release that wrote it", ErrVersion)),
 	},
 	{
 		"wrong place",
 		func(f finding) bool { return f.header == headerMismatch },
-		refuseHeader(errors.New("the header does not continue the segment before it")),
+		refuseHeader(errors.New("the header does not continue the previous segment")),
 	},
 }
 
-// tail is the result of reading a segment.
+// tail is the outcome of scanning a segment.
 type tail struct {
-	header *header // nil if it is not whole
-	size   int64   // of the file
-	good   int64   // end of the last good record, or of the header
-	stop   int64   // first byte that is neither record, mark nor padding
-	err    error   // why reading ended there, if not because the log ends
+	header *header // nil if invalid
+	size   int64   // file size
+	good   int64   // end of the last valid record, or of the header
+	stop   int64   // first byte that is not part of a record, a mark or padding
+	err    error   // why the scan stopped; nil at the normal end of the log
 }
 
-// end is where the next block goes.
+// end returns the offset of the next block.
 func (t *tail) end() int64 { return align(t.good) }
 
-// keep takes a segment into the log as it is. Its last sector may be short where a tail was cut;
-// makeDurable syncs it with the rest.
+// keep adds a segment to the log. If a truncation left its last sector short, keep extends it, and
+// makeDurable later syncs the change.
 func (r *recovery) keep(s *segment, t *tail) error {
 	if t.size < t.end() {
 		if err := s.file.Truncate(t.end()); err != nil {
@@ -98,24 +99,24 @@ func (r *recovery) keep(s *segment, t *tail) error {
 	s.refs, s.header, s.end = 1, t.header.size, t.end()
 	r.log.segments = append(r.log.segments, s)
 	r.log.current = s
-	r.log.durable = position{Segment: s.sequence, Offset: t.good, Chain: r.chain} // once makeDurable has synced it
+	r.log.durable = position{Segment: s.sequence, Offset: t.good, Chain: r.chain} // true once makeDurable has synced it
 	r.Bytes += t.good
 	return nil
 }
 
-// cut removes a torn tail. Sectors that belong to a durable block stay untouched unless the tail
-// reaches into them, which is only the case for a block that never was durable. makeDurable makes the
-// cut durable before anyone hears of it; a crash before that finds the same tail again.
+// cut truncates a torn tail. It leaves the last sector alone unless the tail starts inside it,
+// which can happen only in a block that never became durable. makeDurable syncs the truncation
+// before anything depends on it; after a crash before then, recovery finds the same tail again.
 func (r *recovery) cut(s *segment, t *tail) error {
 	at := t.end()
 	if t.stop < at {
 		at = t.good
 	}
 	if err := s.file.Truncate(at); err != nil {
-		return r.log.fail("cut torn tail of", r.log.segmentPath(s), err)
+		return r.log.fail("truncate torn tail of", r.log.segmentPath(s), err)
 	}
 	t.size = at
-	reason := "a block that was not finished"
+	reason := "incomplete block"
 	if t.err != nil {
 		reason = t.err.Error()
 	}
@@ -125,7 +126,7 @@ func (r *recovery) cut(s *segment, t *tail) error {
 	return r.keep(s, t)
 }
 
-// drop removes a file that never became a segment.
+// drop removes a segment file that was never used.
 func (r *recovery) drop(s *segment, _ *tail) error {
 	name := r.log.segmentPath(s)
 	if err := r.log.fs.Remove(name); err != nil {
@@ -137,7 +138,7 @@ func (r *recovery) drop(s *segment, _ *tail) error {
 func (r *recovery) refuseTail(s *segment, t *tail) error {
 	err := t.err
 	if err == nil {
-		err = errors.New("it does not end where the log says it ended")
+		err = errors.New("the segment does not end where the log recorded its end")
 	}
 	return r.corrupt(s.sequence, t.stop, err)
 }
@@ -146,7 +147,7 @@ func refuseHeader(err error) func(*recovery, *segment, *tail) error {
 	return func(r *recovery, s *segment, _ *tail) error { return r.corrupt(s.sequence, 0, err) }
 }
 
-// corrupt builds the error for a segment.
+// corrupt returns the CorruptError for a position in a segment.
 func (r *recovery) corrupt(sequence uint64, offset int64, err error) error {
 	var last zab.Zxid
 	if len(r.log.segments) > 0 || offset > 0 {
@@ -157,7 +158,7 @@ func (r *recovery) corrupt(sequence uint64, offset int64, err error) error {
 	}
 }
 
-// judge finds the row for a segment.
+// judge returns the row of verdicts that matches f.
 func (f finding) judge() *verdict {
 	for i := range verdicts {
 		if verdicts[i].when(f) {

@@ -9,23 +9,23 @@ import (
 	"quoll/zab"
 )
 
-// pending is the block that the next Sync writes. Its bytes are those of the file from base on,
-// so that a reader finds a txn in the same place before and after it is durable.
+// pending is the block that the next Sync will write. buf mirrors the file from offset base, so a
+// transaction has the same position before and after it becomes durable.
 type pending struct {
 	buf          []byte
 	base         int64
 	segment      *segment
-	header       []byte // of segment, if it has to be begun first
+	header       []byte // the segment's header, if this block starts a new segment
 	records      int
-	changesNeeds bool // one of its records changes which snapshots and segments are needed
+	changesNeeds bool // some record changes which snapshots and segments must be kept
 }
 
-// keepBuffer is the largest block buffer that is kept for the next block, in bytes.
+// keepBuffer is the largest block buffer, in bytes, that is reused for the next block.
 const keepBuffer = 8 << 20
 
-// Append puts records behind everything appended before. Their bytes are copied. They are durable
-// when a later Sync has returned. A record that cannot follow is a bug of the caller and panics:
-// written, it would keep the server from ever starting again.
+// Append copies records to the end of the log. They become durable when a later Sync returns. It
+// panics on a record that is invalid at this point, because writing it would stop the server from
+// ever starting again.
 func (l *Log) Append(recs []zab.Record) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -64,7 +64,7 @@ func (l *Log) append(rec *zab.Record) {
 	case zab.RecordTxn, zab.RecordAcceptedEpoch, zab.RecordSnapshot:
 	default:
 	}
-	if gapAt(int64(len(p.buf))) > 0 { // base is aligned
+	if gapAt(int64(len(p.buf))) > 0 { // base is sector-aligned
 		p.buf = pad(p.buf)
 	}
 	at := recordPlace{segment: p.segment, offset: p.base + int64(len(p.buf)), before: l.chain}
@@ -75,8 +75,8 @@ func (l *Log) append(rec *zab.Record) {
 	p.records++
 }
 
-// beginBlock decides where the next block goes. A segment that is full enough ends here, so that
-// its end is durable before the header of the next one says where it is.
+// beginBlock decides where the next block goes. Segments change only between blocks, so the end of
+// one segment is durable before the next segment's header refers to it.
 func (l *Log) beginBlock() {
 	p, current := &l.pending, l.current
 	p.segment, p.base, p.header = current, current.end, nil
@@ -97,8 +97,9 @@ func (l *Log) beginBlock() {
 	p.buf, l.chain = appendMark(p.buf[:0], p.segment.sequence, p.base, !l.opts.NoSync, l.chain)
 }
 
-// Sync makes everything appended durable, with one write and one fsync. A FullError leaves
-// everything as it was: more may be appended and Sync called again. Any other error is final.
+// Sync makes all appended records durable with one write and one fsync (group commit). After a
+// FullError nothing has changed: the caller may append more and call Sync again. Any other error is
+// fatal.
 func (l *Log) Sync() error {
 	if err := l.Err(); err != nil {
 		return err
@@ -125,8 +126,8 @@ func (l *Log) Sync() error {
 	return nil
 }
 
-// writeBlock writes the pending block and makes it durable. Readers may look at the block all the
-// while; its padding is added and taken away under mu.
+// writeBlock writes and syncs the pending block. Readers may copy the block at any time, so its
+// padding is added and removed under mu.
 func (l *Log) writeBlock(event *SyncEvent) error {
 	p := &l.pending
 	l.mu.Lock()
@@ -137,7 +138,7 @@ func (l *Log) writeBlock(event *SyncEvent) error {
 	start := l.now()
 	if _, err := p.segment.file.WriteAt(p.buf, p.base); err != nil {
 		l.mu.Lock()
-		p.buf = p.buf[:n] // more may come before the next attempt
+		p.buf = p.buf[:n] // more records may be appended before the retry
 		l.mu.Unlock()
 		return l.diskError("write", l.segmentPath(p.segment), err)
 	}
@@ -163,11 +164,11 @@ func (l *Log) writeBlock(event *SyncEvent) error {
 	return nil
 }
 
-// beginSegment makes the header of the pending block's segment durable. Only then may a block go
-// there: recovery relies on it to tell a segment that was never used from one that was damaged.
+// beginSegment makes the header of a new segment durable before its first block is written.
+// Recovery relies on this order to distinguish an unused segment from a corrupt one.
 func (l *Log) beginSegment() error {
 	p := &l.pending
-	if l.opts.NoSync { // a damaged end is only forgiven in the last segment
+	if l.opts.NoSync { // recovery tolerates a torn tail only in the last segment
 		if err := l.current.file.Sync(); err != nil {
 			return l.fail("sync", l.segmentPath(l.current), err)
 		}
@@ -194,7 +195,7 @@ func (l *Log) beginSegment() error {
 	return nil
 }
 
-// writeHeader begins the spare segment.
+// writeHeader writes and syncs the header of the spare segment.
 func (l *Log) writeHeader(sequence uint64, header []byte) error {
 	name := path.Join(l.opts.Dir, segmentName(sequence))
 	if _, err := l.spare.WriteAt(header, 0); err != nil {
@@ -206,8 +207,8 @@ func (l *Log) writeHeader(sequence uint64, header []byte) error {
 	return nil
 }
 
-// Idle does work in advance that the next Sync would have to do. The log writer calls it when nothing is queued. It
-// returns only an error that is final.
+// Idle does work ahead of time that would otherwise delay the next Sync. The log writer calls it
+// when its queue is empty. Any error it returns is fatal.
 func (l *Log) Idle() error {
 	if err := l.Err(); err != nil {
 		return err
@@ -222,18 +223,19 @@ func (l *Log) Idle() error {
 	return err
 }
 
-// fillPiece is how much of a spare segment is written at once, so that a writer that takes it
-// meanwhile, and an fsync of the log beside it, need not wait long.
+// fillPiece is how much of a spare segment is zero-filled at once. It is small so that neither a
+// concurrent fsync of the log nor a writer that needs the segment waits long.
 const fillPiece = 1 << 20
 
-// firstBytes is how much a segment that is not full of zeros takes before Prepare makes one that is.
+// firstBytes is how far a segment that was not zero-filled grows before Prepare creates one that
+// is.
 const firstBytes = 64 << 10
 
-// Prepare makes the next segment ahead of time, once the present one is half full, and writes
-// zeros all over it. A segment that is only reserved makes each fsync wait for the file system's
-// journal as well, because the blocks change from reserved to written; the log leaves such a
-// segment, the first of a process, as soon as there is a better one. Prepare may run beside
-// everything else, in one goroutine, and returns only an error that is final.
+// Prepare creates and zero-fills the next segment once the current one is half full. In a segment
+// that is merely preallocated, every fsync also waits for the file system's journal, because blocks
+// change from reserved to written. The first segment of a process is like that, so the log leaves
+// it as soon as a filled one is ready. One goroutine at a time may call Prepare, concurrently with
+// all other methods. Any error it returns is fatal.
 func (l *Log) Prepare() error {
 	l.mu.Lock()
 	due := l.spareDue()
@@ -254,10 +256,10 @@ func (l *Log) Prepare() error {
 	return nil
 }
 
-// PrepareDue reports whether Prepare has something to do.
+// PrepareDue reports whether Prepare has work to do.
 func (l *Log) PrepareDue() bool {
 	if !l.spareMu.TryLock() {
-		return false // it is being made
+		return false // the spare segment is being created
 	}
 	made := l.spare != nil
 	l.spareMu.Unlock()
@@ -266,7 +268,7 @@ func (l *Log) PrepareDue() bool {
 	return !made && l.current.end >= l.spareDue()
 }
 
-// spareDue returns from what size on of the present segment the next one is to be made.
+// spareDue returns the size of the current segment at which the next one should be created.
 func (l *Log) spareDue() int64 {
 	if !l.current.filled {
 		return min(l.opts.SegmentBytes/2, firstBytes)
@@ -274,8 +276,8 @@ func (l *Log) spareDue() int64 {
 	return l.opts.SegmentBytes / 2
 }
 
-// makeSpare makes the next segment if the present one has reached due and it is not there yet.
-// It returns the file it made.
+// makeSpare creates and returns the next segment, if the current one has reached the size due and
+// there is no spare yet.
 func (l *Log) makeSpare(due int64) (vfs.File, uint64, error) {
 	l.spareMu.Lock()
 	defer l.spareMu.Unlock()
@@ -287,13 +289,13 @@ func (l *Log) makeSpare(due int64) (vfs.File, uint64, error) {
 	}
 	file, err := l.createSegment(sequence)
 	if err != nil {
-		return nil, 0, l.Err() // no space: Sync will say so if there is none by then
+		return nil, 0, l.Err() // if the disk is still full later, Sync reports it
 	}
 	l.spare = file
 	return file, sequence, nil
 }
 
-// fill writes and syncs a piece of zeros, unless the writer has taken the segment.
+// fill writes and syncs one chunk of zeros, unless the writer has already taken the segment.
 func (l *Log) fill(file vfs.File, sequence uint64, zeros []byte, off int64) (taken bool, err error) {
 	l.spareMu.Lock()
 	defer l.spareMu.Unlock()
@@ -310,9 +312,10 @@ func (l *Log) fill(file vfs.File, sequence uint64, zeros []byte, off int64) (tak
 	return false, nil
 }
 
-// writeMark writes the mark of the next block in advance. The mark says that the last block was durable, so damage to
-// that block can be distinguished from a torn tail, too. The next block begins with the same bytes. Without sync the
-// kernel writes it later, which is enough because recovery does not depend on it.
+// writeMark writes the next block's mark in advance. The mark proves that the last block was
+// durable, so corruption even in that block can be distinguished from a torn tail. The next block
+// overwrites it with the same bytes. Unless sync is set, the kernel flushes it later, which
+// suffices because recovery does not require it.
 func (l *Log) writeMark(sync bool) error {
 	current := l.current
 	if l.opts.NoSync || l.markWritten && !sync || current.end >= l.opts.SegmentBytes {
@@ -335,7 +338,7 @@ func (l *Log) writeMark(sync bool) error {
 	return nil
 }
 
-// pad fills a block up to the next sector with zeros.
+// pad extends a block with zeros to the next sector boundary.
 func pad(b []byte) []byte {
 	var zeros [sectorBytes]byte
 	return append(b, zeros[:align(int64(len(b)))-int64(len(b))]...)

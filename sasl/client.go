@@ -6,37 +6,38 @@ import (
 	"unicode/utf8"
 )
 
-// Login is the login of one client, as the client sees it. It begins with an empty token.
+// Login is the client side of a DIGEST-MD5 exchange, which starts with an empty token.
 type Login struct {
 	service        Service
 	user, password string
 	clientNonce    string
-	expects        string // of the server: what proves that it knows the password, too
+	expects        string // the server's expected proof that it knows the password
 	done           bool
 }
 
-// NewLogin begins one. clientNonce is random.
+// NewLogin starts an exchange. clientNonce must be random.
 func NewLogin(service Service, user, password, clientNonce string) *Login {
 	return &Login{service: service, user: user, password: password, clientNonce: clientNonce}
 }
 
-// Done reports whether the client is logged in, and the server has proved that it knows the password.
+// Done reports whether the exchange is complete and the server has proved that it knows the
+// password.
 func (l *Login) Done() bool { return l.done }
 
-// Next takes what the server has answered and returns the next token. After the last answer there is none.
+// Next takes the server's reply and returns the next token, or nil after the final reply.
 func (l *Login) Next(answer []byte) (token []byte, err error) {
 	said, err := directives(answer)
 	if err != nil {
-		return nil, errors.New("the server's answer is none of DIGEST-MD5")
+		return nil, errors.New("the server's reply is not a DIGEST-MD5 token")
 	}
 	if l.expects != "" {
 		if l.done = subtle.ConstantTimeCompare([]byte(l.expects), []byte(said["rspauth"])) == 1; !l.done {
-			return nil, errors.New("the server does not know the password: it is another one than it says")
+			return nil, errors.New("the server does not know the password, so its identity is unproven")
 		}
 		return nil, nil
 	}
 	if said["nonce"] == "" {
-		return nil, errors.New("the server has no login with DIGEST-MD5")
+		return nil, errors.New("the server does not support DIGEST-MD5 authentication")
 	}
 	p := proof{
 		user: latin1(l.user), password: latin1(l.password), realm: said["realm"],
@@ -47,13 +48,13 @@ func (l *Login) Next(answer []byte) (token []byte, err error) {
 		",cnonce=" + quote(l.clientNonce) + ",digest-uri=" + quote(l.service.uri) + ",qop=" + quality + ",response=" + p.response()), nil
 }
 
-// Check says what is wrong with a name and a password; nil: a server may take them.
+// Check returns an error if no server could accept the user name and password.
 func Check(user, password string) error {
 	switch {
 	case user == "":
-		return errors.New("there is no name to log in with")
+		return errors.New("the user name is empty")
 	case !utf8.ValidString(user) || !utf8.ValidString(password):
-		return errors.New("the name or the password is not in UTF-8")
+		return errors.New("the user name or password is not valid UTF-8")
 	default:
 		return nil
 	}

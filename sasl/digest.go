@@ -6,22 +6,24 @@ import (
 	"unicode/utf8"
 )
 
-// DigestMD5 is SASL's name of the mechanism.
+// DigestMD5 is the SASL name of the password mechanism.
 const DigestMD5 = "DIGEST-MD5"
 
 const (
-	firstUse = "00000001" // of a nonce, in hexadecimal: there is no second one
-	quality  = "auth"     // tokens prove who is there, and protect nothing that follows
+	firstUse = "00000001" // the nonce count; nonces are never reused
+	quality  = "auth"     // authentication only, without integrity or confidentiality
 )
 
-// Service is where somebody logs in. Both sides hash it, so a token for one service is worth nothing at another.
+// Service identifies what a client authenticates to. Both sides hash it, so a token for one service
+// is useless at another.
 type Service struct{ realm, uri string }
 
-// ForClients is the service for clients. Servers of ZooKeeper give it this name, whatever their own names are, and clients expect it.
+// ForClients is the service for clients. ZooKeeper uses this name on every host, and clients expect
+// it.
 var ForClients = Service{"zk-sasl-md5", "zookeeper/zk-sasl-md5"}
 
-// ForServers is the service for other servers. connection tells this connection from others, so that no server can be made to
-// answer the question that another one has asked.
+// ForServers returns the service for peers. connection identifies the connection, so that one
+// server's challenge cannot be relayed to another.
 func ForServers(connection string) Service {
 	return Service{"zk-quorum-sasl-md5", "zookeeper-quorum/zk-quorum-sasl-md5/" + connection}
 }
@@ -33,7 +35,7 @@ type proof struct {
 	authzid, uri          string
 }
 
-// response returns what proves the password to the server, and confirmation what proves it to the client.
+// response returns the client's proof of the password, and confirmation the server's.
 func (p *proof) response() string     { return p.hash("AUTHENTICATE:" + p.uri) }
 func (p *proof) confirmation() string { return p.hash(":" + p.uri) }
 
@@ -51,7 +53,8 @@ func hexMD5(s string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// latin1 returns s, which is UTF-8, in ISO 8859-1, as the standard wants names and passwords hashed that can be written so.
+// latin1 converts s from UTF-8 to ISO 8859-1, in which RFC 2831 hashes the names and passwords that
+// it can represent.
 func latin1(s string) string {
 	b := make([]byte, 0, len(s))
 	for _, r := range s {
@@ -63,7 +66,7 @@ func latin1(s string) string {
 	return string(b)
 }
 
-// fromLatin1 is the way back.
+// fromLatin1 converts s from ISO 8859-1 to UTF-8.
 func fromLatin1(s string) string {
 	b := make([]byte, 0, len(s))
 	for i := range len(s) {

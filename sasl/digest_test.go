@@ -47,7 +47,7 @@ func TestLogin(t *testing.T) {
 		require.NoError(t, err)
 		answer, user, err := e.Next(token)
 		if typed != password {
-			require.ErrorContains(t, err, "the password is not that of")
+			require.ErrorContains(t, err, "wrong password for user")
 			require.Empty(t, user)
 			return
 		}
@@ -58,12 +58,12 @@ func TestLogin(t *testing.T) {
 		require.True(t, login.Done())
 
 		_, _, err = e.Next(token)
-		require.ErrorContains(t, err, "its login is over")
+		require.ErrorContains(t, err, "its SASL exchange has already ended")
 		again, _ := begin(t, u, "n2")
 		_, _, err = again.Next(token)
-		require.ErrorContains(t, err, "belongs to another login")
+		require.ErrorContains(t, err, "belongs to another exchange")
 		_, _, err = u.Begin(ForClients, "n3").Next(token)
-		require.ErrorContains(t, err, "must be empty")
+		require.ErrorContains(t, err, "requires an empty first token")
 	})
 }
 
@@ -116,16 +116,16 @@ func TestLoginRefused(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
 		{`"bob"`, `""`, "names no user"},
 		{`"bob"`, `"alice"`, `there is no user "alice"`},
-		{p.response(), "0123", `the password is not that of "bob"`},
-		{p.response(), "", "no list of directives"},
-		{`nonce="n"`, `nonce="m"`, "belongs to another login"},
-		{`nc=00000001`, `nc=00000002`, "belongs to another login"},
-		{`"zk-sasl-md5"`, `"here"`, "another service"},
-		{`zookeeper/`, `imap/`, "another service"},
-		{`qop=auth`, `qop=auth-conf`, "protected by SASL"},
-		{`username=`, `username="eve",username=`, "says something twice"},
+		{p.response(), "0123", `wrong password for user "bob"`},
+		{p.response(), "", "not a list of DIGEST-MD5 directives"},
+		{`nonce="n"`, `nonce="m"`, "belongs to another exchange"},
+		{`nc=00000001`, `nc=00000002`, "belongs to another exchange"},
+		{`"zk-sasl-md5"`, `"here"`, "a service other than"},
+		{`zookeeper/`, `imap/`, "a service other than"},
+		{`qop=auth`, `qop=auth-conf`, "SASL security layer"},
+		{`username=`, `username="eve",username=`, "repeats a directive"},
 		{`username=`, strings.Repeat("x", 5000) + `=`, "too long"},
-		{right, "\x00\x01", "no list of directives"},
+		{right, "\x00\x01", "not a list of DIGEST-MD5 directives"},
 		{right, "", "names no user"},
 	} {
 		e, _ := begin(t, u, "n")
@@ -146,7 +146,7 @@ func TestServerMustKnowThePassword(t *testing.T) {
 	require.ErrorContains(t, err, "the server does not know the password")
 	require.False(t, login.Done())
 	_, err = NewLogin(ForClients, "bob", "secret", "c").Next(nil)
-	require.ErrorContains(t, err, "no login with DIGEST-MD5")
+	require.ErrorContains(t, err, "does not support DIGEST-MD5")
 }
 
 // No token but the right one logs anybody in.

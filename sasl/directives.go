@@ -5,16 +5,17 @@ import (
 	"strings"
 )
 
-// maxToken bounds the tokens of a client. Java's servers take no larger ones either.
+// maxToken is the maximum size of a client's token, the same as in Java.
 const maxToken = 4096
 
 var (
 	errTooLong   = errors.New("its token is too long")
-	errMalformed = errors.New("its token is no list of directives, as DIGEST-MD5 has them")
-	errRepeated  = errors.New("its token says something twice")
+	errMalformed = errors.New("its token is not a list of DIGEST-MD5 directives")
+	errRepeated  = errors.New("its token repeats a directive")
 )
 
-// directives reads a token: name=value, with commas between them, values with quotes or without. Empty entries may be there.
+// directives parses a token: comma-separated name=value pairs with optionally quoted values. Empty
+// entries are allowed.
 func directives(token []byte) (map[string]string, error) {
 	if len(token) > maxToken {
 		return nil, errTooLong

@@ -2,17 +2,18 @@ package sasl
 
 import "errors"
 
-// SecurityContext is a client's ticket, opened: the part of GSSAPI that knows Kerberos.
+// SecurityContext is the Kerberos side of a GSSAPI exchange.
 type SecurityContext interface {
-	// Accept takes the client's first token and returns the client's principal, and an answer if the client wants one.
+	// Accept verifies the client's first token. It returns the client's principal, and a reply if
+	// the client requested mutual authentication.
 	Accept(token []byte) (answer []byte, principal string, err error)
-	// Wrap signs a message for the client, and Unwrap checks one of the client.
+	// Wrap signs a message for the client, and Unwrap verifies one from the client.
 	Wrap(message []byte) ([]byte, error)
 	Unwrap(token []byte) (message []byte, err error)
 }
 
-// TicketExchange is the login of a client with Kerberos, as the server sees it: SASL's mechanism GSSAPI (RFC 4752). The client shows its
-// ticket, and then both agree that SASL protects nothing that follows.
+// TicketExchange is the server side of a GSSAPI exchange (RFC 4752). The client presents its
+// ticket, and the two sides then agree to use no security layer.
 type TicketExchange struct {
 	context   SecurityContext
 	names     *Names
@@ -20,12 +21,12 @@ type TicketExchange struct {
 	next      func(e *TicketExchange, token []byte) (answer []byte, user string, err error)
 }
 
-// BeginTicket starts the login of a client.
+// BeginTicket starts authenticating a client.
 func BeginTicket(context SecurityContext, names *Names) *TicketExchange {
 	return &TicketExchange{context: context, names: names, next: (*TicketExchange).accept}
 }
 
-// Next takes the next token of the client, as Exchange.Next does.
+// Next takes the client's next token, like Exchange.Next.
 func (e *TicketExchange) Next(token []byte) (answer []byte, user string, err error) {
 	next := e.next
 	e.next = (*TicketExchange).over
@@ -33,7 +34,7 @@ func (e *TicketExchange) Next(token []byte) (answer []byte, user string, err err
 }
 
 func (e *TicketExchange) over([]byte) (answer []byte, user string, err error) {
-	return nil, "", errors.New("its login is over")
+	return nil, "", errors.New("its SASL exchange has already ended")
 }
 
 func (e *TicketExchange) accept(token []byte) (answer []byte, user string, err error) {
@@ -49,27 +50,28 @@ func (e *TicketExchange) accept(token []byte) (answer []byte, user string, err e
 	}
 }
 
-// Each layer of protection is a bit of the first byte. The length of messages in such a layer follows: three bytes.
+// The first byte is a bit mask of security layers. The next three give the maximum message size.
 const noLayer = 1
 
-// offer tells which layers of protection the server has: none.
+// offer announces that the server supports no security layer.
 func (e *TicketExchange) offer(token []byte) (answer []byte, user string, err error) {
 	if len(token) > 0 {
-		return nil, "", errors.New("it says something where GSSAPI wants silence")
+		return nil, "", errors.New("it sent data where GSSAPI requires an empty token")
 	}
 	e.next = (*TicketExchange).choose
 	answer, err = e.context.Wrap([]byte{noLayer, 0, 0, 0})
 	return answer, "", err
 }
 
-// choose takes the client's choice. A name that may follow is passed over, as by ZooKeeper: the client is whom its ticket names.
+// choose reads the client's choice. As in ZooKeeper, an authorization ID after it is ignored: the
+// ticket determines the identity.
 func (e *TicketExchange) choose(token []byte) (answer []byte, user string, err error) {
 	message, err := e.context.Unwrap(token)
 	switch {
 	case err != nil:
 		return nil, "", err
 	case len(message) < 4 || message[0] != noLayer:
-		return nil, "", errors.New("it wants its requests protected by SASL: use TLS for that")
+		return nil, "", errors.New("it requests a SASL security layer, which is not supported: use TLS instead")
 	}
 	user, err = e.names.User(e.principal)
 	return nil, user, err

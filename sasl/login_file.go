@@ -8,15 +8,16 @@ import (
 	"quoll/properties"
 )
 
-// Section is a part of a login file, for one program. Servers of ZooKeeper use the one named Server, clients that named Client.
+// Section is a named entry of a JAAS file. ZooKeeper servers use "Server", and clients use
+// "Client".
 type Section struct {
 	Name    string
 	Modules []Module
 }
 
-// Module is one way to log in, with its options: names and passwords, most often.
+// Module is a login module with its options, typically user names and passwords.
 type Module struct {
-	Class   string // a Java class: what its name ends with tells the way
+	Class   string // a Java class name, whose suffix selects the mechanism
 	Options []Option
 }
 
@@ -26,16 +27,16 @@ type Option struct {
 	Line       int
 }
 
-// String returns the key alone, so that no log has the password.
+// String returns only the key, to keep passwords out of logs.
 func (o Option) String() string { return o.Key }
 
-// FileError is what is wrong with a login file.
+// FileError is an error in a JAAS file.
 type FileError struct {
-	Line int // 0: all of it
+	Line int // 0 if the error concerns the whole file
 	Text string
 }
 
-// Error returns it on one line, which begins with that of the file.
+// Error implements error.
 func (e *FileError) Error() string {
 	if e.Line == 0 {
 		return e.Text
@@ -43,15 +44,15 @@ func (e *FileError) Error() string {
 	return fmt.Sprintf("line %d: %s", e.Line, e.Text)
 }
 
-// ParseFile reads a login file:
+// ParseFile parses a JAAS file:
 //
 //	Server {
 //	    org.apache.zookeeper.server.auth.DigestLoginModule required
 //	    user_bob="secret";
 //	};
 //
-// What Java reads means the same here. Beyond that, comments may begin with #, a last semicolon may be missing, and a value needs no
-// quotes as long as no character of the syntax is in it.
+// Files have the same meaning as in Java. In addition, comments may start with #, the final
+// semicolon is optional, and values without syntax characters need no quotes.
 func ParseFile(text []byte) ([]Section, error) {
 	decoded, err := properties.Text(text)
 	if err != nil {
@@ -66,7 +67,7 @@ func ParseFile(text []byte) ([]Section, error) {
 			return nil, p.err
 		}
 		if names[s.Name] {
-			return nil, &FileError{Line: p.is.line, Text: fmt.Sprintf("there are two sections %q: leave one of them out", s.Name)}
+			return nil, &FileError{Line: p.is.line, Text: fmt.Sprintf("there are two sections %q: remove one", s.Name)}
 		}
 		names[s.Name] = true
 		sections = append(sections, s)
@@ -77,7 +78,7 @@ func ParseFile(text []byte) ([]Section, error) {
 	return sections, nil
 }
 
-// parser reads the grammar. After the first error it sees the end of the file.
+// parser parses the grammar. After the first error it behaves as if at the end of the file.
 type parser struct {
 	lexer
 	is  token // the next one
@@ -93,7 +94,7 @@ func (p *parser) advance() {
 	}
 }
 
-// fail never repeats a value: it may be a password.
+// fail records an error. Callers must not pass it a value, which may be a password.
 func (p *parser) fail(format string, args ...any) {
 	if p.err == nil {
 		p.err = &FileError{Line: p.is.line, Text: fmt.Sprintf(format, args...)}
@@ -101,7 +102,7 @@ func (p *parser) fail(format string, args ...any) {
 	p.is = token{kind: end, line: p.line}
 }
 
-// sign takes a sign of the syntax if it is next.
+// sign consumes the punctuation character c if it is next.
 func (p *parser) sign(c byte) bool {
 	if p.is.kind != sign || p.is.text[0] != c {
 		return false
@@ -123,7 +124,7 @@ func (p *parser) word(what string) string {
 func (p *parser) section() (s Section) {
 	s.Name = p.word("the name of a section, such as Server,")
 	if p.err == nil && !p.sign('{') {
-		p.fail("a { is missing behind the name of a section")
+		p.fail("a { is missing after the section name")
 	}
 	for p.err == nil && !p.sign('}') {
 		s.Modules = append(s.Modules, p.module())
@@ -139,7 +140,7 @@ func (p *parser) module() (m Module) {
 	case p.is.kind == word && (flag == "required" || flag == "requisite" || flag == "sufficient" || flag == "optional"):
 		p.advance()
 	default:
-		p.fail("the word required is missing behind the name of the login module")
+		p.fail("the word required is missing after the name of the login module")
 	}
 	for p.err == nil && !p.sign(';') && (p.is.kind != sign || p.is.text != "}") {
 		m.Options = append(m.Options, p.option())
@@ -147,7 +148,7 @@ func (p *parser) module() (m Module) {
 	return m
 }
 
-const commas = "there are blanks between options, no commas"
+const commas = "options are separated by spaces, not commas"
 
 func (p *parser) option() Option {
 	o := Option{Line: p.is.line}
@@ -157,7 +158,7 @@ func (p *parser) option() Option {
 		p.fail(commas)
 	}
 	if p.err == nil && !p.sign('=') {
-		p.fail("a = is missing behind the name of an option: write it as user_bob=\"secret\"")
+		p.fail("a = is missing after the option name: write it as user_bob=\"secret\"")
 	}
 	if p.err == nil && p.is.line != o.Line && p.is.kind != word {
 		p.fail("an option has no value")
@@ -168,18 +169,18 @@ func (p *parser) option() Option {
 	case p.err != nil:
 	case bare && strings.ContainsAny(o.Value, "“”„‘’«»"):
 		p.is.line = o.Line
-		p.fail(`%q has quotes of a text processor: write straight ones, as in user_bob="secret"`, o)
+		p.fail(`%q has typographic quotes: use straight ones, as in user_bob="secret"`, o)
 	case bare && strings.HasSuffix(o.Value, ","):
 		p.is.line = o.Line
 		p.fail(commas)
 	case strings.Contains(o.Value, "${") && strings.Contains(o.Value[strings.Index(o.Value, "${"):], "}"):
 		p.is.line = o.Line
-		p.fail("%q refers to a property of Java with ${...}: write the value itself", o)
+		p.fail("%q refers to a Java system property with ${...}: write the value itself", o)
 	}
 	return o
 }
 
-// kind is that of a token.
+// kind is the type of a token.
 type kind uint8
 
 const (
@@ -197,13 +198,13 @@ type token struct {
 	line   int
 }
 
-// lexer cuts a text into tokens.
+// lexer splits text into tokens.
 type lexer struct {
 	rest string
 	line int
 }
 
-// skip leaves out n bytes.
+// skip consumes n bytes.
 func (l *lexer) skip(n int) {
 	l.line += newlines(l.rest[:n])
 	l.rest = l.rest[n:]
@@ -214,7 +215,7 @@ func newlines(s string) int {
 	return strings.Count(s, "\n") + strings.Count(s, "\r") - strings.Count(s, "\r\n")
 }
 
-// blank leaves out white space and comments.
+// blank skips white space and comments.
 func (l *lexer) blank() error {
 	for l.rest != "" {
 		switch {
@@ -224,7 +225,7 @@ func (l *lexer) blank() error {
 		case strings.HasPrefix(l.rest, "/*"):
 			n := strings.Index(l.rest, "*/")
 			if n < 0 {
-				return &FileError{Line: l.line, Text: "a comment does not end: */ is missing"}
+				return &FileError{Line: l.line, Text: "unterminated comment: */ is missing"}
 			}
 			l.skip(n + 2)
 		case l.rest[0] == '#', strings.HasPrefix(l.rest, "//"):
@@ -261,7 +262,7 @@ func (l *lexer) next() (token, error) {
 	if quote := l.rest[0]; quote == '"' || quote == '\'' {
 		n := closing(l.rest, quote)
 		if n < 0 {
-			return t, &FileError{Line: t.line, Text: "a value does not end on its line: a quote is missing"}
+			return t, &FileError{Line: t.line, Text: "unterminated value: a quote is missing"}
 		}
 		t.text, t.quoted = unescape(l.rest[1:n]), true
 		l.skip(n + 1)
@@ -279,12 +280,12 @@ func (l *lexer) next() (token, error) {
 		l.skip(n)
 	}
 	if !utf8.ValidString(t.text) {
-		return t, &FileError{Line: t.line, Text: "a character is not in UTF-8: save the file in that encoding"}
+		return t, &FileError{Line: t.line, Text: "invalid UTF-8: save the file in that encoding"}
 	}
 	return t, nil
 }
 
-// closing returns where the text that begins with a quote ends; -1: not on its line.
+// closing returns the position of the closing quote, or -1 if it is not on the same line.
 func closing(s string, quote byte) int {
 	for i := 1; i < len(s) && s[i] != '\n' && s[i] != '\r'; i++ {
 		switch s[i] {

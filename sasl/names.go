@@ -7,18 +7,18 @@ import (
 	"strings"
 )
 
-// Names makes users' names of Kerberos' principals, as ZooKeeper does it: first the rules make a short name, and then the host and the realm
-// of the principal follow it, unless they are to be removed.
+// Names maps Kerberos principals to user names as ZooKeeper does: the auth_to_local rules produce a
+// short name, to which the principal's host and realm are appended unless configured otherwise.
 type Names struct {
-	// DefaultRealm is that of this server: the rule DEFAULT is for its principals.
+	// DefaultRealm is the realm to which the DEFAULT rule applies.
 	DefaultRealm string
-	// RemoveHost and RemoveRealm leave these parts out.
+	// RemoveHost and RemoveRealm omit those parts from the user name.
 	RemoveHost, RemoveRealm bool
 
 	rules []nameRule
 }
 
-// nameRule makes a short name of some principals.
+// nameRule maps matching principals to a short name.
 type nameRule struct {
 	isDefault bool
 	parts     int
@@ -36,7 +36,8 @@ var (
 	parameterSyntax = regexp.MustCompile(`\$\d*`)
 )
 
-// ParseNames reads rules such as RULE:[2:$1](zk)s/zk/zookeeper/ DEFAULT. Empty: DEFAULT.
+// ParseNames parses rules such as "RULE:[2:$1](zk)s/zk/zookeeper/ DEFAULT". An empty string means
+// DEFAULT.
 func ParseNames(rules string) (*Names, error) {
 	n := &Names{}
 	rest := strings.TrimSpace(rules)
@@ -46,13 +47,13 @@ func ParseNames(rules string) (*Names, error) {
 	for rest != "" {
 		m := ruleSyntax.FindStringSubmatch(rest)
 		if m == nil {
-			return nil, fmt.Errorf("%.60q is no rule: write DEFAULT or RULE:[1:$1@$0](PATTERN)s/FROM/TO/", rest)
+			return nil, fmt.Errorf("%.60q is not a valid rule: use DEFAULT or RULE:[1:$1@$0](PATTERN)s/FROM/TO/", rest)
 		}
 		r := nameRule{isDefault: m[1] != "", format: m[3], to: replacement(m[6]), all: m[7] != ""}
 		r.parts, _ = strconv.Atoi(m[2])
 		for _, p := range parameterSyntax.FindAllString(r.format, -1) {
 			if i, err := strconv.Atoi(p[1:]); err != nil || i > r.parts {
-				return nil, fmt.Errorf("%q in the rule %.60q stands for no part of the name", p, m[0])
+				return nil, fmt.Errorf("%q in the rule %.60q refers to no component of the principal", p, m[0])
 			}
 		}
 		var err error
@@ -76,7 +77,7 @@ func pattern(text, given string) (*regexp.Regexp, error) {
 	return regexp.Compile(text)
 }
 
-// replacement writes Java's form of a replacement, with $1 and \$, as Go has it.
+// replacement converts a Java replacement string, with $1 and \$, to Go's syntax.
 func replacement(java string) string {
 	var b strings.Builder
 	for i := 0; i < len(java); i++ {
@@ -94,11 +95,12 @@ func replacement(java string) string {
 	return b.String()
 }
 
-// User returns the name of a principal in access control lists. One that no rule fits has its full name.
+// User returns the name by which ACLs refer to a principal. A principal that matches no rule keeps
+// its full name.
 func (n *Names) User(principal string) (string, error) {
 	m := principalSyntax.FindStringSubmatch(principal)
 	if m == nil {
-		return "", fmt.Errorf("the principal %.100q has more parts than a name and a host", principal)
+		return "", fmt.Errorf("the principal %.100q has more than two components", principal)
 	}
 	name, host, realm := m[1], m[2], m[3]
 	parts := []string{realm, name}
@@ -118,7 +120,8 @@ func (n *Names) User(principal string) (string, error) {
 	return user, nil
 }
 
-// short returns what the first rule that fits makes of a principal: the realm and its parts. Empty: none fits, or what it makes is no short name.
+// short applies the first matching rule to a principal's realm and components. It returns "" if no
+// rule matches or the result is not a short name.
 func (n *Names) short(parts []string) string {
 	for _, r := range n.rules {
 		if name := r.apply(parts, n.DefaultRealm); name != "" {

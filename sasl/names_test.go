@@ -38,7 +38,7 @@ func TestNames(t *testing.T) {
 	require.NoError(t, err)
 	for _, principal := range []string{"a/b/c@HERE", "a@b@c", "a"} {
 		_, err = n.User(principal)
-		require.ErrorContains(t, err, "has more parts")
+		require.ErrorContains(t, err, "has more than two components")
 	}
 	for _, rules := range []string{"nonsense", "DEFAULT RULE:[1:$2]", "RULE:[1:$]", "RULE:[1:$1]([)", "RULE:[1:$1](a(?!b))"} {
 		_, err = ParseNames(rules)

@@ -7,30 +7,30 @@ import (
 	"unicode/utf8"
 )
 
-// Exchange is the login of one client, as the server sees it: the client asks, is told a nonce, proves with it that it knows its
-// password, and is told the same of the server.
+// Exchange is the server side of a DIGEST-MD5 exchange. The server sends a nonce, and each side
+// then proves that it knows the password.
 type Exchange struct {
 	service Service
 	users   *Users
 	nonce   string
-	asked   bool // the client has the nonce
+	asked   bool // the nonce has been sent
 	ended   bool
 }
 
-// Begin starts the login of a client. nonce is random and never used again.
+// Begin starts authenticating a client. nonce must be random and never reused.
 func (u *Users) Begin(service Service, nonce string) *Exchange {
 	return &Exchange{service: service, users: u, nonce: nonce}
 }
 
-// Next takes the next token of the client and returns what to answer. With a user's name the client is that user, and the exchange is
-// over, as with an error, which says what to tell the operator.
+// Next takes the client's next token and returns the reply. The exchange ends when it returns the
+// authenticated user, or an error, which is worded for the operator.
 func (e *Exchange) Next(token []byte) (answer []byte, user string, err error) {
 	switch {
 	case e.ended:
-		return nil, "", errors.New("its login is over")
+		return nil, "", errors.New("its SASL exchange has already ended")
 	case !e.asked && len(token) > 0:
 		e.ended = true
-		return nil, "", errors.New("its first token must be empty, as DIGEST-MD5 has it: it uses another mechanism, or repeats an old token")
+		return nil, "", errors.New("DIGEST-MD5 requires an empty first token: it uses another mechanism, or is replaying an old token")
 	case !e.asked:
 		e.asked = true
 		return []byte("realm=" + quote(e.service.realm) + ",nonce=" + quote(e.nonce) + ",qop=" + quote(quality) + ",charset=utf-8,algorithm=md5-sess"), "", nil
@@ -40,7 +40,7 @@ func (e *Exchange) Next(token []byte) (answer []byte, user string, err error) {
 	}
 }
 
-// judge compares what the client has answered with what its password makes.
+// judge verifies the client's response against its password.
 func (e *Exchange) judge(token []byte) (answer []byte, user string, err error) {
 	said, err := directives(token)
 	if err != nil {
@@ -54,33 +54,33 @@ func (e *Exchange) judge(token []byte) (answer []byte, user string, err error) {
 	case name == "":
 		return nil, "", errors.New("it names no user")
 	case !utf8.ValidString(name):
-		return nil, "", errors.New("the name of its user is not in UTF-8")
+		return nil, "", errors.New("its user name is not valid UTF-8")
 	case said["nonce"] != e.nonce || said["nc"] != firstUse:
-		return nil, "", errors.New("its token belongs to another login: it may be a repeated one")
+		return nil, "", errors.New("its token belongs to another exchange: this may be a replay")
 	case said["realm"] != e.service.realm, !equalFold(said["digest-uri"], e.service.uri):
-		return nil, "", fmt.Errorf("it wants to log in at another service than %s", e.service.uri)
+		return nil, "", fmt.Errorf("it is authenticating to a service other than %s", e.service.uri)
 	case said["qop"] != "" && said["qop"] != quality:
-		return nil, "", errors.New("it wants its requests protected by SASL: use TLS for that")
+		return nil, "", errors.New("it requests a SASL security layer, which is not supported: use TLS instead")
 	case said["cnonce"] == "" || said["response"] == "":
 		return nil, "", errMalformed
 	case !known:
-		return nil, "", fmt.Errorf("there is no user %.40q in the login file", name)
+		return nil, "", fmt.Errorf("there is no user %.40q in the JAAS file", name)
 	default:
 		p := proof{
 			realm: e.service.realm, nonce: e.nonce, clientNonce: said["cnonce"], authzid: said["authzid"], uri: said["digest-uri"],
 		}
-		// Clients differ in how they hash what is not ASCII.
+		// Clients differ in how they encode non-ASCII text before hashing.
 		for _, encode := range []func(string) string{latin1, func(s string) string { return s }} {
 			p.user, p.password = encode(name), encode(password)
 			if subtle.ConstantTimeCompare([]byte(p.response()), []byte(said["response"])) == 1 {
 				return []byte("rspauth=" + p.confirmation()), name, nil
 			}
 		}
-		return nil, "", fmt.Errorf("the password is not that of %.40q", name)
+		return nil, "", fmt.Errorf("wrong password for user %.40q", name)
 	}
 }
 
-// equalFold compares ASCII in any case. Unicode's folding would let a Kelvin sign pass for a k.
+// equalFold compares ASCII case-insensitively. Unicode folding would accept a Kelvin sign for a k.
 func equalFold(a, b string) bool {
 	if len(a) != len(b) {
 		return false

@@ -1,57 +1,60 @@
 package sasl
 
-// DefaultKerberosFile is where Kerberos' own configuration is.
+// DefaultKerberosFile is the default path of the Kerberos configuration.
 const DefaultKerberosFile = "/etc/krb5.conf"
 
-// Settings say who may log in to a server, and what that is good for. Each field names its key in zoo.cfg.
+// Settings configures client authentication. Each field names its zoo.cfg key.
 type Settings struct {
-	// File is the login file, with names and passwords (java.security.auth.login.config). Empty: nobody can log in.
+	// File is the JAAS file (java.security.auth.login.config). If it is empty, SASL is disabled.
 	File string
-	// Section is the one of the file that is for servers (sasl.serverconfig). Empty: Server.
+	// Section is the JAAS section that the server uses (sasl.serverconfig). It defaults to Server.
 	Section string
-	// SuperPassword is the password of the user super, in place of that in the file (SASLAuthenticationProvider.superPassword).
+	// SuperPassword overrides the password of the user "super"
+	// (SASLAuthenticationProvider.superPassword).
 	SuperPassword Secret
-	// SuperUsers pass every access control list (superUser, superUser.*).
+	// SuperUsers bypass all ACLs (superUser, superUser.*).
 	SuperUsers []string
-	// RemoveHost and RemoveRealm shorten the names of users who log in with Kerberos (kerberos.removeHostFromPrincipal and
+	// RemoveHost and RemoveRealm shorten Kerberos user names (kerberos.removeHostFromPrincipal and
 	// kerberos.removeRealmFromPrincipal).
 	RemoveHost, RemoveRealm bool
-	// NameRules say which of them has which name (security.auth_to_local). Empty: DEFAULT.
+	// NameRules maps principals to user names (security.auth_to_local). It defaults to DEFAULT.
 	NameRules string
-	// KerberosFile is the krb5.conf whose default_realm the rule DEFAULT is for (java.security.krb5.conf). Empty: DefaultKerberosFile.
+	// KerberosFile is the krb5.conf that supplies the realm for the DEFAULT rule
+	// (java.security.krb5.conf). It defaults to DefaultKerberosFile.
 	KerberosFile string
-	// AnyUser is a name in access control lists that stands for all who have logged in (letAnySaslUserDoX). Empty: none does.
+	// AnyUser, if set, is a name in ACLs that matches every SASL user (letAnySaslUserDoX).
 	AnyUser string
-	// AllowFailed lets clients whose login failed go on without it (allowSaslFailedClients).
+	// AllowFailed keeps clients connected after they fail to authenticate (allowSaslFailedClients).
 	AllowFailed bool
-	// AllowInACLs lets access control lists name users also while nobody can log in (authProvider.*). With File they always may.
+	// AllowInACLs permits the sasl scheme in ACLs even if File is empty (authProvider.*).
 	AllowInACLs bool
 }
 
-// ServerSettings say how the servers of an ensemble log in to each other. Their names, passwords and keytabs are in the login file, too.
+// ServerSettings configures authentication between the servers of an ensemble. Their credentials
+// are in the same JAAS file as the clients'.
 type ServerSettings struct {
-	// Enabled lets servers that connect to this one log in (quorum.auth.enableSasl). They need not.
+	// Enabled allows, but does not require, inbound peers to authenticate (quorum.auth.enableSasl).
 	Enabled bool
-	// LogIn makes this server log in wherever it connects, and hang up on servers that do not know the password
-	// (quorum.auth.learnerRequireSasl).
+	// LogIn makes this server authenticate on outbound connections, and disconnect from peers that
+	// cannot prove their identity (quorum.auth.learnerRequireSasl).
 	LogIn bool
-	// Required refuses servers that connect and do not log in (quorum.auth.serverRequireSasl).
+	// Required rejects inbound peers that do not authenticate (quorum.auth.serverRequireSasl).
 	Required bool
-	// UserSection is the section with this server's own name and password (quorum.auth.learner.saslLoginContext).
-	// Empty: QuorumLearner.
+	// UserSection is the JAAS section with this server's own credentials
+	// (quorum.auth.learner.saslLoginContext). It defaults to QuorumLearner.
 	UserSection string
-	// Section is the one with those of all servers that may log in here (quorum.auth.server.saslLoginContext).
-	// Empty: QuorumServer.
+	// Section is the JAAS section that lists the accepted peers
+	// (quorum.auth.server.saslLoginContext). It defaults to QuorumServer.
 	Section string
-	// ServicePrincipal is what servers are for each other if they log in with Kerberos (quorum.auth.kerberos.servicePrincipal). _HOST in it
-	// stands for the host of the one that is dialed. Empty: zkquorum/localhost.
+	// ServicePrincipal is the peers' Kerberos service principal, in which _HOST stands for the
+	// dialed host (quorum.auth.kerberos.servicePrincipal). It defaults to zkquorum/localhost.
 	ServicePrincipal string
 }
 
-// Secret is a text that no log has.
+// Secret is a string that is redacted when formatted or logged.
 type Secret string
 
-// String hides it.
+// String returns a placeholder.
 func (s Secret) String() string {
 	if s == "" {
 		return ""
@@ -59,8 +62,8 @@ func (s Secret) String() string {
 	return "(secret)"
 }
 
-// GoString hides it, too.
+// GoString returns the same placeholder as String.
 func (s Secret) GoString() string { return s.String() }
 
-// MarshalText does the same for logs in JSON.
+// MarshalText returns the placeholder for JSON logs.
 func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }

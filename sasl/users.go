@@ -6,26 +6,26 @@ import (
 )
 
 const (
-	userPrefix     = "user_" // of options: what follows is the name
+	userPrefix     = "user_" // followed by the user name in an option's key
 	kerberosModule = "Krb5LoginModule"
 )
 
-// Users are those who may log in, with their passwords.
+// Users is a set of users and their passwords.
 type Users struct{ passwords map[string]string }
 
-// String returns how many there are, so that no log has a password.
+// String returns only the number of users, to keep passwords out of logs.
 func (u *Users) String() string { return fmt.Sprintf("%d users", len(u.passwords)) }
 
-// Len returns how many there are.
+// Len returns the number of users.
 func (u *Users) Len() int { return len(u.passwords) }
 
-// Has reports whether name is one of them.
+// Has reports whether the user exists.
 func (u *Users) Has(name string) bool {
 	_, ok := u.passwords[name]
 	return ok
 }
 
-// Knows reports whether name is one of them and has this password.
+// Knows reports whether the user exists and has this password.
 func (u *Users) Knows(name, password string) bool {
 	return u.Has(name) && u.passwords[name] == password
 }
@@ -33,7 +33,8 @@ func (u *Users) Knows(name, password string) bool {
 // SetPassword replaces the password of a user.
 func (u *Users) SetPassword(name, password string) { u.passwords[name] = password }
 
-// Users returns those whom a section names with options such as user_bob="secret". Of two lines for one name the later one counts.
+// Users returns the users that the section defines with options such as user_bob="secret". If a
+// name is repeated, the last definition wins.
 func (s *Section) Users() (*Users, error) {
 	u := &Users{map[string]string{}}
 	for _, m := range s.Modules {
@@ -42,9 +43,9 @@ func (s *Section) Users() (*Users, error) {
 			switch {
 			case !isUser:
 			case name == "":
-				return nil, &FileError{o.Line, `"user_" has no name behind it: write it as user_bob="secret"`}
+				return nil, &FileError{o.Line, `"user_" is not followed by a user name: write it as user_bob="secret"`}
 			case o.Value == "":
-				return nil, &FileError{o.Line, fmt.Sprintf("%q has no password, so anybody could log in as %q", o.Key, name)}
+				return nil, &FileError{o.Line, fmt.Sprintf("%q has no password, so anyone could authenticate as %q", o.Key, name)}
 			default:
 				u.passwords[name] = o.Value
 			}
@@ -53,7 +54,7 @@ func (s *Section) Users() (*Users, error) {
 	return u, nil
 }
 
-// User returns the name and the password with which the program itself logs in somewhere.
+// User returns the credentials with which this process authenticates to others.
 func (s *Section) User() (name, password string, err error) {
 	for _, m := range s.Modules {
 		for _, o := range m.Options {
@@ -66,12 +67,12 @@ func (s *Section) User() (name, password string, err error) {
 		}
 	}
 	if name == "" || password == "" {
-		return "", "", &FileError{Text: fmt.Sprintf("the section %q has no name with a password: write username=\"NAME\" password=\"PASSWORD\"", s.Name)}
+		return "", "", &FileError{Text: fmt.Sprintf("the section %q has no user name and password: add username=\"NAME\" password=\"PASSWORD\"", s.Name)}
 	}
 	return name, password, Check(name, password)
 }
 
-// Kerberos reports whether the section asks for a login with Kerberos, with which keytab and as which principal.
+// Kerberos returns the section's keytab and principal, and whether it uses Kerberos.
 func (s *Section) Kerberos() (keytab, principal string, ok bool) {
 	for _, m := range s.Modules {
 		if !strings.HasSuffix(m.Class, kerberosModule) {
@@ -90,7 +91,7 @@ func (s *Section) Kerberos() (keytab, principal string, ok bool) {
 	return "", "", false
 }
 
-// Find returns the section with a name; nil: there is none.
+// Find returns the named section, or nil.
 func Find(sections []Section, name string) *Section {
 	for i := range sections {
 		if sections[i].Name == name {

@@ -19,7 +19,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 )
 
-// Authority issues certificates, for people who have no other that does.
+// Authority is a private certificate authority (CA), for deployments that have none.
 type Authority struct{ Identity }
 
 // Identity is a certificate with its private key.
@@ -28,7 +28,7 @@ type Identity struct {
 	Key  crypto.Signer
 }
 
-// NewAuthority makes one that is valid from one time to another.
+// NewAuthority creates a CA that is valid between from and until.
 func NewAuthority(name string, from, until time.Time) (*Authority, error) {
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: name}, NotBefore: from, NotAfter: until,
@@ -38,8 +38,8 @@ func NewAuthority(name string, from, until time.Time) (*Authority, error) {
 	return &Authority{id}, err
 }
 
-// Issue makes a certificate for both sides of a connection. hosts are the names and addresses that it is valid for; a
-// client needs none.
+// Issue creates a certificate for both client and server authentication. hosts lists the names and
+// addresses that it covers; a client needs none.
 func (a *Authority) Issue(name string, hosts []string, from, until time.Time) (Identity, error) {
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: name}, NotBefore: from, NotAfter: until,
@@ -55,7 +55,7 @@ func (a *Authority) Issue(name string, hosts []string, from, until time.Time) (I
 	return sign(template, a)
 }
 
-// sign makes a key and its certificate; without an issuer it signs itself.
+// sign generates a key and its certificate, which is self-signed if issuer is nil.
 func sign(template *x509.Certificate, issuer *Authority) (Identity, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -76,7 +76,7 @@ func sign(template *x509.Certificate, issuer *Authority) (Identity, error) {
 	return Identity{cert, key}, err
 }
 
-// PEM returns the certificate and, behind it, the private key.
+// PEM returns the certificate and the private key in PEM format.
 func (id Identity) PEM() (cert, key []byte, err error) {
 	raw, err := x509.MarshalPKCS8PrivateKey(id.Key)
 	if err != nil {
@@ -86,7 +86,7 @@ func (id Identity) PEM() (cert, key []byte, err error) {
 		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: raw}), nil
 }
 
-// ParseAuthority reads what PEM wrote.
+// ParseAuthority loads a CA from the output of PEM.
 func ParseAuthority(cert, key []byte) (*Authority, error) {
 	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil {
@@ -94,17 +94,17 @@ func ParseAuthority(cert, key []byte) (*Authority, error) {
 	}
 	signer, ok := pair.PrivateKey.(crypto.Signer)
 	if !ok || !pair.Leaf.IsCA {
-		return nil, errors.New("is not the certificate of an authority")
+		return nil, errors.New("is not a CA certificate")
 	}
 	return &Authority{Identity{pair.Leaf, signer}}, nil
 }
 
-// PKCS12 returns a key store for Java, Windows and browsers.
+// PKCS12 returns a PKCS12 key store, as used by Java, Windows and browsers.
 func (id Identity) PKCS12(issuer *Authority, password string) ([]byte, error) {
 	return pkcs12.Modern2023.Encode(id.Key, id.Cert, []*x509.Certificate{issuer.Cert}, password)
 }
 
-// JKS returns a key store in Java's old format.
+// JKS returns a key store in Java's legacy JKS format.
 func (id Identity) JKS(issuer *Authority, password string) ([]byte, error) {
 	raw, err := x509.MarshalPKCS8PrivateKey(id.Key)
 	if err != nil {
@@ -121,12 +121,12 @@ func (id Identity) JKS(issuer *Authority, password string) ([]byte, error) {
 	return storeJKS(store, password)
 }
 
-// TrustPKCS12 returns a trust store with the authority.
+// TrustPKCS12 returns a PKCS12 trust store that holds the CA's certificate.
 func (a *Authority) TrustPKCS12(password string) ([]byte, error) {
 	return pkcs12.Modern2023.EncodeTrustStore([]*x509.Certificate{a.Cert}, password)
 }
 
-// TrustJKS returns the same in Java's old format.
+// TrustJKS returns a JKS trust store that holds the CA's certificate.
 func (a *Authority) TrustJKS(password string) ([]byte, error) {
 	store := keystore.New()
 	err := store.SetTrustedCertificateEntry(a.Cert.Subject.CommonName, keystore.TrustedCertificateEntry{
@@ -144,7 +144,7 @@ func storeJKS(store keystore.KeyStore, password string) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// CertificateNames returns the hosts that the certificate in a file of PEM is for.
+// CertificateNames returns the hosts that the certificate in a PEM file covers.
 func CertificateNames(path string) ([]string, error) {
 	data, err := readFile(path)
 	if err != nil {

@@ -8,11 +8,12 @@ import (
 	"quoll/properties"
 )
 
-// clientPrefix is that of the keys in the files of ZooKeeper's clients.
+// clientPrefix is the prefix of the TLS keys in a ZooKeeper client's properties.
 const clientPrefix = "zookeeper.ssl."
 
-// ParseClientFile reads the properties of ZooKeeper's own clients, as zkCli.sh takes them with -client-configuration. use is
-// zookeeper.client.secure. What is not about TLS is passed over.
+// ParseClientFile parses a ZooKeeper client's properties file, as passed to zkCli.sh
+// -client-configuration. use is the value of zookeeper.client.secure. Keys unrelated to TLS are
+// ignored.
 func ParseClientFile(text []byte) (s Settings, use bool, err error) {
 	s.Prefix = clientPrefix
 	lines, faults := properties.Parse(text)
@@ -28,7 +29,7 @@ func ParseClientFile(text []byte) (s Settings, use bool, err error) {
 			use, fault = properties.Bool(p.Value)
 		}
 		if fault != nil && strings.ContainsAny(p.Value, `"'`) {
-			fault = fmt.Errorf("%w; quotes are a part of the value: write it without them", fault)
+			fault = fmt.Errorf("%w; quotes are part of the value: remove them", fault)
 		}
 		if fault != nil {
 			errs = append(errs, fmt.Errorf("line %d: %s: %w", p.Line, p.Key, fault))

@@ -16,28 +16,29 @@ import (
 	"quoll/properties"
 )
 
-// Use says for what credentials are made.
+// Use is the purpose of a set of credentials.
 type Use uint8
 
 // The uses.
 const (
-	ForClient Use = iota // to connect to servers
-	ForServer            // to take clients
-	ForLinks             // to do both between the servers of an ensemble
+	ForClient Use = iota // connecting to servers
+	ForServer            // accepting clients
+	ForLinks             // both, between the servers of an ensemble
 )
 
-// World is what credentials need of the world around them.
+// World supplies the clock and I/O that credentials depend on.
 type World struct {
-	// Now tells the time by which certificates are judged. Required.
+	// Now returns the time at which certificates are validated. It is required.
 	Now func() time.Time
-	// ReadFile reads a store or a password. Nil: the operating system's files.
+	// ReadFile reads a store or password file. If nil, the real file system is used.
 	ReadFile func(path string) ([]byte, error)
-	// Fetch reads a revocation list. Nil: by HTTP, and from files.
+	// Fetch retrieves a certificate revocation list (CRL). If nil, HTTP and file URLs are
+	// supported.
 	Fetch func(ctx context.Context, url string) ([]byte, error)
 }
 
-// Credentials are what one side of a connection proves itself with and judges the other by. They follow the files that
-// the settings name: see Refresh. All methods may be called from any goroutine.
+// Credentials holds the certificates that one side of a connection presents and those it trusts.
+// Refresh reloads them from their files. It is safe for concurrent use.
 type Credentials struct {
 	settings Settings
 	use      Use
@@ -46,22 +47,22 @@ type Credentials struct {
 	revoked  revocations
 	state    atomic.Pointer[state]
 
-	mu      sync.Mutex // guards the rest, and each change of state
+	mu      sync.Mutex // guards the remaining fields and serializes changes to state
 	suspect [sha256.Size]byte
 	broken  bool
 }
 
-// state is what the files held when they were read.
+// state is the parsed contents of the files.
 type state struct {
 	sum     [sha256.Size]byte
 	pairs   []tls.Certificate
-	roots   *x509.CertPool // nil: those of the operating system
+	roots   *x509.CertPool // nil means the system's CAs
 	lists   []*x509.RevocationList
 	server  *tls.Config
 	expires time.Time
 }
 
-// Open reads the files that the settings name. What is wrong with them is an error with a *Error for each fault.
+// Open loads the files named in settings. Its error wraps an *Error for each problem.
 func Open(settings Settings, use Use, world World) (*Credentials, error) {
 	if world.ReadFile == nil {
 		world.ReadFile = readFile
@@ -94,13 +95,13 @@ func join(faults []*Error) error {
 	return errors.Join(errs...)
 }
 
-// file is one that was read, or the reason why not.
+// file is the contents of a file, or the error from reading it.
 type file struct {
 	data []byte
 	err  error
 }
 
-// files are those of the settings.
+// files holds all files named in the settings.
 type files struct{ keyStore, key, keyPassword, trustStore, trustPassword file }
 
 func (c *Credentials) read() files {
@@ -117,7 +118,7 @@ func (c *Credentials) read() files {
 	}
 }
 
-// sum tells whether something has changed.
+// sum returns a digest for detecting changes.
 func (f *files) sum() (sum [sha256.Size]byte) {
 	h := sha256.New()
 	for _, f := range []file{f.keyStore, f.key, f.keyPassword, f.trustStore, f.trustPassword} {
@@ -128,9 +129,9 @@ func (f *files) sum() (sum [sha256.Size]byte) {
 	return sum
 }
 
-// Refresh reads the files again. changed is true when new ones are in force. A file that cannot be used is an error,
-// once, and what worked stays in force; it is only reported when the next Refresh finds it unchanged, since
-// somebody may be about to replace several files, or to write a long one.
+// Refresh reloads the files and reports whether new ones took effect. If they are unusable, the
+// previous ones stay in effect. The error is returned once, and only when the next Refresh finds
+// the files unchanged, because an operator may be halfway through replacing them.
 func (c *Credentials) Refresh() (changed bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -158,17 +159,17 @@ func (c *Credentials) Refresh() (changed bool, err error) {
 	}
 }
 
-// Broken reports whether there are new files that cannot be used.
+// Broken reports whether the files have changed and could not be reloaded.
 func (c *Credentials) Broken() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.broken
 }
 
-// Expires returns when the first of this side's certificates becomes invalid; the zero time when there is none.
+// Expires returns the earliest expiry of this side's certificates, or the zero time if it has none.
 func (c *Credentials) Expires() time.Time { return c.state.Load().expires }
 
-// DaysLeft returns the days until Expires, in whole ones; negative: it is over.
+// DaysLeft returns the whole days until Expires. It is negative after expiry.
 func (c *Credentials) DaysLeft() int {
 	left := c.Expires().Sub(c.world.Now())
 	if left < 0 {
@@ -177,7 +178,7 @@ func (c *Credentials) DaysLeft() int {
 	return int(left / (24 * time.Hour))
 }
 
-// load makes a state of the files.
+// load parses the files.
 func (c *Credentials) load(f files) (*state, error) {
 	s := &state{}
 	keyErr := c.loadKeys(s, f)
@@ -191,7 +192,7 @@ func (c *Credentials) load(f files) (*state, error) {
 	return s, nil
 }
 
-// open reads one store of the settings.
+// open parses one key store or trust store.
 func (c *Credentials) open(name string, store *Store, data, secret file) (*contents, error) {
 	if data.err != nil {
 		return nil, &Error{c.settings.key(name + ".location"), c.unread(data.err), data.err}
@@ -226,7 +227,7 @@ func (c *Credentials) loadKeys(s *state, f files) error {
 		if c.use == ForClient {
 			return nil
 		}
-		return &Error{Key: location, Text: "is not set, and TLS needs a certificate: name a file with it and its private key; quoll certs makes some"}
+		return &Error{Key: location, Text: "is not set, but TLS requires a certificate: specify a file with the certificate and its private key (quoll certs can generate one)"}
 	}
 	found, err := c.open("keyStore", store, f.keyStore, f.keyPassword)
 	if err != nil {
@@ -262,9 +263,9 @@ func (c *Credentials) loadTrust(s *state, f files) error {
 		if c.use == ForClient || c.use == ForServer && c.terms.auth == tls.NoClientCert {
 			return nil
 		}
-		text := "is not set, so whoever has a certificate of any public authority would be let in: name a file with the certificates of yours"
+		text := "is not set, so a certificate from any public CA would be accepted: specify a file with your CA's certificates"
 		if c.use == ForServer {
-			text += ", or write " + c.settings.key("clientAuth") + "=none"
+			text += ", or set " + c.settings.key("clientAuth") + "=none"
 		}
 		return &Error{Key: location, Text: text}
 	}
@@ -274,7 +275,7 @@ func (c *Credentials) loadTrust(s *state, f files) error {
 	}
 	if len(found.trusted) == 0 {
 		return &Error{Key: location, Text: store.Location + " holds no certificate that is marked as trusted: " +
-			"add those of your authority with keytool -importcert, or name them in a file of type PEM"}
+			"import your CA's with keytool -importcert, or use a PEM file"}
 	}
 	s.roots = x509.NewCertPool()
 	for _, cert := range found.trusted {
@@ -284,7 +285,7 @@ func (c *Credentials) loadTrust(s *state, f files) error {
 	return nil
 }
 
-// readPassword reads the file of a password, whose last line end is not a part of it.
+// readPassword parses a password file, dropping its final line ending.
 func readPassword(data []byte) (string, error) {
 	text, err := properties.Text(data)
 	return strings.TrimRight(text, "\r\n"), err

@@ -153,24 +153,24 @@ func TestHandshakes(t *testing.T) {
 	}{
 		"both known":         {client: stores("client.pem", "ours"), server: stores("server.pem", "ours")},
 		"by address":         {client: stores("client.pem", "ours"), server: stores("server.pem", "ours"), host: "127.0.0.1"},
-		"no certificate":     {client: stores("", "ours"), server: stores("server.pem", "ours"), serverSays: "it shows no certificate: give it one, or write ssl.clientAuth=want"},
+		"no certificate":     {client: stores("", "ours"), server: stores("server.pem", "ours"), serverSays: "it presented no certificate: give it one, or set ssl.clientAuth=want"},
 		"not asked for one":  {client: stores("", "ours"), server: with(stores("server.pem", ""), func(s *Settings) { s.ClientAuth = "none" })},
 		"wanted, not needed": {client: stores("", "ours"), server: with(stores("server.pem", "ours"), func(s *Settings) { s.ClientAuth = "want" })},
 		"stranger": {
 			client: stores("stranger.pem", "ours"), server: stores("server.pem", "ours"),
 			// Go's client shows only what the server asks for.
-			serverSays: "it shows no certificate",
+			serverSays: "it presented no certificate",
 		},
 		"strange server": {
 			client: stores("client.pem", "theirs"), server: stores("server.pem", "ours"),
 			clientSays: `not trusted here: add that to ssl.trustStore.location ("CN=server", issued by "CN=ours", valid until 2028-02-29)`,
-			serverSays: "it refuses the certificate of this side",
+			serverSays: "it rejected this side's certificate",
 		},
 		"expired server": {client: stores("client.pem", "ours"), server: oldPair, clientSays: "has expired"},
 		"expired client": {client: oldPair, server: stores("server.pem", "ours"), serverSays: "has expired"},
 		"wrong name": {
 			client: stores("client.pem", "ours"), server: stores("server.pem", "ours"), host: "zoo9",
-			clientSays: `the certificate is for "zoo1 127.0.0.1", not for "zoo9": make one with that name, or switch ssl.hostnameVerification off`,
+			clientSays: `the certificate is for "zoo1 127.0.0.1", not for "zoo9": issue one with that name, or set ssl.hostnameVerification=false`,
 		},
 		"any name": {
 			client: with(stores("client.pem", "ours"), func(s *Settings) { s.Hostname = No }), server: stores("server.pem", "ours"), host: "zoo9",
@@ -183,7 +183,7 @@ func TestHandshakes(t *testing.T) {
 			client: with(stores("client.pem", "ours"), func(s *Settings) { s.Protocol = "TLSv1.2" }),
 			server: with(stores("server.pem", "ours"), func(s *Settings) { s.EnabledProtocols = "TLSv1.3" }),
 			// The client is told, and so knows as much.
-			clientSays: "no version of TLS that is allowed", serverSays: "it speaks no version of TLS that is allowed here: see ssl.enabledProtocols",
+			clientSays: "none of the enabled TLS versions", serverSays: "it supports none of the enabled TLS versions: see ssl.enabledProtocols",
 		},
 		"no common suite": {
 			client:     with(stores("client.pem", "ours"), func(s *Settings) { s.CipherSuites = "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256" }),
@@ -322,7 +322,7 @@ func TestRevocation(t *testing.T) {
 	w.put("http://ca/1", list(start.Add(time.Hour), client))
 	require.NoError(t, check(server, "http://ca/1"))
 	require.ErrorContains(t, check(client, "http://ca/1"), `the certificate of "CN=client" is revoked by its issuer`)
-	require.ErrorContains(t, check(server, "http://ca/2"), "cannot be looked up in the revocation list http://ca/2")
+	require.ErrorContains(t, check(server, "http://ca/2"), "cannot be checked against the revocation list http://ca/2")
 
 	delete(w.files, "http://ca/1") // what is known is used as long as it is valid
 	w.now = start.Add(30 * time.Minute)

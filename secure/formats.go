@@ -17,12 +17,12 @@ import (
 )
 
 var (
-	errPassword   = errors.New("does not open with the password that was given")
+	errPassword   = errors.New("cannot be opened with the given password")
 	errNoPassword = errors.New("needs a password, and none was given")
-	errOldKey     = errors.New("holds a private key that is encrypted in an old way: convert it with openssl pkcs8 -topk8 -in OLD -out new.pem")
+	errOldKey     = errors.New("holds a private key with legacy encryption: convert it with openssl pkcs8 -topk8 -in OLD -out new.pem")
 )
 
-// wrongPassword tells a wrong password from one that was forgotten.
+// wrongPassword distinguishes a wrong password from a missing one.
 func wrongPassword(password string) error {
 	if password == "" {
 		return errNoPassword
@@ -30,8 +30,8 @@ func wrongPassword(password string) error {
 	return errPassword
 }
 
-// parsePEM reads text with keys, certificates and revocation lists, in any order and with anything between them. Lines
-// may be indented, as copied from YAML.
+// parsePEM parses keys, certificates and CRLs in any order, ignoring other text between them. Lines
+// may be indented, as when copied from YAML.
 func parsePEM(text, password string) (*contents, error) {
 	lines := properties.Lines(text)
 	for i := range lines {
@@ -50,13 +50,13 @@ func parsePEM(text, password string) (*contents, error) {
 		}
 	}
 	if begun > 0 {
-		return nil, errors.New("is damaged: a part that begins with -----BEGIN cannot be read to its end")
+		return nil, errors.New("is corrupt: a -----BEGIN block is incomplete or malformed")
 	}
 	c.trusted = c.certs
 	return &c, nil
 }
 
-// add takes a block of PEM.
+// add adds one PEM block.
 func (c *contents) add(block *pem.Block, password string) error {
 	switch is := func(kind string) bool { return strings.HasSuffix(block.Type, kind) }; {
 	case is("CERTIFICATE"):
@@ -100,7 +100,7 @@ func parseKey(block *pem.Block, password string) (any, error) {
 		key, err = x509.ParsePKCS8PrivateKey(block.Bytes)
 	}
 	if err != nil {
-		return nil, errors.New("holds a private key that cannot be read") // the cause might tell of the key
+		return nil, errors.New("holds a private key that cannot be read") // the cause might reveal key material
 	}
 	return key, nil
 }
@@ -108,27 +108,27 @@ func parseKey(block *pem.Block, password string) (any, error) {
 func (c *contents) addKey(key any) error {
 	signer, ok := key.(crypto.Signer)
 	if !ok {
-		return fmt.Errorf("holds a private key of a kind that TLS does not use: %T", key)
+		return fmt.Errorf("holds a private key of a type that TLS does not support: %T", key)
 	}
 	c.keys = append(c.keys, signer)
 	return nil
 }
 
-// parseJKS reads Java's own format. The password of the keys is that of the store, as ZooKeeper wants it.
+// parseJKS parses a JKS store. As in ZooKeeper, the keys must use the store's password.
 func parseJKS(data []byte, password string) (*contents, error) {
 	secret := make([]byte, 0, len(password))
 	for _, r := range password {
 		if r > 0xff {
-			return nil, errors.New("has a password with letters outside Latin-1, which is not supported in JKS: " + convert)
+			return nil, errors.New("has a password with characters outside Latin-1, which is not supported in JKS: " + convert)
 		}
 		secret = append(secret, byte(r))
 	}
 	store := keystore.New(keystore.WithOrderedAliases())
 	if err := store.Load(bytes.NewReader(data), secret); err != nil {
 		if strings.Contains(err.Error(), "invalid digest") { // the package has no error value for it
-			return nil, fmt.Errorf("%w, or is damaged", wrongPassword(password))
+			return nil, fmt.Errorf("%w, or is corrupt", wrongPassword(password))
 		}
-		return nil, fmt.Errorf("is damaged: %w", err)
+		return nil, fmt.Errorf("is corrupt: %w", err)
 	}
 	var c contents
 	for _, alias := range store.Aliases() {
@@ -151,11 +151,11 @@ func parseJKS(data []byte, password string) (*contents, error) {
 	return &c, nil
 }
 
-// addEntry takes a private key of a JKS store and its certificates.
+// addEntry adds a private key from a JKS store, with its certificate chain.
 func (c *contents) addEntry(store *keystore.KeyStore, alias string, secret []byte) error {
 	entry, err := store.GetPrivateKeyEntry(alias, secret)
 	if err != nil {
-		return fmt.Errorf("holds a private key %q with another password than that of the store: make it the same with keytool -keypasswd", alias)
+		return fmt.Errorf("holds a private key %q whose password differs from the store's: change it with keytool -keypasswd", alias)
 	}
 	key, err := x509.ParsePKCS8PrivateKey(entry.PrivateKey)
 	if err != nil {
@@ -164,14 +164,14 @@ func (c *contents) addEntry(store *keystore.KeyStore, alias string, secret []byt
 	for _, raw := range entry.CertificateChain {
 		cert, err := x509.ParseCertificate(raw.Content)
 		if err != nil {
-			return fmt.Errorf("holds a certificate of %q that cannot be read: %w", alias, err)
+			return fmt.Errorf("holds a certificate for %q that cannot be read: %w", alias, err)
 		}
 		c.certs = append(c.certs, cert)
 	}
 	return c.addKey(key)
 }
 
-// parsePKCS12 reads a store with one private key, or with nothing but trusted certificates.
+// parsePKCS12 parses a store that holds either one private key or only trusted certificates.
 func parsePKCS12(data []byte, password string) (*contents, error) {
 	trusted, err := pkcs12.DecodeTrustStore(data, password)
 	if err == nil {

@@ -10,25 +10,26 @@ import (
 	"syscall"
 )
 
-// Carrier is the network below: where connections come from.
+// Carrier is the underlying network.
 type Carrier interface {
 	Listen(addr string) (net.Listener, error)
 	Dial(ctx context.Context, addr string) (net.Conn, error)
 }
 
-// Network makes connections over another one secure. It is for the links between servers: whoever connects is one of
-// Hosts.
+// Network adds TLS to a Carrier for connections between servers. An inbound peer's certificate must
+// name one of Hosts.
 type Network struct {
 	Carrier
 	Credentials *Credentials
-	Hosts       func() []string // as they are now; must not block
-	// PlainDial leaves the connections that this server opens as they are, for the time in which not all others take TLS.
+	Hosts       func() []string // returns the current hosts; must not block
+	// PlainDial dials without TLS, for the phase of a rollout in which some peers do not accept it
+	// yet.
 	PlainDial bool
-	// PlainToo takes connections without TLS beside those with it (portUnification).
+	// PlainToo also accepts plaintext connections (portUnification).
 	PlainToo bool
 }
 
-// Dial connects and shakes hands, until ctx ends.
+// Dial connects and performs the TLS handshake, giving up when ctx ends.
 func (n *Network) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	conn, err := n.Carrier.Dial(ctx, addr)
 	if err != nil || n.PlainDial {
@@ -37,7 +38,8 @@ func (n *Network) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return n.Credentials.Connect(ctx, conn, addr)
 }
 
-// Connect makes a connection to addr, host:port, a secure one. It closes conn when that fails.
+// Connect performs the client handshake on conn, which is connected to addr (host:port). It closes
+// conn on failure.
 func (c *Credentials) Connect(ctx context.Context, conn net.Conn, addr string) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -51,32 +53,33 @@ func (c *Credentials) Connect(ctx context.Context, conn net.Conn, addr string) (
 	return &secureConn{secured, conn, c}, nil
 }
 
-// explainServer is Explain for who has dialed.
+// explainServer is Explain for the dialing side.
 func (c *Credentials) explainServer(err error) string {
 	var plain tls.RecordHeaderError
 	switch {
 	case errors.As(err, &plain):
-		return "it answers without TLS: is this its port for TLS?"
+		return "it responded without TLS: is this its TLS port?"
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
-		return "it hung up instead of shaking hands: is this its port for TLS?"
+		return "it closed the connection during the handshake: is this its TLS port?"
 	default:
 		return c.Explain(err)
 	}
 }
 
-// HandshakeError says why there is no secure connection, and what to mend.
+// HandshakeError explains why a TLS handshake failed and how to fix it.
 type HandshakeError struct {
 	Text string
 	Err  error
 }
 
-// Error returns it on one line.
+// Error implements error.
 func (e *HandshakeError) Error() string { return "TLS: " + e.Text }
 
-// Unwrap returns the error of the handshake.
+// Unwrap returns the underlying handshake error.
 func (e *HandshakeError) Unwrap() error { return e.Err }
 
-// Listen binds addr. Accept waits for nobody's handshake: the first Read or Write of a connection does it.
+// Listen binds addr. Accept does not wait for the handshake, which happens on a connection's first
+// Read or Write.
 func (n *Network) Listen(addr string) (net.Listener, error) {
 	l, err := n.Carrier.Listen(addr)
 	if err != nil {
@@ -85,7 +88,7 @@ func (n *Network) Listen(addr string) (net.Listener, error) {
 	return n.Secure(l), nil
 }
 
-// Secure does what Listen does with a port that is open.
+// Secure is like Listen for an existing listener.
 func (n *Network) Secure(l net.Listener) net.Listener { return &listener{l, n} }
 
 type listener struct {
@@ -105,7 +108,8 @@ func (l *listener) Accept() (net.Conn, error) {
 	return &mixedConn{Conn: conn, network: l.network}, nil
 }
 
-// secureConn ends at once: to say goodbye would wait for a network that takes nothing. It explains its errors.
+// secureConn explains its errors, and closes without sending close_notify, which could block on a
+// stalled network.
 type secureConn struct {
 	*tls.Conn
 	raw         net.Conn
@@ -124,8 +128,8 @@ func (c *secureConn) Write(b []byte) (int, error) {
 	return n, c.explain(err)
 }
 
-// explain explains an error of the handshake, and of the last word on it: in TLS 1.3 the server judges when the client
-// thinks that all is done.
+// explain annotates handshake errors, including a late alert: in TLS 1.3 the server verifies the
+// client after the client considers the handshake complete.
 func (c *secureConn) explain(err error) error {
 	var alert *net.OpError
 	if err == nil || c.ConnectionState().HandshakeComplete && (!errors.As(err, &alert) || alert.Op != "remote error") {
@@ -134,11 +138,11 @@ func (c *secureConn) explain(err error) error {
 	return &HandshakeError{c.credentials.Explain(err), err}
 }
 
-// BeginsTLS reports whether b, the first byte of a connection, is that of a handshake. No length of a frame begins with
-// it, nor does a four-letter word.
+// BeginsTLS reports whether b, the first byte of a connection, starts a TLS handshake. Neither a
+// frame length nor a four-letter word can start with that byte.
 func BeginsTLS(b byte) bool { return b == 0x16 }
 
-// mixedConn is TLS if the first byte that comes is.
+// mixedConn chooses between TLS and plaintext by the first byte it receives.
 type mixedConn struct {
 	net.Conn // to close, and for deadlines
 	network  *Network
@@ -160,7 +164,8 @@ func (c *mixedConn) choose() {
 	}
 }
 
-// ConnectionState returns that of the connection with TLS, or nothing. Call it when something was read.
+// ConnectionState returns the TLS state, or the zero value for plaintext. Call it after the first
+// Read.
 func (c *mixedConn) ConnectionState() tls.ConnectionState {
 	if secured, ok := c.chosen.(*secureConn); ok {
 		return secured.ConnectionState()
@@ -182,7 +187,7 @@ func (c *mixedConn) Write(b []byte) (int, error) {
 	return c.chosen.Write(b)
 }
 
-// prefixedConn reads what was read of a connection before, and then the connection.
+// prefixedConn replays bytes that were already read from a connection.
 type prefixedConn struct {
 	net.Conn
 	first []byte

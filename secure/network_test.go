@@ -53,7 +53,7 @@ func TestRollingSwitch(t *testing.T) {
 		err := talk(t, &Network{Carrier: tcp{}, Credentials: w.open(t, ForLinks, stranger), Hosts: hosts}, server)
 		require.Error(t, err, "a stranger at step %d", i)
 	}
-	require.ErrorContains(t, talk(t, steps[3], steps[0]), "it answers without TLS")
+	require.ErrorContains(t, talk(t, steps[3], steps[0]), "it responded without TLS")
 	require.ErrorContains(t, talk(t, steps[0], steps[3]), "it does not speak TLS")
 }
 

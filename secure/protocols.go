@@ -6,31 +6,33 @@ import (
 	"strings"
 )
 
-// versions are the protocols under their Java names. 0: too old, no JVM of today speaks them either.
+// versions maps Java's protocol names to versions. 0 marks obsolete ones, which current JVMs also
+// reject.
 var versions = map[string]uint16{
 	"tlsv1.3": tls.VersionTLS13, "tlsv1.2": tls.VersionTLS12,
 	"tlsv1.1": 0, "tlsv1": 0, "sslv3": 0, "sslv2hello": 0,
 }
 
-// terms is what may be agreed on with the other side.
+// terms holds the parameters that a handshake may negotiate.
 type terms struct {
 	min, max uint16
-	suites   []uint16 // of TLS 1.2; nil: Go's choice
+	suites   []uint16 // for TLS 1.2; nil means Go's defaults
 	auth     tls.ClientAuthType
 }
 
-// words splits a list with commas.
+// words splits a comma-separated list.
 func words(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' || r == '\t' })
 }
 
-// Check judges the settings that need no file: notes are warnings, faults are reasons not to start.
+// Check validates the settings without reading any files. notes are warnings, and faults are errors
+// that prevent startup.
 func (s *Settings) Check() (notes, faults []*Error) {
 	_, notes, faults = s.terms()
 	return notes, faults
 }
 
-// terms reads the names of protocols, cipher suites and clientAuth.
+// terms parses the protocols, cipher suites and clientAuth.
 func (s *Settings) terms() (t terms, notes, faults []*Error) {
 	t.min, t.max = tls.VersionTLS12, tls.VersionTLS13
 	key, names := "protocol", words(s.Protocol)
@@ -44,9 +46,9 @@ func (s *Settings) terms() (t terms, notes, faults []*Error) {
 	for _, name := range names {
 		switch v, known := versions[strings.ToLower(name)]; {
 		case !known:
-			faults = append(faults, s.fault(key, "%q is not a protocol: write TLSv1.2, TLSv1.3 or both with a comma", name))
+			faults = append(faults, s.fault(key, "%q is not a protocol: use TLSv1.2, TLSv1.3, or both separated by a comma", name))
 		case v == 0:
-			notes = append(notes, s.fault(key, "%s is broken and not spoken: ignored", name))
+			notes = append(notes, s.fault(key, "%s is insecure and not supported: ignored", name))
 		default:
 			spoken = append(spoken, v)
 		}
@@ -58,7 +60,7 @@ func (s *Settings) terms() (t terms, notes, faults []*Error) {
 			t.min = slices.Min(spoken)
 		}
 	case len(names) > 0 && len(faults) == 0:
-		faults = append(faults, s.fault(key, "names no protocol that is safe: write TLSv1.2,TLSv1.3"))
+		faults = append(faults, s.fault(key, "names no secure protocol: use TLSv1.2,TLSv1.3"))
 	}
 	more, suiteFaults := s.suites(&t)
 	notes, faults = append(notes, more...), append(faults, suiteFaults...)
@@ -70,12 +72,13 @@ func (s *Settings) terms() (t terms, notes, faults []*Error) {
 	case "none":
 		t.auth = tls.NoClientCert
 	default:
-		faults = append(faults, s.fault("clientAuth", "%q is none of need, want and none", s.ClientAuth))
+		faults = append(faults, s.fault("clientAuth", "%q is not one of need, want or none", s.ClientAuth))
 	}
 	return t, notes, faults
 }
 
-// suites reads the names of cipher suites. A list that has none of a version takes that version away, as in Java.
+// suites parses the cipher suite names. As in Java, a protocol version is disabled if the list has
+// no suite for it.
 func (s *Settings) suites(t *terms) (notes, faults []*Error) {
 	names := words(s.CipherSuites)
 	if len(names) == 0 {
@@ -103,12 +106,12 @@ func (s *Settings) suites(t *terms) (notes, faults []*Error) {
 	}
 	switch {
 	case !is13 && len(t.suites) == 0:
-		faults = append(faults, s.fault("ciphersuites", "none of these can be used: remove the line, or name some like %s",
+		faults = append(faults, s.fault("ciphersuites", "none of these is supported: remove the line, or list suites such as %s",
 			"TLS_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"))
 	case t.min > t.max:
-		faults = append(faults, s.fault("ciphersuites", "has no suite of the protocols that are enabled"))
+		faults = append(faults, s.fault("ciphersuites", "has no suite for the enabled protocols"))
 	case len(missing) > 0:
-		notes = append(notes, s.fault("ciphersuites", "ignored, the others are used: %s", strings.Join(missing, ",")))
+		notes = append(notes, s.fault("ciphersuites", "unsupported suites are ignored: %s", strings.Join(missing, ",")))
 	}
 	return notes, faults
 }

@@ -15,23 +15,23 @@ import (
 )
 
 const (
-	maxList     = 64 << 20         // the largest list of a public authority has some ten megabytes
-	fetchTime   = 3 * time.Second  // for one list; the client waits for it
-	listRefresh = 10 * time.Minute // a list is fetched again after this time, and used as long as it is valid
+	maxList     = 64 << 20         // the largest public CRLs are tens of megabytes
+	fetchTime   = 3 * time.Second  // per CRL; the handshake waits for it
+	listRefresh = 10 * time.Minute // refetch interval; a CRL stays in use while it is valid
 )
 
-// RevokedError says why a certificate is not taken for a valid one.
+// RevokedError reports a certificate that is revoked, or whose revocation status is unknown.
 type RevokedError struct {
 	Subject string
 	Why     string
 }
 
-// Error returns it on one line.
+// Error implements error.
 func (e *RevokedError) Error() string {
 	return fmt.Sprintf("the certificate of %q %s", e.Subject, e.Why)
 }
 
-// revocations remembers the lists that certificates point to.
+// revocations caches the CRLs that certificates refer to.
 type revocations struct {
 	fetch func(ctx context.Context, url string) ([]byte, error)
 	now   func() time.Time
@@ -40,7 +40,7 @@ type revocations struct {
 	lists map[string]*fetched
 }
 
-// fetched is a list and when it was asked for.
+// fetched is a CRL and the time it was requested.
 type fetched struct {
 	mu    sync.Mutex
 	asked time.Time
@@ -48,7 +48,7 @@ type fetched struct {
 	err   error
 }
 
-// check looks each certificate of a chain up in a list of its issuer. The last one is trusted by itself.
+// check looks up each certificate of a chain, except the trust anchor, in its issuer's CRL.
 func (r *revocations) check(ctx context.Context, chain []*x509.Certificate, given []*x509.RevocationList) error {
 	for i := range len(chain) - 1 {
 		if err := r.checkOne(ctx, chain[i], chain[i+1], given); err != nil {
@@ -59,12 +59,12 @@ func (r *revocations) check(ctx context.Context, chain []*x509.Certificate, give
 }
 
 func (r *revocations) checkOne(ctx context.Context, cert, issuer *x509.Certificate, given []*x509.RevocationList) error {
-	why := "names no revocation list, and the trust store holds none of its issuer: add one there in PEM, or switch crl off"
+	why := "names no revocation list, and the trust store holds none from its issuer: add one to it in PEM format, or set crl=false"
 	lists := slices.Clone(given)
 	for _, point := range cert.CRLDistributionPoints {
 		list, err := r.get(ctx, point)
 		if err != nil {
-			why = fmt.Sprintf("cannot be looked up in the revocation list %s: %v", point, err)
+			why = fmt.Sprintf("cannot be checked against the revocation list %s: %v", point, err)
 			continue
 		}
 		lists = append(lists, list)
@@ -75,7 +75,7 @@ func (r *revocations) checkOne(ctx context.Context, cert, issuer *x509.Certifica
 			continue
 		}
 		if !list.NextUpdate.IsZero() && r.now().After(list.NextUpdate) {
-			why = "cannot be looked up: the revocation list of its issuer is out of date since " + list.NextUpdate.UTC().Format(time.RFC3339)
+			why = "cannot be checked: its issuer's revocation list has been out of date since " + list.NextUpdate.UTC().Format(time.RFC3339)
 			continue
 		}
 		found = true
@@ -91,7 +91,7 @@ func (r *revocations) checkOne(ctx context.Context, cert, issuer *x509.Certifica
 	return nil
 }
 
-// get returns the list at an address, which is asked for once by all who need it.
+// get returns the CRL at a distribution point. Concurrent callers share one fetch.
 func (r *revocations) get(ctx context.Context, point string) (*x509.RevocationList, error) {
 	r.mu.Lock()
 	if r.lists == nil {
@@ -113,7 +113,7 @@ func (r *revocations) get(ctx context.Context, point string) (*x509.RevocationLi
 			f.list = list
 		}
 	}
-	if f.list != nil { // an old one is better than none, as long as it is valid
+	if f.list != nil { // keep using the previous CRL while it is valid
 		return f.list, nil
 	}
 	return nil, f.err
@@ -132,7 +132,7 @@ func (r *revocations) load(ctx context.Context, point string) (*x509.RevocationL
 	return x509.ParseRevocationList(data)
 }
 
-// fetch reads a list from where a trusted certificate says that it is.
+// fetch retrieves a CRL from a distribution point named in a trusted certificate.
 func fetch(ctx context.Context, point string) ([]byte, error) {
 	u, err := url.Parse(point)
 	if err != nil {
@@ -143,7 +143,7 @@ func fetch(ctx context.Context, point string) ([]byte, error) {
 		return readFile(u.Path)
 	case "http", "https":
 	default:
-		return nil, fmt.Errorf("addresses of %s are not read", u.Scheme)
+		return nil, fmt.Errorf("the URL scheme %s is not supported", u.Scheme)
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, point, nil)
 	if err != nil {
@@ -155,7 +155,7 @@ func fetch(ctx context.Context, point string) ([]byte, error) {
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the answer is %s", response.Status)
+		return nil, fmt.Errorf("HTTP status %s", response.Status)
 	}
 	return io.ReadAll(io.LimitReader(response.Body, maxList))
 }

@@ -9,52 +9,55 @@ import (
 	"quoll/properties"
 )
 
-// Settings are the keys ssl.* or ssl.quorum.* of a zoo.cfg, or zookeeper.ssl.* of a client's properties. Each field
-// names its key behind that prefix. The zero value of each is ZooKeeper's default.
+// Settings holds the ssl.* or ssl.quorum.* keys of a zoo.cfg, or the zookeeper.ssl.* keys of a
+// client's properties. Each field names its key without the prefix, and its zero value is
+// ZooKeeper's default.
 type Settings struct {
-	// Prefix stands in front of the keys in errors. Empty: "ssl.".
+	// Prefix is prepended to keys in errors. It defaults to "ssl.".
 	Prefix string
 	// KeyStore holds this side's private key and certificate (keyStore.*).
 	KeyStore Store
-	// TrustStore holds the certificates of those who may sign the other side's (trustStore.*).
+	// TrustStore holds the CA certificates that this side trusts (trustStore.*).
 	TrustStore Store
-	// Protocol is TLSv1.3 or TLSv1.2, the newest version to speak (protocol). Empty: TLSv1.3.
+	// Protocol is the highest version to use, TLSv1.3 (the default) or TLSv1.2 (protocol).
 	Protocol string
-	// EnabledProtocols are the versions to speak, with commas (enabledProtocols). Empty: up to Protocol.
+	// EnabledProtocols is a comma-separated list of versions (enabledProtocols). It defaults to all
+	// up to Protocol.
 	EnabledProtocols string
-	// CipherSuites are the ones to use, by their Java names, with commas (ciphersuites). Empty: Go's.
+	// CipherSuites is a comma-separated list of Java cipher suite names (ciphersuites). It defaults
+	// to Go's.
 	CipherSuites string
-	// ClientAuth says whether clients need a certificate: need, want or none (clientAuth). Empty: need.
+	// ClientAuth controls client certificates: need (the default), want or none (clientAuth).
 	ClientAuth string
-	// Hostname says whether a server's certificate must name the host that was dialed (hostnameVerification).
-	// Default: yes.
+	// Hostname controls whether a server's certificate must name the dialed host
+	// (hostnameVerification). The default is yes.
 	Hostname Choice
-	// ClientHostname says whether the certificate of who connects must name its host (clientHostnameVerification).
-	// Default: yes on links, no for clients.
+	// ClientHostname controls whether a connecting party's certificate must name its host
+	// (clientHostnameVerification). The default is yes for peers and no for clients.
 	ClientHostname Choice
-	// CRL refuses certificates that their issuer has revoked, and those of which that cannot be found out (crl).
+	// CRL rejects certificates that are revoked or whose revocation status is unknown (crl).
 	CRL bool
 }
 
 // Store is a key store or trust store.
 type Store struct {
-	Location string // the file; its contents tell of which type it is
-	Type     string // JKS, PKCS12 or PEM; not needed
+	Location string // path of the file, whose type is detected from its contents
+	Type     string // JKS, PKCS12 or PEM; optional
 	Password string
-	// PasswordPath is a file with the password; it counts more than Password.
+	// PasswordPath is a file that holds the password. It takes precedence over Password.
 	PasswordPath string
-	// KeyLocation is a file in PEM with the private key, where Location holds the certificates alone. It is a key of
-	// Quoll's: ZooKeeper wants both in one file.
+	// KeyLocation is a PEM file with the private key, for when Location holds only certificates. It
+	// is a Quoll extension: ZooKeeper requires both in one file.
 	KeyLocation string
 }
 
-// String returns the location alone, so that no log has the password.
+// String returns only the location, to keep the password out of logs.
 func (s Store) String() string { return s.Location }
 
-// MarshalText does the same for logs in JSON.
+// MarshalText does the same as String for JSON logs.
 func (s Store) MarshalText() ([]byte, error) { return []byte(s.Location), nil }
 
-// Choice is a setting that is true, false or not made.
+// Choice is a Boolean setting that may be unset.
 type Choice uint8
 
 // The choices.
@@ -64,20 +67,20 @@ const (
 	No
 )
 
-// or returns the choice, or what stands for Default.
+// or returns the choice, or standard if it is unset.
 func (c Choice) or(standard bool) bool { return c == Yes || c == Default && standard }
 
 // ErrUnknownKey is returned by Set.
-var ErrUnknownKey = errors.New("is not a key of TLS")
+var ErrUnknownKey = errors.New("is not a TLS setting")
 
-// Error is what is wrong with one setting, and what to do.
+// Error describes an invalid setting and how to fix it.
 type Error struct {
-	Key  string // with its prefix
+	Key  string // including its prefix
 	Text string
-	Err  error // the cause; nil: Text says it all
+	Err  error // the cause, if any
 }
 
-// Error returns it on one line.
+// Error implements error.
 func (e *Error) Error() string { return e.Key + ": " + e.Text }
 
 // Unwrap returns the cause.
@@ -119,35 +122,36 @@ var setters = map[string]func(s *Settings, value string) error{
 	},
 }
 
-// absent are the keys of what is not here. A key that asks for less safety than there is is a note; one that asks for
-// more is a fault, or the server would be open to those whom it was told to refuse.
+// absent lists the unsupported keys. One that would only weaken security produces a warning. One
+// that asks for more security is an error, because ignoring it would admit parties that the
+// operator meant to reject.
 var absent = map[string]struct {
-	inert []string // values that ask for nothing
+	inert []string // values that have no effect
 	fault bool
 	text  string
 }{
 	"ocsp": {
 		inert: []string{"", "false"}, fault: true,
-		text: "the status of certificates is not asked online: use lists of revoked ones, with crl=true in place of ocsp=true",
+		text: "OCSP is not supported: use revocation lists, with crl=true instead of ocsp=true",
 	},
 	"context.supplier.class": {
 		inert: []string{""}, fault: true,
-		text: "there is no JVM to run a Java class: name the certificates with keyStore.location and trustStore.location, and remove this line",
+		text: "there is no JVM to run a Java class: specify the certificates with keyStore.location and trustStore.location, and remove this line",
 	},
 	"authProvider": {
 		inert: []string{"", "x509"}, fault: true,
-		text: "there is no JVM to run a Java class: certificates are judged by trustStore.location alone; if that is enough, remove this line",
+		text: "there is no JVM to run a Java class: certificates are verified only against trustStore.location; if that is enough, remove this line",
 	},
 	"sslProvider": {inert: []string{"", "JDK"}, text: "Go's TLS is used: ignored"},
 	"handshakeDetectionTimeoutMillis": {
 		inert: []string{"", "5000"},
-		text:  "a server has 5 s to introduce itself, and a client as long as nio.sessionlessCnxnTimeout says: ignored",
+		text:  "the handshake timeout is 5 s for peers and nio.sessionlessCnxnTimeout for clients: ignored",
 	},
-	"allowReverseDnsLookup": {inert: []string{"", "false"}, text: "names are never looked up from addresses: ignored"},
+	"allowReverseDnsLookup": {inert: []string{"", "false"}, text: "reverse DNS lookups are never made: ignored"},
 }
 
-// Set takes the value of a key by its name behind the prefix, such as keyStore.location. A note is a warning: it says why
-// the key has no effect. The error is ErrUnknownKey, or says what to write instead.
+// Set sets a key, given without its prefix, such as keyStore.location. A non-empty note warns that
+// the key has no effect. The error is either ErrUnknownKey or explains what to use instead.
 func (s *Settings) Set(key, value string) (note string, err error) {
 	if set, ok := setters[key]; ok {
 		return "", set(s, value)
@@ -190,7 +194,7 @@ func choice(field func(*Settings) *Choice) func(*Settings, string) error {
 	}
 }
 
-// Asked reports whether anything is set.
+// Asked reports whether any setting is present.
 func (s *Settings) Asked() bool {
 	t := *s
 	t.Prefix = ""

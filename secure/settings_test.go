@@ -99,6 +99,6 @@ func TestClientFile(t *testing.T) {
 	require.Equal(t, Settings{Prefix: "zookeeper.ssl.", KeyStore: Store{Location: `C:\keys\client.jks`}, Hostname: No}, s)
 	_, _, err = ParseClientFile([]byte("zookeeper.client.secure='yes'\nzookeeper.ssl.truststore.location=/t\na\\u1=2"))
 	require.EqualError(t, err, "line 3: malformed \\u escape: it needs four hexadecimal digits (double each backslash in a path)\n"+
-		"line 1: zookeeper.client.secure: \"'yes'\" is neither true nor false; quotes are a part of the value: write it without them\n"+
-		"line 2: zookeeper.ssl.truststore.location: is not a key of TLS")
+		"line 1: zookeeper.client.secure: \"'yes'\" is neither true nor false; quotes are part of the value: remove them\n"+
+		"line 2: zookeeper.ssl.truststore.location: is not a TLS setting")
 }

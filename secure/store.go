@@ -15,20 +15,20 @@ import (
 	"quoll/properties"
 )
 
-// maxStore is the largest file that is read: ten times the trust store of an operating system, and more.
+// maxStore is the maximum size of a store, over ten times that of a system trust store.
 const maxStore = 16 << 20
 
-// contents are what a key store holds.
+// contents is a parsed key store.
 type contents struct {
 	keys    []crypto.Signer
-	certs   []*x509.Certificate // of the keys and of their issuers, in the order of the file
+	certs   []*x509.Certificate // the keys' certificates and their issuers, in file order
 	trusted []*x509.Certificate
 	lists   []*x509.RevocationList
 }
 
-var errTooLarge = fmt.Errorf("is larger than %d MB, and so no key store", maxStore>>20)
+var errTooLarge = fmt.Errorf("is larger than %d MB, too large for a key store", maxStore>>20)
 
-// readFile reads a file of a sensible size.
+// readFile reads a file of at most maxStore bytes.
 func readFile(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -36,7 +36,7 @@ func readFile(path string) ([]byte, error) {
 	}
 	defer func() { _ = f.Close() }()
 	if info, statErr := f.Stat(); statErr == nil && info.IsDir() {
-		return nil, errors.New("is a directory: name the file in it")
+		return nil, errors.New("is a directory: specify a file")
 	}
 	b, err := io.ReadAll(io.LimitReader(f, maxStore+1))
 	if len(b) > maxStore {
@@ -45,16 +45,16 @@ func readFile(path string) ([]byte, error) {
 	return b, err
 }
 
-// checkType judges the type of a store. The contents of the file count, as Java's own key stores do it for JKS and
-// PKCS12, so that the type can be left out.
+// checkType validates a store type. The type is optional because it is detected from the contents,
+// as Java does for JKS and PKCS12.
 func checkType(name string) error {
 	switch strings.ToUpper(name) {
 	case "", "JKS", "PKCS12", "PEM":
 		return nil
 	case "BCFKS":
-		return errors.New("stores of type BCFKS are not read: " + convert)
+		return errors.New("BCFKS stores are not supported: " + convert)
 	default:
-		return fmt.Errorf("%q is none of JKS, PKCS12 and PEM", name)
+		return fmt.Errorf("%q is not one of JKS, PKCS12 or PEM", name)
 	}
 }
 
@@ -71,18 +71,18 @@ func parse(data []byte, password string) (*contents, error) {
 	case bytes.HasPrefix(data, []byte{0xfe, 0xed, 0xfe, 0xed}):
 		return parseJKS(data, password)
 	case bytes.HasPrefix(data, []byte{0xce, 0xce, 0xce, 0xce}):
-		return nil, errors.New("is a store of type JCEKS: " + convert)
+		return nil, errors.New("is a JCEKS store: " + convert)
 	}
 	if certs, err := x509.ParseCertificates(data); err == nil && len(certs) > 0 {
 		return &contents{certs: certs, trusted: certs}, nil
 	}
-	if data[0] == 0x30 { // the first byte of everything in DER
+	if data[0] == 0x30 { // every DER structure starts with this byte
 		return parsePKCS12(data, password)
 	}
-	return nil, errors.New("is no key store: neither JKS nor PKCS12 nor PEM")
+	return nil, errors.New("is not a JKS, PKCS12 or PEM key store")
 }
 
-// pairs joins each private key with its certificate and the issuers of that.
+// pairs matches each private key with its certificate chain.
 func (c *contents) pairs() ([]tls.Certificate, error) {
 	if len(c.keys) == 0 {
 		return nil, errors.New("holds no private key")
@@ -98,19 +98,19 @@ func (c *contents) pairs() ([]tls.Certificate, error) {
 		pair := tls.Certificate{PrivateKey: key, Leaf: leaf}
 		for cert := leaf; cert != nil; cert = c.issuer(cert) {
 			pair.Certificate = append(pair.Certificate, cert.Raw)
-			if len(pair.Certificate) > len(c.certs) { // issuers in a circle
+			if len(pair.Certificate) > len(c.certs) { // the issuers form a cycle
 				break
 			}
 		}
 		out = append(out, pair)
 	}
 	if len(out) == 0 {
-		return nil, errors.New("holds no certificate that belongs to the private key")
+		return nil, errors.New("holds no certificate that matches the private key")
 	}
 	return out, nil
 }
 
-// issuer returns who has signed cert, if it is here and another one.
+// issuer returns the certificate that signed cert, unless it is absent or cert is self-signed.
 func (c *contents) issuer(cert *x509.Certificate) *x509.Certificate {
 	if bytes.Equal(cert.RawIssuer, cert.RawSubject) {
 		return nil

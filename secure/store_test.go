@@ -69,19 +69,19 @@ func TestBadStores(t *testing.T) {
 		data           []byte
 		password, want string
 	}{
-		{testFile(t, "keytool.jks"), "wrong-one", "does not open with the password that was given"},
-		{testFile(t, "keytool.p12"), "wrong-one", "does not open with the password that was given"},
-		{testFile(t, "bags-encrypted.pem"), "wrong-one", "does not open with the password that was given"},
+		{testFile(t, "keytool.jks"), "wrong-one", "cannot be opened with the given password"},
+		{testFile(t, "keytool.p12"), "wrong-one", "cannot be opened with the given password"},
+		{testFile(t, "bags-encrypted.pem"), "wrong-one", "cannot be opened with the given password"},
 		{testFile(t, "keytool.jks"), "", "needs a password"},
 		{testFile(t, "keytool.p12"), "", "needs a password"},
 		{testFile(t, "bags-encrypted.pem"), "", "needs a password"},
 		{testFile(t, "old-encrypted.pem"), storePassword, "openssl pkcs8 -topk8"},
 		{testFile(t, "keytool.jks"), "пароль", "outside Latin-1"},
-		{cut("keytool.jks"), storePassword, "is damaged"},
+		{cut("keytool.jks"), storePassword, "is corrupt"},
 		{cut("keytool.p12"), storePassword, "cannot be read as PKCS12"},
-		{cut("cert.pem"), storePassword, "is damaged"},
+		{cut("cert.pem"), storePassword, "is corrupt"},
 		{nil, "", "is empty"},
-		{[]byte("tickTime=2000\n"), "", "is no key store"},
+		{[]byte("tickTime=2000\n"), "", "is not a JKS, PKCS12 or PEM key store"},
 		{[]byte("\xce\xce\xce\xce"), "", "JCEKS"},
 	} {
 		_, err := parse(c.data, c.password)
@@ -91,7 +91,7 @@ func TestBadStores(t *testing.T) {
 	c, err := parse(append(testFile(t, "ec.key"), testFile(t, "cert.pem")...), "")
 	require.NoError(t, err)
 	_, err = c.pairs()
-	require.ErrorContains(t, err, "no certificate that belongs to the private key")
+	require.ErrorContains(t, err, "no certificate that matches the private key")
 }
 
 // PEM reads as people have it: saved on Windows, indented, with text between its parts.

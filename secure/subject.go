@@ -9,21 +9,23 @@ import (
 	"unicode/utf8"
 )
 
-// subjectNames are the attributes of a subject that have a name in RFC 2253. The others are written as numbers.
+// subjectNames lists the attributes that RFC 2253 names. Others are written as OIDs.
 var subjectNames = map[string]string{
 	"2.5.4.3": "CN", "2.5.4.6": "C", "2.5.4.7": "L", "2.5.4.8": "ST", "2.5.4.9": "STREET", "2.5.4.10": "O", "2.5.4.11": "OU",
 	"0.9.2342.19200300.100.1.1": "UID", "0.9.2342.19200300.100.1.25": "DC",
 }
 
-// attribute is one of a subject, such as CN=bob. Several in one place make a set. encoding/asn1 knows sets by the name of the type.
+// attribute is one part of a subject, such as CN=bob. A multi-valued part is a set, which
+// encoding/asn1 recognizes by the type's name.
 type attribute struct {
 	Type  asn1.ObjectIdentifier
 	Value asn1.RawValue
 }
 type attributeSET []attribute
 
-// Subject returns the subject of a certificate as Java writes it, character by character: access control lists name users so,
-// such as CN=bob,OU=people,O=example. Empty: it has none that can be read.
+// Subject returns a certificate's subject exactly as Java formats it, such as
+// CN=bob,OU=people,O=example, which is how ACLs name x509 users. It returns "" if the subject is
+// missing or malformed.
 func Subject(cert *x509.Certificate) string { return subject(cert.RawSubject) }
 
 func subject(raw []byte) string {
@@ -58,7 +60,7 @@ func (a *attribute) String() string {
 	return name + "=#" + hex.EncodeToString(a.Value.FullBytes)
 }
 
-// escapeSubject puts a backslash in front of what would end a value, and of white space at its ends.
+// escapeSubject escapes separators, and white space at either end of the value.
 func escapeSubject(s string) string {
 	const space = " \r"
 	lead := len(s) - len(strings.TrimLeft(s, space))

@@ -11,16 +11,16 @@ import (
 	"strings"
 )
 
-// Server returns the configuration of a connection that was accepted. hosts are what is known of who connects, its
-// address or the names in the list of servers: where the names of clients are checked, its certificate is for one of
-// them.
+// Server returns the TLS configuration for an accepted connection. hosts is the remote address, or
+// the host names of the ensemble. If client host name verification is enabled, the certificate must
+// name one of them.
 func (c *Credentials) Server(hosts ...string) *tls.Config {
 	s := c.state.Load()
 	if !c.settings.Hostname.or(true) || !c.settings.ClientHostname.or(c.use == ForLinks) {
 		return s.server
 	}
 	config := c.serverConfig(s)
-	config.SessionTicketsDisabled = true // the keys of tickets are those of a configuration, and this one is for one connection
+	config.SessionTicketsDisabled = true // ticket keys belong to a configuration, and this one is used only once
 	config.VerifyConnection = func(cs tls.ConnectionState) error {
 		if len(cs.PeerCertificates) > 0 {
 			if err := isFor(cs.PeerCertificates[0], hosts); err != nil {
@@ -40,13 +40,13 @@ func (c *Credentials) serverConfig(s *state) *tls.Config {
 	}
 }
 
-// Client returns the configuration of a connection to host, the name or address that was dialed.
+// Client returns the TLS configuration for a connection to host, the dialed name or address.
 func (c *Credentials) Client(host string) *tls.Config {
 	s := c.state.Load()
 	config := &tls.Config{
 		Time: c.world.Now, Certificates: s.pairs,
 		MinVersion: c.terms.min, MaxVersion: c.terms.max, CipherSuites: c.terms.suites, DynamicRecordSizingDisabled: true,
-		// VerifyConnection does what Go would do, and takes names from where ZooKeeper's users have them.
+		// VerifyConnection does the standard verification, but matches host names as Java does.
 		InsecureSkipVerify: true,
 		VerifyConnection:   func(cs tls.ConnectionState) error { return c.verifyServer(s, cs.PeerCertificates, host) },
 	}
@@ -76,19 +76,19 @@ func (c *Credentials) verifyServer(s *state, certs []*x509.Certificate, host str
 	return c.checkRevoked(s, chains)
 }
 
-// NameError says that a certificate is for another host.
+// NameError reports a certificate that was issued for a different host.
 type NameError struct {
-	Names []string // those of the certificate
-	Hosts []string // of which it should have had one
+	Names []string // names in the certificate
+	Hosts []string // acceptable names
 }
 
-// Error returns it on one line.
+// Error implements error.
 func (e *NameError) Error() string {
 	return fmt.Sprintf("the certificate is for %q, not for %q", strings.Join(e.Names, " "), strings.Join(e.Hosts, " "))
 }
 
-// isFor checks whether a certificate names one of the hosts. One without alternative names has its host in the common
-// name, as Java's keytool makes it and Java takes it.
+// isFor checks that a certificate names one of the hosts. Like Java, it falls back to the common
+// name if there are no subject alternative names, as in certificates from keytool.
 func isFor(cert *x509.Certificate, hosts []string) error {
 	names := cert
 	if len(cert.DNSNames) == 0 && len(cert.IPAddresses) == 0 {
@@ -116,7 +116,7 @@ func namesOf(cert *x509.Certificate) []string {
 	return names
 }
 
-// checkRevoked wants one chain of which nothing is revoked.
+// checkRevoked requires at least one chain without a revoked certificate.
 func (c *Credentials) checkRevoked(s *state, chains [][]*x509.Certificate) (err error) {
 	if !c.settings.CRL {
 		return nil
@@ -129,8 +129,8 @@ func (c *Credentials) checkRevoked(s *state, chains [][]*x509.Certificate) (err 
 	return err
 }
 
-// Explain tells an operator why the other side of a connection was refused, or refused this one, and what to mend: one
-// line. prefix is that of the keys to look at.
+// Explain describes, in one line for an operator, why either side rejected the handshake and how to
+// fix it.
 func (c *Credentials) Explain(err error) string {
 	key := c.settings.key
 	var (
@@ -145,33 +145,33 @@ func (c *Credentials) Explain(err error) string {
 	text := err.Error()
 	switch {
 	case errors.As(err, &plain):
-		return "it does not speak TLS, and this port does: give it the port without TLS, or have it use TLS"
+		return "it does not speak TLS, which this port requires: enable TLS on it, or point it at the plaintext port"
 	case errors.As(err, &unknown):
-		return "its certificate is of an authority that is not trusted here: add that to " + key("trustStore.location") + issuer(err)
+		return "its certificate was issued by a CA that is not trusted here: add the CA to " + key("trustStore.location") + issuer(err)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return "its certificate has expired, or is not valid yet: renew it, and compare the clocks" + issuer(err)
+		return "its certificate has expired, or is not valid yet: renew it, and check the clocks" + issuer(err)
 	case errors.As(err, &invalid) && invalid.Reason == x509.IncompatibleUsage:
-		return "its certificate is not made for this side of a connection: give it one for clients and servers" + issuer(err)
+		return "its certificate's key usage does not allow this role: issue one for both client and server authentication" + issuer(err)
 	case errors.As(err, &name):
-		return name.Error() + ": make one with that name, or switch " + key("hostnameVerification") + " off"
+		return name.Error() + ": issue one with that name, or set " + key("hostnameVerification") + "=false"
 	case errors.As(err, &revoked):
 		return revoked.Error()
 	case strings.Contains(text, "didn't provide a certificate"):
-		return "it shows no certificate: give it one, or write " + key("clientAuth") + "=want"
+		return "it presented no certificate: give it one, or set " + key("clientAuth") + "=want"
 	case strings.Contains(text, "unsupported versions"), strings.Contains(text, "protocol version not supported"):
-		return "it speaks no version of TLS that is allowed here: see " + key("enabledProtocols")
+		return "it supports none of the enabled TLS versions: see " + key("enabledProtocols")
 	case strings.Contains(text, "no cipher suite supported"), strings.Contains(text, "handshake failure"):
 		return "there is no cipher suite that both sides allow: see " + key("ciphersuites")
 	case strings.Contains(text, "certificate required"):
-		return "it needs a certificate of this side, and was shown none that it trusts: see " + key("keyStore.location")
+		return "it requires a client certificate, and received none that it trusts: see " + key("keyStore.location")
 	case errors.As(err, &alert), errors.As(err, &operated) && operated.Op == "remote error":
-		return "it refuses the certificate of this side (" + text + "): look at its trust store and its log"
+		return "it rejected this side's certificate (" + text + "): check its trust store and its log"
 	default:
 		return text
 	}
 }
 
-// issuer names the certificate of an error.
+// issuer describes the certificate that an error refers to.
 func issuer(err error) string {
 	var v *tls.CertificateVerificationError
 	if !errors.As(err, &v) || len(v.UnverifiedCertificates) == 0 {

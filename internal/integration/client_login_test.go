@@ -112,14 +112,14 @@ func TestLoginFailures(t *testing.T) {
 		why string
 		do  func(c *rawConn) (wire.Code, []byte)
 	}{
-		{`the password is not that of \"bob\"`, func(c *rawConn) (wire.Code, []byte) { return c.login("bob", "guessed") }},
+		{`wrong password for user \"bob\"`, func(c *rawConn) (wire.Code, []byte) { return c.login("bob", "guessed") }},
 		{`there is no user \"eve\"`, func(c *rawConn) (wire.Code, []byte) { return c.login("eve", "bobsecret") }},
 		{"it names no user", func(c *rawConn) (wire.Code, []byte) { return c.login("", "") }},
-		{"belongs to another login", func(c *rawConn) (wire.Code, []byte) {
+		{"belongs to another exchange", func(c *rawConn) (wire.Code, []byte) {
 			c.token(nil)
 			return c.token(old)
 		}},
-		{"uses another mechanism, or repeats an old token", func(c *rawConn) (wire.Code, []byte) { return c.token(old) }},
+		{"uses another mechanism, or is replaying an old token", func(c *rawConn) (wire.Code, []byte) { return c.token(old) }},
 		{"its token is too long", func(c *rawConn) (wire.Code, []byte) {
 			c.token(nil)
 			return c.token(make([]byte, 1_000_000))

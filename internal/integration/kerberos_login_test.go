@@ -83,7 +83,7 @@ func TestKerberos(t *testing.T) {
 			why   string
 			first []byte
 		}{ // the ticket that was used comes first, before it is too old
-			{"used before", used}, {"none of Kerberos", make([]byte, 60_000)}, {"its token is too long", make([]byte, 900_000)},
+			{"used before", used}, {"not a Kerberos token", make([]byte, 60_000)}, {"its token is too long", make([]byte, 900_000)},
 		} {
 			time.Sleep(2 * time.Minute) // one line for an address and a reason in a minute
 			c := e.session(0)

@@ -61,7 +61,7 @@ func TestServersLogIn(t *testing.T) {
 		e.session(0).does(2, wire.OpSetData, setData("/", "x", -1))
 		synctest.Wait()
 		text := log.all()
-		require.Contains(t, text, "server 3 was rejected by server 1, whose log has details: its user name and password must be listed for peers in the accepting server's JAAS file: the password is not that of")
+		require.Contains(t, text, "server 3 was rejected by server 1, whose log has details: its user name and password must be listed for peers in the accepting server's JAAS file: wrong password for user")
 		require.NotContains(t, text, "linksecret")
 		require.NotContains(t, text, "guessed")
 		file = right
@@ -78,7 +78,7 @@ func TestLinkLoginFaults(t *testing.T) {
 		"Server" + module + "user_a=b; };":                                                            `has no section "QuorumServer"`,
 		"QuorumServer" + module + "user_a=b; };":                                                      `has no section "QuorumLearner"`,
 		"QuorumServer" + module + "; };\nQuorumLearner" + module + "username=a password=b; };":        "no peer could authenticate",
-		"QuorumServer" + module + "user_a=b; };\nQuorumLearner" + module + "username=a; };":           `"QuorumLearner" has no name with a password`,
+		"QuorumServer" + module + "user_a=b; };\nQuorumLearner" + module + "username=a; };":           `"QuorumLearner" has no user name and password`,
 		krb + "; };\nQuorumLearner" + module + "username=a password=b; };":                            "use Krb5LoginModule in both, or DigestLoginModule",
 		"QuorumServer" + module + "user_a=b; };\nQuorumLearner { x.Krb5LoginModule required; };":      "use Krb5LoginModule in both, or DigestLoginModule",
 		krb + "; };\nQuorumLearner { x.Krb5LoginModule required; };":                                  "need a keytab each",

@@ -171,8 +171,8 @@ func TestClientsThatTLSRefuses(t *testing.T) {
 	}
 	bare := k.settings("client")
 	bare.KeyStore = secure.Store{}
-	require.ErrorContains(t, dial(bare), "it needs a certificate")
-	const bareRefused = "it shows no certificate: give it one, or write ssl.clientAuth=want"
+	require.ErrorContains(t, dial(bare), "it requires a client certificate")
+	const bareRefused = "it presented no certificate: give it one, or set ssl.clientAuth=want"
 	// Of one reason the log has one line for an address, so this one must come before the next client does.
 	require.Eventually(t, func() bool { return strings.Contains(log.String(), bareRefused) }, 10*time.Second, time.Millisecond)
 	require.ErrorContains(t, dial(strangers.settings("client")), "not trusted here")
@@ -222,7 +222,7 @@ func TestEnsembleWithTLS(t *testing.T) {
 	_, err = c.Create(t.Context(), "/a", nil, nil, wire.Persistent)
 	require.NoError(t, err)
 	require.False(t, servers[2].Status().Serving)
-	require.Contains(t, logs[2].String(), "of an authority that is not trusted here: add that to ssl.quorum.trustStore.location")
+	require.Contains(t, logs[2].String(), "by a CA that is not trusted here: add the CA to ssl.quorum.trustStore.location")
 }
 
 func freePort(t testing.TB) int {

@@ -1,5 +1,5 @@
-// Package kdctest is a KDC for tests: a realm in memory, which gives out tickets as real ones do, and refuses them for the same reasons.
-// It checks what tests are about and is no place for secrets.
+// Package kdctest provides an in-memory KDC for tests. It issues and refuses tickets as a real KDC
+// does, but checks only what the tests need and must not hold real secrets.
 package kdctest
 
 import (
@@ -30,9 +30,9 @@ const (
 	skew     = 5 * time.Minute
 )
 
-// KDC is one for any number of realms.
+// KDC serves any number of realms.
 type KDC struct {
-	// Lifetime is that of tickets.
+	// Lifetime is the lifetime of issued tickets.
 	Lifetime time.Duration
 	now      func() time.Time
 
@@ -42,12 +42,12 @@ type KDC struct {
 	issued int
 }
 
-// New returns a KDC that knows nobody. now is its clock.
+// New returns a KDC without principals that uses now as its clock.
 func New(now func() time.Time) *KDC {
 	return &KDC{Lifetime: time.Hour, now: now, keys: keytab.New()}
 }
 
-// Add creates a principal, or gives it another key.
+// Add creates a principal or replaces its key.
 func (k *KDC) Add(name, realm, password string, version uint8) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -78,21 +78,21 @@ func WriteKeytab(path, name, realm, password string, version uint8) error {
 	return os.WriteFile(path, text, 0o600)
 }
 
-// SetSilent makes the KDC take requests and not answer them, or ends that.
+// SetSilent controls whether the KDC accepts requests without responding.
 func (k *KDC) SetSilent(silent bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.silent = silent
 }
 
-// Issued returns how many tickets were given out.
+// Issued returns the number of tickets issued so far.
 func (k *KDC) Issued() int {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.issued
 }
 
-// Dial opens a connection to the KDC, whatever the address is.
+// Dial connects to the KDC, ignoring the address.
 func (k *KDC) Dial(context.Context, string) (net.Conn, error) {
 	client, server := net.Pipe()
 	go k.serve(server)
@@ -142,7 +142,7 @@ func (k *KDC) answer(request []byte) []byte {
 	return answer
 }
 
-// logIn answers a principal that proves with a timestamp that it has its key.
+// logIn handles an AS request, which is pre-authenticated with an encrypted timestamp.
 func (k *KDC) logIn(r *messages.ASReq) ([]byte, int32) {
 	body := &r.ReqBody
 	key, version, err := k.keys.GetEncryptionKey(body.CName, body.Realm, 0, kind)
@@ -170,7 +170,7 @@ func (k *KDC) logIn(r *messages.ASReq) ([]byte, int32) {
 	return nil, errorcode.KDC_ERR_PREAUTH_REQUIRED
 }
 
-// serviceTicket answers a principal that shows a ticket of logIn.
+// serviceTicket handles a TGS request.
 func (k *KDC) serviceTicket(r *messages.TGSReq) ([]byte, int32) {
 	for _, data := range r.PAData {
 		var shown messages.APReq
@@ -189,7 +189,7 @@ func (k *KDC) serviceTicket(r *messages.TGSReq) ([]byte, int32) {
 	return nil, errorcode.KDC_ERR_PADATA_TYPE_NOSUPP
 }
 
-// issue makes a ticket, and its other half for the owner, who has key.
+// issue creates a ticket, and the part of the reply that is encrypted with the owner's key.
 func (k *KDC) issue(body *messages.KDCReqBody, owner types.PrincipalName, ownerRealm string, key types.EncryptionKey, version, tag, kindOfMessage int, usage uint32) ([]byte, int32) {
 	now := k.now().UTC()
 	_, newest, err := k.keys.GetEncryptionKey(body.SName, body.Realm, 0, kind)

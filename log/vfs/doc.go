@@ -1,17 +1,17 @@
-// Package vfs is the only door to a disk: everything that log does to a file goes through an FS.
+// Package vfs abstracts the file system. Package log performs all of its I/O through an FS.
 //
-// There are three of them. OS is the real disk. Mem is a disk in memory that can lose power: what
-// was not synced is then kept, lost or garbage, sector by sector, and names come back as the
-// directory last knew them durably, all from a seed. Fault wraps either, counts operations and
-// breaks one of them.
+// OS is the real file system. Mem is an in-memory disk that can simulate power loss: driven by a
+// seed, each unsynced sector is kept, lost or garbled, and unsynced directory changes may be
+// undone. Fault wraps an FS to count operations and inject failures. Overlay keeps changes to an FS
+// in memory.
 //
-// The contract that log relies on, and that Mem enforces and no more than that:
+// The log relies on the following contract, and Mem guarantees nothing more:
 //
-//   - File.Sync makes the bytes and the size of that file durable, and nothing about its name.
-//   - FS.SyncDir makes the names in one directory durable, and nothing about what they name.
-//   - A sector of SectorSize bytes that was synced stays as it was until it is written again. A
-//     write that was not synced may do anything to the sectors that it touches, but to no other.
-//   - Rename replaces its target in one step.
+//   - File.Sync makes a file's contents and size durable, but not its name.
+//   - FS.SyncDir makes the names in one directory durable, but not the files' contents.
+//   - A synced sector of SectorSize bytes is unchanged until it is written again. An unsynced write
+//     may corrupt the sectors it touches, but no others.
+//   - Rename replaces its target atomically.
 //
-// It imports nothing of ours, keeps no clock and starts no goroutine.
+// The package imports no other Quoll package, reads no clock and starts no goroutine.
 package vfs

@@ -7,11 +7,11 @@ import (
 	"syscall"
 )
 
-// OpKind is a kind of operation on a disk.
+// OpKind is the type of a disk operation.
 type OpKind uint8
 
-// The kinds of operation. Those up to OpSyncDir change the disk or make a change durable; they
-// are the points at which a crash can make a difference.
+// The operation types. Those up to OpSyncDir modify or sync the disk, so they are the points at
+// which a crash matters.
 const (
 	OpCreate OpKind = iota
 	OpWrite
@@ -36,44 +36,44 @@ var opNames = [numOpKinds]string{
 	"open", "read", "stat", "list", "lock", "free",
 }
 
-// String returns the kind in words.
+// String returns the operation's name.
 func (k OpKind) String() string { return opNames[k] }
 
 // Mutates reports whether the operation changes the disk or makes a change durable.
 func (k OpKind) Mutates() bool { return k <= OpSyncDir }
 
-// Grows reports whether the operation needs space, so that a full disk refuses it.
+// Grows reports whether the operation needs free space, and so fails on a full disk.
 func (k OpKind) Grows() bool {
 	return k == OpCreate || k == OpWrite || k == OpPreallocate || k == OpMkdir
 }
 
-// Op is an operation that is about to happen.
+// Op describes an operation that is about to run.
 type Op struct {
-	N      int // counts all operations, from 1
-	Change int // counts those that mutate, from 1; of the last one if this does not
+	N      int // sequence number among all operations, from 1
+	Change int // number of mutating operations so far, including this one
 	Kind   OpKind
 	Name   string
 	Offset int64
 	Len    int
 }
 
-// Effect is what becomes of an operation. The zero value lets it happen.
+// Effect is the outcome to inject into an operation. The zero value lets it run normally.
 type Effect struct {
-	Err    error          // it fails with this
-	Done   bool           // but has happened all the same
-	Short  int            // a write that fails has still written so many bytes
-	Damage func(b []byte) // is given what was read, to change it
-	Stop   bool           // this and everything after it fails with ErrStopped
+	Err    error          // fail with this error
+	Done   bool           // but take effect anyway
+	Short  int            // bytes that a failing write still writes
+	Damage func(b []byte) // corrupts the bytes of a read
+	Stop   bool           // fail this and all later operations with ErrStopped
 }
 
-// ErrStopped is the error of every operation after the world has stopped.
+// ErrStopped is returned by every operation after a simulated crash.
 var ErrStopped = errors.New("the world has stopped")
 
-// ErrFull is what a full disk says.
+// ErrFull is the error of a full disk.
 var ErrFull error = syscall.ENOSPC
 
-// Fault is a disk that counts operations and breaks those that its Inject picks. Closing a file
-// is not an operation: it changes nothing on a disk.
+// Fault is an FS that counts operations and injects failures into them. Closing a file does not
+// count, because it changes nothing on disk.
 type Fault struct {
 	fs     FS
 	inject func(Op) Effect
@@ -84,17 +84,19 @@ type Fault struct {
 	stopped bool
 }
 
-// NewFault wraps a disk. inject is called before every operation, one at a time; nil only counts.
+// NewFault wraps fs. inject is called before each operation, never concurrently. If it is nil,
+// operations are only counted.
 func NewFault(fs FS, inject func(Op) Effect) *Fault { return &Fault{fs: fs, inject: inject} }
 
-// CrashAt returns an inject that stops the world at change k, before or after it takes effect.
+// CrashAt returns an injector that simulates a crash at the kth mutation, before or after it takes
+// effect.
 func CrashAt(k int, after bool) func(Op) Effect {
 	return func(op Op) Effect {
 		return Effect{Stop: op.Kind.Mutates() && op.Change == k, Done: after}
 	}
 }
 
-// FailAt returns an inject that fails change k with err, once, without effect.
+// FailAt returns an injector that makes the kth mutation fail with err and have no effect.
 func FailAt(k int, err error) func(Op) Effect {
 	return func(op Op) Effect {
 		if op.Kind.Mutates() && op.Change == k {
@@ -104,7 +106,7 @@ func FailAt(k int, err error) func(Op) Effect {
 	}
 }
 
-// FullWhile returns an inject that has no space left while full says so.
+// FullWhile returns an injector that simulates a full disk while full returns true.
 func FullWhile(full func() bool) func(Op) Effect {
 	return func(op Op) Effect {
 		if op.Kind.Grows() && full() {
@@ -114,28 +116,28 @@ func FullWhile(full func() bool) func(Op) Effect {
 	}
 }
 
-// Changes returns how many operations so far could change the disk.
+// Changes returns the number of mutating operations so far.
 func (f *Fault) Changes() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.changes
 }
 
-// Stopped reports whether the world has stopped.
+// Stopped reports whether a crash has been simulated.
 func (f *Fault) Stopped() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.stopped
 }
 
-// Stop stops the world.
+// Stop simulates a crash: all later operations fail.
 func (f *Fault) Stop() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.stopped = true
 }
 
-// before counts an operation and says what becomes of it.
+// before counts an operation and returns its effect.
 func (f *Fault) before(op Op) Effect {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -157,7 +159,7 @@ func (f *Fault) before(op Op) Effect {
 	return e
 }
 
-// do performs an operation as its effect says.
+// do performs an operation subject to its effect.
 func (f *Fault) do(kind OpKind, name string, perform func() error) error {
 	e := f.before(Op{Kind: kind, Name: name})
 	if e.Err != nil && !e.Done {

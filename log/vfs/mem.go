@@ -11,18 +11,18 @@ import (
 	"sync"
 )
 
-// Mem is a disk in memory. Only synced changes are durable; PowerLoss returns what may be left of the others. It never
-// blocks and reads no clock, so it can run in a synctest bubble and in a simulation.
+// Mem is an in-memory disk on which only synced changes are durable; PowerLoss decides the fate of
+// the rest. It never blocks or reads a clock, so it works in synctest bubbles and simulations.
 type Mem struct {
 	mu      sync.Mutex
 	names   map[string]*inode // what a running process sees, by cleaned path
-	durable map[string]*inode // what survives a power loss for sure
-	dirs    map[string]bool   // directories; true: its name is durable
-	ops     []nameOp          // what happened to names and is not durable, in order
+	durable map[string]*inode // what is certain to survive a power loss
+	dirs    map[string]bool   // directories, and whether each one's name is durable
+	ops     []nameOp          // unsynced directory changes, in order
 	locks   map[string]*memLock
 }
 
-// inode is a file apart from its names.
+// inode is a file, independent of its names.
 type inode struct {
 	data   image
 	synced image              // as of the last Sync
@@ -32,8 +32,8 @@ type inode struct {
 
 const noCut = math.MaxInt64
 
-// nameOp is a change of names: node appears as add, whatever was called remove is gone. A rename
-// has both, since it happens in one step.
+// nameOp is a directory change: it links node as add and unlinks remove. A rename does both
+// atomically.
 type nameOp struct {
 	add, remove string
 	node        *inode
@@ -44,7 +44,7 @@ func (op *nameOp) touches(dir string) bool {
 	return op.add != "" && path.Dir(op.add) == dir || op.remove != "" && path.Dir(op.remove) == dir
 }
 
-// apply carries the change out on a set of names.
+// apply applies the change to a set of names.
 func (op *nameOp) apply(names map[string]*inode, dirs map[string]bool) {
 	if op.dir {
 		dirs[op.add] = true
@@ -76,7 +76,7 @@ func pathError(op, name string, err error) error {
 	return &fs.PathError{Op: op, Path: name, Err: err}
 }
 
-// change carries out a change of names and remembers that it is not durable yet.
+// change applies a directory change and records it as unsynced.
 func (m *Mem) change(op nameOp) {
 	op.apply(m.names, m.dirs)
 	m.ops = append(m.ops, op)
@@ -195,7 +195,7 @@ func (m *Mem) MkdirAll(dir string) error {
 	return nil
 }
 
-// SyncDir implements FS. A rename between two directories is durable with either of them.
+// SyncDir implements FS. A rename between two directories becomes durable when either is synced.
 func (m *Mem) SyncDir(dir string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -218,7 +218,7 @@ type memLock struct {
 	name string
 }
 
-// Close gives the lock back.
+// Close releases the lock.
 func (l *memLock) Close() error {
 	l.m.mu.Lock()
 	defer l.m.mu.Unlock()
@@ -229,7 +229,7 @@ func (l *memLock) Close() error {
 	return nil
 }
 
-// Lock implements FS. It leaves no file.
+// Lock implements FS. It creates no file.
 func (m *Mem) Lock(name string) (io.Closer, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -245,10 +245,10 @@ func (m *Mem) Lock(name string) (io.Closer, error) {
 	return l, nil
 }
 
-// Free implements FS. The disk has no end; Fault makes one.
+// Free implements FS. Space is unlimited; use Fault to simulate a full disk.
 func (m *Mem) Free(string) (uint64, error) { return math.MaxInt64, nil }
 
-// String lists the files and their sizes, for the message of a test that failed.
+// String lists the files and their sizes, for test failure messages.
 func (m *Mem) String() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()

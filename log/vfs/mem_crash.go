@@ -9,9 +9,9 @@ import (
 
 func sortedNames[V any](names map[string]V) []string { return slices.Sorted(maps.Keys(names)) }
 
-// Kill returns the disk as the next process finds it when this one is killed and the machine
-// lives: the page cache is all there, what was not synced is still not durable, locks are free.
-// m itself is left as it was; what the dead process still does to it reaches nobody.
+// Kill returns the disk as the next process would find it after this one is killed: the page cache
+// is intact, unsynced changes are still not durable, and locks are released. m is unchanged, and
+// later writes to it do not affect the result.
 func (m *Mem) Kill() *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -42,15 +42,15 @@ func (m *Mem) Kill() *Mem {
 	return next
 }
 
-// PowerLoss returns a disk as the machine may find it when the power fails now and comes back.
-// The seed decides, and decides alone, for each change that was not durable:
+// PowerLoss returns a possible state of the disk after a power failure. The seed alone decides the
+// fate of each unsynced change:
 //
-//   - a change of names is kept or undone (a rename as a whole);
-//   - a sector that was written is kept, has its old content, or is garbage;
-//   - a shortened file has its old length again with probability 1/2, and so has a lengthened one.
+//   - a directory change is kept or undone (a rename as a whole);
+//   - a written sector is kept, reverted or garbled;
+//   - a change of file size is undone with probability 1/2.
 //
-// This is the disk of FoundationDB's simulation (AsyncFileNonDurable), with sectors for pages. m
-// itself is left as it was, so that one moment can be tried with many seeds.
+// This is the disk model of FoundationDB's simulator (AsyncFileNonDurable), with sectors instead of
+// pages. m is unchanged, so the same moment can be tried with many seeds.
 func (m *Mem) PowerLoss(seed uint64) *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -86,8 +86,8 @@ func (m *Mem) PowerLoss(seed uint64) *Mem {
 	return next
 }
 
-// powerLoss returns what is left of a file. Each sector is decided on its own, but the odds differ
-// from file to file: fair coins alone would hardly ever keep, or lose, all of a long write.
+// powerLoss returns what survives of a file. Sectors are decided independently, but the odds vary
+// per file, because a fair coin would almost never keep or lose all of a long write.
 func (n *inode) powerLoss(rnd *rand.Rand) *inode {
 	left := n.synced.clone()
 	if n.cut < left.size && rnd.IntN(2) == 0 {

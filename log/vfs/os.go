@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 )
 
-// ErrLocked says that the lock has another holder.
+// ErrLocked means that another process holds the lock.
 var ErrLocked = errors.New("in use by another process")
 
-// OS returns the disk of the machine.
+// OS returns the real file system.
 func OS() FS { return osFS{} }
 
 type osFS struct{}
@@ -32,7 +32,7 @@ func (osFS) Create(name string) (File, error) {
 	return osFile{f}, nil
 }
 
-// createFile makes a new file, and fails if there is one.
+// createFile creates a file, failing if it exists.
 func createFile(name string) (*os.File, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o644)
 	if err == nil {

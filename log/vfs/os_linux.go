@@ -10,14 +10,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// dataSync leaves out the timestamps that fsync would write; the size it keeps.
+// dataSync syncs a file's contents and size, but not its timestamps.
 func dataSync(f *os.File) error {
 	err := retry(func() error { return unix.Fdatasync(int(f.Fd())) })
 	return os.NewSyscallError("fdatasync", err)
 }
 
-// syncDir does nothing where the file system knows no fsync of a directory, as some networks' and FUSE do not: names are
-// as durable there as it makes them by itself.
+// syncDir ignores file systems that cannot fsync a directory, such as some network and FUSE file
+// systems. Names are then only as durable as the file system makes them.
 func syncDir(d *os.File) error {
 	err := d.Sync()
 	if errors.Is(err, unix.EINVAL) || errors.Is(err, unix.ENOTSUP) || errors.Is(err, unix.ENOSYS) {
@@ -34,7 +34,7 @@ func preallocate(f *os.File, have, size int64) error {
 	return os.NewSyscallError("fallocate", err)
 }
 
-// lockFile uses flock: the kernel drops it with the process, however that ends.
+// lockFile uses flock, which the kernel releases however the process exits.
 func lockFile(name string) (io.Closer, error) {
 	f, err := os.OpenFile(name, os.O_RDWR, 0)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -56,9 +56,9 @@ func lockFile(name string) (io.Closer, error) {
 	return nil, errors.Join(err, f.Close())
 }
 
-// inherit gives a new file to the owner of its directory if this process is root. Operators work on data directories as
-// root, and the server, which is another user, must be able to use what they leave there. Where the file system does not
-// allow that, the server names the file that it cannot use.
+// inherit gives a new file to the owner of its directory if this process runs as root. Operators
+// run tools as root, and the server, which runs as another user, must be able to use the files they
+// create. If the file system does not allow it, the server later reports the file it cannot use.
 func inherit(f *os.File) {
 	var dir unix.Stat_t
 	if os.Geteuid() == 0 && unix.Stat(filepath.Dir(f.Name()), &dir) == nil && dir.Uid != 0 {
@@ -69,7 +69,7 @@ func inherit(f *os.File) {
 // makeDir makes a directory and its missing parents. Each belongs to the owner of the one above; see inherit.
 func makeDir(name string) error {
 	if _, err := os.Stat(name); !errors.Is(err, fs.ErrNotExist) {
-		return os.MkdirAll(name, 0o755) // which has nothing to do, or says what is in the way
+		return os.MkdirAll(name, 0o755) // a no-op, or reports what is in the way
 	}
 	if err := makeDir(filepath.Dir(name)); err != nil {
 		return err
@@ -77,7 +77,7 @@ func makeDir(name string) error {
 	if err := os.Mkdir(name, 0o755); err != nil {
 		return os.MkdirAll(name, 0o755) // another process may have made it just now
 	}
-	// The owner of the directory above could put a link in its place, and must not get what that points to.
+	// The parent's owner could swap in a symbolic link, and must not be given its target.
 	d, err := os.OpenFile(name, unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
 	if err != nil {
 		return err
@@ -94,7 +94,7 @@ func freeBytes(dir string) (uint64, error) {
 	return s.Bavail * uint64(s.Bsize), nil
 }
 
-// retry repeats a call that a signal interrupted: it did nothing and says nothing about the disk.
+// retry repeats a system call that a signal interrupted.
 func retry(call func() error) error {
 	for {
 		if err := call(); !errors.Is(err, unix.EINTR) {

@@ -10,11 +10,11 @@ import (
 	"sync"
 )
 
-// Overlay is a disk whose changes stay in memory; the disk below is only read. So a tool can open a data directory to see
-// what recovery would do, also while its server runs.
+// Overlay is a copy-on-write view of an FS: changes stay in memory, and the underlying FS is only
+// read. Tools use it to dry-run recovery on a data directory, even while its server is running.
 //
-// A directory is listed below once, and has from then on the names that it had. A file is opened below once, has from then
-// on the size that it had, and can be read until Close, also when its name is removed meanwhile.
+// A directory's listing and a file's size are fixed on first use. An opened file stays readable
+// until Close, even if it is removed from the underlying FS.
 type Overlay struct {
 	below FS
 
@@ -33,7 +33,7 @@ func NewOverlay(below FS) *Overlay {
 	}
 }
 
-// layer is a file: pages that were written, and under them the start of a file below.
+// layer is a file: modified pages on top of a prefix of the underlying file.
 type layer struct {
 	below File // nil: it was made here
 	end   int64
@@ -41,7 +41,7 @@ type layer struct {
 	pages map[int64][]byte
 }
 
-// readAt is for those who hold mu.
+// readAt requires mu to be held.
 func (l *layer) readAt(b []byte, off int64) (n int, err error) {
 	if off >= l.size {
 		return 0, io.EOF
@@ -152,7 +152,7 @@ func (o *Overlay) list(dir string) ([]string, error) {
 	return names, err
 }
 
-// exists is for those who hold mu.
+// exists requires mu to be held.
 func (o *Overlay) exists(name string) bool {
 	if l, ok := o.files[name]; ok {
 		return l != nil
@@ -217,7 +217,8 @@ func (o *Overlay) Rename(oldName, newName string) error {
 	return nil
 }
 
-// Remove implements FS. What was listed can be removed, also when it is gone below by now.
+// Remove implements FS. A listed file can be removed even if it has since vanished from the
+// underlying FS.
 func (o *Overlay) Remove(name string) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -275,7 +276,7 @@ func (o *Overlay) MkdirAll(dir string) error {
 // SyncDir implements FS.
 func (o *Overlay) SyncDir(string) error { return nil }
 
-// Lock implements FS. It does not ask below: nothing is changed there.
+// Lock implements FS. It does not lock the underlying FS, which is never modified.
 func (o *Overlay) Lock(name string) (io.Closer, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -292,7 +293,7 @@ type overlayLock struct {
 	name string
 }
 
-// Close gives the lock back.
+// Close releases the lock.
 func (l *overlayLock) Close() error {
 	l.o.mu.Lock()
 	defer l.o.mu.Unlock()
@@ -300,10 +301,10 @@ func (l *overlayLock) Close() error {
 	return nil
 }
 
-// Free implements FS: memory has no end that could be told.
+// Free implements FS. Space is unlimited.
 func (o *Overlay) Free(string) (uint64, error) { return math.MaxInt64, nil }
 
-// Close closes the files below.
+// Close closes the underlying files.
 func (o *Overlay) Close() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -384,7 +385,7 @@ func (f *overlayFile) Preallocate(size int64) error {
 // Sync implements File.
 func (f *overlayFile) Sync() error { return nil }
 
-// Close implements io.Closer. The file below stays open for others.
+// Close implements io.Closer. The underlying file stays open until the Overlay is closed.
 func (f *overlayFile) Close() error {
 	f.o.mu.Lock()
 	defer f.o.mu.Unlock()

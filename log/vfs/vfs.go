@@ -2,36 +2,35 @@ package vfs
 
 import "io"
 
-// SectorSize is the unit in which an unsynced write may be kept or lost, in bytes. A write that must never damage
-// older bytes begins at a multiple of SectorSize.
+// SectorSize is the unit, in bytes, in which an unsynced write may be kept or lost. A write that
+// must not endanger older data has to start at a multiple of it.
 const SectorSize = 512
 
-// FS is a disk. Names are slash-separated paths. Errors match fs.ErrNotExist, fs.ErrExist,
-// fs.ErrPermission and syscall.ENOSPC where these apply. All methods may be called at any time
-// from any goroutine.
+// FS is a file system with slash-separated paths. Errors match fs.ErrNotExist, fs.ErrExist,
+// fs.ErrPermission and syscall.ENOSPC where applicable. It is safe for concurrent use.
 type FS interface {
-	// Create makes a new empty file for reading and writing; it fails if the name exists.
+	// Create creates an empty file for reading and writing. It fails if the name exists.
 	Create(name string) (File, error)
 	// Open opens a file for reading.
 	Open(name string) (File, error)
-	// OpenReadWrite opens a file that exists for reading and for writing at any offset.
+	// OpenReadWrite opens an existing file for reading and writing.
 	OpenReadWrite(name string) (File, error)
 	// Stat returns the size of a file in bytes.
 	Stat(name string) (int64, error)
-	// Rename moves a file, replacing what the new name held, in one step.
+	// Rename moves a file, atomically replacing any file at the new name.
 	Rename(oldName, newName string) error
-	// Remove removes a file. Those that have it open may go on using it.
+	// Remove removes a file. Open handles to it stay usable.
 	Remove(name string) error
-	// List returns the names in a directory, sorted, without the directory's own path.
+	// List returns the sorted base names of a directory's entries.
 	List(dir string) ([]string, error)
-	// MkdirAll makes a directory and its parents where they are missing.
+	// MkdirAll creates a directory and any missing parents.
 	MkdirAll(dir string) error
 	// SyncDir makes the names in a directory durable.
 	SyncDir(dir string) error
-	// Lock takes the lock named by a file, which it makes if need be, until the result is closed
-	// or the process ends. It fails with ErrLocked when another holder has it.
+	// Lock locks a file, creating it if necessary, until the result is closed or the process exits.
+	// It fails with ErrLocked if the lock is held.
 	Lock(name string) (io.Closer, error)
-	// Free returns how many bytes may still be written to the disk that holds dir.
+	// Free returns the free space, in bytes, of the file system that holds dir.
 	Free(dir string) (uint64, error)
 }
 
@@ -42,12 +41,12 @@ type File interface {
 	io.Closer
 	// Size returns the size in bytes.
 	Size() (int64, error)
-	// Truncate sets the size, shorter or longer; what it adds reads as zeros.
+	// Truncate shrinks or extends the file. Added bytes read as zeros.
 	Truncate(size int64) error
-	// Preallocate extends the file to size bytes that read as zeros and, where the disk can do
-	// that, reserves the space, so that later writes to it cannot fail for lack of it.
+	// Preallocate extends the file with zeros to size bytes and, where supported, reserves the
+	// space so that later writes cannot fail for lack of it.
 	Preallocate(size int64) error
-	// Sync makes the content and the size durable. After an error nothing is known about what is
-	// on the disk, whatever a later Sync says (R20).
+	// Sync makes the contents and size durable. After an error the contents on disk are unknown,
+	// even if a later Sync succeeds (R20).
 	Sync() error
 }

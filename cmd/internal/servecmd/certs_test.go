@@ -50,7 +50,7 @@ func TestCertificatesForClients(t *testing.T) {
 	require.Equal(t, clitest.Result{Out: "zookeeper\n"}, clitest.Invoke(t, "", "ls", "--server="+f.Addr, ca, cert))
 
 	for want, flags := range map[string][]string{
-		"was shown none that it trusts: see --tls-cert":  {ca},
+		"received none that it trusts: see --tls-cert":   {ca},
 		"that is not trusted here: add that to --tls-ca": {cert},
 		"--tls-key requires --tls-cert":                  {"--tls-key=x"},
 		"--client-configuration: open nowhere":           {"--client-configuration=nowhere"},

@@ -80,7 +80,7 @@ func TestLogIn(t *testing.T) {
 		"":                                "",
 		"--auth=sasl:bob:wrong":           "--auth sasl:...: authentication failed: wrong user name or password",
 		"--auth=sasl:eve:a:secret":        "--auth sasl:...: authentication failed: wrong user name or password",
-		"--auth=sasl::a:secret":           "there is no name to log in with",
+		"--auth=sasl::a:secret":           "the user name is empty",
 		"--auth=sasl:a:b --auth=sasl:b:c": "only one SASL identity is allowed",
 	} {
 		r := s.Run("get /mine " + auth)
