@@ -225,7 +225,7 @@ func TestKeytabChanges(t *testing.T) {
 	}
 	write(t, path, keysOf(t, "secret", 1, "zookeeper/zoo2"))
 	_, err = s.Refresh()
-	require.ErrorContains(t, err, `has no key for "zookeeper/zoo1@HERE", but for ["zookeeper/zoo2@HERE"]`)
+	require.ErrorContains(t, err, `has no key for "zookeeper/zoo1@HERE", only for ["zookeeper/zoo2@HERE"]`)
 	others := keysOf(t, "other", 1, zoo1, zoo1, zoo1)
 	write(t, path, others)
 	changed, err = s.Refresh()

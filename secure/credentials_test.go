@@ -163,7 +163,7 @@ func TestHandshakes(t *testing.T) {
 		},
 		"strange server": {
 			client: stores("client.pem", "theirs"), server: stores("server.pem", "ours"),
-			clientSays: `not trusted here: add that to ssl.trustStore.location ("CN=server", issued by "CN=ours", valid until 2028-02-29)`,
+			clientSays: `not trusted here: add the CA to ssl.trustStore.location ("CN=server", issued by "CN=ours", valid until 2028-02-29)`,
 			serverSays: "it rejected this side's certificate",
 		},
 		"expired server": {client: stores("client.pem", "ours"), server: oldPair, clientSays: "has expired"},
@@ -227,11 +227,11 @@ func TestBadSettings(t *testing.T) {
 	for want, s := range map[string]Settings{
 		"ssl.keyStore.location: is not set":          stores("", "ours"),
 		"ssl.trustStore.location: is not set":        stores("server.pem", ""),
-		"or write ssl.clientAuth=none":               stores("server.pem", ""),
+		"or set ssl.clientAuth=none":                 stores("server.pem", ""),
 		"ssl.keyStore.location: cannot be read":      stores("nowhere", "ours"),
 		"see ssl.keyStore.password":                  stores("keytool.jks", "ours"),
 		"ssl.trustStore.location: server.pem holds":  {},
-		"ssl.clientAuth: \"must\" is none of":        {ClientAuth: "must"},
+		"ssl.clientAuth: \"must\" is not one of":     {ClientAuth: "must"},
 		"ssl.protocol: \"TLS1.2\" is not a protocol": {Protocol: "TLS1.2"},
 		"ssl.quorum.enabledProtocols: names no":      {Prefix: "ssl.quorum.", EnabledProtocols: "TLSv1,TLSv1.1"},
 		"ssl.ciphersuites: none of these":            {CipherSuites: "TLS_DHE_RSA_WITH_AES_128_CBC_SHA"},
@@ -273,7 +273,7 @@ func TestRefresh(t *testing.T) {
 	w.put("server.pem", good[:len(good)/2])
 	refresh(false) // it may be on its way
 	_, err := server.Refresh()
-	require.ErrorContains(t, err, "ssl.keyStore.location: server.pem is damaged")
+	require.ErrorContains(t, err, "ssl.keyStore.location: server.pem is corrupt")
 	require.True(t, server.Broken())
 	refresh(false) // it was said once
 	well()

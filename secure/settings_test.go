@@ -45,7 +45,7 @@ func TestSet(t *testing.T) {
 func TestSetRefuses(t *testing.T) {
 	for line, want := range map[string]string{
 		"keyStore.type=BCFKS":        "keytool -importkeystore",
-		"keyStore.type=DER":          `"DER" is none of`,
+		"keyStore.type=DER":          `"DER" is not one of`,
 		"crl=yes":                    "neither true nor false",
 		"ocsp=true":                  "with crl=true",
 		"context.supplier.class=a.B": "keyStore.location",

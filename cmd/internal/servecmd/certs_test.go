@@ -50,11 +50,11 @@ func TestCertificatesForClients(t *testing.T) {
 	require.Equal(t, clitest.Result{Out: "zookeeper\n"}, clitest.Invoke(t, "", "ls", "--server="+f.Addr, ca, cert))
 
 	for want, flags := range map[string][]string{
-		"received none that it trusts: see --tls-cert":   {ca},
-		"that is not trusted here: add that to --tls-ca": {cert},
-		"--tls-key requires --tls-cert":                  {"--tls-key=x"},
-		"--client-configuration: open nowhere":           {"--client-configuration=nowhere"},
-		"--tls-ca: cannot be read":                       {"--tls-ca=nowhere"},
+		"received none that it trusts: see --tls-cert":          {ca},
+		"a CA that is not trusted here: add the CA to --tls-ca": {cert},
+		"--tls-key requires --tls-cert":                         {"--tls-key=x"},
+		"--client-configuration: open nowhere":                  {"--client-configuration=nowhere"},
+		"--tls-ca: cannot be read":                              {"--tls-ca=nowhere"},
 	} {
 		r := clitest.Invoke(t, "", append([]string{"ls", "--server=" + f.Addr}, flags...)...)
 		require.NotZero(t, r.Code)
