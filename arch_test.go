@@ -7,12 +7,15 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"quoll/internal/server"
 )
 
 // layer is one line of the import policy: what the files of a package may import of ours. A name
@@ -74,8 +77,8 @@ var layers = []layer{
 		"transport/wire tree zab", false},
 	{"internal/ops", "audit config internal/auditlog internal/auth internal/clients internal/storage log membership metrics restore replica secure " +
 		"transport transport/admin transport/backup transport/client transport/web transport/wire tree zab", false},
-	{"internal/server", "internal/members internal/startup audit config election internal/auditlog internal/auth internal/clients internal/flow internal/ops internal/storage log log/vfs membership metrics replica restore secure session transport transport/admin transport/backup transport/client " +
-		"transport/jute transport/web transport/wire tree zab", false},
+	{"internal/server", "config election internal/auditlog internal/auth internal/clients internal/members internal/ops internal/startup internal/storage " +
+		"log log/vfs metrics replica transport transport/admin tree zab", false},
 
 	{"cmd/quoll", "cmd/internal/app cmd/internal/cli", false},
 	{"cmd/internal/app", "cmd/internal/cli cmd/internal/datacmd cmd/internal/opscmd cmd/internal/servecmd cmd/internal/testcmd " +
@@ -151,6 +154,28 @@ func TestArchitecture(t *testing.T) {
 	}))
 	a.finish()
 	require.Empty(t, a.faults)
+}
+
+// The root package is a facade.
+func TestRootFiles(t *testing.T) {
+	files, err := fs.Glob(os.DirFS("."), "*.go")
+	require.NoError(t, err)
+	require.LessOrEqual(t, len(files), 10, "put new code under internal/")
+	require.ElementsMatch(t, strings.Fields(`config.go deprecated.go doc.go server.go
+		arch_test.go deprecated_test.go docs_test.go example_test.go`), files)
+}
+
+// Features own their state instead of extending the server. Embedding a struct hides no fields.
+func TestServerIsSmall(t *testing.T) {
+	fields := reflect.VisibleFields(reflect.TypeFor[server.Server]())
+	require.LessOrEqual(t, len(fields), 25, "give the new state to the package that uses it")
+}
+
+// No part can point back to the server. TestArchitecture checks all files but tests against layers.
+func TestOnlyTheRootImportsTheServer(t *testing.T) {
+	for _, l := range layers {
+		require.Equal(t, l.files == ".", l.judge("quoll/internal/server") == "", l.files)
+	}
 }
 
 // architecture gathers the faults of files against layers.
