@@ -106,8 +106,8 @@ func TestThrottledClientCountsAsAliveOnlyWhileItWaits(t *testing.T) {
 	})
 }
 
-// While the process is paused, time passes without ticks. The lease runs on that time, because other
-// servers may have moved on. Sessions do not.
+// While the process is paused, time passes without ticks. The lease runs on that time, because
+// other servers may have moved on. Sessions do not.
 func TestPauseEndsTheLeaseButNoSession(t *testing.T) {
 	inRig(t, func(r *rig) {
 		c, asking := r.connect(), r.connect()

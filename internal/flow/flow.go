@@ -2,8 +2,8 @@
 //
 // Invariants:
 //   - A Budget closes at its limit and reopens below half of it.
-//   - A producer that waited for a Budget passes once it has reopened, even if others have filled it
-//     again, so no producer starves.
+//   - A producer that waited for a Budget passes once it has reopened, even if others have filled
+//     it again, so no producer starves.
 //   - Nobody passes a closed Gate, and a Gate that was shut never reopens.
 //   - Passing an open Budget or Gate costs one atomic load.
 //   - Add, Set and Signal never block.

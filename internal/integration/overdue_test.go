@@ -37,7 +37,7 @@ func TestSilentFollowerInTheLog(t *testing.T) {
 	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
 		follower := e.follower()
 		e.isolate(follower)
-		e.await("the follower to be given up", func() bool { return strings.Contains(log.String(), "learner given up as too slow") })
+		e.await("the follower to be given up", func() bool { return strings.Contains(log.String(), "learner is too slow") })
 		require.Contains(t, log.String(), "was silent for")
 		require.NotContains(t, log.String(), "protocol violation")
 		e.rejoin(follower)

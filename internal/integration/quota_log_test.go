@@ -82,7 +82,7 @@ func TestExceededQuotasAreLogged(t *testing.T) {
 		e.setQuota(c, "/soft", "count=2,bytes=3")
 		e.setQuota(c, "/hard", "countHardLimit=2;byteHardLimit=-1;count=1")
 		e.setQuota(c, "/wrong", "countHardLimit=two")
-		require.Len(t, log.with(`cannot be read`), 1)
+		require.Len(t, log.with("malformed quota limits"), 1)
 		write := func() {
 			for _, path := range []string{"/soft", "/hard", "/wrong"} {
 				_, _ = c.Create(e.ctx, path, nil, nil, wire.Persistent)

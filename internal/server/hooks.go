@@ -10,12 +10,12 @@ import (
 	"quoll/zab"
 )
 
-// What the queues of a server hold, for tests of their bounds.
+// This file exposes internals to the tests in internal/integration.
 
-// Reach makes servers those that this one dials.
+// Reach replaces the servers that this one dials.
 func (s *Server) Reach(servers []ServerSpec) { s.setServers(servers) }
 
-// OpenSnapshotFrom is the last step of the command snapshot.
+// OpenSnapshotFrom performs the last step of the snapshot command.
 func (s *Server) OpenSnapshotFrom(z zab.Zxid) (*admin.Snapshot, error) {
 	return ops.OpenSnapshotFrom(s.log, z)
 }
@@ -29,16 +29,16 @@ func (s *Server) MetricsAddr() string { return s.ops.MetricsAddr() }
 // AdminAddr returns the address of the admin server, or "" if it is not open.
 func (s *Server) AdminAddr() string { return s.ops.AdminAddr() }
 
-// RequestBytes returns what counts against requestBytes.
+// RequestBytes returns the bytes charged against the RequestBytes limit.
 func (s *Server) RequestBytes() int { return s.clients.WriteBudget().Used() }
 
 // TakesWrites reports whether a client's write would be read now.
 func (s *Server) TakesWrites() bool { return s.clients.WriteBudget().HasRoom() }
 
-// UnsyncedBytes returns what counts against storage.MaxUnsynced.
+// UnsyncedBytes returns the bytes charged against the UnsyncedBytes limit.
 func (s *Server) UnsyncedBytes() int { return s.store.Unsynced() }
 
-// ClientBytes returns what counts against clientBytes.
+// ClientBytes returns the bytes charged against the ClientBytes limit.
 func (s *Server) ClientBytes() int { return int(s.clients.Stats().Memory) }
 
 // The limits.

@@ -5,8 +5,7 @@ import (
 	"quoll/zab"
 )
 
-// host is the Server as the Replica sees it: it implements replica.Host and replica.Sink. The loop calls its methods,
-// those of replica.Sink while it holds treeMu for writing.
+// host is the Server in its role as replica.Host. Only the loop calls its methods.
 type host Server
 
 // PutAside implements replica.Host.
@@ -61,18 +60,19 @@ func (s *host) Clients() (sessions []zab.SessionID, nowMs int64) {
 
 // logViolation logs why the Replica closed a link.
 func (s *host) logViolation(v *zab.Violation) {
-	if v.Kind == 0 { // the link was silent for too long
-		s.logger.Warn("learner given up as too slow, link closed", "link", v.Link, "why", v.Text)
+	if v.Kind == 0 { // the link timed out
+		s.logger.Warn("learner is too slow, link closed", "link", v.Link, "why", v.Text)
 		return
 	}
 	s.logger.Warn("protocol violation, link closed", "link", v.Link, "message", v.Kind.String(), "what", v.Text)
 }
 
-// applyBytes limits the txns that are applied while treeMu is held, except for a single larger one. So readers wait
-// about a millisecond at most, even after a large commit.
+// applyBytes limits the transactions applied under one acquisition of the tree lock, except for a
+// single larger one. Readers thus wait about a millisecond at most, even after a large commit.
 const applyBytes = 128 << 10
 
-// chunk returns how many of txns are applied while treeMu is held once. txns is not empty.
+// chunk returns how many of txns to apply under one acquisition of the tree lock. txns is not
+// empty.
 func chunk(txns []zab.Txn) int {
 	n, size := 1, len(txns[0].Data)
 	for ; n < len(txns); n++ {
@@ -83,8 +83,8 @@ func chunk(txns []zab.Txn) int {
 	return n
 }
 
-// Apply applies committed txns. Answers and events are put into the buffers of the connections before treeMu is
-// released. So no client can read a change before it gets the event that announces it (R29).
+// Apply implements replica.Host. Responses and events reach the connections' buffers before the
+// tree lock is released, so no client can read a change before the event that announces it (R29).
 func (s *host) Apply(a *replica.Actions) {
 	if len(a.Deliver) == 0 && a.Install == 0 {
 		return

@@ -8,9 +8,8 @@ import (
 	"quoll/zab"
 )
 
-// However much is committed at once, readers are kept out for a bounded part of it, and never in the
-// middle of a txn.
-func TestPortion(t *testing.T) {
+// However much is committed at once, it is applied in bounded chunks of whole transactions.
+func TestChunk(t *testing.T) {
 	small := make([]zab.Txn, 10_000)
 	for i := range small {
 		small[i].Data = make([]byte, 200)

@@ -7,8 +7,8 @@ import (
 	"quoll/zab"
 )
 
-// addresses returns where the servers listen for each other, and accepts the certificates and tickets of these servers from
-// now on.
+// addresses returns the peer addresses of servers, and from now on accepts their certificates and
+// tickets.
 func (s *Server) addresses(servers []ServerSpec) []transport.Address {
 	list := make([]transport.Address, 0, len(servers))
 	for _, m := range servers {
@@ -18,7 +18,7 @@ func (s *Server) addresses(servers []ServerSpec) []transport.Address {
 	return list
 }
 
-// setServers replaces the servers to connect to. Existing connections stay.
+// setServers replaces the servers to dial. Existing connections stay open.
 func (s *Server) setServers(servers []ServerSpec) {
 	if s.links == nil {
 		return // a standalone server
@@ -31,8 +31,8 @@ func (s *Server) setServers(servers []ServerSpec) {
 // foundServer passes to the loop the address of a leader that another server has reported.
 func (s *Server) foundServer(_ zab.ServerID, a transport.Address) { s.post(event{found: &a}) }
 
-// linkHandler gives to the loop what comes over the links to other servers. While it waits, the other server has to
-// wait, too.
+// linkHandler passes what arrives on the links to the loop. Blocking applies backpressure to the
+// peer.
 type linkHandler struct{ s *Server }
 
 func (h linkHandler) LinkUp(link zab.LinkID, server zab.ServerID, dialed bool) {
@@ -44,8 +44,8 @@ func (h linkHandler) LinkDown(link zab.LinkID, err error) {
 	h.s.post(event{Input: replica.Input{Kind: replica.LinkIsDown, Link: link}})
 }
 
-// LinkMessages waits while too many txns wait for the disk. Other messages do not wait: they are small, and a leader
-// with a slow disk needs the acks of the others.
+// LinkMessages blocks while too many transactions are waiting for the disk. Other messages pass:
+// they are small, and a leader with a slow disk needs its followers' acks.
 func (h linkHandler) LinkMessages(link zab.LinkID, messages []*zab.Message) {
 	e := event{Input: replica.Input{Kind: replica.MessagesCame, Link: link, Messages: messages}}
 	for _, m := range messages {
@@ -61,7 +61,7 @@ func (h linkHandler) LinkProgress(link zab.LinkID) {
 	h.s.post(event{Input: replica.Input{Kind: replica.LinkMoves, Link: link}})
 }
 
-// meshHandler does the same for the connections of the election.
+// meshHandler does the same for the election connections.
 type meshHandler struct{ s *Server }
 
 func (h meshHandler) Notification(from zab.ServerID, n election.Notification) {

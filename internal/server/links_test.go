@@ -10,7 +10,7 @@ import (
 	"quoll/zab"
 )
 
-// Txns from a link wait while the disk has too many; other messages do not.
+// Transactions from a link wait while the disk is behind; other messages do not.
 func TestTxnsWaitForTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &Server{inbox: make(chan event, inboxEvents), ctx: t.Context()}

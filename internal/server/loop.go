@@ -11,27 +11,26 @@ import (
 	"quoll/zab"
 )
 
-// The bounds of all queues of a server. When a queue is full, the socket in front of it is not read. What
-// they add up to is in docs/ARCHITECTURE.md, "Bounds". The bounds of the Replica are
-// FlyingBytes and DefaultLeadBytes (replica/requests.go) and zab.DefaultWindowBytes.
+// The bounds of the loop's own queues. docs/ARCHITECTURE.md, "Bounds", lists those of all packages.
 const (
-	inboxEvents = 256 // batches of messages from other servers, and reports
-	turnBatches = 64  // how many of each one turn takes, so that ticks are not late
+	inboxEvents = 256 // batches of peer messages, and notifications
+	turnBatches = 64  // taken from each queue per turn, so that ticks stay on time
 
-	linkQueueBytes = 64 << 20 // per link; a learner that lags more is dropped and syncs again
+	linkQueueBytes = 64 << 20 // per link; a learner that lags further is dropped and syncs again
 )
 
-// event is what other goroutines send to the loop: an Input for the Replica, or a message for the loop itself.
+// event is what other goroutines send to the loop: an Input for the Replica, or a request to the
+// loop itself.
 type event struct {
 	replica.Input
-	bytes    int // of the txns in Messages
-	snapshot *storage.Snapshot
-	found    *transport.Address                 // a server that another one has told of
-	asksFor  chan<- *storage.Snapshot           // of what is applied now; the channel has room for the answer
-	expiries chan<- map[zab.SessionID]time.Time // asks when sessions expire; the channel has room for the answer
+	bytes         int // size of the transactions in Messages
+	snapshot      *storage.Snapshot
+	found         *transport.Address                 // a server that a peer has reported
+	wantsSnapshot chan<- *storage.Snapshot           // requests a snapshot of what is applied; buffered
+	expiries      chan<- map[zab.SessionID]time.Time // requests the session expiry times; buffered
 }
 
-// post sends an event to the loop. It waits while the inbox is full.
+// post sends an event to the loop, blocking while the inbox is full.
 func (s *Server) post(e event) {
 	select {
 	case s.inbox <- e:
@@ -39,7 +38,7 @@ func (s *Server) post(e event) {
 	}
 }
 
-// loop is the goroutine that owns s.replica and s.act.
+// loop is the event loop, the goroutine that owns s.replica and s.act.
 func (s *Server) loop(ctx context.Context) {
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
@@ -60,7 +59,7 @@ func (s *Server) loop(ctx context.Context) {
 			s.hear(e)
 		case b := <-s.clients.Batches():
 			s.clients.Proceed(b, &s.act)
-		case <-s.store.Synced(): // collect tells the Replica
+		case <-s.store.Synced(): // collect notifies the Replica
 		}
 		s.collect()
 		s.turn()
@@ -68,7 +67,7 @@ func (s *Server) loop(ctx context.Context) {
 	}
 }
 
-// collect takes more inputs into the same turn. They share one write and one fsync.
+// collect adds the waiting inputs to the current turn, so that they share one write and one fsync.
 func (s *Server) collect() {
 	now := time.Now()
 	s.meter.Writes.Turn(now)
@@ -84,7 +83,7 @@ func (s *Server) collect() {
 	}
 }
 
-// turn ends a turn: it carries out what the Replica asks for, and updates what other goroutines read.
+// turn ends a turn: it performs the Replica's actions and updates what other goroutines read.
 func (s *Server) turn() {
 	s.replica.Turn((*host)(s), &s.act)
 	s.store.EndTurn()
@@ -96,8 +95,8 @@ func (s *Server) turn() {
 	}
 }
 
-// publish updates the state that other goroutines read: the gate after every turn, the rest when the role has changed
-// or a report to the leader is due.
+// publish updates s.role if the role or the membership has changed, and otherwise as often as
+// sessions are reported to the leader.
 func (s *Server) publish() {
 	p := s.replica
 	z, old := p.Zab(), s.role.Load()
@@ -143,8 +142,8 @@ func (s *Server) hear(e event) {
 	if e.found != nil {
 		s.members.Found(*e.found)
 	}
-	if e.asksFor != nil {
-		s.store.RequestSnapshot(e.asksFor)
+	if e.wantsSnapshot != nil {
+		s.store.RequestSnapshot(e.wantsSnapshot)
 	}
 	if e.expiries != nil {
 		e.expiries <- s.expiries()

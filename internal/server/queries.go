@@ -19,7 +19,7 @@ func (s *Server) readTree(read func(*tree.Tree)) {
 
 func (s *Server) requestSnapshot(ctx context.Context) (zab.Zxid, error) {
 	reply := make(chan *storage.Snapshot, 1)
-	s.post(event{asksFor: reply})
+	s.post(event{wantsSnapshot: reply})
 	select {
 	case done := <-reply:
 		return done.Zxid, done.Err

@@ -9,19 +9,19 @@ import (
 
 const (
 	quotaPeriod = time.Minute
-	quotaLines  = 10  // in a period
-	quotaPath   = 200 // bytes of a path that a line shows
+	quotaLines  = 10  // per period
+	quotaPath   = 200 // longer paths are truncated
 )
 
-// quotaLog warns of writes that exceed quotas. There may be thousands of them in a second. So it logs one line for each limit
-// in a period, and no more than quotaLines.
+// quotaLog warns about writes that exceed a quota. There may be thousands per second, so it logs
+// one line per limit and period, and at most quotaLines in total.
 type quotaLog struct {
 	logger *slog.Logger
 	since  time.Time
 	logged map[quotaLimit]bool
 }
 
-// quotaLimit is a limit of the quota of a path.
+// quotaLimit identifies one limit of a path's quota.
 type quotaLimit struct{ path, limit string }
 
 func (l *quotaLog) log(now time.Time, warnings []tree.QuotaWarning) {
@@ -37,7 +37,7 @@ func (l *quotaLog) log(now time.Time, warnings []tree.QuotaWarning) {
 		l.logged[about] = true
 		path := w.Path[:min(len(w.Path), quotaPath)]
 		if w.Limit == "" {
-			l.logger.Warn("the limits of a quota cannot be read, and what is wrong in them is no limit: write them like "+
+			l.logger.Warn("malformed quota limits are ignored: use the format "+
 				"count=-1,bytes=-1=;byteHardLimit=1000000;countHardLimit=100", "path", path)
 			continue
 		}

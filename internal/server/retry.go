@@ -17,16 +17,16 @@ import (
 // retryPause is the time between two attempts, as in ZooKeeper.
 const retryPause = time.Second
 
-// retry calls open until it succeeds, or fails for a reason that will not go away. Another process that is about to
-// end may still use a port or the data directory, and the name of a new machine may not be known yet.
-// Config.BindAttempts is the number of attempts.
+// retry calls open until it succeeds or fails permanently, at most Config.BindAttempts times. A
+// process that is exiting may still hold a port or the data directory, and a new host's name may
+// not resolve yet.
 func (s *Server) retry(open func() error) error {
 	for attempt := 1; ; attempt++ {
 		err := open()
 		if err == nil || !retries(s.cfg.BindAttempts, err, attempt) {
 			return err
 		}
-		if bits.OnesCount(uint(attempt)) == 1 { // less and less often, because it may take long
+		if bits.OnesCount(uint(attempt)) == 1 { // logs with exponential backoff
 			s.logger.Warn("cannot start yet, trying again", "attempt", attempt, "err", err)
 		}
 		select {
@@ -37,7 +37,7 @@ func (s *Server) retry(open func() error) error {
 	}
 }
 
-// retries reports whether there is another attempt after err. attempts is Config.BindAttempts.
+// retries reports whether to try again after err. attempts is Config.BindAttempts.
 func retries(attempts int, err error, attempt int) bool {
 	_, isName := errors.AsType[*net.DNSError](err)
 	switch {
@@ -53,14 +53,14 @@ func retries(attempts int, err error, attempt int) bool {
 	return false
 }
 
-// retryingNetwork tries again while a port is taken.
+// retryingNetwork retries while a port is in use.
 type retryingNetwork struct {
 	transport.Network
 	s     *Server
 	ports *members.Ports
 }
 
-// Listen listens at addr. It tries again while the port is taken. It is called before the server runs.
+// Listen binds addr, retrying while it is in use. It is called only during startup.
 func (n retryingNetwork) Listen(addr string) (l net.Listener, err error) {
 	err = n.s.retry(func() (err error) {
 		l, err = n.Network.Listen(addr)
@@ -72,8 +72,8 @@ func (n retryingNetwork) Listen(addr string) (l net.Listener, err error) {
 	return n.ports.Extend(addr, l), nil
 }
 
-// awaitAddresses waits until the ports between servers are free. The client port is opened afterwards, so clients do
-// not wait at a server that cannot start yet.
+// awaitAddresses waits until the peer ports are free. The client port is bound afterwards, so that
+// clients do not queue at a server that cannot start yet.
 func (s *Server) awaitAddresses() error {
 	link, election := s.cfg.ListenAddresses()
 	for _, addr := range []string{link, election, s.cfg.ListenForObservers()} {

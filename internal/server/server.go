@@ -29,32 +29,16 @@ import (
 // ErrClosed is returned by Err after Shutdown.
 var ErrClosed = errors.New("quoll: server is shut down")
 
-// Server is a running server: the goroutines, sockets and files around one Replica. It decides
-// nothing: the Replica does. Its goroutines are
-//
-//	loop          owns the Replica, and so makes all changes
-//	disk          writes the log: one fsync for all queued records, then sends AfterSync;
-//	              a second one creates the next segments of the log
-//	snapshotter   writes snapshots, and deletes old ones and the log before them
-//	accept        takes client connections
-//	writers       one per processor, write the answers of the loop to clients
-//	1 per client  reads requests, and answers those that need no txn
-//	restorer      makes the tree what an operator has sent
-//	certificates  loads certificates again when their files change
-//	lists         write new lists of servers into the configuration and into dataDir
-//	keytabs       load the keys for Kerberos again when their files change
-//	tickets       gets tickets of Kerberos for logins at other servers
-//	links, mesh   see package transport
-//
-// Shutdown waits for all of them.
+// Server is a running server: one Replica and the parts that perform its I/O. Each part owns its
+// state. A new feature belongs in one of them, or in a new one, rather than in new fields here.
 type Server struct {
 	cfg      Config
 	ensemble *zab.Ensemble
 	logger   *slog.Logger
-	boot     uint64 // a random number for this process, used in zab.RequestID and as hash seed
+	boot     uint64 // random, identifies this process in zab.RequestID and seeds hashes
 
-	replica *replica.Replica // used by loop, but Handle and Drop by all connections, which hold treeMu for reading
-	act     replica.Actions  // owned by loop
+	replica *replica.Replica // owned by the loop; connections use it under shared.TreeMu
+	act     replica.Actions  // owned by the loop
 	shared  *clients.Shared
 
 	log   *log.Log
@@ -63,14 +47,14 @@ type Server struct {
 	mesh  *transport.Mesh  // nil on a standalone server
 
 	auth  *auth.Authenticator
-	audit *auditlog.Log // nil: there is no audit log
+	audit *auditlog.Log // nil if auditing is disabled
 
-	plainNetwork transport.Network // for ports that the server does not wait for
+	plainNetwork transport.Network // does not retry a port that is in use
 
 	clients *clients.Manager
 	ops     *ops.Service
 
-	inbox chan event // links, mesh, disk and snapshots
+	inbox chan event // to the loop, from all but client connections
 
 	members  *members.Tracker
 	quotaLog quotaLog
@@ -81,12 +65,12 @@ type Server struct {
 	stop  context.CancelCauseFunc
 	ctx   context.Context
 	wg    sync.WaitGroup
-	ended chan struct{} // closed when all goroutines have ended
+	ended chan struct{} // closed when all goroutines have exited
 }
 
-// Start runs a server until ctx ends, Shutdown is called or its disk breaks a promise. It returns
-// once the ports are bound and the data is loaded; clients are served as soon as there is a
-// leader. A faulty Config, an unreadable data directory and a taken port are errors.
+// Start runs a server until ctx ends, Shutdown is called or a disk write fails. It returns once the
+// ports are bound and the data is loaded; clients are served as soon as there is a leader. It fails
+// if cfg is invalid, the data directory is unreadable or a port is in use.
 func Start(ctx context.Context, cfg Config) (*Server, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -131,7 +115,7 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	return s, nil
 }
 
-// open does everything that can fail: it opens the ports, the log and the newest snapshot.
+// open does everything that can fail: it loads the credentials, binds the ports and opens the data.
 func (s *Server) open(ports *clients.Ports, added *members.Ports) error {
 	if err := s.awaitAddresses(); err != nil {
 		return err
@@ -197,7 +181,7 @@ func (s *Server) openLinks() (err error) {
 
 func randomUint64() uint64 {
 	var b [8]byte
-	rand.Read(b[:]) // never fails: crypto/rand
+	rand.Read(b[:]) // never fails
 	return binary.LittleEndian.Uint64(b[:]) | 1
 }
 
@@ -212,14 +196,14 @@ func (s *Server) run(ctx context.Context) {
 	go s.join(ctx)
 }
 
-// join waits until the server is to end, then ends all goroutines and closes everything.
+// join waits for ctx to end, then stops all goroutines and closes everything.
 func (s *Server) join(ctx context.Context) {
 	<-ctx.Done()
 	s.clients.Close()
-	s.disconnect() // the others look for another leader at once
+	s.disconnect() // so that the peers start an election immediately
 	s.wg.Wait()
 	s.store.Flush()
-	s.ops.Wait() // first, because a restore opens client connections
+	s.ops.Wait() // before the clients, because a restore opens connections
 	s.clients.Wait()
 	s.release()
 	if errors.Is(s.Err(), ErrDataAside) {
@@ -233,13 +217,13 @@ func (s *Server) release() {
 	s.disconnect()
 	if s.log != nil {
 		if err := s.log.Close(); err != nil {
-			s.logger.Error("log not closed cleanly", "err", err)
+			s.logger.Error("failed to close the log", "err", err)
 		}
 	}
 	s.audit.Close()
 }
 
-// disconnect closes all connections to other servers. It may be called twice.
+// disconnect closes all connections to other servers. It may be called more than once.
 func (s *Server) disconnect() {
 	if s.mesh != nil {
 		s.mesh.Shutdown()
@@ -249,14 +233,14 @@ func (s *Server) disconnect() {
 	}
 }
 
-// fail ends the server after an error that it cannot survive, such as a failed fsync (R20).
+// fail stops the server after a fatal error, such as a failed fsync (R20).
 func (s *Server) fail(err error) {
-	s.logger.Error("server stops", "err", err)
+	s.logger.Error("fatal error, stopping the server", "err", err)
 	s.stop(err)
 }
 
-// Shutdown stops the server and waits until it has ended, or until ctx ends. Everything that was acknowledged is on
-// disk. Clients with open requests see that the connection is lost.
+// Shutdown stops the server and waits until it has exited or ctx ends. Every acknowledged write is
+// on disk. Clients with requests in flight see a connection loss.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.stop(ErrClosed)
 	select {
@@ -267,7 +251,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 }
 
-// AwaitServing waits until clients are served.
+// AwaitServing blocks until the server accepts client requests.
 func (s *Server) AwaitServing(ctx context.Context) error {
 	for !s.clients.AwaitLeader(time.Second, ctx.Done()) {
 		if ctx.Err() != nil {
@@ -283,16 +267,16 @@ func (s *Server) AwaitServing(ctx context.Context) error {
 // Status returns what the four-letter words report. It walks the data directories for their size.
 func (s *Server) Status() admin.Status { return s.ops.FullStatus() }
 
-// Done is closed when the server has ended and everything is joined.
+// Done is closed when the server has stopped and all its goroutines have exited.
 func (s *Server) Done() <-chan struct{} { return s.ended }
 
-// Err tells why the server ended: ErrClosed after Shutdown, nil while it runs.
+// Err returns why the server stopped: nil while it runs, ErrClosed after Shutdown.
 func (s *Server) Err() error { return context.Cause(s.ctx) }
 
-// ClientAddr returns the address for clients. If there is only one with TLS, it returns that.
+// ClientAddr returns the client address, or the TLS client address if there is no other.
 func (s *Server) ClientAddr() string { return s.clients.Ports().Primary().Addr().String() }
 
-// SecureClientAddr returns the address for clients with TLS, or "" if there is no separate one.
+// SecureClientAddr returns the TLS client address, or "" if there is no separate TLS port.
 func (s *Server) SecureClientAddr() string {
 	if l := s.clients.Ports().Secure; l != nil {
 		return l.Addr().String()

@@ -11,13 +11,13 @@ import (
 	"quoll/zab"
 )
 
-// The times of an election, in ticks. When a quorum agrees, a server waits finalizeWait for a better vote, unless all
-// servers that can be reached have voted the same. A vote is sent again after resendVote, then after twice that time,
-// and so on up to resendVoteMost.
+// Election timing, in ticks. Once a quorum agrees, a server waits finalizeWait for a better vote,
+// unless all reachable servers have voted alike. A vote is resent after resendVote, with
+// exponential backoff up to maxResendVote.
 const (
-	finalizeWait   = 2
-	resendVote     = 20
-	resendVoteMost = 200
+	finalizeWait  = 2
+	resendVote    = 20
+	maxResendVote = 200
 )
 
 // readerWait is how long a server must be without a leader before it enters read-only mode. As in
@@ -32,7 +32,7 @@ func clientLimits(c *Config) clients.Limits {
 	}
 }
 
-// treeOptions are those of the znode tree.
+// treeOptions returns the settings of the znode tree.
 func treeOptions(c *Config, hashSeed uint64) tree.Options {
 	return tree.Options{
 		MaxTxnBytes:   max(tree.DefaultMaxTxnBytes, c.MaxBuffer+tree.DefaultMaxTxnBytes/4), // so that any request fits
@@ -45,10 +45,10 @@ func treeOptions(c *Config, hashSeed uint64) tree.Options {
 	}
 }
 
-// minSessionMs returns the shortest timeout of a session in ms.
+// minSessionMs returns the shortest session timeout in milliseconds.
 func minSessionMs(c *Config) int32 { return max(1, int32(c.MinSessionTimeout.Milliseconds())) }
 
-// replicaConfig is what the core is told.
+// replicaConfig returns the settings of the Replica.
 func replicaConfig(c *Config, ensemble *zab.Ensemble, boot uint64) replica.Config {
 	p := replica.Config{
 		ID: c.MyID, Ensemble: ensemble, Tree: treeOptions(c, boot), Boot: boot,
@@ -60,7 +60,7 @@ func replicaConfig(c *Config, ensemble *zab.Ensemble, boot uint64) replica.Confi
 		GraceTicks:   ticks(c.TickTime),
 		KeepTicks:    ticks(clients.KeepTime),
 		MinSessionMs: minSessionMs(c), MaxSessionMs: int32(c.MaxSessionTimeout.Milliseconds()),
-		FinalizeTicks: finalizeWait, ResendTicks: resendVote, MaxResendTicks: resendVoteMost,
+		FinalizeTicks: finalizeWait, ResendTicks: resendVote, MaxResendTicks: maxResendVote,
 		LocalSessions: c.LocalSessions, LocalUpgrades: c.LocalSessionsUpgrading,
 		Reconfig:    c.ReconfigEnabled,
 		ConfigText:  c.ConfigText(),
