@@ -58,3 +58,20 @@ func TestLeaderNamesWhomItMisses(t *testing.T) {
 	leader.Receive(to3, &zab.Message{Kind: zab.FollowerInfo, Server: 3, Epoch: 1}, out)
 	require.Empty(t, leader.Missing())
 }
+
+// Server 1 was elected with the vote of wiped server 2 before it heard from server 3, which is more
+// recent. It can never establish its epoch, so it must not hold the others until the init limit.
+func TestLeaderOfWipedVoterYieldsToMoreRecentOne(t *testing.T) {
+	const to2, to3 = zab.LinkID(2), zab.LinkID(3)
+	leader, out := newPeer(t, 1, stateOf(1, 1))
+	leader.Lead(out)
+	leader.LinkUp(to2, 2, false, out)
+	leader.LinkUp(to3, 3, false, out)
+	leader.Receive(to2, &zab.Message{Kind: zab.FollowerInfo, Server: 2, MaybeWiped: true}, out)
+	leader.Receive(to3, &zab.Message{Kind: zab.FollowerInfo, Server: 3, Epoch: 1}, out)
+	leader.Durable(1, out)
+	leader.Receive(to3, &zab.Message{Kind: zab.AckEpoch, Epoch: 1, Zxid: z(1, 2)}, out)
+	require.Equal(t, zab.Looking, leader.Role())
+	require.Empty(t, out.Violations)
+	require.Empty(t, out.OtherHistory, "it keeps its data")
+}

@@ -262,6 +262,8 @@ func (p *Peer) countPromises() {
 	}
 }
 
+func (ln *learner) needsAllPromises() bool { return ln.lostPromises }
+
 // lockedOut handles a server that has promised a later epoch to a leader that then failed. The server cannot
 // join before the next election, and nothing would start one: the ensemble would run without its fault
 // tolerance without a message. So this leader gives up its role; the next epoch will exceed the promised one
@@ -305,6 +307,10 @@ func (p *Peer) onAckEpoch(link LinkID, m *Message, out *Actions) {
 	if ln.votes && moreRecent && !harmless {
 		if p.startsHistory() || p.holdsToken() {
 			p.leave(OtherHistory, out) // the history must start from the more recent data
+			return
+		}
+		if slices.ContainsFunc(p.asLeader.learners, (*learner).needsAllPromises) {
+			p.leave(Outdated, out) // its quorum includes a wiped voter, which never counts without this promise
 			return
 		}
 		p.refuse(ln, m.Kind, fmt.Sprintf("server %d is more recent: (%d %v), this one is at (%d %v)",

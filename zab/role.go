@@ -74,6 +74,7 @@ const (
 	DiskHangs      Cause = "leader: its own disk hangs"
 	CounterUsedUp  Cause = "leader: the counter of the epoch is used up"
 	LockedOut      Cause = "leader: a server has promised a later epoch"
+	Outdated       Cause = "leader: a voter that it needs has a more recent history"
 	LeaderGone     Cause = "learner: the link to the leader broke"
 	LeaderSilent   Cause = "learner: the leader was silent for too long"
 	LeaderRefused  Cause = "learner: the leader broke the protocol or could not be followed"
