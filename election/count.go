@@ -141,7 +141,20 @@ func (e *Election) unanimous() bool {
 // because servers that joined late have others (ZOOKEEPER-1732). Two quorums have a server in common and a server has
 // one leader, so there is at most one answer. It is never this server, which has just left its role.
 func (e *Election) established() zab.ServerID {
-	for _, leader := range e.cfg.Ensemble.Voters() {
+	if leader := e.leaderOf(e.cfg.Ensemble); leader != 0 {
+		return leader
+	}
+	if configured := e.identity.Configured; configured != nil {
+		if leader := e.leaderOf(configured); e.heard[leader].Serves {
+			return leader
+		}
+	}
+	return e.servingLeader()
+}
+
+// leaderOf returns the leader that a quorum of ens has, or 0.
+func (e *Election) leaderOf(ens *zab.Ensemble) zab.ServerID {
+	for _, leader := range ens.Voters() {
 		claim := e.heard[leader]
 		if claim.State != Leading || claim.Vote.Leader != leader {
 			continue
@@ -150,17 +163,17 @@ func (e *Election) established() zab.ServerID {
 			continue
 		}
 		var have zab.Set
-		for _, id := range e.cfg.Ensemble.Voters() {
+		for _, id := range ens.Voters() {
 			n := e.heard[id]
 			if (n.State == Following || n.State == Leading) && sameLeadership(n.Vote, claim.Vote) {
 				have.Add(id)
 			}
 		}
-		if e.cfg.Ensemble.Quorum(have) {
+		if ens.Quorum(have) {
 			return leader
 		}
 	}
-	return e.servingLeader()
+	return 0
 }
 
 // claimsToLead reports whether n comes from the server that this one votes for and says that it leads with that vote.

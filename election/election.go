@@ -113,6 +113,9 @@ type Identity struct {
 	Supports bool
 	// MaybeWiped: it may have lost its disk, and with it its promises.
 	MaybeWiped bool
+	// Configured, if not nil, is the server list in the configuration. This server follows a leader
+	// that serves with a quorum of it, even if that leader has another history.
+	Configured *zab.Ensemble
 }
 
 // SetIdentity sets the standing of this server. Call it before Start.

@@ -50,6 +50,9 @@ func founders(cfg *Config, state *zab.State) *wish {
 	if cfg.Anew || cfg.Founders == nil || !joinedEpoch || len(state.Membership) > 0 && !token {
 		return nil
 	}
+	if cfg.Founders.Server(cfg.ID) == nil {
+		return nil // the list came with another server's directory
+	}
 	for i := range state.Tail {
 		if _, ok := tree.MembershipOf(state.Tail[i].Data); ok {
 			return nil

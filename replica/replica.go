@@ -20,6 +20,9 @@ type Config struct {
 	// Founders is the list with which this server ran before. It counts, and not Servers, if this server has begun to
 	// found an ensemble with it and does not know what came of that. Nil: none.
 	Founders *membership.List
+	// Copy is true if the data directory was copied from another server and has not joined an
+	// ensemble since.
+	Copy bool
 	// WishSince is what Wish returned when the host last ran with this list; 0: it is new to this server.
 	WishSince zab.Zxid
 	// EditSince is what Edit returned when the host last ran with this list; 0 if the list is new.
@@ -372,6 +375,10 @@ func (p *Replica) look(out *Actions) {
 		s := election.Identity{
 			Name: p.zab.Name(), HistoryName: p.zab.Membership().Name, Ensemble: p.zab.Ensemble(),
 			Supports: p.zab.MayVote() && !p.full, MaybeWiped: p.zab.MaybeWiped(),
+		}
+		// The stored membership does not bind a server whose data no quorum of it relies on.
+		if p.cfg.Copy || !s.Ensemble.IsVoter(p.cfg.ID) {
+			s.Configured = p.cfg.Ensemble
 		}
 		p.election.SetIdentity(s)
 	}

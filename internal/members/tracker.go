@@ -56,6 +56,7 @@ func New(o Options, core *replica.Config) *Tracker {
 	core.Servers = cfg.Membership()
 	noteList(&t.notes, core.Servers, core.Ensemble, cfg.Written)
 	t.notes.Copy = t.notes.Copy || o.TookOver || cfg.DataIsCopy()
+	core.Copy = t.notes.Copy
 	core.Founders, core.WishSince, core.EditSince = t.notes.Founders, t.notes.WishSince, t.notes.EditSince
 	core.FoundTicks = 2 * int(max(1, cfg.TickTime.Milliseconds()/core.TickMs))
 	if t.mustJoin {
