@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// Apply carries out a txn as ZooKeeper does when it starts. The snapshot below may have seen later txns than this one, so
-// an op that does not fit is passed over: what it left behind is there already, or gone again. Counters of
-// parents are raised all the same, never lowered. Once the replay has come past all that the snapshot had seen, the
-// tree is that of its last txn.
+// Apply replays a txn as ZooKeeper does at startup. The snapshot may have seen later txns, so an
+// operation that does not fit is skipped: its effect is already there, or already undone. A
+// parent's counters are still raised, and never lowered. Once replay has passed everything that the
+// snapshot saw, the tree is exactly that of the last txn.
 func (t *Tree) Apply(txn *Txn) error {
 	t.Last = txn.Zxid
 	switch txn.Type {
@@ -121,7 +121,8 @@ func (t *Tree) closeSession(session int64, paths [][]byte, z Zxid) {
 	}
 }
 
-// CloseSession ends a session as if it had expired after the last txn. It returns the number of znodes that went with it.
+// CloseSession ends a session as if it had expired after the last txn, and returns the number of
+// ephemerals that it deleted.
 func (t *Tree) CloseSession(session int64) int {
 	n := len(t.owned[session])
 	t.closeSession(session, nil, t.Last)

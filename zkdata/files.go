@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// File is a snapshot or a log of a ZooKeeper.
+// File is a ZooKeeper snapshot or log.
 type File struct {
 	Path  string
 	Zxid  Zxid // in its name: of the txn before a snapshot was begun, or of the first one in a log
@@ -19,7 +19,7 @@ type File struct {
 	MTime int64 // ns since 1970
 }
 
-// Files are the data files of one server, each kind by ascending zxid.
+// Files are the data files of one server, each kind in ascending order of zxid.
 type Files struct {
 	Snapshots []File
 	Logs      []File
@@ -31,11 +31,11 @@ type Files struct {
 // versionDir is the directory below dataDir and dataLogDir that has the files.
 const versionDir = "version-2"
 
-// ErrNoData says that a directory holds no data of a ZooKeeper.
-var ErrNoData = errors.New("there are no data of a ZooKeeper")
+// ErrNoData reports that a directory holds no ZooKeeper data.
+var ErrNoData = errors.New("no ZooKeeper data found")
 
-// Find looks for the files of a ZooKeeper. dir is its dataDir, or the version-2 in that; logDir is its dataLogDir, "" if it has
-// none.
+// Find lists the files of a ZooKeeper server. dir is its dataDir or the version-2 directory in it,
+// and logDir is its dataLogDir or "". Snapshots without a log are an error unless logDir names dir.
 func Find(dir, logDir string) (*Files, error) {
 	f := &Files{SnapDir: inner(dir)}
 	if f.LogDir = f.SnapDir; logDir != "" {
@@ -60,7 +60,7 @@ func Find(dir, logDir string) (*Files, error) {
 	return f, nil
 }
 
-// FindFile takes a single file: a snapshot, or a log. The name has to be one that ZooKeeper gives.
+// FindFile takes a single snapshot or log, which must have the name that ZooKeeper gave it.
 func FindFile(path string) (*Files, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -142,7 +142,8 @@ func parseZxid(digits string) (Zxid, bool) {
 	return Zxid(n), err == nil && strconv.FormatUint(n, 16) == digits
 }
 
-// Changed returns the path of a file that is no longer as Find saw it: a server is running there. It returns "" if all are.
+// Changed returns the path of a file that has changed since Find, which means that a server is
+// running. It returns "" if there is none.
 func (f *Files) Changed() (string, error) {
 	for _, kind := range []struct {
 		dir   string

@@ -15,30 +15,30 @@ import (
 	"quoll/zab"
 )
 
-// LoadOptions say what Load puts up with.
+// LoadOptions control Load.
 type LoadOptions struct {
-	// Gaps goes on behind txns that are missing in the logs, as ZooKeeper does without a word.
+	// Gaps continues after missing txns, as ZooKeeper silently does.
 	Gaps bool
-	// To is the last txn that counts; 0: all of them.
+	// To is the last txn to replay; 0 replays all.
 	To Zxid
 	// BytesRead, if set, counts the bytes read so far, for a progress display.
 	BytesRead *atomic.Int64
 }
 
-// Report says what Load has read.
+// Report describes what Load read.
 type Report struct {
 	Snapshot string   // path; "": there was none, and the logs have everything
-	Skipped  []string // newer snapshots that are not whole, and why: the logs replace them
+	Skipped  []string // newer snapshots that are corrupt, and why: the logs replace them
 	Logs     int      // that were read
-	Txns     int      // that were carried out
+	Txns     int      // that were replayed
 	Torn     string   // the log that ended in the middle of a txn, as when its server was killed; or ""
 	Gap      string   // where txns are missing; or ""
 
 	Digests  int      // txns after which the tree had the digest that ZooKeeper wrote
-	Mismatch Zxid     // the txn from which on it had another one, to the last; or 0
+	Mismatch Zxid     // the txn since which the digest has differed; or 0
 	Orphans  int      // ephemerals that no session owns: gone, as when ZooKeeper starts
-	Locked   []string // znodes whose access control list ZooKeeper has lost, see lostACL
-	Adopted  int      // znodes whose time to live was written as ZooKeeper 3.5.3 did it
+	Locked   []string // znodes whose ACL ZooKeeper has lost
+	Adopted  int      // znodes with a TTL in ZooKeeper 3.5.3's encoding
 	Epoch    uint32   // of the last txn
 }
 
@@ -46,10 +46,10 @@ type Report struct {
 // began, and answers nobody who asks for the znode then. Here a super user can, and give it another list.
 var lostACL = wire.AppendACLs(nil, []wire.ACL{{Perms: wire.PermAll, Scheme: zab.SchemeSuper, ID: "lost"}})
 
-// ErrGap says that logs do not have all txns.
+// ErrGap reports that txns are missing from the logs.
 var ErrGap = errors.New("txns are missing")
 
-// Load returns the tree that a ZooKeeper would show if it started from the files.
+// Load returns the tree that ZooKeeper would serve if it started from the files.
 func Load(ctx context.Context, f *Files, o LoadOptions) (*Tree, *Report, error) {
 	l := loader{ctx: ctx, files: f, options: o, report: &Report{}}
 	if err := l.readSnapshot(); err != nil {
@@ -64,8 +64,8 @@ func Load(ctx context.Context, f *Files, o LoadOptions) (*Tree, *Report, error) 
 	return l.tree, l.report, nil
 }
 
-// LoadSnapshot returns the tree that a ZooKeeper would show if it started from this snapshot alone. Its name is not needed: how it is
-// compressed shows in its bytes.
+// LoadSnapshot returns the tree that ZooKeeper would serve if it started from this snapshot alone.
+// It needs no file name: the compression is detected, and Last is the highest zxid in the file.
 func LoadSnapshot(r io.Reader) (*Tree, *Report, error) {
 	in := bufio.NewReader(r)
 	head, _ := in.Peek(len(snappyMagic)) // an error comes again
@@ -145,7 +145,7 @@ func (l *loader) readSnapshot() error {
 		return nil
 	}
 	if len(l.report.Skipped) > 0 {
-		return fmt.Errorf("no snapshot in %s is whole (%s): import the data of another server of the ensemble",
+		return fmt.Errorf("no snapshot in %s is intact (%s): import the data of another server of the ensemble",
 			l.files.SnapDir, l.report.Skipped[0])
 	}
 	return fmt.Errorf("there is no snapshot in %s, and the logs in %s do not begin with the first txn: name the dataDir of its zoo.cfg,"+
@@ -189,8 +189,8 @@ func (l *loader) readLog(file File) error {
 			}
 			return nil
 		case err != nil && (errors.Is(err, ErrDamaged) || errors.Is(err, ErrVersion)):
-			return fmt.Errorf("%w; the last good txn is %v: import the data of another server of the ensemble, or name a copy"+
-				" of the directories without what follows", &FileError{Path: file.Path, Offset: log.Offset(), Err: err}, l.tree.Last)
+			return fmt.Errorf("%w; the last good txn is %v: import the data of another server of the ensemble, or of a copy"+
+				" from which you have removed everything after it, which loses those txns", &FileError{Path: file.Path, Offset: log.Offset(), Err: err}, l.tree.Last)
 		case err != nil:
 			return err
 		case txn.Zxid <= l.tree.Last:
@@ -199,7 +199,7 @@ func (l *loader) readLog(file File) error {
 			return nil
 		}
 		if !l.tree.Last.precedes(txn.Zxid) && l.report.Gap == "" {
-			l.report.Gap = fmt.Sprintf("between %v and %v, where %s goes on", l.tree.Last, txn.Zxid, filepath.Base(file.Path))
+			l.report.Gap = fmt.Sprintf("between %v and %v, where %s continues", l.tree.Last, txn.Zxid, filepath.Base(file.Path))
 			if !l.options.Gaps {
 				return fmt.Errorf("%w %s", ErrGap, l.report.Gap)
 			}

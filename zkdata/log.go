@@ -48,8 +48,8 @@ func NewLogReader(r io.Reader) *LogReader {
 	return l
 }
 
-// Next returns the next txn, which dies with the call after it, or io.EOF. As in ZooKeeper, an entry that is not complete
-// ends the log: the server was killed while it wrote.
+// Next returns the next txn, which is valid until the next call, or io.EOF. As in ZooKeeper, an
+// incomplete entry ends the log: the server was killed while writing it.
 func (l *LogReader) Next() (*Txn, error) {
 	want, n := l.s.long(), l.s.int()
 	if l.s.err == nil && n <= 0 {
@@ -66,7 +66,7 @@ func (l *LogReader) Next() (*Txn, error) {
 		l.torn = true
 		return nil, io.EOF
 	case b[n] != endOfEntry, int64(adler32.Checksum(b[:n])) != want:
-		return nil, damaged("a txn is not as it was written")
+		return nil, damaged("a txn has a wrong checksum")
 	}
 	return &l.txn, l.txn.decode(b[:n])
 }
@@ -74,5 +74,5 @@ func (l *LogReader) Next() (*Txn, error) {
 // Torn reports whether the log ended in the middle of an entry.
 func (l *LogReader) Torn() bool { return l.torn }
 
-// Offset returns up to where the log was read.
+// Offset returns how many bytes have been read.
 func (l *LogReader) Offset() int64 { return l.s.offset() }

@@ -2,8 +2,8 @@ package zkdata
 
 import "encoding/binary"
 
-// Password returns the password of a session. ZooKeeper keeps none: every server works it out from the id, by the generator of
-// random numbers of Java, and so a client can come back to another server than its own.
+// Password returns the password of a session. ZooKeeper stores none: every server derives it from
+// the session ID with Java's random number generator, which lets a client reconnect to any server.
 func Password(session int64) [16]byte {
 	const (
 		secret     = 0xB3415C00

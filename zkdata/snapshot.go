@@ -95,8 +95,8 @@ func (u *unpacker) judge(err error) error {
 	return fmt.Errorf("%w: %w", ErrDamaged, err)
 }
 
-// ReadSnapshot makes a tree of a snapshot, from its first byte to its end. The name of the file tells how it is compressed,
-// and after which txn it was begun; the tree may hold later ones.
+// ReadSnapshot reads a whole snapshot. The file name tells its compression and the txn after which
+// it was started; the tree may hold later ones.
 func ReadSnapshot(name string, r io.Reader) (*Tree, error) {
 	z, ok := snapshotZxid(name)
 	if !ok {
@@ -105,7 +105,8 @@ func ReadSnapshot(name string, r io.Reader) (*Tree, error) {
 	return readSnapshot(name, z, r)
 }
 
-// BeginsSnapshot reports whether head, 8 bytes or more, can be the beginning of a snapshot, compressed or not.
+// BeginsSnapshot reports whether head, of at least 8 bytes, can start a snapshot, compressed or
+// not.
 func BeginsSnapshot(head []byte) bool {
 	return packing(head) != "" || strings.HasPrefix(string(head), snapshotMagic)
 }
@@ -135,7 +136,7 @@ func readSnapshot(name string, z Zxid, r io.Reader) (*Tree, error) {
 	x.readZnodes()
 	x.readEnd()
 	if errors.Is(x.err, io.ErrUnexpectedEOF) {
-		x.err = damaged("it is cut off")
+		x.err = damaged("it is truncated")
 	}
 	if x.err != nil {
 		return nil, &FileError{Path: name, Offset: x.offset(), Err: x.err}
@@ -208,7 +209,7 @@ func (x *snapshotReader) parent(path []byte) uint32 {
 	}
 	above, name := split(path)
 	if len(x.family) == 0 || path[0] != '/' || len(name) == 0 {
-		x.fail(damaged("a znode has the impossible path %q", path))
+		x.fail(damaged("a znode has the invalid path %q", path))
 		return 0
 	}
 	for n, a := range slices.Backward(x.family) {
@@ -257,7 +258,7 @@ func (x *snapshotReader) add(parent uint32, data, rest []byte) uint32 {
 	}
 	_, name := split(x.path)
 	if parent != 0 && x.tree.child(parent, name) != 0 {
-		x.fail(damaged("the znode %q comes twice", x.path))
+		x.fail(damaged("the znode %q occurs twice", x.path))
 		return 0
 	}
 	id, err := x.tree.attach(parent, x.path, name, data, n)
@@ -275,7 +276,7 @@ func (x *snapshotReader) readSeal() {
 		x.fail(damaged("its checksum is wrong"))
 	}
 	if end := x.buffer(); x.err == nil && string(end) != "/" {
-		x.fail(damaged("it has no end"))
+		x.fail(damaged("its end marker is missing"))
 	}
 }
 
@@ -302,6 +303,6 @@ func (x *snapshotReader) readEnd() {
 		left = x.rest(endBytes)
 	}
 	if len(left) > 0 && x.err == nil {
-		x.fail(damaged("something follows its end"))
+		x.fail(damaged("it has trailing data"))
 	}
 }

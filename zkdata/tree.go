@@ -12,7 +12,7 @@ import (
 	"quoll/zab"
 )
 
-// Tree is what a ZooKeeper holds in memory: znodes and sessions after one txn.
+// Tree is ZooKeeper's in-memory state: the znodes and sessions after one txn.
 type Tree struct {
 	Last Zxid // the last txn that is in the tree for certain
 
@@ -31,14 +31,14 @@ const (
 	configPath = "/zookeeper/config"
 )
 
-// What the owner of a znode says when it is no session.
+// Values of a znode's owner field that are not sessions.
 const (
 	OwnerContainer int64 = math.MinInt64
 	ownerTTL       int64 = -1 << 56 // 0xff in the first byte | the time to live in ms
 	maxTTL         int64 = 1<<40 - 1
 )
 
-// TTLMs returns the time to live that the owner of a znode stands for, 0 if it has none.
+// TTLMs returns the TTL that a znode's owner field encodes, or 0.
 func TTLMs(owner int64) int64 {
 	if owner >= ownerTTL && owner < 0 {
 		return owner & maxTTL
@@ -51,7 +51,7 @@ func Ephemeral(owner int64) bool {
 	return owner != 0 && owner != OwnerContainer && (owner < ownerTTL || owner > 0)
 }
 
-// Stat is what is stored of a znode besides data and access control list.
+// Stat is a znode's stored metadata, without its ACL.
 type Stat struct {
 	Czxid, Mzxid, Pzxid Zxid
 	Ctime, Mtime        int64
@@ -61,7 +61,7 @@ type Stat struct {
 	Children            int
 }
 
-// Znode is a znode of a Tree. Its bytes alias the tree and die with the step to the next one.
+// Znode is a znode of a Tree. Its byte slices alias the tree and are valid for one step of a walk.
 type Znode struct {
 	Path []byte // "/" for the root
 	Data []byte // nil: null
@@ -69,7 +69,7 @@ type Znode struct {
 	Stat Stat
 }
 
-// DecodeACL returns the entries of an access control list. They are not to be changed.
+// DecodeACL returns the entries of an ACL. The caller must not modify them.
 func DecodeACL(list []byte) []wire.ACL {
 	d := jute.NewDecoder(list)
 	return wire.DecodeACLs(&d)
@@ -84,7 +84,7 @@ func newTree() *Tree {
 	}
 }
 
-// New returns the tree with which a ZooKeeper begins.
+// New returns the tree of a new ZooKeeper server.
 func New() *Tree {
 	t := newTree()
 	_, err := t.attach(0, nil, nil, []byte{}, node{acl: t.lists.add(openACL)})
@@ -128,7 +128,7 @@ func (t *Tree) complete() {
 // Count returns the number of znodes.
 func (t *Tree) Count() int { return t.count }
 
-// Sessions returns the time-outs of all sessions, in ms, by id.
+// Sessions returns the timeout of each session in milliseconds, by session ID.
 func (t *Tree) Sessions() map[int64]int32 { return t.sessions }
 
 // attach adds a znode, which counts in the digest and for its session.
@@ -173,8 +173,8 @@ func (t *Tree) appendPath(b []byte, id uint32) []byte {
 	return b
 }
 
-// Znodes walks over the tree: parents before their children, those from the newest to the oldest. So two servers with the same
-// state give the same walk, which the order in their files does not.
+// Znodes walks the tree: parents before their children, and siblings from newest to oldest. Two
+// servers with the same state thus give the same walk, although their files differ in order.
 func (t *Tree) Znodes() iter.Seq[*Znode] {
 	return func(yield func(*Znode) bool) {
 		w := walk{tree: t, yield: yield}

@@ -33,10 +33,11 @@ var typeNames = map[int32]string{
 	TypeCreateSession: "createSession", TypeCloseSession: "closeSession",
 }
 
-// TypeName returns the name of a type of txn, "" if there is no such type.
+// TypeName returns the name of a txn type, or "" for an unknown one.
 func TypeName(t int32) string { return typeNames[t] }
 
-// Txn is an entry of a log: what one request has changed. Its bytes die with the next call of the reader that it is from.
+// Txn is a log entry: the changes of one request. Its byte slices are valid until the reader's next
+// call.
 type Txn struct {
 	Session int64
 	Cxid    int32 // the client's number of the request
@@ -49,11 +50,12 @@ type Txn struct {
 	Closed    [][]byte // paths that a closeSession deletes; before 3.6 it deletes what the session owns and names nothing
 	Code      int32    // of an error txn
 
-	// TreeDigest is that of the whole tree after the txn, 0 if the server wrote none (before 3.6, or switched off).
+	// TreeDigest is the digest of the whole tree after the txn, or 0 if the server wrote none
+	// (before 3.6, or disabled).
 	TreeDigest uint64
 }
 
-// Op is a change of one znode, with the results that the leader has worked out.
+// Op is a change to one znode, with the results that the leader computed.
 type Op struct {
 	Type    int32
 	Path    []byte

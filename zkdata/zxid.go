@@ -2,8 +2,8 @@ package zkdata
 
 import "strconv"
 
-// Zxid is the number of a txn as ZooKeeper splits it: the epoch of the leader in the upper 32 bits, its counter in the lower
-// ones. A server that stands alone stays in epoch 0.
+// Zxid is a txn ID in ZooKeeper's layout: the leader's epoch in the upper 32 bits and its counter
+// in the lower 32. A standalone server stays in epoch 0.
 type Zxid uint64
 
 const counterBits = 32
@@ -11,7 +11,7 @@ const counterBits = 32
 // Epoch returns the epoch of the leader that proposed the txn.
 func (z Zxid) Epoch() uint32 { return uint32(z >> counterBits) }
 
-// Counter returns the place of the txn in its epoch, from 1.
+// Counter returns the position of the txn in its epoch, starting at 1.
 func (z Zxid) Counter() uint32 { return uint32(z) }
 
 // String prints z as ZooKeeper does.

@@ -1,17 +1,17 @@
-// Package backup is how a server gives the whole tree at one zxid to a tool: its newest snapshot file, as it is on the disk, and
-// the txns behind it. Neither side needs memory for it, the server does no more than read files, and the one who asks
-// puts the tree together.
+// Package backup is the protocol by which a server sends its whole tree at one zxid to a tool: the
+// newest snapshot file as it is on disk, then the txns after it. The server only streams files,
+// and the receiver assembles the tree.
 //
-// A tool sends the word instead of the length of a first frame, as operators do with four-letter words, and its credentials:
+// A tool sends a four-letter word in place of the first frame's length, and its credentials:
 //
 //	"bkup" | length 4 | user:password of the digest scheme
 //
-// and reads until the server closes the connection. All numbers are big-endian:
+// It then reads until the server closes the connection. All numbers are big-endian:
 //
 //	0 | snapshot's zxid 8 | its size 8 | last zxid 8 | the file | for each txn: zxid 8, length 4, data | 0 8 | CRC-32C of all 4
-//	1 | why not, as text
+//	1 | the reason for the refusal, as text
 //
-// It imports zab and must never import the server.
+// The package imports zab and must never import the server.
 package backup
 
 import (
@@ -25,34 +25,34 @@ import (
 	"quoll/zab"
 )
 
-// Word is what the connection begins with.
+// Word is the four-letter word that requests a backup.
 const Word = "bkup"
 
 const (
 	granted byte = 0
 	refused byte = 1
 
-	mostAuth    = 1 << 10  // bytes of credentials
-	mostTxn     = 64 << 20 // bytes of a txn, as in the log
-	mostReason  = 4 << 10
+	maxAuth     = 1 << 10  // bytes of credentials
+	maxTxn      = 64 << 20 // bytes of a txn, as in the log
+	maxReason   = 4 << 10
 	streamBytes = 128 << 10
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// AppendRequest appends what a tool sends.
+// AppendRequest appends a backup request to b.
 func AppendRequest(b []byte, auth string) []byte {
 	return append(binary.BigEndian.AppendUint32(append(b, Word...), uint32(len(auth))), auth...)
 }
 
-// ParseRequest returns the credentials behind the word, false while they are not whole.
+// ParseRequest parses the credentials after the word. whole is false while they are incomplete.
 func ParseRequest(b []byte) (auth string, whole bool, err error) {
 	if len(b) < 4 {
 		return "", false, nil
 	}
 	n := binary.BigEndian.Uint32(b)
 	switch {
-	case n > mostAuth:
+	case n > maxAuth:
 		return "", false, fmt.Errorf("backup: credentials of %d bytes", n)
 	case int(n) > len(b)-4:
 		return "", false, nil
@@ -60,7 +60,7 @@ func ParseRequest(b []byte) (auth string, whole bool, err error) {
 	return string(b[4 : 4+n]), true, nil
 }
 
-// Refuse says why there is no backup.
+// Refuse rejects a request with a reason.
 func Refuse(w io.Writer, reason string) error {
 	_, err := w.Write(append([]byte{refused}, reason...))
 	return err
@@ -71,14 +71,14 @@ type Storage interface {
 	// Snapshots returns the zxids of the snapshots of the history, ascending.
 	Snapshots() []zab.Zxid
 	OpenSnapshot(z zab.Zxid) (io.ReadCloser, int64, error)
-	// Read gives f the txns of (from, to], and keeps them from being purged meanwhile.
+	// Read calls f with the txns of (from, to], and keeps them from being purged meanwhile.
 	Read(from, to zab.Zxid, f func([]zab.Txn) error) error
 }
 
 // attempts bounds how often a purge may come in between before anything was sent.
 const attempts = 5
 
-// Send writes the tree at a committed txn that is applied.
+// Send writes the tree as of applied, a txn that is committed and applied.
 func Send(w io.Writer, log Storage, applied zab.Zxid) error {
 	s := &sender{applied: applied, crc: crc32.New(castagnoli)}
 	s.w = bufio.NewWriterSize(io.MultiWriter(w, s.crc), streamBytes)
@@ -162,28 +162,29 @@ func (s *sender) begin(from zab.Zxid, snapshot io.Reader, size int64) error {
 	return err
 }
 
-// Receiver builds a tree of what comes.
+// Receiver builds a tree from an incoming backup.
 type Receiver interface {
 	// Snapshot reads size bytes of a snapshot file.
 	Snapshot(z zab.Zxid, size int64, r io.Reader) error
-	// Txn applies what follows the snapshot. Data die with the call.
+	// Txn applies a txn after the snapshot. Its data are only valid during the call.
 	Txn(t zab.Txn) error
 }
 
-// ErrRefused says that the server does not give a backup, and why.
-var ErrRefused = errors.New("the server gives no backup")
+// ErrRefused reports that the server refused the backup. The wrapping error has the server's
+// reason.
+var ErrRefused = errors.New("the server refused the backup")
 
-// Receive reads an answer to its end. What the Receiver has built may be used only if there is no error.
+// Receive reads a whole response. What the Receiver has built is valid only if there is no error.
 func Receive(r io.Reader, to Receiver) error {
 	in := &reader{r: bufio.NewReaderSize(r, streamBytes)}
 	var head [1 + 3*8]byte
 	if _, err := io.ReadFull(in, head[:1]); err != nil {
-		return fmt.Errorf("backup: no answer: %w", err)
+		return fmt.Errorf("backup: no response: %w", err)
 	}
 	if head[0] != granted {
-		reason, _ := io.ReadAll(io.LimitReader(in.r, mostReason)) // what has come of it
+		reason, _ := io.ReadAll(io.LimitReader(in.r, maxReason)) // what has come of it
 		if head[0] != refused {
-			return errors.New("backup: the answer is none of a server that knows of backups")
+			return errors.New("backup: unexpected response; the server does not support backups")
 		}
 		return fmt.Errorf("%w: %s", ErrRefused, reason)
 	}
@@ -225,8 +226,8 @@ func (in *reader) txns(at, last zab.Zxid, to Receiver) error {
 			return cutOff(err)
 		}
 		n := int(binary.BigEndian.Uint32(head[8:]))
-		if n > mostTxn || !at.Precedes(z) {
-			return fmt.Errorf("backup: txn %v of %d bytes behind %v", z, n, at)
+		if n > maxTxn || !at.Precedes(z) {
+			return fmt.Errorf("backup: txn %v of %d bytes cannot follow %v", z, n, at)
 		}
 		buf = buf[:0]
 		for len(buf) < n { // grows with the bytes that came
@@ -247,13 +248,13 @@ func (in *reader) txns(at, last zab.Zxid, to Receiver) error {
 		return cutOff(err)
 	}
 	if binary.BigEndian.Uint32(sum[:]) != want || at != last {
-		return fmt.Errorf("backup: it is damaged, or ends at %v and not at %v", at, last)
+		return fmt.Errorf("backup: wrong checksum, or it ends at %v instead of %v", at, last)
 	}
 	return nil
 }
 
 func cutOff(err error) error {
-	return fmt.Errorf("backup: the connection ended before all had come: %w", err)
+	return fmt.Errorf("backup: the connection closed before the backup was complete: %w", err)
 }
 
 // reader keeps the checksum of what it has read, and its error.
