@@ -68,7 +68,7 @@ var layers = []layer{
 	{".", "config internal/server metrics replica transport/admin tree zab", false},
 	{"internal/auth", "config kerberos metrics replica sasl secure transport transport/admin zab", false},
 	{"internal/storage", "config internal/flow log log/vfs metrics replica tree zab", false},
-	{"internal/startup", "config internal/lineage log log/vfs membership tree zab", false},
+	{"internal/startup", "config internal/lineage log log/vfs membership tree zab zkdata", false},
 	{"internal/members", "config internal/startup membership replica transport zab", false},
 	{"internal/integration", "", false},
 	{"internal/flow", "", false},
@@ -85,7 +85,7 @@ var layers = []layer{
 		"cmd/internal/znodecmd", false},
 	{"cmd/internal/cli", "kerberos log/vfs sasl secure transport transport/client transport/wire zab", false},
 	{"cmd/internal/clitest", ". cmd/internal/cli jepsen/cluster secure transport/backup transport/jute transport/wire zab", false},
-	{"cmd/internal/datacmd", "config internal/startup . cmd/internal/cli datadir internal/layout internal/source log log/vfs restore secure transport/client transport/wire tree zab zkdata", false},
+	{"cmd/internal/datacmd", "config internal/startup . cmd/internal/cli datadir internal/layout internal/source log log/vfs properties restore secure transport/client transport/wire tree zab zkdata", false},
 	{"cmd/internal/opscmd", "cmd/internal/cli cmd/internal/doctor cmd/internal/top config transport/client transport/fourletter " +
 		"transport/wire", false},
 	{"cmd/internal/servecmd", ". cmd/internal/cli config internal/atomicfile jepsen/cluster secure transport/backup zab", false},

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"path"
 	"testing"
 
@@ -13,6 +14,7 @@ import (
 	"quoll/datadir"
 	"quoll/log"
 	"quoll/log/vfs"
+	"quoll/tree"
 	"quoll/zab"
 )
 
@@ -73,7 +75,10 @@ func TestRestored(t *testing.T) {
 		require.NoError(t, restore(probe))
 		started, err := w.starts(probe)
 		require.NoError(t, err)
-		require.Equal(t, want, started.Digest())
+		restored := started.Digest()
+		require.Equal(t, persistent(w.treeAt(at)), persistent(started))
+		require.Zero(t, started.SessionCount()+started.EphemeralCount())
+		require.NoError(t, started.Verify())
 
 		crashed := other.Kill()
 		k := rapid.IntRange(1, probe.Changes()).Draw(t, "crash")
@@ -84,15 +89,26 @@ func TestRestored(t *testing.T) {
 			opts.Autocreate = aside // a directory that is still empty is that of a new server
 			half, serr := (&writer{opts: opts}).starts(vfs.NewOverlay(crashed))
 			if serr == nil && half.Applied() != 0 {
-				require.Contains(t, []uint64{old, want}, half.Digest(), "after a crash at change %d", k)
+				require.Contains(t, []uint64{old, restored}, half.Digest(), "after a crash at change %d", k)
 			}
 			require.False(t, aside && serr == nil && half.Applied() == 0, "nothing is left after a crash at change %d", k)
 		}
 		require.NoError(t, restore(crashed))
 		started, err = w.starts(crashed)
 		require.NoError(t, err)
-		require.Equal(t, want, started.Digest())
+		require.Equal(t, restored, started.Digest())
 	})
+}
+
+// persistent describes the znodes that a restore keeps.
+func persistent(t *tree.Tree) map[string]string {
+	all := map[string]string{}
+	for z := range t.Content().Znodes {
+		if _, ephemeral := t.Session(z.Owner); !ephemeral && string(z.Path) != "/zookeeper/config" {
+			all[string(z.Path)] = fmt.Sprint(*z)
+		}
+	}
+	return all
 }
 
 // What cannot be restored is named, and leaves nothing behind.
@@ -119,18 +135,18 @@ func TestRestoreRefuses(t *testing.T) {
 		require.NoError(t, ferr)
 		_, ferr = f.WriteAt(change(bytes.Clone(good)), 0)
 		require.NoError(t, ferr)
-		target := newDisk(t, "/var")
+		target := newDisk(t, "/var", dataDir, logDir)
 		_, _, err = datadir.Restore(ctx, datadir.Place{FS: backups, Dir: name}, latest, place(target), false)
 		require.ErrorContains(t, err, what)
 		if errors.Is(err, log.ErrBadSnapshot) {
-			require.ErrorContains(t, err, "take a whole copy of this backup, or another one")
+			require.ErrorContains(t, err, "use an intact copy of this backup, or another backup")
 		}
 		require.Empty(t, names(t, target))
 	}
 
 	from := datadir.Place{FS: backups, Dir: saved.File}
 	_, _, err = datadir.Restore(ctx, from, latest, place(disk), false)
-	require.ErrorContains(t, err, "a server runs in "+dataDir)
+	require.ErrorContains(t, err, "stop the other server")
 	require.NoError(t, w.log.Close())
 	before := files(t, disk)
 	_, _, err = datadir.Restore(ctx, from, latest, place(disk), false)
@@ -156,7 +172,7 @@ func TestRestoreRefuses(t *testing.T) {
 
 	stopped, cancel := context.WithCancel(ctx)
 	cancel()
-	target := newDisk(t, "/var")
+	target := newDisk(t, "/var", dataDir, logDir)
 	_, _, err = datadir.Restore(stopped, from, latest, place(target), false)
 	require.ErrorIs(t, err, context.Canceled)
 	require.Empty(t, names(t, target))

@@ -78,12 +78,6 @@ func readTree(ctx context.Context, disk vfs.FS, name string) (t *tree.Tree, err 
 	return t, consistent(name, z, t, err)
 }
 
-// copyBackup copies a backup, verifies it on the way and returns its tree.
-func copyBackup(ctx context.Context, from vfs.FS, name string, to vfs.FS, copied string) (t *tree.Tree, err error) {
-	z, err := log.CopySnapshotFile(from, name, to, copied, restorer(ctx, &t))
-	return t, consistent(name, z, t, err)
-}
-
 // restorer returns a function that reads a tree, and fails once ctx ends.
 func restorer(ctx context.Context, t **tree.Tree) func(io.Reader) error {
 	return func(r io.Reader) (err error) {

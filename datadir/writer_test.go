@@ -166,12 +166,14 @@ func (w *writer) purge() {
 }
 
 // at returns the digest of the tree after the last txn up to z.
-func (w *writer) at(z zab.Zxid) uint64 {
+func (w *writer) at(z zab.Zxid) uint64 { return w.treeAt(z).Digest() }
+
+func (w *writer) treeAt(z zab.Zxid) *tree.Tree {
 	n := slices.IndexFunc(w.txns, func(t zab.Txn) bool { return t.Zxid > z })
 	if n < 0 {
 		n = len(w.txns)
 	}
-	return treeOf(w.txns[:n]).Digest()
+	return treeOf(w.txns[:n])
 }
 
 // live does n random things.

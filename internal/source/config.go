@@ -60,14 +60,14 @@ func ReadProperties(name string) (map[string]string, error) {
 	return keys, err
 }
 
-// checkCreatable refuses to create a directory that the server might not use: it resolves a relative
+// checkPaths refuses a missing directory that the server might not mean: it resolves a relative
 // path against its own working directory, and does not expand quotes, variables or comments.
-func (c *Config) checkCreatable() error {
+func (c *Config) checkPaths() error {
 	for _, key := range []string{"dataDir", "dataLogDir"} {
 		dir := c.Keys[key]
 		if _, err := os.Stat(dir); dir != "" && err != nil && (!filepath.IsAbs(dir) || strings.ContainsAny(dir, `$#;"'`)) {
-			return fmt.Errorf("%s: %s=%s does not exist and is not a plain absolute path: correct it, or create the directory "+
-				"and run this command in the server's working directory", c.Path, key, dir)
+			return fmt.Errorf("%s: %s=%s does not exist and is not a plain absolute path: quotes, variables and comments are not expanded, "+
+				"and a relative path must exist in the working directory", c.Path, key, dir)
 		}
 	}
 	return nil

@@ -70,7 +70,7 @@ func Destination(name, logDir string) (Location, error) {
 		return l, fmt.Errorf("%s is an archive, not a data directory: the source comes first, the destination second", l.Dir)
 	}
 	if l.Config != nil {
-		return l, l.Config.checkCreatable()
+		return l, l.Config.checkPaths()
 	}
 	if _, used, rerr := layout.Resolve(disk, l.Dir); rerr == nil && !layout.Same(disk, used, l.LogDir) && layout.HasLog(disk, used) {
 		return l, fmt.Errorf("the log of %s is in %s, not in %s: omit --log-dir, or pass the zoo.cfg if dataLogDir has changed",

@@ -174,6 +174,9 @@ func (o *opener) directories(name string) (*Source, error) {
 	if err != nil && o.ZooKeeper && errors.Is(err, layout.ErrLogElsewhere) { // that is Quoll's log
 		l, err = Locate(name, name)
 	}
+	if err == nil && l.Config != nil {
+		err = l.Config.checkPaths()
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package startup
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"slices"
@@ -26,7 +27,7 @@ type Inspection struct {
 func Inspect(o Options) (*Inspection, error) {
 	o.setDefaults()
 	in, err := glance(&o)
-	if err != nil || in.Log == Installing {
+	if err != nil || in.Log != Own {
 		return in, err
 	}
 	disk := vfs.NewOverlay(o.Log.FS)
@@ -71,6 +72,11 @@ func glance(o *Options) (*Inspection, error) {
 	}
 	if in.Initialize {
 		in.minEpoch = readMinEpoch(o.Log.FS, names[log.InitializeName])
+	}
+	if in.Log == Own {
+		if in.Problem = cmp.Or(staleImport(o.Log), leftOverLog(o.Log, in.minEpoch)); in.Problem != nil {
+			in.Log = Unusable
+		}
 	}
 	// With the silent file the operator says that there are servers which this data does not know.
 	grewLater := in.Silent && o.Reconfig && !o.Standalone

@@ -161,6 +161,9 @@ func (d *Data) report(o *Options) {
 	r, st, logger := d.Recovery, &d.Recovery.State, o.Logger
 	logger.Info("data loaded", "snapshot", st.Snapshot, "zxid", st.History.Last(), "accepted", st.AcceptedEpoch,
 		"current", st.CurrentEpoch, "segments", r.Segments, "bytes", r.Bytes)
+	if _, err := overtaken(o.Log); err != nil {
+		logger.Warn("ZooKeeper has run since its data were imported; Quoll does not have its later writes", "why", err)
+	}
 	if r.Torn != nil {
 		logger.Warn("the log ended in the middle of a write, as after a crash; the torn tail was truncated",
 			"segment", r.Torn.Segment, "offset", r.Torn.Offset, "zxid", r.Torn.Last, "why", r.Torn.Reason)

@@ -25,8 +25,9 @@ quoll restore --path /app --server zoo1:2181 /backup/snapshot.0000010000000072`
 
 // Examples implements cli.Command.
 func (*importCmd) Examples() string {
-	return `quoll import --dry-run /var/lib/zookeeper
-quoll import /var/lib/zookeeper /var/lib/quoll`
+	return `quoll import --dry-run /etc/zookeeper/zoo.cfg
+# On each host, after stopping its ZooKeeper.
+quoll import /etc/zookeeper/zoo.cfg /etc/quoll/zoo.cfg`
 }
 
 // Examples implements cli.Command.

@@ -3,121 +3,139 @@ package datacmd
 import (
 	"errors"
 	"fmt"
-	"io"
-	"log/slog"
+	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
-	"runtime/debug"
 	"strings"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/layout"
+	"quoll/internal/source"
+	"quoll/internal/startup"
 	"quoll/log"
+	"quoll/log/vfs"
 	"quoll/tree"
-	"quoll/zkdata"
 )
 
-// importCmd moves the data of a ZooKeeper in. The source is only read.
+// importCmd converts ZooKeeper's data. It only reads the source.
 type importCmd struct {
-	Source string `arg:"" name:"zkdir" type:"path" help:"The dataDir of a ZooKeeper, 3.4 to 3.9, that is stopped."`
-	Dir    string `arg:"" optional:"" type:"path" help:"The dataDir of the server to be, empty or missing. It may be that of the ZooKeeper, whose files stay as they are."`
+	Source string `arg:"" name:"zkdir" type:"path" help:"The zoo.cfg or dataDir of a stopped ZooKeeper 3.4 to 3.9, or one of its snapshot files; - reads a snapshot from standard input."`
+	Dir    string `arg:"" optional:"" type:"path" help:"Quoll's zoo.cfg or data directory. It may be ZooKeeper's own, whose files stay unchanged."`
 
-	LogDir       string `type:"path" placeholder:"DIR" help:"The dataLogDir of the ZooKeeper, if its zoo.cfg has one."`
-	DropSessions bool   `help:"Leave sessions and their ephemerals out. Without it they come along, and a client has its whole time-out to come back."`
-	DryRun       bool   `help:"Read and check everything, write nothing."`
-	Force        bool   `help:"Go on when txns are missing, or when the tree is not what ZooKeeper's digest says."`
-	JSON         bool   `name:"json" help:"Report as JSON."`
+	LogDir       string `type:"path" placeholder:"DIR" help:"ZooKeeper's dataLogDir, if it has one and the source is not its zoo.cfg."`
+	Aside        bool   `help:"Move Quoll data that the destination already holds into its quarantine directory."`
+	DropSessions bool   `help:"Leave out sessions and their ephemerals. By default they are kept, and each client has a full session timeout to reconnect."`
+	DryRun       bool   `help:"Read and check everything, but write nothing."`
+	Force        bool   `help:"Continue although txns are missing or the tree does not match ZooKeeper's digest. This can lose data."`
+	JSON         bool   `name:"json" help:"Print the report as JSON."`
 }
 
-// Validate asks for what is missing.
+// Validate is called by the command-line parser.
 func (i *importCmd) Validate() error {
 	if i.Dir == "" && !i.DryRun {
-		return errors.New(`expected "<dir>", the dataDir of the server to be; --dry-run does without`)
+		return errors.New(`expected "<dir>", Quoll's zoo.cfg or data directory; only --dry-run needs none`)
 	}
 	return nil
 }
 
 // Run performs the command.
-func (i *importCmd) Run(c *cli.Console) error {
-	cli.ManageMemory(slog.New(slog.DiscardHandler))
-	files, err := zkdata.Find(i.Source, i.LogDir)
-	if err != nil {
-		return err
-	}
-	if i.Dir != "" && sameDirectory(i.Dir, files.SnapDir) {
-		return fmt.Errorf("%s has the files of the ZooKeeper itself: name %s for both, or another directory", i.Dir, filepath.Dir(files.SnapDir))
-	}
-	t, found, err := zkdata.Load(c.Ctx, files, zkdata.LoadOptions{Gaps: i.Force})
-	if errors.Is(err, zkdata.ErrGap) {
-		return fmt.Errorf("%w: bring back the file of the log that is missing, or import the data of another server of the ensemble; --force goes on without them, as ZooKeeper would", err)
-	}
-	if err != nil {
-		return err
-	}
-	running, err := runningOn(files)
-	if err != nil {
-		return err
-	}
-	if running != "" && !i.DryRun {
-		return fmt.Errorf("a ZooKeeper runs in %s, since %s: stop it first, or what it does from now on would be lost", i.Source, running)
-	}
-	if found.Mismatch != 0 && !i.Force {
-		return fmt.Errorf("after txn %v the tree is not what ZooKeeper's digest says: this server has lost something, or differed from the others;"+
-			" import the data of another server of the ensemble; --force takes them as they are", found.Mismatch)
-	}
-	r := newImportReport(files, found, t.Last)
-	if running != "" {
-		r.Notes = append(r.Notes, "a ZooKeeper runs there: "+running)
-	}
-	content := newConverter(t, r, i.DropSessions).content()
-	r.explain()
-	if !i.DryRun {
-		if err := i.write(c, content, r); err != nil {
+func (i *importCmd) Run(c *cli.Console) (err error) {
+	var to source.Location
+	if i.Dir != "" {
+		if to, err = source.Destination(i.Dir, ""); err != nil {
 			return err
 		}
 	}
-	if i.JSON {
+	meter := &source.Meter{}
+	s, err := openSource(c, i.Source, source.Options{LogDir: i.LogDir, Meter: meter, ZooKeeper: true})
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	from, ok := s.Source.(*source.ZooKeeper)
+	switch {
+	case !ok:
+		return fmt.Errorf("%s was written by Quoll: use quoll restore", i.Source)
+	case from.State == nil:
+		return fmt.Errorf("%s is a txn log, which holds no tree: name ZooKeeper's zoo.cfg or dataDir", i.Source)
+	case to.Dir != "" && from.Files.SnapDir != "" && layout.Same(vfs.OS(), to.Dir, from.Files.SnapDir):
+		return fmt.Errorf("%s holds ZooKeeper's own files: name %s for both, or another directory", i.Dir, filepath.Dir(from.Files.SnapDir))
+	}
+	r := newImportReport(from.Files, from.Report, from.State.Last)
+	origin, err := i.check(from, s.Config, r)
+	if err != nil {
+		return err
+	}
+	content := newConverter(from.State, r, i.DropSessions).content()
+	r.Zxid, r.Voters, r.Epoch = origin.Position().String(), origin.Voters, origin.CurrentEpoch
+	r.explain()
+	if !i.DryRun {
+		to.FS = meter.FS(c.Ctx, vfs.OS())
+		err = metered(c, "writing and verifying", meter, func() error { return i.write(c, to, origin, content, r) })
+		reportMoved(c, r.Moved)
+	}
+	switch {
+	case err != nil:
+		return err
+	case i.JSON:
 		return c.JSON(r)
 	}
 	return c.Printf("%s", r.text())
 }
 
-// write makes the directory.
-func (i *importCmd) write(c *cli.Console, content *tree.Content, r *importReport) error {
-	write := func(w io.Writer) error { return content.Write(interruptibleWriter{c.Ctx, w}) }
-	check := func(r io.Reader) error {
-		content.Znodes = nil // what they are read from may go
-		debug.FreeOSMemory()
-		_, err := tree.Restore(tree.Options{Go: func(f func()) { go f() }}, interruptibleReader{c.Ctx, r})
-		return err
+// check verifies that the source is complete and final, and returns what identifies it.
+func (i *importCmd) check(from *source.ZooKeeper, cfg *source.Config, r *importReport) (*startup.Import, error) {
+	running, err := runningOn(from.Files, cfg)
+	switch damage := from.Damage(); {
+	case err != nil:
+		return nil, err
+	case running != "" && !i.DryRun:
+		return nil, fmt.Errorf("ZooKeeper is running on %s (%s): stop it first, or its later writes would be lost", i.Source, running)
+	case damage != nil && !i.Force:
+		return nil, fmt.Errorf("%w; --force imports the data as they are, and accepts the loss", damage)
+	case running != "":
+		r.Notes = append(r.Notes, "ZooKeeper is running: "+running)
 	}
-	if err := log.Found(log.Options{Dir: i.Dir}, content.Zxid, write, check); err != nil {
-		return err
+	origin := &startup.Import{SnapDir: filepath.ToSlash(from.Files.SnapDir), Last: from.State.Last}
+	if origin.SnapDir != "" {
+		if origin.LogDir, err = filepath.Abs(from.Files.LogDir); err == nil {
+			err = origin.ReadEpochs(vfs.OS())
+		}
 	}
-	r.Directory = i.Dir
-	return i.copyNumber(r)
+	if err == nil {
+		origin.Voters, err = zooKeeperVoters(cfg, from.State)
+	}
+	if err == nil {
+		err = origin.Seed().Check()
+	}
+	return origin, err
 }
 
-// copyNumber brings the number of the server along, which an ensemble asks for.
-func (i *importCmd) copyNumber(r *importReport) error {
-	const name = "myid"
-	text, err := os.ReadFile(filepath.Join(filepath.Dir(r.files.SnapDir), name))
-	if err != nil {
-		return nil // a server that stands alone has none
+// write creates the data directory.
+func (i *importCmd) write(c *cli.Console, to source.Location, origin *startup.Import, content *tree.Content, r *importReport) (err error) {
+	r.Moved, err = origin.Install(c.Ctx, log.Options{FS: to.FS, SnapDir: to.Dir, Dir: to.LogDir}, content, i.Aside)
+	if errors.Is(err, log.ErrHoldsData) {
+		return fmt.Errorf("%w; name another directory, or add --aside to quarantine these data and replace them with ZooKeeper's", err)
+	} else if err != nil {
+		return err
 	}
-	file, err := os.OpenFile(filepath.Join(i.Dir, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
-	if errors.Is(err, os.ErrExist) {
+	r.Directory = to.Dir
+	return copyMyID(origin.SnapDir, to.Dir, r)
+}
+
+// copyMyID copies ZooKeeper's myid file, unless the destination has one.
+func copyMyID(snapDir, dir string, r *importReport) error {
+	const name = "myid"
+	if _, err := os.Stat(path.Join(dir, name)); snapDir == "" || !errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if err != nil {
+	text, err := os.ReadFile(path.Join(path.Dir(snapDir), name))
+	if errors.Is(err, fs.ErrNotExist) { // a standalone server has none
+		return nil
+	} else if err != nil {
 		return err
 	}
-	_, err = file.Write(text)
 	r.Myid = strings.TrimSpace(string(text))
-	return errors.Join(err, file.Close())
-}
-
-func sameDirectory(a, b string) bool {
-	x, errA := os.Stat(a)
-	y, errB := os.Stat(b)
-	return errA == nil && errB == nil && os.SameFile(x, y)
+	return log.ReplaceFile(vfs.OS(), dir, name, text)
 }

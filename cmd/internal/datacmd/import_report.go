@@ -1,6 +1,7 @@
 package datacmd
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,13 +11,15 @@ import (
 	"quoll/zkdata"
 )
 
-// importReport is what an import says of itself.
+// importReport describes an import.
 type importReport struct {
 	Source   string   `json:"source"`
 	Snapshot string   `json:"snapshot,omitempty"`
 	Logs     int      `json:"logs"`
-	Txns     int      `json:"txns"` // that the logs have after the snapshot
-	Last     string   `json:"last"` // zxid of ZooKeeper
+	Txns     int      `json:"txns"`         // replayed after the snapshot
+	Last     string   `json:"last"`         // zxid of ZooKeeper
+	Epoch    uint32   `json:"currentEpoch"` // of ZooKeeper
+	Voters   string   `json:"voters"`       // "": standalone or unknown
 	Digests  int      `json:"digests"`
 	Faults   []string `json:"faults"`
 
@@ -24,16 +27,17 @@ type importReport struct {
 	DataBytes  int64 `json:"dataBytes"`
 	Ephemerals int   `json:"ephemerals"`
 	Containers int   `json:"containers"`
-	Expiring   int   `json:"expiring"` // with a time to live
+	Expiring   int   `json:"expiring"` // TTL znodes
 	Quotas     int   `json:"quotas"`
 	Sessions   int   `json:"sessions"`
 
 	LeftOut []string `json:"leftOut"`
 	Notes   []string `json:"notes"`
 
-	Directory string `json:"directory,omitempty"` // "": nothing was written
-	Zxid      string `json:"zxid"`                // with which a server begins
-	Myid      string `json:"myid,omitempty"`      // that was copied
+	Directory string   `json:"directory,omitempty"` // "": nothing was written
+	Zxid      string   `json:"zxid"`                // the position: the host with the highest one leads
+	Myid      string   `json:"myid,omitempty"`      // if it was copied
+	Moved     []string `json:"moved,omitempty"`
 
 	files             *zkdata.Files
 	found             *zkdata.Report
@@ -52,7 +56,7 @@ func newImportReport(files *zkdata.Files, found *zkdata.Report, last zkdata.Zxid
 	}
 }
 
-// explain says in words what was found wrong, left out, and will be different.
+// explain describes the problems found, what was left out, and what will be different.
 func (r *importReport) explain() {
 	fault := func(format string, args ...any) { r.Faults = append(r.Faults, fmt.Sprintf(format, args...)) }
 	leftOut := func(n int, format string, args ...any) {
@@ -63,36 +67,39 @@ func (r *importReport) explain() {
 	note := func(format string, args ...any) { r.Notes = append(r.Notes, fmt.Sprintf(format, args...)) }
 	f := r.found
 	for _, skipped := range f.Skipped {
-		fault("a snapshot is not whole, an older one and the logs replace it: %s", skipped)
+		fault("a snapshot is corrupt; an older one and the logs replace it: %s", skipped)
 	}
 	if f.Torn != "" {
-		fault("%s ends in the middle of a txn, as when a server is killed; nobody was told that it had happened", f.Torn)
+		fault("%s ends in the middle of a txn, as when a server is killed; this server never acknowledged that txn", f.Torn)
 	}
 	if f.Gap != "" {
 		fault("txns are missing %s", f.Gap)
 	}
 	if f.Mismatch != 0 {
-		fault("after txn %v the tree is not what ZooKeeper's digest says", f.Mismatch)
+		fault("after txn %v the tree does not match ZooKeeper's digest", f.Mismatch)
 	}
-	leftOut(r.droppedSessions, "%s, as told, with %s", count(r.droppedSessions, "session"), count(r.droppedEphemerals, "ephemeral"))
-	leftOut(r.strangeSessions, "%s with %s, whose numbers Quoll uses for other things: clients open new ones",
+	leftOut(r.droppedSessions, "%s with %s (--drop-sessions)", count(r.droppedSessions, "session"), count(r.droppedEphemerals, "ephemeral"))
+	leftOut(r.strangeSessions, "%s with %s, whose IDs are reserved in Quoll: their clients open new sessions",
 		count(r.strangeSessions, "session"), count(r.droppedEphemerals, "ephemeral"))
-	leftOut(f.Orphans, "%s of sessions that have ended: ZooKeeper deletes them when it starts, too", count(f.Orphans, "ephemeral"))
+	leftOut(f.Orphans, "%s of closed sessions, which ZooKeeper also deletes at startup", count(f.Orphans, "ephemeral"))
 	if r.members {
-		leftOut(1, "the list of servers in %s: the ensemble is the one in the zoo.cfg of the new servers", cli.ConfigPath)
+		leftOut(1, "the list of servers in %s: Quoll's zoo.cfg defines the new ensemble", cli.ConfigPath)
 	}
 	if n := len(f.Locked); n > 0 {
-		fault("ZooKeeper has lost the access control list of %s, the first is %s: a super user can use them, and give them another list with setAcl",
+		fault("ZooKeeper has lost the ACL of %s, the first being %s: only the superuser can access them until setAcl gives them a new one",
 			count(n, "znode"), f.Locked[0])
 	}
+	if len(r.files.Logs) == 0 {
+		note("no log was read: later txns are missing, and ZooKeeper writes a snapshot while it serves, so it may hold only part of the last ones")
+	}
 	if f.Adopted > 0 {
-		note("%s had a time to live in the form of ZooKeeper 3.5.3: they have it still", count(f.Adopted, "znode"))
+		note("%s had a TTL in ZooKeeper 3.5.3's encoding, which was converted", count(f.Adopted, "znode"))
 	}
 	if r.Quotas > 0 {
-		note("%s came along; hard limits are enforced if zoo.cfg has enforceQuota=true", count(r.Quotas, "quota"))
+		note("%s imported; hard limits are enforced if zoo.cfg has enforceQuota=true", count(r.Quotas, "quota"))
 	}
 	for _, scheme := range slices.Sorted(maps.Keys(r.schemes)) {
-		note("%s may be used by clients that have authenticated with %s: Quoll must offer that, or only a super user gets at them",
+		note("%s may be used by clients that have authenticated with %s: enable it in Quoll, or these clients lose access",
 			count(r.schemes[scheme], "znode"), scheme)
 	}
 }
@@ -112,31 +119,33 @@ func (r *importReport) text() string {
 		from = r.Snapshot
 	}
 	fmt.Fprintf(&b, "read        %s, and %s from %s\n", from, count(r.Txns, "txn"), count(r.Logs, "log"))
-	fmt.Fprintf(&b, "last txn    %s; of several servers, the one with the highest has everything\n", r.Last)
-	fmt.Fprintf(&b, "found       %s with %d bytes of data: %s, %s, %d with a time to live; %s\n",
+	fmt.Fprintf(&b, "last txn    %s, current epoch %d\n", r.Last, r.Epoch)
+	fmt.Fprintf(&b, "position    %s; among the hosts of an ensemble, the highest one is the most recent\n", r.Zxid)
+	fmt.Fprintf(&b, "voters      %s; hosts can only start together if this line is the same\n", cmp.Or(r.Voters, "standalone, or not in these files"))
+	fmt.Fprintf(&b, "found       %s with %d bytes of data: %s, %s, %d with a TTL; %s\n",
 		count(r.Znodes, "znode"), r.DataBytes, count(r.Ephemerals, "ephemeral"), count(r.Containers, "container"), r.Expiring, count(r.Sessions, "session"))
 	switch {
 	case r.found.Mismatch != 0:
 	case r.Digests > 0:
-		fmt.Fprintf(&b, "checked     the tree had ZooKeeper's digest after %s\n", count(r.Digests, "txn"))
+		fmt.Fprintf(&b, "checked     the tree matched ZooKeeper's digest after %s\n", count(r.Digests, "txn"))
 	default:
-		b.WriteString("checked     by the checksums of the files; this ZooKeeper wrote no digest of the tree\n")
+		b.WriteString("checked     by the files' checksums only; they have no tree digest to compare\n")
 	}
 	for _, part := range []struct {
 		head  string
 		lines []string
-	}{{"fault", r.Faults}, {"left out", r.LeftOut}, {"note", r.Notes}} {
+	}{{"problem", r.Faults}, {"left out", r.LeftOut}, {"note", r.Notes}} {
 		for _, line := range part.lines {
 			fmt.Fprintf(&b, "%-11s %s\n", part.head, line)
 		}
 	}
 	if r.Directory == "" {
-		b.WriteString("written     nothing, as told\n")
+		b.WriteString("written     nothing (--dry-run)\n")
 		return b.String()
 	}
-	fmt.Fprintf(&b, "written     %s, for a server that begins behind zxid %s\n", r.Directory, r.Zxid)
+	fmt.Fprintf(&b, "written     %s\n", r.Directory)
 	if r.Myid != "" {
-		fmt.Fprintf(&b, "            with its number, %s, in the file myid\n", r.Myid)
+		fmt.Fprintf(&b, "            with myid %s\n", r.Myid)
 	}
 	return b.String()
 }

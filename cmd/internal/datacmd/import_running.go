@@ -1,37 +1,103 @@
 package datacmd
 
 import (
+	"errors"
+	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 
+	"quoll/internal/layout"
+	"quoll/internal/source"
+	"quoll/log/vfs"
 	"quoll/zkdata"
 )
 
-// runningOn says why a ZooKeeper must be running on the files, "" if nothing shows it. It locks nothing itself: what can be seen is
-// that files have changed since they were listed, and, on Linux, that a process has a log open.
-func runningOn(files *zkdata.Files) (string, error) {
-	changed, err := files.Changed()
-	if changed != "" {
-		return changed + " has changed meanwhile", err
+// runningOn returns evidence that ZooKeeper is running on the files, or "" if there is none.
+// ZooKeeper takes no lock, and an idle one has no file open. cfg may be nil.
+func runningOn(files *zkdata.Files, cfg *source.Config) (string, error) {
+	if files.SnapDir == "" { // a single file
+		return "", nil
 	}
-	if len(files.Logs) == 0 || err != nil {
+	if changed, err := files.Changed(); changed != "" {
+		return changed + " changed while it was being read", nil
+	} else if err != nil {
 		return "", err
 	}
-	newest := files.Logs[len(files.Logs)-1].Path
-	log, err := os.Stat(newest)
-	if err != nil {
-		return "", err
+	processes, _ := filepath.Glob("/proc/[0-9]*") // there are none on other systems than Linux
+	for _, process := range processes {
+		if dir := dataDirOf(process); dir != "" && layout.Same(vfs.OS(), filepath.Join(dir, "version-2"), files.SnapDir) {
+			return "it is the dataDir of process " + filepath.Base(process), nil
+		}
+		if n := len(files.Logs); n > 0 && hasOpen(process, files.Logs[n-1].Path) {
+			return files.Logs[n-1].Path + " is open in process " + filepath.Base(process), nil
+		}
 	}
-	open, _ := filepath.Glob("/proc/[0-9]*/fd/*") // the pattern is right; elsewhere there are none
-	for _, fd := range open {
-		// Those of other users' processes cannot be read, which only hides them.
-		if target, err := os.Readlink(fd); err != nil || !strings.HasPrefix(filepath.Base(target), "log.") {
-			continue
-		}
-		if info, err := os.Stat(fd); err == nil && os.SameFile(info, log) {
-			return newest + " is open in process " + strings.Split(fd, "/")[2], nil
-		}
+	if address := busyAddress(cfg); address != "" {
+		return "its address " + address + " is in use", nil
 	}
 	return "", nil
+}
+
+// dataDirOf returns the dataDir of a process if its command line is that of a ZooKeeper server.
+func dataDirOf(process string) string {
+	text, _ := os.ReadFile(filepath.Join(process, "cmdline")) // the process may have ended
+	args := strings.Split(strings.TrimRight(string(text), "\x00"), "\x00")
+	i := slices.IndexFunc(args, func(arg string) bool {
+		return strings.HasSuffix(arg, ".QuorumPeerMain") || strings.HasSuffix(arg, ".ZooKeeperServerMain")
+	})
+	// resolve returns a path as the process sees it, which may be in a container.
+	resolve := func(name string) string {
+		base := filepath.Join(process, "cwd")
+		if filepath.IsAbs(name) {
+			base = filepath.Join(process, "root")
+		}
+		if _, err := os.Stat(base); err != nil { // another user's process
+			return name
+		}
+		return base + "/" + name
+	}
+	switch args = args[i+1:]; {
+	case i < 0 || len(args) == 0:
+		return ""
+	case len(args) > 1: // port and dataDir
+		return resolve(args[1])
+	}
+	keys, _ := source.ReadProperties(resolve(args[0]))
+	if keys["dataDir"] == "" {
+		return ""
+	}
+	return resolve(keys["dataDir"])
+}
+
+// hasOpen reports whether a process has a log open. Other users' processes cannot be seen.
+func hasOpen(process, log string) bool {
+	open, _ := filepath.Glob(filepath.Join(process, "fd", "*"))
+	return slices.ContainsFunc(open, func(fd string) bool {
+		target, err := os.Readlink(fd)
+		return err == nil && filepath.Base(target) == filepath.Base(log) && layout.Same(vfs.OS(), fd, log)
+	})
+}
+
+// busyAddress returns a client address of cfg that cannot be bound. That also finds a ZooKeeper that
+// is embedded in another program, or whose process is hidden.
+func busyAddress(cfg *source.Config) string {
+	if cfg == nil {
+		return ""
+	}
+	for _, key := range []string{"clientPort", "secureClientPort"} {
+		if cfg.Keys[key] == "" {
+			continue
+		}
+		address := net.JoinHostPort(strings.Trim(cfg.Keys[key+"Address"], "[]"), cfg.Keys[key])
+		l, err := net.Listen("tcp", address)
+		if errors.Is(err, syscall.EADDRINUSE) {
+			return address
+		} else if err == nil {
+			l.Close()
+		}
+	}
+	return ""
 }

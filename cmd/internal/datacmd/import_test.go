@@ -14,8 +14,11 @@ import (
 	"quoll"
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
+	"quoll/datadir"
+	"quoll/internal/startup"
+	"quoll/log"
+	"quoll/log/vfs"
 	"quoll/transport/client"
-	"quoll/tree"
 	"quoll/zkdata"
 )
 
@@ -195,11 +198,12 @@ func TestSettling(t *testing.T) {
 		r := newImportReport(&zkdata.Files{}, &zkdata.Report{}, from.Last)
 		content := newConverter(from, r, drop).content()
 		r.explain()
-		var file bytes.Buffer
-		require.NoError(t, content.Write(&file))
-		to, err := tree.Restore(tree.Options{}, &file)
+		disk, origin := vfs.NewMem(), startup.Import{Last: from.Last}
+		_, err := origin.Install(t.Context(), log.Options{FS: disk, SnapDir: "/data"}, content, false)
 		require.NoError(t, err)
-		require.Empty(t, to.Membership())
+		to, err := datadir.ReadBackup(disk, "/data/"+log.SnapshotName(origin.Position()))
+		require.NoError(t, err)
+		require.Empty(t, datadir.Members(to))
 		require.Greater(t, uint64(to.Applied()), uint64(from.Last))
 		_, kept := to.Lookup([]byte("/e"))
 		require.Equal(t, !drop, kept)

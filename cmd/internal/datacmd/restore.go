@@ -6,22 +6,28 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/datadir"
+	"quoll/internal/layout"
 	"quoll/internal/source"
+	"quoll/internal/startup"
+	"quoll/log"
 	"quoll/log/vfs"
+	"quoll/tree"
+	"quoll/zab"
 )
 
 // restoreCmd creates a data directory from a backup, or restores a subtree to a running ensemble.
 type restoreCmd struct {
 	cli.Target
-	LogDir    string         `type:"path" placeholder:"DIR" help:"The dataLogDir of the destination, if it cannot be found automatically."`
-	Aside     bool           `help:"Move the destination's existing data into its quarantine directory."`
-	To        moment         `placeholder:"0xZXID|TIME" help:"Point-in-time recovery: restore the tree as it was after this txn, or at this time, such as '2026-01-31 12:00:00 UTC'. Requires a data directory or an archive."`
-	Path      *cli.ZnodePath `placeholder:"PATH" help:"Restore only this subtree, to the running ensemble at --server. Existing znodes are kept."`
-	Overwrite bool           `help:"With --path: give existing znodes the data and ACL that they have in the backup."`
-	DryRun    bool           `help:"With --path: only print what would change."`
-	JSON      bool           `name:"json" help:"Print JSON."`
-	File      string         `arg:"" type:"path" name:"file" help:"A backup, snapshot, archive, data directory or zoo.cfg; - reads standard input."`
-	Dir       string         `arg:"" optional:"" type:"path" name:"dir" help:"The zoo.cfg or data directory to restore to. Restore the same backup on every server of the ensemble."`
+	LogDir     string         `type:"path" placeholder:"DIR" help:"The dataLogDir of the destination, if it cannot be found automatically."`
+	Aside      bool           `help:"Move the destination's existing data into its quarantine directory."`
+	To         moment         `placeholder:"0xZXID|TIME" help:"Point-in-time recovery: restore the tree as it was after this txn, or at this time, such as '2026-01-31 12:00:00 UTC'. Requires a data directory or an archive."`
+	SkipEpochs uint16         `default:"256" placeholder:"N" help:"How many epochs to skip past the highest one that the source and the destination know, so that zxids do not repeat."`
+	Path       *cli.ZnodePath `placeholder:"PATH" help:"Restore only this subtree, to the running ensemble at --server. Existing znodes are kept."`
+	Overwrite  bool           `help:"With --path: give existing znodes the data and ACL that they have in the backup."`
+	DryRun     bool           `help:"With --path: only print what would change."`
+	JSON       bool           `name:"json" help:"Print JSON."`
+	File       string         `arg:"" type:"path" name:"file" help:"A backup, snapshot, archive, data directory or zoo.cfg; - reads standard input."`
+	Dir        string         `arg:"" optional:"" type:"path" name:"dir" help:"The zoo.cfg or data directory to restore to. Restore the same backup on every server of the ensemble."`
 }
 
 // Validate is called by the command-line parser.
@@ -40,7 +46,9 @@ func (r *restoreCmd) Validate() error {
 // restoreText is the result of a restore, in machine-readable output.
 type restoreText struct {
 	backupText
-	Moved []string `json:"moved,omitempty"`
+	Moved   []string `json:"moved,omitempty"`
+	Expired int      `json:"expiredSessions"`
+	Epoch   uint32   `json:"firstEpoch"`
 }
 
 // Run performs the command.
@@ -52,27 +60,46 @@ func (r *restoreCmd) Run(c *cli.Console) (err error) {
 		}
 	}
 	meter := &source.Meter{}
-	t, _, err := loadTree(c, r.File, source.Options{At: datadir.Moment(r.To), Meter: meter})
+	t, from, err := loadTree(c, r.File, source.Options{At: datadir.Moment(r.To), Meter: meter})
 	if err != nil {
 		return err
 	}
 	if r.Path != nil {
 		return r.subtree(c, t, meter)
 	}
-	from := datadir.Place{FS: vfs.NewMem(), Dir: "backup"}
-	saved, err := datadir.Save(c.Ctx, t, from.FS, from.Dir)
+	return r.directory(c, t, from.Location, to, meter)
+}
+
+// directory makes t the start of a new history in the directories of a server.
+func (r *restoreCmd) directory(c *cli.Console, t *tree.Tree, from, to source.Location, meter *source.Meter) error {
+	disk := meter.FS(c.Ctx, vfs.OS())
+	opts := log.Options{FS: disk, SnapDir: to.Dir, Dir: to.LogDir}
+	restore := startup.Restore{Tree: t, Skip: zab.Epoch(r.SkipEpochs), Replace: r.Aside}
+	var done startup.Restored
+	err := metered(c, "writing and verifying", meter, func() (err error) {
+		if from.Dir != "" { // the source may know epochs after the moment that is restored
+			if runs, _ := layout.Runs(disk, from.Dir); len(runs) > 0 {
+				from.Dir, from.LogDir = runs[len(runs)-1], ""
+			}
+			restore.Known = startup.HighestEpoch(log.Options{FS: disk, SnapDir: from.Dir, Dir: from.LogDir})
+		}
+		done, err = restore.Install(c.Ctx, opts)
+		return err
+	})
+	reportMoved(c, done.Moved)
 	if err != nil {
 		return err
 	}
-	saved, moved, err := datadir.Restore(c.Ctx, from, saved.Zxid, to.Place, r.Aside)
+	saved := &datadir.Saved{File: done.File, Zxid: t.Applied(), Znodes: t.NodeCount() - 1 - t.EphemeralCount(), Bytes: done.Bytes, Digest: t.Digest()}
+	if r.JSON || r.Output == "json" {
+		return c.JSON(restoreText{newBackupText(saved), done.Moved, t.SessionCount(), uint32(done.FirstEpoch)})
+	}
+	return c.Printf("restored %d znodes at zxid %v to %s\nexpired %s with %s; new zxids start at %v or later\n", saved.Znodes, saved.Zxid, to.Dir,
+		countText(t.SessionCount(), "session"), countText(t.EphemeralCount(), "ephemeral"), zab.MakeZxid(done.FirstEpoch, 1))
+}
+
+func reportMoved(c *cli.Console, moved []string) {
 	for _, name := range moved {
 		fmt.Fprintf(c.Err, "quarantined: %s\n", name)
 	}
-	if err != nil {
-		return err
-	}
-	if r.JSON || r.Output == "json" {
-		return c.JSON(restoreText{newBackupText(saved), moved})
-	}
-	return c.Printf("restored %d znodes at zxid %v to %s\n", saved.Znodes, saved.Zxid, to.Dir)
 }

@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -116,6 +117,18 @@ func TestRestoreFindsTheLog(t *testing.T) {
 		h.run(t, "delete /app")
 		must(t, "restore", file, to, "--aside")
 		require.Equal(t, []string{"good"}, h.run(t, "get /app"))
+	}
+
+	// A wiped data directory cannot name its log, so it is the server that refuses to replay it.
+	h.run(t, "delete /app")
+	for range 2 { // the second time, that log itself began from this backup
+		require.NoError(t, os.RemoveAll(h.cfg.DataDir))
+		must(t, "restore", file, h.cfg.DataDir)
+		_, err := quoll.Start(t.Context(), h.cfg)
+		require.ErrorContains(t, err, "still holds the previous log")
+		require.NoError(t, errors.Join(os.RemoveAll(h.cfg.DataDir), os.RemoveAll(h.cfg.DataLogDir)))
+		must(t, "restore", file, h.zooCfg)
+		require.Equal(t, []string{"good", ""}, h.run(t, "get /app", "delete /app"))
 	}
 }
 
