@@ -66,3 +66,33 @@ func TestLastServers(t *testing.T) {
 	require.NoError(t, l.Remember(&member))
 	alone("the others have left")
 }
+
+// A member may start with a list that omits it, and a copy of its directory may not.
+func TestOmittedVoterConsents(t *testing.T) {
+	dir := t.TempDir()
+	read := func(id, lines string) (Config, error) {
+		file := filepath.Join(dir, "zoo.cfg")
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "myid"), []byte(id), 0o600))
+		require.NoError(t, os.WriteFile(file, []byte("dataDir="+dir+"\nclientPort=2181\nstandaloneEnabled=false\nserver.1=s1:1:2\n"+lines), 0o600))
+		cfg, _, err := Read(file, nil)
+		cfg.SetDefaults()
+		return cfg, err
+	}
+	_, err := read("2", "")
+	require.ErrorContains(t, err, "no server.2 line", "it has never been a member")
+	member, err := read("2", "server.2=s2:3:4\nserver.3=s3:1:2")
+	require.NoError(t, err)
+	require.NoError(t, (&DynamicList{Version: 7, Self: 2, Servers: member.Servers}).Remember(&member))
+	require.False(t, member.DataIsCopy())
+
+	leaving, err := read("2", "")
+	require.NoError(t, err)
+	self, _ := leaving.Self()
+	require.Equal(t, ServerSpec{ID: 2, Host: "s2", LinkPort: 3, ElectionPort: 4, Observer: true}, self)
+
+	_, err = read("3", "")
+	require.ErrorContains(t, err, "no server.3 line")
+	copied, err := read("3", "server.3=s3:1:2")
+	require.NoError(t, err)
+	require.True(t, copied.DataIsCopy())
+}

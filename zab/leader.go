@@ -334,7 +334,7 @@ func (p *Peer) tryInitial(out *Actions) {
 		return
 	}
 	l.epochAcks.Add(p.cfg.ID)
-	if !p.Ensemble().Quorum(l.epochAcks) || p.startsHistory() && slices.ContainsFunc(l.learners, (*learner).mayHaveHistory) {
+	if !p.Ensemble().Quorum(l.epochAcks) || p.awaitsBetterData() || p.mustYield() {
 		return
 	}
 	p.phase = Synchronization

@@ -190,10 +190,12 @@ func (p *Peer) startsHistory() bool {
 	return p.Founding() && p.currentEpoch == 0 && p.history.Last() == 0
 }
 
-// mayHaveHistory reports whether a learner holds data, or is a voter that has not yet reported its
-// last zxid.
-func (ln *learner) mayHaveHistory() bool {
-	return ln.otherEnsemble || ln.votes && (ln.stage == informed || ln.stage == invited)
+// awaitsBetterData reports whether this leader is about to start a history and must first hear a
+// connected voter, which may have more recent data. A quorum cannot rule that out.
+func (p *Peer) awaitsBetterData() bool {
+	return (p.startsHistory() || p.holdsToken()) && slices.ContainsFunc(p.asLeader.learners, func(ln *learner) bool {
+		return ln.votes && !ln.otherEnsemble && (ln.stage == informed || ln.stage == invited)
+	})
 }
 
 // mustYield reports whether this leader would bootstrap an empty ensemble although a connected
