@@ -49,6 +49,7 @@ func (c *Console) Terminal() bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
+// Printf writes to standard output.
 func (c *Console) Printf(format string, args ...any) error {
 	_, err := fmt.Fprintf(c.Out, format, args...)
 	return err
@@ -57,6 +58,7 @@ func (c *Console) Printf(format string, args ...any) error {
 // ExitCode is an error that ends a command with this exit code and no further message.
 type ExitCode int
 
+// Error implements error.
 func (e ExitCode) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 
 // Plain returns an error's message without the package prefix, which means nothing to a user.

@@ -59,6 +59,7 @@ type znodeData struct {
 	Base64 []byte  `json:"base64,omitempty"`
 }
 
+// NewZnode converts a Stat for JSON output.
 func NewZnode(path string, s wire.Stat) *Znode {
 	return &Znode{
 		Path: path, Czxid: s.Czxid.String(), Mzxid: s.Mzxid.String(), Pzxid: s.Pzxid.String(),
@@ -68,6 +69,7 @@ func NewZnode(path string, s wire.Stat) *Znode {
 	}
 }
 
+// WithData adds the data and returns z.
 func (z *Znode) WithData(data []byte) *Znode {
 	z.Data = &znodeData{}
 	switch {
@@ -81,6 +83,7 @@ func (z *Znode) WithData(data []byte) *Znode {
 	return z
 }
 
+// WithACL adds the ACL and returns z.
 func (z *Znode) WithACL(acl []wire.ACL) *Znode {
 	for _, a := range acl {
 		z.ACL = append(z.ACL, a.Text())
@@ -88,6 +91,7 @@ func (z *Znode) WithACL(acl []wire.ACL) *Znode {
 	return z
 }
 
+// Hex formats a zxid or session ID.
 func Hex(n uint64) string { return fmt.Sprintf("%#x", n) }
 
 // StatText formats a Stat with the labels of ZooKeeper's shell, which scripts rely on.

@@ -14,17 +14,18 @@ import (
 	"quoll/cmd/internal/cli"
 )
 
-// output is a concurrency-safe writer whose lines a test can wait for.
-type output struct {
+// Output is a concurrency-safe writer whose lines a test can wait for.
+type Output struct {
 	mu    sync.Mutex
 	text  strings.Builder
 	Lines chan string
 	Pipe  *io.PipeWriter
 }
 
-func NewOutput() *output {
+// NewOutput returns an empty Output.
+func NewOutput() *Output {
 	r, w := io.Pipe()
-	o := &output{Lines: make(chan string, 1024), Pipe: w}
+	o := &Output{Lines: make(chan string, 1024), Pipe: w}
 	go func() {
 		for s := bufio.NewScanner(r); s.Scan(); {
 			o.Lines <- s.Text()
@@ -34,30 +35,33 @@ func NewOutput() *output {
 	return o
 }
 
-func (o *output) Write(b []byte) (int, error) {
+// Write implements io.Writer.
+func (o *Output) Write(b []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.text.Write(b)
 	return o.Pipe.Write(b)
 }
 
-func (o *output) String() string {
+// String returns everything written so far.
+func (o *Output) String() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.text.String()
 }
 
-// command is a command line that runs concurrently with the test.
-type command struct {
+// Command is a command line that runs concurrently with the test.
+type Command struct {
 	t        *testing.T
-	Out, Err *output
+	Out, Err *Output
 	Stop     context.CancelFunc
 	Code     chan int
 }
 
-func Begin(t *testing.T, args ...string) *command {
+// Begin starts a command line in the background.
+func Begin(t *testing.T, args ...string) *Command {
 	ctx, stop := context.WithCancel(t.Context())
-	c := &command{t: t, Out: NewOutput(), Err: NewOutput(), Stop: stop, Code: make(chan int, 1)}
+	c := &Command{t: t, Out: NewOutput(), Err: NewOutput(), Stop: stop, Code: make(chan int, 1)}
 	go func() {
 		code := Run(args, &cli.Console{Ctx: ctx, In: strings.NewReader(""), Out: c.Out, Err: c.Err})
 		c.Out.Pipe.Close()
@@ -68,7 +72,7 @@ func Begin(t *testing.T, args ...string) *command {
 }
 
 // Await returns the first line of o that matches pattern, and its groups.
-func (c *command) Await(o *output, pattern string) []string {
+func (c *Command) Await(o *Output, pattern string) []string {
 	c.t.Helper()
 	re := regexp.MustCompile(pattern)
 	for line := range o.Lines {
@@ -81,7 +85,7 @@ func (c *command) Await(o *output, pattern string) []string {
 }
 
 // End interrupts the command and returns its exit code.
-func (c *command) End() int {
+func (c *Command) End() int {
 	c.Stop()
 	return <-c.Code
 }

@@ -38,12 +38,14 @@ type fakeNode struct {
 	stat wire.Stat
 }
 
+// StartFake starts a FakeServer on a loopback port.
 func StartFake(t testing.TB) *FakeServer {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	return StartFakeOn(t, l)
 }
 
+// StartFakeOn starts a FakeServer on l.
 func StartFakeOn(t testing.TB, l net.Listener) *FakeServer {
 	f := &FakeServer{
 		Addr: l.Addr().String(), nodes: map[string]*fakeNode{"/": {}, "/zookeeper": {}}, count: map[wire.Op]int{},
@@ -77,12 +79,14 @@ func (f *FakeServer) Drop() {
 	f.conns = nil
 }
 
+// Counted returns how many requests with this opcode have arrived.
 func (f *FakeServer) Counted(op wire.Op) int {
 	f.Mu.Lock()
 	defer f.Mu.Unlock()
 	return f.count[op]
 }
 
+// Paths returns the paths of all znodes.
 func (f *FakeServer) Paths() []string {
 	f.Mu.Lock()
 	defer f.Mu.Unlock()
@@ -273,6 +277,7 @@ func (f *FakeServer) create(op wire.Op, d *jute.Decoder, b []byte) ([]byte, wire
 	return n.stat.Append(b), wire.OK
 }
 
+// Has reports whether any path starts with prefix.
 func (f *FakeServer) Has(prefix string) bool {
 	for _, p := range f.Paths() {
 		if strings.HasPrefix(p, prefix) {

@@ -22,6 +22,7 @@ type Process struct {
 	Log *os.File // the reading end
 }
 
+// StartProcess runs a command line in a child process that lives until the test ends.
 func StartProcess(t *testing.T, args ...string) *Process {
 	t.Helper()
 	r, w, err := os.Pipe()
@@ -55,6 +56,7 @@ func (p *Process) Await(t *testing.T, text string) {
 	}
 }
 
+// ServeProcess runs a standalone server in a child process and waits until it serves.
 func ServeProcess(t *testing.T) (p *Process, address string) {
 	port := FreePort(t)
 	cfg := ZooCfg(t, fmt.Sprintf("dataDir=%s\nclientPort=%d\nclientPortAddress=127.0.0.1\n", filepath.Join(t.TempDir(), "data"), port))
@@ -63,6 +65,7 @@ func ServeProcess(t *testing.T) (p *Process, address string) {
 	return p, fmt.Sprintf("127.0.0.1:%d", port)
 }
 
+// EndsWell sends SIGTERM and requires exit code 0.
 func (p *Process) EndsWell(t *testing.T) {
 	t.Helper()
 	require.NoError(t, p.Process.Signal(syscall.SIGTERM))

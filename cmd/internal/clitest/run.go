@@ -17,6 +17,7 @@ type Result struct {
 	Out, Err string
 }
 
+// Invoke runs a command line with the given standard input.
 func Invoke(t *testing.T, stdin string, args ...string) Result {
 	var out, errs bytes.Buffer
 	c := &cli.Console{Ctx: t.Context(), In: strings.NewReader(stdin), Out: &out, Err: &errs}
@@ -27,6 +28,7 @@ func Invoke(t *testing.T, stdin string, args ...string) Result {
 // SignalWriter sends each write to the channel.
 type SignalWriter chan string
 
+// Write implements io.Writer.
 func (w SignalWriter) Write(b []byte) (int, error) {
 	w <- string(b)
 	return len(b), nil
@@ -38,11 +40,13 @@ type Shell struct {
 	Server string
 }
 
+// Run runs a command line, split at spaces, with --server added.
 func (s *Shell) Run(line string) Result {
 	words := strings.Fields(line)
 	return Invoke(s.T, "", append([]string{words[0], "--server=" + s.Server}, words[1:]...)...)
 }
 
+// Must is like Run but requires success, and returns the standard output.
 func (s *Shell) Must(line string) string {
 	s.T.Helper()
 	r := s.Run(line)

@@ -19,6 +19,7 @@ import (
 	"quoll/zab"
 )
 
+// FreePort returns a port that stays reserved until the test ends.
 func FreePort(t *testing.T) int {
 	t.Helper()
 	ports, release, err := cluster.TakePorts(1)
@@ -27,6 +28,7 @@ func FreePort(t *testing.T) int {
 	return ports[0]
 }
 
+// ZooCfg writes text to a temporary zoo.cfg and returns its path.
 func ZooCfg(t *testing.T, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "zoo.cfg")
@@ -47,6 +49,7 @@ func StartServer(t *testing.T, change ...func(*quoll.Config)) string {
 	return server.ClientAddr()
 }
 
+// RunServer starts a server that lives until the test ends.
 func RunServer(t *testing.T, cfg quoll.Config) *quoll.Server {
 	t.Helper()
 	s, err := quoll.Start(t.Context(), cfg)
@@ -98,6 +101,7 @@ func TLSSettings(t *testing.T, text, prefix string) (s secure.Settings) {
 	return s
 }
 
+// ReadFile returns the content of a file in dir.
 func ReadFile(t *testing.T, dir, name string) string {
 	b, err := os.ReadFile(filepath.Join(dir, name))
 	require.NoError(t, err)

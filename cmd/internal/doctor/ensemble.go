@@ -216,7 +216,7 @@ func elections(members []Server) []Finding {
 			cause, most = label, n
 		}
 	}
-	remedy := "search the logs for \"election\"; they give the cause of each one."
+	remedy := "search the logs for \"role\": the field left gives the cause of each role change."
 	if advice, ok := advices[cause]; ok {
 		remedy = advice
 	}

@@ -19,8 +19,8 @@ import (
 	"quoll/transport/client"
 )
 
-// jepsenCmd tests an ensemble of real processes: clients work, faults are done to it, and what the
-// clients saw is judged.
+// jepsenCmd tests an ensemble of real processes: it runs clients, injects faults, and checks the
+// history that the clients observed.
 type jepsenCmd struct {
 	Target    string `default:"quoll" placeholder:"WHAT" help:"quoll, zookeeper, or HOST:PORT,... of running servers. On running servers the test works under its own znode and removes it afterwards."`
 	Binary    string `type:"path" placeholder:"FILE" help:"The quoll binary to test. Default: this one."`
@@ -100,7 +100,7 @@ func (j *jepsenCmd) Validate() error {
 
 const noneOfThem = "none"
 
-// running reports whether the target is servers that run already.
+// running reports whether the target is a set of servers that are already running.
 func (j *jepsenCmd) running() bool {
 	return strings.ContainsAny(j.Target, ":,./") || j.Target == "localhost"
 }
@@ -147,8 +147,8 @@ func (j *jepsenCmd) Run(c *cli.Console) error {
 	return j.all(c, runs, func(opts *campaign.Options) (bool, error) { return j.one(c, opts) })
 }
 
-// all carries the runs out, those of a matrix as long as there is time, and says what came of them. What was not
-// run was not found good.
+// all performs the runs, those of a matrix for as long as time allows, and summarizes them. A
+// skipped run does not count as passed.
 func (j *jepsenCmd) all(c *cli.Console, runs []campaign.Options, one func(*campaign.Options) (ok bool, err error)) error {
 	end := time.Now().Add(j.For)
 	failed, done := 0, 0
@@ -181,7 +181,7 @@ func (j *jepsenCmd) all(c *cli.Console, runs []campaign.Options, one func(*campa
 	return nil
 }
 
-// unmade returns the workloads of which there was no run at all.
+// unmade returns the workloads that never ran.
 func unmade(runs []campaign.Options, done int) (names []string) {
 	seen := map[string]bool{}
 	for i := range runs {
@@ -222,7 +222,7 @@ func (j *jepsenCmd) target() (campaign.Target, error) {
 	return campaign.Quoll(binary), nil
 }
 
-// runs are what the options ask for.
+// runs expands the flags into a list of runs.
 func (j *jepsenCmd) runs(seed uint64) []campaign.Options {
 	base := campaign.Options{
 		Servers: j.Servers, For: j.For, Rate: j.Rate, Clients: j.Clients, Pipeline: j.Pipeline, Session: j.Session, Network: j.Network,
@@ -232,7 +232,7 @@ func (j *jepsenCmd) runs(seed uint64) []campaign.Options {
 		all := campaign.Matrix(j.Matrix, base, seed, j.For)
 		for i := range all {
 			if j.running() {
-				all[i].Nemesis, all[i].LinkTLS = nil, false // whatever is done to them, --break does
+				all[i].Nemesis, all[i].LinkTLS = nil, false // all faults come from --break
 			}
 		}
 		return all
@@ -253,7 +253,7 @@ func (j *jepsenCmd) runs(seed uint64) []campaign.Options {
 	return all
 }
 
-// one carries a run out and reports it.
+// one performs a run and reports it.
 func (j *jepsenCmd) one(c *cli.Console, opts *campaign.Options) (ok bool, err error) {
 	name := fmt.Sprintf("%s-%s-%d", time.Now().Format("20060102-150405"), opts.Workload, opts.Seed)
 	dir := filepath.Join(j.Out, name)
@@ -265,7 +265,7 @@ func (j *jepsenCmd) one(c *cli.Console, opts *campaign.Options) (ok bool, err er
 	ctx, cancel := context.WithCancel(c.Ctx)
 	defer cancel()
 	res, err := campaign.Run(ctx, *opts, func(p driver.Progress, faults []nemesis.Fault) { progress(c, p, faults, opts.For) })
-	_ = os.Remove(opts.Dir) // it fails while something is kept there
+	_ = os.Remove(opts.Dir) // fails if anything is kept there
 	if err != nil {
 		err = j.Refused(err)
 		if os.Remove(dir) != nil {

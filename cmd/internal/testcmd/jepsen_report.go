@@ -19,7 +19,7 @@ import (
 	"quoll/jepsen/report"
 )
 
-// progress prints how far a run is, on one line.
+// progress prints one line about a run in progress.
 func progress(c *cli.Console, p driver.Progress, faults []nemesis.Fault, total time.Duration) {
 	now := ""
 	for _, f := range faults {
@@ -34,7 +34,7 @@ func progress(c *cli.Console, p driver.Progress, faults []nemesis.Fault, total t
 		p.Elapsed.Seconds(), total.Seconds(), p.Connected, p.Clients, p.AcknowledgedInSecond, p.OK+p.Failed, p.Unknown, len(faults), now)
 }
 
-// report writes what came of a run, and says it in short.
+// report writes the report of a run and prints a summary.
 func (j *jepsenCmd) report(c *cli.Console, res *campaign.Result, dir string) error {
 	run, err := res.Report(j.again(res))
 	if err != nil {
@@ -68,7 +68,7 @@ func (j *jepsenCmd) report(c *cli.Console, res *campaign.Result, dir string) err
 	return nil
 }
 
-// printVerdicts prints what the checks found; what holds, in one line.
+// printVerdicts prints the results of the checks, with those that passed on one line.
 func printVerdicts(c *cli.Console, all []campaign.Verdict) {
 	var holds []string
 	for _, v := range all {
@@ -83,7 +83,7 @@ func printVerdicts(c *cli.Console, all []campaign.Verdict) {
 	fmt.Fprintf(c.Out, "  passed: %s\n", strings.Join(holds, " "))
 }
 
-// judge looks at the history of an earlier run again.
+// judge checks the history of an earlier run.
 func (j *jepsenCmd) judge(c *cli.Console) error {
 	f, err := os.Open(j.Judge)
 	if err != nil {
@@ -112,7 +112,7 @@ func write[T any](name string, what T, as func(io.Writer, T) error) error {
 	return errors.Join(as(f, what), f.Close())
 }
 
-// again is the command that does a run again.
+// again returns the command line that repeats a run.
 func (j *jepsenCmd) again(res *campaign.Result) string {
 	o := &res.Options
 	faults := noneOfThem
@@ -154,7 +154,7 @@ func (j *jepsenCmd) again(res *campaign.Result) string {
 	return strings.Join(args, " ")
 }
 
-// quoted is a word as a shell takes it for itself.
+// quoted quotes a word for the shell.
 func quoted(word string) string {
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_./,:=+@%", r)

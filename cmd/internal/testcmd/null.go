@@ -5,8 +5,8 @@ import (
 	"quoll/cmd/internal/null"
 )
 
-// nullCmd runs a server that answers every request at once and does nothing. quoll compare starts it, to measure the load
-// generator.
+// nullCmd runs a server that replies at once without doing any work. quoll compare uses it to
+// measure the load generator.
 type nullCmd struct {
 	Address string `default:"127.0.0.1:0" help:"Address to listen on; it is printed at startup."`
 	Size    int    `default:"100" help:"Data size of every znode, in bytes."`

@@ -40,17 +40,17 @@ type simCmd struct {
 	JSON      bool          `name:"json" help:"Print one JSON line per failure and one for the summary."`
 }
 
-// The counts of seeds that are run when none are named.
+// Defaults for when no seeds are named.
 const (
 	defaultSeeds  = 1000
 	endlessSeeds  = 1 << 40
-	largestRandom = 1 << 40 // drawn seeds stay short enough to be typed
+	largestRandom = 1 << 40 // keeps random seeds short enough to type
 )
 
-// allFaults asks for the list of them.
+// allFaults is the --faults value that lists them.
 const allFaults = "list"
 
-// tracesDir is where --trace writes when nobody says where.
+// tracesDir is the default output directory of --trace.
 const tracesDir = "sim-traces"
 
 // Validate is called by the command line's parser.
@@ -88,7 +88,7 @@ func (s *simCmd) Validate() error {
 	return nil
 }
 
-// limits is what the drawing of plans is told.
+// limits returns the bounds for generating plans.
 func (s *simCmd) limits() (sim.Limits, error) {
 	l := sim.Limits{Observers: s.Observers, Faults: s.Faults, Workload: s.Workload, Checks: s.Checks}
 	if s.Observers < 0 || s.Observers > 9 {
@@ -113,7 +113,7 @@ func (s *simCmd) limits() (sim.Limits, error) {
 	return l, nil
 }
 
-// span returns how many seeds are wanted from which one on; base is nil when it is to be drawn.
+// span returns the first seed and the number of seeds. base is nil if it is to be random.
 func (s *simCmd) span() (base *uint64, count uint64, err error) {
 	text, found := strings.CutPrefix(s.Seeds, "random+")
 	switch {
@@ -155,7 +155,7 @@ func (s *simCmd) Run(c *cli.Console) error {
 		}
 		return nil
 	}
-	if os.Getenv("GOGC") == "" { // runs are short and leave much behind: a third more of them in the same time
+	if os.Getenv("GOGC") == "" { // runs are short and allocate heavily; this makes them a third faster
 		defer debug.SetGCPercent(debug.SetGCPercent(800))
 	}
 	for _, dir := range []string{s.Out, s.traces()} {
@@ -200,7 +200,7 @@ func (s *simCmd) Run(c *cli.Console) error {
 	})
 }
 
-// traces is the directory for the steps of a run; empty: they are not written.
+// traces returns the directory for trace files, or "" if none are written.
 func (s *simCmd) traces() string {
 	if s.Trace && s.Out == "" {
 		return tracesDir

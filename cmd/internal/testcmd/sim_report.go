@@ -15,16 +15,16 @@ import (
 	"quoll/jepsen/sim"
 )
 
-// simReport performs runs of the simulator and tells of them.
+// simReport runs the simulator and reports the results.
 type simReport struct {
 	*simCmd
 	*cli.Console
-	shown  time.Time // when progress was told last
-	inLine bool      // the cursor is behind a line of progress
-	failed error     // the first failure to write
+	shown  time.Time // when progress was last printed
+	inLine bool      // the cursor is at the end of a progress line
+	failed error     // the first write error
 }
 
-// How often progress is told: to a person, and to a file.
+// How often progress is printed to a terminal and to a file.
 const (
 	progressLine = 200 * time.Millisecond
 	progressText = 30 * time.Second
@@ -76,7 +76,7 @@ func (r *simReport) one(plan sim.Plan) error {
 	}
 	begin := time.Now()
 	end := make(chan *sim.Result, 1)
-	go func() { end <- sim.Run(plan, tracer) }() // apart, since nothing can interrupt it
+	go func() { end <- sim.Run(plan, tracer) }() // in its own goroutine, because it cannot be interrupted
 	var res *sim.Result
 	select {
 	case res = <-end:
@@ -110,7 +110,7 @@ func (r *simReport) one(plan sim.Plan) error {
 	return fmt.Errorf("seed %d failed: %s", plan.Seed, res.Violation.Check)
 }
 
-// files writes the steps of a run in all forms.
+// files writes the trace of a run in all formats.
 func (r *simReport) files(plan sim.Plan, steps []sim.Step, res *sim.Result) error {
 	forms := []struct {
 		suffix string
@@ -164,7 +164,7 @@ func (r *simReport) shrink(f *sim.Failure) error {
 				small = p
 				r.line("%s", planSize(&p))
 			}
-		case <-r.Ctx.Done(): // what there is so far is worth keeping
+		case <-r.Ctx.Done(): // keep the partial result
 			more = false
 		}
 	}
@@ -193,7 +193,7 @@ type simFailure struct {
 	Replay string `json:"replay"`
 }
 
-// violation tells of a failure, and how to see it again.
+// violation reports a failure and how to reproduce it.
 func (r *simReport) violation(f *sim.Failure, seeds uint64, planFile string) {
 	v, replay := f.Violation, r.replay(f.Plan.Seed, planFile)
 	if r.simCmd.JSON {
@@ -209,7 +209,7 @@ func (r *simReport) violation(f *sim.Failure, seeds uint64, planFile string) {
 		f.Plan.Seed, v.Check, float64(v.At)/1e6, where, strings.ReplaceAll(strings.TrimSpace(v.Text), "\n", "\n  "), cli.Commit(), replay)
 }
 
-// progress tells how far a batch is, from time to time.
+// progress periodically prints the progress of a batch.
 func (r *simReport) progress(p *sim.Progress, workers int) {
 	every := progressText
 	if terminal(r.Err) {
@@ -225,7 +225,7 @@ func (r *simReport) progress(p *sim.Progress, workers int) {
 	}
 }
 
-// pace says how fast runs are, and what was in them.
+// pace describes the speed and the coverage of the runs.
 func pace(s *sim.Summary, workers int) string {
 	seconds := max(s.Wall.Seconds(), 1e-9)
 	virtual := time.Duration(s.VirtualUs) * time.Microsecond
@@ -260,7 +260,7 @@ type simSum struct {
 	Cover     sim.Coverage `json:"cover"`
 }
 
-// summary tells what came of all runs.
+// summary reports the outcome of all runs.
 func (r *simReport) summary(s *sim.Summary, workers int) error {
 	hash := fmt.Sprintf("%016x", s.Hash)
 	if r.simCmd.JSON {
@@ -289,7 +289,7 @@ func (r *simReport) jsonLine(v any) {
 	r.print("%s\n", b)
 }
 
-// line shows what is going on: on a terminal in place of what stood there.
+// line prints a progress line, overwriting the previous one on a terminal.
 func (r *simReport) line(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if terminal(r.Err) {
@@ -307,7 +307,7 @@ func (r *simReport) clearLine() {
 	}
 }
 
-// terminal reports whether a person looks at w.
+// terminal reports whether w is a terminal.
 func terminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	if !ok {
