@@ -87,7 +87,7 @@ func TestNewHistory(t *testing.T) {
 		"a late holder is behind":        {[3]disk{newerB, newerB, a}, 5 * time.Second, "/b", nil},
 		"a late holder is ahead":         {[3]disk{a, a, newerB}, 5 * time.Second, "/a", []int{2}},
 		"a late holder differs":          {[3]disk{a, a, equalB}, 5 * time.Second, "/a", []int{2}},
-		"equal positions, other trees":   {[3]disk{a, a, equalB}, 0, "/b", []int{0, 1}},
+		"equal positions, other trees":   {[3]disk{a, equalB, empty}, 5 * time.Second, "/b", []int{0}},
 		"older, empty, newer":            {[3]disk{a, empty, newerB}, 5 * time.Second, "/b", nil},
 		"one holder, two empty":          {[3]disk{a, empty, empty}, 5 * time.Second, "/a", nil},
 		"the holder starts too late":     {[3]disk{empty, empty, a}, 5 * time.Second, "none", []int{2}},
