@@ -68,7 +68,7 @@ var layers = []layer{
 	{".", "config internal/server metrics replica transport/admin tree zab", false},
 	{"internal/auth", "config kerberos metrics replica sasl secure transport transport/admin zab", false},
 	{"internal/storage", "config internal/flow log log/vfs metrics replica tree zab", false},
-	{"internal/startup", "config internal/lineage log log/vfs membership tree zab zkdata", false},
+	{"internal/startup", "internal/atomicfile config internal/lineage log log/vfs membership tree zab zkdata", false},
 	{"internal/members", "config internal/startup membership replica transport zab", false},
 	{"internal/integration", "", false},
 	{"internal/flow", "", false},

@@ -43,9 +43,10 @@ type Options struct {
 	Silent bool
 	// MinEpoch is the accepted epoch of a log that begins now, unless its snapshot's is higher.
 	MinEpoch zab.Epoch
-	// OthersVote reports whether the list of servers in the data has other voters, which the log cannot read itself. Then the server is
-	// not alone, whatever Alone says: an ensemble may have grown. Open asks only when that matters, before it takes over the log of
-	// another server or uses up a file "initialize" or "silent". After an error it does neither. silent: that file is there. May be nil.
+	// OthersVote, if not nil, reports whether the membership stored in the data, which this package
+	// cannot decode, has other voters. That overrides Alone, because an ensemble may have grown. Open
+	// calls it only before adopting another server's log or consuming a marker file, and does neither
+	// after an error. Its argument says whether the "silent" marker is present.
 	OthersVote func(silent bool) (bool, error)
 
 	Now    func() time.Time // clock for SyncEvent; if nil, durations are zero
@@ -118,15 +119,15 @@ type Log struct {
 	mark        []byte   // one-sector buffer for writeMark
 	scratch     record   // used by Append; a local variable would escape to the heap for every record
 
-	namesMu  sync.Mutex  // held while snapshots get their names and files are purged; lock it before mu
-	recorded directories // what that file says; guarded by namesMu
+	namesMu  sync.Mutex  // held while renaming snapshots or purging files; lock it before mu
+	recorded directories // contents of the "directories" file; guarded by namesMu
 	alone    bool        // as in directories.Alone
 	// provisional is true while this log replaces a missing one and the server has not voted with it.
 	// The data directory then keeps naming the old log, which can still be brought back.
 	provisional atomic.Bool
 	id          uint64     // see directories.ID
-	toRemove    []*segment // segments whose files are still to be removed, oldest first; guarded by namesMu
-	oldSnaps    []zab.Zxid // snapshots whose files are still to be removed; guarded by namesMu
+	toRemove    []*segment // segments awaiting removal, oldest first; guarded by namesMu
+	oldSnaps    []zab.Zxid // snapshots awaiting removal; guarded by namesMu
 
 	// spareMu is held while the next segment is created or taken. Lock it before mu.
 	spareMu sync.Mutex

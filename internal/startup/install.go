@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"quoll/config"
+	"quoll/internal/atomicfile"
 	"quoll/internal/lineage"
 	"quoll/log"
 	"quoll/tree"
@@ -116,10 +117,7 @@ func install(ctx context.Context, o log.Options, seed Seed, content *tree.Conten
 		return nil, errors.Join(err, remove(o, temporary))
 	}
 	committed := path.Join(o.SnapDir, seedPrefix+strconv.Itoa(int(max(seed.Epoch, seed.Position.Epoch()))))
-	if err = o.FS.Rename(file, committed); err == nil {
-		err = o.FS.SyncDir(o.SnapDir)
-	}
-	if err != nil {
+	if err = atomicfile.Publish(o.FS, file, committed); err != nil {
 		return nil, err
 	}
 	return finishInstall(o)
@@ -176,10 +174,7 @@ func finishInstall(o log.Options) (moved []string, err error) {
 		err = log.ReplaceFile(o.FS, o.SnapDir, log.InitializeName, fmt.Appendf(nil, minEpochFormat, epoch))
 	}
 	if err == nil {
-		err = o.FS.Rename(file, path.Join(o.SnapDir, log.SnapshotName(z)))
-	}
-	if err == nil {
-		err = o.FS.SyncDir(o.SnapDir)
+		err = atomicfile.Publish(o.FS, file, path.Join(o.SnapDir, log.SnapshotName(z)))
 	}
 	return moved, err
 }
