@@ -21,8 +21,12 @@ type inventory struct {
 	initialize string   // path of the file that says that this server may vote with the data here; empty: there is none
 	silent     string   // path of the file that says that a leader must sync this server before it votes; empty: there is none
 	zookeeper  string   // directory with data of ZooKeeper; empty: there is none
+	abandoned  bool     // the server has quarantined its own data here to take those of its ensemble
 	recorded   *directories
 }
+
+// abandonedName is the file that startup.Abandon leaves in the data directory.
+const abandonedName = "putaside"
 
 // zookeeperDir is where ZooKeeper keeps its files, in dataDir and in dataLogDir.
 const zookeeperDir = "version-2"
@@ -48,6 +52,8 @@ func (l *Log) takeInventory(dir string) (*inventory, error) {
 			inv.initialize = at
 		case silentName:
 			inv.silent = at
+		case abandonedName:
+			inv.abandoned = true
 		case directoriesName:
 			if inv.recorded, err = readDirectories(l.fs, dir); err != nil {
 				return nil, err

@@ -61,7 +61,7 @@ func (r *recovery) checkLost() error {
 	case noted != nil || len(r.log.snaps) > 0:
 		return fmt.Errorf("%w: mount the log directory", gone)
 	}
-	if theirs := cmp.Or(r.snaps.zookeeper, r.logs.zookeeper); theirs != "" {
+	if theirs := cmp.Or(r.snaps.zookeeper, r.logs.zookeeper); theirs != "" && !r.snaps.abandoned {
 		return fmt.Errorf("%w: to go on with %s, stop that one and run quoll import; for a new tree name another directory, or create the file %s to begin it here",
 			ErrZooKeeper, theirs, path.Join(r.snaps.dir, initializeName))
 	}

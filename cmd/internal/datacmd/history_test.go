@@ -129,7 +129,8 @@ func TestImportOnEachHost(t *testing.T) {
 	winner := imported(t, synced, configs[0].DataDir)
 	require.Equal(t, "0x10100000001", winner.Zxid)
 	require.NotEqual(t, winner.Znodes, imported(t, zooKeeper(t), configs[1].DataDir).Znodes)
-	imported(t, late, configs[2].DataDir)
+	configs[2].DataDir = late // in place: ZooKeeper's files must not keep it from rejoining
+	imported(t, late, late)
 
 	servers := append(clitest.RunServers(t, configs[:2]), rejoined(t, clitest.RunServer(t, configs[2]), configs[2]))
 	for _, server := range servers {
