@@ -102,6 +102,7 @@ var layers = []layer{
 	{"cmd/internal/load", "cmd/internal/measure transport/client transport/wire", false},
 	{"cmd/internal/measure", "", false},
 	{"cmd/internal/null", "transport/jute transport/wire zab", false},
+	{"cmd/internal/operator", "", false},
 	{"cmd/internal/table", "cmd/internal/measure", false},
 	{"cmd/internal/top", "transport/fourletter", true},
 
