@@ -1,0 +1,123 @@
+package operator
+
+import (
+	"crypto/sha1"
+	"encoding/base64"
+	"maps"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+const three = "zoo1 to zoo3"
+
+// procedure is the situation before the commands under one heading, and the result after them.
+type procedure struct {
+	before func(*site)
+	live   bool   // see site.live
+	voters string // afterwards
+	after  func(*site, *view)
+}
+
+func threeRunning(s *site) { s.running(three, "") }
+
+func threeWithout(lost string) func(*site) {
+	return func(s *site) {
+		threeRunning(s)
+		s.destroy(lost)
+	}
+}
+
+func publishes(text string) func(*site, *view) {
+	return func(s *site, v *view) { require.Contains(s.t, v.config, text) }
+}
+
+var procedures = map[string]procedure{
+	"Start an ensemble":            {before: func(*site) {}, voters: three},
+	"Move the log to its own disk": {before: threeRunning, live: true, voters: three, after: logHasMoved},
+	"Check and repair":             {before: threeRunning, live: true, voters: three},
+	"Free disk space":              {before: threeRunning, live: true, voters: three},
+	"Add servers":                  {before: threeRunning, live: true, voters: "zoo1 to zoo5"},
+	"Turn a standalone server into an ensemble": {voters: three, before: func(s *site) {
+		s.named("zoo1")[0].start()
+		s.write()
+	}},
+	"Remove servers":                     {before: func(s *site) { s.running("zoo1 to zoo5", "") }, live: true, voters: three},
+	"Remove half of the servers or more": {before: threeRunning, live: true, voters: "zoo1"},
+	"Replace a machine":                  {before: threeWithout("zoo3"), live: true, voters: "zoo1, zoo2, zoo4"},
+	"Replace all machines":               {before: threeRunning, live: true, voters: "zoo4 to zoo6"},
+	"Change addresses":                   {before: threeRunning, voters: three, after: publishes("server.3=zoo3:2889:3889")},
+	"Add observers":                      {before: threeRunning, live: true, voters: three, after: publishes("server.4=zoo4:2888:3888:observer")},
+	"Dynamic reconfiguration": {live: true, voters: "zoo1, zoo4", before: func(s *site) {
+		hash := sha1.Sum([]byte("super:PASSWORD"))
+		s.running(three, "", "reconfigEnabled=true", "DigestAuthenticationProvider.superDigest=super:"+base64.StdEncoding.EncodeToString(hash[:]))
+	}},
+	"Replace a disk": {before: threeWithout("zoo3"), live: true, voters: three},
+	"Seed a server from a copy": {live: true, voters: three, before: func(s *site) {
+		threeWithout("zoo3")(s)
+		s.copyDir(s.named("zoo3")[0].path("/mnt/zoo1-snapshot"), s.named("zoo1")[0].path(dataDir))
+	}},
+	"Recover from a lost quorum":          {before: quorumLost, voters: "zoo1"},
+	"Recover from the loss of most disks": {before: threeWithout("zoo2, zoo3"), voters: three},
+	"Fail over to a second site": {voters: "zoo4 to zoo6", before: func(s *site) {
+		s.running(three, "zoo4 to zoo6")
+		s.destroy(three)
+	}},
+	"Clone an ensemble": {before: disksCloned, voters: "stage1 to stage3", after: productionIsUnaffected},
+	"Quotas":            {before: threeRunning, voters: three},
+}
+
+func logHasMoved(s *site, _ *view) {
+	for _, h := range s.hosts {
+		require.NotContains(s.t, h.process.said(), "synced it", "%v did not resume from its own log", h)
+		require.FileExists(s.t, h.path(logDir+"/log.0000000001"))
+	}
+}
+
+func quorumLost(s *site) {
+	threeWithout("zoo2, zoo3")(s)
+	time.Sleep(procedureTimeout)
+	survivor := s.named("zoo1")[0]
+	require.Contains(s.t, survivor.process.said(), "quoll recover")
+	said, _ := survivor.quoll("doctor")
+	require.Contains(s.t, said, "quoll recover")
+}
+
+func disksCloned(s *site) {
+	threeRunning(s)
+	for i, clone := range s.named("stage1 to stage3") {
+		s.copyDir(clone.path(dataDir), s.hosts[i].path(dataDir))
+	}
+}
+
+func productionIsUnaffected(s *site, _ *view) {
+	require.NoError(s.t, s.named("stage1")[0].create("staging"))
+	s.destroy("stage1 to stage3")
+	require.False(s.t, s.expect(three).has("staging"))
+}
+
+// Every command block of the operations manual does what its heading says.
+func TestProcedures(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/OPERATE.md")
+	require.NoError(t, err)
+	blocks := commandBlocks(t, string(page))
+	require.Equal(t, slices.Sorted(maps.Keys(procedures)), slices.Sorted(maps.Keys(blocks)), "each section with commands needs a procedure")
+	for heading, p := range procedures {
+		t.Run(heading, func(t *testing.T) {
+			t.Parallel()
+			inLab(t, func(l *lab) {
+				s := &site{lab: l}
+				p.before(s)
+				s.notef("== %s", heading)
+				s.live = p.live
+				s.follow(blocks[heading])
+				if v := s.expect(p.voters); p.after != nil {
+					p.after(s, v)
+				}
+			})
+		})
+	}
+}
