@@ -90,12 +90,48 @@ func TestRollingSwitchToTLS(t *testing.T) {
 	require.Contains(t, o.read(o.LogFile(0)), "msg=TLS for=quorum")
 }
 
-// An ensemble of the released version is upgraded server by server, and can change its members then.
-func TestRollingUpgrade(t *testing.T) {
+// releasedBinary returns the path of a released quoll, or skips the test.
+func releasedBinary(t *testing.T) string {
 	released := os.Getenv("QUOLL_RELEASED")
 	if released == "" {
-		t.Skip("QUOLL_RELEASED does not name the program of the released version; packaging/test/run builds it and runs this test")
+		t.Skip("QUOLL_RELEASED does not name a released binary; packaging/test/run builds one and runs this test")
 	}
+	return released
+}
+
+// Halfway through an upgrade, a server of the previous release restarts with a list of only itself.
+// That release would make it the only voter; the upgraded leader must not.
+func TestRollingUpgradeKeepsVoters(t *testing.T) {
+	released := releasedBinary(t)
+	binary, today := released, quollBinary(t)
+	o := startOperation(t, cluster.Options{
+		Size: 3, Extra: []string{"standaloneEnabled=false"}, Command: func(zooCfg string) []string { return cluster.Quoll(binary)(zooCfg) },
+	})
+	o.underLoad(func() {
+		binary = today
+		for i := range 2 {
+			o.Stop(i)
+			o.start(i)
+		}
+		binary = released
+		o.Stop(2)
+		text := regexp.MustCompile(`(?m)^server\.[12]=.*\n`).ReplaceAllString(o.read(o.zooCfg(2)), "")
+		require.NoError(t, os.WriteFile(o.zooCfg(2), []byte(text), 0o600))
+		o.start(2)
+		require.NoError(t, cluster.Await(o.ctx, "the leader's refusal", func() bool {
+			return strings.Contains(o.read(o.LogFile(0))+o.read(o.LogFile(1)), "too few of the current voters")
+		}))
+		binary = today
+		o.Stop(2)
+		awaitWrites(t, o.ctx, o.Cluster, 0, 200)
+		o.start(2)
+	})
+}
+
+// An ensemble of a released version is upgraded server by server under load, loses nothing, and can
+// then change its membership.
+func TestRollingUpgrade(t *testing.T) {
+	released := releasedBinary(t)
 	binary, today := released, quollBinary(t)
 	o := startOperation(t, cluster.Options{
 		Size: 3, Reconfig: true, Extra: []string{"snapCount=300"}, Command: func(zooCfg string) []string { return cluster.Quoll(binary)(zooCfg) },
