@@ -63,6 +63,7 @@ type world struct {
 }
 
 func newWorld(l *lab, seed uint64) *world {
+	l.quickParser = true
 	w := &world{lab: l, seed: seed, rand: rand.New(rand.NewPCG(seed, 0))}
 	w.sharedIDs = w.oneIn(3)
 	splitLog, firstStagingID := w.oneIn(2), 11

@@ -36,6 +36,9 @@ type lab struct {
 	net   *memnet.Network
 	hosts []*host
 	began time.Time
+	// quickParser parses each command line with the grammar of its own command. Building that of
+	// all commands would take half the time of a seeded run.
+	quickParser bool
 
 	mu         sync.Mutex // guards the transcript and each process's output
 	transcript strings.Builder

@@ -2,19 +2,23 @@ package operator
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/signal"
+	"reflect"
 	"runtime/debug"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/alecthomas/kong"
+	"github.com/stretchr/testify/require"
 
 	"quoll/cmd/internal/app"
 	"quoll/cmd/internal/cli"
+	"quoll/cmd/internal/datacmd"
 	"quoll/cmd/internal/servecmd"
 )
 
@@ -31,18 +35,29 @@ func TestMain(m *testing.M) {
 // runQuoll runs a command line on a host and returns its exit code.
 func runQuoll(ctx context.Context, h *host, args []string, out io.Writer) int {
 	c := &cli.Console{Ctx: ctx, In: strings.NewReader(""), Out: out, Err: out, Network: h}
-	if args[0] != "serve" {
+	if !h.lab.quickParser {
 		return app.Run(args, c)
 	}
-	// Building the parser for all commands would take half the time of a run, so the command that
-	// is used most is parsed with its own group only.
-	parsed, err := kong.Must(&servecmd.Commands{}, kong.Bind(c)).Parse(args)
-	if err == nil {
-		err = parsed.Run()
+	parsed, err := kong.Must(command(args[0]), kong.Bind(c)).Parse(args[1:])
+	require.NoError(h.lab.t, err)
+	err = parsed.Run()
+	if code, ok := errors.AsType[cli.ExitCode](err); ok || err == nil {
+		return int(code)
 	}
-	if err != nil {
-		fmt.Fprintln(out, "quoll:", cli.Plain(err))
-		return cli.ExitFailure
+	fmt.Fprintln(out, "quoll:", cli.Plain(err))
+	return cli.ExitFailure
+}
+
+// command returns the grammar of one server or data command.
+func command(name string) any {
+	var groups struct {
+		Serve servecmd.Commands
+		Data  datacmd.Commands
 	}
-	return 0
+	for _, group := range reflect.ValueOf(&groups).Elem().Fields() {
+		if c := group.FieldByNameFunc(func(field string) bool { return strings.EqualFold(field, name) }); c.IsValid() {
+			return c.Addr().Interface()
+		}
+	}
+	panic("no command " + name)
 }

@@ -106,7 +106,9 @@ func (e *ensemble) reckon() {
 			if len(m.list) <= 1 { // it may fall back on the servers it remembers
 				lists = append(lists, memberships...)
 			}
-			if slices.ContainsFunc(lists, func(g group) bool { return g.quorum(foreign) }) {
+			// One that has lost its data already follows any leader that it finds.
+			taken := func(g group) bool { return g.quorum(foreign) || m.damaged && slices.ContainsFunc(g, foreign) }
+			if slices.ContainsFunc(lists, taken) {
 				m.damaged, m.detached = true, true
 			}
 		}
