@@ -20,7 +20,7 @@ MUTANTS  ?= 20
 SEED     := $(shell od -An -N4 -tu4 /dev/urandom | tr -d ' ')
 SPAN      = $(SEED)-$(shell expr $(SEED) + $(SEEDS) - 1)
 
-.PHONY: help build install package run test test-all race race-servers fuzz bench pgo microbench cover fmt vet lint api check properties interop sim sim-fixed shell mutants jepsen defects docs clean
+.PHONY: help build install package run test test-all race race-servers fuzz bench pgo microbench cover fmt vet lint api check properties interop sim sim-fixed shell operator mutants jepsen defects docs clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-10s %s\n", $$1, $$2}' Makefile
@@ -116,6 +116,9 @@ sim-fixed: build
 
 shell: ## run whole servers in memory under faults, on SEEDS seeds from a fresh SEED
 	$(GO) test ./jepsen/shell -run TestRuns -v -timeout 0 -seeds $(SPAN)
+
+operator: ## let a careless operator loose on two ensembles, on SEEDS seeds from a fresh SEED
+	$(GO) test ./cmd/internal/operator -run TestCarelessOperator -timeout 0 -seeds $(SPAN)
 
 mutants: ## check that every hand-written mutant is caught, then try MUTANTS random ones
 	$(GO) run ./jepsen/mutants/run

@@ -14,14 +14,13 @@ import (
 )
 
 var (
-	seeds   = flag.String("seeds", "1-12", "seeds of the careless operator: 17, 1-500, or random+500")
+	seeds   = flag.String("seeds", "1-12", "seeds of the careless operator: 17, or 1-500")
 	verbose = flag.Bool("transcript", false, "print the transcripts of passing runs too")
 )
 
 // An operator makes random mistakes on two ensembles, and the invariants in oracle_test.go hold.
 func TestCarelessOperator(t *testing.T) {
 	first, last := seedRange(t, *seeds)
-	t.Logf("seeds %d-%d", first, last)
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
@@ -35,10 +34,6 @@ func seedRange(t *testing.T, text string) (first, last uint64) {
 		n, err := strconv.ParseUint(text, 10, 64)
 		require.NoError(t, err, "-seeds")
 		return n
-	}
-	if count, ok := strings.CutPrefix(text, "random+"); ok {
-		first = rand.Uint64N(1 << 40)
-		return first, first + number(count) - 1
 	}
 	from, to, ok := strings.Cut(text, "-")
 	if !ok {
