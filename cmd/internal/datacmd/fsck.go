@@ -1,16 +1,15 @@
 package datacmd
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"quoll/cmd/internal/cli"
 	"quoll/config"
 	"quoll/datadir"
+	"quoll/internal/source"
 )
 
 // fsckCmd checks and repairs the data directory of a stopped server.
@@ -66,19 +65,15 @@ func (f *fsckCmd) Run(c *cli.Console) error {
 
 // subject collects what a server knows when it starts.
 func (f *fsckCmd) subject() (datadir.Case, error) {
-	subject := datadir.Case{Place: place(f.Dir, f.LogDir), Voters: f.Voters, Autocreate: true}
-	if info, err := os.Stat(f.Dir); err != nil || info.IsDir() {
+	at, err := source.Locate(f.Dir, f.LogDir)
+	subject := datadir.Case{Place: at.Place, Voters: f.Voters, Autocreate: true}
+	if err != nil || at.Config == nil {
 		return subject, err
 	}
 	cfg, _, err := config.Read(f.Dir, nil)
-	if err != nil {
-		return subject, err
-	}
 	cfg.SetDefaults()
-	dir, err1 := filepath.Abs(cfg.DataDir)
-	logDir, err2 := filepath.Abs(cmp.Or(f.LogDir, cfg.DataLogDir))
-	subject.Place, subject.Config = place(dir, logDir), &cfg
-	return subject, errors.Join(err1, err2)
+	subject.Config = &cfg
+	return subject, err
 }
 
 func (f *fsckCmd) check(c *cli.Console, subject datadir.Case) error {

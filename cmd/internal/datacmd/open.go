@@ -3,7 +3,6 @@ package datacmd
 import (
 	"errors"
 	"log/slog"
-	"path/filepath"
 	"time"
 
 	"quoll/cmd/internal/cli"
@@ -11,11 +10,6 @@ import (
 	"quoll/internal/source"
 	"quoll/tree"
 )
-
-// place names a server's directories.
-func place(dir, logDir string) datadir.Place {
-	return datadir.Place{Dir: filepath.ToSlash(dir), LogDir: filepath.ToSlash(logDir)}
-}
 
 // openSource is source.Open with a progress display. o.Meter is required.
 func openSource(c *cli.Console, name string, o source.Options) (s *source.Source, err error) {
