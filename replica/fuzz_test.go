@@ -302,7 +302,7 @@ func FuzzPeerMessages(f *testing.F) {
 		s.vote = func(v election.Send) { f.vote = v.N }
 		s.dial = func(leader zab.ServerID) { f.dial = leader }
 		defer func() {
-			if r := recover(); r != nil && !strings.Contains(fmt.Sprint(r), "the other servers have lost committed txns") {
+			if r := recover(); r != nil && !strings.Contains(fmt.Sprint(r), "the other servers have lost committed transactions") {
 				panic(r)
 			}
 		}()

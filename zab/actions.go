@@ -1,70 +1,76 @@
 package zab
 
-// Envelope is a message for one link. Several envelopes may share a Msg: encode it once.
+// Envelope is a message addressed to one link. Several envelopes may share a Msg, which then needs
+// to be encoded only once.
 type Envelope struct {
 	Link LinkID
 	Msg  *Message
 
-	// History, when To is not 0, asks the owner to send the txns of (From, To] from the log behind
-	// Msg, as Proposals without Commit. After a Snap they follow the snapshot. If the log cannot
-	// deliver them without a gap, the link must be closed; the learner connects again.
+	// History, if To is not 0, asks the caller to read the transactions in (From, To] from the log
+	// and send them after Msg, as Proposals without a Commit. After a Snap they follow the
+	// snapshot. If the log cannot supply them without a gap, the caller must close the link, and
+	// the learner reconnects.
 	History Range
 }
 
-// Range is a part of a history: the txns after From, up to and including To.
+// Range is the part of a history after From, up to and including To.
 type Range struct {
 	From, To Zxid
 }
 
-// BarrierDone answers a Barrier: leadership was confirmed after the question, and a server that has
-// applied everything up to Zxid has seen every write acknowledged before the question (R28).
+// BarrierDone is the result of a Barrier. Leadership was confirmed after the request, and a server
+// that has applied everything up to Zxid has seen every write acknowledged before the request
+// (R28).
 type BarrierDone struct {
 	ID   uint64
 	Zxid Zxid
 }
 
-// Violation says why a link is closed: the other side broke the protocol (R32) or cannot be
-// served now. It is for the log and the counters; the link is in Actions.Close, too.
+// Violation explains why a link was closed: the other side violated the protocol (R32) or cannot be
+// served at the moment. It is meant for logs and metrics; the link also appears in Actions.Close.
 type Violation struct {
 	Link LinkID
-	Kind Kind // the message that caused it; 0 when it was none
+	Kind Kind // the offending message, or 0 if there was none
 	Text string
 }
 
-// Actions is everything that the Peer asks its owner to do after one or more inputs. The owner performs
-// it, calls Reset and passes it in again. Slices in it are valid until then; what Msg and Data point to
-// may be kept, and must not be changed.
+// Actions collects the effects of one or more inputs. The caller performs them, calls Reset and
+// reuses the value. Its slices are valid until Reset. The values that Msg and Data point to may be
+// retained but must not be modified.
 type Actions struct {
-	// Send may leave at once: it promises nothing that is not durable already.
+	// Send may be sent immediately: these messages promise nothing that is not yet durable.
 	Send []Envelope
-	// Persist goes to the log in this order.
+	// Persist must be written to the log in this order.
 	Persist []Record
-	// AfterSync may leave only when every record handed out so far, Persist included, is durable.
-	// On one link its messages keep their order among themselves (R7).
+	// AfterSync may be sent only once every record emitted so far, including Persist, is durable.
+	// Messages for the same link must stay in order (R7).
 	AfterSync []Envelope
 
-	// Install, when not 0, names the received snapshot that becomes the tree now, before Deliver.
+	// Install, if not 0, is the received snapshot that replaces the tree now, before Deliver.
 	Install Zxid
-	// Deliver is to be applied: committed, durable here, in zxid order without gaps.
+	// Deliver holds the transactions to apply. They are committed, locally durable, in zxid order
+	// and free of gaps.
 	Deliver []Txn
-	// Barriers are answered as soon as their Zxid is applied.
+	// Barriers complete as soon as their Zxid is applied.
 	Barriers []BarrierDone
 
-	// Close names links to close. The peer has forgotten them; no LinkDown is needed.
+	// Close lists the links to close. The Peer has already forgotten them, so the caller need not
+	// call LinkDown.
 	Close []LinkID
-	// Connect, when not 0, is the leader to dial, again and again, until the link is up or
-	// Disconnect says stop. A Connect in the same Actions is newer than a Disconnect.
+	// Connect, if not 0, is the leader to dial. The caller retries until the link is up or
+	// Disconnect is set. If both are set in the same Actions, Connect is the more recent.
 	Connect    ServerID
 	Disconnect bool
 	// Violations explains entries of Close.
 	Violations []Violation
 
-	// OtherHistory, when not empty, says why the history of this server is not that of the ensemble. The owner must put
-	// all data of this server aside and start again with an empty disk. It ignores all later Actions.
+	// OtherHistory, if not empty, explains why this server's history is not the ensemble's. The
+	// caller must quarantine all of the server's data, restart with an empty disk, and ignore any
+	// further Actions from this Peer.
 	OtherHistory string
 }
 
-// Reset empties a for the next turn and keeps its memory.
+// Reset clears a for the next turn and keeps its buffers.
 func (a *Actions) Reset() {
 	clear(a.Send)
 	clear(a.Persist)
@@ -90,9 +96,9 @@ func (a *Actions) afterSync(link LinkID, m *Message) {
 	a.AfterSync = append(a.AfterSync, Envelope{Link: link, Msg: m})
 }
 
-// ack sends an ack of everything up to z. Acks are cumulative, so if the last message for this link is an
-// ack of the same turn, that one is raised to z. The ack of NEWLEADER, which has counter 0, stays as it is,
-// because it must be the first of its link.
+// ack acknowledges everything up to z. Acks are cumulative, so if the last message of this turn is
+// an ack on the same link, it is raised to z instead. The ack of NEWLEADER, which has counter 0, is
+// never merged because it must be the first ack on its link.
 func (a *Actions) ack(link LinkID, z Zxid) {
 	if n := len(a.AfterSync); n > 0 {
 		last := a.AfterSync[n-1]
@@ -104,7 +110,8 @@ func (a *Actions) ack(link LinkID, z Zxid) {
 	a.afterSync(link, &Message{Kind: Ack, Zxid: z})
 }
 
-// install replaces the tree. Txns that wait for the old tree are dropped, because the new one contains them.
+// install replaces the tree. Transactions queued for the old tree are dropped because the snapshot
+// contains them.
 func (a *Actions) install(z Zxid) {
 	a.Install = z
 	clear(a.Deliver)

@@ -2,36 +2,36 @@ package zab
 
 import "slices"
 
-// confirmation keeps track of when a quorum has confirmed that this server leads. Two servers may both think
-// that they lead, so an answer that must not be stale needs replies that voters send after the question
-// (R28); ZooKeeper's sync does without (ZOOKEEPER-1675). A round is a ping and the replies to it. One round
-// serves all barriers and questions that wait for it.
+// confirmation tracks when a quorum has confirmed that this server is still the leader. Two servers
+// may both believe that they lead, so a response that must not be stale needs replies that the
+// voters sent after the request arrived (R28). ZooKeeper's sync omits this check (ZOOKEEPER-1675).
+// A round is one ping and its replies, and is shared by all waiting barriers and Confirm calls.
 type confirmation struct {
 	last      uint64 // number of the last round started
-	confirmed uint64 // rounds up to this one were echoed by a quorum
-	echoes    tally  // last round echoed by each voter on its present link
+	confirmed uint64 // a quorum has echoed all rounds up to this one
+	echoes    tally  // last round that each voter echoed on its current link
 	waiting   []waiter
 	questions []question
-	due       bool  // the next Flush sends a ping in any case
+	due       bool  // the next Flush sends a ping even if nothing is waiting
 	pinged    int64 // tick of the last ping
 }
 
 // waiter is a barrier that waits for a round of pings.
 type waiter struct {
 	round uint64
-	link  LinkID // 0: this server's own
+	link  LinkID // 0 for a local barrier
 	id    uint64
-	zxid  Zxid // proposed when it was asked: answered once it is committed, as in ZooKeeper
+	zxid  Zxid // last proposal at request time; as in ZooKeeper, it must commit first
 }
 
-// question is a call of Confirm. The round alone answers it.
+// question is a pending Confirm call. It waits only for its round, not for a commit.
 type question struct {
 	round uint64
 	id    uint64
 }
 
-// wanted reports whether a round must start now, because a barrier or a question needs a round that was not
-// started yet. A round that was started before does not help: its replies may have been sent before the question.
+// wanted reports whether a barrier or Confirm call needs a round that has not started yet. An
+// earlier round is not enough, because its replies may have been sent before the request arrived.
 func (c *confirmation) wanted() bool {
 	return len(c.waiting) > 0 && c.waiting[0].round > c.last || len(c.questions) > 0 && c.questions[0].round > c.last
 }
@@ -50,9 +50,10 @@ func (c *confirmation) forget(ln *learner) {
 	c.waiting = slices.DeleteFunc(c.waiting, func(w waiter) bool { return w.link == ln.link })
 }
 
-// Barrier asks for a zxid. A server that has applied everything up to it has seen every write that was
-// acknowledged anywhere before this call (R28). The answer comes in Actions.Barriers of a later input,
-// with the same id. There is no answer if this server does not serve or its role ends first: ask again then.
+// Barrier requests a zxid such that a server that has applied everything up to it has seen every
+// write acknowledged anywhere before this call (R28). The result appears with the same id in
+// Actions.Barriers of a later input. There is no result if this server is not serving or leaves its
+// role first; the caller must then retry.
 func (p *Peer) Barrier(id uint64, out *Actions) {
 	switch {
 	case p.phase != Broadcast:
@@ -64,8 +65,9 @@ func (p *Peer) Barrier(id uint64, out *Actions) {
 	p.check()
 }
 
-// Confirm asks whether this leader still leads. The answer comes in Actions.Barriers of a later input, without a zxid,
-// when a quorum has confirmed it; no disk has to sync for that. There is no answer if the role ends first.
+// Confirm checks that this server is still the leader. Once a quorum has confirmed it, the result
+// appears without a zxid in Actions.Barriers of a later input. No disk sync is involved. There is
+// no result if the role ends first.
 func (p *Peer) Confirm(id uint64) {
 	if p.asLeader != nil && p.phase == Broadcast {
 		c := &p.asLeader.rounds
@@ -78,22 +80,22 @@ func (p *Peer) addWaiter(link LinkID, id uint64) {
 	c.waiting = append(c.waiting, waiter{round: c.last + 1, link: link, id: id, zxid: p.history.Last()})
 }
 
-// onBarrier takes the barrier of a learner.
+// onBarrier handles a learner's barrier request.
 func (p *Peer) onBarrier(link LinkID, m *Message, out *Actions) {
 	if p.asLeader.find(link).stage != synced {
-		p.violation(link, m.Kind, "before NEWLEADER was acked", out)
+		p.violation(link, m.Kind, "received before the ack of NEWLEADER", out)
 		return
 	}
 	p.addWaiter(link, m.Seq)
 }
 
-// onBarrierReply takes the leader's answer.
+// onBarrierReply handles the leader's reply to a barrier request.
 func (p *Peer) onBarrierReply(_ LinkID, m *Message, out *Actions) {
 	out.Barriers = append(out.Barriers, BarrierDone{ID: m.Seq, Zxid: m.Zxid})
 }
 
-// onPingReply counts a reply. Only synced voters count: they have promised this epoch durably and,
-// since their link still exists, no later epoch.
+// onPingReply counts a ping reply. Only synced voters count: they have durably promised this epoch
+// and, since their link is still open, no later one.
 func (p *Peer) onPingReply(link LinkID, m *Message, out *Actions) {
 	c := &p.asLeader.rounds
 	ln := p.asLeader.find(link)
@@ -101,12 +103,12 @@ func (p *Peer) onPingReply(link LinkID, m *Message, out *Actions) {
 	case ln.stage < subscribed || m.Seq > c.last:
 		p.violation(link, m.Kind, "round was never started", out)
 	case ln.counts && ln.stage == synced:
-		c.echoes.set(ln.server, m.Seq) // Flush answers the barriers that waited for it
+		c.echoes.set(ln.server, m.Seq) // Flush completes the barriers that waited for it
 	}
 }
 
-// confirmRounds answers the barriers whose round a quorum has echoed and whose zxid is committed.
-// Flush calls it last, so that the answer follows, on its link, all commits up to its zxid.
+// confirmRounds completes the barriers whose round a quorum has echoed and whose zxid is committed.
+// Flush calls it last, so that on each link the reply follows all commits up to its zxid.
 func (p *Peer) confirmRounds(out *Actions) {
 	c := &p.asLeader.rounds
 	c.confirmed = max(c.confirmed, c.echoes.quorum())

@@ -1,48 +1,53 @@
-// Package zab is the broadcast protocol: it makes a quorum of servers accept the same txns in the
-// same order, and keeps that true over crashes, power cuts, broken links and wrong elections.
+// Package zab implements Zab, ZooKeeper's atomic broadcast protocol. It makes a quorum of servers
+// accept the same transactions in the same order, despite crashes, power failures, broken links and
+// incorrect election results.
 //
-// # What it owns
+// # Overview
 //
-// Peer is one server's side of Zab: discovery (phase 1: a new leader collects promises and takes
-// an epoch that nobody has used), synchronization (phase 2: every learner gets exactly the
-// leader's initial history) and broadcast (phase 3: proposals, acks, commits). Peer is a
-// deterministic state machine. Every input is a method, every effect is a field of Actions, and
-// the order of effects around the disk is in the type:
+// Peer is one server's side of Zab. The protocol has three phases. In discovery, a new leader
+// collects promises for an unused epoch. In synchronization, every learner receives exactly the
+// leader's initial history. In broadcast, the leader proposes transactions, followers acknowledge
+// them, and the leader commits them.
 //
-//	Send       may leave at once
-//	Persist    records for the log, in order
-//	AfterSync  may leave when all records handed out so far are durable
-//	Deliver    committed and durable here: apply
+// Peer is a deterministic state machine. Every input is a method call and every effect is a field
+// of Actions, whose type defines how effects are ordered relative to the disk:
 //
-// So the owner cannot get "write, sync, then attest" (R1) wrong, and the order inside Persist is the
-// only order between history and epochs (R2). History says which zxids a log holds; the log uses it,
-// too. Ensemble says what a quorum is; the election uses it, too.
+//	Send       messages that may be sent immediately
+//	Persist    log records, in write order
+//	AfterSync  messages that may be sent once all records emitted so far are durable
+//	Deliver    transactions that are committed and locally durable, ready to apply
 //
-// # What must hold
+// The caller therefore cannot get "write, sync, then acknowledge" (R1) wrong, and the order within
+// Persist is the only ordering between the history and the epochs (R2). History records which zxids
+// a log holds and is shared with package log. Ensemble defines quorums and is shared with package
+// election.
 //
-//   - The history is a chain: each txn directly follows the one before it (Zxid.Precedes), and two
-//     histories that share a zxid are equal up to it.
-//   - Nothing is attested before it is durable: promises (R3), the initial history and the current
-//     epoch, in this order (R2), accepted txns (R4). The leader's own ack obeys the same rule.
-//   - delivered <= committed <= logged and delivered <= durable (R16). Only committed txns reach
-//     the tree, so the tree survives every change of role.
-//   - Leaving a role drops everything of it (R6): links, queues, barriers, a half-installed
-//     snapshot. What stays is what the disk holds and what is known to be committed.
+// # Invariants
+//
+//   - The history is a chain: each transaction directly follows its predecessor (Zxid.Precedes),
+//     and two histories that share a zxid are identical up to that zxid.
+//   - Nothing is acknowledged before it is durable. This covers promises (R3), the initial history
+//     and then the current epoch (R2), and accepted transactions (R4). The leader's own ack follows
+//     the same rule.
+//   - delivered <= committed <= logged, and delivered <= durable (R16). Only committed transactions
+//     reach the tree, so a role change never requires a rollback.
+//   - Leaving a role discards all of its state (R6): links, queues, barriers and any partly
+//     installed snapshot. Only the contents of the disk and the commit position survive.
 //   - An unexpected message closes its link (R32).
 //
-// Safety rests on nothing outside: not on who was elected (R24), not on time (R31). Ticks decide
-// only when to give up. Rules (R1 to R32), lemmas and traces of known bugs are cited by their
-// names in docs/PROTOCOL.md; testdata/*.trace shows each of them run.
+// Safety depends neither on which server wins the election (R24) nor on timing (R31); ticks only
+// drive timeouts. The comments cite rules (R1 to R32), lemmas and known bugs by their names in
+// docs/PROTOCOL.md, and testdata/*.trace shows each of them in action.
 //
 // # Turns
 //
-// In a turn the owner calls inputs with one Actions value, then Flush, then performs the Actions. The
-// messages of a turn leave together: one proposal message shared by all voters, one cumulative ack, one
-// commit. Call Durable before the messages that waited for it leave. The other order is slower by one
-// message, but not wrong.
+// In one turn, the caller passes the same Actions value to any number of inputs, calls Flush, and
+// then performs the Actions. The messages of a turn are batched: one proposal message shared by all
+// voters, one cumulative ack and one commit. Call Durable before sending the messages that waited
+// for that sync. The reverse order is safe but costs one more message delay.
 //
-// # What it must never import
+// # Dependencies
 //
-// Anything that knows time, chance, disk, network, locks or goroutines, and no other package of
-// this module: the protocol is the bottom layer.
+// The protocol is the bottom layer. It must not use clocks, randomness, the disk, the network,
+// locks or goroutines, and the only package of this module that it imports is internal/lineage.
 package zab

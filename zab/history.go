@@ -2,28 +2,28 @@ package zab
 
 import "slices"
 
-// History says which zxids a log holds, as a table of epochs: within an epoch counters have no
-// gaps, so the last zxid of each epoch says it all, whatever the number of txns.
+// History records which zxids a log holds. Counters have no gaps within an epoch, so the last zxid
+// of each epoch describes the whole log, however many transactions it has.
 //
 //	base (1,40)   ends (1,97) (2,3) (5,12)
 //	members: 1:40, 1:41 … 1:97, 2:1 … 2:3, 5:1 … 5:12
 //
-// Whether a server's last zxid is on this branch is a lookup in it and never a comparison with
-// the first and the last: 2:4 lies between them and is not a member (R8, ZOOKEEPER-1154). The
-// base is the explicit horizon; there is no zxid with a special meaning (ZOOKEEPER-4352). The
-// zero History is that of an empty log, complete from the beginning.
+// To decide whether a server's last zxid is on this branch, look it up; never compare it with the
+// first and last zxids. Above, 2:4 lies between them but is not a member (R8, ZOOKEEPER-1154). The
+// base is an explicit horizon, so no zxid has a special meaning (ZOOKEEPER-4352). The zero History
+// describes an empty log that has never been purged.
 //
-// A History holds a slice: a copy shares it, Clone does not.
+// Copies of a History share a slice. Use Clone for an independent copy.
 type History struct {
 	base Zxid
-	ends []Zxid // last zxid of each epoch with txns after base, ascending
+	ends []Zxid // last zxid of each epoch that has transactions after base, ascending
 }
 
-// NewHistory returns the history that holds base and nothing after it.
+// NewHistory returns a history that contains only base.
 func NewHistory(base Zxid) History { return History{base: base} }
 
-// RestoreHistory returns the history with this base and these ends, which it keeps: see Base and Ends. It reports false
-// if no history can have them.
+// RestoreHistory rebuilds a history from the results of Base and Ends, and retains ends. It reports
+// false if they do not describe a valid history.
 func RestoreHistory(base Zxid, ends []Zxid) (History, bool) {
 	last := base
 	for i, z := range ends {
@@ -35,16 +35,17 @@ func RestoreHistory(base Zxid, ends []Zxid) (History, bool) {
 	return History{base: base, ends: ends}, true
 }
 
-// Clone returns a copy that shares nothing with h.
+// Clone returns a deep copy of h.
 func (h *History) Clone() History { return History{base: h.base, ends: slices.Clone(h.ends)} }
 
-// Base returns the zxid after which the history is complete; 0: from the beginning.
+// Base returns the zxid after which the history is complete, or 0 if it is complete from the start.
 func (h *History) Base() Zxid { return h.base }
 
-// Ends returns the last zxid of each epoch with txns after the base, ascending. It must not be changed.
+// Ends returns the last zxid of each epoch that has transactions after the base, in ascending
+// order. The caller must not modify the slice.
 func (h *History) Ends() []Zxid { return h.ends }
 
-// Count returns the number of txns after z, a member.
+// Count returns the number of transactions after z, which must be a member.
 func (h *History) Count(z Zxid) int {
 	n := 0
 	for _, end := range h.ends[h.at(z):] {
@@ -57,7 +58,7 @@ func (h *History) Count(z Zxid) int {
 	return n
 }
 
-// Last returns the last zxid, the base when nothing follows it.
+// Last returns the last zxid, or the base if nothing follows it.
 func (h *History) Last() Zxid {
 	if len(h.ends) == 0 {
 		return h.base
@@ -71,7 +72,7 @@ func (h *History) at(z Zxid) int {
 	return i
 }
 
-// Contains reports whether z is the base or follows it in this history.
+// Contains reports whether z is a member of the history: the base or a transaction after it.
 func (h *History) Contains(z Zxid) bool {
 	if z <= h.base {
 		return z == h.base
@@ -80,20 +81,20 @@ func (h *History) Contains(z Zxid) bool {
 	return i < len(h.ends) && h.ends[i].Epoch() == z.Epoch() && z.Counter() != 0
 }
 
-// Floor returns the largest member that is smaller than z; there is none at or below the base.
+// Floor returns the largest member smaller than z. It reports false if z is at or below the base.
 func (h *History) Floor(z Zxid) (Zxid, bool) {
 	if z <= h.base {
 		return 0, false
 	}
 	if i := h.at(z); i < len(h.ends) && h.ends[i].Epoch() == z.Epoch() && z.Counter() > 1 {
-		return z - 1, true // the base itself when z is the first after it
+		return z - 1, true // the base itself if z directly follows it
 	} else if i > 0 {
 		return h.ends[i-1], true
 	}
 	return h.base, true
 }
 
-// Append adds z at the end and reports whether it may follow there; if not, nothing changes.
+// Append adds z at the end. It reports false and changes nothing if z cannot follow the last zxid.
 func (h *History) Append(z Zxid) bool {
 	last := h.Last()
 	if !last.Precedes(z) {
@@ -107,7 +108,7 @@ func (h *History) Append(z Zxid) bool {
 	return true
 }
 
-// Truncate removes everything after p and reports whether p is a member; if not, nothing changes.
+// Truncate removes everything after p. It reports false and changes nothing if p is not a member.
 func (h *History) Truncate(p Zxid) bool {
 	if !h.Contains(p) {
 		return false
@@ -122,8 +123,8 @@ func (h *History) Truncate(p Zxid) bool {
 	return true
 }
 
-// Rebase forgets everything before base and reports whether base is a member; if not, nothing
-// changes.
+// Rebase forgets everything before base. It reports false and changes nothing if base is not a
+// member.
 func (h *History) Rebase(base Zxid) bool {
 	if !h.Contains(base) {
 		return false

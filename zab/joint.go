@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// Joint returns the membership in force while next replaces old. A quorum of it is a quorum of old and a quorum of
-// next, so it has a server in common with every quorum of either. So two quorums cannot decide different things, however
-// few servers know of the change yet.
+// Joint returns the membership that is in effect while next replaces old (joint consensus). Its
+// quorums must be quorums of both old and next, so they intersect every quorum of either. Two
+// quorums therefore cannot make conflicting decisions, however few servers know about the change.
 func Joint(old, next *Ensemble) *Ensemble {
 	e := &Ensemble{old: old, next: next}
 	for _, m := range slices.Concat(next.members, old.members) {
@@ -40,11 +40,11 @@ func compareIDs(a, b ServerID) int {
 	return 0
 }
 
-// Change returns the two memberships of a joint one, nil for any other.
+// Change returns the two halves of a joint membership, or nil if e is not joint.
 func (e *Ensemble) Change() (old, next *Ensemble) { return e.old, e.next }
 
-// VotersDigest identifies the voters: ids, groups and weights. Observers do not count, because servers need not agree
-// on them. It is never 0.
+// VotersDigest returns a nonzero hash of the voters' IDs, groups and weights. Observers are
+// excluded because servers need not agree on them.
 func (e *Ensemble) VotersDigest() uint64 {
 	h := fnv.New64a()
 	for _, part := range []*Ensemble{e.old, e.next} {

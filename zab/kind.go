@@ -26,10 +26,10 @@ var kindNames = [numKinds]string{
 	Wish:            "Wish",
 }
 
-// Valid reports whether k is one of the kinds above.
+// Valid reports whether k is a known message kind.
 func (k Kind) Valid() bool { return k > 0 && k < numKinds }
 
-// String returns the name of the kind, or its number when it is none.
+// String returns the name of the kind, or its number if it is unknown.
 func (k Kind) String() string {
 	if !k.Valid() {
 		return "Kind(" + strconv.Itoa(int(k)) + ")"
@@ -47,10 +47,10 @@ var recordKindNames = [numRecordKinds]string{
 	RecordSnapshot:      "Snapshot",
 }
 
-// Valid reports whether k is one of the kinds above.
+// Valid reports whether k is a known record kind.
 func (k RecordKind) Valid() bool { return k > 0 && k < numRecordKinds }
 
-// String returns the name of the kind, or its number when it is none.
+// String returns the name of the kind, or its number if it is unknown.
 func (k RecordKind) String() string {
 	if !k.Valid() {
 		return "RecordKind(" + strconv.Itoa(int(k)) + ")"
@@ -58,10 +58,11 @@ func (k RecordKind) String() string {
 	return recordKindNames[k]
 }
 
-// Role is what a server is at the moment.
+// Role is a server's current part in the protocol.
 type Role uint8
 
-// The roles. Looking is the only one without a leader; every other ends in it (R6).
+// The roles. Looking is the only one without a leader, and every other role ends by returning to it
+// (R6).
 const (
 	Looking Role = iota
 	Following
@@ -76,15 +77,15 @@ var roleNames = [numRoles]string{"Looking", "Following", "Observing", "Leading"}
 // String returns the name of the role.
 func (r Role) String() string { return roleNames[r] }
 
-// Phase is how far a role has come.
+// Phase is the protocol phase that a role has reached.
 type Phase uint8
 
-// The phases, in the order in which a role passes them.
+// The phases, in the order in which a role goes through them.
 const (
-	Election        Phase = iota // Looking
-	Discovery                    // promises are collected, the epoch is chosen
-	Synchronization              // learners get the initial history of the epoch
-	Broadcast                    // the epoch is established: clients are served
+	Election        Phase = iota // the server is Looking
+	Discovery                    // the leader chooses an epoch and collects promises
+	Synchronization              // learners receive the epoch's initial history
+	Broadcast                    // the epoch is established and clients are served
 )
 
 const numPhases = int(Broadcast) + 1

@@ -5,31 +5,31 @@ import (
 	"slices"
 )
 
-// leaderState is what a server knows because it leads, or wants to. It dies with the role (R6).
+// leaderState is the state of a leader or prospective leader. It is discarded with the role (R6).
 type leaderState struct {
-	learners []*learner // by link
+	learners []*learner // sorted by link
 
 	// Discovery.
-	infos        Set   // voters that count and sent FOLLOWERINFO, self included
-	present      Set   // voters that sent FOLLOWERINFO, whether they count or not
+	infos        Set   // voters that count and have sent FOLLOWERINFO, including this one
+	present      Set   // voters that have sent FOLLOWERINFO, whether or not they count
 	highest      Epoch // highest accepted epoch in any FOLLOWERINFO
-	epochAcks    Set   // voters that promised the epoch and are not more recent, self included
-	otherHistory Set   // voters that hold another history under the same zxids
+	epochAcks    Set   // voters that promised the epoch and are not ahead, including this one
+	otherHistory Set   // voters that hold different transactions under the same zxids
 
 	// Synchronization.
 	initial  Zxid  // end of the initial history; fixed when the phase begins
-	newAcks  Set   // voters that acked NEWLEADER, self included
+	newAcks  Set   // voters that acked NEWLEADER, including this one
 	progress int64 // tick of the last progress towards establishing the epoch
 	since    int64 // tick at which the role began
 
-	// Broadcast. A new learner gets what was already sent to the voters or the observers in a stream of its own,
-	// and everything later in the messages that all share (R15).
-	sent       Zxid         // flushed to the voters
-	informed   Zxid         // flushed to the observers; all committed
-	commitSent Zxid         // highest commit that was sent to all voters
-	acks       tally        // the durable end of the history of each voter that acked NEWLEADER
-	counting   Zxid         // Since of the membership whose voters acks counts
-	sentAt     []Zxid       // sent at the end of each of the last SyncTicks ticks, by tick modulo length
+	// Broadcast. A new learner receives what the other voters or observers were already sent in its
+	// own stream, and everything later in the shared messages (R15).
+	sent       Zxid         // last zxid flushed to the voters
+	informed   Zxid         // last zxid flushed to the observers; always committed
+	commitSent Zxid         // highest commit sent to all voters
+	acks       tally        // last durable zxid of each voter that acked NEWLEADER
+	counting   Zxid         // Since of the membership whose voters are tallied in acks
+	sentAt     []Zxid       // ring buffer: the value of sent at each of the last SyncTicks ticks
 	rounds     confirmation // confirmation rounds and the barriers that wait for them
 }
 
@@ -48,39 +48,39 @@ func newLeaderState(p *Peer) *leaderState {
 	return l
 }
 
-// stage is how far a learner has come on its link.
+// stage is a learner's progress through the protocol on its current link.
 type stage uint8
 
 const (
-	connected  stage = iota // nothing came yet
-	informed                // FOLLOWERINFO came
-	invited                 // LEADERINFO was sent
-	promised                // ACKEPOCH came; waits for the initial history to be fixed
-	subscribed              // its stream was sent, and it gets all that is broadcast
-	synced                  // acked NEWLEADER
+	connected  stage = iota // nothing received yet
+	informed                // FOLLOWERINFO received
+	invited                 // LEADERINFO sent
+	promised                // ACKEPOCH received; waiting for the initial history to be fixed
+	subscribed              // sync stream sent; receives all broadcasts
+	synced                  // NEWLEADER acked
 )
 
 // learner is the leader's view of one link.
 type learner struct {
 	link          LinkID
 	server        ServerID
-	votes         bool // a follower, which acks proposals; false: an observer
-	counts        bool // its promises and acks count, if it is a voter of the membership
-	maybeWiped    bool // it may have lost its disk and its promises: it counts from its next link on
-	lostPromises  bool // it counts although it may have lost earlier promises: see countAll and countPromises
-	otherEnsemble bool // it holds the history of another ensemble
-	oldVersion    bool // it runs the first release, which knows no memberships
-	newPromise    bool // it promised the epoch on this link; only then the promise can count
+	votes         bool // true for a follower, which acks proposals; false for an observer
+	counts        bool // its promises and acks count, provided that it is a voter
+	maybeWiped    bool // it may have lost its disk and promises; counts from its next link on
+	lostPromises  bool // it counts despite that: see countAll and countPromises
+	otherEnsemble bool // it holds another ensemble's history
+	oldVersion    bool // it runs the first release, which does not support memberships
+	newPromise    bool // it promised the epoch on this link; only such a promise can count
 	stage         stage
 	last          Zxid   // its last zxid, from ACKEPOCH
-	sum           uint64 // and the fingerprint of that txn, if it knows it
-	sync          string // row of the sync table that was chosen
+	sum           uint64 // fingerprint of that transaction, or 0 if unknown
+	sync          string // label of the chosen row of syncTable
 
-	delimiter Zxid  // NEWLEADER was sent behind this zxid, so its ack covers everything up to it
-	acked     Zxid  // everything up to it is durable there
-	lastHeard int64 // tick of the last sign of life
-	advanced  int64 // tick at which acked last grew or its stream last moved
-	current   bool  // has caught up with the live proposals once
+	delimiter Zxid  // NEWLEADER was sent after this zxid, so its ack covers everything up to it
+	acked     Zxid  // the learner's log is durable up to here
+	lastHeard int64 // tick of the last activity on the link
+	advanced  int64 // tick at which acked or the sync stream last advanced
+	current   bool  // it has caught up with the live proposals at least once
 }
 
 func (l *leaderState) add(p *Peer, link LinkID, server ServerID) {
@@ -102,31 +102,31 @@ func (l *leaderState) find(link LinkID) *learner {
 	return nil
 }
 
-// remove forgets a link. The acks of its server stay counted, because they were about durable txns (R14). Its
-// echoes do not, because they are valid only as long as the link lives.
+// remove forgets a link. The server's acks still count, because they refer to durable transactions
+// (R14). Its ping echoes do not, because they are valid only while the link is open.
 func (l *leaderState) remove(ln *learner) {
 	l.learners = slices.DeleteFunc(l.learners, func(other *learner) bool { return other == ln })
 	l.rounds.forget(ln)
 }
 
-// drop closes the link of a learner, which will connect again.
+// drop closes a learner's link. The learner will reconnect.
 func (p *Peer) drop(ln *learner, out *Actions) {
 	out.Close = append(out.Close, ln.link)
 	p.asLeader.remove(ln)
 }
 
-// refuse closes the link of a learner that broke no rule but cannot be served now.
+// refuse closes the link of a learner that has not violated the protocol but cannot be served now.
 func (p *Peer) refuse(ln *learner, k Kind, text string, out *Actions) {
 	out.Violations = append(out.Violations, Violation{Link: ln.link, Kind: k, Text: text})
 	p.drop(ln, out)
 }
 
-// onFollowerInfo handles the first message of a learner. It may complete the quorum that the choice of an epoch
-// needs. After that choice the learner gets the same LEADERINFO as the others.
+// onFollowerInfo handles a learner's first message, which may complete the quorum needed to choose
+// an epoch. Once the epoch is chosen, the learner gets the same LEADERINFO as the others.
 func (p *Peer) onFollowerInfo(link LinkID, m *Message, out *Actions) {
 	ln := p.asLeader.find(link)
 	if ln.stage != connected {
-		p.violation(link, m.Kind, "second one on this link", out)
+		p.violation(link, m.Kind, "duplicate on this link", out)
 		return
 	}
 	if !p.admit(ln, m, out) {
@@ -144,24 +144,24 @@ func (p *Peer) onFollowerInfo(link LinkID, m *Message, out *Actions) {
 	}
 }
 
-// admit checks a FOLLOWERINFO and stores what it says. Only voters count (ZOOKEEPER-2959). A voter that
-// introduces itself as an observer has lost its disk and its promises, so it does not count.
+// admit validates and records a FOLLOWERINFO. Only voters count (ZOOKEEPER-2959). A voter that
+// introduces itself as an observer has lost its disk and its promises, so it does not count either.
 func (p *Peer) admit(ln *learner, m *Message, out *Actions) bool {
 	voter, fixed := p.Ensemble().IsVoter(ln.server), p.cfg.Memberships == nil
 	switch {
 	case m.Server != ln.server:
-		p.violation(ln.link, m.Kind, fmt.Sprintf("server %d says it is %d", ln.server, m.Server), out)
+		p.violation(ln.link, m.Kind, fmt.Sprintf("server %d claims to be server %d", ln.server, m.Server), out)
 		return false
 	case !voter && !m.Observer && fixed:
-		p.violation(ln.link, m.Kind, fmt.Sprintf("server %d wants to vote; here it observes", ln.server), out)
+		p.violation(ln.link, m.Kind, fmt.Sprintf("server %d wants to vote but is configured here as an observer", ln.server), out)
 		return false
 	case m.Epoch > MaxEpoch:
 		p.violation(ln.link, m.Kind, fmt.Sprintf("epoch %d is too large", m.Epoch), out)
 		return false
 	case m.Epoch == MaxEpoch && p.epoch != MaxEpoch:
-		// No epoch could follow. The epochs may be used up by leaders, one after the other, but not by the
-		// claim of a single server.
-		p.violation(ln.link, m.Kind, fmt.Sprintf("epoch %d is the last one there is: no leader could come after it", m.Epoch), out)
+		// No epoch could follow this one. A succession of leaders may exhaust the epochs, but the
+		// claim of a single server must not.
+		p.violation(ln.link, m.Kind, fmt.Sprintf("epoch %d is the maximum: no leader could follow it", m.Epoch), out)
 		return false
 	}
 	l := p.asLeader
@@ -184,16 +184,17 @@ func (p *Peer) admit(ln *learner, m *Message, out *Actions) bool {
 	return true
 }
 
-// tryEpoch chooses the epoch when a quorum, self included, has sent its accepted epochs: one more than
-// the highest. This server's own promise is durable before the epoch is sent to others (R3, ZOOKEEPER-1291),
-// or a crash could make two leaders use the same epoch.
+// tryEpoch chooses the epoch once a quorum, including this server, has reported its accepted
+// epochs. The new epoch is one more than the highest of them. The leader's own promise is durable
+// before the epoch is sent (R3, ZOOKEEPER-1291); otherwise a crash could let two leaders use the
+// same epoch.
 func (p *Peer) tryEpoch(out *Actions) {
 	l := p.asLeader
 	if p.epoch != 0 || !p.Ensemble().Quorum(l.infos) || p.waitsForVoters() {
 		return
 	}
 	if l.highest >= MaxEpoch {
-		panic(fmt.Sprintf("zab: server %d: epoch %d was accepted and is the last one there is: "+
+		panic(fmt.Sprintf("zab: server %d: the accepted epoch %d is the maximum: "+
 			"export the data and start a new ensemble", p.cfg.ID, l.highest))
 	}
 	p.epoch = l.highest + 1
@@ -212,16 +213,17 @@ func (p *Peer) invite(ln *learner, out *Actions) {
 	out.afterSync(ln.link, &Message{Kind: LeaderInfo, Epoch: p.epoch, Ensemble: p.announcedName()})
 }
 
-// inviteOther sends LEADERINFO to a server with the history of another ensemble, which makes that server put its
-// data aside. A leader that never gets a quorum must not cause that, so the epoch has to be established first.
+// inviteOther sends LEADERINFO to a server that holds another ensemble's history, which makes that
+// server quarantine its data. A leader that never gets a quorum must not cause this, so the epoch
+// has to be established first.
 func (p *Peer) inviteOther(ln *learner, out *Actions) {
 	if ln.otherEnsemble && p.phase == Broadcast && p.Name() != 0 && ln.stage == informed {
 		p.invite(ln, out)
 	}
 }
 
-// countAll also counts voters that may have lost their promises, as soon as all voters are connected: together they
-// know everything that any server can know.
+// countAll starts counting voters that may have lost their promises once all voters are connected,
+// because together they know everything that any server can know.
 func (p *Peer) countAll() {
 	l := p.asLeader
 	for _, id := range p.Ensemble().Voters() {
@@ -239,8 +241,9 @@ func (p *Peer) countAll() {
 	p.countPromises()
 }
 
-// countPromises counts the promises of voters that may have lost earlier ones, as soon as all voters have promised.
-// Until then, a voter without a promise may hold a txn that was committed with the lost copy; its promise would show it.
+// countPromises counts the promises of voters that may have lost earlier ones, once all voters have
+// promised. Until then, a voter that has not replied may hold a transaction that was committed with
+// the help of the lost disk, and only its promise would reveal that.
 func (p *Peer) countPromises() {
 	l := p.asLeader
 	var heard Set
@@ -264,13 +267,13 @@ func (p *Peer) countPromises() {
 
 func (ln *learner) needsAllPromises() bool { return ln.lostPromises }
 
-// lockedOut handles a server that has promised a later epoch to a leader that then failed. The server cannot
-// join before the next election, and nothing would start one: the ensemble would run without its fault
-// tolerance without a message. So this leader gives up its role; the next epoch will exceed the promised one
-// (D3). This interrupts the service for a moment, so it happens at most once in InitTicks. Until then the
-// server's link is closed, and it connects again.
+// lockedOut handles a server that promised a later epoch to a leader that then failed. That server
+// cannot join before the next election, and nothing would trigger one, so the ensemble would
+// silently lose its fault tolerance. This leader therefore steps down, and the next epoch will
+// exceed the promised one (D3). Stepping down interrupts service briefly, so it happens at most
+// once every InitTicks. In between, the server's link is closed and it reconnects.
 func (p *Peer) lockedOut(ln *learner, m *Message, out *Actions) {
-	p.refuse(ln, m.Kind, fmt.Sprintf("server %d promised epoch %d, this is %d: a new one is needed",
+	p.refuse(ln, m.Kind, fmt.Sprintf("server %d promised epoch %d, but this is epoch %d: a new epoch is needed",
 		ln.server, m.Epoch, p.epoch), out)
 	if p.lockedOutYet && p.now-p.lockedOutAt <= int64(p.cfg.InitTicks) {
 		return
@@ -279,18 +282,18 @@ func (p *Peer) lockedOut(ln *learner, m *Message, out *Actions) {
 	p.leave(LockedOut, out)
 }
 
-// onAckEpoch handles a promise. In discovery, a promise from a server with a more recent history means that
-// the election was wrong; the link of that server is closed and its promise does not count. Later nothing is
-// compared: a more recent history then belongs to an epoch that was never established, and synchronization
-// cuts it off (X1).
+// onAckEpoch handles a promise. During discovery, a promise from a server with a more recent
+// history means that the election chose the wrong leader; that server's link is closed and its
+// promise does not count. After discovery, histories are not compared: a more recent one must come
+// from an epoch that was never established, and synchronization truncates it (X1).
 func (p *Peer) onAckEpoch(link LinkID, m *Message, out *Actions) {
 	ln := p.asLeader.find(link)
 	switch {
 	case ln.stage != invited:
-		p.violation(link, m.Kind, "not asked for", out)
+		p.violation(link, m.Kind, "not requested", out)
 		return
 	case m.Epoch > p.epoch:
-		p.violation(link, m.Kind, fmt.Sprintf("current epoch %d in epoch %d", m.Epoch, p.epoch), out)
+		p.violation(link, m.Kind, fmt.Sprintf("current epoch %d is later than the leader's epoch %d", m.Epoch, p.epoch), out)
 		return
 	}
 	ln.last, ln.sum = m.Zxid, m.Sum
@@ -302,7 +305,8 @@ func (p *Peer) onAckEpoch(link LinkID, m *Message, out *Actions) {
 		return
 	}
 	moreRecent := m.Epoch > p.currentEpoch || m.Epoch == p.currentEpoch && m.Zxid > p.history.Last()
-	// A server without weight cannot lead in place of this one. If neither has a txn, its later epoch is nothing to wait for.
+	// A server with weight zero cannot lead instead of this one. If neither has any transactions,
+	// its later epoch is no reason to wait.
 	harmless := m.Zxid == 0 && p.history.Last() == 0 && !p.Ensemble().Electable(ln.server)
 	if ln.votes && moreRecent && !harmless {
 		if p.startsHistory() || p.holdsToken() {
@@ -313,7 +317,7 @@ func (p *Peer) onAckEpoch(link LinkID, m *Message, out *Actions) {
 			p.leave(Outdated, out) // its quorum includes a wiped voter, which never counts without this promise
 			return
 		}
-		p.refuse(ln, m.Kind, fmt.Sprintf("server %d is more recent: (%d %v), this one is at (%d %v)",
+		p.refuse(ln, m.Kind, fmt.Sprintf("server %d is more recent: it is at (%d %v), this server is at (%d %v)",
 			ln.server, m.Epoch, m.Zxid, p.currentEpoch, p.history.Last()), out)
 		return
 	}
@@ -326,8 +330,8 @@ func (p *Peer) onAckEpoch(link LinkID, m *Message, out *Actions) {
 	p.tryInitial(out)
 }
 
-// tryInitial ends discovery when a quorum has promised. The history of this server is now the initial
-// history of the epoch.
+// tryInitial ends discovery once a quorum has promised. This server's history then becomes the
+// initial history of the epoch.
 func (p *Peer) tryInitial(out *Actions) {
 	l := p.asLeader
 	if p.phase != Discovery || p.epoch == 0 || p.durableAccepted != p.epoch {
@@ -342,14 +346,14 @@ func (p *Peer) tryInitial(out *Actions) {
 	l.initial = p.history.Last()
 	l.sent, l.informed = l.initial, l.initial
 	p.persistCurrentEpoch(p.epoch, 0, out)
-	for _, ln := range slices.Clone(l.learners) { // a stream may be refused and drop its learner
+	for _, ln := range slices.Clone(l.learners) { // startSync may drop the learner
 		if ln.stage == promised {
 			p.startSync(ln, out)
 		}
 	}
 }
 
-// leaderDurable continues what waited for the disk of this server.
+// leaderDurable resumes whatever was waiting for the leader's own disk.
 func (p *Peer) leaderDurable(out *Actions) {
 	switch p.phase {
 	case Discovery:
@@ -362,7 +366,7 @@ func (p *Peer) leaderDurable(out *Actions) {
 	}
 }
 
-// leaderTick drops learners, and gives up the role, when they take too long.
+// leaderTick enforces the timeouts: it drops overdue learners and steps down if necessary.
 func (p *Peer) leaderTick(out *Actions) {
 	l := p.asLeader
 	kept := l.learners[:0]
@@ -387,7 +391,7 @@ func (p *Peer) leaderTick(out *Actions) {
 		p.leave(QuorumLost, out)
 		return
 	case p.phase == Broadcast && p.lastDurable < l.sentBefore(p.now) && len(p.Ensemble().Voters()) > 1:
-		p.leave(DiskHangs, out) // ZOOKEEPER-2247. A single voter goes on: no other server could lead.
+		p.leave(DiskHangs, out) // ZOOKEEPER-2247. A sole voter continues: no other could lead.
 		return
 	case p.phase != Broadcast && p.now-l.progress > int64(p.cfg.InitTicks):
 		p.leave(NoQuorumInTime, out)
@@ -400,7 +404,7 @@ func (p *Peer) leaderTick(out *Actions) {
 		return
 	}
 	if p.epoch == 0 {
-		p.tryEpoch(out) // it may have waited long enough for other voters
+		p.tryEpoch(out) // the wait for missing voters may have expired
 		return
 	}
 	p.reconnectWiped(out)
@@ -413,9 +417,9 @@ func (p *Peer) leaderTick(out *Actions) {
 	}
 }
 
-// overdue says why a learner must be dropped, "" if it need not be. A learner whose disk does not sync is useless
-// although it answers pings, so its oldest unacked proposal may not be older than SyncTicks. A learner that still
-// receives its stream only has to make progress.
+// overdue returns the reason to drop a learner, or "" if there is none. A learner whose disk does
+// not sync is useless even if it replies to pings, so its oldest unacknowledged proposal must not
+// be older than SyncTicks. A learner that is still catching up only has to make progress.
 func (p *Peer) overdue(ln *learner) string {
 	l, limit := p.asLeader, int64(p.cfg.SyncTicks)
 	if ln.stage != synced {
@@ -425,7 +429,7 @@ func (p *Peer) overdue(ln *learner) string {
 		return ""
 	}
 	if p.now-ln.lastHeard > limit {
-		return fmt.Sprintf("server %d was silent for %d ticks", ln.server, limit)
+		return fmt.Sprintf("server %d did not respond for %d ticks", ln.server, limit)
 	}
 	if !ln.votes || p.phase != Broadcast {
 		return ""
@@ -435,32 +439,32 @@ func (p *Peer) overdue(ln *learner) string {
 	case ln.acked >= old:
 		ln.current = true
 	case ln.current, p.now-ln.advanced > limit:
-		return fmt.Sprintf("server %d acked up to %v only, %v was sent %d ticks ago",
+		return fmt.Sprintf("server %d acked only up to %v, but %v was sent %d ticks ago",
 			ln.server, ln.acked, old, limit)
 	}
 	return ""
 }
 
-// sentBefore returns the last zxid that had been sent to the voters SyncTicks ago. leaderTick calls it before it
-// overwrites the same element with the newest one.
+// sentBefore returns the last zxid that had been sent to the voters SyncTicks ago. leaderTick calls
+// it before overwriting that slot with the newest value.
 func (l *leaderState) sentBefore(now int64) Zxid { return l.sentAt[now%int64(len(l.sentAt))] }
 
 func (p *Peer) checkLeader() {
 	l := p.asLeader
 	switch {
 	case p.leader != p.cfg.ID:
-		p.bug("leads for somebody else")
+		p.bug("leading, but another server is recorded as the leader")
 	case p.epoch != 0 && p.acceptedEpoch != p.epoch:
-		p.bug("leads an epoch that it did not promise to itself (R3)")
+		p.bug("leading an epoch that it has not promised (R3)")
 	case p.phase >= Synchronization && p.currentEpoch != p.epoch:
-		p.bug("leads an epoch whose initial history is not its own")
+		p.bug("leading an epoch whose initial history is not its own")
 	case p.phase == Synchronization && p.history.Last() != l.initial:
 		p.bug("history changed before the epoch was established")
 	case p.phase == Broadcast && p.committed < l.initial:
-		p.bug("established without its initial history")
+		p.bug("epoch established before its initial history was committed")
 	case p.history.Last() > l.initial && p.phase == Broadcast && p.history.Last().Epoch() != p.epoch:
-		p.bug("proposed in another epoch than its own")
+		p.bug("proposed a transaction outside its own epoch")
 	case l.sent > p.history.Last() || p.phase == Broadcast && l.informed > p.committed:
-		p.bug("sent what it does not have, or informed of what is not committed")
+		p.bug("sent a transaction that it does not have, or an uncommitted one to observers")
 	}
 }

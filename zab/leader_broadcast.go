@@ -1,9 +1,9 @@
 package zab
 
-// Propose makes data the next txn and returns its zxid; data is kept. It returns 0 when this server may
-// not propose: it does not lead an established epoch, or the counter of the epoch is used up and the role was
-// given up for that (R22). An overflow into the next epoch would use an epoch that no server has promised
-// (ZOOKEEPER-1277).
+// Propose appends data to the history as the next transaction and returns its zxid. It retains
+// data. It returns 0 if this server does not lead an established epoch, or if the epoch's counter
+// is exhausted, in which case it steps down (R22). Overflowing into the next epoch would use an
+// epoch that no server has promised (ZOOKEEPER-1277).
 func (p *Peer) Propose(data []byte, out *Actions) Zxid {
 	if p.role != Leading || p.phase != Broadcast {
 		return 0
@@ -24,14 +24,14 @@ func (p *Peer) Propose(data []byte, out *Actions) Zxid {
 	return z
 }
 
-// tryCommit commits what a quorum of voters has acked. Acks are cumulative, so the order of
-// commits is the order of the history and nothing overtakes (R14).
+// tryCommit commits what a quorum of voters has acknowledged. Acks are cumulative, so transactions
+// always commit in history order (R14).
 func (p *Peer) tryCommit(out *Actions) {
 	if p.phase != Broadcast {
 		return
 	}
 	l := p.asLeader
-	for p.members.last().Since > l.counting { // a membership was appended after the one whose voters are counted
+	for p.members.last().Since > l.counting { // a later membership has been appended
 		next := p.members.after(l.counting)
 		before, _ := p.history.Floor(next.Since)
 		p.commit(min(Zxid(l.acks.quorum()), before), out)
@@ -43,9 +43,9 @@ func (p *Peer) tryCommit(out *Actions) {
 	p.commit(Zxid(l.acks.quorum()), out)
 }
 
-// Flush ends a turn and sends what was proposed and committed in it. All followers share one message, and
-// so do all observers, so that it is encoded once. A commit is part of a proposal or a ping; only if there is
-// neither, it gets a message of its own.
+// Flush ends a turn and sends what was proposed and committed during it. All followers share one
+// message, as do all observers, so each is encoded only once. A commit is piggybacked on a proposal
+// or a ping, and gets its own message only if there is neither.
 func (p *Peer) Flush(out *Actions) {
 	if p.asLeader == nil || p.phase < Synchronization {
 		return
@@ -65,7 +65,7 @@ func (p *Peer) Flush(out *Actions) {
 	p.check()
 }
 
-// flushProposals sends new txns to the voters, with what is committed up to them.
+// flushProposals sends new transactions to the voters, along with the commit position.
 func (p *Peer) flushProposals(out *Actions) {
 	l := p.asLeader
 	p.eachBatch(l.sent, p.history.Last(), func(txns []Txn) {
@@ -75,7 +75,7 @@ func (p *Peer) flushProposals(out *Actions) {
 	})
 }
 
-// flushInforms sends new committed txns to the observers.
+// flushInforms sends newly committed transactions to the observers.
 func (p *Peer) flushInforms(out *Actions) {
 	l := p.asLeader
 	if p.committed <= l.informed {
@@ -91,20 +91,20 @@ func (p *Peer) flushInforms(out *Actions) {
 	l.informed = p.committed
 }
 
-// ping starts a confirmation round with a ping to all subscribers.
+// ping starts a confirmation round by pinging all subscribers.
 func (p *Peer) ping(out *Actions) {
 	l := p.asLeader
 	l.rounds.start(p)
 	m := &Message{Kind: Ping, Seq: l.rounds.last}
 	if p.phase == Broadcast {
-		m.Commit = p.committed // all of it was flushed just now
+		m.Commit = p.committed // Flush has just sent everything up to here
 		l.commitSent = p.committed
 	}
 	p.sendAll(m, true, out)
 	p.sendAll(m, false, out)
 }
 
-// subscribers reports whether there are any that vote, or any that do not.
+// subscribers reports whether any follower (votes is true) or observer (false) is subscribed.
 func (l *leaderState) subscribers(votes bool) bool {
 	for _, ln := range l.learners {
 		if ln.votes == votes && ln.stage >= subscribed {
@@ -114,7 +114,7 @@ func (l *leaderState) subscribers(votes bool) bool {
 	return false
 }
 
-// sendAll sends m to the subscribers that vote, or to those that do not.
+// sendAll sends m to all subscribed followers (votes is true) or observers (false).
 func (p *Peer) sendAll(m *Message, votes bool, out *Actions) {
 	for _, ln := range p.asLeader.learners {
 		if ln.votes == votes && ln.stage >= subscribed {

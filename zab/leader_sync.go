@@ -2,15 +2,16 @@ package zab
 
 import "fmt"
 
-// startSync synchronizes a learner in one step (R15): it chooses the mode, sends the stream up to the cut and
-// subscribes the learner to everything after it.
+// startSync synchronizes a learner in one atomic step (R15). It chooses the mode, sends the stream
+// up to the cut, and subscribes the learner to everything after the cut:
 //
-//	DIFF | TRUNC | SNAP, initial history, NEWLEADER, txns of this epoch up to the cut
+//	DIFF | TRUNC | SNAP, initial history, NEWLEADER, transactions of this epoch up to the cut
 //
-// The cut is what has been sent to the other followers (or observers), not the end of the history. Txns
-// proposed in this turn leave with the next Flush, in one message for all subscribers, including the new
-// one. So nothing is sent twice, nothing is left out, and the others get no extra message. NEWLEADER stands
-// directly behind the initial history (R13), so a learner never has to hold back a txn of this epoch.
+// The cut is the last zxid sent to the other followers (or observers), not the end of the history.
+// Transactions proposed in this turn go out with the next Flush, in one message for all subscribers
+// including the new one. Nothing is duplicated or skipped, and the other learners get no extra
+// message. NEWLEADER directly follows the initial history (R13), so a learner never has to buffer a
+// transaction of this epoch.
 func (p *Peer) startSync(ln *learner, out *Actions) {
 	l := p.asLeader
 	cut := l.informed
@@ -19,8 +20,9 @@ func (p *Peer) startSync(ln *learner, out *Actions) {
 	}
 	plan := planSync(&p.history, &p.window, p.snapshot, ln.last)
 	if plan.start > cut {
-		// This leader never sent that, and the initial history ends before.
-		p.violation(ln.link, AckEpoch, fmt.Sprintf("claims %v, only %v was sent", ln.last, cut), out)
+		// The learner claims a zxid that this leader never sent and that lies beyond the initial
+		// history.
+		p.violation(ln.link, AckEpoch, fmt.Sprintf("claims %v, but only %v was sent", ln.last, cut), out)
 		return
 	}
 	first := &Message{Kind: plan.mode.kind(), Zxid: plan.start}
@@ -33,10 +35,11 @@ func (p *Peer) startSync(ln *learner, out *Actions) {
 	p.stream(ln, &Message{Kind: NewLeader, Epoch: p.epoch}, ln.delimiter, cut, out)
 }
 
-// evidence lets the learner check that its history equals the leader's up to the start of the stream. It puts the
-// fingerprint of the txn there into first. If the txn is not in memory, the stream starts with the txn itself. It
-// returns where the stream starts. A snapshot needs no evidence, because it replaces the learner's history; it comes with
-// its membership.
+// evidence lets the learner verify that its history matches the leader's up to the start of the
+// stream, and returns the zxid after which the stream starts. It stores the fingerprint of the last
+// common transaction in first. If that transaction is not in memory, the stream includes the
+// transaction itself. A snapshot replaces the learner's history and needs no evidence; it carries
+// its membership instead.
 func (p *Peer) evidence(ln *learner, plan *syncPlan, first *Message) (from Zxid) {
 	if plan.mode == ModeSnap {
 		first.Membership = p.members.at(plan.start).Text
@@ -49,9 +52,9 @@ func (p *Peer) evidence(ln *learner, plan *syncPlan, first *Message) (from Zxid)
 	return plan.start
 }
 
-// stream sends first and then the txns of (from, to]: the older ones from the log, the newer ones from
-// memory. Both parts belong to the same history and meet at the window's base, so no txn can be missing between
-// them (ZOOKEEPER-2418).
+// stream sends first, followed by the transactions in (from, to]: the older ones from the log and
+// the newer ones from memory. Both parts belong to the same history and meet at the base of the
+// window, so there can be no gap between them (ZOOKEEPER-2418).
 func (p *Peer) stream(ln *learner, first *Message, from, to Zxid, out *Actions) {
 	env := Envelope{Link: ln.link, Msg: first}
 	if base := min(p.window.base, to); from < base {
@@ -64,10 +67,10 @@ func (p *Peer) stream(ln *learner, first *Message, from, to Zxid, out *Actions) 
 	})
 }
 
-// batchBytes is the size from which on no further txn is added to a message.
+// batchBytes limits the size of a message that holds more than one transaction.
 const batchBytes = 1 << 20
 
-// eachBatch cuts (from, to] of the window into messages of about batchBytes.
+// eachBatch splits the window's transactions in (from, to] into batches of about batchBytes.
 func (p *Peer) eachBatch(from, to Zxid, send func([]Txn)) {
 	txns := p.window.between(from, to)
 	for len(txns) > 0 {
@@ -81,9 +84,9 @@ func (p *Peer) eachBatch(from, to Zxid, send func([]Txn)) {
 	}
 }
 
-// tryEstablish ends synchronization when a quorum holds the initial history durably under the new
-// current epoch, this server included: its own disk obeys the same rule as any other (R4). All of
-// the initial history is committed by that, and by nothing before (D5).
+// tryEstablish ends synchronization once a quorum durably holds the initial history and the new
+// current epoch. The quorum must include the leader, whose disk follows the same rule as any other
+// (R4). This commits the whole initial history, and nothing commits it earlier (D5).
 func (p *Peer) tryEstablish(out *Actions) {
 	l := p.asLeader
 	if p.phase != Synchronization || p.durableCurrent != p.epoch {
@@ -108,7 +111,8 @@ func (p *Peer) tryEstablish(out *Actions) {
 	}
 }
 
-// upToDate allows a learner to serve. The message has the newest commit, but none that the learner was not sent.
+// upToDate allows a learner to serve clients. The message carries the newest commit, capped at the
+// last transaction that the learner has been sent.
 func (p *Peer) upToDate(ln *learner, out *Actions) {
 	known := min(p.committed, p.asLeader.informed)
 	if ln.votes {
@@ -117,21 +121,22 @@ func (p *Peer) upToDate(ln *learner, out *Actions) {
 	out.send(ln.link, &Message{Kind: UpToDate, Commit: known})
 }
 
-// onAck takes the ack of NEWLEADER, the first of a link, or of proposals.
+// onAck handles an ack. The first on each link acknowledges NEWLEADER, and the rest acknowledge
+// proposals.
 func (p *Peer) onAck(link LinkID, m *Message, out *Actions) {
 	l := p.asLeader
 	ln := l.find(link)
 	switch {
 	case ln.stage < subscribed:
-		p.violation(link, m.Kind, "nothing was sent to ack", out)
+		p.violation(link, m.Kind, "nothing has been sent to acknowledge", out)
 	case m.Zxid == MakeZxid(p.epoch, 0):
 		p.onNewLeaderAck(ln, out)
 	case ln.stage != synced:
-		p.violation(link, m.Kind, fmt.Sprintf("%v before NEWLEADER's", m.Zxid), out)
+		p.violation(link, m.Kind, fmt.Sprintf("%v before the ack of NEWLEADER", m.Zxid), out)
 	case !ln.votes:
 		p.violation(link, m.Kind, fmt.Sprintf("%v from a learner that does not vote", m.Zxid), out)
 	case m.Zxid.Epoch() != p.epoch || m.Zxid > l.sent:
-		p.violation(link, m.Kind, fmt.Sprintf("%v, only %v was sent", m.Zxid, l.sent), out)
+		p.violation(link, m.Kind, fmt.Sprintf("%v, but only %v was sent", m.Zxid, l.sent), out)
 	case m.Zxid > ln.acked:
 		ln.acked, ln.advanced = m.Zxid, p.now
 		if ln.counts {
@@ -141,11 +146,11 @@ func (p *Peer) onAck(link LinkID, m *Message, out *Actions) {
 	}
 }
 
-// onNewLeaderAck counts a learner as synced. Everything that was sent before NEWLEADER is durable on the
-// learner (R2), also what a learner that reconnects within the epoch had before.
+// onNewLeaderAck marks a learner as synced. Everything sent before NEWLEADER is now durable on the
+// learner (R2), as is whatever it already had if it reconnected within the epoch.
 func (p *Peer) onNewLeaderAck(ln *learner, out *Actions) {
 	if ln.stage == synced {
-		p.violation(ln.link, Ack, "second one of NEWLEADER", out)
+		p.violation(ln.link, Ack, "duplicate ack of NEWLEADER", out)
 		return
 	}
 	l := p.asLeader

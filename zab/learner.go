@@ -2,25 +2,26 @@ package zab
 
 import "fmt"
 
-// learnerState is what a server knows because it follows or observes. It dies with the role (R6).
+// learnerState is the state of a follower or observer. It is discarded with the role (R6).
 type learnerState struct {
-	dialing   bool   // Connect was asked for, and no link is up yet
+	dialing   bool   // Connect was requested, but no link is up yet
 	link      LinkID // to the leader
-	lastHeard int64  // tick of the last sign of life
+	lastHeard int64  // tick of the last activity on the link
 
-	mode         SyncMode    // 0: not known yet
+	mode         SyncMode    // 0 until the leader announces it
 	end          Zxid        // with DIFF: where the initial history ends
-	install      *generation // with SNAP, until NEWLEADER: the history that the snapshot starts
-	gotTxn       bool        // a txn came
-	gotNewLeader bool        // NEWLEADER came
+	install      *generation // with SNAP, until NEWLEADER: the history that starts at the snapshot
+	gotTxn       bool        // a transaction was received
+	gotNewLeader bool        // NEWLEADER was received
 	attested     uint64      // number of the last record that the ack of NEWLEADER covers
-	upToDate     bool        // UPTODATE came
-	commitHint   Zxid        // highest commit received before this server may serve
+	upToDate     bool        // UPTODATE was received
+	commitHint   Zxid        // highest commit received before this server started serving
 }
 
-// generation is a history that starts at a received snapshot. Until NEWLEADER makes it current, this server
-// votes with its old history and recovers it after a crash. The old history may hold acked txns after the
-// snapshot that only this server and the leader have, and that are committed with these two copies (R10).
+// generation is a history that starts at a received snapshot. Until NEWLEADER makes it current,
+// this server votes with its old history and recovers that history after a crash. This matters
+// because the old history may hold acknowledged transactions after the snapshot that exist only
+// here and on the leader, and that were committed on the strength of those two copies (R10).
 type generation struct {
 	snapshot Zxid
 	history  History
@@ -28,7 +29,7 @@ type generation struct {
 	members  memberships
 }
 
-// sendFollowerInfo introduces this server to the leader, as soon as its accepted epoch is durable.
+// sendFollowerInfo introduces this server to the leader once its accepted epoch is durable.
 func (p *Peer) sendFollowerInfo(link LinkID, out *Actions) {
 	p.asLearner.dialing, p.asLearner.link, p.asLearner.lastHeard = false, link, p.now
 	out.afterSync(link, p.addIdentity(&Message{
@@ -36,23 +37,24 @@ func (p *Peer) sendFollowerInfo(link LinkID, out *Actions) {
 	}))
 }
 
-// onLeaderInfo promises the epoch. The promise is durable before it is sent (R3), and so are the history and the
-// current epoch that it names. If the epoch was promised before, the answer says that it does not count: the
-// first promise may have gone to another server that wanted to lead this epoch.
+// onLeaderInfo promises the leader's epoch. The promise is durable before it is sent (R3), as are
+// the history and current epoch that it reports. If this epoch was already promised, the reply is
+// marked NoCount, because the first promise may have gone to another prospective leader of the same
+// epoch.
 func (p *Peer) onLeaderInfo(link LinkID, m *Message, out *Actions) {
 	switch {
 	case m.Epoch == 0 || m.Epoch > MaxEpoch:
-		p.violation(link, m.Kind, fmt.Sprintf("epoch %d", m.Epoch), out)
+		p.violation(link, m.Kind, fmt.Sprintf("invalid epoch %d", m.Epoch), out)
 		return
 	case p.foreignLeader(m.Ensemble): // checked first, because epochs of different histories are unrelated
-		p.leaveOtherHistory(out, fmt.Sprintf("server %d leads another ensemble (%x) than the one that this data belongs to (%x)",
+		p.leaveOtherHistory(out, fmt.Sprintf("server %d leads another ensemble (%x); this server's data belongs to ensemble %x",
 			p.leader, m.Ensemble, p.members.last().Name))
 		return
 	case m.Ensemble == 0 && p.holdsToken():
 		p.leave(LeaderRefused, out) // a leader of an earlier release, which does not know tokens
 		return
 	case m.Epoch < p.acceptedEpoch:
-		p.violation(link, m.Kind, fmt.Sprintf("epoch %d, but %d is promised", m.Epoch, p.acceptedEpoch), out)
+		p.violation(link, m.Kind, fmt.Sprintf("epoch %d, but epoch %d is already promised", m.Epoch, p.acceptedEpoch), out)
 		return
 	}
 	noCount := m.Epoch == p.acceptedEpoch
@@ -66,33 +68,34 @@ func (p *Peer) onLeaderInfo(link LinkID, m *Message, out *Actions) {
 	})
 }
 
-// setSyncMode stores how the leader synchronizes this server. It returns false if that was known already.
+// setSyncMode records how the leader synchronizes this server. It reports a violation and returns
+// false if the mode was already set.
 func (p *Peer) setSyncMode(link LinkID, m *Message, mode SyncMode, out *Actions) bool {
 	if p.asLearner.mode != 0 {
-		p.violation(link, m.Kind, "second mode of one synchronization", out)
+		p.violation(link, m.Kind, "the sync mode is already set", out)
 		return false
 	}
 	p.asLearner.mode = mode
 	return true
 }
 
-// onDiff keeps the history as it is. The zxid of the leader changes nothing yet; only the txns that follow do
-// (R11, ZOOKEEPER-2355).
+// onDiff leaves the history unchanged. The zxid in the message does not advance it; only the
+// transactions that follow do (R11, ZOOKEEPER-2355).
 func (p *Peer) onDiff(link LinkID, m *Message, out *Actions) {
 	if !p.setSyncMode(link, m, ModeDiff, out) {
 		return
 	}
 	if m.Zxid < p.history.Last() {
-		p.violation(link, m.Kind, fmt.Sprintf("up to %v, behind %v here", m.Zxid, p.history.Last()), out)
+		p.violation(link, m.Kind, fmt.Sprintf("ends at %v, but this server is already at %v", m.Zxid, p.history.Last()), out)
 		return
 	}
 	p.asLearner.end = m.Zxid
 	p.verify(p.history.Last(), m.Sum, out)
 }
 
-// onTrunc cuts off txns that are not in the leader's history. The new end must be a txn that this server has. A
-// committed txn is in every leader's history. So an order to cut off a committed txn means that the ensemble has
-// lost it, which this server cannot repair.
+// onTrunc removes transactions that are not in the leader's history. The new end must be a
+// transaction that this server has. Every leader's history contains all committed transactions, so
+// a request to truncate one means that the ensemble has lost it, which this server cannot repair.
 func (p *Peer) onTrunc(link LinkID, m *Message, out *Actions) {
 	if !p.setSyncMode(link, m, ModeTrunc, out) {
 		return
@@ -101,18 +104,18 @@ func (p *Peer) onTrunc(link LinkID, m *Message, out *Actions) {
 	// history too. If it is not, the two hold different data, and asking again would not help.
 	unrelated := !p.history.Contains(m.Zxid)
 	if m.Zxid >= p.history.Last() || unrelated && p.cfg.Memberships == nil {
-		p.violation(link, m.Kind, fmt.Sprintf("to %v, which is not before %v in the history here",
+		p.violation(link, m.Kind, fmt.Sprintf("to %v, which does not precede %v in this server's history",
 			m.Zxid, p.history.Last()), out)
 		return
 	}
 	if !p.verify(m.Zxid, m.Sum, out) {
 		return
 	}
-	// Data of the first release have no name of an ensemble. If they have no txn in common with the leader's, they
-	// belong to another ensemble.
+	// Data from the first release has no ensemble identity. If it shares no transaction with the
+	// leader's history, it belongs to another ensemble.
 	if unrelated || m.Zxid < p.truncateLimit() || m.Zxid == 0 && p.cfg.Memberships != nil && p.members.last().Since == 0 {
 		p.leaveOtherHistory(out, fmt.Sprintf("leader %d has nothing after %v in common with this server, where %v is committed "+
-			"and %v is applied: the other servers have lost committed txns, or their data is another ensemble's",
+			"and %v is applied: the other servers have lost committed transactions, or their data belongs to another ensemble",
 			p.leader, m.Zxid, p.truncateLimit(), p.delivered))
 		return
 	}
@@ -124,13 +127,14 @@ func (p *Peer) onTrunc(link LinkID, m *Message, out *Actions) {
 	p.branchedAt = n
 }
 
-// onSnap starts a generation with a snapshot, which the link has received, verified and made durable.
+// onSnap starts a generation from a snapshot that the link has already received, verified and made
+// durable.
 func (p *Peer) onSnap(link LinkID, m *Message, out *Actions) {
 	if !p.setSyncMode(link, m, ModeSnap, out) {
 		return
 	}
 	if m.Zxid < p.truncateLimit() {
-		p.leaveOtherHistory(out, fmt.Sprintf("leader %d has a snapshot at %v, and %v is committed here", p.leader, m.Zxid, p.truncateLimit()))
+		p.leaveOtherHistory(out, fmt.Sprintf("leader %d sent a snapshot at %v, but this server has committed up to %v", p.leader, m.Zxid, p.truncateLimit()))
 		return
 	}
 	p.persist(Record{Kind: RecordInstall, Zxid: m.Zxid}, out)
@@ -142,17 +146,17 @@ func (p *Peer) onSnap(link LinkID, m *Message, out *Actions) {
 	}
 }
 
-// onProposal accepts txns. Before NEWLEADER they belong to the initial history, which is acked as a whole with
-// NEWLEADER. After it they belong to this epoch and are acked one by one (R13). A gap is never accepted (R32,
-// ZOOKEEPER-4925).
+// onProposal accepts transactions. Those before NEWLEADER belong to the initial history and are
+// covered by the ack of NEWLEADER. Those after it belong to this epoch and are acknowledged as they
+// arrive (R13). A gap is never accepted (R32, ZOOKEEPER-4925).
 func (p *Peer) onProposal(link LinkID, m *Message, out *Actions) {
 	ls := p.asLearner
 	switch {
 	case ls.mode == 0:
-		p.violation(link, m.Kind, "before the mode of synchronization", out)
+		p.violation(link, m.Kind, "before DIFF, TRUNC or SNAP", out)
 		return
 	case len(m.Txns) == 0:
-		p.violation(link, m.Kind, "without a txn", out)
+		p.violation(link, m.Kind, "contains no transaction", out)
 		return
 	}
 	txns := m.Txns
@@ -160,7 +164,7 @@ func (p *Peer) onProposal(link LinkID, m *Message, out *Actions) {
 		if !p.verify(txns[0].Zxid, sumOf(txns[0].Data), out) {
 			return
 		}
-		txns = txns[1:] // the leader's method evidence has sent it to be compared
+		txns = txns[1:] // sent only for comparison: see evidence
 	}
 	ls.gotTxn = true
 	for _, t := range txns {
@@ -177,9 +181,10 @@ func (p *Peer) onProposal(link LinkID, m *Message, out *Actions) {
 	}
 }
 
-// appendTxn appends one txn to the history, or to the generation that is being installed. If it may not follow, the
-// reason is returned. A txn of this epoch is refused before NEWLEADER: the current epoch on disk would be older than
-// the txn, and the votes of this server would understate its history (R13).
+// appendTxn appends one transaction to the history, or to the generation being installed. It
+// returns the reason if the transaction is not allowed there. A transaction of this epoch is
+// rejected before NEWLEADER, because the current epoch on disk would be older than the transaction
+// and this server's votes would understate its history (R13).
 func (p *Peer) appendTxn(t Txn, out *Actions) string {
 	ls := p.asLearner
 	switch e := t.Zxid.Epoch(); {
@@ -203,7 +208,7 @@ func (p *Peer) appendTxn(t Txn, out *Actions) string {
 	return ""
 }
 
-// onInform accepts txns that are committed.
+// onInform accepts transactions that are already committed.
 func (p *Peer) onInform(link LinkID, m *Message, out *Actions) {
 	if !p.asLearner.gotNewLeader {
 		p.violation(link, m.Kind, "before NEWLEADER", out)
@@ -215,9 +220,10 @@ func (p *Peer) onInform(link LinkID, m *Message, out *Actions) {
 	p.onProposal(link, m, out)
 }
 
-// onNewLeader acks the initial history. The log gets the history, then the current epoch, and then the ack
-// leaves (R2). Because of this order no crash leaves the epoch without the history (ZOOKEEPER-3911, 4643,
-// 4646, 4785). A history without the epoch is harmless (R21).
+// onNewLeader acknowledges the initial history. The history is logged first, then the current
+// epoch, and only then is the ack sent (R2). With this order, no crash can leave the epoch on disk
+// without its history (ZOOKEEPER-3911, 4643, 4646, 4785). The history without the epoch is harmless
+// (R21).
 func (p *Peer) onNewLeader(link LinkID, m *Message, out *Actions) {
 	ls := p.asLearner
 	last := p.history.Last()
@@ -229,10 +235,10 @@ func (p *Peer) onNewLeader(link LinkID, m *Message, out *Actions) {
 		p.violation(link, m.Kind, "out of order", out)
 		return
 	case m.Epoch != p.epoch:
-		p.violation(link, m.Kind, fmt.Sprintf("epoch %d, promised was %d", m.Epoch, p.epoch), out)
+		p.violation(link, m.Kind, fmt.Sprintf("epoch %d, but epoch %d was promised", m.Epoch, p.epoch), out)
 		return
 	case ls.mode == ModeDiff && last != ls.end:
-		p.violation(link, m.Kind, fmt.Sprintf("after %v, DIFF said %v", last, ls.end), out)
+		p.violation(link, m.Kind, fmt.Sprintf("after %v, but DIFF announced %v", last, ls.end), out)
 		return
 	}
 	if g := ls.install; g != nil {
@@ -247,20 +253,20 @@ func (p *Peer) onNewLeader(link LinkID, m *Message, out *Actions) {
 	out.afterSync(link, &Message{Kind: Ack, Zxid: MakeZxid(p.epoch, 0)})
 }
 
-// onCommit learns that everything up to a zxid is committed.
+// onCommit handles a cumulative commit.
 func (p *Peer) onCommit(link LinkID, m *Message, out *Actions) {
 	p.learnCommit(link, m.Kind, m.Commit, out)
 }
 
-// learnCommit raises the committed zxid. Commits are cumulative and name a place in the history, so no pending
-// proposal has to be found (ZOOKEEPER-4394). Before UPTODATE they are only stored, because nothing is applied
-// from a history that may still change.
+// learnCommit advances the commit position. Commits are cumulative and refer to a position in the
+// history, so there is no pending proposal to look up (ZOOKEEPER-4394). Before UPTODATE they are
+// only recorded, because nothing may be applied from a history that can still change.
 func (p *Peer) learnCommit(link LinkID, k Kind, z Zxid, out *Actions) {
 	switch {
 	case !p.asLearner.gotNewLeader:
 		p.violation(link, k, fmt.Sprintf("commits %v before NEWLEADER", z), out)
 	case z > p.history.Last() || z > p.committed && !p.history.Contains(z):
-		p.violation(link, k, fmt.Sprintf("commits %v, which was not proposed here; last is %v",
+		p.violation(link, k, fmt.Sprintf("commits %v, which this server has not received; its last zxid is %v",
 			z, p.history.Last()), out)
 	case p.phase == Broadcast:
 		p.commit(z, out)
@@ -269,22 +275,22 @@ func (p *Peer) learnCommit(link LinkID, k Kind, z Zxid, out *Actions) {
 	}
 }
 
-// onUpToDate allows this server to serve, and brings the newest commit.
+// onUpToDate allows this server to serve clients. The message carries the newest commit.
 func (p *Peer) onUpToDate(link LinkID, m *Message, out *Actions) {
 	if p.asLearner.upToDate || !p.asLearner.gotNewLeader {
 		p.violation(link, m.Kind, "out of order", out)
 		return
 	}
 	p.learnCommit(link, m.Kind, m.Commit, out)
-	if p.asLearner == nil { // that was a violation
+	if p.asLearner == nil { // learnCommit found a violation and left the role
 		return
 	}
 	p.asLearner.upToDate = true
 	p.tryServe(out)
 }
 
-// tryServe enters broadcast after UPTODATE. The leader sends that after the ack of NEWLEADER, so the records are
-// durable, but the owner may not have called Durable yet.
+// tryServe enters the broadcast phase after UPTODATE. The leader sends UPTODATE after the ack of
+// NEWLEADER, so the records are durable, but the caller may not have called Durable yet.
 func (p *Peer) tryServe(out *Actions) {
 	ls := p.asLearner
 	if p.phase != Synchronization || !ls.upToDate || p.durable < ls.attested {
@@ -295,8 +301,8 @@ func (p *Peer) tryServe(out *Actions) {
 	p.commit(ls.commitHint, out)
 }
 
-// onPing answers a ping. The reply confirms that the promise for this epoch is durable and that this server has
-// made no later one (R28).
+// onPing replies to a ping. Echoing the round confirms that this server has durably promised this
+// epoch and no later one (R28).
 func (p *Peer) onPing(link LinkID, m *Message, out *Actions) {
 	if !p.asLearner.gotNewLeader {
 		p.violation(link, m.Kind, "before NEWLEADER", out)
@@ -314,8 +320,8 @@ func (p *Peer) onPing(link LinkID, m *Message, out *Actions) {
 	out.send(link, reply)
 }
 
-// ToLeader sends the leader a message that does not belong to the protocol. It returns false if this server is not
-// a learner that serves.
+// ToLeader sends the leader a message that is not part of Zab itself. It returns false unless this
+// server is a serving learner.
 func (p *Peer) ToLeader(m *Message, out *Actions) bool {
 	if p.asLearner == nil || p.phase != Broadcast {
 		return false
@@ -324,7 +330,7 @@ func (p *Peer) ToLeader(m *Message, out *Actions) bool {
 	return true
 }
 
-// learnerTick leaves the role when the leader has been silent for too long.
+// learnerTick leaves the role if the leader has timed out, or if this observer may now vote.
 func (p *Peer) learnerTick(out *Actions) {
 	limit := p.cfg.InitTicks
 	if p.phase == Broadcast {

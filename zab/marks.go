@@ -1,22 +1,22 @@
 package zab
 
-// mark says what is durable when the records up to seq are.
+// mark describes the state that becomes durable with the records up to seq.
 type mark struct {
 	kind       RecordKind
-	first, seq uint64 // the records it stands for; more than one only for txns of one epoch
-	last       Zxid   // end of the durable history from seq on
+	first, seq uint64 // records covered; several only for consecutive transactions of one epoch
+	last       Zxid   // end of the durable history once seq is durable
 	epoch      Epoch
 	install    Zxid // with RecordCurrentEpoch: the generation that becomes the history
 }
 
-// marks is the queue of records that were handed out in Persist and are not known to be durable. Txns in a row
-// share a mark, so normally the queue holds one or two, whatever the load.
+// marks is the queue of records that were emitted in Persist but are not yet known to be durable.
+// Consecutive transactions share a mark, so the queue normally holds one or two at any load.
 type marks struct {
 	queue []mark
 	head  int
 }
 
-// push adds a mark at the end.
+// push appends a mark, merging it with the previous one if possible.
 func (ms *marks) push(m mark) {
 	if n := len(ms.queue); n > ms.head && m.kind == RecordTxn {
 		tail := &ms.queue[n-1]
@@ -28,7 +28,8 @@ func (ms *marks) push(m mark) {
 	ms.queue = append(ms.queue, m)
 }
 
-// pop returns the next mark that is durable at seq. Of txns in a row it returns the durable part.
+// pop returns the next mark that is durable at seq. If only part of a run of transactions is
+// durable, it returns that part.
 func (ms *marks) pop(seq uint64) (mark, bool) {
 	if ms.head == len(ms.queue) || ms.queue[ms.head].first > seq {
 		return mark{}, false
@@ -46,7 +47,7 @@ func (ms *marks) pop(seq uint64) (mark, bool) {
 	return m, true
 }
 
-// installs reports whether one of the marks makes a snapshot the history.
+// installs reports whether any queued mark switches the history to a received snapshot.
 func (ms *marks) installs() bool {
 	for i := range ms.queue[ms.head:] {
 		if ms.queue[ms.head+i].install != 0 {

@@ -2,35 +2,39 @@ package zab
 
 import "slices"
 
-// Membership says which servers the ensemble consists of from one txn on. Each server uses the last one in its own
-// history, whether that is committed or not. Each txn is committed by a quorum of the membership that is in force at
-// its zxid. docs/PROTOCOL.md explains why any two quorums have a server in common.
+// Membership defines the ensemble's servers from a given transaction on. Each server uses the last
+// membership in its own history, whether or not it is committed. Each transaction is committed by a
+// quorum of the membership in effect at its zxid. docs/PROTOCOL.md explains why any two quorums
+// intersect.
 type Membership struct {
-	Ensemble *Ensemble // who votes; joint while one list replaces another
-	Since    Zxid      // the txn that set it; 0: the history has none, and the configuration counts
-	Name     uint64    // of the ensemble, drawn at random when it was founded; servers with another name hold another history
-	Alone    bool      // set by a standalone server, which may become the first server of an ensemble
-	Text     []byte    // as in the txn; it is sent with a snapshot
+	Ensemble *Ensemble // joint while one server list replaces another
+	Since    Zxid      // the transaction that set it; 0 if none did and the configuration applies
+	Name     uint64    // identity of the ensemble's history, generated randomly at bootstrap
+	Alone    bool      // set by a standalone server, which may later grow into an ensemble
+	Text     []byte    // as encoded in the transaction; sent with a snapshot
 
 	// Origin is the zxid of restored, imported or recovered data whose history has not started
 	// yet. Name is then a token, Since is 0, and the configuration supplies the Ensemble.
 	Origin Zxid
 }
 
-// MembershipReader finds memberships in txns. The owner of a Peer implements it, because it knows how they are encoded.
+// MembershipReader extracts memberships from transactions. The caller implements it, because Peer
+// does not know how transactions are encoded.
 type MembershipReader interface {
-	// InTxn returns the membership that a txn sets, nil if it sets none. It is called for each txn.
+	// InTxn returns the membership that a transaction sets, or nil. It is called for every
+	// transaction.
 	InTxn(data []byte) *Membership
-	// Decode returns the membership of a Text, nil if it holds none.
+	// Decode parses a Membership.Text. It returns nil if the text holds no membership.
 	Decode(text []byte) *Membership
 }
 
-// memberships are the memberships of a history, oldest first. The first is in force at the newest snapshot.
+// memberships lists the memberships of a history, oldest first. The first is the one in effect at
+// the newest snapshot.
 type memberships []Membership
 
 func (ms memberships) last() *Membership { return &ms[len(ms)-1] }
 
-// truncate drops the memberships of txns after p. The first one stays, because it is committed.
+// truncate drops the memberships set after p. The first is committed and always stays.
 func (ms *memberships) truncate(p Zxid) {
 	n := len(*ms)
 	for n > 1 && (*ms)[n-1].Since > p {
@@ -39,7 +43,7 @@ func (ms *memberships) truncate(p Zxid) {
 	*ms = (*ms)[:n:n]
 }
 
-// forget drops those that were replaced at or before z.
+// forget drops the memberships that were replaced at or before z.
 func (ms *memberships) forget(z Zxid) {
 	n := 0
 	for n+1 < len(*ms) && (*ms)[n+1].Since <= z {
@@ -48,7 +52,8 @@ func (ms *memberships) forget(z Zxid) {
 	*ms = slices.Delete(*ms, 0, n)
 }
 
-// at returns the membership in force at z. It is in force from the txn that sets it.
+// at returns the membership in effect at z. A membership takes effect with the transaction that
+// sets it.
 func (ms memberships) at(z Zxid) *Membership {
 	n := len(ms) - 1
 	for n > 0 && ms[n].Since > z {
@@ -57,10 +62,10 @@ func (ms memberships) at(z Zxid) *Membership {
 	return &ms[n]
 }
 
-// Membership returns the last membership in the history of this server.
+// Membership returns the last membership in this server's history.
 func (p *Peer) Membership() *Membership { return p.members.last() }
 
-// Ensemble returns the membership that this server uses now.
+// Ensemble returns the membership that this server currently uses.
 func (p *Peer) Ensemble() *Ensemble {
 	if p.Founding() {
 		return p.cfg.Ensemble
@@ -68,9 +73,10 @@ func (p *Peer) Ensemble() *Ensemble {
 	return p.members.last().Ensemble
 }
 
-// Founding reports whether this server belongs to no ensemble yet: its history has no membership, or one of a
-// standalone server while the configuration names other servers. Then the configuration counts, and a quorum of such
-// servers with the same list can found an ensemble.
+// Founding reports whether this server does not belong to an ensemble yet: its history has no
+// membership, or has that of a standalone server while the configuration lists other servers. The
+// configuration then applies, and a quorum of such servers with the same list can bootstrap an
+// ensemble.
 func (p *Peer) Founding() bool {
 	if p.cfg.Memberships == nil {
 		return false
@@ -79,15 +85,16 @@ func (p *Peer) Founding() bool {
 	return m.Since == 0 || m.Alone && m.Ensemble.VotersDigest() != p.cfg.Ensemble.VotersDigest()
 }
 
-// MayLead reports whether this server may be elected. A server that a change removes may be elected as long as it does
-// not know that the change is committed: its history may be the only one that is recent enough to complete the change.
+// MayLead reports whether this server may be elected. A server that is being removed remains
+// eligible until it knows that the change is committed, because its history may be the only one
+// recent enough to complete the change.
 func (p *Peer) MayLead() bool {
 	m := p.members.last()
 	return !p.silent && (p.Ensemble().Electable(p.cfg.ID) ||
 		m.Since > p.committed && len(p.members) > 1 && p.members[len(p.members)-2].Ensemble.Electable(p.cfg.ID))
 }
 
-// addMembership adds the membership that a txn sets, if it sets one, and reports whether it did.
+// addMembership appends the membership that t sets, if any, and reports whether there was one.
 func (p *Peer) addMembership(ms *memberships, t Txn) bool {
 	if p.cfg.Memberships == nil {
 		return false
@@ -124,8 +131,8 @@ func (p *Peer) waitsForVoters() bool {
 	return slices.ContainsFunc(p.Ensemble().Voters(), func(id ServerID) bool { return !l.present.Has(id) })
 }
 
-// resetEchoes counts the replies to pings by the membership that this leader has just appended. Txns before it are
-// still committed by the voters of the previous one (tryCommit).
+// resetEchoes starts counting ping replies by the membership that this leader has just appended.
+// Earlier transactions are still committed by the voters of the previous one (see tryCommit).
 func (p *Peer) resetEchoes() {
 	l := p.asLeader
 	l.rounds.echoes = newTally(p.Ensemble())
@@ -133,7 +140,7 @@ func (p *Peer) resetEchoes() {
 	l.rounds.due = true
 }
 
-// resetAcks counts acks by the voters of m from now on. Acks that they have already sent stay counted.
+// resetAcks starts counting acks by the voters of m. Acks that they have already sent still count.
 func (p *Peer) resetAcks(m *Membership) {
 	l := p.asLeader
 	old := l.acks
@@ -156,8 +163,9 @@ func (p *Peer) removed() bool {
 		m.Ensemble.next == nil && !p.Founding() && !m.Ensemble.IsVoter(p.cfg.ID)
 }
 
-// reconnectWiped closes the links of servers that did not count because their disk may have been wiped, and that are
-// synced now. They connect again at once, and count. One that is no voter yet does so before a change makes it one.
+// reconnectWiped closes the links of servers that did not count because their disk may have been
+// wiped, but that have now synced. They reconnect immediately and then count. A server that is not
+// yet a voter goes through this before a change promotes it.
 func (p *Peer) reconnectWiped(out *Actions) {
 	if p.phase != Broadcast {
 		return
@@ -169,23 +177,26 @@ func (p *Peer) reconnectWiped(out *Actions) {
 	}
 }
 
-// MayVote reports whether this server follows a leader instead of observing it: it is a voter, is configured as one, or was asked to vote.
+// MayVote reports whether this server follows a leader rather than observing it: it is a voter, is
+// configured as one, or has been asked to vote.
 func (p *Peer) MayVote() bool {
 	return !p.silent && (p.Ensemble().IsVoter(p.cfg.ID) || p.cfg.Ensemble.IsVoter(p.cfg.ID) || p.askedToVote)
 }
 
-// AskToVote says whether another server takes this one for a voter. An observer may have missed the txn that made it one, and without its
-// vote there may be no leader to send it that txn. To follow is always safe: the leader counts by its own membership.
+// AskToVote records whether another server considers this one a voter. An observer may have missed
+// the transaction that promoted it, and without its vote there may be no leader to send it that
+// transaction. Following is always safe, because the leader counts by its own membership.
 func (p *Peer) AskToVote(asked bool) { p.askedToVote = asked }
 
-// after returns the membership that replaced the one in force at z.
+// after returns the successor of the membership in effect at z.
 func (ms memberships) after(z Zxid) *Membership {
 	i := slices.IndexFunc(ms, func(m Membership) bool { return m.Since > z })
 	return &ms[i]
 }
 
-// startsHistory reports whether this leader would start the history of a new ensemble. A quorum cannot prove that no
-// server has a history yet, so every connected voter must have sent its last zxid first.
+// startsHistory reports whether this leader would start the history of a new ensemble. A quorum
+// cannot prove that no server has a history yet, so every connected voter must report its last zxid
+// first.
 func (p *Peer) startsHistory() bool {
 	return p.Founding() && p.currentEpoch == 0 && p.history.Last() == 0
 }
@@ -205,8 +216,8 @@ func (p *Peer) mustYield() bool {
 		slices.ContainsFunc(p.asLeader.learners, func(ln *learner) bool { return ln.otherEnsemble })
 }
 
-// truncateLimit returns the zxid up to which the history of this server must not be cut off. A standalone server has
-// committed everything that it has.
+// truncateLimit returns the zxid below which this server's history must not be truncated. On a
+// standalone server, everything in the log is committed.
 func (p *Peer) truncateLimit() Zxid {
 	if p.members.last().Alone {
 		return p.history.Last()

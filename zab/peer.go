@@ -2,55 +2,57 @@ package zab
 
 import "fmt"
 
-// DefaultWindowBytes limits the txns kept in memory for learners that were disconnected for a moment: more than a
-// second of writes at full load, and no more than 16 B for each of a million znodes. A learner that was away for
-// longer is sent txns from the log.
+// DefaultWindowBytes limits the transactions kept in memory for briefly disconnected learners. It
+// covers more than a second of writes at full load, and adds only 16 bytes per znode to a tree of a
+// million. A learner that was away for longer is synced from the log.
 const DefaultWindowBytes = 16 << 20
 
-// Config is what a Peer needs to know. The owner decides how long a tick is.
+// Config configures a Peer. The caller chooses the length of a tick.
 type Config struct {
 	ID       ServerID
-	Ensemble *Ensemble // of the configuration; ID is a member
+	Ensemble *Ensemble // the configured membership, which must include ID
 
-	// Memberships finds changes of the membership in txns. Nil: the membership is always the configured one.
+	// Memberships extracts membership changes from transactions. If it is nil, the configured
+	// membership always applies.
 	Memberships MembershipReader
-	// StartsEnsemble makes this server the first of a new ensemble that continues its history: the memberships in the
-	// history so far do not count.
+	// StartsEnsemble makes this server the first member of a new ensemble that continues its
+	// history. The memberships already in that history are ignored.
 	StartsEnsemble bool
-	// FoundTicks is how long a leader without a history waits for missing voters, which may have one, before it starts a
-	// history with a quorum.
+	// FoundTicks is how long a leader without a history waits for missing voters, which may have
+	// one, before it bootstraps the ensemble with only a quorum.
 	FoundTicks int
 
-	InitTicks int // without progress, discovery and synchronization are given up after this long
-	SyncTicks int // in broadcast, the other side is given up after this much silence
-	PingTicks int // between pings; well below SyncTicks
+	InitTicks int // timeout for discovery and synchronization; progress resets it
+	SyncTicks int // timeout for an unresponsive peer during broadcast
+	PingTicks int // interval between pings; well below SyncTicks
 
-	MaxCounter  uint64 // last counter of an epoch (R22); 0: the constant MaxCounter
-	WindowBytes int    // committed txns kept in memory; 0: DefaultWindowBytes
-	LinkBytes   int    // limit for the queue of one link, for the owner; not used here
+	MaxCounter  uint64 // last counter of an epoch (R22); 0 means the constant MaxCounter
+	WindowBytes int    // committed transactions kept in memory; 0 means DefaultWindowBytes
+	LinkBytes   int    // limit on one link's send queue; enforced by the caller
 }
 
-// State is what recovery found on the disk, after it made all of it durable (R19).
+// State is what recovery found on disk. All of it must have been made durable (R19).
 type State struct {
 	AcceptedEpoch Epoch
 	CurrentEpoch  Epoch
-	Snapshot      Zxid    // the tree stands here: committed (R17); 0: empty
-	Horizon       Zxid    // the log is complete after this zxid; 0: from the beginning
-	History       History // of (Horizon, last]
-	Tail          []Txn   // of (Snapshot, last], in order; accepted, not known to be committed
-	Last          []byte  // data of the txn at Snapshot; nil: the log does not have it any more
-	Membership    []byte  // Text of the one in force at Snapshot; nil: the history has none up to there
+	Snapshot      Zxid    // zxid of the tree, which is committed (R17); 0 if it is empty
+	Horizon       Zxid    // the log is complete after this zxid; 0 if it was never purged
+	History       History // covers (Horizon, last]
+	Tail          []Txn   // (Snapshot, last] in order; accepted but not known to be committed
+	Last          []byte  // data of the transaction at Snapshot; nil if no longer in the log
+	Membership    []byte  // Text of the membership in effect at Snapshot; nil if there is none
 
-	// Silent: the disk is empty although the server is not new, or it holds a copy of another server's data. The promises
-	// and acks of this server are lost, so it must not vote before a leader has synced it (zxid -1 in ZooKeeper).
+	// Silent means that the disk is empty although the server is not new, or that it holds a copy
+	// of another server's data. This server's promises and acks are lost, so it must not vote until
+	// a leader has synced it (zxid -1 in ZooKeeper).
 	Silent bool
-	// MaybeWiped: the disk was found empty, the operator did not say that this server is new, and the server has been in no
-	// epoch since. The disk may have been wiped.
+	// MaybeWiped means that the disk was found empty, the operator did not declare the server new,
+	// and the server has not entered an epoch since.
 	MaybeWiped bool
 }
 
-// Peer is one server's side of the protocol. Its methods are inputs and questions; see the package
-// comment for turns. It is not safe for concurrent use.
+// Peer is one server's side of the protocol. Its methods are inputs and queries; the package
+// comment explains turns. A Peer is not safe for concurrent use.
 type Peer struct {
 	cfg Config
 
@@ -59,47 +61,48 @@ type Peer struct {
 	incarnation uint64 // counts roles entered and left (R6)
 	leftFor     Cause  // why the last role was left
 	now         int64  // ticks since New
-	epoch       Epoch  // of the leadership this role is part of; 0: not known yet
+	epoch       Epoch  // epoch of the current leader, or 0 if not yet known
 	leader      ServerID
 	asLeader    *leaderState  // only while Leading
 	asLearner   *learnerState // only while Following or Observing
 	parked      []parkedLink  // only while Looking: links from servers that already follow this one
 
-	// What the log will hold when all records handed out are durable, and (from durableAccepted on) what it
-	// holds already. Messages about the former leave in AfterSync; decisions of the moment use the latter.
+	// The first four fields describe the log once all emitted records are durable; the last three
+	// describe what is durable now. Messages based on the former go into AfterSync, and immediate
+	// decisions use the latter.
 	acceptedEpoch   Epoch
 	currentEpoch    Epoch
 	history         History
-	window          window // the end of history
+	window          window // the tail of history
 	durableAccepted Epoch
 	durableCurrent  Epoch
 	lastDurable     Zxid
 
-	appended   uint64 // number of the last record handed out
+	appended   uint64 // number of the last record emitted
 	durable    uint64 // number of the last record known to be durable
 	pending    marks
-	branchedAt uint64 // record of the last truncation or install: until it is durable, lastDurable
-	// may name a txn that is not in history, and nothing is delivered.
+	branchedAt uint64 // record of the last truncation or install; until it is durable,
+	// lastDurable may refer to a transaction that is not in history, and nothing is delivered.
 
-	members memberships // of history, from the newest snapshot on
+	members memberships // the memberships in history, from the newest snapshot on
 
 	committed   Zxid // known to be committed; never speculative
 	delivered   Zxid
 	snapshot    Zxid // newest complete snapshot file
 	silent      bool
-	entered     bool // an epoch was entered since New; the record of that ends silent in the log
+	entered     bool // an epoch was entered since New; its record ends silent mode in the log
 	maybeWiped  bool // see State.MaybeWiped
 	askedToVote bool // see AskToVote
 
-	highestClaimed Epoch // highest accepted epoch that any server has sent (D3)
-	lockedOutAt    int64 // when a leadership was last given up for D3
+	highestClaimed Epoch // highest accepted epoch that any server has reported (D3)
+	lockedOutAt    int64 // tick at which this server last stepped down because of D3
 	lockedOutYet   bool
-	outstanding    struct{ n, bytes int } // proposed here, not delivered
+	outstanding    struct{ n, bytes int } // proposed by this server but not yet delivered
 
-	checked struct{ committed, delivered Zxid } // at the last check
+	checked struct{ committed, delivered Zxid } // values at the last check
 }
 
-// New returns the peer of a server that has just recovered. It is Looking.
+// New returns the Peer of a server that has just recovered. It starts out Looking.
 func New(cfg Config, s State) *Peer {
 	if cfg.MaxCounter == 0 {
 		cfg.MaxCounter = MaxCounter
@@ -145,7 +148,7 @@ func New(cfg Config, s State) *Peer {
 	return p
 }
 
-// handler is what one role does with one kind of message, and in which phases.
+// handler handles one message kind in one role, during the given phases.
 type handler struct {
 	in phases
 	do func(*Peer, LinkID, *Message, *Actions)
@@ -161,8 +164,9 @@ const (
 	broadcast phases = 1 << Broadcast
 )
 
-// handlers lists which role handles which message in which phases. Any other message closes the link (R32).
-// Requests, Touch, Revalidate and its reply do not belong to the protocol and never come here.
+// handlers lists the messages that each role accepts in each phase. Any other message closes the
+// link (R32). Requests, Touch, Revalidate and RevalidateReply are not part of Zab and never reach
+// this table.
 var handlers = [numRoles][numKinds]handler{
 	Looking: {
 		FollowerInfo: {election, (*Peer).onParkedInfo},
@@ -201,8 +205,8 @@ var handlers = [numRoles][numKinds]handler{
 	},
 }
 
-// Receive handles one message of the protocol. m and the bytes in it belong to the Peer from now on. Messages
-// of links that the Peer has closed are dropped (R6, nemesis N4).
+// Receive handles one protocol message and takes ownership of m and its bytes. Messages from links
+// that the Peer has closed are dropped (R6, nemesis N4).
 func (p *Peer) Receive(link LinkID, m *Message, out *Actions) {
 	if !p.knows(link) {
 		return
@@ -215,9 +219,9 @@ func (p *Peer) Receive(link LinkID, m *Message, out *Actions) {
 		h := &handlers[p.role][m.Kind]
 		switch {
 		case h.do == nil:
-			p.violation(link, m.Kind, fmt.Sprintf("not for a server that is %v", p.role), out)
+			p.violation(link, m.Kind, fmt.Sprintf("unexpected while %v", p.role), out)
 		case h.in&(1<<p.phase) == 0:
-			p.violation(link, m.Kind, fmt.Sprintf("not in %v", p.phase), out)
+			p.violation(link, m.Kind, fmt.Sprintf("unexpected during %v", p.phase), out)
 		default:
 			h.do(p, link, m, out)
 		}
@@ -225,8 +229,8 @@ func (p *Peer) Receive(link LinkID, m *Message, out *Actions) {
 	p.check()
 }
 
-// Progress says that bytes moved on a link, for instance those of a snapshot. The link's deadline starts
-// again, so a long transfer does not time out (ZOOKEEPER-1465).
+// Progress reports that data, such as part of a snapshot, was transferred on a link. It resets the
+// link's deadline so that a long transfer does not time out (ZOOKEEPER-1465).
 func (p *Peer) Progress(link LinkID) {
 	p.refresh(link)
 	if p.asLeader == nil {
@@ -240,7 +244,7 @@ func (p *Peer) Progress(link LinkID) {
 	}
 }
 
-// refresh stores that something was received on a link.
+// refresh records activity on a link.
 func (p *Peer) refresh(link LinkID) {
 	switch {
 	case p.asLearner != nil && link == p.asLearner.link:
@@ -252,7 +256,7 @@ func (p *Peer) refresh(link LinkID) {
 	}
 }
 
-// Tick says that one tick has passed.
+// Tick advances the clock by one tick.
 func (p *Peer) Tick(out *Actions) {
 	p.now++
 	switch {
@@ -264,10 +268,11 @@ func (p *Peer) Tick(out *Actions) {
 	p.check()
 }
 
-// Durable says that all records up to number seq are on disk. The first record in Persist since New has number 1.
+// Durable reports that all records up to number seq are on disk. Records are numbered from 1, in
+// the order in which they have appeared in Persist since New.
 func (p *Peer) Durable(seq uint64, out *Actions) {
 	if seq > p.appended {
-		panic(fmt.Sprintf("zab: record %d reported durable, only %d were handed out", seq, p.appended))
+		panic(fmt.Sprintf("zab: record %d reported durable, but only %d were emitted", seq, p.appended))
 	}
 	p.durable = max(p.durable, seq)
 	for {
@@ -281,13 +286,15 @@ func (p *Peer) Durable(seq uint64, out *Actions) {
 			p.durableAccepted = m.epoch
 		case RecordCurrentEpoch:
 			p.durableCurrent, p.maybeWiped = m.epoch, false
-			// The initial history comes from a leader with the promises of a quorum in which this server did not count. A restart would
-			// find the same, so nobody has to wait until the epoch is established, which may take this server.
+			// The initial history came from a leader that has the promises of a quorum in which
+			// this server did not count. Recovery would reach the same conclusion after a restart,
+			// so there is no need to wait for the epoch to be established, which may itself require
+			// this server.
 			p.silent = false
 			if m.install != 0 {
 				p.installed(m.install, out)
 			}
-		default: // a txn or a truncation: only the end of the history moves
+		default: // a transaction or truncation moves only the end of the history
 		}
 	}
 	switch {
@@ -300,15 +307,15 @@ func (p *Peer) Durable(seq uint64, out *Actions) {
 	p.check()
 }
 
-// installed makes the received snapshot the tree, because the record that makes its generation the history is
-// durable (R10). A crash before that finds the old history untouched.
+// installed replaces the tree with the received snapshot, now that the record that makes its
+// generation current is durable (R10). A crash before this point leaves the old history intact.
 func (p *Peer) installed(z Zxid, out *Actions) {
 	out.install(z)
 	p.delivered = max(p.delivered, z)
 	p.committed = max(p.committed, z)
 }
 
-// persist hands a record to the log and returns its number.
+// persist emits a log record and returns its number.
 func (p *Peer) persist(r Record, out *Actions) uint64 {
 	out.Persist = append(out.Persist, r)
 	p.appended++
@@ -321,8 +328,9 @@ func (p *Peer) persistAcceptedEpoch(e Epoch, out *Actions) {
 	p.pending.push(mark{kind: RecordAcceptedEpoch, first: n, seq: n, last: p.history.Last(), epoch: e})
 }
 
-// persistCurrentEpoch records that the history logged so far contains the initial history of e. The same record
-// makes a generation that was being installed the history, so no crash finds one without the other (R2, R10).
+// persistCurrentEpoch records that the history logged so far contains the initial history of e. The
+// same record activates a generation that was being installed, so the two changes are atomic across
+// a crash (R2, R10).
 func (p *Peer) persistCurrentEpoch(e Epoch, install Zxid, out *Actions) {
 	p.currentEpoch, p.entered = e, true
 	n := p.persist(Record{Kind: RecordCurrentEpoch, Epoch: e}, out)
@@ -334,7 +342,7 @@ func (p *Peer) persistCurrentEpoch(e Epoch, install Zxid, out *Actions) {
 	}
 }
 
-// accept appends t to the history and the log and reports whether it may follow there.
+// accept appends t to the history and the log. It reports false if t cannot follow the last zxid.
 func (p *Peer) accept(t Txn, out *Actions) bool {
 	if !p.history.Append(t.Zxid) {
 		return false
@@ -348,7 +356,8 @@ func (p *Peer) accept(t Txn, out *Actions) bool {
 	return true
 }
 
-// commit raises the committed zxid to z, a member of the history, and delivers txns.
+// commit advances the commit position to z, which must be in the history, and delivers
+// transactions.
 func (p *Peer) commit(z Zxid, out *Actions) {
 	if z <= p.committed {
 		return
@@ -367,8 +376,9 @@ func (p *Peer) Recommit(z Zxid, out *Actions) {
 	p.check()
 }
 
-// deliver hands out the txns that are committed and durable here (R16). A commit that comes before the local sync
-// waits for it, or a crash could leave a tree with txns that are not in its log (ZOOKEEPER-4882).
+// deliver emits the transactions that are committed and locally durable (R16). A commit that
+// arrives before the local sync waits for it; otherwise a crash could leave a tree with
+// transactions that are missing from the log (ZOOKEEPER-4882).
 func (p *Peer) deliver(out *Actions) {
 	if p.durable < p.branchedAt {
 		return
@@ -379,7 +389,9 @@ func (p *Peer) deliver(out *Actions) {
 	}
 	txns := p.window.between(p.delivered, to)
 	out.Deliver = append(out.Deliver, txns...)
-	if p.outstanding.n > 0 { // then all of txns were proposed here, because the initial history is delivered before the first proposal
+	// The initial history is delivered before the first proposal, so if any proposals are
+	// outstanding, all of txns were proposed by this server.
+	if p.outstanding.n > 0 {
 		p.outstanding.n -= len(txns)
 		for i := range txns {
 			p.outstanding.bytes -= txns[i].Size()
@@ -389,7 +401,7 @@ func (p *Peer) deliver(out *Actions) {
 	p.trim()
 }
 
-// trim frees the memory of txns that are delivered and, on a leader, sent to all learners.
+// trim releases transactions that have been delivered and, on a leader, sent to all learners.
 func (p *Peer) trim() {
 	keep := p.delivered
 	if l := p.asLeader; l != nil && p.phase >= Synchronization {
@@ -398,9 +410,10 @@ func (p *Peer) trim() {
 	p.window.trim(keep)
 }
 
-// Snapshotted says that the snapshot file at newest is complete and that the log has all txns after horizon.
-// A record of it tells a recovery which snapshot must be there. A snapshot of a generation that was replaced
-// meanwhile is not in the history any more and is ignored.
+// Snapshotted reports that the snapshot file at newest is complete and that the log holds all
+// transactions after horizon. It logs a record so that recovery knows which snapshot must exist. A
+// snapshot from a generation that has since been replaced is no longer in the history and is
+// ignored.
 func (p *Peer) Snapshotted(newest, horizon Zxid, out *Actions) {
 	if newest > p.snapshot && newest <= p.delivered && p.history.Contains(newest) {
 		p.snapshot = newest
@@ -413,10 +426,10 @@ func (p *Peer) Snapshotted(newest, horizon Zxid, out *Actions) {
 	p.check()
 }
 
-// Abdicate leaves the role because the server stops or another server should lead.
+// Abdicate leaves the role because the server is shutting down or another server should lead.
 func (p *Peer) Abdicate(out *Actions) { p.Resign(Asked, out) }
 
-// Resign leaves the role for a cause that only the server knows.
+// Resign leaves the role for a cause that only the caller can detect.
 func (p *Peer) Resign(why Cause, out *Actions) {
 	if p.role != Looking {
 		p.leave(why, out)
@@ -424,8 +437,8 @@ func (p *Peer) Resign(why Cause, out *Actions) {
 	p.check()
 }
 
-// check panics when an invariant is broken. It runs after every input, in production too: a crash loses no data,
-// but a server that goes on with a broken history may.
+// check panics if an invariant is violated. It runs after every input, in production too: a crash
+// loses no data, but continuing with a broken history may.
 func (p *Peer) check() {
 	switch {
 	case p.delivered > p.committed:
@@ -441,13 +454,13 @@ func (p *Peer) check() {
 	case p.currentEpoch > p.acceptedEpoch || p.durableCurrent > p.durableAccepted:
 		p.bug("current epoch above the accepted one")
 	case p.outstanding.n < 0 || p.outstanding.bytes < 0:
-		p.bug("delivered as its own proposals what it did not propose")
+		p.bug("delivered more of its own proposals than it made")
 	case p.window.last() != p.history.Last():
 		p.bug("window does not end where the history ends")
 	case p.durable >= p.branchedAt && p.window.base > p.delivered:
-		p.bug("window lost a txn that is not delivered")
+		p.bug("window dropped an undelivered transaction")
 	case p.snapshot < p.history.Base():
-		p.bug("log purged above the newest snapshot")
+		p.bug("log purged past the newest snapshot")
 	case (p.role == Looking) != (p.phase == Election),
 		(p.role == Leading) != (p.asLeader != nil),
 		(p.role == Following || p.role == Observing) != (p.asLearner != nil):
@@ -455,7 +468,7 @@ func (p *Peer) check() {
 	case p.asLeader != nil:
 		p.checkLeader()
 	case p.asLearner != nil && p.epoch != 0 && p.acceptedEpoch != p.epoch:
-		p.bug("following a leader of another epoch than the one promised (R3)")
+		p.bug("following a leader whose epoch is not the promised one (R3)")
 	}
 	p.checked.committed, p.checked.delivered = p.committed, p.delivered
 }

@@ -116,7 +116,7 @@ func TestStrangersAndOldLinks(t *testing.T) {
 	require.Empty(t, out.AfterSync, "an old link is not heard")
 	p.Receive(8, &zab.Message{Kind: zab.FollowerInfo, Server: 3}, out)
 	require.Equal(t, []zab.LinkID{8}, out.Close)
-	require.Contains(t, out.Violations[0].Text, "server 2 says it is 3")
+	require.Contains(t, out.Violations[0].Text, "server 2 claims to be server 3")
 	out.Reset()
 	p.LinkUp(9, 4, false, out)
 	p.Receive(9, &zab.Message{Kind: zab.FollowerInfo, Server: 4}, out)
@@ -150,8 +150,8 @@ func TestTruncateBelowCommitted(t *testing.T) {
 	p, out := follow(t, stateOf(5, 3))
 	p.Receive(link, &zab.Message{Kind: zab.Trunc, Zxid: z(1, 2)}, out)
 	require.Equal(t, "leader 1 has nothing after 0x10000000002 in common with this server, where 0x10000000003 is "+
-		"committed and 0x10000000003 is applied: the other servers have lost committed txns, or their data is another "+
-		"ensemble's", out.OtherHistory)
+		"committed and 0x10000000003 is applied: the other servers have lost committed transactions, or their data belongs to "+
+		"another ensemble", out.OtherHistory)
 	require.Equal(t, zab.Looking, p.Role())
 	require.Equal(t, z(1, 5), p.LastLogged())
 }
@@ -163,12 +163,12 @@ func TestSyncIsVerified(t *testing.T) {
 		sent []zab.Message
 		text string
 	}{
-		{"truncated to what is not here", []zab.Message{{Kind: zab.Trunc, Zxid: z(0, 9)}}, "not before"},
-		{"truncated to its end", []zab.Message{{Kind: zab.Trunc, Zxid: z(1, 5)}}, "not before"},
-		{"history that ends too early", []zab.Message{{Kind: zab.Diff, Zxid: z(1, 4)}}, "behind"},
-		{"two modes", []zab.Message{{Kind: zab.Diff, Zxid: z(1, 5)}, {Kind: zab.Diff, Zxid: z(1, 5)}}, "second"},
-		{"txns before the mode", []zab.Message{{Kind: zab.Proposal, Txns: []zab.Txn{{Zxid: z(1, 6)}}}}, "before the mode"},
-		{"no txns", []zab.Message{{Kind: zab.Diff, Zxid: z(1, 5)}, {Kind: zab.Proposal}}, "without a txn"},
+		{"truncated to what is not here", []zab.Message{{Kind: zab.Trunc, Zxid: z(0, 9)}}, "does not precede"},
+		{"truncated to its end", []zab.Message{{Kind: zab.Trunc, Zxid: z(1, 5)}}, "does not precede"},
+		{"history that ends too early", []zab.Message{{Kind: zab.Diff, Zxid: z(1, 4)}}, "is already at"},
+		{"two modes", []zab.Message{{Kind: zab.Diff, Zxid: z(1, 5)}, {Kind: zab.Diff, Zxid: z(1, 5)}}, "already set"},
+		{"txns before the mode", []zab.Message{{Kind: zab.Proposal, Txns: []zab.Txn{{Zxid: z(1, 6)}}}}, "before DIFF, TRUNC or SNAP"},
+		{"no txns", []zab.Message{{Kind: zab.Diff, Zxid: z(1, 5)}, {Kind: zab.Proposal}}, "contains no transaction"},
 		{
 			"txn of the new epoch before NEWLEADER",
 			[]zab.Message{{Kind: zab.Diff, Zxid: z(1, 5)}, {Kind: zab.Proposal, Txns: []zab.Txn{{Zxid: z(2, 1)}}}},
@@ -182,13 +182,13 @@ func TestSyncIsVerified(t *testing.T) {
 		{
 			"DIFF that was cut short",
 			[]zab.Message{{Kind: zab.Diff, Zxid: z(1, 6)}, {Kind: zab.NewLeader, Epoch: 2}},
-			"DIFF said",
+			"DIFF announced",
 		},
-		{"NEWLEADER of another epoch", []zab.Message{{Kind: zab.Diff, Zxid: z(1, 5)}, {Kind: zab.NewLeader, Epoch: 3}}, "promised was 2"},
+		{"NEWLEADER of another epoch", []zab.Message{{Kind: zab.Diff, Zxid: z(1, 5)}, {Kind: zab.NewLeader, Epoch: 3}}, "epoch 2 was promised"},
 		{"NEWLEADER at once", []zab.Message{{Kind: zab.NewLeader, Epoch: 2}}, "out of order"},
 		{"UPTODATE at once", []zab.Message{{Kind: zab.UpToDate}}, "out of order"},
 		{"ping before NEWLEADER", []zab.Message{{Kind: zab.Ping}}, "before NEWLEADER"},
-		{"second epoch", []zab.Message{{Kind: zab.LeaderInfo, Epoch: 3}}, "not in Synchronization"},
+		{"second epoch", []zab.Message{{Kind: zab.LeaderInfo, Epoch: 3}}, "unexpected during Synchronization"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p, out := follow(t, stateOf(5, 3))
@@ -211,7 +211,7 @@ func TestOldEpochIsRefused(t *testing.T) {
 	p.LinkUp(link, 1, true, out)
 	p.Receive(link, &zab.Message{Kind: zab.LeaderInfo, Epoch: 4}, out)
 	require.Equal(t, zab.Looking, p.Role())
-	require.Contains(t, out.Violations[0].Text, "5 is promised")
+	require.Contains(t, out.Violations[0].Text, "5 is already promised")
 }
 
 // TestEpochsEnd: there is no epoch after the last, and nobody wraps around into old ones.
@@ -219,7 +219,7 @@ func TestEpochsEnd(t *testing.T) {
 	p, out := newPeer(t, 1, zab.State{AcceptedEpoch: zab.MaxEpoch})
 	p.LinkUp(link, 2, false, out)
 	p.Receive(link, &zab.Message{Kind: zab.FollowerInfo, Server: 2}, out)
-	require.PanicsWithValue(t, "zab: server 1: epoch 16777215 was accepted and is the last one there is: "+
+	require.PanicsWithValue(t, "zab: server 1: the accepted epoch 16777215 is the maximum: "+
 		"export the data and start a new ensemble", func() { p.Lead(out) })
 }
 
@@ -233,7 +233,7 @@ func TestLastEpochClaimed(t *testing.T) {
 		require.Equal(t, zab.Leading, p.Role())
 		require.Equal(t, []zab.LinkID{link}, out.Close)
 		require.Len(t, out.Violations, 1)
-		require.Contains(t, out.Violations[0].Text, "16777215 is the last one there is")
+		require.Contains(t, out.Violations[0].Text, "16777215 is the maximum")
 		out.Reset()
 		p.LinkUp(link+1, 3, false, out)
 		p.Receive(link+1, &zab.Message{Kind: zab.FollowerInfo, Server: 3, Epoch: 6}, out)

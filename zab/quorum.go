@@ -12,16 +12,16 @@ import (
 // MaxWeight is the largest weight of a voter.
 const MaxWeight = 1<<31 - 1
 
-// EnsembleConfig is a membership as an operator writes it: server.N, group.N and weight.N lines.
+// EnsembleConfig is a membership as configured by server.N, group.N and weight.N lines.
 type EnsembleConfig struct {
 	Voters    []ServerID // server.N with the role participant
 	Observers []ServerID // server.N with the role observer
 
-	// Groups are the group.N lines and ask for hierarchical quorums: every voter is in exactly
-	// one of them. None: a quorum is a majority of the voters.
+	// Groups holds the group.N lines, which enable hierarchical quorums. Every voter must be in
+	// exactly one group. Without groups, a quorum is a majority of the voters.
 	Groups map[int][]ServerID
-	// Weights are the weight.N lines, 0 to MaxWeight; a voter that is not named weighs 1. They
-	// need groups, as in ZooKeeper.
+	// Weights holds the weight.N lines, from 0 to MaxWeight. The default weight is 1. As in
+	// ZooKeeper, weights require groups.
 	Weights map[ServerID]int
 }
 
@@ -29,23 +29,23 @@ type EnsembleConfig struct {
 type Member struct {
 	ID       ServerID
 	Observer bool
-	Weight   int // 0 in an observer, 1 in a voter of a majority ensemble
-	Group    int // 0 in an observer and in a majority ensemble
+	Weight   int // 0 for an observer, 1 for a voter under majority quorums
+	Group    int // 0 for an observer and under majority quorums
 }
 
-// Ensemble is a fixed membership and the only place where servers are counted: all code that needs a
-// quorum calls Quorum (ZOOKEEPER-1192, 1343 and 2959 each counted the wrong set at one of many places).
-// It never changes after NewEnsemble, so any goroutine may read it.
+// Ensemble is a fixed membership. It is the only place where servers are counted: all code that
+// needs a quorum calls Quorum. (ZOOKEEPER-1192, 1343 and 2959 each counted the wrong set in one of
+// many places.) An Ensemble is immutable and safe for concurrent use.
 type Ensemble struct {
 	members      []Member
 	voters       []ServerID
 	voterSet     Set
 	memberSet    Set
 	electable    Set
-	groups       []voterGroup // those with a weight; nil: majority quorums
+	groups       []voterGroup // groups with a nonzero weight; nil under majority quorums
 	hierarchical bool
 
-	old, next *Ensemble // of a joint membership (joint.go); nil: it is none
+	old, next *Ensemble // the halves of a joint membership (joint.go), otherwise nil
 }
 
 // voterGroup is one group of a hierarchical ensemble.
@@ -54,7 +54,8 @@ type voterGroup struct {
 	weight  uint64 // sum of the members' weights, never 0
 }
 
-// NewEnsemble builds the membership or returns every fault of cfg, each naming its server.
+// NewEnsemble builds a membership. If cfg is invalid, the error lists every problem and the server
+// that it concerns.
 func NewEnsemble(cfg EnsembleConfig) (*Ensemble, error) {
 	e := &Ensemble{hierarchical: len(cfg.Groups) > 0 || len(cfg.Weights) > 0}
 	var faults []error
@@ -89,9 +90,9 @@ func NewEnsemble(cfg EnsembleConfig) (*Ensemble, error) {
 func (e *Ensemble) add(m Member) error {
 	switch {
 	case !m.ID.Valid():
-		return fmt.Errorf("server.%d: its ID names nobody; the server with the number 0 is ServerZero", int64(m.ID))
+		return fmt.Errorf("server.%d: invalid ID; use ServerZero for server number 0", int64(m.ID))
 	case e.memberSet.Has(m.ID):
-		return fmt.Errorf("server.%d is named twice", m.ID)
+		return fmt.Errorf("server.%d is listed twice", m.ID)
 	}
 	e.memberSet.Add(m.ID)
 	if !m.Observer {
@@ -101,7 +102,7 @@ func (e *Ensemble) add(m Member) error {
 	return nil
 }
 
-// assign gives each voter its group and its weight.
+// assign sets each voter's group and weight.
 func (e *Ensemble) assign(cfg *EnsembleConfig) error {
 	var faults []error
 	var grouped Set
@@ -149,8 +150,8 @@ func (e *Ensemble) voter(id ServerID) *Member {
 	return nil
 }
 
-// gather collects the groups. A group whose servers all weigh 0 can never have a majority, so it is left out
-// and does not count for the quorum.
+// gather builds the groups. A group whose servers all have weight 0 can never reach a majority, so
+// it is omitted and does not count towards the quorum.
 func (e *Ensemble) gather() error {
 	byNumber := make(map[int]*voterGroup)
 	for _, m := range e.members {
@@ -169,14 +170,14 @@ func (e *Ensemble) gather() error {
 		e.groups = append(e.groups, *byNumber[n])
 	}
 	if len(e.groups) == 0 && e.voterSet.Len() > 0 {
-		return errors.New("every voter weighs 0: no quorum is possible")
+		return errors.New("every voter has weight 0: no quorum is possible")
 	}
 	return nil
 }
 
-// Quorum reports whether the voters in s can decide: a majority of all voters or, with groups,
-// more than half of the groups, each with more than half of its weight. Observers and unknown servers
-// in s do not count. Any two quorums have a voter in common, which is all that the safety of Zab needs.
+// Quorum reports whether s contains a quorum: a majority of the voters or, with groups, more than
+// half of the weight in each of more than half of the groups. Observers and unknown servers in s
+// are ignored. Any two quorums intersect, which is all that Zab needs for safety.
 func (e *Ensemble) Quorum(s Set) bool {
 	if e.next != nil {
 		return e.old.Quorum(s) && e.next.Quorum(s)
@@ -200,10 +201,10 @@ func (e *Ensemble) Quorum(s Set) bool {
 	return 2*satisfied > len(e.groups)
 }
 
-// Voters returns the voters, sorted. The slice is shared and must not be changed.
+// Voters returns the voters in sorted order. The caller must not modify the slice.
 func (e *Ensemble) Voters() []ServerID { return e.voters }
 
-// Members returns all servers, sorted by id. The slice is shared and must not be changed.
+// Members returns all servers, sorted by ID. The caller must not modify the slice.
 func (e *Ensemble) Members() []Member { return e.members }
 
 // Hierarchical reports whether quorums are counted by groups and weights.
@@ -215,11 +216,11 @@ func (e *Ensemble) IsVoter(id ServerID) bool { return e.voterSet.Has(id) }
 // IsMember reports whether id is a voter or an observer.
 func (e *Ensemble) IsMember(id ServerID) bool { return e.memberSet.Has(id) }
 
-// Electable reports whether id may lead: a voter that weighs something.
+// Electable reports whether id may lead, that is, whether it is a voter with a nonzero weight.
 func (e *Ensemble) Electable(id ServerID) bool { return e.electable.Has(id) }
 
-// Digest identifies the membership: ids, roles, groups and weights. Servers whose digests differ
-// could count quorums that do not intersect, so they refuse each other's connections.
+// Digest returns a hash of the members' IDs, roles, groups and weights. Servers with different
+// digests could form quorums that do not intersect, so they reject each other's connections.
 func (e *Ensemble) Digest() uint64 {
 	h := fnv.New64a()
 	for _, m := range e.members {

@@ -267,7 +267,7 @@ func TestEnsembleFaults(t *testing.T) {
 		},
 		"named twice": {
 			zab.EnsembleConfig{Voters: ids(1, 2), Observers: ids(2)},
-			[]string{"server.2 is named twice"},
+			[]string{"server.2 is listed twice"},
 		},
 		"no group": {
 			zab.EnsembleConfig{Voters: ids(1, 2), Groups: map[int][]zab.ServerID{1: ids(1)}},
@@ -296,7 +296,7 @@ func TestEnsembleFaults(t *testing.T) {
 				Voters: ids(1), Groups: map[int][]zab.ServerID{1: ids(1)},
 				Weights: map[zab.ServerID]int{1: 0},
 			},
-			[]string{"every voter weighs 0"},
+			[]string{"every voter has weight 0"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -5,22 +5,23 @@ import (
 	"slices"
 )
 
-// parkedLink is a link that another server opened while this one was Looking. Servers learn the outcome of an election
-// one after the other, so an early follower waits instead of being refused.
+// parkedLink is a link that another server opened while this one was Looking. Servers learn the
+// result of an election at different times, so an early follower is kept waiting rather than
+// rejected.
 type parkedLink struct {
 	link   LinkID
 	server ServerID
-	info   *Message // its FOLLOWERINFO, when that has come
+	info   *Message // its FOLLOWERINFO, once received
 }
 
-// Lead says that this server has won the election. Safety does not depend on that (R24), because discovery
-// finds out whether a quorum agrees.
+// Lead reports that this server has won the election. Safety does not depend on that result (R24),
+// because discovery verifies that a quorum agrees.
 func (p *Peer) Lead(out *Actions) {
 	switch {
 	case p.role != Looking:
 		panic(fmt.Sprintf("zab: server %d: Lead while %v", p.cfg.ID, p.role))
 	case !p.MayLead():
-		panic(fmt.Sprintf("zab: server %d: Lead, but it must not be elected", p.cfg.ID))
+		panic(fmt.Sprintf("zab: server %d: Lead called on a server that must not be elected", p.cfg.ID))
 	}
 	p.enter(Leading, p.cfg.ID)
 	p.asLeader = newLeaderState(p)
@@ -29,7 +30,7 @@ func (p *Peer) Lead(out *Actions) {
 	for _, pl := range parked {
 		p.asLeader.add(p, pl.link, pl.server)
 	}
-	// All of them are admitted before the epoch is chosen, so that it exceeds all of theirs.
+	// Admit all of them before choosing the epoch, so that it exceeds all of theirs.
 	for _, pl := range parked {
 		if pl.info != nil {
 			p.admit(p.asLeader.find(pl.link), pl.info, out)
@@ -39,8 +40,8 @@ func (p *Peer) Lead(out *Actions) {
 	p.check()
 }
 
-// Follow says that another server has won the election. A voter follows it, and so does a server that is configured as
-// one; an observer and a silent voter observe it.
+// Follow reports that another server has won the election. This server follows it if MayVote is
+// true. Otherwise, as an observer or a silent voter, it observes.
 func (p *Peer) Follow(leader ServerID, out *Actions) {
 	if p.role != Looking || leader == p.cfg.ID || leader == 0 {
 		panic(fmt.Sprintf("zab: server %d: Follow(%d) while %v", p.cfg.ID, leader, p.role))
@@ -64,10 +65,10 @@ func (p *Peer) enter(r Role, leader ServerID) {
 	p.role, p.phase, p.leader, p.epoch = r, Discovery, leader, 0
 }
 
-// Cause says why a role was left, for operators and for the coverage of tests.
+// Cause is the reason why a role ended. It is shown to operators and used to measure test coverage.
 type Cause string
 
-// The causes.
+// The causes for leaving a role.
 const (
 	QuorumLost     Cause = "leader: no quorum was heard within the sync limit"
 	NoQuorumInTime Cause = "leader: no quorum came to its epoch within the init limit"
@@ -85,9 +86,9 @@ const (
 	Asked          Cause = "asked to"
 )
 
-// leave ends the role and drops its state (R6). What is committed stays committed, and what is logged stays
-// logged; a generation that was being installed is abandoned. The next initial history decides which of the
-// uncommitted txns remain.
+// leave ends the role and discards its state (R6). The commit position and the log are kept, but a
+// generation that was being installed is abandoned. The next initial history determines which
+// uncommitted transactions survive.
 func (p *Peer) leave(why Cause, out *Actions) {
 	p.leftFor = why
 	if l := p.asLeader; l != nil {
@@ -112,13 +113,15 @@ func (p *Peer) leave(why Cause, out *Actions) {
 	p.role, p.phase, p.leader, p.epoch = Looking, Election, 0, 0
 }
 
-// LinkUp says that a link to server is open, after its handshake; dialed: this server opened it.
+// LinkUp reports that a link to server has completed its handshake. dialed is true if this server
+// opened it.
 func (p *Peer) LinkUp(link LinkID, server ServerID, dialed bool, out *Actions) {
 	switch {
 	case dialed && p.asLearner != nil && p.asLearner.dialing && server == p.leader:
 		p.sendFollowerInfo(link, out)
 	case dialed || p.asLearner != nil || server == p.cfg.ID || p.cfg.Memberships == nil && !p.cfg.Ensemble.IsMember(server):
-		// It belongs to an earlier role, or its server wrongly takes this one for the leader or is no member.
+		// The link belongs to an earlier role, or the other server is not a member or mistakes this
+		// one for the leader.
 		out.Close = append(out.Close, link)
 	case p.asLeader != nil:
 		p.replace(server, out)
@@ -130,7 +133,8 @@ func (p *Peer) LinkUp(link LinkID, server ServerID, dialed bool, out *Actions) {
 	p.check()
 }
 
-// replace closes an earlier link of server. It must be broken, or server would not have dialed again.
+// replace closes an earlier link from server. That link must be broken, or the server would not
+// have dialed again.
 func (p *Peer) replace(server ServerID, out *Actions) {
 	if p.asLeader != nil {
 		for _, ln := range p.asLeader.learners {
@@ -149,8 +153,8 @@ func (p *Peer) replace(server ServerID, out *Actions) {
 	})
 }
 
-// LinkDown says that a link broke. A learner that loses the link to its leader is Looking at once, without
-// waiting for a time-out.
+// LinkDown reports that a link has broken. A learner that loses the link to its leader starts
+// Looking immediately, without waiting for a timeout.
 func (p *Peer) LinkDown(link LinkID, out *Actions) {
 	switch {
 	case p.asLearner != nil && link == p.asLearner.link:
@@ -183,12 +187,13 @@ func (p *Peer) knows(link LinkID) bool {
 	return slices.ContainsFunc(p.parked, func(pl parkedLink) bool { return pl.link == link })
 }
 
-// onParkedInfo keeps the FOLLOWERINFO of a server that learned the outcome of the election first.
+// onParkedInfo stores the FOLLOWERINFO of a server that learned the election result before this
+// one.
 func (p *Peer) onParkedInfo(link LinkID, m *Message, out *Actions) {
 	for i := range p.parked {
 		if pl := &p.parked[i]; pl.link == link {
 			if pl.info != nil {
-				p.violation(link, m.Kind, "second one on this link", out)
+				p.violation(link, m.Kind, "duplicate on this link", out)
 				return
 			}
 			pl.info = m
@@ -196,7 +201,7 @@ func (p *Peer) onParkedInfo(link LinkID, m *Message, out *Actions) {
 	}
 }
 
-// violation closes a link because of what came on it (R32). A learner leaves its role with it.
+// violation closes a link because of a protocol violation (R32). A learner also leaves its role.
 func (p *Peer) violation(link LinkID, k Kind, text string, out *Actions) {
 	out.Violations = append(out.Violations, Violation{Link: link, Kind: k, Text: text})
 	switch {

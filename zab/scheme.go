@@ -1,14 +1,14 @@
 package zab
 
-// The schemes of AuthID, and of entries in access control lists. There are no others.
+// The schemes used in an AuthID and in ACL entries. The list is complete.
 const (
-	SchemeWorld    = "world"    // only "anyone", in lists: matches everybody
-	SchemeAuth     = "auth"     // in a client's list: stands for all that it has authenticated with; never stored
+	SchemeWorld    = "world"    // in ACLs, only with the ID "anyone": matches every client
+	SchemeAuth     = "auth"     // in a request's ACL: the client's own identities; never stored
 	SchemeDigest   = "digest"   // user:base64(hash("user:password"))
 	SchemeIP       = "ip"       // address or address/bits
-	SchemeSASL     = "sasl"     // the name of a user who has logged in
+	SchemeSASL     = "sasl"     // the name of an authenticated user
 	SchemeX509     = "x509"     // the subject of a certificate
-	SchemeHost     = "host"     // domain suffix of the client's name; ZooKeeper dropped it in 3.2
-	SchemeEnsemble = "ensemble" // what a client believes of the ensemble; gives no identity
-	SchemeSuper    = "super"    // an identity only; passes every check
+	SchemeHost     = "host"     // suffix of the client's host name; removed in ZooKeeper 3.2
+	SchemeEnsemble = "ensemble" // the ensemble that a client expects; grants no identity
+	SchemeSuper    = "super"    // an identity only, never in ACLs; passes every check
 )

@@ -5,11 +5,11 @@ import (
 	"strconv"
 )
 
-// ServerID names a server of the ensemble. The zero value is no server. Every other value is the number in
-// myid and in server.N, except that server.0 is ServerZero. Ids compare as the numbers do, but check for the
-// zero value first where it is possible.
+// ServerID identifies a server of the ensemble. The zero value means no server. Any other value is
+// the number in myid and server.N, except that server.0 is ServerZero. IDs are ordered like their
+// numbers, but check for the zero value first where it can occur.
 //
-// An id prints as the operator's number, with every verb of package fmt and in JSON.
+// An ID prints as its configured number, with every fmt verb and in JSON.
 type ServerID int64
 
 const (
@@ -19,7 +19,7 @@ const (
 	MaxServerNumber = 1<<63 - 1
 )
 
-// MakeServerID returns the id of the server with a number, which is at most MaxServerNumber.
+// MakeServerID returns the ID for a server number, which must not exceed MaxServerNumber.
 func MakeServerID(number uint64) ServerID {
 	if number == 0 {
 		return ServerZero
@@ -27,16 +27,16 @@ func MakeServerID(number uint64) ServerID {
 	return ServerID(number)
 }
 
-// Number returns the operator's number of the server; also 0 for no server.
+// Number returns the server's configured number. It also returns 0 for the zero ServerID.
 func (id ServerID) Number() uint64 { return uint64(max(id, 0)) }
 
-// Valid reports whether id names a server.
+// Valid reports whether id identifies a server.
 func (id ServerID) Valid() bool { return id > 0 || id == ServerZero }
 
-// String returns the number.
+// String returns the server number in decimal.
 func (id ServerID) String() string { return strconv.FormatUint(id.Number(), 10) }
 
-// Format prints the number like any other.
+// Format implements fmt.Formatter by formatting the server number.
 func (id ServerID) Format(f fmt.State, verb rune) {
 	if verb == 's' {
 		verb = 'v'
@@ -44,7 +44,7 @@ func (id ServerID) Format(f fmt.State, verb rune) {
 	_, _ = fmt.Fprintf(f, fmt.FormatString(f, verb), id.Number())
 }
 
-// MarshalJSON returns the number.
+// MarshalJSON encodes the server number.
 func (id ServerID) MarshalJSON() ([]byte, error) {
 	return strconv.AppendUint(nil, id.Number(), 10), nil
 }

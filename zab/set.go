@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// Set is a set of servers, a value that is copied and compared with ==. The zero Set is empty.
-// The zero ServerID is in no set. Adding a server with a number above 255 allocates.
+// Set is a set of servers. It is a value type that can be copied and compared with ==. The zero Set
+// is empty, and no set contains the zero ServerID. Adding a server number above 255 allocates.
 type Set struct {
-	low  [4]uint64 // a bit for each number up to 255
-	high string    // the other numbers, ascending, in highBytes each, big-endian
+	low  [4]uint64 // one bit for each number up to 255
+	high string    // the larger numbers, ascending, each as highBytes big-endian bytes
 }
 
 const (
@@ -18,7 +18,7 @@ const (
 	highBytes  = 8
 )
 
-// Add puts id into the set.
+// Add adds id to the set.
 func (s *Set) Add(id ServerID) {
 	n := id.Number()
 	switch {
@@ -33,7 +33,7 @@ func (s *Set) Add(id ServerID) {
 	}
 }
 
-// Remove takes id out of the set.
+// Remove removes id from the set.
 func (s *Set) Remove(id ServerID) {
 	n := id.Number()
 	switch {
@@ -59,13 +59,13 @@ func (s Set) Has(id ServerID) bool {
 	return found
 }
 
-// highKey returns a number as high has it: such strings sort as the numbers do.
+// highKey encodes a number for Set.high. The encoded keys sort in numeric order.
 func highKey(n uint64) (key [highBytes]byte) {
 	binary.BigEndian.PutUint64(key[:], n)
 	return key
 }
 
-// find returns where key is in high, or would be.
+// find returns the offset of key in high, or the offset at which to insert it.
 func (s *Set) find(key []byte) (at int, found bool) {
 	for ; at < len(s.high); at += highBytes {
 		if c := strings.Compare(s.high[at:at+highBytes], string(key)); c >= 0 {

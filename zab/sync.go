@@ -5,15 +5,15 @@ import "fmt"
 // SyncMode is how a learner's history is made equal to the leader's.
 type SyncMode uint8
 
-// The modes.
+// The synchronization modes.
 const (
 	_         SyncMode = iota
-	ModeDiff           // only what it lacks
-	ModeTrunc          // first cut off what is on a dead branch, then what it lacks
-	ModeSnap           // a snapshot, then what follows it
+	ModeDiff           // send only the missing transactions
+	ModeTrunc          // truncate a dead branch, then send the missing transactions
+	ModeSnap           // send a snapshot, then the transactions after it
 )
 
-// String returns ZooKeeper's name of the mode.
+// String returns ZooKeeper's name for the mode.
 func (m SyncMode) String() string {
 	switch m {
 	case ModeDiff:
@@ -31,11 +31,11 @@ func (m SyncMode) kind() Kind {
 	return [...]Kind{ModeDiff: Diff, ModeTrunc: Trunc, ModeSnap: Snap}[m]
 }
 
-// verdict is a cell of the sync table: what a fact must be for the row to match.
+// verdict is a cell of the sync table: the value that a fact must have for the row to match.
 type verdict uint8
 
 const (
-	either verdict = iota // the row does not ask
+	either verdict = iota // any value matches
 	yes
 	no
 )
@@ -44,15 +44,15 @@ func (v verdict) accepts(fact bool) bool {
 	return v == either || (v == yes) == fact
 }
 
-// syncFacts are the facts that decide. They come from looking up the learner's last zxid in the leader's own
-// history, and from nothing else (R8).
+// syncFacts are the inputs to the sync table. They come solely from looking up the learner's last
+// zxid in the leader's own history (R8).
 type syncFacts struct {
 	member bool // the learner's last zxid is in the leader's history
-	floor  bool // some zxid of the history is smaller: the learner can be cut back to the largest
-	memory bool // where the stream starts, or what follows it, is in the window
+	floor  bool // the history has a smaller zxid; the learner can truncate to the largest one
+	memory bool // all transactions to be sent are in the window
 }
 
-// syncRow is one row of the table.
+// syncRow is one row of the sync table.
 type syncRow struct {
 	label                 string
 	member, floor, memory verdict
@@ -61,9 +61,9 @@ type syncRow struct {
 
 // syncTable decides how a learner is synced. Each combination of facts matches exactly one row.
 //
-// A last zxid that lies between members without being one is a dead branch and never "in range"
-// (ZOOKEEPER-1154, 2832). A learner below the horizon gets a snapshot, whatever it claims: there
-// is nothing left to compare it with (ZOOKEEPER-2418, 4352).
+// A last zxid that lies between members without being one is on a dead branch, never "in range"
+// (ZOOKEEPER-1154, 2832). A learner below the horizon always gets a snapshot, because there is
+// nothing left to compare its history with (ZOOKEEPER-2418, 4352).
 var syncTable = [...]syncRow{
 	{"diff from memory", yes, either, yes, ModeDiff},
 	{"diff from log", yes, either, no, ModeDiff},
@@ -76,15 +76,15 @@ func (r *syncRow) matches(f syncFacts) bool {
 	return r.member.accepts(f.member) && r.floor.accepts(f.floor) && r.memory.accepts(f.memory)
 }
 
-// syncPlan is a decision: the mode, and the zxid after which the stream starts.
+// syncPlan is the chosen mode and the zxid after which the stream starts.
 type syncPlan struct {
 	label string
 	mode  SyncMode
 	start Zxid
 }
 
-// planSync decides for a learner whose last zxid is last. Snapshot is the newest complete
-// snapshot file of the leader: committed state (ZOOKEEPER-1549), at or above the horizon.
+// planSync chooses how to sync a learner whose last zxid is last. snapshot is the leader's newest
+// complete snapshot file, which holds committed state (ZOOKEEPER-1549) at or above the horizon.
 func planSync(h *History, w *window, snapshot, last Zxid) syncPlan {
 	facts := syncFacts{member: h.Contains(last)}
 	start := last
@@ -102,5 +102,5 @@ func planSync(h *History, w *window, snapshot, last Zxid) syncPlan {
 		}
 		return syncPlan{label: row.label, mode: row.mode, start: start}
 	}
-	panic(fmt.Sprintf("zab: no row of the sync table for %+v", facts))
+	panic(fmt.Sprintf("zab: no row of the sync table matches %+v", facts))
 }

@@ -1,11 +1,11 @@
 package zab
 
-// tally finds the highest value that a quorum of voters has reached: the zxid up to which proposals are
-// committed, or the last confirmed round of pings. It runs at every ack, so the voters are kept sorted and
-// nothing is allocated.
+// tally finds the highest value that a quorum of voters has reached: the commit position, or the
+// last confirmed round of pings. It runs on every ack, so it keeps the voters sorted and does not
+// allocate.
 type tally struct {
 	ensemble *Ensemble
-	reached  []reached // one for each voter, highest value first
+	reached  []reached // one per voter, highest value first
 }
 
 type reached struct {
@@ -21,7 +21,7 @@ func newTally(e *Ensemble) tally {
 	return t
 }
 
-// set stores the value of a voter; other servers are ignored.
+// set records a voter's value. Other servers are ignored.
 func (t *tally) set(id ServerID, value uint64) {
 	i := 0
 	for ; i < len(t.reached); i++ {
@@ -41,8 +41,8 @@ func (t *tally) set(id ServerID, value uint64) {
 	}
 }
 
-// raise stores the value of a voter unless a higher one is known: after a reconnect in the same epoch, the
-// first ack of a server may be lower than the last one on its old link.
+// raise records a voter's value unless a higher one is known. After a reconnect within the same
+// epoch, a server's first ack may be lower than the last one on its old link.
 func (t *tally) raise(id ServerID, value uint64) {
 	for _, r := range t.reached {
 		if r.server == id && r.value < value {
@@ -52,7 +52,7 @@ func (t *tally) raise(id ServerID, value uint64) {
 	}
 }
 
-// quorum returns the highest value that every server of some quorum has reached, 0 when none has.
+// quorum returns the highest value that every server of some quorum has reached, or 0.
 func (t *tally) quorum() uint64 {
 	var s Set
 	for _, r := range t.reached {

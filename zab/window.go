@@ -2,26 +2,26 @@ package zab
 
 import "slices"
 
-// txnOverhead is what a txn costs in memory beside its data.
+// txnOverhead is the memory that a transaction uses in addition to its data.
 const txnOverhead = 64
 
-// window holds the last txns of the history in memory: all that are not delivered or not sent yet, and as many
-// older ones as fit into limit bytes. So a learner that was disconnected for a moment is synced without reading the
-// disk.
+// window keeps the tail of the history in memory: every transaction not yet delivered or sent, and
+// as many older ones as fit in limit bytes. A briefly disconnected learner can thus be synced
+// without reading the disk.
 //
-// Messages and learners' streams alias txns. So an element never changes once it is there: the
-// head moves by slicing, the tail by append, and truncate gives up the room behind the cut.
+// Messages and sync streams alias txns, so an element is never overwritten. The head advances by
+// reslicing, the tail by append, and truncate gives up the capacity after the cut.
 type window struct {
-	base     Zxid   // the txn before the first one held; a member of the history
-	baseData []byte // of that txn, if it is known, for its fingerprint
+	base     Zxid   // the transaction before the first one held; a member of the history
+	baseData []byte // that transaction's data, if known, for its fingerprint
 	txns     []Txn
-	bytes    int // of txns, overhead included
+	bytes    int // size of txns, including overhead
 	limit    int
 }
 
 func newWindow(base Zxid, limit int) window { return window{base: base, limit: limit} }
 
-// Size returns about how many bytes t takes in memory.
+// Size returns the approximate memory footprint of t in bytes.
 func (t *Txn) Size() int { return len(t.Data) + txnOverhead }
 
 func (w *window) last() Zxid {
@@ -31,10 +31,11 @@ func (w *window) last() Zxid {
 	return w.txns[len(w.txns)-1].Zxid
 }
 
-// append adds a txn, which the caller has appended to the history.
+// append adds a transaction that the caller has already appended to the history.
 //
-// The array doubles what it holds when it is full. A window that is trimmed comes to the end of its array
-// again and again, and append, which adds a quarter to a large one, would copy each txn four times.
+// A full array is replaced by one of twice the length. A trimmed window keeps reaching the end of
+// its array, and the built-in append, which grows large slices by only a quarter, would copy each
+// transaction four times.
 func (w *window) append(t Txn) {
 	if len(w.txns) == cap(w.txns) {
 		w.txns = append(make([]Txn, 0, max(16, 2*len(w.txns))), w.txns...)
@@ -43,14 +44,14 @@ func (w *window) append(t Txn) {
 	w.bytes += t.Size()
 }
 
-// count returns how many of the txns are at or before z.
+// count returns the number of transactions at or before z.
 func (w *window) count(z Zxid) int {
 	last := w.last()
 	if z >= last {
 		return len(w.txns)
 	}
-	// Counters have no gaps, so within the last epoch the place follows from the distance. This
-	// is every call of the steady state.
+	// Counters have no gaps, so within the last epoch the index follows from the distance to the
+	// end. In the steady state, every call takes this path.
 	if n := len(w.txns) - int(min(last-z, Zxid(len(w.txns)))); n > 0 && w.txns[n-1].Zxid == z {
 		return n
 	}
@@ -69,14 +70,14 @@ func (w *window) count(z Zxid) int {
 	return n
 }
 
-// between returns the txns of (from, to], where from is at or after the base. The result is
-// shared and never changes.
+// between returns the transactions in (from, to], where from is at or after the base. The result is
+// shared and immutable.
 func (w *window) between(from, to Zxid) []Txn {
 	i, j := w.count(from), w.count(to)
 	return w.txns[i:j:j]
 }
 
-// truncate forgets everything after p, which is at or after the base.
+// truncate drops everything after p, which must be at or after the base.
 func (w *window) truncate(p Zxid) {
 	n := w.count(p)
 	for i := range w.txns[n:] {
@@ -85,7 +86,7 @@ func (w *window) truncate(p Zxid) {
 	w.txns = w.txns[:n:n]
 }
 
-// trim forgets the oldest txns beyond the limit, but none after keep.
+// trim drops the oldest transactions that exceed the limit, but none after keep.
 func (w *window) trim(keep Zxid) {
 	n := 0
 	for n < len(w.txns) && w.bytes > w.limit && w.txns[n].Zxid <= keep {

@@ -38,7 +38,7 @@ func TestSilentFollowerInTheLog(t *testing.T) {
 		follower := e.follower()
 		e.isolate(follower)
 		e.await("the follower to be given up", func() bool { return strings.Contains(log.String(), "learner is too slow") })
-		require.Contains(t, log.String(), "was silent for")
+		require.Contains(t, log.String(), "did not respond for")
 		require.NotContains(t, log.String(), "protocol violation")
 		e.rejoin(follower)
 		e.awaitServing()

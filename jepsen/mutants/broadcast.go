@@ -151,7 +151,7 @@ var broadcast = []Mutant{
 		}, {
 			File: "zab/leader.go",
 			Old: `	case p.history.Last() > l.initial && p.phase == Broadcast && p.history.Last().Epoch() != p.epoch:
-		p.bug("proposed in another epoch than its own")
+		p.bug("proposed a transaction outside its own epoch")
 `,
 			New: ``,
 		}, {
