@@ -7,8 +7,8 @@ import (
 	"quoll/zab"
 )
 
-// elected reports whether a quorum that includes this server has the same vote in this round, and the candidate is one
-// of them or leads already.
+// elected reports whether a quorum, including this server, holds the same vote in this round, and
+// the candidate is one of those servers or is already leading.
 func (e *Election) elected() bool {
 	if !e.votes() {
 		return false
@@ -24,8 +24,8 @@ func (e *Election) elected() bool {
 	return e.supporters.Has(e.vote.Leader) && e.cfg.Ensemble.Quorum(e.supporters)
 }
 
-// agrees reports whether id has the same vote as this server in this round. If id has decided already, its zxid may
-// differ, so only leader and epoch are compared.
+// agrees reports whether id holds the same vote as this server in this round. If id has already
+// decided, its zxid may differ, so only the leader and epoch are compared.
 func (e *Election) agrees(id zab.ServerID) bool {
 	n := e.heard[id]
 	if n.Round != e.round {
@@ -35,7 +35,7 @@ func (e *Election) agrees(id zab.ServerID) bool {
 	case Looking:
 		return n.Vote == e.vote
 	case Following:
-		// A candidate that follows has another leader.
+		// A candidate that is following has chosen another leader.
 		return sameLeadership(n.Vote, e.vote) && n.Vote.Leader != id
 	case Leading:
 		return sameLeadership(n.Vote, e.vote) && n.Vote.Leader == id
@@ -44,8 +44,8 @@ func (e *Election) agrees(id zab.ServerID) bool {
 	}
 }
 
-// isNoCandidate reports whether the server that this one votes for does not want to lead: its notification n has no vote,
-// or a vote for a server that is worse than itself.
+// isNoCandidate reports whether the server that this one votes for has withdrawn: its notification
+// n carries no vote, or a vote for a worse candidate than itself.
 func (e *Election) isNoCandidate(n Notification) bool {
 	return n.hasNoVote() || n.State == Looking && n.Vote.Leader != e.vote.Leader && n.Round >= e.round && Better(e.vote, n.Vote)
 }
@@ -90,7 +90,7 @@ func (e *Election) mayJoin(claim Notification) bool {
 	return related || !e.otherEnsemble(claim)
 }
 
-// Obstacles returns the other voters that cannot help this server to a quorum at present: those
+// Obstacles returns the other voters that cannot currently help this server form a quorum: those
 // that are not connected, those that hold a different history, and those that do not vote until a
 // leader has synced them.
 func (e *Election) Obstacles() (unreachable, foreign, unsynced []zab.ServerID) {
@@ -119,8 +119,8 @@ func (e *Election) historyKnown() bool {
 	return slices.ContainsFunc(e.cfg.Ensemble.Voters(), e.holdsData.Has)
 }
 
-// unanimous reports whether waiting for better votes is useless: the candidate leads already, or all connected servers
-// with a vote agree.
+// unanimous reports whether there is no point in waiting for a better vote, because the candidate
+// is already leading or all connected servers that have a vote agree.
 func (e *Election) unanimous() bool {
 	if e.heard[e.vote.Leader].State == Leading {
 		return true
@@ -136,10 +136,11 @@ func (e *Election) unanimous() bool {
 	return true
 }
 
-// established returns the leader that a quorum already has, or 0. The leader must claim to lead itself, and after
-// Start: a quorum of followers may not have noticed yet that their leader is dead. Round and zxid are not compared,
-// because servers that joined late have others (ZOOKEEPER-1732). Two quorums have a server in common and a server has
-// one leader, so there is at most one answer. It is never this server, which has just left its role.
+// established returns the leader that a quorum already follows, or 0. The leader itself must have
+// claimed to lead since Start, because a quorum of followers may not yet have noticed that their
+// leader is dead. Rounds and zxids are not compared, because they differ on servers that joined
+// late (ZOOKEEPER-1732). Quorums intersect and each server has one leader, so the result is unique.
+// It is never this server, which has just left its role.
 func (e *Election) established() zab.ServerID {
 	if leader := e.leaderOf(e.cfg.Ensemble); leader != 0 {
 		return leader
@@ -176,14 +177,16 @@ func (e *Election) leaderOf(ens *zab.Ensemble) zab.ServerID {
 	return 0
 }
 
-// claimsToLead reports whether n comes from the server that this one votes for and says that it leads with that vote.
+// claimsToLead reports whether n comes from the server that this one votes for, and claims to lead
+// with that vote.
 func (e *Election) claimsToLead(n Notification) bool {
 	return n.State == Leading && n.Vote.Leader == e.vote.Leader && sameLeadership(n.Vote, e.vote) &&
 		(n.Vote.Leader != e.failed || e.failedTicks <= 0)
 }
 
-// servingLeader returns a connected server that says that a quorum follows it. This server cannot check that: it belongs to
-// no ensemble yet, or its list of voters is out of date.
+// servingLeader returns a connected server that claims to lead a quorum, or 0. It is used when this
+// server cannot verify the claim, because it does not belong to an ensemble yet or its list of
+// voters is out of date.
 func (e *Election) servingLeader() zab.ServerID {
 	for _, id := range e.peers {
 		claim := e.heard[id]
@@ -195,9 +198,10 @@ func (e *Election) servingLeader() zab.ServerID {
 	return 0
 }
 
-// lostSupport handles a notification that comes after a decision and before Confirm. It reports whether the decision
-// has become impossible: the chosen leader votes for another server, or so many supporters of this server do that no
-// quorum is left. Then waiting is useless. A server whose connection broke may still support the decision; see Linked.
+// lostSupport handles a notification that arrives between a decision and Confirm. It reports
+// whether the decision can no longer succeed, because the chosen leader now votes for another
+// server or this server has lost too many supporters for a quorum. A server whose connection broke
+// may still support the decision; see Linked.
 func (e *Election) lostSupport(from zab.ServerID, n Notification) bool {
 	switch {
 	case e.confirmed:
@@ -212,8 +216,8 @@ func (e *Election) lostSupport(from zab.ServerID, n Notification) bool {
 	return !e.cfg.Ensemble.Quorum(e.supporters)
 }
 
-// votesOtherwise reports whether the sender of n does not support the decision any more: it has a better vote, is in a
-// later round, or has decided for another leader. A worse vote is only late.
+// votesOtherwise reports whether the sender of n no longer supports the decision: it has a better
+// vote, is in a later round, or has chosen another leader. A worse vote is merely stale.
 func (e *Election) votesOtherwise(n Notification) bool {
 	switch n.State {
 	case Looking:
@@ -225,9 +229,10 @@ func (e *Election) votesOtherwise(n Notification) bool {
 	}
 }
 
-// Linked tells a server that has decided to lead which servers have a link to it. A supporter with neither a link nor a
-// connection is dead or unreachable. When no quorum of supporters is left, the decision is impossible. A broken
-// connection alone does not prove that, because the link may be busy with a long synchronization.
+// Linked reports which servers have a Zab link to this server, after it has decided to lead. A
+// supporter with neither a link nor an election connection is dead or unreachable, and once no
+// quorum of supporters is left, the decision cannot succeed. A broken election connection alone
+// proves nothing, because the link may be busy with a long synchronization.
 func (e *Election) Linked(links zab.Set, out *Out) {
 	if e.state != Leading || e.confirmed {
 		return

@@ -2,9 +2,9 @@ package election
 
 import "quoll/zab"
 
-// Names of the first release, for programs that use them.
+// This file keeps the names of the first release for compatibility.
 
-// Settle is Confirm.
+// Settle is the former name of Confirm.
 //
 // Deprecated: use Confirm.
 func (e *Election) Settle(state State, epoch zab.Epoch, out *Out) { e.Confirm(state, epoch, out) }

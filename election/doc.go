@@ -1,39 +1,43 @@
-// Package election finds a leader: fast leader election, as a pure state machine.
+// Package election implements fast leader election as a pure state machine.
 //
-// An Election holds a server's vote, its round, the newest notification of every other server, and a decision
-// that holds until Start is called again. Notifications, link events and ticks go in; notifications and a
-// decision come out. Nothing is stored on disk. The package is about liveness only: Zab is safe under any
-// decision, however wrong (R24), because discovery compares histories and promises epochs by itself. A wrong
-// decision only costs time.
+// An Election holds a server's vote, its round, the latest notification from every other server,
+// and a decision that stands until Start is called again. Its inputs are notifications, connection
+// events and ticks; its outputs are notifications and a decision. Nothing is stored on disk. The
+// package provides only liveness: Zab is safe under any decision (R24), because discovery compares
+// histories and collects promises on its own. A wrong decision only costs time.
 //
-// A server that looks for a leader votes for itself first and changes to any better vote (see Better) until a
-// quorum has the same vote in the same round. Rounds separate elections: a vote counts only in its round. A server
-// that receives a later round enters it and votes again; a server in an earlier round is sent the newer one. A
-// server that looks while others have a leader joins them.
+// A server that is looking for a leader first votes for itself, then adopts any better vote (see
+// Better) until a quorum holds the same vote in the same round. Rounds separate elections, and a
+// vote counts only in its own round. A server that hears of a later round enters it and votes
+// again; a server in an earlier round is sent the newer one. A server that starts looking while the
+// others already have a leader joins them.
 //
 // # Invariants
 //
-//   - A vote replaces the sender's last one. Votes are held per server, never counted per message,
-//     so what is repeated, late or resent on a new connection changes no count.
-//   - Nothing outlives its connection: what a server said is forgotten when its link goes down and
-//     when a new election starts.
-//   - A server decides for another one only after a notification from that server itself, in this election and on a
-//     live connection: its vote for itself in this round, or its claim to lead. The word of followers is not
-//     enough, because they name a dead leader until they time out (ZOOKEEPER-131, 569, 3769).
-//   - Only servers that may be elected and have something to vote with are counted. An observer, a
-//     voter that weighs nothing and a silent server (its disk was found empty) send Vote{}, and join
-//     a leader when a quorum of others has one.
-//   - The round of a server never goes back, except with its process.
+//   - A vote replaces the sender's previous one. Votes are stored per server, not counted per
+//     message, so a duplicate, late or resent notification changes no count.
+//   - No state outlives its connection. A server's notification is forgotten when its connection
+//     breaks and when a new election starts.
+//   - A server decides to follow another only after hearing from that server directly, in this
+//     election and on a live connection: either its vote for itself in this round or its claim to
+//     lead. Reports from followers are not enough, because they keep naming a dead leader until
+//     they time out (ZOOKEEPER-131, 569, 3769).
+//   - Only servers that are electable and have a vote are counted. Observers, voters with weight
+//     zero and silent servers (whose disk was found empty) send Vote{}, and join a leader once a
+//     quorum of the others has one.
+//   - A server's round never goes backwards, unless its process restarts.
 //
 // # Differences from ZooKeeper
 //
-// The waits are in ticks, short, and mostly skipped: a quorum decides at once when every connected
-// voter agrees with it. A server answers a worse vote of its own round at once; ZooKeeper waits for the next
-// re-send. A decision is sent to all servers, so that those that still look need not ask. A server whose decision
-// has become impossible learns it (Out.Deserted); ZooKeeper waits for initLimit (ZOOKEEPER-3109).
+// Waits are counted in ticks, are short, and are usually skipped: a quorum decides immediately if
+// every connected voter agrees. A server replies to a worse vote in its own round right away, where
+// ZooKeeper waits for the next resend. A decision is broadcast, so servers that are still looking
+// need not ask. A server learns when its decision can no longer succeed (Out.Deserted), where
+// ZooKeeper waits for initLimit (ZOOKEEPER-3109).
 //
-// Every rule has a script with its transcript in testdata/*.trace; first_boot, leader_death and
-// rejoin are the ones to begin with.
+// Each rule has a script and its transcript in testdata/*.trace. Start with first_boot,
+// leader_death and rejoin.
 //
-// The package imports zab and nothing else of this module; no clock, randomness, goroutine or lock.
+// From this module the package imports only zab and internal/lineage. It uses no clock, randomness,
+// goroutines or locks.
 package election

@@ -7,58 +7,62 @@ import (
 	"quoll/zab"
 )
 
-// Config is what an Election is made of. All waits are counted in calls of Tick.
+// Config configures an Election. All durations are counted in calls to Tick.
 type Config struct {
 	ID       zab.ServerID
-	Ensemble *zab.Ensemble // until SetIdentity names another
-	// AcceptNonMembers: notifications of servers outside the ensemble count, too. They may be members of an ensemble that is
-	// about to be founded, and this server may be no member itself.
+	Ensemble *zab.Ensemble // the membership, until SetIdentity replaces it
+	// AcceptNonMembers also accepts notifications from servers outside the ensemble. They may
+	// belong to an ensemble that is about to be bootstrapped, and this server may not be a member
+	// itself.
 	AcceptNonMembers bool
 
-	// FinalizeTicks is how long a quorum waits for a better vote of a connected voter that has
-	// not agreed to it; 0: 2.
+	// FinalizeTicks is how long a quorum waits for a better vote from a connected voter that has
+	// not agreed yet. The default is 2.
 	FinalizeTicks int
-	// ResendTicks is the first interval between re-sends while nothing new is received; 0: 20. It doubles each
-	// time, up to MaxResendTicks; 0: 10 times ResendTicks.
+	// ResendTicks is the initial interval between resends while nothing new is received; the
+	// default is 20. The interval doubles each time up to MaxResendTicks, which defaults to 10
+	// times ResendTicks.
 	ResendTicks, MaxResendTicks int
 }
 
-// Send is a notification for another server. A newer one for the same server may replace one that
-// has not left yet.
+// Send is a notification addressed to another server. It may replace an earlier one for the same
+// server that is still queued.
 type Send struct {
 	To zab.ServerID
 	N  Notification
 }
 
-// Out is what an input asks for. Inputs append to it; the caller resets it.
+// Out collects the effects of inputs. Inputs append to it, and the caller resets it.
 type Out struct {
 	Send []Send
 
-	// Decided is the server to follow, or this server if it must lead; 0: no decision. If the decision fails, call
-	// Start, which looks again in a new round.
+	// Decided is the elected leader, which may be this server, or 0 if there is no decision. If the
+	// decision fails, call Start to look again in a new round.
 	Decided zab.ServerID
 
-	// Deserted says that the last decision, which was not confirmed yet, has become impossible: the chosen leader
-	// has a better vote, or so many voters have, or are gone, that no quorum is left. The caller leaves the role and calls
-	// Start, which saves a time-out (ZOOKEEPER-3109).
+	// Deserted reports that the last decision, which is still unconfirmed, can no longer succeed:
+	// the chosen leader has a better vote, or too many voters have one or are gone to leave a
+	// quorum. The caller should leave the role and call Start instead of waiting for a timeout
+	// (ZOOKEEPER-3109).
 	Deserted bool
 }
 
-// Reset empties o and keeps its memory.
+// Reset clears o and keeps its buffer.
 func (o *Out) Reset() { *o = Out{Send: o.Send[:0]} }
 
-// Election is one server's part in all elections of its process. One goroutine owns it.
+// Election is one server's state across all the elections of its process. It is not safe for
+// concurrent use.
 type Election struct {
 	cfg Config
 
-	state        State // Looking from Start to a decision; zero before the first Start
-	own          Vote  // the vote for itself; zero: it does not vote
-	vote         Vote  // best of this round, while looking; afterwards that of the leadership
+	state        State // Looking from Start until a decision; zero before the first Start
+	own          Vote  // this server's vote for itself; zero if it does not vote
+	vote         Vote  // the best vote of this round while looking, then the decided one
 	round        uint64
-	highestRound uint64 // highest round this server took part in; round is lower only after joining a leader
+	highestRound uint64 // highest round so far; round is lower only after joining a leader
 
-	supporters zab.Set // servers with the same vote in this round; of a leader, its followers
-	confirmed  bool    // Confirm was called; lost support does not matter any more
+	supporters zab.Set // servers with the same vote in this round; on a leader, its followers
+	confirmed  bool    // Confirm was called, so lost support no longer matters
 
 	identity Identity
 
@@ -66,27 +70,28 @@ type Election struct {
 	connected zab.Set
 	*contacts // a pointer, so that Election stays comparable
 
-	finalizing bool // a quorum has the same vote; it waits finalTicks more for a better one
+	finalizing bool // a quorum agrees and is waiting finalTicks more for a better vote
 	finalTicks int
 
-	failed      zab.ServerID // leader of the last decision, if that failed; not joined again
+	failed      zab.ServerID // leader of the last decision, if that failed; it is not rejoined
 	failedTicks int          // for this many ticks
 
-	sinceSent int // ticks since the notification was sent to all
-	resend    int // ticks until it is sent again: doubled each time, reset by any news
+	sinceSent int // ticks since the last broadcast
+	resend    int // resend interval; doubles each time and is reset by new information
 }
 
 // contacts is what an Election knows about the connected servers.
 type contacts struct {
 	peers []zab.ServerID // sorted
-	// heard is the latest notification of each. It is dropped when the connection changes and at Start.
+	// heard holds the latest notification from each server. An entry is dropped when its connection
+	// changes, and all are dropped by Start.
 	heard map[zab.ServerID]Notification
 }
 
-// maxRound is far beyond what adding one at a time can reach. A higher one is a fault of the sender.
+// maxRound is far beyond any round that incrementing can reach. A higher round is invalid.
 const maxRound = 1 << 62
 
-// New returns an Election that is not looking yet.
+// New returns an Election that is idle until Start is called.
 func New(cfg Config) *Election {
 	if !cfg.Ensemble.IsMember(cfg.ID) {
 		panic(fmt.Sprintf("election: server %d is not in the ensemble", cfg.ID))
@@ -103,26 +108,26 @@ func New(cfg Config) *Election {
 	return &Election{cfg: cfg, contacts: &contacts{heard: make(map[zab.ServerID]Notification)}}
 }
 
-// Identity says to which ensemble a server belongs.
+// Identity describes which ensemble a server belongs to.
 type Identity struct {
 	Ensemble    *zab.Ensemble // the membership that this server knows
-	Name        uint64        // of the ensemble; 0: this server belongs to none yet, and may found one or join any
-	HistoryName uint64        // the name in its history, which other servers compare with theirs
-	// Supports: this server votes for others even if it must not vote for itself. They may know it as a voter and need
-	// its vote.
+	Name        uint64        // the ensemble's identity; if 0, it may bootstrap or join any
+	HistoryName uint64        // the identity in its history, which others compare with theirs
+	// Supports lets this server vote for others even if it may not vote for itself. They may
+	// consider it a voter and need its vote.
 	Supports bool
-	// MaybeWiped: it may have lost its disk, and with it its promises.
+	// MaybeWiped means that the server may have lost its disk, and with it its promises.
 	MaybeWiped bool
 	// Configured, if not nil, is the server list in the configuration. This server follows a leader
 	// that serves with a quorum of it, even if that leader has another history.
 	Configured *zab.Ensemble
 }
 
-// SetIdentity sets the standing of this server. Call it before Start.
+// SetIdentity sets this server's identity. Call it before Start.
 func (e *Election) SetIdentity(s Identity) { e.cfg.Ensemble, e.identity = s.Ensemble, s }
 
-// Start looks for a leader in a new round. own names this server, its last durable zxid and its current epoch. A server
-// that must not vote, because it has lost its disk, passes Vote{}.
+// Start looks for a leader in a new round. own holds this server's ID, last durable zxid and
+// current epoch. A server that must not vote, because it has lost its disk, passes Vote{}.
 func (e *Election) Start(own Vote, out *Out) {
 	if own != (Vote{}) && own.Leader != e.cfg.ID {
 		panic(fmt.Sprintf("election: server %d starts with a vote for %d", e.cfg.ID, own.Leader))
@@ -131,11 +136,12 @@ func (e *Election) Start(own Vote, out *Out) {
 		own = Vote{}
 	}
 	if e.state > Looking && !e.confirmed {
-		// The same leader may fail again at once, and this server would join it again and again.
+		// The same leader may fail again immediately, so avoid rejoining it in a tight loop.
 		e.failed, e.failedTicks = e.vote.Leader, e.cfg.FinalizeTicks
 	}
 	e.state, e.own, e.confirmed = Looking, own, false
-	// Earlier notifications belong to the last election. A claim to lead must be made in this one.
+	// Earlier notifications belong to the previous election. A claim to lead must be renewed in
+	// this one.
 	clear(e.heard)
 	e.resend = e.cfg.ResendTicks
 	e.enterRound(e.highestRound+1, own, out)
@@ -143,7 +149,7 @@ func (e *Election) Start(own Vote, out *Out) {
 	e.check()
 }
 
-// enterRound enters a round with a vote and sends it to all.
+// enterRound enters a round and broadcasts the vote.
 func (e *Election) enterRound(round uint64, vote Vote, out *Out) {
 	e.highestRound, e.round = round, round
 	e.setVote(vote, out)
@@ -155,8 +161,8 @@ func (e *Election) setVote(vote Vote, out *Out) {
 	e.broadcast(out)
 }
 
-// Connected says that there is a new connection to id. It may replace an old one without a Disconnected in
-// between.
+// Connected reports a new connection to id. It may replace an old one without an intervening call
+// to Disconnected.
 func (e *Election) Connected(id zab.ServerID, out *Out) {
 	if !e.cfg.AcceptNonMembers && !e.cfg.Ensemble.IsMember(id) || id == e.cfg.ID {
 		return
@@ -172,18 +178,19 @@ func (e *Election) Connected(id zab.ServerID, out *Out) {
 	e.check()
 }
 
-// Disconnected says that the connection is gone; nothing that it delivered comes later. The next Tick reacts to it.
+// Disconnected reports that the connection to id is closed and will deliver nothing more. The next
+// Tick acts on it.
 func (e *Election) Disconnected(id zab.ServerID) {
 	e.connected.Remove(id)
 	e.peers = slices.DeleteFunc(e.peers, func(other zab.ServerID) bool { return other == id })
 	delete(e.heard, id)
 	if e.state == Looking && e.vote.Leader == id {
-		e.sinceSent = e.resend // the next Tick gives the vote up
+		e.sinceSent = e.resend // the next Tick withdraws the vote
 	}
 }
 
-// Receive handles a notification. It is dropped if there is no connection to the sender, because then it is a late one
-// of an old connection.
+// Receive handles a notification. If the sender is not connected, the notification is a leftover
+// from an old connection and is dropped.
 func (e *Election) Receive(from zab.ServerID, n Notification, out *Out) {
 	ens := e.cfg.Ensemble
 	if e.state == 0 || !e.connected.Has(from) {
@@ -193,7 +200,7 @@ func (e *Election) Receive(from zab.ServerID, n Notification, out *Out) {
 		return
 	}
 	if !e.cfg.AcceptNonMembers && n.Vote != (Vote{}) && !ens.Electable(n.Vote.Leader) {
-		return // no member of this ensemble has such a vote
+		return // no member of this ensemble would cast such a vote
 	}
 	if !e.cfg.AcceptNonMembers && n.State == Looking && !ens.Electable(from) {
 		n.Vote = Vote{}
@@ -222,15 +229,16 @@ func (e *Election) Receive(from zab.ServerID, n Notification, out *Out) {
 	e.check()
 }
 
-// answer handles a notification while this server has a leader. It names the leader to a server that looks for one, and
-// checks whether the decision is still possible.
+// answer handles a notification after this server has decided. It reports the leader to a server
+// that is still looking, and checks whether the decision can still succeed.
 func (e *Election) answer(from zab.ServerID, n Notification, out *Out) {
 	if n.State == Looking {
 		out.Send = append(out.Send, Send{from, e.notification()})
 	}
 	if n.State == Leading && from == e.vote.Leader && from == n.Vote.Leader && n.Vote.Epoch > e.vote.Epoch {
-		// The leader serves already, while this server may still copy its snapshot. Its vote must equal the leader's, or
-		// other servers could not join because of the two. A lower epoch is from an old notification.
+		// The leader is already serving, while this server may still be copying its snapshot. Their
+		// votes must match, or other servers could not count both in order to join. A lower epoch
+		// would come from an old notification.
 		e.announce(n.Vote.Epoch, e.state, out)
 	}
 	if e.lostSupport(from, n) {
@@ -238,43 +246,46 @@ func (e *Election) answer(from zab.ServerID, n Notification, out *Out) {
 	}
 }
 
-// compare handles the notification of another server that looks for a leader. Both must get to the same round and the
-// same vote.
+// compare handles a notification from another server that is also looking. The two must converge on
+// the same round and vote.
 func (e *Election) compare(from zab.ServerID, n Notification, news bool, out *Out) {
 	if from == e.vote.Leader && e.isNoCandidate(n) {
-		e.sinceSent = e.resend // the next Tick gives the vote up
+		e.sinceSent = e.resend // the next Tick withdraws the vote
 	}
 	if !e.votes() || n.Vote == (Vote{}) {
-		return // a server without a vote joins later and does not change the round of the voters
+		return // a server without a vote joins later and does not affect the voters' round
 	}
 	switch {
 	case n.Vote.Leader == e.cfg.ID && e.own == (Vote{}) && n.Round > e.round:
-		e.enterRound(n.Round, Vote{}, out) // this server cannot lead; the sender gives its vote up only after an answer in its own round
+		// This server cannot lead, and the sender withdraws its vote only after a reply in its
+		// own round.
+		e.enterRound(n.Round, Vote{}, out)
 	case n.Vote.Leader == e.cfg.ID && e.own == (Vote{}):
 		if news {
 			out.Send = append(out.Send, Send{from, e.notification()})
 		}
 	case n.Vote.Leader == e.cfg.ID && n.Vote != e.own && n.Round >= e.round:
-		// The sender has the vote of this server from before its restart. Only a new round replaces it.
+		// The sender holds this server's vote from before a restart. Only a new round can replace
+		// it.
 		e.enterRound(n.Round+1, e.own, out)
 	case n.Round > e.round:
-		// Only this server's own vote is kept. Others must repeat theirs in the new round, or a server that died in the
-		// old one could win.
+		// Only this server's own vote carries over. The others must repeat theirs in the new round,
+		// or a server that died in the old one could win.
 		e.enterRound(n.Round, best(n.Vote, e.own), out)
 	case n.Round == e.round && Better(n.Vote, e.vote):
 		e.setVote(n.Vote, out)
-	case e.vote == (Vote{}): // this server only supports others, so it takes over their round
+	case e.vote == (Vote{}): // this server only supports others, so it adopts their round
 		e.round = n.Round
 		e.setVote(n.Vote, out)
 	case n.Round < e.round || Better(e.vote, n.Vote):
-		// The sender cannot know the vote of this server, or it would have the same.
+		// The sender cannot have seen this server's vote, or it would have adopted it.
 		out.Send = append(out.Send, Send{from, e.notification()})
 	}
 }
 
-// compareOther handles the notification of a server that belongs to no ensemble or to another one. Its vote does not
-// change the vote of this server. It may be a member that was away when the ensemble was founded, so this server enters its
-// round and sends it its vote, once.
+// compareOther handles a notification from a server that belongs to another ensemble or to none.
+// Its vote is never adopted. It may be a member that was down during the bootstrap, so this server
+// enters its round and replies with its own vote, once.
 func (e *Election) compareOther(from zab.ServerID, n Notification, news bool, out *Out) {
 	switch {
 	case !n.Founding || !e.votes():
@@ -287,7 +298,7 @@ func (e *Election) compareOther(from zab.ServerID, n Notification, news bool, ou
 	}
 }
 
-// Tick says that a tick has passed. It has an effect only while looking.
+// Tick advances the clock by one tick. It has an effect only while looking.
 func (e *Election) Tick(out *Out) {
 	if e.state != Looking {
 		return
@@ -301,9 +312,9 @@ func (e *Election) Tick(out *Out) {
 	e.check()
 }
 
-// repeat sends the vote again, because notifications may be lost. A vote for a server that is gone, or does not want to
-// lead, is given up. That needs a new round, because in the old one it stays the best vote. If that server is alive after
-// all, other servers will name it again.
+// repeat resends the vote, because notifications may be lost. If the candidate is gone or has
+// withdrawn, it abandons that vote instead. This takes a new round, because the vote would remain
+// the best in the old one. If the candidate is alive after all, other servers will name it again.
 func (e *Election) repeat(out *Out) {
 	e.resend = min(2*e.resend, e.cfg.MaxResendTicks)
 	leader := e.vote.Leader
@@ -315,8 +326,8 @@ func (e *Election) repeat(out *Out) {
 	e.broadcast(out)
 }
 
-// evaluate makes a decision if it is possible. It uses the newest notifications of all servers, so their order does not
-// matter and none is lost while it waits.
+// evaluate decides if it can. It works from the latest notification of every server, so their order
+// does not matter and none is lost while it waits.
 func (e *Election) evaluate(out *Out) {
 	if leader := e.established(); leader != 0 {
 		claim := e.heard[leader]
@@ -324,7 +335,7 @@ func (e *Election) evaluate(out *Out) {
 		return
 	}
 	if claim := e.heard[e.vote.Leader]; e.cfg.AcceptNonMembers && e.votes() && e.claimsToLead(claim) {
-		e.decide(claim.Vote, claim.Round, out) // it knows the membership, which this server may not
+		e.decide(claim.Vote, claim.Round, out) // the leader knows the membership; this server may not
 		return
 	}
 	if !e.elected() || e.startsHistory() && e.historyKnown() {
@@ -353,26 +364,27 @@ func (e *Election) decide(vote Vote, round uint64, out *Out) {
 	case e.votes():
 		e.state = Following
 	default:
-		e.state = Observing // a server without a vote, too, until Confirm
+		e.state = Observing // includes a voter that has no vote, until Confirm
 	}
 	out.Decided = vote.Leader
 	e.broadcast(out)
 }
 
-// Confirm says that the decision was successful: this server serves in state, in the established epoch. From now on its
-// vote names that epoch, so that all servers of the leadership have equal votes, whatever each knew when it decided
-// (ZOOKEEPER-1732). The vote is sent to all, because a server that could not join by the unequal votes would wait for
-// the next re-send.
+// Confirm reports that the decision succeeded: this server is serving in the given state and
+// established epoch. From now on its vote carries that epoch, so that the leader and all its
+// learners hold matching votes, whatever each knew when it decided (ZOOKEEPER-1732). The vote is
+// broadcast, because a server that could not join while the votes differed would otherwise wait for
+// the next resend.
 func (e *Election) Confirm(state State, epoch zab.Epoch, out *Out) {
 	if e.state == Looking || state == Looking {
-		panic(fmt.Sprintf("election: server %d confirms while looking", e.cfg.ID))
+		panic(fmt.Sprintf("election: server %d: Confirm called while looking", e.cfg.ID))
 	}
 	e.confirmed = true
 	e.announce(epoch, state, out)
 	e.check()
 }
 
-// announce sends the state and the epoch of the leadership to all, if they have changed.
+// announce broadcasts the state and the leader's epoch if they have changed.
 func (e *Election) announce(epoch zab.Epoch, state State, out *Out) {
 	before := e.notification()
 	e.vote.Epoch, e.state = epoch, state
@@ -381,13 +393,14 @@ func (e *Election) announce(epoch zab.Epoch, state State, out *Out) {
 	}
 }
 
-// Vote returns the vote that this server sends to others: zero while it looks and does not vote.
+// Vote returns the vote that this server sends to others. It is zero while the server is looking
+// and has no vote.
 func (e *Election) Vote() Vote { return e.notification().Vote }
 
-// Round returns the round of that vote.
+// Round returns the round of this server's vote.
 func (e *Election) Round() uint64 { return e.round }
 
-// State returns what this server is doing.
+// State returns this server's election state.
 func (e *Election) State() State { return e.state }
 
 func (e *Election) notification() Notification {
@@ -410,17 +423,17 @@ func (e *Election) broadcast(out *Out) {
 // votes reports whether this server has a vote.
 func (e *Election) votes() bool { return e.own != (Vote{}) || e.identity.Supports }
 
-// check panics when an invariant is broken.
+// check panics if an invariant is violated.
 func (e *Election) check() {
 	ens := e.cfg.Ensemble
 	switch {
 	case e.round > e.highestRound:
 		panic(fmt.Sprintf("election: round %d is past %d", e.round, e.highestRound))
 	case e.state == Looking && Better(e.own, e.vote):
-		panic(fmt.Sprintf("election: %v was given up for %v", e.own, e.vote))
+		panic(fmt.Sprintf("election: own vote %v was replaced by the worse vote %v", e.own, e.vote))
 	case !e.cfg.AcceptNonMembers && e.vote != (Vote{}) && !ens.Electable(e.vote.Leader):
 		panic(fmt.Sprintf("election: the vote is for %v, which cannot lead", e.vote))
 	case e.state == Leading && e.vote.Leader != e.cfg.ID:
-		panic(fmt.Sprintf("election: server %d leads by a vote for %v", e.cfg.ID, e.vote))
+		panic(fmt.Sprintf("election: server %d is leading but votes for %v", e.cfg.ID, e.vote))
 	}
 }

@@ -6,18 +6,18 @@ import (
 	"quoll/zab"
 )
 
-// Vote names a candidate and what that server has on its disk. The zero Vote means that a server has no vote;
-// it is worse than any other and is never counted.
+// Vote names a candidate and how recent its durable history is. The zero Vote means no vote: it is
+// worse than any other and is never counted.
 type Vote struct {
 	Leader zab.ServerID
 	Zxid   zab.Zxid  // last durable zxid of Leader (R5)
-	Epoch  zab.Epoch // current epoch of Leader; of the leadership, once that is established
+	Epoch  zab.Epoch // current epoch of Leader; once established, the epoch that it leads
 }
 
-// Better reports whether v is to be preferred to w: the later epoch, then the longer history, then
-// the higher id, which only breaks the tie. It is a strict total order, so any two servers that
-// know the same votes prefer the same one. The epoch comes before the zxid: a history of an older
-// epoch may be longer by txns that nobody will ever commit.
+// Better reports whether v is preferred over w: the later epoch wins, then the higher zxid, and the
+// higher server ID breaks a tie. This is a strict total order, so any two servers that know the
+// same votes prefer the same one. The epoch is compared first because a history from an older epoch
+// may be longer only by transactions that will never be committed.
 func Better(v, w Vote) bool {
 	switch {
 	case v.Epoch != w.Epoch:
@@ -36,11 +36,11 @@ func best(v, w Vote) Vote {
 	return w
 }
 
-// sameLeadership compares the votes of servers that have a leader. Their zxids may differ, because each names
-// what it knew when it joined (ZOOKEEPER-1732, 1805, 1818).
+// sameLeadership compares the votes of servers that have a leader. It ignores the zxids, which
+// reflect what each server knew when it joined (ZOOKEEPER-1732, 1805, 1818).
 func sameLeadership(v, w Vote) bool { return v.Leader == w.Leader && v.Epoch == w.Epoch }
 
-// String prints v for traces and log lines.
+// String formats v for traces and logs.
 func (v Vote) String() string {
 	if v == (Vote{}) {
 		return "nobody"
@@ -48,20 +48,20 @@ func (v Vote) String() string {
 	return fmt.Sprintf("%d (epoch %d, zxid %s)", v.Leader, v.Epoch, v.Zxid)
 }
 
-// State is what a server is doing, as far as an election cares.
+// State is a server's role as far as the election is concerned.
 type State uint8
 
-// The states. The zero State means that there is no notification.
+// The states. The zero State means that no notification has been received.
 const (
 	_         State = iota
 	Looking         // has no leader
 	Following       // votes and has a leader
 	Leading         // is the leader
-	Observing       // has a leader, and does not vote
+	Observing       // has a leader but does not vote
 	numStates
 )
 
-// String returns the name that operators know.
+// String returns ZooKeeper's name for the state.
 func (s State) String() string {
 	switch s {
 	case Looking:
@@ -77,27 +77,27 @@ func (s State) String() string {
 	}
 }
 
-// Notification is the message of an election. It may be lost, and only the newest one of a sender counts. The
-// sender is known from the connection.
+// Notification is the only election message. Notifications may be lost, and only the latest from
+// each sender counts. The connection identifies the sender.
 type Notification struct {
 	State State
 	Vote  Vote
-	Round uint64 // of the vote; that of the leader, once there is one
+	Round uint64 // round of the vote, or the leader's round once there is a leader
 
-	// The first release does not send these.
-	Ensemble   uint64 // name of the ensemble that the sender belongs to
-	Founding   bool   // the sender belongs to no ensemble yet
+	// The first release does not send the remaining fields.
+	Ensemble   uint64 // identity of the sender's ensemble
+	Founding   bool   // the sender does not belong to an ensemble yet
 	MaybeWiped bool   // the sender's disk may have been wiped
-	Serves     bool   // the sender leads, and a quorum follows it
-	AsksVote   bool   // the receiver has said that it has no vote, and is a voter in the membership of the sender
+	Serves     bool   // the sender leads and a quorum follows it
+	AsksVote   bool   // the sender counts the receiver as a voter, but it reported no vote
 }
 
-// hasNoVote reports whether the sender said that it has no vote.
+// hasNoVote reports whether the sender declared that it has no vote.
 func (n Notification) hasNoVote() bool {
 	return n.State == Observing || n.State == Looking && n.Vote == (Vote{})
 }
 
-// String prints n for traces and log lines.
+// String formats n for traces and logs.
 func (n Notification) String() string {
 	return fmt.Sprintf("%s, votes %s in round %d", n.State, n.Vote, n.Round)
 }

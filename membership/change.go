@@ -12,15 +12,16 @@ import (
 	"quoll/zab"
 )
 
-// Change is how a client wants the list to become, in the text of ZooKeeper's reconfig. A nil part is not given. Members is
-// a whole new list and counts alone; else those who leave are taken out, and then those who join are put in.
+// Change is a client's reconfig request, in ZooKeeper's syntax. A nil field is absent. If Members
+// is set, it replaces the whole list and the other fields are ignored. Otherwise the Leaving
+// servers are removed first, and then the Joining servers are added.
 type Change struct {
-	Joining []byte // server.4=host:2888:3888:participant;2181, or 4=...; separated by commas
-	Leaving []byte // numbers of servers, separated by commas
-	Members []byte // all server, group and weight lines, separated by commas or line breaks
+	Joining []byte // comma-separated: server.4=host:2888:3888:participant;2181, or 4=...
+	Leaving []byte // comma-separated server IDs
+	Members []byte // all server, group and weight lines, separated by commas or newlines
 }
 
-// Change returns the list that c makes of l. The error says what is wrong with c.
+// Change returns the result of applying c to l, or an error that explains why c is invalid.
 func (l *List) Change(c Change) (*List, error) {
 	next := &List{Name: l.Name}
 	var err error
@@ -28,7 +29,7 @@ func (l *List) Change(c Change) (*List, error) {
 	case c.Members != nil:
 		err = next.whole(string(c.Members))
 	case len(l.Groups) > 0:
-		err = errors.New("servers are in groups: give the whole list, with the group of each")
+		err = errors.New("the ensemble uses groups, so it cannot be changed incrementally: specify the whole list, including the groups")
 	default:
 		next.Servers = slices.Clone(l.Servers)
 		err = next.parts(string(c.Joining), string(c.Leaving))
@@ -44,12 +45,12 @@ func (l *List) Change(c Change) (*List, error) {
 		return nil, err
 	}
 	if n := len(next.Append(nil)) + len(l.Append(nil)); n > MaxText {
-		return nil, fmt.Errorf("the list is too long: %d bytes with the one that it replaces, at most %d are allowed", n, MaxText)
+		return nil, fmt.Errorf("the list is too long: %d bytes together with the list that it replaces; the limit is %d", n, MaxText)
 	}
 	return next, nil
 }
 
-// whole reads a whole list.
+// whole parses a complete server list.
 func (l *List) whole(text string) error {
 	for line := range entries(strings.ReplaceAll(text, "\n", ",")) {
 		key, value, _ := strings.Cut(line, "=")
@@ -60,13 +61,13 @@ func (l *List) whole(text string) error {
 		case isServer:
 			n := len(l.Servers)
 			if err = l.join(number, value); err == nil && len(l.Servers) == n {
-				err = errors.New("the server has another line")
+				err = errors.New("duplicate line for this server")
 			}
 		case strings.HasPrefix(key, "group."), strings.HasPrefix(key, "weight."):
 			err = l.line(key + "=" + value)
-		case key == "version": // as it is in what /zookeeper/config shows
+		case key == "version": // accepted, so that the contents of /zookeeper/config can be reused
 		default:
-			err = errors.New("only server, group and weight lines make a list")
+			err = errors.New("expected a server, group or weight line")
 		}
 		if err != nil {
 			return fmt.Errorf("%q: %w", line, err)
@@ -75,12 +76,12 @@ func (l *List) whole(text string) error {
 	return nil
 }
 
-// parts takes servers out of l and puts others in. One that is there already gets its new line.
+// parts applies an incremental change. A joining server that is already listed gets the new line.
 func (l *List) parts(joining, leaving string) error {
 	for number := range entries(leaving) {
 		var id zab.ServerID
 		if err := parseID(number, &id); err != nil {
-			return fmt.Errorf("%q is not the number of a server that leaves", number)
+			return fmt.Errorf("%q is not a valid ID for a leaving server", number)
 		}
 		l.Servers = slices.DeleteFunc(l.Servers, func(s Server) bool { return s.ID == id })
 	}
@@ -89,7 +90,7 @@ func (l *List) parts(joining, leaving string) error {
 		number := strings.TrimPrefix(strings.TrimSpace(key), "server.")
 		err := l.join(number, value)
 		if err == nil && l.Servers[len(l.Servers)-1].Client == "" {
-			err = errors.New("the port for clients is missing behind a semicolon")
+			err = errors.New("missing client port after a semicolon")
 		}
 		if err != nil {
 			return fmt.Errorf("%q: %w", entry, err)
@@ -98,7 +99,7 @@ func (l *List) parts(joining, leaving string) error {
 	return nil
 }
 
-// entries returns the parts of a text between commas, without those that are blank.
+// entries yields the comma-separated parts of text, skipping blank ones.
 func entries(text string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for part := range strings.SplitSeq(text, ",") {
@@ -109,11 +110,11 @@ func entries(text string) iter.Seq[string] {
 	}
 }
 
-// join puts a server at the end of l, in place of the one that has its number.
+// join appends a server to l, replacing any server with the same ID.
 func (l *List) join(number, spec string) error {
 	var id zab.ServerID
 	if err := parseID(number, &id); err != nil {
-		return fmt.Errorf("%q is not the number of a server", number)
+		return fmt.Errorf("%q is not a valid server ID", number)
 	}
 	s, err := parseSpec(spec)
 	if err != nil {
@@ -124,10 +125,10 @@ func (l *List) join(number, spec string) error {
 	return nil
 }
 
-// specForm is what stands behind server.N=.
+// specForm is the syntax of a server.N value.
 const specForm = "host:quorumPort:electionPort[:participant|:observer][;[clientHost:]clientPort]"
 
-// parseSpec reads what stands behind server.N= as an operator writes it.
+// parseSpec parses a server.N value as an operator writes it.
 func parseSpec(text string) (s Server, err error) {
 	text, s.Client, _ = strings.Cut(strings.TrimSpace(text), ";")
 	if s.Client = strings.TrimSpace(s.Client); s.Client != "" {
@@ -136,7 +137,7 @@ func parseSpec(text string) (s Server, err error) {
 			host, port = port[:i], port[i+1:]
 		}
 		if !isHost(host) || !isPort(port) {
-			return s, fmt.Errorf("%q is not [host:]port for clients", s.Client)
+			return s, fmt.Errorf("client address %q is not [host:]port", s.Client)
 		}
 		s.Client = host + ":" + port
 	}
@@ -153,13 +154,13 @@ func parseSpec(text string) (s Server, err error) {
 		return s, fmt.Errorf("%q is not %s", text, specForm)
 	}
 	if fields[n] == fields[n+1] {
-		return s, fmt.Errorf("%q has the same port for two things", text)
+		return s, fmt.Errorf("%q uses the same port for quorum and election traffic", text)
 	}
 	s.Address = strings.Join(fields, ":")
 	return s, nil
 }
 
-// isHost reports whether text is a name or an address, an IPv6 one in brackets.
+// isHost reports whether text is a host name or an IP address. IPv6 addresses must be in brackets.
 func isHost(text string) bool {
 	if inside, ok := strings.CutPrefix(text, "["); ok {
 		a, err := netip.ParseAddr(strings.TrimSuffix(inside, "]"))
@@ -173,7 +174,7 @@ func isPort(text string) bool {
 	return err == nil && n > 0 && strconv.FormatUint(n, 10) == text
 }
 
-// distinct refuses two servers that listen at one address.
+// distinct returns an error if two servers listen on the same address.
 func (l *List) distinct() error {
 	taken := map[string]zab.ServerID{}
 	for i := range l.Servers {

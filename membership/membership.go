@@ -1,8 +1,8 @@
-// Package membership reads and writes the list of an ensemble's servers as text. The text is the data of the znode
-// /zookeeper/config, so it is in txns and snapshots.
+// Package membership encodes and parses an ensemble's server list. The text form is the data of the
+// znode /zookeeper/config, so it is stored in transactions and snapshots.
 //
-// It begins with what clients of ZooKeeper expect there, the lines of a zoo.cfg and a version. Comments follow that only
-// servers read:
+// The text starts with what ZooKeeper clients expect: zoo.cfg lines and a version. The comments
+// after that are read only by servers:
 //
 //	server.1=a.example:2888:3888:participant;0.0.0.0:2181
 //	server.2=b.example:2888:3888:participant;0.0.0.0:2181
@@ -12,8 +12,10 @@
 //	#request=9d0f3c55a1b2e4d7.1f
 //	#old.server.1=a.example:2888:3888:participant;0.0.0.0:2181
 //
-// The name of the ensemble is drawn at random when it is founded. A request is that of the client who asked for the list. While a change is under way, lines that begin with #old.
-// are the list that is being replaced. A standalone server has no lines for clients, but #alone= with its number, and
+// #ensemble is the ensemble's identity, generated randomly at bootstrap. #request identifies the
+// client request that asked for this list. During a change, the lines that start with #old. hold
+// the list being replaced. A standalone server has no lines for clients, only #alone with its ID,
+// and #version.
 // #version.
 package membership
 
@@ -30,37 +32,39 @@ import (
 	"quoll/zab"
 )
 
-// MaxText bounds the text of a List, in bytes.
+// MaxText is the maximum size of an encoded List in bytes.
 const MaxText = 64 << 10
 
-// AnewName is the file in dataDir by which an operator says that a new ensemble begins with the data there, whatever
-// servers the old one had.
+// AnewName is the marker file in dataDir with which an operator starts a new ensemble from the data
+// there, regardless of the old ensemble's members.
 const AnewName = "newensemble"
 
-// Server is a member as its line in zoo.cfg has it.
+// Server is one member, as described by its line in zoo.cfg.
 type Server struct {
 	ID       zab.ServerID
 	Observer bool
 	Address  string // host:port:port
-	Client   string // host:port behind the semicolon; may be empty
+	Client   string // host:port after the semicolon; may be empty
 }
 
-// List is the servers of an ensemble.
+// List is an ensemble's server list.
 type List struct {
-	Servers []Server               // by number; empty: a standalone server
-	Groups  map[int][]zab.ServerID // of the voters; nil: a quorum is a majority
+	Servers []Server               // sorted by ID; empty for a standalone server
+	Groups  map[int][]zab.ServerID // groups of voters; nil under majority quorums
 	Weights map[zab.ServerID]int
-	Alone   zab.ServerID // number of a standalone server
+	Alone   zab.ServerID // ID of a standalone server
 
-	Name    uint64   // of the ensemble; 0: it is not founded
-	Version zab.Zxid // of the txn that made it the membership
-	Old     *List    // the list that it replaces, while that is under way
+	Name    uint64   // the ensemble's identity; 0 before bootstrap
+	Version zab.Zxid // the transaction that made this list the membership
+	Old     *List    // the list being replaced, while the change is in progress
 
-	// Request is what a client asked for this list with. The txn that completes the change answers it. Zero: no client did.
+	// Request is the client request that asked for this list, or zero if there was none. The
+	// transaction that completes the change is its response.
 	Request zab.RequestID
 }
 
-// Ensemble returns the voters and observers of the list, joint while it replaces another.
+// Ensemble returns the list's voters and observers. The result is a joint membership while the list
+// is replacing another.
 func (l *List) Ensemble() (*zab.Ensemble, error) {
 	cfg := zab.EnsembleConfig{Groups: l.Groups, Weights: l.Weights}
 	if l.Alone != 0 {
@@ -149,16 +153,16 @@ func (l *List) weight(id zab.ServerID) int {
 	return 1
 }
 
-// Shown returns the part of a text that clients see: what ZooKeeper has there.
+// Shown returns the part of an encoded list that clients see, which matches ZooKeeper's format.
 func Shown(text []byte) []byte {
 	shown, _, _ := bytes.Cut(text, []byte("\n#"))
 	return shown
 }
 
-// Parse reads a text that Append made.
+// Parse decodes a text produced by Append.
 func Parse(text []byte) (*List, error) {
 	if len(text) > MaxText {
-		return nil, fmt.Errorf("membership: a text of %d bytes: at most %d are allowed", len(text), MaxText)
+		return nil, fmt.Errorf("membership: the list has %d bytes; the limit is %d", len(text), MaxText)
 	}
 	l := &List{}
 	for line := range strings.SplitSeq(string(text), "\n") {
@@ -167,7 +171,7 @@ func Parse(text []byte) (*List, error) {
 		}
 	}
 	if len(l.Servers) == 0 && l.Alone == 0 {
-		return nil, errors.New("membership: it names no server")
+		return nil, errors.New("membership: the list names no server")
 	}
 	return l, nil
 }
@@ -216,10 +220,10 @@ func (l *List) line(line string) error {
 		err = errors.Join(err, parseID(number, &id))
 		l.Weights[id] = int(w)
 		return err
-	case strings.HasPrefix(line, "#"): // of a later version
+	case strings.HasPrefix(line, "#"): // added by a later release
 		return nil
 	default:
-		return errors.New("it is no line of a membership")
+		return errors.New("not a membership line")
 	}
 }
 
@@ -231,7 +235,7 @@ func (l *List) server(number, value string) error {
 	value, s.Client, _ = strings.Cut(value, ";")
 	colon := strings.LastIndexByte(value, ':')
 	if colon < 0 {
-		return errors.New("it has no role")
+		return errors.New("missing role")
 	}
 	s.Address = value[:colon]
 	switch value[colon+1:] {
@@ -239,7 +243,7 @@ func (l *List) server(number, value string) error {
 	case "observer":
 		s.Observer = true
 	default:
-		return errors.New("it has no role")
+		return errors.New("missing or unknown role")
 	}
 	l.Servers = append(l.Servers, s)
 	return nil
@@ -265,7 +269,7 @@ func (l *List) group(number, value string) error {
 	return nil
 }
 
-// Server returns the server with a number, nil if the list has none.
+// Server returns the server with the given ID, or nil if it is not listed.
 func (l *List) Server(id zab.ServerID) *Server {
 	i := slices.IndexFunc(l.Servers, func(s Server) bool { return s.ID == id })
 	if i < 0 {
@@ -274,7 +278,7 @@ func (l *List) Server(id zab.ServerID) *Server {
 	return &l.Servers[i]
 }
 
-// Anywhere reports whether the address means all addresses of the server's machine, which only the server itself can use.
+// Anywhere reports whether the address is a wildcard, which only the server itself can use.
 func (s *Server) Anywhere() bool {
 	return strings.HasPrefix(s.Address, "0.0.0.0:") || strings.HasPrefix(s.Address, "[::]:")
 }
@@ -288,7 +292,7 @@ func parseID(text string, id *zab.ServerID) error {
 	return nil
 }
 
-// Sort puts the servers in the order of their numbers.
+// Sort sorts the servers by ID.
 func (l *List) Sort() {
 	slices.SortFunc(l.Servers, func(a, b Server) int { return cmp.Compare(a.ID.Number(), b.ID.Number()) })
 }

@@ -81,7 +81,7 @@ func TestParseFaults(t *testing.T) {
 		require.Error(t, err, "%q", text)
 	}
 	_, err := membership.Parse(make([]byte, membership.MaxText+1))
-	require.ErrorContains(t, err, "at most")
+	require.ErrorContains(t, err, "the limit is")
 }
 
 // Whatever is parsed can be written and parsed again.

@@ -8,77 +8,82 @@ import (
 	"quoll/zab"
 )
 
-// Config is what a Replica must be told once. Spans of time are in ticks of TickMs milliseconds.
+// Config configures a Replica. Durations are in ticks of TickMs milliseconds.
 type Config struct {
 	ID       zab.ServerID
-	Ensemble *zab.Ensemble // of the configuration
+	Ensemble *zab.Ensemble // the configured membership
 	Tree     tree.Options
 
-	// Servers is the list that Ensemble was made of. The ensemble's own list is in its log, and this one becomes it
-	// when it was changed (members.go). Nil: Ensemble counts for ever.
+	// Servers is the configured list from which Ensemble was built. The authoritative list is in
+	// the log; this one becomes the desired membership if the operator has changed it (members.go).
+	// If it is nil, Ensemble never changes.
 	Servers *membership.List
-	// Founders is the list with which this server ran before. It counts, and not Servers, if this server has begun to
-	// found an ensemble with it and does not know what came of that. Nil: none.
+	// Founders is the list that this server last ran with, or nil. It applies instead of Servers if
+	// this server began to bootstrap an ensemble with it and does not know the outcome.
 	Founders *membership.List
 	// Copy is true if the data directory was copied from another server and has not joined an
 	// ensemble since.
 	Copy bool
-	// WishSince is what Wish returned when the host last ran with this list; 0: it is new to this server.
+	// WishSince is what Wish returned when the host last ran with this list; 0 if the list is new.
 	WishSince zab.Zxid
 	// EditSince is what Edit returned when the host last ran with this list; 0 if the list is new.
 	EditSince zab.Zxid
-	// Anew: the operator says that a new ensemble begins with these data, whatever others do who have them, too.
+	// Anew means that the operator has asked to start a new ensemble from this data, regardless of
+	// what other servers with the same data do.
 	Anew bool
-	// Reconfig lets clients change the membership if the ACL of /zookeeper/config allows them to write it.
+	// Reconfig lets clients change the membership if the ACL of /zookeeper/config grants them write
+	// access.
 	Reconfig bool
-	// FoundTicks is how long a new ensemble waits for servers of its list that are not there: they may have data.
+	// FoundTicks is how long a new ensemble waits for absent servers, which may hold data.
 	FoundTicks int
 
-	// Boot marks the requests of this process (zab.RequestID) and must differ from that of every
-	// other process of the ensemble, past ones included: the shell draws it at random.
+	// Boot identifies this process in its request IDs (zab.RequestID). It must differ from that of
+	// every other process of the ensemble, past or present, so the shell generates it randomly.
 	Boot uint64
 
 	TickMs      int64 // length of a tick
-	BucketTicks int64 // sessions expire at multiples of it
-	InitTicks   int   // connect, discovery and synchronization, counted from the last progress
-	SyncTicks   int   // silence after which a leader or a learner is given up
-	PingTicks   int   // between the leader's pings
-	GraceTicks  int   // for which clients are served without the leader's word, at least (session.Lease); 0: two pings
-	KeepTicks   int   // for which their connections are kept while there is no leader; 0: not at all
-	ReaderTicks int   // without a leader until clients that only read are served (read_only.go); 0: never
+	BucketTicks int64 // sessions expire at multiples of this
+	InitTicks   int   // timeout for connecting, discovery and synchronization; progress resets it
+	SyncTicks   int   // timeout for an unresponsive leader or learner
+	PingTicks   int   // interval between the leader's pings
+	GraceTicks  int   // minimum lease (session.Lease) for serving clients; 0 means two pings
+	KeepTicks   int   // how long client connections stay open without a leader; may be 0
+	ReaderTicks int   // time without a leader until read-only mode (read_only.go); 0 disables it
 
-	FinalizeTicks  int // wait for a better vote once a quorum agrees
-	ResendTicks    int // first re-send of an unanswered vote; doubles up to MaxResendTicks
+	FinalizeTicks  int // how long to wait for a better vote once a quorum agrees
+	ResendTicks    int // initial interval for resending a vote; doubles up to MaxResendTicks
 	MaxResendTicks int
 
-	MaxCounter  uint64 // 0: zab.MaxCounter; tests exhaust it (R22)
-	WindowBytes int    // txns kept in memory for learners that were away; 0: zab.DefaultWindowBytes
-	LeadBytes   int    // txns that a leader has outstanding before requests wait; 0: DefaultLeadBytes
+	MaxCounter  uint64 // 0 means zab.MaxCounter; tests lower it to exhaust an epoch (R22)
+	WindowBytes int    // transactions kept for lagging learners; 0 means zab.DefaultWindowBytes
+	LeadBytes   int    // outstanding bytes at which a leader pauses; 0 means DefaultLeadBytes
 
-	// RequireAuth are schemes: a client needs an identity of one of them before it may ask for anything else. Nil: it needs none.
+	// RequireAuth lists authentication schemes. A client needs an identity from one of them before
+	// it may make any other request. If it is nil, authentication is optional.
 	RequireAuth []string
-	// LocalSessions: a new session is known to this server only, until its client writes (local.go). LocalUpgrades: it may create
-	// ephemerals, too.
+	// LocalSessions keeps a new session local to this server until its client writes (local.go).
+	// LocalUpgrades also lets such a session create ephemeral znodes.
 	LocalSessions, LocalUpgrades bool
-	// EnsembleNames are those of this ensemble: a client that wants another one is to try other servers. Nil: any name is right.
+	// EnsembleNames lists this ensemble's names. A client that expects another name is made to try
+	// other servers. If it is nil, any name is accepted.
 	EnsembleNames []string
-	// LoginOptional lets a client whose login with SASL failed go on without it.
+	// LoginOptional lets a client continue unauthenticated after SASL authentication fails.
 	LoginOptional bool
 
-	MinSessionMs, MaxSessionMs int32 // a client's wish is clamped to these
+	MinSessionMs, MaxSessionMs int32 // bounds for the session timeout that a client requests
 
-	ReapTicks   int64 // between the leader's searches for containers and TTL znodes to remove; 0: never
-	ReapBatch   int   // removals proposed in one search, at most
-	NeverUsedMs int64 // age at which a container that never had a child may go; 0: never
+	ReapTicks   int64 // interval between scans for expired containers and TTL znodes; 0: never
+	ReapBatch   int   // maximum number of deletions proposed per scan
+	NeverUsedMs int64 // age at which a container that never had a child is deleted; 0: never
 
-	ListMost int // children from which on a list is encoded beside the tree; 0: DefaultListMost
+	ListMost int // child count from which a list is encoded from a frozen view; 0: DefaultListMost
 
-	ConfigText string // what /zookeeper/config shows
-	ConfigMs   int64  // when it was read, in ms since 1970
+	ConfigText string // contents of /zookeeper/config
+	ConfigMs   int64  // when the configuration was read, in Unix milliseconds
 }
 
-// WatchTable is session.Watches as a Replica uses it. The shell passes one behind a lock, since
-// connections register watches beside each other; the simulator passes the bare one.
+// WatchTable is the part of session.Watches that a Replica uses. The shell wraps it in a lock,
+// because connections register watches concurrently; the simulator uses it directly.
 type WatchTable interface {
 	Add(c session.ConnID, path string, m session.Mode)
 	Has(c session.ConnID, path string, t session.WatcherType) bool
@@ -88,13 +93,14 @@ type WatchTable interface {
 }
 
 // Replica is the whole server as one deterministic state machine: election, Zab, sessions, the tree
-// and the order of answers. It has no goroutine, lock, clock, randomness, file, socket or logger:
-// the same inputs give the same outputs, bit by bit, so that a seed replays a failure and a
-// simulator runs what production runs.
+// and response ordering. It uses no goroutines, locks, clocks, randomness, files, sockets or
+// loggers. The same inputs produce bit-identical outputs, so a seed can replay a failure and the
+// simulator runs the production code.
 //
-// Inputs are methods; each appends to the Actions it is given, and none blocks or fails. One
-// goroutine owns a Replica. Handle and Drop (conn.go) may run beside it, but not beside Apply
-// or Install: the shell holds a read lock for the former and the write lock for the latter.
+// Inputs are methods. Each appends to the Actions that it is given, and none blocks or fails. A
+// single goroutine owns a Replica. Handle and Drop (conn.go) may run concurrently with that
+// goroutine, except during Apply and Install: the shell holds a read lock for the first two and the
+// write lock for the other two.
 type Replica struct {
 	cfg Config
 
@@ -105,55 +111,55 @@ type Replica struct {
 	watches  WatchTable
 	views    ViewTable
 
-	looking bool          // an election is under way for this incarnation
-	own     election.Vote // in that election
-	serving bool          // clients are served: Zab serves and what it delivered is applied
-	retired int64         // tick at which that was last over
-	full    bool          // the disk has no room: writes are refused, reads go on
+	looking bool          // an election is in progress for this incarnation
+	own     election.Vote // this server's vote for itself in that election
+	serving bool          // Zab is serving, and everything that it delivered has been applied
+	retired int64         // tick at which this server last stopped serving
+	full    bool          // the disk is full: writes are refused, but reads continue
 
-	now    int64 // ticks since the start (R31: monotonic, for every deadline)
-	wallMs int64 // the clock on the wall, as data only
+	now    int64 // monotonic ticks since startup, used for every deadline (R31)
+	wallMs int64 // wall clock time, used only as data
 
-	lead        leading  // the leader's role; empty otherwise
-	standing    standing // with the leader
+	lead        leading  // leader state; empty in other roles
+	standing    standing // state of the relationship with the leader
 	locals      localSessions
-	requests    requestQueue // writes of local connections, in order, until they are answered
-	resumptions resumptions  // sessions that clients have come back with
-	asks        []ask        // barriers and revalidations of local connections, until answered
+	requests    requestQueue // local clients' writes that await a response, in order
+	resumptions resumptions  // sessions with which clients have reconnected
+	asks        []ask        // local clients' pending barriers and revalidations
 
-	wish      *wish    // the configuration's list
-	wishSince zab.Zxid // the membership that its voters are to replace; 0 if not known yet
+	wish      *wish    // the configured server list
+	wishSince zab.Zxid // the membership that its voters should replace; 0 if not yet known
 	editSince zab.Zxid // the same for its addresses and observers
 
-	awaitsFirst bool // the list was read before the ensemble had a membership, and the first one was not applied yet
-	tells       bool // the leader is to be told the wish
+	awaitsFirst bool // the list was read before bootstrap; the first membership is not applied yet
+	tells       bool // the desired membership must be reported to the leader
 
-	result tree.Result     // of the txn being applied, reused
-	firing firing          // the event being told
-	elect  election.Out    // of the election's last input, reused
-	block  []byte          // txns are cut from blocks, not allocated one by one
+	result tree.Result     // result of the transaction being applied; reused
+	firing firing          // the watch event being delivered
+	elect  election.Out    // output of the election's last input; reused
+	block  []byte          // arena for transactions, to avoid allocating each one
 	reqs   []zab.Request   // scratch
 	ids    []zab.SessionID // scratch
 }
 
-// Actions is everything that a turn of inputs asks of the world. The embedded part carries the
-// order of durability in its type: Send may leave at once, AfterSync only behind Persist.
+// Actions collects the effects of a turn. The embedded zab.Actions defines their order relative to
+// the disk: Send may go out immediately, AfterSync only once Persist is durable.
 type Actions struct {
 	zab.Actions
-	Votes   []election.Send // rest on durable state only, so they may leave at once
-	Answers []Answer        // to requests that need no txn
+	Votes   []election.Send // based only on durable state, so they may be sent immediately
+	Answers []Answer        // responses to requests that need no transaction
 }
 
-// Reset empties a and keeps its memory.
+// Reset clears a and keeps its buffers.
 func (a *Actions) Reset() {
 	a.Actions.Reset()
 	a.Votes = a.Votes[:0]
 	a.Answers = a.Answers[:0]
 }
 
-// New makes a server of what recovery found: the tree at the newest snapshot and, in state,
-// the history behind it. The tree stays at the snapshot until an epoch is established, since the
-// txns after it are accepted but not known to be committed.
+// New builds a Replica from recovered state: t is the tree at the newest snapshot, and state holds
+// the history after it. Those later transactions are accepted but not known to be committed, so the
+// tree stays at the snapshot until they are.
 func New(cfg Config, state zab.State, t *tree.Tree, watches WatchTable, views ViewTable) *Replica {
 	if cfg.ListMost == 0 {
 		cfg.ListMost = DefaultListMost
@@ -169,7 +175,7 @@ func New(cfg Config, state zab.State, t *tree.Tree, watches WatchTable, views Vi
 	if cfg.LocalSessions {
 		p.locals = newLocalSessions(cfg.BucketTicks)
 	}
-	p.firing.emit = p.firing.tell // once: a function made for each change would be an allocation for each
+	p.firing.emit = p.firing.tell // bound once, to avoid allocating a closure per change
 	protocol := zab.Config{
 		ID: cfg.ID, Ensemble: cfg.Ensemble, MaxCounter: cfg.MaxCounter, WindowBytes: cfg.WindowBytes,
 		InitTicks: cfg.InitTicks, SyncTicks: cfg.SyncTicks, PingTicks: cfg.PingTicks,
@@ -193,10 +199,11 @@ func New(cfg Config, state zab.State, t *tree.Tree, watches WatchTable, views Vi
 // Start enters the first election.
 func (p *Replica) Start(out *Actions) { p.advance(out) }
 
-// Clock tells the time on the wall in ms since 1970. It is data in txns and nothing else (R31).
+// Clock sets the wall clock time in Unix milliseconds. It is used only as data in transactions
+// (R31).
 func (p *Replica) Clock(wallMs int64) { p.wallMs = wallMs }
 
-// Tick tells that a tick has passed.
+// Tick advances the clock by one tick.
 func (p *Replica) Tick(out *Actions) {
 	p.now++
 	p.zab.Tick(&out.Actions)
@@ -216,7 +223,7 @@ func (p *Replica) Tick(out *Actions) {
 	p.advance(out)
 }
 
-// Notification applies a notification of the election from another server.
+// Notification handles an election notification from another server.
 func (p *Replica) Notification(from zab.ServerID, n election.Notification, out *Actions) {
 	if n.AsksVote && p.looking && !p.zab.MayVote() && !p.zab.Silent() {
 		p.zab.AskToVote(true)
@@ -227,38 +234,38 @@ func (p *Replica) Notification(from zab.ServerID, n election.Notification, out *
 	p.advance(out)
 }
 
-// MeshUp tells that notifications reach id and come from it.
+// MeshUp reports that the election connections to and from id are up.
 func (p *Replica) MeshUp(id zab.ServerID, out *Actions) {
 	p.election.Connected(id, &p.elect)
 	p.vote(out)
 	p.advance(out)
 }
 
-// MeshDown tells that id cannot be reached.
+// MeshDown reports that an election connection to id is down.
 func (p *Replica) MeshDown(id zab.ServerID, out *Actions) {
 	p.election.Disconnected(id)
 	if id == p.zab.Leader() && p.zab.Phase() == zab.Discovery {
-		p.zab.Abdicate(&out.Actions) // it died before it could lead: dialing it is in vain
+		p.zab.Abdicate(&out.Actions) // it died before it could lead, so stop dialing it
 	}
 	p.count(out)
 	p.advance(out)
 }
 
-// LinkUp tells of a new link to or from server; dialed means that Connect asked for it.
+// LinkUp reports a new link to or from server. dialed is true if Connect requested it.
 func (p *Replica) LinkUp(link zab.LinkID, server zab.ServerID, dialed bool, out *Actions) {
 	p.zab.LinkUp(link, server, dialed, &out.Actions)
 	p.advance(out)
 }
 
-// LinkDown tells that a link is gone. It is the last that is heard of it.
+// LinkDown reports that a link is closed. It is the last input for that link.
 func (p *Replica) LinkDown(link zab.LinkID, out *Actions) {
 	p.zab.LinkDown(link, &out.Actions)
 	p.count(out)
 	p.advance(out)
 }
 
-// count has the election look whether those are still there on whose votes this server is about to
-// lead: without them it would wait out the init window, and keep everybody else from an election.
+// count has the election check that a prospective leader's supporters are still there. Without them
+// it would wait out the init limit and keep the other servers from holding an election.
 func (p *Replica) count(out *Actions) {
 	if p.Leads() && !p.zab.Serving() {
 		p.election.Linked(p.zab.Linked(), &p.elect)
@@ -266,19 +273,19 @@ func (p *Replica) count(out *Actions) {
 	}
 }
 
-// Progress tells that bytes of a snapshot or of a history flow on link: it is not dead.
+// Progress reports that a snapshot or history is being transferred on link, so the link is alive.
 func (p *Replica) Progress(link zab.LinkID) { p.zab.Progress(link) }
 
-// Durable tells that the first seq records handed out in Persist are on disk.
+// Durable reports that the first seq records emitted in Persist are on disk.
 func (p *Replica) Durable(seq uint64, out *Actions) {
 	p.zab.Durable(seq, &out.Actions)
 	if p.looking && p.ballot() != p.own {
-		p.look(out) // what was under way when the election began is durable now, and may be acknowledged
+		p.look(out) // records in flight when the election began are now durable and may be acked
 	}
 	p.advance(out)
 }
 
-// Receive applies a message that came over link.
+// Receive handles a message that arrived on link.
 func (p *Replica) Receive(link zab.LinkID, m *zab.Message, out *Actions) {
 	switch m.Kind {
 	case zab.Requests, zab.Touch, zab.Revalidate, zab.Wish:
@@ -294,33 +301,34 @@ func (p *Replica) Receive(link zab.LinkID, m *zab.Message, out *Actions) {
 	p.advance(out)
 }
 
-// DiskFull tells whether the log has room. Without any, a server that stands alone refuses writes with a clear error
-// and goes on with reads. A member of an ensemble stops serving at once, so that its clients go to the other servers.
+// DiskFull reports whether the log has run out of space. If so, a standalone server refuses writes
+// with a clear error and keeps serving reads. An ensemble member stops serving immediately, so that
+// its clients move to other servers.
 func (p *Replica) DiskFull(full bool, out *Actions) {
 	changed := p.full != full
 	p.full = full
 	if changed && full && (!p.Leads() || len(p.cfg.Ensemble.Voters()) > 1) {
 		p.zab.Resign(zab.DiskFull, &out.Actions)
 	}
-	if changed && p.looking { // a server without room does not vote; one that has some again does
+	if changed && p.looking { // a server votes only while it has free space
 		p.look(out)
 	}
 	p.advance(out)
 }
 
-// Snapshotted tells the newest complete snapshot and from where on the log is complete.
+// Snapshotted reports the newest complete snapshot and the zxid after which the log is complete.
 func (p *Replica) Snapshotted(newest, horizon zab.Zxid, out *Actions) {
 	p.zab.Snapshotted(newest, horizon, &out.Actions)
 	p.advance(out)
 }
 
-// Abdicate leaves the role, if there is one, for another election.
+// Abdicate leaves the current role, if any, and starts a new election.
 func (p *Replica) Abdicate(out *Actions) {
 	p.zab.Abdicate(&out.Actions)
 	p.advance(out)
 }
 
-// Flush ends a turn: what the turn gathered leaves in one message per link.
+// Flush ends a turn and batches its output into one message per link.
 func (p *Replica) Flush(out *Actions) {
 	if p.serving {
 		p.forward(out)
@@ -330,8 +338,8 @@ func (p *Replica) Flush(out *Actions) {
 	p.advance(out)
 }
 
-// Caught tells, after a turn was performed, that everything in Deliver is applied. It reports
-// whether that gave rise to anything in out.
+// Caught is called after a turn's actions have been performed, when everything in Deliver is
+// applied. It reports whether that added anything to out.
 func (p *Replica) Caught(out *Actions) bool {
 	answered := p.requests.freed
 	p.requests.freed = false
@@ -351,8 +359,9 @@ func (p *Replica) Caught(out *Actions) bool {
 	return p.answerAsks(out) || answered
 }
 
-// advance brings the parts together after each input: an ended role starts an election, a broken
-// barrier is asked again, an answered one waits for its zxid.
+// advance reconciles the components after each input. A confirmed barrier starts waiting for its
+// zxid, and a role that has ended stops the service and starts an election. (serve retries the
+// barriers that were interrupted.)
 func (p *Replica) advance(out *Actions) {
 	for _, b := range out.Barriers {
 		p.confirmed(b, out)
@@ -386,8 +395,8 @@ func (p *Replica) look(out *Actions) {
 	p.vote(out)
 }
 
-// ballot returns the vote for this server: what is durable, never what is applied (R5, R11). It is the
-// zero one when this server may not be voted for.
+// ballot returns this server's vote for itself, based on what is durable and never on what is
+// applied (R5, R11). It returns the zero Vote if this server is not eligible.
 func (p *Replica) ballot() election.Vote {
 	if p.full || !p.zab.MayLead() {
 		return election.Vote{}
@@ -395,14 +404,14 @@ func (p *Replica) ballot() election.Vote {
 	return election.Vote{Leader: p.cfg.ID, Zxid: p.zab.LastDurable(), Epoch: p.zab.CurrentEpoch()}
 }
 
-// vote passes on what the election asked for, and acts on its decision.
+// vote forwards the election's output and acts on its decision.
 func (p *Replica) vote(out *Actions) {
 	out.Votes = append(out.Votes, p.elect.Send...)
 	leader, deserted := p.elect.Decided, p.elect.Deserted
 	p.elect.Reset()
 	if deserted && !p.looking && !p.zab.Serving() {
-		// The voters of an epoch that is not established have gone to look for another leader:
-		// waiting out the init window would be in vain (ZOOKEEPER-3109).
+		// The voters left to look for another leader before the epoch was established, so there is
+		// no point in waiting out the init limit (ZOOKEEPER-3109).
 		p.zab.Abdicate(&out.Actions)
 		return
 	}
@@ -417,12 +426,12 @@ func (p *Replica) vote(out *Actions) {
 	}
 }
 
-// serve begins to serve clients. Everything of the epoch's initial history is applied, so a
-// request that is still unanswered is not in it: it was never committed and never will be, and
-// goes out again, in order, before anything newer (R6), so each is answered exactly once.
+// serve starts serving clients. The epoch's initial history is fully applied, so a request that
+// still has no response is not part of it: it was never committed and never will be. Such requests
+// are resent in order, ahead of anything newer (R6), so each gets exactly one response.
 func (p *Replica) serve(out *Actions) {
 	p.serving = true
-	p.zab.AskToVote(false) // it knows the members now
+	p.zab.AskToVote(false) // the membership is up to date now
 	state := election.Following
 	switch p.zab.Role() {
 	case zab.Leading:
@@ -448,8 +457,9 @@ func (p *Replica) serve(out *Actions) {
 	p.askAgain(out)
 }
 
-// retire ends serving. The tree stays: it holds committed txns only, so it is a prefix of every
-// history to come (D2). Requests and asks stay too; everything else of the role is dropped (R6).
+// retire stops serving clients. The tree is kept: it holds only committed transactions, so it is a
+// prefix of every future history (D2). Pending requests and asks are kept too, and all other state
+// of the role is discarded (R6).
 func (p *Replica) retire() {
 	if p.serving {
 		p.retired = p.now
@@ -460,17 +470,17 @@ func (p *Replica) retire() {
 	p.lead = leading{}
 }
 
-// Leads reports whether this server is the leader, or is about to be.
+// Leads reports whether this server is the leader or prospective leader.
 func (p *Replica) Leads() bool { return p.zab.Role() == zab.Leading }
 
-// Serving reports whether clients are served.
+// Serving reports whether this server is serving clients.
 func (p *Replica) Serving() bool { return p.serving }
 
 // Tree returns the tree; it changes only in Apply and Install.
 func (p *Replica) Tree() *tree.Tree { return p.tree }
 
-// Zab returns the broadcast protocol's state, for questions only.
+// Zab returns the protocol state. The caller must only query it.
 func (p *Replica) Zab() *zab.Peer { return p.zab }
 
-// Looking reports whether an election is under way.
+// Looking reports whether an election is in progress.
 func (p *Replica) Looking() bool { return p.looking }

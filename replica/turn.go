@@ -2,27 +2,30 @@ package replica
 
 import "quoll/zab"
 
-// Host is the process around a Replica: a server, a simulated one, or a test. Turn has it perform what inputs have asked for.
+// Host is the environment of a Replica: a real server, a simulated one or a test. Turn calls it to
+// perform the effects of the inputs.
 type Host interface {
-	// PutAside is called when this server holds the data of another ensemble: they are to be put aside, and nothing else
-	// of the turn happens.
+	// PutAside is called when this server holds another ensemble's data. The host must quarantine
+	// the data. The rest of the turn is skipped.
 	PutAside(why string)
-	// Send passes on Send, Votes, Disconnect and Connect. They attest nothing that is not durable, so they come first, and
-	// all disks of the ensemble work at once.
+	// Send performs Send, Votes, Disconnect and Connect. They promise nothing that is not yet
+	// durable, so they come first, which lets all the disks of the ensemble work in parallel.
 	Send(a *Actions)
-	// Persist appends Persist to the log. AfterSync leaves when all that was handed to the log until now is durable.
+	// Persist appends Persist to the log, and sends AfterSync once everything appended so far is
+	// durable.
 	Persist(a *Actions)
-	// Answer settles Answers. They rest on the state before the txns of the turn.
+	// Answer delivers Answers, which reflect the state before this turn's transactions.
 	Answer(a *Actions)
-	// Apply installs Install, if there is one, and applies Deliver.
+	// Apply installs the snapshot in Install, if any, and applies Deliver.
 	Apply(a *Actions)
-	// Close closes the links in Close, and reports whether the process goes on.
+	// Close closes the links in Close, and reports whether the process should continue.
 	Close(a *Actions) bool
-	// Clients returns the sessions whose clients are connected, and the time in ms.
+	// Clients returns the sessions of the connected clients and the current time in milliseconds.
 	Clients() (sessions []zab.SessionID, nowMs int64)
 }
 
-// Turn ends a turn of inputs: h performs what they have asked for, and then what follows from that, until nothing does.
+// Turn ends a turn. It has h perform the pending actions, and repeats as long as that produces
+// more.
 func (p *Replica) Turn(h Host, a *Actions) {
 	for {
 		p.Flush(a)
@@ -45,7 +48,7 @@ func (p *Replica) Turn(h Host, a *Actions) {
 	}
 }
 
-// presentClients names all clients that are here to a leader that has not heard of them yet.
+// presentClients reports all connected clients to a leader that does not know about them yet.
 func (p *Replica) presentClients(h Host, a *Actions) bool {
 	if !p.unreported() {
 		return false
