@@ -18,25 +18,26 @@ import (
 	"quoll/zab"
 )
 
-// DynamicList is a list of servers that a client has asked for, as one server writes it into its configuration.
+// DynamicList is a server list set by reconfig, as one server writes it to its configuration.
 type DynamicList struct {
 	Version zab.Zxid
 	Self    zab.ServerID // the server that writes it
 	Servers []ServerSpec
 	Groups  map[int][]zab.ServerID
 	Weights map[zab.ServerID]int
-	// Ready: Self is an observer that its operator has listed as a participant. Only such a one can be promoted when the new quorum needs it.
+	// Ready means that Self is an observer that its operator has listed as a participant. Only such
+	// a server can be promoted when the new quorum depends on it.
 	Ready bool
 }
 
-// Written says that a list of servers was read from a file that Save has written. Such a list is a copy of the log, and no wish
-// of an operator unless somebody has changed it.
+// Written records that a server list was read from a file written by Save. Such a list is a copy of
+// the log's membership, and does not request a change unless the operator has edited it.
 type Written struct {
-	Version zab.Zxid // 0: an operator has written the list
+	Version zab.Zxid // 0 if an operator wrote the list
 	Changed bool
 }
 
-// writtenMark is the first line of such a file, with the checksum of the rest.
+// writtenMark is the first line of such a file. The checksum covers the rest.
 const writtenMark = "# Written by the server for version %x, checksum %x\n"
 
 func readWritten(text []byte) Written {
@@ -59,11 +60,12 @@ func (l *DynamicList) voters() (n int) {
 	return n
 }
 
-// readyMark is the line of such a file that says DynamicList.Ready.
+// readyMark is the line that records DynamicList.Ready in such a file.
 const readyMark = "# This server stays ready to vote again.\n"
 
-// keepReady makes this server a participant in its own list, if the dynamicConfigFile says so. The log decides whether it votes. With
-// groups it would need one of them.
+// keepReady lists this server as a participant in its own configuration if the dynamicConfigFile
+// has the readyMark. The log still determines whether it votes. It does nothing if there are
+// groups, because the server would have to belong to one.
 func (z *zooCfg) keepReady() {
 	for i := range z.cfg.Servers {
 		if s := &z.cfg.Servers[i]; z.ready && s.ID == z.cfg.MyID && len(z.cfg.Groups) == 0 {
@@ -94,9 +96,10 @@ func (l *DynamicList) text() []byte {
 	return append(fmt.Appendf(nil, writtenMark, uint64(l.Version), crc32.ChecksumIEEE([]byte(b.String()))), b.String()...)
 }
 
-// Save writes l beside the zoo.cfg at path, as ZooKeeper does: the servers go to path.dynamic.VERSION, and zoo.cfg names that
-// file in their place. What an operator has written is kept as path.bak. Nothing changes unless a server could start with the result;
-// defines are those of Read.
+// Save writes l next to the zoo.cfg at path, as ZooKeeper does: the servers go to
+// path.dynamic.VERSION, and zoo.cfg refers to that file instead of listing them. The operator's
+// original is kept as path.bak. Nothing is changed unless a server could start with the result.
+// defines is as for Read.
 func (l *DynamicList) Save(path string, defines []string) error {
 	path, err := filepath.Abs(path)
 	if err != nil {
@@ -112,7 +115,7 @@ func (l *DynamicList) Save(path string, defines []string) error {
 	}
 	dynamic, list := fmt.Sprintf("%s.dynamic.%x", path, uint64(l.Version)), l.text()
 	if _, err = os.Stat(dynamic); err == nil {
-		return nil // it was saved before, and what differs now is the operator's
+		return nil // already saved; any difference is the operator's edit
 	}
 	static, removed, err := l.static(old, dynamic)
 	if err != nil {
@@ -136,14 +139,15 @@ func (l *DynamicList) Save(path string, defines []string) error {
 	return err
 }
 
-// static returns a zoo.cfg that names the file dynamic instead of saying what that says. Comments and all other lines stay. removed
-// reports whether more is gone than the name of an older such file.
+// static returns a zoo.cfg that refers to the file dynamic in place of the settings that the file
+// replaces. Comments and all other lines are kept. removed reports whether anything other than an
+// earlier dynamicConfigFile line was dropped.
 func (l *DynamicList) static(old []byte, dynamic string) (text []byte, removed bool, err error) {
 	decoded, err := properties.Text(old)
 	if err != nil {
 		return nil, false, err
 	}
-	settings, _ := properties.Parse(old) // faults stay in the text, and Save finds them there
+	settings, _ := properties.Parse(old) // errors remain in the text, where Save finds them
 	gone := map[int]bool{}
 	for _, s := range settings {
 		removed = removed || l.replaces(s.Key)
@@ -153,7 +157,7 @@ func (l *DynamicList) static(old []byte, dynamic string) (text []byte, removed b
 		if !gone[i+1] {
 			text = append(text, line+"\n"...)
 		} else if backslashes := len(line) - len(strings.TrimRight(line, `\`)); backslashes%2 == 1 {
-			gone[i+2] = true // the setting goes on there
+			gone[i+2] = true // the setting continues on the next line
 		}
 	}
 	if l.voters() == 1 {
@@ -162,7 +166,7 @@ func (l *DynamicList) static(old []byte, dynamic string) (text []byte, removed b
 	return append(text, "dynamicConfigFile="+strings.ReplaceAll(dynamic, `\`, `\\`)+"\n"...), removed, nil
 }
 
-// replaces reports whether a key of zoo.cfg could contradict l.
+// replaces reports whether a zoo.cfg key could contradict l.
 func (l *DynamicList) replaces(key string) bool {
 	switch key {
 	case "peerType":
@@ -175,7 +179,7 @@ func (l *DynamicList) replaces(key string) bool {
 	return isServerKey(key)
 }
 
-// keepCopy writes text to path.bak, or to path.bak.2 and so on if that has another text.
+// keepCopy writes text to path.bak or, if that file has different content, to path.bak.2 and so on.
 func keepCopy(path string, text []byte, mode fs.FileMode) error {
 	for n, name := 2, path+".bak"; ; n, name = n+1, path+".bak."+strconv.Itoa(n) {
 		have, err := os.ReadFile(name)

@@ -11,19 +11,19 @@ import (
 	"quoll/zab"
 )
 
-// ServerSpec is one server.N line: a member of the ensemble and where it listens.
+// ServerSpec is one server.N line: an ensemble member and its addresses.
 type ServerSpec struct {
 	ID           zab.ServerID
-	Host         string // name or address, without brackets; resolved again at every dial
-	LinkPort     int    // Zab: the first port of the line ("quorum port")
-	ElectionPort int    // the second one; must differ from LinkPort
-	Observer     bool   // learns and serves, but never votes
+	Host         string // name or address, without brackets; resolved on every dial
+	LinkPort     int    // the first port on the line (the quorum port), used by Zab
+	ElectionPort int    // the second port; must differ from LinkPort
+	Observer     bool   // replicates and serves clients, but never votes
 
-	// ClientAddress is the part behind the semicolon as host:port. Empty: the line has none, and
-	// /zookeeper/config shows none.
+	// ClientAddress is the host:port after the semicolon. If the line has none, it is empty and
+	// /zookeeper/config omits it.
 	ClientAddress string
-	// SecureClientAddress is the part behind the next semicolon, for clients with TLS. /zookeeper/config does not show it:
-	// clients of ZooKeeper 3.9 could not read that.
+	// SecureClientAddress is the host:port after the second semicolon, for TLS clients.
+	// /zookeeper/config omits it, because ZooKeeper 3.9 clients could not parse it.
 	SecureClientAddress string
 }
 
@@ -33,7 +33,7 @@ func (s ServerSpec) LinkAddress() string { return joinHostPort(s.Host, s.LinkPor
 // ElectionAddress returns the host:port of election connections.
 func (s ServerSpec) ElectionAddress() string { return joinHostPort(s.Host, s.ElectionPort) }
 
-// String prints s as the value of a server.N line, in the form that ZooKeeper's parsers demand.
+// String formats s as the value of a server.N line, in the form that ZooKeeper's parsers require.
 func (s ServerSpec) String() string {
 	role := "participant"
 	if s.Observer {
@@ -50,10 +50,10 @@ func joinHostPort(host string, port int) string {
 	return net.JoinHostPort(host, strconv.Itoa(port))
 }
 
-// Standalone reports whether the server is no member of an ensemble: it has no other to talk to.
+// Standalone reports whether the server runs on its own rather than as an ensemble member.
 func (c *Config) Standalone() bool { return len(c.Servers) == 0 }
 
-// Self returns this server's line; false when it stands alone.
+// Self returns this server's line, or false if there is none, as on a standalone server.
 func (c *Config) Self() (ServerSpec, bool) {
 	i := slices.IndexFunc(c.Servers, func(s ServerSpec) bool { return s.ID == c.MyID })
 	if i < 0 {
@@ -62,8 +62,8 @@ func (c *Config) Self() (ServerSpec, bool) {
 	return c.Servers[i], true
 }
 
-// ListenAddresses returns what this server binds for Zab and for elections; empty when it stands
-// alone.
+// ListenAddresses returns the addresses that this server binds for Zab and for elections. Both are
+// empty on a standalone server.
 func (c *Config) ListenAddresses() (link, election string) {
 	self, ok := c.Self()
 	if !ok {
@@ -75,7 +75,7 @@ func (c *Config) ListenAddresses() (link, election string) {
 	return self.LinkAddress(), self.ElectionAddress()
 }
 
-// ObserverAddress returns where s takes observers, and "" if it takes none.
+// ObserverAddress returns the address at which s accepts observers, or "" if it accepts none.
 func (c *Config) ObserverAddress(s ServerSpec) string {
 	if c.ObserverMasterPort == 0 || s.Observer {
 		return ""
@@ -83,7 +83,8 @@ func (c *Config) ObserverAddress(s ServerSpec) string {
 	return joinHostPort(s.Host, c.ObserverMasterPort)
 }
 
-// ListenForObservers returns what this server binds for observers, "" for nothing. An observer binds nothing: it would have to follow.
+// ListenForObservers returns the address that this server binds for observers, or "" if there is
+// none. Only voters relay to observers, so an observer binds nothing.
 func (c *Config) ListenForObservers() string {
 	self, ok := c.Self()
 	if !ok {
@@ -95,7 +96,7 @@ func (c *Config) ListenForObservers() string {
 	return c.ObserverAddress(self)
 }
 
-// Ensemble returns the membership. A server that stands alone is an ensemble of one.
+// Ensemble returns the membership. A standalone server is an ensemble of one.
 func (c *Config) Ensemble() (*zab.Ensemble, error) {
 	if c.Standalone() {
 		return zab.NewEnsemble(zab.EnsembleConfig{Voters: []zab.ServerID{cmp.Or(c.MyID, 1)}})
@@ -111,7 +112,7 @@ func (c *Config) Ensemble() (*zab.Ensemble, error) {
 	return zab.NewEnsemble(e)
 }
 
-// Membership returns the servers in the form that the log holds and the core uses.
+// Membership returns the server list in the form that the log stores and the core uses.
 func (c *Config) Membership() *membership.List {
 	if c.Standalone() {
 		return &membership.List{Alone: c.MyID}
@@ -127,9 +128,9 @@ func (c *Config) Membership() *membership.List {
 	return l
 }
 
-// ConfigText returns the data of /zookeeper/config: the membership as server, group and weight
-// lines, and its version. The version is 0 until the ensemble has its membership in the log. A
-// standalone server has no such data, as in ZooKeeper.
+// ConfigText returns the data of /zookeeper/config: the server, group and weight lines, and a
+// version. The version is 0 until the ensemble has logged its membership. As in ZooKeeper, the data
+// is empty on a standalone server.
 func (c *Config) ConfigText() string {
 	if c.Standalone() {
 		return ""
@@ -148,7 +149,7 @@ func (c *Config) ConfigText() string {
 	return b.String()
 }
 
-// writeGroups writes group lines in the order of their numbers, then the weight of every voter.
+// writeGroups writes the group lines in numeric order, followed by every voter's weight.
 func (c *Config) writeGroups(b *strings.Builder, servers []ServerSpec) {
 	ids := make([]int, 0, len(c.Groups))
 	for id := range c.Groups {

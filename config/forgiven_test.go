@@ -70,7 +70,7 @@ func TestSeparatorsWithNothingBehindThem(t *testing.T) {
 			"data/myid": "1",
 		})
 		require.NoError(t, err, line)
-		require.Contains(t, warnings, "zoo.cfg:6: server.1: a separator with nothing behind it is ignored", line)
+		require.Contains(t, warnings, "zoo.cfg:6: server.1: a trailing separator is ignored", line)
 		require.Equal(t, want, got.Servers[0], line)
 	}
 }
@@ -110,7 +110,7 @@ func TestAllFaultsAtOnce(t *testing.T) {
 			"zoo.cfg:6: tickTime: 1ms is too short: the minimum is 10ms",
 		"dataDir={dir}/data\nserver.1=a:1:2;2181\nserver.2=b:1:2;2181\nserver.3=c\nsslquorum=true\n": "zoo.cfg:4: server.3: \"c\" is not " + serverForm + "\n" +
 			"zoo.cfg:5: sslquorum: misspelled security setting: use sslQuorum, or remove this line\n" +
-			"data/myid: cannot be read: a server of an ensemble needs a file with its number, the N of its server.N line, " +
+			"data/myid: cannot be read: an ensemble member needs a file with its ID, the N of its server.N line, " +
 			"alone on the first line: open data/myid: no such file or directory",
 		"\x00\x00\x00\x00": "zoo.cfg: not a text file; it may be the wrong file or corrupted by a crash: " +
 			"check the path, or rewrite the file in UTF-8",

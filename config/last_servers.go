@@ -17,15 +17,17 @@ import (
 	"quoll/membership"
 )
 
-// LastServersName is the file in dataDir in which a member of an ensemble remembers its servers. Read takes them from there if the
-// configuration names none. They are only a way to the ensemble: who votes is in the log.
+// LastServersName is the file in dataDir in which an ensemble member remembers its server list.
+// Read falls back on it if the configuration lists no servers. It is used only to reach the
+// ensemble; the log determines who votes.
 const LastServersName = "lastservers"
 
-// identityMark begins the first line of that file. The rest is as in a dynamicConfigFile.
+// identityMark starts the first line of that file. The rest has the format of a dynamicConfigFile.
 const identityMark = "# For "
 
-// identity is what has to be the same for the file to count. A copy of the directory must not take part in the ensemble under the number
-// of its original, and a configuration that has lost more lines must not open the ports for servers with less protection.
+// identity returns the settings that must be unchanged for the file to be used. A copy of the
+// directory must not join the ensemble under the original's ID, and a configuration that has also
+// lost its security settings must not open the quorum ports with less protection.
 func (c *Config) identity() string {
 	d := *c
 	d.SetDefaults()
@@ -53,7 +55,8 @@ func placeOf(identity string) string {
 	return place
 }
 
-// Remember writes l into the file LastServersName of the server with the configuration c. If no other server votes, it removes the file.
+// Remember writes l to the file LastServersName of the server configured by c. If no other server
+// votes, it removes the file instead.
 func (l *DynamicList) Remember(c *Config) error {
 	path := filepath.Join(c.DataDir, LastServersName)
 	if !slices.ContainsFunc(l.Servers, func(s ServerSpec) bool { return !s.Observer && s.ID != l.Self }) {
@@ -69,7 +72,8 @@ func (l *DynamicList) Remember(c *Config) error {
 	return replaceFile(path, text, 0o640)
 }
 
-// recallServers takes the servers from the file LastServersName if the configuration would let a member of an ensemble stand alone.
+// recallServers loads the servers from the file LastServersName if the configuration would
+// otherwise turn an ensemble member into a standalone server.
 func (z *zooCfg) recallServers() {
 	if z.cfg.DataDir == "" || z.membershipRefused() || len(z.servers) > 1 || len(z.servers) == 1 && !z.standalone {
 		return
@@ -77,13 +81,13 @@ func (z *zooCfg) recallServers() {
 	path, anew := filepath.Join(z.cfg.DataDir, LastServersName), filepath.Join(z.cfg.DataDir, membership.AnewName)
 	text, err := z.readFile(path)
 	if err != nil {
-		return // the server finds out from its log whether it may stand alone
+		return // the server learns from its log whether it may run standalone
 	}
 	first, list, _ := strings.Cut(string(text), "\n")
 	was, ours := strings.CutPrefix(strings.TrimSpace(first), identityMark)
 	written := readWritten([]byte(list))
 	if !ours || written.Version == 0 || written.Changed {
-		z.warn(setting{file: path}, "is not as the server wrote it, and is not used: write the server.N lines into %s", z.path)
+		z.warn(setting{file: path}, "is not as the server wrote it, so it is ignored: add the server.N lines to %s", z.path)
 		return
 	}
 	if _, err = z.readFile(anew); err == nil {
@@ -92,7 +96,7 @@ func (z *zooCfg) recallServers() {
 	advice := "restore the ensemble's server.N lines; or, to split this server off and lose the writes that only the others have, run `quoll recover` with this file"
 	z.readStandaloneID()
 	if now := z.cfg.identity(); now != was {
-		z.fail(setting{file: z.path}, "names no other servers, but the data belongs to an ensemble, where it was that of %s; this is %s: %s", was, now, advice)
+		z.fail(setting{file: z.path}, "names no other servers, but the data belongs to an ensemble member with %s, and this server has %s: %s", was, now, advice)
 		return
 	}
 	z.warn(setting{file: z.path}, "names no other servers, but the data belongs to an ensemble: this server stays a member, using the servers in %s; %s", path, advice)

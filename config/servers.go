@@ -20,7 +20,7 @@ func isServerKey(name string) bool {
 		strings.HasPrefix(name, "weight.")
 }
 
-// applyServerKey takes a server, group or weight line.
+// applyServerKey applies a server, group or weight line.
 func (z *zooCfg) applyServerKey(s setting) {
 	kind, number, _ := strings.Cut(s.name, ".")
 	var err error
@@ -37,11 +37,11 @@ func (z *zooCfg) applyServerKey(s setting) {
 	}
 }
 
-// parseServerID reads a decimal number, as large as ZooKeeper takes.
+// parseServerID parses a decimal server ID, in the range that ZooKeeper accepts.
 func parseServerID(text string) (zab.ServerID, error) {
 	n, err := strconv.ParseUint(strings.TrimSpace(text), 10, 63)
 	if err != nil {
-		return 0, fmt.Errorf("%q is not the number of a server: 0..%d", text, uint64(zab.MaxServerNumber))
+		return 0, fmt.Errorf("%q is not a server ID: expected 0..%d", text, uint64(zab.MaxServerNumber))
 	}
 	return zab.MakeServerID(n), nil
 }
@@ -52,7 +52,7 @@ func (z *zooCfg) applyServer(s setting, number string) error {
 		return err
 	}
 	if _, again := z.servers[id]; again {
-		return fmt.Errorf("server %d has another line", id)
+		return fmt.Errorf("server %d is listed twice", id)
 	}
 	spec, notes, err := parseServerSpec(s.value)
 	if err != nil {
@@ -69,7 +69,7 @@ func (z *zooCfg) applyServer(s setting, number string) error {
 func (z *zooCfg) applyGroup(value, number string) error {
 	group, err := strconv.ParseUint(number, 10, 31)
 	if err != nil {
-		return fmt.Errorf("%q is not the number of a group", number)
+		return fmt.Errorf("%q is not a group number", number)
 	}
 	var members []zab.ServerID
 	for part := range strings.SplitSeq(trimSeparators(value), ":") {
@@ -93,7 +93,7 @@ func (z *zooCfg) applyWeight(value, number string) error {
 	}
 	weight, err := strconv.ParseUint(value, 10, 31)
 	if err != nil {
-		return fmt.Errorf("%q is not a weight: write a number from 0 up", value)
+		return fmt.Errorf("%q is not a weight: expected a non-negative integer", value)
 	}
 	if z.cfg.Weights == nil {
 		z.cfg.Weights = map[zab.ServerID]int{}
@@ -102,30 +102,31 @@ func (z *zooCfg) applyWeight(value, number string) error {
 	return nil
 }
 
-// specForm is the grammar of a server line as an operator would look it up.
+// specForm is the syntax of a server line, as shown to operators.
 const specForm = "host:quorumPort:electionPort[:participant|:observer][;[clientHost:]clientPort]"
 
-// emptyEnd finds the colons at the end of an address or of a client part.
+// emptyEnd matches trailing colons in an address or a client part.
 var emptyEnd = regexp.MustCompile(`:[:\s]*([;|]|$)`)
 
-// trimSeparators takes away the separators with nothing behind them. ZooKeeper passes over them; templates leave
-// them where a role or a port is empty.
+// trimSeparators removes trailing separators. ZooKeeper ignores them, and templates leave them
+// behind when a role or port is empty.
 func trimSeparators(value string) string {
 	return emptyEnd.ReplaceAllString(strings.TrimRight(value, "; \t"), "$1")
 }
 
-// parseServerSpec reads the value of a server line:
+// parseServerSpec parses the value of a server line:
 //
 //	address ["|" address]... [";" [[host ":"] port] [";" [host ":"] port]]
 //	address = host ":" port ":" port [":" ("participant" | "observer")]
 //
-// An IPv6 address stands in brackets. The first part behind a semicolon is for clients, the second
-// for clients with TLS. Of several addresses the first is used: one connection per pair of
-// servers, redialed, is all there is. The notes say what is not used.
+// An IPv6 address is written in brackets. The part after the first semicolon is the client address,
+// and the part after the second is the TLS client address. Only the first of several addresses is
+// used, because each pair of servers has a single connection that is redialed when it breaks. The
+// notes describe what was ignored.
 func parseServerSpec(value string) (spec ServerSpec, notes []string, err error) {
 	bare := trimSeparators(value)
 	if bare != value {
-		notes = append(notes, "a separator with nothing behind it is ignored")
+		notes = append(notes, "a trailing separator is ignored")
 	}
 	parts := strings.Split(bare, ";")
 	if len(parts) > 3 {
@@ -145,7 +146,7 @@ func parseServerSpec(value string) (spec ServerSpec, notes []string, err error) 
 		}
 	}
 	if len(addresses) > 1 {
-		notes = append(notes, "several addresses for one server are not built: only "+
+		notes = append(notes, "multiple addresses per server are not supported: only "+
 			spec.LinkAddress()+" is used")
 	}
 	if len(parts) > 1 && (strings.TrimSpace(parts[1]) != "" || len(parts) == 2) {
@@ -162,7 +163,7 @@ func parseServerSpec(value string) (spec ServerSpec, notes []string, err error) 
 	return spec, notes, nil
 }
 
-// ParseServerAddress reads host:port:port, with the role behind it or not: a part of a server.N line.
+// ParseServerAddress parses the host:port:port[:role] part of a server.N line.
 func ParseServerAddress(text string) (ServerSpec, error) {
 	host, fields, err := splitAddress(text)
 	if err != nil {
@@ -184,8 +185,8 @@ func ParseServerAddress(text string) (ServerSpec, error) {
 	return spec, err
 }
 
-// parseClientPart reads [host:]port. Without a host it is every address, which
-// /zookeeper/config shows as 0.0.0.0.
+// parseClientPart parses [host:]port. A missing host means all addresses, which /zookeeper/config
+// shows as 0.0.0.0.
 func parseClientPart(text string) (string, error) {
 	host, port := "0.0.0.0", strings.TrimSpace(text)
 	if strings.Contains(port, ":") {
@@ -206,15 +207,15 @@ func parseClientPart(text string) (string, error) {
 	return joinHostPort(host, n), nil
 }
 
-// splitAddress cuts host:field:field... at its colons, those in the brackets of an IPv6 address
-// excepted, and takes the brackets away.
+// splitAddress splits host:field:field... at the colons outside the brackets of an IPv6 address,
+// and strips the brackets.
 func splitAddress(text string) (host string, fields []string, err error) {
 	text = strings.TrimSpace(text)
 	rest := text
 	if strings.HasPrefix(text, "[") {
 		end := strings.IndexByte(text, ']')
 		if end < 0 || !strings.HasPrefix(text[end+1:], ":") {
-			return "", nil, fmt.Errorf("%q: an IPv6 address reads [address]:port", text)
+			return "", nil, fmt.Errorf("%q: write an IPv6 address as [address]:port", text)
 		}
 		host, rest = text[1:end], text[end+1:]
 	} else {
@@ -222,11 +223,11 @@ func splitAddress(text string) (host string, fields []string, err error) {
 		rest = ":" + rest
 	}
 	if strings.ContainsAny(host, "[]% \t/,=") {
-		return "", nil, fmt.Errorf("%q names no host", text)
+		return "", nil, fmt.Errorf("%q has an invalid host", text)
 	}
 	fields = strings.Split(rest[1:], ":")
 	if len(fields) > 3 {
-		return "", nil, fmt.Errorf("%q has too many colons: write %s, an IPv6 address in []", text, specForm)
+		return "", nil, fmt.Errorf("%q has too many colons: write %s, with an IPv6 address in brackets", text, specForm)
 	}
 	return host, fields, nil
 }
@@ -239,7 +240,7 @@ func parsePort(text string) (int, error) {
 	return int(n), nil
 }
 
-// parseRole reports whether the role is that of an observer.
+// parseRole parses a role and reports whether it is observer.
 func parseRole(text string) (observer bool, err error) {
 	switch strings.ToLower(strings.TrimSpace(text)) {
 	case "participant":
@@ -251,7 +252,7 @@ func parseRole(text string) (observer bool, err error) {
 	}
 }
 
-// membershipRefused reports whether a fault leaves open who is in the ensemble.
+// membershipRefused reports whether a configuration error has left the membership undefined.
 func (z *zooCfg) membershipRefused() bool {
 	for key := range z.refused {
 		if isServerKey(key) || key == "dynamicConfigFile" || key == "standaloneEnabled" {
@@ -261,8 +262,8 @@ func (z *zooCfg) membershipRefused() bool {
 	return false
 }
 
-// forgetMembership keeps what is left of the server lines from being judged. That there is a number for this
-// server is known to be necessary all the same.
+// forgetMembership discards the remaining server lines so that they are not validated. It still
+// checks myid, which is known to be required.
 func (z *zooCfg) forgetMembership() {
 	if len(z.servers) > 1 {
 		z.readMyID()
@@ -271,7 +272,7 @@ func (z *zooCfg) forgetMembership() {
 	z.cfg.Groups, z.cfg.Weights = nil, nil
 }
 
-// finishEnsemble decides between standalone and replicated and finds out which server this is.
+// finishEnsemble chooses between standalone and replicated mode and determines this server's ID.
 func (z *zooCfg) finishEnsemble() {
 	cfg := &z.cfg
 	voters := 0
@@ -291,7 +292,7 @@ func (z *zooCfg) finishEnsemble() {
 		z.fail(z.at("standaloneEnabled"), "observers need an ensemble: with fewer than two participants "+
 			"write standaloneEnabled=false, and at least one participant")
 	case voters == 1 && z.standalone:
-		z.warn(z.serverLine(cfg.Servers[0].ID), "one server only: it stands alone and this line is not used")
+		z.warn(z.serverLine(cfg.Servers[0].ID), "only one server is listed: it runs standalone and this line is ignored")
 		z.readStandaloneID()
 	default:
 		z.readMyID()
@@ -300,7 +301,7 @@ func (z *zooCfg) finishEnsemble() {
 	}
 }
 
-// dropObserversVotes takes observers out of groups and weights, where ZooKeeper lets them be.
+// dropObserversVotes removes observers from groups and weights, where ZooKeeper tolerates them.
 func (z *zooCfg) dropObserversVotes() {
 	observer := func(id zab.ServerID) bool { return z.servers[id].Observer }
 	for group, members := range z.cfg.Groups {
@@ -313,13 +314,13 @@ func (z *zooCfg) dropObserversVotes() {
 	maps.DeleteFunc(z.cfg.Weights, func(id zab.ServerID, _ int) bool { return observer(id) })
 }
 
-// serverLine returns the line of a server.
+// serverLine returns the setting that defines a server.
 func (z *zooCfg) serverLine(id zab.ServerID) setting {
 	return z.at("server." + id.String())
 }
 
-// ownSpec returns the line of this server; of a server that stands alone, the only line, which is
-// no longer in the Config.
+// ownSpec returns this server's line. For a standalone server that is the only line, which has
+// already been removed from the Config.
 func (z *zooCfg) ownSpec() ServerSpec {
 	if len(z.cfg.Servers) == 0 {
 		for _, spec := range z.servers {
@@ -329,8 +330,8 @@ func (z *zooCfg) ownSpec() ServerSpec {
 	return z.servers[z.cfg.MyID]
 }
 
-// readStandaloneID makes the server stand alone. Its number is then of no importance, but it is
-// kept when there is one, so that the server may join an ensemble later.
+// readStandaloneID switches to standalone mode. The server ID is then irrelevant, but is kept if
+// there is one, so that the server can join an ensemble later.
 func (z *zooCfg) readStandaloneID() {
 	for _, spec := range z.cfg.Servers {
 		z.cfg.MyID = spec.ID
@@ -348,15 +349,15 @@ func (z *zooCfg) readStandaloneID() {
 	}
 }
 
-// readMyID reads the number of this server, which every member of an ensemble needs.
+// readMyID reads this server's ID, which every ensemble member needs.
 func (z *zooCfg) readMyID() {
 	if z.cfg.DataDir == "" {
-		return // Validate says so
+		return // Validate reports this
 	}
 	path := filepath.Join(z.cfg.DataDir, "myid")
 	text, err := z.readFile(path)
 	if err != nil {
-		z.fail(setting{file: path}, "cannot be read: a server of an ensemble needs a file with its number, "+
+		z.fail(setting{file: path}, "cannot be read: an ensemble member needs a file with its ID, "+
 			"the N of its server.N line, alone on the first line: %v", err)
 		return
 	}
@@ -368,7 +369,7 @@ func (z *zooCfg) readMyID() {
 	z.cfg.MyID = id
 }
 
-// parseMyID reads the first line of the file myid.
+// parseMyID parses the first line of the myid file.
 func parseMyID(text []byte) (zab.ServerID, error) {
 	decoded, err := properties.Text(text)
 	if err != nil {
@@ -377,10 +378,10 @@ func parseMyID(text []byte) (zab.ServerID, error) {
 	return parseServerID(strings.TrimSpace(properties.Lines(decoded)[0]))
 }
 
-// adviseEnsemble warns of memberships that work but are probably not meant.
+// adviseEnsemble warns about memberships that work but are probably unintended.
 func (z *zooCfg) adviseEnsemble(voters int) {
 	if spec, ok := z.servers[z.cfg.MyID]; ok && z.hasPeerType && spec.Observer != z.observer {
-		z.warn(z.at("peerType"), "differs from the role in server.%d: that line counts", spec.ID)
+		z.warn(z.at("peerType"), "differs from the role in server.%d, which takes precedence", spec.ID)
 	}
 	for _, name := range []string{"initLimit", "syncLimit"} {
 		if _, given := z.settings[name]; !given {
@@ -391,8 +392,8 @@ func (z *zooCfg) adviseEnsemble(voters int) {
 	switch {
 	case len(z.cfg.Groups) > 0:
 	case voters <= 2:
-		z.warn(setting{file: z.path}, "no failure of a server is survived: that takes three participants")
+		z.warn(setting{file: z.path}, "the ensemble cannot tolerate any server failure: that takes three participants")
 	case voters%2 == 0:
-		z.warn(setting{file: z.path}, "%d participants survive no more failures than %d", voters, voters-1)
+		z.warn(setting{file: z.path}, "%d participants tolerate no more failures than %d", voters, voters-1)
 	}
 }

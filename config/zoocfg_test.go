@@ -153,7 +153,7 @@ func TestRealConfigs(t *testing.T) {
 				},
 			},
 			warnings: []string{
-				"zoo.cfg: no failure of a server is survived: that takes three participants",
+				"zoo.cfg: the ensemble cannot tolerate any server failure: that takes three participants",
 				"zoo.cfg:8: serverCnxnFactory: ignored: it tunes a ZooKeeper component that Quoll does not have",
 			},
 		},
@@ -191,7 +191,7 @@ func TestRealConfigs(t *testing.T) {
 			want: config.Config{
 				DataDir: "data", ClientAddress: "0.0.0.0:2181", TickTime: 2 * time.Second, InitLimit: 5, SyncLimit: 2, MyID: 7,
 			},
-			warnings: []string{"zoo.cfg:5: server.7: one server only: it stands alone and this line is not used"},
+			warnings: []string{"zoo.cfg:5: server.7: only one server is listed: it runs standalone and this line is ignored"},
 		},
 		"one server that is an ensemble": {
 			files: files{
@@ -202,7 +202,7 @@ func TestRealConfigs(t *testing.T) {
 				DataDir: "data", ClientAddress: "0.0.0.0:2181", InitLimit: 5, SyncLimit: 2, MyID: 7,
 				Servers: []config.ServerSpec{{ID: 7, Host: "localhost", LinkPort: 2888, ElectionPort: 3888, ClientAddress: "0.0.0.0:2181"}},
 			},
-			warnings: []string{"zoo.cfg: no failure of a server is survived: that takes three participants"},
+			warnings: []string{"zoo.cfg: the ensemble cannot tolerate any server failure: that takes three participants"},
 		},
 		"kafka": {
 			files: files{"zoo.cfg": "dataDir={dir}/zookeeper\nclientPort=2181\nmaxClientCnxns=0\nadmin.enableServer=false\n# admin.serverPort=8080\n"},
@@ -230,7 +230,7 @@ func TestRealConfigs(t *testing.T) {
 				},
 			},
 			warnings: []string{
-				"zoo.cfg: no failure of a server is survived: that takes three participants",
+				"zoo.cfg: the ensemble cannot tolerate any server failure: that takes three participants",
 				"zoo.cfg:6: metricsProvider.httpPort: has no effect without metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
 				"zoo.cfg:13: commitLogCount: ignored: it tunes a ZooKeeper component that Quoll does not have",
 			},
@@ -264,7 +264,7 @@ func TestRealConfigs(t *testing.T) {
 				PurgeInterval: 24 * time.Hour, SnapRetainCount: 30, MyID: 1, Login: sasl.Settings{AllowInACLs: true, RemoveHost: true},
 			},
 			warnings: []string{
-				"zoo.cfg:8: server.1: one server only: it stands alone and this line is not used",
+				"zoo.cfg:8: server.1: only one server is listed: it runs standalone and this line is ignored",
 				"zoo.cfg:10: jaasLoginRenew: ignored: it tunes a ZooKeeper component that Quoll does not have",
 			},
 		},
@@ -288,7 +288,7 @@ func TestRealConfigs(t *testing.T) {
 				Weights: map[zab.ServerID]int{2: 0},
 			},
 			warnings: []string{
-				"zoo.cfg:5: server.1: several addresses for one server are not built: only [2001:db8::1]:2888 is used",
+				"zoo.cfg:5: server.1: multiple addresses per server are not supported: only [2001:db8::1]:2888 is used",
 			},
 		},
 	} {
@@ -485,9 +485,9 @@ func TestEnsembleWarnings(t *testing.T) {
 			"zoo.cfg: initLimit: is not set: 10 ticks are used", "zoo.cfg: syncLimit: is not set: 5 ticks are used",
 		}},
 		"role": {server + limits + "peerType=observer\n", []string{
-			"zoo.cfg:8: peerType: differs from the role in server.1: that line counts",
+			"zoo.cfg:8: peerType: differs from the role in server.1, which takes precedence",
 		}},
-		"even":       {server + limits + "server.4=d:1:2\n", []string{"zoo.cfg: 4 participants survive no more failures than 3"}},
+		"even":       {server + limits + "server.4=d:1:2\n", []string{"zoo.cfg: 4 participants tolerate no more failures than 3"}},
 		"no warning": {server + limits + "server.4=d:1:2:observer\npeerType=participant\n", nil},
 	} {
 		_, warnings, err := read(t, files{"zoo.cfg": c.text, "data/myid": "1"})

@@ -17,21 +17,21 @@ import (
 	"quoll/zab"
 )
 
-// Verdict is what a check came to. The values are the exit codes of quoll fsck.
+// Verdict is the result of a check. The values are the exit codes of quoll fsck.
 type Verdict int
 
 // The verdicts.
 const (
-	Sound    Verdict = 0 // a server starts from it
-	Mendable Verdict = 1 // something is damaged; a server starts from it, at once or after Repair
-	Refused  Verdict = 2 // a server does not start from it, and the operator must say how to go on
+	Sound    Verdict = 0 // a server starts from the directory
+	Mendable Verdict = 1 // there is corruption, but a server starts, possibly after Repair
+	Refused  Verdict = 2 // a server does not start; the operator must decide how to proceed
 )
 
-// Case is a data directory and what the configuration says of its server.
+// Case is a data directory together with its server's configuration.
 type Case struct {
 	Place
-	Server     zab.ServerID // 0: as the file myid says, or the one that wrote the log
-	Voters     int          // of the ensemble; 0: as the configuration and the data say; 1 overrides both
+	Server     zab.ServerID // 0 means the ID in myid, or else that of the log's writer
+	Voters     int          // ensemble size; 0 follows the configuration and data, 1 overrides both
 	Autocreate bool         // see log.Options
 
 	// Config, if not nil, is the server's configuration with its defaults set. It replaces Server
@@ -39,23 +39,23 @@ type Case struct {
 	Config *config.Config
 }
 
-// Remedy is a way on.
+// Remedy is one way to make the directory usable.
 type Remedy struct {
-	Command string // to be typed; empty: Repair does it
+	Command string // the command to run; empty if Repair applies the remedy
 	Effect  string
 }
 
-// Report says what a server would do with a data directory.
+// Report describes what a server would do with a data directory.
 type Report struct {
 	Verdict  Verdict
-	Zxid     zab.Zxid // where it goes on, at once or after the first remedy
-	Refusal  error    // why it does not start
-	Damaged  []string // what is damaged, whether it starts or not
-	Notes    []string // what is as it may be after a crash
+	Zxid     zab.Zxid // where the server resumes, immediately or after the first remedy
+	Refusal  error    // why the server does not start
+	Damaged  []string // what is corrupt, whether or not the server starts
+	Notes    []string // harmless findings, such as the traces of a crash
 	Remedies []Remedy
 
 	opts   log.Options
-	repair func() ([]string, error) // nil: there is nothing that could be done without the operator's word
+	repair func() ([]string, error) // nil if nothing can be done without the operator
 }
 
 // Check reports what a server would do with a data directory, by running the server's own startup
@@ -87,7 +87,7 @@ func Check(c Case) (*Report, error) {
 		r.goOn(z)
 		return r, nil
 	}
-	if err = unmark(o.Log); err != nil { // a mark without its snapshot means nothing
+	if err = unmark(o.Log); err != nil { // a repair marker without its snapshot is void
 		return nil, err
 	}
 	found, err := startup.Inspect(o)
@@ -126,7 +126,7 @@ func (c *Case) startupOptions(frozen vfs.FS) (o startup.Options, err error) {
 	return o, nil
 }
 
-// startOnce does to the files what a start does.
+// startOnce changes the files as a server start would.
 func startOnce(o startup.Options) ([]string, error) {
 	data, err := startup.OpenLog(context.Background(), o)
 	if err != nil {
@@ -135,19 +135,20 @@ func startOnce(o startup.Options) ([]string, error) {
 	return append(data.Moved, data.Recovery.Quarantined...), data.Log.Close()
 }
 
-// goOn is for data whose repair was interrupted when it had chosen the tree at z.
+// goOn completes the report for a repair that was interrupted after it had chosen the tree at z.
 func (r *Report) goOn(z zab.Zxid) {
 	r.Verdict, r.Zxid = Mendable, z
 	r.Refusal = &log.CorruptError{Segment: path.Join(r.opts.SnapDir, log.MendingName), Err: log.ErrMending}
 	r.repair = func() ([]string, error) { return mend(r.opts) }
-	r.Remedies = []Remedy{{Effect: fmt.Sprintf("goes on with the repair that was interrupted, and so with the tree at %v", z)}}
+	r.Remedies = []Remedy{{Effect: fmt.Sprintf("resumes the interrupted repair, which continues from the tree at %v", z)}}
 }
 
-// numberIn returns the number in the file myid, that of the server that wrote the log if there is none.
+// numberIn returns the ID in the myid file or, failing that, the ID of the server that wrote the
+// log.
 func numberIn(opts log.Options) zab.ServerID {
 	var b [64]byte
 	if f, err := opts.FS.Open(path.Join(opts.SnapDir, "myid")); err == nil {
-		n, _ := f.ReadAt(b[:], 0) // what cannot be read is no number
+		n, _ := f.ReadAt(b[:], 0) // an unreadable file fails to parse below
 		_ = f.Close()
 		if number, err := strconv.ParseUint(strings.TrimSpace(string(b[:n])), 10, 63); err == nil {
 			return zab.MakeServerID(number)
@@ -160,7 +161,7 @@ func numberIn(opts log.Options) zab.ServerID {
 func (r *Report) starts(started opened, found *startup.Inspection) {
 	rec := started.recovery
 	s := Store{log: started.log, Recovery: rec, last: started.last()}
-	if _, err := s.Tree(s.last); err != nil { // a server builds it next
+	if _, err := s.Tree(s.last); err != nil { // a server would load the tree next
 		r.Verdict, r.Refusal, r.repair = Refused, err, nil
 		return
 	}
@@ -234,7 +235,8 @@ func (r *Report) refused(opts log.Options, found *startup.Inspection) {
 	}
 }
 
-// save is for a server that is alone: what can be read is all that there is.
+// save completes the report for a sole voter with a corrupt log. No other copy exists, so only the
+// readable part can be kept.
 func (r *Report) save(opts log.Options, corrupt *log.CorruptError) {
 	r.Damaged = []string{corrupt.Error()}
 	found, err := salvage(opts, corrupt)
@@ -252,18 +254,18 @@ func (r *Report) save(opts log.Options, corrupt *log.CorruptError) {
 	}}
 }
 
-// moveLog brings a log that is beside the snapshots to the directory of the log.
+// moveLog moves a log from the snapshot directory to the log directory.
 func moveLog(o log.Options) error {
 	if o.Dir == o.SnapDir {
-		return errors.New("there is one directory")
+		return errors.New("the log and the snapshots share a directory")
 	}
 	there, err := log.Segments(o.FS, o.Dir)
 	if err != nil || len(there) > 0 {
-		return errors.Join(err, errors.New("there is a log already"))
+		return errors.Join(err, errors.New("the log directory already holds a log"))
 	}
 	segments, err := log.Segments(o.FS, o.SnapDir)
 	if err != nil || len(segments) == 0 {
-		return errors.Join(err, errors.New("there is none"))
+		return errors.Join(err, errors.New("the snapshot directory holds no log"))
 	}
 	for _, name := range segments {
 		err = errors.Join(err, o.FS.Rename(name, path.Join(o.Dir, path.Base(name))))

@@ -15,15 +15,16 @@ import (
 	"quoll/zab"
 )
 
-// Repair does what the report's remedy says and returns the new paths of what was put aside. The server must not run.
+// Repair applies the report's remedy and returns the new paths of the quarantined files. The server
+// must be stopped.
 func (r *Report) Repair() (moved []string, err error) {
 	if r.repair == nil {
-		return nil, errors.New("this can only be mended by hand")
+		return nil, errors.New("this cannot be repaired automatically")
 	}
 	return r.repair()
 }
 
-// hold takes the locks of the directories, so that no server can start in them.
+// hold locks the directories so that no server can start in them.
 func hold(opts log.Options) (release func(), err error) {
 	var locks []io.Closer
 	release = func() {
@@ -36,7 +37,7 @@ func hold(opts log.Options) (release func(), err error) {
 		if err != nil {
 			release()
 			if errors.Is(err, vfs.ErrLocked) {
-				err = fmt.Errorf("a server runs in %s: stop it first", dir)
+				err = fmt.Errorf("a server is running in %s: stop it first", dir)
 			}
 			return nil, err
 		}
@@ -45,7 +46,7 @@ func hold(opts log.Options) (release func(), err error) {
 	return release, nil
 }
 
-// directoriesOf returns the directory, or both if there are two.
+// directoriesOf returns the snapshot directory and, if it is separate, the log directory.
 func directoriesOf(opts log.Options) []string {
 	if opts.Dir == opts.SnapDir {
 		return []string{opts.Dir}
@@ -53,8 +54,9 @@ func directoriesOf(opts log.Options) []string {
 	return []string{opts.SnapDir, opts.Dir}
 }
 
-// mend makes a directory whose log is damaged one from which a server that is alone starts, with the last tree that can be
-// read. In between a server refuses the directory, and the repair goes on when it is begun again: of half a log another tree could be read.
+// mend repairs a directory with a corrupt log, so that a sole voter starts from the last readable
+// tree. While the repair is incomplete, a server refuses the directory and a rerun resumes with the
+// same tree, because a partly moved log could yield a different one.
 func mend(opts log.Options) (moved []string, err error) {
 	release, err := hold(opts)
 	if err != nil {
@@ -83,8 +85,8 @@ func mend(opts log.Options) (moved []string, err error) {
 	return moved, err
 }
 
-// choose makes a snapshot of the last tree that can be read. The mark comes first: with the new snapshot more of the log could be read, and
-// another tree would be chosen after a crash.
+// choose writes a snapshot of the last readable tree. The marker is written first: the new snapshot
+// could make more of the log readable, so a different tree would be chosen after a crash.
 func choose(opts log.Options) error {
 	if err := unmark(opts); err != nil {
 		return err
@@ -99,12 +101,13 @@ func choose(opts log.Options) error {
 	return keep(opts, t)
 }
 
-// markOf returns what the mark of a repair says of the tree that was chosen: the name of its snapshot, and its digest.
+// markOf returns the content of the repair marker for the chosen tree: its snapshot name and
+// digest.
 func markOf(t *tree.Tree) string {
 	return fmt.Sprintf("%s %016x", log.SnapshotName(t.Applied()), t.Digest())
 }
 
-// unmark removes the mark of a repair, if there is one.
+// unmark removes the repair marker, if there is one.
 func unmark(opts log.Options) error {
 	if err := opts.FS.Remove(path.Join(opts.SnapDir, log.MendingName)); err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
@@ -115,7 +118,8 @@ func unmark(opts log.Options) error {
 	return opts.FS.SyncDir(opts.SnapDir)
 }
 
-// chosenTree returns the zxid of the tree that an interrupted repair has chosen, if there was one and the snapshot is good.
+// chosenTree returns the zxid of the tree that an interrupted repair chose, provided that its
+// snapshot is valid.
 func chosenTree(opts log.Options) (zab.Zxid, bool) {
 	f, err := opts.FS.Open(path.Join(opts.SnapDir, log.MendingName))
 	if err != nil {
@@ -144,7 +148,8 @@ func lastTree(opts log.Options) (*tree.Tree, error) {
 	return s.Tree(s.last)
 }
 
-// keep makes the tree a snapshot of the directory, if there is no good one of its zxid.
+// keep writes the tree as a snapshot in the directory, unless a valid one already exists at its
+// zxid.
 func keep(opts log.Options, t *tree.Tree) error {
 	name := log.SnapshotName(t.Applied())
 	have, err := ReadBackup(opts.FS, path.Join(opts.SnapDir, name))
@@ -174,7 +179,7 @@ func publish(disk vfs.FS, temporary, name string) error {
 	return nil
 }
 
-// write returns what writes a tree that nobody changes.
+// write returns a function that serializes t, which must not be modified concurrently.
 func write(t *tree.Tree) func(io.Writer) error {
 	return func(w io.Writer) error {
 		v := t.Freeze()
@@ -183,7 +188,7 @@ func write(t *tree.Tree) func(io.Writer) error {
 	}
 }
 
-// Quoted is a path as a shell takes it.
+// Quoted quotes a path for the shell, if necessary.
 func Quoted(name string) string {
 	if name != "" && !strings.ContainsFunc(name, func(r rune) bool {
 		return !strings.ContainsRune("/._-+,:@%", r) && (r < '0' || r > '9') && (r < 'a' || r > 'z') && (r < 'A' || r > 'Z')

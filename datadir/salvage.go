@@ -10,13 +10,13 @@ import (
 	"quoll/zab"
 )
 
-// salvage opens what is left of a log that a server refuses for reason. Of all that can be read without a gap, from the
-// beginning or from a snapshot on, it is the part that comes furthest.
+// salvage opens what is left of a log that a server rejects for reason. Of all gap-free stretches
+// that start at the beginning or at a snapshot, it picks the one that reaches the highest zxid.
 func salvage(opts log.Options, reason error) (opened, error) {
 	if !errors.As(reason, new(*log.CorruptError)) {
-		return opened{}, reason // the disk
+		return opened{}, reason // an I/O error, not corruption
 	}
-	opts.Alone = true // nobody else is asked
+	opts.Alone = true // no other server is consulted
 	opts.FS = vfs.NewOverlay(opts.FS)
 	if err := log.Mark(opts.FS, opts.SnapDir, log.InitializeName); err != nil {
 		return opened{}, err
@@ -32,8 +32,8 @@ func salvage(opts log.Options, reason error) (opened, error) {
 	return best, err
 }
 
-// either goes on at each damage in two ways: with the log up to there, and with what is behind it. At last the snapshots are
-// alone.
+// either tries two candidates at each point of corruption: the log before it and the log after it.
+// The last candidate is the snapshots without any log.
 func (best *opened) either(opts log.Options) error {
 	for {
 		corrupt, err := best.try(opts)
@@ -57,7 +57,8 @@ func (best *opened) either(opts log.Options) error {
 	}
 }
 
-// try opens a log and keeps it if it comes further than the best one. It returns why the log is refused.
+// try opens a log and keeps it if it reaches further than the best so far. If the log is rejected,
+// it returns the reason.
 func (best *opened) try(opts log.Options) (*log.CorruptError, error) {
 	found, err := open(opts)
 	var corrupt *log.CorruptError
@@ -79,11 +80,11 @@ func (o *opened) last() zab.Zxid { return o.recovery.State.History.Last() }
 
 func (o *opened) close() {
 	if o.log != nil {
-		_ = o.log.Close() // its changes are in memory
+		_ = o.log.Close() // its changes exist only in memory
 	}
 }
 
-// fromDamage keeps the log up to the damage.
+// fromDamage discards the log from the corruption on.
 func fromDamage(opts log.Options, corrupt *log.CorruptError) error {
 	all, err := log.Segments(opts.FS, opts.Dir)
 	for _, name := range slices.Backward(all) {
@@ -107,8 +108,8 @@ func cut(disk vfs.FS, name string, at int64) error {
 	return f.Truncate(at)
 }
 
-// toDamage leaves out the log up to the damage, and all of it when there is none. It reports whether there was something to
-// leave out.
+// toDamage discards the log up to the corruption, or all of it if there is none. It reports whether
+// anything was discarded.
 func toDamage(opts log.Options, corrupt *log.CorruptError) (bool, error) {
 	all, err := log.Segments(opts.FS, opts.Dir)
 	for i, name := range all {

@@ -11,35 +11,39 @@ import (
 	"quoll/log/vfs"
 )
 
-// directoriesName is the file in each directory of a server that names them both.
+// directoriesName is the file, present in both of a server's directories, that records both paths.
 const directoriesName = "directories"
 
-// directories is the content of the file. The snapshots and the log of a server belong together. So each directory says
-// where the other one is, and up to which position the log was durable. If the log is missing, another one or shorter than
-// that, the server was given the wrong directory or has lost one.
+// directories is the content of that file. A server's snapshots and log belong together, so each
+// directory records where the other is and how far the log was durable. If the log is missing,
+// different or shorter than that, the server was given the wrong directory or has lost one.
 //
-// The file may be missing: older programs did not write it, and operators may move only some of the files.
+// The file may be missing: earlier releases did not write it, and operators may move only some of
+// the files.
 type directories struct {
 	Snapshots string `json:"snapshots"`
 	Log       string `json:"log"`
-	// ID names the log. Two logs of one server, from before and after its disk was lost, may go through the same position, or the
-	// segment with the position may be gone.
+	// ID identifies the log. The position is not enough: a server's logs from before and after a
+	// disk loss may pass through the same position, or the segment that holds it may have been
+	// purged.
 	ID uint64 `json:"id,omitempty"`
-	// Alone: no other server has ever voted with the one that wrote this log, so no other server relies on its promises.
+	// Alone means that no other server has ever voted together with this log's writer, so none
+	// relies on its promises.
 	Alone bool `json:"alone,omitempty"`
 	position
 }
 
-// position is the end of a durable record, or the start of a segment. The log always contains it.
+// position is the end of a durable record or the start of a segment. The log must always contain
+// it.
 type position struct {
 	Segment uint64 `json:"segment"`
 	Offset  int64  `json:"offset"`
-	Chain   uint32 `json:"chain"` // crc of the record
+	Chain   uint32 `json:"chain"` // CRC of the record
 }
 
-const maxDirectories = 64 << 10 // bytes of the file: paths are shorter
+const maxDirectories = 64 << 10 // maximum file size in bytes; ample for two paths
 
-// readDirectories returns what the file in dir says, nil if it is not readable as one.
+// readDirectories parses the directories file in dir. It returns nil if the file is malformed.
 func readDirectories(disk vfs.FS, dir string) (*directories, error) {
 	name := path.Join(dir, directoriesName)
 	file, err := disk.Open(name)
@@ -51,7 +55,7 @@ func readDirectories(disk vfs.FS, dir string) (*directories, error) {
 	if err == nil && len(b) > 0 {
 		_, err = file.ReadAt(b, 0)
 	}
-	_ = file.Close() // only read
+	_ = file.Close() // nothing was written
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("log: read %s: %w", name, err)
 	}
@@ -62,7 +66,7 @@ func readDirectories(disk vfs.FS, dir string) (*directories, error) {
 	return d, nil
 }
 
-// writeDirectories writes the file in both directories if its content has changed.
+// writeDirectories writes the file to both directories if its content has changed.
 func (l *Log) writeDirectories() error {
 	l.namesMu.Lock()
 	defer l.namesMu.Unlock()
@@ -126,17 +130,18 @@ func (w *waypoint) note(d *directories) {
 	}
 }
 
-// pass is called with each position that the log contains.
+// pass is called for each position in the log.
 func (w *waypoint) pass(sequence uint64, offset int64, chain uint32) {
 	if w.Segment == sequence && w.Offset == offset {
 		w.passed = w.Chain == chain
 	}
 }
 
-// behind reports whether the waypoint is in a segment and behind an offset that was reached.
+// behind reports whether the waypoint lies in the given segment, after offset.
 func (w *waypoint) behind(sequence uint64, offset int64) bool {
 	return w.Segment == sequence && w.Offset > offset
 }
 
-// missed reports whether a log that begins with this segment should contain the waypoint and does not.
+// missed reports whether a log that starts with segment first should contain the waypoint but does
+// not.
 func (w *waypoint) missed(first uint64) bool { return !w.passed && w.Segment >= first }

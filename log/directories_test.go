@@ -107,7 +107,7 @@ func TestLogDirectoryAdded(t *testing.T) {
 	eachAge(t, oneDirectory(), func(t *testing.T, d *driver, _, _ bool) {
 		d.opts.Dir = "/log"
 		require.NoError(t, d.disk.MkdirAll("/log"))
-		refuses(t, d, log.ErrLogGone, "it is in /data", "move the files log.* from there to /log", "leave dataLogDir out")
+		refuses(t, d, log.ErrLogGone, "it is in /data", "move the log.* files from there to /log", "leave dataLogDir out")
 		move(t, d.disk, "/data", "/log", "log.")
 		require.NoError(t, d.open())
 		require.False(t, d.rec.State.Silent)
@@ -207,7 +207,7 @@ func TestLogDirectoryExchanged(t *testing.T) {
 			move(t, d.disk, "/data/log", "/mnt", "")
 			copyFiles(t, other.disk, d.disk, "/data/log")
 		},
-		"an older copy": func(t *testing.T, d *driver) {
+		"an outdated copy": func(t *testing.T, d *driver) {
 			before := d.disk.Kill()
 			require.NoError(t, d.open())
 			require.NoError(t, d.write(txns(1, 91, 3)...))
@@ -302,7 +302,7 @@ func TestSnapshotDirectoryExchanged(t *testing.T) {
 	})
 }
 
-// A log that ends before the place where it was durable once has lost what this server has promised. Nothing in the log
+// A log that ends before the place where it was already durable has lost what this server has promised. Nothing in the log
 // itself can tell that.
 func TestLostEnd(t *testing.T) {
 	d := lived(t, oneDirectory(), false)
@@ -317,11 +317,11 @@ func TestLostEnd(t *testing.T) {
 	var refused *log.CorruptError
 	require.ErrorAs(t, err, &refused)
 	require.True(t, refused.Damaged(), "so a member of an ensemble learns again")
-	require.ErrorContains(t, err, "where it was durable once")
+	require.ErrorContains(t, err, "where it was already durable")
 	require.Equal(t, zx(1, 90), refused.Last)
 	d.opts.Alone = true
 	_, _, err = log.Open(d.opts)
-	require.ErrorContains(t, err, "where it was durable once")
+	require.ErrorContains(t, err, "where it was already durable")
 	touch(t, d.disk, "/data/initialize")
 	for range 2 {
 		l, rec, err := log.Open(d.opts)

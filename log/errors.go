@@ -9,19 +9,20 @@ import (
 	"quoll/zab"
 )
 
-// CorruptError says that the log or the snapshots are not what this server has written and synced. A server that gets it
-// from Open must not vote (R19): it refuses to start or, if files are Damaged, moves them away with Quarantine and gets
-// everything again from the leader.
+// CorruptError means that the log or the snapshots are not what this server wrote and synced. A
+// server that gets it from Open must not vote (R19). It either refuses to start or, if Damaged is
+// true, moves the files away with Quarantine and syncs from the leader.
 type CorruptError struct {
 	Segment string   // path of the file
 	Offset  int64    // first byte that cannot be trusted
-	Last    zab.Zxid // last txn before it
-	Err     error    // what is wrong
+	Last    zab.Zxid // last transaction before that offset
+	Err     error    // the underlying problem
 }
 
-// Damaged reports whether a file is damaged. If not, the files are good but in the wrong place: the directory of another
-// server, a log that is not mounted, an older program. Then nothing may be moved, because it would be missing when the
-// operator has corrected the directories.
+// Damaged reports whether a file is corrupt. If not, the files are intact but misplaced or
+// unusable: for example, the directory belongs to another server, the log is not mounted, or the
+// binary is too old. Nothing may be moved in that case, or it would be missing once the operator
+// has corrected the setup.
 func (e *CorruptError) Damaged() bool {
 	return !slices.ContainsFunc(placementErrors, func(err error) bool { return errors.Is(e.Err, err) })
 }
@@ -29,17 +30,17 @@ func (e *CorruptError) Damaged() bool {
 // Error implements error.
 func (e *CorruptError) Error() string {
 	if !e.Damaged() {
-		return fmt.Sprintf("log: %s: %v", e.Segment, e.Err) // which says what to do
+		return fmt.Sprintf("log: %s: %v", e.Segment, e.Err) // e.Err describes the setup problem
 	}
-	return fmt.Sprintf("log: %s is damaged at offset %d, after zxid %v: %v",
+	return fmt.Sprintf("log: %s is corrupt at offset %d, after zxid %v: %v",
 		e.Segment, e.Offset, e.Last, e.Err)
 }
 
-// Unwrap returns what is wrong.
+// Unwrap returns the underlying problem.
 func (e *CorruptError) Unwrap() error { return e.Err }
 
-// FullError says that the disk has no space. Nothing is lost: the same call succeeds when there
-// is space again.
+// FullError means that the disk is full. Nothing is lost, and the same call succeeds once space is
+// available.
 type FullError struct {
 	Path string
 	Err  error
@@ -47,42 +48,43 @@ type FullError struct {
 
 // Error implements error.
 func (e *FullError) Error() string {
-	return fmt.Sprintf("log: no space left for %s (%v): free some", e.Path, e.Err)
+	return fmt.Sprintf("log: no space left for %s (%v): free some disk space", e.Path, e.Err)
 }
 
-// Unwrap returns the error of the disk.
+// Unwrap returns the file system's error.
 func (e *FullError) Unwrap() error { return e.Err }
 
 var (
-	// ErrNotInLog says that a range is not, or no longer, in the current history's log.
+	// ErrNotInLog means that a range is not, or is no longer, in the log of the current history.
 	ErrNotInLog = errors.New("not in the log")
-	// ErrNoSnapshot says that there is no snapshot of that zxid.
+	// ErrNoSnapshot means that there is no snapshot at the requested zxid.
 	ErrNoSnapshot = errors.New("no such snapshot")
-	// ErrBadSnapshot says that a snapshot's bytes are not what a server wrote.
+	// ErrBadSnapshot means that a snapshot is corrupt.
 	ErrBadSnapshot = errors.New("bad snapshot")
-	// ErrOtherServer says that a directory belongs to a server with another id.
+	// ErrOtherServer means that a directory belongs to a server with a different ID.
 	ErrOtherServer = errors.New("directory of another server")
-	// ErrVersion says that a newer program has written a file.
-	ErrVersion = errors.New("a version of the format that this program does not know")
-	// ErrLogGone says that there was a log, which is not in the directory of the log.
+	// ErrVersion means that a file was written by a newer release.
+	ErrVersion = errors.New("unknown format version: the file was written by a newer release")
+	// ErrLogGone means that a log existed but is no longer in the log directory.
 	ErrLogGone = errors.New("the log is gone")
-	// ErrOtherLog says that a log is not the one that the directory of the snapshots belongs to.
-	ErrOtherLog = errors.New("this is not the log of this server, or an older copy of it")
-	// ErrSnapshotsGone says that the log needs snapshots, which are in another directory.
+	// ErrOtherLog means that the log does not belong with the snapshot directory.
+	ErrOtherLog = errors.New("this is not this server's log, or is an outdated copy of it")
+	// ErrSnapshotsGone means that the log depends on snapshots that are in another directory.
 	ErrSnapshotsGone = errors.New("the snapshots are gone")
-	// ErrZooKeeper says that a directory holds the data of a ZooKeeper server and none of ours.
-	ErrZooKeeper = errors.New("the data here are those of a ZooKeeper server, which this one does not read")
-	// ErrClosed says that the log was closed.
+	// ErrZooKeeper means that a directory holds ZooKeeper's data and none of Quoll's.
+	ErrZooKeeper = errors.New("the directory holds the data of a ZooKeeper server, which Quoll does not read directly")
+	// ErrClosed means that the log has been closed.
 	ErrClosed = errors.New("log: closed")
 )
 
-// ErrMending says that quoll fsck --repair was interrupted. Which of the files count is known to it alone.
-var ErrMending = errors.New("a repair of these data was interrupted: quoll fsck --repair goes on with it")
+// ErrMending means that quoll fsck --repair was interrupted. Only that command knows which of the
+// files are valid.
+var ErrMending = errors.New("a repair of this data was interrupted: run quoll fsck --repair to finish it")
 
-// placementErrors are the errors about good files in the wrong place.
+// placementErrors are the errors for files that are intact but misplaced or unusable.
 var placementErrors = []error{ErrMending, ErrOtherServer, ErrVersion, ErrLogGone, ErrOtherLog, ErrSnapshotsGone, ErrZooKeeper}
 
-// optionalError returns the error for a file that the log can do without.
+// optionalError wraps an error for a file that the log can do without.
 func optionalError(op, name string, err error) error {
 	if isFull(err) {
 		return &FullError{Path: name, Err: err}

@@ -10,15 +10,17 @@ import (
 	"quoll/zab"
 )
 
-// ErrHoldsData says that a directory is not free for a new beginning.
+// ErrHoldsData means that a directory cannot be initialized because it is already in use.
 var ErrHoldsData = errors.New("the directory holds data already")
 
-// Found makes a directory from which a server begins, or all servers of a new ensemble, with a state that comes from
-// elsewhere. It is the directory of the snapshots in opts; no log is written. write gives the state after z, as for
-// CreateSnapshot, and check reads it back before the server relies on it.
+// Found initializes a data directory with state from another source, so that a server, or every
+// server of a new ensemble, can start from it. It writes a snapshot to opts.SnapDir and no log.
+// write produces the state at z, as for CreateSnapshot, and check reads it back before a server can
+// rely on it.
 //
-// A crash leaves a directory that has nothing yet, or one that no server starts from, and Found can begin again in both: the
-// snapshot gets its name when it is complete, and only then the file initialize says that it is all there is.
+// A crash leaves either a directory without data or one that no server starts from, and Found can
+// be retried in both cases. The snapshot gets its final name only when it is complete, and only
+// then does the initialize marker declare that there is no other data.
 func Found(opts Options, z zab.Zxid, write func(io.Writer) error, check func(io.Reader) error) error {
 	opts.setDefaults()
 	opts.Dir = opts.SnapDir
@@ -39,7 +41,8 @@ func Found(opts Options, z zab.Zxid, write func(io.Writer) error, check func(io.
 	return replaceFile(l.fs, opts.Dir, initializeName, nil)
 }
 
-// vacate refuses a directory that a server has used, and removes what an earlier attempt to found it with z has left.
+// vacate rejects a directory that a server has used, and removes the leftovers of an earlier
+// attempt to initialize it at z.
 func (l *Log) vacate(z zab.Zxid) error {
 	dir := l.opts.Dir
 	inv, err := l.takeInventory(dir)
@@ -61,9 +64,9 @@ func (l *Log) vacate(z zab.Zxid) error {
 		}
 	}
 	if found != "" {
-		return fmt.Errorf("%w: %s; name an empty one, or move what is there away", ErrHoldsData, path.Join(dir, found))
+		return fmt.Errorf("%w: %s; specify an empty directory, or move its contents away", ErrHoldsData, path.Join(dir, found))
 	}
-	// Without a snapshot the word initialize would mean an empty tree.
+	// Without a snapshot, the initialize marker would stand for an empty tree.
 	for _, name := range append(inv.unfinished, path.Join(dir, initializeName)) {
 		if err := l.fs.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("log: remove %s: %w", name, err)

@@ -12,23 +12,23 @@ import (
 	"quoll/zab"
 )
 
-// inventory lists what Open finds in one of its directories before it changes anything there.
+// inventory lists what Open finds in a directory before it changes anything.
 type inventory struct {
 	dir        string
-	segments   []uint64 // their sequences, ascending
+	segments   []uint64 // sequence numbers, ascending
 	snapshots  []zab.Zxid
-	unfinished []string // paths of files that never got their final name
-	initialize string   // path of the file that says that this server may vote with the data here; empty: there is none
-	silent     string   // path of the file that says that a leader must sync this server before it votes; empty: there is none
-	zookeeper  string   // directory with data of ZooKeeper; empty: there is none
-	abandoned  bool     // the server has quarantined its own data here to take those of its ensemble
+	unfinished []string // paths of leftover temporary files
+	initialize string   // path of the marker that lets this server vote with this data, if any
+	silent     string   // path of the marker that makes this server sync before it votes, if any
+	zookeeper  string   // directory that holds ZooKeeper's data, if any
+	abandoned  bool     // the server quarantined its own data here to adopt the ensemble's
 	recorded   *directories
 }
 
 // abandonedName is the file that startup.Abandon leaves in the data directory.
 const abandonedName = "putaside"
 
-// zookeeperDir is where ZooKeeper keeps its files, in dataDir and in dataLogDir.
+// zookeeperDir is the subdirectory of dataDir and dataLogDir in which ZooKeeper keeps its files.
 const zookeeperDir = "version-2"
 
 // takeInventory lists a directory.
@@ -73,11 +73,11 @@ func (l *Log) takeInventory(dir string) (*inventory, error) {
 	return inv, nil
 }
 
-// holdsZooKeeper reports whether there are snapshots or logs of ZooKeeper in a directory.
+// holdsZooKeeper reports whether a directory contains ZooKeeper snapshots or logs.
 func (l *Log) holdsZooKeeper(dir string) (bool, error) {
 	names, err := l.fs.List(dir)
 	switch {
-	case errors.Is(err, fs.ErrPermission): // theirs then
+	case errors.Is(err, fs.ErrPermission): // assume that it is ZooKeeper's
 		return true, nil
 	case errors.Is(err, syscall.ENOTDIR):
 		return false, nil

@@ -10,24 +10,26 @@ import (
 	"quoll/zab"
 )
 
-// recovery is the work of Open.
+// recovery holds the working state of Open.
 type recovery struct {
 	*Recovery
 	log   *Log
 	fold  fold
-	chain uint32 // crc of the last good record
+	chain uint32 // CRC of the last valid record
 
-	logs        *inventory   // the directory of the log
-	snaps       *inventory   // that of the snapshots; the same if there is but one
+	logs        *inventory   // the log directory
+	snaps       *inventory   // the snapshot directory; the same as logs if they are shared
 	owner       zab.ServerID // the server that wrote the last segment read
-	fromLogDir  waypoint     // position that the directory of the log names
-	fromSnapDir waypoint     // position that the directory of the snapshots names; the same if there is only one directory
+	fromLogDir  waypoint     // position recorded in the log directory
+	fromSnapDir waypoint     // position recorded in the snapshot directory
 }
 
-// hasInitialize reports whether the operator has made the file initialize: the server may vote with the data here.
+// hasInitialize reports whether the initialize marker exists, which lets the server vote with the
+// data that it has.
 func (r *recovery) hasInitialize() bool { return r.logs.initialize != "" || r.snaps.initialize != "" }
 
-// mustLearn reports whether there is a file silent: a leader must sync this server before it votes.
+// mustLearn reports whether Options.Silent or the silent marker requires a leader to sync this
+// server before it votes.
 func (r *recovery) mustLearn() bool {
 	return r.log.opts.Silent || r.logs.silent != "" || r.snaps.silent != ""
 }
@@ -59,7 +61,8 @@ func (r *recovery) run() error {
 	if err := r.checkAlone(); err != nil {
 		return err
 	}
-	if err := r.makeDurable(); err != nil { // until here nothing was changed that matters if the log is refused
+	// Nothing above has changed anything that matters if the log is rejected.
+	if err := r.makeDurable(); err != nil {
 		return err
 	}
 	r.Segments = len(l.segments)
@@ -67,8 +70,9 @@ func (r *recovery) run() error {
 		r.Unused = len(r.snaps.segments)
 	}
 	if l.fold.installing != nil {
-		// A crash came before the installation was complete: the old generation is the history
-		// (R10). The record goes out with the first Sync; until then every recovery does this.
+		// A crash interrupted a snapshot installation, so the old generation is still the history
+		// (R10). The record is written by the first Sync; until then, every recovery repeats this
+		// step.
 		r.Abandoned = l.fold.installing.history.Base()
 		if err := l.Append([]zab.Record{{Kind: zab.RecordAbandon}}); err != nil {
 			return err
@@ -77,7 +81,7 @@ func (r *recovery) run() error {
 	return r.loadState()
 }
 
-// list reads the directories and removes files that never got their final name.
+// list reads the directories and removes leftover temporary files.
 func (r *recovery) list() (err error) {
 	l := r.log
 	if r.logs, err = l.takeInventory(l.opts.Dir); err != nil {
@@ -112,7 +116,7 @@ func (r *recovery) list() (err error) {
 	return nil
 }
 
-// readSegments reads all segments, oldest first, and puts the good ones into log.segments.
+// readSegments reads all segments, oldest first, and adds the valid ones to log.segments.
 func (r *recovery) readSegments() error {
 	sequences := r.logs.segments
 	segments := make([]*segment, 0, len(sequences))
@@ -120,7 +124,7 @@ func (r *recovery) readSegments() error {
 	states := make([]headerState, 0, len(sequences))
 	defer func() {
 		for _, s := range segments {
-			if s.refs == 0 { // it did not become one of the log's
+			if s.refs == 0 { // the log did not adopt it
 				_ = s.file.Close()
 			}
 		}
@@ -160,8 +164,8 @@ func (r *recovery) readSegments() error {
 	return nil
 }
 
-// readHeader reads the header of a segment, if it has one, and says what it can without the
-// segments before.
+// readHeader reads a segment's header, if it has one, and validates it as far as is possible
+// without the earlier segments.
 func (r *recovery) readHeader(s *segment) (*tail, headerState, error) {
 	size, err := s.file.Size()
 	if err != nil {
@@ -185,8 +189,8 @@ func (r *recovery) readHeader(s *segment) (*tail, headerState, error) {
 	return t, headerGood, nil
 }
 
-// readSegment folds one segment and does with it what the table says. next is the header of the
-// segment behind it, if that is whole: it says where this one ends.
+// readSegment replays one segment and applies the verdict table to the result. next is the header
+// of the following segment, if that is intact; it records where this one ends.
 func (r *recovery) readSegment(s *segment, t *tail, next *header, f finding) error {
 	if f.header == headerGood && !r.continues(t.header) {
 		f.header = headerMismatch
@@ -212,8 +216,8 @@ func (r *recovery) readSegment(s *segment, t *tail, next *header, f finding) err
 	return f.judge().then(r, s, t)
 }
 
-// continues reports whether a header continues the log that was read so far: it repeats the state at the end of the
-// segment before. The first header starts the fold.
+// continues reports whether a header continues the log read so far, that is, whether it repeats the
+// state at the end of the previous segment. The first header initializes the fold.
 func (r *recovery) continues(h *header) bool {
 	if len(r.log.segments) == 0 {
 		r.fold, r.chain, r.owner = h.fold, h.chain, h.server
@@ -230,7 +234,7 @@ func (r *recovery) continues(h *header) bool {
 	return true
 }
 
-// foldSegment reads records up to end, or up to the first that is not good, which it notes.
+// foldSegment replays records up to end. It stops at the first invalid record and notes it in t.
 func (r *recovery) foldSegment(s *segment, t *tail, end int64) error {
 	t.good = t.header.size
 	sc := newScanner(s.file, s.sequence, t.good, end, r.chain, nil)
@@ -253,16 +257,18 @@ func (r *recovery) foldSegment(s *segment, t *tail, end int64) error {
 		}
 		at := recordPlace{segment: s, offset: rec.offset, before: rec.before}
 		if err := r.fold.apply(&rec, at); err != nil {
-			// The checksum is good, so this was written: it is no tail, wherever it is.
+			// The checksum is valid, so the record was written this way. It cannot be a torn tail,
+			// wherever it is.
 			return r.corrupt(s.sequence, rec.offset, err)
 		}
 		t.good, r.chain = t.stop, sc.chain
 	}
 }
 
-// makeDurable syncs what was found: the last process may have ended between its write and its fsync, and a vote must not
-// name a txn that a power failure can still remove (R19). Then it takes over the log of another server if necessary, and
-// removes the files initialize and silent, which are not needed any more.
+// makeDurable syncs what recovery found. The previous process may have died between a write and its
+// fsync, and a vote must not name a transaction that a power failure could still remove (R19). It
+// then takes over another server's log if necessary, and removes the initialize and silent markers
+// that are no longer needed.
 func (r *recovery) makeDurable() error {
 	l := r.log
 	if err := l.current.file.Sync(); err != nil {
@@ -279,7 +285,7 @@ func (r *recovery) makeDurable() error {
 	markers := r.usedMarkers()
 	switch err := l.writeDirectories(); {
 	case isFull(err):
-		markers = nil // or the next start would not know why the log is another one
+		markers = nil // keep them, so that the next start knows why the log differs
 	case err != nil:
 		return err
 	}
@@ -296,7 +302,7 @@ func (r *recovery) makeDurable() error {
 	return nil
 }
 
-// usedMarkers returns the paths of the files initialize and silent that can be removed.
+// usedMarkers returns the paths of the initialize and silent markers that can be removed.
 func (r *recovery) usedMarkers() []string {
 	markers := []string{r.logs.silent, r.snaps.silent}
 	if !r.log.fold.silent {
@@ -306,8 +312,8 @@ func (r *recovery) usedMarkers() []string {
 	return slices.DeleteFunc(slices.Compact(markers), func(marker string) bool { return marker == "" })
 }
 
-// chooseSnapshot finds the newest snapshot that is good and belongs to the history. A damaged one
-// is moved aside; the log reaches back behind an older one.
+// chooseSnapshot finds the newest valid snapshot that belongs to the history. A corrupt snapshot is
+// quarantined, since the log reaches back to an older one.
 func (r *recovery) chooseSnapshot() error {
 	l := r.log
 	usable := l.usable()
@@ -335,18 +341,18 @@ func (r *recovery) chooseSnapshot() error {
 		return &CorruptError{
 			Segment: l.segmentPath(l.segments[0]),
 			Last:    b.horizon,
-			Err: r.snapshotsElsewhere(fmt.Errorf("the log starts after %v, and there is no good snapshot from there to %v in %s",
+			Err: r.snapshotsElsewhere(fmt.Errorf("the log starts after %v, and there is no good snapshot between that and %v in %s",
 				b.horizon, b.history.Last(), l.opts.SnapDir)),
 		}
 	}
 	return nil
 }
 
-// arenaBytes is the size of the pieces that hold the data of recovered txns: one allocation per
-// txn would cost more than reading it.
+// arenaBytes is the size of the blocks that hold the data of recovered transactions. Allocating
+// each transaction separately would cost more than reading it.
 const arenaBytes = 1 << 20
 
-// loadState fills State from the fold and reads the txns behind the snapshot.
+// loadState fills in State from the fold and reads the transactions after the snapshot.
 func (r *recovery) loadState() error {
 	l := r.log
 	f := &l.fold

@@ -9,13 +9,14 @@ import (
 	"quoll/log/vfs"
 )
 
-// ReplaceFile gives a file another content in one step, which is durable when it returns.
+// ReplaceFile atomically replaces a file's content. The change is durable when it returns.
 func ReplaceFile(disk vfs.FS, dir, name string, text []byte) error {
 	return replaceFile(disk, dir, name, text)
 }
 
-// PutAside moves all files of the log to a directory of their own and returns the new paths. Unlike after Quarantine, the
-// next Open finds a new server without data, which can join another ensemble.
+// PutAside moves all of the log's files to a quarantine directory and returns their new paths.
+// Unlike Quarantine, it leaves the next Open with a new server without data, which can join another
+// ensemble.
 func PutAside(opts Options) ([]string, error) {
 	moved, err := Quarantine(opts)
 	if err != nil {
@@ -24,7 +25,7 @@ func PutAside(opts Options) ([]string, error) {
 	opts.setDefaults()
 	l := &Log{opts: opts}
 	for _, dir := range l.dirs() {
-		for _, name := range []string{silentName, directoriesName} { // they would say that something is missing
+		for _, name := range []string{silentName, directoriesName} { // they would imply lost data
 			if err = opts.FS.Remove(path.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return moved, fmt.Errorf("log: remove marker: %w", err)
 			}

@@ -10,11 +10,12 @@ import (
 	"quoll/zab"
 )
 
-// This file handles directories that have changed since the last run. If the operator can correct it, recovery returns an
-// error that says how; otherwise it starts a new log or continues where that is safe.
+// This file handles directories that have changed since the last run. If the operator can correct
+// the problem, recovery returns an error that explains how. Otherwise it starts a new log or
+// continues, where that is safe.
 
-// create starts a log in a directory that has none. If there are signs that a log is missing, it needs one of the files
-// initialize or silent.
+// create starts a log in a directory that has none. If there is evidence that a log is missing, it
+// requires the initialize or silent marker.
 func (r *recovery) create() error {
 	l := r.log
 	err := r.checkMisplaced()
@@ -39,17 +40,17 @@ func (r *recovery) create() error {
 	return r.startSegment(&header{server: l.opts.Server, sequence: 1, fold: r.fold})
 }
 
-// checkMisplaced returns an error when the log is in the directory of the snapshots, which happens when an operator adds
-// dataLogDir.
+// checkMisplaced returns an error if the log is in the snapshot directory, which happens when an
+// operator adds dataLogDir to the configuration.
 func (r *recovery) checkMisplaced() error {
 	if r.snaps == r.logs || len(r.snaps.segments) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w from here: it is in %s; move the files log.* from there to %s, or leave dataLogDir out",
+	return fmt.Errorf("%w from here: it is in %s; move the log.* files from there to %s, or leave dataLogDir out",
 		ErrLogGone, r.snaps.dir, r.logs.dir)
 }
 
-// checkLost returns an error when there was a log before, or when there is data of ZooKeeper.
+// checkLost returns an error if a log existed before, or if the directory holds ZooKeeper's data.
 func (r *recovery) checkLost() error {
 	gone := ErrLogGone
 	if n := len(r.log.snaps); n > 0 {
@@ -57,18 +58,18 @@ func (r *recovery) checkLost() error {
 	}
 	switch noted := cmp.Or(r.snaps.recorded, r.logs.recorded); {
 	case noted != nil && noted.Log != r.logs.dir:
-		return fmt.Errorf("%w: it was in %s; set dataLogDir=%s, or move the files log.* from there", gone, noted.Log, noted.Log)
+		return fmt.Errorf("%w: it was in %s; set dataLogDir=%s, or move the log.* files from there", gone, noted.Log, noted.Log)
 	case noted != nil || len(r.log.snaps) > 0:
 		return fmt.Errorf("%w: mount the log directory", gone)
 	}
 	if theirs := cmp.Or(r.snaps.zookeeper, r.logs.zookeeper); theirs != "" && !r.snaps.abandoned {
-		return fmt.Errorf("%w: to go on with %s, stop that one and run quoll import; for a new tree name another directory, or create the file %s to begin it here",
+		return fmt.Errorf("%w: to keep the data in %s, stop ZooKeeper and run quoll import; to start with an empty tree, use another directory or create the file %s",
 			ErrZooKeeper, theirs, path.Join(r.snaps.dir, initializeName))
 	}
 	return nil
 }
 
-// newestGood returns the newest snapshot that is whole, 0 if there is none.
+// newestGood returns the newest intact snapshot, or 0 if there is none.
 func (r *recovery) newestGood() (zab.Zxid, error) {
 	for _, z := range slices.Backward(r.log.snaps) {
 		if err := r.log.verifySnapshot(z); err == nil {
@@ -98,8 +99,8 @@ func (r *recovery) startSegment(h *header) error {
 	return nil
 }
 
-// checkLog returns an error if this is not the log that this server wrote last. Only the operator knows which files are
-// the right ones.
+// checkLog returns an error if this is not the log that this server last wrote. Only the operator
+// can know which files are the right ones.
 func (r *recovery) checkLog() error {
 	l := r.log
 	if r.hasInitialize() || r.mustLearn() {
@@ -110,7 +111,7 @@ func (r *recovery) checkLog() error {
 	exchanged := n != nil && o != nil && n.ID != o.ID && n.ID != 0 && o.ID != 0
 	switch {
 	case r.fromLogDir.missed(first):
-		err := fmt.Errorf("it ends before offset %d of %s, where it was durable once", r.fromLogDir.Offset, segmentName(r.fromLogDir.Segment))
+		err := fmt.Errorf("it ends before offset %d of %s, which was already durable", r.fromLogDir.Offset, segmentName(r.fromLogDir.Segment))
 		return r.corrupt(l.current.sequence, l.current.end, err)
 	case exchanged, r.fromSnapDir.missed(first):
 		return r.corrupt(l.current.sequence, 0, fmt.Errorf("%w: the snapshots in %s belong to a log that was in %s; check dataDir and dataLogDir",
@@ -122,14 +123,15 @@ func (r *recovery) checkLog() error {
 	return nil
 }
 
-// replacesLog reports whether the data directory names another log than this one, which has not
-// been synced yet. A mistyped dataLogDir or a missing mount can then still be corrected.
+// replacesLog reports whether the data directory names a different log and this one has not been
+// synced yet. A mistyped dataLogDir or a missing mount can then still be corrected.
 func (r *recovery) replacesLog() bool {
 	l, named := r.log, r.snaps.recorded
 	return l.opts.Silent && l.fold.silent && r.snaps != r.logs && named != nil && named.ID != 0 && named.ID != l.id
 }
 
-// checkAlone asks Options.OthersVote. A server that is alone may take any log and need not learn, so it must really be alone.
+// checkAlone consults Options.OthersVote. A sole voter may adopt any log without syncing from a
+// leader, so it must be certain that it is the only voter.
 func (r *recovery) checkAlone() error {
 	l := r.log
 	ordinary := r.owner == l.opts.Server && !r.hasInitialize() && !r.mustLearn()
@@ -143,10 +145,11 @@ func (r *recovery) checkAlone() error {
 	return r.checkLog()
 }
 
-// takeOver makes this server the owner of a log that was copied from another one. Operators copy a log so that a new
-// server need not get everything over the network. The copied history is good, but the promises and acks of this server
-// are unknown; if it voted, acknowledged txns could be lost. So it is silent until a leader has synced it. All of this is
-// in the header of a new segment, so a crash leaves either the old or the new state.
+// takeOver makes this server the owner of a log copied from another server. Operators copy a log to
+// spare a new server the transfer over the network. The copied history is valid, but this server's
+// own promises and acks are unknown, so letting it vote could lose acknowledged transactions. It
+// therefore stays silent until a leader has synced it. The whole change is recorded in the header
+// of a new segment, which makes it atomic across a crash.
 func (r *recovery) takeOver() error {
 	l := r.log
 	taken := r.owner != l.opts.Server
@@ -163,11 +166,12 @@ func (r *recovery) takeOver() error {
 	})
 }
 
-// snapshotsElsewhere adds to err where the missing snapshots were, if the directory of the log knows it.
+// snapshotsElsewhere adds the former location of the missing snapshots to err, if the log directory
+// has recorded it.
 func (r *recovery) snapshotsElsewhere(err error) error {
 	if r.logs == r.snaps || r.logs.recorded == nil || r.snaps.recorded != nil || r.mustLearn() {
 		return err
 	}
-	return fmt.Errorf("%w from %s: %w; they were in %s: write that as dataDir, mount it, or move the files snapshot.* from there",
+	return fmt.Errorf("%w from %s: %w; they were in %s: set dataDir to that directory, mount it, or move the snapshot.* files from there",
 		ErrSnapshotsGone, r.snaps.dir, err, r.logs.recorded.Snapshots)
 }
