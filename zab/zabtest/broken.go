@@ -6,10 +6,10 @@ import (
 	"quoll/zab"
 )
 
-// Broken is a broken invariant.
+// Broken is the error for a violated invariant.
 type Broken struct {
 	Name   string       // as in docs/PROTOCOL.md, such as I-ACK
-	Server zab.ServerID // that broke it or shows it; 0: no single one
+	Server zab.ServerID // the server that violated or exposed it; 0 if there is no single one
 	Text   string
 }
 
@@ -24,7 +24,7 @@ func broken(name, format string, args ...any) *Broken {
 	return &Broken{Name: name, Text: fmt.Sprintf(format, args...)}
 }
 
-// judge counts invariants that are compared with something now.
+// judge records that the named invariants are being evaluated.
 func (c *Checker) judge(names ...string) {
 	if c.Judged == nil {
 		return
@@ -34,7 +34,7 @@ func (c *Checker) judge(names ...string) {
 	}
 }
 
-// fail stores the first broken invariant. Later ones are ignored, because they may only follow from it.
+// fail records the first violation. Later ones are ignored, because they may be mere consequences.
 func (c *Checker) fail(s *server, b *Broken) {
 	if c.err != nil || c.Heeds != nil && !c.Heeds(b.Name) {
 		return
@@ -45,7 +45,7 @@ func (c *Checker) fail(s *server, b *Broken) {
 	c.err = b
 }
 
-// failf is fail with a text that continues a sentence after the name of the server.
+// failf is like fail, with a message whose subject is the server's name.
 func (c *Checker) failf(s *server, name, format string, args ...any) {
 	if c.err == nil {
 		c.fail(s, broken(name, format, args...))

@@ -41,8 +41,8 @@ func (c *Checker) epoch(number zab.Epoch) *epoch {
 	return e
 }
 
-// recordLeader records that s leads an epoch and is past discovery (I-LEAD1, I-LEAD2). Its history is then the
-// initial one of the epoch, because it cannot have proposed anything in the same turn.
+// recordLeader records that s leads an epoch and is past discovery (I-LEAD1, I-LEAD2). Its history
+// is then the epoch's initial history, because it cannot have proposed anything in the same turn.
 func (c *Checker) recordLeader(s *server, number zab.Epoch, incarnation uint64) *epoch {
 	c.judge("I-LEAD1", "I-LEAD2")
 	e, l := c.epoch(number), leadership{s.ID, s.Life, incarnation}
@@ -86,7 +86,7 @@ func (c *Checker) checkLeading(s *server, now view) {
 	e := c.recordLeader(s, now.epoch, now.incarnation)
 	s.leads = e
 	if now.phase == zab.Broadcast && !e.established {
-		c.failf(s, "I-COMMITQ", "takes epoch %d for established: only %s have adopted it", e.number, names(e.adopters))
+		c.failf(s, "I-COMMITQ", "considers epoch %d established, but only %s have adopted it", e.number, names(e.adopters))
 	}
 	if s.checked == len(c.canon) {
 		return
@@ -124,7 +124,7 @@ func (c *Checker) extend(t *txn, e zab.Epoch) {
 	}
 	c.judge("T1")
 	if trunk := t.lastCommitted(); trunk != c.end {
-		c.failf(nil, "T1", "%s is committed and does not follow %s, which is committed: they part after %s",
+		c.failf(nil, "T1", "%s is committed but does not follow the committed %s: they diverge after %s",
 			Z(t.Zxid), Z(c.end.Zxid), Z(trunk.Zxid))
 		return
 	}
@@ -133,7 +133,7 @@ func (c *Checker) extend(t *txn, e zab.Epoch) {
 			break
 		}
 		if later.closed && !later.initial.has(t) {
-			c.failf(c.byID[later.leader.server], "I-LC", "took epoch %d without %s, which epoch %d committed",
+			c.failf(c.byID[later.leader.server], "I-LC", "started epoch %d without %s, which epoch %d committed",
 				later.number, Z(t.Zxid), e)
 		}
 	}

@@ -6,45 +6,48 @@ import (
 	"quoll/zab"
 )
 
-// Checker checks the invariants of Zab in docs/PROTOCOL.md while an ensemble runs: those of the servers' state (I)
-// and of their steps (T). It knows the records on the disks and the messages that leave the servers. It does not
-// trust the state of a server, so it notices a wrong one as soon as the server acts on it. Err returns the first
-// broken invariant.
+// Checker checks the Zab invariants of docs/PROTOCOL.md while an ensemble runs, both on the
+// servers' states (I) and on their transitions (T). It observes the records on the disks and the
+// messages that the servers send. It does not trust a server's own state, so it detects an
+// incorrect one as soon as the server acts on it. Err returns the first violation.
 //
-// The code that performs the Actions of a server calls, in this order: Turn before it performs anything;
-// Appended, Synced, Leaves, Delivered, Installed, Answered when these things happen; Step at the end of the turn.
-// Appended may come later than its turn, as when a disk has a queue; the calls for Send, Deliver and Install come
-// before Step. Heard comes before the Peer receives a message, Responds when a client is answered, at any time. A
-// process begins with Recovered, before the first call of its Peer, and ends with Stopped.
+// The code that performs a server's Actions calls Turn before performing anything; then Appended,
+// Synced, Leaves, Delivered, Installed and Answered as those events happen; and Step at the end of
+// the turn. Appended may be called after its turn, as when the disk has a queue, but the calls for
+// Send, Deliver and Install must precede Step. Call Heard before the Peer receives a message, and
+// Responds whenever a client gets a response. A process starts with Recovered, before the first
+// call to its Peer, and ends with Stopped.
 //
-// # What it costs
+// # Cost
 //
-// Nothing here walks over a history or over Canon. Each record costs a lookup, each message a comparison with the
-// state of its link, and Step a few comparisons of numbers. A history is a pointer into the tree of txns (see txn), and
-// how much of Canon a disk holds is one number.
+// No check iterates over a history or over Canon. Each record costs one lookup, each message one
+// comparison with the state of its link, and Step a few integer comparisons. A history is a pointer
+// into the tree of transactions (see txn), and a single number says how much of Canon a disk holds.
 //
-// # Budget
+// # Fault budget
 //
-// A wiped server has lost its promises, and no protocol survives too many of these. Expendable reports whether a
-// server may be wiped.
+// A wiped server has lost its promises, and no protocol survives too many such losses. Expendable
+// reports whether a server may be wiped.
 type Checker struct {
-	// OnDurable, when it is set, is given each record that becomes durable, in the order of its log.
+	// OnDurable, if set, is called with each record that becomes durable, in log order.
 	OnDurable func(*Subject, zab.Record)
-	// Forged: a test puts messages on links that no server sent. Then a receiver may refuse them (I-CONN).
+	// Forged means that a test injects messages that no server sent, so receivers may reject
+	// messages (I-CONN).
 	Forged bool
-	// Heeds says which invariants are checked, by name; nil: all. After an unchecked invariant was broken, the Checker
-	// may report others wrongly.
+	// Heeds selects the invariants to check, by name; nil selects all. Once an unchecked invariant
+	// has been violated, the Checker may report false violations of others.
 	Heeds func(name string) bool
 
-	// Members returns the membership that the data of a txn sets, if it sets one; nil: the membership never changes.
+	// Members returns the membership that a transaction's data sets, if any. If Members is nil, the
+	// membership never changes.
 	Members func(data []byte) *zab.Ensemble
-	// Founders are the first members; nil: all servers.
+	// Founders is the initial membership; nil means all servers.
 	Founders *zab.Ensemble
 
-	// Judged, if it is set, counts how often each invariant was compared with something, by name.
+	// Judged, if set, counts how often each invariant was evaluated, by name.
 	Judged map[string]int
 
-	// TxnBytes is how large the data of a txn may be; 0: no limit (I-BUDGET).
+	// TxnBytes is the maximum size of a transaction's data (I-BUDGET); 0 means no limit.
 	TxnBytes int
 
 	ensemble *zab.Ensemble
@@ -58,10 +61,11 @@ type Checker struct {
 	epochs   []*epoch // ascending
 	byNumber map[zab.Epoch]*epoch
 
-	// Canon is the committed sequence. A txn enters it in one of two ways. Either a quorum of voters holds it durably,
-	// and each appended it while its accepted and its current epoch were that of the txn. Or the txn is in the initial
-	// history of an epoch that became the durable current one of a quorum. A copy from an unfinished
-	// synchronization does not count (example X1).
+	// Canon is the committed sequence. A transaction enters it in one of two ways. Either a quorum
+	// of voters holds it durably, each having appended it while its accepted and current epochs
+	// were the transaction's epoch. Or it is in the initial history of an epoch that became the
+	// durable current epoch of a quorum. A copy from an unfinished synchronization does not count
+	// (example X1).
 	canon []zab.Zxid
 	end   *txn        // last of Canon
 	by    []zab.Epoch // in which each was committed, its own or a later one; ascending
@@ -74,13 +78,14 @@ type Checker struct {
 	seen [numSituations]int
 }
 
-// Subject is a server as the Checker sees it. Its owner keeps it up to date.
+// Subject is the Checker's view of a server. The caller keeps it up to date.
 type Subject struct {
 	ID   zab.ServerID
-	Peer *zab.Peer // nil: down
+	Peer *zab.Peer // nil while the server is down
 	Disk *Disk
-	Life int // numbers the processes that ran on the disk
-	// Observes: its configuration makes it an observer. It may observe although a change of the members can make it a voter.
+	Life int // counts the processes that have run on the disk
+	// Observes means that the server is configured as an observer. It may keep observing even if a
+	// membership change can make it a voter.
 	Observes bool
 }
 
@@ -152,10 +157,10 @@ func NewChecker(e *zab.Ensemble, subjects []*Subject) *Checker {
 	return c
 }
 
-// Err returns the first broken invariant, nil while there is none.
+// Err returns the first violation, or nil if there has been none.
 func (c *Checker) Err() *Broken { return c.err }
 
-// Canon returns the committed sequence. It only grows, and must not be changed.
+// Canon returns the committed sequence, which is append-only. The caller must not modify it.
 func (c *Checker) Canon() []zab.Zxid { return c.canon }
 
 // Ensemble returns the committed membership.
@@ -180,7 +185,7 @@ func (c *Checker) Committed(z zab.Zxid) bool {
 	return ok
 }
 
-// InCanon returns the place of z in Canon.
+// InCanon returns the position of z in Canon.
 func (c *Checker) InCanon(z zab.Zxid) (place int, ok bool) {
 	t := c.txns[z]
 	if t == nil || !t.committed || t == genesis {
@@ -189,7 +194,7 @@ func (c *Checker) InCanon(z zab.Zxid) (place int, ok bool) {
 	return t.depth - 1, true
 }
 
-// Data returns what was proposed at z, nil if nothing was. It must not be changed.
+// Data returns the data proposed at z, or nil if there is none. The caller must not modify it.
 func (c *Checker) Data(z zab.Zxid) []byte {
 	if t := c.txns[z]; t != nil {
 		return t.Data
@@ -197,10 +202,10 @@ func (c *Checker) Data(z zab.Zxid) []byte {
 	return nil
 }
 
-// Applied returns how many txns of Canon the tree of s shows.
+// Applied returns how many transactions of Canon s has applied to its tree.
 func (c *Checker) Applied(s *Subject) int { return c.byID[s.ID].applied }
 
-// Covers returns how many txns of Canon the durable history of s holds, always from the first on.
+// Covers returns the length of the prefix of Canon that the durable history of s holds.
 func (c *Checker) Covers(s *Subject) int { return c.byID[s.ID].cover }
 
 // before returns how many txns of Canon were committed by epochs before e.
@@ -213,7 +218,7 @@ func (c *Checker) before(e zab.Epoch) int {
 	return n
 }
 
-// Step checks the state of s, and what s can have changed for the ensemble.
+// Step checks the state of s and the ensemble-wide invariants that s may have affected.
 func (c *Checker) Step(s *Subject) {
 	if c.err != nil {
 		return
@@ -236,10 +241,10 @@ func (c *Checker) checkDisk(s *server) {
 		c.judge("I-PROMISE")
 	}
 	if f.accepted < s.promised {
-		c.failf(s, "I-PROMISE", "promised %d, durable is %d", s.promised, f.accepted)
+		c.failf(s, "I-PROMISE", "promised %d, but its durable promise is %d", s.promised, f.accepted)
 	}
 	if s.acked.Epoch() == f.current && s.acked > f.history.last.Zxid {
-		c.failf(s, "I-ACK", "acked %s, durable is %s", Z(s.acked), Z(f.history.last.Zxid))
+		c.failf(s, "I-ACK", "acked %s, but its durable log ends at %s", Z(s.acked), Z(f.history.last.Zxid))
 	}
 	c.checkMustHold(s)
 }
@@ -255,7 +260,7 @@ func (c *Checker) checkDurability() {
 		}
 	}
 	if len(c.canon) > 0 && !c.quorum(c.end, holders) {
-		c.failf(nil, "I-DUR", "%s is committed and not on a quorum of disks: %s have it",
+		c.failf(nil, "I-DUR", "%s is committed but not on a quorum of disks: only %s have it",
 			Z(c.end.Zxid), names(holders))
 	}
 }
@@ -285,22 +290,22 @@ func (c *Checker) checkPeer(s *server) {
 	}
 	if now.delivered != was.delivered {
 		if t := c.txns[now.delivered]; t == nil || !t.committed || t.depth > s.cover {
-			c.failf(s, "I-APPLY", "applied %s, durable is %s", Z(now.delivered), Z(s.Disk.durable.history.last.Zxid))
+			c.failf(s, "I-APPLY", "applied %s, but its durable log ends at %s", Z(now.delivered), Z(s.Disk.durable.history.last.Zxid))
 		}
 	}
 	if now.delivered > now.committed || s.applied > s.cover {
-		c.failf(s, "I-APPLY", "applied %s, committed is %s, durable %s", Z(now.delivered), Z(now.committed),
+		c.failf(s, "I-APPLY", "applied %s, but has committed only %s and synced %s", Z(now.delivered), Z(now.committed),
 			Z(s.Disk.durable.history.last.Zxid))
 	}
 	if last := s.Disk.all.history.last.Zxid; s.handedOut == s.appended && p.LastLogged() != last {
-		c.failf(s, "I-ZXIDREAL", "says it logged %s, its log ends at %s", Z(p.LastLogged()), Z(last))
+		c.failf(s, "I-ZXIDREAL", "claims to have logged %s, but its log ends at %s", Z(p.LastLogged()), Z(last))
 	}
 	if !s.durableStates.advance(durableState{p.CurrentEpoch(), p.LastDurable()}) {
-		c.failf(s, "I-ZXIDREAL", "takes (%d %s) for durable, that is %s", p.CurrentEpoch(), Z(p.LastDurable()),
+		c.failf(s, "I-ZXIDREAL", "considers (%d %s) durable, but its durable state is %s", p.CurrentEpoch(), Z(p.LastDurable()),
 			s.durableStates.newest())
 	}
 	if p.AcceptedEpoch() > s.Disk.durable.accepted {
-		c.failf(s, "I-PROMISE", "takes its promise of %d for durable, that is %d", p.AcceptedEpoch(),
+		c.failf(s, "I-PROMISE", "considers its promise of %d durable, but its durable promise is %d", p.AcceptedEpoch(),
 			s.Disk.durable.accepted)
 	}
 	if was.role != zab.Looking && now.role != zab.Looking {
@@ -321,7 +326,7 @@ func (c *Checker) checkSilent(s *server) {
 		return
 	}
 	if s.Disk.durable.current == 0 {
-		c.failf(s, "I-PROMISE", "takes itself for a voter, and has forgotten what it promised")
+		c.failf(s, "I-PROMISE", "considers itself a voter although it has lost its promises")
 	}
 	s.silent, c.recount = false, true
 	c.seen[silentSynced]++
@@ -334,14 +339,14 @@ func (c *Checker) checkCommitted(s *server, z zab.Zxid) {
 	c.judge("I-COMMITQ")
 	switch t := c.txns[z]; {
 	case t == nil || !t.committed:
-		c.failf(s, "I-COMMITQ", "takes %s for committed, that is %s", Z(z), Z(c.end.Zxid))
+		c.failf(s, "I-COMMITQ", "considers %s committed, but the last commit is %s", Z(z), Z(c.end.Zxid))
 	case s.leads != nil && z.Epoch() == s.leads.number && !c.quorum(t, t.holders):
-		c.failf(s, "I-COMMITQ", "takes %s for committed, and only %s have it from this epoch", Z(z), names(t.holders))
+		c.failf(s, "I-COMMITQ", "considers %s committed, but only %s have it from this epoch", Z(z), names(t.holders))
 	}
 }
 
 // Holds returns the membership at the end of the log of s.
 func (c *Checker) Holds(s *Subject) *zab.Ensemble { return c.members(s.Disk.all.history.last) }
 
-// At returns the membership at z, which is committed.
+// At returns the membership at z, which must be committed.
 func (c *Checker) At(z zab.Zxid) *zab.Ensemble { return c.members(c.txns[z]) }

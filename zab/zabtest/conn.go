@@ -101,8 +101,8 @@ func (s *server) close(id zab.LinkID) {
 	s.closed[id] = true
 }
 
-// Leaves is called when the records that a message of AfterSync waited for are durable. The message leaves if its link
-// is still open; otherwise it is not checked.
+// Leaves is called when the records that an AfterSync message waited for are durable. The message
+// is sent, and checked, only if its link is still open.
 func (c *Checker) Leaves(s *Subject, env zab.Envelope) {
 	if c.err != nil {
 		return
@@ -116,7 +116,7 @@ func (c *Checker) Leaves(s *Subject, env zab.Envelope) {
 		}
 	}
 	if !sv.closed[env.Link] {
-		c.failf(sv, "I-INC", "sends %s on link %d, which its process never spoke on", Describe(env.Msg), env.Link)
+		c.failf(sv, "I-INC", "sends %s on link %d, which this process has never used", Describe(env.Msg), env.Link)
 	}
 }
 
@@ -127,16 +127,16 @@ func (c *Checker) checkDurableClaims(s *server, l *link, m *zab.Message) {
 	switch m.Kind {
 	case zab.FollowerInfo, zab.LeaderInfo:
 		if f.accepted < m.Epoch {
-			c.failf(s, "I-PROMISE", "sends %s, durable is %d", Describe(m), f.accepted)
+			c.failf(s, "I-PROMISE", "sends %s, but its durable promise is %d", Describe(m), f.accepted)
 		}
 		s.promised = max(s.promised, m.Epoch)
 	case zab.AckEpoch:
 		c.judge("I-ZXIDREAL")
 		if f.accepted < l.promise {
-			c.failf(s, "I-PROMISE", "promises %d, durable is %d", l.promise, f.accepted)
+			c.failf(s, "I-PROMISE", "promises %d, but its durable promise is %d", l.promise, f.accepted)
 		}
 		if f.current != m.Epoch || last.Zxid != m.Zxid {
-			c.failf(s, "I-ZXIDREAL", "sends %s, durable is current=%d last=%s", Describe(m), f.current, Z(last.Zxid))
+			c.failf(s, "I-ZXIDREAL", "sends %s, but its durable state is current=%d last=%s", Describe(m), f.current, Z(last.Zxid))
 		}
 		s.promised = max(s.promised, l.promise)
 		if m.NoCount {
@@ -149,13 +149,13 @@ func (c *Checker) checkDurableClaims(s *server, l *link, m *zab.Message) {
 		}
 		c.judge("I-ACK")
 		if t := c.txns[m.Zxid]; t == nil || !last.has(t) {
-			c.failf(s, "I-ACK", "acks %s, durable is %s", Z(m.Zxid), Z(last.Zxid))
+			c.failf(s, "I-ACK", "acks %s, but its durable log ends at %s", Z(m.Zxid), Z(last.Zxid))
 		}
 		s.acked = max(s.acked, m.Zxid)
 	case zab.PingReply:
 		// A server that leads by now has left the epoch that it confirmed, and the link with it.
 		if e := s.Peer.Epoch(); m.Seq != 0 && f.accepted < e && s.Peer.Role() != zab.Leading {
-			c.failf(s, "I-PROMISE", "confirms epoch %d, durable is %d", e, f.accepted)
+			c.failf(s, "I-PROMISE", "confirms epoch %d, but its durable promise is %d", e, f.accepted)
 		}
 	default:
 	}
@@ -167,25 +167,26 @@ func (c *Checker) checkNewLeaderAck(s *server, number zab.Epoch) {
 	f, e := &s.Disk.durable, c.epoch(number)
 	switch {
 	case f.current != number:
-		c.failf(s, "I-ACKNL", "acks NEWLEADER(%d), durable current epoch is %d", number, f.current)
+		c.failf(s, "I-ACKNL", "acks NEWLEADER(%d), but its durable current epoch is %d", number, f.current)
 	case !e.closed || !f.history.covers(e.initial):
-		c.failf(s, "I-ACKNL", "acks NEWLEADER(%d), durable is %s and not its initial history up to %s", number,
+		c.failf(s, "I-ACKNL", "acks NEWLEADER(%d), but its durable log ends at %s and lacks the initial history up to %s", number,
 			Z(f.history.last.Zxid), Z(e.initial.Zxid))
 	case s.Peer != nil && s.Peer.Role() == zab.Following:
 		c.countLateCopies(s, e)
 	}
 }
 
-// Voted is called with the state that s claims in a vote for itself (I-ZXIDREAL). It must have been durable when the
-// election began or later. Zxid and epoch are both 0 if the server has no history or must not vote.
+// Voted is called with the state that s claims in a vote for itself (I-ZXIDREAL). That state must
+// have been the durable one at some point since the election began. The zxid and epoch are both 0
+// if the server has no history or must not vote.
 func (c *Checker) Voted(s *Subject, zxid zab.Zxid, e zab.Epoch) {
 	sv := c.byID[s.ID]
 	switch {
 	case c.err != nil:
 	case sv.silent && (zxid != 0 || e != 0):
-		c.failf(sv, "I-PROMISE", "votes (%d %s) and has forgotten what it promised", e, Z(zxid))
+		c.failf(sv, "I-PROMISE", "votes (%d %s) although it has lost its promises", e, Z(zxid))
 	case !slices.Contains(sv.durableStates.queue, durableState{e, zxid}):
-		c.failf(sv, "I-ZXIDREAL", "votes (%d %s), durable is %v", e, Z(zxid), sv.durableStates.newest())
+		c.failf(sv, "I-ZXIDREAL", "votes (%d %s), but its durable state is %v", e, Z(zxid), sv.durableStates.newest())
 	}
 }
 
@@ -256,12 +257,12 @@ func (c *Checker) checkOrder(s *server, l *link, env *zab.Envelope) {
 		ok = ok && l.sent(zab.NewLeader) && m.Commit <= l.at && m.Commit >= l.commit
 		l.commit = m.Commit
 		if m.Commit > c.end.Zxid {
-			c.failf(s, "I-COMMITQ", "sends %s, committed is %s", Describe(m), Z(c.end.Zxid))
+			c.failf(s, "I-COMMITQ", "sends %s, but the last commit is %s", Describe(m), Z(c.end.Zxid))
 		}
 	}
 	l.kinds |= 1 << m.Kind
 	if !ok && !c.Forged {
-		c.failf(s, "I-CONN", "sends %s, which must not come now: the other end is at %s and was sent commit %s",
+		c.failf(s, "I-CONN", "sends %s out of order: the other end is at %s and was sent commit %s",
 			Describe(m), Z(l.at), Z(l.commit))
 	}
 }

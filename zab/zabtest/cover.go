@@ -28,8 +28,8 @@ var situations = [numSituations]string{
 	silentSynced:    "silent server synced",
 }
 
-// Seen counts the rare situations that have occurred, by name. All names are there: a run that is to
-// go everywhere can ask which are 0.
+// Seen counts the rare situations that have occurred, by name. The result includes every name, so a
+// test that aims for full coverage can look for zeros.
 func (c *Checker) Seen() map[string]int {
 	seen := make(map[string]int, numSituations)
 	for i, n := range c.seen {

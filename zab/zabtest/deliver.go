@@ -6,8 +6,8 @@ import (
 	"quoll/zab"
 )
 
-// Delivered is called when a txn was applied. Trees must be prefixes of Canon (I-PREFIX). The other checks follow from
-// that, but they say more exactly what is wrong.
+// Delivered is called when a transaction has been applied. Every tree must reflect a prefix of
+// Canon (I-PREFIX). The other checks follow from that, but give more precise messages.
 func (c *Checker) Delivered(s *Subject, x zab.Txn) {
 	if c.err != nil {
 		return
@@ -18,27 +18,28 @@ func (c *Checker) Delivered(s *Subject, x zab.Txn) {
 	c.judge("I-GPO", "I-LPO", "I-PREFIX", "I-APPLY")
 	switch {
 	case s.Peer == nil:
-		c.failf(sv, "I-INC", "delivers %s and does not run", Z(x.Zxid))
+		c.failf(sv, "I-INC", "delivers %s while it is down", Z(x.Zxid))
 	case t == nil:
-		c.failf(sv, "I-INTEGRITY", "delivers %s, which nobody proposed", Z(x.Zxid))
+		c.failf(sv, "I-INTEGRITY", "delivers %s, which was never proposed", Z(x.Zxid))
 	case !bytes.Equal(t.Data, x.Data):
-		c.failf(sv, "I-INTEGRITY", "delivers %q at %s, proposed was %q", x.Data, Z(x.Zxid), t.Data)
+		c.failf(sv, "I-INTEGRITY", "delivers %q at %s, but the proposal was %q", x.Data, Z(x.Zxid), t.Data)
 	case before.Epoch() > x.Zxid.Epoch():
 		c.failf(sv, "I-GPO", "delivers %s after %s", Z(x.Zxid), Z(before))
 	case c.last != nil && x.Zxid.Epoch() < c.last.number && !c.last.initial.has(t):
-		c.failf(sv, "I-PI", "delivers %s, epoch %d began to broadcast without it", Z(x.Zxid), c.last.number)
+		c.failf(sv, "I-PI", "delivers %s, but epoch %d started to broadcast without it", Z(x.Zxid), c.last.number)
 	case before.Epoch() == x.Zxid.Epoch() && x.Zxid != before+1, before.Epoch() < x.Zxid.Epoch() && x.Zxid.Counter() != 1:
-		c.failf(sv, "I-LPO", "delivers %s after %s, and the leader proposed others in between or %s before",
+		c.failf(sv, "I-LPO", "delivers %s after %s, but the leader proposed others in between or proposed %s earlier",
 			Z(x.Zxid), Z(before), Z(x.Zxid))
 	case n >= len(c.canon) || c.canon[n] != x.Zxid:
-		c.failf(sv, "I-PREFIX", "delivers %s at place %d, committed is %s", Z(x.Zxid), n, Z(c.end.Zxid))
+		c.failf(sv, "I-PREFIX", "delivers %s at position %d, but the last commit is %s", Z(x.Zxid), n, Z(c.end.Zxid))
 	case n >= sv.cover:
-		c.failf(sv, "I-APPLY", "delivers %s before it is durable there", Z(x.Zxid))
+		c.failf(sv, "I-APPLY", "delivers %s before it is locally durable", Z(x.Zxid))
 	}
 	c.setApplied(sv, n+1)
 }
 
-// Installed is called when a snapshot became the tree. The Checker does not look into the snapshot.
+// Installed is called when a snapshot has replaced the tree. The Checker does not inspect the
+// snapshot's contents.
 func (c *Checker) Installed(s *Subject, z zab.Zxid) {
 	if c.err != nil {
 		return
@@ -46,13 +47,13 @@ func (c *Checker) Installed(s *Subject, z zab.Zxid) {
 	sv, t := c.byID[s.ID], c.txns[z]
 	switch {
 	case s.Peer == nil:
-		c.failf(sv, "I-INC", "installs the snapshot at %s and does not run", Z(z))
+		c.failf(sv, "I-INC", "installs the snapshot at %s while it is down", Z(z))
 	case t == nil || !t.committed:
-		c.failf(sv, "I-SNAP", "makes the snapshot at %s its tree, committed is %s", Z(z), Z(c.end.Zxid))
+		c.failf(sv, "I-SNAP", "installs the snapshot at %s, but the last commit is %s", Z(z), Z(c.end.Zxid))
 	case t.depth < sv.applied:
-		c.failf(sv, "I-PREFIX", "makes the snapshot at %s its tree, which shows %s", Z(z), Z(c.canon[sv.applied-1]))
+		c.failf(sv, "I-PREFIX", "installs the snapshot at %s over a tree that is already at %s", Z(z), Z(c.canon[sv.applied-1]))
 	case t.depth > sv.cover:
-		c.failf(sv, "I-APPLY", "makes the snapshot at %s its tree before it is its durable history", Z(z))
+		c.failf(sv, "I-APPLY", "installs the snapshot at %s before it is part of its durable history", Z(z))
 	default:
 		c.setApplied(sv, t.depth)
 	}
@@ -69,7 +70,7 @@ func (c *Checker) setApplied(s *server, n int) {
 	}
 }
 
-// Asked is called when s was asked for a barrier.
+// Asked is called when s receives a barrier request.
 func (c *Checker) Asked(s *Subject, id uint64) {
 	sv := c.byID[s.ID]
 	if sv.barriers == nil {
@@ -78,13 +79,13 @@ func (c *Checker) Asked(s *Subject, id uint64) {
 	sv.barriers[id] = c.highest
 }
 
-// Answered is called when s answers a barrier. The answer must cover everything that was visible on any server when
-// the barrier was asked for (R28).
+// Answered is called when s completes a barrier. The result must cover everything that was visible
+// on any server when the barrier was requested (R28).
 func (c *Checker) Answered(s *Subject, b zab.BarrierDone) {
 	c.judge("C-SYNC")
 	sv := c.byID[s.ID]
 	if seen, ok := sv.barriers[b.ID]; !ok || b.Zxid < seen {
-		c.failf(sv, "C-SYNC", "answers %d at %s, %s was visible when it was asked", b.ID, Z(b.Zxid), Z(seen))
+		c.failf(sv, "C-SYNC", "completes barrier %d at %s, but %s was visible when it was requested", b.ID, Z(b.Zxid), Z(seen))
 	}
 	delete(sv.barriers, b.ID)
 }

@@ -2,8 +2,9 @@ package zabtest
 
 import "quoll/zab"
 
-// Disk is the Checker's own copy of a server's log, over all processes that ran on it: the records that were appended,
-// and those that are durable. After a crash any prefix between the two may come back.
+// Disk is the Checker's own copy of a server's log, across all the processes that have run on it.
+// It tracks which records were appended and which are durable. After a crash, recovery may find any
+// prefix between the two.
 type Disk struct {
 	// pending are the records that are appended and not durable, from head on. What is durable is
 	// in the fold and needs no record any more.
@@ -37,10 +38,10 @@ func NewDisk() *Disk { return diskWith(empty()) }
 // diskWith returns a disk that holds what a fold says.
 func diskWith(f fold) *Disk { return &Disk{all: f, durable: f, noted: f} }
 
-// Len returns how many records were appended, over all lives, and how many of them are durable.
+// Len returns how many records all processes have appended, and how many of those are durable.
 func (d *Disk) Len() (appended, durable int) { return d.synced + len(d.pending) - d.head, d.synced }
 
-// Last returns the last zxid of the history that was appended, and of the durable one.
+// Last returns the last appended zxid and the last durable zxid.
 func (d *Disk) Last() (appended, durable zab.Zxid) {
 	return d.all.history.last.Zxid, d.durable.history.last.Zxid
 }
@@ -116,7 +117,7 @@ func (f *fold) apply(r *record) *Broken {
 		f.accepted = r.Epoch
 	case zab.RecordCurrentEpoch:
 		if r.Epoch < f.current || r.Epoch > f.accepted {
-			return broken("I-EPOCH", "current epoch %d after %d, accepted is %d", r.Epoch, f.current, f.accepted)
+			return broken("I-EPOCH", "current epoch %d after %d, with accepted epoch %d", r.Epoch, f.current, f.accepted)
 		}
 		f.current = r.Epoch
 		if f.aside.last != nil {
@@ -143,7 +144,7 @@ func (f *fold) apply(r *record) *Broken {
 		}
 	case zab.RecordInstall:
 		if f.aside.last != nil {
-			return broken("T3", "installs %s before it has done with %s", Z(r.Zxid), Z(f.aside.base.Zxid))
+			return broken("T3", "installs %s before it has finished installing %s", Z(r.Zxid), Z(f.aside.base.Zxid))
 		}
 		f.aside = history{base: r.txn, last: r.txn}
 	case zab.RecordAbandon:
@@ -152,7 +153,7 @@ func (f *fold) apply(r *record) *Broken {
 		}
 		f.aside = history{}
 	default:
-		return broken("I-RECOVER", "writes a record of kind %v, which no recovery knows", r.Kind)
+		return broken("I-RECOVER", "writes a record of kind %v, which recovery does not know", r.Kind)
 	}
 	return nil
 }

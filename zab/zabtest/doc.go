@@ -1,15 +1,16 @@
-// Package zabtest runs an ensemble of zab.Peers in one goroutine, with a simulated log, a simulated network and
-// an oracle in place of the election. So a script or a random test decides every event: which message arrives,
-// which sync completes, which server crashes and which one leads. It also checks the invariants of Zab, here and in
-// jepsen/sim.
+// Package zabtest runs an ensemble of zab.Peers in one goroutine, with a simulated log, a simulated
+// network and an oracle in place of the election. A script or a randomized test therefore controls
+// every event: which message arrives, which sync completes, which server crashes and which one
+// leads. The package also checks Zab's invariants, both here and for jepsen/sim.
 //
-// It has three parts. Env is the simulated world: servers with their logs, links with their messages. Checker gets
-// everything that a server writes, sends and applies, computes from the disks what was proposed, promised and
-// committed, and names the invariant that a step breaks. It does not depend on Env, and jepsen/sim uses it with the
-// real log. Script is the language of the testdata/*.trace files of package zab: scenarios with their transcripts.
+// It has three parts. Env is the simulated world: servers with their logs, and links with their
+// messages. Checker observes everything that the servers write, send and apply, derives from the
+// disks what was proposed, promised and committed, and names the invariant that a step violates. It
+// is independent of Env, and jepsen/sim uses it with the real log. Script interprets package zab's
+// testdata/*.trace files, which hold scenarios and their transcripts.
 //
-// The Checker must find every broken invariant (TestCheckerFinds) and must not report a correct run
-// (TestCheckerAllows). Its cost per step does not grow with the histories.
+// The Checker must detect every violation (TestCheckerFinds) and accept every correct run
+// (TestCheckerAllows). Its cost per step does not grow with the length of the histories.
 //
-// It must never import a clock, a disk, a network or goroutines; time is a command.
+// The package must not use a clock, a disk, a network or goroutines. Time advances only on command.
 package zabtest

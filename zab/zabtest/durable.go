@@ -2,7 +2,8 @@ package zabtest
 
 import "quoll/zab"
 
-// Base returns where the durable history of s begins: 0, or the snapshot that it got from a leader last.
+// Base returns where the durable history of s starts: 0, or the last snapshot that it received from
+// a leader.
 func (c *Checker) Base(s *Subject) zab.Zxid { return s.Disk.durable.history.base.Zxid }
 
 // Durable returns the durable current epoch of s and the end of its durable history.

@@ -14,14 +14,14 @@ type Options struct {
 	Voters, Observers    int
 	Groups               map[int][]zab.ServerID
 	Weights              map[zab.ServerID]int
-	Init, Sync, Ping     int    // ticks; 0: 50, 20, 5
+	Init, Sync, Ping     int    // in ticks; the defaults are 50, 20 and 5
 	MaxCounter           uint64 // 0: as in zab.Config
 	WindowBytes          int    // 0: as in zab.Config
-	ReleaseBeforeDurable bool   // messages that waited for the disk leave before the peer's Durable is called
+	ReleaseBeforeDurable bool   // send AfterSync messages before calling Peer.Durable
 }
 
-// Env is the simulated world of an ensemble. Its methods are the events. Each runs one turn of a server and then
-// calls the Checker.
+// Env is the simulated world of an ensemble. Its methods are events: each runs one turn of a server
+// and then calls the Checker.
 type Env struct {
 	opts     Options
 	ensemble *zab.Ensemble
@@ -93,16 +93,16 @@ func setDefault(v *int, to int) {
 	}
 }
 
-// Servers returns all servers, by id.
+// Servers returns all servers, sorted by ID.
 func (e *Env) Servers() []*Server { return e.servers }
 
-// Links returns the links of which an end is open, oldest first.
+// Links returns the links that have at least one open end, oldest first.
 func (e *Env) Links() []*Link { return e.links }
 
 // Ensemble returns the membership.
 func (e *Env) Ensemble() *zab.Ensemble { return e.ensemble }
 
-// Err returns the first broken invariant.
+// Err returns the first invariant violation.
 func (e *Env) Err() error {
 	if err := e.checker.Err(); err != nil {
 		return err
@@ -127,7 +127,7 @@ func (e *Env) step(servers ...*Server) {
 	for _, s := range servers {
 		e.checker.Step(&s.Subject)
 		if n := len(s.tree); s.Peer != nil && n > 0 && s.tree[n-1].Zxid != s.Peer.Delivered() {
-			e.fail(s, "I-TREE", "has a tree at %s, delivered is %s", Z(s.tree[n-1].Zxid), Z(s.Peer.Delivered()))
+			e.fail(s, "I-TREE", "has a tree at %s, but has delivered up to %s", Z(s.tree[n-1].Zxid), Z(s.Peer.Delivered()))
 		}
 	}
 	if err := e.Err(); err != nil {
@@ -139,22 +139,22 @@ func (e *Env) step(servers ...*Server) {
 func (e *Env) checkSnapshot(s *Server, z zab.Zxid) {
 	canon := e.checker.Canon()
 	if i, ok := e.checker.InCanon(z); z != 0 && (!ok || len(s.tree) != i+1) {
-		e.fail(s, "I-SNAP", "has a snapshot at %s with %d txns", Z(z), len(s.tree))
+		e.fail(s, "I-SNAP", "has a snapshot at %s with %d transactions", Z(z), len(s.tree))
 		return
 	}
 	for i, t := range s.tree {
 		if t.Zxid != canon[i] || !bytes.Equal(t.Data, e.checker.Data(t.Zxid)) {
-			e.fail(s, "I-SNAP", "has a snapshot at %s that holds %s at place %d", Z(z), Z(t.Zxid), i)
+			e.fail(s, "I-SNAP", "has a snapshot at %s that holds %s at position %d", Z(z), Z(t.Zxid), i)
 			return
 		}
 	}
 }
 
-// Seen counts events by name: kinds of message received, records logged, and more. A random test checks with it that
-// every event has occurred.
+// Seen counts events by name, such as the kinds of message received and of record logged.
+// Randomized tests use it to check that every event has occurred.
 func (e *Env) Seen() map[string]int { return e.seen }
 
-// Trace writes what happens from now on to b, line by line; nil stops it.
+// Trace writes all further events to b, one per line. A nil b stops tracing.
 func (e *Env) Trace(b *strings.Builder) { e.trace = b }
 
 func (e *Env) logf(format string, args ...any) {
@@ -163,7 +163,8 @@ func (e *Env) logf(format string, args ...any) {
 	}
 }
 
-// Start starts a process on what the disk holds. silent: the disk is empty, and was not meant to be.
+// Start starts a process from the contents of the disk. silent means that the disk is unexpectedly
+// empty.
 func (e *Env) Start(s *Server, silent bool) {
 	state := s.recover()
 	state.Silent = silent
@@ -182,8 +183,8 @@ func (e *Env) Start(s *Server, silent bool) {
 	e.step(s)
 }
 
-// Crash ends a process and its links. The first keep records survive even if they were not synced: all of them when
-// only the process was killed.
+// Crash terminates a process and closes its links. The first keep records survive even if they were
+// not synced. To simulate killing only the process, keep all of them.
 func (e *Env) Crash(s *Server, keep int) {
 	if s.Peer == nil {
 		return
@@ -202,7 +203,7 @@ func (e *Env) Crash(s *Server, keep int) {
 	e.step(s)
 }
 
-// Batch runs inputs of one server as one turn, as on a busy server.
+// Batch runs several inputs of one server as a single turn, as on a busy server.
 func (e *Env) Batch(s *Server, inputs func()) {
 	s.batched = true
 	inputs()
@@ -361,8 +362,8 @@ func (e *Env) Sync(s *Server, n int) bool {
 	return true
 }
 
-// Report calls Durable of a peer and returns whether there was anything new. Sync does it, except with
-// ReleaseBeforeDurable.
+// Report calls the peer's Durable and reports whether anything had become durable. Sync does this
+// itself unless ReleaseBeforeDurable is set.
 func (e *Env) Report(s *Server) bool {
 	if s.Peer == nil || s.reported == s.Disk.synced {
 		return false
@@ -374,18 +375,19 @@ func (e *Env) Report(s *Server) bool {
 	return true
 }
 
-// Unsynced returns the number of records before which and at which a sync may end.
+// Unsynced returns the range of record counts at which a sync may end: from the synced records to
+// all appended ones.
 func (s *Server) Unsynced() (from, to int) { return s.Disk.synced, len(s.files.records) }
 
 // Lead makes s the winner of an election.
 func (e *Env) Lead(s *Server) { e.turn(s, (*zab.Peer).Lead) }
 
-// Follow tells s that leader has won an election.
+// Follow notifies s that leader has won an election.
 func (e *Env) Follow(s, leader *Server) {
 	e.turn(s, func(p *zab.Peer, out *zab.Actions) { p.Follow(leader.ID, out) })
 }
 
-// Propose has a leader propose some txns in one turn and returns their zxids.
+// Propose has a leader propose transactions in one turn and returns their zxids.
 func (e *Env) Propose(s *Server, data ...string) []zab.Zxid {
 	var zs []zab.Zxid
 	e.turn(s, func(p *zab.Peer, out *zab.Actions) {
@@ -402,19 +404,19 @@ func (e *Env) Propose(s *Server, data ...string) []zab.Zxid {
 	return zs
 }
 
-// Barrier asks a server for a barrier.
+// Barrier requests a barrier from a server.
 func (e *Env) Barrier(s *Server, id uint64) {
 	e.checker.Asked(&s.Subject, id)
 	e.turn(s, func(p *zab.Peer, out *zab.Actions) { p.Barrier(id, out) })
 }
 
-// Tick lets one tick pass on a server.
+// Tick advances a server's clock by one tick.
 func (e *Env) Tick(s *Server) { e.turn(s, (*zab.Peer).Tick) }
 
 // Abdicate makes a server leave its role.
 func (e *Env) Abdicate(s *Server) { e.turn(s, (*zab.Peer).Abdicate) }
 
-// Snapshot completes a snapshot file of the tree, and with purge forgets the log before it.
+// Snapshot writes a snapshot of the tree and, if purge is set, discards the log before it.
 func (e *Env) Snapshot(s *Server, purge bool) {
 	z := s.Peer.Delivered()
 	if z == 0 || s.Disk.durable.history.logged(z) == nil || s.Disk.all.aside.last != nil {

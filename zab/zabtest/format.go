@@ -29,7 +29,7 @@ func names(set zab.Set) string {
 	return b.String()
 }
 
-// Z prints a zxid as epoch:counter.
+// Z formats a zxid as epoch:counter.
 func Z(z zab.Zxid) string { return fmt.Sprintf("%d:%d", z.Epoch(), z.Counter()) }
 
 // txns prints 2:1 or 2:1…2:5.
@@ -43,7 +43,7 @@ func txns(ts []zab.Txn) string {
 	return Z(ts[0].Zxid) + "…" + Z(ts[len(ts)-1].Zxid)
 }
 
-// Describe prints a message with the fields that count.
+// Describe formats a message with the fields that its kind uses.
 func Describe(m *zab.Message) string {
 	var b strings.Builder
 	b.WriteString(m.Kind.String())
@@ -84,7 +84,7 @@ func Describe(m *zab.Message) string {
 	return b.String()
 }
 
-// DescribeRecord prints a record as the log would show it.
+// DescribeRecord formats a log record.
 func DescribeRecord(r zab.Record) string {
 	switch r.Kind {
 	case zab.RecordTxn:

@@ -6,7 +6,7 @@ import (
 	"quoll/zab"
 )
 
-// Link is a connection. End 0 dialed.
+// Link is a connection between two servers. End 0 is the one that dialed.
 type Link struct {
 	ends [2]linkEnd
 }
@@ -59,7 +59,7 @@ func (e *Env) removeClosedLinks() {
 	})
 }
 
-// Connect lets the dialing of s succeed.
+// Connect completes the pending dial of s.
 func (e *Env) Connect(s *Server) bool {
 	if s.Peer == nil || s.dialing == 0 {
 		return false
@@ -83,7 +83,7 @@ func (e *Env) Connect(s *Server) bool {
 	return true
 }
 
-// Break breaks a link: both ends see it, and messages on their way are lost.
+// Break breaks a link. Both ends notice, and messages in flight are lost.
 func (e *Env) Break(l *Link) {
 	for i := range l.ends {
 		l.ends[i].inbox, l.ends[i].eof = nil, true
@@ -93,8 +93,8 @@ func (e *Env) Break(l *Link) {
 	}
 }
 
-// Deliver hands the next message to end i of a link, or tells it that the link is down, and
-// reports whether there was anything.
+// Deliver passes the next message, or the news that the link is down, to end i of a link. It
+// reports whether there was anything to deliver.
 func (e *Env) Deliver(l *Link, i int) bool {
 	end := &l.ends[i]
 	if !end.open {
@@ -130,7 +130,7 @@ func (l *Link) Pending(i int) bool {
 	return l.ends[i].open && (len(l.ends[i].inbox) > 0 || l.ends[i].eof)
 }
 
-// Open returns the end of the link that s has open, -1 if there is none.
+// Open returns the end of the link that s has open, or -1 if there is none.
 func (l *Link) Open(s *Server) int {
 	for i := range l.ends {
 		if l.ends[i].server == s && l.ends[i].open {
@@ -140,7 +140,7 @@ func (l *Link) Open(s *Server) int {
 	return -1
 }
 
-// Next returns the kind of the message that Deliver has for end i, 0 if there is none.
+// Next returns the kind of the next message for end i, or 0 if there is none.
 func (l *Link) Next(i int) zab.Kind {
 	if len(l.ends[i].inbox) == 0 {
 		return 0
@@ -148,7 +148,7 @@ func (l *Link) Next(i int) zab.Kind {
 	return l.ends[i].inbox[0].msg.Kind
 }
 
-// Cut breaks all links between two servers and lets none come up; Heal undoes it.
+// Cut breaks all links between two servers and prevents new ones until Heal is called.
 func (e *Env) Cut(a, b *Server) {
 	e.cut[pair(a, b)] = true
 	for _, l := range slices.Clone(e.links) {

@@ -7,14 +7,14 @@ import (
 	"quoll/zab"
 )
 
-// Appended is called when records were written to the log of s.
+// Appended is called when records have been written to the log of s.
 func (c *Checker) Appended(s *Subject, recs []zab.Record) {
 	sv := c.byID[s.ID]
 	for i := range recs {
 		sv.appended++
 		c.judge("I-INC")
 		if sv.appended > sv.handedOut {
-			c.failf(sv, "I-INC", "logs a record that its process never handed out: %v %s", recs[i].Kind, Z(recs[i].Zxid))
+			c.failf(sv, "I-INC", "logs a record that its process never emitted: %v %s", recs[i].Kind, Z(recs[i].Zxid))
 		}
 		c.appendRecord(sv, &recs[i], sv.appended > sv.uncounted)
 	}
@@ -30,7 +30,7 @@ func (c *Checker) appendRecord(s *server, r *zab.Record, counts bool) {
 		c.judge("I-SNAP")
 		rec.txn = c.txns[r.Zxid]
 		if rec.txn == nil || !rec.txn.committed {
-			c.failf(s, "I-SNAP", "installs a snapshot at %s, committed is %s", Z(r.Zxid), Z(c.end.Zxid))
+			c.failf(s, "I-SNAP", "installs a snapshot at %s, but the last commit is %s", Z(r.Zxid), Z(c.end.Zxid))
 			rec.txn = c.newTxn(genesis, zab.Txn{Zxid: r.Zxid})
 		}
 	case zab.RecordTruncate:
@@ -38,7 +38,7 @@ func (c *Checker) appendRecord(s *server, r *zab.Record, counts bool) {
 		// that a later epoch has committed may go (example X1).
 		c.judge("I-TRUNC")
 		if n := min(f.history.last.lastCommitted().depth, c.before(f.accepted+1)); n > 0 && c.end.at(n).Zxid > r.Zxid {
-			c.failf(s, "I-TRUNC", "truncates to %s, committed is %s", Z(r.Zxid), Z(c.end.at(n).Zxid))
+			c.failf(s, "I-TRUNC", "truncates to %s, but %s is committed", Z(r.Zxid), Z(c.end.at(n).Zxid))
 		}
 		if f.history.last.Zxid > r.Zxid {
 			c.seen[truncated]++
@@ -49,7 +49,7 @@ func (c *Checker) appendRecord(s *server, r *zab.Record, counts bool) {
 		}
 		old := min(f.history.last.lastCommitted().depth, c.before(f.accepted+1))
 		if n := f.aside.last.lastCommitted().depth; n < old {
-			c.failf(s, "I-TRUNC", "installs a snapshot with what ends at %s, it had %s, which is committed",
+			c.failf(s, "I-TRUNC", "installs a snapshot whose history ends at %s, but it had %s, which is committed",
 				Z(f.aside.last.Zxid), Z(c.end.at(old).Zxid))
 		}
 	default:
@@ -66,15 +66,15 @@ func (c *Checker) findLogged(s *server, f *fold, x zab.Txn) *txn {
 	last, t := f.target().last, c.txns[x.Zxid]
 	switch {
 	case !last.Zxid.Precedes(x.Zxid):
-		c.failf(s, "I-CHAIN", "logs %s behind %s", Z(x.Zxid), Z(last.Zxid))
+		c.failf(s, "I-CHAIN", "logs %s after %s", Z(x.Zxid), Z(last.Zxid))
 	case t == nil:
-		c.failf(s, "I-INTEGRITY", "logs %s, which nobody proposed", Z(x.Zxid))
+		c.failf(s, "I-INTEGRITY", "logs %s, which was never proposed", Z(x.Zxid))
 	case t.parent != last:
-		c.failf(s, "I-MATCH", "logs %s behind %s, proposed it was behind %s", Z(x.Zxid), Z(last.Zxid), Z(t.parent.Zxid))
+		c.failf(s, "I-MATCH", "logs %s after %s, but it was proposed after %s", Z(x.Zxid), Z(last.Zxid), Z(t.parent.Zxid))
 	case t.sum != chainHash(last.sum, x):
-		c.failf(s, "I-MATCH", "logs %q at %s, proposed was %q", x.Data, Z(x.Zxid), t.Data)
+		c.failf(s, "I-MATCH", "logs %q at %s, but the proposal was %q", x.Data, Z(x.Zxid), t.Data)
 	case x.Zxid.Epoch() >= f.accepted && x.Zxid.Epoch() != f.current:
-		c.failf(s, "I-EPOCH", "logs %s of an epoch that it has not entered (R13): accepted is %d, current %d",
+		c.failf(s, "I-EPOCH", "logs %s from an epoch that it has not entered (R13): accepted epoch %d, current epoch %d",
 			Z(x.Zxid), f.accepted, f.current)
 		return t
 	default:
@@ -83,15 +83,15 @@ func (c *Checker) findLogged(s *server, f *fold, x zab.Txn) *txn {
 	return c.newTxn(last, x)
 }
 
-// Synced is called when the first n records of this process are durable. As for zab.Peer.Durable, the first record that
-// the process handed out is number 1.
+// Synced is called when the first n records of this process are durable. As in zab.Peer.Durable,
+// the process's records are numbered from 1.
 func (c *Checker) Synced(s *Subject, n int) {
 	c.sync(c.byID[s.ID], s.Disk.started+n)
 }
 
 func (c *Checker) sync(s *server, n int) {
 	if appended, _ := s.Disk.Len(); n > appended {
-		c.failf(s, "I-INC", "has %d durable records, only %d were appended", n, appended)
+		c.failf(s, "I-INC", "has %d durable records, but only %d were appended", n, appended)
 		n = appended
 	}
 	if s.Disk.synced < n {
@@ -133,7 +133,7 @@ func (c *Checker) recordDurable(s *server, r *record) {
 			s.acked = 0 // a later leader may cut off txns that were not committed
 		}
 		if e := c.byNumber[f.current]; e != nil && f.accepted == f.current && e.closed && !f.history.covers(e.initial) {
-			c.failf(s, "I-CEHIST", "cuts the initial history of its own epoch %d, up to %s, to %s", f.current,
+			c.failf(s, "I-CEHIST", "truncates the initial history of its own epoch %d, which ends at %s, to %s", f.current,
 				Z(e.initial.Zxid), Z(r.Zxid))
 		}
 	default:
@@ -157,7 +157,7 @@ func (c *Checker) enterEpoch(s *server, r *record) {
 	f := &s.Disk.durable
 	e := c.epoch(r.Epoch)
 	if !e.closed || !f.history.covers(e.initial) {
-		c.failf(s, "I-CEHIST", "has current epoch %d, but %s and not its initial history up to %s",
+		c.failf(s, "I-CEHIST", "has current epoch %d, but its log ends at %s and lacks the initial history up to %s",
 			r.Epoch, Z(f.history.last.Zxid), Z(e.initial.Zxid))
 	}
 	if s.acked.Epoch() != r.Epoch {

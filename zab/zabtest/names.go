@@ -12,5 +12,5 @@ var invariants = []string{
 	"C-SYNC",
 }
 
-// Names returns the names of the invariants that a Checker knows.
+// Names returns the names of the invariants that a Checker checks.
 func Names() []string { return slices.Clone(invariants) }

@@ -2,8 +2,8 @@ package zabtest
 
 import "quoll/zab"
 
-// Quorum reports whether the voters in s can decide for the members of e. Checks ask this and not Ensemble.Quorum, which is
-// what they are to judge: it counts by the definition alone, slowly.
+// Quorum reports whether s contains a quorum of e. It is a slow, direct implementation of the
+// definition. The checks use it instead of Ensemble.Quorum, which is part of the code under test.
 func Quorum(e *zab.Ensemble, s zab.Set) bool {
 	if old, next := e.Change(); next != nil {
 		return Quorum(old, s) && Quorum(next, s)

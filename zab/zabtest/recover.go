@@ -8,7 +8,8 @@ import (
 	"quoll/zab"
 )
 
-// Stopped is called when the process of s has ended. Records that were not durable may come back or not.
+// Stopped is called when the process of s has exited. Records that were not durable may or may not
+// survive.
 func (c *Checker) Stopped(s *Subject) {
 	sv := c.byID[s.ID]
 	sv.handedOut, sv.appended, sv.uncounted = 0, 0, 0
@@ -17,8 +18,9 @@ func (c *Checker) Stopped(s *Subject) {
 	clear(sv.barriers)
 }
 
-// Recovered is called with the state that a new process of s has read from its log. It must be the result of the
-// durable records and any number of those that follow (I-RECOVER). All of these are durable from now on (R19).
+// Recovered is called with the state that a new process of s has read from its log. It must result
+// from the durable records plus some prefix of the remaining ones (I-RECOVER). All of those records
+// are durable from now on (R19).
 func (c *Checker) Recovered(s *Subject, st *zab.State) {
 	sv, d := c.byID[s.ID], s.Disk
 	c.Stopped(s)
@@ -56,7 +58,8 @@ func (c *Checker) Recovered(s *Subject, st *zab.State) {
 	}
 }
 
-// RecoverableAs checks whether a recovery of s may find st and returns why not, nil if it may. It changes nothing.
+// RecoverableAs returns nil if st is a valid recovery result for s, and otherwise the reason why it
+// is not. It changes nothing.
 func (c *Checker) RecoverableAs(s *Subject, st *zab.State) error {
 	if _, err := c.findPrefix(c.byID[s.ID], st); err != nil {
 		err.Server = s.ID
@@ -72,9 +75,9 @@ func (c *Checker) findPrefix(s *server, st *zab.State) (int, *Broken) {
 	found, why := c.search(d.durable, d.pending[d.head:], st)
 	switch {
 	case found >= 0 && s.wiped && !st.Silent && !st.MaybeWiped && st.CurrentEpoch == 0:
-		return 0, broken("I-RECOVER", "has lost its disk and starts as if it had not: it must be silent")
+		return 0, broken("I-RECOVER", "has lost its disk but starts as if it had not: it must be silent")
 	case found >= 0 && !s.copied && st.Silent && st.CurrentEpoch != 0:
-		return 0, broken("I-RECOVER", "is silent, and has entered epoch %d", st.CurrentEpoch)
+		return 0, broken("I-RECOVER", "is silent although it has entered epoch %d", st.CurrentEpoch)
 	case found >= 0:
 		return d.synced + found, nil
 	}
@@ -100,21 +103,23 @@ func (c *Checker) search(f fold, records []record, st *zab.State) (found int, wh
 	}
 }
 
-// Noted is called when s has written down where its log ends, beside the log: it must notice from now on when that is gone.
+// Noted is called when s has recorded the end of its log in a separate file. From then on, it must
+// detect the loss of anything up to that point.
 func (c *Checker) Noted(s *Subject) { s.Disk.note() }
 
-// Harm is what was done to the files of a log.
+// Harm is a kind of corruption of a log's files.
 type Harm uint8
 
-// The kinds of harm.
+// The kinds of corruption.
 const (
-	Spoiled Harm = iota // bytes of one place are others
-	CutOff              // the file ends earlier, or is gone
+	Spoiled Harm = iota // the bytes in one place have changed
+	CutOff              // the file is truncated or missing
 )
 
-// Survives checks what a recovery has found that noticed no harm to the files of s, which does not run. Spoiled bytes may look
-// like a write that was cut off: then they cost the last write, or the end of it. When a file is shorter, all that is not noted may be gone. Everything
-// else that was durable must be there, or recovery must refuse.
+// Survives checks the result of a recovery that did not detect the corruption of the files of s,
+// which must be down. Spoiled bytes may look like a torn write, and may then cost all or the end of
+// the last write. A shortened file may cost everything since the last call to Noted. Everything
+// else that was durable must be present, or recovery must refuse to start.
 func (c *Checker) Survives(s *Subject, h Harm, st *zab.State) error {
 	d := s.Disk
 	if d.foreign && (h == CutOff || len(d.since) == 0) { // what the last write of such a disk was is not known
@@ -129,7 +134,7 @@ func (c *Checker) Survives(s *Subject, h Harm, st *zab.State) error {
 	}
 	if found, why := c.search(f, records, st); found < 0 {
 		why.Server = s.ID
-		why.Text += fmt.Sprintf("; the harm to its files can have taken only the last %d records", len(records))
+		why.Text += fmt.Sprintf("; the corruption can account for only the last %d records", len(records))
 		return why
 	}
 	return nil
@@ -140,23 +145,23 @@ func (c *Checker) compareState(f *fold, st *zab.State) *Broken {
 	last := f.history.last
 	switch {
 	case st.AcceptedEpoch != f.accepted || st.CurrentEpoch != f.current || st.History.Last() != last.Zxid:
-		return broken("I-RECOVER", "finds accepted=%d current=%d last=%s, durable is accepted=%d current=%d last=%s",
+		return broken("I-RECOVER", "recovers accepted=%d current=%d last=%s, but its durable state is accepted=%d current=%d last=%s",
 			st.AcceptedEpoch, st.CurrentEpoch, Z(st.History.Last()), f.accepted, f.current, Z(last.Zxid))
 	case st.History.Base() != st.Horizon:
-		return broken("I-RECOVER", "finds a log from %s on, and a history from %s", Z(st.Horizon), Z(st.History.Base()))
+		return broken("I-RECOVER", "recovers a log that starts at %s but a history that starts at %s", Z(st.Horizon), Z(st.History.Base()))
 	}
 	horizon, snapshot := c.txns[st.Horizon], c.txns[st.Snapshot]
 	switch {
 	case horizon == nil || !last.has(horizon) || horizon.depth < f.history.base.depth:
-		return broken("I-RECOVER", "finds a log from %s on, which is not in its history from %s to %s", Z(st.Horizon),
+		return broken("I-RECOVER", "recovers a log that starts at %s, which is not in its history from %s to %s", Z(st.Horizon),
 			Z(f.history.base.Zxid), Z(last.Zxid))
 	case snapshot == nil || !last.has(snapshot) || snapshot.depth < horizon.depth:
-		return broken("I-RECOVER", "finds a snapshot at %s, which is not in its log from %s to %s", Z(st.Snapshot),
+		return broken("I-RECOVER", "recovers a snapshot at %s, which is not in its log from %s to %s", Z(st.Snapshot),
 			Z(st.Horizon), Z(last.Zxid))
 	case !snapshot.committed:
-		return broken("I-RECOVER", "finds a snapshot at %s, committed is %s", Z(st.Snapshot), Z(c.end.Zxid))
+		return broken("I-RECOVER", "recovers a snapshot at %s, but the last commit is %s", Z(st.Snapshot), Z(c.end.Zxid))
 	case len(st.Tail) != last.depth-snapshot.depth:
-		return broken("I-RECOVER", "finds %d txns from %s to %s, there are %d", len(st.Tail), Z(st.Snapshot), Z(last.Zxid),
+		return broken("I-RECOVER", "recovers %d transactions from %s to %s, but there are %d", len(st.Tail), Z(st.Snapshot), Z(last.Zxid),
 			last.depth-snapshot.depth)
 	}
 	// A history is a table of epochs. The ends of all of them are right if what precedes the first
@@ -164,7 +169,7 @@ func (c *Checker) compareState(f *fold, st *zab.State) *Broken {
 	for t := last; t.depth > horizon.depth; {
 		first := t.at(max(horizon.depth, t.depth-int(t.Zxid.Counter())+1))
 		if floor, ok := st.History.Floor(first.Zxid); first != horizon && (!ok || floor != first.parent.Zxid) {
-			return broken("I-RECOVER", "finds a history in which %s follows %s and not %s", Z(first.Zxid), Z(floor),
+			return broken("I-RECOVER", "recovers a history in which %s follows %s instead of %s", Z(first.Zxid), Z(floor),
 				Z(first.parent.Zxid))
 		}
 		if t = first.parent; first == horizon {
@@ -174,13 +179,13 @@ func (c *Checker) compareState(f *fold, st *zab.State) *Broken {
 	t := last
 	for i := len(st.Tail) - 1; i >= 0; i, t = i-1, t.parent {
 		if x := &st.Tail[i]; x.Zxid != t.Zxid || !bytes.Equal(x.Data, t.Data) {
-			return broken("I-RECOVER", "finds %q at %s, it logged %q at %s", x.Data, Z(x.Zxid), t.Data, Z(t.Zxid))
+			return broken("I-RECOVER", "recovers %q at %s, but it logged %q at %s", x.Data, Z(x.Zxid), t.Data, Z(t.Zxid))
 		}
 	}
 	return nil
 }
 
-// Wiped is called when s, which does not run, has lost its disk, and with it its promises and acks.
+// Wiped is called when s, which must be down, has lost its disk and with it its promises and acks.
 func (c *Checker) Wiped(s *Subject) {
 	sv := c.byID[s.ID]
 	c.Stopped(s)
@@ -199,14 +204,15 @@ func (c *Checker) Wiped(s *Subject) {
 	}
 }
 
-// Expendable reports whether the protocol stays safe when the disk of s is lost. Zab relies on three things on
-// the disk of a voter.
+// Expendable reports whether the protocol remains safe if the disk of s is lost. Zab relies on
+// three things on a voter's disk:
 //
-//   - What is committed: a quorum of the others must hold all of it.
-//   - Its acks, which a leader may still count: all acked txns must be committed, or a leader counts a copy
-//     that is gone.
-//   - Its promises: no other voter may still be in an epoch below the highest that s has promised. Without its
-//     promise, s could help that epoch to commit a txn that the leader of the higher epoch does not get.
+//   - Committed transactions. A quorum of the other servers must hold all of them.
+//   - Its acks, which a leader may still count. Every transaction that it acked must be committed,
+//     or a leader could count a copy that no longer exists.
+//   - Its promises. No other voter may still be in an epoch below the highest that s has promised.
+//     Having lost that promise, s could help the older epoch commit a transaction that the newer
+//     epoch's leader never receives.
 //
 // An observer is always expendable.
 func (c *Checker) Expendable(s *Subject) bool {

@@ -2,8 +2,9 @@ package zabtest
 
 import "quoll/zab"
 
-// Heard is called when a message has reached s, before its Peer gets it. A learner may serve after UPTODATE on a link of
-// its present role (R13); the Checker does not rely on what the Peer says about that.
+// Heard is called when a message reaches s, before its Peer receives it. A learner may serve only
+// after UPTODATE on a link of its current role (R13), and the Checker does not take the Peer's word
+// for that.
 func (c *Checker) Heard(s *Subject, link zab.LinkID, m *zab.Message) {
 	if m.Kind != zab.UpToDate || s.Peer == nil {
 		return
@@ -16,9 +17,9 @@ func (c *Checker) Heard(s *Subject, link zab.LinkID, m *zab.Message) {
 	}
 }
 
-// Responds is called when s answers a client (T7): with the result of the txn z or, if z is 0, with a read. A txn that
-// s learned in broadcast to be committed may be answered even after the role has ended, because no later leader can
-// undo it (D2).
+// Responds is called when s responds to a client (T7), with the result of transaction z or, if z is
+// 0, of a read. If s learned during broadcast that a transaction is committed, it may respond even
+// after the role has ended, because no later leader can undo the transaction (D2).
 func (c *Checker) Responds(s *Subject, z zab.Zxid) {
 	if c.err != nil {
 		return
@@ -26,15 +27,15 @@ func (c *Checker) Responds(s *Subject, z zab.Zxid) {
 	c.judge("T7")
 	sv := c.byID[s.ID]
 	if s.Peer == nil {
-		c.failf(sv, "T7", "answers a client and is down")
+		c.failf(sv, "T7", "responds to a client while it is down")
 		return
 	}
 	if t := c.txns[z]; z != 0 && (t == nil || !t.committed) {
-		c.failf(sv, "T7", "answers a client with %s, committed is %s", Z(z), Z(c.end.Zxid))
+		c.failf(sv, "T7", "responds to a client with %s, but the last commit is %s", Z(z), Z(c.end.Zxid))
 	}
 	was, now := sv.view, viewOf(s.Peer)
 	if late := z != 0 && z <= sv.knownCommitted; !late && !c.broadcasts(sv, was, now) && !c.broadcasts(sv, now, now) {
-		c.failf(sv, "T7", "answers a client in %v/%v of epoch %d and has not been told that it may", now.role, now.phase, now.epoch)
+		c.failf(sv, "T7", "responds to a client in %v/%v of epoch %d before it is allowed to serve", now.role, now.phase, now.epoch)
 	}
 }
 
@@ -69,7 +70,7 @@ func (c *Checker) checkMessageSize(s *server, m *zab.Message) {
 		bytes += len(m.Requests[i].Body)
 	}
 	if most := batchBytes + c.TxnBytes; bytes > most {
-		c.failf(s, "I-BUDGET", "sends %s of %d bytes, %d may be in one", Describe(m), bytes, most)
+		c.failf(s, "I-BUDGET", "sends %s of %d bytes; the limit is %d", Describe(m), bytes, most)
 	}
 }
 
@@ -77,6 +78,6 @@ func (c *Checker) checkMessageSize(s *server, m *zab.Message) {
 // is too large to send (ZOOKEEPER-4306).
 func (c *Checker) checkTxnSize(s *server, x *zab.Txn) {
 	if c.TxnBytes != 0 && len(x.Data) > c.TxnBytes {
-		c.failf(s, "I-BUDGET", "proposes %d bytes at %s, a txn has %d at most", len(x.Data), Z(x.Zxid), c.TxnBytes)
+		c.failf(s, "I-BUDGET", "proposes %d bytes at %s; the limit for a transaction is %d", len(x.Data), Z(x.Zxid), c.TxnBytes)
 	}
 }

@@ -2,13 +2,14 @@ package zabtest
 
 import "quoll/zab"
 
-// Restored is called when the disk of s, which does not run, was replaced by one with the state st: an older copy, or
-// a log that lost its end without a trace. The promises and acks since then are lost, so s must be Expendable, and st
-// must end with a committed txn. If st is silent, the disk is a copy of another server's, and the process knows that.
+// Restored is called when the disk of s, which must be down, has been replaced by one with the
+// state st: an older copy, or a log that has undetectably lost its tail. The promises and acks
+// since then are lost, so s must be Expendable and st must end with a committed transaction. If st
+// is silent, the disk is a copy of another server's, and the process knows it.
 func (c *Checker) Restored(s *Subject, st *zab.State) {
 	last, horizon := c.txns[st.History.Last()], c.txns[st.Horizon]
 	if last == nil || horizon == nil || !last.committed {
-		panic("zabtest: a disk that ends with what is not committed is not within the budget")
+		panic("zabtest: a restored disk that ends with an uncommitted transaction exceeds the fault budget")
 	}
 	c.Wiped(s)
 	sv := c.byID[s.ID]

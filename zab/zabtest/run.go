@@ -7,7 +7,8 @@ import (
 	"quoll/zab"
 )
 
-// Run lets all pending events happen, except on blocked disks and held links, until there are none. No tick passes.
+// Run performs pending events until none are left, except on blocked disks and held links. It does
+// not advance the clock.
 func (e *Env) Run() {
 	for e.Err() == nil && e.round() {
 	}
@@ -42,8 +43,9 @@ func (e *Env) round() bool {
 	return some
 }
 
-// Elect holds a correct election if one is possible. Looking servers follow a leader that a quorum can reach. Without
-// one, the most recent of them leads if a quorum of them can reach it. A leader that is cut off does not notice.
+// Elect holds a correct election, if possible. Looking servers follow a leader that a quorum can
+// reach. If there is none, the most recent of them leads, provided that a quorum of them can reach
+// it. A partitioned leader is not notified.
 func (e *Env) Elect() {
 	leader := e.reachableLeader()
 	if leader == nil {
@@ -109,8 +111,9 @@ func better(ensemble *zab.Ensemble, a, b *Server) *Server {
 	return b
 }
 
-// Converge ends all faults, restarts the servers that are down and checks that they reach the same state within a
-// limited number of ticks: one leader, all in broadcast, the same history and the same tree.
+// Converge heals all faults, restarts the servers that are down, and checks that all servers reach
+// the same state within a bounded number of ticks: one leader, every server in broadcast, and
+// identical histories and trees.
 func (e *Env) Converge() error {
 	clear(e.cut)
 	clear(e.hold)
@@ -141,7 +144,7 @@ func (e *Env) Converge() error {
 func (e *Env) agree() error {
 	for _, s := range e.servers {
 		if n := e.checker.Applied(&s.Subject); e.Err() == nil && n != len(e.checker.Canon()) {
-			e.fail(s, "L-CONV", "applied %d txns of %d", n, len(e.checker.Canon()))
+			e.fail(s, "L-CONV", "applied %d of %d transactions", n, len(e.checker.Canon()))
 		}
 	}
 	return e.Err()

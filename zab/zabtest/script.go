@@ -11,31 +11,32 @@ import (
 	"quoll/zab"
 )
 
-// Script runs the commands of a trace file. Servers are letters, zxids epoch:counter.
+// Script runs the commands of a trace file. Servers are written as letters, and zxids as
+// epoch:counter.
 //
 //	ensemble voters=3 [observers= init= sync= ping= maxcounter= window=]
-//	start A B [silent]      start processes; silent: on a disk that was lost
+//	start A B [silent]      start processes; silent: after losing the disk
 //	establish A B C         start what is down; all leave their roles, A leads, the others follow
-//	lead A / follow B A     the oracle decides, rightly or not; an older role ends
-//	elect                   an honest oracle decides for all that are Looking
-//	connect B               the dialing of B succeeds
+//	lead A / follow B A     set an election result, right or wrong; ends the previous role
+//	elect                   hold a correct election among the servers that are Looking
+//	connect B               B's pending dial succeeds
 //	deliver A B [n=2]       the next messages from A arrive at B
 //	sync A [n=1]            the disk syncs everything, or the next n records
 //	propose A x y           in one turn
 //	barrier A id=1
-//	tick [A] [n=5] [run]    run: everything happens between the ticks
+//	tick [A] [n=5] [run]    run: perform all pending events between ticks
 //	snapshot A [purge]
 //	hold A B / release A B  during run, what A sends does not arrive at B
 //	block A / unblock A     the disk stops syncing during run
-//	crash A B [kill]        power cut, what is not synced is lost; kill: the page cache survives
-//	break A B               the link breaks; cut A B: and none comes up until heal A B
+//	crash A B [kill]        power failure, losing unsynced data; kill: the page cache survives
+//	break A B               the link breaks; cut A B: also prevents new links until heal A B
 //	abdicate A
-//	forge A B kind=Commit [zxid= epoch=]  A's side of the link to B says something wrong
-//	run                     everything that waits happens, until all is quiet
+//	forge A B kind=Commit [zxid= epoch=]  inject an invalid message from A to B
+//	run                     perform pending events until none are left
 //	show, log A
-//	converge                faults end, all restart, all must agree
+//	converge                heal faults, restart servers, and check that all agree
 //
-// Any command takes quiet: its events are not shown.
+// Every command accepts the argument quiet, which hides its events.
 type Script struct {
 	env *Env
 }
@@ -89,7 +90,7 @@ func each(do func(*Env, *Server)) command {
 	}
 }
 
-// Handle runs one command and returns what happened, line by line.
+// Handle runs one command and returns its events, one per line.
 func (s *Script) Handle(d *datadriven.TestData) (string, error) {
 	if d.Cmd == "ensemble" {
 		s.env = New(Options{
@@ -101,7 +102,7 @@ func (s *Script) Handle(d *datadriven.TestData) (string, error) {
 	}
 	do, ok := commands[d.Cmd]
 	if !ok || s.env == nil {
-		return "", fmt.Errorf("no command %q, or no ensemble yet", d.Cmd)
+		return "", fmt.Errorf("unknown command %q, or no ensemble yet", d.Cmd)
 	}
 	var b strings.Builder
 	s.env.trace = &b
@@ -195,7 +196,7 @@ func (s *Script) deliver(d *datadriven.TestData, on []*Server) error {
 			return err
 		}
 		if !s.env.Deliver(l, i) {
-			return fmt.Errorf("nothing on its way from %s to %s", Name(on[0].ID), Name(on[1].ID))
+			return fmt.Errorf("no message in flight from %s to %s", Name(on[0].ID), Name(on[1].ID))
 		}
 	}
 	return nil

@@ -2,7 +2,7 @@ package zabtest
 
 import "quoll/zab"
 
-// Turn is called with the Actions of a server, after Flush and before they are performed.
+// Turn is called with a server's Actions, after Flush and before they are performed.
 func (c *Checker) Turn(s *Subject, out *zab.Actions) {
 	sv, now := c.byID[s.ID], viewOf(s.Peer)
 	if c.err != nil {
@@ -39,7 +39,7 @@ func (c *Checker) checkRecord(s *server, now view, r *zab.Record) {
 		case s.leads != nil && (leads || r.Zxid.Epoch() == s.leads.number):
 			c.checkProposal(s, zab.Txn{Zxid: r.Zxid, Data: r.Data})
 		case stays && now.role == zab.Looking:
-			c.failf(s, "I-INC", "logs %s and has no leader", Z(r.Zxid))
+			c.failf(s, "I-INC", "logs %s without having a leader", Z(r.Zxid))
 		}
 	case zab.RecordAcceptedEpoch:
 		c.judge("T4")
@@ -53,16 +53,16 @@ func (c *Checker) checkRecord(s *server, now view, r *zab.Record) {
 				c.recordLeader(s, r.Epoch, was.incarnation) // it closed discovery and then left
 			}
 		case leads && was.phase == zab.Broadcast:
-			c.failf(s, "T5", "takes current epoch %d while it broadcasts", r.Epoch)
+			c.failf(s, "T5", "adopts current epoch %d during broadcast", r.Epoch)
 		case now.role == zab.Looking, now.phase == zab.Discovery, was.phase == zab.Broadcast:
-			c.failf(s, "T4", "takes current epoch %d in %v/%v", r.Epoch, was.role, was.phase)
+			c.failf(s, "T4", "adopts current epoch %d in %v/%v", r.Epoch, was.role, was.phase)
 		}
 	case zab.RecordTruncate, zab.RecordInstall, zab.RecordAbandon:
 		c.judge("T3")
 		switch {
 		case !stays && !leads:
 		case leads && was.phase == zab.Broadcast:
-			c.failf(s, "T5", "writes %v %s while it broadcasts", r.Kind, Z(r.Zxid))
+			c.failf(s, "T5", "writes %v %s during broadcast", r.Kind, Z(r.Zxid))
 		case leads, now.role == zab.Looking, was.phase == zab.Broadcast, r.Kind == zab.RecordAbandon:
 			c.failf(s, "T3", "writes %v %s in %v/%v", r.Kind, Z(r.Zxid), was.role, was.phase)
 		}
@@ -82,13 +82,13 @@ func (c *Checker) checkProposal(s *server, x zab.Txn) {
 	old := c.txns[x.Zxid]
 	switch {
 	case x.Zxid.Epoch() != e.number:
-		c.failf(s, "I-UNIQ", "proposes %s, it leads epoch %d", Z(x.Zxid), e.number)
+		c.failf(s, "I-UNIQ", "proposes %s, but leads epoch %d", Z(x.Zxid), e.number)
 	case old != nil:
-		c.failf(s, "I-UNIQ", "proposes %q at %s, which is %q", x.Data, Z(x.Zxid), old.Data)
+		c.failf(s, "I-UNIQ", "proposes %q at %s, which already holds %q", x.Data, Z(x.Zxid), old.Data)
 	case !e.established:
 		c.failf(s, "I-PROPEST", "proposes %s, but only %s have adopted epoch %d", Z(x.Zxid), names(e.adopters), e.number)
 	case x.Zxid.Counter() == 0 || parent == nil:
-		c.failf(s, "T5", "proposes %s and has not proposed what comes before", Z(x.Zxid))
+		c.failf(s, "T5", "proposes %s without having proposed its predecessor", Z(x.Zxid))
 	default:
 		c.addTxn(parent, x)
 		if !e.proposed {
@@ -131,7 +131,7 @@ func (c *Checker) checkFirstProposal(s *server, e *epoch) {
 	c.judge("I-PI")
 	n := min(c.reached, c.before(e.number))
 	if t := c.end.at(n); !e.initial.has(t) {
-		c.failf(s, "I-PI", "begins to broadcast in epoch %d without %s, which was delivered", e.number, Z(t.Zxid))
+		c.failf(s, "I-PI", "starts to broadcast in epoch %d without %s, which was delivered", e.number, Z(t.Zxid))
 	}
 }
 
@@ -154,9 +154,9 @@ func (c *Checker) checkRole(s *server, was, now view) {
 	case now.role == zab.Leading && (!s.voter || c.Members == nil && !c.ensemble.Electable(s.ID) || p.Silent()),
 		now.role == zab.Following && (!s.voter || p.Silent()),
 		now.role == zab.Observing && s.voter && !s.Observes && !s.silent && !was.silent && !same: // it may have got its vote back later in this turn
-		c.failf(s, "T6", "is %v, which it may not be", now.role)
+		c.failf(s, "T6", "is %v, which is not allowed for this server", now.role)
 	case now.committed < was.committed, now.delivered < was.delivered:
-		c.failf(s, "T2", "goes back from committed %s, applied %s to committed %s, applied %s", Z(was.committed),
+		c.failf(s, "T2", "regresses from committed %s, applied %s to committed %s, applied %s", Z(was.committed),
 			Z(was.delivered), Z(now.committed), Z(now.delivered))
 	}
 }
@@ -181,6 +181,6 @@ func (c *Checker) checkPrefix(s *server, now view) {
 	c.judge("I-PS")
 	if last := l.Peer.LastLogged(); t.Zxid > last ||
 		t.Zxid.Epoch() != now.epoch && !c.epoch(now.epoch).initial.has(t) {
-		c.failf(s, "I-PS", "has %s, its leader %s has not: that ends at %s", Z(t.Zxid), Name(l.ID), Z(last))
+		c.failf(s, "I-PS", "has %s, but its leader %s does not: the leader's history ends at %s", Z(t.Zxid), Name(l.ID), Z(last))
 	}
 }
