@@ -146,3 +146,30 @@ func TestChangeToLearnFrom(t *testing.T) {
 	require.Equal(t, byte('-'), lines[1][0])
 	require.Equal(t, 1, strings.Count(string(code), lines[1][1:]+"\n"), lines[1])
 }
+
+// The manual stays short. The generated part of a page does not count.
+func TestPageSizes(t *testing.T) {
+	for name, text := range pages(t) {
+		limit := 25_000
+		switch name {
+		case "README.md":
+			limit = 7_000
+		case "docs/PROTOCOL.md":
+			continue
+		}
+		handWritten, _, _ := strings.Cut(text, "\n<!-- Generated from ")
+		if len(handWritten) > limit {
+			t.Errorf("%s has %d bytes; the limit is %d: shorten it or split it by topic", name, len(handWritten), limit)
+		}
+	}
+}
+
+// The README links to every page of the manual.
+func TestReadmeListsEveryPage(t *testing.T) {
+	texts := pages(t)
+	for name := range texts {
+		if name != "README.md" && !strings.Contains(texts["README.md"], "]("+name+")") {
+			t.Errorf("README.md does not link to %s: add it to the table of pages", name)
+		}
+	}
+}
