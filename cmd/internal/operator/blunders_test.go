@@ -212,7 +212,7 @@ func (w *world) snapshotDisk(m *machine) disk {
 	require.NoError(w.t, err)
 	w.copyDir(dir+"/data", m.path(dataDir))
 	w.copyDir(dir+"/log", m.path(logDir))
-	return disk{dir, m, m.detached, m.lineage}
+	return disk{dir, m, m.detached, append(group{m}, m.lineage...)}
 }
 
 // install replaces a stopped server's directories, unless that would roll back its own disk.
@@ -226,7 +226,7 @@ func (w *world) install(m *machine, d disk) {
 	if !w.oneIn(8) {
 		m.writeID()
 	}
-	m.damaged, m.detached, m.lineage = true, d.detached || d.from.home != m.home, append(group{m}, d.lineage...)
+	m.damaged, m.detached, m.lineage = true, d.detached || d.from.home != m.home, d.lineage
 }
 
 func (w *world) copyDisks(_ *ensemble, victims group) {

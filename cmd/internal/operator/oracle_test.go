@@ -49,7 +49,7 @@ type machine struct {
 	// has told it to leave. Such a server may serve another history.
 	detached bool
 	had      []string // the znodes it last served as a member of its ensemble
-	lineage  group    // the machines whose own disk this one is, or is a copy of
+	lineage  group    // the machines through which this disk has been copied since it was last in sync
 }
 
 // group is a set of machines, in the order of their creation.
@@ -238,7 +238,7 @@ func (w *world) checkEnsemble(e *ensemble, written map[*machine]string, views ma
 	w.checkVoters(e, views[members[len(members)-1]])
 	for _, m := range e.machines {
 		if v := views[m]; v != nil && v.has(latest) {
-			m.damaged, m.detached, m.had, m.lineage = false, false, v.names, group{m}
+			m.damaged, m.detached, m.had, m.lineage = false, false, v.names, nil
 		}
 	}
 }
