@@ -20,44 +20,44 @@ import (
 	"quoll/jepsen/workload"
 )
 
-// Options say what to test, and how.
+// Options configures a test run.
 type Options struct {
 	Target  Target
-	Servers int // of a target that is started here
+	Servers int // ensemble size, if the run starts the target
 
 	Workload string
-	Nemesis  []string // kinds of fault; "all": all that can be done here
+	Nemesis  []string // fault kinds; "all" means every available kind
 	Seed     uint64
 	For      time.Duration
-	Rate     float64 // requests per second in all; 0: as fast as the workload thinks
+	Rate     float64 // total requests per second; 0 lets the workload set the pace
 	Clients  int
-	Pipeline int // requests of a client that may be open; 0: the driver's own
+	Pipeline int // outstanding requests per client; 0 means the driver's default
 	Session  time.Duration
-	Network  string // NetworkAuto and so on
-	LinkTLS  bool   // servers that are started here talk to each other with TLS
-	Strict   bool   // plain reads are judged as if they were linearizable
+	Network  string // one of the Network constants
+	LinkTLS  bool   // use TLS between the servers that the run starts
+	Strict   bool   // check plain reads for linearizability too
 
-	Dir  string // for the servers' directories; they are left there when the run fails
-	Keep bool   // or always
+	Dir  string // holds the servers' directories, which are kept if the run fails
+	Keep bool   // keep the directories even if the run passes
 
-	Search time.Duration // for C-LINW; 0: DefaultSearch
+	Search time.Duration // time limit for C-LINW; 0 means DefaultSearch
 }
 
-// Kinds of network.
+// Network kinds.
 const (
-	NetworkAuto       = "auto"       // namespaces where they can be made, else proxies
+	NetworkAuto       = "auto"       // namespaces if available, otherwise proxies
 	NetworkNamespaces = "namespaces" // see network.Switch
 	NetworkProxies    = "proxies"
-	NetworkNone       = "none" // the loopback interface, which nothing breaks
+	NetworkNone       = "none" // the loopback interface, without network faults
 )
 
-// DefaultSearch is the time that C-LINW may take for a history.
+// DefaultSearch is the default time limit for C-LINW on one history.
 const DefaultSearch = 30 * time.Second
 
-// Verdict is what a check found.
+// Verdict is the result of one check.
 type Verdict struct {
 	Check   string `json:"check"`
-	Means   string `json:"means"` // what holds, in a sentence
+	Means   string `json:"means"` // the guarantee, in one sentence
 	Outcome string `json:"outcome"`
 	Why     string `json:"why,omitempty"`
 }
@@ -70,28 +70,28 @@ const (
 	NotApplicable = "not applicable"
 )
 
-// Result is what came of a run.
+// Result is the outcome of a run.
 type Result struct {
 	Options    Options
-	Version    string // as the servers tell it
+	Version    string // as reported by the servers
 	NetworkIs  string
 	Began      time.Time
 	Outcome    *driver.Outcome
 	Figures    *driver.Figures
 	Faults     []nemesis.Fault
-	Kinds      []string // of fault, that were to be drawn from
-	Skipped    []string // kinds that could not be done here, and why
+	Kinds      []string // enabled fault kinds
+	Skipped    []string // unavailable fault kinds, with reasons
 	Record     *Record
 	Verdicts   []Verdict
 	Violations []check.Violation
 	Logs       []Line
-	Left       error // why there are still znodes of this run in a target that runs already; nil: there are none
+	Left       error // why the run's znodes remain in an external target; nil if they were removed
 }
 
-// OK reports whether nothing was violated.
+// OK reports whether the run has no violations.
 func (r *Result) OK() bool { return Good(r.Verdicts) }
 
-// Good reports whether none of some verdicts is that something was violated.
+// Good reports whether none of the verdicts is a violation.
 func Good(verdicts []Verdict) bool {
 	return !slices.ContainsFunc(verdicts, func(v Verdict) bool { return v.Outcome == Violated })
 }
@@ -108,14 +108,15 @@ type execution struct {
 	res      *Result
 }
 
-// Run runs a test. It calls progress about once a second, unless that is nil.
+// Run runs a test. It calls progress, if not nil, about once per second.
 func Run(ctx context.Context, opts Options, progress func(driver.Progress, []nemesis.Fault)) (*Result, error) {
 	if opts.Search == 0 {
 		opts.Search = DefaultSearch
 	}
 	if opts.Target.Addresses != nil {
 		if len(opts.Nemesis) > 0 {
-			return nil, errors.New("campaign: servers that run already are broken by commands of their own, not by " + strings.Join(opts.Nemesis, ", "))
+			return nil, errors.New("campaign: faults in an external ensemble need custom break " +
+				"and heal commands; cannot inject " + strings.Join(opts.Nemesis, ", "))
 		}
 		opts.Servers = len(opts.Target.Addresses)
 	}
@@ -297,7 +298,8 @@ func (b *execution) connect() (err error) {
 			return err
 		}
 	default:
-		return fmt.Errorf("campaign: there is no network %q: auto, namespaces, proxies or none", kind)
+		return fmt.Errorf("campaign: unknown network %q: use auto, namespaces, proxies or none",
+			kind)
 	}
 	b.res.NetworkIs = b.network.Kind()
 	return nil

@@ -1,6 +1,7 @@
-// Package campaign runs one test of an ensemble from beginning to end: it starts servers, lets clients
-// work while a nemesis breaks things, makes all whole, reads everything from each server, and judges.
+// Package campaign runs one test of an ensemble from start to finish. It starts the servers, runs a
+// workload while a nemesis injects faults, heals the faults, reads all data from every server, and
+// checks the history.
 //
-// What must hold: a run that could not be carried out is an error and no verdict; a check that could
-// not decide says so; and the servers' own word counts for nothing but to find the leader.
+// Invariants: a run that could not be carried out is an error, not a verdict; a check that could
+// not decide says so; and the servers' own status reports are used only to find the leader.
 package campaign

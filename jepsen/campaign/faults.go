@@ -27,14 +27,14 @@ func (x *breaker) faultsSoFar() []nemesis.Fault {
 	return x.command.faults()
 }
 
-// Names that stand for several kinds of fault.
+// Names of fault groups.
 const (
-	All     = "all"     // every kind that can be done
-	Few     = "few"     // a few of those, as the seed draws them
-	Members = "members" // those that change who is in the ensemble, if it can be changed
+	All     = "all"     // every available kind
+	Few     = "few"     // a few available kinds, chosen by the seed
+	Members = "members" // membership changes, if the target supports them
 )
 
-// Groups are these names.
+// Groups lists the names of the fault groups.
 var Groups = []string{All, Few, Members}
 
 // few is how many kinds Few is.
@@ -88,17 +88,17 @@ func drawNames(names []string, seed uint64) []string {
 	return names[:min(few, len(names))]
 }
 
-// Notes says of kinds of fault that were done what their names do not.
+// Notes returns caveats about the injected fault kinds that their names do not convey.
 func (r *Result) Notes() (all []string) {
 	if slices.ContainsFunc(r.Faults, func(f nemesis.Fault) bool { return f.Kind == "clock" && !f.Failed }) {
-		all = append(all, "clock: a server was started again with its monotonic clock at an offset; no clock stepped while its server ran, "+
-			"and that of the wall is the machine's")
+		all = append(all, "clock: a server was restarted with an offset on its monotonic clock; "+
+			"no clock jumped while a server was running, and the wall clock was unchanged")
 	}
 	return all
 }
 
-// NeverDone lists the kinds of fault that could have been drawn and did not happen to any server: a run says
-// nothing about them.
+// NeverDone lists the enabled fault kinds that were never injected. The run says nothing about
+// them.
 func (r *Result) NeverDone() (all []string) {
 	var undrawn []string
 	for _, kind := range r.Kinds {
@@ -122,7 +122,7 @@ func (r *Result) NeverDone() (all []string) {
 		}
 	}
 	if len(undrawn) > 0 {
-		all = append(all, strings.Join(undrawn, ", ")+": not drawn in this time")
+		all = append(all, strings.Join(undrawn, ", ")+": not selected during this run")
 	}
 	return all
 }
@@ -190,7 +190,7 @@ func (c *commands) shell(command string) error {
 	out, err := cmd.CombinedOutput()
 	switch {
 	case ctx.Err() != nil:
-		return fmt.Errorf("%q took longer than %v", command, c.timeout)
+		return fmt.Errorf("%q timed out after %v", command, c.timeout)
 	case err != nil:
 		return fmt.Errorf("%q: %w: %s", command, err, bytes.TrimSpace(out))
 	}

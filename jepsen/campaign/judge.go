@@ -18,17 +18,18 @@ import (
 // protocolName is the check for answers that the protocol does not allow.
 const protocolName = "PROTOCOL"
 
-// Record is what a run is judged by; written to a file, it can be judged again by checks that know more.
+// Record holds all the evidence from a run. A saved record can be checked again later, for example
+// by improved checks.
 type Record struct {
 	Target   string
 	Workload string
 	Seed     uint64
-	Clients  int // of the workload; after them come those that read each server at the end
+	Clients  int // workload clients; the clients of the final survey follow them
 	Strict   bool
 	History  *history.History
 	Faults   []driver.Fault    // PROTOCOL
 	Unserved []check.Violation // SERVE
-	Excused  []string          // why SERVE holds all the same
+	Excused  []string          // why SERVE holds nevertheless
 }
 
 // Write writes a record as compressed JSON.
@@ -37,23 +38,23 @@ func (r *Record) Write(w io.Writer) error {
 	return errors.Join(json.NewEncoder(z).Encode(r), z.Close())
 }
 
-// ReadRecord reads what Write has written.
+// ReadRecord reads a record written by Write.
 func ReadRecord(r io.Reader) (*Record, error) {
 	z, err := gzip.NewReader(r)
 	if err != nil {
-		return nil, fmt.Errorf("campaign: this is no record of a run: %w", err)
+		return nil, fmt.Errorf("campaign: invalid run record: %w", err)
 	}
 	rec := &Record{}
 	if err = errors.Join(json.NewDecoder(z).Decode(rec), z.Close()); err == nil && rec.History == nil {
-		err = errors.New("there is no history in it")
+		err = errors.New("it contains no history")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("campaign: this is no record of a run: %w", err)
+		return nil, fmt.Errorf("campaign: invalid run record: %w", err)
 	}
 	return rec, nil
 }
 
-// Judge looks at all that was recorded. search bounds C-LINW.
+// Judge runs every check on the record. search is the time limit for C-LINW.
 func (r *Record) Judge(search time.Duration) (verdicts []Verdict, violations []check.Violation) {
 	limits := check.DefaultLimits
 	limits.Moves, limits.Search, limits.Strict = false, search, r.Strict
@@ -77,10 +78,11 @@ func (r *Record) Judge(search time.Duration) (verdicts []Verdict, violations []c
 			v.Outcome, v.Why = NotApplicable, "the history has no evidence for it"
 		}
 		if name == "C-HOLD" && !own {
-			v.Outcome, v.Why = NotApplicable, "ZooKeeper does not promise it: a server that is cut off keeps its clients until syncLimit is over"
+			v.Outcome, v.Why = NotApplicable, "ZooKeeper does not guarantee it: a partitioned "+
+				"server keeps its clients until syncLimit has passed"
 		}
 		if slices.Contains(byClients, name) {
-			v.Why = "by what clients can prove, who have not seen the committed sequence"
+			v.Why = "checked against client observations only, without the committed sequence"
 		}
 		for _, x := range violations {
 			switch {

@@ -13,7 +13,7 @@ import (
 
 // Line is a line of a server's log.
 type Line struct {
-	Server int       `json:"server"` // from 1
+	Server int       `json:"server"` // numbered from 1
 	At     time.Time `json:"at"`
 	Text   string    `json:"text"`
 }
@@ -96,12 +96,12 @@ func selectLines(all []Line, moments []time.Time, most, ends int) (kept []Line) 
 	next := 0
 	for _, i := range order {
 		if i > next {
-			kept = append(kept, Line{Server: all[i].Server, At: all[next].At, Text: fmt.Sprintf("… %d lines are left out here …", i-next)})
+			kept = append(kept, Line{Server: all[i].Server, At: all[next].At, Text: fmt.Sprintf("… %d lines omitted …", i-next)})
 		}
 		kept, next = append(kept, all[i]), i+1
 	}
 	if left := len(all) - next; left > 0 {
-		kept = append(kept, Line{Server: all[next].Server, At: all[next].At, Text: fmt.Sprintf("… %d lines are left out here …", left)})
+		kept = append(kept, Line{Server: all[next].Server, At: all[next].At, Text: fmt.Sprintf("… %d lines omitted …", left)})
 	}
 	return kept
 }

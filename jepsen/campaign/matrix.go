@@ -7,10 +7,10 @@ import (
 	"quoll/jepsen/workload"
 )
 
-// Sizes of matrices.
+// Matrix sizes.
 const (
-	Quick = "quick" // a few workloads under crashes, pauses, partitions and changes of the members, for CI
-	Full  = "full"  // every workload under every fault, for as long as there is time
+	Quick = "quick" // for CI: a few workloads under crashes, pauses, partitions and reconfiguration
+	Full  = "full"  // every workload under every fault, until the time limit
 )
 
 // quick are the runs of the short matrix. Every second one has TLS between the servers.
@@ -32,12 +32,12 @@ const (
 	fullRun  = 60 * time.Second
 )
 
-// QuickLength is how long clients work in all runs of the short matrix together.
+// QuickLength is the total workload time of the quick matrix.
 func QuickLength() time.Duration { return time.Duration(len(quick)) * quickRun }
 
-// Matrix returns the runs of a matrix, base being what they have in common. A full one goes on until the
-// time is over: every workload in turn, one round under all faults and the next under a few that are drawn,
-// two rounds with base's number of servers and two with five.
+// Matrix returns the runs of a matrix, each derived from base. The full matrix continues until the
+// time limit. Each round runs every workload in turn. Rounds alternate between all faults and a
+// random few, and every two rounds the ensemble size alternates between base's and five.
 func Matrix(size string, base Options, seed uint64, total time.Duration) (all []Options) {
 	if size == Quick {
 		for i, q := range quick {

@@ -3,25 +3,31 @@ package campaign
 // means says of each check what holds when it does, for readers who do not know its name. docs/PROTOCOL.md has
 // where each one is made.
 var means = map[string]string{
-	"C-LINW":     "Writes, and reads behind a sync, happen one after the other, in an order that agrees with the clock.",
-	"C-DUR":      "A write that was acknowledged is never lost.",
-	"C-ONCE":     "No request takes effect twice.",
-	"C-ZXIDORD":  "A write that began after another had been acknowledged has the higher zxid.",
-	"C-FIFO":     "The requests of a client take effect, and are answered, in the order in which it sent them.",
-	"C-RYW":      "A client sees what it has written itself.",
-	"C-MONO":     "A client never sees an older state than it has seen before, whatever server it is at.",
-	"C-READ":     "A read shows what the writes up to its zxid have made, and nothing else.",
-	"C-SYNC":     "A read behind a sync shows all that was acknowledged before the sync was sent.",
-	"C-WATCH1":   "A client hears of a change from its watch before it sees the change.",
-	"C-WATCH2":   "Every watch event has a change that caused it, and a one-shot watch fires once.",
-	"C-WATCH3":   "No watch event is lost.",
-	"C-SESS":     "A session does not expire too early, and one that is over never comes back.",
-	"C-EPHLIFE":  "An ephemeral znode lives exactly as long as its session.",
-	"C-SEQ":      "The name of a sequential znode is given once.",
-	"C-MULTI":    "A multi happens whole or not at all, and nobody sees half of one.",
-	"C-LOCK":     "Of two writes that expect the same version only one succeeds, so that a lock with a fence has one holder.",
-	"C-HOLD":     "A client that is cut off knows it before its session ends for others: nobody else holds its lock while it believes that it does.",
-	protocolName: "Every answer is one that the protocol has, and is that of the oldest request.",
-	sameName:     "At the end all servers show the same data.",
-	serveName:    "No server ends by itself, and all serve again when the faults are over.",
+	"C-LINW": "Writes, and reads that follow a sync, are linearizable: they take effect one " +
+		"at a time, in an order consistent with real time.",
+	"C-DUR":     "An acknowledged write is never lost.",
+	"C-ONCE":    "No request takes effect twice.",
+	"C-ZXIDORD": "A write sent after another was acknowledged has the higher zxid.",
+	"C-FIFO": "A client's requests take effect, and are answered, in the order in which it " +
+		"sent them.",
+	"C-RYW":  "A client sees its own writes.",
+	"C-MONO": "A client never sees a state older than one it has already seen, on any server.",
+	"C-READ": "A read reflects exactly the writes up to its zxid.",
+	"C-SYNC": "A read that follows a sync reflects every write acknowledged before the sync " +
+		"was sent.",
+	"C-WATCH1":  "A client receives a watch event before it sees the change that triggered it.",
+	"C-WATCH2":  "Every watch event is caused by a change, and a one-shot watch fires only once.",
+	"C-WATCH3":  "No watch event is lost.",
+	"C-SESS":    "A session never expires early, and never comes back once it has ended.",
+	"C-EPHLIFE": "An ephemeral znode lives exactly as long as its session.",
+	"C-SEQ":     "The name of a sequential znode is assigned only once.",
+	"C-MULTI":   "A multi is applied atomically, and no client sees part of one.",
+	"C-LOCK": "Of two writes that expect the same version only one succeeds, so a fenced lock " +
+		"has only one holder.",
+	"C-HOLD": "A partitioned client is disconnected before others see its session end, so no " +
+		"other client holds its lock while it believes that it does.",
+	protocolName: "Every reply is well-formed and matches the oldest outstanding request.",
+	sameName:     "At the end of the run, all servers have the same data.",
+	serveName: "No server exits unexpectedly, and all servers serve again once the faults are " +
+		"healed.",
 }

@@ -72,7 +72,8 @@ func same(h *history.History, first int) []check.Violation {
 		for _, other := range all[1:] {
 			a, b := v.plain(all[0].res, volatile, changing), v.plain(other.res, volatile, changing)
 			if a != b {
-				differ = append(differ, fmt.Sprintf("%q: server %d shows %s, server %d %s", v.path, all[0].server, a, other.server, b))
+				differ = append(differ, fmt.Sprintf("%q: server %d shows %s, server %d shows %s",
+					v.path, all[0].server, a, other.server, b))
 				proof = append(proof, all[0].op, other.op)
 			}
 		}
@@ -81,7 +82,8 @@ func same(h *history.History, first int) []check.Violation {
 		return nil
 	}
 	const told = 3
-	text := fmt.Sprintf("at the end, behind a sync, servers show different states (%d differences): %s", len(differ), strings.Join(differ[:min(told, len(differ))], "; "))
+	text := fmt.Sprintf("the servers' states differ after the final sync (%d differences): %s",
+		len(differ), strings.Join(differ[:min(told, len(differ))], "; "))
 	proof = proof[:min(2*told, len(proof))]
 	return []check.Violation{{Check: sameName, Text: text, At: h.Ops[slices.Max(proof)].Return, Ops: proof}}
 }
@@ -111,9 +113,11 @@ func (v view) plain(res *history.Result, volatile, changing map[string]bool) str
 // znode is the data of a znode and its stat, without what children that come and go leave in it.
 func (v view) znode(res *history.Result, changing map[string]bool) string {
 	s := &res.Stat
-	text := fmt.Sprintf("version %d of %v, created by %v at %d, changed at %d, aversion %d, with %s", s.Version, s.Mzxid, s.Czxid, s.Ctime, s.Mtime, s.Aversion, content(res))
+	text := fmt.Sprintf("version %d, mzxid %v, czxid %v, ctime %d, mtime %d, aversion %d, with %s",
+		s.Version, s.Mzxid, s.Czxid, s.Ctime, s.Mtime, s.Aversion, content(res))
 	if !changing[v.path] {
-		text += fmt.Sprintf(", cversion %d, %d children, the last change of which was %v", s.Cversion, s.NumChildren, s.Pzxid)
+		text += fmt.Sprintf(", cversion %d, %d children, pzxid %v",
+			s.Cversion, s.NumChildren, s.Pzxid)
 	}
 	return text
 }
@@ -127,7 +131,8 @@ func content(res *history.Result) string {
 	if len(res.Data) <= most {
 		return fmt.Sprintf("data %q", res.Data)
 	}
-	return fmt.Sprintf("%d bytes %q… of the digest %.8x", len(res.Data), res.Data[:most/2], sha256.Sum256(res.Data))
+	return fmt.Sprintf("%d bytes %q… with digest %.8x",
+		len(res.Data), res.Data[:most/2], sha256.Sum256(res.Data))
 }
 
 func parentOf(path string) string {

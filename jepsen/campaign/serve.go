@@ -24,7 +24,7 @@ func (b *execution) recovered(err error) error {
 	case errors.As(err, &gone):
 		b.lost = append(b.lost, err)
 	default:
-		return fmt.Errorf("campaign: the faults could not be undone: %w", err)
+		return fmt.Errorf("campaign: cannot heal the faults: %w", err)
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func (b *execution) fullDisk(server int) bool {
 func (b *execution) excused() (all []string) {
 	for i := range b.size() {
 		if b.cluster.Ended(i) != nil && b.fullDisk(i) {
-			all = append(all, fmt.Sprintf("server %d ended by itself while its disk was full", i+1))
+			all = append(all, fmt.Sprintf("server %d exited while its disk was full", i+1))
 		}
 	}
 	return all

@@ -16,7 +16,7 @@ const (
 	provenBy = 8   // operations that are shown with a violation
 )
 
-// Report returns the result for people; command does the same again.
+// Report converts the result to a report. command is the command line that repeats the run.
 func (r *Result) Report(command string) (*report.Run, error) {
 	h := r.Outcome.History
 	out := &report.Run{

@@ -11,30 +11,30 @@ import (
 	"quoll/transport/fourletter"
 )
 
-// Target is what is tested: servers that are started here, from their zoo.cfg, or an ensemble that runs
-// already.
+// Target is the system under test: either servers that the run starts from a zoo.cfg, or an
+// external ensemble that is already running.
 type Target struct {
 	Name    string
 	Command func(zooCfg string) []string
-	Extra   []string // lines for zoo.cfg
+	Extra   []string // additional zoo.cfg lines
 
-	Addresses   []string       // of one that runs already; then the rest is its own business
-	Root        string         // the znode there below which runs make theirs; "": the root
-	Access      client.Options // how clients get in: TLS, logins and identities
-	Break, Heal string         // commands that break something of it and make it whole
+	Addresses   []string       // of an external ensemble, which the run does not manage
+	Root        string         // parent of the run's znodes in an external ensemble; "" means /
+	Access      client.Options // client TLS, authentication and identities
+	Break, Heal string         // commands that inject and heal a fault in an external ensemble
 }
 
-// Quoll is the target of a binary.
+// Quoll returns the target for a quoll binary.
 func Quoll(binary string) Target {
 	return Target{Name: "quoll", Command: cluster.Quoll(binary)}
 }
 
-// ZooKeeper is the target of Apache ZooKeeper, whose jars are in lib.
+// ZooKeeper returns the target for Apache ZooKeeper, whose jars are in lib.
 func ZooKeeper(lib string) Target {
 	return Target{Name: "zookeeper", Command: cluster.ZooKeeper(lib)}
 }
 
-// Running is the target of servers that run already.
+// Running returns the target for an ensemble that is already running.
 func Running(addresses []string) Target {
 	return Target{Name: strings.Join(addresses, ","), Addresses: addresses}
 }

@@ -27,7 +27,7 @@ func (b *execution) prepareRoot(ctx context.Context) error {
 	for i, address := range b.Target.Addresses {
 		s, err := b.Target.session(ctx, address)
 		if err != nil {
-			return fmt.Errorf("campaign: %s does not serve: %w", address, trimPrefix(err))
+			return fmt.Errorf("campaign: %s is not serving: %w", address, trimPrefix(err))
 		}
 		if i == 0 {
 			err = b.createRoot(ctx, s)
@@ -38,7 +38,7 @@ func (b *execution) prepareRoot(ctx context.Context) error {
 			err = closed
 		}
 		if err != nil {
-			return fmt.Errorf("campaign: make a znode to work below, at %s: %w", address, err)
+			return fmt.Errorf("campaign: create the run's root znode on %s: %w", address, err)
 		}
 	}
 	return nil
@@ -76,7 +76,8 @@ func (b *execution) removeRoot(ctx context.Context) error {
 		err = errors.Join(deleteTree(ctx, s, b.workRoot), s.Close(ctx))
 	}
 	if err != nil {
-		return fmt.Errorf("campaign: %s and the znodes below it are still there: %w; quoll delete --recursive removes them", b.workRoot, err)
+		return fmt.Errorf("campaign: cannot delete %s and its descendants: %w; remove them with "+
+			"quoll delete --recursive", b.workRoot, err)
 	}
 	return nil
 }

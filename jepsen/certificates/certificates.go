@@ -1,4 +1,4 @@
-// Package certificates makes the certificates of an ensemble that is tested with TLS between its servers.
+// Package certificates generates certificates for test ensembles that use TLS between servers.
 package certificates
 
 import (
@@ -10,7 +10,8 @@ import (
 	"quoll/secure"
 )
 
-// Write writes a new authority into dir, and one certificate for all hosts. Both are valid for a year from now.
+// Write generates a CA and one certificate for all hosts in dir. Both are valid for a year from
+// now.
 func Write(dir string, hosts []string, now time.Time) (secure.Settings, error) {
 	s := secure.Settings{
 		KeyStore:   secure.Store{Location: filepath.Join(dir, "server.pem")},

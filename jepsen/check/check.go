@@ -8,47 +8,49 @@ import (
 	"quoll/jepsen/history"
 )
 
-// Violation is a broken promise.
+// Violation is evidence that a guarantee does not hold.
 type Violation struct {
-	Check string // the name in docs/PROTOCOL.md, as C-MONO
-	Text  string // for people
+	Check string // its name in docs/PROTOCOL.md, such as C-MONO
+	Text  string // human-readable explanation
 	At    history.Moment
-	Ops   []int // what proves it: indices in History.Ops
+	Ops   []int // the evidence, as indices into History.Ops
 
-	// Undecided says that a check ran out of time: the history is neither found good nor bad.
+	// Undecided means that the check timed out without accepting or rejecting the history.
 	Undecided bool
 }
 
-// Limits say what a check may assume about the servers that made a history.
+// Limits describes what the checks may assume about the servers that produced a history.
 type Limits struct {
-	// Rate is how much faster than the history's clock a server's clock may run, in parts per million: a session may
-	// expire that much earlier.
+	// Rate is how much faster a server's clock may run than the history's, in parts per million. A
+	// session may expire that much earlier.
 	Rate int64
-	// TouchUs is how long, in microseconds, a server may serve a client before the leader learns of it: the time
-	// between reports, the ticks of syncLimit, and the delay of the link. A request keeps its session alive from that
-	// much earlier. With a negative value only the opening of a connection counts, which the leader always sees.
+	// TouchUs is how long, in microseconds, a server may serve a client before the leader learns of
+	// it: the report interval plus syncLimit plus the link delay. A request renews its session as
+	// of that much earlier. If TouchUs is negative, only the opening of a connection counts,
+	// because the leader always sees it.
 	TouchUs int64
-	// Answered is how long a session lives at least after any answer to its client, in thousandths of its timeout. 0:
-	// no such promise.
+	// Answered is the minimum time that a session survives after any reply to its client, in
+	// thousandths of its timeout. Zero means no such guarantee.
 	Answered int64
-	// Holds says that a server that is cut off closes its clients' connections before their sessions end. ZooKeeper's
-	// servers keep them until syncLimit has passed.
+	// Holds means that a partitioned server disconnects its clients before their sessions expire.
+	// ZooKeeper keeps them connected until syncLimit has passed.
 	Holds bool
-	// Writes says that a write keeps its session alive, even if its server does not report the client as active.
+	// Writes means that a write renews its session even if the client's server does not report the
+	// client as active.
 	Writes bool
-	// Moves says that only the real leader lets a session continue on another connection. Otherwise a deposed
-	// leader may allow it, and the next leader does not know of it.
+	// Moves means that only the current leader can move a session to another connection. Otherwise
+	// a deposed leader may allow a move that its successor does not know about.
 	Moves bool
-	// Search is the time that C-LINW may take for a history.
+	// Search limits the time that C-LINW spends on one history.
 	Search time.Duration
-	// Strict makes C-LINW check plain reads, too. No server of this kind promises that they are linearizable; it is for
-	// seeing a stale read.
+	// Strict makes C-LINW check plain reads too. ZooKeeper-compatible servers do not guarantee
+	// linearizable reads; use it to demonstrate a stale read.
 	Strict bool
-	// Judged, if it is set, is told how often each check had something to judge.
+	// Judged, if set, receives the number of cases that each check examined.
 	Judged map[string]int
 }
 
-// DefaultLimits hold for servers with any clock that a machine can have, and any ticks.
+// DefaultLimits allows for any realistic clock drift and any tick length.
 var DefaultLimits = Limits{Rate: 100_000, TouchUs: -1, Writes: true, Moves: true, Holds: true, Search: 5 * time.Second}
 
 // checks are all checks. less: the check finds less when History.Commits is not known.
@@ -89,7 +91,7 @@ func Names() []string {
 // All runs every check with DefaultLimits.
 func All(h *history.History) []Violation { return AllWithin(h, DefaultLimits) }
 
-// AllWithin runs every check. What happened first is first.
+// AllWithin runs every check and returns the violations in chronological order.
 func AllWithin(h *history.History, l Limits) []Violation {
 	s := newAnalysis(h, l)
 	all := s.faults
@@ -100,12 +102,12 @@ func AllWithin(h *history.History, l Limits) []Violation {
 	return all
 }
 
-// Applicable returns the names of the checks that a history has the evidence for: all, also where nobody
-// has seen the committed sequence.
+// Applicable returns the names of the checks for which a history has enough evidence. That is all
+// of them, even if the committed sequence is unknown.
 func Applicable(*history.History) []string { return Names() }
 
-// ByClients returns the names of the checks that find less in this history than they could, because the committed
-// sequence is not known and they have only what the clients have seen.
+// ByClients returns the names of the checks that are weaker on this history because its committed
+// sequence is unknown and they can use only the clients' observations.
 func ByClients(h *history.History) []string {
 	var names []string
 	for _, c := range checks {
@@ -121,8 +123,8 @@ func Linearizable(h *history.History) []Violation {
 	return newAnalysis(h, DefaultLimits).linearizable()
 }
 
-// Durable is C-DUR: every acknowledged write is in the committed sequence, under the zxid and
-// with the result that its client was told.
+// Durable is C-DUR: every acknowledged write is in the committed sequence, with the zxid and result
+// that its client received.
 func Durable(h *history.History) []Violation { return newAnalysis(h, DefaultLimits).durable() }
 
 // Once is C-ONCE: no request takes effect twice, and nothing takes effect without a request.
@@ -131,10 +133,10 @@ func Once(h *history.History) []Violation {
 	return append(s.faults, s.once()...)
 }
 
-// ZxidOrder is C-ZXIDORD: a write that returned before another was called has the lower zxid.
+// ZxidOrder is C-ZXIDORD: a write that returned before another was invoked has the lower zxid.
 func ZxidOrder(h *history.History) []Violation { return newAnalysis(h, DefaultLimits).zxidOrder() }
 
-// FIFO is C-FIFO: on a connection answers come, and writes take effect, in the order of asking.
+// FIFO is C-FIFO: on each connection, replies arrive and writes take effect in request order.
 func FIFO(h *history.History) []Violation { return newAnalysis(h, DefaultLimits).fifo() }
 
 // ReadYourWrites is C-RYW: a read reflects the earlier writes of its session.
@@ -142,43 +144,45 @@ func ReadYourWrites(h *history.History) []Violation {
 	return newAnalysis(h, DefaultLimits).readYourWrites()
 }
 
-// Monotonic is C-MONO: a session never sees a state older than one that it has seen.
+// Monotonic is C-MONO: a session never sees a state older than one it has already seen.
 func Monotonic(h *history.History) []Violation { return newAnalysis(h, DefaultLimits).monotonic() }
 
-// Reads is C-READ: every read returns what the committed sequence up to its header's zxid makes.
+// Reads is C-READ: every read returns the state of the committed sequence at its reply's zxid.
 func Reads(h *history.History) []Violation { return newAnalysis(h, DefaultLimits).reads() }
 
-// Sync is C-SYNC: a sync covers everything that any client had seen before it was called.
+// Sync is C-SYNC: a sync covers everything that any client had seen before it was invoked.
 func Sync(h *history.History) []Violation { return newAnalysis(h, DefaultLimits).sync() }
 
-// WatchOrder is C-WATCH1: a connection gets the event of a change before it can read the change, and not before the
-// change happens.
+// WatchOrder is C-WATCH1: a watch event arrives after its change happens and before the connection
+// can read the change.
 func WatchOrder(h *history.History) []Violation { return newAnalysis(h, DefaultLimits).watchOrder() }
 
-// WatchTruth is C-WATCH2: every event is that of a watch and of a change, and comes once.
+// WatchTruth is C-WATCH2: every event matches a watch and a change, and is delivered only once.
 func WatchTruth(h *history.History) []Violation { return newAnalysis(h, DefaultLimits).watchTruth() }
 
-// WatchDelivery is C-WATCH3: no event is left out.
+// WatchDelivery is C-WATCH3: no watch event is lost.
 func WatchDelivery(h *history.History) []Violation {
 	return newAnalysis(h, DefaultLimits).watchDelivery()
 }
 
-// Sessions is C-SESS: a closed session stays closed, and ids are never used again.
+// Sessions is C-SESS: a closed session stays closed, and session IDs are never reused.
 func Sessions(h *history.History) []Violation { return newAnalysis(h, DefaultLimits).sessions() }
 
-// Ephemerals is C-EPHLIFE: ephemerals go with their session, which does not expire too early.
+// Ephemerals is C-EPHLIFE: ephemerals are deleted with their session, which never expires early.
 func Ephemerals(h *history.History) []Violation { return newAnalysis(h, DefaultLimits).ephemerals() }
 
-// Sequences is C-SEQ: a parent gives out each sequence number once.
+// Sequences is C-SEQ: a parent assigns each sequence number only once.
 func Sequences(h *history.History) []Violation { return newAnalysis(h, DefaultLimits).sequences() }
 
-// Multis is C-MULTI: the results of a multi say that all of it happened, at once, or nothing.
+// Multis is C-MULTI: the results of a multi show that it was applied atomically or not at all.
 func Multis(h *history.History) []Violation { return newAnalysis(h, DefaultLimits).multis() }
 
-// Locks is C-LOCK: of two writes on the same condition one fails, and fences only go up.
+// Locks is C-LOCK: of two writes with the same precondition one fails, and fencing tokens only
+// increase.
 func Locks(h *history.History) []Violation { return newAnalysis(h, DefaultLimits).locks() }
 
-// Holds is C-HOLD: a client knows that it is cut off before other clients see that its session has ended.
+// Holds is C-HOLD: a client learns that it is disconnected before other clients see its session
+// end.
 func Holds(h *history.History) []Violation { return newAnalysis(h, DefaultLimits).holds() }
 
 // maxViolations is how many violations one check reports at most.

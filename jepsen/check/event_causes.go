@@ -32,7 +32,8 @@ func (e *eventChecker) findPhantoms() {
 			why = e.p.checkCause(x, told[h])
 		}
 		if why != "" {
-			e.phantom.add(x.At, nil, fmt.Sprintf("%s of change %s: %s", e.s.event(i), hex(x.Zxid), why))
+			e.phantom.add(x.At, nil, fmt.Sprintf("%s for change %s: %s",
+				e.s.event(i), hex(x.Zxid), why))
 		}
 	}
 }
@@ -62,9 +63,9 @@ func (e *eventChecker) useWatch(x *history.Event, watches map[string][]watched) 
 	case found:
 		return ""
 	case left:
-		return "its watch is for what comes later"
+		return "its watch was set after the change"
 	default:
-		return "no watch for it was left on this connection, or it was told already"
+		return "no matching watch was set on this connection, or it had already fired"
 	}
 }
 
@@ -84,17 +85,17 @@ func (p *partial) checkCause(x *history.Event, nth int) string {
 	case times >= nth:
 		return ""
 	case times > 0 && !p.unnumbered(p.acked[x.Zxid]):
-		return "it was told already"
+		return "it was already delivered"
 	}
 	if op, known := p.made(x.Zxid); known {
 		goes := x.Type == wire.EventNodeDeleted || x.Type == wire.EventNodeChildrenChanged
 		if goes && p.s.h.Ops[op].Op.Kind == wire.OpCloseSession {
 			return ""
 		}
-		return fmt.Sprintf("nothing of the kind has happened: it is %s that took that zxid", p.s.op(op))
+		return fmt.Sprintf("no such change happened: that zxid belongs to %s", p.s.op(op))
 	}
 	if !p.mayHaveBeen(x.Type, x.Path, x.Zxid) {
-		return "nobody can have made such a change"
+		return "no request could have made such a change"
 	}
 	return ""
 }
@@ -134,14 +135,14 @@ func (e *eventChecker) checkMadeUp(x *history.Event) string {
 		}
 		m.used = true
 		if !e.mayBeWithheld(o, x.Path) && !e.p.missedAny(x, o) {
-			return fmt.Sprintf("%s has missed no such change", e.s.op(m.op))
+			return fmt.Sprintf("%s missed no such change", e.s.op(m.op))
 		}
 		return ""
 	}
 	if outside {
-		return "it was made up, but outside of a setWatches"
+		return "it was replayed outside a setWatches"
 	}
-	return "no setWatches had to make it up"
+	return "no setWatches required it to be replayed"
 }
 
 // mayBeWithheld reports whether the event of a replayed watch may have waited for its connection to

@@ -300,7 +300,8 @@ func (e *eventChecker) reportMissing(watch int, h *knownChange) {
 	i := slices.IndexFunc(e.answers, func(x seen) bool { return h0.Ops[watch].Return.Before(x.at) && shows(&x) >= h.zxid })
 	x := &e.answers[i]
 	ops := append([]int{watch, h.op}, x.ops()...)
-	e.missing.add(x.at, ops, fmt.Sprintf("%s of %q of change %s, %s, was never told over a connection on which %s had left a watch and %s shows %s",
+	e.missing.add(x.at, ops, fmt.Sprintf("%s of %q for change %s, %s, was never delivered on a "+
+		"connection where %s had set a watch and %s shows %s",
 		h.kind, h.path, hex(h.zxid), e.s.op(h.op), e.s.op(watch), e.s.item(x), hex(x.zxid)))
 }
 
@@ -315,7 +316,8 @@ func (e *eventChecker) checkCatchUp(w *watched, list []knownChange) {
 			return
 		}
 		if w.wakes(h.kind, h.path) || h.kind == wire.EventNodeCreated {
-			e.missing.add(o.Return, []int{h.op, w.op}, fmt.Sprintf("%s was answered at %s with zxid %s without any event of %q, although %s changed it with %s",
+			e.missing.add(o.Return, []int{h.op, w.op}, fmt.Sprintf("%s was answered at %s with "+
+				"zxid %s and no event for %q, although %s changed it with %s",
 				e.s.op(w.op), seconds(o.Return), hex(o.Zxid), w.path, e.s.op(h.op), hex(h.zxid)))
 			return
 		}

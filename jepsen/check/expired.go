@@ -63,7 +63,8 @@ func (s *analysis) whyOver(id zab.SessionID) string {
 	if e.toldAt.IsZero() {
 		return "the session was closed with " + hex(s.end(id))
 	}
-	return fmt.Sprintf("its client was told at %s that the session is over, and %s, which was called later, was answered with %s",
+	return fmt.Sprintf("its client learned at %s that the session had expired, and %s, which was "+
+		"invoked later, was answered with %s",
 		seconds(e.toldAt), s.op(e.by), hex(e.zxid))
 }
 
@@ -104,7 +105,8 @@ func (s *analysis) checkExpiredEarly(r *report) {
 		done[c.Asked] = true
 		last, touched := s.lastTouch(c.Asked, c.Joined, 0)
 		if touched && c.Joined.At < last.until(s.limits.Rate) {
-			r.add(c.Joined, nil, fmt.Sprintf("client %d was told at %s that %s with a timeout of %d ms is over, but it had %s not before %s",
+			r.add(c.Joined, nil, fmt.Sprintf("client %d learned at %s that %s with a timeout of "+
+				"%d ms had expired, but it had %s no earlier than %s",
 				c.Client, seconds(c.Joined), session(c.Asked), last.timeoutMs, last.what, seconds(history.Moment{At: last.at})))
 		}
 	}

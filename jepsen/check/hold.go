@@ -30,7 +30,8 @@ func (s *analysis) holds() []Violation {
 			if first, again := s.firstAgain(id, end.zxid, end.at); again && first < c.TimeoutMs {
 				continue // its client counts on more than a new leader knows of
 			}
-			r.add(end.at, end.ops, fmt.Sprintf("client %d took itself for connected to server %d, with %s, when that was over for others: %s",
+			r.add(end.at, end.ops, fmt.Sprintf("client %d still considered itself connected to "+
+				"server %d with %s after others saw that session end: %s",
 				c.Client, c.Server, session(id), end.how))
 		}
 	}
@@ -65,7 +66,7 @@ func (s *analysis) endsShown() (ends map[zab.SessionID]shownEnd, order []zab.Ses
 				at, ok = shown(int64(c.Zxid))
 			}
 			if ok && c.Xid == 0 {
-				ends[id] = shownEnd{at, "its end is " + c.Zxid.String() + ", which a client could see at " + seconds(at), nil, int64(c.Zxid)}
+				ends[id] = shownEnd{at, "it ended with zxid " + c.Zxid.String() + ", which a client could see at " + seconds(at), nil, int64(c.Zxid)}
 			}
 		}
 	} else {
@@ -113,7 +114,8 @@ func (s *analysis) shownAbsent(ends map[zab.SessionID]shownEnd) {
 				return false
 			}
 			if _, known := ends[e.session]; !known {
-				ends[e.session] = shownEnd{o.Return, fmt.Sprintf("%s misses its ephemeral %q, which nobody has deleted", s.op(i), e.path), []int{e.op, i}, o.Zxid}
+				ends[e.session] = shownEnd{o.Return, fmt.Sprintf("%s does not show its ephemeral "+
+					"%q, which no client deleted", s.op(i), e.path), []int{e.op, i}, o.Zxid}
 			}
 			return true
 		})

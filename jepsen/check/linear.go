@@ -33,7 +33,8 @@ func (s *analysis) linearizable() []Violation {
 		last := p.firstIllegal(time.Now().Add(s.limits.Search))
 		o := &s.h.Ops[p.indices[last]]
 		v := Violation{Check: r.check, At: o.Return, Ops: p.until(last)}
-		v.Text = fmt.Sprintf("no order of the operations on %q up to %s, which returned %s at %s, explains their answers",
+		v.Text = fmt.Sprintf("the operations on %q up to %s, which returned %s at %s, are not "+
+			"linearizable",
 			p.path, s.op(p.indices[last]), outcome(o), seconds(o.Return))
 		if w := p.missed(last); w >= 0 {
 			v.Ops = []int{p.indices[w], p.indices[last]}
@@ -189,7 +190,7 @@ func (s *analysis) missedText(write, read int) string {
 	if r.Result.Code == wire.OK {
 		older = "version " + strconv.Itoa(int(r.Result.Stat.Version))
 	}
-	return fmt.Sprintf("%s returned %s although %s was acknowledged at %s, to %s",
+	return fmt.Sprintf("%s returned %s although %s was acknowledged at %s, for %s",
 		s.op(read), older, newer, seconds(w.Return), s.op(write))
 }
 
@@ -199,7 +200,7 @@ func outcome(o *history.Operation) string {
 	case o.Result.Code != wire.OK:
 		return o.Result.Code.Name()
 	case o.Op.Kind == wire.OpGetData:
-		return fmt.Sprintf("%s in version %d", data(o.Result.Data), o.Result.Stat.Version)
+		return fmt.Sprintf("%s at version %d", data(o.Result.Data), o.Result.Stat.Version)
 	case o.Op.Kind == wire.OpExists || o.Op.Kind == wire.OpSetData:
 		return fmt.Sprintf("version %d", o.Result.Stat.Version)
 	default:

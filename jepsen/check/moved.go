@@ -39,7 +39,8 @@ func (s *analysis) checkMoved(r *report) {
 			old, now := s.conn(w.op), s.conn(newest)
 			if !old.Joined.IsZero() && old.Joined.Before(now.Dialed) {
 				r.add(s.h.Ops[w.op].Call, []int{newest, w.op}, fmt.Sprintf(
-					"%s took effect with zxid %s over a connection that its session had left: %s had taken effect with %s over the next one",
+					"%s took effect with zxid %s on a connection that its session had left: %s "+
+						"had already taken effect with %s on the next connection",
 					s.op(w.op), hex(w.zxid), s.op(newest), hex(s.zxid(newest))))
 			}
 			if now.Dialed.Before(old.Dialed) {

@@ -57,9 +57,11 @@ func (s *analysis) answersInOrder(r *report, ops []int) {
 		case !o.Known():
 			open = i
 		case open >= 0:
-			r.add(o.Return, []int{open, i}, fmt.Sprintf("%s was answered, but not %s before it on its connection", s.op(i), s.op(open)))
+			r.add(o.Return, []int{open, i}, fmt.Sprintf("%s was answered, but the earlier %s on "+
+				"the same connection was not", s.op(i), s.op(open)))
 		case last >= 0 && o.Return.Before(s.h.Ops[last].Return):
-			r.add(o.Return, []int{last, i}, fmt.Sprintf("%s was answered at %s, before %s that came first on its connection",
+			r.add(o.Return, []int{last, i}, fmt.Sprintf("%s was answered at %s, before %s, which "+
+				"was sent earlier on the same connection",
 				s.op(i), seconds(o.Return), s.op(last)))
 		default:
 			last = i
@@ -181,7 +183,7 @@ func (s *analysis) item(x *seen) string {
 	case x.isEvent():
 		return s.event(x.event)
 	default:
-		return fmt.Sprintf("the answer to a ping at %s", seconds(x.at))
+		return fmt.Sprintf("the ping reply at %s", seconds(x.at))
 	}
 }
 
@@ -337,13 +339,15 @@ func (s *analysis) watchOrder() []Violation {
 			}
 			switch {
 			case !x.isEvent() && x.zxid < event.zxid:
-				r.add(x.at, x.ops(), fmt.Sprintf("%s of change %s came before the change could be seen: %s reflects %s only",
+				r.add(x.at, x.ops(), fmt.Sprintf("%s for change %s arrived before the change was "+
+					"visible: %s reflects only %s",
 					s.event(event.event), hex(event.zxid), s.item(&x), hex(x.zxid)))
 			case !x.isEvent() && x.zxid >= answer.zxid:
 				answer = x
 			case !x.isEvent():
 			case answer.zxid >= x.zxid:
-				r.add(x.at, answer.ops(), fmt.Sprintf("%s of change %s came after %s had shown %s at %s",
+				r.add(x.at, answer.ops(), fmt.Sprintf("%s for change %s arrived after %s had "+
+					"shown %s at %s",
 					s.event(x.event), hex(x.zxid), s.item(&answer), hex(answer.zxid), seconds(answer.at)))
 			default:
 				s.checkEventTime(r, x.event)
@@ -361,7 +365,8 @@ func (s *analysis) checkEventTime(r *report, event int) {
 	e := &s.h.Events[event]
 	if !s.complete {
 		if op, known := s.byClients().acked[e.Zxid]; known && e.At.Before(s.h.Ops[op].Call) {
-			r.add(e.At, []int{op}, fmt.Sprintf("%s came before its cause, %s", s.event(event), s.op(op)))
+			r.add(e.At, []int{op}, fmt.Sprintf("%s arrived before its cause, %s",
+				s.event(event), s.op(op)))
 		}
 		return
 	}
@@ -371,6 +376,7 @@ func (s *analysis) checkEventTime(r *report, event int) {
 	}
 	c := &s.h.Commits[i]
 	if asked := s.asked[request{c.Session, c.Xid}]; len(asked) == 1 && e.At.Before(s.h.Ops[asked[0]].Call) {
-		r.add(e.At, asked, fmt.Sprintf("%s came before its cause, %s", s.event(event), s.op(asked[0])))
+		r.add(e.At, asked, fmt.Sprintf("%s arrived before its cause, %s",
+			s.event(event), s.op(asked[0])))
 	}
 }

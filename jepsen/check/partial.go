@@ -297,7 +297,8 @@ func (p *partial) infer() {
 func (p *partial) twice(op, read int, first, second version) Violation {
 	o := &p.s.h.Ops[read]
 	return Violation{Check: "C-ONCE", At: o.Return, Ops: []int{op, read}, Text: fmt.Sprintf(
-		"%s shows at %s that %s took effect with zxid %s at %q, but it also did with %s at %q",
+		"%s shows at %s that %s took effect with zxid %s at %q, but it also took effect with %s "+
+			"at %q",
 		p.s.op(read), seconds(o.Return), p.s.op(op), hex(second.zxid), second.path, hex(first.zxid), first.path)}
 }
 

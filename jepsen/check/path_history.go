@@ -93,12 +93,13 @@ func (l *pathHistory) next(c *claim) *fault {
 	case c.how == claimAfter:
 		f = l.p.ownZxid(c)
 	case c.exists && c.mzxid != 0 && (c.mzxid > c.zxid || c.czxid > c.mzxid):
-		f = l.fault(c, "a change of "+hex(max(c.mzxid, c.czxid))+", later than what it reflects", nil)
+		f = l.fault(c, "a change with zxid "+hex(max(c.mzxid, c.czxid))+", which is later than the "+
+			"reply's zxid", nil)
 	case c.hasData && c.how == claimRead && !l.p.wasWritten(l.path, c):
-		f = l.fault(c, data(c.data)+", which nobody has written", nil)
+		f = l.fault(c, data(c.data)+", which no client wrote", nil)
 		f.check = "C-READ"
 	case !c.exists && l.exists && !l.mayBeDeleted(l.zxid, c.zxid):
-		f = l.fault(c, "nothing there", l.by)
+		f = l.fault(c, "no znode", l.by)
 	case c.exists && !l.exists:
 		f = l.checkCreated(c, l.gone, l.creates)
 	case c.exists && l.exists:
@@ -131,7 +132,8 @@ func (p *partial) ownZxid(c *claim) *fault {
 	if o.Op.Kind != wire.OpSetData || !o.Known() || o.Result.Stat.Mzxid == 0 || int64(o.Result.Stat.Mzxid) == c.zxid {
 		return nil
 	}
-	return &fault{check: "C-DUR", text: fmt.Sprintf("%s was acknowledged with zxid %s, but says that it was made by %v",
+	return &fault{check: "C-DUR", text: fmt.Sprintf("%s was acknowledged with zxid %s, but its "+
+		"result has mzxid %v",
 		p.s.op(c.op), hex(c.zxid), o.Result.Stat.Mzxid)}
 }
 
@@ -196,10 +198,10 @@ func (l *pathHistory) checkCreated(c *claim, after int64, needed int) *fault {
 	born := c.zxid
 	if c.czxid != 0 {
 		if born = c.czxid; born <= after {
-			return l.fault(c, "the znode of "+hex(born), l.by)
+			return l.fault(c, "the znode with czxid "+hex(born), l.by)
 		}
 		if other, known := l.p.made(born); known {
-			return l.fault(c, "a znode of "+hex(born)+", when "+l.p.s.op(other)+" took effect", l.by)
+			return l.fault(c, "a znode with czxid "+hex(born)+", when "+l.p.s.op(other)+" took effect", l.by)
 		}
 	}
 	if !l.mayBeCreated(after, born, needed) {
@@ -214,7 +216,7 @@ func (l *pathHistory) checkAuthor(c *claim) *fault {
 		return nil
 	}
 	if other, known := l.p.made(c.mzxid); known {
-		return l.fault(c, "a change of "+hex(c.mzxid)+", when "+l.p.s.op(other)+" took effect", nil)
+		return l.fault(c, "a change with zxid "+hex(c.mzxid)+", when "+l.p.s.op(other)+" took effect", nil)
 	}
 	for _, w := range l.p.writers(l.path) {
 		if w.floor < c.mzxid && (!c.hasData || dataKey(w.ask.Data) == dataKey(c.data)) {
@@ -222,7 +224,7 @@ func (l *pathHistory) checkAuthor(c *claim) *fault {
 		}
 	}
 	if !c.hasData {
-		return l.fault(c, "a change of "+hex(c.mzxid)+", which nobody can have made", nil)
+		return l.fault(c, "a change with zxid "+hex(c.mzxid)+", which no request could have made", nil)
 	}
 	for _, e := range l.p.effects {
 		path := e.ask.Path
@@ -230,13 +232,14 @@ func (l *pathHistory) checkAuthor(c *claim) *fault {
 			path = e.res.Path
 		}
 		if (path == l.path || e.ask.Path == prefixOf(l.path)) && e.zxid != c.mzxid && len(c.data) > 0 && dataKey(e.ask.Data) == dataKey(c.data) {
-			f := l.fault(c, fmt.Sprintf("%s of %s, so that %s, which took effect with %s, did once more",
+			f := l.fault(c, fmt.Sprintf("%s with mzxid %s, so %s, which took effect with %s, was "+
+				"applied twice",
 				data(c.data), hex(c.mzxid), l.p.s.op(e.op), hex(e.zxid)), nil)
 			f.check, f.ops = "C-ONCE", []int{e.op, c.op}
 			return f
 		}
 	}
-	f := l.fault(c, data(c.data)+" of "+hex(c.mzxid)+", which nobody has written", nil)
+	f := l.fault(c, data(c.data)+" with mzxid "+hex(c.mzxid)+", which no client wrote", nil)
 	f.check = "C-READ"
 	return f
 }
@@ -261,18 +264,18 @@ func (l *pathHistory) compareWithLast(c *claim) *fault {
 		return nil
 	case c.czxid != 0 && d.czxid != 0 && c.czxid != d.czxid:
 		if c.czxid <= d.zxid || !l.mayBeDeleted(d.zxid, c.czxid) {
-			return l.fault(c, "the znode of "+hex(c.czxid)+" in place of that of "+hex(d.czxid), d)
+			return l.fault(c, "the znode with czxid "+hex(c.czxid)+" instead of czxid "+hex(d.czxid), d)
 		}
 		l.wasDeleted = true
 		return l.checkCreated(c, d.zxid, l.creates)
 	case c.mzxid == 0 && l.outlives(c, d):
-		f := l.fault(c, "an ephemeral of "+session(d.owner)+": "+l.p.s.whyOver(d.owner), d)
+		f := l.fault(c, "an ephemeral owned by "+session(d.owner)+": "+l.p.s.whyOver(d.owner), d)
 		f.check = "C-EPHLIFE"
 		return f
 	case c.mzxid == 0 || d.mzxid == c.mzxid:
 		return l.compareVersion(c, d)
 	case c.mzxid <= d.zxid:
-		return l.fault(c, "what it was at "+hex(c.mzxid), d)
+		return l.fault(c, "its state as of "+hex(c.mzxid), d)
 	}
 	if f := l.checkAuthor(c); f != nil {
 		return f
@@ -303,7 +306,7 @@ func (l *pathHistory) compareVersion(c, d *claim) *fault {
 	case d.version >= 0 && c.version >= 0 && c.version != d.version:
 		differs = "version " + strconv.Itoa(int(c.version)) + " instead of " + strconv.Itoa(int(d.version))
 	case c.czxid != 0 && d.czxid != 0 && c.owner != d.owner:
-		differs = "one of " + session(c.owner) + " instead of " + session(d.owner)
+		differs = "an ephemeral owned by " + session(c.owner) + " instead of " + session(d.owner)
 	case l.source != nil && c.hasData && dataKey(c.data) != dataKey(l.source.data):
 		differs, d = data(c.data)+" instead of "+data(l.source.data), l.source
 	default:
@@ -334,7 +337,8 @@ func (l *pathHistory) checkVersions(c, d *claim) *fault {
 		}
 		return nil
 	}
-	return l.fault(c, fmt.Sprintf("version %d, though it was %d at %s and at most %d other writes can have come between",
+	return l.fault(c, fmt.Sprintf("version %d, although it was %d at %s and at most %d other "+
+		"writes could have intervened",
 		c.version, d.version, hex(d.zxid), sets), d)
 }
 
@@ -349,11 +353,12 @@ func (l *pathHistory) fault(c *claim, what string, with *claim) *fault {
 	switch {
 	case with == nil:
 	case with.op < 0:
-		f.text += ": nobody has made it"
+		f.text += ": no request explains it"
 	case with.how == claimAfter:
 		f.text += fmt.Sprintf(", although %s took effect with %s%s", s.op(with.op), hex(with.zxid), acknowledgedAt(&h.Ops[with.op]))
 	default:
-		f.text += fmt.Sprintf(", although %s found otherwise at %s", s.op(with.op), hex(with.zxid))
+		f.text += fmt.Sprintf(", although %s observed a different state at %s",
+			s.op(with.op), hex(with.zxid))
 	}
 	if with != nil && with.op >= 0 {
 		f.ops = []int{with.op, c.op}
@@ -380,7 +385,7 @@ func (l *pathHistory) promise(at int, f *fault) string {
 	}
 	o, work := &l.p.s.h.Ops[l.made.op], l.made.zxid
 	if o.Op.Kind == wire.OpMulti && slices.ContainsFunc(l.p.s.h.Ops[c.op].Result.Results, func(r history.Result) bool { return int64(r.Stat.Mzxid) == work }) {
-		f.text += ", and it shows another part of it"
+		f.text += ", and it shows another part of the same multi"
 		return "C-MULTI"
 	}
 	if !l.made.exists { // what was deleted is there

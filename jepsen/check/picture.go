@@ -15,18 +15,20 @@ import (
 	"quoll/jepsen/history"
 )
 
-// Note is shown in a Picture beside the operations, such as a fault or an election. Times are in µs of the history.
+// Note annotates a Picture with an event such as a fault or an election. Times are in microseconds
+// of the history.
 type Note struct {
 	From, To int64
-	Tag      string // the line that it is on
+	Tag      string // the row on which it appears
 	Text     string
 }
 
-// ErrNoPicture says that a history has nothing that a Picture could show.
-var ErrNoPicture = errors.New("check: there is nothing that can be linearized")
+// ErrNoPicture means that a history has no operations for Picture to show.
+var ErrNoPicture = errors.New("check: the history has no operations to linearize")
 
-// Picture writes porcupine's page of the operations on one znode. If there are ops, it is the znode that they are about,
-// with its operations up to them; else it is the busiest znode, with its first operations, at most so many.
+// Picture writes Porcupine's visualization of the operations on one znode. Given ops, it shows the
+// znode that they refer to, up to those operations. Otherwise it shows a limited number of the
+// first operations on the busiest znode.
 func Picture(w io.Writer, h *history.History, l Limits, ops []int, most int, notes []Note) error {
 	parts := newAnalysis(h, l).parts()
 	if len(parts) == 0 {
@@ -74,7 +76,7 @@ func Picture(w io.Writer, h *history.History, l Limits, ops []int, most int, not
 			return "the end"
 		}
 		if !in.Known() {
-			return asks(&in.Op) + ": no answer"
+			return asks(&in.Op) + ": no reply"
 		}
 		return fmt.Sprintf("%s: %s at %s", asks(&in.Op), outcome(in.Operation), hex(in.Zxid))
 	}
@@ -100,10 +102,11 @@ func moment(h *history.History, us int64) int64 {
 	return h.Ops[i].Call.Seq
 }
 
-// Describe returns a text for people about an operation and its outcome.
+// Describe returns a human-readable description of an operation and its outcome.
 func Describe(h *history.History, i int) string {
 	o := &h.Ops[i]
-	text := fmt.Sprintf("client %d, %s at server %d: %s, asked at %s", o.Client, session(o.Session), o.Server, asks(&o.Op), seconds(o.Call))
+	text := fmt.Sprintf("client %d, %s on server %d: %s, invoked at %s",
+		o.Client, session(o.Session), o.Server, asks(&o.Op), seconds(o.Call))
 	if !o.Known() {
 		return text + ", never answered"
 	}

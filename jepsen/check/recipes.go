@@ -63,7 +63,8 @@ func (s *analysis) sequences() []Violation {
 		if before, some := last[k]; some {
 			r.judged()
 			if _, n, _ := issued(before); n >= number {
-				r.add(s.h.Ops[e.op].Return, []int{before.op, e.op}, fmt.Sprintf("%s was given %q with zxid %s, after %s was given %q with %s",
+				r.add(s.h.Ops[e.op].Return, []int{before.op, e.op}, fmt.Sprintf("%s was assigned %q "+
+					"with zxid %s, after %s was assigned %q with %s",
 					s.op(e.op), e.res.Path, hex(e.zxid), s.op(before.op), before.res.Path, hex(before.zxid)))
 			}
 		}
@@ -146,7 +147,7 @@ func (s *analysis) locks() []Violation {
 		c := condition{e.ask.Path, e.res.Stat.Czxid, deletes[e.ask.Path], e.ask.Version}
 		r.judged()
 		if other, again := passed[c]; again && e.ask.Version != wire.AnyVersion {
-			r.add(s.h.Ops[e.op].Return, []int{other, e.op}, fmt.Sprintf("%s passed at %s, and so had %s at %s",
+			r.add(s.h.Ops[e.op].Return, []int{other, e.op}, fmt.Sprintf("%s succeeded at %s, but so had %s at %s",
 				s.op(e.op), seconds(s.h.Ops[e.op].Return), s.op(other), seconds(s.h.Ops[other].Return)))
 		}
 		passed[c] = e.op

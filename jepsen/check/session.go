@@ -33,7 +33,8 @@ func (s *analysis) handshakes(r *report) {
 		switch {
 		case c.Expired && c.Asked != 0:
 			if _, ok := s.closed[c.Asked]; s.complete && !ok {
-				r.add(c.Joined, nil, fmt.Sprintf("client %d was told at %s that its %s is over, but nothing has closed it",
+				r.add(c.Joined, nil, fmt.Sprintf("client %d learned at %s that its %s had "+
+					"expired, but no transaction closed it",
 					c.Client, seconds(c.Joined), session(c.Asked)))
 			}
 			if !dead {
@@ -41,14 +42,16 @@ func (s *analysis) handshakes(r *report) {
 			}
 		case c.Expired:
 		case c.Asked != 0 && c.Session != c.Asked:
-			r.add(c.Joined, nil, fmt.Sprintf("client %d asked to go on with %s and was given %s",
+			r.add(c.Joined, nil, fmt.Sprintf("client %d asked to resume %s but was given %s",
 				c.Client, session(c.Asked), session(c.Session)))
 		case c.Asked != 0 && dead && since.Before(c.Dialed):
-			r.add(c.Joined, nil, fmt.Sprintf("client %d went on with %s at %s, which was over at %s",
+			r.add(c.Joined, nil, fmt.Sprintf("client %d resumed %s at %s, although it had ended "+
+				"at %s",
 				c.Client, session(c.Asked), seconds(c.Joined), seconds(since)))
 		case c.Asked == 0:
 			if at, again := first[c.Session]; again {
-				r.add(c.Joined, nil, fmt.Sprintf("client %d was given %s at %s, which is that of another since %s",
+				r.add(c.Joined, nil, fmt.Sprintf("client %d was given %s at %s, which has "+
+					"belonged to another client since %s",
 					c.Client, session(c.Session), seconds(c.Joined), seconds(at)))
 			}
 			first[c.Session] = c.Joined
@@ -85,7 +88,8 @@ func (s *analysis) checkOpened(r *report) {
 	for i := range s.h.Conns {
 		c := &s.h.Conns[i]
 		if _, ok := by[c.Session]; !ok && c.Session != 0 && c.Asked == 0 && !s.h.LocalSessions {
-			r.add(c.Joined, nil, fmt.Sprintf("client %d was given %s at %s, which nothing has opened",
+			r.add(c.Joined, nil, fmt.Sprintf("client %d was given %s at %s, but no transaction "+
+				"opened it",
 				c.Client, session(c.Session), seconds(c.Joined)))
 		}
 	}
@@ -160,7 +164,8 @@ func (s *analysis) ephemerals() []Violation {
 			continue
 		}
 		if owner := s.outlived(o); owner != 0 {
-			r.add(o.Return, []int{i}, fmt.Sprintf("%s shows an ephemeral of %s by a server that says it has applied %s, but %s",
+			r.add(o.Return, []int{i}, fmt.Sprintf("%s shows an ephemeral owned by %s on a server "+
+				"that claims to have applied %s, but %s",
 				s.op(i), session(owner), hex(o.Zxid), s.whyOver(owner)))
 		}
 	}
@@ -202,7 +207,8 @@ func (s *analysis) expiries(r *report) {
 		}
 		r.judged()
 		if latest.At < last.until(s.limits.Rate) {
-			r.add(latest, nil, fmt.Sprintf("%s with a timeout of %d ms had expired by %s (zxid %v), but had %s not before %s",
+			r.add(latest, nil, fmt.Sprintf("%s with a timeout of %d ms had expired by %s (zxid "+
+				"%v), but had %s no earlier than %s",
 				session(id), last.timeoutMs, seconds(latest), c.Zxid, last.what, seconds(history.Moment{At: last.at})))
 		}
 	}
@@ -264,7 +270,7 @@ func (s *analysis) lastTouch(id zab.SessionID, before history.Moment, end int64)
 		}
 		timeout = c.TimeoutMs
 		if c.Asked == 0 || s.limits.Moves { // a new session is a txn; a move a leader that is deposed may grant
-			better(touch{c.Dialed.At, timeout, "a connection that was dialed"})
+			better(touch{c.Dialed.At, timeout, "opened a connection"})
 		}
 		for _, op := range s.conns[i] {
 			o := &s.h.Ops[op]
@@ -272,14 +278,15 @@ func (s *analysis) lastTouch(id zab.SessionID, before history.Moment, end int64)
 				continue
 			}
 			if s.limits.Writes && acknowledged(o) && o.Result.Code == wire.OK {
-				better(touch{o.Call.At, timeout, "sent a write that was acknowledged,"})
+				better(touch{o.Call.At, timeout, "sent an acknowledged write"})
 			}
 			if s.limits.TouchUs >= 0 {
-				better(touch{o.Call.At - s.limits.TouchUs, timeout, "sent a request that was answered,"})
+				better(touch{o.Call.At - s.limits.TouchUs, timeout, "sent a request that was " +
+					"answered"})
 			}
 		}
 		if at := s.lastAnswer(i, s.wishedEnd(i, before)); s.limits.Answered > 0 && at != 0 && !c.Late {
-			better(touch{at - int64(timeout)*(1000-s.limits.Answered), timeout, "had an answer"})
+			better(touch{at - int64(timeout)*(1000-s.limits.Answered), timeout, "received a reply"})
 		}
 	}
 	last.timeoutMs = s.shortest(id, last, before, end)

@@ -80,7 +80,7 @@ func difference(kind wire.Op, got, want *history.Result) string {
 		return unequalStat(&got.Stat, &want.Stat)
 	case wire.OpGetACL:
 		if !slices.Equal(got.ACL, want.ACL) {
-			return unequal("list", fmt.Sprint(got.ACL), fmt.Sprint(want.ACL))
+			return unequal("ACL", fmt.Sprint(got.ACL), fmt.Sprint(want.ACL))
 		}
 		return unequalStat(&got.Stat, &want.Stat)
 	case wire.OpGetChildren, wire.OpGetEphemerals:
@@ -152,7 +152,8 @@ func unequalParts(got, want []history.Result) string {
 	}
 	for i := range got {
 		if got[i].Kind != want[i].Kind {
-			return fmt.Sprintf("result %d is one of %s instead of %s", i+1, got[i].Kind, want[i].Kind)
+			return fmt.Sprintf("result %d has type %s instead of %s",
+				i+1, got[i].Kind, want[i].Kind)
 		}
 		if text := difference(want[i].Kind, &got[i], &want[i]); text != "" {
 			return fmt.Sprintf("result %d: %s", i+1, text)

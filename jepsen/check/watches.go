@@ -348,16 +348,16 @@ func (m *matcher) event(i int) {
 	if m.phantom == nil {
 		return
 	}
-	why := "no watch for it was left on this connection"
+	why := "no matching watch was set on this connection"
 	switch {
 	case len(m.at[key]) > 0:
-		why = "it was told already, or out of its turn"
+		why = "it was already delivered, or arrived out of order"
 	case e.Zxid > 0 && !m.s.happened(e):
-		why = "nothing of the kind has happened"
+		why = "no such change happened"
 	case e.Zxid <= 0:
 		why = "no setWatches replayed a watch that missed it and may report it"
 	}
-	m.phantom.add(e.At, nil, fmt.Sprintf("%s of change %s: %s", m.s.event(i), hex(e.Zxid), why))
+	m.phantom.add(e.At, nil, fmt.Sprintf("%s for change %s: %s", m.s.event(i), hex(e.Zxid), why))
 }
 
 // inPlace checks that events made up by setWatches come before its answer.
@@ -367,7 +367,8 @@ func (m *matcher) inPlace(i int, d *expectedEvent) {
 	}
 	e, o := &m.s.h.Events[i], &m.s.h.Ops[d.op]
 	if e.At.Before(o.Call) || o.Return.Before(e.At) {
-		m.phantom.add(e.At, []int{d.op}, fmt.Sprintf("%s was made up by %s, but came outside of it", m.s.event(i), m.s.op(d.op)))
+		m.phantom.add(e.At, []int{d.op}, fmt.Sprintf("%s was replayed by %s, but arrived outside "+
+			"that request", m.s.event(i), m.s.op(d.op)))
 	}
 }
 
@@ -375,7 +376,8 @@ func (m *matcher) inPlace(i int, d *expectedEvent) {
 func (m *matcher) skip(d int) {
 	for i := m.next; i < d && m.missing != nil; i++ {
 		if one := &m.due[i]; !one.optional {
-			m.missing.add(m.s.h.End, nil, fmt.Sprintf("%s of %q of change %s was never told, though one that came later was",
+			m.missing.add(m.s.h.End, nil, fmt.Sprintf("%s of %q for change %s was never "+
+				"delivered, although a later event was",
 				one.kind, one.path, hex(one.zxid)))
 		}
 	}
@@ -397,7 +399,8 @@ func (m *matcher) rest(conn int) {
 	}
 	for i := m.next; i < len(m.due) && !last.at.IsZero(); i++ {
 		if one := &m.due[i]; !one.optional && one.zxid <= last.zxid {
-			m.missing.add(last.at, last.ops(), fmt.Sprintf("%s of %q of change %s was never told over a connection on which %s shows %s",
+			m.missing.add(last.at, last.ops(), fmt.Sprintf("%s of %q for change %s was never "+
+				"delivered on a connection where %s shows %s",
 				one.kind, one.path, hex(one.zxid), m.s.item(&last), hex(last.zxid)))
 		}
 	}

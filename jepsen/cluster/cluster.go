@@ -20,39 +20,40 @@ import (
 	"quoll/transport/fourletter"
 )
 
-// Options say what to run. Command makes the command line of one server from its zoo.cfg.
+// Options configures a Cluster. Command builds a server's command line from its zoo.cfg.
 type Options struct {
-	Dir     string // gets a directory per server; must exist
-	Size    int    // servers; one runs standalone
+	Dir     string // parent of the servers' directories; must exist
+	Size    int    // number of servers; a single one runs standalone
 	Command func(zooCfg string) []string
-	Extra   []string // lines for every zoo.cfg
-	TickMs  int      // 0: 2000
-	// Secure are lines about TLS for every zoo.cfg. With them each server has one more port for clients, for TLS alone.
+	Extra   []string // additional lines for every zoo.cfg
+	TickMs  int      // 0 means 2000
+	// Secure holds TLS settings for every zoo.cfg. If set, each server gets an additional, TLS-only
+	// client port.
 	Secure []string
-	// LinkTLS makes the servers talk to each other with TLS. Their certificates are made here.
+	// LinkTLS enables TLS between the servers, with generated certificates.
 	LinkTLS bool
-	// Metrics gives each server a port on which Prometheus reads: MetricsURL.
+	// Metrics gives each server a Prometheus endpoint; see MetricsURL.
 	Metrics bool
-	// Admin gives each server its admin server: AdminURL.
+	// Admin enables each server's admin server; see AdminURL.
 	Admin bool
-	// Reconfig lets Reconfigure change the members of the ensemble.
+	// Reconfig allows Reconfigure to change the ensemble's membership.
 	Reconfig bool
 
-	// Network is what lies between all of them; nil: the loopback interface, which nothing breaks.
-	// The caller closes it, after the Cluster.
+	// Network connects the servers and clients. Nil means the loopback interface, without faults.
+	// The caller closes it after closing the Cluster.
 	Network network.Network
-	// Prepare is called before each start of a server, with its directory of data; nil: nothing.
+	// Prepare, if not nil, is called with a server's data directory before each start.
 	Prepare func(server int, data string) error
-	// Prefix is asked at each start for what comes before the command; nil: nothing.
+	// Prefix, if not nil, is called at each start and returns a prefix for the command line.
 	Prefix func(server int) []string
 }
 
-// Quoll returns the Command of a quoll binary, with flags of quoll serve.
+// Quoll returns the Command that runs a quoll binary with the given quoll serve flags.
 func Quoll(binary string, flags ...string) func(string) []string {
 	return func(zooCfg string) []string { return slices.Concat([]string{binary, "serve"}, flags, []string{zooCfg}) }
 }
 
-// ZooKeeper returns the Command of Apache ZooKeeper, whose jars are in lib.
+// ZooKeeper returns the Command that runs Apache ZooKeeper, whose jars are in lib.
 func ZooKeeper(lib string) func(string) []string {
 	return func(zooCfg string) []string {
 		return []string{
@@ -81,7 +82,7 @@ func (o *Options) via(from, to int, address string) (string, error) {
 	return o.Network.Via(from, to, address)
 }
 
-// Cluster is a running ensemble. Its methods are for one goroutine.
+// Cluster is a running ensemble. It is not safe for concurrent use.
 type Cluster struct {
 	opts    Options
 	ports   *portBlock // nil: there were none
@@ -113,8 +114,7 @@ func (p *process) running() bool {
 	}
 }
 
-// Start starts all servers on free ports of the loopback interface. Close must be called even
-// when it fails.
+// Start starts all servers on free loopback ports. The caller must call Close even if Start fails.
 func Start(opts Options) (c *Cluster, err error) {
 	c = &Cluster{opts: opts}
 	if c.ports, err = takePorts(portsPerServer * opts.Size); err != nil {
@@ -144,7 +144,7 @@ func Start(opts Options) (c *Cluster, err error) {
 	return c, nil
 }
 
-// CertificatesDir is the directory in Options.Dir that has the certificates of LinkTLS.
+// CertificatesDir is the subdirectory of Options.Dir that holds the certificates for LinkTLS.
 const CertificatesDir = "certificates"
 
 // encryptLinks makes certificates for all servers, and adds them to every zoo.cfg.
@@ -236,7 +236,7 @@ func (c *Cluster) configure(i int) error {
 	return os.WriteFile(s.zooCfg(), []byte(cfg), 0o600)
 }
 
-// Renew ends server i and takes all from it that it has, so that it starts as a new server the next time.
+// Renew terminates server i and deletes all its state, so that it next starts as a new server.
 func (c *Cluster) Renew(i int) error {
 	c.Kill(i)
 	s := c.servers[i]
@@ -252,21 +252,21 @@ func (c *Cluster) Renew(i int) error {
 	return c.configure(i)
 }
 
-// MetricsURL is where Prometheus reads the metrics of server i.
+// MetricsURL returns the Prometheus endpoint of server i.
 func (c *Cluster) MetricsURL(i int) string { return "http://" + c.address(i, metricsPort) + "/metrics" }
 
-// AdminURL is where the admin server of server i answers.
+// AdminURL returns the URL of server i's admin server.
 func (c *Cluster) AdminURL(i int) string { return "http://" + c.address(i, adminPort) }
 
 func (s *server) zooCfg() string { return filepath.Join(s.dir, "zoo.cfg") }
 
-// DataDir returns the directory of the data of server i.
+// DataDir returns the data directory of server i.
 func (c *Cluster) DataDir(i int) string { return filepath.Join(c.servers[i].dir, "data") }
 
-// LogFile returns the file of what server i prints.
+// LogFile returns the file that receives server i's output.
 func (c *Cluster) LogFile(i int) string { return filepath.Join(c.servers[i].dir, "log") }
 
-// Pid returns the process of server i; 0: it does not run.
+// Pid returns the process ID of server i, or 0 if it is not running.
 func (c *Cluster) Pid(i int) int {
 	if !c.Running(i) {
 		return 0
@@ -286,7 +286,7 @@ func (c *Cluster) Servers() []string {
 	return all
 }
 
-// SecureServers returns the client addresses for TLS, without the network in between.
+// SecureServers returns the TLS client addresses, which bypass Options.Network.
 func (c *Cluster) SecureServers() []string {
 	var all []string
 	for i := range c.servers {
@@ -295,12 +295,12 @@ func (c *Cluster) SecureServers() []string {
 	return all
 }
 
-// Restart starts server i again on its old data.
+// Restart restarts server i with its existing data.
 func (c *Cluster) Restart(i int) error {
 	s := c.servers[i]
 	if s.process != nil {
 		if s.process.running() {
-			return fmt.Errorf("cluster: server %d runs already", i+1)
+			return fmt.Errorf("cluster: server %d is already running", i+1)
 		}
 		c.recordExit(i)
 	}
@@ -366,22 +366,22 @@ func (c *Cluster) recordExit(i int) {
 	c.servers[i].ended, c.servers[i].endedAt, c.servers[i].process = err, when, nil
 }
 
-// Kill ends server i at once (SIGKILL), as if its process had crashed.
+// Kill sends SIGKILL to server i to simulate a crash.
 func (c *Cluster) Kill(i int) { c.signal(i, syscall.SIGKILL, true) }
 
-// Stop asks server i to end (SIGTERM) and waits; one that does not is killed.
+// Stop sends SIGTERM to server i and waits for it to exit. It kills a server that does not.
 func (c *Cluster) Stop(i int) { c.signal(i, syscall.SIGTERM, true) }
 
-// Pause freezes server i; Resume lets it go on.
+// Pause suspends server i until Resume is called.
 func (c *Cluster) Pause(i int) { c.signal(i, syscall.SIGSTOP, false) }
 
-// Resume ends Pause.
+// Resume resumes a paused server.
 func (c *Cluster) Resume(i int) { c.signal(i, syscall.SIGCONT, false) }
 
-// Profile has a quoll serve --profile begin a profile, or end the one under way.
+// Profile starts or stops profiling on a server run with quoll serve --profile.
 func (c *Cluster) Profile(i int) { c.signal(i, syscall.SIGUSR2, false) }
 
-// Close kills what runs and gives the ports back.
+// Close kills the running servers and releases their ports.
 func (c *Cluster) Close() {
 	for i := range c.servers {
 		c.Kill(i)
@@ -391,24 +391,24 @@ func (c *Cluster) Close() {
 	}
 }
 
-// Running reports whether server i has not ended.
+// Running reports whether server i is running.
 func (c *Cluster) Running(i int) bool {
 	p := c.servers[i].process
 	return p != nil && p.running()
 }
 
-// Ended tells how server i ended by itself, with the end of its log; nil if that
-// never happened. It stays true of a server that was started again.
+// Ended returns an error, with the tail of the log, if server i has ever exited unexpectedly.
+// Restarting the server does not clear it.
 func (c *Cluster) Ended(i int) error {
 	s := c.servers[i]
 	if s.ended != nil || s.process == nil || s.process.running() {
 		return s.ended
 	}
-	return fmt.Errorf("cluster: server %d ended by itself: %v; its log in %s ends:\n%s",
+	return fmt.Errorf("cluster: server %d exited unexpectedly: %v; its log in %s ends:\n%s",
 		i+1, s.process.cmd.ProcessState, s.dir, c.Log(i))
 }
 
-// WhenEnded returns when that of Ended happened; zero if it never did.
+// WhenEnded returns the time of the exit that Ended reports, or zero if there was none.
 func (c *Cluster) WhenEnded(i int) time.Time {
 	s := c.servers[i]
 	if s.ended != nil || s.process == nil || s.process.running() {
@@ -417,8 +417,8 @@ func (c *Cluster) WhenEnded(i int) time.Time {
 	return s.process.endedAt
 }
 
-// Failed tells of every server that Ended. An ensemble hides the loss of a server, so a program that
-// measures or tests an ensemble asks at the end.
+// Failed returns the Ended errors of all servers. An ensemble masks the loss of a server, so
+// benchmarks and tests should call Failed when they finish.
 func (c *Cluster) Failed() error {
 	var all []error
 	for i := range c.servers {
@@ -427,7 +427,7 @@ func (c *Cluster) Failed() error {
 	return errors.Join(all...)
 }
 
-// Log returns the end of what server i printed.
+// Log returns the tail of server i's output.
 func (c *Cluster) Log(i int) string {
 	b, err := os.ReadFile(c.LogFile(i))
 	if err != nil {
@@ -445,7 +445,7 @@ func (c *Cluster) Ask(ctx context.Context, i int, word string) (string, error) {
 // connection and never answer it.
 const modeTimeout = time.Second
 
-// Mode returns the role of server i as `srvr` tells it; empty while it does not serve.
+// Mode returns the role of server i as reported by `srvr`, or "" if it is not serving.
 func (c *Cluster) Mode(ctx context.Context, i int) string {
 	ctx, cancel := context.WithTimeout(ctx, modeTimeout)
 	defer cancel()
@@ -470,8 +470,9 @@ func Await(ctx context.Context, what string, ok func() bool) error {
 	return nil
 }
 
-// AwaitServing waits until every server serves that was not ended with Kill or Stop. It fails when
-// one has ended by itself: an ensemble of three that runs with two looks healthy until one more dies.
+// AwaitServing waits until all servers are serving, except those ended by Kill or Stop. It fails if
+// one has exited unexpectedly, because a three-server ensemble running on two looks healthy until
+// another fails.
 func (c *Cluster) AwaitServing(ctx context.Context) error {
 	for i, s := range c.servers {
 		err := Await(ctx, "server "+strconv.Itoa(i+1)+" to serve", func() bool { return !c.Running(i) || c.Mode(ctx, i) != "" })
@@ -485,8 +486,8 @@ func (c *Cluster) AwaitServing(ctx context.Context) error {
 	return nil
 }
 
-// ErrNoLeader is the error of Leader when no server says it leads.
-var ErrNoLeader = errors.New("cluster: no server leads")
+// ErrNoLeader is returned by Leader when no server reports that it is the leader.
+var ErrNoLeader = errors.New("cluster: no leader")
 
 // Leader returns the index of the leader, or of the only server.
 func (c *Cluster) Leader(ctx context.Context) (int, error) {
@@ -502,7 +503,7 @@ func (c *Cluster) Leader(ctx context.Context) (int, error) {
 func (c *Cluster) Resident(i int) (int64, error) {
 	p := c.servers[i].process
 	if p == nil {
-		return 0, errors.New("cluster: server does not run")
+		return 0, errors.New("cluster: server is not running")
 	}
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.cmd.Process.Pid))
 	if err != nil {
@@ -510,7 +511,7 @@ func (c *Cluster) Resident(i int) (int64, error) {
 	}
 	fields := strings.Fields(string(b))
 	if len(fields) < 2 {
-		return 0, fmt.Errorf("cluster: statm reads %q", b)
+		return 0, fmt.Errorf("cluster: cannot parse statm %q", b)
 	}
 	pages, err := strconv.ParseInt(fields[1], 10, 64)
 	return pages * int64(os.Getpagesize()), err

@@ -1,4 +1,4 @@
-// Package cluster runs an ensemble of real server processes on this machine, of Quoll or of any
-// server that reads zoo.cfg, and does to them what operators and accidents do: kill, stop, pause,
-// start again. It knows servers only by their processes and their client ports.
+// Package cluster runs an ensemble of real server processes on the local machine and can kill,
+// stop, pause and restart them. It works with Quoll or any other server that reads zoo.cfg, because
+// it knows servers only by their processes and client ports.
 package cluster

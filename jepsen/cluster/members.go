@@ -13,9 +13,9 @@ import (
 	"quoll/zab"
 )
 
-// Change is a change of who is in the ensemble. Servers are counted from 0.
+// Change is a membership change. Servers are numbered from 0.
 type Change struct {
-	Voters    []int // become voters, whether they are in the ensemble or not
+	Voters    []int // become voters, whether or not they are already members
 	Observers []int // become observers
 	Leave     []int
 }
@@ -29,9 +29,10 @@ const (
 	changePause   = 20 * time.Millisecond // between two attempts
 )
 
-// Reconfigure has the ensemble change its members, and returns who is in it then. It tries again, until ctx ends, when the
-// servers are not ready or the connection breaks. So after an error the change may still happen. It may run beside all other
-// methods. It takes Options.Reconfig.
+// Reconfigure changes the ensemble's membership and returns the new members. It retries until ctx
+// is done if the servers are not ready or the connection breaks, so the change may still take
+// effect after an error. It requires Options.Reconfig and may run concurrently with all other
+// methods.
 func (c *Cluster) Reconfigure(ctx context.Context, change Change) (members []int, err error) {
 	for {
 		members, err = c.reconfigureOnce(ctx, change)
@@ -40,7 +41,7 @@ func (c *Cluster) Reconfigure(ctx context.Context, change Change) (members []int
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("cluster: change the members: %w", err)
+			return nil, fmt.Errorf("cluster: reconfigure: %w", err)
 		case <-time.After(changePause): // servers do not tell when they are ready
 		}
 	}
@@ -118,7 +119,7 @@ func parseMembers(text string) (version int64, members []int, err error) {
 		}
 	}
 	if err == nil && (version == 0 || members == nil) {
-		err = errors.New("there is no version or no server in it")
+		err = errors.New("it has no version or no servers")
 	}
 	if err != nil {
 		err = fmt.Errorf("%s reads %q: %w", configPath, text, err)

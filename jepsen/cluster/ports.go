@@ -44,7 +44,8 @@ func (b *portBlock) release() { _ = b.lock.Close() }
 // place, so that what a test has just used is not what the next one gets.
 func takePorts(n int) (*portBlock, error) {
 	if n >= blockPorts {
-		return nil, fmt.Errorf("cluster: %d ports wanted, an ensemble has at most %d", n, blockPorts-1)
+		return nil, fmt.Errorf("cluster: %d ports requested, but the limit per ensemble is %d",
+			n, blockPorts-1)
 	}
 	low, high := ephemeralPorts()
 	blocks := portBlocks(low, high)
@@ -58,7 +59,8 @@ func takePorts(n int) (*portBlock, error) {
 			return nil, fmt.Errorf("cluster: look for free ports: %w", err)
 		}
 	}
-	return nil, fmt.Errorf("cluster: no block of %d free ports from %d to %d outside of the ephemeral range %d to %d",
+	return nil, fmt.Errorf("cluster: no block of %d free ports from %d to %d outside the "+
+		"ephemeral range %d to %d",
 		n, firstPort, lastPort, low, high)
 }
 
@@ -116,9 +118,9 @@ func parsePortRange(text string) (low, high int) {
 	return low, high
 }
 
-// TakePorts returns n free ports of the loopback interface, which no other ensemble on this
-// machine takes until release is called. It is for servers that Start does not know how to run.
-// The ports follow each other, and the one before the first is in use as their lock.
+// TakePorts reserves n consecutive free loopback ports for servers that Start cannot run. No other
+// ensemble on this machine uses them until release is called. The port before the first one is held
+// as a lock.
 func TakePorts(n int) (ports []int, release func(), err error) {
 	b, err := takePorts(n)
 	if err != nil {

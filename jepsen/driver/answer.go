@@ -32,7 +32,7 @@ func (c *client) readFrames(nc net.Conn) {
 	}
 }
 
-var errInvalidAnswer = errors.New("an answer that cannot be one")
+var errInvalidAnswer = errors.New("invalid reply")
 
 // reply takes a frame: an event, the answer to a ping, or to the oldest open operation. The caller
 // holds mu.
@@ -44,7 +44,7 @@ func (c *client) reply(body []byte) error {
 	var h wire.ReplyHeader
 	h.Decode(&d)
 	if d.Err() != nil {
-		c.r.fault(c.id, "the header of an answer cannot be read: %v", d.Err())
+		c.r.fault(c.id, "cannot decode a reply header: %v", d.Err())
 		return errInvalidAnswer
 	}
 	switch h.Xid {
@@ -57,7 +57,8 @@ func (c *client) reply(body []byte) error {
 	}
 	c.seen = max(c.seen, h.Zxid)
 	if len(c.open) == 0 || c.r.record.Ops[c.open[0]].Xid != h.Xid {
-		c.r.fault(c.id, "session %#x got an answer to request %d, which is not its oldest open one", c.session, h.Xid)
+		c.r.fault(c.id, "session %#x received a reply to request %d, which is not its oldest "+
+			"outstanding request", c.session, h.Xid)
 		return errInvalidAnswer
 	}
 	n := c.open[0]
@@ -65,7 +66,7 @@ func (c *client) reply(body []byte) error {
 	res := history.Result{Code: h.Code}
 	if h.Code == wire.OK {
 		if res = history.DecodeResult(&d, &o.Op); d.Err() != nil {
-			c.r.fault(c.id, "the answer to %v %q cannot be read: %v", o.Op.Kind, o.Op.Path, d.Err())
+			c.r.fault(c.id, "cannot decode the reply to %v %q: %v", o.Op.Kind, o.Op.Path, d.Err())
 			return errInvalidAnswer
 		}
 		root(c.r.opts.Root).fromServer(o.Op.Kind, &res)
@@ -120,7 +121,7 @@ func (c *client) event(h *wire.ReplyHeader, d *jute.Decoder) error {
 	var e wire.WatcherEvent
 	e.Decode(d)
 	if d.Err() != nil {
-		c.r.fault(c.id, "an event cannot be read: %v", d.Err())
+		c.r.fault(c.id, "cannot decode a watch event: %v", d.Err())
 		return errInvalidAnswer
 	}
 	path := root(c.r.opts.Root).relativePath(string(e.Path))
@@ -140,13 +141,14 @@ func (a *surveyClient) take(n int, body []byte) (res history.Result, err error) 
 	h.Decode(&d)
 	o := &a.r.record.Ops[n]
 	if d.Err() != nil || h.Xid != o.Xid {
-		a.r.fault(a.id, "the answer to %v %q is to request %d, not %d", o.Op.Kind, o.Op.Path, h.Xid, o.Xid)
+		a.r.fault(a.id, "the reply to %v %q has xid %d, expected %d",
+			o.Op.Kind, o.Op.Path, h.Xid, o.Xid)
 		return res, errInvalidAnswer
 	}
 	res = history.Result{Code: h.Code}
 	if h.Code == wire.OK {
 		if res = history.DecodeResult(&d, &o.Op); d.Err() != nil {
-			a.r.fault(a.id, "the answer to %v %q cannot be read: %v", o.Op.Kind, o.Op.Path, d.Err())
+			a.r.fault(a.id, "cannot decode the reply to %v %q: %v", o.Op.Kind, o.Op.Path, d.Err())
 			return res, errInvalidAnswer
 		}
 		root(a.r.opts.Root).fromServer(o.Op.Kind, &res)

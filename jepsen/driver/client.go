@@ -145,8 +145,8 @@ func (c *client) connect(ctx context.Context) error {
 }
 
 var (
-	errOver = errors.New("the session is over")
-	errLeft = errors.New("the client went away")
+	errOver = errors.New("the session has expired")
+	errLeft = errors.New("the client disconnected")
 )
 
 // handshake asks for the session and takes the answer.
@@ -171,7 +171,7 @@ func (c *client) handshake(nc net.Conn, server int, req *wire.ConnectRequest) er
 	c.r.mu.Lock()
 	defer c.r.mu.Unlock()
 	if d.Err() != nil {
-		c.r.fault(c.id, "the answer to a handshake cannot be read: %v", d.Err())
+		c.r.fault(c.id, "cannot decode the handshake reply: %v", d.Err())
 		return d.Err()
 	}
 	c.r.record.Join(c.number, resp.SessionID, resp.TimeoutMs)
@@ -222,7 +222,7 @@ func (c *client) mustClose() bool {
 	c.r.mu.Lock()
 	defer c.r.mu.Unlock()
 	if c.broken == nil && time.Since(c.receivedAt) > c.sessionTimeout*2/3 {
-		c.broken = errors.New("the server is silent")
+		c.broken = errors.New("the server is unresponsive")
 	}
 	return c.broken != nil
 }
@@ -401,7 +401,7 @@ func readFrame(nc io.Reader, b []byte) ([]byte, error) {
 	}
 	n := int(int32(binary.BigEndian.Uint32(length[:])))
 	if n < 0 || n > maxFrame {
-		return nil, fmt.Errorf("a frame of %d bytes", n)
+		return nil, fmt.Errorf("invalid frame length %d", n)
 	}
 	if n > cap(b) {
 		b = make([]byte, n)

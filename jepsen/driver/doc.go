@@ -1,15 +1,18 @@
-// Package driver has real clients carry out a workload against real servers over TCP, and records
-// what they saw as a history.History, the evidence that package check judges.
+// Package driver runs a workload against real servers over TCP and records the clients'
+// observations as a history.History for package check.
 //
-// A client is what a user's program is: a session, one connection at a time, requests in a pipeline,
-// pings, watches that it sets again at the next server. It does not trust servers: an answer that cannot
-// be read, or that is not that of the oldest open request, is a Fault of the server and ends the connection.
+// Each client behaves like an application: it has a session and one connection at a time, pipelines
+// requests, sends pings, and restores its watches when it reconnects. It does not trust the
+// servers. A reply that cannot be decoded, or does not match the oldest outstanding request, is
+// recorded as a Fault and closes the connection.
 //
-// What must hold: an operation whose answer did not come is recorded as unknown, never as failed; the
-// moments of a history are in the order in which things happened in this process; no request is
-// sent twice. Load is open: with a rate, requests are due at times that no answer changes. One that cannot
-// leave then, because the pipeline of its client is full or there is no connection, leaves as soon as it can, and its
-// latency counts from when it was due; one that never leaves is counted.
+// Invariants: an unanswered operation is recorded as unknown, never as failed; the moments of a
+// history follow the order of events in this process; no request is sent twice.
 //
-// It knows servers by their addresses only, so it tests any that speaks ZooKeeper's protocol.
+// The load is open-loop: given a rate, requests are scheduled independently of replies. A request
+// delayed by a full pipeline or a lost connection is sent as soon as possible, and its latency is
+// measured from its scheduled time. Requests that are never sent are counted.
+//
+// The driver knows servers only by address, so it can test any server that speaks the ZooKeeper
+// protocol.
 package driver

@@ -13,59 +13,62 @@ import (
 	"quoll/jepsen/workload"
 )
 
-// Options say what the clients do.
+// Options configures the clients.
 type Options struct {
-	Servers []string // host:port; the server with the id i+1 is at i
-	// Root is the znode below which the clients work; it must be there, and nobody else may use it. "": the whole tree.
+	Servers []string // host:port; index i is the server with ID i+1
+	// Root is the znode under which the clients work; "" means the whole tree. It must exist and
+	// must not be used by anything else.
 	Root     string
-	Workload string // of workload.Names
+	Workload string // one of workload.Names
 	Clients  int
-	Rate     float64 // requests per second of all clients together; 0: as fast as the workload thinks
-	Pipeline int     // requests of a client that may be open; 0: 8
-	// Absent is how many clients, the last ones, now and then cut their connection without a word and stay away for
-	// longer than their session lasts, which is a quarter of those of the others.
+	Rate     float64 // total requests per second; 0 lets the workload set the pace
+	Pipeline int     // outstanding requests per client; 0 means 8
+	// Absent is the number of clients, counted from the last, that occasionally drop their
+	// connection without notice and stay away until their session expires. Their session timeout is
+	// a quarter of the other clients'.
 	Absent  int
-	Session time.Duration // timeout that clients ask for; 0: 6 s
-	For     time.Duration // then nothing new is asked for
-	Seed    uint64        // of the workload and the choice of servers
+	Session time.Duration // requested session timeout; 0 means 6 s
+	For     time.Duration // how long the clients issue new requests
+	Seed    uint64        // seeds the workload and the choice of servers
 
-	// Dialer makes the TCP connections if Dial is nil.
+	// Dialer opens the TCP connections if Dial is nil.
 	Dialer net.Dialer
 	// Dial connects to a server.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// Authenticate is called on each connection when the server has given it a session. Nil: clients prove nothing.
+	// Authenticate, if not nil, is called on each connection once its session is established.
 	Authenticate func(conn net.Conn, address string) error
-	// Varied: each connection of a client asks for another timeout, from half of Session to twice as much.
+	// Varied makes each connection request a different timeout, from half to twice Session.
 	Varied bool
 }
 
-// Fault is an answer that the protocol does not allow. It is a violation by itself.
+// Fault is a reply that the protocol does not allow. It is a violation in itself.
 type Fault struct {
 	At     history.Moment
 	Client int
 	Text   string
 }
 
-// Outcome is what came of a run.
+// Outcome is the result of a run.
 type Outcome struct {
 	History *history.History
-	Began   time.Time // the wall clock at moment 0
+	Began   time.Time // wall-clock time of moment 0
 	Faults  []Fault
-	Due     map[int]int64 // when operations were due, in µs, that left later: by index in History.Ops
-	Late    int           // requests that left late: the pipeline was full, or there was no connection
-	Unsent  int           // requests that were due and never left
+	Due     map[int]int64 // scheduled times of late operations in µs, by index in History.Ops
+	Late    int           // requests delayed by a full pipeline or a lost connection
+	Unsent  int           // requests that were due but never sent
 }
 
-// Progress is how far a run has come.
+// Progress is the current status of a run.
 type Progress struct {
 	Elapsed              time.Duration
-	OK, Failed, Unknown  int // outcomes so far; failed: a code other than OK
+	OK, Failed, Unknown  int // outcomes so far; Failed counts codes other than OK
 	Connected, Clients   int
-	LastAcknowledged     time.Duration // how long ago some request was answered
-	AcknowledgedInSecond int           // answers in the second before
+	LastAcknowledged     time.Duration // time since the last reply
+	AcknowledgedInSecond int           // replies in the previous second
 }
 
-// Run is a run under way: its recorder and its clients share one lock, for a history is one order.
+// Run is a run in progress. Its recorder and clients share one lock, because a history is totally
+// ordered.
 type Run struct {
 	opts  Options
 	began time.Time
@@ -87,7 +90,8 @@ const (
 	defaultSession  = 6 * time.Second
 )
 
-// Start starts the clients. They work until the time of opts is over or ctx ends; Wait ends the run.
+// Start starts the clients, which run until opts.For has elapsed or ctx is done. Call Wait to
+// finish the run.
 func Start(ctx context.Context, opts Options) (*Run, error) {
 	if opts.Pipeline == 0 {
 		opts.Pipeline = defaultPipeline
@@ -99,7 +103,7 @@ func Start(ctx context.Context, opts Options) (*Run, error) {
 		opts.Session = defaultSession
 	}
 	if len(opts.Servers) == 0 || opts.Clients < 1 || opts.For <= 0 || opts.Absent > opts.Clients {
-		return nil, errors.New("driver: want servers, clients and a time")
+		return nil, errors.New("driver: servers, clients and a duration are required")
 	}
 	r := &Run{opts: opts, began: time.Now(), due: map[int]int64{}}
 	r.record.Now = func() int64 { return time.Since(r.began).Microseconds() }
@@ -117,15 +121,15 @@ func Start(ctx context.Context, opts Options) (*Run, error) {
 	return r, nil
 }
 
-// Wait waits for the clients, who give what is open some time to be answered, and returns the outcome. A
-// survey of the servers may be added to it before, by Survey.
+// Wait waits for the clients to finish, which allows outstanding requests some time to complete.
+// Survey may then add the servers' final state to the history.
 func (r *Run) Wait() {
 	for _, c := range r.clients {
 		c.done.Wait()
 	}
 }
 
-// Outcome ends the history.
+// Outcome finalizes the history and returns the result of the run.
 func (r *Run) Outcome() *Outcome {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -133,7 +137,7 @@ func (r *Run) Outcome() *Outcome {
 	return &Outcome{History: &r.record.History, Began: r.began, Faults: r.faults, Due: r.due, Late: r.late, Unsent: r.unsent}
 }
 
-// Progress tells how far the run is.
+// Progress returns the current status of the run.
 func (r *Run) Progress() Progress {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -6,39 +6,40 @@ import (
 	"quoll/transport/wire"
 )
 
-// Second is what came back in one second of a run. Times are in µs.
+// Second summarizes the replies received in one second of a run. Times are in µs.
 type Second struct {
 	OK      int   `json:"ok"`
-	Failed  int   `json:"failed"`  // answered with another code
-	Unknown int   `json:"unknown"` // asked for in this second, and never answered
+	Failed  int   `json:"failed"`  // answered with an error code
+	Unknown int   `json:"unknown"` // sent in this second and never answered
 	P50     int64 `json:"p50_us"`
 	P99     int64 `json:"p99_us"`
 }
 
-// Figures are how available a service was, as its clients saw it.
+// Figures describes the availability of a service as its clients saw it.
 type Figures struct {
 	Seconds []Second       `json:"seconds"`
 	Asked   int            `json:"asked"`
 	Opened  int            `json:"sessions_opened"`
-	Expired int            `json:"sessions_expired"` // as clients were told that came back
+	Expired int            `json:"sessions_expired"` // as reported to reconnecting clients
 	OK      int            `json:"ok"`
-	Late    int            `json:"late"`   // requests that left late
-	Unsent  int            `json:"unsent"` // and that were due and never left
-	Errors  map[string]int `json:"errors"` // by name of the code; "unknown" is no answer
+	Late    int            `json:"late"`   // requests sent late
+	Unsent  int            `json:"unsent"` // requests that were due but never sent
+	Errors  map[string]int `json:"errors"` // by code name; "unknown" means no reply
 	PerSec  float64        `json:"ok_per_second"`
 	P50     int64          `json:"p50_us"`
 	P99     int64          `json:"p99_us"`
 	Max     int64          `json:"max_us"`
-	// Gap is the longest time, in µs, in which no request at all was answered with success, and GapAt when it
-	// began. WriteGap is that of writes.
+	// Gap is the longest interval, in µs, without a successful reply, and GapAt is its start.
+	// WriteGap is the same for writes.
 	Gap      int64 `json:"gap_us"`
 	GapAt    int64 `json:"gap_at_us"`
 	WriteGap int64 `json:"write_gap_us"`
 	WriteAt  int64 `json:"write_gap_at_us"`
 }
 
-// Measure computes the figures of a run, of what was asked for before a moment in µs. How long a request took
-// counts from when it was due: what had to wait before it could leave had to wait for the service.
+// Measure computes the figures for the requests issued before a given time in µs. Latency is
+// measured from a request's scheduled time, because a delay in sending it is also caused by the
+// service.
 func Measure(out *Outcome, until int64) *Figures {
 	h := out.History
 	f := &Figures{Late: out.Late, Unsent: out.Unsent, Errors: map[string]int{}, Seconds: make([]Second, until/1e6+1)}

@@ -15,14 +15,14 @@ import (
 	"quoll/zab"
 )
 
-// Survey reads everything from each server, when the workload is over and nothing is broken any more. First
-// it asks each, behind a sync, for all znodes except those that ZooKeeper keeps for itself; then,
-// behind another, for what any server showed or any client wrote: so what one server lacks, or has for
-// itself, is asked for at all of them. What was acknowledged and is gone shows here if it never did
-// before. It is part of the history, and of the proof: each server is read by a client of its own.
+// Survey reads all data from every server, after the workload has finished and the faults are
+// healed. It first syncs with each server and lists all znodes except ZooKeeper's reserved ones.
+// After a second sync it reads, from every server, each znode that any server listed or any client
+// wrote. This exposes znodes that one server lacks or has alone, and acknowledged writes whose loss
+// went unnoticed. Each server is read by its own client, and the reads become part of the history.
 //
-// A server that does not answer for as long as timeout lasts does not keep the others from being read;
-// the error tells of all such.
+// A server that does not respond within timeout does not prevent the others from being read. The
+// error lists all such servers.
 func (r *Run) Survey(ctx context.Context, timeout time.Duration) error {
 	all, parents := map[string]bool{"/": true}, map[string]bool{}
 	failed := make([]error, len(r.opts.Servers))
@@ -95,7 +95,7 @@ func (r *Run) retrySurvey(ctx context.Context, server int, timeout time.Duration
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("no answer for %v: %w", timeout, err)
+			return fmt.Errorf("no reply for %v: %w", timeout, err)
 		case <-time.After(surveyPause):
 		}
 	}
@@ -130,7 +130,8 @@ func (r *Run) survey(ctx context.Context, server int, timeout time.Duration, loo
 	return a.do(history.Op{Kind: wire.OpCloseSession})
 }
 
-// Visit opens a session with a server and closes it, which are two writes, and returns the zxid of the second.
+// Visit opens and closes a session on a server, which takes two writes, and returns the zxid of the
+// second.
 func (r *Run) Visit(ctx context.Context, server int) (zxid int64, err error) {
 	if err = r.survey(ctx, server, surveySession, func(*surveyClient) error { return nil }); err != nil {
 		return 0, err

@@ -7,7 +7,7 @@ import (
 
 // The client's end of the protocol, for whoever records one: operations to bytes, bytes to results.
 
-// AppendBody appends what a client sends of an op behind the header.
+// AppendBody appends the request body of an op, which follows the header on the wire.
 func AppendBody(b []byte, o *Op) []byte {
 	path := []byte(o.Path)
 	switch o.Kind {
@@ -64,8 +64,7 @@ func list(s []string) []string {
 	return s
 }
 
-// DecodeResult reads the body of the reply to o, which carries no code. The result shares nothing with
-// the frame.
+// DecodeResult decodes the body of a successful reply to o. The result does not alias the frame.
 func DecodeResult(d *jute.Decoder, o *Op) (r Result) {
 	switch o.Kind {
 	case wire.OpCreate, wire.OpSync:

@@ -1,10 +1,9 @@
-// Package history is what happened to the clients of a server, as they saw it: every request with
-// the moments of its call and its return, every watch event, every connection, in one order. Who
-// recorded it, a simulation or real clients of real processes, makes no difference to a checker.
+// Package history records what the clients of a service observed, in one total order: every request
+// with its invocation and return, every watch event, and every connection. Checkers treat histories
+// from the simulator and from real processes alike.
 //
-// What must hold: the moments of a history are totally ordered by Seq; an operation without a
-// return is one whose outcome is unknown, and stays so for ever. Nothing here is changed after
-// it was recorded.
+// Invariants: moments are totally ordered by Seq; an operation without a return has an unknown
+// outcome, permanently; nothing is modified once recorded.
 //
-// It must never import tree or session: a history is evidence, and has no opinion.
+// The package must not import tree or session: a history is evidence and does not interpret itself.
 package history

@@ -5,55 +5,55 @@ import (
 	"quoll/zab"
 )
 
-// Moment is a point in a history. At is in microseconds since its start, on one monotonic clock;
-// Seq orders moments of the same time and is never 0.
+// Moment is a point in a history. At is the time since the start in microseconds, on a single
+// monotonic clock. Seq orders simultaneous moments and is never 0.
 type Moment struct {
 	At  int64
 	Seq int64
 }
 
-// IsZero reports whether the moment never came.
+// IsZero reports whether the moment never occurred.
 func (m Moment) IsZero() bool { return m.Seq == 0 }
 
-// Before reports whether m came before o, in real time.
+// Before reports whether m precedes o in real time.
 func (m Moment) Before(o Moment) bool { return m.Seq < o.Seq }
 
-// Operation is one request of a client.
+// Operation is one client request.
 type Operation struct {
 	Client  int
 	Conn    int // index in History.Conns
 	Session zab.SessionID
 	Server  zab.ServerID
 	Xid     zab.Xid
-	Auth    []zab.AuthID // identities of the connection when it was sent
+	Auth    []zab.AuthID // the connection's identities when the request was sent
 	Op      Op
 	Call    Moment
-	Return  Moment // zero: the outcome is not known
-	Zxid    int64  // of the reply's header
+	Return  Moment // zero if the outcome is unknown
+	Zxid    int64  // from the reply header
 	Result  Result
-	Refused bool // the server had no room for it, and made no txn of it; known beside Commits only
+	Refused bool // rejected for lack of capacity, with no txn; known only with Commits
 }
 
 // Known reports whether the operation returned.
 func (o *Operation) Known() bool { return !o.Return.IsZero() }
 
-// Conn is a connection of a client to a server, from dialing to its end.
+// Conn is a client's connection to a server, from dial to close.
 type Conn struct {
 	Client    int
 	Server    zab.ServerID
-	Asked     zab.SessionID // the session that it wants to go on with; 0: a new one
-	SeenZxid  int64         // what it said it has seen
+	Asked     zab.SessionID // the session to resume; 0 requests a new one
+	SeenZxid  int64         // the last zxid that the client reported seeing
 	Dialed    Moment
-	Joined    Moment // zero: never got an answer
+	Joined    Moment // zero if the handshake was never answered
 	Session   zab.SessionID
-	TimeoutMs int32  // of the session; until it has joined, what the client asked for, or 0
-	Expired   bool   // the answer was that the session is over
-	Closed    Moment // zero: open to the end
-	Patient   bool   // its client may keep waiting for a silent server, until the connection ends
-	Late      bool   // what the server says may reach the client much later
+	TimeoutMs int32  // session timeout; before joining, the requested one or 0
+	Expired   bool   // the server replied that the session had expired
+	Closed    Moment // zero if still open when the history ends
+	Patient   bool   // the client may wait for an unresponsive server until disconnected
+	Late      bool   // the server's messages may reach the client much later
 }
 
-// Event is a watch event as it arrived.
+// Event is a watch event as received by a client.
 type Event struct {
 	Client  int
 	Conn    int
@@ -61,27 +61,27 @@ type Event struct {
 	At      Moment
 	Type    wire.EventType
 	Path    string
-	Zxid    int64 // of its header
+	Zxid    int64 // from the event header
 }
 
-// Heard is the zxid of an answer that carries nothing else: to a ping.
+// Heard is the zxid of a ping reply, which carries nothing else.
 type Heard struct {
 	Conn int
 	At   Moment
 	Zxid int64
 }
 
-// History is one run.
+// History is the record of one run.
 type History struct {
-	Heards  []Heard     // by At
-	Ops     []Operation // by Call
-	Conns   []Conn      // by Dialed
-	Events  []Event     // by At
-	Commits []Commit    // by Zxid; nil: not known
+	Heards  []Heard     // sorted by At
+	Ops     []Operation // sorted by Call
+	Conns   []Conn      // sorted by Dialed
+	Events  []Event     // sorted by At
+	Commits []Commit    // sorted by Zxid; nil if unknown
 	End     Moment
 
-	// LocalSessions: a server opens sessions without a commit, until they write. A createSession with an xid bars an id: the session
-	// was a local one and is over.
+	// LocalSessions means that sessions are not committed until their first write. A createSession
+	// with an xid then retires an ID: the session was local and has ended.
 	LocalSessions bool
 }
 
@@ -105,13 +105,13 @@ func (r *Recorder) Dial(c Conn) int {
 	return len(r.Conns) - 1
 }
 
-// Join records the answer to a handshake; session 0 says that the session is over.
+// Join records a handshake reply. Session 0 means that the session has expired.
 func (r *Recorder) Join(conn int, session zab.SessionID, timeoutMs int32) {
 	c := &r.Conns[conn]
 	c.Joined, c.Session, c.TimeoutMs, c.Expired = r.Moment(), session, timeoutMs, session == 0
 }
 
-// Close records the end of a connection; the first one counts.
+// Close records the end of a connection. Only the first call has an effect.
 func (r *Recorder) Close(conn int) {
 	if c := &r.Conns[conn]; c.Closed.IsZero() {
 		c.Closed = r.Moment()
@@ -131,7 +131,7 @@ func (r *Recorder) Return(op int, zxid int64, res Result) {
 	o.Return, o.Zxid, o.Result = r.Moment(), zxid, res
 }
 
-// Heard records the answer to a ping.
+// Heard records a ping reply.
 func (r *Recorder) Heard(conn int, zxid int64) {
 	r.Heards = append(r.Heards, Heard{Conn: conn, At: r.Moment(), Zxid: zxid})
 }

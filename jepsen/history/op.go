@@ -5,7 +5,7 @@ import (
 	"quoll/zab"
 )
 
-// Op is a request as its client means it. Kind says which fields count.
+// Op is a decoded client request. Kind determines which fields are used.
 type Op struct {
 	Kind    wire.Op
 	Path    string
@@ -14,7 +14,7 @@ type Op struct {
 	Mode    wire.CreateMode // creates
 	TTLMs   int64           // createTTL
 	ACL     []wire.ACL      // creates, setACL
-	Watch   bool            // exists, getData, getChildren, getChildren2: leave a watch
+	Watch   bool            // exists, getData, getChildren, getChildren2: set a watch
 
 	WatchMode int32    // addWatch
 	Ops       []Op     // multi, multiRead
@@ -23,13 +23,13 @@ type Op struct {
 	Password  []byte   // createSession
 }
 
-// Rewatch is what a client that comes back tells of its watches.
+// Rewatch lists the watches that a reconnecting client restores.
 type Rewatch struct {
-	SinceZxid                              int64 // the last that it has seen
+	SinceZxid                              int64 // the last zxid that the client saw
 	Data, Exist, Child, Persistent, Recurs []string
 }
 
-// Result is what came back for an Op, or what should have.
+// Result is the actual or expected reply to an Op.
 type Result struct {
 	Code     wire.Code
 	Path     string // creates, sync
@@ -38,11 +38,11 @@ type Result struct {
 	ACL      []wire.ACL
 	Children []string // in any order
 	Count    int32    // getAllChildrenNumber
-	Results  []Result // multi, multiRead: one per op, Kind of a failed one is OpError
-	Kind     wire.Op  // in Results: of the result
+	Results  []Result // multi, multiRead: one per op; a failed op has Kind OpError
+	Kind     wire.Op  // within Results: the type of this result
 }
 
-// IsWrite reports whether the op takes a txn.
+// IsWrite reports whether the op requires a transaction.
 func (o *Op) IsWrite() bool {
 	switch o.Kind {
 	case wire.OpCreateSession, wire.OpCloseSession:
@@ -52,16 +52,16 @@ func (o *Op) IsWrite() bool {
 	}
 }
 
-// Commit is an entry of the committed sequence, as far as a recorder can see it: a simulation sees
-// all of it, a recorder of real processes none.
+// Commit is an entry in the committed sequence. The simulator records all of them; a recorder of
+// real processes sees none.
 type Commit struct {
 	Zxid    zab.Zxid
-	Session zab.SessionID // whose request it carries out, or who is opened or closed
-	Xid     zab.Xid       // 0: of no client: an expiry, the removal of a container
-	TimeMs  int64         // the leader's clock, as data
-	Op      Op            // what was asked
-	Auth    []zab.AuthID  // of the connection that asked
-	Code    wire.Code     // outcome as the server has it in its history
-	Refused int           // the how manieth op of a multi the server had no room for; 0: none
-	Seen    Moment        // when the first server had applied it, so that clients could see it; zero: not known
+	Session zab.SessionID // the requesting session, or the one opened or closed
+	Xid     zab.Xid       // 0 if no client requested it, as for expiry or container removal
+	TimeMs  int64         // the leader's timestamp, treated as data
+	Op      Op            // the request
+	Auth    []zab.AuthID  // identities of the requesting connection
+	Code    wire.Code     // the outcome that the server recorded
+	Refused int           // position of the multi op rejected for lack of capacity; 0 if none
+	Seen    Moment        // when a server first applied it and made it visible; zero if unknown
 }

@@ -6,13 +6,13 @@ import (
 	"quoll/transport/wire"
 )
 
-// Watches is what a client library remembers, to set its watches again on a new connection. The zero
-// value is that of a new session.
+// Watches tracks a session's watches, as a client library does, to restore them on a new
+// connection. The zero value represents a new session.
 type Watches struct {
 	data, exist, child, persistent, recursive []string
 }
 
-// Remember notes the watch that an answered operation left.
+// Remember records the watch set by a completed operation.
 func (w *Watches) Remember(o *Op, res *Result) {
 	switch {
 	case o.Kind == wire.OpAddWatch && res.Code == wire.OK:
@@ -32,7 +32,7 @@ func (w *Watches) Remember(o *Op, res *Result) {
 	}
 }
 
-// Fired forgets the one-shot watches of a path that an event has used up.
+// Fired forgets the one-shot watches on a path that an event has triggered.
 func (w *Watches) Fired(t wire.EventType, path string) {
 	switch t {
 	case wire.EventNodeCreated, wire.EventNodeDataChanged:
@@ -48,12 +48,12 @@ func (w *Watches) Fired(t wire.EventType, path string) {
 	}
 }
 
-// Empty reports whether there is nothing to set again.
+// Empty reports whether there are no watches to restore.
 func (w *Watches) Empty() bool {
 	return len(w.data)+len(w.exist)+len(w.child)+len(w.persistent)+len(w.recursive) == 0
 }
 
-// Again returns the operation that sets them again, for a client that has seen zxid.
+// Again returns the operation that restores the watches for a client that has seen zxid.
 func (w *Watches) Again(zxid int64) Op {
 	return Op{Kind: wire.OpSetWatches2, Rewatch: &Rewatch{
 		SinceZxid: zxid, Data: slices.Clone(w.data), Exist: slices.Clone(w.exist), Child: slices.Clone(w.child),

@@ -51,7 +51,7 @@ func numbered(dir, pattern string) ([]string, error) {
 		found = append(found, names...)
 	}
 	if len(found) == 0 {
-		return nil, fmt.Errorf("there is no %s", pattern)
+		return nil, fmt.Errorf("no file matches %s", pattern)
 	}
 	slices.SortFunc(found, func(x, y string) int {
 		a, b := filepath.Base(x), filepath.Base(y)
@@ -92,7 +92,7 @@ func flip(a *attack, name string) error {
 	}
 	at := a.rnd.IntN(end)
 	b[at] ^= 1 << a.rnd.IntN(8)
-	a.detail = fmt.Sprintf("a bit of byte %d of %d", at, end)
+	a.detail = fmt.Sprintf("one bit in byte %d of %d", at, end)
 	return overwrite(name, b)
 }
 
@@ -107,7 +107,7 @@ func removeEnd(a *attack, name string) error {
 		end--
 	}
 	cut := 1 + a.rnd.IntN(max(1, min(end, 4096)))
-	a.detail = fmt.Sprintf("the last %d bytes of %d", cut, end)
+	a.detail = fmt.Sprintf("the last %d of %d bytes", cut, end)
 	return overwrite(name, b[:max(0, end-cut)])
 }
 

@@ -1,13 +1,14 @@
-// Package nemesis breaks a running ensemble of real processes: it draws faults from a seed, does them one
-// after the other or two at a time, and undoes each.
+// Package nemesis injects faults into a running ensemble of real processes. It chooses faults from
+// a seed, injects them one or two at a time, and heals each of them.
 //
-// # The budget
+// # Fault budget
 //
-// A fault that takes knowledge from a server (a wiped directory, flipped or missing bytes) is begun only
-// while all servers serve, alone, and the next fault waits until all serve again: no protocol
-// survives more (N18, N23). Before that all servers join the ensemble again that were removed. All others may come at any time, in pairs too.
+// A fault that destroys a server's data (a wiped directory, flipped or missing bytes) is injected
+// only while all servers are serving, and never together with another fault. The next fault waits
+// until all servers serve again, because no protocol survives more (N18, N23). Any removed servers
+// rejoin the ensemble before such a fault. All other faults may occur at any time, also in pairs.
 //
-// What must hold: whatever was broken is whole again when Run has returned; what was done, and when,
-// is in the Faults, also if it did not work: a report must not blame a server for what was done to it,
-// nor praise it for what was not.
+// Invariants: every fault is healed by the time Run returns, and Faults records every attempt and
+// its time, including failed ones. A report must neither blame a server for an injected fault nor
+// credit it with surviving one that never happened.
 package nemesis

@@ -23,10 +23,10 @@ type kind struct {
 	needs      func(n *Nemesis) string // why it cannot be done; nil: it always can
 }
 
-// Kind describes one for people.
+// Kind describes a kind of fault.
 type Kind struct{ Name, What string }
 
-// Kinds returns all there are.
+// Kinds returns every kind of fault.
 func Kinds() (all []Kind) {
 	for i := range kinds {
 		all = append(all, Kind{kinds[i].name, kinds[i].what})
@@ -34,7 +34,7 @@ func Kinds() (all []Kind) {
 	return all
 }
 
-// Names returns the names of all.
+// Names returns the names of all fault kinds.
 func Names() (all []string) {
 	for i := range kinds {
 		all = append(all, kinds[i].name)
@@ -42,7 +42,7 @@ func Names() (all []string) {
 	return all
 }
 
-// Changes returns the names of those that change who is in the ensemble.
+// Changes returns the names of the fault kinds that change the ensemble's membership.
 func Changes() (all []string) {
 	for i := range kinds {
 		if kinds[i].change {
@@ -52,8 +52,8 @@ func Changes() (all []string) {
 	return all
 }
 
-// Available returns the names of those that can be done to a target under opts, and why the others
-// cannot.
+// Available returns the names of the fault kinds that can be injected into a target under opts, and
+// the reasons why the others cannot.
 func Available(target Target, opts Options) (names []string, missing []UnavailableError) {
 	n := &Nemesis{Options: opts, target: target}
 	for i := range kinds {
@@ -82,64 +82,65 @@ func (k *kind) unavailable(n *Nemesis) string {
 }
 
 var kinds = []kind{
-	{name: "kill", what: "a process ends at once, and is started again", begin: func(a *attack) (func() error, error) {
+	{name: "kill", what: "a server is killed and restarted", begin: func(a *attack) (func() error, error) {
 		return a.kill(a.any())
 	}},
-	{name: "kill-leader", what: "the leader's process ends at once", begin: func(a *attack) (func() error, error) {
+	{name: "kill-leader", what: "the leader is killed", begin: func(a *attack) (func() error, error) {
 		return a.kill(a.leader())
 	}},
-	{name: "kill-all", what: "all processes end at once", begin: killAll},
-	{name: "rolling", what: "all are asked to end and started again, one after another", begin: rolling},
-	{name: "pause", what: "a process stands still (SIGSTOP) and goes on", begin: func(a *attack) (func() error, error) {
+	{name: "kill-all", what: "all servers are killed at once", begin: killAll},
+	{name: "rolling", what: "all servers are stopped and restarted, one at a time", begin: rolling},
+	{name: "pause", what: "a server is paused (SIGSTOP) and resumed", begin: func(a *attack) (func() error, error) {
 		return a.pause(a.any())
 	}},
-	{name: "pause-leader", what: "the leader stands still and goes on", begin: func(a *attack) (func() error, error) {
+	{name: "pause-leader", what: "the leader is paused and resumed", begin: func(a *attack) (func() error, error) {
 		return a.pause(a.leader())
 	}},
-	{name: "halves", what: "the servers fall into two parts", needs: needsNetwork, begin: halves},
-	{name: "ring", what: "each server hears a majority, no two the same", needs: needsNetwork, begin: ring},
-	{name: "bridge", what: "two parts have one server in common", needs: needsNetwork, begin: bridge},
-	{name: "isolate-leader", what: "the leader and the other servers hear nothing of each other", needs: needsNetwork, begin: isolate},
-	{name: "one-way", what: "a server is heard and hears nothing, or the reverse", needs: needsNetwork, begin: oneWay},
-	{name: "clients", what: "the clients lose the leader, the servers do not", needs: needsNetwork, begin: clients},
-	{name: "slow-net", what: "everything is late, each packet by another time", needs: needsNetwork, begin: slowNet},
-	{name: "loss", what: "packets are lost", needs: needsPackets, begin: loss},
-	{name: "disk-full", what: "a server's disk has no room", needs: needsOwnDisk, begin: diskFull},
-	{name: "slow-fsync", what: "every fsync of a server is late", needs: needsStrace, begin: slowSync},
-	{name: "clock", what: "a server starts again with its monotonic clock days away", needs: needsTimeNamespaces, begin: clock},
+	{name: "halves", what: "the servers are partitioned into two groups", needs: needsNetwork, begin: halves},
+	{name: "ring", what: "each server can reach a different majority", needs: needsNetwork, begin: ring},
+	{name: "bridge", what: "two partitions overlap in one server", needs: needsNetwork, begin: bridge},
+	{name: "isolate-leader", what: "the leader is isolated from the other servers", needs: needsNetwork, begin: isolate},
+	{name: "one-way", what: "a server can send but not receive, or the reverse", needs: needsNetwork, begin: oneWay},
+	{name: "clients", what: "the leader is cut off from clients, but not from other servers", needs: needsNetwork, begin: clients},
+	{name: "slow-net", what: "every packet is delayed by a random time", needs: needsNetwork, begin: slowNet},
+	{name: "loss", what: "packets are dropped", needs: needsPackets, begin: loss},
+	{name: "disk-full", what: "a server's disk is full", needs: needsOwnDisk, begin: diskFull},
+	{name: "slow-fsync", what: "every fsync on a server is delayed", needs: needsStrace, begin: slowSync},
+	{name: "clock", what: "a server restarts with its monotonic clock offset by days", needs: needsTimeNamespaces, begin: clock},
 	{name: "grow", what: "servers with empty disks join the ensemble, first as observers", change: true, needs: needsMembers, begin: grow},
 	{name: "shrink", what: "servers are removed from the ensemble", change: true, needs: needsMembers, begin: shrink},
 	{name: "remove-leader", what: "the leader is removed from the ensemble", change: true, needs: needsMembers, begin: removeLeader},
-	{name: "replace", what: "a server dies, and one with an empty disk takes its place in the ensemble", change: true, needs: needsReplacement, begin: replace},
-	{name: "flip-log", what: "a bit flips in a server's newest log while it is away", heavy: true, needs: needsSeveral, begin: func(a *attack) (func() error, error) {
+	{name: "replace", what: "a server is killed and replaced by one with an empty disk", change: true, needs: needsReplacement, begin: replace},
+	{name: "flip-log", what: "a bit flips in a stopped server's newest log file", heavy: true, needs: needsSeveral, begin: func(a *attack) (func() error, error) {
 		return a.damage("log.*", flip)
 	}},
-	{name: "flip-snapshot", what: "a bit flips in its newest snapshot, and there is an older one", heavy: true, needs: needsSeveral, begin: func(a *attack) (func() error, error) {
+	{name: "flip-snapshot", what: "a bit flips in a server's newest snapshot, if it has an older " +
+		"one", heavy: true, needs: needsSeveral, begin: func(a *attack) (func() error, error) {
 		return a.damage("snapshot.*", flipSnapshot)
 	}},
-	{name: "torn-log", what: "the end of its newest log is missing", heavy: true, needs: needsSeveral, begin: func(a *attack) (func() error, error) {
+	{name: "torn-log", what: "a server's newest log file is truncated", heavy: true, needs: needsSeveral, begin: func(a *attack) (func() error, error) {
 		return a.damage("log.*", removeEnd)
 	}},
-	{name: "wipe", what: "a server's directory is emptied while it is away", heavy: true, needs: needsSeveral, begin: wipe},
+	{name: "wipe", what: "a stopped server's data directory is wiped", heavy: true, needs: needsSeveral, begin: wipe},
 }
 
 func needsSeveral(n *Nemesis) string {
 	if n.target.Size() < 3 {
-		return "the others could not bear it: there are fewer than two"
+		return "it needs at least two other servers to recover from"
 	}
 	return ""
 }
 
 func needsNetwork(n *Nemesis) string {
 	if n.Network == nil {
-		return "there is no network of our own"
+		return "the run does not control the network"
 	}
 	return ""
 }
 
 func needsPackets(n *Nemesis) string {
 	if _, proxied := n.Network.(*network.Proxies); proxied {
-		return "TCP proxies lose no packets: run it as root on Linux"
+		return "TCP proxies cannot drop packets: run as root on Linux"
 	}
 	return needsNetwork(n)
 }
@@ -231,7 +232,7 @@ func bridge(a *attack) (func() error, error) {
 			a.cutBoth(s, o)
 		}
 	}
-	a.detail = fmt.Sprintf("by way of server %d", a.addVictim(order[middle])+1)
+	a.detail = fmt.Sprintf("bridged by server %d", a.addVictim(order[middle])+1)
 	return a.healNetwork()
 }
 
@@ -261,7 +262,7 @@ func oneWay(a *attack) (func() error, error) {
 			a.Network.Cut(s, o)
 		}
 	}
-	a.detail = map[bool]string{true: "it hears no server", false: "no server hears it"}[deaf]
+	a.detail = map[bool]string{true: "it cannot receive from other servers", false: "it cannot send to other servers"}[deaf]
 	return a.healNetwork()
 }
 
@@ -302,7 +303,7 @@ func (a *attack) shapeAll(delay, jitter time.Duration, share float64) {
 // the machine.
 func needsOwnDisk(n *Nemesis) string {
 	if !small(n.target.DataDir(0)) {
-		return "the servers' directories are not on small file systems of their own: run it as root on Linux"
+		return "each data directory needs its own small file system: run as root on Linux"
 	}
 	return ""
 }
@@ -327,7 +328,7 @@ func diskFull(a *attack) (func() error, error) {
 
 func needsStrace(*Nemesis) string {
 	if _, err := exec.LookPath("strace"); err != nil {
-		return "it takes strace, which is not installed"
+		return "it needs strace, which is not installed"
 	}
 	return ""
 }
@@ -336,7 +337,7 @@ func slowSync(a *attack) (func() error, error) {
 	s := a.any()
 	pid := a.target.Pid(s)
 	if pid == 0 {
-		return nil, errors.New("it does not run")
+		return nil, errors.New("the server is not running")
 	}
 	late := a.between(5*time.Millisecond, 200*time.Millisecond)
 	a.detail = late.Round(time.Millisecond).String() + " each"
@@ -354,7 +355,7 @@ func slowSync(a *attack) (func() error, error) {
 
 func needsTimeNamespaces(n *Nemesis) string {
 	if _, err := exec.LookPath("unshare"); err != nil || runtime.GOOS != "linux" || os.Getuid() != 0 || n.Launch == nil {
-		return "it takes namespaces of time: root on Linux, and the command unshare"
+		return "it needs time namespaces: run as root on Linux, with unshare installed"
 	}
 	return ""
 }

@@ -28,7 +28,7 @@ const (
 func needsMembers(n *Nemesis) string {
 	switch {
 	case n.Reconfigure == nil:
-		return "the ensemble takes no changes of its members"
+		return "the ensemble does not allow reconfiguration"
 	case n.target.Size() < 2:
 		return "there is only one server"
 	}
@@ -43,7 +43,7 @@ func needsReplacement(n *Nemesis) string {
 		return why
 	}
 	if n.target.Size() <= leastReplaced {
-		return "it takes four servers: three in the ensemble, and a new one"
+		return "it needs four servers: three members and a replacement"
 	}
 	return ""
 }
@@ -96,7 +96,7 @@ func (a *attack) newServers(most int) ([]int, error) {
 		ctx, cancel := context.WithTimeout(a.ctx, leaveTimeout)
 		defer cancel()
 		if err := a.reconfigure(ctx, cluster.Change{Leave: []int{a.rnd.IntN(a.target.Size())}}); err != nil {
-			return nil, fmt.Errorf("no server is outside, and none could be removed: %w", err)
+			return nil, fmt.Errorf("no spare server, and no member could be removed: %w", err)
 		}
 	}
 	var all []int
@@ -111,7 +111,7 @@ func (a *attack) newServers(most int) ([]int, error) {
 		all = append(all, a.addVictim(s))
 	}
 	if len(all) == 0 {
-		return nil, errors.New("no server is outside")
+		return nil, errors.New("no spare server")
 	}
 	return all, nil
 }
@@ -124,7 +124,7 @@ func (n *Nemesis) join(ctx context.Context, servers []int, leave ...int) error {
 	for _, s := range servers {
 		for n.target.Mode(ctx, s) == "" {
 			if !n.sleep(ctx, servingPoll) {
-				return fmt.Errorf("server %d does not serve: %w", s+1, context.Cause(ctx))
+				return fmt.Errorf("server %d is not serving: %w", s+1, context.Cause(ctx))
 			}
 		}
 	}
@@ -159,7 +159,7 @@ func removeLeader(a *attack) (func() error, error) {
 		return nil, err
 	}
 	a.addVictim(l)
-	return a.change("the leader removed", func(ctx context.Context) error {
+	return a.change("leader removed", func(ctx context.Context) error {
 		return a.reconfigure(ctx, cluster.Change{Leave: []int{l}})
 	}), nil
 }
@@ -167,7 +167,7 @@ func removeLeader(a *attack) (func() error, error) {
 // replace kills a server. It comes back only if no other one could take its place.
 func replace(a *attack) (func() error, error) {
 	if a.target.Size()-max(1, len(a.outside)) < leastReplaced {
-		return nil, errors.New("too few servers are in the ensemble to go on without one")
+		return nil, errors.New("the ensemble is too small to lose a server")
 	}
 	servers, err := a.newServers(1)
 	if err != nil {
@@ -175,7 +175,7 @@ func replace(a *attack) (func() error, error) {
 	}
 	dead := a.members()[0]
 	a.target.Kill(a.addVictim(dead))
-	end := a.change(fmt.Sprintf("server %d in the place of %d", servers[0]+1, dead+1), func(ctx context.Context) error {
+	end := a.change(fmt.Sprintf("server %d replaces server %d", servers[0]+1, dead+1), func(ctx context.Context) error {
 		return a.join(ctx, servers, dead)
 	})
 	return func() error {

@@ -14,8 +14,8 @@ import (
 	"quoll/jepsen/network"
 )
 
-// Target is an ensemble of processes that can be broken; cluster.Cluster is one. Servers are counted
-// from 0.
+// Target is an ensemble of processes that accepts faults, such as a cluster.Cluster. Servers are
+// numbered from 0.
 type Target interface {
 	Size() int
 	Restart(server int) error
@@ -31,31 +31,32 @@ type Target interface {
 	Mode(ctx context.Context, server int) string
 }
 
-// Fault is what was done, on the clock of the wall.
+// Fault records an attempt to inject a fault, in wall-clock time.
 type Fault struct {
 	Kind    string    `json:"kind"`
-	Servers []int     `json:"servers,omitempty"` // counted from 1, as their ids
+	Servers []int     `json:"servers,omitempty"` // server IDs, numbered from 1
 	Detail  string    `json:"detail,omitempty"`
 	From    time.Time `json:"from"`
 	To      time.Time `json:"to"`
-	Err     string    `json:"error,omitempty"`  // why it was not done, or not undone at once
-	Failed  bool      `json:"failed,omitempty"` // it was not done
+	Err     string    `json:"error,omitempty"`  // why injection failed or healing was delayed
+	Failed  bool      `json:"failed,omitempty"` // the injection failed
 }
 
-// Options say what may be done.
+// Options selects the faults to inject.
 type Options struct {
-	Kinds   []string // of Kinds; none: nothing is broken
+	Kinds   []string // names from Kinds; empty means no faults
 	Seed    uint64
-	Every   time.Duration // pause between faults, at most; 0: 3 s
-	Hold    time.Duration // how long a fault lasts, at most; 0: 4 s
+	Every   time.Duration // maximum interval between faults; 0 means 3 s
+	Hold    time.Duration // maximum duration of a fault; 0 means 4 s
 	Network network.Network
-	// Launch changes how a server is started the next time: a prefix of its command. nil: it cannot be.
+	// Launch sets a command prefix for a server's next start. Nil means that this is unsupported.
 	Launch func(server int, prefix []string)
-	// Reconfigure changes who is in the ensemble, as that of a cluster.Cluster. nil: it cannot be.
+	// Reconfigure changes the ensemble's membership, like cluster.Cluster's method of that name.
+	// Nil means that this is unsupported.
 	Reconfigure func(ctx context.Context, change cluster.Change) (members []int, err error)
 }
 
-// Nemesis breaks a Target. It is for one goroutine, but Faults may be asked at any time.
+// Nemesis injects faults into a Target. Only Faults is safe for concurrent use.
 type Nemesis struct {
 	Options
 	target  Target
@@ -68,7 +69,7 @@ type Nemesis struct {
 	faults []Fault
 }
 
-// New returns a Nemesis. It fails if a kind is not known, or cannot be done here.
+// New returns a Nemesis. It fails if a fault kind is unknown or unavailable.
 func New(target Target, opts Options) (*Nemesis, error) {
 	if opts.Every == 0 {
 		opts.Every = 3 * time.Second
@@ -80,7 +81,8 @@ func New(target Target, opts Options) (*Nemesis, error) {
 	for _, name := range opts.Kinds {
 		k := find(name)
 		if k == nil {
-			return nil, fmt.Errorf("nemesis: there is no fault %q; there are %s", name, strings.Join(Names(), ", "))
+			return nil, fmt.Errorf("nemesis: unknown fault %q; valid faults are %s",
+				name, strings.Join(Names(), ", "))
 		}
 		if why := k.unavailable(n); why != "" {
 			return nil, &UnavailableError{Kind: name, Why: why}
@@ -89,13 +91,13 @@ func New(target Target, opts Options) (*Nemesis, error) {
 	return n, nil
 }
 
-// UnavailableError says that a kind of fault cannot be done here.
+// UnavailableError reports that a fault kind cannot be injected in this environment.
 type UnavailableError struct{ Kind, Why string }
 
 // Error implements error.
 func (e *UnavailableError) Error() string { return "nemesis: " + e.Kind + ": " + e.Why }
 
-// Faults returns what was done so far. One that lasts has no end yet.
+// Faults returns the faults attempted so far. An active fault has no end time yet.
 func (n *Nemesis) Faults() []Fault {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -106,9 +108,9 @@ func (n *Nemesis) Faults() []Fault {
 // before one that must find all serving.
 const serveTimeout = 60 * time.Second
 
-// NotServingError says that everything was made whole again and the ensemble still does not serve.
+// NotServingError reports that the ensemble is still not serving after all faults were healed.
 type NotServingError struct {
-	After time.Duration // of waiting, at most
+	After time.Duration // the time limit for recovery
 	Err   error
 }
 
@@ -117,11 +119,11 @@ func (e *NotServingError) Error() string {
 	return fmt.Sprintf("nemesis: the ensemble did not serve again within %v: %v", e.After, e.Err)
 }
 
-// Unwrap returns what is missing.
+// Unwrap returns the underlying error.
 func (e *NotServingError) Unwrap() error { return e.Err }
 
-// Run breaks things until ctx ends, then makes all whole again. It fails when that cannot be done, with a
-// NotServingError when it was, and in vain.
+// Run injects faults until ctx is done and then heals them. It fails if healing fails, and returns
+// a NotServingError if the healed ensemble does not recover.
 func (n *Nemesis) Run(ctx context.Context) error {
 	for n.sleep(ctx, n.between(n.Every/4, n.Every)) && len(n.Kinds) > 0 {
 		k := find(n.Kinds[n.rnd.IntN(len(n.Kinds))])

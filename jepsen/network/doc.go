@@ -1,15 +1,15 @@
-// Package network is what lies between the servers of an ensemble under test, and between them and
-// their clients, and breaks it: one way or both ways, for a time, slowly or with losses.
+// Package network connects the servers under test to each other and to their clients, and injects
+// network faults: one-way and two-way partitions, delay and packet loss.
 //
-// There are two kinds. A Switch gives each server a network namespace of its own, and carries packets
-// between them itself, so whatever a wire can do to packets, it does, and no server can go around
-// it; it needs Linux and root, and nothing of the kernel but namespaces and TUN: no packet
-// filter and no netem, which many kernels lack. Proxies need nothing: each server is told addresses of
-// the others at which a TCP proxy listens, which holds bytes back. A server that tells others
-// its true address, as ZooKeeper's election does, goes around them in part.
+// There are two implementations. Switch puts each server in its own network namespace and forwards
+// the packets itself, so it can inject any packet-level fault and no server can bypass it. It needs
+// root on Linux, but only namespaces and TUN from the kernel, not a packet filter or netem, which
+// many kernels lack. Proxies needs no privileges: each server is configured to reach its peers
+// through TCP proxies that can hold back data. A server that advertises its real address, as
+// ZooKeeper's election does, partly bypasses them.
 //
-// What must hold: what is cut stays silent, as a dead wire does: no connection is reset by it; Heal
-// undoes everything.
+// Invariants: a cut link is silent, like an unplugged cable, and resets no connection; Heal undoes
+// every fault.
 package network
 
 import (
@@ -18,27 +18,28 @@ import (
 	"time"
 )
 
-// Clients is the endpoint of all clients.
+// Clients is the endpoint that represents all clients.
 const Clients = -1
 
-// Network breaks and heals the ways between endpoints: servers, by index, and Clients.
+// Network injects and heals faults on the links between endpoints. An endpoint is a server index or
+// Clients.
 type Network interface {
-	// Kind says what it is, for the report.
+	// Kind describes the implementation for reports.
 	Kind() string
 	// Host returns the address at which a server listens.
 	Host(server int) string
-	// Within returns the command that runs command as the given server.
+	// Within wraps command so that it runs in the given server's network.
 	Within(server int, command []string) []string
-	// Via returns the address at which from reaches what server to has at address.
+	// Via returns the address that endpoint from must dial to reach address on server to.
 	Via(from, to int, address string) (string, error)
-	// Cut stops everything from one endpoint to another, silently.
+	// Cut silently blocks all traffic from one endpoint to another.
 	Cut(from, to int)
-	// Shape delays everything from one endpoint to another by delay and up to jitter more, and loses
-	// a share of the packets, where there are packets.
+	// Shape delays traffic from one endpoint to another by delay plus up to jitter. A packet-level
+	// network also drops the given fraction of packets.
 	Shape(from, to int, delay, jitter time.Duration, loss float64)
 	// Heal undoes every Cut and Shape.
 	Heal()
-	// Close takes everything away that the network has set up.
+	// Close releases everything that the network set up.
 	Close() error
 }
 

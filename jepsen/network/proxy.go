@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Proxies is a Network of TCP proxies on the loopback interface, one for each way to each address. What
-// is cut is read and held back, as on a wire that has gone dead; it goes on when the way is healed.
+// Proxies is a Network of loopback TCP proxies, one per source and destination address. Data on a
+// cut link is read and held back until the link is healed.
 type Proxies struct {
 	*ways
 	mu        sync.Mutex
@@ -18,7 +18,7 @@ type Proxies struct {
 	running   sync.WaitGroup
 }
 
-// NewProxies returns the network of some servers.
+// NewProxies returns a proxy network for the given number of servers.
 func NewProxies(servers int) *Proxies {
 	return &Proxies{ways: newWays(servers), conns: map[net.Conn]bool{}}
 }

@@ -15,11 +15,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Switch is a Network of namespaces whose packets this process carries from one to the other.
+// Switch is a Network of namespaces between which this process forwards packets.
 //
 //	namespace of server 0      10.N.M.2 -- TUN --+
 //	namespace of server 1      10.N.M.3 -- TUN --+-- this process, which drops and delays
-//	that of this process       10.N.M.1 -- TUN --+
+//	namespace of this process  10.N.M.1 -- TUN --+
 type Switch struct {
 	*ways
 	subnet string // the first three numbers
@@ -31,7 +31,7 @@ type Switch struct {
 // mtu is large, so that there are few packets: all of them go through this process.
 const mtu = 32 << 10
 
-// NewSwitch sets the namespaces of some servers up. Close must be called even when it fails.
+// NewSwitch creates a namespace for each server. The caller must call Close even if it fails.
 func NewSwitch(servers int) (*Switch, error) {
 	sweep()
 	pid := os.Getpid()
@@ -133,7 +133,7 @@ func openTun(space, device string) (tun *os.File, err error) {
 		}
 		if err != nil {
 			_ = unix.Close(fd)
-			err = fmt.Errorf("network: make device %s: %w", device, err)
+			err = fmt.Errorf("network: create device %s: %w", device, err)
 			return
 		}
 		tun = os.NewFile(uintptr(fd), "/dev/net/tun")
@@ -178,7 +178,7 @@ func (s *Switch) carry(from int, tun *os.File) {
 }
 
 // Kind implements Network.
-func (s *Switch) Kind() string { return "namespaces, with a switch of its own" }
+func (s *Switch) Kind() string { return "namespaces with a user-space switch" }
 
 // Host implements Network.
 func (s *Switch) Host(server int) string { return fmt.Sprintf("%s.%d", s.subnet, server+2) }
@@ -188,10 +188,10 @@ func (s *Switch) Within(server int, command []string) []string {
 	return append([]string{"ip", "netns", "exec", s.space(server)}, command...)
 }
 
-// Via implements Network: the switch is on every way.
+// Via implements Network. All traffic already passes through the switch.
 func (s *Switch) Via(_, _ int, address string) (string, error) { return address, nil }
 
-// Close implements Network. The servers must have ended.
+// Close implements Network. The servers must have exited.
 func (s *Switch) Close() error {
 	var all []error
 	for _, tun := range s.tuns {

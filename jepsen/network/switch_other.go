@@ -4,7 +4,7 @@ package network
 
 import "errors"
 
-// NewSwitch says that there are no namespaces here.
+// NewSwitch fails, because network namespaces require Linux.
 func NewSwitch(int) (*Proxies, error) {
 	return nil, errors.New("network: namespaces need Linux")
 }

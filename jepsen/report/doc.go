@@ -1,7 +1,6 @@
-// Package report writes the result of a test: one page of HTML that needs no other files, and
-// the same as JSON.
+// Package report writes the result of a test run as a self-contained HTML page and as JSON.
 //
-// What must hold: a failure comes first, in words that can be understood without the rest; faults,
-// requests and servers' logs are on one clock, that of the history; a page loads no file and asks no
-// server.
+// Invariants: violations come first and can be understood without the rest of the report; faults,
+// requests and server logs all use the history's clock; the page loads no files and makes no
+// network requests.
 package report

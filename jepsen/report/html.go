@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// HTML writes a run as one page.
+// HTML writes the report of a run as a single page.
 func HTML(w io.Writer, r *Run) error { return page.Execute(w, r) }
 
 var page = template.Must(template.New("report").Funcs(template.FuncMap{
@@ -27,7 +27,7 @@ code, pre { font: 13px ui-monospace, monospace } pre { white-space: pre-wrap; ba
 iframe { width: 100%; height: 46em; border: 1px solid #ddd } .name { font: 13px ui-monospace, monospace; white-space: nowrap }
 </style>
 <script>
-// The picture opens at the operation that has no place in any order, not at the beginning of the run.
+// The picture opens at the first operation that cannot be linearized.
 function begin(frame) {
   const view = frame.contentWindow;
   for (const point of view.document.querySelectorAll('.linearization-invalid')) {
@@ -38,15 +38,15 @@ function begin(frame) {
 </script></head><body>
 <h1>{{if .OK}}<span class="good">No violation</span>{{else}}<span class="bad">Violated</span>{{end}}:
 {{.Target}} under {{.Workload}}</h1>
-{{range $i, $v := .Violations}}{{if lt $i 5}}<div class="first"><p><span class="bad">{{$v.Check}} at {{s $v.At}}</span>: {{$v.Means}} Here it does not:</p><p>{{$v.Text}}</p>
+{{range $i, $v := .Violations}}{{if lt $i 5}}<div class="first"><p><span class="bad">{{$v.Check}} at {{s $v.At}}</span>: {{$v.Means}} This guarantee was violated:</p><p>{{$v.Text}}</p>
 {{if $v.Wrong}}<pre class="bad">{{$v.Wrong}}</pre>{{end}}
-{{if $v.Ops}}<p>{{if $v.Wrong}}Before that{{else}}Shown by{{end}}:</p><pre>{{range $v.Ops}}{{.}}
+{{if $v.Ops}}<p>{{if $v.Wrong}}Preceded by{{else}}Evidence{{end}}:</p><pre>{{range $v.Ops}}{{.}}
 {{end}}</pre>{{end}}</div>{{end}}{{end}}
-{{if gt (len .Violations) 5}}<p class="bad">{{len .Violations}} violations in all; the others are in the JSON beside this page.</p>{{end}}
+{{if gt (len .Violations) 5}}<p class="bad">{{len .Violations}} violations in total; see the JSON report for the rest.</p>{{end}}
 <table>
-<tr><th>server</th><td>{{.Version}}, {{.Servers}} of them, {{.Network}}</td></tr>
-<tr><th>began</th><td>{{.Began}}, {{printf "%.0f" .Length}} s</td></tr>
-<tr><th>again with</th><td><code>{{.Command}}</code></td></tr>
+<tr><th>server</th><td>{{.Version}}, ensemble of {{.Servers}}, {{.Network}}</td></tr>
+<tr><th>started</th><td>{{.Began}}, {{printf "%.0f" .Length}} s</td></tr>
+<tr><th>to repeat</th><td><code>{{.Command}}</code></td></tr>
 {{with .Harness}}<tr><th>harness</th><td>{{.}}</td></tr>
 {{end}}</table>
 
@@ -57,33 +57,33 @@ function begin(frame) {
 
 <h2>Availability</h2>
 {{with .Figures}}<table>
-<tr><th>requests</th><td>{{.Asked}} asked, {{.OK}} done ({{printf "%.0f" .PerSec}} a second){{range $name, $n := .Errors}}, {{$n}} {{$name}}{{end}}; {{.Late}} left late, {{.Unsent}} were due and never left</td></tr>
+<tr><th>requests</th><td>{{.Asked}} sent, {{.OK}} succeeded ({{printf "%.0f" .PerSec}} per second){{range $name, $n := .Errors}}, {{$n}} {{$name}}{{end}}; {{.Late}} sent late, {{.Unsent}} due but never sent</td></tr>
 <tr><th>sessions</th><td>{{.Opened}} opened, {{.Expired}} expired</td></tr>
-<tr><th>latency</th><td>median {{ms .P50}}, 99 of 100 within {{ms .P99}}, worst {{ms .Max}}, from when a request was due to its answer</td></tr>
+<tr><th>latency</th><td>median {{ms .P50}}, p99 {{ms .P99}}, maximum {{ms .Max}}, measured from each request's scheduled time</td></tr>
 <tr><th>longest gap</th><td>{{ms .Gap}} without any success, from {{s .GapAt}}; {{ms .WriteGap}} without a write, from {{s .WriteAt}}</td></tr>
 </table>{{end}}
-<p>Answers per second: <span style="color:#4d9a5f">success</span>, <span style="color:#d9a441">another code</span>,
-<span style="color:#b00020">never answered</span> (by when they were asked). Bands are faults.</p>
+<p>Replies per second: <span style="color:#4d9a5f">success</span>, <span style="color:#d9a441">error code</span>,
+<span style="color:#b00020">never answered</span> (by send time). Shaded bands mark faults.</p>
 {{throughput .}}
-<p>Latency in milliseconds, on a logarithmic scale: <span style="color:#2b6cb0">median</span> and <span style="color:#8e44ad">99 of 100</span>.</p>
+<p>Latency in milliseconds, on a logarithmic scale: <span style="color:#2b6cb0">median</span> and <span style="color:#8e44ad">p99</span>.</p>
 {{latency .}}
 
 <h2>Faults</h2>
 <table><tr><th>from</th><th>to</th><th>kind</th><th>servers</th><th></th></tr>
 {{range .Faults}}<tr><td>{{s .From}}</td><td>{{s .To}}</td><td>{{.Kind}}</td><td>{{ids .Servers}}</td><td>{{.Detail}}{{if .Err}} <span class="maybe">{{.Err}}</span>{{end}}</td></tr>
 {{else}}<tr><td colspan="5">none</td></tr>{{end}}</table>
-{{if .Kinds}}<p>Drawn from: {{range .Kinds}}{{.}} {{end}}</p>{{end}}
+{{if .Kinds}}<p>Enabled faults: {{range .Kinds}}{{.}} {{end}}</p>{{end}}
 {{range .Notes}}<p>{{.}}</p>{{end}}
-{{range .Skipped}}<p class="none">Not possible here: {{.}}</p>{{end}}
-{{range .Never}}<p class="maybe">Never done in this run: {{.}}</p>{{end}}
+{{range .Skipped}}<p class="none">Unavailable: {{.}}</p>{{end}}
+{{range .Never}}<p class="maybe">Never injected in this run: {{.}}</p>{{end}}
 
 {{if .Picture}}<h2>Linearizability of one znode</h2>
-<p>Each bar is an operation, from its call to its return; the line is an order that explains the answers. Faults and elections are on lines of their own.</p>
+<p>Each bar is an operation, from invocation to return; the line shows a valid linearization. Faults and elections have their own rows.</p>
 <iframe onload="begin(this)" srcdoc="{{.Picture}}"></iframe>{{end}}
 
-<h2>Logs of the servers</h2>
-<p>On the clock of the requests. <label>From second <input id="from" type="number" value="{{.Begins}}" style="width:5em"></label>
-<label>show only lines with <input id="with"></label></p>
+<h2>Server logs</h2>
+<p>Times use the same clock as the requests. <label>From second <input id="from" type="number" value="{{.Begins}}" style="width:5em"></label>
+<label>show only lines containing <input id="with"></label></p>
 <div class="logs"><table id="logs">{{range .Logs}}<tr data-at="{{printf "%.3f" .At}}"><td>{{printf "%9.3f" .At}}</td><td>{{.Server}}</td><td>{{.Text}}</td></tr>
 {{end}}</table></div>
 <script>

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Run is what a report is about. Times are in seconds since the clients began.
+// Run is the content of a report. Times are in seconds since the clients started.
 type Run struct {
 	Target   string  `json:"target"`
 	Version  string  `json:"version"`
@@ -15,43 +15,43 @@ type Run struct {
 	Network  string  `json:"network"`
 	Workload string  `json:"workload"`
 	Seed     uint64  `json:"seed"`
-	Command  string  `json:"command"` // that does the same again
-	Harness  string  `json:"harness"` // commit of the harness: a seed draws the same at the same source only
+	Command  string  `json:"command"` // repeats the run
+	Harness  string  `json:"harness"` // its commit; a seed is only reproducible at the same commit
 	Began    string  `json:"began"`
 	Length   float64 `json:"length_s"`
 
 	Verdicts   []Verdict   `json:"verdicts"`
 	Violations []Violation `json:"violations,omitempty"`
 	Faults     []Fault     `json:"faults"`
-	Skipped    []string    `json:"skipped,omitempty"`    // faults that could not be done, and why
-	Notes      []string    `json:"notes,omitempty"`      // on faults
-	Kinds      []string    `json:"kinds,omitempty"`      // of fault, that were to be drawn from
-	Never      []string    `json:"never_done,omitempty"` // faults that could be done and were not, and why
+	Skipped    []string    `json:"skipped,omitempty"`    // unavailable faults, with reasons
+	Notes      []string    `json:"notes,omitempty"`      // caveats about the faults
+	Kinds      []string    `json:"kinds,omitempty"`      // enabled fault kinds
+	Never      []string    `json:"never_done,omitempty"` // available but never injected, with reasons
 	Figures    Figures     `json:"figures"`
 	Seconds    []Second    `json:"seconds"`
 	Logs       []Line      `json:"-"`
-	Picture    string      `json:"-"` // a page of its own: porcupine's
+	Picture    string      `json:"-"` // Porcupine's visualization, a complete page
 }
 
-// Verdict is what a check found.
+// Verdict is the result of one check.
 type Verdict struct {
 	Check   string `json:"check"`
-	Means   string `json:"means"` // what holds, in a sentence
+	Means   string `json:"means"` // the guarantee, in one sentence
 	Outcome string `json:"outcome"`
 	Why     string `json:"why,omitempty"`
 }
 
-// Violation is a broken promise.
+// Violation is evidence that a guarantee does not hold.
 type Violation struct {
 	Check string   `json:"check"`
-	Means string   `json:"means"` // what should have held, in a sentence
+	Means string   `json:"means"` // the guarantee, in one sentence
 	At    float64  `json:"at_s"`
 	Text  string   `json:"text"`
-	Wrong string   `json:"wrong,omitempty"`      // the first operation whose answer was wrong
-	Ops   []string `json:"operations,omitempty"` // those before it that prove it
+	Wrong string   `json:"wrong,omitempty"`      // the first operation with a wrong reply
+	Ops   []string `json:"operations,omitempty"` // earlier operations that prove it wrong
 }
 
-// Fault is what was done to the servers.
+// Fault is a fault injected into the servers.
 type Fault struct {
 	Kind    string  `json:"kind"`
 	Servers []int   `json:"servers,omitempty"`
@@ -59,10 +59,10 @@ type Fault struct {
 	From    float64 `json:"from_s"`
 	To      float64 `json:"to_s"`
 	Err     string  `json:"error,omitempty"`
-	Failed  bool    `json:"failed,omitempty"` // it was not done
+	Failed  bool    `json:"failed,omitempty"` // the injection failed
 }
 
-// Figures are of the whole run; times are in milliseconds.
+// Figures summarizes the whole run. Times are in milliseconds.
 type Figures struct {
 	Asked    int            `json:"asked"`
 	OK       int            `json:"ok"`
@@ -77,11 +77,11 @@ type Figures struct {
 	Errors   map[string]int `json:"errors"`
 	Opened   int            `json:"sessions_opened"`
 	Expired  int            `json:"sessions_expired"`
-	Late     int            `json:"late"`   // requests that left late: a pipeline was full, or there was no connection
-	Unsent   int            `json:"unsent"` // requests that were due and never left
+	Late     int            `json:"late"`   // requests delayed by a full pipeline or a lost connection
+	Unsent   int            `json:"unsent"` // requests that were due but never sent
 }
 
-// Second is what came back in one second; times are in milliseconds.
+// Second summarizes the replies received in one second. Times are in milliseconds.
 type Second struct {
 	OK      int     `json:"ok"`
 	Failed  int     `json:"failed"`
@@ -97,7 +97,7 @@ type Line struct {
 	Text   string
 }
 
-// Begins returns the second that a reader wants to see first: shortly before the first thing that was wrong.
+// Begins returns the second at which the log view opens: shortly before the first violation.
 func (r *Run) Begins() float64 {
 	if len(r.Violations) == 0 {
 		return 0
@@ -105,15 +105,15 @@ func (r *Run) Begins() float64 {
 	return math.Max(0, math.Floor(r.Violations[0].At)-1)
 }
 
-// OK reports whether nothing was violated.
+// OK reports whether the run has no violations.
 func (r *Run) OK() bool { return len(r.Violations) == 0 }
 
-// JSON writes a run for programs.
+// JSON writes the report of a run as JSON.
 func JSON(w io.Writer, r *Run) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
 	return e.Encode(r)
 }
 
-// Since returns the seconds from one time to another.
+// Since returns the number of seconds from began to t.
 func Since(began, t time.Time) float64 { return t.Sub(began).Seconds() }

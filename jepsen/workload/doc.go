@@ -1,10 +1,11 @@
-// Package workload says what simulated or real clients ask of a server: small state machines,
-// one per client, that follow the recipes of ZooKeeper's users or try everything at random.
+// Package workload generates the requests of simulated and real clients. Each client is a small
+// state machine that follows a common ZooKeeper recipe or issues random operations.
 //
-// What must hold: a client is a function of the random numbers it is given and of what it is told
-// came back, so a run can be repeated; every operation is one that a correct client may send, though
-// it may well fail; a client stops asking after a bounded number of operations. What goes over any
-// number of clients (paths, balances, versions) is only learned through answers, never shared.
+// Invariants: a client is a deterministic function of its random numbers and the results it
+// receives, so runs are reproducible; every operation is one that a correct client may send,
+// although it may fail; a client stops after a bounded number of operations. Clients share no state
+// and learn paths, balances and versions only from replies.
 //
-// It generates operations and performs none. It must never import what performs them, nor check.
+// The package only generates operations. It must not import the packages that execute them, or
+// check.
 package workload

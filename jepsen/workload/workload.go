@@ -11,17 +11,17 @@ import (
 
 // Client is one client of a workload. It outlives connections and sessions.
 type Client interface {
-	// Next returns the next operation and how long to wait, in microseconds, before sending it; ok
-	// is false when the client has done its share. It may be called while earlier operations are
-	// open: a recipe that needs an answer first asks for something harmless meanwhile.
+	// Next returns the next operation and the delay in microseconds before sending it; ok is false
+	// when the client has finished. It may be called while earlier operations are outstanding: a
+	// recipe that is waiting for a reply issues a harmless request in the meantime.
 	Next(r *rand.Rand) (op history.Op, pauseUs int64, ok bool)
-	// Done tells how an operation ended; known is false when the outcome stays unknown, and then res
-	// may be nil. Operations end in the order in which they were asked for.
+	// Done reports the outcome of an operation. If known is false, the outcome is unknown and res
+	// may be nil. Operations complete in the order in which they were issued.
 	Done(op *history.Op, res *history.Result, known bool)
-	// Event tells of a watch event.
+	// Event delivers a watch event.
 	Event(e history.Event)
-	// Lost tells that the session is over, after everything that was asked on it is done. A new one
-	// follows, without the ephemerals and watches of the old one.
+	// Lost reports that the session has ended, after all its operations are done. A new session
+	// follows, without the old one's ephemerals and watches.
 	Lost()
 }
 
@@ -54,23 +54,23 @@ var generators = []struct {
 	{"watch", newWatch},
 }
 
-// Simulated returns the names of the workloads that a simulation draws from, sorted. The others are for runs
-// of any length on real servers: they move on to other znodes so that the search for an order stays
-// short, and ask nothing of a server that these do not.
+// Simulated returns the sorted names of the workloads that the simulator chooses from. The others
+// are for runs of any length against real servers: they use no additional server features, but move
+// on to new znodes to keep the linearizability search short.
 func Simulated() []string {
 	return []string{"bank", "ephemeral", "lock", "mixed", "queue", "register", "sequence", "watch"}
 }
 
-// Mortal reports whether a workload needs sessions that expire: then some of its clients
-// should fall silent for longer than their session lasts.
+// Mortal reports whether a workload needs sessions to expire, in which case some of its clients
+// should stay idle for longer than their session timeout.
 func Mortal(name string) bool {
 	return slices.Contains([]string{"election", "ephemeral", "lock", "mixed"}, name)
 }
 
-// Bulk is the workload that asks for much at once. It is for runs of seconds, since a history keeps all data.
+// Bulk names the high-volume workload. Run it only for seconds, because a history retains all data.
 const Bulk = "bulk"
 
-// Names returns the names of the workloads for runs of any length, sorted.
+// Names returns the sorted names of the workloads for runs of any length.
 func Names() []string {
 	var names []string
 	for _, m := range generators {
@@ -81,13 +81,13 @@ func Names() []string {
 	return names
 }
 
-// New returns the clients of a workload, each with a share of operations drawn from r. It panics
-// when there is no workload of that name.
+// New returns the clients of a workload, each with a random number of operations chosen by r. It
+// panics if the workload is unknown.
 func New(name string, clients int, r *rand.Rand) []Client {
 	return Sized(name, clients, 30+r.IntN(90), r)
 }
 
-// Sized is New with a given number of operations for each client, without those of the setup.
+// Sized is like New with a fixed number of operations per client, not counting setup.
 func Sized(name string, clients, operations int, r *rand.Rand) []Client {
 	i := slices.IndexFunc(generators, func(m struct {
 		name string
@@ -97,7 +97,7 @@ func Sized(name string, clients, operations int, r *rand.Rand) []Client {
 		return m.name == name
 	})
 	if i < 0 {
-		panic("workload: there is none with the name " + name)
+		panic("workload: unknown workload " + name)
 	}
 	seed, hurry := r.Uint64(), 1+r.Int64N(4)
 	all := make([]Client, clients)
