@@ -347,7 +347,7 @@ func (l *pathHistory) fault(c *claim, what string, with *claim) *fault {
 	s, h := l.p.s, l.p.s.h
 	verb := "shows"
 	if c.how != claimRead {
-		verb = "met"
+		verb = "found"
 	}
 	f := &fault{text: fmt.Sprintf("%s, answered at %s with zxid %s, %s at %q %s", s.op(c.op), seconds(h.Ops[c.op].Return), hex(c.zxid), verb, l.path, what)}
 	switch {

@@ -9,8 +9,8 @@ import (
 	"quoll/zab"
 )
 
-// Allows reports whether a connection with these identities has one of perms on a znode with this
-// list: the super identity has all, and any entry can add permissions while none can remove them.
+// Allows reports whether a connection with these identities has any of perms under this ACL. The
+// super identity has every permission, and an entry can only add permissions.
 func Allows(acl []wire.ACL, perms wire.Perm, auth []zab.AuthID) bool {
 	isSuper := func(id zab.AuthID) bool { return id.Scheme == zab.SchemeSuper }
 	gives := func(entry wire.ACL) bool {

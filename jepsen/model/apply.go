@@ -9,23 +9,23 @@ import (
 	"quoll/transport/wire"
 )
 
-// Change is what a commit did to one znode, for watches. That the children of its parent
-// changed follows from Created and Deleted. The lists say which clients may get the event: that
-// of the znode, of the deleted one as it was, and that of the parent for its children.
+// Change describes the effect of a commit on one znode, for watches. Created and Deleted imply a
+// change to the parent's children. The ACLs determine which clients may receive the event: the
+// znode's own (as it was, if deleted), and the parent's for child events.
 type Change struct {
 	Type      wire.EventType // Created, Deleted or DataChanged
 	Path      string
 	ACL       []wire.ACL
-	ParentACL []wire.ACL // of Created and Deleted
+	ParentACL []wire.ACL // for Created and Deleted
 }
 
-// Apply executes a request at its place in the committed sequence and returns its answer, and what
-// it did, in order. A request that fails changes nothing, but takes its zxid. Zxids must ascend, or
-// it panics. Of c.Code only SessionMoved counts, which only the leader of the time can know, and
-// SystemError: the limits of servers are not those of the service, and the model has none.
+// Apply executes the next request of the committed sequence and returns its result and its changes,
+// in order. A failed request changes nothing but still consumes its zxid. Apply panics unless zxids
+// increase. It honors only two values of c.Code: SessionMoved, which only the leader at the time
+// can determine, and SystemError, because the model has no resource limits.
 func (t *Tree) Apply(c *history.Commit) (history.Result, []Change) {
 	if c.Zxid <= t.applied {
-		panic(fmt.Sprintf("model: commit %v behind %v", c.Zxid, t.applied))
+		panic(fmt.Sprintf("model: commit %v after %v", c.Zxid, t.applied))
 	}
 	t.applied = c.Zxid
 	if c.Code == wire.SessionMoved {

@@ -1,21 +1,21 @@
-// Package model is a second opinion on what Quoll does: the same service again, small and slow, for
-// the simulator and the checkers of histories to compare with.
+// Package model contains small, slow reference implementations that the simulator and the history
+// checkers compare Quoll against.
 //
-// Tree is ZooKeeper's data model as a sequential program over one map. Given the committed
-// sequence of requests it predicts every answer to the byte: codes, names, stats, data, lists, and
-// the results of each op of a multi. It is written from the protocol's description, with the
-// sections cited as (protocol n.n), and where that leaves room it does what Quoll chose to do.
+// Tree is ZooKeeper's data model as a sequential program over one map. Given the committed sequence
+// of requests, it predicts every reply exactly: codes, names, stats, data, lists, and the result of
+// each op in a multi. It is written from the protocol description, whose sections are cited as
+// (protocol n.n), and follows Quoll where the description leaves a choice.
 //
-// Zab is the broadcast protocol as its paper has it, in atomic steps, of which a server's behaviour
-// must be a refinement.
+// Zab is the broadcast protocol as the paper defines it, in atomic steps. A server's behavior must
+// be a refinement of it.
 //
-// What must hold: a model is deterministic, knows no clock, and decides nothing by the iteration
-// order of a map. It must never import tree, session or the root package, nor share code with them:
-// two witnesses who have talked to each other are one. Being plainly right comes before being fast.
+// Invariants: a model is deterministic, reads no clock, and never depends on map iteration order.
+// To remain independent, it must not import or share code with tree, session or the root package.
+// Obvious correctness takes priority over speed.
 //
-// Tree stands for servers with znodes that have a time to live (extendedTypesEnabled), with quotas that
-// are enforced (enforceQuota), with access control and with the digest scheme. What it does not know:
-// limits of memory and of sizes, which no test comes near; who owns a session, so that a SessionMoved is
-// taken from the commit; watches, which are not part of the tree; and the text of the membership,
-// which a server shows in /zookeeper/config out of its own configuration.
+// Tree models a server with TTL znodes (extendedTypesEnabled), enforced quotas (enforceQuota), ACLs
+// and the digest scheme. It does not model memory and size limits, which no test approaches;
+// session ownership, so SessionMoved is taken from the commit; watches, which are not part of the
+// tree; or the membership text in /zookeeper/config, which a server derives from its own
+// configuration.
 package model

@@ -32,8 +32,8 @@ func (t *Tree) usage(path string) (znodes, bytes int64) {
 	return znodes, bytes
 }
 
-// Shown returns what clients read as the data of a znode: in a zookeeper_stats beside the limits of a quota the usage, and not
-// what was written there.
+// Shown returns the data that clients read from a znode. For the zookeeper_stats sibling of a
+// quota's limits, that is the current usage rather than the stored data.
 func (t *Tree) Shown(path string) []byte {
 	of, isStats := strings.CutSuffix(path, "/zookeeper_stats")
 	of, inQuota := strings.CutPrefix(of, "/zookeeper/quota")

@@ -11,9 +11,9 @@ import (
 	"quoll/zab"
 )
 
-// Read answers a request that changes nothing, as the server answers it that has applied exactly
-// what this tree has. Lists of children are sorted. The answers to watches are not the tree's:
-// asking for one is a bug of the caller.
+// Read returns the reply to a read request from a server that has applied exactly the same commits
+// as this tree. Child lists are sorted. The tree does not handle watch requests; passing one is a
+// bug in the caller.
 func (t *Tree) Read(session zab.SessionID, auth []zab.AuthID, op *history.Op) history.Result {
 	switch op.Kind {
 	case wire.OpSync:
@@ -28,7 +28,7 @@ func (t *Tree) Read(session zab.SessionID, auth []zab.AuthID, op *history.Op) hi
 		}
 	case wire.OpGetData, wire.OpGetACL, wire.OpGetChildren, wire.OpGetChildren2, wire.OpGetAllChildrenNumber:
 	default:
-		panic(fmt.Sprintf("model: a tree does not answer %v", op.Kind))
+		panic(fmt.Sprintf("model: the tree does not handle %v", op.Kind))
 	}
 	perms := wire.PermRead
 	if op.Kind == wire.OpGetACL {

@@ -45,8 +45,8 @@ const (
 	expiring                   // time without children and without a setData
 )
 
-// New returns the tree of a server that has applied nothing. What is there from the
-// start was created by no txn, so it counts as child but not as create.
+// New returns the tree of a server that has applied nothing. The initial znodes were not created by
+// a transaction, so they count as children but not as creates.
 func New() *Tree {
 	readOnly := []wire.ACL{{Perms: wire.PermRead, Scheme: zab.SchemeWorld, ID: "anyone"}}
 	return &Tree{
@@ -81,20 +81,20 @@ func (n *znode) stat() wire.Stat {
 	}
 }
 
-// Applied returns the zxid of the last commit that was applied.
+// Applied returns the zxid of the last applied commit.
 func (t *Tree) Applied() zab.Zxid { return t.applied }
 
-// Sessions returns the sessions that are open, sorted.
+// Sessions returns the open sessions, sorted.
 func (t *Tree) Sessions() []zab.SessionID { return slices.Sorted(maps.Keys(t.sessions)) }
 
-// SessionTimeoutMs returns the timeout that a session was opened with; false when it is not open.
+// SessionTimeoutMs returns the timeout that a session was opened with, or false if it is not open.
 func (t *Tree) SessionTimeoutMs(id zab.SessionID) (int32, bool) {
 	ms, ok := t.sessions[id]
 	return ms, ok
 }
 
-// Each calls f with every znode, sorted by path. data is nil when it is null; ttlMs is 0 for a znode
-// without a time to live. f must not change what it is given.
+// Each calls f for every znode in path order. data is nil for null data, and ttlMs is 0 for a znode
+// without a TTL. f must not modify its arguments.
 func (t *Tree) Each(f func(path string, data []byte, stat wire.Stat, acl []wire.ACL, ttlMs int64)) {
 	for _, path := range slices.Sorted(maps.Keys(t.znodes)) {
 		n := t.znodes[path]
@@ -102,13 +102,13 @@ func (t *Tree) Each(f func(path string, data []byte, stat wire.Stat, acl []wire.
 	}
 }
 
-// Clone returns a copy that shares nothing that changes.
+// Clone returns a copy that shares no mutable state.
 func (t *Tree) Clone() *Tree {
 	return &Tree{znodes: maps.Clone(t.znodes), sessions: maps.Clone(t.sessions), applied: t.applied}
 }
 
-// Hash returns a hash of everything: trees of equal hash answer alike from here on. It is the same
-// in every process.
+// Hash returns a hash of the entire state, which is stable across processes. Trees with equal
+// hashes behave identically from then on.
 func (t *Tree) Hash() uint64 {
 	h := fnv.New64a()
 	var b []byte

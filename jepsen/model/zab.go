@@ -9,38 +9,38 @@ import (
 	"quoll/zab/zabtest"
 )
 
-// Zab is the protocol at the level of its paper (Junqueira, Reed, Serafini: Zab, DSN 2011): a state,
-// and atomic steps with guards. There are no messages, roles, links or time in it. A simulation
-// feeds it what real servers do, and each of that must be a step whose guards hold:
+// Zab models the protocol at the level of its paper (Junqueira, Reed, Serafini: Zab, DSN 2011): a
+// state and guarded atomic steps, without messages, roles, links or time. The simulator reports
+// what real servers do, and each action must be a step whose guards hold:
 //
-//	promise   phase 1: a server promises an epoch           Durable, RecordAcceptedEpoch
-//	lead      the promises are closed, I[e] is fixed         Leads
-//	sync      phase 2: a history is brought towards I[e]     Durable, RecordTruncate, RecordTxn
-//	install   the same, beginning with a snapshot, aside     Durable, RecordInstall, RecordTxn, RecordAbandon
-//	adopt     the history is I[e], e the current epoch       Durable, RecordCurrentEpoch
-//	propose   phase 3: the leader gives data its place       Proposes
+//	promise   phase 1: a server promises an epoch            Durable, RecordAcceptedEpoch
+//	lead      the promise quorum is final, I[e] is fixed     Leads
+//	sync      phase 2: a history moves towards I[e]          Durable, RecordTruncate, RecordTxn
+//	install   the same, staged on top of a snapshot          Durable, RecordInstall, RecordTxn,
+//	                                                         RecordAbandon
+//	adopt     the history is I[e], e is the current epoch    Durable, RecordCurrentEpoch
+//	propose   phase 3: the leader orders a transaction       Proposes
 //	accept    a proposal is in a log                         Durable, RecordTxn
-//	commit    a quorum has adopted, or accepted              by itself, as part of the above; Commits asks
-//	deliver   a tree goes on                                 Delivers, Installs
+//	commit    a quorum has adopted or accepted               implied by the above; see Commits
+//	deliver   a tree advances                                Delivers, Installs
 //
-// The state is what is durable: a real server does many things at once, but what it has promised,
-// adopted and accepted is what its log says up to the last sync, and the order of its records is the
-// order of its steps. What it knows or plans beyond that has no effect on others until it leaves the server,
-// and then it is durable. So the steps of one server come in the order of its log, and
-// those of several in the order of their syncs.
+// The model tracks durable state only. A real server does many things concurrently, but what it has
+// promised, adopted and accepted is defined by its log up to the last sync. Anything beyond that
+// cannot affect other servers until it is sent, and by then it is durable. The steps of one server
+// therefore occur in log order, and those of different servers in the order of their syncs.
 //
-// Commitment is computed from the logs alone: z is committed when a quorum of
-// voters has each accepted z under epoch(z) as its current and last promised epoch, or when z is in
-// I[e] and a quorum has adopted e. A copy that a synchronization brought counts for nothing until
-// its epoch is adopted.
+// Commitment is computed from the logs alone. z is committed when a quorum of voters has each
+// accepted z with epoch(z) as both its current and its last promised epoch, or when z is in I[e]
+// and a quorum has adopted e. A copy received during synchronization does not count until its epoch
+// is adopted.
 //
-// A voter that lost its disk (Wiped) counts for nothing until it has adopted an epoch, as late as any
-// that it had promised, and has back what was committed on its word.
+// A voter that lost its disk (Wiped) does not count until it has adopted an epoch at least as
+// recent as any it had promised, and has regained everything committed on its acknowledgment.
 //
-// All methods cost O(voters), amortized, whatever the length of histories. After an error the model
-// is of no more use.
+// All methods take amortized O(voters) time, regardless of history length. The model is unusable
+// after an error.
 type Zab struct {
-	// Members returns the membership that the data of a txn sets; nil: it never changes.
+	// Members returns the membership that a transaction's data sets. Nil means a static membership.
 	Members func(data []byte) *zab.Ensemble
 
 	ensemble *zab.Ensemble // all servers
@@ -99,7 +99,8 @@ func (a summary) after(b summary) bool {
 // NewZab returns the model of an ensemble that has never run.
 func NewZab(e *zab.Ensemble) *Zab { return NewZabOf(e, e) }
 
-// NewZabOf returns the model of servers of which some found the ensemble, and others may join it.
+// NewZabOf returns a model in which some servers are the initial members and the others may join
+// later.
 func NewZabOf(e, founders *zab.Ensemble) *Zab {
 	root := &txn{members: founders}
 	m := &Zab{
@@ -136,8 +137,9 @@ func (s *server) counts() bool { return s.voter && !s.lostDisk }
 
 func (s *server) recency() summary { return summary{s.current, s.history.last().Zxid} }
 
-// Durable tells that the next record of a log is durable: in the order of the log, each before
-// anything that waited for it leaves, and records that a new process finds before Restarts.
+// Durable reports that the next record of a server's log is durable. Records must be reported in
+// log order, each before any message that waited for it is sent. Records that a new process
+// recovers must be reported before Restarts.
 func (m *Zab) Durable(id zab.ServerID, r zab.Record) error {
 	s := m.servers[id]
 	switch r.Kind {
@@ -167,7 +169,7 @@ func (m *Zab) Durable(id zab.ServerID, r zab.Record) error {
 		}
 		return nil
 	default:
-		return fmt.Errorf("model: a record of kind %v", r.Kind)
+		return fmt.Errorf("model: unexpected record kind %v", r.Kind)
 	}
 }
 
@@ -190,9 +192,9 @@ func (m *Zab) promise(s *server, e zab.Epoch) error {
 	return nil
 }
 
-// Leads tells that a server has closed the quorum of its promises: its history, which ends with last,
-// is I[e] from now on. It comes before anything that the server does as the leader is durable, and also
-// if the server has left the role in the same moment: its followers may not know that.
+// Leads reports that a server has collected its quorum of promises, which fixes its history up to
+// last as I[e]. It must be called before any of the server's actions as leader is durable, even if
+// the server steps down at the same moment, because its followers may not know that.
 func (m *Zab) Leads(id zab.ServerID, e zab.Epoch, last zab.Zxid) error {
 	s, ep := m.servers[id], m.epoch(e)
 	var promised, older zab.Set
@@ -339,8 +341,8 @@ func (m *Zab) adopt(s *server, e zab.Epoch) error {
 	return m.counted(s)
 }
 
-// Proposes tells that a leader gives a txn its place, behind the one at before. It comes before any
-// log has the txn; t.Data is kept.
+// Proposes reports that a leader has ordered a transaction after the one at before. It must be
+// called before the transaction reaches any log. The model retains t.Data.
 func (m *Zab) Proposes(id zab.ServerID, t zab.Txn, before zab.Zxid) error {
 	s, e := m.servers[id], t.Zxid.Epoch()
 	ep := m.epoch(e)
@@ -351,7 +353,8 @@ func (m *Zab) Proposes(id zab.ServerID, t zab.Txn, before zab.Zxid) error {
 	case m.fails(proposeEstablished, ep.established && ep.adopted.Has(id)):
 		return refuse(proposeEstablished)
 	case !ep.tip.Zxid.Precedes(t.Zxid), before != ep.tip.Zxid, m.txns[t.Zxid] != nil:
-		return m.refuse(s, proposeNext, "propose(%v) behind %v, the last one is %v", t.Zxid, before, ep.tip.Zxid)
+		return m.refuse(s, proposeNext, "propose(%v) after %v, but the last proposal is %v",
+			t.Zxid, before, ep.tip.Zxid)
 	}
 	ep.tip = &txn{Txn: t, before: ep.tip, members: ep.tip.members, place: ep.tip.place + 1}
 	if m.Members != nil {
@@ -437,7 +440,7 @@ func (m *Zab) commit(t *txn, by zab.Epoch) error {
 	}
 	if len(added) > 0 && t != m.canon.last() {
 		return &Broken{"agreement", fmt.Sprintf(
-			"%v and %v are both committed, and neither history continues the other",
+			"%v and %v are both committed, and neither history extends the other",
 			added[0].Zxid, m.canon.last().Zxid)}
 	}
 	for _, a := range slices.Backward(added) {
@@ -454,8 +457,8 @@ func (m *Zab) committedBy(t *txn) zab.Epoch {
 	return m.canon.by[t.place]
 }
 
-// Commits tells that a server takes everything up to z for committed: a leader because of acks, a
-// learner because it was told.
+// Commits reports that a server considers everything up to z committed: a leader from its acks, a
+// learner from its leader.
 func (m *Zab) Commits(id zab.ServerID, z zab.Zxid) error {
 	if t := m.txns[z]; t == nil || m.fails(commitCanon, m.canon.has(t)) {
 		return m.refuse(m.servers[id], commitCanon, "commit(%v)", z)
@@ -463,7 +466,7 @@ func (m *Zab) Commits(id zab.ServerID, z zab.Zxid) error {
 	return nil
 }
 
-// Delivers tells that a server applies a txn.
+// Delivers reports that a server applies a transaction.
 func (m *Zab) Delivers(id zab.ServerID, d zab.Txn) error {
 	s, t := m.servers[id], m.txns[d.Zxid]
 	refuse := func(g guard) error { return m.refuse(s, g, "deliver(%v)", d.Zxid) }
@@ -483,13 +486,13 @@ func (m *Zab) Delivers(id zab.ServerID, d zab.Txn) error {
 	return nil
 }
 
-// Installs tells that the tree of a server is now that of the snapshot at z, which its leader sent.
+// Installs reports that a server has replaced its tree with the leader's snapshot at z.
 func (m *Zab) Installs(id zab.ServerID, z zab.Zxid) error {
 	return m.installs(id, z, m.servers[id].current)
 }
 
-// Resumes tells that a new process begins with the tree of a snapshot on its disk. A leader of a later epoch than the
-// server has adopted may have sent it, if the synchronization was cut off.
+// Resumes reports that a new process starts from a snapshot on its disk. If synchronization was
+// interrupted, the snapshot may come from the leader of an epoch that the server has not adopted.
 func (m *Zab) Resumes(id zab.ServerID, z zab.Zxid) error { return m.installs(id, z, m.highest) }
 
 // installs expects that z was committed by an epoch up to latest.
@@ -510,21 +513,23 @@ func (m *Zab) installs(id zab.ServerID, z zab.Zxid, latest zab.Epoch) error {
 	return nil
 }
 
-// Restarts tells that a process has ended and a new one has begun: what was not durable is gone, and
-// so are a leadership and a history aside. The tree is empty until Resumes says otherwise.
+// Restarts reports that a server's process has been replaced. Non-durable state, leadership and any
+// staged history are lost. The tree is empty until Resumes is called.
 func (m *Zab) Restarts(id zab.ServerID) {
 	s := m.servers[id]
 	s.leads, s.aside, s.delivered = 0, nil, m.txns[0]
 }
 
-// Wiped tells that a server has lost its disk. Paper and protocol do not allow for that: it counts as
-// if the server had never said anything. So whoever acts on an earlier word of it that was
-// still under way is refused here; and rightly, since what rests on it may be lost. Only a promise
-// that every other voter has given as well, or a later one, may still be counted by whom it was given:
-// nobody is left whom the forgotten one could help in an earlier epoch. The server counts
-// again once it has adopted an epoch that is not below those that its promises have made somebody lead, lest it
-// helps commit what that leader never hears of, and holds what is committed, if that needed its copy. A promise that
-// nobody has used, and now nobody may, binds it no more.
+// Wiped reports that a server has lost its disk. Neither the paper nor the protocol allows for
+// that, so the model treats the server as if it had never sent anything. It refuses any step that
+// relies on an earlier message still in flight, because whatever depends on that message may be
+// lost. The exception is a promise that every other voter has matched or exceeded: its recipient
+// may still count it, since no voter remains that the wiped server could help in an earlier epoch.
+//
+// The server counts again once it holds every commit that needed its copy and has adopted an epoch
+// no lower than any whose leader relied on its promises; otherwise it could help commit something
+// that this leader never learns of. A promise that has not been used, and no longer can be, does
+// not bind it.
 func (m *Zab) Wiped(id zab.ServerID) {
 	vowed := max(m.forget(id), m.servers[id].mustAdopt)
 	m.servers[id] = m.blank(id)
@@ -541,11 +546,11 @@ func (m *Zab) Wiped(id zab.ServerID) {
 	}
 }
 
-// Restored tells that an older copy of a server's disk came back, or that damage took the end of its log: it
-// has promised and adopted these epochs and holds the history up to last, which is committed. As it
-// does not know that it has forgotten anything, it goes on counting, so this may only be done to a
-// server of which the others need nothing: a quorum of them holds what is committed, and all of them have
-// promised what it had.
+// Restored reports that a server's disk was replaced by an older copy, or that corruption removed
+// the end of its log. The server now has the given promised and adopted epochs and the history up
+// to last, which is committed. It is unaware of the loss and still counts towards quorums, so this
+// is allowed only if the other servers do not depend on it: a quorum of them holds everything
+// committed, and all of them have promised what it had promised.
 func (m *Zab) Restored(id zab.ServerID, accepted, current zab.Epoch, last zab.Zxid) {
 	m.forget(id)
 	m.servers[id] = m.blank(id)
@@ -553,8 +558,8 @@ func (m *Zab) Restored(id zab.ServerID, accepted, current zab.Epoch, last zab.Zx
 	s.accepted, s.current, s.history = accepted, current, m.prefix(m.txns[last])
 }
 
-// Copied tells that a server that has lost its disk begins with a copy of another one's, which ends with what is
-// committed. It knows that the promises there are not its own.
+// Copied reports that a server that lost its disk starts from a copy of another server's, whose
+// history is entirely committed. The server knows that the promises in the copy are not its own.
 func (m *Zab) Copied(id zab.ServerID, accepted, current zab.Epoch, last zab.Zxid) {
 	m.Wiped(id)
 	s := m.servers[id]

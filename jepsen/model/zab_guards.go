@@ -57,67 +57,71 @@ const (
 
 // guards says each of them in words.
 var guards = [numGuards]string{
-	promiseHigher: "an epoch is promised that is higher than all that were promised before (R3)",
-	promiseNext:   "an epoch follows one that somebody has promised",
-	promiseWhole:  "a snapshot that is aside is given up before another epoch is promised",
+	promiseHigher: "a promised epoch is higher than all earlier promises (R3)",
+	promiseNext:   "an epoch follows one that some server has promised",
+	promiseWhole:  "a staged snapshot is abandoned before another epoch is promised",
 
-	leadVoter:    "who leads is electable and remembers what it promised",
-	leadPromised: "who leads has promised the epoch to itself, and none since (R3)",
+	leadVoter:    "a leader is electable and remembers its promises",
+	leadPromised: "a leader has promised the epoch to itself, and none since (R3)",
 	leadNew:      "the epoch is later than those the leader has adopted",
-	leadOnce:     "nobody else ever led the epoch (L1)",
+	leadOnce:     "no other server ever led the epoch (L1)",
 	leadQuorum:   "a quorum of voters has promised the epoch",
-	leadRecent: "none of a quorum that promised was more recent than the leader, " +
-		"by current epoch and then last zxid (R5)",
+	leadRecent: "no server in the promising quorum was more recent than the leader, by current " +
+		"epoch and then last zxid (R5)",
 	leadHistory: "I[e] is the history that the leader holds durably (R11)",
 
-	syncLed:           "synchronization is with the leader of the epoch that was promised last",
+	syncLed:           "a server synchronizes with the leader of its last promised epoch",
 	syncOpen:          "synchronization is over once the epoch is adopted",
-	syncTxn:           "synchronization brings nothing but txns of I[e] (R13)",
-	truncateToInitial: "what a truncation leaves is part of I[e] (R8, R9)",
+	syncTxn:           "synchronization transfers only txns of I[e] (R13)",
+	truncateToInitial: "the history left by a truncation is part of I[e] (R8, R9)",
 	truncateLeast:     "a truncation removes nothing of I[e] (L5)",
-	installCommitted:  "a snapshot is of committed state (R17)",
+	installCommitted:  "a snapshot contains only committed state (R17)",
 	installOnce:       "one snapshot is installed at a time",
 	installAside:      "a snapshot becomes the history only together with the current epoch (R10)",
 
-	adoptPromised: "the epoch that is adopted was promised, and none since",
-	adoptNew:      "an epoch is adopted once, but for a snapshot",
+	adoptPromised: "the adopted epoch is the last one promised",
+	adoptNew:      "an epoch is adopted only once, except with a snapshot",
 	adoptComplete: "I[e] is in the history before e becomes the current epoch (R2)",
-	adoptExact:    "nothing is behind I[e] when e becomes the current epoch, but for a snapshot that covers it",
-	adoptKeeps:    "a snapshot within the epoch covers what the server has accepted in it (R10)",
+	adoptExact: "the history ends with I[e] when e becomes the current epoch, unless a " +
+		"snapshot covers the rest",
+	adoptKeeps: "a snapshot within the epoch covers what the server has accepted in it (R10)",
 
-	proposeLeader:      "the leader of the epoch proposes, and has promised no other since",
-	proposeEstablished: "the epoch is established: a quorum has adopted it, its leader too (L2)",
-	proposeNext:        "a proposal follows the last one of its epoch, the first one I[e]",
-	acceptAdopted:      "a proposal is accepted only under its own epoch as the current one (R13)",
+	proposeLeader: "only the epoch's leader proposes, and it has promised no other epoch since",
+	proposeEstablished: "the epoch is established: a quorum that includes its leader has adopted " +
+		"it (L2)",
+	proposeNext: "a proposal follows the previous one of its epoch, and the first one " +
+		"follows I[e]",
+	acceptAdopted: "a proposal is accepted only while its epoch is the current one (R13)",
 
 	commitInitialQuorum: "I[e] is committed when a quorum has adopted e",
 	commitQuorum:        "a proposal is committed when a quorum has accepted it (R14)",
 	commitOwn:           "a copy counts when it was accepted under its own epoch (example X1)",
-	commitCanon:         "what a server takes for committed is committed",
-	snapshotCommitted:   "a server's own snapshot is of committed state that its history holds (R17)",
+	commitCanon:         "everything that a server considers committed is committed",
+	snapshotCommitted: "a server's own snapshot contains only committed state from its history " +
+		"(R17)",
 
-	deliverCommitted: "what is delivered is committed",
-	deliverAdopted:   "what is delivered was committed by the epoch that the server has adopted, or before (L3)",
-	deliverNext:      "deliveries are in the order of the history, without a gap",
-	deliverDurable:   "what is delivered is durable on the server that delivers it (R16)",
-	installLater:     "a snapshot does not take a tree back",
+	deliverCommitted: "a delivered txn is committed",
+	deliverAdopted:   "a delivered txn was committed no later than the server's adopted epoch (L3)",
+	deliverNext:      "txns are delivered in history order, without gaps",
+	deliverDurable:   "a delivered txn is durable on the server that delivers it (R16)",
+	installLater:     "a snapshot never rolls a tree back",
 
-	logged:  "what is in a log, or delivered, is what was proposed (integrity)",
-	chained: "a txn follows in every history what it was proposed to follow (L4)",
+	logged:  "every logged or delivered txn is one that was proposed (integrity)",
+	chained: "in every history, a txn has the predecessor that it was proposed with (L4)",
 }
 
-// String returns the guard in words.
+// String describes the guard.
 func (g guard) String() string { return guards[g] }
 
-// Refusal is a step that Zab does not have: what a server did is no refinement of the protocol.
+// Refusal is a step that Zab does not allow: the server's behavior does not refine the protocol.
 type Refusal struct {
-	Step  string // in the terms of the model, with its arguments
-	Guard string // the condition that does not hold, as it ought to
-	State string // of the server
+	Step  string // the step and its arguments, in the model's terms
+	Guard string // the condition that should have held
+	State string // the server's state
 }
 
 func (r *Refusal) Error() string {
-	return fmt.Sprintf("%s must not happen, for %s; %s", r.Step, r.Guard, r.State)
+	return fmt.Sprintf("%s violates the rule that %s; %s", r.Step, r.Guard, r.State)
 }
 
 // fails reports whether a guard does not hold and stands.
@@ -127,12 +131,13 @@ func (m *Zab) fails(g guard, holds bool) bool { return !holds && !m.disabledGuar
 func (m *Zab) refuse(s *server, g guard, format string, args ...any) error {
 	aside := ""
 	if s.aside != nil {
-		aside = fmt.Sprintf(", aside up to %v", s.aside.last().Zxid)
+		aside = fmt.Sprintf(", staged up to %v", s.aside.last().Zxid)
 	}
 	return &Refusal{
 		Step:  fmt.Sprintf("server %d: ", s.id) + fmt.Sprintf(format, args...),
 		Guard: g.String(),
-		State: fmt.Sprintf("accepted epoch %d, current epoch %d, history up to %v%s, delivered %v, canon up to %v",
+		State: fmt.Sprintf("accepted epoch %d, current epoch %d, history up to %v%s, delivered "+
+			"%v, committed up to %v",
 			s.accepted, s.current, s.history.last().Zxid, aside, s.delivered.Zxid, m.canon.last().Zxid),
 	}
 }

@@ -8,14 +8,14 @@ import (
 	"quoll/zab/zabtest"
 )
 
-// Broken is a property of the protocol that does not hold. That none is, whatever steps with their
-// guards are taken, is what the tests of this package explore.
+// Broken is a violated protocol invariant. This package's tests explore sequences of guarded steps
+// to show that none can occur.
 type Broken struct{ Invariant, Text string }
 
 func (b *Broken) Error() string { return b.Invariant + ": " + b.Text }
 
-// Check looks for a broken invariant in the whole state. It walks over all histories: for tests, and
-// for the end of a run.
+// Check searches the whole state for a violated invariant. It walks every history, so it is meant
+// for tests and for the end of a run.
 func (m *Zab) Check() error {
 	for _, check := range []func(*Zab) error{
 		(*Zab).checkLeaders, (*Zab).checkChains, (*Zab).checkAdopted, (*Zab).checkCompleteness,
@@ -43,7 +43,7 @@ func (m *Zab) checkLeaders() error {
 func (m *Zab) checkChains() error {
 	for i, t := range m.canon.txns[1:] {
 		if t.before != m.canon.txns[i] || m.canon.by[i+1] < m.canon.by[i] {
-			return &Broken{"chain", fmt.Sprintf("canon has %v behind %v", t.Zxid, m.canon.txns[i].Zxid)}
+			return &Broken{"chain", fmt.Sprintf("the committed sequence has %v after %v", t.Zxid, m.canon.txns[i].Zxid)}
 		}
 	}
 	for _, member := range m.ensemble.Members() {
@@ -51,7 +51,7 @@ func (m *Zab) checkChains() error {
 		before := m.canon.txns[s.history.shared-1]
 		for _, t := range s.history.tail {
 			if t.before != before || !before.Zxid.Precedes(t.Zxid) {
-				return &Broken{"chain", fmt.Sprintf("server %d has %v behind %v", s.id, t.Zxid, before.Zxid)}
+				return &Broken{"chain", fmt.Sprintf("server %d has %v after %v", s.id, t.Zxid, before.Zxid)}
 			}
 			before = t
 		}
@@ -69,12 +69,13 @@ func (m *Zab) checkAdopted() error {
 		case s.current > s.accepted:
 			return &Broken{"epochs", fmt.Sprintf("server %d adopted %d and promised %d", s.id, s.current, s.accepted)}
 		case s.current == s.accepted && s.current != 0 && !s.history.has(ep.initial.last()):
-			return &Broken{"adopted history", fmt.Sprintf("server %d has current epoch %d and not its initial history",
+			return &Broken{"adopted history", fmt.Sprintf("server %d has current epoch %d but "+
+				"lacks its initial history",
 				s.id, s.current)}
 		}
 		if z := m.committedBefore(s.current); s.voter && !s.history.has(z) {
 			return &Broken{"adopted history", fmt.Sprintf(
-				"server %d has current epoch %d and not %v, which was committed before", s.id, s.current, z.Zxid)}
+				"server %d has current epoch %d but lacks %v, which was committed earlier", s.id, s.current, z.Zxid)}
 		}
 	}
 	return nil
@@ -97,13 +98,14 @@ func (m *Zab) checkCompleteness() error {
 			continue
 		}
 		if z := m.committedBefore(e); !ep.initial.has(z) {
-			return &Broken{"leader completeness", fmt.Sprintf("epoch %d is led without %v, which is committed", e, z.Zxid)}
+			return &Broken{"leader completeness", fmt.Sprintf("the leader of epoch %d lacks %v, "+
+				"which is committed", e, z.Zxid)}
 		}
 		if !zabtest.Quorum(ep.initial.last().members, ep.adopted) {
 			continue
 		}
 		if before != nil && !ep.initial.has(before) {
-			return &Broken{"initial histories", fmt.Sprintf("I[%d] does not continue I[%d]", e, beforeEpoch)}
+			return &Broken{"initial histories", fmt.Sprintf("I[%d] does not extend I[%d]", e, beforeEpoch)}
 		}
 		before, beforeEpoch = ep.initial.last(), e
 	}
@@ -121,7 +123,7 @@ func (m *Zab) checkDurability() error {
 		}
 	}
 	if !zabtest.Quorum(last.members, holders) {
-		return &Broken{"durability", fmt.Sprintf("%v is committed and on %d disks", last.Zxid, holders.Len())}
+		return &Broken{"durability", fmt.Sprintf("%v is committed but is on only %d disks", last.Zxid, holders.Len())}
 	}
 	return nil
 }
@@ -130,7 +132,8 @@ func (m *Zab) checkDurability() error {
 func (m *Zab) checkDelivered() error {
 	for _, member := range m.ensemble.Members() {
 		if s := m.servers[member.ID]; !s.history.has(s.delivered) {
-			return &Broken{"delivered", fmt.Sprintf("server %d shows %v, its log ends at %v",
+			return &Broken{"delivered", fmt.Sprintf("server %d has delivered %v, but its log ends "+
+				"at %v",
 				s.id, s.delivered.Zxid, s.history.last().Zxid)}
 		}
 	}

@@ -6,15 +6,15 @@ import (
 	"quoll/zab"
 )
 
-// Act is one thing that a nemesis does.
+// Act is one action of a nemesis.
 type Act struct {
 	AtUs  int64  `json:"at_us"`
 	Do    string `json:"do"`
-	Who   int    `json:"who,omitempty"`    // a server; 0: the leader of that time, or any
-	Other int    `json:"other,omitempty"`  // another one, or a variant: see the kind
-	ForUs int64  `json:"for_us,omitempty"` // how long
+	Who   int    `json:"who,omitempty"`    // a server; 0 means the current leader, or any
+	Other int    `json:"other,omitempty"`  // a second server or a variant, depending on the kind
+	ForUs int64  `json:"for_us,omitempty"` // duration
 	N     int64  `json:"n,omitempty"`
-	On    string `json:"on,omitempty"` // strike when a leader comes to this moment, at AtUs or later
+	On    string `json:"on,omitempty"` // wait until a leader reaches this moment, at AtUs or later
 }
 
 // nemesis plays the acts of a plan.
@@ -48,7 +48,7 @@ func (n *nemesis) strike(a Act) {
 	w.trace(s.id, "act", 0, 0, func() string { return a.Do })
 	act, ok := acts[a.Do]
 	if !ok { // ReadPlan refuses such a plan
-		panic("there is no act " + a.Do)
+		panic("unknown act " + a.Do)
 	}
 	act(n, &a, s)
 }

@@ -53,7 +53,8 @@ func otherDisk(n *nemesis, a *Act, s *server) {
 				_ = l.Close() // a copy in memory
 				return        // made before there was anything, or of the only voter, whose promises no other server counts on
 			default:
-				n.w.fail("I-RECOVER", s.id, "the data of server %v are taken for its own: %v", from.id, err)
+				n.w.fail("I-RECOVER", s.id, "accepts the data of server %v as its own: %v",
+					from.id, err)
 				return
 			}
 			if s.takeForeignDisk(image) {
@@ -80,7 +81,8 @@ func oldLog(n *nemesis, a *Act, s *server) {
 			if err == nil {
 				_ = l.Close()                                                                      // a copy in memory
 				if counted && !rec.State.Silent && s.noted > records+1 && s.readNote() == s.note { // the end of an unfinished installation is counted at the start, and logged later
-					n.w.fail("I-RECOVER", s.id, "a log of %d records at most is taken for the one that had %d at a start", records, s.noted)
+					n.w.fail("I-RECOVER", s.id, "accepts a log of at most %d records as the one "+
+						"that had %d at an earlier start", records, s.noted)
 				}
 				return // the server cannot notice: the copy was made after the last start, or there was nothing new by then
 			}
@@ -157,14 +159,14 @@ func (s *server) takeForeignDisk(disk *vfs.Mem) bool {
 		return false // the snapshots that an older log needs are purged: the server would learn everything, as after a wipe
 	}
 	if err != nil {
-		s.w.fail("I-RECOVER", s.id, "refuses the operator's word: %v", err)
+		s.w.fail("I-RECOVER", s.id, "rejects the operator's confirmation: %v", err)
 		return false
 	}
 	_ = l.Close() // a copy in memory
 	st := &rec.State
 	switch {
 	case !st.Silent:
-		s.w.fail("I-RECOVER", s.id, "takes itself for a voter with promises that are not its own")
+		s.w.fail("I-RECOVER", s.id, "considers itself a voter with another server's promises")
 		return false
 	case !s.w.checker.Committed(st.History.Last()):
 		return false

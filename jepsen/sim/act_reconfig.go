@@ -85,7 +85,8 @@ func (w *World) checkMembers(txn zab.Txn) {
 	if w.wished[w.membership.voters] >= before.zxid {
 		return
 	}
-	w.fail("I-WISH", 0, "%v makes %v the voters: nobody has asked for that, and no configuration was changed since the last change", txn.Zxid, e.Voters())
+	w.fail("I-WISH", 0, "%v changes the voters to %v, but no operator requested it and no "+
+		"configuration has changed since the last membership change", txn.Zxid, e.Voters())
 }
 
 // checkJoint demands that the old voters of a change are those that were in force. The checks of quorums believe the txn, so they would not
@@ -97,7 +98,8 @@ func (w *World) checkJoint(z zab.Zxid, l *membership.List) {
 	}
 	w.judged["I-JOINT"]++
 	if old.VotersDigest() != w.membership.voters {
-		w.fail("I-JOINT", 0, "%v begins a change from the voters %v, and these are not those of %v", z, old.Voters(), w.membership.zxid)
+		w.fail("I-JOINT", 0, "%v starts a change from the voters %v, which are not the voters of %v",
+			z, old.Voters(), w.membership.zxid)
 	}
 	next := *l
 	next.Old = nil
@@ -112,7 +114,8 @@ func (w *World) checkJoint(z zab.Zxid, l *membership.List) {
 		}
 	}
 	if !old.Quorum(configured) {
-		w.fail("I-WISH", 0, "%v changes the voters from %v to %v, and no quorum of the former was ever configured with that", z, old.Voters(), e.Voters())
+		w.fail("I-WISH", 0, "%v changes the voters from %v to %v, but no quorum of the old voters "+
+			"was ever configured with them", z, old.Voters(), e.Voters())
 	}
 }
 

@@ -9,16 +9,15 @@ import (
 	"time"
 )
 
-// Batch says which seeds to run. Runs share nothing: several go on at once, each in a goroutine of
-// its own.
+// Batch selects the seeds to run. Runs share no state and execute concurrently, one per goroutine.
 type Batch struct {
-	From, To    uint64 // the first seed and the last
+	From, To    uint64 // first and last seed, inclusive
 	Limits      Limits
-	Workers     int           // runs at once; 0: as many as there are processors
-	For         time.Duration // no run begins later than this; 0: all of them begin
-	StopAtFirst bool          // the batch ends with the lowest seed that fails
+	Workers     int           // concurrent runs; 0 means one per CPU
+	For         time.Duration // no run starts after this time; 0 means no limit
+	StopAtFirst bool          // stop at the lowest failing seed
 
-	// Progress, if set, is told of each run, in the order of the seeds and from one goroutine.
+	// Progress, if set, is called after each run, in seed order and from a single goroutine.
 	Progress func(p Progress)
 
 	// Replaced by tests.
@@ -26,40 +25,40 @@ type Batch struct {
 	hung time.Duration
 }
 
-// Progress is how far a batch has come.
+// Progress is the current status of a batch.
 type Progress struct {
-	Of      uint64   // seeds of the batch
-	Sum     *Summary // of all runs so far; only to be read, during the call
-	Failure *Failure // of the newest run, if it failed
+	Of      uint64   // number of seeds in the batch
+	Sum     *Summary // all runs so far; read-only and valid only during the call
+	Failure *Failure // set if the latest run failed
 }
 
-// Failure is a run that broke a promise.
+// Failure is a run that violated a guarantee.
 type Failure struct {
 	Plan      Plan       `json:"plan"`
 	Violation *Violation `json:"violation"`
 }
 
-// Summary is what came of a batch. It depends on the seeds alone, and not on which run ended first:
-// runs are added in the order of their seeds, without gaps.
+// Summary is the result of a batch. Runs are added in seed order without gaps, so it does not
+// depend on which run finished first.
 type Summary struct {
-	Seeds     uint64        `json:"seeds"` // that were run
+	Seeds     uint64        `json:"seeds"` // number of seeds run
 	VirtualUs int64         `json:"virtual_us"`
 	Wall      time.Duration `json:"wall_ns"`
 	Steps     int64         `json:"steps"`
 	Ops       int64         `json:"ops"`
 	Commits   int64         `json:"commits"`
-	Hash      uint64        `json:"hash"` // of the hashes of all runs
+	Hash      uint64        `json:"hash"` // combined hash of all runs
 	Failures  []Failure     `json:"failures,omitempty"`
 	Cover     Coverage      `json:"cover"`
 }
 
-// HangTime is how long a run may take of real time. A run takes a fraction of a second, so one that
-// takes longer turns in a circle without its virtual time going on.
+// HangTime is the real-time limit for a run. A run normally takes a fraction of a second, so one
+// that exceeds the limit is looping without advancing virtual time.
 const HangTime = 60 * time.Second
 
-// The Checks of runs that did not come to an end.
+// Check names for runs that did not finish.
 const (
-	Hang     = "hang"  // given up after HangTime
+	Hang     = "hang"  // abandoned after HangTime
 	panicked = "panic" // the Text is what it said, and where
 )
 
@@ -73,8 +72,8 @@ type played struct {
 	result *Result // without its history
 }
 
-// RunBatch plays the plans of all seeds of b, until they are done, ctx ends, or b's own limits say
-// so. Runs that have begun are always finished.
+// RunBatch runs the plan of each seed in b until all are done, ctx is done, or one of b's limits is
+// reached. Runs that have started always finish.
 func RunBatch(ctx context.Context, b Batch) *Summary {
 	if b.play == nil {
 		b.play = func(p Plan) *Result { return Run(p, nil) }
@@ -175,7 +174,8 @@ func watched(plan Plan, play func(Plan) *Result, limit time.Duration) *Result {
 	case r := <-end:
 		return r
 	case <-timer.C:
-		return failed(plan, Hang, fmt.Sprintf("the run is not over after %v of real time", limit))
+		return failed(plan, Hang, fmt.Sprintf("the run did not finish within %v of real time",
+			limit))
 	}
 }
 

@@ -38,16 +38,19 @@ func (s *server) checkLimits() {
 	most := flyingBytes
 	for _, c := range s.conns {
 		if n := c.Waiting(); n > b.pipe+b.frame+requestCost {
-			s.w.fail("I-BUDGET", s.id, "%d bytes of a connection wait, it is not read on from %d", n, b.pipe)
+			s.w.fail("I-BUDGET", s.id, "%d bytes are queued for a connection, but reading should "+
+				"pause at %d", n, b.pipe)
 		}
 		most += b.pipe / minWaiting * (b.frame + requestCost)
 		if n := c.Sending + c.Unread() - c.UnreadEvents(); s.w.plan.OutBytes > 0 && n > s.w.plan.answers(s.peer.Tree().NodeCount()) {
-			s.w.fail("I-BUDGET", s.id, "%d bytes of answers wait for a client to read them, it has %d to read first", n, b.out)
+			s.w.fail("I-BUDGET", s.id, "%d bytes of replies are queued for a client, but the "+
+				"limit is %d", n, b.out)
 		}
 	}
 	bytes, asks := s.peer.Backlog()
 	if bytes > most || asks > b.asks {
-		s.w.fail("I-BUDGET", s.id, "%d bytes of writes and %d questions wait, of %d connections", bytes, asks, len(s.conns))
+		s.w.fail("I-BUDGET", s.id, "%d bytes of writes and %d queries are queued for %d connections",
+			bytes, asks, len(s.conns))
 	}
 }
 

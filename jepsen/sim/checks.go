@@ -33,8 +33,8 @@ var checkNames = func() map[string]bool {
 	return all
 }()
 
-// Checks returns the names of all checks of a run, as Plan.Checks and Violation.Check have them: those of
-// each step, those of histories, those of the end.
+// Checks returns the names of all checks, as used in Plan.Checks and Violation.Check: the per-step
+// checks, the history checks and the end-of-run checks.
 func Checks() []string {
 	all := zabtest.Names()
 	for _, name := range slices.Concat(simChecks, check.Names()) {

@@ -181,7 +181,8 @@ func (c *client) welcome(body []byte) {
 	var r wire.ConnectResponse
 	r.Decode(&d)
 	if d.Err() != nil {
-		c.w.fail("C-FIFO", c.conn.s.id, "client %d cannot read the answer to its handshake: %v", c.id, d.Err())
+		c.w.fail("C-FIFO", c.conn.s.id, "client %d cannot decode the handshake reply: %v",
+			c.id, d.Err())
 		return
 	}
 	c.w.note(uint64(c.id), uint64(r.SessionID))
@@ -289,7 +290,8 @@ func (c *client) reply(body []byte) {
 		return
 	}
 	if len(c.open) == 0 || c.w.record.Ops[c.open[0]].Xid != h.Xid {
-		c.w.fail("C-FIFO", c.conn.s.id, "client %d got an answer to request %d, which is not the oldest open one", c.id, h.Xid)
+		c.w.fail("C-FIFO", c.conn.s.id, "client %d received a reply to request %d, which is not "+
+			"its oldest outstanding request", c.id, h.Xid)
 		return
 	}
 	n := c.open[0]
@@ -299,7 +301,8 @@ func (c *client) reply(body []byte) {
 	if h.Code == wire.OK {
 		res = history.DecodeResult(&d, &o.Op)
 		if d.Err() != nil {
-			c.w.fail("C-FIFO", c.conn.s.id, "client %d cannot read the answer to %v: %v", c.id, o.Op.Kind, d.Err())
+			c.w.fail("C-FIFO", c.conn.s.id, "client %d cannot decode the reply to %v: %v",
+				c.id, o.Op.Kind, d.Err())
 			return
 		}
 	}

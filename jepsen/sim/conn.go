@@ -139,7 +139,8 @@ func (s *server) flush(c *conn) {
 	}
 	if c.Close && !c.writing {
 		if r := c.Refusal(); r != nil && r.Why == replica.TooMuchToRead {
-			s.w.fail("I-BUDGET", s.id, "a client that reads what it is sent is sent away: %s", r.Why)
+			s.w.fail("I-BUDGET", s.id, "disconnected a client that was reading its replies: %s",
+				r.Why)
 		}
 		s.hangUp(c)
 	}

@@ -12,26 +12,26 @@ import (
 	"quoll/zab"
 )
 
-// Coverage counts what happened, by name. A batch of runs that never saw one of Required is worth
-// less than it seems, and fails.
+// Coverage counts events by name. A batch that never reaches one of the Required events tests less
+// than it appears to, and fails.
 type Coverage map[string]int
 
-// Add counts one.
+// Add counts one occurrence of an event.
 func (c Coverage) Add(name string) { c[name]++ }
 
-// Merge adds another run's.
+// Merge adds the counts of another run.
 func (c Coverage) Merge(o Coverage) {
 	for name, n := range o {
 		c[name] += n
 	}
 }
 
-// Missing returns which of the required are not there.
+// Missing returns the required events that never occurred.
 func (c Coverage) Missing(required []string) []string {
 	return slices.DeleteFunc(slices.Clone(required), func(name string) bool { return c[name] > 0 })
 }
 
-// Names returns what was seen, sorted.
+// Names returns the sorted names of the events that occurred.
 func (c Coverage) Names() []string { return slices.Sorted(maps.Keys(c)) }
 
 // coverSend counts ways of synchronization, with the distance in epochs.

@@ -177,7 +177,7 @@ func (s *server) fail(err error) {
 		s.w.cover.Add("process ends after a failed fsync")
 		s.crash(false)
 	default:
-		s.w.fail("R20", s.id, "the log ended by itself: %v", err)
+		s.w.fail("R20", s.id, "the log stopped unexpectedly: %v", err)
 	}
 }
 
@@ -240,7 +240,7 @@ func (s *server) verifySnapshot(z zab.Zxid) {
 	}
 	t, err := s.load(z)
 	if err != nil {
-		s.w.fail("I-SNAP", s.id, "the snapshot of %v that was just written: %v", z, err)
+		s.w.fail("I-SNAP", s.id, "cannot read the newly written snapshot of %v: %v", z, err)
 		return
 	}
 	s.w.compare(s.id, "the new snapshot", z, t.Digest())

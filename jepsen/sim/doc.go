@@ -1,30 +1,29 @@
-// Package sim runs a whole ensemble in one goroutine, from one seed: the production Replica and the
-// production log over disks that lose power, with a network, clocks and clients that are only
-// simulated. It breaks things all the time and checks, after each step, that nothing that Zab and
-// ZooKeeper promise is broken (the checks in docs/PROTOCOL.md). The same plan gives the same run, event by event, on any
-// machine.
+// Package sim runs a whole ensemble deterministically, in one goroutine and from one seed. It runs
+// the production Replica and log on simulated disks, networks and clocks, with simulated clients.
+// It injects faults continuously and checks the Zab and ZooKeeper guarantees in docs/PROTOCOL.md
+// after each step. The same plan produces the same run, event by event, on any machine.
 //
-// # What is real and what is not
+// # What is simulated
 //
-// Real: replica.Replica (election, Zab, sessions, tree, order of answers), the log with its snapshots and
-// its recovery, frames of clients to the byte. Simulated: time, the network between servers
-// (transport's guarantees: FIFO, whole messages, no gap without the end of the link), the disk
-// (log/vfs), clients, and the goroutines around a Replica: loop, disk, snapshotter and connections are
-// tasks here, whose order the seed decides. Each mirrors a file of the root: server.go here is
-// loop.go, disk.go is disk.go and snapshotter.go, conn.go is conn.go and clients.go there.
+// Real: replica.Replica (election, Zab, sessions, tree, reply order), the log with its snapshots
+// and recovery, and the encoding of client frames. Simulated: time, the network between servers
+// (with transport's guarantees: FIFO, whole messages, no gap unless the link closes), the disk
+// (log/vfs), clients, and the goroutines around a Replica. The event loop, log writer, snapshotter
+// and connections are tasks whose order the seed decides: server.go mirrors the server's event
+// loop, disk.go its log writer and snapshotter, and conn.go its client connections.
 //
-// # How a run goes
+// # Phases of a run
 //
-// Draw makes a Plan of a seed: how many servers and clients, how slow everything is, and a list of
-// Acts, each a fault at a time. World.Run plays it. When the time of faults is over a core of servers
-// that is a quorum is healed, everything else stays as broken as it is, and the core must elect,
-// serve and converge within a bound. At the end the histories of the clients are judged
-// (jepsen/check) against the sequence of committed requests, executed by jepsen/model.
+// Draw generates a Plan from a seed: the number of servers and clients, the latencies, and a list
+// of Acts, each a fault with a time. Run executes it. After the fault phase, a quorum of servers
+// (the core) is healed while everything else stays broken, and the core must elect a leader, serve
+// and converge within a time bound. Finally, jepsen/check verifies the clients' histories against
+// the committed sequence, as executed by jepsen/model.
 //
-// # What must hold
+// # Invariants
 //
-//   - One goroutine, one source of randomness, no clock, no iteration over a map whose order could
-//     show. TestSameSeedSameRun runs seeds twice.
-//   - The checks never ask the code under test what is true: what is committed they compute from the
-//     disks (zab/zabtest.Checker), what a request should answer they compute with jepsen/model.
+//   - There is one goroutine, one source of randomness, no real clock, and no observable map
+//     iteration order. TestSameSeedSameRun runs seeds twice to verify this.
+//   - The checks never trust the code under test. They compute what is committed from the disks
+//     (zab/zabtest.Checker) and the expected replies with jepsen/model.
 package sim

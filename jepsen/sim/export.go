@@ -13,7 +13,7 @@ import (
 
 // What a run leaves for people and for other programs: a transcript, and files made of its steps.
 
-// Tracers tells several tracers the same.
+// Tracers forwards each step to several tracers.
 type Tracers []Tracer
 
 // Step implements Tracer.
@@ -29,7 +29,7 @@ type Recording struct{ Steps []Step }
 // Step implements Tracer.
 func (r *Recording) Step(s Step) { r.Steps = append(r.Steps, s) }
 
-// Transcript writes each step as a line to W, as it happens. The first error ends it, and is kept.
+// Transcript writes each step to W as a line of text. It stops at the first error and retains it.
 type Transcript struct {
 	W   io.Writer
 	Err error
@@ -89,7 +89,7 @@ func short(text string) string {
 	return strings.ToValidUTF8(text[:longest], "") + "…"
 }
 
-// WriteLines writes steps as JSON, one a line.
+// WriteLines writes steps as JSON, one per line.
 func WriteLines(w io.Writer, steps []Step) error {
 	b := bufio.NewWriter(w)
 	e := json.NewEncoder(b)
@@ -112,10 +112,10 @@ const shivizHead = `(?<at>\S+ ms) (?<host>\S+) (?<clock>\{.*\})\n(?<event>.*)` +
 // shivizClients is the host of all that is not at a server.
 const shivizClients = "clients"
 
-// WriteShiViz writes steps as a log for ShiViz, which draws one line of time a host and an arrow for
-// each message. The vector clocks that it needs follow from the numbers of messages: what a server
-// receives it knows with all that the sender knew when it sent that. Steps without a number, such as
-// the stretches of a log that follow a DIFF, are local.
+// WriteShiViz writes steps as a log for ShiViz, which draws a timeline per host and an arrow per
+// message. The vector clocks are derived from the message numbers: a receiver learns everything
+// that the sender knew when it sent the message. Steps without a number, such as the log ranges
+// that follow a DIFF, are local.
 func WriteShiViz(w io.Writer, steps []Step) error {
 	b := bufio.NewWriter(w)
 	fmt.Fprint(b, shivizHead)
@@ -141,12 +141,12 @@ func WriteShiViz(w io.Writer, steps []Step) error {
 		}
 		text, err := json.Marshal(clock) // sorts the hosts
 		if err != nil {
-			return fmt.Errorf("write the log for ShiViz: %w", err)
+			return fmt.Errorf("write the ShiViz log: %w", err)
 		}
 		fmt.Fprintf(b, "%.3f ms %s %s\n%s\n", float64(s.At)/1000, host, text, strings.ReplaceAll(s.sentence(), "\n", "; "))
 	}
 	if err := b.Flush(); err != nil {
-		return fmt.Errorf("write the log for ShiViz: %w", err)
+		return fmt.Errorf("write the ShiViz log: %w", err)
 	}
 	return nil
 }
@@ -166,7 +166,7 @@ func (v vector) clone() vector {
 	return c
 }
 
-// View is a run as a page shows it that steps through it.
+// View is a run in the form used by the step-by-step web viewer.
 type View struct {
 	Plan    Plan         `json:"plan"`
 	Servers []ViewServer `json:"servers"`
@@ -178,12 +178,12 @@ type View struct {
 // ViewServer is one server of a View.
 type ViewServer struct {
 	ID       int         `json:"id"`
-	Name     string      `json:"name"` // a letter, as in the text of steps
+	Name     string      `json:"name"` // a letter, as used in step texts
 	Observer bool        `json:"observer,omitempty"`
-	States   []ViewState `json:"states"` // by Step; a state holds until the next
+	States   []ViewState `json:"states"` // sorted by Step; each holds until the next
 }
 
-// ViewState is what a server is, from a step on.
+// ViewState is a server's state from a given step onwards.
 type ViewState struct {
 	Step   int    `json:"step"` // index in Steps
 	Up     bool   `json:"up"`
@@ -193,7 +193,7 @@ type ViewState struct {
 	Leader int    `json:"leader,omitempty"`
 }
 
-// NewView makes it. steps and res become part of it.
+// NewView builds a View, which retains steps and res.
 func NewView(plan Plan, steps []Step, res *Result) *View {
 	v := &View{Plan: plan, Clients: plan.Clients, Steps: steps, Result: res}
 	for id := 1; id <= plan.servers(); id++ {

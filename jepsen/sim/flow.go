@@ -39,7 +39,8 @@ func (w *World) checkPace() bool {
 	slow.disk.kick()
 	w.judged["L-FLOW"]++
 	if most := well*flowFactor + flowGraceUs; ok && with > most {
-		w.fail("L-FLOW", slow.id, "%d writes take %d ms while the disk of a server is slow that they do not need, else %d ms",
+		w.fail("L-FLOW", slow.id, "%d writes take %d ms with a slow disk on a server outside the "+
+			"quorum, but %d ms without",
 			flowWrites, with/1000, well/1000)
 	}
 	return w.broken == nil
@@ -77,7 +78,7 @@ func (w *World) pace(c *client) (us int64, ok bool) {
 		}
 		n := c.ask(history.Op{Kind: wire.OpCreate, Path: "/flow", ACL: wire.OpenACL})
 		known := func() bool { return w.record.Ops[n].Known() || c.conn != conn }
-		if !w.await(electUs, "L-OPS", "a write of a healed core is answered", known) || !w.record.Ops[n].Known() {
+		if !w.await(electUs, "L-OPS", "a write to the healed core is answered", known) || !w.record.Ops[n].Known() {
 			return 0, false
 		}
 		us = w.record.Ops[n].Return.At - begin
@@ -87,7 +88,7 @@ func (w *World) pace(c *client) (us int64, ok bool) {
 
 // checkEmptyQueues checks that all queues of the core are empty once every request is answered (L-MEM).
 func (w *World) checkEmptyQueues() bool {
-	return w.await(settleUs, "L-MEM", "no queue of the core holds anything", func() bool {
+	return w.await(settleUs, "L-MEM", "all queues in the core are empty", func() bool {
 		for _, s := range w.servers {
 			if w.core.Has(s.id) && !s.queuesEmpty() {
 				return false

@@ -43,7 +43,8 @@ func (s *server) own() taken {
 // checkNewest demands that a recovery begins with the newest snapshot.
 func (s *server) checkNewest(st *zab.State) error {
 	if newest := s.own().newest; st.Snapshot < newest {
-		return fmt.Errorf("recovery begins with the snapshot of %v, that of %v was durable", st.Snapshot, newest)
+		return fmt.Errorf("recovery starts from the snapshot of %v, although the snapshot of %v "+
+			"was durable", st.Snapshot, newest)
 	}
 	return nil
 }
@@ -149,9 +150,11 @@ func (s *server) checkRefusal(err error, h *harm, name, before string, inSnapsho
 	case !errors.As(err, &refused):
 		s.w.fail("I-RECOVER", s.id, "%s: %s, and recovery fails with: %v", h.name, name, err)
 	case inSnapshot && s.own().count >= 2:
-		s.w.fail("I-RECOVER", s.id, "%s: %s, and another snapshot is left, but recovery refuses: %v", h.name, name, err)
+		s.w.fail("I-RECOVER", s.id, "%s: %s, and recovery refuses although another snapshot "+
+			"remains: %v", h.name, name, err)
 	case !inSnapshot && h.spoil != nil && (refused.Segment != name && refused.Segment != before || !refused.Damaged()):
-		s.w.fail("I-RECOVER", s.id, "%s: %s, and recovery blames something else: %v", h.name, name, err)
+		s.w.fail("I-RECOVER", s.id, "%s: %s, and recovery reports a different cause: %v",
+			h.name, name, err)
 	}
 }
 
@@ -163,13 +166,13 @@ func (s *server) inspect(l *log.Log, st *zab.State, when string, broken error) {
 	if z := st.Snapshot; broken == nil && z != 0 {
 		t, err := s.loadFrom(l, z)
 		if err != nil {
-			broken = fmt.Errorf("the snapshot of %v could not be read: %w", z, err)
+			broken = fmt.Errorf("cannot read the snapshot of %v: %w", z, err)
 		} else {
-			s.w.compare(s.id, "the tree that is found ("+when+")", z, t.Digest())
+			s.w.compare(s.id, "the recovered tree ("+when+")", z, t.Digest())
 		}
 	}
 	if err := l.Close(); broken == nil && err != nil && !errors.Is(err, log.ErrClosed) {
-		broken = fmt.Errorf("the log could not be closed: %w", err)
+		broken = fmt.Errorf("cannot close the log: %w", err)
 	}
 	if broken != nil {
 		s.w.fail("I-RECOVER", s.id, "%s: %v", when, broken)
@@ -181,7 +184,8 @@ func (s *server) checkTxns(l *log.Log, st *zab.State) error {
 	return l.Read(st.Horizon, st.History.Last(), func(txns []zab.Txn) error {
 		for i := range txns {
 			if t := &txns[i]; !bytes.Equal(t.Data, s.w.checker.Data(t.Zxid)) {
-				return fmt.Errorf("the log has %q at %v, which was %q", t.Data, t.Zxid, s.w.checker.Data(t.Zxid))
+				return fmt.Errorf("the log has %q at %v, expected %q",
+					t.Data, t.Zxid, s.w.checker.Data(t.Zxid))
 			}
 		}
 		return nil

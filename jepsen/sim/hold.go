@@ -34,8 +34,9 @@ func (w *World) checkHold(c *client, end zab.Zxid) {
 	case c.noticesNothing() && !c.conn.canClose():
 		w.cover.Add("nobody can tell a client that it is cut off")
 	default:
-		w.fail("C-HOLD", c.conn.s.id, "the session %x of client %d is over for others, with %v, and the client takes itself for connected: "+
-			"it heard of server %d %d ms ago, and its time-out is %d ms",
+		w.fail("C-HOLD", c.conn.s.id, "session %x of client %d has visibly ended with %v, but the "+
+			"client still considers itself connected: it last heard from server %d %d ms ago, and "+
+			"its timeout is %d ms",
 			c.session, c.id, end, c.conn.s.id, (w.now-c.receivedUs)/1000, c.timeoutUs/1000)
 	}
 }
@@ -71,7 +72,8 @@ func (w *World) checkLifetime(c *client, end zab.Zxid) {
 	}
 	w.judged["C-EPHLIFE"]++
 	if lived := w.now - c.answeredUs; lived < least {
-		w.fail("C-EPHLIFE", 0, "the session %x of client %d is over with %v, %d ms after the last answer that the client had, and its time-out is %d ms",
+		w.fail("C-EPHLIFE", 0, "session %x of client %d ended with %v only %d ms after the "+
+			"client's last reply, but its timeout is %d ms",
 			c.session, c.id, end, lived/1000, c.timeoutUs/1000)
 	}
 }

@@ -60,8 +60,8 @@ func (w *World) request(id zab.SessionID, xid zab.Xid) *history.Operation {
 	return nil
 }
 
-// Committed tells what a txn carries out: its header says whose request it is, and the client knows what it asked for, which
-// asked returns.
+// Committed returns the request that a transaction carries out. The transaction's header identifies
+// the request, and asked looks up what the client sent.
 func Committed(z zab.Zxid, data []byte, asked func(zab.SessionID, zab.Xid) *history.Operation) (history.Commit, error) {
 	h, err := tree.DecodeHeader(data)
 	if err != nil {
@@ -73,14 +73,14 @@ func Committed(z zab.Zxid, data []byte, asked func(zab.SessionID, zab.Xid) *hist
 	if o := asked(h.Session, h.Xid); o != nil && h.Xid != 0 {
 		c.Op, c.Auth = o.Op, o.Auth
 		if c.Op.Kind != h.Op {
-			return c, fmt.Errorf("%v was committed for a request that was %v", h.Op, c.Op.Kind)
+			return c, fmt.Errorf("%v was committed for a %v request", h.Op, c.Op.Kind)
 		}
 		c.Refused = refused(&c, &d)
 		return c, nil
 	}
 	switch {
 	case h.Xid != 0 && h.Op != wire.OpCreateSession:
-		return c, fmt.Errorf("session %x never asked for its request %d", h.Session, h.Xid)
+		return c, fmt.Errorf("session %x never sent request %d", h.Session, h.Xid)
 	case h.Op == wire.OpReconfig: // refused: it has changed nothing
 		c.Op.Path = "/zookeeper/config"
 	case c.Code != wire.OK:
@@ -93,7 +93,7 @@ func Committed(z zab.Zxid, data []byte, asked func(zab.SessionID, zab.Xid) *hist
 	case h.Op == wire.OpSetData && h.Session == 0: // the leader's: who the ensemble consists of
 		c.Op.Path, c.Op.Data, c.Op.Version = string(d.Buffer()), slices.Clone(d.Buffer()), d.Int()
 	default:
-		return c, fmt.Errorf("nobody asked for this %v", h.Op)
+		return c, fmt.Errorf("no client requested this %v", h.Op)
 	}
 	return c, d.Err()
 }
@@ -124,12 +124,13 @@ func (w *World) replayCommits() {
 	for i := range w.record.Commits {
 		c := &w.record.Commits[i]
 		if full := c.Code == wire.SystemError && c.Op.Kind != wire.OpCreateSession || c.Refused > 0; full && w.plan.TxnBytes == 0 {
-			w.fail("C-DUR", 0, "%v of session %x at %v was refused for want of room, and is small", c.Op.Kind, c.Session, c.Zxid)
+			w.fail("C-DUR", 0, "%v of session %x at %v was rejected for lack of capacity, "+
+				"although it is small", c.Op.Kind, c.Session, c.Zxid)
 			return
 		}
 		nobodys := c.Xid == 0 && c.Code != wire.OK // the search for containers was late: its txn does not say for which
 		if res, _ := m.Apply(c); res.Code != c.Code && !nobodys {
-			w.fail("C-DUR", 0, "%v of session %x at %v ended with %s, the model says %s",
+			w.fail("C-DUR", 0, "%v of session %x at %v ended with %s, but the model expects %s",
 				c.Op.Kind, c.Session, c.Zxid, c.Code.Name(), res.Code.Name())
 			return
 		}
@@ -137,7 +138,8 @@ func (w *World) replayCommits() {
 	for _, s := range w.servers {
 		if w.core.Has(s.id) && s.up {
 			if diff := difference(m, s.peer.Tree()); diff != "" {
-				w.fail("I-TREE", s.id, "the tree at %v is not what the committed sequence makes: %s", s.peer.Tree().Applied(), diff)
+				w.fail("I-TREE", s.id, "the tree at %v does not match the committed sequence: %s",
+					s.peer.Tree().Applied(), diff)
 				return
 			}
 		}
@@ -157,17 +159,18 @@ func difference(m *model.Tree, t *tree.Tree) (diff string) {
 		case !ok:
 			diff = path + " is missing"
 		case !bytes.Equal(t.Data(n), data) || (t.Data(n) == nil) != (data == nil):
-			diff = fmt.Sprintf("%s holds %q and not %q", path, t.Data(n), data)
+			diff = fmt.Sprintf("%s holds %q, expected %q", path, t.Data(n), data)
 		case !bytes.Equal(shown(t, path, data), m.Shown(path)):
-			diff = fmt.Sprintf("%s shows %q and not %q", path, shown(t, path, data), m.Shown(path))
+			diff = fmt.Sprintf("%s shows %q, expected %q",
+				path, shown(t, path, data), m.Shown(path))
 		case t.Stat(n) != stat:
-			diff = fmt.Sprintf("%s has %+v and not %+v", path, t.Stat(n), stat)
+			diff = fmt.Sprintf("%s has %+v, expected %+v", path, t.Stat(n), stat)
 		case !slices.Equal(t.ACL(n), acl):
-			diff = fmt.Sprintf("%s has the list %v and not %v", path, t.ACL(n), acl)
+			diff = fmt.Sprintf("%s has ACL %v, expected %v", path, t.ACL(n), acl)
 		}
 	})
 	if have := t.NodeCount() - 1; diff == "" && count != have { // it counts the root twice
-		diff = fmt.Sprintf("%d znodes and not %d", have, count)
+		diff = fmt.Sprintf("%d znodes, expected %d", have, count)
 	}
 	if diff != "" {
 		return diff

@@ -163,7 +163,8 @@ func (w *World) await(us int64, check, what string, ok func() bool) bool {
 			return true
 		}
 		if w.now >= end {
-			w.fail(check, 0, "%s: not after %d s of virtual time\n%s", what, us/1_000_000, w.state())
+			w.fail(check, 0, "%s: still not true after %d s of virtual time\n%s",
+				what, us/1_000_000, w.state())
 			return false
 		}
 		w.until(min(end, w.now+pollUs))
@@ -197,13 +198,13 @@ func (w *World) state() string {
 // converge checks what must happen once the core is healed, and what must hold for sessions when no
 // request is open any more.
 func (w *World) converge(ofSessions ...func() bool) {
-	if !w.await(electUs, "L-JOIN", "one leader that all of the core serve with", w.oneLeader) {
+	if !w.await(electUs, "L-JOIN", "all core servers serve under one leader", w.oneLeader) {
 		return
 	}
 	// Earlier damage may show only now: a link that broke unnoticed, a leader that no server follows
 	// any more. After that there is no reason left for another election.
 	w.until(w.now + w.noticeUs())
-	if !w.await(electUs, "L-JOIN", "one leader that all of the core serve with", w.oneLeader) {
+	if !w.await(electUs, "L-JOIN", "all core servers serve under one leader", w.oneLeader) {
 		return
 	}
 	epoch := w.leader().peer.Zab().Epoch()
@@ -211,7 +212,7 @@ func (w *World) converge(ofSessions ...func() bool) {
 	for _, c := range w.clients {
 		c.stopped = true
 	}
-	if !w.await(electUs, "L-OPS", "all requests of clients are answered", w.clientsIdle) {
+	if !w.await(electUs, "L-OPS", "all client requests are answered", w.clientsIdle) {
 		return
 	}
 	for _, hold := range ofSessions {
@@ -219,7 +220,7 @@ func (w *World) converge(ofSessions ...func() bool) {
 			return
 		}
 	}
-	if !w.await(settleUs, "L-CONV", "all of the core have applied all that is committed", w.treesEqual) {
+	if !w.await(settleUs, "L-CONV", "all core servers have applied every commit", w.treesEqual) {
 		return
 	}
 	if w.broken != nil {
@@ -227,7 +228,8 @@ func (w *World) converge(ofSessions ...func() bool) {
 	}
 	w.judged["L-LEADER"]++
 	if _, wrongly := w.endedSince(epoch); wrongly != 0 {
-		w.fail("L-LEADER", 0, "the leader of epoch %d gave up in a healed core\n%s", wrongly, w.state())
+		w.fail("L-LEADER", 0, "the leader of epoch %d stepped down in a healed core\n%s",
+			wrongly, w.state())
 	}
 }
 
@@ -300,14 +302,15 @@ func (w *World) sessionsWork() bool {
 			}
 			n := c.ask(history.Op{Kind: wire.OpCreate, Path: "/last-" + itoa(int64(c.id)) + "-" + itoa(int64(try)), ACL: wire.OpenACL})
 			conn := c.conn
-			if !w.await(electUs, "L-OPS", "a last write is answered", func() bool { return w.record.Ops[n].Known() || c.conn != conn }) {
+			if !w.await(electUs, "L-OPS", "a final write is answered", func() bool { return w.record.Ops[n].Known() || c.conn != conn }) {
 				return false
 			}
 			if code := w.record.Ops[n].Result.Code; w.record.Ops[n].Known() && (code == wire.OK || code == wire.NoAuth) {
 				break
 			}
 			if rightly, _ := w.endedSince(epoch); try >= 2+rightly {
-				w.fail("L-OPS", 0, "a write of session %x at a server of the healed core fails again and again\n%s", c.session, w.state())
+				w.fail("L-OPS", 0, "a write of session %x keeps failing on a server in the healed "+
+					"core\n%s", c.session, w.state())
 			}
 		}
 	}
@@ -358,7 +361,8 @@ func (w *World) sessionsEnd() bool {
 			return false
 		}
 		if w.broken == nil && !ended() {
-			w.fail("L-SESS", 0, "the session %x of client %d has a time-out of %d ms, and lives %d ms after the client has left\n%s",
+			w.fail("L-SESS", 0, "session %x of client %d has a timeout of %d ms, but is still "+
+				"alive %d ms after the client left\n%s",
 				c.session, c.id, lasts[c]/1000, (w.now-left)/1000, w.state())
 		}
 		if w.broken != nil {
@@ -370,7 +374,8 @@ func (w *World) sessionsEnd() bool {
 			continue
 		}
 		if _, alive := w.leader().peer.Tree().Session(c.session); !alive {
-			w.fail("L-SESS", 0, "the session %x of client %d expired although it was touched", c.session, c.id)
+			w.fail("L-SESS", 0, "session %x of client %d expired although it was being renewed",
+				c.session, c.id)
 			return false
 		}
 	}

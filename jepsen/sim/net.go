@@ -341,7 +341,8 @@ func (n *network) half(o *end, z zab.Zxid, file []byte) {
 	case o.s.log.Err() != nil:
 		o.s.fail(o.s.log.Err())
 	case err == nil:
-		n.w.fail("R10", o.s.id, "%d of %d bytes of the snapshot of %v were taken for all of it", cut, len(file), z)
+		n.w.fail("R10", o.s.id, "%d of %d bytes of the snapshot of %v were accepted as complete",
+			cut, len(file), z)
 	}
 }
 

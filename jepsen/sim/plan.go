@@ -8,39 +8,39 @@ import (
 	"quoll/zab"
 )
 
-// Plan is everything that a run is made of. It is data: it can be kept in a file, changed by hand and
-// made smaller (Shrink), and plays the same way each time.
+// Plan fully determines a run. It is plain data that can be saved to a file, edited by hand and
+// minimized with Shrink, and it always replays the same way.
 type Plan struct {
 	Seed       uint64 `json:"seed"`
 	Voters     int    `json:"voters"`
 	Observers  int    `json:"observers,omitempty"`
-	Spares     int    `json:"spares,omitempty"`    // machines that are in no list at first
+	Spares     int    `json:"spares,omitempty"`    // machines that are initially not members
 	ReadOnly   bool   `json:"readOnly,omitempty"`  // servers restart from their recorded commit position
 	Unvouched  bool   `json:"unvouched,omitempty"` // the operator does not declare new servers as new
 	Groups     bool   `json:"groups,omitempty"`    // hierarchical quorums
-	Weights    []int  `json:"weights,omitempty"`   // of the voters; empty: all weigh the same
+	Weights    []int  `json:"weights,omitempty"`   // voter weights; empty means equal weights
 	Clients    int    `json:"clients"`
 	Workload   string `json:"workload"`
-	Operations int    `json:"operations"`     // of each client
-	Auth       bool   `json:"auth,omitempty"` // half of the clients prove an identity
-	FaultUs    int64  `json:"fault_us"`       // how long things go wrong
+	Operations int    `json:"operations"`     // per client
+	Auth       bool   `json:"auth,omitempty"` // half of the clients authenticate
+	FaultUs    int64  `json:"fault_us"`       // duration of the fault phase
 	Acts       []Act  `json:"acts"`
 
-	// Latencies in µs, and frequencies in cases of 1000.
+	// Latencies are in µs, and frequencies are per thousand.
 	LatencyUs    [2]int64 `json:"latency_us"`
 	FsyncUs      [2]int64 `json:"fsync_us"`
-	BusyUs       int64    `json:"busy_us"`    // a task waits so long for the processor, at most
-	RestartUs    int64    `json:"restart_us"` // a process is down so long, at most
+	BusyUs       int64    `json:"busy_us"`    // maximum time that a task waits for the CPU
+	RestartUs    int64    `json:"restart_us"` // maximum downtime of a process
 	TickUs       int64    `json:"tick_us"`
-	DriftUs      []int64  `json:"drift_us"`      // of each server's tick
-	Hiccups      int      `json:"hiccups"`       // messages that are 50 times late
+	DriftUs      []int64  `json:"drift_us"`      // drift of each server's tick
+	Hiccups      int      `json:"hiccups"`       // messages that take 50 times as long
 	VoteLoss     int      `json:"vote_loss"`     // notifications lost
-	VoteTwice    int      `json:"vote_twice"`    // notifications repeated
-	HalfOpen     int      `json:"half_open"`     // ends of connections that one side learns of late
-	PartialTurns int      `json:"partial_turns"` // turns that leave something for the next
+	VoteTwice    int      `json:"vote_twice"`    // notifications duplicated
+	HalfOpen     int      `json:"half_open"`     // disconnects that one side notices late
+	PartialTurns int      `json:"partial_turns"` // turns that leave work for the next turn
 	SnapPieces   int64    `json:"snap_pieces"`
 
-	// The servers' configuration, small so that edges are near.
+	// Server configuration, with small values so that runs reach the boundary cases.
 	InitTicks    int    `json:"init_ticks"`
 	SyncTicks    int    `json:"sync_ticks"`
 	PingTicks    int    `json:"ping_ticks"`
@@ -50,38 +50,38 @@ type Plan struct {
 	SnapCount    int    `json:"snap_count"`
 	SnapRetain   int    `json:"snap_retain"`
 	SegmentBytes int64  `json:"segment_bytes"`
-	LogDir       bool   `json:"log_dir,omitempty"` // the log has a directory of its own
-	// Bounds of what clients may ask for; 0: those of production.
-	TxnBytes   int `json:"txn_bytes,omitempty"`   // of one txn, the closeSession included
-	FrameBytes int `json:"frame_bytes,omitempty"` // of a request
-	PipeBytes  int `json:"pipe_bytes,omitempty"`  // of a connection's requests that wait
-	OutBytes   int `json:"out_bytes,omitempty"`   // of answers that a client has not read
+	LogDir       bool   `json:"log_dir,omitempty"` // the log has its own directory
+	// Limits on client requests; 0 means the production value.
+	TxnBytes   int `json:"txn_bytes,omitempty"`   // per txn, including closeSession
+	FrameBytes int `json:"frame_bytes,omitempty"` // per request
+	PipeBytes  int `json:"pipe_bytes,omitempty"`  // queued requests per connection
+	OutBytes   int `json:"out_bytes,omitempty"`   // unread replies per client
 
-	ReadUs int64 `json:"read_us,omitempty"` // a client takes so long, at most, to read what it is sent at once
+	ReadUs int64 `json:"read_us,omitempty"` // maximum time that a client takes to read one batch of replies
 
-	LocalSessions bool  `json:"local_sessions,omitempty"` // only the client's server knows a session until the client writes
+	LocalSessions bool  `json:"local_sessions,omitempty"` // sessions stay local to one server until their first write
 	SessionMs     int32 `json:"session_ms"`
-	Timeouts      bool  `json:"timeouts,omitempty"` // clients ask for time-outs of their own, and often for another one when they come back
-	Pipeline      int   `json:"pipeline"`           // open operations of a client
-	PauseFactor   int64 `json:"pause_factor"`       // percent of the pauses of the workload
+	Timeouts      bool  `json:"timeouts,omitempty"` // clients choose their own timeouts and often change them on reconnect
+	Pipeline      int   `json:"pipeline"`           // outstanding operations per client
+	PauseFactor   int64 `json:"pause_factor"`       // scales the workload's pauses, in percent
 
-	OracleUs int64 `json:"oracle_us,omitempty"` // an adversary decides elections so often; 0: there is none
+	OracleUs int64 `json:"oracle_us,omitempty"` // interval at which an adversary decides elections; 0 means never
 
-	// Checks are the only ones that count; nil: all. Mostly the check that is nearest to a bug fails first:
-	// this shows which others would notice the bug.
+	// Checks restricts the run to the named checks; nil means all. The check closest to a bug
+	// usually fails first, so this shows which other checks would catch it.
 	Checks []string `json:"checks,omitempty"`
 }
 
 func (p *Plan) checks(check string) bool { return p.Checks == nil || slices.Contains(p.Checks, check) }
 
-// Limits is what the drawer of plans is told. The zero value leaves everything to the seed.
+// Limits constrains the plans that Draw generates. The zero value leaves everything to the seed.
 type Limits struct {
-	Voters    [2]int   // at least and at most; zero: 1 to 7
-	Observers int      // at most; -1: none; 0: 2
-	Faults    []string // names of Faults; nil: all
-	FaultUs   int64    // 0: the seed decides
-	Workload  string   // empty: the seed decides
-	Checks    []string // of the plan
+	Voters    [2]int   // minimum and maximum; zero means 1 to 7
+	Observers int      // maximum; -1 means none, 0 means 2
+	Faults    []string // names from Faults; nil means all
+	FaultUs   int64    // 0 lets the seed decide
+	Workload  string   // empty lets the seed decide
+	Checks    []string // see Plan.Checks
 }
 
 // ensemble is the membership of a plan. With groups, voters fall into three of them.
@@ -134,8 +134,8 @@ func (p *Plan) changesRole(id zab.ServerID) bool {
 
 func (p *Plan) servers() int { return p.Voters + p.Observers + p.Spares }
 
-// Draw makes a plan of a seed: which faults there are at all, how often, and the pace of everything
-// (swarm testing: runs differ in kind, not only in order).
+// Draw generates a plan from a seed: the enabled faults, their frequency, and all timings. This is
+// swarm testing: runs differ in kind, not only in event order.
 func Draw(seed uint64, l Limits) Plan {
 	d := drawer{r: rand.New(rand.NewPCG(seed, 1))}
 	p := Plan{Seed: seed, Checks: l.Checks}
@@ -248,7 +248,7 @@ func (d *drawer) configuration(p *Plan) {
 	p.PauseFactor = int64(d.oneOf(20, 100, 300))
 }
 
-// Fault is a kind of fault, with the nemeses of docs/SIMULATOR.md that it stands for.
+// Fault is a kind of fault, with the nemeses in docs/SIMULATOR.md that it implements.
 type Fault struct {
 	Name  string
 	About string

@@ -25,7 +25,7 @@ func WritePlan(w io.Writer, p *Plan) error {
 	return nil
 }
 
-// ReadPlan reads one and refuses what no run can begin with.
+// ReadPlan reads and validates a plan.
 func ReadPlan(r io.Reader) (Plan, error) {
 	var p Plan
 	d := json.NewDecoder(r)
@@ -34,7 +34,7 @@ func ReadPlan(r io.Reader) (Plan, error) {
 		return Plan{}, fmt.Errorf("read a plan: %w", err)
 	}
 	if err := p.check(); err != nil {
-		return Plan{}, fmt.Errorf("this plan cannot be played: %w", err)
+		return Plan{}, fmt.Errorf("invalid plan: %w", err)
 	}
 	return p, nil
 }
@@ -56,26 +56,31 @@ func (p *Plan) check() error {
 	}
 	servers := p.servers()
 	counted := p.Voters >= 1 && p.Observers >= 0 && p.Spares >= 0 && p.Voters <= mostServers && p.Observers <= mostServers && servers <= mostServers
-	want(counted, "voters %d, observers %d: 1 to %d servers, of which one votes", p.Voters, p.Observers, mostServers)
+	want(counted, "voters %d, observers %d: must be 1 to %d servers, with at least one voter",
+		p.Voters, p.Observers, mostServers)
 	if counted {
 		_, err := zab.NewEnsemble(p.ensemble())
 		want(err == nil, "the ensemble: %w", err)
 	}
-	want(p.Clients >= 1 && p.Clients <= mostClients, "clients %d: 1 to %d", p.Clients, mostClients)
-	want(slices.Contains(workload.Names(), p.Workload), "workload %q: it is one of %v", p.Workload, workload.Names())
-	want(p.FaultUs >= 0 && p.FaultUs <= mostFaultUs, "fault_us %d: 0 to %d", p.FaultUs, int64(mostFaultUs))
-	want(p.TickUs >= 1000, "tick_us %d: at least 1000", p.TickUs)
+	want(p.Clients >= 1 && p.Clients <= mostClients, "clients %d: must be 1 to %d",
+		p.Clients, mostClients)
+	want(slices.Contains(workload.Names(), p.Workload), "workload %q: must be one of %v",
+		p.Workload, workload.Names())
+	want(p.FaultUs >= 0 && p.FaultUs <= mostFaultUs, "fault_us %d: must be 0 to %d",
+		p.FaultUs, int64(mostFaultUs))
+	want(p.TickUs >= 1000, "tick_us %d: must be at least 1000", p.TickUs)
 	want(len(p.DriftUs) >= servers, "drift_us has %d entries for %d servers", len(p.DriftUs), servers)
 	for _, us := range p.DriftUs {
 		want(us > -p.TickUs, "drift_us %d: a tick of %d µs would never end", us, p.TickUs)
 	}
 	for _, name := range p.Checks {
-		want(checkNames[name], "checks: there is no %q", name)
+		want(checkNames[name], "checks: unknown check %q", name)
 	}
 	for i := range p.Acts {
 		a := &p.Acts[i]
-		want(acts[a.Do] != nil, "acts[%d]: there is no act %q", i, a.Do)
-		want(a.AtUs >= 0 && a.ForUs >= 0, "acts[%d]: at_us %d, for_us %d: time goes forward", i, a.AtUs, a.ForUs)
+		want(acts[a.Do] != nil, "acts[%d]: unknown act %q", i, a.Do)
+		want(a.AtUs >= 0 && a.ForUs >= 0, "acts[%d]: at_us %d, for_us %d: must not be negative",
+			i, a.AtUs, a.ForUs)
 	}
 	return errors.Join(faults...)
 }

@@ -64,7 +64,7 @@ func (s *server) startupOptions() startup.Options {
 		case problem == nil:
 		case d.Action == startup.Rejoin && s.wiped: // the operator has given it other data
 		case !s.faults.damaged:
-			s.w.fail("I-RECOVER", s.id, "finds fault with data that nothing has harmed: %v", problem)
+			s.w.fail("I-RECOVER", s.id, "reports a problem in undamaged data: %v", problem)
 		case d.Action == startup.Quarantine:
 			s.w.cover.Add("recovery: damaged log put aside")
 			s.forget() // a crash here leaves a log that is refused again, or a silent server

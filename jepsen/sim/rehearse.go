@@ -15,7 +15,8 @@ func (s *server) rehearse() {
 	s.w.cover.Add("recovery rehearsed")
 	l, rec, err := log.Open(s.logOptions(s.mem.PowerLoss(s.w.hash)))
 	if err != nil {
-		s.w.fail("I-RECOVER", s.id, "after a power loss now the log could not be opened: %v", err)
+		s.w.fail("I-RECOVER", s.id, "a power loss now would leave a log that cannot be opened: %v",
+			err)
 		return
 	}
 	broken := s.w.checker.RecoverableAs(s.subject, &rec.State)

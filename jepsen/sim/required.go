@@ -6,13 +6,13 @@ import (
 	"quoll/zab"
 )
 
-// RequiredSeeds is how many seeds with all faults a batch must have before it must have seen all that is
-// required.
+// RequiredSeeds is the number of seeds, with all faults enabled, from which a batch must cover
+// everything in Required.
 const RequiredSeeds = 1500
 
-// Required is what such a batch must have seen, else it proves less than it seems: every way of
-// synchronization, every cause of leaving a role, what recoveries find, and every kind of fault. What
-// is here comes up ten times at least in so many seeds.
+// Required lists the events that such a batch must cover to be meaningful: every synchronization
+// mode, every reason for leaving a role, the states that recovery finds, and every kind of fault.
+// Each occurs at least ten times in RequiredSeeds seeds.
 var Required = slices.Concat(requiredOfAny, requiredOfTwo, requiredOfThree)
 
 // requiredOfAny comes up with a single voter, too.
@@ -57,8 +57,9 @@ var requiredOfThree = []string{
 	"left: " + string(zab.Removed), "left: " + string(zab.MayVote),
 }
 
-// Required returns what a batch of plans within the limits must have seen. A single server has nobody to
-// synchronize, and only some faults or one workload leave much out: nothing is required of those.
+// Required returns the events that a batch of plans within these limits must cover. Nothing is
+// required of a single server, which never synchronizes, or of a batch restricted to some faults or
+// one workload.
 func (l *Limits) Required() []string {
 	if l.Faults != nil || l.Workload != "" || l.Checks != nil || l.FaultUs != 0 {
 		return nil

@@ -102,13 +102,13 @@ func (p *scenario) do(line string) (err error) {
 	case c.name == "ensemble":
 		p.build(c)
 	case p.w == nil:
-		return errors.New("there is no ensemble yet")
+		return errors.New("no ensemble has been declared yet")
 	case known:
 		err = handle(p, c)
 	case p.clients[c.name] != nil:
 		err = p.clients[c.name].do(line)
 	default:
-		return errors.New("no such command, and no such client")
+		return errors.New("unknown command or client")
 	}
 	if err == nil && c.name != "converge" {
 		p.changes()
@@ -226,13 +226,13 @@ func (p *scenario) run(c *command) error {
 func (p *scenario) await(c *command) error {
 	phases := map[string]zab.Phase{"discovery": zab.Discovery, "synchronization": zab.Synchronization, "broadcast": zab.Broadcast}
 	if len(c.servers) != 1 || len(c.words) != 1 || phases[c.words[0]] == 0 {
-		return errors.New("which server, and which phase?")
+		return errors.New("expected a server and a phase")
 	}
 	s := c.servers[0]
 	in := func() bool { return s.up && s.peer.Zab().Phase() == phases[c.words[0]] }
 	p.awhile(in)
 	if !in() {
-		return errors.New("it does not come to that")
+		return errors.New("the server never reaches that phase")
 	}
 	return nil
 }

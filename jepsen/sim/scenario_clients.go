@@ -27,7 +27,7 @@ type scriptClient struct {
 // commandTimeoutUs is how long a command of a client waits for its answer.
 const commandTimeoutUs = 3_000_000
 
-// Next implements workload.Client: nothing is asked for unless the script says so.
+// Next implements workload.Client. Only the script issues requests.
 func (*scriptClient) Next(*rand.Rand) (history.Op, int64, bool) { return history.Op{}, 0, false }
 
 // Done implements workload.Client.
@@ -52,7 +52,7 @@ func (d *scriptClient) operation(op *history.Op) *history.Operation {
 			return &ops[i]
 		}
 	}
-	panic("an answer to nothing")
+	panic("a reply without a request")
 }
 
 // Event implements workload.Client.
@@ -70,7 +70,7 @@ func (d *scriptClient) Lost() { d.p.say("%s: the session is over", d.name) }
 // client makes a client and connects it.
 func (p *scenario) client(c *command) error {
 	if len(c.words) < 2 || len(c.servers) != 1 {
-		return errors.New("which client, at which server?")
+		return errors.New("expected a client and a server")
 	}
 	name := c.words[0]
 	d := &scriptClient{p: p, name: name, count: map[string]int{}}
@@ -79,7 +79,7 @@ func (p *scenario) client(c *command) error {
 	if of, ok := c.values["session"]; ok {
 		o := p.clients[of]
 		if o == nil {
-			return fmt.Errorf("there is no client %s", of)
+			return fmt.Errorf("unknown client %s", of)
 		}
 		cl.session, cl.password, cl.timeoutUs, cl.seen = o.c.session, o.c.password, o.c.timeoutUs, o.c.seen
 		cl.nextXid = 1 << 20
@@ -118,7 +118,7 @@ func (d *scriptClient) do(line string) error {
 	switch c.name {
 	case "to":
 		if len(c.servers) != 1 {
-			return errors.New("to which server?")
+			return errors.New("expected a server")
 		}
 		d.c.partners = []zab.ServerID{c.servers[0].id}
 		if d.c.silent {
@@ -162,7 +162,7 @@ func (d *scriptClient) asks(c *command, line string, async bool) error {
 		return err
 	}
 	if !d.c.joined {
-		return errors.New("it has no connection")
+		return errors.New("the client is not connected")
 	}
 	n := c.number("n", 1)
 	d.many = n > 1
@@ -202,7 +202,7 @@ var opKinds = map[string]wire.Op{
 func (d *scriptClient) op(c *command, line string) (history.Op, error) {
 	kind, ok := opKinds[c.name]
 	if !ok {
-		return history.Op{}, fmt.Errorf("no such operation: %s", c.name)
+		return history.Op{}, fmt.Errorf("unknown operation: %s", c.name)
 	}
 	o := history.Op{Kind: kind, Version: int32(c.number("version", -1)), Watch: c.has("watch")}
 	if kind == wire.OpMulti {
@@ -265,7 +265,7 @@ func (d *scriptClient) created(c *command, o *history.Op) error {
 	case acl == "read":
 		o.ACL = []wire.ACL{{Perms: wire.PermRead, Scheme: zab.SchemeWorld, ID: "anyone"}}
 	default:
-		return fmt.Errorf("acl=%s: auth or read", acl)
+		return fmt.Errorf("acl=%s: must be auth or read", acl)
 	}
 	return nil
 }

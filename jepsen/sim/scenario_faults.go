@@ -119,7 +119,7 @@ func (p *scenario) damage(c *command) error {
 		}
 		names = slices.DeleteFunc(names, func(n string) bool { return !strings.HasPrefix(n, prefix) || s.size(n) == 0 })
 		if len(names) == 0 {
-			return errors.New("there is no such file")
+			return errors.New("no such file")
 		}
 		switch {
 		case c.has("all"):
@@ -170,7 +170,7 @@ func (s *server) spoil(how, name string) error {
 // quarantine starts a server whose log is refused, as an operator does who has read why.
 func (p *scenario) quarantine(s *server) error {
 	if !p.w.checker.Expendable(s.subject) {
-		return errors.New("the others cannot bear that this server forgets")
+		return errors.New("the other servers cannot tolerate this server losing data")
 	}
 	s.faults.keepDown = 0
 	s.boot()
@@ -180,7 +180,7 @@ func (p *scenario) quarantine(s *server) error {
 
 func (p *scenario) wipe(s *server) error {
 	if s.up || !p.w.checker.Expendable(s.subject) {
-		return errors.New("it runs, or the others cannot bear that it forgets")
+		return errors.New("the server is running, or the others cannot tolerate it losing data")
 	}
 	s.mem = vfs.NewMem()
 	s.neverUsed = false
@@ -230,7 +230,7 @@ func (p *scenario) heal() {
 	}
 }
 
-var errTwo = errors.New("from which server to which?")
+var errTwo = errors.New("expected a source and a destination server")
 
 // hold keeps what one server sends another on their links, not in elections.
 func (p *scenario) hold(c *command) error {

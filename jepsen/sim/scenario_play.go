@@ -10,67 +10,67 @@ import (
 	"quoll/tree"
 )
 
-// Play replays a scenario: a script in which each command is a line, and the outcome of a command the
-// indented lines below it. It returns the script with the outcomes as they are now; a test that keeps a
-// scenario compares. The error is a broken promise, or a command that makes no sense.
+// Play replays a scenario: a script with one command per line, each followed by its outcome on
+// indented lines. It returns the script with the actual outcomes, for tests to compare with the
+// stored ones. The error is a violation or an invalid command.
 //
-// A scenario is a World without chance: nothing goes wrong that the script does not ask for, and
-// latencies are fixed. Servers are letters, zxids epoch:counter, times like 200ms.
+// A scenario is a World without randomness: the only faults are those in the script, and
+// latencies are fixed. Servers are letters, zxids are epoch:counter, and times look like 200ms.
 //
-//	each n=1..30            plays all of it for each n, which stands for $n
+//	each n=1..30            repeats the script for each n, substituted for $n
 //	ensemble voters=3 [observers= spares= maxcounter= session= init= sync= segment= retain= pieces= window=]
-//	start A B C             starts processes. One that has crashed stays down until it is started
+//	start A B C             starts processes; a crashed one stays down until started
 //	run 500ms               time passes
-//	await A synchronization time passes until A comes to this phase of its role
-//	show                    every server's history, as far as it has it
+//	await A synchronization time passes until A reaches this phase of its role
+//	show                    every server's history
 //	tree                    what every server's clients would see
 //	sessions                the ids of the clients' sessions
-//	files A                 what is in its directory
-//	converge                ends everything that is wrong, restarts who is down, and demands all that
-//	                        must come true then, and of all that has happened: the end of a script
+//	files A                 lists its directory
+//	converge                heals all faults, restarts stopped servers, and checks liveness
+//	                        and the whole history; must end every script
 //
 // Servers, disks and the network:
 //
-//	crash A [power]         the process is killed; with power, what was not synced may be lost, and
-//	                        silently: also nobody closes its connections
-//	crash A after=9 [power] in so many operations of its disk and its links
+//	crash A [power]         kills the process; with power, unsynced data may be lost
+//	                        and its connections are not closed
+//	crash A after=9 [power] crashes after that many disk and link operations
 //	hang A / unhang A       its disk syncs nothing
-//	fill A / free A         its disk has no room
+//	fill A / free A         its disk is full
 //	fail A [n=1]            the n-th fsync from now fails
 //	snapshot A [begin|end]  begin freezes the tree, end writes it; else both
-//	rot A snapshot|log|directories [oldest|all]  a bit of the newest file flips, of the oldest, or one of each
-//	empty A snapshot [all]  files of length 0
+//	rot A snapshot|log|directories [oldest|all]  flips a bit in the newest, oldest or every file
+//	empty A snapshot [all]  truncates files to length 0
 //	remove A log [oldest]
-//	quarantine A            what an operator does with a log that is refused, then start
+//	quarantine A            moves a refused log aside, as an operator would, then starts
 //	wipe A                  a new disk
-//	pause A 500ms           the process stands still
-//	clock A +1h             the clock on the wall
-//	isolate A / heal        from the other servers; clients are not concerned
-//	hold A B / release A B  what A sends to B waits
-//	break A B               the link between them ends
-//	oracle A                elections end as an adversary likes: who looks now follows A; oracle: no more
-//	slow A B 20ms           what A sends to B takes longer, by up to this
+//	pause A 500ms           suspends the process
+//	clock A +1h             steps the wall clock
+//	isolate A / heal        from the other servers; clients are unaffected
+//	hold A B / release A B  holds back messages from A to B
+//	break A B               closes the link between them
+//	oracle A                servers that are looking now follow A; a bare oracle ends this
+//	slow A B 20ms           delays messages from A to B by up to this much
 //
 // Members (scenario_members.go):
 //
 //	list D voters=ABCD [observers=E]      its configuration from the next start on; a spare has none before
 //	reconfig A voters=ABCD [observers=E]  an operator asks A, which must have a client
-//	members                               the voters that each server goes by
+//	members                               the voters in effect on each server
 //
 // Clients (scenario_clients.go):
 //
-//	client c1 at A [session=c2] connects, as a new client or as another one of a session
+//	client c1 at A [session=c2] connects, with a new session or another client's
 //	c1 create /a [x] [ephemeral] [sequential] [container] [acl=auth|read] [n=100] [pad=1000]
 //	c1 set|delete|get|exists|children|acl|ephemerals|sync|close [/a] [x] [version=3] [watch] [n=]
 //	c1 multi create /a x; set /b y; check /c version=1
 //	c1 watch /a [recursive]   a persistent watch
-//	c1 auth                 proves an identity
-//	c1 wait                 for what is open
-//	c1 to B                 leaves its connection and goes on at B
-//	c1 away / c1 back       is silent; its session may expire
-//	c1 gone                 for good, without a word
+//	c1 auth                 authenticates
+//	c1 wait                 waits for outstanding requests
+//	c1 to B                 disconnects and resumes its session on B
+//	c1 away / c1 back       goes idle; its session may expire
+//	c1 gone                 disappears without closing its session
 //
-// A command of a client waits for its answer, for three seconds at most; with & at the end it does not.
+// A client command waits up to three seconds for its reply, unless it ends with &.
 func Play(script string, tracer Tracer) (transcript string, err error) {
 	var lines []string
 	last, lo, hi := "", 0, 0
@@ -80,14 +80,14 @@ func Play(script string, tracer Tracer) (transcript string, err error) {
 		}
 		lines = append(lines, strings.TrimSpace(line))
 		if _, scanned := fmt.Sscanf(line, "each n=%d..%d", &lo, &hi); scanned == nil && (lo < 1 || hi < lo) {
-			return "", fmt.Errorf("%s: from 1 on, and up", line)
+			return "", fmt.Errorf("%s: the range must be ascending and start at 1 or higher", line)
 		}
 		if line = lines[len(lines)-1]; line != "" && line[0] != '#' {
 			last = line
 		}
 	}
 	if last != "converge" {
-		return "", errors.New("a scenario ends with converge")
+		return "", errors.New("a scenario must end with converge")
 	}
 	var plays [][]string
 	for n := lo; n <= hi && err == nil; n++ {

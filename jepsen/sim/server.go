@@ -313,10 +313,10 @@ func (s *server) crashPoint() bool {
 }
 
 // PutAside implements replica.Host.
-func (s *server) PutAside(why string) { s.w.fail("I-TRUNC", s.id, "puts its data aside: %s", why) }
+func (s *server) PutAside(why string) { s.w.fail("I-TRUNC", s.id, "quarantines its data: %s", why) }
 
-// Send implements replica.Host. The process may end here, and between any other two operations; then nothing else of the
-// turn happens.
+// Send implements replica.Host. The process may crash here, as between any two operations, in which
+// case the rest of the turn does not happen.
 func (s *server) Send(a *replica.Actions) {
 	w := s.w
 	w.checker.Turn(s.subject, &a.Actions)
@@ -381,7 +381,7 @@ func (s *server) Close(a *replica.Actions) bool {
 	s.w.nemesis.watch(s)
 	s.w.judged["L-NOLIVELOCK"]++
 	if s.rounds++; s.rounds > 10_000 {
-		s.w.fail("L-NOLIVELOCK", s.id, "a turn does not end")
+		s.w.fail("L-NOLIVELOCK", s.id, "a turn never ends")
 		return false
 	}
 	return s.up
@@ -400,7 +400,8 @@ func (s *server) checkVote(v election.Send) {
 		return
 	}
 	if named := (durableState{n.Vote.Epoch, n.Vote.Zxid}); named != s.knownDurable && named != s.knownDurableBefore {
-		s.w.fail("I-ZXIDREAL", s.id, "votes (%d %v), knows to be durable %v", n.Vote.Epoch, n.Vote.Zxid, s.knownDurable)
+		s.w.fail("I-ZXIDREAL", s.id, "votes (%d %v), but only %v is known to be durable",
+			n.Vote.Epoch, n.Vote.Zxid, s.knownDurable)
 	}
 }
 
@@ -414,7 +415,7 @@ func (s *server) apply(a *replica.Actions) {
 		}
 		i := slices.IndexFunc(s.staged, func(t *tree.Tree) bool { return t.Applied() == z })
 		if i < 0 {
-			s.w.fail("panic", s.id, "install of snapshot %v, which was not received", z)
+			s.w.fail("panic", s.id, "installs snapshot %v, which it never received", z)
 			return
 		}
 		t := s.staged[i]

@@ -8,13 +8,13 @@ import (
 	"quoll/jepsen/shrink"
 )
 
-// Shrink returns a smaller plan that breaks the same promise: want is the Check of a Violation that
-// plan leads to. It tries for as long as budget, and tells report of every smaller plan that it
-// finds. A plan that does not break want is returned as it is, and so is one that hangs, since each
-// try would leave a goroutine behind.
+// Shrink returns a smaller plan that fails the same check; want is the Check of a Violation that
+// plan produces. It searches for as long as budget allows and calls report with each smaller plan
+// that it finds. A plan that does not violate want is returned unchanged, and so is one that hangs,
+// because each attempt would leak a goroutine.
 //
-// Smaller is: fewer acts, then less of everything else. A change of one part moves all randomness
-// behind it, so what is left is not a minimum; that each act alone is needed is true of the end.
+// Shrink first removes acts and then reduces everything else. Any change shifts all later random
+// choices, so the result is not a global minimum, but each of its remaining acts is necessary.
 func Shrink(plan Plan, want string, budget time.Duration, report func(Plan)) Plan {
 	end := time.Now().Add(budget)
 	s := shrinker{
@@ -26,7 +26,7 @@ func Shrink(plan Plan, want string, budget time.Duration, report func(Plan)) Pla
 	return s.best
 }
 
-// Clone returns a plan that shares nothing with p.
+// Clone returns a deep copy of p.
 func (p *Plan) Clone() Plan {
 	c := *p
 	c.Acts, c.DriftUs, c.Weights = slices.Clone(p.Acts), slices.Clone(p.DriftUs), slices.Clone(p.Weights)

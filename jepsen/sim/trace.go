@@ -12,17 +12,17 @@ import (
 	"quoll/zab/zabtest"
 )
 
-// Step is one thing that happened, for people and for viewers.
+// Step is one event of a run, for transcripts and viewers.
 type Step struct {
 	At     int64  `json:"at_us"`
-	Server int    `json:"server,omitempty"` // where; 0: at a client, or everywhere
+	Server int    `json:"server,omitempty"` // 0 for a client or a global event
 	Kind   string `json:"kind"`             // send, receive, append, durable, deliver, role, act, ...
-	Peer   int    `json:"peer,omitempty"`   // the other server of a message
-	Number int64  `json:"number,omitempty"` // of the message: its send and its receive have the same
+	Peer   int    `json:"peer,omitempty"`   // the message's other endpoint
+	Number int64  `json:"number,omitempty"` // pairs a message's send with its receive
 	Text   string `json:"text,omitempty"`
 }
 
-// Tracer is told every step, in order.
+// Tracer receives every step, in order.
 type Tracer interface{ Step(s Step) }
 
 // trace tells the tracer, if there is one. text is called only then.

@@ -11,7 +11,8 @@ func (c *client) event(h *wire.ReplyHeader, d *jute.Decoder) {
 	var e wire.WatcherEvent
 	e.Decode(d)
 	if d.Err() != nil {
-		c.w.fail("C-WATCH1", c.conn.s.id, "client %d cannot read an event: %v", c.id, d.Err())
+		c.w.fail("C-WATCH1", c.conn.s.id, "client %d cannot decode a watch event: %v",
+			c.id, d.Err())
 		return
 	}
 	path := string(e.Path)

@@ -11,7 +11,7 @@ import (
 	"quoll/zab/zabtest"
 )
 
-// World is one run: everything that there is. Nothing of it is shared with another run.
+// World is the entire state of one run. Runs share nothing.
 type World struct {
 	plan     Plan
 	now      int64 // µs since the start
@@ -58,9 +58,9 @@ type request struct {
 	xid     zab.Xid
 }
 
-// Violation is a broken promise.
+// Violation is evidence that a guarantee does not hold.
 type Violation struct {
-	Check  string `json:"check"` // the name in docs/PROTOCOL.md, such as I-ACK or C-MONO
+	Check  string `json:"check"` // its name in docs/PROTOCOL.md, such as I-ACK or C-MONO
 	Text   string `json:"text"`
 	At     int64  `json:"at_us"`
 	Server int    `json:"server,omitempty"`
@@ -69,22 +69,22 @@ type Violation struct {
 // Error implements error.
 func (v *Violation) Error() string { return v.Check + ": " + v.Text }
 
-// Result is what came of a run.
+// Result is the outcome of a run.
 type Result struct {
 	Seed      uint64     `json:"seed"`
 	Violation *Violation `json:"violation,omitempty"`
-	Hash      uint64     `json:"hash"` // of everything that happened
+	Hash      uint64     `json:"hash"` // hash of all events
 	Steps     int64      `json:"steps"`
 	VirtualUs int64      `json:"virtual_us"`
-	Ops       int        `json:"ops"`     // of clients, with a known outcome
-	Commits   int        `json:"commits"` // in the committed sequence
+	Ops       int        `json:"ops"`     // client operations with a known outcome
+	Commits   int        `json:"commits"` // length of the committed sequence
 	Cover     Coverage   `json:"-"`
 
-	// History is what the clients saw, with the committed sequence.
+	// History holds the clients' observations and the committed sequence.
 	History *history.History `json:"-"`
 }
 
-// Run plays a plan. tracer is told what happens and may be nil.
+// Run executes a plan. tracer, if not nil, receives every step.
 func Run(plan Plan, tracer Tracer) (res *Result) {
 	w := newWorld(plan, tracer)
 	defer func() {
@@ -190,7 +190,7 @@ func (w *World) chance(p int) bool { return p > 0 && w.rnd.IntN(1000) < p }
 // fail notes the first broken promise and ends the run.
 func (w *World) fail(check string, server zab.ServerID, format string, args ...any) {
 	if !checkNames[check] { // Plan.Checks could not name it
-		panic("the simulator has no check " + check)
+		panic("unknown simulator check " + check)
 	}
 	if w.broken != nil || !w.plan.checks(check) {
 		return
@@ -245,6 +245,7 @@ func (w *World) compare(s zab.ServerID, what string, z zab.Zxid, digest uint64) 
 	if known, ok := w.digests[z]; !ok {
 		w.digests[z] = digest
 	} else if w.judged["I-TREE"]++; known != digest {
-		w.fail("I-TREE", s, "%s at %v differs from that of another server: digest %x, elsewhere %x", what, z, digest, known)
+		w.fail("I-TREE", s, "%s at %v differs from another server's: digest %x here, %x there",
+			what, z, digest, known)
 	}
 }
