@@ -100,7 +100,7 @@ func TestServerThatDoesNotComeBack(t *testing.T) {
 	}
 	require.Equal(t, campaign.Violated, outcome["SERVE"].Outcome)
 	require.Contains(t, outcome["SERVE"].Why, "no more of this")
-	require.Contains(t, outcome["SERVE"].Why, "ended by itself")
+	require.Contains(t, outcome["SERVE"].Why, "exited unexpectedly")
 	require.Equal(t, campaign.Holds, outcome["C-LINW"].Outcome)
 	require.Equal(t, "SERVE", res.Violations[0].Check)
 	require.Positive(t, res.Violations[0].At.At)
@@ -147,20 +147,20 @@ func TestNeverDone(t *testing.T) {
 		{Kind: "kill", Err: "gone", Failed: true},
 	}}
 	require.Empty(t, r.Notes())
-	require.Contains(t, (&campaign.Result{Faults: []nemesis.Fault{{Kind: "clock"}}}).Notes()[0], "no clock stepped while its server ran")
-	require.Equal(t, []string{"flip-snapshot: tried 2 times, there is no snapshot.*", "clock, disk-full: not drawn in this time"}, r.NeverDone())
+	require.Contains(t, (&campaign.Result{Faults: []nemesis.Fault{{Kind: "clock"}}}).Notes()[0], "no clock jumped while a server was running")
+	require.Equal(t, []string{"flip-snapshot: tried 2 times, there is no snapshot.*", "clock, disk-full: not selected during this run"}, r.NeverDone())
 }
 
 // What is no record is refused.
 func TestReadRecord(t *testing.T) {
 	for _, text := range []string{"", "not compressed"} {
 		_, err := campaign.ReadRecord(strings.NewReader(text))
-		require.ErrorContains(t, err, "no record of a run")
+		require.ErrorContains(t, err, "invalid run record")
 	}
 	var b bytes.Buffer
 	require.NoError(t, (&campaign.Record{}).Write(&b))
 	_, err := campaign.ReadRecord(&b)
-	require.ErrorContains(t, err, "there is no history in it")
+	require.ErrorContains(t, err, "it contains no history")
 }
 
 // Two leaders at once are seen at the fence of an election.

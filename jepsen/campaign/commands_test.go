@@ -44,9 +44,9 @@ func TestCommands(t *testing.T) {
 func TestCommandThatDoesNotEnd(t *testing.T) {
 	c := &commands{start: "true", stop: "sleep 60 & wait", timeout: 100 * time.Millisecond, every: time.Millisecond}
 	begin := time.Now()
-	require.EqualError(t, c.run(t.Context()), `"sleep 60 & wait" took longer than 100ms`)
+	require.EqualError(t, c.run(t.Context()), `"sleep 60 & wait" timed out after 100ms`)
 	require.Less(t, time.Since(begin), 20*time.Second)
 	require.Len(t, c.faults(), 1)
 	_, err := Run(t.Context(), Options{Target: Running([]string{os.DevNull}), Nemesis: []string{"kill"}}, nil)
-	require.ErrorContains(t, err, "not by kill")
+	require.ErrorContains(t, err, "cannot inject kill")
 }

@@ -41,8 +41,8 @@ func TestLongLog(t *testing.T) {
 	}
 	require.True(t, texts["msg=role"], "who led is always of interest")
 	require.False(t, texts["n=5000"])
-	require.Contains(t, kept[50].Text, "lines are left out here")
+	require.Contains(t, kept[50].Text, "lines omitted")
 	require.Equal(t, 2, kept[50].Server)
 	last := selectLines(all, []time.Time{began}, 400, 0)
-	require.Contains(t, last[len(last)-1].Text, "lines are left out here")
+	require.Contains(t, last[len(last)-1].Text, "lines omitted")
 }

@@ -64,16 +64,16 @@ func TestSame(t *testing.T) {
 		other history.Operation
 		want  string
 	}{
-		"data":      {shows(3, "/a", "y", nil), `"/a": server 1 shows version 1 of 0x8, created by 0x7`},
-		"version":   {shows(3, "/a", "x", func(s *wire.Stat) { s.Version++ }), "server 3 version 2 of"},
+		"data":      {shows(3, "/a", "y", nil), `"/a": server 1 shows version 1, mzxid 0x8, czxid 0x7`},
+		"version":   {shows(3, "/a", "x", func(s *wire.Stat) { s.Version++ }), "server 3 shows version 2, mzxid"},
 		"aversion":  {shows(3, "/a", "x", func(s *wire.Stat) { s.Aversion++ }), "aversion 1"},
-		"mtime":     {shows(3, "/a", "x", func(s *wire.Stat) { s.Mtime++ }), "changed at 1"},
+		"mtime":     {shows(3, "/a", "x", func(s *wire.Stat) { s.Mtime++ }), "mtime 1"},
 		"cversion":  {shows(3, "/a", "x", func(s *wire.Stat) { s.Cversion++ }), "cversion 1"},
-		"pzxid":     {shows(3, "/a", "x", func(s *wire.Stat) { s.Pzxid++ }), "last change"},
-		"gone":      {asked(3, wire.OpGetData, "/a", history.Result{Code: wire.NoNode}), "server 3 NoNode"},
-		"its own":   {shows(3, "/b", "x", nil), `"/b": server 1 shows NoNode, server 3 version 1`},
-		"no child":  {lists(3, "/", "b"), `"/": server 1 shows the children ["a" "b"], server 3 the children ["b"]`},
-		"acl":       {allows(3, "/a", 1), "server 3 the ACL"},
+		"pzxid":     {shows(3, "/a", "x", func(s *wire.Stat) { s.Pzxid++ }), "pzxid 0x1"},
+		"gone":      {asked(3, wire.OpGetData, "/a", history.Result{Code: wire.NoNode}), "server 3 shows NoNode"},
+		"its own":   {shows(3, "/b", "x", nil), `"/b": server 1 shows NoNode, server 3 shows version 1`},
+		"no child":  {lists(3, "/", "b"), `"/": server 1 shows the children ["a" "b"], server 3 shows the children ["b"]`},
+		"acl":       {allows(3, "/a", 1), "server 3 shows the ACL"},
 		"long data": {shows(3, "/long", strings.Repeat("a", 200)+"y"+strings.Repeat("a", 200), nil), "401 bytes"},
 	} {
 		t.Run(name, func(t *testing.T) {

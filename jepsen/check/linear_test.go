@@ -177,7 +177,7 @@ func TestLostWritesAreAlike(t *testing.T) {
 	require.Len(t, found, 1)
 	require.False(t, found[0].Undecided)
 	require.Equal(t, found[0].At, h.Ops[found[0].Ops[len(found[0].Ops)-1]].Return, "what went wrong is the last of the proof")
-	require.Contains(t, found[0].Text, `returned "nobody's" in version 39`)
+	require.Contains(t, found[0].Text, `returned "nobody's" at version 39`)
 }
 
 // The text names the operation with which the history went wrong, not the ones behind it.
@@ -197,7 +197,7 @@ func TestCulprit(t *testing.T) {
 	require.Len(t, found, 1)
 	require.Equal(t, b.Ops[x].Return, found[0].At)
 	require.Equal(t, []int{1, x}, found[0].Ops)
-	require.Equal(t, `getData "/r" at 0.011000 s by session 0x101 returned version 0 although version 1 was acknowledged at 0.008000 s, to setData "/r" at 0.007000 s by session 0x100`, found[0].Text)
+	require.Equal(t, `getData "/r" at 0.011000 s by session 0x101 returned version 0 although version 1 was acknowledged at 0.008000 s, for setData "/r" at 0.007000 s by session 0x100`, found[0].Text)
 }
 
 // A znode that is too hard does not keep the others from being judged.

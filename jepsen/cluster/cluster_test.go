@@ -27,7 +27,7 @@ func TestServerEndsByItself(t *testing.T) {
 	require.NoError(t, cluster.Await(ctx, "the end of server 2", func() bool { return !c.Running(1) }))
 	c.Kill(0) // so that AwaitServing does not wait for it
 	for _, err := range []error{c.Ended(1), c.Failed(), c.AwaitServing(ctx)} {
-		require.ErrorContains(t, err, "server 2 ended by itself: exit status 3")
+		require.ErrorContains(t, err, "server 2 exited unexpectedly: exit status 3")
 		require.ErrorContains(t, err, "no more of this")
 	}
 	c.Stop(2)
@@ -35,9 +35,9 @@ func TestServerEndsByItself(t *testing.T) {
 	require.NoError(t, c.Ended(2), "it was stopped")
 
 	require.NoError(t, c.Restart(1))
-	require.ErrorContains(t, c.Failed(), "server 2 ended by itself", "it was started again")
+	require.ErrorContains(t, c.Failed(), "server 2 exited unexpectedly", "it was started again")
 	c.Kill(1)
-	require.ErrorContains(t, c.Failed(), "server 2 ended by itself", "it was killed")
+	require.ErrorContains(t, c.Failed(), "server 2 exited unexpectedly", "it was killed")
 	require.NoError(t, c.AwaitServing(ctx), "all that was not stopped serves: nobody")
 }
 
@@ -46,7 +46,7 @@ func TestRestartWhileRunning(t *testing.T) {
 	c, err := cluster.Start(cluster.Options{Dir: t.TempDir(), Size: 1, Command: shell("exec sleep 1000")})
 	t.Cleanup(c.Close)
 	require.NoError(t, err)
-	require.ErrorContains(t, c.Restart(0), "runs already")
+	require.ErrorContains(t, c.Restart(0), "already running")
 	c.Kill(0)
 	require.NoError(t, c.Restart(0))
 }

@@ -70,5 +70,5 @@ func TestPortInUse(t *testing.T) {
 
 func TestTooManyPorts(t *testing.T) {
 	_, err := takePorts(blockPorts)
-	require.ErrorContains(t, err, "at most")
+	require.ErrorContains(t, err, "the limit per ensemble")
 }

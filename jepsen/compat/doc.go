@@ -1,9 +1,9 @@
-// Package compat measures Quoll against what others wrote: the test suites of ZooKeeper's clients,
-// which the script run starts, and Apache ZooKeeper itself. The differential test sends the same
-// random requests, as raw frames, to a ZooKeeper and to a Quoll and compares every reply and every
-// watch event; what differs on purpose is listed in deviations_test.go, and nothing else may.
+// Package compat tests Quoll against third-party software: the test suites of ZooKeeper clients,
+// which the run script starts, and Apache ZooKeeper itself. The differential test sends the same
+// random requests as raw frames to ZooKeeper and to Quoll, and compares every reply and watch
+// event. Only the intentional differences listed in deviations_test.go are allowed.
 //
-// The test needs Java and ZooKeeper's jars, so it is only built with the tag zookeeper:
-// `jepsen/compat/run differential` fetches the jars and runs it. It knows servers by their client
-// ports alone and must never import them.
+// The test needs Java and ZooKeeper's jars, so it is built only with the zookeeper tag;
+// `jepsen/compat/run differential` fetches the jars and runs it. It reaches the servers only
+// through their client ports and must not import them.
 package compat

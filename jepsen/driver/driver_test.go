@@ -84,11 +84,11 @@ func TestStrangeAnswers(t *testing.T) {
 		answer func(h wire.RequestHeader) ([]byte, bool)
 		want   string
 	}{
-		"another request": {func(h wire.RequestHeader) ([]byte, bool) { return replyFrame(h.Xid+7, 1, wire.NoNode, nil), true }, "not its oldest open one"},
-		"half a body":     {func(h wire.RequestHeader) ([]byte, bool) { return replyFrame(h.Xid, 1, wire.OK, []byte{0}), true }, "cannot be read"},
+		"another request": {func(h wire.RequestHeader) ([]byte, bool) { return replyFrame(h.Xid+7, 1, wire.NoNode, nil), true }, "not its oldest outstanding request"},
+		"half a body":     {func(h wire.RequestHeader) ([]byte, bool) { return replyFrame(h.Xid, 1, wire.OK, []byte{0}), true }, "cannot decode the reply to"},
 		"half a header": {func(wire.RequestHeader) ([]byte, bool) {
 			return wire.EndFrame(append(wire.BeginFrame(nil), 1, 2), 0), true
-		}, "header of an answer"},
+		}, "cannot decode a reply header"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			out := drive(t, falseServer(t, c.answer), 300*time.Millisecond)
@@ -202,7 +202,7 @@ func TestReadFrame(t *testing.T) {
 	defer a.Close()
 	go func() { _, _ = b.Write(binary.BigEndian.AppendUint32(nil, 1<<31)) }()
 	_, err := readFrame(a, nil)
-	require.ErrorContains(t, err, "a frame of -")
+	require.ErrorContains(t, err, "invalid frame length -")
 }
 
 // Figures are of what was asked for in time; the end of the run ends a gap.
@@ -239,6 +239,6 @@ func TestMeasure(t *testing.T) {
 func TestStartRefuses(t *testing.T) {
 	for _, o := range []Options{{}, {Servers: []string{"x"}}, {Servers: []string{"x"}, Clients: 1}} {
 		_, err := Start(t.Context(), o)
-		require.ErrorContains(t, err, "want servers, clients and a time")
+		require.ErrorContains(t, err, "servers, clients and a duration are required")
 	}
 }

@@ -92,6 +92,6 @@ func TestSurveyWithoutOneServer(t *testing.T) {
 	r.record.Now = func() int64 { return time.Since(r.began).Microseconds() }
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	require.ErrorContains(t, r.Survey(ctx, time.Second), "survey of server 1: no answer for 1s")
+	require.ErrorContains(t, r.Survey(ctx, time.Second), "survey of server 1: no reply for 1s")
 	require.Contains(t, s.asked, wire.OpGetData.String()+" /a")
 }

@@ -48,6 +48,6 @@ func TestRefusedChange(t *testing.T) {
 	require.Regexp(t, `^\d joined, not finished: refused$`, f[1].Detail)
 	require.Empty(t, f[1].Err)
 	require.True(t, f[2].Failed)
-	require.Equal(t, "no server is outside, and none could be removed: refused", f[2].Err)
+	require.Equal(t, "no spare server, and no member could be removed: refused", f[2].Err)
 	require.Empty(t, e.wrong)
 }

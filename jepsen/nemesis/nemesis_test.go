@@ -251,7 +251,7 @@ func TestDamage(t *testing.T) {
 	require.NoError(t, err)
 	require.Less(t, len(after), len("second segment"))
 	_, err = newest(e.dirs[0], "snapshot.*")
-	require.ErrorContains(t, err, "there is no snapshot.*")
+	require.ErrorContains(t, err, "no file matches snapshot.*")
 }
 
 // Servers that are whole and do not serve are told from ones that could not be made whole.
@@ -297,7 +297,7 @@ func TestFaultInVain(t *testing.T) {
 	require.NotEqual(t, "whole", string(b))
 	require.Equal(t, "there is no older snapshot to fall back on", f[4].Err, "the one before is broken, too")
 	require.True(t, f[0].Failed)
-	require.Equal(t, "there is no snapshot.*", f[0].Err)
+	require.Equal(t, "no file matches snapshot.*", f[0].Err)
 	require.False(t, f[1].Failed)
 	require.NoError(t, e.AwaitServing(t.Context()))
 }
@@ -305,9 +305,9 @@ func TestFaultInVain(t *testing.T) {
 // What cannot be done is said by name.
 func TestUnavailable(t *testing.T) {
 	_, err := New(newEnsemble(t, 3), Options{Kinds: []string{"halves"}})
-	require.EqualError(t, err, "nemesis: halves: there is no network of our own")
+	require.EqualError(t, err, "nemesis: halves: the run does not control the network")
 	_, err = New(newEnsemble(t, 3), Options{Kinds: []string{"earthquake"}})
-	require.ErrorContains(t, err, `there is no fault "earthquake"; there are kill, kill-leader`)
+	require.ErrorContains(t, err, `unknown fault "earthquake"; valid faults are kill, kill-leader`)
 	names, missing := Available(newEnsemble(t, 1), Options{})
 	require.Contains(t, names, "kill")
 	require.NotEmpty(t, missing)

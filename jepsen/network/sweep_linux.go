@@ -19,7 +19,7 @@ func lockNamespace(space string) (*os.File, error) {
 	}
 	var fs unix.Statfs_t
 	if err = unix.Fstatfs(int(f.Fd()), &fs); err == nil && fs.Type != unix.NSFS_MAGIC {
-		err = fmt.Errorf("%s is another user's namespace on this machine", space)
+		err = fmt.Errorf("%s is not a mounted network namespace here", space)
 	}
 	if err == nil {
 		err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)

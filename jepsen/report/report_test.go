@@ -57,7 +57,7 @@ func TestHTML(t *testing.T) {
 	require.True(t, first < wrong && wrong < before && before < command, "the first wrong operation comes before what proves it")
 	require.Equal(t, 2, strings.Count(page, "Writes happen one by one."), "at the violation and in the list of checks")
 	require.Contains(t, page, `type="number" value="1"`, "logs begin shortly before it")
-	for _, want := range []string{"Violated", "94b5365", "client 1 &amp; 2", "not applicable", "undecided", "no netem", "clock: no time namespaces", "Never done in this run: loss: tried 1 times", "700.0 ms", "clock: at an offset", "Drawn from: kill loss", "12 opened, 5 expired", "6 left late, 4 were due and never left", "1 NoNode"} {
+	for _, want := range []string{"Violated", "94b5365", "client 1 &amp; 2", "not applicable", "undecided", "no netem", "clock: no time namespaces", "Never injected in this run: loss: tried 1 times", "700.0 ms", "clock: at an offset", "Enabled faults: kill loss", "12 opened, 5 expired", "6 sent late, 4 due but never sent", "1 NoNode"} {
 		require.Contains(t, page, want)
 	}
 	require.NotContains(t, page, "<script>alert")

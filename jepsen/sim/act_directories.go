@@ -159,7 +159,7 @@ func (s *server) takeForeignDisk(disk *vfs.Mem) bool {
 		return false // the snapshots that an older log needs are purged: the server would learn everything, as after a wipe
 	}
 	if err != nil {
-		s.w.fail("I-RECOVER", s.id, "rejects the operator's confirmation: %v", err)
+		s.w.fail("I-RECOVER", s.id, "cannot open its log in silent mode: %v", err)
 		return false
 	}
 	_ = l.Close() // a copy in memory

@@ -43,8 +43,8 @@ func (s *server) checkLimits() {
 		}
 		most += b.pipe / minWaiting * (b.frame + requestCost)
 		if n := c.Sending + c.Unread() - c.UnreadEvents(); s.w.plan.OutBytes > 0 && n > s.w.plan.answers(s.peer.Tree().NodeCount()) {
-			s.w.fail("I-BUDGET", s.id, "%d bytes of replies are queued for a client, but the "+
-				"limit is %d", n, b.out)
+			s.w.fail("I-BUDGET", s.id, "%d bytes of replies are queued for a client, but "+
+				"reads should pause at %d", n, b.out)
 		}
 	}
 	bytes, asks := s.peer.Backlog()

@@ -37,7 +37,7 @@ func TestPlanFileFaults(t *testing.T) {
 	_, err = ReadPlan(&b)
 	for _, want := range []string{
 		"voters 20, observers 9", "clients 0", `workload "juggling"`, "fault_us -1", "tick_us 10", "drift_us has 1 entries for 29 servers",
-		"drift_us -10", `checks: there is no "I-NACK"`, `acts[0]: there is no act "earthquake"`, "acts[1]: at_us -1",
+		"drift_us -10", `checks: unknown check "I-NACK"`, `acts[0]: unknown act "earthquake"`, "acts[1]: at_us -1",
 	} {
 		require.ErrorContains(t, err, want)
 	}

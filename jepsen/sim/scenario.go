@@ -70,7 +70,7 @@ func (c *command) number(key string, otherwise int) int {
 // time returns the last word, a duration, in µs.
 func (c *command) time() (int64, error) {
 	if len(c.words) == 0 {
-		return 0, errors.New("how long?")
+		return 0, errors.New("expected a duration")
 	}
 	d, err := time.ParseDuration(c.words[len(c.words)-1])
 	return d.Microseconds(), err
@@ -145,7 +145,7 @@ func init() { // a map literal would refer to itself
 func each(do func(*scenario, *server) error) func(*scenario, *command) error {
 	return func(p *scenario, c *command) error {
 		if len(c.servers) == 0 {
-			return errors.New("which server?")
+			return errors.New("expected a server")
 		}
 		for _, s := range c.servers {
 			if err := do(p, s); err != nil {
@@ -182,7 +182,7 @@ func (p *scenario) build(c *command) {
 // start starts a process. A log that cannot be read is refused as production refuses it, with its words.
 func (p *scenario) start(s *server) error {
 	if s.up {
-		return fmt.Errorf("%s runs", zabtest.Name(s.id))
+		return fmt.Errorf("%s is running", zabtest.Name(s.id))
 	}
 	if s.faults.damaged {
 		l, _, err := log.Open(s.logOptions(s.mem.Kill()))

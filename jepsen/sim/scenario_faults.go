@@ -104,7 +104,7 @@ func (p *scenario) snapshot(c *command) error {
 func (p *scenario) damage(c *command) error {
 	for _, s := range c.servers {
 		if s.up {
-			return fmt.Errorf("%s runs", zabtest.Name(s.id))
+			return fmt.Errorf("%s is running", zabtest.Name(s.id))
 		}
 		prefix := "snapshot."
 		switch {

@@ -193,7 +193,7 @@ func requireValid(t *testing.T, op *history.Op, inMulti bool) {
 
 // An unknown workload is a fault of the caller.
 func TestUnknownWorkload(t *testing.T) {
-	require.PanicsWithValue(t, "workload: there is none with the name nothing", func() {
+	require.PanicsWithValue(t, "workload: unknown workload nothing", func() {
 		workload.New("nothing", 1, rand.New(rand.NewPCG(1, 1)))
 	})
 	require.Len(t, workload.New("bank", 4, rand.New(rand.NewPCG(1, 1))), 4)

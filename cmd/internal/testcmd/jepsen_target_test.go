@@ -28,7 +28,7 @@ func TestJepsenLeavesATargetAsItWas(t *testing.T) {
 	for _, target := range []string{s.Server, s.Server + "/tests"} {
 		code, out, errs := clitest.Do(t, "jepsen", "--target", target, "--workload", strings.Join(workload.Names(), ","), "--for", "400ms", "--session", "2s", "--out", t.TempDir())
 		require.Zero(t, code, "%s%s", out, errs)
-		require.NotContains(t, errs, "still there")
+		require.NotContains(t, errs, "cannot delete")
 		require.Equal(t, before, s.Must("ls -R /"))
 	}
 	require.Equal(t, "precious", s.Must("get /r0"))
@@ -50,7 +50,7 @@ func TestJepsenWithoutAServer(t *testing.T) {
 	began := time.Now()
 	code, _, errs := clitest.Do(t, "jepsen", "--target", server+","+nobody, "--for", "1m", "--out", out)
 	require.Equal(t, cli.ExitFailure, code)
-	require.Contains(t, errs, nobody+" does not serve: connect to "+nobody)
+	require.Contains(t, errs, nobody+" is not serving: connect to "+nobody)
 	require.Less(t, time.Since(began), 10*time.Second)
 	reports, err := filepath.Glob(filepath.Join(out, "*", "report.html"))
 	require.NoError(t, err)

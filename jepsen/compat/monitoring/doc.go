@@ -1,3 +1,4 @@
-// Package monitoring tests servers with the programs by which operators watch them: Prometheus, a browser, and scripts that were
-// written for ZooKeeper's admin server. Its tests have the tag zookeeper; jepsen/compat/run monitoring runs them.
+// Package monitoring tests servers with the tools that operators monitor them with: Prometheus, a
+// browser, and scripts written for ZooKeeper's admin server. Its tests are built with the zookeeper
+// tag; `jepsen/compat/run monitoring` runs them.
 package monitoring
