@@ -28,6 +28,5 @@ var means = map[string]string{
 		"other client holds its lock while it believes that it does.",
 	protocolName: "Every reply is well-formed and matches the oldest outstanding request.",
 	sameName:     "At the end of the run, all servers have the same data.",
-	serveName: "No server exits unexpectedly, and all servers serve again once the faults are " +
-		"healed.",
+	serveName:    "No server exits unexpectedly, and all servers serve again once the faults are healed.",
 }

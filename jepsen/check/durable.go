@@ -30,8 +30,8 @@ func (s *analysis) durable() []Violation {
 		}
 		c := &s.h.Commits[at]
 		if c.Session != o.Session || c.Xid != o.Xid {
-			r.add(o.Return, []int{i}, fmt.Sprintf("%s was acknowledged at %s with zxid %s, which "+
-				"belongs to request %d of %s",
+			r.add(o.Return, []int{i}, fmt.Sprintf(
+				"%s was acknowledged at %s with zxid %s, which belongs to request %d of %s",
 				s.op(i), seconds(o.Return), hex(o.Zxid), c.Xid, session(c.Session)))
 			continue
 		}
@@ -51,8 +51,8 @@ func (s *analysis) checkRefused(r *report, op int) {
 	}
 	for _, at := range s.commits[request{o.Session, o.Xid}] {
 		if s.results[at].Code == wire.OK {
-			r.add(o.Return, []int{op}, fmt.Sprintf("%s was rejected with %s at %s, but took "+
-				"effect with zxid %v",
+			r.add(o.Return, []int{op}, fmt.Sprintf(
+				"%s was rejected with %s at %s, but took effect with zxid %v",
 				s.op(op), o.Result.Code.Name(), seconds(o.Return), s.h.Commits[at].Zxid))
 		}
 	}
@@ -96,8 +96,8 @@ func (s *analysis) once() []Violation {
 		case c.Op.Kind == wire.OpCreateSession && c.Xid != 0:
 		case c.Op.Kind == wire.OpCreateSession:
 			if opened++; opened > dialed && len(s.h.Conns) > 0 {
-				r.add(s.h.End, nil, fmt.Sprintf("%s is session number %d, but only %d were "+
-					"requested", name, opened, dialed))
+				r.add(s.h.End, nil, fmt.Sprintf(
+					"%s is session number %d, but only %d were requested", name, opened, dialed))
 			}
 		case c.Xid == 0:
 			if c.Op.Kind != wire.OpCloseSession && c.Op.Kind != wire.OpDeleteContainer && c.Op.Path != configPath {
@@ -119,8 +119,8 @@ func (s *analysis) onceEach(r *report, commit int, name string) {
 	case len(asked) == 0:
 		r.add(s.h.End, nil, fmt.Sprintf("%s is request %d, which its client never sent", name, c.Xid))
 	case nth >= len(asked):
-		r.add(s.h.Ops[asked[0]].Call, asked, fmt.Sprintf("%s is a duplicate of %s, which was "+
-			"already committed with zxid %v",
+		r.add(s.h.Ops[asked[0]].Call, asked, fmt.Sprintf(
+			"%s is a duplicate of %s, which was already committed with zxid %v",
 			name, s.op(asked[0]), s.h.Commits[took[nth-1]].Zxid))
 	case !slices.ContainsFunc(asked, func(i int) bool { return sameRequest(&s.h.Ops[i].Op, &c.Op) }):
 		r.add(s.h.Ops[asked[0]].Call, asked, fmt.Sprintf("%s differs from its client's request: %s",
@@ -178,8 +178,8 @@ func (s *analysis) reads() []Violation {
 		}
 		r.judged()
 		if text := difference(o.Op.Kind, &o.Result, &want); text != "" {
-			r.add(o.Return, []int{i}, fmt.Sprintf("%s returned %s at %s, from a server that "+
-				"claims to have applied %s%s",
+			r.add(o.Return, []int{i}, fmt.Sprintf(
+				"%s returned %s at %s, from a server that claims to have applied %s%s",
 				s.op(i), text, seconds(o.Return), hex(o.Zxid), s.missed(o, &want)))
 		}
 	}

@@ -114,8 +114,9 @@ func (s *analysis) shownAbsent(ends map[zab.SessionID]shownEnd) {
 				return false
 			}
 			if _, known := ends[e.session]; !known {
-				ends[e.session] = shownEnd{o.Return, fmt.Sprintf("%s does not show its ephemeral "+
-					"%q, which no client deleted", s.op(i), e.path), []int{e.op, i}, o.Zxid}
+				ends[e.session] = shownEnd{o.Return, fmt.Sprintf(
+					"%s does not show its ephemeral %q, which no client deleted",
+					s.op(i), e.path), []int{e.op, i}, o.Zxid}
 			}
 			return true
 		})

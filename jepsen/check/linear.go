@@ -33,8 +33,8 @@ func (s *analysis) linearizable() []Violation {
 		last := p.firstIllegal(time.Now().Add(s.limits.Search))
 		o := &s.h.Ops[p.indices[last]]
 		v := Violation{Check: r.check, At: o.Return, Ops: p.until(last)}
-		v.Text = fmt.Sprintf("the operations on %q up to %s, which returned %s at %s, are not "+
-			"linearizable",
+		v.Text = fmt.Sprintf(
+			"the operations on %q up to %s, which returned %s at %s, are not linearizable",
 			p.path, s.op(p.indices[last]), outcome(o), seconds(o.Return))
 		if w := p.missed(last); w >= 0 {
 			v.Ops = []int{p.indices[w], p.indices[last]}

@@ -57,11 +57,12 @@ func (s *analysis) answersInOrder(r *report, ops []int) {
 		case !o.Known():
 			open = i
 		case open >= 0:
-			r.add(o.Return, []int{open, i}, fmt.Sprintf("%s was answered, but the earlier %s on "+
-				"the same connection was not", s.op(i), s.op(open)))
+			r.add(o.Return, []int{open, i}, fmt.Sprintf(
+				"%s was answered, but the earlier %s on the same connection was not",
+				s.op(i), s.op(open)))
 		case last >= 0 && o.Return.Before(s.h.Ops[last].Return):
-			r.add(o.Return, []int{last, i}, fmt.Sprintf("%s was answered at %s, before %s, which "+
-				"was sent earlier on the same connection",
+			r.add(o.Return, []int{last, i}, fmt.Sprintf(
+				"%s was answered at %s, before %s, which was sent earlier on the same connection",
 				s.op(i), seconds(o.Return), s.op(last)))
 		default:
 			last = i
@@ -339,15 +340,15 @@ func (s *analysis) watchOrder() []Violation {
 			}
 			switch {
 			case !x.isEvent() && x.zxid < event.zxid:
-				r.add(x.at, x.ops(), fmt.Sprintf("%s for change %s arrived before the change was "+
-					"visible: %s reflects only %s",
+				r.add(x.at, x.ops(), fmt.Sprintf(
+					"%s for change %s arrived before the change was visible: %s reflects only %s",
 					s.event(event.event), hex(event.zxid), s.item(&x), hex(x.zxid)))
 			case !x.isEvent() && x.zxid >= answer.zxid:
 				answer = x
 			case !x.isEvent():
 			case answer.zxid >= x.zxid:
-				r.add(x.at, answer.ops(), fmt.Sprintf("%s for change %s arrived after %s had "+
-					"shown %s at %s",
+				r.add(x.at, answer.ops(), fmt.Sprintf(
+					"%s for change %s arrived after %s had shown %s at %s",
 					s.event(x.event), hex(x.zxid), s.item(&answer), hex(answer.zxid), seconds(answer.at)))
 			default:
 				s.checkEventTime(r, x.event)

@@ -132,8 +132,8 @@ func (p *partial) ownZxid(c *claim) *fault {
 	if o.Op.Kind != wire.OpSetData || !o.Known() || o.Result.Stat.Mzxid == 0 || int64(o.Result.Stat.Mzxid) == c.zxid {
 		return nil
 	}
-	return &fault{check: "C-DUR", text: fmt.Sprintf("%s was acknowledged with zxid %s, but its "+
-		"result has mzxid %v",
+	return &fault{check: "C-DUR", text: fmt.Sprintf(
+		"%s was acknowledged with zxid %s, but its result has mzxid %v",
 		p.s.op(c.op), hex(c.zxid), o.Result.Stat.Mzxid)}
 }
 
@@ -232,8 +232,8 @@ func (l *pathHistory) checkAuthor(c *claim) *fault {
 			path = e.res.Path
 		}
 		if (path == l.path || e.ask.Path == prefixOf(l.path)) && e.zxid != c.mzxid && len(c.data) > 0 && dataKey(e.ask.Data) == dataKey(c.data) {
-			f := l.fault(c, fmt.Sprintf("%s with mzxid %s, so %s, which took effect with %s, was "+
-				"applied twice",
+			f := l.fault(c, fmt.Sprintf(
+				"%s with mzxid %s, so %s, which took effect with %s, was applied twice",
 				data(c.data), hex(c.mzxid), l.p.s.op(e.op), hex(e.zxid)), nil)
 			f.check, f.ops = "C-ONCE", []int{e.op, c.op}
 			return f
@@ -337,8 +337,8 @@ func (l *pathHistory) checkVersions(c, d *claim) *fault {
 		}
 		return nil
 	}
-	return l.fault(c, fmt.Sprintf("version %d, although it was %d at %s and at most %d other "+
-		"writes could have intervened",
+	return l.fault(c, fmt.Sprintf(
+		"version %d, although it was %d at %s and at most %d other writes could have intervened",
 		c.version, d.version, hex(d.zxid), sets), d)
 }
 

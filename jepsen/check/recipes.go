@@ -63,8 +63,8 @@ func (s *analysis) sequences() []Violation {
 		if before, some := last[k]; some {
 			r.judged()
 			if _, n, _ := issued(before); n >= number {
-				r.add(s.h.Ops[e.op].Return, []int{before.op, e.op}, fmt.Sprintf("%s was assigned %q "+
-					"with zxid %s, after %s was assigned %q with %s",
+				r.add(s.h.Ops[e.op].Return, []int{before.op, e.op}, fmt.Sprintf(
+					"%s was assigned %q with zxid %s, after %s was assigned %q with %s",
 					s.op(e.op), e.res.Path, hex(e.zxid), s.op(before.op), before.res.Path, hex(before.zxid)))
 			}
 		}

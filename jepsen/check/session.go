@@ -33,8 +33,8 @@ func (s *analysis) handshakes(r *report) {
 		switch {
 		case c.Expired && c.Asked != 0:
 			if _, ok := s.closed[c.Asked]; s.complete && !ok {
-				r.add(c.Joined, nil, fmt.Sprintf("client %d learned at %s that its %s had "+
-					"expired, but no transaction closed it",
+				r.add(c.Joined, nil, fmt.Sprintf(
+					"client %d learned at %s that its %s had expired, but no transaction closed it",
 					c.Client, seconds(c.Joined), session(c.Asked)))
 			}
 			if !dead {
@@ -45,13 +45,13 @@ func (s *analysis) handshakes(r *report) {
 			r.add(c.Joined, nil, fmt.Sprintf("client %d asked to resume %s but was given %s",
 				c.Client, session(c.Asked), session(c.Session)))
 		case c.Asked != 0 && dead && since.Before(c.Dialed):
-			r.add(c.Joined, nil, fmt.Sprintf("client %d resumed %s at %s, although it had ended "+
-				"at %s",
+			r.add(c.Joined, nil, fmt.Sprintf(
+				"client %d resumed %s at %s, although it had ended at %s",
 				c.Client, session(c.Asked), seconds(c.Joined), seconds(since)))
 		case c.Asked == 0:
 			if at, again := first[c.Session]; again {
-				r.add(c.Joined, nil, fmt.Sprintf("client %d was given %s at %s, which has "+
-					"belonged to another client since %s",
+				r.add(c.Joined, nil, fmt.Sprintf(
+					"client %d was given %s at %s, which has belonged to another client since %s",
 					c.Client, session(c.Session), seconds(c.Joined), seconds(at)))
 			}
 			first[c.Session] = c.Joined
@@ -88,8 +88,8 @@ func (s *analysis) checkOpened(r *report) {
 	for i := range s.h.Conns {
 		c := &s.h.Conns[i]
 		if _, ok := by[c.Session]; !ok && c.Session != 0 && c.Asked == 0 && !s.h.LocalSessions {
-			r.add(c.Joined, nil, fmt.Sprintf("client %d was given %s at %s, but no transaction "+
-				"opened it",
+			r.add(c.Joined, nil, fmt.Sprintf(
+				"client %d was given %s at %s, but no transaction opened it",
 				c.Client, session(c.Session), seconds(c.Joined)))
 		}
 	}
@@ -281,8 +281,7 @@ func (s *analysis) lastTouch(id zab.SessionID, before history.Moment, end int64)
 				better(touch{o.Call.At, timeout, "sent an acknowledged write"})
 			}
 			if s.limits.TouchUs >= 0 {
-				better(touch{o.Call.At - s.limits.TouchUs, timeout, "sent a request that was " +
-					"answered"})
+				better(touch{o.Call.At - s.limits.TouchUs, timeout, "sent a request that was answered"})
 			}
 		}
 		if at := s.lastAnswer(i, s.wishedEnd(i, before)); s.limits.Answered > 0 && at != 0 && !c.Late {

@@ -367,8 +367,8 @@ func (m *matcher) inPlace(i int, d *expectedEvent) {
 	}
 	e, o := &m.s.h.Events[i], &m.s.h.Ops[d.op]
 	if e.At.Before(o.Call) || o.Return.Before(e.At) {
-		m.phantom.add(e.At, []int{d.op}, fmt.Sprintf("%s was replayed by %s, but arrived outside "+
-			"that request", m.s.event(i), m.s.op(d.op)))
+		m.phantom.add(e.At, []int{d.op}, fmt.Sprintf(
+			"%s was replayed by %s, but arrived outside that request", m.s.event(i), m.s.op(d.op)))
 	}
 }
 
@@ -376,8 +376,8 @@ func (m *matcher) inPlace(i int, d *expectedEvent) {
 func (m *matcher) skip(d int) {
 	for i := m.next; i < d && m.missing != nil; i++ {
 		if one := &m.due[i]; !one.optional {
-			m.missing.add(m.s.h.End, nil, fmt.Sprintf("%s of %q for change %s was never "+
-				"delivered, although a later event was",
+			m.missing.add(m.s.h.End, nil, fmt.Sprintf(
+				"%s of %q for change %s was never delivered, although a later event was",
 				one.kind, one.path, hex(one.zxid)))
 		}
 	}
@@ -399,8 +399,8 @@ func (m *matcher) rest(conn int) {
 	}
 	for i := m.next; i < len(m.due) && !last.at.IsZero(); i++ {
 		if one := &m.due[i]; !one.optional && one.zxid <= last.zxid {
-			m.missing.add(last.at, last.ops(), fmt.Sprintf("%s of %q for change %s was never "+
-				"delivered on a connection where %s shows %s",
+			m.missing.add(last.at, last.ops(), fmt.Sprintf(
+				"%s of %q for change %s was never delivered on a connection where %s shows %s",
 				one.kind, one.path, hex(one.zxid), m.s.item(&last), hex(last.zxid)))
 		}
 	}

@@ -59,8 +59,8 @@ func takePorts(n int) (*portBlock, error) {
 			return nil, fmt.Errorf("cluster: look for free ports: %w", err)
 		}
 	}
-	return nil, fmt.Errorf("cluster: no block of %d free ports from %d to %d outside the "+
-		"ephemeral range %d to %d",
+	return nil, fmt.Errorf(
+		"cluster: no block of %d free ports from %d to %d outside the ephemeral range %d to %d",
 		n, firstPort, lastPort, low, high)
 }
 

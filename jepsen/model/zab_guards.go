@@ -86,9 +86,8 @@ var guards = [numGuards]string{
 		"snapshot covers the rest",
 	adoptKeeps: "a snapshot within the epoch covers what the server has accepted in it (R10)",
 
-	proposeLeader: "only the epoch's leader proposes, and it has promised no other epoch since",
-	proposeEstablished: "the epoch is established: a quorum that includes its leader has adopted " +
-		"it (L2)",
+	proposeLeader:      "only the epoch's leader proposes, and it has promised no other epoch since",
+	proposeEstablished: "the epoch is established: a quorum that includes its leader has adopted it (L2)",
 	proposeNext: "a proposal follows the previous one of its epoch, and the first one " +
 		"follows I[e]",
 	acceptAdopted: "a proposal is accepted only while its epoch is the current one (R13)",
@@ -97,8 +96,7 @@ var guards = [numGuards]string{
 	commitQuorum:        "a proposal is committed when a quorum has accepted it (R14)",
 	commitOwn:           "a copy counts when it was accepted under its own epoch (example X1)",
 	commitCanon:         "everything that a server considers committed is committed",
-	snapshotCommitted: "a server's own snapshot contains only committed state from its history " +
-		"(R17)",
+	snapshotCommitted:   "a server's own snapshot contains only committed state from its history (R17)",
 
 	deliverCommitted: "a delivered txn is committed",
 	deliverAdopted:   "a delivered txn was committed no later than the server's adopted epoch (L3)",

@@ -69,8 +69,8 @@ func (m *Zab) checkAdopted() error {
 		case s.current > s.accepted:
 			return &Broken{"epochs", fmt.Sprintf("server %d adopted %d and promised %d", s.id, s.current, s.accepted)}
 		case s.current == s.accepted && s.current != 0 && !s.history.has(ep.initial.last()):
-			return &Broken{"adopted history", fmt.Sprintf("server %d has current epoch %d but "+
-				"lacks its initial history",
+			return &Broken{"adopted history", fmt.Sprintf(
+				"server %d has current epoch %d but lacks its initial history",
 				s.id, s.current)}
 		}
 		if z := m.committedBefore(s.current); s.voter && !s.history.has(z) {
@@ -98,8 +98,8 @@ func (m *Zab) checkCompleteness() error {
 			continue
 		}
 		if z := m.committedBefore(e); !ep.initial.has(z) {
-			return &Broken{"leader completeness", fmt.Sprintf("the leader of epoch %d lacks %v, "+
-				"which is committed", e, z.Zxid)}
+			return &Broken{"leader completeness", fmt.Sprintf(
+				"the leader of epoch %d lacks %v, which is committed", e, z.Zxid)}
 		}
 		if !zabtest.Quorum(ep.initial.last().members, ep.adopted) {
 			continue
@@ -132,8 +132,8 @@ func (m *Zab) checkDurability() error {
 func (m *Zab) checkDelivered() error {
 	for _, member := range m.ensemble.Members() {
 		if s := m.servers[member.ID]; !s.history.has(s.delivered) {
-			return &Broken{"delivered", fmt.Sprintf("server %d has delivered %v, but its log ends "+
-				"at %v",
+			return &Broken{"delivered", fmt.Sprintf(
+				"server %d has delivered %v, but its log ends at %v",
 				s.id, s.delivered.Zxid, s.history.last().Zxid)}
 		}
 	}

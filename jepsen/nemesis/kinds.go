@@ -114,8 +114,7 @@ var kinds = []kind{
 	{name: "flip-log", what: "a bit flips in a stopped server's newest log file", heavy: true, needs: needsSeveral, begin: func(a *attack) (func() error, error) {
 		return a.damage("log.*", flip)
 	}},
-	{name: "flip-snapshot", what: "a bit flips in a server's newest snapshot, if it has an older " +
-		"one", heavy: true, needs: needsSeveral, begin: func(a *attack) (func() error, error) {
+	{name: "flip-snapshot", what: "a bit flips in a server's newest snapshot, if it has an older one", heavy: true, needs: needsSeveral, begin: func(a *attack) (func() error, error) {
 		return a.damage("snapshot.*", flipSnapshot)
 	}},
 	{name: "torn-log", what: "a server's newest log file is truncated", heavy: true, needs: needsSeveral, begin: func(a *attack) (func() error, error) {

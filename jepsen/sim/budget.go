@@ -38,13 +38,14 @@ func (s *server) checkLimits() {
 	most := flyingBytes
 	for _, c := range s.conns {
 		if n := c.Waiting(); n > b.pipe+b.frame+requestCost {
-			s.w.fail("I-BUDGET", s.id, "%d bytes are queued for a connection, but reading should "+
-				"pause at %d", n, b.pipe)
+			s.w.fail("I-BUDGET", s.id,
+				"%d bytes are queued for a connection, but reading should pause at %d", n, b.pipe)
 		}
 		most += b.pipe / minWaiting * (b.frame + requestCost)
 		if n := c.Sending + c.Unread() - c.UnreadEvents(); s.w.plan.OutBytes > 0 && n > s.w.plan.answers(s.peer.Tree().NodeCount()) {
-			s.w.fail("I-BUDGET", s.id, "%d bytes of replies are queued for a client, but "+
-				"reads should pause at %d", n, b.out)
+			s.w.fail("I-BUDGET", s.id,
+				"%d bytes of replies are queued for a client, but reads should pause at %d",
+				n, b.out)
 		}
 	}
 	bytes, asks := s.peer.Backlog()

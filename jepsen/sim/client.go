@@ -290,8 +290,9 @@ func (c *client) reply(body []byte) {
 		return
 	}
 	if len(c.open) == 0 || c.w.record.Ops[c.open[0]].Xid != h.Xid {
-		c.w.fail("C-FIFO", c.conn.s.id, "client %d received a reply to request %d, which is not "+
-			"its oldest outstanding request", c.id, h.Xid)
+		c.w.fail("C-FIFO", c.conn.s.id,
+			"client %d received a reply to request %d, which is not its oldest outstanding request",
+			c.id, h.Xid)
 		return
 	}
 	n := c.open[0]

@@ -26,14 +26,17 @@ var faults = []Fault{
 			a.N, a.Other, a.ForUs = int64(d.from(1, 12)), d.from(0, 1), int64(d.from(20, 1500))*1000
 		})
 	}},
-	{"partition", "two-way and one-way partitions: halves, rings, bridges, isolated servers (N7, " +
-		"N8)", func(d *drawer, p *Plan) {
-		d.acts(p, 1, 6, func(a *Act) {
-			a.Do = []string{"partition", "one-way partition", "isolate", "isolate", "ring", "bridge"}[d.from(0, 5)]
-			a.Who, a.Other, a.N = d.target(p), d.from(0, 2), int64(d.r.IntN(1<<(p.Voters+p.Observers)))
-			a.ForUs = int64(d.from(20, 2500)) * 1000
-		})
-	}},
+	{
+		"partition",
+		"two-way and one-way partitions: halves, rings, bridges, isolated servers (N7, N8)",
+		func(d *drawer, p *Plan) {
+			d.acts(p, 1, 6, func(a *Act) {
+				a.Do = []string{"partition", "one-way partition", "isolate", "isolate", "ring", "bridge"}[d.from(0, 5)]
+				a.Who, a.Other, a.N = d.target(p), d.from(0, 2), int64(d.r.IntN(1<<(p.Voters+p.Observers)))
+				a.ForUs = int64(d.from(20, 2500)) * 1000
+			})
+		},
+	},
 	{"swizzle", "servers are clogged one by one and unclogged in a different order (N9)", func(d *drawer, p *Plan) {
 		d.acts(p, 1, 2, func(a *Act) { a.Do, a.ForUs = "swizzle", int64(d.from(100, 2000))*1000 })
 	}},
@@ -130,12 +133,15 @@ var faults = []Fault{
 			a.Do, a.Who, a.ForUs = "old disk", d.from(1, p.Voters+p.Observers), int64(d.from(100, 3000))*1000
 		})
 	}},
-	{"damage", "bit flips at the end of the log and misdirected writes, within the fault budget " +
-		"(N18)", func(d *drawer, p *Plan) {
-		d.acts(p, 1, 4, func(a *Act) {
-			a.Do, a.Who, a.Other, a.N = "damage", d.from(1, p.Voters), d.from(0, 2), int64(d.from(0, 9))
-		})
-	}},
+	{
+		"damage",
+		"bit flips at the end of the log and misdirected writes, within the fault budget (N18)",
+		func(d *drawer, p *Plan) {
+			d.acts(p, 1, 4, func(a *Act) {
+				a.Do, a.Who, a.Other, a.N = "damage", d.from(1, p.Voters), d.from(0, 2), int64(d.from(0, 9))
+			})
+		},
+	},
 	{"pairs", "a power loss while the disk is full, a crash while a snapshot is written (N10, N17)", func(d *drawer, p *Plan) {
 		p.SnapCount, p.RestartUs = 3, 20_000
 		for range d.from(2, 5) {
@@ -148,15 +154,21 @@ var faults = []Fault{
 			a.Do, a.Who, a.Other, a.N = "crash in", d.from(1, p.Voters+p.Observers), d.from(0, 2), int64(d.from(1, 60))
 		})
 	}},
-	{"farewells", "clients disconnect right after their last writes, with or without closeSession " +
-		"(N30)", func(d *drawer, p *Plan) {
-		d.acts(p, 2, 10, func(a *Act) { a.Do, a.Other, a.N = "client farewell", d.from(0, 9), int64(d.r.IntN(1<<p.Clients)) })
-	}},
-	{"slow-readers", "clients pipeline many reads after their writes and consume the replies " +
-		"slowly (N30)", func(d *drawer, p *Plan) {
-		p.OutBytes, p.ReadUs = d.oneOf(100, 1000, 5000), int64(d.oneOf(100, 5_000, 100_000))
-		d.acts(p, 2, 10, func(a *Act) { a.Do, a.Other, a.N = "client greed", d.from(0, 9), int64(d.r.IntN(p.Clients)) })
-	}},
+	{
+		"farewells",
+		"clients disconnect right after their last writes, with or without closeSession (N30)",
+		func(d *drawer, p *Plan) {
+			d.acts(p, 2, 10, func(a *Act) { a.Do, a.Other, a.N = "client farewell", d.from(0, 9), int64(d.r.IntN(1<<p.Clients)) })
+		},
+	},
+	{
+		"slow-readers",
+		"clients pipeline many reads after their writes and consume the replies slowly (N30)",
+		func(d *drawer, p *Plan) {
+			p.OutBytes, p.ReadUs = d.oneOf(100, 1000, 5000), int64(d.oneOf(100, 5_000, 100_000))
+			d.acts(p, 2, 10, func(a *Act) { a.Do, a.Other, a.N = "client greed", d.from(0, 9), int64(d.r.IntN(p.Clients)) })
+		},
+	},
 	{"directories", "a directory is replaced by an empty one, an older log or another server's, " +
 		"within the fault budget (N22, N23)", func(d *drawer, p *Plan) {
 		p.LogDir = !d.in(3)

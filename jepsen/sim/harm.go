@@ -43,8 +43,9 @@ func (s *server) own() taken {
 // checkNewest demands that a recovery begins with the newest snapshot.
 func (s *server) checkNewest(st *zab.State) error {
 	if newest := s.own().newest; st.Snapshot < newest {
-		return fmt.Errorf("recovery starts from the snapshot of %v, although the snapshot of %v "+
-			"was durable", st.Snapshot, newest)
+		return fmt.Errorf(
+			"recovery starts from the snapshot of %v, although the snapshot of %v was durable",
+			st.Snapshot, newest)
 	}
 	return nil
 }
@@ -150,8 +151,8 @@ func (s *server) checkRefusal(err error, h *harm, name, before string, inSnapsho
 	case !errors.As(err, &refused):
 		s.w.fail("I-RECOVER", s.id, "%s: %s, and recovery fails with: %v", h.name, name, err)
 	case inSnapshot && s.own().count >= 2:
-		s.w.fail("I-RECOVER", s.id, "%s: %s, and recovery refuses although another snapshot "+
-			"remains: %v", h.name, name, err)
+		s.w.fail("I-RECOVER", s.id,
+			"%s: %s, and recovery refuses although another snapshot remains: %v", h.name, name, err)
 	case !inSnapshot && h.spoil != nil && (refused.Segment != name && refused.Segment != before || !refused.Damaged()):
 		s.w.fail("I-RECOVER", s.id, "%s: %s, and recovery reports a different cause: %v",
 			h.name, name, err)

@@ -124,8 +124,9 @@ func (w *World) replayCommits() {
 	for i := range w.record.Commits {
 		c := &w.record.Commits[i]
 		if full := c.Code == wire.SystemError && c.Op.Kind != wire.OpCreateSession || c.Refused > 0; full && w.plan.TxnBytes == 0 {
-			w.fail("C-DUR", 0, "%v of session %x at %v was rejected for lack of capacity, "+
-				"although it is small", c.Op.Kind, c.Session, c.Zxid)
+			w.fail("C-DUR", 0,
+				"%v of session %x at %v was rejected for lack of capacity, although it is small",
+				c.Op.Kind, c.Session, c.Zxid)
 			return
 		}
 		nobodys := c.Xid == 0 && c.Code != wire.OK // the search for containers was late: its txn does not say for which

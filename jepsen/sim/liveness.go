@@ -309,8 +309,9 @@ func (w *World) sessionsWork() bool {
 				break
 			}
 			if rightly, _ := w.endedSince(epoch); try >= 2+rightly {
-				w.fail("L-OPS", 0, "a write of session %x keeps failing on a server in the healed "+
-					"core\n%s", c.session, w.state())
+				w.fail("L-OPS", 0,
+					"a write of session %x keeps failing on a server in the healed core\n%s",
+					c.session, w.state())
 			}
 		}
 	}
