@@ -192,8 +192,8 @@ func keepCopy(path string, text []byte, mode fs.FileMode) error {
 	}
 }
 
-// replaceFile atomically replaces a file, or the target of a symbolic link. The mode matters because
-// a zoo.cfg may hold passwords.
+// replaceFile atomically replaces a file, or the target of a symbolic link. The mode matters
+// because a zoo.cfg may hold passwords.
 func replaceFile(path string, text []byte, mode fs.FileMode) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target

@@ -63,7 +63,8 @@ type Report struct {
 func Check(c Case) (*Report, error) {
 	place := c.Place
 	if opts := place.options(); opts.Dir != opts.SnapDir {
-		if _, err := opts.FS.List(opts.Dir); errors.Is(err, fs.ErrNotExist) { // a server would create it
+		if _, err := opts.FS.List(opts.Dir); errors.Is(err, fs.ErrNotExist) {
+			// A server would create it.
 			disk := vfs.NewOverlay(opts.FS)
 			defer disk.Close()
 			if place.FS, err = disk, disk.MkdirAll(opts.Dir); err != nil {

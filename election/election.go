@@ -350,7 +350,8 @@ func (e *Election) evaluate(out *Out) {
 	}
 }
 
-// startsHistory reports whether the vote is for a server without a history, which would start a new one.
+// startsHistory reports whether the vote is for a server without a history, which would start a
+// new one.
 func (e *Election) startsHistory() bool {
 	return e.cfg.AcceptNonMembers && e.vote.Epoch == 0 && e.vote.Zxid == 0
 }

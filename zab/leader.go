@@ -314,7 +314,8 @@ func (p *Peer) onAckEpoch(link LinkID, m *Message, out *Actions) {
 			return
 		}
 		if slices.ContainsFunc(p.asLeader.learners, (*learner).needsAllPromises) {
-			p.leave(Outdated, out) // its quorum includes a wiped voter, which never counts without this promise
+			// The quorum includes a wiped voter, which never counts without this promise.
+			p.leave(Outdated, out)
 			return
 		}
 		p.refuse(ln, m.Kind, fmt.Sprintf("server %d is more recent: it is at (%d %v), this server is at (%d %v)",

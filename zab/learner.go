@@ -46,7 +46,8 @@ func (p *Peer) onLeaderInfo(link LinkID, m *Message, out *Actions) {
 	case m.Epoch == 0 || m.Epoch > MaxEpoch:
 		p.violation(link, m.Kind, fmt.Sprintf("invalid epoch %d", m.Epoch), out)
 		return
-	case p.foreignLeader(m.Ensemble): // checked first, because epochs of different histories are unrelated
+	case p.foreignLeader(m.Ensemble):
+		// Checked first, because the epochs of different histories are unrelated.
 		p.leaveOtherHistory(out, fmt.Sprintf("server %d leads another ensemble (%x); this server's data belongs to ensemble %x",
 			p.leader, m.Ensemble, p.members.last().Name))
 		return
@@ -246,7 +247,8 @@ func (p *Peer) onNewLeader(link LinkID, m *Message, out *Actions) {
 		p.history, p.window, p.members = g.history, g.window, g.members
 		p.snapshot = g.snapshot
 		p.persistCurrentEpoch(p.epoch, g.snapshot, out)
-	} else if p.currentEpoch != p.epoch || p.silent && !p.entered { // copied data may have this epoch already
+	} else if p.currentEpoch != p.epoch || p.silent && !p.entered {
+		// Copied data may already have this epoch, but still needs the record.
 		p.persistCurrentEpoch(p.epoch, 0, out)
 	}
 	ls.gotNewLeader, ls.attested = true, p.appended
