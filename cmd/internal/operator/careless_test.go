@@ -145,7 +145,7 @@ func (w *world) adopt(e *ensemble, voters group, want []string) *view {
 		w.violatef(toolHolds, "%v serve without %v", voters, lost)
 	}
 	for _, m := range e.machines {
-		m.damaged, m.detached = !voters.has(m), !voters.has(m)
+		m.damaged, m.detached, m.had = !voters.has(m), !voters.has(m), v.names
 	}
 	e.writes = v.names
 	e.forgetLists()
