@@ -77,15 +77,12 @@ func (l *Log) writeDirectoriesLocked() error {
 	l.mu.Lock()
 	now := directories{Snapshots: l.opts.SnapDir, Log: l.opts.Dir, ID: l.id, Alone: l.alone, position: l.durable}
 	l.mu.Unlock()
-	if now == l.recorded {
+	if now == l.recorded || l.provisional.Load() {
 		return nil
 	}
 	text, err := json.MarshalIndent(now, "", "  ")
 	if err != nil {
 		return fmt.Errorf("log: %s: %w", directoriesName, err)
-	}
-	if l.provisional.Load() {
-		return replaceFile(l.fs, l.opts.Dir, directoriesName, append(text, '\n'))
 	}
 	for _, dir := range l.dirs() {
 		if err := replaceFile(l.fs, dir, directoriesName, append(text, '\n')); err != nil {

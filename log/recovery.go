@@ -281,7 +281,10 @@ func (r *recovery) makeDurable() error {
 		return err
 	}
 	l.alone = l.alone && l.opts.Alone
-	l.provisional.Store(r.replacesLog())
+	if r.replacesLog() {
+		l.provisional.Store(true)
+		l.id = l.opts.NewID
+	}
 	markers := r.usedMarkers()
 	switch err := l.writeDirectories(); {
 	case isFull(err):

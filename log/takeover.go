@@ -58,7 +58,7 @@ func (r *recovery) checkLost() error {
 	}
 	switch noted := cmp.Or(r.snaps.recorded, r.logs.recorded); {
 	case noted != nil && noted.Log != r.logs.dir:
-		return fmt.Errorf("%w: it was in %s; set dataLogDir=%s, or move the log.* files from there", gone, noted.Log, noted.Log)
+		return fmt.Errorf("%w: it was in %s; set dataLogDir=%s, or replace any log.* files here with those from there", gone, noted.Log, noted.Log)
 	case noted != nil || len(r.log.snaps) > 0:
 		return fmt.Errorf("%w: mount the log directory", gone)
 	}
@@ -123,11 +123,11 @@ func (r *recovery) checkLog() error {
 	return nil
 }
 
-// replacesLog reports whether the data directory names a different log and this one has not been
-// synced yet. A mistyped dataLogDir or a missing mount can then still be corrected.
+// replacesLog reports whether this log is to take the place of the one that the data directory
+// names, and has not been synced yet. A mistyped dataLogDir or a missing mount can then still be
+// corrected.
 func (r *recovery) replacesLog() bool {
-	l, named := r.log, r.snaps.recorded
-	return l.opts.Silent && l.fold.silent && r.snaps != r.logs && named != nil && named.ID != 0 && named.ID != l.id
+	return r.log.opts.Silent && r.log.fold.silent && r.snaps != r.logs && r.snaps.recorded != nil
 }
 
 // checkAlone consults Options.OthersVote. A sole voter may adopt any log without syncing from a

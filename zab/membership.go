@@ -122,13 +122,20 @@ func (p *Peer) decodeMemberships(text []byte) memberships {
 }
 
 // waitsForVoters reports whether this leader is about to start a history and still waits for voters
-// that may have more recent data.
+// that may have more recent data. The holder of a token need not wait for a voter that has turned
+// out to hold another history.
 func (p *Peer) waitsForVoters() bool {
 	l := p.asLeader
 	if !p.Founding() || p.currentEpoch != 0 && !p.holdsToken() || p.now-l.since >= int64(p.cfg.FoundTicks) {
 		return false
 	}
-	return slices.ContainsFunc(p.Ensemble().Voters(), func(id ServerID) bool { return !l.present.Has(id) })
+	heard := l.present
+	for _, ln := range l.learners {
+		if p.holdsToken() && ln.otherEnsemble {
+			heard.Add(ln.server)
+		}
+	}
+	return slices.ContainsFunc(p.Ensemble().Voters(), func(id ServerID) bool { return !heard.Has(id) })
 }
 
 // resetEchoes starts counting ping replies by the membership that this leader has just appended.

@@ -133,8 +133,8 @@ func TestCertificateIdentities(t *testing.T) {
 		"admin":  {{Scheme: zab.SchemeX509, ID: "CN=admin"}, {Scheme: zab.SchemeSuper}},
 		"admin2": {{Scheme: zab.SchemeX509, ID: "CN=admin2"}},
 	} {
-		id, err := ca.Issue(name, nil, time.Now(), time.Now())
-		require.NoError(t, err)
+		id, failed := ca.Issue(name, nil, time.Now(), time.Now())
+		require.NoError(t, failed)
 		require.Equal(t, want, a.Subject(id.Cert))
 	}
 	anonymous, err := ca.Issue("", nil, time.Now(), time.Now())

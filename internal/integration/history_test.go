@@ -137,6 +137,26 @@ func TestNewHistory(t *testing.T) {
 	}
 }
 
+// After quoll recover no quorum is known to have every write, so the most recent server leads
+// however late it starts.
+func TestRecoveredServersWaitForAll(t *testing.T) {
+	older, newer := treeWith(t, "/a"), treeWith(t, "/a", "/b")
+	inEnsemble(t, 3, 0, nil, func(e *ensemble) {
+		for i, data := range []*tree.Tree{older, older, newer} {
+			e.seed(i, "t", uint64(data.NodeCount()), data)
+			require.NoError(e.t, startup.AwaitAllVoters(e.disks[i], "/data"))
+		}
+		e.start(0)
+		e.start(1)
+		time.Sleep(time.Minute)
+		require.False(e.t, e.serves(0))
+		e.start(2)
+		require.Empty(e.t, e.supervise(10*time.Second))
+		e.session(0).does(1, wire.OpGetData, plain("/b"))
+		require.False(e.t, startup.MustJoin(e.disks[0], "/data"))
+	})
+}
+
 // A backup that is restored a second time does not continue the history of the first restore.
 func TestRestoringTwiceGivesTwoHistories(t *testing.T) {
 	backup := treeWith(t, "/a")

@@ -48,10 +48,11 @@ func (w *warnings) update(r *replica.Replica, logger *slog.Logger, tick time.Dur
 		return
 	}
 	w.obstacles = obstacles
-	advice := "start the missing servers, or correct the server lines"
+	advice := "start the missing servers, or correct the server lines, myid, dataDir or dataLogDir"
 	if z := r.Zab(); z.LastLogged() != 0 || z.Silent() {
-		advice += "; only if a quorum of these voters is lost for good, or this server is a clone, stop the remaining servers " +
-			"and run `quoll recover zoo.cfg` on each, which can lose acknowledged writes"
+		advice += "; only if a quorum of these voters is lost for good or can no longer vote, or this server is a clone: stop the remaining " +
+			"servers, list only them in zoo.cfg, and run `quoll recover zoo.cfg` on each, which can lose acknowledged writes. " +
+			"A recovered ensemble starts when all its voters are running"
 	}
 	logger.Warn("no quorum", "voters", r.Zab().Ensemble().Voters(), "why", obstacles, "advice", advice)
 }

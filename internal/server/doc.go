@@ -16,6 +16,3 @@ import "quoll/config"
 
 // Config is the configuration of a server.
 type Config = config.Config
-
-// ServerSpec is one server.N line of a configuration.
-type ServerSpec = config.ServerSpec

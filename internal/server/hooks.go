@@ -1,6 +1,7 @@
 package server
 
 import (
+	"quoll/config"
 	"quoll/internal/clients"
 	"quoll/internal/ops"
 	"quoll/internal/storage"
@@ -13,7 +14,7 @@ import (
 // This file exposes internals to the tests in internal/integration.
 
 // Reach replaces the servers that this one dials.
-func (s *Server) Reach(servers []ServerSpec) { s.setServers(servers) }
+func (s *Server) Reach(servers []config.ServerSpec) { s.setServers(servers) }
 
 // OpenSnapshotFrom performs the last step of the snapshot command.
 func (s *Server) OpenSnapshotFrom(z zab.Zxid) (*admin.Snapshot, error) {

@@ -11,7 +11,7 @@ type host Server
 // PutAside implements replica.Host.
 func (s *host) PutAside(why string) {
 	s.logger.Error("this server's data belongs to another history than its ensemble's: it is quarantined, and the server syncs from the leader", "why", why)
-	(*Server)(s).fail(ErrDataAside)
+	s.stop(ErrDataAside)
 }
 
 // Send implements replica.Host.

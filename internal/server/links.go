@@ -1,6 +1,7 @@
 package server
 
 import (
+	"quoll/config"
 	"quoll/election"
 	"quoll/replica"
 	"quoll/transport"
@@ -9,7 +10,7 @@ import (
 
 // addresses returns the peer addresses of servers, and from now on accepts their certificates and
 // tickets.
-func (s *Server) addresses(servers []ServerSpec) []transport.Address {
+func (s *Server) addresses(servers []config.ServerSpec) []transport.Address {
 	list := make([]transport.Address, 0, len(servers))
 	for _, m := range servers {
 		list = append(list, transport.Address{ID: m.ID, Link: m.LinkAddress(), Election: m.ElectionAddress(), Observer: s.cfg.ObserverAddress(m)})
@@ -19,7 +20,7 @@ func (s *Server) addresses(servers []ServerSpec) []transport.Address {
 }
 
 // setServers replaces the servers to dial. Existing connections stay open.
-func (s *Server) setServers(servers []ServerSpec) {
+func (s *Server) setServers(servers []config.ServerSpec) {
 	if s.links == nil {
 		return // a standalone server
 	}

@@ -57,5 +57,5 @@ func (s *Server) abandonData() {
 		s.logger.Error("failed to quarantine the data; the next start tries again", "dataDir", s.cfg.DataDir, "err", err)
 		return
 	}
-	s.logger.Warn("data quarantined", "files", moved)
+	s.logger.Warn("data quarantined; `quoll inspect` and `quoll restore` can still read the quarantine directory", "files", moved)
 }

@@ -25,7 +25,7 @@ func TestEveryCombination(t *testing.T) {
 		d := Decide(f)
 		check := func(holds bool, rule string) { require.True(t, holds, "%s: %+v gives %+v", rule, f, d) }
 		votes := d.Action == Resume || d.Action == Bootstrap
-		plain := !f.NewEnsemble && f.Log != Installing && f.Log != Unusable && !(f.Silent && f.Initialize)
+		plain := !f.NewEnsemble && f.Log != Installing && f.Log != Unusable && (!f.Silent || !f.Initialize)
 
 		check(d.Action == FinishInstall == (f.Log == Installing), "an interrupted install is always completed")
 		check(f.Log != Unusable || d.Action == Refuse, "files that cannot be understood are not touched")

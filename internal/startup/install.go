@@ -81,7 +81,8 @@ func Install(ctx context.Context, o log.Options, seed Seed, content *tree.Conten
 
 // dataFiles returns the paths of all segments and snapshots. Segments in the data directory are
 // included when the log directory is another one, because they would be mistaken for the log.
-func dataFiles(o log.Options) (all []string, err error) {
+func dataFiles(o log.Options) ([]string, error) {
+	var all []string
 	for _, dir := range directories(o) {
 		segments, err := log.Segments(o.FS, dir)
 		if err != nil {
@@ -152,8 +153,8 @@ func finishInstall(o log.Options) (moved []string, err error) {
 		return nil, err
 	}
 	z, err := log.ReadSnapshotFile(o.FS, file, func(r io.Reader) error {
-		_, err := io.Copy(io.Discard, r)
-		return err
+		_, failed := io.Copy(io.Discard, r)
+		return failed
 	})
 	if err = errors.Join(err, o.FS.MkdirAll(o.Dir)); err != nil {
 		return nil, err
@@ -163,9 +164,9 @@ func finishInstall(o log.Options) (moved []string, err error) {
 		return nil, err
 	}
 	for _, name := range there {
-		to, err := log.Aside(o.FS, path.Dir(name), path.Base(name))
-		if err != nil {
-			return moved, err
+		to, failed := log.Aside(o.FS, path.Dir(name), path.Base(name))
+		if failed != nil {
+			return moved, failed
 		}
 		moved = append(moved, to)
 	}

@@ -15,8 +15,8 @@ import (
 
 const (
 	notesName = "serverlist" // in the data directory; see Notes
-	// joinName, in the data directory, says that an ensemble with data exists, which this server
-	// must join instead of bootstrapping an empty one.
+	// joinName, in the data directory, says that another voter may hold data that this server
+	// lacks, so that it must hear all of them before it starts a history.
 	joinName = "putaside"
 )
 
@@ -93,8 +93,13 @@ func parseNotes(text string) (n Notes) {
 	return n
 }
 
-// MustJoin reports whether the server has given up its data for that of an ensemble, and has not
-// synced since. It must then not bootstrap an empty ensemble.
+// AwaitAllVoters makes the server wait, without a timeout, for all its voters before it starts a
+// history. That lasts until it has served in an ensemble.
+func AwaitAllVoters(disk vfs.FS, dir string) error {
+	return log.ReplaceFile(disk, dir, joinName, []byte("see quarantine\n"))
+}
+
+// MustJoin reports whether AwaitAllVoters is in effect.
 func MustJoin(disk vfs.FS, dir string) bool {
 	_, err := disk.Stat(path.Join(dir, joinName))
 	return err == nil

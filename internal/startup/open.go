@@ -48,9 +48,9 @@ func OpenLog(ctx context.Context, o Options) (*Data, error) {
 	}
 	ordinary := in.Log == Own && !in.NewEnsemble && !in.Initialize && !in.Silent && owner(o.Log) == o.Log.Server
 	if ordinary {
-		d, err := Apply(ctx, o, in)
-		if !errors.As(err, new(*log.CorruptError)) {
-			return d, err
+		d, failed := Apply(ctx, o, in)
+		if !errors.As(failed, new(*log.CorruptError)) {
+			return d, failed
 		}
 	}
 	unlock, err := Lock(o.Log) // the files of a running server would look inconsistent
@@ -97,7 +97,8 @@ func Apply(ctx context.Context, o Options, in *Inspection) (*Data, error) {
 	case Rejoin:
 		opts.Silent = true
 		if in.Problem != nil {
-			o.Logger.Warn("this server rejoins as a non-voter and votes once a leader has synced it; its files are kept", "why", in.Problem)
+			o.Logger.Warn("this server rejoins as a non-voter and votes once a leader has synced it; its files are kept. "+
+				"If myid, dataDir or dataLogDir is wrong, or a disk is not mounted, correct that and restart", "why", in.Problem)
 		}
 	case Quarantine:
 		if err = remove(opts, log.InitializeName); err == nil {
@@ -197,7 +198,7 @@ func (d *Data) report(o *Options) {
 // and takes the leader's data. It returns the new paths.
 func Abandon(o log.Options) (moved []string, err error) {
 	o = withDefaults(o)
-	if err = log.ReplaceFile(o.FS, o.SnapDir, joinName, []byte("see quarantine\n")); err != nil {
+	if err = AwaitAllVoters(o.FS, o.SnapDir); err != nil {
 		return nil, err
 	}
 	if err = remove(o, log.InitializeName, log.MendingName, anewName, notesName, config.LastServersName); err != nil {

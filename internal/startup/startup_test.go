@@ -127,6 +127,18 @@ func TestOldLogComesBack(t *testing.T) {
 	}
 }
 
+// The old log may also be moved to the mistyped directory, in place of the new one.
+func TestOldLogIsMovedIn(t *testing.T) {
+	disk := diskOf(t, three)
+	o := options(disk)
+	o.Peers, o.Log.Dir, o.Log.NewID = true, "/typo", 2
+	require.True(t, start(t, o).Recovery.State.Silent)
+	require.NoError(t, disk.Rename("/log/"+log.SegmentName(1), "/typo/"+log.SegmentName(1)))
+	state := start(t, o).Recovery.State
+	require.False(t, state.Silent)
+	require.Equal(t, zab.MakeZxid(1, 5), state.History.Last())
+}
+
 func TestRunningServerIsLeftAlone(t *testing.T) {
 	o := options(diskOf(t, three))
 	running, err := Open(t.Context(), o)

@@ -51,7 +51,7 @@ type Act struct {
 	N      int // a number of bytes, or another parameter of the fault
 }
 
-// Leader, as the Server of an Act, selects the server that is leading at that time.
+// Leader is the Server of an Act that selects whichever server is leading at that time.
 const Leader = -1
 
 // Draw generates the plan for a seed.

@@ -2,6 +2,7 @@ package app
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -20,7 +21,7 @@ func printHelp(options kong.HelpOptions, parsed *kong.Context) error {
 
 // examples returns the lines of a command's examples.
 func examples(node *kong.Node) []string {
-	command, ok := node.Target.Addr().Interface().(cli.Command)
+	command, ok := reflect.TypeAssert[cli.Command](node.Target.Addr())
 	if !ok {
 		return nil
 	}

@@ -64,8 +64,8 @@ func Begin(t *testing.T, args ...string) *Command {
 	c := &Command{t: t, Out: NewOutput(), Err: NewOutput(), Stop: stop, Code: make(chan int, 1)}
 	go func() {
 		code := Run(args, &cli.Console{Ctx: ctx, In: strings.NewReader(""), Out: c.Out, Err: c.Err})
-		c.Out.Pipe.Close()
-		c.Err.Pipe.Close()
+		_ = c.Out.Pipe.Close()
+		_ = c.Err.Pipe.Close()
 		c.Code <- code
 	}()
 	return c

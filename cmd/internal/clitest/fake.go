@@ -105,7 +105,7 @@ func (f *FakeServer) serve(conn net.Conn) {
 			return
 		}
 		if !greeted && string(head[:]) == "ruok" {
-			io.WriteString(conn, "imok")
+			_, _ = io.WriteString(conn, "imok")
 			return
 		}
 		n, ok := wire.FrameLength(head, wire.MaxFrame)

@@ -33,7 +33,7 @@ func StartProcess(t *testing.T, args ...string) *Process {
 	require.NoError(t, p.Start())
 	require.NoError(t, w.Close())
 	t.Cleanup(func() {
-		r.Close()
+		_ = r.Close()
 		if p.ProcessState == nil {
 			_ = p.Process.Kill() // it may have ended
 			_ = p.Wait()

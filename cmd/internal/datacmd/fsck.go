@@ -38,6 +38,8 @@ type finding struct {
 	Notes    []string     `json:"notes,omitempty"`
 	Remedies []remedyText `json:"remedies,omitempty"`
 	Moved    []string     `json:"moved,omitempty"`
+
+	repaired bool
 }
 
 type remedyText struct {
@@ -86,6 +88,7 @@ func (f *fsckCmd) check(c *cli.Console, subject datadir.Case) error {
 		if found.Moved, err = r.Repair(); err != nil {
 			return errors.Join(f.print(c, r, &found), err)
 		}
+		found.repaired = true
 	}
 	if err = f.print(c, r, &found); err != nil {
 		return err
@@ -136,7 +139,7 @@ func (f *fsckCmd) print(c *cli.Console, r *datadir.Report, found *finding) error
 	switch {
 	case r.Refusal == nil:
 		out.printf("a server starts from %s, with zxid %v\n", f.Dir, r.Zxid)
-	case found.Moved != nil:
+	case found.repaired:
 		out.printf("repaired: a server starts from %s\n", f.Dir)
 	default:
 		out.printf("a server does not start from %s as it is: %s\n", f.Dir, found.Refusal)
@@ -153,7 +156,7 @@ func (f *fsckCmd) print(c *cli.Console, r *datadir.Report, found *finding) error
 		out.printf("quarantined: %s\n", name)
 	}
 	for _, way := range found.Remedies {
-		if found.Moved == nil {
+		if !found.repaired {
 			out.printf("\n    %s\n%s\n", way.Command, way.Effect)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"quoll/cmd/internal/cli"
 	"quoll/config"
 	"quoll/datadir"
+	"quoll/internal/layout"
 	"quoll/internal/startup"
 	"quoll/log"
 	"quoll/log/vfs"
@@ -44,6 +45,7 @@ type recoveryPlan struct {
 	OldServers []string `json:"old_servers,omitempty"`
 	NewServers []string `json:"new_servers,omitempty"`
 	Problem    string   `json:"problem,omitempty"`
+	Token      string   `json:"token,omitempty"`
 	FirstEpoch uint32   `json:"first_epoch,omitempty"`
 	Risks      []string `json:"risks"`
 	Steps      []string `json:"steps"`
@@ -141,6 +143,10 @@ func planRecovery(cfg *config.Config, o startup.Options) (*recoveryPlan, error) 
 	if found.Log == startup.Unusable {
 		return nil, found.Problem
 	}
+	if _, last, _ := layout.Resolve(disk, o.Log.SnapDir); found.Problem != nil && last != "" && last != o.Log.Dir && layout.HasLog(disk, last) {
+		return nil, fmt.Errorf("this server last used the log in %s, but zoo.cfg names %s: set dataLogDir=%s and try to start it again; "+
+			"or move that log away, which loses the writes in it", last, o.Log.Dir, last)
+	}
 	p := &recoveryPlan{}
 	if found.Log == startup.Missing && !found.Initialize || found.Log == startup.Mismatched || found.Log == startup.Corrupt {
 		p.Problem = cli.Plain(found.Problem)
@@ -182,9 +188,11 @@ func (p *recoveryPlan) explainJoin(o startup.Options) {
 func (p *recoveryPlan) explainSeed(cfg *config.Config, o startup.Options) {
 	t := p.tree
 	p.Zxid, p.Znodes, p.Sessions, p.Ephemerals = t.Applied().String(), t.NodeCount(), t.SessionCount(), t.EphemeralCount()
+	p.Token = fmt.Sprintf("%08x", p.seed.Token>>32)
 	p.OldServers, p.FirstEpoch = datadir.Members(t), uint32(p.seed.Epoch)+1
 	p.Risks = []string{
 		"Acknowledged writes are lost if none of the recovered servers has them. This server has none after zxid " + p.Zxid + ".",
+		"Only servers that print the same token, " + p.Token + ", recover together. One with another token has another history or other voters, and the minority quarantines its data.",
 		"If a quorum of the old servers still runs, it stays a separate ensemble. An old server that joins the new one quarantines its data.",
 		fmt.Sprintf("All sessions expire (%d), and their ephemeral znodes are deleted (%d).", p.Sessions, p.Ephemerals),
 	}
@@ -193,7 +201,7 @@ func (p *recoveryPlan) explainSeed(cfg *config.Config, o startup.Options) {
 	}
 	p.Steps = []string{
 		"Write the tree into one snapshot, and move the old log and snapshots to " + path.Join(o.Log.SnapDir, "quarantine") + ".",
-		fmt.Sprintf("Start a new history, in epoch %d or later, with the servers that are recovered from the same ensemble with the same voters.", p.FirstEpoch),
+		fmt.Sprintf("Start a new history, in epoch %d or later, as soon as ALL voters of the new list are running. Remove lost servers from the list first.", p.FirstEpoch),
 	}
 }
 
@@ -220,10 +228,14 @@ func (p *recoveryPlan) print(w io.Writer) {
 }
 
 func (p *recoveryPlan) perform(c *cli.Console, o startup.Options) (err error) {
+	disk, dir := o.Log.FS, o.Log.SnapDir
 	if p.tree != nil {
-		p.Moved, err = startup.Install(c.Ctx, o.Log, p.seed, startup.WithoutSessions(p.tree), true)
+		// No quorum of the survivors is known to have every write, so none of them may be left out.
+		if p.Moved, err = startup.Install(c.Ctx, o.Log, p.seed, startup.WithoutSessions(p.tree), true); err == nil {
+			err = startup.AwaitAllVoters(disk, dir)
+		}
 	} else if p.Moved, err = startup.Abandon(o.Log); err == nil && !o.Log.Autocreate {
-		err = log.Mark(o.Log.FS, o.Log.SnapDir, log.InitializeName) // or it would not vote
+		err = log.Mark(disk, dir, log.InitializeName) // or it would not vote
 	}
 	p.Done = err == nil
 	return err

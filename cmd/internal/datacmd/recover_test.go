@@ -55,3 +55,15 @@ func TestRecover(t *testing.T) {
 	alone := clitest.RunServers(t, []quoll.Config{{DataDir: data, ClientAddress: "127.0.0.1:0"}})
 	require.Contains(t, (&clitest.Shell{T: t, Server: alone[0].ClientAddr()}).Must("get /kept"), "1")
 }
+
+// A mistyped dataLogDir is not a lost log.
+func TestRecoverDoesNotIgnoreTheLog(t *testing.T) {
+	data, logs := t.TempDir(), t.TempDir()
+	server := clitest.RunServers(t, []quoll.Config{{DataDir: data, DataLogDir: logs, ClientAddress: "127.0.0.1:0"}})[0]
+	require.NoError(t, server.Shutdown(t.Context()))
+	file := filepath.Join(t.TempDir(), "zoo.cfg")
+	require.NoError(t, os.WriteFile(file, []byte("dataDir="+data+"\ndataLogDir="+logs+"x\nclientPort=2181\n"), 0o644))
+	r := clitest.Invoke(t, "", "recover", "--yes", file)
+	require.Equal(t, 1, r.Code)
+	require.Contains(t, r.Err, "set dataLogDir="+logs+" ")
+}

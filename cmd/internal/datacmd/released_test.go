@@ -3,6 +3,7 @@ package datacmd
 import (
 	"archive/tar"
 	"compress/gzip"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -31,7 +32,7 @@ func unpack(t *testing.T, release string) string {
 	top := t.TempDir()
 	for r := tar.NewReader(plain); ; {
 		h, err := r.Next()
-		if err == io.EOF {
+		if errors.Is(err, io.EOF) {
 			return top
 		}
 		require.NoError(t, err)

@@ -42,7 +42,7 @@ func (cmd *memberCmd) Validate() error {
 	for _, text := range cmd.Servers {
 		var err error
 		if cmd.Action == "add" {
-			_, err = parseMember(text)
+			_, err = parseMember(text, defaultClientPort)
 		} else {
 			err = checkNumber(text)
 		}
@@ -82,7 +82,7 @@ const (
 )
 
 // parseMember parses N=HOST:PORT:PORT[:ROLE][;CLIENTS], with an optional "server." prefix.
-func parseMember(text string) (member, error) {
+func parseMember(text, clientPort string) (member, error) {
 	number, value, ok := strings.Cut(strings.TrimPrefix(strings.TrimSpace(text), "server."), "=")
 	if _, err := strconv.ParseUint(number, 10, 63); !ok || err != nil {
 		return member{}, fmt.Errorf("%q: expected N=HOST:PORT:PORT, as in 4=zoo4:2888:3888", text)
@@ -96,11 +96,21 @@ func parseMember(text string) (member, error) {
 	if spec.Observer {
 		m.Role = observer
 	}
-	if m.Clients == "" {
-		m.Clients = strings.TrimPrefix(config.DefaultClientAddress, ":")
-	}
+	m.Clients = cmp.Or(m.Clients, clientPort)
 	return m, nil
 }
+
+// sharedClientPort returns the client port of server lines that name none. If the command has
+// reached a member directly, the others probably use the same clientPort.
+func sharedClientPort(lines, connected string) string {
+	host, port, _ := net.SplitHostPort(connected)
+	if strings.Contains(lines, "="+net.JoinHostPort(host, "")) {
+		return port
+	}
+	return defaultClientPort
+}
+
+var defaultClientPort = strings.TrimPrefix(config.DefaultClientAddress, ":")
 
 // line returns the server.N line.
 func (m *member) line() string {
@@ -122,8 +132,9 @@ func (m *member) clientAddress() string {
 
 // members is the membership with its version, which makes a change fail if another one came first.
 type members struct {
-	list    []member
-	version int64
+	list       []member
+	version    int64
+	clientPort string // for server lines without one
 }
 
 func loadMembers(ctx context.Context, s *client.Client) (*members, error) {
@@ -131,14 +142,14 @@ func loadMembers(ctx context.Context, s *client.Client) (*members, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := &members{version: -1}
+	all := &members{version: -1, clientPort: sharedClientPort(string(text), s.Server())}
 	for line := range strings.Lines(string(text)) {
 		line = strings.TrimSpace(line)
 		if version, ok := strings.CutPrefix(line, "version="); ok {
 			all.version, _ = strconv.ParseInt(version, 16, 64)
 		}
 		if strings.HasPrefix(line, "server.") {
-			m, err := parseMember(line)
+			m, err := parseMember(line, all.clientPort)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", cli.ConfigPath, err)
 			}
@@ -225,7 +236,7 @@ func (cmd *memberCmd) add(ctx context.Context, c *cli.Console, s *client.Client,
 	var learners, wanted []string
 	var added []member
 	for _, text := range cmd.Servers {
-		m, err := parseMember(text)
+		m, err := parseMember(text, all.clientPort)
 		if err != nil {
 			return err
 		}
