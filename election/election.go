@@ -338,7 +338,10 @@ func (e *Election) evaluate(out *Out) {
 		e.decide(claim.Vote, claim.Round, out) // the leader knows the membership; this server may not
 		return
 	}
-	if !e.elected() || e.startsHistory() && e.historyKnown() {
+	// A candidate may count by another membership and never agree that it has won. After one failed
+	// attempt this server therefore waits for its claim, instead of following and leaving in a loop.
+	awaitsClaim := e.cfg.AcceptNonMembers && e.vote.Leader == e.failed && e.failed != e.cfg.ID
+	if awaitsClaim || !e.elected() || e.startsHistory() && e.historyKnown() {
 		e.finalizing = false
 		return
 	}
@@ -380,7 +383,7 @@ func (e *Election) Confirm(state State, epoch zab.Epoch, out *Out) {
 	if e.state == Looking || state == Looking {
 		panic(fmt.Sprintf("election: server %d: Confirm called while looking", e.cfg.ID))
 	}
-	e.confirmed = true
+	e.confirmed, e.failed = true, 0
 	e.announce(epoch, state, out)
 	e.check()
 }

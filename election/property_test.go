@@ -492,3 +492,26 @@ func TestFailedLeaderIsTriedAgain(t *testing.T) {
 	}
 	require.Equal(t, election.Following, e.State())
 }
+
+// A candidate with another membership may never agree that it has won. A server follows it once on
+// its own count, and after that only when it claims to lead.
+func TestFailedCandidateMustClaim(t *testing.T) {
+	ensemble, err := zab.NewEnsemble(zab.EnsembleConfig{Voters: []zab.ServerID{1, 2, 3}})
+	require.NoError(t, err)
+	e := election.New(election.Config{ID: 1, Ensemble: ensemble, AcceptNonMembers: true})
+	better := election.Vote{Leader: 3, Epoch: 1}
+	hear := func(state election.State) zab.ServerID {
+		var out election.Out
+		e.Receive(3, election.Notification{State: state, Vote: better, Round: e.Round()}, &out)
+		for range 5 {
+			e.Tick(&out)
+		}
+		return out.Decided
+	}
+	e.Connected(3, new(election.Out))
+	e.Start(election.Vote{Leader: 1}, new(election.Out))
+	require.EqualValues(t, 3, hear(election.Looking))
+	e.Start(election.Vote{Leader: 1}, new(election.Out))
+	require.Zero(t, hear(election.Looking))
+	require.EqualValues(t, 3, hear(election.Leading))
+}
