@@ -56,11 +56,18 @@ func (a *Archive) Copy(ctx context.Context) (p Progress, err error) {
 	if len(segments) == 0 {
 		return p, fmt.Errorf("%w: no log.* in %s", ErrNoData, opts.Dir)
 	}
+	if layout.InUse(a.FS, a.Dir) {
+		return p, fmt.Errorf("%s is a data directory: the archive needs a directory of its own", a.Dir)
+	}
 	if err = a.chooseRun(opts, segments, &p); err != nil {
 		return p, err
 	}
 	var corruption error
 	for {
+		// Without a record, a write that a crash interrupts would look like a truncated copy.
+		if err = a.record(time.Time{}); err != nil {
+			break
+		}
 		bad, serr := a.copySnapshots(ctx, opts, &p)
 		if err, corruption = serr, errors.Join(corruption, bad); err == nil {
 			err = a.copyLog(ctx, opts, segments, &p)
@@ -71,7 +78,7 @@ func (a *Archive) Copy(ctx context.Context) (p Progress, err error) {
 			break
 		}
 		segments = after(opts.FS, segments, corrupt.Segment)
-		corruption = errors.Join(corruption, &skipError{corrupt})
+		corruption = errors.Join(corruption, &skipError{corrupt}, a.record(time.Time{}))
 		if len(segments) == 0 {
 			return p, corruption
 		}
@@ -80,9 +87,14 @@ func (a *Archive) Copy(ctx context.Context) (p Progress, err error) {
 		}
 	}
 	if err == nil {
-		err = layout.SetChecked(a.FS, a.run, began)
+		err = a.record(began)
 	}
 	return p, errors.Join(corruption, err)
+}
+
+// record notes how far the run goes and, unless until is zero, that it was complete at that time.
+func (a *Archive) record(until time.Time) error {
+	return layout.SetReach(a.FS, a.run, layout.Reach{Until: until, Segment: a.newest, End: a.tail.End})
 }
 
 // skipError reports corruption in the log that is being archived.

@@ -197,3 +197,69 @@ func TestArchiveOfAWipedServer(t *testing.T) {
 	_, err := digestAt(target, datadir.Moment{Zxid: last})
 	require.ErrorContains(t, err, "names different txns")
 }
+
+// A copy of an archive that has lost its end yields no moment after the damage, and all before it.
+func TestTruncatedArchive(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		disk, target := vfs.NewMem(), vfs.NewMem()
+		w := newWriter(t, disk)
+		w.create("/early", "", 0)
+		early := w.last()
+		for range rapid.IntRange(1, 12).Draw(t, "txns") {
+			w.create("/n-", strings.Repeat("x", 600), 2)
+			if rapid.IntRange(0, 4).Draw(t, "snapshot") == 0 {
+				w.snapshot()
+			}
+		}
+		idle := time.Now()
+		a := &datadir.Archive{From: place(disk), FS: target, Dir: archiveDir}
+		_, err := a.Copy(context.Background())
+		require.NoError(t, err)
+		segments, err := log.Segments(target, a.Run())
+		require.NoError(t, err)
+		newest := segments[len(segments)-1]
+		size, err := target.Stat(newest)
+		require.NoError(t, err)
+		lost := rapid.Int64Range(1, 600).Draw(t, "lost")
+		switch harm := rapid.IntRange(0, 2).Draw(t, "harm"); {
+		case harm == 0 && len(segments) > 1:
+			require.NoError(t, target.Remove(newest))
+		case harm == 1: // the copy ended before it got to the record
+			require.NoError(t, target.Remove(path.Join(a.Run(), "checked")))
+			lost = 1
+			fallthrough
+		default:
+			f, ferr := target.OpenReadWrite(newest)
+			require.NoError(t, ferr)
+			require.NoError(t, f.Truncate(max(0, size-lost)))
+		}
+		_, err = digestAt(target, datadir.Moment{})
+		require.ErrorContains(t, err, "the archive is truncated")
+		_, err = digestAt(target, datadir.Moment{Time: idle})
+		require.ErrorContains(t, err, "the archive is truncated")
+		got, err := digestAt(target, datadir.Moment{Zxid: early})
+		require.NoError(t, err)
+		require.Equal(t, w.digests[early], got)
+
+		_, err = (&datadir.Archive{From: place(disk), FS: target, Dir: archiveDir}).Copy(context.Background())
+		require.NoError(t, err)
+		got, err = digestAt(target, datadir.Moment{Time: idle})
+		require.NoError(t, err, "the next round repairs the run")
+		require.Equal(t, w.tree.Digest(), got)
+	})
+}
+
+// An archiver that is killed in the middle of a round leaves its run readable.
+func TestCrashIsNoTruncation(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		disk, target := vfs.NewMem(), vfs.NewMem()
+		w := newWriter(t, disk)
+		_, err := (&datadir.Archive{From: place(disk), FS: target, Dir: archiveDir}).Copy(context.Background())
+		require.NoError(t, err)
+		w.create("/n-", strings.Repeat("x", 1500), 2)
+		probe := vfs.NewFault(target, vfs.CrashAt(rapid.IntRange(1, 12).Draw(t, "crash"), false))
+		_, _ = (&datadir.Archive{From: place(disk), FS: probe, Dir: archiveDir}).Copy(context.Background())
+		_, err = digestAt(target, datadir.Moment{})
+		require.NoError(t, err)
+	})
+}

@@ -93,8 +93,8 @@ type match struct {
 // in searches one log. The spans are read only if the log as it stands lacks the moment.
 func (s *search) in(p Place) error {
 	opts := p.options()
-	checked := layout.Checked(opts.FS, p.Dir)
-	if !s.archive { // the server itself keeps this log up to date
+	checked, _ := layout.Checked(opts.FS, p.Dir) // Open reports the error
+	if !s.archive && !layout.IsRun(opts.FS, p.Dir) { // the server itself keeps this log up to date
 		checked = s.Time
 	}
 	if hit, err := s.try(p, checked); hit || err != nil {

@@ -42,8 +42,8 @@ var ErrNoData = errors.New("no Quoll data found")
 type Store struct {
 	Recovery *log.Recovery
 	Server   zab.ServerID // that wrote the log last
-	// Refusal is the reason why a server would not start from these data, or nil. Whatever is
-	// readable is still available.
+	// Refusal is the reason why a server would not start from these data, or why a run of an
+	// archive is incomplete, or nil. Whatever is readable is still available.
 	Refusal error
 
 	log    *log.Log
@@ -55,6 +55,7 @@ type Store struct {
 // reported in Refusal.
 func Open(p Place) (*Store, error) {
 	opts := p.options()
+	_, truncated := layout.Checked(opts.FS, opts.Dir)
 	frozen, err := freeze(opts)
 	if err != nil {
 		return nil, err
@@ -70,6 +71,7 @@ func Open(p Place) (*Store, error) {
 			return nil, err
 		}
 	}
+	s.Refusal = cmp.Or(truncated, s.Refusal)
 	s.log, s.Recovery = found.log, found.recovery
 	s.last = s.Recovery.State.History.Last()
 	return s, nil

@@ -6,7 +6,7 @@
 //   - Resolve never leads from a copy of a directory to the directories of the original.
 //   - A log only grows, so each of its prefixes was once the whole log. Spans names the prefixes
 //     whose txns a later record hides, which keeps everything that was ever archived readable.
-//   - Only SetChecked writes to a disk.
+//   - Only SetReach writes to a disk.
 package layout
 
 import (
@@ -17,6 +17,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"slices"
 
 	"quoll/log"
 	"quoll/log/vfs"
@@ -49,12 +50,13 @@ func Resolve(disk vfs.FS, dir string) (dataDir, logDir string, err error) {
 		return dir, dir, nil // the log was moved or copied here
 	case !Same(disk, dir, here.Snapshots):
 		return "", "", fmt.Errorf("%w of %s: it was moved or copied from %s, whose log was in %s; "+
-			"pass its zoo.cfg instead, or name the log directory with --log-dir", ErrLogElsewhere, dir, here.Snapshots, here.Log)
+			"name its own log directory with --log-dir (a copied zoo.cfg still names the original directories)",
+			ErrLogElsewhere, dir, here.Snapshots, here.Log)
 	}
 	there, err := readRecorded(disk, other)
 	if err == nil && there != here && there != (recorded{}) {
 		err = fmt.Errorf("%w of %s: it was used together with %s, which now belongs to another server; "+
-			"pass its zoo.cfg instead, or name the log directory with --log-dir", ErrLogElsewhere, dir, other)
+			"name its own log directory with --log-dir", ErrLogElsewhere, dir, other)
 	}
 	return dataDir, logDir, err
 }
@@ -86,6 +88,19 @@ func readSmall(disk vfs.FS, name string) ([]byte, error) {
 func HasLog(disk vfs.FS, dir string) bool {
 	segments, _ := log.Segments(disk, dir) // whoever reads the directory gets the error
 	return len(segments) > 0
+}
+
+// InUse reports whether a server has used dir, or a restore has prepared it for one.
+func InUse(disk vfs.FS, dir string) bool {
+	return HasLog(disk, dir) || has(disk, dir, directoriesName, log.InitializeName)
+}
+
+// has reports whether dir holds a file with any of the names.
+func has(disk vfs.FS, dir string, names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool {
+		_, err := disk.Stat(path.Join(dir, name))
+		return err == nil
+	})
 }
 
 // Same reports whether two paths name the same file or directory.

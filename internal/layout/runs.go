@@ -5,9 +5,7 @@ import (
 	"path"
 	"strconv"
 	"strings"
-	"time"
 
-	"quoll/log"
 	"quoll/log/vfs"
 )
 
@@ -15,12 +13,13 @@ import (
 // log, and the snapshots from which it can be replayed.
 const runPrefix = "run."
 
-// checkedName is the file in a run that says when the archiver last had the server's whole log.
-const checkedName = "checked"
-
-// Runs returns the paths of the runs in dir, oldest first. A data directory has none.
+// Runs returns the paths of the runs in dir, oldest first. A server's directory has none, even
+// if an archive was once written into it.
 func Runs(disk vfs.FS, dir string) (runs []string, err error) {
 	names, err := disk.List(dir)
+	if err != nil || InUse(disk, dir) {
+		return nil, err
+	}
 	for _, name := range names {
 		if runNumber(name) > 0 {
 			runs = append(runs, path.Join(dir, name))
@@ -46,16 +45,4 @@ func NextRun(dir string, runs []string) string {
 		n = max(n, runNumber(path.Base(run)))
 	}
 	return path.Join(dir, fmt.Sprintf("%s%06d", runPrefix, n+1))
-}
-
-// SetChecked records that a run holds everything that its server had logged by t.
-func SetChecked(disk vfs.FS, run string, t time.Time) error {
-	return log.ReplaceFile(disk, run, checkedName, []byte(t.UTC().Format(time.RFC3339Nano)+"\n"))
-}
-
-// Checked returns the time up to which a run is known to be complete, or the zero time.
-func Checked(disk vfs.FS, run string) time.Time {
-	text, _ := readSmall(disk, path.Join(run, checkedName)) // without it the run ends at its last txn
-	t, _ := time.Parse(time.RFC3339Nano, strings.TrimSpace(string(text)))
-	return t
 }

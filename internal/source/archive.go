@@ -69,11 +69,12 @@ func (a *Archive) Txns(f func(*datadir.Txn) error) error {
 	a.Parts = nil
 	w := walk{archive: a, f: f}
 	for _, run := range a.runs {
+		checked, truncated := layout.Checked(a.disk, run)
 		spans, err := layout.Spans(a.disk, run)
 		for i, span := range spans {
 			var until time.Time
 			if i == len(spans)-1 {
-				until = layout.Checked(a.disk, run)
+				until = checked
 			}
 			if err == nil && !span.Truncated { // else the next span has the txns that survived
 				err = w.span(Part{Run: run, Until: until}, span)
@@ -81,6 +82,9 @@ func (a *Archive) Txns(f func(*datadir.Txn) error) error {
 		}
 		if err != nil {
 			return err
+		}
+		if truncated != nil {
+			a.Parts = append(a.Parts, Part{Run: run, Err: truncated})
 		}
 	}
 	return nil
