@@ -93,7 +93,7 @@ type match struct {
 // in searches one log. The spans are read only if the log as it stands lacks the moment.
 func (s *search) in(p Place) error {
 	opts := p.options()
-	checked, _ := layout.Checked(opts.FS, p.Dir) // Open reports the error
+	checked, _ := layout.Checked(opts.FS, p.Dir)     // Open reports the error
 	if !s.archive && !layout.IsRun(opts.FS, p.Dir) { // the server itself keeps this log up to date
 		checked = s.Time
 	}

@@ -46,7 +46,7 @@ func (s *Subtree) compareLists(ctx context.Context) error {
 		case r.Code == wire.NoNode:
 			it.action = Created
 		case r.Code == wire.NoAuth: // unreadable, so it counts as different
-			it.action, it.data, it.acl = Overwritten, true, true
+			it.action, it.data, it.acl, it.unread = Overwritten, true, true, true
 		case r.Code != wire.OK:
 			return &client.Error{Op: wire.OpGetACL, Path: s.path(it.id), Code: r.Code}
 		default:
@@ -80,9 +80,18 @@ func (s *Subtree) found(it *item, have *wire.ACLResponse) {
 		it.acl = !it.interim && !slices.Equal(have.ACL, want) && !slices.Equal(have.ACL, creatable(want))
 		it.data = !s.isUsage(it.id) && int(have.Stat.DataLength) != len(s.Tree.Data(it.id))
 		if it.acl || it.data {
-			it.action = Overwritten
+			it.action, it.unread = Overwritten, !it.data && slices.EqualFunc(have.ACL, want, masks)
 		}
 	}
+}
+
+// masks reports whether shown is how a server shows an ACL entry to a client that may not change
+// the ACL: without the hash of a digest.
+func masks(shown, entry wire.ACL) bool {
+	if user, _, _ := strings.Cut(entry.ID, ":"); entry.Scheme == zab.SchemeDigest && shown.ID == user+":x" {
+		entry.ID = shown.ID
+	}
+	return shown == entry
 }
 
 // compareData asks for the data that may be equal.
@@ -116,6 +125,7 @@ func (s *Subtree) compareData(ctx context.Context) error {
 		}
 		want := s.Tree.Data(it.id)
 		if r.Code != wire.OK || !bytes.Equal(have.Data, want) || (have.Data == nil) != (want == nil) {
+			it.unread = r.Code != wire.OK && (it.unread || it.action == Same)
 			it.action, it.data = Overwritten, true
 		}
 		return d.Err()

@@ -59,6 +59,7 @@ type item struct {
 	action  Action
 	data    bool // differ
 	acl     bool
+	unread  bool // it counts as different only because the client may not read it
 	interim bool // it has, or is about to get, an interim ACL
 	fixed   bool // every server has it, and nobody may change it: only its children count
 	blocked bool // an ephemeral of the servers has this path, or one above
@@ -102,6 +103,17 @@ func (s *Subtree) Restore(ctx context.Context, c *client.Client, report func(Act
 		}
 	}
 	return s.report(report)
+}
+
+// Unreadable returns how many of the znodes that Restore reported as Kept may well match the backup:
+// their ACLs did not let the client compare them.
+func (s *Subtree) Unreadable() (n int) {
+	for i := range s.items {
+		if it := &s.items[i]; it.action == Kept && it.unread && !it.fixed {
+			n++
+		}
+	}
+	return n
 }
 
 // list fills items: the znodes above Path, whose number it returns, then Path and all below it.

@@ -8,10 +8,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"quoll/datadir"
 	"quoll/internal/layout"
+	"quoll/log"
 	"quoll/log/vfs"
 )
 
@@ -59,24 +61,70 @@ func Locate(name, logDir string) (Location, error) {
 // Destination is Locate for directories that are about to be written, and need not exist yet.
 func Destination(name, logDir string) (Location, error) {
 	l, err := Locate(name, logDir)
-	if _, serr := os.Stat(name); errors.Is(serr, fs.ErrNotExist) && name != Stdio && !strings.HasSuffix(name, ".cfg") {
+	if _, serr := os.Stat(name); errors.Is(serr, fs.ErrNotExist) && name != Stdio && !meansConfig(name) {
+		name = filepath.Clean(name)
 		return Location{Place: datadir.Place{Dir: filepath.ToSlash(name), LogDir: filepath.ToSlash(cmp.Or(logDir, name))}}, nil
 	}
 	if err != nil {
 		return l, err
 	}
 	disk := vfs.OS()
-	if runs, _ := layout.Runs(disk, l.Dir); len(runs) > 0 {
-		return l, fmt.Errorf("%s is an archive, not a data directory: the source comes first, the destination second", l.Dir)
-	}
 	if l.Config != nil {
 		return l, l.Config.checkPaths()
+	}
+	if err = l.checkPurpose(); err != nil {
+		return l, err
 	}
 	if _, used, rerr := layout.Resolve(disk, l.Dir); rerr == nil && !layout.Same(disk, used, l.LogDir) && layout.HasLog(disk, used) {
 		return l, fmt.Errorf("the log of %s is in %s, not in %s: omit --log-dir, or pass the zoo.cfg if dataLogDir has changed",
 			l.Dir, used, l.LogDir)
 	}
 	return l, nil
+}
+
+// meansConfig reports whether a name that does not exist is more likely a mistyped zoo.cfg than a
+// new directory.
+func meansConfig(name string) bool {
+	ext := filepath.Ext(name)
+	return configName.MatchString(filepath.Base(name)) || ext != "" && exists(strings.TrimSuffix(name, ext)+".cfg")
+}
+
+var configName = regexp.MustCompile(`(?i)^zoo\.[a-z]+$|\.(cfg|conf|config|properties)$`)
+
+func exists(name string) bool {
+	_, err := os.Stat(name)
+	return err == nil
+}
+
+// checkPurpose refuses a directory that evidently is something other than a data directory.
+func (l *Location) checkPurpose() error {
+	const order = "the source comes first, the destination second"
+	disk := vfs.OS()
+	if runs, _ := layout.Runs(disk, l.Dir); len(runs) > 0 || layout.IsRun(disk, l.Dir) {
+		return fmt.Errorf("%s is an archive, not a data directory: %s", l.Dir, order)
+	}
+	if layout.InUse(disk, l.Dir) || layout.HasLog(disk, l.LogDir) {
+		return nil
+	}
+	if c, err := readConfig(filepath.Join(l.Dir, "zoo.cfg")); err == nil && !layout.Same(disk, c.DataDir, l.Dir) {
+		return fmt.Errorf("%s holds a zoo.cfg whose dataDir is %s: name %s, or a data directory", l.Dir, c.DataDir, c.Path)
+	}
+	if snapshots, _ := log.SnapshotFiles(disk, l.Dir); len(snapshots) > 0 && !exists(filepath.Join(l.Dir, "myid")) {
+		return fmt.Errorf("%s holds backups and no other files of a server: %s; if it is a dataDir, name its zoo.cfg", l.Dir, order)
+	}
+	return nil
+}
+
+// CheckArchive returns an error if dir, to which an archive is about to be written, belongs to a
+// server.
+func CheckArchive(dir string) error {
+	disk := vfs.OS()
+	runs, _ := layout.Runs(disk, dir)
+	marked := exists(filepath.Join(dir, "myid")) || exists(filepath.Join(dir, "version-2")) || exists(filepath.Join(dir, log.LockName))
+	if layout.InUse(disk, dir) || marked && len(runs) == 0 {
+		return fmt.Errorf("%s is a data directory: the archive needs a directory of its own", dir)
+	}
+	return nil
 }
 
 // head returns the first bytes of a file, which tell its format.

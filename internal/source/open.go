@@ -65,7 +65,7 @@ func (s *Source) Explain(damage error) error {
 	case theirs || s.Dir == "":
 		return damage
 	case errors.Is(damage, log.ErrLogGone): // an old snapshot alone would pass for the current tree
-		return fmt.Errorf("%w in %s: pass the zoo.cfg, name the dataLogDir with --log-dir, or name a single snapshot file", log.ErrLogGone, s.LogDir)
+		return fmt.Errorf("%w in %s: name the dataLogDir with --log-dir, or name a single snapshot file", log.ErrLogGone, s.LogDir)
 	}
 	if _, archive := s.Source.(*Archive); archive {
 		return fmt.Errorf("the end of the archive is unreadable: %w; quoll inspect %s lists the moments that --to can restore",
@@ -179,6 +179,9 @@ func (o *opener) directories(name string) (*Source, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if runs, _ := layout.Runs(o.disk, l.Dir); len(runs) > 0 && !o.ZooKeeper && (l.Config != nil || l.LogDir != l.Dir) {
+		return nil, fmt.Errorf("%s holds an archive instead of a server's data: to read the archive, name only that directory", l.Dir)
 	}
 	var s *Source
 	if !o.ZooKeeper {

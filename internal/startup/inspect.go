@@ -74,7 +74,7 @@ func glance(o *Options) (*Inspection, error) {
 		in.minEpoch = readMinEpoch(o.Log.FS, names[log.InitializeName])
 	}
 	if in.Log == Own {
-		if in.Problem = cmp.Or(staleImport(o.Log), leftOverLog(o.Log, in.minEpoch)); in.Problem != nil {
+		if in.Problem = cmp.Or(staleImport(o.Log), leftOverLog(o.Log, in.minEpoch), misplacedSnapshots(o.Log, names)); in.Problem != nil {
 			in.Log = Unusable
 		}
 	}

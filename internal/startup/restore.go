@@ -51,6 +51,28 @@ func leftOverLog(o log.Options, minEpoch zab.Epoch) error {
 		"and with zoo.cfg as its destination", o.SnapDir, o.Dir)
 }
 
+// misplacedSnapshots returns an error if a backup was restored or copied into the log directory,
+// where a server would ignore it. Snapshots that date from when it was the only directory are no
+// error: they have a log beside them, or a marker file that says where the log went.
+func misplacedSnapshots(o log.Options, names listing) error {
+	if o.Dir == o.SnapDir {
+		return nil
+	}
+	// An unreadable directory fails when the log is opened.
+	misplaced, _ := log.SnapshotFiles(o.FS, o.Dir)
+	segments, _ := log.Segments(o.FS, o.Dir)
+	if len(misplaced) == 0 || len(segments) > 0 {
+		return nil
+	}
+	own, _ := log.SnapshotFiles(o.FS, o.SnapDir)
+	restored := readMinEpoch(o.FS, path.Join(o.Dir, log.InitializeName)) != 0
+	if !restored && (len(own) > 0 || names.has("directories") || names.has(log.SilentName) || names.has(joinName)) {
+		return nil
+	}
+	return fmt.Errorf("%s is in dataLogDir, where it would be ignored, instead of dataDir %s: "+
+		"restore or import again with zoo.cfg as the destination, or correct the two directories in zoo.cfg", misplaced[len(misplaced)-1], o.SnapDir)
+}
+
 // Install writes the tree, without its sessions, as the seed of a new history.
 func (r *Restore) Install(ctx context.Context, o log.Options) (done Restored, err error) {
 	o = withDefaults(o)

@@ -244,3 +244,36 @@ func FuzzNotes(f *testing.F) {
 		}
 	})
 }
+
+// A backup that was restored into the log directory is not ignored. Snapshots from the time when
+// that was the only directory do not keep a member from starting or rejoining.
+func TestSnapshotsInTheLogDirectory(t *testing.T) {
+	restore := func(disk vfs.FS, dataDir string) {
+		r := Restore{Tree: tree.New(tree.Options{})}
+		_, err := r.Install(t.Context(), log.Options{FS: disk, SnapDir: dataDir, Dir: "/log"})
+		require.NoError(t, err)
+	}
+	o := options(vfs.NewMem())
+	o.Peers = true
+	restore(o.Log.FS, "/log")
+	_, err := Open(t.Context(), o)
+	require.ErrorContains(t, err, "is in dataLogDir")
+	require.NoError(t, o.Log.FS.Remove("/log/"+log.InitializeName))
+	_, err = Open(t.Context(), o)
+	require.ErrorContains(t, err, "is in dataLogDir", "copied by hand")
+	restore(o.Log.FS, "/data")
+	start(t, o)
+
+	o.Log.FS, o.Log.SnapDir = vfs.NewMem(), "/log"
+	restore(o.Log.FS, "/log")
+	start(t, o)
+	o.Log.SnapDir = "/data"
+	require.NoError(t, o.Log.FS.MkdirAll("/data"))
+	for _, step := range []func(log.Options) ([]string, error){dataFiles, log.Quarantine, Abandon} {
+		_, err = step(o.Log)
+		require.NoError(t, err)
+		in, gerr := glance(&o)
+		require.NoError(t, gerr)
+		require.NoError(t, in.Problem)
+	}
+}

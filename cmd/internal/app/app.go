@@ -77,6 +77,7 @@ func newParser(c *cli.Console) *kong.Kong {
 		kong.Writers(c.Out, c.Err),
 		kong.Exit(func(code int) { panic(exit(code)) }),
 		kong.Bind(c),
+		kong.NamedMapper("path", kong.MapperFunc(decodePath)),
 		testcmd.Variables(),
 	)
 }

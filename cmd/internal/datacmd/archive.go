@@ -42,10 +42,14 @@ func (a *archiveCmd) Run(c *cli.Console) error {
 	if err != nil {
 		return err
 	}
-	to := filepath.ToSlash(a.To)
-	if holds(from, to) || layout.HasLog(vfs.OS(), to) {
+	to := filepath.ToSlash(filepath.Clean(a.To))
+	if err = source.CheckArchive(to); err != nil {
+		return err
+	}
+	if holds(from, to) {
 		return fmt.Errorf("%s is a data directory: the archive needs a directory of its own", a.To)
 	}
+	reportOrigin(c, from)
 	meter := &source.Meter{}
 	from.FS = meter.FS(c.Ctx, vfs.OS())
 	archive := datadir.Archive{From: from.Place, FS: from.FS, Dir: to}

@@ -94,6 +94,11 @@ func (b *backupCmd) Run(c *cli.Console) error {
 		}
 		disk, file = vfs.NewMem(), "backup" // so that nothing is sent before it has been verified
 	}
+	if strings.HasSuffix(file, "/") {
+		if _, err := disk.List(file); err != nil { // perhaps not mounted, so it is not created
+			return fmt.Errorf("%s is not an existing directory: create it, or name a file: %w", file, err)
+		}
+	}
 	t, from, err := b.tree(c, meter)
 	if err != nil {
 		return err

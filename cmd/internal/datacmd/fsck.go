@@ -54,7 +54,7 @@ var verdicts = map[datadir.Verdict]string{
 
 // Run performs the command. Its exit codes are those of datadir.Verdict.
 func (f *fsckCmd) Run(c *cli.Console) error {
-	subject, err := f.subject()
+	subject, err := f.subject(c)
 	if err == nil {
 		err = f.check(c, subject)
 	}
@@ -66,12 +66,13 @@ func (f *fsckCmd) Run(c *cli.Console) error {
 }
 
 // subject collects what a server knows when it starts.
-func (f *fsckCmd) subject() (datadir.Case, error) {
+func (f *fsckCmd) subject(c *cli.Console) (datadir.Case, error) {
 	at, err := source.Locate(f.Dir, f.LogDir)
 	subject := datadir.Case{Place: at.Place, Voters: f.Voters, Autocreate: true}
 	if err != nil || at.Config == nil {
 		return subject, err
 	}
+	reportOrigin(c, at)
 	cfg, _, err := config.Read(f.Dir, nil)
 	cfg.SetDefaults()
 	subject.Config = &cfg

@@ -2,6 +2,7 @@ package datacmd
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -22,7 +23,18 @@ func openSource(c *cli.Console, name string, o source.Options) (s *source.Source
 		s, err = source.Open(c.Ctx, name, o)
 		return err
 	})
+	if err == nil {
+		reportOrigin(c, s.Location)
+	}
 	return s, err
+}
+
+// reportOrigin says which directories a zoo.cfg has led to. A copied zoo.cfg still names the
+// original directories, which the operator may not expect.
+func reportOrigin(c *cli.Console, l source.Location) {
+	if l.Config != nil {
+		fmt.Fprintf(c.Err, "%s: reading dataDir %s and the log in %s\n", l.Config.Path, l.Dir, l.LogDir)
+	}
 }
 
 // loadTree returns the tree that a source holds at o.At, and the source, which it has closed.
@@ -46,4 +58,16 @@ func (m *moment) UnmarshalText(text []byte) error {
 	parsed, err := source.ParseMoment(string(text), time.Now())
 	*m = moment(parsed)
 	return err
+}
+
+// subtreePath is a --path flag. It must not be empty, as an unset shell variable would make it:
+// that would select the whole tree.
+type subtreePath struct{ cli.ZnodePath }
+
+// UnmarshalText is called by the command-line parser.
+func (p *subtreePath) UnmarshalText(text []byte) error {
+	if len(text) == 0 {
+		return errors.New("the path is empty; the whole tree is /")
+	}
+	return p.ZnodePath.UnmarshalText(text)
 }

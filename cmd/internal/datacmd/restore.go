@@ -3,6 +3,7 @@ package datacmd
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"quoll/cmd/internal/cli"
 	"quoll/datadir"
@@ -18,16 +19,17 @@ import (
 // restoreCmd creates a data directory from a backup, or restores a subtree to a running ensemble.
 type restoreCmd struct {
 	cli.Target
-	LogDir     string         `type:"path" placeholder:"DIR" help:"The dataLogDir of the destination, if it cannot be found automatically."`
-	Aside      bool           `help:"Move the destination's existing data into its quarantine directory."`
-	To         moment         `placeholder:"0xZXID|TIME" help:"Point-in-time recovery: restore the tree as it was after this txn, or at this time, such as '2026-01-31 12:00:00 UTC'. Requires a data directory or an archive."`
-	SkipEpochs uint16         `default:"256" placeholder:"N" help:"How many epochs to skip past the highest one that the source and the destination know, so that zxids do not repeat."`
-	Path       *cli.ZnodePath `placeholder:"PATH" help:"Restore only this subtree, to the running ensemble at --server. Existing znodes are kept."`
-	Overwrite  bool           `help:"With --path: give existing znodes the data and ACL that they have in the backup."`
-	DryRun     bool           `help:"With --path: only print what would change."`
-	JSON       bool           `name:"json" help:"Print JSON."`
-	File       string         `arg:"" type:"path" name:"file" help:"A backup, snapshot, archive, data directory or zoo.cfg; - reads standard input."`
-	Dir        string         `arg:"" optional:"" type:"path" name:"dir" help:"The zoo.cfg or data directory to restore to. Restore the same backup on every server of the ensemble."`
+	LogDir       string       `type:"path" placeholder:"DIR" help:"The dataLogDir of the destination, if it cannot be found automatically."`
+	SourceLogDir string       `type:"path" placeholder:"DIR" help:"The dataLogDir of the source, if it cannot be found automatically."`
+	Aside        bool         `help:"Move the destination's existing data into its quarantine directory."`
+	To           moment       `placeholder:"0xZXID|TIME" help:"Point-in-time recovery: restore the tree as it was after this txn, or at this time, such as '2026-01-31 12:00:00 UTC'. Requires a data directory or an archive."`
+	SkipEpochs   uint16       `default:"256" placeholder:"N" help:"How many epochs to skip past the highest one that the source and the destination know, so that zxids do not repeat."`
+	Path         *subtreePath `placeholder:"PATH" help:"Restore only this subtree, to the running ensemble at --server. Existing znodes are kept."`
+	Overwrite    bool         `help:"With --path: give existing znodes the data and ACL that they have in the backup."`
+	DryRun       bool         `help:"With --path: only print what would change."`
+	JSON         bool         `name:"json" help:"Print JSON."`
+	File         string       `arg:"" type:"path" name:"file" help:"A backup, snapshot, archive, data directory or zoo.cfg; - reads standard input."`
+	Dir          string       `arg:"" optional:"" type:"path" name:"dir" help:"The zoo.cfg or data directory to restore to. Restore the same backup on every server of the ensemble."`
 }
 
 // Validate is called by the command-line parser.
@@ -36,7 +38,8 @@ func (r *restoreCmd) Validate() error {
 	case r.Path == nil && r.Dir == "":
 		return errors.New("expected a zoo.cfg or data directory to restore to, or --path to restore a subtree to the ensemble at --server")
 	case r.Path != nil && (r.Dir != "" || r.Aside || r.LogDir != ""):
-		return errors.New("--path restores to a running ensemble and cannot be combined with a data directory, --aside or --log-dir")
+		return errors.New("--path restores to a running ensemble and cannot be combined with a data directory, --aside or --log-dir; " +
+			"the source's log directory is --source-log-dir")
 	case r.Path == nil && (r.Overwrite || r.DryRun):
 		return errors.New("--overwrite and --dry-run require --path")
 	}
@@ -60,15 +63,25 @@ func (r *restoreCmd) Run(c *cli.Console) (err error) {
 		}
 	}
 	meter := &source.Meter{}
-	t, from, err := loadTree(c, r.File, source.Options{At: datadir.Moment(r.To), Meter: meter})
+	t, from, err := loadTree(c, r.File, source.Options{LogDir: r.SourceLogDir, At: datadir.Moment(r.To), Meter: meter})
 	if err != nil {
-		return err
+		return sourceError{err}
 	}
 	if r.Path != nil {
 		return r.subtree(c, t, meter)
 	}
 	return r.directory(c, t, from.Location, to, meter)
 }
+
+// sourceError is an error about the source of a restore. Every other tool calls the source's log
+// directory --log-dir, which here is that of the destination.
+type sourceError struct{ error }
+
+func (e sourceError) Error() string {
+	return strings.ReplaceAll(e.error.Error(), " --log-dir", " --source-log-dir")
+}
+
+func (e sourceError) Unwrap() error { return e.error }
 
 // directory makes t the start of a new history in the directories of a server.
 func (r *restoreCmd) directory(c *cli.Console, t *tree.Tree, from, to source.Location, meter *source.Meter) error {

@@ -48,7 +48,7 @@ func (r *restoreCmd) subtree(c *cli.Console, t *tree.Tree, meter *source.Meter) 
 		if _, err = listing.WriteTo(c.Out); err != nil {
 			return err
 		}
-		fmt.Fprintln(c.Err, countsText(counts, r.DryRun))
+		fmt.Fprintln(c.Err, countsText(counts, s.Unreadable(), r.DryRun))
 		if r.DryRun {
 			return nil
 		}
@@ -61,7 +61,8 @@ func (r *restoreCmd) subtree(c *cli.Console, t *tree.Tree, meter *source.Meter) 
 }
 
 // countsText summarizes what happened to the znodes.
-func countsText(counts map[restore.Action]int, dry bool) string {
+func countsText(counts map[restore.Action]int, unreadable int, dry bool) string {
+	counts[restore.Kept] -= unreadable
 	parts := []string{fmt.Sprintf("%d created", counts[restore.Created])}
 	for _, p := range []struct {
 		action restore.Action
@@ -75,6 +76,9 @@ func countsText(counts map[restore.Action]int, dry bool) string {
 		if n := counts[p.action]; n > 0 {
 			parts = append(parts, fmt.Sprintf(p.text, n))
 		}
+	}
+	if unreadable > 0 {
+		parts = append(parts, fmt.Sprintf("%d kept without comparison because their ACLs deny access (see --auth)", unreadable))
 	}
 	text := strings.Join(parts, ", ")
 	if dry {

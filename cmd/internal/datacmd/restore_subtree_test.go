@@ -86,3 +86,19 @@ func TestRestoreACLsLast(t *testing.T) {
 		require.Contains(t, to.Must("stat /app/q"), "cversion = 3")
 	}
 }
+
+// A znode that the client may not read is not said to differ.
+func TestRestoreUnreadable(t *testing.T) {
+	s, dir := standalone(t)
+	for _, line := range []string{
+		"create /app", "create --acl digest:me:aGFzaA==:cdrwa /app/closed 1", "create --acl world:anyone:a /app/unread 1",
+		"create --acl world:anyone:r,digest:me:aGFzaA==:cdrwa /app/masked 1", "create /app/changed 1",
+	} {
+		s.Must(line)
+	}
+	backup := filepath.Join(t.TempDir(), "backup")
+	must(t, "backup", dir, backup)
+	s.Must("set /app/changed 2")
+	require.Contains(t, clitest.Invoke(t, "", "restore", backup, "--path", "/app", "--server", s.Server).Err,
+		"1 unchanged, 1 kept although they differ from the backup (see --overwrite), 3 kept without comparison")
+}

@@ -212,7 +212,7 @@ func TestInterrupt(t *testing.T) {
 		var errs bytes.Buffer
 		pipe := interruptingPipe{cancel, t.Context().Done()}
 		require.Equal(t, cli.ExitFailure, clitest.Run(args, &cli.Console{Ctx: ctx, In: pipe, Out: pipe, Err: &errs}), args)
-		require.Equal(t, "quoll: interrupted\n", errs.String(), args)
+		require.Regexp(t, "^(.*: reading dataDir .*\n)?quoll: interrupted\n$", errs.String(), args)
 		_, err := os.Stat(to)
 		require.ErrorIs(t, err, os.ErrNotExist)
 	}
