@@ -3,6 +3,7 @@ package datacmd
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -44,6 +45,7 @@ func TestCopiedSource(t *testing.T) {
 	for _, args := range [][]string{
 		{"inspect", h.zooCfg},
 		{"fsck", h.zooCfg},
+		{"recover", "--dry-run", h.zooCfg},
 		{"backup", h.zooCfg, t.TempDir()},
 		{"restore", h.zooCfg, t.TempDir()},
 		{"archive", "--once", h.zooCfg, t.TempDir()},
@@ -107,5 +109,14 @@ func TestReadQuarantine(t *testing.T) {
 		must(t, "restore", first, h.cfg.DataDir, "--aside")
 		must(t, "backup", filepath.Join(h.cfg.DataDir, "quarantine"), second, "--log-dir", filepath.Join(h.cfg.DataLogDir, "quarantine"))
 		require.Equal(t, "new", must(t, "inspect", second, "--path", "/app", "--data"))
+
+		h.run(t, "set /app newer")
+		gathered := t.TempDir()
+		for line := range strings.Lines(clitest.Invoke(t, "", "restore", first, h.cfg.DataDir, "--aside").Err) {
+			if name, ok := strings.CutPrefix(strings.TrimSpace(line), "quarantined: "); ok {
+				require.NoError(t, os.Link(name, filepath.Join(gathered, strings.TrimSuffix(filepath.Base(name), ".1"))))
+			}
+		}
+		require.Equal(t, "newer", must(t, "inspect", gathered, "--path", "/app", "--data"))
 	}
 }

@@ -33,8 +33,12 @@ func openSource(c *cli.Console, name string, o source.Options) (s *source.Source
 // original directories, which the operator may not expect.
 func reportOrigin(c *cli.Console, l source.Location) {
 	if l.Config != nil {
-		fmt.Fprintf(c.Err, "%s: reading dataDir %s and the log in %s\n", l.Config.Path, l.Dir, l.LogDir)
+		reportDirectories(c, l.Config.Path, l.Dir, l.LogDir)
 	}
+}
+
+func reportDirectories(c *cli.Console, zooCfg, dataDir, logDir string) {
+	fmt.Fprintf(c.Err, "%s: reading dataDir %s and the log in %s\n", zooCfg, dataDir, logDir)
 }
 
 // loadTree returns the tree that a source holds at o.At, and the source, which it has closed.

@@ -2,6 +2,7 @@ package datacmd
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -69,6 +70,7 @@ func (r *recoverCmd) Run(c *cli.Console) error {
 		return err
 	}
 	o.Log.FS = vfs.OS()
+	reportDirectories(c, r.Config, o.Log.SnapDir, cmp.Or(o.Log.Dir, o.Log.SnapDir))
 	unlock := func() {}
 	if !r.DryRun { // held while the operator reads the plan, so that it stays true
 		if unlock, err = startup.Lock(o.Log); errors.Is(err, vfs.ErrLocked) {

@@ -46,7 +46,7 @@ type host struct {
 
 func newHost(t *testing.T) *host {
 	h := &host{cfg: quoll.Config{DataDir: t.TempDir(), DataLogDir: t.TempDir(), ClientAddress: "127.0.0.1:0", PreAllocSize: 64 << 10}}
-	h.zooCfg = clitest.ZooCfg(t, "dataDir="+h.cfg.DataDir+"\ndataLogDir="+h.cfg.DataLogDir+"\n")
+	h.zooCfg = clitest.ZooCfg(t, "clientPort=2181\ndataDir="+h.cfg.DataDir+"\ndataLogDir="+h.cfg.DataLogDir+"\n")
 	return h
 }
 
