@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 	"slices"
 
@@ -284,6 +285,10 @@ func (r *recovery) makeDurable() error {
 	if r.replacesLog() {
 		l.provisional.Store(true)
 		l.id = l.opts.NewID
+		// A file that is left in the log directory describes an earlier log.
+		if err := l.fs.Remove(path.Join(l.opts.Dir, directoriesName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("log: remove %s: %w", directoriesName, err)
+		}
 	}
 	markers := r.usedMarkers()
 	switch err := l.writeDirectories(); {

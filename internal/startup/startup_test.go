@@ -127,6 +127,18 @@ func TestOldLogComesBack(t *testing.T) {
 	}
 }
 
+// A server whose segments were deleted can restart before it has synced, and keeps its snapshots.
+func TestReplacementLogSurvivesARestart(t *testing.T) {
+	o := options(diskOf(t, three))
+	o.Peers = true
+	require.NoError(t, o.Log.FS.Remove("/log/"+log.SegmentName(1)))
+	for range 2 {
+		d := start(t, o)
+		require.True(t, d.Recovery.State.Silent)
+		require.Empty(t, d.Moved)
+	}
+}
+
 // The old log may also be moved to the mistyped directory, in place of the new one.
 func TestOldLogIsMovedIn(t *testing.T) {
 	disk := diskOf(t, three)

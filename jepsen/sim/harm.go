@@ -126,7 +126,7 @@ func (s *server) rehearseHarm() {
 	if !h.to(disk, names[at], used(disk, names[at])+1, r) {
 		return
 	}
-	l, rec, err := log.Open(s.logOptions(disk))
+	l, rec, err := s.openCopy(disk)
 	what, inSnapshot := fmt.Sprintf("%s: %s", h.name, names[at]), at < len(snapshots)
 	if err != nil {
 		s.w.cover.Add("harm is refused")

@@ -1,6 +1,11 @@
 package sim
 
-import "quoll/log"
+import (
+	"errors"
+
+	"quoll/log"
+	"quoll/log/vfs"
+)
 
 // rehearsals: at one of so many moments a recovery is rehearsed.
 const rehearsals = 64
@@ -13,7 +18,7 @@ func (s *server) rehearse() {
 		return
 	}
 	s.w.cover.Add("recovery rehearsed")
-	l, rec, err := log.Open(s.logOptions(s.mem.PowerLoss(s.w.hash)))
+	l, rec, err := s.openCopy(s.mem.PowerLoss(s.w.hash))
 	if err != nil {
 		s.w.fail("I-RECOVER", s.id, "a power loss now would leave a log that cannot be opened: %v",
 			err)
@@ -25,4 +30,16 @@ func (s *server) rehearse() {
 	}
 	s.inspect(l, &rec.State, "after a power loss now", broken)
 	s.rehearseHarm()
+}
+
+// openCopy opens a copy of a running server's disk. Until a server that replaces its log has synced,
+// its data directory names the old log, and each start decides to rejoin again.
+func (s *server) openCopy(disk vfs.FS) (*log.Log, *log.Recovery, error) {
+	opts := s.logOptions(disk)
+	l, rec, err := log.Open(opts)
+	if errors.Is(err, log.ErrOtherLog) && s.peer.Zab().Silent() {
+		opts.Silent = true
+		return log.Open(opts)
+	}
+	return l, rec, err
 }

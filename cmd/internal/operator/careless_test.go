@@ -171,7 +171,7 @@ func (w *world) cleanUp(e *ensemble) {
 		return
 	}
 	w.notef("== rebuild %s", e.name)
-	for _, m := range e.machines {
+	for _, m := range slices.Concat(e.machines, e.voters) { // a voter may be another ensemble's machine
 		m.stop()
 	}
 	survivors := e.voters.where(func(m *machine) bool { return !m.damaged })

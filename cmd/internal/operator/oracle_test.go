@@ -101,11 +101,8 @@ func (e *ensemble) reckon() {
 	foreign := func(m *machine) bool { return m.running() && (m.detached || m.home != e) }
 	for range e.machines { // one detached server can complete the quorum that takes the next
 		for _, m := range e.machines.where((*machine).running) {
-			// A server gives up its data when a quorum of its own list serves another history.
-			lists := []group{m.list}
-			if len(m.list) <= 1 { // it may fall back on the servers it remembers
-				lists = append(lists, memberships...)
-			}
+			// A server gives up its data when a quorum of its list or of its membership serves another history.
+			lists := append([]group{m.list}, memberships...)
 			// One that has lost its data already follows any leader that it finds.
 			taken := func(g group) bool { return g.quorum(foreign) || m.damaged && slices.ContainsFunc(g, foreign) }
 			if slices.ContainsFunc(lists, taken) {
