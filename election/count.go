@@ -80,6 +80,9 @@ func (e *Election) otherEnsemble(n Notification) bool {
 		return false
 	default:
 		established := !n.Founding && n.Ensemble != 0
+		if e.identity.Bootstrapping && lineage.Siblings(n.Ensemble, own) {
+			return false // this server holds a failed attempt at the sender's bootstrap
+		}
 		return lineage.Of(n.Ensemble) != lineage.Of(own) || established && own != 0 && n.Ensemble != own
 	}
 }

@@ -121,6 +121,8 @@ type Identity struct {
 	// Configured, if not nil, is the server list in the configuration. This server follows a leader
 	// that serves with a quorum of it, even if that leader has another history.
 	Configured *zab.Ensemble
+	// Bootstrapping is true if HistoryName is logged but not known to be committed.
+	Bootstrapping bool
 }
 
 // SetIdentity sets this server's identity. Call it before Start.

@@ -83,7 +83,11 @@ func (p *Replica) reform(out *Actions) {
 	if p.zab.Founding() {
 		l := *p.cfg.Servers
 		if l.Name = m.Name; l.Name == 0 || lineage.IsToken(l.Name) {
-			l.Name = lineage.New(m.Name, p.cfg.Boot)
+			var list []byte
+			if l.Alone == 0 {
+				list = l.Append(nil)
+			}
+			l.Name = lineage.New(m.Name, list, p.cfg.Boot)
 		}
 		p.proposeMembership(&l, out)
 		return

@@ -383,7 +383,7 @@ func (p *Replica) look(out *Actions) {
 	if p.cfg.Servers != nil {
 		s := election.Identity{
 			Name: p.zab.Name(), HistoryName: p.zab.Membership().Name, Ensemble: p.zab.Ensemble(),
-			Supports: p.zab.MayVote() && !p.full, MaybeWiped: p.zab.MaybeWiped(),
+			Supports: p.zab.MayVote() && !p.full, MaybeWiped: p.zab.MaybeWiped(), Bootstrapping: p.zab.Bootstrapping(),
 		}
 		// The stored membership does not bind a server whose data no quorum of it relies on.
 		if p.cfg.Copy || !s.Ensemble.IsVoter(p.cfg.ID) {

@@ -69,7 +69,7 @@ func (p *Peer) kinshipOf(m *Message) kinship {
 	switch {
 	case differs && (!m.Founder || lineage.Of(m.Ensemble) != lineage.Of(own)):
 		return otherHistory
-	case differs && established, m.MaybeWiped && !nothingPromised:
+	case differs && established && !lineage.Siblings(m.Ensemble, own), m.MaybeWiped && !nothingPromised:
 		return unproven
 	case m.Ensemble == 0 && !established && lineage.Of(own) != 0:
 		return unproven // only the holders of a token start its history on their own

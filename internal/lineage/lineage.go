@@ -5,9 +5,12 @@
 // with the same token may start a history together. The identity that they generate embeds the
 // token, so any server can tell from two numbers alone whether they are related:
 //
-//	bootstrapped from empty disks   63 random bits                    | 1
+//	bootstrapped from empty disks   32 bits of hash | 31 random bits  | 1
 //	token                           32 bits of hash | 0               | 0
 //	started from a token            32 bits of hash | 31 random bits  | 0
+//
+// The hash is that of the bootstrap list or of the token's source. Earlier releases, and standalone
+// servers, use random bits in its place.
 //
 // Invariants: no identity is zero, no identity equals a token, and Of(New(t, r)) == t.
 package lineage
@@ -42,12 +45,24 @@ func Of(identity uint64) uint64 {
 // IsToken reports whether identity is a token, so that its history has not started yet.
 func IsToken(identity uint64) bool { return identity != 0 && Of(identity) == identity }
 
-// New generates the identity of a history that starts from token, or from empty disks if token is 0.
-func New(token, random uint64) uint64 {
-	if token == 0 {
+// New generates the identity of a history that starts from token. If token is 0 it starts from
+// empty disks, with a server list that all its first members have in common, or nil.
+func New(token uint64, list []byte, random uint64) uint64 {
+	low := uint64(max(uint32(random^random>>32)&^1, 2))
+	switch {
+	case token != 0:
+		return token | low
+	case list != nil:
+		return Token(list) | low | 1
+	default:
 		return random | 1
 	}
-	return token | uint64(max(uint32(random^random>>32)&^1, 2))
+}
+
+// Siblings reports whether two identities were generated for the same bootstrap, which happens when
+// its first leader fails before the identity is committed.
+func Siblings(a, b uint64) bool {
+	return (a^b)&(tokenMask|1) == 0 && !IsToken(a) && !IsToken(b)
 }
 
 // Origin takes the place of the membership in a tree whose history has not started yet.

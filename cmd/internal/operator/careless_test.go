@@ -174,7 +174,7 @@ func (w *world) cleanUp(e *ensemble) {
 	for _, m := range slices.Concat(e.machines, e.voters) { // a voter may be another ensemble's machine
 		m.stop()
 	}
-	survivors := e.voters.where(func(m *machine) bool { return !m.damaged })
+	survivors := e.voters.where(func(m *machine) bool { return !m.damaged && m.home == e })
 	if len(survivors) == 0 || w.oneIn(3) {
 		w.restore(e, e.voters)
 	} else {
