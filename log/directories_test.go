@@ -317,11 +317,11 @@ func TestLostEnd(t *testing.T) {
 	var refused *log.CorruptError
 	require.ErrorAs(t, err, &refused)
 	require.True(t, refused.Damaged(), "so a member of an ensemble learns again")
-	require.ErrorContains(t, err, "where it was already durable")
+	require.ErrorContains(t, err, "which was already durable")
 	require.Equal(t, zx(1, 90), refused.Last)
 	d.opts.Alone = true
 	_, _, err = log.Open(d.opts)
-	require.ErrorContains(t, err, "where it was already durable")
+	require.ErrorContains(t, err, "which was already durable")
 	touch(t, d.disk, "/data/initialize")
 	for range 2 {
 		l, rec, err := log.Open(d.opts)

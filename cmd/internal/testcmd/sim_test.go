@@ -89,7 +89,7 @@ func TestSimFailure(t *testing.T) {
 	code, out, errs := clitest.Do(t, "sim", "--plan", plan)
 	require.Equal(t, cli.ExitFailure, code)
 	require.Equal(t, "quoll: seed 7 failed: L-JOIN\n", errs)
-	require.Regexp(t, `^FAILED seed 7: L-JOIN after \d+\.\d{3} s of virtual time\n  one leader `, out)
+	require.Regexp(t, `^FAILED seed 7: L-JOIN after \d+\.\d{3} s of virtual time\n  all core servers serve under one leader`, out)
 	require.Contains(t, out, "\n  commit: ")
 	require.Contains(t, out, "\n  replay: quoll sim --plan "+plan+" --trace\n")
 
