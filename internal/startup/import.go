@@ -80,7 +80,10 @@ func (i *Import) Install(ctx context.Context, o log.Options, content *tree.Conte
 	if err != nil {
 		return moved, err
 	}
-	return moved, log.ReplaceFile(o.FS, o.SnapDir, importName, append(text, '\n'))
+	if err = log.ReplaceFile(o.FS, o.SnapDir, importName, append(text, '\n')); err != nil {
+		return moved, err
+	}
+	return moved, confirmStart(o)
 }
 
 // overtaken returns an error if the data come from an import and ZooKeeper's files have advanced

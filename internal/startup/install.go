@@ -79,6 +79,16 @@ func Install(ctx context.Context, o log.Options, seed Seed, content *tree.Conten
 	return append(moved, more...), err
 }
 
+// confirmStart asks the table about data that a tool has just installed, so that the tool fails if
+// a server would refuse it.
+func confirmStart(o log.Options) error {
+	in, err := glance(&Options{Log: o})
+	if err != nil {
+		return err
+	}
+	return in.Refusal(o.SnapDir)
+}
+
 // dataFiles returns the paths of all segments and snapshots. Segments in the data directory are
 // included when the log directory is another one, because they would be mistaken for the log.
 func dataFiles(o log.Options) ([]string, error) {

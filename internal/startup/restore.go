@@ -97,6 +97,9 @@ func (r *Restore) Install(ctx context.Context, o log.Options) (done Restored, er
 	if err == nil {
 		err = remove(o, importName)
 	}
+	if err == nil {
+		err = confirmStart(o)
+	}
 	if err != nil {
 		return done, err
 	}

@@ -289,7 +289,7 @@ func (w *World) clientsIdle() bool {
 func (w *World) sessionsWork() bool {
 	for _, c := range w.clients {
 		c.last = true
-		if !w.await(electUs, "L-LEADER", "somebody leads", func() bool { return w.leader() != nil }) { // an operator may just have removed the leader
+		if !w.await(electUs, "L-LEADER", "a server leads", func() bool { return w.leader() != nil }) { // an operator may just have removed the leader
 			return false
 		}
 		epoch := w.leader().peer.Zab().Epoch()
@@ -320,7 +320,7 @@ func (w *World) sessionsWork() bool {
 
 // sessionsEnd checks that sessions whose clients are silent expire, each when its own time-out is over, and that the others do not (L-SESS).
 func (w *World) sessionsEnd() bool {
-	if !w.await(electUs, "L-LEADER", "somebody leads", func() bool { return w.leader() != nil }) {
+	if !w.await(electUs, "L-LEADER", "a server leads", func() bool { return w.leader() != nil }) {
 		return false
 	}
 	gone, left, epoch := map[zab.SessionID]bool{}, w.now, w.leader().peer.Zab().Epoch()
