@@ -216,7 +216,7 @@ func TestEmptyConfiguration(t *testing.T) {
 			require.NoError(t, os.WriteFile(o.zooCfg(i), []byte(text), 0o600))
 			o.start(i)
 			require.Contains(t, []string{"leader", "follower"}, o.Mode(o.ctx, i))
-			require.Contains(t, o.read(o.LogFile(i)), "this server goes on in it")
+			require.Contains(t, o.read(o.LogFile(i)), "this server stays a member")
 		}
 	})
 }
