@@ -127,7 +127,9 @@ func (r *recovery) checkLog() error {
 // names, and has not been synced yet. A mistyped dataLogDir or a missing mount can then still be
 // corrected.
 func (r *recovery) replacesLog() bool {
-	return r.log.opts.Silent && r.log.fold.silent && r.snaps != r.logs && r.snaps.recorded != nil
+	l, named := r.log, r.snaps.recorded
+	return l.opts.Silent && l.fold.silent && r.snaps != r.logs && named != nil &&
+		(named.ID != l.id || r.fromSnapDir.missed(l.segments[0].sequence))
 }
 
 // checkAlone consults Options.OthersVote. A sole voter may adopt any log without syncing from a
