@@ -273,11 +273,12 @@ func (ln *learner) needsAllPromises() bool { return ln.lostPromises }
 // exceed the promised one (D3). Stepping down interrupts service briefly, so it happens at most
 // once every InitTicks. In between, the server's link is closed and it reconnects.
 func (p *Peer) lockedOut(ln *learner, m *Message, out *Actions) {
-	p.refuse(ln, m.Kind, fmt.Sprintf("server %d promised epoch %d, but this is epoch %d: a new epoch is needed",
-		ln.server, m.Epoch, p.epoch), out)
 	if p.lockedOutYet && p.now-p.lockedOutAt <= int64(p.cfg.InitTicks) {
+		p.drop(ln, out) // it is reported when it ends the role, not at each attempt
 		return
 	}
+	p.refuse(ln, m.Kind, fmt.Sprintf("server %d promised epoch %d, but this is epoch %d: a new epoch is needed",
+		ln.server, m.Epoch, p.epoch), out)
 	p.lockedOutYet, p.lockedOutAt = true, p.now
 	p.leave(LockedOut, out)
 }
