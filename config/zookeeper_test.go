@@ -40,7 +40,7 @@ var stricter = map[string]string{
 	"is not a supported hash":              "ZooKeeper refuses each addauth instead",
 	"must have the form user:hash":         "nobody would be super",
 	"is not set, so no client":             "ZooKeeper runs, and nobody can connect",
-	"has typographic quotes":               "the data would be in another directory than is meant",
+	"quotes, which would be part":          "the data would be in another directory than is meant",
 	`"0" is not a port`:                    "the others could not connect",
 	"does not vote":                        "the weight of a server that is not listed",
 	"is not a weight":                      "a negative weight",
