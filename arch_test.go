@@ -109,6 +109,7 @@ var layers = []layer{
 	{"zab/zabtest", "election zab", false},
 	{"internal/proptest", "", false},
 	{"internal/apicheck", "", false},
+	{"internal/verdict", "", false},
 	{"jepsen/check", "jepsen/history jepsen/model transport/wire zab", false},
 	{"jepsen/sim", "internal/startup replica election internal/storage jepsen/check jepsen/history jepsen/model jepsen/shrink jepsen/workload log log/vfs membership session " +
 		"transport/jute transport/wire tree zab zab/zabtest", false},

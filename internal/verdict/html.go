@@ -1,0 +1,93 @@
+package verdict
+
+import (
+	_ "embed" // for the page template
+	"html/template"
+	"io"
+	"slices"
+)
+
+const (
+	pageViolations = 10
+	pageOperations = 60 // per violation
+)
+
+//go:embed page.html
+var pageSource string
+
+var page = template.Must(template.New("page").Parse(pageSource))
+
+// WriteHTML writes the report as a self-contained page. The appendix follows the checks, and may use
+// the styles in page.html.
+func (r *Report) WriteHTML(w io.Writer, appendix template.HTML) error {
+	data := struct {
+		*Report
+		Timelines []timeline
+		Omitted   int
+		Appendix  template.HTML
+	}{Report: r, Appendix: appendix}
+	// Every violated check gets a timeline before any gets a second one.
+	var first, rest []Violation
+	for _, v := range r.Violations {
+		if slices.ContainsFunc(first, func(f Violation) bool { return f.Check == v.Check }) {
+			rest = append(rest, v)
+		} else {
+			first = append(first, v)
+		}
+	}
+	for _, v := range slices.Concat(first, rest[:min(len(rest), max(0, pageViolations-len(first)))]) {
+		data.Timelines = append(data.Timelines, r.timeline(v))
+	}
+	data.Omitted = len(r.Violations) - len(data.Timelines)
+	return page.Execute(w, data)
+}
+
+// timeline is a violation laid out as one bar per operation.
+type timeline struct {
+	Violation
+	Means   string
+	Bars    []bar
+	Omitted int
+	Guides  []float64 // where the culprits start
+}
+
+// bar positions an operation, in percent of the timeline's width.
+type bar struct {
+	Operation
+	Span        string
+	Left, Width float64
+}
+
+// timeline spaces the starts and ends evenly. Only their order matters to the proof, and to scale a
+// fast read would be invisible next to a write that timed out.
+func (r *Report) timeline(v Violation) timeline {
+	shown := excerpt(v.History, pageOperations)
+	t := timeline{Violation: v, Omitted: len(v.History) - len(shown)}
+	if i := slices.IndexFunc(r.Checks, func(c Check) bool { return c.Check == v.Check }); i >= 0 {
+		t.Means = r.Checks[i].Means
+	}
+	var times []float64
+	for _, o := range shown {
+		if times = append(times, o.Start); !o.Indeterminate {
+			times = append(times, o.End)
+		}
+	}
+	slices.Sort(times)
+	times = slices.Compact(times)
+	step := 100 / float64(len(times)+1)
+	x := func(at float64) float64 {
+		i, _ := slices.BinarySearch(times, at)
+		return step * float64(i+1)
+	}
+	for _, o := range shown {
+		left, right := x(o.Start)-step/8, 100.0
+		if !o.Indeterminate {
+			right = x(max(o.Start, o.End)) + step/8
+		}
+		t.Bars = append(t.Bars, bar{o, r.span(o), left, right - left})
+		if o.Culprit {
+			t.Guides = append(t.Guides, left)
+		}
+	}
+	return t
+}
