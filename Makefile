@@ -20,7 +20,7 @@ MUTANTS  ?= 20
 SEED     := $(shell od -An -N4 -tu4 /dev/urandom | tr -d ' ')
 SPAN      = $(SEED)-$(shell expr $(SEED) + $(SEEDS) - 1)
 
-.PHONY: help build install package run test test-all race race-servers fuzz bench pgo microbench cover fmt vet lint api check properties interop sim sim-fixed shell operator mutants jepsen defects docs clean
+.PHONY: help build install package run test test-all race race-servers fuzz bench pgo microbench cover fmt vet lint api check properties interop web sim sim-fixed shell operator mutants jepsen defects docs clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-10s %s\n", $$1, $$2}' Makefile
@@ -108,6 +108,9 @@ interop: build ## run third-party client test suites against bin/quoll
 	jepsen/compat/run
 	jepsen/compat/import
 
+web: build ## type-check and lint the browser code, and test it in Chromium (needs Node.js)
+	web/run
+
 sim: sim-fixed ## run the simulator on seeds 1-500, then on SEEDS seeds from a fresh SEED
 	bin/quoll sim --seeds $(SPAN)
 
@@ -134,4 +137,4 @@ docs: ## write the documentation of every package to build/docs
 	@mkdir -p build/docs && for p in $$($(GO) list ./...); do $(GO) doc -all $$p > build/docs/$$(echo $$p | tr / .).txt; done
 
 clean: ## remove build output
-	rm -rf bin build cover.out
+	rm -rf bin build cover.out web/node_modules

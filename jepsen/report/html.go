@@ -1,6 +1,7 @@
 package report
 
 import (
+	_ "embed" // for the script
 	"fmt"
 	"html/template"
 	"io"
@@ -11,9 +12,13 @@ import (
 // HTML writes the report of a run as a single page.
 func HTML(w io.Writer, r *Run) error { return page.Execute(w, r) }
 
+//go:embed report.js
+var script string
+
 var page = template.Must(template.New("report").Funcs(template.FuncMap{
 	"throughput": throughput, "latency": latency, "s": func(v float64) string { return fmt.Sprintf("%.3f s", v) },
 	"ms": func(v float64) string { return fmt.Sprintf("%.1f ms", v) }, "ids": ids,
+	"script": func() template.JS { return template.JS(script) },
 }).Parse(`<!DOCTYPE html>
 <html lang="en"><head><meta charset="utf-8"><title>{{.Target}}, {{.Workload}}, seed {{.Seed}}</title>
 <style>
@@ -26,16 +31,7 @@ code, pre { font: 13px ui-monospace, monospace } pre { white-space: pre-wrap; ba
 .logs { max-height: 32em; overflow: auto; border: 1px solid #ddd } .logs td { font: 12px ui-monospace, monospace; white-space: pre-wrap }
 iframe { width: 100%; height: 46em; border: 1px solid #ddd } .name { font: 13px ui-monospace, monospace; white-space: nowrap }
 </style>
-<script>
-// The picture opens at the first operation that cannot be linearized.
-function begin(frame) {
-  const view = frame.contentWindow;
-  for (const point of view.document.querySelectorAll('.linearization-invalid')) {
-    const box = point.getBoundingClientRect();
-    if (box.height) return view.scrollTo(box.left + view.scrollX - view.innerWidth / 2, box.top + view.scrollY - view.innerHeight / 2);
-  }
-}
-</script></head><body>
+</head><body>
 <h1>{{if .OK}}<span class="good">No violation</span>{{else}}<span class="bad">Violated</span>{{end}}:
 {{.Target}} under {{.Workload}}</h1>
 {{range $i, $v := .Violations}}{{if lt $i 5}}<div class="first"><p><span class="bad">{{$v.Check}} at {{s $v.At}}</span>: {{$v.Means}} This guarantee was violated:</p><p>{{$v.Text}}</p>
@@ -79,21 +75,14 @@ function begin(frame) {
 
 {{if .Picture}}<h2>Linearizability of one znode</h2>
 <p>Each bar is an operation, from invocation to return; the line shows a valid linearization. Faults and elections have their own rows.</p>
-<iframe onload="begin(this)" srcdoc="{{.Picture}}"></iframe>{{end}}
+<iframe srcdoc="{{.Picture}}"></iframe>{{end}}
 
 <h2>Server logs</h2>
 <p>Times use the same clock as the requests. <label>From second <input id="from" type="number" value="{{.Begins}}" style="width:5em"></label>
 <label>show only lines containing <input id="with"></label></p>
 <div class="logs"><table id="logs">{{range .Logs}}<tr data-at="{{printf "%.3f" .At}}"><td>{{printf "%9.3f" .At}}</td><td>{{.Server}}</td><td>{{.Text}}</td></tr>
 {{end}}</table></div>
-<script>
-const rows = document.querySelectorAll('#logs tr'), from = document.getElementById('from'), only = document.getElementById('with');
-function filter() {
-  for (const r of rows) r.hidden = +r.dataset.at < +from.value || !r.textContent.includes(only.value);
-}
-from.oninput = only.oninput = filter;
-filter();
-</script>
+<script>{{script}}</script>
 </body></html>
 `))
 

@@ -1,13 +1,31 @@
 'use strict'
 
+/**
+ * The response to /overview; see overview.go.
+ * @typedef {{id: number, host: string, state: string, why?: string, zxid: string, behind: number, clients: number,
+ *   waiting: number, received: number, average: number, longest: number, version: string}} Server
+ * @typedef {{uptime: number, sessions: number, ephemerals: number, watches: number, bytes: number, disk_free: number,
+ *   reads: number, writes: number}} Here
+ * @typedef {{at: number, self: number, health: string, text: string, servers: Server[], here: Here,
+ *   subtrees: {name: string, znodes: number, bytes: number}[] | null}} Overview
+ */
+/** @typedef {[name: string, value: string, warn?: boolean]} Fact */
+/** @typedef {ReturnType<typeof newCard>} Card */
+
 const every = 2000 // ms between polls
 const points = 60 // of each curve
-const $ = id => document.getElementById(id)
+/** @param {string} id */
+const $ = id => /** @type {HTMLElement} */ (document.getElementById(id))
+/** @type {Map<number, Card>} */
 const cards = new Map() // by server ID
 let heard = 0 // time of the last response
-let timer
+let timer = 0
 
-// element creates an element. The text is never interpreted as markup.
+/**
+ * Creates an element. The text is never interpreted as markup.
+ * @template {keyof HTMLElementTagNameMap} K
+ * @param {K} name @param {string} [className] @param {string} [text]
+ */
 function element(name, className, text) {
   const e = document.createElement(name)
   if (className) e.className = className
@@ -15,19 +33,22 @@ function element(name, className, text) {
   return e
 }
 
+/** @param {string} name @param {Record<string, string>} attributes */
 function shape(name, attributes) {
   const e = document.createElementNS('http://www.w3.org/2000/svg', name)
   for (const key in attributes) e.setAttribute(key, attributes[key])
   return e
 }
 
-// visible escapes invisible and bidirectional control characters.
-const visible = text => text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, c => '\\u{' + c.codePointAt(0).toString(16) + '}')
+/** Escapes invisible and bidirectional control characters. @param {string} text */
+const visible = text => text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, c => '\\u{' + c.codePointAt(0)?.toString(16) + '}')
 
 const whole = new Intl.NumberFormat('en')
 const short = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 })
+/** @param {number} n */
 const count = n => n < 100000 ? whole.format(n) : short.format(n)
 
+/** @param {number} n */
 function bytes(n) {
   const units = ['B', 'KB', 'MB', 'GB', 'TB', 'PB']
   let i = 0
@@ -35,6 +56,7 @@ function bytes(n) {
   return (i && n < 10 ? n.toFixed(1) : Math.round(n)) + ' ' + units[i]
 }
 
+/** @param {number} ms */
 function time(ms) {
   const s = Math.round(ms / 1000)
   if (s < 120) return s + ' s'
@@ -43,8 +65,10 @@ function time(ms) {
   return Math.round(s / 86400) + ' days'
 }
 
+/** @param {number} ms */
 const milliseconds = ms => (ms && ms < 10 ? ms.toFixed(ms < 1 ? 2 : 1) : whole.format(Math.round(ms))) + ' ms'
 
+/** @param {HTMLElement} dl @param {Fact[]} rows */
 function list(dl, rows) {
   dl.replaceChildren(...rows.flatMap(([name, value, warn]) => [element('dt', '', name), element('dd', warn ? 'warn' : '', value)]))
 }
@@ -52,7 +76,7 @@ function list(dl, rows) {
 function newCard() {
   const card = { root: element('article'), title: element('h2'), state: element('span', 'state'), host: element('p', 'host'), why: element('p', 'why'),
     rate: element('div', 'rate'), now: element('p'), unit: element('small', '', 'requests/s'), number: new Text(), area: shape('path', { class: 'area' }), line: shape('path', {}),
-    facts: element('dl'), rates: [] }
+    facts: element('dl'), rates: /** @type {number[]} */ ([]), before: /** @type {{at: number, received: number} | undefined} */ (undefined) }
   const top = element('div')
   const svg = shape('svg', { viewBox: '0 0 ' + (points - 1) + ' 20', preserveAspectRatio: 'none', 'aria-hidden': 'true' })
   svg.append(card.area, card.line)
@@ -63,6 +87,7 @@ function newCard() {
   return card
 }
 
+/** @param {Card} card */
 function draw(card) {
   const top = Math.max(10, ...card.rates)
   const from = points - card.rates.length
@@ -71,11 +96,13 @@ function draw(card) {
   card.area.setAttribute('d', line && line + 'L' + (points - 1) + ' 20L' + from + ' 20Z')
 }
 
+/** @type {Record<string, string>} */
 const states = { gone: 'unreachable', looking: 'no leader', unknown: 'unknown' }
 
+/** @param {Server} s @param {Overview} view */
 function showServer(s, view) {
-  let card = cards.get(s.id)
-  if (!card) cards.set(s.id, card = newCard())
+  const card = cards.get(s.id) ?? newCard()
+  cards.set(s.id, card)
   const serves = !['gone', 'looking', 'unknown'].includes(s.state)
   card.root.className = 'server ' + (/^[a-z-]+$/.test(s.state) ? s.state : '')
   card.title.textContent = view.servers.length === 1 ? 'This server' : 'Server ' + s.id
@@ -100,6 +127,7 @@ function showServer(s, view) {
   const rate = card.rates.at(-1)
   card.number.data = rate === undefined ? '–' : count(Math.round(rate))
   draw(card)
+  /** @type {Fact[]} */
   const rows = [['Clients', count(s.clients)], ['Latency', milliseconds(s.average) + ' avg, ' + milliseconds(s.longest) + ' max'], ['Outstanding requests', count(s.waiting), s.waiting > 1000]]
   if (view.servers.length > 1) rows.push(['Lag', s.behind < 0 ? 'an epoch or more' : s.behind ? count(s.behind) + ' txns' : 'none', s.behind < 0 || s.behind > 10000])
   rows.push(['Last zxid', s.zxid], ['Version', s.version.replace(/([0-9a-f]{7})[0-9a-f]{33}/, '$1'), view.servers.some(o => o.version && o.version !== s.version)])
@@ -107,6 +135,7 @@ function showServer(s, view) {
   return card
 }
 
+/** @param {Overview} view */
 function show(view) {
   $('health').className = view.health
   $('text').textContent = view.text
@@ -117,7 +146,7 @@ function show(view) {
   if (shown.length !== $('servers').children.length || shown.some((e, i) => e !== $('servers').children[i])) $('servers').replaceChildren(...shown)
 
   const largest = Math.max(1, ...(view.subtrees || []).map(t => t.bytes))
-  $('subtrees').querySelector('tbody').replaceChildren(...(view.subtrees || []).map(t => {
+  $('largest').replaceChildren(...(view.subtrees || []).map(t => {
     const row = element('tr'), first = element('td'), bar = element('span', 'bar')
     const name = t.name === '/other' ? 'all others' : '/' + visible(t.name)
     const text = element('span', 'name', name)
@@ -128,12 +157,14 @@ function show(view) {
     return row
   }))
   const here = view.here
+  /** @param {number} ms */
   const latency = ms => ms < 0 ? 'no recent requests' : milliseconds(ms)
+  /** @type {Fact[]} */
   const rows = [['Uptime', here.uptime ? time(here.uptime) : 'not serving'], ['Read latency, p99', latency(here.reads)],
     ['Write latency, p99', latency(here.writes)], ['Sessions', count(here.sessions)], ['Watches', count(here.watches)],
     ['Ephemeral znodes', count(here.ephemerals)], ['Data size', bytes(here.bytes)]]
   if (here.disk_free) rows.push(['Free disk space', bytes(here.disk_free), here.disk_free < 1e9])
-  list($('here').querySelector('dl'), rows)
+  list($('facts'), rows)
   $('below').hidden = false
 }
 
