@@ -106,6 +106,7 @@ var layers = []layer{
 	{"cmd/internal/table", "cmd/internal/measure", false},
 	{"cmd/internal/top", "transport/fourletter", true},
 
+	{"quolltest", ". jepsen/cluster transport transport/admin transport/jute transport/wire zab", false},
 	{"zab/zabtest", "election zab", false},
 	{"internal/proptest", "", false},
 	{"internal/apicheck", "", false},
