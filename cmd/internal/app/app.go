@@ -45,7 +45,7 @@ func Run(args []string, c *cli.Console) (code int) {
 	}()
 	parsed, err := parse(args, c)
 	if err != nil {
-		fmt.Fprintln(c.Err, "quoll:", err)
+		fmt.Fprintln(cli.Inert(c.Err), "quoll:", err)
 		fmt.Fprintln(c.Err, "quoll: see", usage(parsed, args, err))
 		return cli.ExitUsage
 	}
@@ -57,7 +57,7 @@ func Run(args []string, c *cli.Console) (code int) {
 		if c.Ctx.Err() != nil && errors.Is(err, context.Canceled) {
 			err = errors.New("interrupted")
 		}
-		fmt.Fprintln(c.Err, "quoll:", cli.Plain(err))
+		fmt.Fprintln(cli.Inert(c.Err), "quoll:", cli.Plain(err))
 		return cli.ExitFailure
 	}
 	return 0

@@ -41,6 +41,8 @@ func arrange(args []string) []string {
 				flags++ // its value
 			}
 			continue
+		case name == "--json":
+			continue
 		case flags > 0 && !strings.HasPrefix(name, "-"):
 			args = slices.Concat(args[flags:flags+1], args[:flags], args[flags+1:])
 		}

@@ -16,6 +16,12 @@ var environment = []struct{ name, help string }{
 	{"KRB5CCNAME", "Credential cache for --auth kerberos. Default: /tmp/krb5cc_UID."},
 	{"KRB5_CONFIG", "Kerberos configuration for --auth kerberos. Default: /etc/krb5.conf."},
 	{"NOTIFY_SOCKET", "Socket on which serve reports readiness and status to systemd."},
+	{"QUOLL_SERVER", "Default for the client flag --server."},
+	{"QUOLL_AUTH", "Default for the client flag --auth, one credential per line. Unlike a flag, it does not show in the process list."},
+	{"QUOLL_TLS_CA", "Default for the client flag --tls-ca. Any TLS flag overrides this variable and the next three."},
+	{"QUOLL_TLS_CERT", "Default for the client flag --tls-cert."},
+	{"QUOLL_TLS_KEY", "Default for the client flag --tls-key."},
+	{"QUOLL_CLIENT_CONFIGURATION", "Default for the client flag --client-configuration."},
 	{"USER", "User name for the audit log, if the operating system does not report one."},
 }
 

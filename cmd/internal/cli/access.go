@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -16,6 +17,19 @@ import (
 type AccessFlags struct {
 	Auth []string `sep:"none" placeholder:"SCHEME:AUTH" help:"Credentials, such as digest:user:password. Use sasl:user:password for SASL, or kerberos for the ticket from kinit. Repeatable."`
 	TLSFlags
+}
+
+// FromEnvironment fills in the credentials that no flag has set.
+func (f *AccessFlags) FromEnvironment() error {
+	f.TLSFlags.FromEnvironment()
+	if len(f.Auth) > 0 {
+		return nil
+	}
+	f.Auth = strings.FieldsFunc(os.Getenv("QUOLL_AUTH"), func(r rune) bool { return r == '\n' || r == '\r' })
+	if _, err := f.Identities(); err != nil { // its message may quote a password
+		return errors.New("QUOLL_AUTH: expected one SCHEME:AUTH per line, such as digest:user:password, and at most one for SASL")
+	}
+	return nil
 }
 
 // Identities returns the client options for --auth. It reads no files.

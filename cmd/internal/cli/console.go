@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"quoll/transport"
@@ -41,17 +40,13 @@ func (c *Console) Dialer() client.DialFunc {
 
 // Terminal reports whether standard output is a terminal.
 func (c *Console) Terminal() bool {
-	f, ok := c.Out.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
+	_, ok := Inert(c.Out).(Screen)
+	return ok
 }
 
-// Printf writes to standard output.
+// Printf writes to standard output. A terminal receives no control characters: see Screen.
 func (c *Console) Printf(format string, args ...any) error {
-	_, err := fmt.Fprintf(c.Out, format, args...)
+	_, err := fmt.Fprintf(Inert(c.Out), format, args...)
 	return err
 }
 

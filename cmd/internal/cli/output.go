@@ -12,7 +12,7 @@ import (
 
 // JSON prints a value as one indented document.
 func (c *Console) JSON(v any) error {
-	e := json.NewEncoder(c.Out)
+	e := json.NewEncoder(Inert(c.Out))
 	e.SetIndent("", "  ")
 	e.SetEscapeHTML(false)
 	return e.Encode(v)
@@ -20,7 +20,7 @@ func (c *Console) JSON(v any) error {
 
 // JSONLine prints a value on one line, for streaming output.
 func (c *Console) JSONLine(v any) error {
-	e := json.NewEncoder(c.Out)
+	e := json.NewEncoder(Inert(c.Out))
 	e.SetEscapeHTML(false)
 	return e.Encode(v)
 }

@@ -11,11 +11,28 @@ import (
 
 // Target holds the client flags: which servers a command connects to, and with which credentials.
 type Target struct {
-	Server  []string      `default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"Servers to try, in order. A path after the last one is a chroot, as in a:2181,b:2181/app."`
+	Server  []string      `env:"QUOLL_SERVER" default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"Servers to try, in order. A path after the last one is a chroot, as in a:2181,b:2181/app."`
 	Timeout time.Duration `default:"10s" help:"Timeout for the command, and session timeout."`
-	Output  string        `short:"o" enum:"text,json" default:"text" help:"Output format: text or json."`
+	OutputFlags
 	AccessFlags
 }
+
+// OutputFlags select the output format.
+type OutputFlags struct {
+	Output string `short:"o" enum:"text,json" default:"text" help:"Output format: text or json."`
+	JSON   bool   `name:"json" help:"Same as --output json."`
+}
+
+// AfterApply is called by the command line's parser.
+func (f *OutputFlags) AfterApply() error {
+	if f.JSON {
+		f.Output = "json"
+	}
+	return nil
+}
+
+// AfterApply is called by the command line's parser.
+func (t *Target) AfterApply() error { return t.FromEnvironment() }
 
 // Options returns the session options, or an error if the flags are invalid.
 func (t *Target) Options() (client.Options, error) {

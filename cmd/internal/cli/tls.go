@@ -19,6 +19,14 @@ type TLSFlags struct {
 	Client  string `name:"client-configuration" placeholder:"FILE" help:"ZooKeeper client properties file with zookeeper.client.secure and zookeeper.ssl.* settings."`
 }
 
+// FromEnvironment reads the TLS settings from the environment, unless a flag has set any of them.
+func (f *TLSFlags) FromEnvironment() {
+	if *f == (TLSFlags{}) {
+		f.TLSCA, f.TLSCert, f.TLSKey = os.Getenv("QUOLL_TLS_CA"), os.Getenv("QUOLL_TLS_CERT"), os.Getenv("QUOLL_TLS_KEY")
+		f.Client = os.Getenv("QUOLL_CLIENT_CONFIGURATION")
+	}
+}
+
 // Credentials loads the TLS credentials that the flags name. It returns nil for plaintext.
 func (f *TLSFlags) Credentials() (*secure.Credentials, error) {
 	var s secure.Settings

@@ -27,7 +27,6 @@ type restoreCmd struct {
 	Path         *subtreePath `placeholder:"PATH" help:"Restore only this subtree, to the running ensemble at --server. Existing znodes are kept."`
 	Overwrite    bool         `help:"With --path: give existing znodes the data and ACL that they have in the backup."`
 	DryRun       bool         `help:"With --path: only print what would change."`
-	JSON         bool         `name:"json" help:"Print JSON."`
 	File         string       `arg:"" type:"path" name:"file" help:"A backup, snapshot, archive, data directory or zoo.cfg; - reads standard input."`
 	Dir          string       `arg:"" optional:"" type:"path" name:"dir" help:"The zoo.cfg or data directory to restore to. Restore the same backup on every server of the ensemble."`
 }
@@ -104,7 +103,7 @@ func (r *restoreCmd) directory(c *cli.Console, t *tree.Tree, from, to source.Loc
 		return err
 	}
 	saved := &datadir.Saved{File: done.File, Zxid: t.Applied(), Znodes: t.NodeCount() - 1 - t.EphemeralCount(), Bytes: done.Bytes, Digest: t.Digest()}
-	if r.JSON || r.Output == "json" {
+	if r.Output == "json" {
 		return c.JSON(restoreText{newBackupText(saved), done.Moved, t.SessionCount(), uint32(done.FirstEpoch)})
 	}
 	return c.Printf("restored %d znodes at zxid %v to %s\nexpired %s with %s; new zxids start at %v or later\n", saved.Znodes, saved.Zxid, to.Dir,

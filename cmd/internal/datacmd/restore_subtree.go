@@ -33,7 +33,7 @@ func (r *restoreCmd) subtree(c *cli.Console, t *tree.Tree, meter *source.Meter) 
 		report := func(a restore.Action, path string) error {
 			counts[a]++
 			switch {
-			case r.JSON || r.Output == "json":
+			case r.Output == "json":
 				out.json(restored{a.String(), path})
 			case a != restore.Same:
 				out.printf("%s %s\n", a, cli.Printable(path))

@@ -157,3 +157,20 @@ func TestRefusedWord(t *testing.T) {
 	require.Empty(t, r.Out)
 	require.Zero(t, clitest.Invoke(t, "", "4lw", "srvr", server).Code)
 }
+
+// Servers and credentials come from the environment unless a flag names them.
+func TestEnvironment(t *testing.T) {
+	server := clitest.StartServer(t)
+	t.Setenv("QUOLL_SERVER", server)
+	t.Setenv("QUOLL_AUTH", "digest:ann:a,b c\r\ndigest:bob:x\n")
+	require.JSONEq(t, `["ip:127.0.0.1", "digest:ann", "digest:bob"]`, clitest.Invoke(t, "", "--json", "whoami").Out)
+	t.Setenv("QUOLL_SERVER", clitest.ClosedPort(t))
+	require.Equal(t, "ip:127.0.0.1\ndigest:eve\n", clitest.Invoke(t, "", "whoami", "--server", server, "--auth=digest:eve:x").Out)
+	t.Setenv("QUOLL_TLS_CA", "missing.pem")
+	require.Contains(t, clitest.Invoke(t, "", "whoami").Err, "missing.pem")
+	t.Setenv("QUOLL_AUTH", "sesame")
+	r := clitest.Invoke(t, "", "whoami")
+	require.Equal(t, cli.ExitUsage, r.Code)
+	require.Contains(t, r.Err, "QUOLL_AUTH: expected")
+	require.NotContains(t, r.Err, "sesame")
+}
