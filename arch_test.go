@@ -90,7 +90,7 @@ var layers = []layer{
 		"transport/wire", false},
 	{"cmd/internal/servecmd", ". cmd/internal/cli config internal/atomicfile jepsen/cluster secure transport/backup zab", false},
 	{"cmd/internal/testcmd", "cmd/internal/cli cmd/internal/compare cmd/internal/idle cmd/internal/load cmd/internal/measure " +
-		"cmd/internal/null jepsen/campaign jepsen/driver jepsen/nemesis jepsen/report jepsen/sim jepsen/workload transport/client", false},
+		"cmd/internal/null internal/verdict jepsen/campaign jepsen/driver jepsen/nemesis jepsen/report jepsen/sim jepsen/workload transport/client", false},
 	{"cmd/internal/znodecmd", "cmd/internal/cli transport/client transport/wire", false},
 
 	{"cmd/etcdload", "cmd/internal/measure", false},
@@ -111,7 +111,7 @@ var layers = []layer{
 	{"internal/proptest", "", false},
 	{"internal/apicheck", "", false},
 	{"internal/verdict", "", false},
-	{"jepsen/check", "jepsen/history jepsen/model transport/wire zab", false},
+	{"jepsen/check", "internal/verdict jepsen/history jepsen/model transport/wire zab", false},
 	{"jepsen/sim", "internal/startup replica election internal/storage jepsen/check jepsen/history jepsen/model jepsen/shrink jepsen/workload log log/vfs membership session " +
 		"transport/jute transport/wire tree zab zab/zabtest", false},
 	{"jepsen/shrink", "", true},
@@ -122,9 +122,9 @@ var layers = []layer{
 	{"jepsen/network", "", false},
 	{"jepsen/nemesis", "jepsen/cluster jepsen/network", false},
 	{"jepsen/driver", "jepsen/history jepsen/workload transport/jute transport/wire zab", false},
-	{"jepsen/campaign", "jepsen/check jepsen/cluster jepsen/driver jepsen/history jepsen/nemesis jepsen/network " +
+	{"jepsen/campaign", "internal/verdict jepsen/check jepsen/cluster jepsen/driver jepsen/history jepsen/nemesis jepsen/network " +
 		"jepsen/report jepsen/workload transport/client transport/fourletter transport/wire zab", false},
-	{"jepsen/report", "", false},
+	{"jepsen/report", "internal/verdict", false},
 	{"jepsen/compat", "", false},
 	{"jepsen/compat/monitoring", "", false},
 	{"jepsen/mutants", "", false},

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"quoll/internal/verdict"
 	"quoll/jepsen/check"
 	"quoll/jepsen/cluster"
 	"quoll/jepsen/driver"
@@ -41,6 +42,7 @@ type Options struct {
 	Keep bool   // keep the directories even if the run passes
 
 	Search time.Duration // time limit for C-LINW; 0 means DefaultSearch
+	Checks []string      // the checks to apply, from CheckNames; nil means all
 }
 
 // Network kinds.
@@ -56,18 +58,20 @@ const DefaultSearch = 30 * time.Second
 
 // Verdict is the result of one check.
 type Verdict struct {
-	Check   string `json:"check"`
-	Means   string `json:"means"` // the guarantee, in one sentence
-	Outcome string `json:"outcome"`
-	Why     string `json:"why,omitempty"`
+	Check    string `json:"check"`
+	Means    string `json:"means"` // the guarantee, in one sentence
+	Outcome  string `json:"outcome"`
+	Why      string `json:"why,omitempty"`
+	Evidence int    `json:"evidence"` // the number of cases examined
 }
 
 // Outcomes of a check.
 const (
-	Holds         = "holds"
-	Violated      = "violated"
-	Undecided     = "undecided"
-	NotApplicable = "not applicable"
+	Holds         = verdict.Holds
+	Violated      = verdict.Violated
+	Undecided     = verdict.Undecided
+	NotExercised  = verdict.NotExercised
+	NotApplicable = verdict.NotApplicable
 )
 
 // Result is the outcome of a run.
@@ -82,13 +86,15 @@ type Result struct {
 	Kinds      []string // enabled fault kinds
 	Skipped    []string // unavailable fault kinds, with reasons
 	Record     *Record
+	Verdict    verdict.Verdict // valid, invalid or inconclusive
+	Reason     string          // why it is not valid
 	Verdicts   []Verdict
 	Violations []check.Violation
 	Logs       []Line
 	Left       error // why the run's znodes remain in an external target; nil if they were removed
 }
 
-// OK reports whether the run has no violations.
+// OK reports whether the run has no violations. It may still be inconclusive: see Verdict.
 func (r *Result) OK() bool { return Good(r.Verdicts) }
 
 // Good reports whether none of the verdicts is a violation.
@@ -104,6 +110,7 @@ type execution struct {
 	mounts   []string
 	prefix   [][]string // of the next start of each server
 	lost     []error    // why not everything served at the end
+	doubts   []string   // why the run is inconclusive unless it shows a violation
 	workRoot string     // the znode that the clients work below; "": the root
 	res      *Result
 }

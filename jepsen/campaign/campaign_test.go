@@ -68,10 +68,9 @@ func TestRun(t *testing.T) {
 
 	run, err := res.Report("again")
 	require.NoError(t, err)
-	require.NotEmpty(t, run.Picture)
 	var b bytes.Buffer
 	require.NoError(t, report.HTML(&b, run))
-	require.Contains(t, b.String(), "No violation")
+	require.Contains(t, b.String(), "<title>valid")
 }
 
 // Servers that do not come back have not kept a promise; what clients saw is judged all the same, the report is

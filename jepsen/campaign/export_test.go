@@ -1,6 +1,10 @@
 package campaign
 
-import "quoll/zab"
+import (
+	"quoll/jepsen/check"
+	"quoll/jepsen/history"
+	"quoll/zab"
+)
 
 // SnapCount is what a seed draws.
 var SnapCount = snapCount
@@ -15,7 +19,10 @@ var Drawn = drawNames
 func Config(opts Options) []string { return (&execution{Options: opts}).config() }
 
 // Same is what judges the survey.
-var Same = same
+func Same(h *history.History, first int) []check.Violation {
+	found, _ := same(h, first)
+	return found
+}
 
 // ServerID is the type of a server's id.
 type ServerID = zab.ServerID

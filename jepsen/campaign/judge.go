@@ -1,87 +1,69 @@
 package campaign
 
 import (
-	"compress/gzip"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
 
+	"quoll/internal/verdict"
 	"quoll/jepsen/check"
-	"quoll/jepsen/driver"
-	"quoll/jepsen/history"
 )
 
-// protocolName is the check for answers that the protocol does not allow.
+// protocolName is the check for replies that the protocol does not allow.
 const protocolName = "PROTOCOL"
 
-// Record holds all the evidence from a run. A saved record can be checked again later, for example
-// by improved checks.
-type Record struct {
-	Target   string
-	Workload string
-	Seed     uint64
-	Clients  int // workload clients; the clients of the final survey follow them
-	Strict   bool
-	History  *history.History
-	Faults   []driver.Fault    // PROTOCOL
-	Unserved []check.Violation // SERVE
-	Excused  []string          // why SERVE holds nevertheless
+// CheckNames returns the names of all checks of a run.
+func CheckNames() []string { return append(check.Names(), protocolName, sameName, serveName) }
+
+// excluded returns why a check does not apply to the run, or "" if it does.
+func (r *Record) excluded(name string) string {
+	switch {
+	case slices.Contains(r.Checks, name):
+		return ""
+	case len(r.Checks) > 0:
+		return "not selected for this run"
+	case name == "C-HOLD" && r.Target != "quoll":
+		return "ZooKeeper does not guarantee it: a partitioned server keeps its clients until syncLimit has passed"
+	default:
+		return ""
+	}
 }
 
-// Write writes a record as compressed JSON.
-func (r *Record) Write(w io.Writer) error {
-	z := gzip.NewWriter(w)
-	return errors.Join(json.NewEncoder(z).Encode(r), z.Close())
-}
-
-// ReadRecord reads a record written by Write.
-func ReadRecord(r io.Reader) (*Record, error) {
-	z, err := gzip.NewReader(r)
-	if err != nil {
-		return nil, fmt.Errorf("campaign: invalid run record: %w", err)
-	}
-	rec := &Record{}
-	if err = errors.Join(json.NewDecoder(z).Decode(rec), z.Close()); err == nil && rec.History == nil {
-		err = errors.New("it contains no history")
-	}
-	if err != nil {
-		return nil, fmt.Errorf("campaign: invalid run record: %w", err)
-	}
-	return rec, nil
-}
-
-// Judge runs every check on the record. search is the time limit for C-LINW.
-func (r *Record) Judge(search time.Duration) (verdicts []Verdict, violations []check.Violation) {
+// violations runs the checks that apply, and counts the cases that each one examines.
+func (r *Record) violations(search time.Duration) (all []check.Violation, evidence map[string]int) {
 	limits := check.DefaultLimits
-	limits.Moves, limits.Search, limits.Strict = false, search, r.Strict
+	limits.Moves, limits.Search, limits.Strict, limits.Checks = false, search, r.Strict, r.Checks
+	limits.Judged = r.runEvidence()
 	own := r.Target == "quoll"
 	limits.Writes = own // ZooKeeper's leader waits for the reports of servers
-	limits.Holds = own
+	limits.Holds = r.excluded("C-HOLD") == ""
 	if own {
 		limits.Answered = 666 // a server that is cut off answers for a third of the timeout
 	}
-	violations = check.AllWithin(r.History, limits)
+	all = check.AllWithin(r.History, limits)
 	for _, f := range r.Faults {
-		violations = append(violations, check.Violation{Check: protocolName, Text: f.Text, At: f.At})
+		all = append(all, check.Violation{Check: protocolName, Text: f.Text, At: f.At})
 	}
-	violations = append(violations, same(r.History, r.Clients)...)
-	violations = append(violations, r.Unserved...) // last: what clients saw says more, and a report begins with it
-	applicable := append(check.Applicable(r.History), protocolName, sameName, serveName)
+	differences, compared := same(r.History, r.Clients)
+	limits.Judged[sameName] = compared
+	all = slices.Concat(all, differences, r.Unserved) // SERVE last: what clients saw says more
+	return slices.DeleteFunc(all, func(v check.Violation) bool { return r.excluded(v.Check) != "" }), limits.Judged
+}
+
+// Judge runs the checks on the record. search is the time limit for C-LINW.
+func (r *Record) Judge(search time.Duration) (verdicts []Verdict, violations []check.Violation) {
+	violations, evidence := r.violations(search)
 	byClients := check.ByClients(r.History)
-	for _, name := range append(check.Names(), protocolName, sameName, serveName) {
-		v := Verdict{Check: name, Means: means[name], Outcome: Holds}
-		if !slices.Contains(applicable, name) {
-			v.Outcome, v.Why = NotApplicable, "the history has no evidence for it"
-		}
-		if name == "C-HOLD" && !own {
-			v.Outcome, v.Why = NotApplicable, "ZooKeeper does not guarantee it: a partitioned "+
-				"server keeps its clients until syncLimit has passed"
-		}
-		if slices.Contains(byClients, name) {
+	for _, name := range CheckNames() {
+		v := Verdict{Check: name, Means: means[name], Outcome: Holds, Evidence: evidence[name]}
+		switch why := r.excluded(name); {
+		case why != "":
+			v.Outcome, v.Why, v.Evidence = NotApplicable, why, 0
+		case v.Evidence == 0:
+			v.Outcome = NotExercised
+		case name == serveName:
+			v.Why = strings.Join(r.Excused, "; ")
+		case slices.Contains(byClients, name):
 			v.Why = "checked against client observations only, without the committed sequence"
 		}
 		for _, x := range violations {
@@ -90,23 +72,31 @@ func (r *Record) Judge(search time.Duration) (verdicts []Verdict, violations []c
 			case x.Undecided:
 				v.Outcome, v.Why = Undecided, x.Text
 			default:
-				v.Outcome, v.Why = Violated, x.Text
+				v.Outcome, v.Why, v.Evidence = Violated, x.Text, max(1, v.Evidence)
 			}
-		}
-		if name == serveName && v.Outcome == Holds {
-			v.Why = strings.Join(r.Excused, "; ")
 		}
 		verdicts = append(verdicts, v)
 	}
 	return verdicts, violations
 }
 
-// judge looks at what the run has recorded.
+// conclude returns the verdict on the run, and the reason unless it is valid.
+func (r *Record) conclude(verdicts []Verdict) (verdict.Verdict, string) {
+	var all verdict.Report
+	for _, v := range verdicts {
+		all.Checks = append(all.Checks, verdict.Check(v))
+	}
+	all.Decide(slices.Concat(r.Doubts, r.shortfall())...)
+	return all.Verdict, all.Reason
+}
+
+// judge checks what the run has recorded.
 func (b *execution) judge() {
 	r := &Record{
 		Target: b.Target.Name, Workload: b.Workload, Seed: b.Seed, Clients: b.Clients, Strict: b.Strict, History: b.res.Outcome.History,
-		Faults: b.res.Outcome.Faults, Unserved: b.serveViolations(), Excused: b.excused(),
+		Faults: b.res.Outcome.Faults, Unserved: b.serveViolations(), Excused: b.excused(), Checks: b.Checks, Doubts: b.doubts,
 	}
 	b.res.Record = r
 	b.res.Verdicts, b.res.Violations = r.Judge(b.Search)
+	b.res.Verdict, b.res.Reason = r.conclude(b.res.Verdicts)
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -114,4 +115,10 @@ func nearest(moments []time.Time, t time.Time) time.Duration {
 		least = min(least, m.Sub(t).Abs())
 	}
 	return least
+}
+
+// elected reports whether a line of a log, Quoll's or ZooKeeper's, tells of a new role.
+func elected(text string) bool {
+	return strings.Contains(text, "role=leading") || strings.Contains(text, "msg=role") || strings.Contains(text, "LEADING - LEADER ELECTION TOOK") ||
+		strings.Contains(text, "FOLLOWING - LEADER ELECTION TOOK")
 }

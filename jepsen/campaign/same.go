@@ -32,7 +32,7 @@ type shown struct {
 // same compares what the survey read from each server: the clients from first on, one for each. It looks at
 // every znode that any server showed or any client wrote; what may vanish with a session or with time is left
 // out, and so are the counts of its parent.
-func same(h *history.History, first int) []check.Violation {
+func same(h *history.History, first int) (found []check.Violation, compared int) {
 	views := map[view][]shown{}
 	volatile := map[string]bool{}
 	for i := range h.Ops {
@@ -70,6 +70,7 @@ func same(h *history.History, first int) []check.Violation {
 			continue
 		}
 		for _, other := range all[1:] {
+			compared++
 			a, b := v.plain(all[0].res, volatile, changing), v.plain(other.res, volatile, changing)
 			if a != b {
 				differ = append(differ, fmt.Sprintf("%q: server %d shows %s, server %d shows %s",
@@ -79,13 +80,13 @@ func same(h *history.History, first int) []check.Violation {
 		}
 	}
 	if len(differ) == 0 {
-		return nil
+		return nil, compared
 	}
 	const told = 3
 	text := fmt.Sprintf("the servers' states differ after the final sync (%d differences): %s",
 		len(differ), strings.Join(differ[:min(told, len(differ))], "; "))
-	proof = proof[:min(2*told, len(proof))]
-	return []check.Violation{{Check: sameName, Text: text, At: h.Ops[slices.Max(proof)].Return, Ops: proof}}
+	proof = proof[:2] // the first difference is proof enough
+	return []check.Violation{{Check: sameName, Text: text, At: h.Ops[slices.Max(proof)].Return, Ops: proof}}, compared
 }
 
 // plain is an answer in words; servers are of one state when all answers read the same.

@@ -1,38 +1,34 @@
 package campaign
 
 import (
-	"bytes"
-	"errors"
-	"fmt"
-	"strings"
 	"time"
 
 	"quoll/jepsen/check"
 	"quoll/jepsen/report"
 )
 
-const (
-	pictured = 250 // operations in a picture
-	provenBy = 8   // operations that are shown with a violation
-)
+// provenBy is how many operations of a violation the JSON report also describes in prose.
+const provenBy = 8
 
-// Report converts the result to a report. command is the command line that repeats the run.
-func (r *Result) Report(command string) (*report.Run, error) {
-	h := r.Outcome.History
-	out := &report.Run{
-		Target: r.Options.Target.Name, Version: r.Version, Servers: r.Options.Servers, Network: r.NetworkIs, Workload: r.Options.Workload,
-		Seed: r.Options.Seed, Command: command, Began: r.Outcome.Began.Format(time.RFC3339), Length: r.Options.For.Seconds(), Skipped: r.Skipped,
-		Never: r.NeverDone(), Notes: r.Notes(), Kinds: r.Kinds,
-	}
-	for _, v := range r.Verdicts {
+// Report checks the record and returns the parts of a report that the history alone determines.
+func (r *Record) Report(search time.Duration) *report.Run {
+	out := r.describe(r.Judge(search))
+	out.Figures.Asked = len(r.History.Ops)
+	return out
+}
+
+func (r *Record) describe(verdicts []Verdict, violations []check.Violation) *report.Run {
+	h := r.History
+	out := &report.Run{Target: r.Target, Workload: r.Workload, Seed: r.Seed}
+	out.Verdict, out.Reason = r.conclude(verdicts)
+	for _, v := range verdicts {
 		out.Verdicts = append(out.Verdicts, report.Verdict(v))
 	}
-	var proof []int
-	for _, v := range r.Violations {
+	for _, v := range violations {
 		if v.Undecided {
 			continue
 		}
-		x := report.Violation{Check: v.Check, Means: means[v.Check], At: float64(v.At.At) / 1e6, Text: v.Text}
+		x := report.Violation{Check: v.Check, Means: means[v.Check], At: float64(v.At.At) / 1e6, Text: v.Text, History: check.SubHistory(h, v)}
 		for _, i := range v.Ops[max(0, len(v.Ops)-provenBy):] {
 			if h.Ops[i].Return == v.At {
 				x.Wrong = check.Describe(h, i)
@@ -40,45 +36,33 @@ func (r *Result) Report(command string) (*report.Run, error) {
 				x.Ops = append(x.Ops, check.Describe(h, i))
 			}
 		}
-		if proof == nil {
-			proof = v.Ops
-		}
 		out.Violations = append(out.Violations, x)
 	}
-	var notes []check.Note
+	return out
+}
+
+// Report converts the result to a report. command is the command line that repeats the run.
+func (r *Result) Report(command string) (*report.Run, error) {
+	record := r.Record
+	if record == nil { // a Result that the caller has assembled
+		o := &r.Options
+		record = &Record{Target: o.Target.Name, Workload: o.Workload, Seed: o.Seed, Clients: o.Clients, History: r.Outcome.History}
+	}
+	out, began := record.describe(r.Verdicts, r.Violations), r.Outcome.Began
+	out.Version, out.Servers, out.Network = r.Version, r.Options.Servers, r.NetworkIs
+	out.Command, out.Began, out.Length = command, began.Format(time.RFC3339), r.Options.For.Seconds()
+	out.Skipped, out.Never, out.Notes, out.Kinds = r.Skipped, r.NeverDone(), r.Notes(), r.Kinds
 	for _, f := range r.Faults {
-		x := report.Fault{
+		out.Faults = append(out.Faults, report.Fault{
 			Kind: f.Kind, Servers: f.Servers, Detail: f.Detail, Err: f.Err, Failed: f.Failed,
-			From: report.Since(r.Outcome.Began, f.From), To: report.Since(r.Outcome.Began, f.To),
-		}
-		out.Faults = append(out.Faults, x)
-		if f.Failed {
-			continue // it happened to no server
-		}
-		notes = append(notes, check.Note{
-			From: int64(x.From * 1e6), To: int64(x.To * 1e6), Tag: "faults",
-			Text: strings.TrimSpace(f.Kind + " " + strings.Trim(fmt.Sprint(f.Servers), "[]") + " " + f.Detail),
+			From: report.Since(began, f.From), To: report.Since(began, f.To),
 		})
 	}
 	for _, l := range r.Logs {
-		line := report.Line{At: report.Since(r.Outcome.Began, l.At), Server: l.Server, Text: l.Text}
-		out.Logs = append(out.Logs, line)
-		if elected(l.Text) {
-			notes = append(notes, check.Note{
-				From: int64(line.At * 1e6), To: int64(line.At * 1e6), Tag: fmt.Sprintf("server %d", l.Server), Text: brief(l.Text),
-			})
-		}
+		out.Logs = append(out.Logs, report.Line{At: report.Since(began, l.At), Server: l.Server, Text: l.Text})
 	}
 	r.figures(out)
-	var picture bytes.Buffer
-	limits := check.DefaultLimits
-	limits.Strict = r.Options.Strict
-	err := check.Picture(&picture, h, limits, proof, pictured, notes)
-	if errors.Is(err, check.ErrNoPicture) {
-		return out, nil
-	}
-	out.Picture = picture.String()
-	return out, err
+	return out, nil
 }
 
 func (r *Result) figures(out *report.Run) {
@@ -91,19 +75,4 @@ func (r *Result) figures(out *report.Run) {
 	for _, s := range f.Seconds {
 		out.Seconds = append(out.Seconds, report.Second{OK: s.OK, Failed: s.Failed, Unknown: s.Unknown, P50: ms(s.P50), P99: ms(s.P99)})
 	}
-}
-
-// elected reports whether a line of a log, Quoll's or ZooKeeper's, tells of a new role.
-func elected(text string) bool {
-	return strings.Contains(text, "role=leading") || strings.Contains(text, "msg=role") || strings.Contains(text, "LEADING - LEADER ELECTION TOOK") ||
-		strings.Contains(text, "FOLLOWING - LEADER ELECTION TOOK")
-}
-
-// brief is the end of a line of a log, which says the most.
-func brief(text string) string {
-	const most = 80
-	if r := []rune(text); len(r) > most {
-		return "…" + string(r[len(r)-most:])
-	}
-	return text
 }

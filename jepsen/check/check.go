@@ -48,6 +48,8 @@ type Limits struct {
 	Strict bool
 	// Judged, if set, receives the number of cases that each check examined.
 	Judged map[string]int
+	// Checks, if not empty, names the only checks to run.
+	Checks []string
 }
 
 // DefaultLimits allows for any realistic clock drift and any tick length.
@@ -96,7 +98,9 @@ func AllWithin(h *history.History, l Limits) []Violation {
 	s := newAnalysis(h, l)
 	all := s.faults
 	for _, c := range checks {
-		all = append(all, c.run(s)...)
+		if len(l.Checks) == 0 || slices.Contains(l.Checks, c.name) {
+			all = append(all, c.run(s)...)
+		}
 	}
 	slices.SortStableFunc(all, func(a, b Violation) int { return cmp.Compare(a.At.Seq, b.At.Seq) })
 	return all
@@ -201,6 +205,13 @@ func (s *analysis) report(check string) *report { return &report{check: check, c
 func (r *report) judged() {
 	if r != nil && r.count != nil {
 		r.count[r.check]++
+	}
+}
+
+// examined counts n cases as evidence for a check.
+func (s *analysis) examined(check string, n int) {
+	if s.limits.Judged != nil {
+		s.limits.Judged[check] += n
 	}
 }
 

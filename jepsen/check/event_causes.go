@@ -21,6 +21,7 @@ func (e *eventChecker) findPhantoms() {
 		if wakes(x.Type) == 0 || isReserved(x.Path) && x.Path != "/" {
 			continue
 		}
+		e.phantom.judged()
 		why := ""
 		if e.withoutZxid {
 			why = e.useWatch(x, left)

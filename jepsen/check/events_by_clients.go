@@ -242,6 +242,7 @@ func (e *eventChecker) findMissing() {
 			if !w.wakes(h.kind, h.path) {
 				continue
 			}
+			e.missing.judged()
 			from := h.zxid - 1
 			if w.mode&oneShot != 0 {
 				from = w.since

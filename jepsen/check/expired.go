@@ -104,6 +104,9 @@ func (s *analysis) checkExpiredEarly(r *report) {
 		}
 		done[c.Asked] = true
 		last, touched := s.lastTouch(c.Asked, c.Joined, 0)
+		if touched {
+			r.judged()
+		}
 		if touched && c.Joined.At < last.until(s.limits.Rate) {
 			r.add(c.Joined, nil, fmt.Sprintf("client %d learned at %s that %s with a timeout of "+
 				"%d ms had expired, but it had %s no earlier than %s",

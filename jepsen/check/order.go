@@ -25,8 +25,11 @@ func (s *analysis) zxidOrder() []Violation {
 				highest = returned[0]
 			}
 		}
+		if highest < 0 {
+			continue
+		}
 		r.judged()
-		if highest >= 0 && s.h.Ops[highest].Zxid >= z {
+		if s.h.Ops[highest].Zxid >= z {
 			first := &s.h.Ops[highest]
 			r.add(o.Call, []int{highest, i}, fmt.Sprintf("%s got zxid %s, but %s had returned with %s at %s",
 				s.op(i), hex(z), s.op(highest), hex(first.Zxid), seconds(first.Return)))
@@ -50,8 +53,10 @@ func (s *analysis) fifo() []Violation {
 func (s *analysis) answersInOrder(r *report, ops []int) {
 	open, last := -1, -1
 	for _, i := range ops {
-		r.judged()
 		o := &s.h.Ops[i]
+		if o.Known() && i != ops[0] {
+			r.judged()
+		}
 		switch {
 		case o.Op.Kind == wire.OpAuth: // its answer may overtake others
 		case !o.Known():
@@ -249,7 +254,9 @@ func (s *analysis) monotonic() []Violation {
 			if x.isEvent() {
 				bound = &events
 			}
-			r.judged()
+			if bound.zxid > 0 {
+				r.judged()
+			}
 			if x.zxid < bound.zxid {
 				r.add(x.at, append(bound.by.ops(), x.ops()...),
 					fmt.Sprintf("%s has zxid %s, although %s", s.item(&x), hex(x.zxid), s.why(bound)))

@@ -66,6 +66,7 @@ func (p *partial) judge(path string, claims []claim) *Violation {
 	l := pathHistory{p: p, path: path, claims: claims, by: &claim{op: -1}}
 	for i := range claims {
 		c := &claims[i]
+		l.countEvidence(c)
 		f := l.next(c)
 		if f == nil {
 			continue
@@ -84,6 +85,24 @@ func (p *partial) judge(path string, claims []claim) *Violation {
 		return &Violation{Check: f.check, At: at, Ops: slices.Compact(f.ops), Text: f.text}
 	}
 	return nil
+}
+
+// countEvidence credits a claim to the checks that it could contradict.
+func (l *pathHistory) countEvidence(c *claim) {
+	s := l.p.s
+	if l.made != nil && l.by == l.made && c.op != l.made.op { // the first look at a write's result
+		s.examined("C-DUR", 1)
+	}
+	if c.how != claimRead {
+		return
+	}
+	s.examined("C-READ", 1)
+	if c.hasData {
+		s.examined("C-ONCE", 1)
+	}
+	if l.p.owned.has(l.path) {
+		s.examined("C-EPHLIFE", 1)
+	}
 }
 
 // next checks the next claim.

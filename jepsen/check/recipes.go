@@ -85,7 +85,7 @@ func issued(e effect) (parent string, number int, ok bool) {
 	}
 	digits, ok := strings.CutPrefix(e.res.Path, e.ask.Path)
 	number, err := strconv.Atoi(digits)
-	return e.ask.Path[:strings.LastIndexByte(e.ask.Path, '/')], number, ok && err == nil
+	return e.ask.Path[:max(0, strings.LastIndexByte(e.ask.Path, '/'))], number, ok && err == nil
 }
 
 // mayRestart returns a function that reports whether a znode may have been deleted and made again, so
@@ -145,7 +145,9 @@ func (s *analysis) locks() []Violation {
 			continue
 		}
 		c := condition{e.ask.Path, e.res.Stat.Czxid, deletes[e.ask.Path], e.ask.Version}
-		r.judged()
+		if e.ask.Version != wire.AnyVersion || strings.HasSuffix(e.ask.Path, fenceName) {
+			r.judged()
+		}
 		if other, again := passed[c]; again && e.ask.Version != wire.AnyVersion {
 			r.add(s.h.Ops[e.op].Return, []int{other, e.op}, fmt.Sprintf("%s succeeded at %s, but so had %s at %s",
 				s.op(e.op), seconds(s.h.Ops[e.op].Return), s.op(other), seconds(s.h.Ops[other].Return)))

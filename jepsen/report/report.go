@@ -2,9 +2,12 @@ package report
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"math"
 	"time"
+
+	"quoll/internal/verdict"
 )
 
 // Run is the content of a report. Times are in seconds since the clients started.
@@ -20,6 +23,9 @@ type Run struct {
 	Began    string  `json:"began"`
 	Length   float64 `json:"length_s"`
 
+	Verdict verdict.Verdict `json:"verdict"`          // valid, invalid or inconclusive
+	Reason  string          `json:"reason,omitempty"` // why it is not valid
+
 	Verdicts   []Verdict   `json:"verdicts"`
 	Violations []Violation `json:"violations,omitempty"`
 	Faults     []Fault     `json:"faults"`
@@ -30,15 +36,16 @@ type Run struct {
 	Figures    Figures     `json:"figures"`
 	Seconds    []Second    `json:"seconds"`
 	Logs       []Line      `json:"-"`
-	Picture    string      `json:"-"` // Porcupine's visualization, a complete page
+	Picture    string      `json:"-"` // an optional page to embed, such as check.Picture's
 }
 
 // Verdict is the result of one check.
 type Verdict struct {
-	Check   string `json:"check"`
-	Means   string `json:"means"` // the guarantee, in one sentence
-	Outcome string `json:"outcome"`
-	Why     string `json:"why,omitempty"`
+	Check    string `json:"check"`
+	Means    string `json:"means"` // the guarantee, in one sentence
+	Outcome  string `json:"outcome"`
+	Why      string `json:"why,omitempty"`
+	Evidence int    `json:"evidence"` // the number of cases examined
 }
 
 // Violation is evidence that a guarantee does not hold.
@@ -49,6 +56,8 @@ type Violation struct {
 	Text  string   `json:"text"`
 	Wrong string   `json:"wrong,omitempty"`      // the first operation with a wrong reply
 	Ops   []string `json:"operations,omitempty"` // earlier operations that prove it wrong
+
+	History []verdict.Operation `json:"history,omitempty"` // the minimal sub-history, in seconds
 }
 
 // Fault is a fault injected into the servers.
@@ -107,6 +116,25 @@ func (r *Run) Begins() float64 {
 
 // OK reports whether the run has no violations.
 func (r *Run) OK() bool { return len(r.Violations) == 0 }
+
+// Summary returns the verdict, the checks and the violations, in the form that all output formats
+// share.
+func (r *Run) Summary() *verdict.Report {
+	out := &verdict.Report{
+		Title:   fmt.Sprintf("%s, %s, seed %d: %d requests", r.Target, r.Workload, r.Seed, r.Figures.Asked),
+		Verdict: r.Verdict, Reason: r.Reason, Unit: "s",
+	}
+	for _, v := range r.Verdicts {
+		out.Checks = append(out.Checks, verdict.Check(v))
+	}
+	for _, v := range r.Violations {
+		out.Violations = append(out.Violations, verdict.Violation{Check: v.Check, Text: v.Text, History: v.History})
+	}
+	if r.Verdict == "" { // a Run that the caller has assembled
+		out.Decide()
+	}
+	return out
+}
 
 // JSON writes the report of a run as JSON.
 func JSON(w io.Writer, r *Run) error {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/internal/verdict"
 	"quoll/jepsen/report"
 )
 
@@ -28,6 +29,7 @@ func sample() *report.Run {
 		Violations: []report.Violation{{
 			Check: "C-LINW", Means: "Writes happen one by one.", At: 2.5, Text: "read <v17> although v18 was acknowledged",
 			Wrong: "client 3 read v17", Ops: []string{"client 1 & 2"},
+			History: []verdict.Operation{{Process: "client 1 & 2", Text: "write v18", End: 1}, {Text: "client 3 read v17", Start: 2, End: 2.5, Culprit: true}},
 		}},
 		Faults: []report.Fault{
 			{Kind: "kill", Servers: []int{2}, Detail: "<the leader>", From: 0.5, To: 1.2},
@@ -54,10 +56,10 @@ func TestHTML(t *testing.T) {
 	require.Positive(t, first)
 	require.Less(t, first, command)
 	wrong, before := strings.Index(page, "client 3 read v17"), strings.Index(page, "client 1 &amp; 2")
-	require.True(t, first < wrong && wrong < before && before < command, "the first wrong operation comes before what proves it")
+	require.True(t, first < before && before < wrong && wrong < command, "the sub-history follows the sentence, in order")
 	require.Equal(t, 2, strings.Count(page, "Writes happen one by one."), "at the violation and in the list of checks")
 	require.Contains(t, page, `type="number" value="1"`, "logs begin shortly before it")
-	for _, want := range []string{"Violated", "94b5365", "client 1 &amp; 2", "not applicable", "undecided", "no netem", "clock: no time namespaces", "Never injected in this run: loss: tried 1 times", "700.0 ms", "clock: at an offset", "Enabled faults: kill loss", "12 opened, 5 expired", "6 sent late, 4 due but never sent", "1 NoNode"} {
+	for _, want := range []string{"<title>invalid", "94b5365", "client 1 &amp; 2", "not applicable", "undecided", "no netem", "clock: no time namespaces", "Never injected in this run: loss: tried 1 times", "700.0 ms", "clock: at an offset", "Enabled faults: kill loss", "12 opened, 5 expired", "6 sent late, 4 due but never sent", "1 NoNode"} {
 		require.Contains(t, page, want)
 	}
 	require.NotContains(t, page, "<script>alert")
@@ -66,17 +68,17 @@ func TestHTML(t *testing.T) {
 		require.NotContains(t, page, remote)
 	}
 	good := sample()
-	good.Violations = nil
+	good.Violations, good.Verdict = nil, verdict.Valid
 	b.Reset()
 	require.NoError(t, report.HTML(&b, good))
-	require.Contains(t, b.String(), "No violation")
+	require.Contains(t, b.String(), "<title>valid")
 }
 
 // The charts are well-formed, with a band for each fault that was done, and only for those.
 func TestCharts(t *testing.T) {
 	var b bytes.Buffer
 	require.NoError(t, report.HTML(&b, sample()))
-	charts := strings.Split(b.String(), "<svg")[1:]
+	charts := strings.Split(b.String(), `<svg class="chart"`)[1:]
 	require.Len(t, charts, 2)
 	for _, c := range charts {
 		svg := "<svg" + c[:strings.Index(c, "</svg>")+len("</svg>")]

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/verdict"
 	"quoll/jepsen/campaign"
 	"quoll/jepsen/driver"
 	"quoll/jepsen/nemesis"
@@ -50,6 +51,8 @@ type jepsenCmd struct {
 	Out  string `type:"path" placeholder:"DIR" default:"jepsen-results" help:"Directory for reports, with one subdirectory per run."`
 	Keep bool   `help:"Keep the servers' directories even if the run passes."`
 	JSON bool   `name:"json" help:"Print one JSON line per run."`
+
+	reports []*verdict.Report // of the runs so far
 }
 
 // The defaults of --workload and --nemesis.
@@ -128,57 +131,64 @@ func (j *jepsenCmd) Run(c *cli.Console) error {
 		}
 		return nil
 	}
+	v, err := j.test(c)
+	return exitWith(c, v, err)
+}
+
+// test performs the runs, or checks a recorded one.
+func (j *jepsenCmd) test(c *cli.Console) (verdict.Verdict, error) {
 	if j.Judge != "" {
 		return j.judge(c)
 	}
 	target, err := j.target()
 	if err != nil {
-		return err
+		return "", err
 	}
 	seed, err := j.seed()
 	if err != nil {
-		return err
+		return "", err
 	}
 	runs := j.runs(seed)
 	fmt.Fprintf(c.Err, "%d runs against %s, from seed %d\n", len(runs), target.Name, seed)
 	for i := range runs {
 		runs[i].Target = target
 	}
-	return j.all(c, runs, func(opts *campaign.Options) (bool, error) { return j.one(c, opts) })
+	return j.all(c, runs, func(opts *campaign.Options) (verdict.Verdict, error) { return j.one(c, opts) })
 }
 
 // all performs the runs, those of a matrix for as long as time allows, and summarizes them. A
 // skipped run does not count as passed.
-func (j *jepsenCmd) all(c *cli.Console, runs []campaign.Options, one func(*campaign.Options) (ok bool, err error)) error {
+func (j *jepsenCmd) all(c *cli.Console, runs []campaign.Options, one func(*campaign.Options) (verdict.Verdict, error)) (verdict.Verdict, error) {
 	end := time.Now().Add(j.For)
-	failed, done := 0, 0
+	var verdicts []verdict.Verdict
+	count := map[verdict.Verdict]int{}
 	for i := range runs {
 		if j.Matrix != "" && time.Until(end) < runs[i].For {
 			break
 		}
-		ok, err := one(&runs[i])
+		v, err := one(&runs[i])
 		if err != nil {
-			return err
+			return verdict.Combine(append(verdicts, v)...), err
 		}
-		done++
-		if !ok {
-			failed++
-		}
+		verdicts = append(verdicts, v)
+		count[v]++
 	}
-	missing := unmade(runs, done)
-	if len(missing) > 0 {
+	done, all := len(verdicts), verdict.Combine(verdicts...)
+	if done == 0 {
+		return all, fmt.Errorf("%v is too short for a run", j.For)
+	}
+	if missing := unmade(runs, done); len(missing) > 0 {
 		fmt.Fprintf(c.Err, "skipped for lack of time: %s\n", strings.Join(missing, " "))
 	}
-	switch {
-	case failed > 0:
-		return fmt.Errorf("%d of %d runs found a violation; the reports are in %s", failed, done, j.Out)
-	case done == 0:
-		return fmt.Errorf("%v is too short for a run", j.For)
-	case j.Matrix == campaign.Quick && done < len(runs):
-		return fmt.Errorf("only %d of %d runs fit into %v: increase --for", done, len(runs), j.For)
+	if j.Matrix == campaign.Quick && done < len(runs) {
+		rest := &verdict.Report{Title: "the rest of the quick matrix"}
+		rest.Decide(fmt.Sprintf("only %d of %d runs fit into %v: increase --for", done, len(runs), j.For))
+		fmt.Fprintln(c.Err, rest.Reason)
+		j.reports, all = append(j.reports, rest), verdict.Combine(all, rest.Verdict)
 	}
-	fmt.Fprintf(c.Err, "%d runs, no violation; the reports are in %s\n", done, j.Out)
-	return nil
+	fmt.Fprintf(c.Err, "%s: %d runs, %d invalid, %d inconclusive; the reports are in %s\n",
+		all, done, count[verdict.Invalid], count[verdict.Inconclusive], j.Out)
+	return all, nil
 }
 
 // unmade returns the workloads that never ran.
@@ -254,12 +264,12 @@ func (j *jepsenCmd) runs(seed uint64) []campaign.Options {
 }
 
 // one performs a run and reports it.
-func (j *jepsenCmd) one(c *cli.Console, opts *campaign.Options) (ok bool, err error) {
+func (j *jepsenCmd) one(c *cli.Console, opts *campaign.Options) (v verdict.Verdict, err error) {
 	name := fmt.Sprintf("%s-%s-%d", time.Now().Format("20060102-150405"), opts.Workload, opts.Seed)
 	dir := filepath.Join(j.Out, name)
 	opts.Dir = filepath.Join(dir, "servers")
 	if err = os.MkdirAll(opts.Dir, 0o755); err != nil {
-		return false, err
+		return "", err
 	}
 	fmt.Fprintf(c.Err, "%s: %s, %s, faults: %s, seed %d\n", opts.Target.Name, opts.Workload, opts.For, cmpOr(opts.Nemesis), opts.Seed)
 	ctx, cancel := context.WithCancel(c.Ctx)
@@ -271,15 +281,12 @@ func (j *jepsenCmd) one(c *cli.Console, opts *campaign.Options) (ok bool, err er
 		if os.Remove(dir) != nil {
 			err = fmt.Errorf("%w\nthe servers' directories are in %s", err, opts.Dir)
 		}
-		return false, err
+		return "", err
 	}
 	if res.Left != nil {
 		fmt.Fprintln(c.Err, "quoll:", res.Left)
 	}
-	if err = j.report(c, res, dir); err != nil {
-		return false, err
-	}
-	return res.OK(), nil
+	return res.Verdict, j.report(c, res, dir)
 }
 
 func cmpOr(names []string) string {

@@ -7,12 +7,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/verdict"
 	"quoll/jepsen/campaign"
 	"quoll/jepsen/driver"
 	"quoll/jepsen/nemesis"
@@ -40,68 +40,68 @@ func (j *jepsenCmd) report(c *cli.Console, res *campaign.Result, dir string) err
 	if err != nil {
 		return err
 	}
-	run.Harness = cli.Commit()
-	if err = write(filepath.Join(dir, "report.html"), run, report.HTML); err != nil {
+	if err = writeReports(dir, run); err != nil {
 		return err
 	}
-	if err = write(filepath.Join(dir, "report.json"), run, report.JSON); err != nil {
-		return err
-	}
-	undecided := slices.ContainsFunc(res.Verdicts, func(v campaign.Verdict) bool { return v.Outcome == campaign.Undecided })
-	if !res.OK() || undecided || res.Options.Keep { // --judge may search for longer
+	if res.Verdict != verdict.Valid || res.Options.Keep { // --judge may search for longer
 		if err = write(filepath.Join(dir, "history.json.gz"), res.Record, func(w io.Writer, r *campaign.Record) error { return r.Write(w) }); err != nil {
 			return err
 		}
 	}
+	if !j.JSON {
+		f := res.Figures
+		fmt.Fprintf(c.Out, "%s %s: %.0f per second, p50 %.1f ms, p99 %.1f ms, longest gap %.2f s, in writes %.2f s, %d unknown, %d late, %d not sent, %d faults\n",
+			res.Options.Target.Name, cli.Printable(res.Version), f.PerSec, float64(f.P50)/1e3, float64(f.P99)/1e3,
+			float64(f.Gap)/1e6, float64(f.WriteGap)/1e6, f.Errors["unknown"], f.Late, f.Unsent, len(res.Faults))
+		for _, kind := range res.NeverDone() {
+			fmt.Fprintf(c.Out, "  never injected: %s\n", kind)
+		}
+	}
+	return j.print(c, run, dir)
+}
+
+func writeReports(dir string, run *report.Run) error {
+	run.Harness = cli.Commit()
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	return errors.Join(write(filepath.Join(dir, "report.html"), run, report.HTML), write(filepath.Join(dir, "report.json"), run, report.JSON))
+}
+
+// print prints the checks and the verdict of a run. dir holds its reports, if there are any.
+func (j *jepsenCmd) print(c *cli.Console, run *report.Run, dir string) error {
+	summary := run.Summary()
+	j.reports = append(j.reports, summary)
 	if j.JSON {
 		return json.NewEncoder(c.Out).Encode(run)
 	}
-	f := res.Figures
-	fmt.Fprintf(c.Out, "%s %s, %s: %d requests, %.0f per second, p50 %.1f ms, p99 %.1f ms, longest gap %.2f s, in writes %.2f s, %d unknown, %d late, %d not sent, %d faults\n",
-		res.Options.Target.Name, res.Version, res.Options.Workload, f.Asked, f.PerSec, float64(f.P50)/1e3, float64(f.P99)/1e3,
-		float64(f.Gap)/1e6, float64(f.WriteGap)/1e6, f.Errors["unknown"], f.Late, f.Unsent, len(res.Faults))
-	for _, kind := range res.NeverDone() {
-		fmt.Fprintf(c.Out, "  never injected: %s\n", kind)
+	if err := summary.WriteText(c.Out); err != nil || dir == "" {
+		return err
 	}
-	printVerdicts(c, res.Verdicts)
-	fmt.Fprintf(c.Out, "  report: %s\n", filepath.Join(dir, "report.html"))
-	return nil
+	return c.Printf("  report: %s\n", filepath.Join(dir, "report.html"))
 }
 
-// printVerdicts prints the results of the checks, with those that passed on one line.
-func printVerdicts(c *cli.Console, all []campaign.Verdict) {
-	var holds []string
-	for _, v := range all {
-		switch v.Outcome {
-		case campaign.Holds:
-			holds = append(holds, v.Check)
-		case campaign.NotApplicable:
-		default:
-			fmt.Fprintf(c.Out, "  %s %s: %s\n    Expected: %s\n", v.Check, v.Outcome, v.Why, v.Means)
-		}
-	}
-	fmt.Fprintf(c.Out, "  passed: %s\n", strings.Join(holds, " "))
-}
-
-// judge checks the history of an earlier run.
-func (j *jepsenCmd) judge(c *cli.Console) error {
+// judge checks the history of an earlier run. It writes reports only if it finds a violation.
+func (j *jepsenCmd) judge(c *cli.Console) (verdict.Verdict, error) {
 	f, err := os.Open(j.Judge)
 	if err != nil {
-		return err
+		return "", err
 	}
 	defer func() { _ = f.Close() }() // only read
 	r, err := campaign.ReadRecord(f)
 	if err != nil {
-		return fmt.Errorf("%s: %w", j.Judge, err)
+		return "", fmt.Errorf("%s: %s\n--judge reads the history.json.gz that quoll jepsen writes; "+
+			"use quoll check for histories from other tools", j.Judge, cli.Plain(err))
 	}
 	r.Strict = r.Strict || j.Strict
-	verdicts, _ := r.Judge(j.Search)
-	fmt.Fprintf(c.Out, "%s, %s, seed %d: %d requests\n", r.Target, r.Workload, r.Seed, len(r.History.Ops))
-	printVerdicts(c, verdicts)
-	if !campaign.Good(verdicts) {
-		return errors.New("the history shows a violation")
+	run, dir := r.Report(j.Search), ""
+	if run.Verdict == verdict.Invalid {
+		dir = filepath.Join(j.Out, fmt.Sprintf("%s-judge-%d", time.Now().Format("20060102-150405"), r.Seed))
+		if err = writeReports(dir, run); err != nil {
+			dir = ""
+		}
 	}
-	return nil
+	return run.Verdict, errors.Join(err, j.print(c, run, dir))
 }
 
 func write[T any](name string, what T, as func(io.Writer, T) error) error {

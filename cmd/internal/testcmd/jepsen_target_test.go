@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
+	"quoll/internal/verdict"
 	"quoll/jepsen/workload"
 )
 
@@ -27,7 +27,10 @@ func TestJepsenLeavesATargetAsItWas(t *testing.T) {
 	before := s.Must("ls -R /")
 	for _, target := range []string{s.Server, s.Server + "/tests"} {
 		code, out, errs := clitest.Do(t, "jepsen", "--target", target, "--workload", strings.Join(workload.Names(), ","), "--for", "400ms", "--session", "2s", "--out", t.TempDir())
-		require.Zero(t, code, "%s%s", out, errs)
+		// Runs this short may have too few operations, but nothing else may be held against them.
+		valid, short := strings.Count(out, "verdict: valid\n"), strings.Count(out, "verdict: inconclusive: too few successful operations")
+		require.Equal(t, len(workload.Names()), valid+short, "%s%s", out, errs)
+		require.Equal(t, 3*min(1, short), code, errs)
 		require.NotContains(t, errs, "cannot delete")
 		require.Equal(t, before, s.Must("ls -R /"))
 	}
@@ -40,7 +43,7 @@ func TestJepsenInterrupted(t *testing.T) {
 	c := clitest.Begin(t, "jepsen", "--target", s.Server, "--workload", "mixed", "--for", "1m", "--out", t.TempDir())
 	require.Eventually(t, func() bool { return strings.Count(s.Run("ls -R /").Out, "/quoll-jepsen-") > 5 }, 30*time.Second, 10*time.Millisecond)
 	c.Stop()
-	require.Equal(t, cli.ExitFailure, <-c.Code)
+	require.Equal(t, verdict.Inconclusive.ExitCode(), <-c.Code)
 	require.Equal(t, "zookeeper\n", s.Must("ls /"))
 }
 
@@ -49,7 +52,7 @@ func TestJepsenWithoutAServer(t *testing.T) {
 	server, nobody, out := clitest.StartServer(t), clitest.ClosedPort(t), t.TempDir()
 	began := time.Now()
 	code, _, errs := clitest.Do(t, "jepsen", "--target", server+","+nobody, "--for", "1m", "--out", out)
-	require.Equal(t, cli.ExitFailure, code)
+	require.Equal(t, verdict.ExitSetup, code)
 	require.Contains(t, errs, nobody+" is not serving: connect to "+nobody)
 	require.Less(t, time.Since(began), 10*time.Second)
 	reports, err := filepath.Glob(filepath.Join(out, "*", "report.html"))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -15,6 +16,7 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
+	"quoll/internal/verdict"
 	"quoll/jepsen/campaign"
 	"quoll/jepsen/check"
 	"quoll/jepsen/history"
@@ -38,72 +40,85 @@ func TestJepsenRefuses(t *testing.T) {
 	}
 }
 
-// A matrix that was cut short is not one that passed.
-func TestMatrixCutShort(t *testing.T) {
-	run := func(matrix string, length time.Duration, one func(n int, o *campaign.Options) (bool, error)) (made int, errs string, err error) {
-		var e bytes.Buffer
-		j := &jepsenCmd{Matrix: matrix, For: length, Out: "reports"}
-		runs := campaign.Matrix(matrix, campaign.Options{Servers: 3, Rate: 1}, 1, 20*time.Minute)
-		for i := range runs {
-			runs[i].For /= 1000
-		}
-		err = j.all(&cli.Console{Err: &e}, runs, func(o *campaign.Options) (bool, error) {
-			made++
-			return one(made, o)
-		})
-		return made, e.String(), err
-	}
-	good := func(int, *campaign.Options) (bool, error) { return true, nil }
-	slow := func(n int, o *campaign.Options) (bool, error) {
-		if n == 2 {
-			time.Sleep(200 * time.Millisecond)
-		}
-		return true, nil
-	}
-	made, errs, err := run(campaign.Quick, time.Hour, good)
-	require.NoError(t, err)
-	require.Equal(t, 6, made)
-	require.Contains(t, errs, "6 runs, no violation")
-
-	made, errs, err = run(campaign.Quick, 200*time.Millisecond, slow)
-	require.Equal(t, 2, made)
-	require.EqualError(t, err, "only 2 of 6 runs fit into 200ms: increase --for")
-	require.Contains(t, errs, "skipped for lack of time: bank lock watch registers")
-
-	made, errs, err = run(campaign.Full, 200*time.Millisecond, slow)
-	require.NoError(t, err, "a full one takes what time there is")
-	require.Equal(t, 2, made)
-	require.Contains(t, errs, "lack of time: counter")
-	require.NotContains(t, errs, "append")
-	require.Contains(t, errs, "2 runs, no violation")
-
-	_, _, err = run(campaign.Full, time.Millisecond, good)
-	require.EqualError(t, err, "1ms is too short for a run")
-
-	_, _, err = run(campaign.Full, time.Hour, func(n int, _ *campaign.Options) (bool, error) { return n != 2, nil })
-	require.ErrorContains(t, err, "1 of 20 runs found a violation")
-
-	made, _, err = run(campaign.Full, time.Hour, func(int, *campaign.Options) (bool, error) { return true, errors.New("harness") })
-	require.EqualError(t, err, "harness")
-	require.Equal(t, 1, made)
+// runMatrix performs a matrix whose runs are simulated by one, and returns the exit code.
+func runMatrix(t *testing.T, matrix string, length time.Duration, one func(n int, rest []campaign.Options) (verdict.Verdict, error)) (made, code int, errs string) {
+	t.Helper()
+	var e bytes.Buffer
+	c := &cli.Console{Ctx: t.Context(), Err: &e}
+	j := &jepsenCmd{Matrix: matrix, For: length, Out: "reports"}
+	runs := campaign.Matrix(matrix, campaign.Options{Servers: 3, Rate: 1}, 1, 20*time.Minute)
+	v, err := j.all(c, runs, func(*campaign.Options) (verdict.Verdict, error) {
+		made++
+		return one(made, runs[made:])
+	})
+	exit, _ := errors.AsType[cli.ExitCode](exitWith(c, v, err))
+	return made, int(exit), e.String()
 }
 
-// The history of a run that was kept is judged again, with the same outcome and exit code.
-func TestJudgeAgain(t *testing.T) {
-	h := &history.History{End: history.Moment{At: 9, Seq: 9}}
-	record := func(r *campaign.Record) string {
-		path := filepath.Join(t.TempDir(), "history.json.gz")
-		require.NoError(t, write(path, r, func(w io.Writer, r *campaign.Record) error { return r.Write(w) }))
-		return path
+// A matrix that was cut short is not one that passed.
+func TestMatrixCutShort(t *testing.T) {
+	two := func(n int, rest []campaign.Options) (verdict.Verdict, error) {
+		if n == 2 {
+			rest[0].For = 2 * time.Hour
+		}
+		return verdict.Valid, nil
 	}
-	code, out, errs := clitest.Do(t, "jepsen", "--judge", record(&campaign.Record{Target: "quoll", Workload: "set", Seed: 5, History: h}))
-	require.Zero(t, code, errs)
+	made, code, errs := runMatrix(t, campaign.Quick, time.Hour, two)
+	require.Equal(t, []int{2, 3}, []int{made, code})
+	require.Contains(t, errs, "only 2 of 6 runs fit into 1h0m0s: increase --for\ninconclusive: 2 runs")
+	require.Contains(t, errs, "skipped for lack of time: bank lock watch registers")
+
+	made, code, errs = runMatrix(t, campaign.Full, time.Hour, two)
+	require.Equal(t, []int{2, 0}, []int{made, code}, "a full one takes what time there is")
+	require.Contains(t, errs, "lack of time: counter")
+	require.NotContains(t, errs, "append")
+	require.Contains(t, errs, "\nvalid: 2 runs")
+
+	_, code, errs = runMatrix(t, campaign.Full, time.Millisecond, two)
+	require.Equal(t, 2, code)
+	require.Contains(t, errs, "1ms is too short for a run")
+}
+
+// Across runs, invalid outranks a setup error, which outranks inconclusive.
+func TestJepsenExitCodes(t *testing.T) {
+	for script, want := range map[string]int{"vvvvvv": 0, "v?vvvv": 3, "?x?vvv": 1, "?!": 2, "x!": 1} {
+		made, code, errs := runMatrix(t, campaign.Quick, time.Hour, func(n int, _ []campaign.Options) (verdict.Verdict, error) {
+			if script[n-1] == '!' {
+				return "", errors.New("harness")
+			}
+			return map[byte]verdict.Verdict{'v': verdict.Valid, 'x': verdict.Invalid, '?': verdict.Inconclusive}[script[n-1]], nil
+		})
+		require.Equal(t, []int{len(script), want}, []int{made, code}, "%s: %s", script, errs)
+	}
+}
+
+// The history of a run that was kept is checked again, with the same verdict and exit code.
+func TestJudgeAgain(t *testing.T) {
+	h, dir := &history.History{End: history.Moment{At: 9, Seq: 9}}, t.TempDir()
+	path := filepath.Join(dir, "history.json.gz")
+	judge := func(r *campaign.Record, flags ...string) (int, string, string) {
+		require.NoError(t, write(path, r, func(w io.Writer, r *campaign.Record) error { return r.Write(w) }))
+		return clitest.Do(t, append([]string{"jepsen", "--judge", path, "--out", dir}, flags...)...)
+	}
+	code, out, errs := judge(&campaign.Record{Target: "quoll", Workload: "set", Seed: 5, History: h})
+	require.Equal(t, 3, code, errs)
 	require.Contains(t, out, "quoll, set, seed 5: 0 requests")
+	require.Contains(t, out, "verdict: inconclusive: too few successful operations (0 writes, 0 reads")
+	require.NotContains(t, out, "passed")
+
 	bad := &campaign.Record{Target: "quoll", Workload: "set", History: h, Unserved: []check.Violation{{Check: "SERVE", Text: "server 2 ended by itself"}}}
-	code, out, errs = clitest.Do(t, "jepsen", "--judge", record(bad))
-	require.Equal(t, cli.ExitFailure, code)
+	code, out, _ = judge(bad)
+	require.Equal(t, 1, code)
 	require.Contains(t, out, "SERVE violated: server 2 ended by itself")
-	require.Contains(t, errs, "the history shows a violation")
+	_, page, _ := strings.Cut(out, "report: ")
+	require.FileExists(t, strings.TrimSpace(page))
+	_, out, _ = judge(bad, "--json")
+	require.Contains(t, out, `"verdict":"invalid","reason":"SERVE violated"`)
+
+	require.NoError(t, os.WriteFile(path, []byte(`{"history": {"ops": [{"type": "ok", "f": "read", "value": 2}]}}`), 0o600))
+	code, _, errs = clitest.Do(t, "jepsen", "--judge", path)
+	require.Equal(t, 2, code)
+	require.Contains(t, errs, "use quoll check")
 }
 
 // The command of a report, given to a shell, asks for the same run.

@@ -1,0 +1,106 @@
+package campaign
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"quoll/jepsen/history"
+	"quoll/transport/wire"
+)
+
+// minSuccesses is how many operations of each kind that a workload tests must succeed. It exceeds
+// the number of znodes in any workload's setup.
+const minSuccesses = 10
+
+// Kinds of evidence.
+const (
+	writes      = "writes"
+	reads       = "reads"
+	syncs       = "syncs"
+	updates     = "setData calls"
+	deletes     = "deletes"
+	multis      = "multis"
+	multiReads  = "multi-reads"
+	listings    = "getChildren calls"
+	sequentials = "sequential creates"
+	ephemerals  = "ephemeral creates"
+	events      = "watch events"
+)
+
+// required lists what each workload tests besides writes and reads.
+var required = map[string][]string{
+	"register":  {updates, syncs},
+	"registers": {updates, syncs},
+	"append":    {updates, syncs},
+	"counter":   {updates, syncs},
+	"set":       {listings},
+	"bank":      {multis, multiReads},
+	"queue":     {sequentials, listings, deletes},
+	"sequence":  {sequentials},
+	"lock":      {ephemerals, updates},
+	"election":  {ephemerals, updates},
+	"ephemeral": {ephemerals},
+	"watch":     {events},
+}
+
+// shortfall returns the reason, if any, why too few operations succeeded for the run to be valid.
+// The final survey does not count.
+func (r *Record) shortfall() []string {
+	count := map[string]int{events: len(r.History.Events)}
+	for i := range r.History.Ops {
+		if o := &r.History.Ops[i]; o.Client < r.Clients && succeeded(o) {
+			tally(&o.Op, count)
+		}
+	}
+	var short []string
+	for _, kind := range append([]string{writes, reads}, required[r.Workload]...) {
+		if count[kind] < minSuccesses {
+			short = append(short, fmt.Sprintf("%d %s", count[kind], kind))
+		}
+	}
+	if short == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("too few successful operations (%s; the workload needs %d of each)", strings.Join(short, ", "), minSuccesses)}
+}
+
+// succeeded reports whether an operation, and every part of it, returned without an error.
+func succeeded(o *history.Operation) bool {
+	return o.Known() && o.Result.Code == wire.OK &&
+		!slices.ContainsFunc(o.Result.Results, func(r history.Result) bool { return r.Kind == wire.OpError })
+}
+
+func tally(op *history.Op, count map[string]int) {
+	kinds := map[string]bool{
+		writes:      op.Kind.IsWrite() && op.Kind != wire.OpCloseSession,
+		reads:       slices.Contains([]wire.Op{wire.OpGetData, wire.OpExists, wire.OpGetChildren, wire.OpGetChildren2, wire.OpMultiRead}, op.Kind),
+		syncs:       op.Kind == wire.OpSync,
+		updates:     op.Kind == wire.OpSetData,
+		deletes:     op.Kind == wire.OpDelete,
+		multis:      op.Kind == wire.OpMulti,
+		multiReads:  op.Kind == wire.OpMultiRead,
+		listings:    op.Kind == wire.OpGetChildren || op.Kind == wire.OpGetChildren2,
+		sequentials: op.Mode.Sequential(),
+		ephemerals:  op.Mode.Ephemeral(),
+	}
+	for kind, is := range kinds {
+		if is {
+			count[kind]++
+		}
+	}
+}
+
+// runEvidence counts the replies that PROTOCOL examined and the servers that SERVE found serving.
+func (r *Record) runEvidence() map[string]int {
+	replies, serving := 0, map[int]bool{}
+	for i := range r.History.Ops {
+		if o := &r.History.Ops[i]; o.Known() {
+			replies++
+			if o.Client >= r.Clients { // the survey has one client per server
+				serving[o.Client] = true
+			}
+		}
+	}
+	return map[string]int{protocolName: replies, serveName: len(serving)}
+}

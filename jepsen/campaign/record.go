@@ -1,0 +1,108 @@
+package campaign
+
+import (
+	"bufio"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+
+	"quoll/jepsen/check"
+	"quoll/jepsen/driver"
+	"quoll/jepsen/history"
+)
+
+// Record holds all the evidence from a run. A saved record can be checked again later, for example
+// by improved checks.
+type Record struct {
+	Target   string
+	Workload string
+	Seed     uint64
+	Clients  int // workload clients; the clients of the final survey follow them
+	Strict   bool
+	History  *history.History
+	Faults   []driver.Fault    // PROTOCOL
+	Unserved []check.Violation // SERVE
+	Excused  []string          // why SERVE holds nevertheless
+	Checks   []string          `json:",omitempty"` // the checks to apply; nil means all
+	Doubts   []string          `json:",omitempty"` // why the run is inconclusive unless it shows a violation
+}
+
+// Write writes a record as compressed JSON.
+func (r *Record) Write(w io.Writer) error {
+	z := gzip.NewWriter(w)
+	return errors.Join(json.NewEncoder(z).Encode(r), z.Close())
+}
+
+// ReadRecord reads a record written by Write, compressed or not. It rejects any other JSON, which
+// would otherwise decode to a history in which nothing is wrong because nothing was understood.
+func ReadRecord(r io.Reader) (*Record, error) {
+	rec, err := decodeRecord(bufio.NewReader(r))
+	if err == nil {
+		err = validate(rec.History)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("campaign: invalid run record: %w", err)
+	}
+	return rec, nil
+}
+
+func decodeRecord(in *bufio.Reader) (*Record, error) {
+	head, _ := in.Peek(3) // the decoder reports a file that is too short
+	var text io.Reader = in
+	switch string(head) {
+	case "":
+		return nil, errors.New("the file is empty")
+	case "\x1f\x8b\x08":
+		z, err := gzip.NewReader(in)
+		if err != nil {
+			return nil, err
+		}
+		text = z
+	case "\xef\xbb\xbf":
+		_, _ = in.Discard(len(head)) // a byte order mark, already buffered
+	case "\xff\xfe{", "\xfe\xff\x00":
+		return nil, errors.New("the file is UTF-16: save it as UTF-8")
+	}
+	d, rec := json.NewDecoder(text), &Record{}
+	d.DisallowUnknownFields()
+	if err := d.Decode(rec); err != nil {
+		return nil, err
+	}
+	switch _, err := d.Token(); { // reading to the end also verifies gzip's checksum
+	case errors.Is(err, io.EOF):
+		return rec, nil
+	case err == nil:
+		return nil, errors.New("more data follows the record")
+	default:
+		return nil, err
+	}
+}
+
+// validate verifies what the checks assume of any recorded history.
+func validate(h *history.History) error {
+	if h == nil || h.End.Seq <= 0 {
+		return errors.New("it contains no history")
+	}
+	known := func(conn int) bool { return conn >= 0 && conn < len(h.Conns) }
+	var last history.Moment
+	for i := range h.Ops {
+		o := &h.Ops[i]
+		if !known(o.Conn) || !last.Before(o.Call) || h.End.Before(o.Call) || o.Known() && !o.Call.Before(o.Return) {
+			return fmt.Errorf("operation %d has no connection or is out of order", i+1)
+		}
+		last = o.Call
+	}
+	for i, e := range h.Events {
+		if !known(e.Conn) {
+			return fmt.Errorf("event %d has no connection", i+1)
+		}
+	}
+	for i, p := range h.Heards {
+		if !known(p.Conn) {
+			return fmt.Errorf("ping %d has no connection", i+1)
+		}
+	}
+	return nil
+}
