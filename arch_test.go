@@ -113,7 +113,7 @@ var layers = []layer{
 	{"internal/verdict", "", false},
 	{"jepsen/check", "internal/verdict jepsen/history jepsen/model transport/wire zab", false},
 	{"jepsen/sim", "internal/startup replica election internal/storage jepsen/check jepsen/history jepsen/model jepsen/shrink jepsen/workload log log/vfs membership session " +
-		"transport/jute transport/wire tree zab zab/zabtest", false},
+		"properties transport/jute transport/wire tree zab zab/zabtest", false},
 	{"jepsen/shrink", "", true},
 	{"jepsen/shell", ". config election tree jepsen/certificates jepsen/check jepsen/driver jepsen/history jepsen/shrink jepsen/sim jepsen/workload log log/vfs secure transport/admin transport/memnet zab", false},
 	{"jepsen/workload", "jepsen/history transport/wire zab", false},

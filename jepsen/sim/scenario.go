@@ -4,10 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"quoll/log"
 	"quoll/tree"
@@ -17,10 +14,14 @@ import (
 
 // scenario is a script that is being played.
 type scenario struct {
-	w       *World
-	tracer  Tracer
-	clients map[string]*scriptClient
-	frozen  map[*server]*tree.View // snapshots that are begun
+	w        *World
+	tracer   Tracer
+	clients  map[string]*scriptClient
+	frozen   map[*server]*tree.View // snapshots that are begun
+	params   map[string]string
+	reserved map[string]bool // words that cannot be names
+	planned  bool            // the world follows a plan
+	ended    bool            // converge has run
 
 	// The outcome of the command.
 	output   []string
@@ -31,6 +32,17 @@ type scenario struct {
 	shown        []string
 	incarnations map[*server]uint64
 	served       map[*server]bool
+}
+
+func newScenario(tracer Tracer) *scenario {
+	p := &scenario{
+		tracer: tracer, clients: map[string]*scriptClient{}, frozen: map[*server]*tree.View{}, params: map[string]string{},
+		reserved: map[string]bool{"param": true, "plan": true, "each": true, "all": true, "leader": true},
+	}
+	for name := range statements {
+		p.reserved[name] = true
+	}
+	return p
 }
 
 // say adds a line to the outcome. It counts a line that repeats.
@@ -44,109 +56,54 @@ func (p *scenario) say(format string, args ...any) {
 	p.output, p.repeated, p.again = append(p.output, text), text, 1
 }
 
-// command is a line of a script.
-type command struct {
-	name    string
-	servers []*server
-	words   []string          // all others, in order
-	values  map[string]string // key=value
-}
-
-func (c *command) has(word string) bool { return slices.Contains(c.words, word) }
-
-// number returns the value of a key, or another.
-func (c *command) number(key string, otherwise int) int {
-	v, ok := c.values[key]
-	if !ok {
-		return otherwise
-	}
-	n, err := strconv.Atoi(v)
-	if err != nil {
-		panic(fmt.Sprintf("%s=%s: not a number", key, v))
-	}
-	return n
-}
-
-// time returns the last word, a duration, in µs.
-func (c *command) time() (int64, error) {
-	if len(c.words) == 0 {
-		return 0, errors.New("expected a duration")
-	}
-	d, err := time.ParseDuration(c.words[len(c.words)-1])
-	return d.Microseconds(), err
-}
-
-// parse takes a line apart. A word that is the letter of a server names it.
-func (p *scenario) parse(line string) *command {
-	words := strings.Fields(line)
-	c := &command{name: words[0], values: map[string]string{}}
-	for _, word := range words[1:] {
-		key, value, pair := strings.Cut(word, "=")
-		switch {
-		case pair:
-			c.values[key] = value
-		case p.w != nil && len(word) == 1 && word[0] >= 'A' && int(word[0]-'A') < len(p.w.servers):
-			c.servers = append(c.servers, p.w.servers[word[0]-'A'])
-		default:
-			c.words = append(c.words, word)
-		}
-	}
-	return c
-}
-
-// do carries out a line and gathers what came of it.
+// do executes a line and collects its outcome.
 func (p *scenario) do(line string) (err error) {
 	p.output, p.repeated = nil, ""
-	c := p.parse(line)
-	switch handle, known := scenarioCommands[c.name]; {
-	case c.name == "ensemble":
-		p.build(c)
-	case p.w == nil:
-		return errors.New("no ensemble has been declared yet")
-	case known:
-		err = handle(p, c)
-	case p.clients[c.name] != nil:
-		err = p.clients[c.name].do(line)
-	default:
-		return errors.New("unknown command or client")
+	if line, err = p.substitute(uncommented(line)); err != nil || line == "" {
+		return err
 	}
-	if err == nil && c.name != "converge" {
+	if err = p.dispatch(line); err != nil || p.w == nil {
+		return err
+	}
+	if !p.ended {
 		p.changes()
 	}
-	if err == nil && p.w.broken != nil {
-		err = p.w.broken
+	if p.w.broken != nil {
+		return p.w.broken
 	}
-	return err
+	return nil
 }
 
-var scenarioCommands map[string]func(*scenario, *command) error
-
-func init() { // a map literal would refer to itself
-	scenarioCommands = map[string]func(*scenario, *command) error{
-		"start": each((*scenario).start), "run": (*scenario).run, "await": (*scenario).await,
-		"show": (*scenario).show, "tree": (*scenario).trees, "sessions": (*scenario).sessions,
-		"files": each((*scenario).files), "converge": (*scenario).converge,
-		"crash": (*scenario).crash, "hang": each(func(_ *scenario, s *server) error { s.faults.hungDisk = true; return nil }),
-		"unhang": each(func(_ *scenario, s *server) error { s.unhang(); return nil }),
-		"fill":   each(func(_ *scenario, s *server) error { s.faults.full = true; return nil }),
-		"free":   each(func(_ *scenario, s *server) error { s.faults.full = false; return nil }),
-		"fail":   (*scenario).failSync, "snapshot": (*scenario).snapshot,
-		"rot": (*scenario).damage, "empty": (*scenario).damage, "remove": (*scenario).damage,
-		"quarantine": each((*scenario).quarantine), "wipe": each((*scenario).wipe),
-		"pause": (*scenario).pause, "clock": (*scenario).clock,
-		"isolate": each((*scenario).isolate), "heal": func(p *scenario, _ *command) error { p.heal(); return nil },
-		"hold": (*scenario).hold, "release": (*scenario).hold, "break": (*scenario).breakLink, "slow": (*scenario).slow,
-		"client": (*scenario).client, "oracle": (*scenario).decide,
-		"list": (*scenario).list, "reconfig": (*scenario).reconfig, "members": (*scenario).members,
+// dispatch parses a line and calls its handler.
+func (p *scenario) dispatch(line string) error {
+	words := strings.Fields(line)
+	name := words[0]
+	rest := strings.TrimPrefix(line, name)
+	st, known := statements[name]
+	switch {
+	case p.ended:
+		return errors.New("converge must be the last statement")
+	case name == "param":
+		return p.define(line)
+	case name == "plan":
+		return p.replay(rest)
+	case p.clients[name] != nil:
+		return p.clients[name].do(rest)
+	case !known:
+		return fmt.Errorf("unknown statement or client %q", name)
+	case p.w == nil && name != "ensemble":
+		return errors.New("no ensemble has been declared yet")
 	}
+	c, err := p.parse(words, st.usage)
+	if err != nil {
+		return err
+	}
+	return st.do(p, c)
 }
 
 // each does something for each server that is named.
 func each(do func(*scenario, *server) error) func(*scenario, *command) error {
 	return func(p *scenario, c *command) error {
-		if len(c.servers) == 0 {
-			return errors.New("expected a server")
-		}
 		for _, s := range c.servers {
 			if err := do(p, s); err != nil {
 				return err
@@ -158,7 +115,10 @@ func each(do func(*scenario, *server) error) func(*scenario, *command) error {
 
 // build makes a world in which nothing happens by chance: where the lower bound of a latency is above
 // the upper one, nothing is drawn.
-func (p *scenario) build(c *command) {
+func (p *scenario) build(c *command) error {
+	if p.w != nil {
+		return errDeclared
+	}
 	voters, observers, spares := c.number("voters", 3), c.number("observers", 0), c.number("spares", 0)
 	plan := Plan{
 		Seed: 1, Voters: voters, Observers: observers, Spares: spares, Workload: "mixed",
@@ -169,14 +129,22 @@ func (p *scenario) build(c *command) {
 		SnapCount: 1_000_000, SnapRetain: c.number("retain", 3), SegmentBytes: int64(c.number("segment", 16<<10)),
 		SnapPieces: int64(c.number("pieces", 0)), SessionMs: int32(c.number("session", 2000)), Pipeline: 1 << 20, PauseFactor: 100,
 	}
-	p.w = newWorld(plan, p.tracer)
-	p.shown, p.incarnations, p.served = make([]string, len(p.w.servers)), map[*server]uint64{}, map[*server]bool{}
-	for i, s := range p.w.servers {
+	p.enter(plan)
+	for _, s := range p.w.servers {
 		s.faults.keepDown = 1
-		p.shown[i] = zabtest.Name(s.id) + " is down"
 	}
 	p.w.net.start()
 	p.w.nemesis.start(p.w)
+	return nil
+}
+
+// enter creates the scenario's world, with all servers down.
+func (p *scenario) enter(plan Plan) {
+	p.w = newWorld(plan, p.tracer)
+	p.incarnations, p.served = map[*server]uint64{}, map[*server]bool{}
+	for _, s := range p.w.servers {
+		p.shown = append(p.shown, describeServer(s))
+	}
 }
 
 // start starts a process. A log that cannot be read is refused as production refuses it, with its words.
@@ -215,19 +183,13 @@ func (p *scenario) start(s *server) error {
 }
 
 func (p *scenario) run(c *command) error {
-	us, err := c.time()
-	if err == nil {
-		p.w.until(p.w.now + us)
-	}
-	return err
+	p.w.until(p.w.now + c.micros("TIME"))
+	return nil
 }
 
 // await lets time pass until a server comes to a phase, so that what follows strikes there.
 func (p *scenario) await(c *command) error {
 	phases := map[string]zab.Phase{"discovery": zab.Discovery, "synchronization": zab.Synchronization, "broadcast": zab.Broadcast}
-	if len(c.servers) != 1 || len(c.words) != 1 || phases[c.words[0]] == 0 {
-		return errors.New("expected a server and a phase")
-	}
 	s := c.servers[0]
 	in := func() bool { return s.up && s.peer.Zab().Phase() == phases[c.words[0]] }
 	p.awhile(in)
@@ -243,6 +205,22 @@ func (p *scenario) converge(*command) error {
 	for _, view := range p.frozen {
 		view.Release()
 	}
+	p.ended = true
+	if p.planned {
+		w.finish()
+	} else {
+		p.recoverAll()
+	}
+	if w.broken != nil {
+		return w.broken
+	}
+	p.say("%d requests were answered, %d txns committed, and all checks hold", p.answers(), len(w.record.Commits))
+	return nil
+}
+
+// recoverAll ends every fault, waits for the servers to converge, and checks the history.
+func (p *scenario) recoverAll() {
+	w := p.w
 	w.faultsOver = true
 	for _, s := range w.servers {
 		w.core.Add(s.id)
@@ -263,11 +241,6 @@ func (p *scenario) converge(*command) error {
 		p.sayTrees()
 	}
 	w.judge()
-	if w.broken != nil {
-		return w.broken
-	}
-	p.say("%d requests were answered, %d txns committed, and all checks hold", p.answers(), len(w.record.Commits))
-	return nil
 }
 
 func (p *scenario) answers() (n int) {
@@ -284,7 +257,7 @@ func (p *scenario) owner(id zab.SessionID) string {
 	for _, c := range p.w.clients {
 		for i := range p.w.record.Conns {
 			if conn := &p.w.record.Conns[i]; conn.Client == c.id && conn.Session == id {
-				return c.gen.(*scriptClient).name
+				return c.name()
 			}
 		}
 	}

@@ -24,6 +24,14 @@ type scriptClient struct {
 	last  int64
 }
 
+// name returns the name by which a scenario refers to the client.
+func (c *client) name() string {
+	if d, ok := c.gen.(*scriptClient); ok {
+		return d.name
+	}
+	return "client " + itoa(int64(c.id))
+}
+
 // commandTimeoutUs is how long a command of a client waits for its answer.
 const commandTimeoutUs = 3_000_000
 
@@ -69,10 +77,10 @@ func (d *scriptClient) Lost() { d.p.say("%s: the session is over", d.name) }
 
 // client makes a client and connects it.
 func (p *scenario) client(c *command) error {
-	if len(c.words) < 2 || len(c.servers) != 1 {
-		return errors.New("expected a client and a server")
+	name := c.values["NAME"]
+	if p.clients[name] != nil || p.reserved[name] {
+		return fmt.Errorf("the name %s is taken", name)
 	}
-	name := c.words[0]
 	d := &scriptClient{p: p, name: name, count: map[string]int{}}
 	cl := &client{w: p.w, id: len(p.w.clients), gen: d, nextXid: 1, partners: []zab.ServerID{c.servers[0].id}}
 	d.c = cl
@@ -110,16 +118,31 @@ func (p *scenario) awhile(ok func() bool) {
 	}
 }
 
-// do carries out a line of the script that begins with the client's name.
+// parse parses what follows a client's name, or one operation of a multi.
+func (d *scriptClient) parse(line string) (*command, error) {
+	words := strings.Fields(line)
+	if len(words) == 0 {
+		return nil, errors.New("expected an operation, such as get /a")
+	}
+	if words[0] == "multi" {
+		return &command{name: "multi"}, nil
+	}
+	usage, known := clientSyntax[words[0]]
+	if !known {
+		return nil, fmt.Errorf("unknown operation %q", words[0])
+	}
+	return d.p.parse(words, usage)
+}
+
+// do executes what follows the client's name on a line.
 func (d *scriptClient) do(line string) error {
-	line = strings.TrimSpace(strings.TrimPrefix(line, d.name))
-	line, async := strings.CutSuffix(line, "&")
-	c := d.p.parse(line)
+	line, async := strings.CutSuffix(strings.TrimSpace(line), "&")
+	c, err := d.parse(line)
+	if err != nil {
+		return err
+	}
 	switch c.name {
 	case "to":
-		if len(c.servers) != 1 {
-			return errors.New("expected a server")
-		}
 		d.c.partners = []zab.ServerID{c.servers[0].id}
 		if d.c.silent {
 			return nil
@@ -146,6 +169,9 @@ func (d *scriptClient) do(line string) error {
 		d.c.redial()
 		return d.joins()
 	case "auth":
+		if !d.c.joined {
+			return errNotConnected
+		}
 		d.c.authenticate()
 		return nil
 	case "wait":
@@ -155,14 +181,19 @@ func (d *scriptClient) do(line string) error {
 	return d.asks(c, line, async)
 }
 
+var errNotConnected = errors.New("the client is not connected")
+
 // asks sends an operation, n times if that is wanted, and waits for the answers.
 func (d *scriptClient) asks(c *command, line string, async bool) error {
 	op, err := d.op(c, line)
 	if err != nil {
 		return err
 	}
-	if !d.c.joined {
-		return errors.New("the client is not connected")
+	switch {
+	case op.Kind == wire.OpCheck:
+		return errors.New("check is allowed only in a multi")
+	case !d.c.joined:
+		return errNotConnected
 	}
 	n := c.number("n", 1)
 	d.many = n > 1
@@ -200,32 +231,21 @@ var opKinds = map[string]wire.Op{
 
 // op reads an operation.
 func (d *scriptClient) op(c *command, line string) (history.Op, error) {
-	kind, ok := opKinds[c.name]
-	if !ok {
-		return history.Op{}, fmt.Errorf("unknown operation: %s", c.name)
-	}
+	kind := opKinds[c.name]
 	o := history.Op{Kind: kind, Version: int32(c.number("version", -1)), Watch: c.has("watch")}
 	if kind == wire.OpMulti {
 		for part := range strings.SplitSeq(strings.TrimPrefix(line, "multi"), ";") {
-			inner, err := d.op(d.p.parse(part), "")
+			inner, err := d.step(part)
 			if err != nil {
 				return o, err
-			}
-			if inner.Kind == wire.OpCreate2 {
-				inner.Kind = wire.OpCreate
 			}
 			o.Ops = append(o.Ops, inner)
 		}
 		return o, nil
 	}
-	for _, word := range c.words {
-		switch {
-		case word == "watch" || word == "recursive" || word == "ephemeral" || word == "sequential" || word == "container":
-		case strings.HasPrefix(word, "/"):
-			o.Path = word
-		default:
-			o.Data = []byte(word)
-		}
+	o.Path = c.values["PATH"]
+	if data, ok := c.values["WORD"]; ok {
+		o.Data = []byte(data)
 	}
 	if kind == wire.OpSync && o.Path == "" {
 		o.Path = "/"
@@ -237,13 +257,29 @@ func (d *scriptClient) op(c *command, line string) (history.Op, error) {
 		o.Path += strings.Repeat("x", n)
 	}
 	if kind == wire.OpCreate2 {
-		return o, d.created(c, &o)
+		d.created(c, &o)
 	}
 	return o, nil
 }
 
+// step reads one operation of a multi.
+func (d *scriptClient) step(text string) (history.Op, error) {
+	c, err := d.parse(text)
+	if err != nil {
+		return history.Op{}, err
+	}
+	if !slices.Contains([]string{"create", "set", "delete", "check"}, c.name) || c.values["n"] != "" {
+		return history.Op{}, errors.New("a multi consists of create, set, delete and check, without n=")
+	}
+	o, err := d.op(c, "")
+	if o.Kind == wire.OpCreate2 {
+		o.Kind = wire.OpCreate
+	}
+	return o, err
+}
+
 // created fills in what only a create has.
-func (d *scriptClient) created(c *command, o *history.Op) error {
+func (d *scriptClient) created(c *command, o *history.Op) {
 	if o.Data == nil {
 		o.Data = []byte{}
 	}
@@ -257,17 +293,14 @@ func (d *scriptClient) created(c *command, o *history.Op) error {
 	case s:
 		o.Mode = wire.PersistentSequential
 	}
-	switch acl, given := c.values["acl"]; {
-	case !given:
-		o.ACL = wire.OpenACL
-	case acl == "auth":
+	switch c.values["acl"] {
+	case "auth":
 		o.ACL = []wire.ACL{{Perms: wire.PermAll, Scheme: zab.SchemeAuth}}
-	case acl == "read":
+	case "read":
 		o.ACL = []wire.ACL{{Perms: wire.PermRead, Scheme: zab.SchemeWorld, ID: "anyone"}}
 	default:
-		return fmt.Errorf("acl=%s: must be auth or read", acl)
+		o.ACL = wire.OpenACL
 	}
-	return nil
 }
 
 // describeOp is an operation in the words of scripts.

@@ -189,27 +189,33 @@ func (p *scenario) wipe(s *server) error {
 }
 
 func (p *scenario) pause(c *command) error {
-	us, err := c.time()
 	for _, s := range c.servers {
-		s.pause(us)
+		s.pause(c.micros("TIME"))
 	}
-	return err
+	return nil
 }
 
 func (p *scenario) clock(c *command) error {
-	us, err := c.time()
 	for _, s := range c.servers {
-		s.faults.wallMs += us / 1000
+		s.faults.wallMs += c.micros("OFFSET") / 1000
 	}
-	return err
+	return nil
 }
 
 // isolate holds back all that a server says and hears, elections and links alike.
-func (p *scenario) isolate(s *server) error {
-	for _, o := range p.w.servers {
-		for _, lane := range both {
-			p.w.net.block(lane, s.id, o.id)
-			p.w.net.block(lane, o.id, s.id)
+func (p *scenario) isolate(s *server) error { return p.partition(&command{servers: []*server{s}}) }
+
+// partition holds back all traffic between some servers and the rest.
+func (p *scenario) partition(c *command) error {
+	for _, s := range c.servers {
+		for _, o := range p.w.servers {
+			if slices.Contains(c.servers, o) {
+				continue
+			}
+			for _, lane := range both {
+				p.w.net.block(lane, s.id, o.id)
+				p.w.net.block(lane, o.id, s.id)
+			}
 		}
 	}
 	return nil
@@ -230,13 +236,8 @@ func (p *scenario) heal() {
 	}
 }
 
-var errTwo = errors.New("expected a source and a destination server")
-
 // hold keeps what one server sends another on their links, not in elections.
 func (p *scenario) hold(c *command) error {
-	if len(c.servers) != 2 {
-		return errTwo
-	}
 	if c.name == "hold" {
 		p.w.net.block(linkLane, c.servers[0].id, c.servers[1].id)
 	} else {
@@ -246,9 +247,6 @@ func (p *scenario) hold(c *command) error {
 }
 
 func (p *scenario) breakLink(c *command) error {
-	if len(c.servers) != 2 {
-		return errTwo
-	}
 	for _, l := range slices.Clone(p.w.net.links) {
 		a, b := l.ends[0].s, l.ends[1].s
 		if slices.Contains(c.servers, a) && slices.Contains(c.servers, b) {
@@ -259,15 +257,8 @@ func (p *scenario) breakLink(c *command) error {
 }
 
 func (p *scenario) slow(c *command) error {
-	us, err := c.time()
-	if err == nil && len(c.servers) != 2 {
-		err = errTwo
-	}
-	if err != nil {
-		return err
-	}
 	way := p.w.net.way(c.servers[0].id, c.servers[1].id)
-	way.slow, way.slowTo = us, 1<<62
+	way.slow, way.slowTo = c.micros("TIME"), 1<<62
 	way.late(way.slowTo)
 	return nil
 }

@@ -38,7 +38,7 @@ func (p *scenario) list(c *command) error {
 
 // reconfig asks a server for other members, and does not wait.
 func (p *scenario) reconfig(c *command) error {
-	if len(c.servers) != 1 || !c.servers[0].up || !c.servers[0].peer.Serving() {
+	if !c.servers[0].up || !c.servers[0].peer.Serving() {
 		return errors.New("expected a server that is serving")
 	}
 	cfg := c.ensemble()

@@ -156,7 +156,7 @@ func brief(b []byte) []byte {
 // sessions says who has a session, and which.
 func (p *scenario) sessions(*command) error {
 	for _, c := range p.w.clients {
-		p.say("%s has session %x", c.gen.(*scriptClient).name, c.session)
+		p.say("%s has session %x", c.name(), c.session)
 	}
 	return nil
 }

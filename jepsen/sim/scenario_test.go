@@ -1,6 +1,7 @@
 package sim_test
 
 import (
+	"bytes"
 	"flag"
 	"os"
 	"path/filepath"
@@ -23,6 +24,7 @@ func TestScenarios(t *testing.T) {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".scenario"), func(t *testing.T) {
 			script, err := os.ReadFile(path)
 			require.NoError(t, err)
+			require.Contains(t, string(script), "\nconverge\n", "only converge checks the history")
 			transcript, err := sim.Play(string(script), nil)
 			require.NoError(t, err, "%s", transcript)
 			if rewrite {
@@ -106,23 +108,43 @@ func firstParagraph(t *testing.T, path string) string {
 func TestScenarioFaults(t *testing.T) {
 	const begin = "ensemble voters=3\nstart A B C\nrun 1s\nclient c1 at A\n"
 	for script, fault := range map[string]string{
-		"":                            "must end with converge",
-		begin:                         "must end with converge",
-		"start A\nconverge":           "no ensemble has been declared",
-		begin + "stop A\nconverge":    "unknown command",
-		begin + "start\nconverge":     "expected a server",
-		begin + "start A\nconverge":   "A is running",
-		begin + "run\nconverge":       "expected a duration",
-		begin + "run fast\nconverge":  "invalid duration",
-		begin + "c1 fly /a\nconverge": "unknown operation",
-		begin + "c2 get /a\nconverge": "unknown command or client",
-		begin + "wipe A\nconverge":    "the server is running",
-		begin + "hold A\nconverge":    "expected a source",
-		begin + "await A B\nconverge": "expected a server and a phase",
-		begin + "rot A log\nconverge": "A is running",
-		begin + "crash A B C\nconverge extra words are not looked at\n": "must end with converge",
-		"each n=3..1\n" + begin + "converge":                            "must be ascending",
-		"each n=2..4\n" + begin + "c1 create /a n=$nx\nconverge":        "not a number",
+		"# nothing\n": "the scenario is empty",
+		"start A":     `line 1: "start A": no ensemble has been declared`,
+		"\nensemble servers=5 quorum=2 latency=40":       `line 2: "ensemble servers=5 quorum=2 latency=40": unknown option "servers"` + "\nusage: ensemble [voters=",
+		"ensemble voters=0":                              `voters must be a number from 1 to 26, not "0"`,
+		"ensemble voters=3 voters=5":                     "voters is given twice",
+		"ensemble\n  start A":                            `line 2: "start A": remove the indentation`,
+		begin + "  c1 get /a":                            "remove the indentation",
+		begin + "  an outcome\nstop A":                   `line 6: "stop A": unknown statement or client "stop"`,
+		begin + "ensemble":                               "already declared",
+		begin + "start":                                  "expected a server",
+		begin + "start A":                                "A is running",
+		begin + "crash D":                                `expected a server of this ensemble, not "D"`,
+		begin + "crash A powr":                           `unknown word "powr"`,
+		begin + "crash all\ncrash leader":                "there is no leader now",
+		begin + "run":                                    "expected a duration",
+		begin + "run 40":                                 `expected a duration such as 200ms, up to 1h, not "40"`,
+		begin + "run -1s":                                "expected a duration",
+		begin + "c1":                                     "expected an operation",
+		begin + "c1 fly /a":                              "unknown operation",
+		begin + "c1 get a":                               "expected a path",
+		begin + "c1 create /a x ephemerl":                `unknown word "ephemerl"`,
+		begin + "c1 multi set /a; get /a":                "a multi consists of",
+		begin + "c1 multi set /a;":                       "expected an operation",
+		begin + "c2 get /a":                              "unknown statement or client",
+		begin + "client run at A":                        "the name run is taken",
+		begin + "wipe A":                                 "the server is running",
+		begin + "hold A":                                 "expected a server",
+		begin + "await A B":                              "expected discovery or synchronization or broadcast",
+		begin + "rot A log":                              "A is running",
+		begin + "list A voters=ABZ":                      "voters must be a list of servers",
+		begin + "converge now":                           `unknown word "now"`,
+		begin + "converge\nshow":                         "converge must be the last statement",
+		begin + "run $time":                              "unknown parameter $time",
+		"param a=1\nparam a=2":                           "declared twice",
+		"each n=3..1\n" + begin:                          "expected one ascending range",
+		"each m=1..3\n" + begin:                          "expected one ascending range",
+		"each n=2..4\n" + begin + "c1 create /a n=${n}x": `n=2: line 6: "c1 create /a n=${n}x": n must be a number from 1 to 100000, not "2x"`,
 		// The log is gone, and with it what A had acknowledged, and the file that says so: nobody can notice
 		// but who remembers.
 		begin + "c1 create /a\ncrash A\nremove A log\nremove A directories\nstart A\nconverge": "I-RECOVER",
@@ -141,4 +163,34 @@ func TestScenarioIsTraced(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, string(script), transcript)
 	require.NotEmpty(t, steps.Steps)
+}
+
+// Files work as editors save them, and a word that looks like a server can be data.
+func TestScenarioFiles(t *testing.T) {
+	const script = "param data=A\nensemble # three voters\nstart all\nrun 1s\nclient c1 at leader\nc1 create /a $data\nc1 get /a"
+	wide := []byte{0xff, 0xfe}
+	for _, r := range script {
+		wide = append(wide, byte(r), 0)
+	}
+	for _, file := range []string{script, "\ufeff" + strings.ReplaceAll(script, "\n", "\r\n"), strings.ReplaceAll(script, "\n", "\r"), string(wide)} {
+		text, err := sim.ReadScenario([]byte(file))
+		require.NoError(t, err)
+		transcript, err := sim.Play(text, nil)
+		require.NoError(t, err)
+		require.Contains(t, transcript, `c1: get /a: "A"`)
+	}
+}
+
+// A plan that is read as a scenario takes exactly the steps that it takes on its own.
+func TestPlanAsScenario(t *testing.T) {
+	plan := sim.Draw(5, sim.Limits{Voters: [2]int{3, 3}, FaultUs: 500_000, Faults: []string{"kill", "links"}})
+	var file bytes.Buffer
+	require.NoError(t, sim.WritePlan(&file, &plan))
+	script, err := sim.ReadScenario(file.Bytes())
+	require.NoError(t, err)
+	var want, got sim.Recording
+	sim.Run(plan, &want)
+	_, err = sim.Play(script, &got)
+	require.NoError(t, err)
+	require.Equal(t, want.Steps, got.Steps)
 }

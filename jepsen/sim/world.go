@@ -138,6 +138,12 @@ func newWorld(plan Plan, tracer Tracer) *World {
 
 // run is the whole life of the world.
 func (w *World) run() {
+	w.begin()
+	w.finish()
+}
+
+// begin schedules the servers' first start and the faults of the plan.
+func (w *World) begin() {
 	for i, s := range w.servers {
 		w.after(int64(i)*w.between(0, 20_000), s.boot)
 	}
@@ -149,7 +155,11 @@ func (w *World) run() {
 	if len(w.plan.Weights) > 0 {
 		w.cover.Add("weights count")
 	}
-	w.until(w.plan.FaultUs)
+}
+
+// finish runs the rest of the fault phase, heals the core and checks the history.
+func (w *World) finish() {
+	w.until(max(w.now, w.plan.FaultUs))
 	w.heal()
 	w.converge(w.sessionsWork, w.checkPace, w.sessionsEnd, w.checkEmptyQueues)
 	w.judge()

@@ -24,7 +24,9 @@ func (*idleCmd) Examples() string {
 func (*simCmd) Examples() string {
 	return `quoll sim --seeds 1-1000 --servers 3-5
 # Minimize a failing run.
-quoll sim --seed 42 --shrink`
+quoll sim --seed 42 --shrink
+# Play a scenario, step by step.
+quoll sim crash.scenario --trace`
 }
 
 // Examples implements cli.Command.

@@ -20,6 +20,8 @@ import (
 
 // simCmd runs simulated ensembles under faults and checks them.
 type simCmd struct {
+	File string `arg:"" optional:"" type:"path" help:"Play this scenario and print the outcome of each statement."`
+
 	Seeds string `xor:"what" placeholder:"A-B" help:"Run seeds A to B, or random+N for N seeds from a random start, which is printed. Default: random+1000, or as many as --for allows."`
 	Seed  string `xor:"what" placeholder:"N" help:"Run one seed; random picks one and prints it."`
 	Plan  string `xor:"what" type:"path" placeholder:"FILE" help:"Run a plan file written by --shrink."`
@@ -33,7 +35,7 @@ type simCmd struct {
 	Workers   int           `placeholder:"N" help:"Number of concurrent runs. Default: one per CPU."`
 	Stop      bool          `help:"Stop at the first failing seed."`
 
-	Trace     bool          `help:"Print each step of a run and write the trace to files. Requires --seed or --plan."`
+	Trace     bool          `help:"Print each step of a run and write the trace to files. Requires a scenario, --seed or --plan."`
 	Out       string        `type:"path" placeholder:"DIR" help:"Output directory for the .jsonl, .shiviz and .viewer.json files of --trace and the plan of --shrink. Default: sim-traces for traces, the working directory for plans."`
 	Shrink    bool          `help:"Minimize the first failing run and write its plan to a file."`
 	ShrinkFor time.Duration `default:"2m" placeholder:"TIME" help:"Time limit for --shrink."`
@@ -72,6 +74,9 @@ func (s *simCmd) Validate() error {
 			return fmt.Errorf("--checks %s: unknown check; the checks are %s", name, strings.Join(sim.Checks(), " "))
 		}
 	}
+	if s.File != "" {
+		return s.validateScenario()
+	}
 	one := s.Seed != "" || s.Plan != ""
 	switch {
 	case s.Workload != "" && !slices.Contains(workload.Names(), s.Workload):
@@ -79,7 +84,7 @@ func (s *simCmd) Validate() error {
 	case s.For < 0 || s.Workers < 0 || s.ShrinkFor <= 0:
 		return errors.New("--for, --workers and --shrink-for must be positive")
 	case s.Trace && !one:
-		return errors.New("--trace requires --seed or --plan")
+		return errors.New("--trace requires a scenario, --seed or --plan")
 	case s.Trace && s.JSON:
 		return errors.New("--trace and --json cannot be combined; --trace already writes the steps as JSON")
 	case s.Plan != "" && (s.Servers != "" || s.Faults != nil || s.Workload != "" || s.Checks != nil):
@@ -167,6 +172,9 @@ func (s *simCmd) Run(c *cli.Console) error {
 		}
 	}
 	r := &simReport{simCmd: s, Console: c}
+	if s.File != "" {
+		return r.scenario()
+	}
 	if s.Plan != "" {
 		text, err := os.ReadFile(s.Plan)
 		if err != nil {

@@ -75,13 +75,9 @@ func (r *simReport) one(plan sim.Plan) error {
 		tracer = sim.Tracers{&transcript, &recording}
 	}
 	begin := time.Now()
-	end := make(chan *sim.Result, 1)
-	go func() { end <- sim.Run(plan, tracer) }() // in its own goroutine, because it cannot be interrupted
 	var res *sim.Result
-	select {
-	case res = <-end:
-	case <-r.Ctx.Done():
-		return r.Ctx.Err()
+	if err := interruptible(r.Ctx, func() { res = sim.Run(plan, tracer) }); err != nil {
+		return err
 	}
 	if transcript.Err != nil {
 		return transcript.Err
@@ -91,7 +87,7 @@ func (r *simReport) one(plan sim.Plan) error {
 		Hash: res.Hash, Cover: res.Cover,
 	}
 	if r.Trace {
-		if err := r.files(plan, recording.Steps, res); err != nil {
+		if err := r.files(fmt.Sprintf("seed-%d", plan.Seed), recording.Steps, sim.NewView(plan, recording.Steps, res)); err != nil {
 			return err
 		}
 	}
@@ -110,23 +106,25 @@ func (r *simReport) one(plan sim.Plan) error {
 	return fmt.Errorf("seed %d failed: %s", plan.Seed, res.Violation.Check)
 }
 
-// files writes the trace of a run in all formats.
-func (r *simReport) files(plan sim.Plan, steps []sim.Step, res *sim.Result) error {
-	forms := []struct {
-		suffix string
-		write  func(w io.Writer) error
-	}{
-		{"jsonl", func(w io.Writer) error { return sim.WriteLines(w, steps) }},
-		{"shiviz", func(w io.Writer) error { return sim.WriteShiViz(w, steps) }},
-		{"viewer.json", func(w io.Writer) error { return sim.WriteView(w, sim.NewView(plan, steps, res)) }},
+// files writes the trace of a run in all formats. A scenario has no view.
+func (r *simReport) files(name string, steps []sim.Step, view *sim.View) error {
+	err := errors.Join(
+		r.write(name+".jsonl", func(w io.Writer) error { return sim.WriteLines(w, steps) }),
+		r.write(name+".shiviz", func(w io.Writer) error { return sim.WriteShiViz(w, steps) }),
+	)
+	if err != nil || view == nil {
+		return err
 	}
-	for _, form := range forms {
-		path := filepath.Join(r.traces(), fmt.Sprintf("seed-%d.%s", plan.Seed, form.suffix))
-		if err := writeFile(path, form.write); err != nil {
-			return err
-		}
-		fmt.Fprintln(r.Err, "wrote", path)
+	return r.write(name+".viewer.json", func(w io.Writer) error { return sim.WriteView(w, view) })
+}
+
+// write creates a file in the output directory.
+func (r *simReport) write(name string, content func(w io.Writer) error) error {
+	path := filepath.Join(r.traces(), name)
+	if err := writeFile(path, content); err != nil {
+		return err
 	}
+	fmt.Fprintln(r.Err, "wrote", path)
 	return nil
 }
 

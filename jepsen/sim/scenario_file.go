@@ -1,0 +1,57 @@
+package sim
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"quoll/properties"
+)
+
+// maxScenarioBytes is the size limit of a scenario file.
+const maxScenarioBytes = 4 << 20
+
+// ReadScenario returns the script in a file, which may be UTF-8 or UTF-16 with any line endings. If
+// the file holds a plan, as written by WritePlan, the script plays that plan.
+func ReadScenario(file []byte) (script string, err error) {
+	if len(file) > maxScenarioBytes {
+		return "", fmt.Errorf("a scenario must not exceed %d MB", maxScenarioBytes>>20)
+	}
+	text, err := properties.Text(file)
+	if err != nil {
+		return "", fmt.Errorf("not a scenario: %w", err)
+	}
+	if !strings.HasPrefix(strings.TrimSpace(text), "{") {
+		return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), nil
+	}
+	plan, err := ReadPlan(strings.NewReader(text))
+	if err != nil {
+		return "", err
+	}
+	var line bytes.Buffer
+	if err = json.Compact(&line, []byte(text)); err != nil {
+		return "", fmt.Errorf("read a plan: %w", err)
+	}
+	return fmt.Sprintf("plan %s\nrun %v\nconverge\n", &line, time.Duration(plan.FaultUs)*time.Microsecond), nil
+}
+
+// replay builds the world of a plan and starts it as Run does. The plan's faults and clients then
+// act on their own while the script lets time pass.
+func (p *scenario) replay(text string) error {
+	if p.w != nil {
+		return errDeclared
+	}
+	plan, err := ReadPlan(strings.NewReader(text))
+	if err != nil {
+		return err
+	}
+	p.enter(plan)
+	p.planned = true
+	p.w.begin()
+	return nil
+}
+
+var errDeclared = errors.New("the ensemble is already declared")
