@@ -21,6 +21,9 @@ type decoder interface {
 
 // call sends a request and waits. The Body it returns is the caller's.
 func (c *Client) call(ctx context.Context, op wire.Op, path string, encode func([]byte) []byte) (Reply, error) {
+	if err := c.confine(op, path); err != nil {
+		return Reply{}, err
+	}
 	replies := make(chan Reply, 1)
 	c.Do(op, encode, func(r Reply) {
 		r.Body = bytes.Clone(r.Body)
@@ -91,7 +94,7 @@ func (c *Client) createRequest(path string, data []byte, acl []wire.ACL, mode wi
 	if acl == nil {
 		acl = wire.OpenACL
 	}
-	return &wire.CreateRequest{Path: c.fullPath(path), Data: data, ACL: acl, Flags: mode}
+	return &wire.CreateRequest{Path: c.createPath(path, mode), Data: data, ACL: acl, Flags: mode}
 }
 
 // Delete deletes a znode if its version matches, or unconditionally with wire.AnyVersion.
@@ -188,6 +191,9 @@ func (c *Client) Sync(ctx context.Context, path string) (zab.Zxid, error) {
 // Ephemerals returns the paths of this session's ephemeral znodes that start with prefix,
 // unordered.
 func (c *Client) Ephemerals(ctx context.Context, prefix string) ([]string, error) {
+	if prefix == "" && c.opts.Root != "" {
+		prefix = "/"
+	}
 	r := wire.PathRequest{Path: []byte(c.opts.Root + prefix)}
 	var result wire.ChildrenResponse
 	_, err := c.callDecode(ctx, wire.OpGetEphemerals, prefix, r.Append, &result)
@@ -208,7 +214,7 @@ func (c *Client) AllChildrenNumber(ctx context.Context, path string) (int, error
 // Multi executes ops atomically. If one fails, the error is that operation's *Error, and the
 // results hold a code for each operation.
 func (c *Client) Multi(ctx context.Context, ops ...wire.MultiOp) ([]wire.MultiResult, error) {
-	results, err := c.multi(ctx, wire.OpMulti, c.fullPathOps(ops))
+	results, err := c.multi(ctx, wire.OpMulti, ops)
 	for i := range results {
 		if results[i].Path != nil {
 			results[i].Path = []byte(c.relativePath(string(results[i].Path)))
@@ -225,7 +231,7 @@ func (c *Client) Multi(ctx context.Context, ops ...wire.MultiOp) ([]wire.MultiRe
 // MultiRead executes getData and getChildren operations. Each can fail independently, with its code
 // in the results.
 func (c *Client) MultiRead(ctx context.Context, ops ...wire.MultiOp) ([]wire.MultiResult, error) {
-	return c.multi(ctx, wire.OpMultiRead, c.fullPathOps(ops))
+	return c.multi(ctx, wire.OpMultiRead, ops)
 }
 
 // multiResults reads a list of results.
@@ -242,6 +248,12 @@ func (m *multiResults) Decode(d *jute.Decoder) {
 }
 
 func (c *Client) multi(ctx context.Context, op wire.Op, ops []wire.MultiOp) ([]wire.MultiResult, error) {
+	for i := range ops {
+		if err := c.confine(ops[i].Op, string(ops[i].Path)); err != nil {
+			return nil, err
+		}
+	}
+	ops = c.fullPathOps(ops)
 	var results multiResults
 	_, err := c.callDecode(ctx, op, "", func(b []byte) []byte {
 		for i := range ops {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -19,8 +20,12 @@ type DialFunc func(ctx context.Context, addr string) (net.Conn, error)
 
 // Options configures a Client. Only Servers is required.
 type Options struct {
-	// Servers lists the host:port addresses to try, in order.
+	// Servers lists the host:port addresses to try, in order. A name is resolved before every
+	// attempt, and each of its addresses is tried.
 	Servers []string
+	// Shuffle randomizes the order of Servers and of each name's addresses, which spreads clients
+	// over the ensemble.
+	Shuffle bool
 	// Root is the optional chroot: all paths in calls, results and events are relative to this
 	// znode. See ParseServers.
 	Root string
@@ -32,10 +37,22 @@ type Options struct {
 	ConnectTimeout time.Duration
 	// RetryPause is the delay after all servers have failed once, by default 10 ms.
 	RetryPause time.Duration
+	// MaxRetryPause, if positive, enables exponential backoff with jitter: the delay doubles from
+	// RetryPause up to this limit, and starts over once a connection has lasted that long.
+	MaxRetryPause time.Duration
+	// ExpireLocally ends the session with ErrSessionExpired once the client is disconnected and the
+	// session timeout has elapsed since LastContact. By default only a server ends a session, so a
+	// client that cannot reach one never learns that its ephemeral znodes are gone.
+	ExpireLocally bool
 	// Dial opens connections. Nil means TCP.
 	Dial DialFunc
+	// Resolve returns the IP addresses of a host. If it is nil, the system's resolver is used,
+	// unless Dial is set: Dial then receives the names.
+	Resolve func(ctx context.Context, host string) ([]string, error)
 	// TLS, if not nil, enables TLS.
 	TLS *secure.Credentials
+	// TLSConfig enables TLS with a standard configuration. TLS takes precedence over it.
+	TLSConfig *tls.Config
 	// User, if not nil, authenticates each connection with SASL DIGEST-MD5.
 	User *User
 	// Login, if not nil, starts a SASL exchange with the server at host:port and returns the first
@@ -60,6 +77,9 @@ func (o *Options) setDefaults() error {
 	if len(o.Servers) == 0 {
 		return errors.New("client: no servers given")
 	}
+	if o.Root != "" && (o.Root == "/" || !ValidPath(o.Root)) {
+		return fmt.Errorf("client: invalid chroot %q: want a path such as /app, or none", o.Root)
+	}
 	if o.SessionTimeout <= 0 {
 		o.SessionTimeout = 10 * time.Second
 	}
@@ -69,7 +89,7 @@ func (o *Options) setDefaults() error {
 	if o.RetryPause <= 0 {
 		o.RetryPause = 10 * time.Millisecond
 	}
-	o.Dial = o.dialer()
+	o.Servers = o.ordered(o.Servers)
 	if o.MaxFrame <= 0 {
 		o.MaxFrame = 64 << 20
 	}
@@ -77,31 +97,6 @@ func (o *Options) setDefaults() error {
 		o.MaxPending = 1 << 16
 	}
 	return nil
-}
-
-// Connect opens a connection as a Client would, with TLS if configured. It is for programs that
-// speak the protocol themselves.
-func (o *Options) Connect(ctx context.Context, server string) (net.Conn, error) {
-	return o.dialer()(ctx, server)
-}
-
-// dialer returns how connections are opened: with TLS, the handshake is a part of it.
-func (o *Options) dialer() DialFunc {
-	dial, tls := o.Dial, o.TLS
-	if dial == nil {
-		var d net.Dialer
-		dial = func(ctx context.Context, addr string) (net.Conn, error) { return d.DialContext(ctx, "tcp", addr) }
-	}
-	if tls == nil {
-		return dial
-	}
-	return func(ctx context.Context, addr string) (net.Conn, error) {
-		conn, err := dial(ctx, addr)
-		if err != nil {
-			return nil, err
-		}
-		return tls.Connect(ctx, conn, addr)
-	}
 }
 
 // Event is a watch event or, if Type is wire.EventNone, a session state change.
@@ -115,6 +110,7 @@ type Event struct {
 // Client is a ZooKeeper session. It is safe for concurrent use.
 type Client struct {
 	opts   Options
+	born   time.Time       // the origin of contact and pending.sent
 	ctx    context.Context // ends with Close, Abandon and the end of the session
 	cancel context.CancelFunc
 	done   chan struct{} // closed when the session's goroutine has gone
@@ -139,10 +135,12 @@ type Client struct {
 	next     int    // the server to try next
 	reader   bool   // the server has no leader: see read_only.go
 	password [wire.PasswordSize]byte
+	backoff  time.Duration // the last pause, before jitter
 
 	session  atomic.Int64
 	timeout  atomic.Int64 // negotiated, ns
 	lastZxid atomic.Int64 // last zxid of a reply
+	contact  atomic.Int64 // see LastContact
 	server   atomic.Value // string
 }
 
@@ -153,7 +151,7 @@ func Dial(ctx context.Context, opts Options) (*Client, error) {
 	if err := opts.setDefaults(); err != nil {
 		return nil, err
 	}
-	c := &Client{opts: opts, wake: make(chan struct{}, 1), done: make(chan struct{})}
+	c := &Client{opts: opts, born: time.Now(), wake: make(chan struct{}, 1), done: make(chan struct{})}
 	c.timeout.Store(int64(opts.SessionTimeout))
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	giveUp := after(opts.SessionTimeout)
@@ -184,18 +182,6 @@ func (c *Client) round(ctx context.Context) (err error) {
 	return err
 }
 
-// pause waits between two rounds; false when ctx ended.
-func (c *Client) pause(ctx context.Context) bool {
-	t := time.NewTimer(c.opts.RetryPause)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // SessionID returns the session ID.
 func (c *Client) SessionID() zab.SessionID { return zab.SessionID(c.session.Load()) }
 
@@ -222,9 +208,9 @@ func (c *Client) Err() error {
 	return c.ended
 }
 
-// Close closes the session after all earlier requests, which deletes its ephemeral znodes. It waits
-// for the reply until ctx is done. If the client is disconnected, Close does not wait, and the
-// session lives until it expires. The client cannot be used afterwards.
+// Close closes the session after all earlier requests, which deletes its ephemeral znodes. It
+// returns no later than ctx is done. If the client is disconnected, Close does not wait for a
+// server, and the session lives until it expires. The client cannot be used afterwards.
 func (c *Client) Close(ctx context.Context) error {
 	c.mu.Lock()
 	connected := c.conn != nil && c.ended == nil && !c.closing
@@ -238,7 +224,12 @@ func (c *Client) Close(ctx context.Context) error {
 			err = nil
 		}
 	}
-	c.Abandon()
+	c.end(ErrClosed)
+	go c.Disconnect() // closing a TLS connection writes to it, which can block
+	select {
+	case <-c.done:
+	case <-ctx.Done(): // a callback, Dial or Login is blocking the session's goroutine
+	}
 	return err
 }
 
@@ -253,9 +244,10 @@ func (c *Client) Abandon() {
 // Disconnect breaks the current connection, if any. The session continues on the next server.
 func (c *Client) Disconnect() {
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.conn != nil {
-		c.conn.Close()
+	conn := c.conn
+	c.mu.Unlock()
+	if conn != nil {
+		conn.Close()
 	}
 }
 

@@ -38,7 +38,7 @@ func (c *Client) DeleteAll(ctx context.Context, root string) (deleted int, err e
 		if err != nil {
 			return deleted, err
 		}
-		parts := t.parts()
+		parts := t.parts(c.opts.Root)
 		if len(parts) > 1 {
 			if err = c.mayDelete(ctx, t); err != nil {
 				return deleted, err
@@ -71,6 +71,11 @@ func (c *Client) Subtree(ctx context.Context, root string) (paths, hidden []stri
 
 // Stats returns the Stat for each path, in order, with nil for a znode that does not exist.
 func (c *Client) Stats(ctx context.Context, paths []string) ([]*wire.Stat, error) {
+	for _, p := range paths {
+		if err := c.confine(wire.OpExists, p); err != nil {
+			return nil, err
+		}
+	}
 	stats := make([]*wire.Stat, len(paths))
 	send := func(i int, done func(Reply)) {
 		r := wire.PathWatchRequest{Path: c.fullPath(paths[i])}
@@ -102,6 +107,9 @@ type subtree struct {
 
 // list finds a znode and all below it, level by level. Znodes that are deleted meanwhile are ignored.
 func (c *Client) list(ctx context.Context, root string) (*subtree, error) {
+	if err := c.confine(wire.OpGetChildren, root); err != nil {
+		return nil, err
+	}
 	t := &subtree{paths: []string{root}, child: map[string]string{}, hidden: map[string]bool{}}
 	for from := 0; from < len(t.paths); {
 		level := t.paths[from:]
@@ -138,12 +146,13 @@ func (c *Client) list(ctx context.Context, root string) (*subtree, error) {
 }
 
 // parts returns the deletes of a subtree, children first, in as few multis as servers take.
-func (t *subtree) parts() (parts [][]wire.MultiOp) {
+func (t *subtree) parts(root string) (parts [][]wire.MultiOp) {
 	size := maxDelete
 	for _, p := range slices.Backward(t.paths) {
 		op := deletion(p)
-		if size += len(op.Append(nil)); size > maxDelete {
-			parts, size = append(parts, nil), len(op.Append(nil))
+		n := len(root) + len(op.Append(nil))
+		if size += n; size > maxDelete {
+			parts, size = append(parts, nil), n
 		}
 		parts[len(parts)-1] = append(parts[len(parts)-1], op)
 	}

@@ -1,5 +1,6 @@
 // Package client is a pipelined ZooKeeper client, used by this project's command line, load
-// generator and test harness. It works with any server that speaks the protocol.
+// generator and test harness. It works with any server that speaks the protocol. Applications
+// should use package quoll/client, which is built on this one.
 //
 // A [Client] is one session, served by two goroutines however many requests are in flight. One runs
 // the session: it dials, performs the handshake, dispatches replies and reconnects. The other
@@ -16,6 +17,7 @@
 //   - Requests made while disconnected wait for a connection, for at most the session timeout. They
 //     then fail with ErrNotSent and have certainly not taken effect.
 //   - Once a server reports that the session has expired, all requests fail with ErrSessionExpired.
+//     With Options.ExpireLocally, the client also reaches that conclusion by itself.
 //   - Credentials added with Auth are resent on each new connection, before any request. Watches
 //     are not: an event signals the new connection, and the caller must read and watch again.
 //

@@ -17,7 +17,8 @@ var (
 	// may be starting, have no quorum, have too many connections from this address, or lack a
 	// transaction that the session has seen.
 	ErrNotServing = errors.New("connection closed without a reply: the server is starting, has no quorum, or has too many connections from this address")
-	// ErrSessionExpired means that a server reported the session as expired.
+	// ErrSessionExpired means that a server reported the session as expired, or that
+	// Options.ExpireLocally ended it.
 	ErrSessionExpired = errors.New("client: session expired; dial a new one")
 	// ErrClosed means that Close or Abandon was called.
 	ErrClosed = errors.New("client: closed")

@@ -38,6 +38,7 @@ func (r *Reply) Failure() error {
 type pending struct {
 	xid  zab.Xid
 	done func(Reply)
+	sent time.Duration // no later than the request was written; see stamp
 }
 
 func (p *pending) end(r Reply) {
@@ -62,7 +63,7 @@ func (c *Client) Do(op wire.Op, encode func(b []byte) []byte, done func(Reply)) 
 		done(Reply{Err: err})
 		return
 	}
-	p := pending{done: done}
+	p := pending{done: done, sent: c.stamp()}
 	if op == wire.OpAuth {
 		p.xid = wire.XidAuth
 		c.auths = append(c.auths, p)
@@ -113,14 +114,14 @@ func (c *Client) setHoldWrites(on bool) {
 func (c *Client) ping() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.queued = append(c.queued, pending{xid: wire.XidPing})
+	c.queued = append(c.queued, pending{xid: wire.XidPing, sent: c.stamp()})
 	c.out = wire.AppendRequest(c.out, wire.XidPing, wire.OpPing, nil)
 }
 
 // write is a connection's writer. It ends when stop is closed, or when the connection fails: then
 // it closes it, which ends the reader.
 func (c *Client) write(conn net.Conn, stop <-chan struct{}) {
-	ping := time.NewTicker(c.Timeout() / 3)
+	ping := time.NewTicker(c.pingInterval())
 	defer ping.Stop()
 	var buf []byte
 	for {
@@ -158,7 +159,7 @@ func (c *Client) read(conn net.Conn) error {
 	}
 	fill := 0
 	for {
-		// Pings go out every third of the time-out; two thirds without an answer is a dead server.
+		// Pings go out at least every third of the timeout; two thirds of silence is a dead server.
 		if err := conn.SetReadDeadline(after(c.Timeout() * 2 / 3)); err != nil {
 			return err
 		}
@@ -217,6 +218,7 @@ func (c *Client) frame(b []byte) error {
 	if h.Zxid > c.lastZxid.Load() {
 		c.lastZxid.Store(h.Zxid)
 	}
+	c.confirm(p.sent, h.Code)
 	p.end(Reply{Zxid: h.Zxid, Code: h.Code, Body: d.Rest()})
 	return nil
 }

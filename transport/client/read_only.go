@@ -34,6 +34,6 @@ func (c *Client) leaveReader(conn net.Conn, stop <-chan struct{}) {
 func (c *Client) hasLeader(server string) bool {
 	ctx, cancel := context.WithTimeout(c.ctx, c.opts.ConnectTimeout)
 	defer cancel()
-	answer, err := (&Options{Dial: c.opts.Dial}).FourLetterWord(ctx, server, "isro")
+	answer, err := c.opts.FourLetterWord(ctx, server, "isro")
 	return err == nil && answer == "rw"
 }

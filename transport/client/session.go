@@ -27,9 +27,10 @@ func (c *Client) run() {
 		} else {
 			c.sendState(wire.StateSyncConnected)
 		}
+		since := time.Now()
 		c.serve()
 		c.sendState(wire.StateDisconnected)
-		if !c.redial() {
+		if !c.redial(time.Since(since)) {
 			break
 		}
 	}
@@ -91,11 +92,23 @@ func (c *Client) serve() {
 	c.inflight, c.head = nil, 0
 }
 
-// redial connects the session to the next server; false when the session has ended.
-func (c *Client) redial() bool {
+// redial connects the session to the next server; false when the session has ended. lasted is the
+// lifetime of the previous connection.
+func (c *Client) redial(lasted time.Duration) bool {
+	ctx := c.ctx
+	if c.opts.ExpireLocally {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, c.LastContact().Add(c.Timeout()))
+		defer cancel()
+	}
+	if lasted >= c.opts.MaxRetryPause {
+		c.backoff = 0
+	} else if c.Err() == nil {
+		c.pause(ctx) // a server that accepts sessions and drops them must not cause a busy loop
+	}
 	giveUp := after(c.Timeout())
-	for attempt := 1; c.ctx.Err() == nil && c.Err() == nil; attempt++ {
-		err := c.connect(c.ctx)
+	for attempt := 1; ctx.Err() == nil && c.Err() == nil; attempt++ {
+		err := c.connect(ctx)
 		if err == nil {
 			return true
 		}
@@ -108,9 +121,10 @@ func (c *Client) redial() bool {
 			giveUp = after(c.Timeout())
 		}
 		if attempt%len(c.opts.Servers) == 0 {
-			c.pause(c.ctx)
+			c.pause(ctx)
 		}
 	}
+	c.end(localExpiryError{c.Timeout()}) // no effect if the client was closed
 	return false
 }
 
@@ -126,29 +140,29 @@ func (c *Client) failQueued(err error) {
 	}
 }
 
-// connect tries the next server: one connection, one handshake.
-func (c *Client) connect(ctx context.Context) error {
-	addr := c.opts.Servers[c.next]
-	c.next = (c.next + 1) % len(c.opts.Servers)
-	ctx, cancel := context.WithTimeout(ctx, c.opts.ConnectTimeout)
+// attempt tries one address of a server: one connection, one handshake.
+func (c *Client) attempt(ctx context.Context, server, addr string, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	conn, err := c.opts.Dial(ctx, addr)
+	conn, err := c.opts.open(ctx, server, addr)
 	if err != nil {
-		return fmt.Errorf("connect to %s: %w", addr, err)
+		return fmt.Errorf("connect to %s: %w", server, err)
 	}
+	sent := time.Since(c.born)
 	release := context.AfterFunc(ctx, func() { conn.Close() })
 	if err = c.handshake(conn); err == nil {
-		err = c.opts.Authenticate(conn, addr)
+		err = c.opts.Authenticate(conn, server)
 	}
 	if !release() { // the time was up; conn is closed
 		err = context.Cause(ctx)
 	}
 	if err == nil {
-		err = c.useConn(conn, addr)
+		c.confirm(sent, wire.OK)
+		err = c.useConn(conn, server)
 	}
 	if err != nil {
 		conn.Close()
-		return fmt.Errorf("handshake with %s: %w", addr, err)
+		return fmt.Errorf("handshake with %s: %w", server, err)
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 
 // Target holds the client flags: which servers a command connects to, and with which credentials.
 type Target struct {
-	Server  []string      `env:"QUOLL_SERVER" default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"Servers to try, in order. A path after the last one is a chroot, as in a:2181,b:2181/app."`
+	Server  []string      `env:"QUOLL_SERVER" default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"Servers to try, in random order. A path after the last one is a chroot, as in a:2181,b:2181/app."`
 	Timeout time.Duration `default:"10s" help:"Timeout for the command, and session timeout."`
 	OutputFlags
 	AccessFlags
@@ -45,6 +45,7 @@ func (t *Target) Options() (client.Options, error) {
 	}
 	opts, err := t.Identities()
 	opts.Servers, opts.Root, opts.SessionTimeout = servers, root, t.Timeout
+	opts.Shuffle, opts.MaxRetryPause, opts.ExpireLocally = true, min(time.Second, t.Timeout/10), true
 	return opts, err
 }
 

@@ -1,0 +1,124 @@
+package client
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strings"
+	"time"
+)
+
+// This file chooses a server, opens a connection to it, and paces the attempts.
+
+// Connect opens a connection as a Client would, with TLS if configured. It is for programs that
+// speak the protocol themselves.
+func (o *Options) Connect(ctx context.Context, server string) (net.Conn, error) {
+	return o.open(ctx, server, server)
+}
+
+// open connects to addr, which is one of server's addresses. Certificates must name the server.
+func (o *Options) open(ctx context.Context, server, addr string) (conn net.Conn, err error) {
+	if o.Dial != nil {
+		conn, err = o.Dial(ctx, addr)
+	} else {
+		conn, err = new(net.Dialer).DialContext(ctx, "tcp", addr)
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case o.TLS != nil:
+		return o.TLS.Connect(ctx, conn, server)
+	case o.TLSConfig == nil:
+		return conn, nil
+	}
+	config := o.TLSConfig.Clone()
+	if config.ServerName == "" {
+		config.ServerName, _, _ = net.SplitHostPort(server)
+	}
+	secured := tls.Client(conn, config)
+	if err = secured.HandshakeContext(ctx); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return secured, nil
+}
+
+// addresses resolves a server's name. IPv4 addresses come first, as in ZooKeeper's Java client.
+// hosts estimates how many machines they belong to, since one may have an address of each family.
+func (o *Options) addresses(ctx context.Context, server string) (addrs []string, hosts int, err error) {
+	resolve := o.Resolve
+	if resolve == nil && o.Dial == nil {
+		resolve = net.DefaultResolver.LookupHost
+	}
+	host, port, err := net.SplitHostPort(server)
+	if err != nil || host == "" || resolve == nil {
+		return []string{server}, 1, nil //nolint:nilerr // the dialer decides what is a valid address
+	}
+	ctx, cancel := context.WithTimeout(ctx, o.ConnectTimeout)
+	defer cancel()
+	ips, err := resolve(ctx, host)
+	if err != nil {
+		return nil, 0, err
+	}
+	if len(ips) == 0 {
+		return nil, 0, &net.DNSError{Err: "no addresses", Name: host, IsNotFound: true}
+	}
+	var v4, v6 []string
+	for _, ip := range o.ordered(ips) {
+		if strings.Contains(ip, ":") {
+			v6 = append(v6, net.JoinHostPort(ip, port))
+		} else {
+			v4 = append(v4, net.JoinHostPort(ip, port))
+		}
+	}
+	return append(v4, v6...), max(len(v4), len(v6)), nil
+}
+
+// ordered returns servers or addresses in the order in which to try them.
+func (o *Options) ordered(list []string) []string {
+	if o.Shuffle {
+		list = slices.Clone(list)
+		rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+	}
+	return list
+}
+
+// connect tries each address of the next server. It returns the error of the first one, unless a
+// later one reached a server.
+func (c *Client) connect(ctx context.Context) error {
+	server := c.opts.Servers[c.next]
+	c.next = (c.next + 1) % len(c.opts.Servers)
+	addrs, hosts, err := c.opts.addresses(ctx, server)
+	if err != nil {
+		return fmt.Errorf("connect to %s: %w", server, err)
+	}
+	for _, addr := range addrs {
+		failure := c.attempt(ctx, server, addr, c.opts.ConnectTimeout/time.Duration(hosts))
+		if failure == nil || errors.Is(failure, ErrSessionExpired) {
+			return failure
+		}
+		if err == nil || errors.Is(failure, ErrNotServing) {
+			err = failure
+		}
+	}
+	return err
+}
+
+// pause waits between two rounds of attempts. It returns false if ctx is done first.
+func (c *Client) pause(ctx context.Context) bool {
+	d := c.opts.RetryPause
+	if c.opts.MaxRetryPause > 0 {
+		c.backoff = min(max(2*c.backoff, d), c.opts.MaxRetryPause)
+		d = c.backoff - rand.N(c.backoff/2+1)
+	}
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -1,0 +1,47 @@
+package client
+
+import (
+	"fmt"
+	"time"
+
+	"quoll/transport/wire"
+)
+
+// This file implements Options.ExpireLocally. A reply proves that the session was alive at some
+// point after its request was sent. It says nothing about the time at which the reply arrived.
+
+// localExpiryError ends a session that no server has confirmed within its timeout.
+type localExpiryError struct{ timeout time.Duration }
+
+func (e localExpiryError) Error() string {
+	return fmt.Sprintf("client: session expired: no server responded within the session timeout of %v", e.timeout)
+}
+
+func (localExpiryError) Unwrap() error { return ErrSessionExpired }
+
+// LastContact returns the time at which the most recently answered request was sent. The session's
+// timeout runs from no earlier than that. Without Options.ExpireLocally, only handshakes count.
+func (c *Client) LastContact() time.Time { return c.born.Add(time.Duration(c.contact.Load())) }
+
+// stamp returns the value for pending.sent. It avoids reading the clock unless that is needed.
+func (c *Client) stamp() time.Duration {
+	if !c.opts.ExpireLocally {
+		return 0
+	}
+	return time.Since(c.born)
+}
+
+// confirm records the reply to a request that was sent at the given time.
+func (c *Client) confirm(sent time.Duration, code wire.Code) {
+	if int64(sent) > c.contact.Load() && code != wire.SessionExpired && code != wire.SessionMoved {
+		c.contact.Store(int64(sent))
+	}
+}
+
+// pingInterval is shorter with ExpireLocally, so that LastContact is recent when a connection breaks.
+func (c *Client) pingInterval() time.Duration {
+	if c.opts.ExpireLocally {
+		return c.Timeout() / 6
+	}
+	return c.Timeout() / 3
+}
