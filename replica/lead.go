@@ -260,7 +260,7 @@ func (p *Replica) moveSession(r *zab.Revalidation) bool {
 		return false
 	}
 	p.lead.owners.Move(r.Session, r.ID.Boot)
-	p.lead.expiry.Add(r.Session, ticksOf(r.TimeoutMs, p.cfg.TickMs), p.now)
+	p.lead.expiry.Touch(r.Session, p.now)
 	p.lead.expiry.Move(r.Session, r.ID.Boot)
 	return true
 }

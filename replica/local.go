@@ -87,7 +87,7 @@ func (p *Replica) resumeLocally(r *zab.Revalidation) bool {
 		return false
 	}
 	if r.Valid = string(s.password[:]) == string(r.Password); r.Valid {
-		s.timeoutMs = r.TimeoutMs
+		s.timeoutMs = max(s.timeoutMs, r.TimeoutMs)
 		p.locals.expiry.Add(r.Session, ticksOf(r.TimeoutMs, p.cfg.TickMs), p.now)
 	}
 	return true

@@ -40,6 +40,7 @@ type Expiry struct {
 type deadline struct {
 	id      zab.SessionID
 	server  uint64 // that its client is connected to, by Boot; 0: not known yet
+	former  uint64 // another server that the client may still be connected to; see Move
 	expires int64  // tick at which its timeout has passed since the last message
 	bucket  int64  // number of the bucket that holds the slot, at most that of expires
 	timeout int32  // ticks
@@ -71,25 +72,21 @@ func (e *Expiry) edge(t int64) int64 { return t/e.bucketTicks + 1 }
 // Len returns the number of sessions.
 func (e *Expiry) Len() int { return len(e.entries) }
 
-// Add inserts a session or changes its timeout, in ticks. The timeout starts at now, which must
+// Add inserts a session or restarts its timeout, in ticks. The timeout starts at now, which must
 // never decrease between calls.
 //
-// If a client reconnects with a shorter timeout, the old one applies until the session is touched
-// again, because the client relies on it until it receives the response.
+// A session's timeout never decreases. Handshakes can reach the leader out of order, so one that
+// asks for less may be an abandoned attempt of a client that now relies on the longer timeout.
 func (e *Expiry) Add(id zab.SessionID, timeoutTicks, now int64) {
 	timeout := int32(min(max(timeoutTicks, 0), math.MaxInt32))
 	e.longest = max(e.longest, int64(timeout))
 	if slot, ok := e.entries[id]; ok {
 		s := &e.slots[slot]
-		s.expires = max(s.expires, now+int64(max(s.timeout, timeout)))
-		s.timeout = timeout
+		s.timeout = max(s.timeout, timeout)
+		s.expires = now + int64(s.timeout)
 		return
 	}
-	e.insert(deadline{id: id, timeout: timeout, expires: now + int64(timeout)})
-}
-
-// insert puts a session into a free slot and its bucket.
-func (e *Expiry) insert(s deadline) {
+	s := deadline{id: id, timeout: timeout, expires: now + int64(timeout)}
 	slot := uint32(len(e.slots))
 	if n := len(e.free); n > 0 {
 		slot, e.free = e.free[n-1], e.free[:n-1]
@@ -118,41 +115,32 @@ func (e *Expiry) addToBucket(slot uint32, edge int64) {
 func (e *Expiry) Touch(id zab.SessionID, now int64) bool {
 	slot, ok := e.entries[id]
 	if ok {
-		e.extend(slot, now)
+		e.slots[slot].expires = now + int64(e.slots[slot].timeout)
 	}
 	return ok
 }
 
-func (e *Expiry) extend(slot uint32, now int64) {
-	s := &e.slots[slot]
-	s.expires = now + int64(s.timeout)
-	if e.edge(s.expires) < s.bucket { // a shorter timeout is due before the bucket that holds the slot
-		again := *s
-		s.removed = true
-		e.insert(again)
-	}
-}
-
 // TouchAt is Touch for a session listed in a server's report. It reports whether the client is
-// known to be connected to that server. A late report from a server that the client has left never
-// shortens the deadline.
+// known to be connected to that server.
 func (e *Expiry) TouchAt(id zab.SessionID, server uint64, now int64) bool {
 	slot, ok := e.entries[id]
 	if !ok {
 		return true
 	}
-	if s := &e.slots[slot]; s.server != server {
-		s.expires = max(s.expires, now+int64(s.timeout))
-		return false
+	s := &e.slots[slot]
+	s.expires = now + int64(s.timeout)
+	if s.server != server {
+		s.former = server
 	}
-	e.extend(slot, now)
-	return true
+	return s.server == server
 }
 
-// Move records which server a session's client is connected to.
+// Move records which server a session's client is connected to. The handshake may be one that the
+// client has abandoned, so the session also waits for the previous server before it expires.
 func (e *Expiry) Move(id zab.SessionID, server uint64) {
-	if slot, ok := e.entries[id]; ok {
-		e.slots[slot].server = server
+	if slot, ok := e.entries[id]; ok && e.slots[slot].server != server {
+		s := &e.slots[slot]
+		s.former, s.server = s.server, server
 	}
 }
 
@@ -178,9 +166,14 @@ func (e *Expiry) serverOf(boot uint64) *server {
 	return s
 }
 
-// clientSilent reports whether the client of a session whose timeout has passed was silent, and not just its server.
+// clientSilent reports whether the client of a session whose timeout has passed was silent, and not
+// just its server.
 func (e *Expiry) clientSilent(s *deadline, now int64) bool {
-	at := e.servers[s.server]
+	return e.silentAt(s.server, s, now) && (s.former == 0 || e.silentAt(s.former, s, now))
+}
+
+func (e *Expiry) silentAt(boot uint64, s *deadline, now int64) bool {
+	at := e.servers[boot]
 	return at == nil || at.reported >= s.expires || now >= at.leaseEnd+int64(s.timeout)
 }
 

@@ -27,6 +27,7 @@ type expiryModel struct {
 type modelSession struct {
 	timeout, over int64
 	server        uint64
+	former        uint64
 	next          int64 // no bucket before this one looks at it: its server has to report first
 }
 
@@ -36,8 +37,12 @@ func (m *expiryModel) edge(s *modelSession) int64 { return max(s.over/m.bucket+1
 
 // silent reports whether the client of a session whose timeout has passed was silent, and not just its server.
 func (m *expiryModel) silent(s *modelSession, now int64) bool {
-	at := m.servers[s.server]
-	return at == nil || at.reported >= s.over || now >= at.until+s.timeout
+	for boot, at := range m.servers {
+		if (boot == s.server || boot == s.former && boot != 0) && at.reported < s.over && now < at.until+s.timeout {
+			return false
+		}
+	}
+	return true
 }
 
 func (m *expiryModel) at(server uint64) *modelServer {
@@ -89,8 +94,8 @@ func TestExpiryModel(t *testing.T) {
 				s = &modelSession{}
 				m.sessions[id] = s
 			}
-			s.over = max(s.over, now+max(s.timeout, timeout))
-			s.timeout, m.longest = timeout, max(m.longest, timeout)
+			s.timeout, m.longest = max(s.timeout, timeout), max(m.longest, timeout)
+			s.over = now + s.timeout
 		}
 		t.Repeat(map[string]func(*rapid.T){
 			"add": add, "addMore": add,
@@ -99,26 +104,25 @@ func TestExpiryModel(t *testing.T) {
 				s, ok := m.sessions[id]
 				require.Equal(t, ok, e.Touch(id, now))
 				if ok {
-					s.over, s.next = now+s.timeout, 0
+					s.over = now + s.timeout
 				}
 			},
 			"touchAt": func(t *rapid.T) {
 				id, at := id.Draw(t, "id"), server.Draw(t, "server")
 				s, ok := m.sessions[id]
 				require.Equal(t, !ok || s.server == at, e.TouchAt(id, at, now))
-				switch {
-				case !ok:
-				case s.server == at:
-					s.over, s.next = now+s.timeout, 0
-				default:
-					s.over = max(s.over, now+s.timeout)
+				if ok {
+					s.over = now + s.timeout
+				}
+				if ok && s.server != at {
+					s.former = at
 				}
 			},
 			"move": func(t *rapid.T) {
 				id, to := id.Draw(t, "id"), server.Draw(t, "server")
 				e.Move(id, to)
-				if s := m.sessions[id]; s != nil {
-					s.server = to
+				if s := m.sessions[id]; s != nil && s.server != to {
+					s.former, s.server = s.server, to
 				}
 			},
 			"report": func(t *rapid.T) {
@@ -186,24 +190,24 @@ func TestExpiredMayUseExpiry(t *testing.T) {
 	require.Equal(t, 5, n)
 }
 
-// After a reconnect with a shorter timeout, the old timeout holds until the client sends its next message.
-func TestShorterTimeout(t *testing.T) {
+// A handshake that the client abandoned reaches the leader late, through another server and with a
+// shorter timeout. The client is still connected to its own server, and relies on what that granted.
+func TestAbandonedHandshake(t *testing.T) {
+	const own, other, timeout, leaseEnd = 7, 8, 20, 14
 	e := session.NewExpiry(1)
-	expired := 0
-	count := func(zab.SessionID) { expired++ }
-	e.Add(1, 1000, 0)
-	e.Add(1, 5, 10)
-	e.Advance(1010, math.MaxInt, count)
-	require.Zero(t, expired)
-	e.Add(2, 1000, 1010)
-	e.Add(2, 5, 1010)
-	e.Touch(2, 1020)
-	e.Advance(1025, math.MaxInt, count)
-	require.Equal(t, 1, expired)
-	e.Advance(1026, math.MaxInt, count)
-	require.Equal(t, 2, expired)
-	e.Advance(5000, math.MaxInt, count)
-	require.Equal(t, 2, expired, "the first entry is dead")
+	e.Add(1, timeout, 0)
+	e.Move(1, own)
+	e.Grant(own, leaseEnd, 0) // and then it is cut off, but answers pings under its lease
+	e.Add(1, 4, 2)
+	e.Move(1, other)
+	e.TouchAt(1, other, 3)
+	expired := int64(0)
+	for now := int64(3); now < 100; now++ {
+		e.Report(other, now)
+		e.Grant(other, now+5, now)
+		e.Advance(now, math.MaxInt, func(zab.SessionID) { expired = now })
+	}
+	require.EqualValues(t, leaseEnd+timeout, expired)
 	require.Panics(t, func() { session.NewExpiry(0) })
 }
 
@@ -245,17 +249,16 @@ func TestExpiryInParts(t *testing.T) {
 	require.False(t, e.Touch(10, 20), "it is over")
 	require.True(t, e.Touch(500, 20))
 	e.Remove(501)
-	e.Add(502, 5, 20)
-	require.True(t, e.Touch(502, 20)) // due at the next edge already
+	e.Add(502, 20, 20)
 	for part(21) > 0 {
 	}
 	require.Len(t, gone, 997)
 	require.True(t, slices.IsSorted(gone))
 	require.NotContains(t, gone, zab.SessionID(500))
 	require.NotContains(t, gone, zab.SessionID(501))
-	require.Equal(t, 1, part(30))
 	require.Equal(t, 1, part(40))
-	require.Equal(t, []zab.SessionID{502, 500}, gone[997:])
+	require.Equal(t, 1, part(50))
+	require.Equal(t, []zab.SessionID{500, 502}, gone[997:])
 	require.Zero(t, e.Len())
 }
 

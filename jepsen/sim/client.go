@@ -24,12 +24,10 @@ type client struct {
 	// The session.
 	session   zab.SessionID
 	password  []byte
-	timeoutUs int64     // µs; the negotiated timeout
-	firstUs   int64     // the one with which it was opened
-	dialedIn  zab.Epoch // the epoch of the server when the client connected,
-	joinedIn  zab.Epoch // and when it got the answer
-	leastUs   int64     // the least that it may have: the client has asked for that, and got no answer
-	seen      int64     // last zxid
+	timeoutUs int64 // µs; the negotiated timeout
+	firstUs   int64 // the one with which it was opened
+	leastUs   int64 // the least that it may have: the client has asked for that, and got no answer
+	seen      int64 // last zxid
 	nextXid   zab.Xid
 	watches   history.Watches
 	auth      []zab.AuthID
@@ -94,7 +92,7 @@ func (c *client) dial() {
 		Client: c.id, Server: s.id, Asked: c.session, SeenZxid: c.seen, TimeoutMs: c.askedMs, Patient: c.library != java,
 	})
 	c.conn, c.joined, c.receivedUs, c.sentUs = s.accept(c, number), false, c.w.now, c.w.now
-	c.pinged, c.dialedIn = false, s.epoch()
+	c.pinged = false
 	r := wire.ConnectRequest{LastZxidSeen: c.seen, TimeoutMs: c.askedMs, SessionID: c.session, Password: c.password, HasReadOnly: true}
 	if r.Password == nil {
 		r.Password = make([]byte, wire.PasswordSize)
@@ -197,14 +195,10 @@ func (c *client) welcome(body []byte) {
 	if c.session != 0 {
 		c.coverTimeout(int64(r.TimeoutMs) * 1000)
 		c.w.cover.Add("session goes on at another connection")
-		if c.w.plan.LocalSessions { // until its first write it may get any time-out, and the log has that one
-			c.firstUs = max(c.firstUs, int64(r.TimeoutMs)*1000)
-		}
 	} else {
 		c.w.cover.Add("session begins")
 		c.firstUs = int64(r.TimeoutMs) * 1000
 	}
-	c.joinedIn = c.conn.s.epoch()
 	c.session, c.password, c.timeoutUs = r.SessionID, slices.Clone(r.Password), int64(r.TimeoutMs)*1000
 	c.leastUs = c.timeoutUs
 	c.setTimer()

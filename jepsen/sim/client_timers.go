@@ -28,6 +28,9 @@ func (c *client) wish() {
 		c.askedMs = timeouts[c.asks.IntN(len(timeouts))]
 	}
 	c.leastUs = min(c.leastUs, int64(c.askedMs)*1000)
+	if c.w.plan.LocalSessions { // until its first write a session may get any timeout, and it keeps the longest
+		c.firstUs = max(c.firstUs, int64(c.askedMs)*1000)
+	}
 }
 
 // heardOf notes an answer of a server that keeps the session alive.

@@ -127,14 +127,6 @@ func (s *server) recoverMachine() {
 	s.restart()
 }
 
-// epoch returns the epoch that a server is part of, 0 if there is none.
-func (s *server) epoch() zab.Epoch {
-	if !s.up {
-		return 0
-	}
-	return s.peer.Zab().Epoch()
-}
-
 // heal opens all connections inside the core, and blocks those between the core and the rest.
 func (n *network) heal(core func(zab.ServerID) bool) {
 	for i := range n.ways {
@@ -330,11 +322,7 @@ func (w *World) sessionsEnd() bool {
 		if c.session == 0 || c.id%2 == 1 {
 			continue
 		}
-		lasts[c] = c.timeoutUs
-		if c.dialedIn != epoch || c.joinedIn != epoch || !c.joined {
-			// A leader that has begun since the client came back knows the first one only. A client without an answer may have asked for it again.
-			lasts[c] = max(c.timeoutUs, c.firstUs)
-		}
+		lasts[c] = max(c.timeoutUs, c.firstUs)
 		gone[c.session] = true
 		silent = append(silent, c)
 		c.silent = true
