@@ -273,6 +273,20 @@ func TestReadErrorIsNotDamage(t *testing.T) {
 	}
 }
 
+// A corrupt snapshot beyond the end of the log must not survive recovery: after the server has
+// caught up, Purge would retain it in place of a valid one.
+func TestCorruptSnapshotAheadOfTheLog(t *testing.T) {
+	d := small(t)
+	require.NoError(t, d.snapshot(zx(1, 20)))
+	require.NoError(t, d.close())
+	f, err := d.disk.Create(path.Join(d.opts.SnapDir, fmt.Sprintf("snapshot.%016x", uint64(zx(1, 900)))))
+	require.NoError(t, err)
+	require.NoError(t, f.Close())
+	require.NoError(t, d.open())
+	require.Equal(t, zx(1, 20), d.rec.State.Snapshot)
+	require.Len(t, d.rec.Quarantined, 1)
+}
+
 // TestSnapshotDamaged: the newest snapshot is moved aside and an older one used; with none left
 // the log must reach back to the beginning, or the server refuses (ZOOKEEPER-2325).
 func TestSnapshotDamaged(t *testing.T) {

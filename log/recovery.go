@@ -321,12 +321,18 @@ func (r *recovery) usedMarkers() []string {
 }
 
 // chooseSnapshot finds the newest valid snapshot that belongs to the history. A corrupt snapshot is
-// quarantined, since the log reaches back to an older one.
+// quarantined, since the log reaches back to an older one. Snapshots beyond the end of the history
+// are verified too: once the server has caught up, Purge counts them among those that it retains.
 func (r *recovery) chooseSnapshot() error {
 	l := r.log
-	usable := l.usable()
-	for _, z := range slices.Backward(usable) {
+	b := &l.fold.branch
+	ahead := slices.DeleteFunc(slices.Clone(l.snaps), func(z zab.Zxid) bool { return z <= b.history.Last() })
+	candidates := append(l.usable(), ahead...)
+	for _, z := range slices.Backward(candidates) {
 		err := l.verifySnapshot(z)
+		if z > b.history.Last() && !errors.Is(err, ErrBadSnapshot) {
+			continue
+		}
 		if err == nil {
 			r.State.Snapshot = z
 			break
@@ -341,7 +347,6 @@ func (r *recovery) chooseSnapshot() error {
 		r.Quarantined = append(r.Quarantined, to)
 		l.snaps = slices.DeleteFunc(l.snaps, func(s zab.Zxid) bool { return s == z })
 	}
-	b := &l.fold.branch
 	if noted := l.fold.snapshot; noted > r.State.Snapshot && b.history.Contains(noted) {
 		r.Missing = noted
 	}

@@ -276,34 +276,32 @@ var own = []Mutant{
 		Tests:  "./log",
 		Edits: []Edit{{
 			File: "log/recovery.go",
-			Old:  `	for _, z := range slices.Backward(usable) {`,
-			New:  `	for _, z := range usable {`,
+			Old:  `	for _, z := range slices.Backward(candidates) {`,
+			New:  `	for _, z := range candidates {`,
 		}},
 	},
 	{
 		ID:     "M121",
-		Title:  "the leader keeps the old timeout of a session that reconnects with another",
+		Title:  "the leader keeps the old timeout of a session that reconnects with a longer one",
 		Rules:  "R25",
-		Expect: []string{"C-EPHLIFE", "C-HOLD", "L-SESS"},
+		Expect: []string{"C-EPHLIFE", "C-HOLD"},
+		Tests:  "./session",
 		Edits: []Edit{{
 			File: "session/expiry.go",
-			Old: `		s.expires = max(s.expires, now+int64(max(s.timeout, timeout)))
-		s.timeout = timeout`,
-			New: `		s.expires = max(s.expires, now+int64(s.timeout))`,
+			Old:  `		s.timeout = max(s.timeout, timeout)`,
+			New:  `		s.timeout = max(s.timeout, 0)`,
 		}},
 	},
 	{
 		ID:     "M122",
-		Title:  "a session's timeout never decreases",
+		Title:  "a late handshake shortens a session's timeout",
 		Rules:  "R25",
-		Expect: []string{"L-SESS"},
+		Expect: []string{"C-EPHLIFE", "C-HOLD"},
 		Tests:  "./session",
 		Edits: []Edit{{
 			File: "session/expiry.go",
-			Old: `		s.timeout = timeout
-		return`,
-			New: `		s.timeout = max(s.timeout, timeout)
-		return`,
+			Old:  `		s.timeout = max(s.timeout, timeout)`,
+			New:  `		s.timeout = timeout`,
 		}},
 	},
 	{
