@@ -82,7 +82,7 @@ func (w *world) configure(m *machine, f zooFile) {
 		lines = append(lines, o.serverLine()+":observer")
 	}
 	m.write(zooCfg, strings.Join(lines, "\n")+"\n")
-	m.list, m.files = f.voters, append(m.files, f)
+	m.list, m.observers, m.files = f.voters, f.observers, append(m.files, f)
 }
 
 // editLists gives the victims another list of servers, all at once or by rolling restart.

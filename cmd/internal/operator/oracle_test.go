@@ -38,9 +38,10 @@ type machine struct {
 	*host
 	home *ensemble
 
-	list  group   // the voters in its zoo.cfg
-	ran   []group // the lists it has run with since its ensemble's voters were last read
-	files []zooFile
+	list      group   // the voters in its zoo.cfg
+	observers group   // the observers there
+	ran       []group // the lists it has run with since its ensemble's voters were last read
+	files     []zooFile
 
 	// damaged: the disk may lack something that this server acknowledged. It is cleared when the
 	// server is seen serving its ensemble's latest write.
@@ -105,7 +106,7 @@ func (e *ensemble) reckon() {
 			lists := append([]group{m.list}, memberships...)
 			// One that has lost its data already follows any leader that it finds.
 			taken := func(g group) bool { return g.quorum(foreign) || m.damaged && slices.ContainsFunc(g, foreign) }
-			if slices.ContainsFunc(lists, taken) {
+			if slices.ContainsFunc(lists, taken) || m.damaged && slices.ContainsFunc(m.observers, foreign) {
 				m.damaged, m.detached = true, true
 			}
 		}
