@@ -314,8 +314,8 @@ func (p *Replica) answerEarly(t Ticket, out *Actions) {
 			New:  `p.lead.expiry.Advance(p.wallMs/p.cfg.TickMs, `,
 		}, {
 			File: "replica/lead.go",
-			Old:  `ticksOf(r.TimeoutMs, p.cfg.TickMs), p.now)`,
-			New:  `ticksOf(r.TimeoutMs, p.cfg.TickMs), p.wallMs/p.cfg.TickMs)`,
+			Old:  `p.lead.expiry.Touch(r.Session, p.now)`,
+			New:  `p.lead.expiry.Touch(r.Session, p.wallMs/p.cfg.TickMs)`,
 		}, {
 			File: "replica/apply.go",
 			Old:  `p.lead.opened(r, p.now, p.cfg.TickMs)`,
