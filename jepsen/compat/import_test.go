@@ -55,7 +55,7 @@ func TestImport(t *testing.T) {
 	for i := range *histories {
 		n := *seed + uint64(i)
 		rnd := rand.New(rand.NewPCG(n, 17))
-		if i%newStart == 0 || zk.Ended(0) != nil {
+		if i%newStart == 0 || zk == nil || zk.Ended(0) != nil {
 			if zk != nil {
 				zk.Close()
 			}
@@ -84,6 +84,13 @@ func TestImport(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, q.AwaitServing(t.Context()))
 		got := showAll(t, q.Servers()[0])
+		if lost := unlisted(t, zk.Servers()[0], want, got); lost != "" {
+			t.Logf("seed %d: nothing to compare with, since ZooKeeper has %s but its parent does not list it", n, lost)
+			zk.Close()
+			zk = nil
+			q.Close()
+			continue
+		}
 		h.judge(t, want, got, fmt.Sprintf("seed %d; %+v", n, r))
 		openSession(t, q.Servers()[0], old, r.Last)
 		q.Close()
@@ -97,6 +104,7 @@ func TestImport(t *testing.T) {
 			return
 		}
 	}
+	require.Positive(t, znodes, "ZooKeeper failed to recover from every history")
 	t.Logf("import: %d histories of ZooKeeper %s, %d znodes compared, %d txns replayed, %d digests", *histories, version, znodes, txns, digests)
 }
 
@@ -381,6 +389,29 @@ func showAll(t *testing.T, addr string) map[string]shownZnode {
 		}
 	}
 	return all
+}
+
+// unlisted returns an imported znode that ZooKeeper also has, but that its parent there does not
+// list, or "". ZooKeeper 3.9.6 corrupts its own tree in this way when it replays the deletion and
+// re-creation of a parent over a snapshot that already holds the new children.
+func unlisted(t *testing.T, addr string, listed, imported map[string]shownZnode) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	c, err := client.Dial(ctx, client.Options{Servers: []string{addr}})
+	require.NoError(t, err)
+	defer func() { _ = c.Close(ctx) }()
+	require.NoError(t, c.Auth(ctx, "digest", []byte(superUser)))
+	for p := range imported {
+		_, seen := listed[p]
+		if parent, ok := listed[filepath.Dir(p)]; seen || !ok || parent.Broken {
+			continue
+		}
+		if _, _, err := c.Data(ctx, p); err == nil {
+			return p
+		}
+	}
+	return ""
 }
 
 // judge compares what both show. The list of servers is each one's own.
