@@ -91,8 +91,8 @@ fmt: ## format all Go files
 vet: ## run go vet
 	$(GO) vet ./...
 
-# Code that only tests may call: test support, released API that the commands no longer use, and the client half of a protocol.
-FOR_TESTS = deprecated.go:|hooks.go:|^jepsen/|^transport/memnet/|^transport/wire/|^log/vfs/fault.go:|^log/found.go:|^datadir/.*: (Backup|Restore|load|Place.resolved)$$|test/
+# Code that only tests may call: test support, libraries for applications, released API that the commands no longer use, and the client half of a protocol.
+FOR_TESTS = deprecated.go:|hooks.go:|^client/|^jepsen/|^transport/memnet/|^transport/wire/|^log/vfs/fault.go:|^log/found.go:|^datadir/.*: (Backup|Restore|load|Place.resolved)$$|test/
 
 lint: ## run golangci-lint and look for unreachable functions
 	$(LINT) run ./...

@@ -14,8 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll"
-	"quoll/transport/client"
-	"quoll/transport/wire"
+	"quoll/client"
 )
 
 // A server within a program, and a session with it.
@@ -36,15 +35,15 @@ func Example() {
 		log.Fatal(err)
 	}
 
-	session, err := client.Dial(ctx, client.Options{Servers: []string{server.ClientAddr()}})
+	c, err := client.Connect(ctx, server.ClientAddr())
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer session.Close(ctx)
-	if _, err = session.Create(ctx, "/greeting", []byte("hello"), nil, wire.Persistent); err != nil {
+	defer c.Close(ctx)
+	if _, err = c.Create(ctx, "/greeting", []byte("hello")); err != nil {
 		log.Fatal(err)
 	}
-	data, _, err := session.Data(ctx, "/greeting")
+	data, _, err := c.Get(ctx, "/greeting")
 	fmt.Printf("%s %v\n", data, err)
 	// Output: hello <nil>
 }
@@ -67,6 +66,9 @@ func TestReadmeCode(t *testing.T) {
 	blocks := strings.Split(string(readme), "```go\n")[1:]
 	require.NotEmpty(t, blocks)
 	for _, block := range blocks {
+		if strings.Contains(block[:strings.IndexByte(block, '\n')], "recipe.") {
+			continue // checked by client/recipe
+		}
 		code, _, closed := strings.Cut(block, "```")
 		require.True(t, closed)
 		require.Contains(t, strings.ReplaceAll(body, "\n\t", "\n"), code)

@@ -1,0 +1,261 @@
+// Package conn is the engine under packages client and recipe. It keeps a session open, replaces it
+// when it expires, and routes watch events. The recipes use it directly, because they must tie
+// their requests to one session.
+//
+// No application code runs in the transport's goroutine: events leave through channels.
+package conn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	transport "quoll/transport/client"
+	"quoll/transport/wire"
+)
+
+// State is the state of a Conn. Package client documents the values.
+type State int
+
+// The states.
+const (
+	Disconnected State = iota
+	Connected
+	Expired
+	Closed
+)
+
+// Config configures a Conn.
+type Config struct {
+	Transport transport.Options
+	ACL       []wire.ACL // for new znodes
+	Log       *slog.Logger
+}
+
+// Conn is a series of sessions with one ensemble.
+type Conn struct {
+	cfg     Config
+	ctx     context.Context // ends with Close
+	cancel  context.CancelCauseFunc
+	stopped chan struct{} // closed when renew has returned
+
+	mu      sync.Mutex
+	session *Session // the latest, which may have ended
+	state   State
+	changed chan struct{} // closed and replaced when state changes
+	watches map[string]map[*watch]struct{}
+}
+
+// Open starts the first session.
+func Open(ctx context.Context, cfg Config) (*Conn, error) {
+	o := &cfg.Transport
+	o.ExpireLocally, o.ReadOnly = true, false
+	o.MaxPending = math.MaxInt // callers block, which bounds their requests
+	if o.SessionTimeout <= 0 {
+		o.SessionTimeout = 10 * time.Second
+	}
+	if o.MaxRetryPause <= 0 {
+		o.MaxRetryPause = min(time.Second, o.SessionTimeout/10)
+	}
+	c := &Conn{cfg: cfg, stopped: make(chan struct{}), changed: make(chan struct{}), watches: map[string]map[*watch]struct{}{}}
+	c.ctx, c.cancel = context.WithCancelCause(context.Background())
+	s, err := c.dial(ctx)
+	if err != nil {
+		c.cancel(err)
+		return nil, err
+	}
+	go c.renew(s)
+	return c, nil
+}
+
+// dial starts a session and makes it the current one.
+func (c *Conn) dial(ctx context.Context) (*Session, error) {
+	s := &Session{conn: c, waiters: map[string]map[chan struct{}]struct{}{}}
+	dialed, connected := make(chan struct{}), make(chan struct{})
+	first := sync.OnceFunc(func() { close(connected) })
+	opts := c.cfg.Transport
+	opts.OnEvent = func(e transport.Event) {
+		<-dialed
+		c.handle(s, e)
+		first()
+	}
+	var err error
+	if s.Client, err = transport.Dial(ctx, opts); err != nil {
+		return nil, err
+	}
+	s.ctx, s.cancel = context.WithCancelCause(c.ctx)
+	c.mu.Lock()
+	s.mayLag = c.session != nil
+	c.session = s
+	c.mu.Unlock()
+	close(dialed)
+	<-connected // the transport's first event
+	return s, nil
+}
+
+// renew replaces each session that expires, until Close.
+func (c *Conn) renew(s *Session) {
+	defer close(c.stopped)
+	for {
+		<-s.ctx.Done()
+		if c.ctx.Err() != nil {
+			return
+		}
+		c.cfg.Log.Warn("ZooKeeper session expired; opening a new one", "session", s.SessionID(), "cause", context.Cause(s.ctx))
+		for pause := time.Millisecond; ; pause = min(2*pause, c.cfg.Transport.MaxRetryPause) {
+			select {
+			case <-c.ctx.Done():
+				return
+			case <-time.After(pause - rand.N(pause/2+1)):
+			}
+			next, err := c.dial(c.ctx)
+			if err == nil {
+				s = next
+				break
+			}
+			if errors.Is(err, wire.AuthFailed) {
+				c.cfg.Log.Error("cannot open a ZooKeeper session", "error", err)
+			}
+		}
+	}
+}
+
+// handle runs in the transport's goroutine.
+func (c *Conn) handle(s *Session, e transport.Event) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case e.Type != wire.EventNone:
+		s.wake(e.Path)
+		c.dispatch(e.Type, e.Path)
+	case e.State == wire.StateSyncConnected:
+		c.setState(Connected)
+		s.catchUp()
+		s.checkDeadline() // this server may have granted a shorter timeout
+		c.restoreWatches(s)
+	case e.State == wire.StateExpired:
+		s.cancel(s.Err())
+		s.checkDeadline()
+		c.setState(Expired)
+	default:
+		c.setState(Disconnected)
+		for path := range s.waiters { // the server has dropped their watches
+			s.wake(path)
+		}
+	}
+}
+
+// setState requires mu.
+func (c *Conn) setState(state State) {
+	if state != c.state && c.state != Closed {
+		c.state = state
+		close(c.changed)
+		c.changed = make(chan struct{})
+	}
+}
+
+// State returns the latest session, the state, and a channel that is closed when the state changes.
+func (c *Conn) State() (*Session, State, <-chan struct{}) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.session, c.state, c.changed
+}
+
+// Context is canceled when Close is called.
+func (c *Conn) Context() context.Context { return c.ctx }
+
+// Log returns the logger.
+func (c *Conn) Log() *slog.Logger { return c.cfg.Log }
+
+// ACL returns the ACL for new znodes.
+func (c *Conn) ACL() []wire.ACL { return c.cfg.ACL }
+
+// Close ends the session. Leases are canceled first, since closing it releases their locks.
+func (c *Conn) Close(ctx context.Context) error {
+	c.mu.Lock()
+	c.cancel(transport.ErrClosed)
+	c.session.checkDeadline()
+	c.setState(Closed)
+	c.mu.Unlock()
+	closed := make(chan error, 1)
+	go func() { // continues if ctx is done, as it often is during a shutdown
+		<-c.stopped
+		s, _, _ := c.State()
+		closing, cancel := context.WithTimeout(context.Background(), s.Timeout())
+		defer cancel()
+		closed <- s.Close(closing)
+	}()
+	select {
+	case err := <-closed:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// Session waits until there is a connection and returns its session.
+func (c *Conn) Session(ctx context.Context) (*Session, error) { return c.await(ctx, nil) }
+
+// await is like Session, but fails once pinned, if it is not nil, has ended.
+func (c *Conn) await(ctx context.Context, pinned *Session) (*Session, error) {
+	for {
+		s, state, changed := c.State()
+		switch {
+		case state == Closed:
+			return nil, transport.ErrClosed
+		case pinned != nil && pinned.ctx.Err() != nil:
+			return nil, context.Cause(pinned.ctx)
+		case ctx.Err() != nil && state != Connected:
+			return nil, fmt.Errorf("client: not connected to any server: %w", context.Cause(ctx))
+		case ctx.Err() != nil:
+			return nil, context.Cause(ctx)
+		case state == Connected && s.Err() == nil:
+			return s, nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// Write runs f once there is a connection, and again only if it certainly had no effect.
+func (c *Conn) Write(ctx context.Context, f func(*Session) error) error {
+	for {
+		s, err := c.Session(ctx)
+		if err != nil {
+			return err
+		}
+		if err = f(s); !s.notExecuted(err) {
+			return err
+		}
+	}
+}
+
+// Retry is like Write, but also repeats f after a connection loss. f must be idempotent.
+func (c *Conn) Retry(ctx context.Context, f func(*Session) error) error {
+	for {
+		if err := c.Write(ctx, f); !lostReply(err) {
+			return err
+		}
+	}
+}
+
+// lostReply reports a connection loss that a retry can overcome, unlike an oversized reply.
+func lostReply(err error) bool {
+	return errors.Is(err, transport.ErrConnectionLoss) && !errors.Is(err, transport.ErrProtocol)
+}
+
+// CheckPath returns an error if path is invalid.
+func CheckPath(path string) error {
+	if transport.ValidPath(path) {
+		return nil
+	}
+	return fmt.Errorf(`client: invalid path %q: it must start with a slash and have no empty, "." or ".." component: %w`,
+		path, wire.BadArguments)
+}

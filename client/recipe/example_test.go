@@ -1,0 +1,247 @@
+package recipe_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll"
+	"quoll/client"
+	"quoll/client/recipe"
+)
+
+// example runs f with a client of a new server.
+func example(f func(ctx context.Context, c *client.Client) error) {
+	if err := runExample(context.Background(), f); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func runExample(ctx context.Context, f func(context.Context, *client.Client) error) error {
+	dir, err := os.MkdirTemp("", "example")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	server, err := quoll.Start(ctx, quoll.Config{DataDir: dir, ClientAddress: "127.0.0.1:0", NoSync: true, PreAllocSize: 1 << 20})
+	if err != nil {
+		return err
+	}
+	defer server.Shutdown(ctx)
+	if err = server.AwaitServing(ctx); err != nil {
+		return err
+	}
+	servers := server.ClientAddr()
+
+	c, err := client.Connect(ctx, servers, client.WithSessionTimeout(30*time.Second))
+	if err != nil {
+		return err
+	}
+	defer c.Close(ctx)
+	return f(ctx, c)
+}
+
+func work(ctx context.Context, token int64) error {
+	fmt.Println("working:", ctx.Err() == nil && token > 0)
+	return nil
+}
+
+func Example_transaction() {
+	example(func(ctx context.Context, c *client.Client) error {
+		_, err := c.Create(ctx, "/app/config", []byte("v1"), client.Parents())
+		if err != nil && !errors.Is(err, client.ErrNodeExists) {
+			return err
+		}
+		old, stat, err := c.Get(ctx, "/app/config")
+		if err != nil {
+			return err
+		}
+		results, err := c.Txn().
+			Set("/app/config", []byte("v2"), stat.Version). // ErrBadVersion if it has changed since
+			Create("/app/backup-", old, client.Sequential()).
+			Commit(ctx)
+		if err != nil {
+			return err
+		}
+		fmt.Println(results[1].Path)
+		return nil
+	})
+	// Output: /app/backup-0000000001
+}
+
+func Example_watch() {
+	example(func(ctx context.Context, c *client.Client) error {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		apply := func(data []byte) {
+			if fmt.Printf("%q\n", data); data != nil {
+				cancel()
+			} else if _, err := c.Create(ctx, "/config", []byte("v1")); err != nil {
+				log.Fatal(err)
+			}
+		}
+
+		events, err := c.Watch(ctx, "/config")
+		if err != nil {
+			return err
+		}
+		for ok := true; ok; _, ok = <-events { // read once, then after every event, including Resync
+			data, _, err := c.Get(ctx, "/config")
+			if err != nil && !errors.Is(err, client.ErrNoNode) {
+				return err
+			}
+			apply(data)
+		}
+		return nil
+	})
+	// Output:
+	// ""
+	// "v1"
+}
+
+func ExampleMutex() {
+	example(func(ctx context.Context, c *client.Client) error {
+		lease, err := recipe.NewMutex(c, "/locks/report").Lock(ctx)
+		if err != nil {
+			return err
+		}
+		return errors.Join(work(lease.Context(), lease.Token()), lease.Release(ctx))
+	})
+	// Output: working: true
+}
+
+func ExampleRWMutex() {
+	example(func(ctx context.Context, c *client.Client) error {
+		index := recipe.NewRWMutex(c, "/locks/index")
+		lease, err := index.RLock(ctx)
+		if err != nil {
+			return err
+		}
+		defer lease.Release(ctx)
+		_, err = index.TryLock(ctx)
+		fmt.Println(errors.Is(err, recipe.ErrLocked)) // true: a reader excludes writers
+		return nil
+	})
+	// Output: true
+}
+
+func ExampleSemaphore() {
+	example(func(ctx context.Context, c *client.Client) error {
+		lease, err := recipe.NewSemaphore(c, "/slots/backup", 3).Acquire(ctx)
+		if err != nil {
+			return err
+		}
+		defer lease.Release(ctx)
+		return work(lease.Context(), lease.Token())
+	})
+	// Output: working: true
+}
+
+func ExampleElection() {
+	example(func(ctx context.Context, c *client.Client) error {
+		election := recipe.NewElection(c, "/scheduler")
+		for {
+			lease, err := election.Campaign(ctx, "host-1:8080")
+			if err != nil {
+				return err
+			}
+			err = work(lease.Context(), lease.Token())
+			if !errors.Is(lease.Release(ctx), recipe.ErrLost) {
+				return err // finished; after a loss, campaign again
+			}
+		}
+	})
+	// Output: working: true
+}
+
+func ExampleGroup() {
+	example(func(ctx context.Context, c *client.Client) error {
+		group := recipe.NewGroup(c, "/services/web")
+		member, err := group.Join(ctx, "web-1", []byte("10.0.0.1:8080"))
+		if err != nil {
+			return err
+		}
+		defer member.Leave(ctx)
+		for members, err := range group.Observe(ctx) {
+			if err != nil {
+				return err
+			}
+			if fmt.Printf("%s\n", members); len(members) > 0 {
+				break
+			}
+		}
+		return nil
+	})
+	// Output: map[web-1:10.0.0.1:8080]
+}
+
+func ExampleCache() {
+	example(func(ctx context.Context, c *client.Client) error {
+		go c.Create(ctx, "/flags/beta", []byte("on"), client.Parents())
+
+		cache, err := recipe.NewCache(ctx, c, "/flags")
+		if err != nil {
+			return err
+		}
+		defer cache.Close()
+		for {
+			changed := cache.Changed() // before the read, so that no change falls in between
+			if flag, ok := cache.Get("/flags/beta"); ok {
+				fmt.Printf("%s\n", flag.Data)
+				return nil
+			}
+			select {
+			case <-changed:
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+		}
+	})
+	// Output: on
+}
+
+func ExampleBarrier() {
+	example(func(ctx context.Context, c *client.Client) error {
+		barrier := recipe.NewBarrier(c, "/migration")
+		if err := barrier.Set(ctx); err != nil {
+			return err
+		}
+		go barrier.Remove(ctx) // usually in another process
+		return barrier.Wait(ctx)
+	})
+	// Output:
+}
+
+func ExampleCounter() {
+	example(func(ctx context.Context, c *client.Client) error {
+		id, err := recipe.NewCounter(c, "/counters/invoice").Add(ctx, 1)
+		fmt.Println(id)
+		return err
+	})
+	// Output: 1
+}
+
+// Every Go block of the guide, and the README's lock, is an excerpt of code that runs.
+func TestDocumentedExamples(t *testing.T) {
+	read := func(name string) string {
+		text, err := os.ReadFile(name)
+		require.NoError(t, err)
+		return strings.ReplaceAll(string(text), "\t", "")
+	}
+	code := read("example_test.go") + read("session_test.go")
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../docs/CLIENT.md"), -1)
+	lock := regexp.MustCompile("(?s)```go\n(lease, .*?)```").FindStringSubmatch(read("../../README.md"))
+	require.NotEmpty(t, blocks)
+	require.NotNil(t, lock)
+	for _, block := range append(blocks, lock) {
+		require.True(t, strings.Contains(code, block[1]), "no example contains:\n%s", block[1])
+	}
+}

@@ -1,0 +1,157 @@
+package recipe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"path"
+	"strings"
+	"time"
+
+	"quoll/client"
+	"quoll/transport/wire"
+)
+
+// partyMarker ends the name of a member in kazoo's layout, whose data is the member's ID.
+const partyMarker = "__party__"
+
+// Group tracks which members are alive. It is compatible with Curator's GroupMember.
+type Group struct{ base base }
+
+// NewGroup returns the group at path.
+func NewGroup(c *client.Client, path string, opts ...Option) *Group {
+	return &Group{newBase(c, path, opts)}
+}
+
+// Member is a membership in a group.
+type Member struct {
+	leave context.CancelFunc
+	left  chan struct{} // closed once err is set
+	err   error
+}
+
+// Join adds a member with data, such as its address. If the ID is in use, for example by a crashed
+// process whose session has not expired yet, Join waits until it is free. ctx bounds only the wait.
+//
+// Until Leave or the client's Close, the member rejoins whenever its znode is lost. Kazoo's layout
+// has no place for data, and allows duplicate IDs.
+func (g *Group) Join(ctx context.Context, id string, data []byte) (*Member, error) {
+	b, name := g.base, id
+	b.data = data
+	switch {
+	case b.kazoo && len(data) > 0:
+		return nil, errors.New("recipe: join " + b.path + ": members have no data in kazoo's layout")
+	case b.kazoo:
+		b.data, name = []byte(id), b.uniquePrefix()+partyMarker
+	case id == "" || id == "." || id == ".." || strings.Contains(id, "/") || len(id) > 4096:
+		return nil, fmt.Errorf("recipe: join %s: the ID %.100q must be a znode name of at most 4096 bytes, without slashes", b.path, id)
+	}
+	if err := b.check(); err != nil {
+		return nil, err
+	}
+	n, err := b.join(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	staying, leave := context.WithCancel(b.conn.Context())
+	m := &Member{leave: leave, left: make(chan struct{})}
+	go func() {
+		defer close(m.left)
+		m.err = stay(staying, n)
+	}()
+	return m, nil
+}
+
+// join creates a member's znode as soon as the name is free.
+func (b *base) join(ctx context.Context, name string) (*node, error) {
+	p := path.Join(b.path, name)
+	for {
+		s, err := b.conn.Session(ctx)
+		if err != nil {
+			return nil, err
+		}
+		n := &node{base: b, session: s, prefix: name, mode: wire.Ephemeral}
+		if err = n.create(ctx, nil); err == nil {
+			return n, nil
+		}
+		n.abandon()
+		if errors.Is(err, wire.NodeExists) {
+			err = s.Retry(ctx, func() error { return awaitChange(ctx, s, p) })
+		}
+		if err != nil && !s.Ended() {
+			return nil, err
+		}
+	}
+}
+
+// stay keeps a member's znode in existence until ctx is done, and then removes it.
+func stay(ctx context.Context, n *node) error {
+	for {
+		err := awaitDeletion(ctx, n.session, n.fullPath(), n.token)
+		if ctx.Err() != nil {
+			if err = ignore(n.remove(), errDeleted); n.session.Ended() {
+				return nil
+			}
+			return err
+		}
+		if err == nil || n.session.Ended() {
+			var next *node
+			if next, err = n.join(ctx, n.prefix); err == nil {
+				n = next
+			}
+		}
+		if err != nil && ctx.Err() == nil {
+			n.conn.Log().Error("cannot maintain a group membership; retrying", "path", n.fullPath(), "error", err)
+			select {
+			case <-time.After(n.session.Timeout()):
+			case <-ctx.Done():
+			}
+		}
+	}
+}
+
+// Leave removes the member. If ctx is done first, the removal continues in the background.
+func (m *Member) Leave(ctx context.Context) error {
+	m.leave()
+	select {
+	case <-m.left:
+		return m.err
+	case <-ctx.Done():
+		return fmt.Errorf("recipe: leave: continuing in the background: %w", context.Cause(ctx))
+	}
+}
+
+// Members returns the data of each member by ID. It includes members in either layout.
+func (g *Group) Members(ctx context.Context) (map[string][]byte, error) {
+	names, err := g.base.client.Children(ctx, g.base.path)
+	if ignore(err, client.ErrNoNode) != nil {
+		return nil, err
+	}
+	data, present := make([][]byte, len(names)), make([]bool, len(names))
+	err = each(len(names), func(i int) (failure error) {
+		data[i], _, failure = g.base.client.Get(ctx, path.Join(g.base.path, names[i]))
+		present[i] = failure == nil
+		return ignore(failure, client.ErrNoNode)
+	})
+	if err != nil {
+		return nil, err
+	}
+	members := make(map[string][]byte, len(names))
+	for i, name := range names {
+		switch {
+		case !present[i]:
+		case strings.HasSuffix(name, partyMarker):
+			members[string(data[i])] = nil
+		default:
+			members[name] = data[i]
+		}
+	}
+	return members, nil
+}
+
+// Observe yields the current members and then each change; do not modify the maps. It may skip
+// short-lived states. It ends by yielding an error, at the latest when ctx is done.
+func (g *Group) Observe(ctx context.Context) iter.Seq2[map[string][]byte, error] {
+	return observe(ctx, &g.base, func() (map[string][]byte, error) { return g.Members(ctx) })
+}
