@@ -93,7 +93,7 @@ var layers = []layer{
 		"transport/wire", false},
 	{"cmd/internal/servecmd", ". cmd/internal/cli config internal/atomicfile jepsen/cluster secure transport/backup zab", false},
 	{"cmd/internal/testcmd", "cmd/internal/cli cmd/internal/compare cmd/internal/idle cmd/internal/load cmd/internal/measure " +
-		"cmd/internal/null internal/verdict jepsen/campaign jepsen/driver jepsen/nemesis jepsen/report jepsen/sim jepsen/workload transport/client", false},
+		"cmd/internal/null internal/linear internal/verdict jepsen/campaign jepsen/driver jepsen/nemesis jepsen/report jepsen/sim jepsen/workload transport/client", false},
 	{"cmd/internal/znodecmd", "cmd/internal/cli transport/client transport/wire", false},
 
 	{"cmd/etcdload", "cmd/internal/measure", false},
@@ -114,6 +114,8 @@ var layers = []layer{
 	{"internal/proptest", "", false},
 	{"internal/apicheck", "", false},
 	{"internal/verdict", "", false},
+	{"internal/edn", "", true},
+	{"internal/linear", "internal/edn internal/verdict jepsen/history properties transport/wire", false},
 	{"jepsen/check", "internal/verdict jepsen/history jepsen/model transport/wire zab", false},
 	{"jepsen/sim", "internal/startup replica election internal/storage jepsen/check jepsen/history jepsen/model jepsen/shrink jepsen/workload log log/vfs membership session " +
 		"properties transport/jute transport/wire tree zab zab/zabtest", false},

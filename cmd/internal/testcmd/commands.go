@@ -16,6 +16,8 @@ type Commands struct {
 	Idle    idleCmd    `cmd:"" hidden:"" help:"Hold idle sessions open."`
 	Sim     simCmd     `cmd:"" help:"Run simulated ensembles with injected faults and check their guarantees."`
 	Jepsen  jepsenCmd  `cmd:"" help:"Run real servers under load and faults, and check the clients' history."`
+	Check   checkCmd   `cmd:"" help:"Check a history recorded by another tool for linearizability."`
+	EDN     ednCmd     `cmd:"" name:"edn" help:"Export a recorded history as EDN for Knossos or Elle."`
 }
 
 // Variables returns the values that help texts interpolate.

@@ -35,3 +35,13 @@ func (*jepsenCmd) Examples() string {
 # Test an ensemble that is already running.
 quoll jepsen --target zoo1:2181,zoo2:2181,zoo3:2181`
 }
+
+// Examples implements cli.Command.
+func (*checkCmd) Examples() string {
+	return `quoll check --model cas-register history.edn
+# Draw the violation.
+quoll check --model kv --html report.html history.jsonl.gz`
+}
+
+// Examples implements cli.Command.
+func (*ednCmd) Examples() string { return `quoll edn --for elle history.json.gz` }

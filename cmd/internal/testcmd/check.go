@@ -1,0 +1,109 @@
+package testcmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"quoll/cmd/internal/cli"
+	"quoll/internal/linear"
+	"quoll/internal/verdict"
+)
+
+type checkCmd struct {
+	Files   []string      `arg:"" name:"file" help:"Histories in Jepsen EDN, Jepsen's text log format, JSON or JSON Lines, optionally gzipped; - reads standard input."`
+	Model   string        `required:"" enum:"register,cas-register,kv,mutex,set,queue" help:"The data type: ${enum}."`
+	Initial string        `placeholder:"VALUE" help:"Initial value of every register or key, in EDN. Default: nil."`
+	Search  time.Duration `default:"1m" help:"Time limit for each history."`
+	JSON    bool          `name:"json" help:"Print each report as a line of JSON."`
+	HTML    string        `name:"html" type:"path" placeholder:"FILE" help:"Write the report, with a timeline of the violation, to this file. Takes one history."`
+	JUnit   string        `name:"junit" type:"path" placeholder:"FILE" help:"Write the reports to this file as JUnit XML."`
+}
+
+// Validate is called by the parser.
+func (k *checkCmd) Validate() error {
+	if k.HTML != "" && len(k.Files) > 1 {
+		return errors.New("--html takes one history")
+	}
+	for _, name := range k.Files {
+		in, _ := os.Stat(name)
+		for _, report := range []string{k.HTML, k.JUnit} {
+			if out, err := os.Stat(report); err == nil && os.SameFile(in, out) {
+				return fmt.Errorf("the report would overwrite the history %s", name)
+			}
+		}
+	}
+	return nil
+}
+
+func (k *checkCmd) Run(c *cli.Console) error {
+	result, err := k.run(c)
+	return exitWith(c, result, err)
+}
+
+func (k *checkCmd) run(c *cli.Console) (verdict.Verdict, error) {
+	var reports []*verdict.Report
+	var verdicts []verdict.Verdict
+	for _, name := range k.Files {
+		r, err := k.check(c, name)
+		switch {
+		case err != nil:
+		case k.JSON:
+			err = r.WriteJSON(c.Out)
+		default:
+			err = r.WriteText(c.Out)
+		}
+		if err != nil {
+			return verdict.Combine(verdicts...), err
+		}
+		reports, verdicts = append(reports, r), append(verdicts, r.Verdict)
+	}
+	result := verdict.Combine(verdicts...)
+	if len(reports) > 1 && !k.JSON {
+		fmt.Fprintf(c.Out, "%d histories: %s\n", len(reports), result)
+	}
+	return result, errors.Join(
+		saveReport(k.HTML, func(w io.Writer) error { return reports[0].WriteHTML(w, "") }),
+		saveReport(k.JUnit, func(w io.Writer) error { return verdict.WriteJUnit(w, reports...) }))
+}
+
+func (k *checkCmd) check(c *cli.Console, name string) (*verdict.Report, error) {
+	in := c.In
+	if name == "-" {
+		name = "standard input"
+	} else {
+		f, err := os.Open(name)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		in = f
+	}
+	h, err := linear.Read(name, in, k.Model)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(c.Ctx, k.Search)
+	defer cancel()
+	r, err := h.Check(ctx, k.Initial)
+	if c.Ctx.Err() != nil {
+		return nil, c.Ctx.Err()
+	}
+	return r, err
+}
+
+// saveReport writes a file, unless name is empty.
+func saveReport(name string, write func(io.Writer) error) error {
+	if name == "" {
+		return nil
+	}
+	var b bytes.Buffer
+	if err := write(&b); err != nil {
+		return err
+	}
+	return os.WriteFile(name, b.Bytes(), 0o644)
+}

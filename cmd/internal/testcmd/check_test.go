@@ -1,0 +1,25 @@
+package testcmd_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/cmd/internal/clitest"
+)
+
+func TestCheckExitCodes(t *testing.T) {
+	const written = "0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :read nil\n"
+	for text, code := range map[string]int{written + "1 :ok :read 1": 0, written + "1 :ok :read 2": 1, written + "1 :ok": 2, written: 3} {
+		require.Equal(t, code, clitest.Invoke(t, text, "check", "--model", "register", "-").Code, text)
+	}
+	dir := t.TempDir()
+	file := filepath.Join(dir, "history.txt")
+	require.NoError(t, os.WriteFile(file, []byte(written+`1 :ok :read "<b>"`), 0o600))
+	require.Equal(t, 1, clitest.Invoke(t, written, "check", "--model", "register", file, "-").Code, "invalid outranks inconclusive")
+	require.Equal(t, 2, clitest.Invoke(t, "", "check", "--model", "register", "--html", file, file).Code)
+	require.Equal(t, 1, clitest.Invoke(t, "", "check", "--model", "register", "--html", filepath.Join(dir, "r.html"), file).Code)
+	require.Contains(t, clitest.ReadFile(t, dir, "r.html"), "&lt;b&gt;")
+}
