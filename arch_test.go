@@ -78,7 +78,8 @@ var layers = []layer{
 	{"internal/auditlog", "audit replica session transport/jute transport/wire tree zab", false},
 	{"internal/clients", "internal/auditlog internal/flow metrics replica secure session transport transport/admin transport/backup " +
 		"transport/wire tree zab", false},
-	{"internal/ops", "audit config internal/auditlog internal/auth internal/clients internal/storage log membership metrics restore replica secure " +
+	{"internal/browser", "replica transport/wire tree zab", false},
+	{"internal/ops", "audit config internal/auditlog internal/auth internal/browser internal/clients internal/storage log membership metrics restore replica secure " +
 		"transport transport/admin transport/backup transport/client transport/web transport/wire tree zab", false},
 	{"internal/server", "config election internal/auditlog internal/auth internal/clients internal/members internal/ops internal/startup internal/storage " +
 		"log log/vfs metrics replica transport transport/admin tree zab", false},
@@ -91,7 +92,7 @@ var layers = []layer{
 	{"cmd/internal/datacmd", "config internal/startup . cmd/internal/cli datadir internal/layout internal/source log log/vfs properties restore secure transport/client transport/wire tree zab zkdata", false},
 	{"cmd/internal/opscmd", "cmd/internal/cli cmd/internal/doctor cmd/internal/top config transport/client transport/fourletter " +
 		"transport/wire", false},
-	{"cmd/internal/servecmd", ". cmd/internal/cli config internal/atomicfile jepsen/cluster secure transport/backup zab", false},
+	{"cmd/internal/servecmd", ". cmd/internal/cli config internal/atomicfile jepsen/cluster secure transport/admin transport/backup zab", false},
 	{"cmd/internal/testcmd", "cmd/internal/cli cmd/internal/compare cmd/internal/idle cmd/internal/load cmd/internal/measure " +
 		"cmd/internal/null internal/linear internal/verdict jepsen/campaign jepsen/driver jepsen/nemesis jepsen/report jepsen/sim jepsen/workload transport/client", false},
 	{"cmd/internal/znodecmd", "cmd/internal/cli transport/client transport/wire", false},

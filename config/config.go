@@ -133,6 +133,8 @@ type Config struct {
 	MixedAdminPort bool
 	// AdminClientAuth requires a client certificate on HTTPS connections (admin.needClientAuth).
 	AdminClientAuth bool
+	// ZnodeBrowser adds a read-only znode browser to the admin page (quoll.admin.znodeBrowser).
+	ZnodeBrowser bool
 	// NoAdminSnapshot disables the snapshot command (admin.snapshot.enabled=false).
 	NoAdminSnapshot bool
 	// NoAdminRestore disables the restore command (admin.restore.enabled=false).

@@ -599,6 +599,11 @@ var keyGroups = []struct {
 			set: setAdminFlag(func(c *Config) *bool { return &c.AdminClientAuth }),
 		},
 		{
+			name: "quoll.admin.znodeBrowser", kind: kindBoolean, def: "`false`", jvm: true, instead: asFalse,
+			doc: "Adds a read-only znode browser to the admin page. Specific to Quoll.",
+			set: keyFlag(func(c *Config) *bool { return &c.ZnodeBrowser }, true),
+		},
+		{
 			name: "admin.snapshot.enabled", kind: kindBoolean, def: "`true`", instead: asFalse,
 			doc: "Enables the `snapshot` command.",
 			set: keyFlag(func(c *Config) *bool { return &c.NoAdminSnapshot }, false),

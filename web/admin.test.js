@@ -1,22 +1,100 @@
-import { once } from "node:events"
-import { createServer } from "node:net"
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { checkLayout, newPage, start } from './harness.js'
+import { checkLayout, newPage, quoll, start } from './harness.js'
 
-test('the admin page of a server', async t => {
-  const probe = createServer().listen(0, "127.0.0.1")
-  await once(probe, "listening")
-  const { port } = /** @type {import("node:net").AddressInfo} */ (probe.address())
-  probe.close()
-  const dir = mkdtempSync(tmpdir() + '/quoll-web-')
-  writeFileSync(dir + '/zoo.cfg', `dataDir=${dir}\nclientPort=${port}\nclientPortAddress=127.0.0.1\nadmin.enableServer=true\nadmin.serverAddress=127.0.0.1\nadmin.serverPort=0\n`)
-  const started = start(t, ['serve', dir + '/zoo.cfg'], /port=admin address=(\S+)\s/)
-  t.after(() => rmSync(dir, { recursive: true }))
-  const [, address] = await started
+test('the admin page of quoll dev', async t => {
+  const [, hosts, url] = await start(t, ['dev', '--client-port=0'], /^(?=.*?^(127\S+)\n)(?=.*(http:\S+)\n)/ms)
   const page = await newPage(t)
-  await page.goto('http://' + address)
-  await page.getByText('This server is serving clients.').waitFor()
-  await checkLayout(page, 'admin')
+  /** @param {string} name */
+  const click = name => page.getByRole('button', { name }).click()
+  /** @param {string} selector @param {string} text */
+  const shows = (selector, text) => page.locator(selector).filter({ hasText: text }).first().waitFor()
+  /** @param {string} selector */
+  const texts = selector => page.locator(selector).allTextContents()
+  /** @param {string} path */
+  const load = async path => {
+    await page.getByLabel('Path').fill(path)
+    await click('Load')
+    await shows('#crumbs', path.slice(path.lastIndexOf('/') + 1))
+  }
+  await page.goto(url)
+  await shows('h1', 'All 3 servers are serving clients.')
+  const server = '--server=' + hosts
+
+  await t.test('names and data stay text', async () => {
+    const name = '<img src=x onerror=alert(1)> #%41?\u202e'
+    quoll('create', server, '/' + name, '</pre><script>alert(2)</script>\n\x1b[2J')
+    await click('Load')
+    await page.getByRole('link', { name: '<img src=x' }).click()
+    await shows('#data', 'alert(2)')
+    assert.deepEqual(await texts('#data'), ['</pre><script>alert(2)</script>\n\\u{1b}[2J'])
+    assert.deepEqual(await texts('#crumbs a'), ['root', '<img src=x onerror=alert(1)> #%41?\\u{202e}'])
+    assert.equal(await page.locator('#browser img, #browser script').count(), 0)
+  })
+
+  await t.test('a protected znode needs its password', async () => {
+    quoll('create', server, '--auth=digest:zoë:sécret', '--acl=auth::r', '/secret', 'the plans')
+    await load('/secret')
+    await shows('#problem', 'does not allow you to read it')
+    await page.getByLabel('Digest user').fill('zoë')
+    await page.getByLabel('Password').fill('sécret')
+    await click('Sign in')
+    await shows('#data', 'the plans')
+    assert.deepEqual(await texts('#acl li'), ['digest:zoë:x:r'])
+    await click('Sign out zoë')
+    await shows('#problem', 'does not allow you to read it')
+    assert.ok(await page.locator('#data').isHidden())
+  })
+
+  await t.test('a lock queue shows its holder and session', async () => {
+    quoll('create', server, '/jobs', '{"owner": "billing", "retries": 3}')
+    for (const [prefix, host] of [['_c_f2b6c1de-3f0a-4c57-9d11-5b0e7a9c4410-lock-', 'worker-1'], ['0a1b__lock__', 'worker-2']]) {
+      await start(t, ['create', server, '-e', '-s', '/jobs/' + prefix, host], /\d{10}/)
+    }
+    await load('/jobs')
+    await shows('#queue', 'worker-2')
+    assert.deepEqual(await texts('#queue .state'), ['holder', 'waiting'])
+    const session = /exclusive · (session 0x\w+) · worker-1/.exec((await texts('#queue small'))[0])?.[1]
+    await checkLayout(page, 'lock')
+    await page.locator('#queue a').first().click()
+    await shows('#stat', String(session))
+  })
+
+  await t.test('children come in pages', async () => {
+    quoll('create', server, '/many')
+    for (let i = 100; i <= 201; i++) quoll('create', server, '/many/n' + i)
+    await load('/many')
+    await shows('#range', '1–100 of 102')
+    await checkLayout(page, 'children')
+    await click('Next')
+    await shows('#range', '101–102 of 102')
+    assert.deepEqual(await texts('#children a'), ['n200', 'n201'])
+    await click('Previous')
+    await shows('#range', '1–100 of 102')
+    await page.getByLabel('Filter by prefix').fill('n15')
+    await shows('#range', '1–10 of 10')
+  })
+
+  await t.test('stopping the leader causes a failover', async () => {
+    const old = (await page.locator('.server.leader h2').innerText()).slice(-1)
+    await click('Stop server ' + old)
+    await shows('h1', `Server ${old} is not responding.`)
+    await page.locator('.server.leader').filter({ hasNotText: 'Server ' + old }).waitFor()
+    await checkLayout(page, 'failover')
+    await click('Start server ' + old)
+    await shows('h1', 'All 3 servers are serving clients.')
+  })
+
+  await t.test('the controls outlive all servers', async () => {
+    for (const n of [1, 2, 3]) {
+      await click('Stop server ' + n)
+      await shows('button', 'Start server ' + n)
+    }
+    await page.reload()
+    await shows('#problem', 'All servers are stopped.')
+    for (const n of [1, 2]) await click('Start server ' + n)
+    await shows('h1', '2 of 3 servers are serving clients.')
+    await click('Load')
+    await shows('#range', 'of 102')
+  })
 })

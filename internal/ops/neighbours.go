@@ -22,7 +22,7 @@ func (s *Service) Ask(ctx context.Context, m *admin.MemberStatus) (string, error
 		conn.Close()
 		return "", admin.ErrNoClientPort
 	}
-	if err == nil && guessed && s.ports.Plain == nil {
+	if err == nil && s.needsTLS(address) {
 		conn, err = s.auth.TLS.Clients.Connect(ctx, conn, address)
 	}
 	if err != nil {
@@ -38,6 +38,14 @@ func (s *Service) Ask(ctx context.Context, m *admin.MemberStatus) (string, error
 		return "", cmp.Or(ctx.Err(), err, errors.New("the server closed the connection without responding"))
 	}
 	return string(answer), nil
+}
+
+// needsTLS reports whether a member's client address is a TLS port. Server lines normally name
+// plaintext ports, but in an ensemble that has none they can only name TLS ports.
+func (s *Service) needsTLS(address string) bool {
+	self, _ := s.cfg.Self()
+	_, port, _ := net.SplitHostPort(address)
+	return s.ports.Plain == nil && (self.ClientAddress != "" || port == strconv.Itoa(portOf(s.ports.Secure)))
 }
 
 func hostOf(a net.Addr) string {

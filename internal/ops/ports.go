@@ -4,16 +4,20 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"net/http"
+	"os"
 	"time"
 
+	"quoll/internal/browser"
 	"quoll/metrics"
 	"quoll/secure"
 	"quoll/transport/web"
+	"quoll/tree"
 )
 
 // openPorts opens the HTTP ports. The server neither waits for them nor depends on them.
 func (s *Service) openPorts(ctx context.Context) {
-	forAdmin := &web.Port{Name: "admin", Key: "admin.serverPort", Address: s.cfg.AdminAddress, Handler: s.words.Handler()}
+	forAdmin := &web.Port{Name: "admin", Key: "admin.serverPort", Address: s.cfg.AdminAddress, Handler: s.adminHandler()}
 	if c := s.auth.TLS.Admin; c != nil {
 		forAdmin.Secure = s.withTLS(c, !s.cfg.AdminTLS)
 	}
@@ -24,6 +28,27 @@ func (s *Service) openPorts(ctx context.Context) {
 		Name: "metrics with TLS", Key: "metricsProvider.httpsPort", Address: s.cfg.SecureMetricsAddress, Handler: scrape,
 		Secure: s.withTLS(s.auth.TLS.Metrics, false),
 	})
+}
+
+// adminHandler adds the znode browser to the admin server's routes.
+func (s *Service) adminHandler() http.Handler {
+	var znodes http.Handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, "The znode browser is disabled: set quoll.admin.znodeBrowser=true in zoo.cfg.", http.StatusNotImplemented)
+	})
+	if s.cfg.ZnodeBrowser {
+		self, _ := s.cfg.Self()
+		machine, _ := os.Hostname() // without it, the other names still work
+		bound, _, _ := net.SplitHostPort(s.cfg.AdminAddress)
+		znodes = &browser.Browser{
+			Serving:  func() bool { return s.clients.Admits() || s.clients.ServesReaders() },
+			ReadTree: s.loop.ReadTree, Inspect: s.loop.Inspect, Views: s.views,
+			Rules: tree.NewRules(s.treeOptions), Subject: s.auth.Subject, Hosts: []string{self.Host, machine, bound},
+		}
+	}
+	mux := http.NewServeMux()
+	mux.Handle("POST /znode", znodes)
+	mux.Handle("/", s.words.Handler())
+	return mux
 }
 
 // withTLS returns a function that adds TLS to a listener. With plainToo the listener also accepts

@@ -14,9 +14,11 @@ import (
 	"quoll/internal/storage"
 	"quoll/log"
 	"quoll/metrics"
+	"quoll/replica"
 	"quoll/transport"
 	"quoll/transport/admin"
 	"quoll/transport/web"
+	"quoll/transport/wire"
 	"quoll/tree"
 	"quoll/zab"
 )
@@ -50,6 +52,8 @@ type Loop struct {
 	Snapshot func(ctx context.Context) (zab.Zxid, error)
 	// ReadTree calls read with the tree locked for reading.
 	ReadTree func(read func(*tree.Tree))
+	// Inspect is Replica.Inspect. It may be called only inside ReadTree.
+	Inspect func(ids []zab.AuthID, path []byte) (replica.Inspection, wire.Code)
 }
 
 // Options are the dependencies and settings of a Service.

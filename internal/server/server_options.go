@@ -96,7 +96,7 @@ func (s *Server) opsOptions() ops.Options {
 	cfg.Network = s.plainNetwork // the server does not wait for its HTTP ports
 	return ops.Options{
 		Config: cfg, Ensemble: s.ensemble, Tree: treeOptions(&cfg, 0), Tick: tick,
-		Loop:    ops.Loop{Role: s.role.Load, Expiries: s.requestExpiries, Snapshot: s.requestSnapshot, ReadTree: s.readTree},
+		Loop:    ops.Loop{Role: s.role.Load, Expiries: s.requestExpiries, Snapshot: s.requestSnapshot, ReadTree: s.readTree, Inspect: s.replica.Inspect},
 		Clients: s.clients, Views: &s.shared.Views, Auth: s.auth, Audit: s.audit, Log: s.log, Store: s.store, Links: s.links,
 		Meter: &s.meter, Logger: s.logger,
 	}

@@ -5,6 +5,7 @@ import (
 	_ "embed" // for the files of the page
 	"encoding/base64"
 	"net/http"
+	"regexp"
 	"strings"
 )
 
@@ -16,7 +17,14 @@ var (
 	//go:embed page/page.css
 	pageStyle string
 	//go:embed page/page.js
-	pageScript string
+	overviewScript string
+	//go:embed page/znodes.js
+	znodesScript string
+	//go:embed page/dev.js
+	devScript string
+
+	// pageScript joins the modules into one, which needs neither imports nor exports.
+	pageScript = regexp.MustCompile(`(?m)^(import .*\n|export )`).ReplaceAllString(overviewScript+znodesScript+devScript, "")
 
 	pageWhole = strings.NewReplacer("{{style}}", pageStyle, "{{script}}", pageScript).Replace(pageHTML)
 

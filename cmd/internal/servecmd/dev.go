@@ -2,8 +2,10 @@ package servecmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -29,6 +31,7 @@ type devCmd struct {
 	Servers    int    `default:"3" help:"Number of servers, 1 to 9."`
 	Dir        string `type:"path" help:"Data directory. Default: a temporary directory that is removed on exit."`
 	ClientPort int    `default:"2181" help:"Client port of the first server; the others use the following ports. 0 picks free ports."`
+	AdminPort  uint16 `help:"Port of the admin page, on 127.0.0.1. Default: a free port."`
 	TLS        bool   `name:"tls" help:"Generate certificates and use TLS for client and quorum connections."`
 	logging    `set:"log_level=error"`
 }
@@ -68,23 +71,46 @@ func (d *devCmd) Run(c *cli.Console) (err error) {
 			return err
 		}
 	}
-	servers, err := d.start(c, logger, configs)
+	for i := range configs {
+		configs[i].Logger, configs[i].SetLogLevel = logger.With("server", configs[i].MyID), logger.command
+	}
+	ensemble := newDevEnsemble(c, configs)
+	err = d.serve(c, ensemble, dir, began)
+	if c.Ctx.Err() != nil {
+		logger.Info("shutting down", "why", context.Cause(c.Ctx))
+	}
+	if failure := ensemble.close(); failure != nil {
+		return errors.Join(err, failure)
+	}
+	return err
+}
+
+// serve starts the servers and the admin page, and returns when they should stop.
+func (d *devCmd) serve(c *cli.Console, ensemble *devEnsemble, dir string, began time.Time) error {
+	var hosts []string
+	for i := range d.Servers {
+		if err := ensemble.start(i); err != nil {
+			return faults(c, err)
+		}
+		hosts = append(hosts, ensemble.servers[i].ClientAddr())
+	}
+	listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", d.AdminPort))
 	if err != nil {
-		return faults(c, err)
+		return fmt.Errorf("cannot serve the admin page: %w; choose another --admin-port", err)
 	}
-	if err := awaitAll(c.Ctx, servers); err != nil {
-		return stopAfter(err, servers)
-	}
-	hosts := make([]string, len(servers))
-	for i, s := range servers {
-		hosts[i] = s.ClientAddr()
+	page := &http.Server{Handler: ensemble.handler(), ReadHeaderTimeout: devReady}
+	go func() { _ = page.Serve(listener) }() // ends with Close
+	defer page.Close()
+	if err := awaitAll(c.Ctx, ensemble.snapshot()); err != nil {
+		return err
 	}
 	_ = c.Printf("%s\n", strings.Join(hosts, ",")) // keep serving even if nothing reads the output
-	fmt.Fprintf(c.Err, "%s serving after %v, data in %s; press Ctrl-C to stop\n", cli.ServerCount(len(servers)), time.Since(began).Round(time.Millisecond), dir)
+	fmt.Fprintf(c.Err, "%s serving after %v, data in %s; press Ctrl-C to stop\n", cli.ServerCount(d.Servers), time.Since(began).Round(time.Millisecond), dir)
+	fmt.Fprintf(c.Err, "admin page and znode browser: http://%s/\nto watch a failover, type %s\n", listener.Addr(), devCommands)
 	if d.TLS {
 		fmt.Fprintf(c.Err, devClients, hosts[0], filepath.Join(dir, "tls"))
 	}
-	return until(c, logger.Logger, servers...)
+	return ensemble.run()
 }
 
 // devClients shows how to connect with TLS. Its arguments are the server and the certificate
@@ -115,18 +141,23 @@ func (d *devCmd) secure(dir string, configs []quoll.Config) error {
 func (d *devCmd) configs(dir string, ports []int) []quoll.Config {
 	specs := make([]quoll.ServerSpec, d.Servers)
 	for i := range specs {
-		specs[i] = quoll.ServerSpec{ID: zab.ServerID(i + 1), Host: "127.0.0.1", LinkPort: ports[2*i], ElectionPort: ports[2*i+1]}
+		clientPort := ports[3*i+2]
+		if d.ClientPort != 0 {
+			clientPort = d.ClientPort + i
+		}
+		specs[i] = quoll.ServerSpec{
+			ID: zab.ServerID(i + 1), Host: "127.0.0.1", LinkPort: ports[3*i], ElectionPort: ports[3*i+1],
+			ClientAddress: "127.0.0.1:" + strconv.Itoa(clientPort),
+		}
 	}
 	configs := make([]quoll.Config, d.Servers)
 	for i, spec := range specs {
-		port := 0
-		if d.ClientPort != 0 {
-			port = d.ClientPort + i
-		}
 		configs[i] = quoll.Config{
 			DataDir:         filepath.Join(dir, "server."+strconv.Itoa(i+1)),
 			MyID:            spec.ID,
-			ClientAddress:   net.JoinHostPort(spec.Host, strconv.Itoa(port)),
+			ClientAddress:   spec.ClientAddress,
+			AdminAddress:    "127.0.0.1:0",
+			ZnodeBrowser:    true,
 			TickTime:        devTick,
 			MaxClientCnxns:  -1,
 			FourLetterWords: []string{"*", backup.Word},
@@ -140,10 +171,10 @@ func (d *devCmd) configs(dir string, ports []int) []quoll.Config {
 	return configs
 }
 
-// takePorts reserves two ports for each server. Ephemeral ports will not do, because the kernel
+// takePorts reserves three ports for each server. Ephemeral ports will not do, because the kernel
 // could reassign one before the server listens on it.
 func (d *devCmd) takePorts() (ports []int, release func(), err error) {
-	if ports, release, err = cluster.TakePorts(2 * d.Servers); err != nil {
+	if ports, release, err = cluster.TakePorts(3 * d.Servers); err != nil {
 		return nil, nil, fmt.Errorf("no free ports for the servers: %w", err)
 	}
 	if lock := ports[0] - 1; lock < d.ClientPort+d.Servers && d.ClientPort <= ports[len(ports)-1] { // they overlap the client ports
@@ -151,28 +182,6 @@ func (d *devCmd) takePorts() (ports []int, release func(), err error) {
 		return d.takePorts()
 	}
 	return ports, release, nil
-}
-
-// start starts all servers, or none.
-func (d *devCmd) start(c *cli.Console, logger *serverLog, configs []quoll.Config) ([]*quoll.Server, error) {
-	var servers []*quoll.Server
-	for i := range configs {
-		configs[i].Logger, configs[i].SetLogLevel = logger.With("server", configs[i].MyID), logger.command
-		s, err := start(c, configs[i])
-		if err != nil {
-			return nil, stopAfter(err, servers)
-		}
-		servers = append(servers, s)
-	}
-	return servers, nil
-}
-
-// stopAfter shuts the servers down after an error and returns that error.
-func stopAfter(err error, servers []*quoll.Server) error {
-	if failure := shutdown(servers); failure != nil {
-		return fmt.Errorf("%w (shutdown also failed: %w)", err, failure)
-	}
-	return err
 }
 
 func awaitAll(ctx context.Context, servers []*quoll.Server) error {

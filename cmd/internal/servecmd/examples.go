@@ -10,7 +10,7 @@ quoll serve -Djute.maxbuffer=4194304 --log-format json zoo.cfg`
 
 // Examples implements cli.Command.
 func (*devCmd) Examples() string {
-	return `# Run three servers on ports 2181 to 2183.
+	return `# Run three servers on ports 2181 to 2183. Type "stop leader" to watch a failover.
 quoll dev
 # Run one server and keep its data.
 quoll dev --servers 1 --dir ./data`

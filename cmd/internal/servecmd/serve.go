@@ -108,23 +108,16 @@ func faults(c *cli.Console, err error) error {
 	return fmt.Errorf("the configuration has %d errors; nothing was started", len(lines))
 }
 
-// until waits until the command is interrupted or a server stops, then shuts all servers down.
-func until(c *cli.Console, logger *slog.Logger, servers ...*quoll.Server) error {
-	ended := make(chan *quoll.Server, len(servers))
-	for _, s := range servers {
-		go func() {
-			<-s.Done()
-			ended <- s
-		}()
-	}
+// until waits until the command is interrupted or the server stops, then shuts it down.
+func until(c *cli.Console, logger *slog.Logger, s *quoll.Server) error {
 	var failure error
 	select {
 	case <-c.Ctx.Done():
 		logger.Info("shutting down", "why", context.Cause(c.Ctx))
-	case s := <-ended:
+	case <-s.Done():
 		failure = fmt.Errorf("server on %s: %w", s.ClientAddr(), s.Err())
 	}
-	return errors.Join(failure, shutdown(servers))
+	return errors.Join(failure, shutdown([]*quoll.Server{s}))
 }
 
 // shutdown stops the servers concurrently, within shutdownTimeout.

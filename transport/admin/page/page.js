@@ -1,5 +1,3 @@
-'use strict'
-
 /**
  * The response to /overview; see overview.go.
  * @typedef {{id: number, host: string, state: string, why?: string, zxid: string, behind: number, clients: number,
@@ -15,7 +13,7 @@
 const every = 2000 // ms between polls
 const points = 60 // of each curve
 /** @param {string} id */
-const $ = id => /** @type {HTMLElement} */ (document.getElementById(id))
+export const $ = id => /** @type {HTMLElement} */ (document.getElementById(id))
 /** @type {Map<number, Card>} */
 const cards = new Map() // by server ID
 let heard = 0 // time of the last response
@@ -26,7 +24,7 @@ let timer = 0
  * @template {keyof HTMLElementTagNameMap} K
  * @param {K} name @param {string} [className] @param {string} [text]
  */
-function element(name, className, text) {
+export function element(name, className, text) {
   const e = document.createElement(name)
   if (className) e.className = className
   if (text !== undefined) e.textContent = text
@@ -41,15 +39,15 @@ function shape(name, attributes) {
 }
 
 /** Escapes invisible and bidirectional control characters. @param {string} text */
-const visible = text => text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, c => '\\u{' + c.codePointAt(0)?.toString(16) + '}')
+export const visible = text => text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, c => '\\u{' + c.codePointAt(0)?.toString(16) + '}')
 
-const whole = new Intl.NumberFormat('en')
+export const whole = new Intl.NumberFormat('en')
 const short = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 })
 /** @param {number} n */
 const count = n => n < 100000 ? whole.format(n) : short.format(n)
 
 /** @param {number} n */
-function bytes(n) {
+export function bytes(n) {
   const units = ['B', 'KB', 'MB', 'GB', 'TB', 'PB']
   let i = 0
   for (; n >= 1000 && i < units.length - 1; i++) n /= 1000
@@ -69,7 +67,7 @@ function time(ms) {
 const milliseconds = ms => (ms && ms < 10 ? ms.toFixed(ms < 1 ? 2 : 1) : whole.format(Math.round(ms))) + ' ms'
 
 /** @param {HTMLElement} dl @param {Fact[]} rows */
-function list(dl, rows) {
+export function list(dl, rows) {
   dl.replaceChildren(...rows.flatMap(([name, value, warn]) => [element('dt', '', name), element('dd', warn ? 'warn' : '', value)]))
 }
 
@@ -176,7 +174,7 @@ function lost() {
   document.title = '⚠ not responding'
 }
 
-async function ask() {
+export async function ask() {
   clearTimeout(timer)
   try {
     const answer = await fetch('overview', { cache: 'no-store', signal: AbortSignal.timeout(5000) })

@@ -1,0 +1,202 @@
+// Package browser serves the data of the admin page's read-only znode browser.
+//
+// Invariants:
+//
+//   - A viewer sees nothing that a client with the same identities could not read. The replica
+//     decides; this package checks no permissions itself.
+//   - The time spent under the tree lock does not depend on the number of children.
+//   - No other web site can read a response, not even by DNS rebinding.
+package browser
+
+import (
+	"crypto/x509"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+	"unicode/utf8"
+
+	"quoll/replica"
+	"quoll/transport/wire"
+	"quoll/tree"
+	"quoll/zab"
+)
+
+const (
+	pageSize     = 100      // children, and lock contenders, per response
+	maxData      = 64 << 10 // bytes shown of a znode's data
+	maxContender = 200      // bytes shown of a contender's data
+)
+
+// Browser is the handler of POST /znode. Its form values are path, and for the children, prefix and
+// after.
+type Browser struct {
+	Serving  func() bool                                                // whether clients may read
+	ReadTree func(read func(*tree.Tree))                                // locks the tree for reading
+	Inspect  func([]zab.AuthID, []byte) (replica.Inspection, wire.Code) // called inside ReadTree
+	Views    replica.ViewTable
+	Rules    *tree.Rules
+	Subject  func(*x509.Certificate) []zab.AuthID
+	Hosts    []string // this server's names
+
+	listing sync.Mutex // keeps viewers of large znodes from using more than one CPU
+}
+
+// znode is a response. Sessions and zxids are strings, because they exceed JavaScript's numbers.
+type znode struct {
+	Stat     [][2]string `json:"stat"`
+	ACL      []string    `json:"acl"`
+	Owner    string      `json:"owner"` // the session of an ephemeral znode
+	Readable bool        `json:"readable"`
+	Data     content     `json:"data"`
+
+	Children   []string    `json:"children"`
+	Matches    int         `json:"matches"` // children with the prefix
+	Offset     int         `json:"offset"`  // how many of them precede Children
+	Queue      []contender `json:"queue"`
+	Contenders int         `json:"contenders"`
+}
+
+// content is the beginning of a znode's data.
+type content struct {
+	Text   string `json:"text"`
+	Binary bool   `json:"binary"` // Text is a hex dump
+	Size   int    `json:"size"`
+	Shown  int    `json:"shown"`
+}
+
+func newContent(data []byte, limit int) content {
+	n := min(len(data), limit)
+	for n < len(data) && n > limit-utf8.UTFMax && !utf8.RuneStart(data[n]) {
+		n--
+	}
+	if !utf8.Valid(data[:n]) {
+		return content{Text: hex.Dump(data[:n]), Binary: true, Size: len(data), Shown: n}
+	}
+	return content{Text: string(data[:n]), Size: len(data), Shown: n}
+}
+
+// ServeHTTP implements http.Handler. Errors are plain text.
+func (b *Browser) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	z, status, reason := b.respond(r)
+	if z == nil {
+		http.Error(w, reason, status)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(z) // an error means that the client is gone
+}
+
+func (b *Browser) respond(r *http.Request) (z *znode, status int, reason string) {
+	ids, ok := b.identities(r)
+	switch {
+	case new(http.CrossOriginProtection).Check(r) != nil:
+		return nil, http.StatusForbidden, "Other web sites may not read znodes."
+	case !b.ownHost(r):
+		return nil, http.StatusForbidden, "This server does not know the host name in the URL. Use its IP address, the name in its server.N line, or HTTPS."
+	case !ok:
+		return nil, http.StatusUnauthorized, "The credentials were rejected: the browser needs HTTP Basic credentials, and the digest scheme enabled on the server."
+	case r.ParseForm() != nil || !strings.HasPrefix(r.Form.Get("path"), "/"):
+		return nil, http.StatusBadRequest, "The path must start with a slash."
+	case !b.Serving():
+		return nil, http.StatusServiceUnavailable, "This server has no leader, so it serves no reads."
+	}
+	switch z, code := b.read(ids, r.Form.Get("path"), r.Form.Get("prefix"), r.Form.Get("after")); code {
+	case wire.OK:
+		return z, http.StatusOK, ""
+	case wire.NoNode:
+		return nil, http.StatusNotFound, "This znode does not exist."
+	case wire.NoAuth:
+		return nil, http.StatusForbidden, "The ACL of this znode does not allow you to read it. Sign in as a user that it names."
+	default:
+		return nil, http.StatusUnauthorized, "This server requires authentication. Sign in, or present a client certificate; SASL is not available here."
+	}
+}
+
+// ownHost reports whether the request names this server. Under any other name it may come from a
+// site that has pointed its DNS record here, which TLS rules out.
+func (b *Browser) ownHost(r *http.Request) bool {
+	host := (&url.URL{Host: r.Host}).Hostname()
+	_, err := netip.ParseAddr(host)
+	return r.TLS != nil || err == nil || host == "localhost" || slices.ContainsFunc(b.Hosts, func(own string) bool { return strings.EqualFold(own, host) })
+}
+
+// identities authenticates a viewer as the client port would. A proxy's address does not count as
+// the viewer's.
+func (b *Browser) identities(r *http.Request) (ids []zab.AuthID, ok bool) {
+	proxied := slices.ContainsFunc([]string{"X-Forwarded-For", "X-Real-Ip", "Forwarded", "Via"}, func(h string) bool { return r.Header.Get(h) != "" })
+	if from, err := netip.ParseAddrPort(r.RemoteAddr); err == nil && !proxied {
+		ids = append(ids, zab.AuthID{Scheme: zab.SchemeIP, ID: from.Addr().Unmap().WithZone("").String()})
+	}
+	if r.TLS != nil && len(r.TLS.PeerCertificates) > 0 && !proxied {
+		ids = append(ids, b.Subject(r.TLS.PeerCertificates[0])...)
+	}
+	user, password, basic := r.BasicAuth()
+	if !basic {
+		return ids, r.Header.Get("Authorization") == ""
+	}
+	digest, ok := b.Rules.Authenticate(zab.SchemeDigest, []byte(user+":"+password))
+	return append(ids, digest...), ok
+}
+
+// read lists the children from a frozen view, after it has released the tree lock.
+func (b *Browser) read(ids []zab.AuthID, path, prefix, after string) (z *znode, code wire.Code) {
+	b.listing.Lock()
+	defer b.listing.Unlock()
+	var found replica.Inspection
+	var view *tree.View
+	z = &znode{Children: []string{}, Queue: []contender{}}
+	b.ReadTree(func(t *tree.Tree) {
+		found, code = b.Inspect(ids, []byte(path))
+		z.Data, z.Readable = newContent(found.Data, maxData), found.Node != 0
+		if z.Readable && found.Stat.NumChildren > 0 {
+			view = b.Views.Take(t)
+		}
+	})
+	if code != wire.OK {
+		return nil, code
+	}
+	z.Stat, z.Owner = statRows(&found.Stat), owner(&found.Stat)
+	for _, entry := range found.ACL {
+		z.ACL = append(z.ACL, entry.Text())
+	}
+	if view != nil {
+		z.list(view, found.Node, []byte(prefix), []byte(after))
+		b.Views.Drop(view)
+		b.describeQueue(ids, path, z.Queue)
+	}
+	return z, wire.OK
+}
+
+func owner(s *wire.Stat) string {
+	if s.EphemeralOwner == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%#x", uint64(s.EphemeralOwner))
+}
+
+// statRows uses the names that zkCli prints.
+func statRows(s *wire.Stat) [][2]string {
+	zxid := func(z zab.Zxid) string { return fmt.Sprintf("%#x", uint64(z)) }
+	date := func(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02 15:04:05 UTC") }
+	return [][2]string{
+		{"ctime", date(s.Ctime)},
+		{"mtime", date(s.Mtime)},
+		{"cZxid", zxid(s.Czxid)},
+		{"mZxid", zxid(s.Mzxid)},
+		{"pZxid", zxid(s.Pzxid)},
+		{"dataVersion", fmt.Sprint(s.Version)},
+		{"cversion", fmt.Sprint(s.Cversion)},
+		{"aclVersion", fmt.Sprint(s.Aversion)},
+		{"dataLength", fmt.Sprint(s.DataLength)},
+		{"numChildren", fmt.Sprint(s.NumChildren)},
+	}
+}

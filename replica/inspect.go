@@ -1,0 +1,36 @@
+package replica
+
+import (
+	"quoll/transport/wire"
+	"quoll/tree"
+	"quoll/zab"
+)
+
+// Inspection is what getACL and getData show a client of one znode.
+type Inspection struct {
+	Stat wire.Stat
+	ACL  []wire.ACL
+
+	// Node is 0 if the client has only admin permission, and so may read neither data nor children.
+	Node tree.NodeID
+	Data []byte // aliases the tree
+}
+
+// Inspect reads a znode without a session, under the rules that apply to a client with these
+// identities. The caller holds the tree's read lock.
+func (p *Replica) Inspect(ids []zab.AuthID, path []byte) (Inspection, wire.Code) {
+	c := &Conn{Auth: ids}
+	if p.unauthenticated(c) {
+		return Inspection{}, wire.SessionClosedNoAuth
+	}
+	n, code := p.node(c, path, wire.PermRead|wire.PermAdmin)
+	if code != wire.OK {
+		return Inspection{}, code
+	}
+	data, stat := p.shown(path, n)
+	z := Inspection{Stat: stat, ACL: p.rules.Redact(p.tree.ACL(n), ids)}
+	if z.Node, code = p.node(c, path, wire.PermRead); code == wire.OK {
+		z.Data = data
+	}
+	return z, wire.OK
+}
