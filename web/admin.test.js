@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { checkLayout, newPage, quoll, start } from './harness.js'
 
 test('the admin page of quoll dev', async t => {
-  const [, hosts, url] = await start(t, ['dev', '--client-port=0'], /^(?=.*?^(127\S+)\n)(?=.*(http:\S+)\n)/ms)
+  const [, first, url] = await start(t, ['dev', '--client-port=0'], /^(?=.*?^(127[^,]+),)(?=.*(http:\S+)\n)/ms)
   const page = await newPage(t)
   /** @param {string} name */
   const click = name => page.getByRole('button', { name }).click()
@@ -19,7 +19,7 @@ test('the admin page of quoll dev', async t => {
   }
   await page.goto(url)
   await shows('h1', 'All 3 servers are serving clients.')
-  const server = '--server=' + hosts
+  const server = '--server=' + first // the page reads from it too, so it sees every write at once
 
   await t.test('names and data stay text', async () => {
     const name = '<img src=x onerror=alert(1)> #%41?\u202e'
@@ -54,6 +54,7 @@ test('the admin page of quoll dev', async t => {
     await load('/jobs')
     await shows('#queue', 'worker-2')
     assert.deepEqual(await texts('#queue .state'), ['holder', 'waiting'])
+    assert.ok(await page.getByText('use different recipes').isVisible())
     const session = /exclusive · (session 0x\w+) · worker-1/.exec((await texts('#queue small'))[0])?.[1]
     await checkLayout(page, 'lock')
     await page.locator('#queue a').first().click()

@@ -61,6 +61,7 @@ type znode struct {
 	Offset     int         `json:"offset"`  // how many of them precede Children
 	Queue      []contender `json:"queue"`
 	Contenders int         `json:"contenders"`
+	Mixed      bool        `json:"mixed"` // Queue has contenders of several recipes
 }
 
 // content is the beginning of a znode's data.

@@ -21,26 +21,29 @@ type contender struct {
 
 const sequenceDigits = 10
 
-// markers are what precedes the sequence number in the recipes of Curator, kazoo and go-zookeeper.
-var markers = []struct{ text, kind string }{
-	{"lock-", "exclusive"},
-	{"__lock__", "exclusive"},
-	{"__WRIT__", "exclusive"},
-	{"__READ__", "shared"},
-	{"__rlock__", "shared"},
-	{"latch-", "election"},
-	{"lease-", "lease"},
+// marker is what precedes the sequence number in a contender's name.
+type marker struct{ text, kind, recipe string }
+
+var markers = []marker{
+	{"lock-", "exclusive", "Curator and go-zookeeper mutex"},
+	{"__WRIT__", "exclusive", "Curator read-write lock"},
+	{"__READ__", "shared", "Curator read-write lock"},
+	{"__lock__", "exclusive", "kazoo"},
+	{"__rlock__", "shared", "kazoo"},
+	{"latch-", "election", "Curator latch"},
+	{"lease-", "lease", "Curator semaphore"},
 }
 
-// kindOf returns what a child contends for, or "" if its name is not a contender's.
-func kindOf(name []byte) string {
+// markerOf returns nil unless name is a contender's.
+func markerOf(name []byte) *marker {
 	head := len(name) - sequenceDigits
-	for _, m := range markers {
+	for i := range markers {
+		m := &markers[i]
 		if head >= len(m.text) && string(name[head-len(m.text):head]) == m.text && len(bytes.Trim(name[head:], "0123456789")) == 0 {
-			return m.kind
+			return m
 		}
 	}
-	return ""
+	return nil
 }
 
 func bySequence(a, b []byte) int {
@@ -62,7 +65,7 @@ func keepFirst(page [][]byte, name []byte, order func(a, b []byte) int) [][]byte
 func (z *znode) list(view *tree.View, parent tree.NodeID, prefix, after []byte) {
 	var page, queue [][]byte
 	view.EachChild(parent, func(name []byte) {
-		if kindOf(name) != "" {
+		if markerOf(name) != nil {
 			z.Contenders++
 			queue = keepFirst(queue, name, bySequence)
 		}
@@ -80,7 +83,8 @@ func (z *znode) list(view *tree.View, parent tree.NodeID, prefix, after []byte) 
 	}
 	shared := true // so far
 	for i, name := range queue {
-		kind := kindOf(name)
+		kind := markerOf(name).kind
+		z.Mixed = z.Mixed || markerOf(name).recipe != markerOf(queue[0]).recipe
 		shared = shared && kind == "shared"
 		z.Queue = append(z.Queue, contender{Name: string(name), Kind: kind, Holds: shared || i == 0 && kind != "lease"})
 	}

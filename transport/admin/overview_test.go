@@ -155,7 +155,8 @@ func TestPageKeepsOddNames(t *testing.T) {
 		require.Len(t, found, 1)
 		sum := sha256.Sum256([]byte(found[0][1]))
 		require.Contains(t, policy, part+"-src 'sha256-"+base64.StdEncoding.EncodeToString(sum[:])+"'")
-		require.NotContains(t, found[0][1], "HTML", "text becomes no markup: no innerHTML, no insertAdjacentHTML")
+		withoutTypes := regexp.MustCompile(`\bHTML\w*Element`).ReplaceAllString(found[0][1], "")
+		require.NotContains(t, withoutTypes, "HTML", "text becomes no markup: no innerHTML, no insertAdjacentHTML")
 	}
 	require.NotRegexp(t, `(src|href)="(https?:)?//`, page, "nothing comes from elsewhere")
 }

@@ -24,7 +24,7 @@ var (
 	devScript string
 
 	// pageScript joins the modules into one, which needs neither imports nor exports.
-	pageScript = regexp.MustCompile(`(?m)^(import .*\n|export )`).ReplaceAllString(overviewScript+znodesScript+devScript, "")
+	pageScript = "'use strict'\n" + regexp.MustCompile(`(?m)^(import .*\n|export )`).ReplaceAllString(overviewScript+znodesScript+devScript, "")
 
 	pageWhole = strings.NewReplacer("{{style}}", pageStyle, "{{script}}", pageScript).Replace(pageHTML)
 

@@ -60,10 +60,15 @@ type Command struct {
 
 // Begin starts a command line in the background.
 func Begin(t *testing.T, args ...string) *Command {
+	return BeginWith(t, strings.NewReader(""), args...)
+}
+
+// BeginWith is Begin with standard input.
+func BeginWith(t *testing.T, in io.Reader, args ...string) *Command {
 	ctx, stop := context.WithCancel(t.Context())
 	c := &Command{t: t, Out: NewOutput(), Err: NewOutput(), Stop: stop, Code: make(chan int, 1)}
 	go func() {
-		code := Run(args, &cli.Console{Ctx: ctx, In: strings.NewReader(""), Out: c.Out, Err: c.Err})
+		code := Run(args, &cli.Console{Ctx: ctx, In: in, Out: c.Out, Err: c.Err})
 		_ = c.Out.Pipe.Close()
 		_ = c.Err.Pipe.Close()
 		c.Code <- code

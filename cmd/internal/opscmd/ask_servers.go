@@ -1,19 +1,25 @@
 package opscmd
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
 	"sync"
 	"time"
 
 	"quoll/cmd/internal/cli"
 	"quoll/transport/client"
+	"quoll/transport/fourletter"
 )
 
 // severalServers are the flags of a command that sends four-letter words to several servers.
 type severalServers struct {
-	Timeout time.Duration `default:"5s" help:"Timeout for each server."`
-	Servers string        `arg:"" optional:"" default:"127.0.0.1:2181" placeholder:"HOST:PORT,..." help:"Servers to query, as HOST:PORT,..."`
-	At      string        `name:"server" placeholder:"HOST:PORT,..." help:"Same as the argument."`
-	cli.TLSFlags
+	Timeout    time.Duration `default:"5s" help:"Timeout for each server."`
+	Servers    string        `arg:"" optional:"" default:"127.0.0.1:2181" placeholder:"HOST:PORT,..." help:"Servers to query, as HOST:PORT,... A single server stands for all members of its ensemble."`
+	At         string        `name:"server" placeholder:"HOST:PORT,..." help:"Same as the argument."`
+	NoDiscover bool          `help:"Query only the given server."`
+	cli.AccessFlags
 }
 
 func (s *severalServers) servers() ([]string, error) {
@@ -25,10 +31,86 @@ func (s *severalServers) servers() ([]string, error) {
 	return servers, err
 }
 
+// AfterApply is called by the command line's parser.
+func (s *severalServers) AfterApply() error { return s.FromEnvironment() }
+
 // Validate is called by the command line's parser.
 func (s *severalServers) Validate() error {
 	_, err := s.servers()
+	if err == nil {
+		_, err = s.Identities()
+	}
 	return err
+}
+
+func (s *severalServers) contact(c *cli.Console, server string) (*contact, error) {
+	credentials, err := s.Credentials()
+	ask := func(server, word string) (string, error) { return s.ask(c, server, word) }
+	return &contact{address: server, tls: credentials != nil, ask: ask}, err
+}
+
+// targets are the servers that a command queries.
+type targets struct {
+	servers []string
+	missing []string // notes on the members that are not among them
+	idle    bool     // the one server given could not name the others because it has no leader
+}
+
+// targets returns the servers given or, if that is a single member of an ensemble, all members.
+func (s *severalServers) targets(c *cli.Console) (t targets, err error) {
+	if t.servers, err = s.servers(); err != nil || len(t.servers) > 1 || s.NoDiscover {
+		return t, err
+	}
+	const remedy = "list all servers as HOST:PORT,..., or use --no-discover"
+	given := t.servers[0]
+	answer, _ := s.ask(c, given, "srvr") // the command reports a failure when it asks again
+	if t.idle = fourletter.Idle(answer); t.idle {
+		t.missing = []string{given + " has no leader, so it cannot name the other members: " + remedy}
+	}
+	if mode := fourletter.ReadSrvr(answer).Mode; mode == "" || mode == "standalone" {
+		return t, nil
+	}
+	all, err := s.members(c, given)
+	if err != nil {
+		t.missing = []string{fmt.Sprintf("%s: cannot read the list of members (%s): add conf to its 4lw.commands.whitelist, pass --auth, %s",
+			given, printable(cli.Plain(err)), remedy)}
+		return t, c.Ctx.Err()
+	}
+	t.servers = strings.Fields(all.outsider)
+	for i := range all.list {
+		if m := &all.list[i]; m.at == "" {
+			t.missing = append(t.missing, m.unlocated()+"; "+remedy)
+		} else {
+			t.servers = append(t.servers, m.at)
+		}
+	}
+	return t, nil
+}
+
+// members discovers the ensemble of a server. It opens a session only if conf is not allowed.
+func (s *severalServers) members(c *cli.Console, server string) (all *members, err error) {
+	k, err := s.contact(c, server)
+	if err != nil {
+		return nil, err
+	}
+	if all, err = k.discover(c.Ctx, nil); !errors.Is(err, errNoConf) {
+		return all, err
+	}
+	target := cli.Target{Server: []string{server}, Timeout: s.Timeout, AccessFlags: s.AccessFlags}
+	err = target.Within(c, 0, func(ctx context.Context, session *client.Client) (fault error) {
+		ctx, cancel := context.WithTimeout(ctx, 2*s.Timeout) // for conf and one read
+		defer cancel()
+		all, fault = k.discover(ctx, session)
+		return fault
+	})
+	return all, err
+}
+
+// report prints which members were left out.
+func (t *targets) report(c *cli.Console) {
+	for _, note := range t.missing {
+		fmt.Fprintln(c.Err, note)
+	}
 }
 
 // ask returns one server's reply to a word.
@@ -38,7 +120,7 @@ func (s *severalServers) ask(c *cli.Console, server, word string) (string, error
 }
 
 // askAll queries the servers concurrently and returns the results in their order.
-func askAll[T any](c *cli.Console, servers []string, ask func(server string) T) ([]T, error) {
+func askAll[S, T any](c *cli.Console, servers []S, ask func(server S) T) ([]T, error) {
 	all := make([]T, len(servers))
 	var asked sync.WaitGroup
 	for i, server := range servers {

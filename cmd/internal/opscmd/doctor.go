@@ -25,27 +25,32 @@ const secondLook = time.Second
 
 // Run performs the command. Its exit code is 1 if something is wrong.
 func (d *doctorCmd) Run(c *cli.Console) error {
-	servers, err := d.servers()
+	t, now, findings, err := d.examine(c)
+	if err == nil && t.idle && now[0].State == doctor.Serving { // it was starting, and can now name the others
+		t, now, findings, err = d.examine(c)
+	}
 	if err != nil {
 		return err
 	}
-	before, err := d.look(c, servers, nil)
-	for deadline := time.Now().Add(d.Timeout); err == nil; {
+	return diagnose(c, &t, now, findings)
+}
+
+// examine finds the servers and samples them until they have settled.
+func (d *doctorCmd) examine(c *cli.Console) (t targets, now []doctor.Server, findings []doctor.Finding, err error) {
+	if t, err = d.targets(c); err != nil {
+		return t, nil, nil, err
+	}
+	before, err := d.look(c, t.servers, nil)
+	for deadline := time.Now().Add(d.Timeout); err == nil; before = now {
 		select {
 		case <-c.Ctx.Done():
-			return c.Ctx.Err()
 		case <-time.After(secondLook):
 		}
-		var now []doctor.Server
-		if now, err = d.look(c, servers, before); err != nil {
-			break
+		if now, err = d.look(c, t.servers, before); err == nil && (doctor.Settled(before, now) || time.Now().After(deadline)) {
+			return t, now, doctor.Examine(before, now), nil
 		}
-		if doctor.Settled(before, now) || time.Now().After(deadline) {
-			return diagnose(c, now, doctor.Examine(before, now))
-		}
-		before = now // give a server that has just started time to begin serving
 	}
-	return err
+	return t, nil, nil, err
 }
 
 // look samples all servers. It does not wait again for one that was unresponsive before.
@@ -123,7 +128,7 @@ func unheard(s doctor.Server, err error, timeout time.Duration) doctor.Server {
 }
 
 // diagnose prints the findings and what could not be examined.
-func diagnose(c *cli.Console, servers []doctor.Server, findings []doctor.Finding) error {
+func diagnose(c *cli.Console, t *targets, servers []doctor.Server, findings []doctor.Finding) error {
 	for _, f := range findings {
 		if err := c.Printf("%s: %s\n    %s\n    What to do: %s\n", f.Server, printable(f.Fact), f.Meaning, f.Remedy); err != nil {
 			return err
@@ -132,8 +137,12 @@ func diagnose(c *cli.Console, servers []doctor.Server, findings []doctor.Finding
 	if hidden := doctor.Hidden(servers); hidden != "" {
 		fmt.Fprintln(c.Err, hidden)
 	}
+	t.report(c)
 	if len(findings) > 0 {
 		return cli.ExitCode(cli.ExitFailure)
+	}
+	if len(t.missing) > 0 {
+		return fmt.Errorf("no problems found on %s, but other members were not examined", cli.ServerCount(len(servers)))
 	}
 	return c.Printf("%s: no problems found\n", cli.ServerCount(len(servers)))
 }

@@ -1,7 +1,7 @@
 package opscmd
 
 // Examples implements cli.Command.
-func (*statusCmd) Examples() string { return `quoll status zoo1:2181,zoo2:2181,zoo3:2181` }
+func (*statusCmd) Examples() string { return `quoll status zoo1:2181` }
 
 // Examples implements cli.Command.
 func (*healthCmd) Examples() string {
@@ -11,13 +11,14 @@ quoll health`
 
 // Examples implements cli.Command.
 func (*doctorCmd) Examples() string {
-	return `# List every server, so that they can be compared.
+	return `quoll doctor zoo1:2181
+# Without a leader, the members cannot be discovered.
 quoll doctor zoo1:2181,zoo2:2181,zoo3:2181`
 }
 
 // Examples implements cli.Command.
 func (*topCmd) Examples() string {
-	return `quoll top zoo1:2181,zoo2:2181,zoo3:2181
+	return `quoll top zoo1:2181
 quoll top --once --watches zoo1:2181`
 }
 

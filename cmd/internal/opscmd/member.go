@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,7 +14,6 @@ import (
 	"quoll/cmd/internal/cli"
 	"quoll/config"
 	"quoll/transport/client"
-	"quoll/transport/fourletter"
 	"quoll/transport/wire"
 )
 
@@ -74,6 +72,8 @@ type member struct {
 	State   string `json:"state"`   // the mode that the server reports
 
 	PendingChange string `json:"pendingChange,omitempty"` // on the leader: what a change through zoo.cfg is waiting for
+
+	at string // where this command can query it; empty if that is unknown
 }
 
 const (
@@ -100,66 +100,23 @@ func parseMember(text, clientPort string) (member, error) {
 	return m, nil
 }
 
-// sharedClientPort returns the client port of server lines that name none. If the command has
-// reached a member directly, the others probably use the same clientPort.
-func sharedClientPort(lines, connected string) string {
-	host, port, _ := net.SplitHostPort(connected)
-	if strings.Contains(lines, "="+net.JoinHostPort(host, "")) {
-		return port
-	}
-	return defaultClientPort
-}
-
-var defaultClientPort = strings.TrimPrefix(config.DefaultClientAddress, ":")
-
 // line returns the server.N line.
 func (m *member) line() string {
 	return "server." + m.Number + "=" + m.Address + ":" + m.Role + ";" + m.Clients
 }
 
-// clientAddress returns the address for clients. Its host defaults to the server's.
-func (m *member) clientAddress() string {
-	host, port, err := net.SplitHostPort(m.Clients)
-	if err != nil {
-		host, port = "", m.Clients
-	}
-	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-		spec, _ := config.ParseServerAddress(m.Address) // validated by parseMember
-		host = spec.Host
-	}
-	return net.JoinHostPort(host, port)
-}
-
-// members is the membership with its version, which makes a change fail if another one came first.
-type members struct {
-	list       []member
-	version    int64
-	clientPort string // for server lines without one
-}
-
-func loadMembers(ctx context.Context, s *client.Client) (*members, error) {
-	text, _, err := s.Data(ctx, cli.ConfigPath)
+// load reads the membership through s.
+func (cmd *memberCmd) load(ctx context.Context, c *cli.Console, s *client.Client) (*members, error) {
+	k, err := cmd.queries().contact(c, s.Server())
 	if err != nil {
 		return nil, err
 	}
-	all := &members{version: -1, clientPort: sharedClientPort(string(text), s.Server())}
-	for line := range strings.Lines(string(text)) {
-		line = strings.TrimSpace(line)
-		if version, ok := strings.CutPrefix(line, "version="); ok {
-			all.version, _ = strconv.ParseInt(version, 16, 64)
-		}
-		if strings.HasPrefix(line, "server.") {
-			m, err := parseMember(line, all.clientPort)
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", cli.ConfigPath, err)
-			}
-			all.list = append(all.list, m)
-		}
-	}
-	if len(all.list) == 0 {
-		return nil, errors.New("this server is standalone; to make it an ensemble that can grow, add standaloneEnabled=false and its own server.N line to zoo.cfg")
-	}
-	return all, nil
+	return k.discover(ctx, s)
+}
+
+// queries returns the settings for four-letter words.
+func (cmd *memberCmd) queries() *severalServers {
+	return &severalServers{Timeout: 2 * time.Second, AccessFlags: cmd.AccessFlags}
 }
 
 func (all *members) number(n string) (*member, error) {
@@ -172,7 +129,7 @@ func (all *members) number(n string) (*member, error) {
 // Run performs the command.
 func (cmd *memberCmd) Run(c *cli.Console) error {
 	return cmd.Within(c, 0, func(ctx context.Context, s *client.Client) error {
-		all, err := loadMembers(ctx, s)
+		all, err := cmd.load(ctx, c, s)
 		if err != nil {
 			return err
 		}
@@ -189,7 +146,7 @@ func (cmd *memberCmd) Run(c *cli.Console) error {
 		if err != nil {
 			return err
 		}
-		if all, err = loadMembers(ctx, s); err != nil {
+		if all, err = cmd.load(ctx, c, s); err != nil {
 			return err
 		}
 		return cmd.show(c, all)
@@ -198,12 +155,21 @@ func (cmd *memberCmd) Run(c *cli.Console) error {
 
 // show prints the members with the mode that each one reports, and any change that is waiting.
 func (cmd *memberCmd) show(c *cli.Console, all *members) error {
+	statuses, err := askAll(c, all.list, func(m member) serverStatus { return cmd.status(c, &m) })
+	if err != nil {
+		return err
+	}
 	pending := ""
-	for i := range all.list {
+	for i, status := range statuses {
 		m := &all.list[i]
-		status := cmd.status(c, m)
 		m.State, m.PendingChange = cmp.Or(status.Mode, "does not serve"), status.PendingChange
 		pending = cmp.Or(pending, status.PendingChange)
+		if m.at == "" {
+			m.State = "unknown"
+			fmt.Fprintln(c.Err, m.unlocated())
+		} else if status.err != nil {
+			fmt.Fprintf(c.Err, "server %s at %s: %s\n", m.Number, m.at, printable(cli.Plain(status.err)))
+		}
 	}
 	if cmd.Output == "json" {
 		return c.JSON(all.list)
@@ -212,7 +178,7 @@ func (cmd *memberCmd) show(c *cli.Console, all *members) error {
 	fmt.Fprintln(w, "SERVER\tROLE\tADDRESS\tCLIENTS\tSTATE")
 	for i := range all.list {
 		m := &all.list[i]
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", m.Number, m.Role, m.Address, m.clientAddress(), m.State)
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", m.Number, m.Role, m.Address, cmp.Or(m.at, "unknown"), printable(m.State))
 	}
 	if pending != "" {
 		fmt.Fprintf(w, "\nA membership change in zoo.cfg is waiting: %s\n", printable(pending))
@@ -221,20 +187,17 @@ func (cmd *memberCmd) show(c *cli.Console, all *members) error {
 }
 
 // status returns a member's reply to srvr. Its Mode is empty if the member is not serving.
-func (cmd *memberCmd) status(c *cli.Console, m *member) fourletter.Srvr {
-	question := fourLetterCmd{Timeout: 2 * time.Second, Word: "srvr", Server: m.clientAddress(), TLSFlags: cmd.TLSFlags}
-	answer, err := question.ask(c)
-	if err != nil {
-		return fourletter.Srvr{}
+func (cmd *memberCmd) status(c *cli.Console, m *member) serverStatus {
+	if m.at == "" {
+		return serverStatus{}
 	}
-	return fourletter.ReadSrvr(answer)
+	return cmd.queries().status(c, m.at)
 }
 
 // add first lets new servers sync as observers, which does not affect the quorum. Once they serve,
 // they get their final role.
 func (cmd *memberCmd) add(ctx context.Context, c *cli.Console, s *client.Client, all *members) error {
-	var learners, wanted []string
-	var added []member
+	var learners, wanted, added []string
 	for _, text := range cmd.Servers {
 		m, err := parseMember(text, all.clientPort)
 		if err != nil {
@@ -245,7 +208,7 @@ func (cmd *memberCmd) add(ctx context.Context, c *cli.Console, s *client.Client,
 		}
 		wanted = append(wanted, m.line())
 		m.Role = observer
-		learners, added = append(learners, m.line()), append(added, m)
+		learners, added = append(learners, m.line()), append(added, m.Number)
 	}
 	for _, n := range cmd.Replace {
 		if _, err := all.number(n); err != nil {
@@ -255,32 +218,41 @@ func (cmd *memberCmd) add(ctx context.Context, c *cli.Console, s *client.Client,
 	if err := cmd.change(ctx, s, all, learners, nil); err != nil {
 		return err
 	}
-	if err := cmd.awaitServing(ctx, c, added); err != nil {
+	all, err := cmd.load(ctx, c, s)
+	if err != nil {
+		return err
+	}
+	if err = cmd.awaitServing(ctx, c, all, added); err != nil {
 		return err
 	}
 	if slices.Equal(learners, wanted) && len(cmd.Replace) == 0 {
 		return nil
 	}
-	all, err := loadMembers(ctx, s)
-	if err != nil {
+	if all, err = cmd.load(ctx, c, s); err != nil {
 		return err
 	}
 	return cmd.change(ctx, s, all, wanted, cmd.Replace)
 }
 
-func (cmd *memberCmd) awaitServing(ctx context.Context, c *cli.Console, added []member) error {
+func (cmd *memberCmd) awaitServing(ctx context.Context, c *cli.Console, all *members, added []string) error {
 	ctx, cancel := context.WithTimeout(ctx, cmd.Wait)
 	defer cancel()
-	for i := range added {
-		m := &added[i]
+	for _, n := range added {
+		m, err := all.number(n)
+		if err != nil {
+			return err
+		}
+		if m.at == "" {
+			return fmt.Errorf("%s. It remains an observer; once it serves clients, run quoll member promote %s", m.unlocated(), n)
+		}
 		for told := false; cmd.status(c, m).Mode == ""; told = true {
 			if !told {
-				fmt.Fprintf(c.Err, "server %s added as an observer; waiting for it to serve clients at %s\n", m.Number, m.clientAddress())
+				fmt.Fprintf(c.Err, "server %s added as an observer; waiting for it to serve clients at %s\n", m.Number, m.at)
 			}
 			select {
 			case <-ctx.Done():
 				return fmt.Errorf("server %s does not serve clients at %s. It remains an observer, which does not affect the quorum. Start it and run "+
-					"quoll member promote %s, or remove it with quoll member remove %s", m.Number, m.clientAddress(), m.Number, m.Number)
+					"quoll member promote %s, or remove it with quoll member remove %s", m.Number, m.at, m.Number, m.Number)
 			case <-time.After(200 * time.Millisecond): // polling interval
 			}
 		}
@@ -316,6 +288,9 @@ func (cmd *memberCmd) give(ctx context.Context, s *client.Client, all *members, 
 
 // change sends one reconfig request, conditional on the version of all.
 func (cmd *memberCmd) change(ctx context.Context, s *client.Client, all *members, joining, leaving []string) error {
+	if slices.ContainsFunc(joining, func(line string) bool { return strings.HasSuffix(line, ";") }) {
+		return errors.New("cannot tell which client port the members use: pass a member's own address to --server, or give add the port, as in '4=zoo4:2888:3888;2181'")
+	}
 	r := wire.ReconfigRequest{ConfigID: all.version}
 	if len(joining) > 0 {
 		r.Joining = []byte(strings.Join(joining, ","))

@@ -8,11 +8,12 @@ import (
 	"text/tabwriter"
 
 	"quoll/cmd/internal/cli"
+	"quoll/cmd/internal/doctor"
 	"quoll/transport/fourletter"
 )
 
-// statusCmd shows several servers side by side. It uses only srvr, so it needs no whitelist and
-// also works with Apache ZooKeeper.
+// statusCmd shows several servers side by side. It needs no whitelist, and also works
+// with Apache ZooKeeper.
 type statusCmd struct{ severalServers }
 
 // serverStatus is one server's reply to srvr.
@@ -23,30 +24,29 @@ type serverStatus struct {
 
 // Run performs the command. It fails if a server does not serve clients.
 func (s *statusCmd) Run(c *cli.Console) error {
-	servers, err := s.servers()
+	t, err := s.targets(c)
 	if err != nil {
 		return err
 	}
-	all, err := askAll(c, servers, func(server string) serverStatus {
-		answer, fault := s.ask(c, server, "srvr")
-		if fault != nil {
-			return serverStatus{err: fault}
-		}
-		return readStatus(answer)
-	})
+	all, err := askAll(c, t.servers, func(server string) serverStatus { return s.status(c, server) })
 	if err != nil {
 		return err
 	}
-	return showStatus(c, servers, all)
+	defer t.report(c)
+	return showStatus(c, t.servers, all)
 }
 
-// readStatus parses a reply to srvr.
-func readStatus(answer string) serverStatus {
-	s := serverStatus{Srvr: fourletter.ReadSrvr(answer)}
-	if s.Mode == "" {
-		s.err = errors.New(strings.TrimSpace(answer))
+// status sends srvr to a server.
+func (s *severalServers) status(c *cli.Console, server string) serverStatus {
+	answer, err := s.ask(c, server, "srvr")
+	if err != nil {
+		return serverStatus{err: errors.New(unheard(doctor.Server{}, err, s.Timeout).Why)}
 	}
-	return s
+	status := serverStatus{Srvr: fourletter.ReadSrvr(answer)}
+	if status.Mode == "" {
+		status.err = errors.New(strings.TrimSpace(answer))
+	}
+	return status
 }
 
 func showStatus(c *cli.Console, servers []string, all []serverStatus) error {
@@ -66,7 +66,7 @@ func showStatus(c *cli.Console, servers []string, all []serverStatus) error {
 	for i, server := range servers {
 		if s := &all[i]; s.err == nil {
 			fmt.Fprintf(w, "%s\t%s\t%#x\t%s\t%d\t%d\t%v / %v\t%d\t%s\n",
-				server, s.Mode, s.Zxid, behind(s.Zxid, last), s.Connections, s.Outstanding, s.Average, s.Longest, s.Znodes, s.Version)
+				server, printable(s.Mode), s.Zxid, behind(s.Zxid, last), s.Connections, s.Outstanding, s.Average, s.Longest, s.Znodes, printable(s.Version))
 		}
 	}
 	if err := w.Flush(); err != nil {
@@ -74,7 +74,7 @@ func showStatus(c *cli.Console, servers []string, all []serverStatus) error {
 	}
 	for i := range all {
 		if err := all[i].err; err != nil {
-			fmt.Fprintf(c.Err, "%s: %v\n", servers[i], cli.Plain(err))
+			fmt.Fprintf(c.Err, "%s: %v\n", servers[i], printable(cli.Plain(err)))
 		}
 	}
 	if serving < len(servers) {

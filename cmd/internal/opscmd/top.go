@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -38,16 +39,17 @@ type topReading struct {
 
 // Run performs the command.
 func (t *topCmd) Run(c *cli.Console) error {
-	servers, err := t.servers()
+	found, err := t.targets(c)
 	if err != nil {
 		return err
 	}
+	servers := found.servers
 	if !t.Once && !t.JSON {
 		if s, ctx, leave, ok := openScreen(c); ok {
 			defer leave()
 			asks := *c
 			asks.Ctx = ctx
-			return t.live(&asks, s, servers)
+			return t.live(&asks, s, servers, found.missing)
 		}
 	}
 	before, err := t.look(c, servers)
@@ -72,6 +74,7 @@ func (t *topCmd) Run(c *cli.Console) error {
 	for _, note := range t.notes(now) {
 		fmt.Fprintln(c.Err, note)
 	}
+	found.report(c)
 	if n := serving(now); n < len(now) {
 		return fmt.Errorf("%d of %d servers are serving clients", n, len(now))
 	}
@@ -79,7 +82,7 @@ func (t *topCmd) Run(c *cli.Console) error {
 }
 
 // live refreshes the display until the user quits.
-func (t *topCmd) live(c *cli.Console, s *screen, servers []string) error {
+func (t *topCmd) live(c *cli.Console, s *screen, servers, missing []string) error {
 	title := fmt.Sprintf("%s, every %v. Press q to quit.\n\n", strings.Join(servers, ","), t.Every)
 	if err := s.show(title); err != nil {
 		return err
@@ -91,7 +94,7 @@ func (t *topCmd) live(c *cli.Console, s *screen, servers []string) error {
 			break
 		}
 		usage := top.Compare(readings(before), readings(now))
-		notes := strings.Join(append(t.notes(now), ""), "\n")
+		notes := strings.Join(slices.Concat(missing, t.notes(now), []string{""}), "\n")
 		height, _ := s.size()
 		page := ""
 		for rows := height; rows > 0; rows-- { // as many as fit

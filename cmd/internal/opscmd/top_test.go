@@ -66,7 +66,7 @@ func TestTopUnderLoad(t *testing.T) {
 	require.Contains(t, r.Err, addresses[2]+": refuses cons and mntr and wchc")
 	require.Contains(t, r.Err, "4lw.commands.whitelist")
 
-	r = clitest.Invoke(t, "", "top", addresses[1], "--every", "200ms")
+	r = clitest.Invoke(t, "", "top", addresses[1], "--no-discover", "--every", "200ms")
 	require.Zero(t, r.Code, r.Err)
 	require.Regexp(t, `(?s)^SERVER .*\nCLIENT .*\nSUBTREE .*/calm .*\nOPERATION `, r.Out)
 	require.Empty(t, r.Err)

@@ -100,7 +100,7 @@ func (d *devCmd) serve(c *cli.Console, ensemble *devEnsemble, dir string, began 
 	}
 	page := &http.Server{Handler: ensemble.handler(), ReadHeaderTimeout: devReady}
 	go func() { _ = page.Serve(listener) }() // ends with Close
-	defer page.Close()
+	defer func() { _ = page.Close() }()
 	if err := awaitAll(c.Ctx, ensemble.snapshot()); err != nil {
 		return err
 	}

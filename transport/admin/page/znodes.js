@@ -7,7 +7,7 @@ import { $, bytes, element, list, visible, whole } from './page.js'
  * @typedef {{text: string, binary: boolean, size: number, shown: number}} Content
  * @typedef {{name: string, kind: string, holds: boolean, owner: string, data: Content}} Contender
  * @typedef {{stat: [string, string][], acl: string[] | null, owner: string, readable: boolean, data: Content, children: string[],
- *   matches: number, offset: number, queue: Contender[], contenders: number}} Znode
+ *   matches: number, offset: number, queue: Contender[], contenders: number, mixed: boolean}} Znode
  */
 
 /** @param {string} id */
@@ -77,6 +77,7 @@ function showZnode(z, path) {
   $('previous').onclick = () => browse(earlier.slice(0, -1))
 
   $('lock').hidden = !z.contenders
+  $('mixed').hidden = !z.mixed
   $('contenders').textContent = (z.queue.length < z.contenders ? `first ${z.queue.length} of ` : '') + whole.format(z.contenders)
   $('queue').replaceChildren(...z.queue.map(c => queueItem(c, path)))
 }

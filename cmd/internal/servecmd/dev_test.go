@@ -1,0 +1,85 @@
+package servecmd
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/cmd/internal/cli"
+	"quoll/cmd/internal/clitest"
+)
+
+// request returns the status and body of a response. headers are pairs of name and value.
+func request(t *testing.T, method, url string, headers ...string) (int, string) {
+	r, err := http.NewRequestWithContext(t.Context(), method, url, nil)
+	require.NoError(t, err)
+	for i := 0; i < len(headers); i += 2 {
+		r.Header.Set(headers[i], headers[i+1])
+	}
+	r.Host, r.Close = r.Header.Get("Host"), true
+	response, err := http.DefaultClient.Do(r)
+	require.NoError(t, err)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	require.NoError(t, err)
+	return response.StatusCode, string(body)
+}
+
+// Servers are stopped and started from the terminal and the page, but not by other web sites.
+func TestDevControls(t *testing.T) {
+	in, keyboard := io.Pipe()
+	dev := clitest.BeginWith(t, in, "dev", "--client-port=0", "--dir", t.TempDir())
+	defer func() { require.Zero(t, dev.End(), dev.Err) }()
+	defer keyboard.Close()
+	hosts := strings.Split(dev.Await(dev.Out, `^(\S+)$`)[1], ",")
+	url := dev.Await(dev.Err, `(http://127\.0\.0\.1:\d+/)$`)[1]
+	typed := func(line, reply string) []string {
+		_, err := io.WriteString(keyboard, line+"\r\n")
+		require.NoError(t, err)
+		return dev.Await(dev.Err, reply)
+	}
+
+	for _, headers := range [][]string{{"Sec-Fetch-Site", "cross-site"}, {"Sec-Fetch-Site", "same-site"}, {"Origin", "http://localhost:1"}, {"Host", "rebound.test"}} {
+		code, _ := request(t, http.MethodPost, url+"dev/servers/1/stop", headers...)
+		require.Equal(t, http.StatusForbidden, code, headers)
+	}
+	request(t, http.MethodGet, url+"dev/servers/1/stop")
+	_, running := request(t, http.MethodGet, url+"dev/servers")
+	require.JSONEq(t, "[true,true,true]", running)
+
+	typed("help", "^expected stop N")
+	typed("stop 4", `^there is no server "4": use 1 to 3$`)
+	typed("start 1", "^server 1 is already running$")
+	old := typed("stop leader", `^server (\d) stopped$`)[1]
+	survivor := hosts[(old[0]-'0')%3]
+	require.Eventually(t, func() bool {
+		r := clitest.Invoke(t, "", "status", survivor)
+		return r.Code == cli.ExitFailure && strings.Contains(r.Out, " leader ") && strings.Contains(r.Err, "2 of 3 servers are serving")
+	}, time.Minute, 50*time.Millisecond)
+	code, _ := request(t, http.MethodPost, url+"dev/servers/"+old+"/start", "Sec-Fetch-Site", "same-origin")
+	require.Equal(t, http.StatusOK, code)
+	typed("restart 2", "^server 2 restarted$")
+	require.Eventually(t, func() bool { return clitest.Invoke(t, "", "status", strings.Join(hosts, ",")).Code == 0 }, time.Minute, 50*time.Millisecond)
+}
+
+// With TLS, the commands and the page find all members from the first.
+func TestDevDiscoveryWithTLS(t *testing.T) {
+	dir := t.TempDir()
+	dev := clitest.Begin(t, "dev", "--client-port=0", "--tls", "--dir", dir)
+	defer func() { require.Zero(t, dev.End(), dev.Err) }()
+	hosts := strings.Split(dev.Await(dev.Out, `^(\S+)$`)[1], ",")
+	url := dev.Await(dev.Err, `(http://\S+)$`)[1]
+	for _, command := range []string{"status", "member"} {
+		r := clitest.Invoke(t, "", command, "--server", hosts[0], "--client-configuration", dir+"/tls/client.properties", "--timeout=1m")
+		require.Zero(t, r.Code, r.Err)
+		require.Regexp(t, "(?s)"+strings.Join(hosts, " .*"), r.Out)
+	}
+	require.Eventually(t, func() bool {
+		_, overview := request(t, http.MethodGet, url+"overview")
+		return strings.Contains(overview, "All 3 servers are serving")
+	}, time.Minute, 200*time.Millisecond)
+}
