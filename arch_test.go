@@ -117,7 +117,7 @@ var layers = []layer{
 	{"internal/verdict", "", false},
 	{"internal/edn", "", true},
 	{"internal/linear", "internal/edn internal/verdict jepsen/history properties transport/wire", false},
-	{"jepsen/check", "internal/verdict jepsen/history jepsen/model transport/wire zab", false},
+	{"jepsen/check", "internal/verdict jepsen/history jepsen/model jepsen/shrink transport/wire zab", false},
 	{"jepsen/sim", "internal/startup replica election internal/storage jepsen/check jepsen/history jepsen/model jepsen/shrink jepsen/workload log log/vfs membership session " +
 		"properties transport/jute transport/wire tree zab zab/zabtest", false},
 	{"jepsen/shrink", "", true},

@@ -36,6 +36,7 @@ func (r *Record) violations(search time.Duration) (all []check.Violation, eviden
 	limits.Judged = r.runEvidence()
 	own := r.Target == "quoll"
 	limits.Writes = own // ZooKeeper's leader waits for the reports of servers
+	limits.SyncByReads = !own
 	limits.Holds = r.excluded("C-HOLD") == ""
 	if own {
 		limits.Answered = 666 // a server that is cut off answers for a third of the timeout
@@ -63,6 +64,8 @@ func (r *Record) Judge(search time.Duration) (verdicts []Verdict, violations []c
 			v.Outcome = NotExercised
 		case name == serveName:
 			v.Why = strings.Join(r.Excused, "; ")
+		case name == "C-SYNC" && r.Target == "quoll":
+			v.Why = "checked against the zxid in each sync's reply, which Quoll guarantees"
 		case slices.Contains(byClients, name):
 			v.Why = "checked against client observations only, without the committed sequence"
 		}

@@ -13,7 +13,7 @@ var means = map[string]string{
 	"C-RYW":  "A client sees its own writes.",
 	"C-MONO": "A client never sees a state older than one it has already seen, on any server.",
 	"C-READ": "A read reflects exactly the writes up to its zxid.",
-	"C-SYNC": "A read that follows a sync reflects every write acknowledged before the sync " +
+	"C-SYNC": "After a sync, a client's server reflects every write acknowledged before the sync " +
 		"was sent.",
 	"C-WATCH1":  "A client receives a watch event before it sees the change that triggered it.",
 	"C-WATCH2":  "Every watch event is caused by a change, and a one-shot watch fires only once.",

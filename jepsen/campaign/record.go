@@ -2,11 +2,13 @@ package campaign
 
 import (
 	"bufio"
+	"bytes"
 	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"quoll/jepsen/check"
 	"quoll/jepsen/driver"
@@ -31,8 +33,30 @@ type Record struct {
 
 // Write writes a record as compressed JSON.
 func (r *Record) Write(w io.Writer) error {
+	// The operations are encoded one by one, because as text they take twice their memory.
+	rest := *r
+	var ops []history.Operation
+	if r.History != nil {
+		rest.History = new(*r.History)
+		ops, rest.History.Ops = r.History.Ops, nil
+	}
+	text, err := json.Marshal(&rest)
+	if err != nil {
+		return err
+	}
 	z := gzip.NewWriter(w)
-	return errors.Join(json.NewEncoder(z).Encode(r), z.Close())
+	out := bufio.NewWriter(z) // keeps the first error for Flush
+	if before, after, _ := bytes.Cut(text, []byte(`"Ops":null`)); len(ops) > 0 {
+		_, _ = out.Write(before)
+		separator, e := `"Ops":[`, json.NewEncoder(out)
+		for i := 0; i < len(ops) && err == nil; i++ {
+			_, _ = out.WriteString(separator)
+			separator, err = ",", e.Encode(&ops[i])
+		}
+		text = append([]byte("]"), after...)
+	}
+	_, _ = out.Write(append(text, '\n'))
+	return errors.Join(err, out.Flush(), z.Close())
 }
 
 // ReadRecord reads a record written by Write, compressed or not. It rejects any other JSON, which
@@ -67,10 +91,17 @@ func decodeRecord(in *bufio.Reader) (*Record, error) {
 	}
 	d, rec := json.NewDecoder(text), &Record{}
 	d.DisallowUnknownFields()
-	if err := d.Decode(rec); err != nil {
+	err := decodeObject(d, rec, "History", func() error {
+		rec.History = &history.History{}
+		return decodeObject(d, rec.History, "Ops", func() error { return decodeOps(d, rec.History) })
+	})
+	if errors.Is(err, io.EOF) {
+		err = io.ErrUnexpectedEOF
+	}
+	if err != nil {
 		return nil, err
 	}
-	switch _, err := d.Token(); { // reading to the end also verifies gzip's checksum
+	switch _, err = d.Token(); { // reading to the end also verifies gzip's checksum
 	case errors.Is(err, io.EOF):
 		return rec, nil
 	case err == nil:
@@ -78,6 +109,56 @@ func decodeRecord(in *bufio.Reader) (*Record, error) {
 	default:
 		return nil, err
 	}
+}
+
+// decodeObject decodes an object into v, but leaves the value of one key to stream, so that the
+// decoder never buffers a whole history.
+func decodeObject(d *json.Decoder, v any, key string, stream func() error) error {
+	if more, err := enter(d, '{'); !more {
+		return err
+	}
+	for d.More() {
+		name, err := d.Token()
+		if err != nil {
+			return err
+		}
+		var value json.RawMessage
+		if name == key {
+			err = stream()
+		} else if err = d.Decode(&value); err == nil {
+			field := json.NewDecoder(strings.NewReader(fmt.Sprintf("{%+q:%s}", name, value)))
+			field.DisallowUnknownFields()
+			err = field.Decode(v)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	_, err := d.Token()
+	return err
+}
+
+func decodeOps(d *json.Decoder, h *history.History) error {
+	if more, err := enter(d, '['); !more {
+		return err
+	}
+	for d.More() {
+		h.Ops = append(h.Ops, history.Operation{})
+		if err := d.Decode(&h.Ops[len(h.Ops)-1]); err != nil {
+			return fmt.Errorf("operation %d: %w", len(h.Ops), err)
+		}
+	}
+	_, err := d.Token()
+	return err
+}
+
+// enter reads the start of an object or array. It returns false for null.
+func enter(d *json.Decoder, start json.Delim) (bool, error) {
+	token, err := d.Token()
+	if err == nil && token != nil && token != start {
+		err = fmt.Errorf("expected %v at byte %d", start, d.InputOffset())
+	}
+	return token == start, err
 }
 
 // validate verifies what the checks assume of any recorded history.

@@ -23,6 +23,8 @@ type analysis struct {
 	commits map[request][]int
 	closed  map[zab.SessionID]int // the first commit that closes a session
 
+	returned  []int                    // by byReturn
+	replies   []seen                   // by allAnswers
 	part      *partial                 // by partly
 	proven    []Violation              // by alone
 	ended     map[zab.SessionID]ending // by endings
@@ -77,7 +79,7 @@ func newAnalysis(h *history.History, l Limits) *analysis {
 	for i := range h.Ops {
 		o := &h.Ops[i]
 		s.conns[o.Conn] = append(s.conns[o.Conn], i)
-		if o.Op.IsWrite() {
+		if o.Op.IsWrite() && h.Commits != nil {
 			s.asked[request{o.Session, o.Xid}] = append(s.asked[request{o.Session, o.Xid}], i)
 		}
 	}
@@ -189,14 +191,15 @@ func (s *analysis) zxid(op int) int64 {
 
 // byReturn returns the ops that returned, in the order in which they did.
 func (s *analysis) byReturn() []int {
-	var ops []int
-	for i := range s.h.Ops {
-		if s.h.Ops[i].Known() {
-			ops = append(ops, i)
+	if s.returned == nil {
+		for i := range s.h.Ops {
+			if s.h.Ops[i].Known() {
+				s.returned = append(s.returned, i)
+			}
 		}
+		slices.SortFunc(s.returned, func(a, b int) int { return cmp.Compare(s.h.Ops[a].Return.Seq, s.h.Ops[b].Return.Seq) })
 	}
-	slices.SortFunc(ops, func(a, b int) int { return cmp.Compare(s.h.Ops[a].Return.Seq, s.h.Ops[b].Return.Seq) })
-	return ops
+	return s.returned
 }
 
 // incarnation counts how often the znode at path was created up to a commit.

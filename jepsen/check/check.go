@@ -41,6 +41,9 @@ type Limits struct {
 	// Moves means that only the current leader can move a session to another connection. Otherwise
 	// a deposed leader may allow a move that its successor does not know about.
 	Moves bool
+	// SyncByReads makes C-SYNC examine what the reads after a sync returned. Otherwise the zxid in
+	// the reply to the sync must cover every zxid seen before it, which ZooKeeper does not promise.
+	SyncByReads bool
 	// Search limits the time that C-LINW spends on one history.
 	Search time.Duration
 	// Strict makes C-LINW check plain reads too. ZooKeeper-compatible servers do not guarantee

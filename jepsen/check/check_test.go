@@ -5,8 +5,10 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quoll/internal/verdict"
 	"quoll/jepsen/check"
 	"quoll/jepsen/history"
 )
@@ -79,6 +81,42 @@ func TestEachCheckAlone(t *testing.T) {
 	for name := range exported {
 		require.Positive(t, only[name], "%s catches no history alone", name)
 	}
+}
+
+// A check that finds a violation has counted evidence, and the sub-history marks what revealed it.
+func TestViolationsHaveEvidence(t *testing.T) {
+	for _, s := range examples() {
+		b := newBuild()
+		s.tell(b)
+		h, limits := b.done(), check.DefaultLimits
+		limits.Judged = map[string]int{}
+		for _, v := range check.AllWithin(h, limits) {
+			if h.Commits != nil { // the harness has none
+				continue
+			}
+			assert.Positive(t, limits.Judged[v.Check], "%s in %q", v.Check, s.name)
+			steps := check.SubHistory(h, v)
+			assert.True(t, slices.ContainsFunc(steps, func(o verdict.Operation) bool { return o.Culprit }), "%s in %q", v.Check, s.name)
+			assert.LessOrEqual(t, len(steps), 4, "%s in %q", v.Check, s.name)
+		}
+	}
+}
+
+// Checks count only the operations that they are about.
+func TestEvidence(t *testing.T) {
+	b := newBuild()
+	c := b.open(1)
+	b.do(c, create("/a", "0"))
+	b.do(c, set("/a", "1", anyVersion))
+	b.do(c, get("/a"))
+	b.call(c, set("/a", "2", anyVersion))
+	b.alone()
+	limits := check.DefaultLimits
+	limits.Judged = map[string]int{}
+	require.Empty(t, check.AllWithin(b.done(), limits))
+	require.Equal(t, map[string]int{
+		"C-LINW": 2, "C-DUR": 2, "C-ONCE": 1, "C-ZXIDORD": 1, "C-FIFO": 2, "C-RYW": 1, "C-READ": 1, "C-SESS": 1,
+	}, limits.Judged)
 }
 
 // An empty history is a good one, and so is one of which nothing is known but the commits.

@@ -5,7 +5,11 @@
 //
 // Most checks compare the history with the committed sequence and need no search: the zxid in a
 // reply header identifies the prefix that the reply reflects, and model.Tree computes the expected
-// reply. Only C-LINW searches. It does not rely on zxids, so it places no trust in the servers.
+// reply.
+//
+// C-LINW first tries the order of the zxids (witness.go), then looks for operations that contradict
+// each other (refute.go). Only if both fail does Porcupine search (search.go). All three use the
+// specification in znode.go, in which a znode's czxid and mzxid are part of its state.
 //
 // A history recorded from real processes has no committed sequence and is checked against the
 // clients' observations. Acknowledged writes have zxids, so they form a sequence with gaps. A gap

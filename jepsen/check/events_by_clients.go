@@ -312,6 +312,7 @@ func (e *eventChecker) checkCatchUp(w *watched, list []knownChange) {
 	if e.withoutZxid || o.Op.Rewatch == nil || w.mode&oneShot == 0 || e.p.restricted.has(w.path) || slices.Contains(o.Op.Rewatch.Exist, w.path) {
 		return
 	}
+	e.missing.judged()
 	for _, h := range after(list, max(o.Op.Rewatch.SinceZxid, 0)) {
 		if h.zxid > w.since {
 			return

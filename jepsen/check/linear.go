@@ -5,47 +5,50 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"sort"
 	"strconv"
 	"time"
-
-	"github.com/anishathalye/porcupine"
 
 	"quoll/jepsen/history"
 	"quoll/transport/wire"
 )
 
-// linearizable checks each znode separately, which is enough for linearizability. It checks only znodes that are
-// changed by operations on one path, and not by a multi, the end of a session or a reaper. It does not trust zxids: their
-// order is tried first, but it is checked like any other.
+// linearizable checks each znode separately, which is enough for linearizability. It checks only
+// znodes that are changed by operations on one path, and not by a multi, the end of a session or a
+// reaper. Versions and zxids usually yield a linearization or a counterexample in O(n log n).
+// Porcupine searches the rest.
 func (s *analysis) linearizable() []Violation {
 	r := s.report("C-LINW")
 	parts := s.parts()
 	var hard []*part
-	for i := range parts {
-		r.judged()
-		if !parts[i].explainedByZxids(s.byClients().provenEffects) {
-			hard = append(hard, &parts[i])
+	for _, p := range parts {
+		if known := len(p.known()); known > 1 {
+			s.examined(r.check, known)
+		}
+		if p.witnessed() {
+			continue
+		}
+		if s.complete { // C-DUR and C-READ compare the zxids with the committed sequence
+			p.unstamp()
+		}
+		if proof := p.refute(); proof != nil {
+			s.reportIllegal(r, p, proof)
+		} else {
+			hard = append(hard, p)
 		}
 	}
 	illegal, undecided := decide(hard, s.limits.Search)
-	for _, p := range illegal {
-		last := p.firstIllegal(time.Now().Add(s.limits.Search))
-		o := &s.h.Ops[p.indices[last]]
-		v := Violation{Check: r.check, At: o.Return, Ops: p.until(last)}
-		v.Text = fmt.Sprintf(
-			"the operations on %q up to %s, which returned %s at %s, are not linearizable",
-			p.path, s.op(p.indices[last]), outcome(o), seconds(o.Return))
-		if w := p.missed(last); w >= 0 {
-			v.Ops = []int{p.indices[w], p.indices[last]}
-			v.Text = s.missedText(v.Ops[0], v.Ops[1])
+	deadline := time.Now().Add(s.limits.Search)
+	for _, p := range illegal[:min(len(illegal), maxViolations)] {
+		proof := p.firstIllegal(deadline)
+		if !s.complete { // the simulator shrinks the whole run instead
+			proof = p.minimize(proof, deadline)
 		}
-		r.list = append(r.list, v)
+		s.reportIllegal(r, p, proof)
 	}
 	if len(undecided) > 0 {
 		p := undecided[0]
 		r.list = append(r.list, Violation{
-			Check: r.check, At: s.h.End, Ops: p.indices, Undecided: true,
+			Check: r.check, At: s.h.End, Ops: indices(p.ops), Undecided: true,
 			Text: fmt.Sprintf("undecided after %v: %d operations on %q; %d of %d znodes were decided",
 				s.limits.Search, len(p.ops), p.path, len(parts)-len(undecided), len(parts)),
 		})
@@ -53,130 +56,121 @@ func (s *analysis) linearizable() []Violation {
 	return r.list
 }
 
-// decide searches all parts with an equal share of half the time. The parts without a result are searched again with a
-// share of the rest.
-func decide(parts []*part, limit time.Duration) (illegal, undecided []*part) {
-	const rounds = 2
-	deadline := time.Now().Add(limit)
-	undecided = parts
-	for round := range rounds {
-		end := time.Now().Add(time.Until(deadline) / time.Duration(rounds-round))
-		searched := undecided
-		undecided = nil
-		for i, p := range searched {
-			share := time.Until(end) / time.Duration(len(searched)-i)
-			switch p.search(math.MaxInt64, time.Now().Add(share)) {
-			case porcupine.Illegal:
-				illegal = append(illegal, p)
-			case porcupine.Ok:
-			case porcupine.Unknown:
-				undecided = append(undecided, p)
-			}
-		}
+// reportIllegal reports a proof, whose last operation is the culprit.
+func (s *analysis) reportIllegal(r *report, p *part, proof []*access) {
+	o := proof[len(proof)-1]
+	text := fmt.Sprintf("the operations on %q up to %s, which returned %s at %s, are not linearizable",
+		p.path, s.op(o.index), outcome(o.Operation), seconds(o.Return))
+	if w := p.missed(o); w != nil {
+		proof, text = []*access{w, o}, s.missedText(w.index, o.index)
 	}
-	return illegal, undecided
+	var ops []int
+	for _, x := range proof {
+		if x.call != x.Call.Seq { // the sync that makes this read count
+			i, _ := slices.BinarySearchFunc(s.h.Ops, x.call, func(y history.Operation, call int64) int { return cmp.Compare(y.Call.Seq, call) })
+			ops = append(ops, i)
+		}
+		ops = append(ops, x.index)
+	}
+	r.add(o.Return, ops, text)
 }
 
-// part is the operations on one znode. Writes are in the order of their calls.
+// part is the operations on one znode, sorted by call.
 type part struct {
 	path    string
-	indices []int
-	ops     []porcupine.Operation // inputs are of type access
+	ops     []*access
+	stamped bool // every anchor has its zxids
 }
 
-// search looks for a legal order of the operations that were called before a moment, with the answers that had come by
-// then. After all answers comes the end; open operations that never took effect belong behind it.
-func (p *part) search(before int64, deadline time.Time) porcupine.CheckResult {
-	ops := []porcupine.Operation{{Input: access{end: true}, Call: math.MaxInt64 - 2, Return: math.MaxInt64 - 1}}
-	var nth [numAlike]int
-	for _, o := range p.ops {
-		in := o.Input.(access)
-		if o.Call >= before || !in.Op.IsWrite() && o.Return >= before {
-			continue
-		}
-		if o.Return >= before {
-			o.Return, in.open = math.MaxInt64, true
-			if kind := in.alike(); kind < numAlike {
-				in.nth = nth[kind]
-				nth[kind]++
-			}
-			o.Input = in
-		}
-		ops = append(ops, o)
+func byCall(a, b *access) int { return cmp.Or(cmp.Compare(a.call, b.call), a.index-b.index) }
+
+func byReturn(a, b *access) int { return cmp.Compare(a.ret, b.ret) }
+
+func indices(ops []*access) (all []int) {
+	for _, o := range ops {
+		all = append(all, o.index)
 	}
-	left := max(time.Until(deadline), time.Millisecond) // 0 would be no limit
-	return porcupine.CheckOperationsTimeout(znodeModel, ops, left)
+	return all
 }
 
-// unseen replaces data that no read has returned, so that the search treats writes that differ only in them as equal.
-func (p *part) unseen() {
+// known returns the operations that have a result.
+func (p *part) known() []*access {
+	return slices.DeleteFunc(slices.Clone(p.ops), func(o *access) bool { return o.open })
+}
+
+// byReturn returns the operations that have a result, in the order of their returns.
+func (p *part) byReturn() []*access {
+	ops := p.known()
+	slices.SortFunc(ops, byReturn)
+	return ops
+}
+
+// prepare sorts the operations and extracts their data and zxids. It blanks data that no read has
+// returned, so that writes that differ only in them are interchangeable.
+func (p *part) prepare() {
+	slices.SortFunc(p.ops, byCall)
 	shown := map[string]bool{}
-	for i := range p.ops {
-		if o := p.ops[i].Input.(access); !o.Op.IsWrite() && o.Op.Kind == wire.OpGetData {
-			shown[dataKey(o.Result.Data)] = true
+	p.stamped = true
+	for _, o := range p.ops {
+		if o.showsData() {
+			o.data = dataKey(o.Result.Data)
+			shown[o.data] = true
+		}
+		switch {
+		case !o.anchor():
+			continue
+		case o.kind() == wire.OpCreate:
+			o.czxid, o.mzxid = o.Zxid, o.Zxid
+		case o.kind() == wire.OpDelete:
+			o.mzxid = o.Zxid
+		case o.kind() == wire.OpSetData:
+			o.czxid, o.mzxid = int64(o.Result.Stat.Czxid), o.Zxid
+		default:
+			o.czxid, o.mzxid = int64(o.Result.Stat.Czxid), int64(o.Result.Stat.Mzxid)
+		}
+		p.stamped = p.stamped && o.mzxid > 0 && o.mzxid < math.MaxInt64/2 && o.czxid <= o.mzxid && (o.czxid > 0 || o.kind() == wire.OpDelete)
+	}
+	for _, o := range p.ops {
+		if key := dataKey(o.Op.Data); o.Op.IsWrite() && o.kind() != wire.OpDelete && shown[key] {
+			o.data = key
 		}
 	}
-	for i := range p.ops {
-		o := p.ops[i].Input.(access)
-		if o.data = dataKey(o.Op.Data); !shown[o.data] {
-			o.data = ""
-		}
-		p.ops[i].Input = o
+	if !p.stamped {
+		p.unstamp()
 	}
 }
 
-// firstIllegal returns the operation whose answer made a part illegal: if a history is linearizable, all its prefixes
-// are.
-func (p *part) firstIllegal(deadline time.Time) int {
-	byReturn := make([]int, len(p.ops))
-	for i := range byReturn {
-		byReturn[i] = i
+// unstamp leaves the zxids out of the specification.
+func (p *part) unstamp() {
+	p.stamped = false
+	for _, o := range p.ops {
+		o.czxid, o.mzxid = 0, 0
 	}
-	slices.SortFunc(byReturn, func(a, b int) int { return cmp.Compare(p.ops[a].Return, p.ops[b].Return) })
-	first := sort.Search(len(byReturn)-1, func(i int) bool {
-		end := p.ops[byReturn[i]].Return
-		return end >= math.MaxInt64-1 || p.search(end+1, deadline) == porcupine.Illegal
-	})
-	return byReturn[first]
 }
 
-// until returns the operations that were called before the answer of one came, and that one last.
-func (p *part) until(last int) (all []int) {
-	for i, index := range p.indices {
-		if i != last && p.ops[i].Call < p.ops[last].Return {
-			all = append(all, index)
+// missed returns the write that a read should have seen: the last one that was acknowledged before
+// the read, or its sync, was called, if the read returned an older state.
+func (p *part) missed(r *access) (w *access) {
+	for _, o := range p.ops {
+		if o.wrote() && o.Zxid > 0 && o.ret < r.call && (w == nil || o.Zxid > w.Zxid) {
+			w = o
 		}
 	}
-	return append(all, p.indices[last])
-}
-
-// missed returns the write that a read should have seen: the last one that was acknowledged before the read, or its
-// sync, was called, if the read returned an older state; else -1.
-func (p *part) missed(read int) int {
-	r, w := p.ops[read].Input.(access), -1
-	for i := range p.ops {
-		o := p.ops[i].Input.(access)
-		if o.Op.IsWrite() && acknowledged(o.Operation) && o.Result.Code == wire.OK && p.ops[i].Return < p.ops[read].Call &&
-			(w < 0 || o.Zxid > p.ops[w].Input.(access).Zxid) {
-			w = i
-		}
+	if r.Op.IsWrite() || w == nil {
+		return nil
 	}
-	if r.Op.IsWrite() || w < 0 {
-		return -1
+	born, version := w.Zxid, int32(0)
+	if w.Op.Kind == wire.OpSetData {
+		born, version = int64(w.Result.Stat.Czxid), w.Result.Stat.Version
 	}
-	o := p.ops[w].Input.(access)
-	born, version := o.Zxid, int32(0)
-	if o.Op.Kind == wire.OpSetData {
-		born, version = int64(o.Result.Stat.Czxid), o.Result.Stat.Version
-	}
-	shown, isDelete := int64(r.Result.Stat.Czxid), o.Op.Kind == wire.OpDelete
+	shown, isDelete := int64(r.Result.Stat.Czxid), w.Op.Kind == wire.OpDelete
 	switch {
 	case r.Result.Code == wire.NoNode && !isDelete,
-		r.Result.Code == wire.OK && shown < born,
+		r.Result.Code == wire.OK && shown > 0 && shown < born,
 		r.Result.Code == wire.OK && !isDelete && shown == born && r.Result.Stat.Version < version:
 		return w
 	default:
-		return -1
+		return nil
 	}
 }
 
@@ -184,11 +178,14 @@ func (s *analysis) missedText(write, read int) string {
 	w, r := &s.h.Ops[write], &s.h.Ops[read]
 	newer := "version " + strconv.Itoa(int(w.Result.Stat.Version)) // of a create it is 0
 	if w.Op.Kind == wire.OpDelete {
-		newer = "its end"
+		newer = "its deletion"
 	}
 	older := outcome(r)
 	if r.Result.Code == wire.OK {
 		older = "version " + strconv.Itoa(int(r.Result.Stat.Version))
+		if w.Op.Kind != wire.OpDelete && r.Result.Stat.Czxid != w.Result.Stat.Czxid {
+			older += " of a deleted znode"
+		}
 	}
 	return fmt.Sprintf("%s returned %s although %s was acknowledged at %s, for %s",
 		s.op(read), older, newer, seconds(w.Return), s.op(write))
@@ -210,44 +207,42 @@ func outcome(o *history.Operation) string {
 
 // parts returns the operations that can be checked, by path. Reads count only after a sync. They are current at some
 // time since that sync was called, so they begin there.
-func (s *analysis) parts() []part {
-	shared := s.shared()
-	index := map[string]int{}
-	var parts []part
-	add := func(i int, call, end int64) {
-		o := &s.h.Ops[i]
-		if shared.has(o.Op.Path) {
-			return
-		}
-		at, ok := index[o.Op.Path]
-		if !ok {
-			at = len(parts)
-			index[o.Op.Path] = at
-			parts = append(parts, part{path: o.Op.Path})
-		}
-		p := &parts[at]
-		p.indices = append(p.indices, i)
-		p.ops = append(p.ops, porcupine.Operation{ClientId: o.Client, Input: access{Operation: o}, Call: call, Return: end})
-	}
-	synced := s.synced()
+func (s *analysis) parts() (parts []*part) {
+	shared, synced := s.shared(), s.synced()
+	byPath := map[string]*part{}
 	for i := range s.h.Ops {
 		o := &s.h.Ops[i]
-		switch {
-		case judged(o) && o.Known():
-			add(i, o.Call.Seq, o.Return.Seq)
+		a := access{Operation: o, index: i, call: o.Call.Seq, ret: o.Return.Seq}
+		switch code := o.Result.Code; {
+		case shared.has(o.Op.Path):
+			continue
+		case judged(o) && (!o.Known() || code == connectionLoss || code == operationTimeout):
+			a.open, a.ret = true, math.MaxInt64
 		case judged(o):
-			add(i, o.Call.Seq, math.MaxInt64)
-		case synced[i] != 0:
-			add(i, synced[i], o.Return.Seq)
 		case s.limits.Strict && o.Known() && (o.Op.Kind == wire.OpGetData || o.Op.Kind == wire.OpExists):
-			add(i, o.Call.Seq, o.Return.Seq)
+		case synced[i] != 0:
+			a.call = synced[i]
+		default:
+			continue
 		}
+		p := byPath[o.Op.Path]
+		if p == nil {
+			p = &part{path: o.Op.Path}
+			byPath[p.path], parts = p, append(parts, p)
+		}
+		p.ops = append(p.ops, new(a))
 	}
-	for i := range parts {
-		parts[i].unseen()
+	for _, p := range parts {
+		p.prepare()
 	}
 	return parts
 }
+
+// Error codes that leave open whether a write took effect. Quoll sends neither.
+const (
+	connectionLoss   wire.Code = -4
+	operationTimeout wire.Code = -7
+)
 
 // judged reports whether o is a write of one znode that only other writes can delete.
 func judged(o *history.Operation) bool {

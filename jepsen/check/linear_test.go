@@ -148,7 +148,8 @@ func lossy(shown bool) *history.History {
 		b.do(conns[0], sync("/r"))
 		x := b.do(conns[0], get("/r"))
 		b.Ops[x].Result.Data, b.Ops[x].Result.Stat.Version = []byte("nobody's"), 39
-		if shown {
+		if shown { // and without zxids, which would refute it at once
+			b.Ops[x].Result.Stat.Czxid = 0
 			b.Ops[x].Result.Data = fmt.Append(nil, i)
 			b.Ops[x].Result.Stat.Version = 50
 		}
@@ -196,7 +197,7 @@ func TestCulprit(t *testing.T) {
 	found := check.Linearizable(b.done())
 	require.Len(t, found, 1)
 	require.Equal(t, b.Ops[x].Return, found[0].At)
-	require.Equal(t, []int{1, x}, found[0].Ops)
+	require.Equal(t, []int{1, x - 1, x}, found[0].Ops)
 	require.Equal(t, `getData "/r" at 0.011000 s by session 0x101 returned version 0 although version 1 was acknowledged at 0.008000 s, for setData "/r" at 0.007000 s by session 0x100`, found[0].Text)
 }
 

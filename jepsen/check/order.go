@@ -226,11 +226,14 @@ func (s *analysis) answers(conn int) []seen {
 
 // allAnswers returns the answers that came over all connections, in order.
 func (s *analysis) allAnswers() []seen {
-	var all []seen
-	for conn := range s.conns {
-		all = append(all, s.answers(conn)...)
+	if s.replies == nil {
+		s.replies = make([]seen, 0, len(s.h.Ops)+len(s.h.Heards))
+		for conn := range s.conns {
+			s.replies = append(s.replies, s.answers(conn)...)
+		}
+		inOrder(s.replies)
 	}
-	return inOrder(all)
+	return s.replies
 }
 
 func inOrder(all []seen) []seen {
@@ -310,30 +313,6 @@ func (s *analysis) sessionOf(x *seen) zab.SessionID {
 		return s.h.Ops[x.op].Session
 	}
 	return s.h.Conns[x.conn].Session
-}
-
-// sync compares each sync with the highest zxid that any client had seen when it was called. C-MONO checks that reads
-// after the sync are not older.
-func (s *analysis) sync() []Violation {
-	r := s.report("C-SYNC")
-	answers, highest := s.allAnswers(), seen{}
-	for i := range s.h.Ops {
-		o := &s.h.Ops[i]
-		if o.Op.Kind != wire.OpSync || !s.state(o) || o.Result.Code != wire.OK {
-			continue
-		}
-		for ; len(answers) > 0 && answers[0].at.Before(o.Call); answers = answers[1:] {
-			if answers[0].zxid > highest.zxid {
-				highest = answers[0]
-			}
-		}
-		r.judged()
-		if highest.zxid > o.Zxid {
-			r.add(o.Return, append(highest.ops(), i), fmt.Sprintf("%s was answered with zxid %s, although %s had returned with %s at %s",
-				s.op(i), hex(o.Zxid), s.item(&highest), hex(highest.zxid), seconds(highest.at)))
-		}
-	}
-	return r.list
 }
 
 // watchOrder needs no knowledge of watches, because an event has the zxid of its change.

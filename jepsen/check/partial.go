@@ -23,9 +23,10 @@ type partial struct {
 	effects       []effect          // of all writes that certainly took effect
 	floors        []int64           // by op: the lowest possible zxid of a write without an answer
 	open          map[string][]open
-	named         map[string][]open // sequential creates, by the part of the path before the number
-	below         map[string][]open // creates and deletes, by parent
-	lost          map[string]lost   // by count
+	openData      map[content][]open // open creates and sets, by what they would leave where
+	named         map[string][]open  // sequential creates, by the part of the path before the number
+	below         map[string][]open  // creates and deletes, by parent
+	lost          map[string]lost    // by count
 	lastAlive     map[zab.SessionID]int64
 	mayRestart    func(parent string) bool
 	reaped        sharedNames              // made as containers or with a time to live
@@ -110,7 +111,7 @@ func (s *analysis) byClients() *partial {
 		s.part = &partial{
 			s: s, lost: map[string]lost{}, provenEffects: map[int]version{}, writersOf: map[content][]int{}, acked: map[int64]int{}, unclear: map[int]bool{}, open: map[string][]open{}, named: map[string][]open{},
 			below: map[string][]open{}, lastAlive: map[zab.SessionID]int64{}, mayRestart: s.mayRestart(), reaped: newNames(), owned: newNames(),
-			restricted: newNames(), judged: map[string]bool{}, volatile: map[string]bool{},
+			restricted: newNames(), judged: map[string]bool{}, openData: map[content][]open{}, volatile: map[string]bool{},
 		}
 		s.part.collect()
 	}
@@ -217,6 +218,9 @@ func (p *partial) noteOpen(w open) {
 	default:
 		p.open[w.ask.Path] = append(p.open[w.ask.Path], w)
 	}
+	if at := (content{w.ask.Path, dataKey(w.ask.Data)}); isCreate(kind) || kind == wire.OpSetData {
+		p.openData[at] = append(p.openData[at], w)
+	}
 	if w.ask.Path != "" && (isCreate(kind) || kind == wire.OpDelete) {
 		parent := parentOf(w.ask.Path)
 		p.below[parent] = append(p.below[parent], w)
@@ -314,6 +318,9 @@ func (p *partial) forget(took map[int]version) {
 			lists[path] = slices.DeleteFunc(lists[path], gone)
 		}
 	}
+	for at, list := range p.openData {
+		p.openData[at] = slices.DeleteFunc(list, gone)
+	}
 }
 
 // unnumbered reports whether a write may have made znodes whose paths are not known.
@@ -331,25 +338,30 @@ func (p *partial) made(zxid int64) (op int, known bool) {
 // author returns the only write that can have made a version, if there is only one.
 func (p *partial) author(v version) (op int, only bool) {
 	op = -1
-	for _, w := range p.writers(v.path) {
-		switch {
-		case w.floor >= v.zxid || dataKey(w.ask.Data) != v.data:
-		case op >= 0 && op != w.op:
-			return 0, false
-		default:
-			op = w.op
+	for _, path := range []string{v.path, prefixOf(v.path)} {
+		for _, w := range p.openData[content{path, v.data}] {
+			switch {
+			case w.floor >= v.zxid || w.ask.Mode.Sequential() == (path == v.path):
+			case op >= 0 && op != w.op:
+				return 0, false
+			default:
+				op = w.op
+			}
 		}
 	}
 	return op, op >= 0
 }
 
-// writers returns the open creates and sets of a path.
-func (p *partial) writers(path string) []open {
-	var all []open
-	for _, w := range p.open[path] {
-		if isCreate(w.ask.Kind) || w.ask.Kind == wire.OpSetData {
-			all = append(all, w)
-		}
+// mayHaveWritten reports whether an open create or set can have made the state in a claim.
+func (p *partial) mayHaveWritten(path string, c *claim) bool {
+	plain, numbered := p.open[path], p.named[prefixOf(path)]
+	if c.hasData {
+		plain, numbered = p.openData[content{path, dataKey(c.data)}], p.openData[content{prefixOf(path), dataKey(c.data)}]
 	}
-	return append(all, p.named[prefixOf(path)]...)
+	some := func(list []open, sequential bool) bool {
+		return slices.ContainsFunc(list, func(w open) bool {
+			return w.floor < c.mzxid && (isCreate(w.ask.Kind) || w.ask.Kind == wire.OpSetData) && w.ask.Mode.Sequential() == sequential
+		})
+	}
+	return some(plain, false) || some(numbered, true)
 }

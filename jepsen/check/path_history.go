@@ -97,6 +97,9 @@ func (l *pathHistory) countEvidence(c *claim) {
 		return
 	}
 	s.examined("C-READ", 1)
+	if l.made != nil && s.h.Ops[l.made.op].Op.Kind == wire.OpMulti {
+		s.examined("C-MULTI", 1)
+	}
 	if c.hasData {
 		s.examined("C-ONCE", 1)
 	}
@@ -237,10 +240,8 @@ func (l *pathHistory) checkAuthor(c *claim) *fault {
 	if other, known := l.p.made(c.mzxid); known {
 		return l.fault(c, "a change with zxid "+hex(c.mzxid)+", when "+l.p.s.op(other)+" took effect", nil)
 	}
-	for _, w := range l.p.writers(l.path) {
-		if w.floor < c.mzxid && (!c.hasData || dataKey(w.ask.Data) == dataKey(c.data)) {
-			return nil
-		}
+	if l.p.mayHaveWritten(l.path, c) {
+		return nil
 	}
 	if !c.hasData {
 		return l.fault(c, "a change with zxid "+hex(c.mzxid)+", which no request could have made", nil)

@@ -1,7 +1,6 @@
 package check
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -34,29 +33,24 @@ func Picture(w io.Writer, h *history.History, l Limits, ops []int, most int, not
 	if len(parts) == 0 {
 		return ErrNoPicture
 	}
-	p := &parts[0]
-	for i := range parts {
-		if len(ops) > 0 && slices.Contains(parts[i].indices, ops[len(ops)-1]) {
-			p = &parts[i]
+	p := parts[0]
+	for _, q := range parts {
+		if len(ops) > 0 && slices.Contains(indices(q.ops), ops[len(ops)-1]) {
+			p = q
 			break
 		}
-		if len(parts[i].ops) > len(p.ops) {
-			p = &parts[i]
+		if len(q.ops) > len(p.ops) {
+			p = q
 		}
 	}
-	slices.SortFunc(p.ops, func(a, b porcupine.Operation) int { return cmp.Compare(a.Call, b.Call) })
 	end := int64(math.MaxInt64)
 	if len(ops) > 0 {
 		end = h.Ops[ops[len(ops)-1]].Return.Seq
 	}
 	var shown []porcupine.Operation
 	for _, o := range p.ops {
-		if o.Call <= end {
-			if in := o.Input.(access); !in.Known() {
-				in.open = true
-				o.Input, o.Return = in, h.End.Seq+2
-			}
-			shown = append(shown, o)
+		if o.call <= end {
+			shown = append(shown, porcupine.Operation{ClientId: o.Client, Input: o, Call: o.call, Return: min(o.ret, h.End.Seq+2)})
 		}
 	}
 	if len(shown) == 0 {
@@ -68,10 +62,10 @@ func Picture(w io.Writer, h *history.History, l Limits, ops []int, most int, not
 		last = shown[len(shown)-1].Call
 	}
 	// What has no answer may never have happened: behind the end it is of no account.
-	shown = append(shown, porcupine.Operation{Input: access{end: true}, Call: h.End.Seq, Return: h.End.Seq + 1})
+	shown = append(shown, porcupine.Operation{Input: &access{end: true}, Call: h.End.Seq, Return: h.End.Seq + 1})
 	model := znodeModel
 	model.DescribeOperation = func(input, _ any) string {
-		in := input.(access)
+		in := input.(*access)
 		if in.Operation == nil {
 			return "the end"
 		}

@@ -39,6 +39,9 @@ func SubHistory(h *history.History, v Violation) (all []verdict.Operation) {
 	for _, i := range handshakesUpTo(h, v.At) {
 		add(i, handshake(&h.Conns[i]), h.Conns[i].Dialed, h.Conns[i].Joined)
 	}
+	if len(all) > 0 && !slices.ContainsFunc(all, func(o verdict.Operation) bool { return o.Culprit }) {
+		all[len(all)-1].Culprit = true // it has no reply, and its effect showed later
+	}
 	slices.SortStableFunc(all, func(a, b verdict.Operation) int { return cmp.Compare(a.Start, b.Start) })
 	return all
 }

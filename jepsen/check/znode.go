@@ -10,17 +10,79 @@ import (
 // access is the input of a znode's specification: an operation, or the end of the history.
 type access struct {
 	*history.Operation
-	open bool   // it has no answer
-	nth  int    // among those without an answer that are alike, by call
-	data string // what it writes, as mark has it
-	end  bool
+	index     int   // in History.Ops
+	call, ret int64 // its interval; a read after a sync begins with the sync
+	open      bool  // it is indeterminate, and ret is infinite
+	end       bool
+	data      string // the dataKey of what it writes or reads; empty for data that no read returned
+
+	// The zxids that created and last changed the znode, as of this operation; 0 if not known. For a
+	// delete, mzxid is its own.
+	czxid, mzxid int64
+
+	nth  int   // for search: its place among the indeterminate writes that are alike
+	rank int64 // scratch space for sorting
+}
+
+// kind returns the type of the operation, with all creates alike.
+func (o *access) kind() wire.Op {
+	if isCreate(o.Op.Kind) {
+		return wire.OpCreate
+	}
+	return o.Op.Kind
+}
+
+// anchor reports whether the operation succeeded, so that its result tells the state of the znode.
+func (o *access) anchor() bool { return !o.open && o.Result.Code == wire.OK }
+
+func (o *access) wrote() bool { return o.anchor() && o.Op.IsWrite() }
+
+func (o *access) showsData() bool { return o.anchor() && o.Op.Kind == wire.OpGetData }
+
+func (o *access) needsAbsence() bool {
+	return o.Result.Code == wire.NoNode || o.anchor() && o.kind() == wire.OpCreate
+}
+
+// versionBefore returns the version that a successful operation found, if its result tells.
+func (o *access) versionBefore() (version int32, exact bool) {
+	switch {
+	case !o.anchor() || o.kind() == wire.OpCreate:
+		return 0, false
+	case o.Op.Kind == wire.OpDelete:
+		return o.Op.Version, o.Op.Version != wire.AnyVersion
+	case o.Op.Kind == wire.OpSetData:
+		return o.Result.Stat.Version - 1, true
+	default:
+		return o.Result.Stat.Version, true
+	}
+}
+
+// stamp is a zxid of the znode. After an indeterminate write, only a lower bound is known.
+type stamp struct {
+	zxid  int64
+	exact bool // otherwise the true one is higher
+}
+
+// admits reports whether an operation can have observed a zxid. 0 is no observation.
+func (s stamp) admits(zxid int64) bool {
+	return zxid == 0 || s.exact && zxid == s.zxid || !s.exact && zxid > s.zxid
+}
+
+// observe is admits, and remembers the zxid.
+func (s *stamp) observe(zxid int64) bool {
+	ok := s.admits(zxid)
+	if zxid != 0 {
+		*s = stamp{zxid, true}
+	}
+	return ok
 }
 
 // znode is the state of one path, with what keeps a search short.
 type znode struct {
-	exists  bool
-	data    string
-	version int32
+	exists       bool
+	data         string
+	version      int32
+	czxid, mzxid stamp
 
 	// over: the end has come. Operations that never took effect are placed after it. Before it, an operation without
 	// an answer is placed only where it changes something, so that the search has fewer orders to try.
@@ -69,12 +131,12 @@ func dataKey(b []byte) string {
 // znodeModel is the sequential specification. Its znode does not exist in the beginning.
 var znodeModel = porcupine.Model{
 	Init:  func() any { return znode{} },
-	Step:  func(state, input, _ any) (bool, any) { return step(state.(znode), input.(access)) },
+	Step:  func(state, input, _ any) (bool, any) { return step(state.(znode), input.(*access)) },
 	Equal: func(a, b any) bool { return a == b },
 }
 
 // step applies an operation where it is put.
-func step(n znode, o access) (bool, znode) {
+func step(n znode, o *access) (bool, znode) {
 	switch {
 	case o.end:
 		n.over = true
@@ -84,17 +146,19 @@ func step(n znode, o access) (bool, znode) {
 	case o.open:
 		return openStep(n, o)
 	case !o.Op.IsWrite():
-		return n.shows(o.Operation), n
+		ok := n.shows(o) && n.czxid.observe(o.czxid) && n.mzxid.observe(o.mzxid)
+		return ok, n
 	case o.Result.Code != wire.OK:
 		return n.allows(o.Operation), n
 	}
-	code, next := n.write(&o)
+	code, next := n.write(o)
 	sameVersion := o.Op.Kind != wire.OpSetData || next.version == o.Result.Stat.Version
-	return code == wire.OK && sameVersion, next
+	ok := code == wire.OK && sameVersion && next.czxid.observe(o.czxid) && next.mzxid.observe(o.mzxid)
+	return ok, next
 }
 
-func openStep(n znode, o access) (bool, znode) {
-	code, next := n.write(&o)
+func openStep(n znode, o *access) (bool, znode) {
+	code, next := n.write(o)
 	if code != wire.OK {
 		return false, n
 	}
@@ -110,18 +174,19 @@ func openStep(n znode, o access) (bool, znode) {
 // write returns the outcome of a write and the state behind it.
 func (n znode) write(o *access) (wire.Code, znode) {
 	next := n
+	next.mzxid.exact = false
 	switch kind := o.Op.Kind; {
 	case kind == wire.OpCreate || kind == wire.OpCreate2:
 		if n.exists {
 			return wire.NodeExists, n
 		}
-		next.exists, next.data, next.version = true, o.data, 0
+		next.exists, next.data, next.version, next.czxid = true, o.data, 0, next.mzxid
 	case !n.exists:
 		return wire.NoNode, n
 	case o.Op.Version != wire.AnyVersion && o.Op.Version != n.version:
 		return wire.BadVersion, n
 	case kind == wire.OpDelete:
-		next.exists, next.data, next.version = false, "", 0
+		next.exists, next.data, next.version, next.czxid = false, "", 0, stamp{}
 	default:
 		next.data, next.version = o.data, n.version+1
 	}
@@ -147,10 +212,10 @@ func (n znode) allows(o *history.Operation) bool {
 }
 
 // shows reports whether a read can have the answer that it had.
-func (n znode) shows(o *history.Operation) bool {
+func (n znode) shows(o *access) bool {
 	switch o.Result.Code {
 	case wire.OK:
-		return n.exists && n.version == o.Result.Stat.Version && (o.Op.Kind == wire.OpExists || n.data == dataKey(o.Result.Data))
+		return n.exists && n.version == o.Result.Stat.Version && (o.Op.Kind == wire.OpExists || n.data == o.data)
 	case wire.NoNode:
 		return !n.exists
 	default:
