@@ -107,7 +107,7 @@ func (w *witness) addToPools(o *access) {
 func (w *witness) extend(i int, n znode, detours int, deleted bool) (znode, bool) {
 	for {
 		ok, next := step(n, w.order[i])
-		if !ok {
+		if data, read := w.shown[w.order[i].mzxid]; !ok || read && data != next.data { // exists alone does not tell
 			break
 		}
 		if i == w.target {
