@@ -77,7 +77,7 @@ func WriteElle(w io.Writer, h *history.History) (int, error) {
 			return "txn", request, request
 		case o.Op.Kind == wire.OpGetData:
 			list := []int{}
-			for _, element := range strings.Fields(string(o.Result.Data)) {
+			for element := range strings.FieldsSeq(string(o.Result.Data)) {
 				list = append(list, number(element))
 			}
 			return "txn", fmt.Sprintf("[[:r %d nil]]", number(o.Op.Path)), fmt.Sprintf("[[:r %d %v]]", number(o.Op.Path), list)

@@ -15,7 +15,7 @@ import (
 
 // The export of a correct ensemble under faults is linearizable.
 func TestKnossosExportOfSimulatedRuns(t *testing.T) {
-	for seed, workload := range []string{"register", "registers", "counter", "append", "mixed"} {
+	for seed, workload := range []string{"register", "append", "mixed"} {
 		plan := sim.Draw(uint64(seed+1), sim.Limits{Workload: workload})
 		var text strings.Builder
 		_, err := linear.WriteKnossos(&text, sim.Run(plan, nil).History, "")

@@ -80,7 +80,7 @@ func (k *checkCmd) check(c *cli.Console, name string) (*verdict.Report, error) {
 		if err != nil {
 			return nil, err
 		}
-		defer f.Close()
+		defer func() { _ = f.Close() }()
 		in = f
 	}
 	h, err := linear.Read(name, in, k.Model)

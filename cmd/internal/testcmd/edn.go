@@ -21,7 +21,7 @@ func (e *ednCmd) Run(c *cli.Console) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }()
 	record, err := campaign.ReadRecord(f)
 	n := 0
 	switch {
