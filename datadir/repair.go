@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"quoll/internal/atomicfile"
+	"quoll/internal/startup"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/tree"
@@ -24,41 +25,11 @@ func (r *Report) Repair() (moved []string, err error) {
 	return r.repair()
 }
 
-// hold locks the directories so that no server can start in them.
-func hold(opts log.Options) (release func(), err error) {
-	var locks []io.Closer
-	release = func() {
-		for _, l := range locks {
-			_ = l.Close()
-		}
-	}
-	for _, dir := range directoriesOf(opts) {
-		l, err := opts.FS.Lock(path.Join(dir, log.LockName))
-		if err != nil {
-			release()
-			if errors.Is(err, vfs.ErrLocked) {
-				err = fmt.Errorf("a server is running in %s: stop it first", dir)
-			}
-			return nil, err
-		}
-		locks = append(locks, l)
-	}
-	return release, nil
-}
-
-// directoriesOf returns the snapshot directory and, if it is separate, the log directory.
-func directoriesOf(opts log.Options) []string {
-	if opts.Dir == opts.SnapDir {
-		return []string{opts.Dir}
-	}
-	return []string{opts.SnapDir, opts.Dir}
-}
-
 // mend repairs a directory with a corrupt log, so that a sole voter starts from the last readable
 // tree. While the repair is incomplete, a server refuses the directory and a rerun resumes with the
 // same tree, because a partly moved log could yield a different one.
 func mend(opts log.Options) (moved []string, err error) {
-	release, err := hold(opts)
+	release, err := startup.Lock(opts)
 	if err != nil {
 		return nil, err
 	}

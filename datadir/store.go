@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quoll/internal/layout"
+	"quoll/internal/startup"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/membership"
@@ -101,15 +102,7 @@ func freeze(opts log.Options) (*vfs.Overlay, error) {
 }
 
 // owner returns the server that last wrote the log, or 1 if that is unknown.
-func owner(opts log.Options) zab.ServerID {
-	segments, err := log.Segments(opts.FS, opts.Dir)
-	for i := len(segments) - 1; err == nil && i >= 0; i-- {
-		if h, herr := log.ReadSegmentHeader(opts.FS, segments[i]); herr == nil {
-			return h.Server
-		}
-	}
-	return 1
-}
+func owner(opts log.Options) zab.ServerID { return cmp.Or(startup.Owner(opts), 1) }
 
 // opened is a log that is open on a disk of its own.
 type opened struct {

@@ -45,7 +45,7 @@ func Inspect(o Options) (*Inspection, error) {
 		// grown the ensemble since.
 		writer := o.Log.Server
 		if in.Log == Inherited {
-			writer = owner(o.Log)
+			writer = Owner(o.Log)
 		}
 		if stored := storedMembership(o.Log); namesPeers(stored, writer) {
 			in.Peers = true
@@ -163,8 +163,8 @@ func openInMemory(o log.Options, marker string) (*log.Log, *log.Recovery, func()
 	}, nil
 }
 
-// owner returns the server that wrote the log last, or 0 if no segment has a readable header.
-func owner(o log.Options) zab.ServerID {
+// Owner returns the server that wrote the log last, or 0 if no segment has a readable header.
+func Owner(o log.Options) zab.ServerID {
 	segments, _ := log.Segments(o.FS, o.Dir) // an unreadable directory fails when the log is opened
 	for _, name := range slices.Backward(segments) {
 		if h, err := log.ReadSegmentHeader(o.FS, name); err == nil {

@@ -46,7 +46,7 @@ func OpenLog(ctx context.Context, o Options) (*Data, error) {
 	if err != nil {
 		return nil, err
 	}
-	ordinary := in.Log == Own && !in.NewEnsemble && !in.Initialize && !in.Silent && owner(o.Log) == o.Log.Server
+	ordinary := in.Log == Own && !in.NewEnsemble && !in.Initialize && !in.Silent && Owner(o.Log) == o.Log.Server
 	if ordinary {
 		d, failed := Apply(ctx, o, in)
 		if !errors.As(failed, new(*log.CorruptError)) {
