@@ -95,7 +95,7 @@ var layers = []layer{
 	{"cmd/internal/servecmd", ". cmd/internal/cli config internal/atomicfile jepsen/cluster secure transport/admin transport/backup zab", false},
 	{"cmd/internal/testcmd", "cmd/internal/cli cmd/internal/compare cmd/internal/idle cmd/internal/load cmd/internal/measure " +
 		"cmd/internal/null internal/linear internal/verdict jepsen/campaign jepsen/driver jepsen/nemesis jepsen/report jepsen/sim jepsen/workload transport/client", false},
-	{"cmd/internal/znodecmd", "cmd/internal/cli transport/client transport/wire", false},
+	{"cmd/internal/znodecmd", "cmd/internal/cli properties restore transport/admin transport/jute tree zab transport/client transport/wire", false},
 
 	{"cmd/etcdload", "cmd/internal/measure", false},
 	{"cmd/internal/compare", ". cmd/internal/idle cmd/internal/load cmd/internal/measure cmd/internal/null cmd/internal/table " +

@@ -21,6 +21,9 @@ var targetFlags = []string{
 	"--server", "--timeout", "--auth", "--output", "-o", "--tls-ca", "--tls-cert", "--tls-key", "--client-configuration",
 }
 
+// oneDashFlags are the long flags that ZooKeeper's shell spells with one dash.
+var oneDashFlags = []string{"-server", "-timeout", "-client-configuration", "-waitforconnection"}
+
 // arrange rewrites habitual spellings, mostly those of ZooKeeper's shell, into what the parser
 // accepts: -server for --server, flags before the command, help COMMAND, and --version.
 func arrange(args []string) []string {
@@ -29,7 +32,7 @@ func arrange(args []string) []string {
 		if arg == "--" {
 			break
 		}
-		if name, _, _ := strings.Cut(arg, "="); name == "-server" || name == "-timeout" || name == "-client-configuration" {
+		if name, _, _ := strings.Cut(arg, "="); slices.Contains(oneDashFlags, name) {
 			args[i] = "-" + arg
 		}
 	}

@@ -22,6 +22,7 @@ var environment = []struct{ name, help string }{
 	{"QUOLL_TLS_CERT", "Default for the client flag --tls-cert."},
 	{"QUOLL_TLS_KEY", "Default for the client flag --tls-key."},
 	{"QUOLL_CLIENT_CONFIGURATION", "Default for the client flag --client-configuration."},
+	{"QUOLL_HISTORY", "History file of shell and zkcli; empty for none. Default: ~/.quoll_history."},
 	{"USER", "User name for the audit log, if the operating system does not report one."},
 }
 

@@ -95,9 +95,14 @@ func (z *Znode) WithACL(acl []wire.ACL) *Znode {
 func Hex(n uint64) string { return fmt.Sprintf("%#x", n) }
 
 // StatText formats a Stat with the labels of ZooKeeper's shell, which scripts rely on.
-func StatText(s wire.Stat) string {
+func StatText(s wire.Stat) string { return statText(s, time.UTC) }
+
+// LocalStatText is StatText in the local time zone, as ZooKeeper's shell prints it.
+func LocalStatText(s wire.Stat) string { return statText(s, time.Local) }
+
+func statText(s wire.Stat, zone *time.Location) string {
 	var b strings.Builder
-	when := func(ms int64) string { return time.UnixMilli(ms).UTC().Format("Mon Jan 02 15:04:05 MST 2006") }
+	when := func(ms int64) string { return time.UnixMilli(ms).In(zone).Format("Mon Jan 02 15:04:05 MST 2006") }
 	fmt.Fprintf(&b, "cZxid = %v\n", s.Czxid)
 	fmt.Fprintf(&b, "ctime = %s\n", when(s.Ctime))
 	fmt.Fprintf(&b, "mZxid = %v\n", s.Mzxid)

@@ -89,21 +89,33 @@ func (t *Target) session(
 		ctx, cancel = context.WithTimeout(ctx, limit)
 		defer cancel()
 	}
-	var err error
-	if opts.TLS, err = t.Credentials(); err != nil {
-		return err
-	}
-	opts.Dial = c.Dialer()
-	s, err := client.Dial(ctx, opts)
+	s, err := t.Dial(ctx, c, opts)
 	if err != nil {
-		return c.Explain(t, t.Refused(err))
+		return err
 	}
 	err = f(ctx, s)
 	// Always close the session, so that a polling script does not leak one per call.
-	leave, done := context.WithTimeout(context.WithoutCancel(ctx), t.Timeout)
-	defer done()
-	if left := s.Close(leave); err == nil {
+	if left := t.Close(ctx, s); err == nil {
 		err = left
 	}
 	return c.Explain(t, err)
+}
+
+// Dial opens a session with opts, which come from Options, and explains a failure.
+func (t *Target) Dial(ctx context.Context, c *Console, opts client.Options) (s *client.Client, err error) {
+	if opts.TLS, err = t.Credentials(); err != nil {
+		return nil, err
+	}
+	opts.Dial = c.Dialer()
+	if s, err = client.Dial(ctx, opts); err != nil {
+		return nil, c.Explain(t, t.Refused(err))
+	}
+	return s, nil
+}
+
+// Close closes a session within --timeout, even if ctx is done.
+func (t *Target) Close(ctx context.Context, s *client.Client) error {
+	ctx, done := context.WithTimeout(context.WithoutCancel(ctx), t.Timeout)
+	defer done()
+	return s.Close(ctx)
 }

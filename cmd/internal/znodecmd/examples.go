@@ -61,3 +61,40 @@ func (*syncCmd) Examples() string { return `quoll sync --server zoo2:2181` }
 
 // Examples implements cli.Command.
 func (*whoamiCmd) Examples() string { return `quoll whoami --auth digest:bob:secret` }
+
+// Examples implements cli.Command.
+func (*shellCmd) Examples() string { return `quoll shell --server zoo1:2181,zoo2:2181` }
+
+// Examples implements cli.Command.
+func (*zkcliCmd) Examples() string { return `quoll zkcli -server zoo1:2181 get -s /app/config` }
+
+// Examples implements cli.Command.
+func (*treeCmd) Examples() string { return `quoll tree -d 2 /app` }
+
+// Examples implements cli.Command.
+func (*duCmd) Examples() string { return `quoll du /app` }
+
+// Examples implements cli.Command.
+func (*dumpCmd) Examples() string {
+	return `quoll dump /app app.jsonl
+# Copy a subtree to another ensemble.
+quoll dump --server old:2181 /app | quoll load --server new:2181`
+}
+
+// Examples implements cli.Command.
+func (*loadCmd) Examples() string { return `quoll load --to /staging/app app.jsonl` }
+
+// Examples implements cli.Command.
+func (*setQuotaCmd) Examples() string { return `quoll setquota --hard-count 10000 /app` }
+
+// Examples implements cli.Command.
+func (*listQuotaCmd) Examples() string { return `quoll listquota /app` }
+
+// Examples implements cli.Command.
+func (*delQuotaCmd) Examples() string { return `quoll delquota /app` }
+
+// Examples implements cli.Command.
+func (*configCmd) Examples() string { return `quoll config -c` }
+
+// Examples implements cli.Command.
+func (*reconfigCmd) Examples() string { return `quoll reconfig --remove 4 --auth digest:super:secret` }

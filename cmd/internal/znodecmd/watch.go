@@ -82,33 +82,6 @@ func follow(t *cli.Target, c *cli.Console, s *client.Client, q *eventQueue, stat
 	}
 }
 
-// watchFlag lets a read command wait for the next change.
-type watchFlag struct {
-	Watch bool `short:"w" help:"Then wait for the next change and print the event."`
-}
-
-// reading is like Target.With, and then waits for an event if --watch is set.
-func reading(t *cli.Target, c *cli.Console, w watchFlag, f func(ctx context.Context, s *client.Client) error) error {
-	if !w.Watch {
-		return t.With(c, f)
-	}
-	q := newEventQueue()
-	return t.Watching(c, q.add, func(ctx context.Context, s *client.Client) error {
-		asking, cancel := context.WithTimeout(ctx, t.Timeout)
-		defer cancel()
-		if err := f(asking, s); err != nil {
-			return err
-		}
-		lost := func(state int32) error {
-			if state == wire.StateDisconnected {
-				return fmt.Errorf("%w: a change may have been missed", client.ErrConnectionLoss)
-			}
-			return nil
-		}
-		return follow(t, c, s, q, lost, func() bool { return true })
-	})
-}
-
 // watchCmd prints every change to a znode.
 type watchCmd struct {
 	cli.Target

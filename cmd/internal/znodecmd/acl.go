@@ -1,0 +1,122 @@
+package znodecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"quoll/cmd/internal/cli"
+	"quoll/transport/client"
+	"quoll/transport/wire"
+)
+
+// getACLCmd prints an ACL, one entry per line, in the syntax that setAcl and create accept.
+type getACLCmd struct {
+	Stat bool          `short:"s" help:"Also print the znode's metadata."`
+	Path cli.ZnodePath `arg:"" help:"Path of the znode."`
+}
+
+func (g *getACLCmd) run(ctx context.Context, s *session) error {
+	acl, stat, err := s.conn.ACL(ctx, g.Path.String())
+	if err != nil {
+		return err
+	}
+	var rows, zkRows []string
+	for _, a := range acl {
+		rows = append(rows, s.oneLine(a.Text()))
+		zkRows = append(zkRows, "'"+s.oneLine(juteText(a.Scheme)+",'"+juteText(a.ID)), ": "+a.Perms.String())
+	}
+	metadata := s.statText(stat, g.Stat)
+	return s.show(cli.NewZnode(g.Path.String(), stat).WithACL(acl), lines(rows)+metadata, lines(zkRows)+metadata)
+}
+
+// juteText escapes a string as the toString methods of ZooKeeper's records do.
+var juteText = strings.NewReplacer("\x00", "%00", "\n", "%0A", "\r", "%0D", ",", "%2C", "}", "%7D", "%", "%25").Replace
+
+// cutACL splits scheme:id:perms, where id may contain colons.
+func cutACL(entry string) (a wire.ACL, perms string, ok bool) {
+	scheme, rest, _ := strings.Cut(entry, ":")
+	last := strings.LastIndexByte(rest, ':')
+	if last < 0 {
+		return a, "", false
+	}
+	return wire.ACL{Scheme: scheme, ID: rest[:last]}, rest[last+1:], true
+}
+
+// parseACL parses a list of scheme:id:perms. It returns nil for an empty string.
+func parseACL(s string) ([]wire.ACL, error) {
+	if s == "" {
+		return nil, nil
+	}
+	var acl []wire.ACL
+	for entry := range strings.SplitSeq(s, ",") {
+		a, perms, ok := cutACL(entry)
+		if !ok {
+			return nil, fmt.Errorf("--acl: %q: expected SCHEME:ID:PERMS, such as world:anyone:r", entry)
+		}
+		if a.Perms, ok = wire.ParsePerm(perms); !ok || a.Perms == 0 {
+			return nil, fmt.Errorf("--acl: %q: permissions must be letters from cdrwa, not %q", entry, perms)
+		}
+		acl = append(acl, a)
+	}
+	return acl, nil
+}
+
+// setACLCmd replaces the ACL of a znode.
+type setACLCmd struct {
+	Version   int32         `short:"v" default:"-1" help:"Fail unless the ACL has this version (aclVersion); -1 matches any."`
+	Recursive bool          `short:"R" help:"Also set the ACL of all descendants."`
+	Stat      bool          `short:"s" help:"Print the znode's metadata afterwards."`
+	Path      cli.ZnodePath `arg:"" help:"Path of the znode."`
+	ACL       string        `arg:"" placeholder:"SCHEME:ID:PERMS,..." help:"New ACL, as SCHEME:ID:PERMS,... where PERMS is a subset of cdrwa."`
+
+	entries []wire.ACL
+}
+
+// Validate is called by the command line's parser.
+func (cmd *setACLCmd) Validate() (err error) {
+	if cmd.Recursive && cmd.Version != wire.AnyVersion {
+		return errors.New("--recursive and --version cannot be combined")
+	}
+	if cmd.ACL == "" {
+		return errors.New("a znode needs an ACL, such as world:anyone:cdrwa")
+	}
+	cmd.entries, err = parseACL(cmd.ACL)
+	return err
+}
+
+func (cmd *setACLCmd) walks() bool { return cmd.Recursive }
+
+// run sets the deepest znodes first, because the new ACL may revoke the permission to continue.
+func (cmd *setACLCmd) run(ctx context.Context, s *session) error {
+	paths := []string{cmd.Path.String()}
+	if cmd.Recursive {
+		var hidden []string
+		var err error
+		if paths, hidden, err = s.subtree(ctx, paths[0]); err != nil {
+			return err
+		}
+		if len(hidden) > 0 {
+			return incomplete(hidden)
+		}
+	}
+	var stat wire.Stat
+	var refusals string
+	for i, path := range slices.Backward(paths) {
+		var err error
+		stat, err = s.conn.SetACL(ctx, path, cmd.entries, cmd.Version)
+		refusal, refused := errors.AsType[*client.Error](err)
+		switch {
+		case refused && s.zk && cmd.Recursive && !s.json: // zkCli.sh prints it and continues
+			refusals = keeperText(refusal.Code, path) + refusals
+		case err != nil && (i == 0 || !errors.Is(err, wire.NoNode)):
+			return err
+		}
+	}
+	if s.zk && cmd.Recursive && !s.json {
+		return s.show(nil, "", refusals)
+	}
+	return s.showStat(cmd.Path, stat, cmd.Stat)
+}

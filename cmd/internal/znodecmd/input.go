@@ -1,0 +1,146 @@
+package znodecmd
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"strings"
+
+	"golang.org/x/term"
+
+	"quoll/properties"
+)
+
+// lineSource is where a shell gets its lines.
+type lineSource interface {
+	// readLine returns the next line, or io.EOF.
+	readLine(prompt string) (string, error)
+	// interruptible returns the context in which to run a line.
+	interruptible(ctx context.Context) (context.Context, context.CancelFunc)
+}
+
+func isTerminal(stream any) bool {
+	f, ok := stream.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+// maxLine bounds a line of a script or a dump.
+const maxLine = 128 << 20
+
+// script reads the lines of a file or pipe: UTF-8 or UTF-16, with any line ending.
+type script struct {
+	in    io.Reader
+	lines *bufio.Scanner
+}
+
+func (*script) interruptible(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithCancel(ctx)
+}
+
+func (s *script) readLine(string) (string, error) {
+	first := s.lines == nil
+	if first {
+		in, err := asUTF8(s.in)
+		if err != nil {
+			return "", err
+		}
+		s.lines = bufio.NewScanner(in)
+		s.lines.Buffer(nil, maxLine)
+		s.lines.Split(scanLine)
+	}
+	switch {
+	case !s.lines.Scan():
+		if s.lines.Err() == bufio.ErrTooLong { //nolint:errorlint // Scanner does not wrap it
+			return "", fmt.Errorf("a line is longer than %d MiB", maxLine>>20)
+		}
+		return "", cmp.Or(s.lines.Err(), io.EOF)
+	case first:
+		return strings.TrimPrefix(s.lines.Text(), "\ufeff"), nil
+	default:
+		return s.lines.Text(), nil
+	}
+}
+
+// asUTF8 converts UTF-16, which is what PowerShell's redirection writes, and passes on anything else.
+func asUTF8(r io.Reader) (io.Reader, error) {
+	in := bufio.NewReader(r)
+	start, _ := in.Peek(2) // a later read repeats the error
+	if len(start) < 2 || start[0] < 0xfe && (start[0] == 0) == (start[1] == 0) {
+		return in, nil
+	}
+	all, err := io.ReadAll(in)
+	if err != nil {
+		return nil, err
+	}
+	text, err := properties.Text(all)
+	return strings.NewReader(text), err
+}
+
+// scanLine is bufio.ScanLines for lines that may also end in a lone carriage return.
+func scanLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
+	if i := bytes.IndexAny(data, "\r\n"); i >= 0 && i+1 < len(data) && data[i] == '\r' && data[i+1] != '\n' {
+		return i + 1, data[:i], nil
+	}
+	return bufio.ScanLines(data, atEOF)
+}
+
+// words splits a line in the session's syntax.
+func (s *session) words(line string) []string {
+	if s.zk {
+		return zkWords(line)
+	}
+	words, _, _ := shellWords(line)
+	return words
+}
+
+// shellWords splits a line with the quoting of a POSIX shell, and no expansions. last is where the
+// last word starts, or len(line) after a blank. open is the quote that is not closed, if any.
+func shellWords(line string) (words []string, last int, open byte) {
+	var word []byte
+	last = -1
+	for i := 0; i < len(line); i++ {
+		c := line[i]
+		if open == 0 && (c == ' ' || c == '\t') {
+			if last >= 0 {
+				words, word, last = append(words, string(word)), nil, -1
+			}
+			continue
+		}
+		if last < 0 {
+			last = i
+		}
+		switch {
+		case c == '\\' && i+1 < len(line) && (open == 0 || open == '"' && strings.Contains(`"\`, line[i+1:i+2])):
+			i++
+			word = append(word, line[i])
+		case open == 0 && (c == '"' || c == '\''):
+			open = c
+		case open != 0 && c == open:
+			open = 0
+		default:
+			word = append(word, c)
+		}
+	}
+	if last < 0 {
+		return words, len(line), 0
+	}
+	return append(words, string(word)), last, open
+}
+
+// zkWord matches a word of zkCli.sh: quotes count only at its start, and there are no escapes.
+var zkWord = regexp.MustCompile(`"[^"]*"|'[^']*'|[^"'\s]\S*`)
+
+func zkWords(line string) []string {
+	words := zkWord.FindAllString(line, -1)
+	for i, w := range words {
+		if w[0] == '"' || w[0] == '\'' {
+			words[i] = w[1 : len(w)-1]
+		}
+	}
+	return words
+}

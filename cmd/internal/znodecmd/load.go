@@ -1,0 +1,159 @@
+package znodecmd
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"slices"
+	"strings"
+
+	"quoll/cmd/internal/cli"
+	"quoll/restore"
+	"quoll/tree"
+)
+
+// loadCmd imports a dump. It reads all of it, and compares it with the ensemble, before it writes.
+type loadCmd struct {
+	To        cli.ZnodePath `placeholder:"PATH" help:"Put the root of the dump at this path. Default: its original path."`
+	Overwrite bool          `help:"Give existing znodes the data and ACL of the dump. Without this, nothing is loaded if any differ."`
+	NoACL     bool          `name:"no-acl" help:"Ignore the ACLs of the dump, and use world:anyone:cdrwa."`
+	DryRun    bool          `help:"Only print what would change."`
+	File      string        `arg:"" default:"-" help:"Output of quoll dump; - is standard input."`
+
+	tree    *tree.Tree
+	largest []byte // data
+	report  loadReport
+}
+
+// loadReport is the JSON output of load.
+type loadReport struct {
+	Root        string   `json:"root"`
+	Created     int      `json:"created"`
+	Overwritten int      `json:"overwritten"`
+	Unchanged   int      `json:"unchanged"`
+	Ephemeral   int      `json:"skippedEphemeral"`
+	DryRun      bool     `json:"dryRun"`
+	Changes     []string `json:"changes,omitempty"` // in a dry run
+}
+
+func (*loadCmd) walks() bool { return true }
+
+func (cmd *loadCmd) prepare(s *session) error {
+	in, name := s.In, "standard input"
+	if cmd.File != "-" {
+		f, err := os.Open(cmd.File)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = f.Close() }() // it was only read
+		in, name = f, cmd.File
+	} else if len(s.history) > 0 || isTerminal(in) { // a shell's standard input holds its commands
+		return errors.New("load: name the file of the dump, or pipe it to quoll load")
+	}
+	d, err := readDump(in)
+	if err != nil {
+		return fmt.Errorf("%s, %w; nothing was loaded", name, err)
+	}
+	cmd.report = loadReport{Root: cmp.Or(cmd.To.String(), d.root), Ephemeral: len(d.ephemeral) - len(d.znodes), DryRun: cmd.DryRun}
+	if len(d.znodes) == 0 {
+		return fmt.Errorf("%s: %s is ephemeral, and belongs to its session; nothing was loaded", name, d.root)
+	}
+	return cmd.build(d)
+}
+
+// build turns the dump into a tree, with its root at the destination.
+func (cmd *loadCmd) build(d *dump) error {
+	root := cmd.report.Root
+	for i := range d.znodes {
+		z := &d.znodes[i]
+		to := path.Join(root, strings.TrimPrefix(string(z.Path), d.root))
+		if isSystem(to) {
+			return fmt.Errorf("load %s: /zookeeper belongs to the servers; choose another place with --to; nothing was loaded", to)
+		}
+		if z.Path = []byte(to); cmd.NoACL {
+			z.ACL = openACL
+		}
+		if len(z.Data) > len(cmd.largest) {
+			cmd.largest = z.Data
+		}
+	}
+	for above := root; above != "/"; {
+		above = path.Dir(above)
+		d.znodes = append(d.znodes, tree.Znode{Path: []byte(above), ACL: openACL})
+	}
+	slices.SortFunc(d.znodes, func(a, b tree.Znode) int { return depthFirst(string(a.Path), string(b.Path)) })
+	content := tree.Content{Znodes: func(yield func(*tree.Znode) bool) {
+		for i := 0; i < len(d.znodes) && yield(&d.znodes[i]); {
+			i++
+		}
+	}}
+	var snapshot bytes.Buffer
+	err := content.Write(&snapshot)
+	if err == nil {
+		cmd.tree, err = tree.Restore(tree.Options{}, &snapshot)
+	}
+	return err
+}
+
+func (cmd *loadCmd) run(ctx context.Context, s *session) error {
+	subtree, r, err := cmd.pass(ctx, s, true)
+	if err != nil {
+		return fmt.Errorf("%w; nothing was loaded", s.Explain(&s.target, err))
+	}
+	if !cmd.DryRun {
+		var behind []string
+		if subtree, r, err = cmd.pass(ctx, s, false); err == nil {
+			behind, err = subtree.Count(ctx, s.conn)
+		}
+		if err != nil {
+			return fmt.Errorf("%w; the dump may be partly loaded, and running load again continues", s.Explain(&s.target, cli.TooLarge(cmd.largest, err)))
+		}
+		for _, text := range behind {
+			fmt.Fprintf(s.Err, "sequence numbers may repeat: %s\n", text)
+		}
+	}
+	text := fmt.Sprintf("%s: %d created, %d overwritten, %d unchanged, %d ephemeral and skipped\n", r.Root, r.Created, r.Overwritten, r.Unchanged, r.Ephemeral)
+	if cmd.DryRun {
+		text = lines(r.Changes) + "dry run, nothing was changed: " + text
+	}
+	return s.show(r, text, text)
+}
+
+// pass compares the tree with the ensemble and, unless dry is set, writes the difference. It fails
+// if a znode has to stay as it is.
+func (cmd *loadCmd) pass(ctx context.Context, s *session, dry bool) (*restore.Subtree, loadReport, error) {
+	r := cmd.report
+	subtree := &restore.Subtree{Tree: cmd.tree, Path: r.Root, Root: s.chroot(), Overwrite: cmd.Overwrite, DryRun: dry}
+	var conflicts []string
+	err := subtree.Restore(ctx, s.conn, func(a restore.Action, znode string) error {
+		switch {
+		case a == restore.Created:
+			r.Created++
+		case len(znode) < len(r.Root): // an existing ancestor
+			return nil
+		case a == restore.Overwritten:
+			r.Overwritten++
+		case a == restore.Same:
+			r.Unchanged++
+			return nil
+		default:
+			conflicts = append(conflicts, znode)
+		}
+		if dry {
+			r.Changes = append(r.Changes, a.String()+" "+znode)
+		}
+		return nil
+	})
+	if err != nil || len(conflicts) == 0 {
+		return subtree, r, err
+	}
+	reason := "exists with other data or another ACL, or cannot be read; use --overwrite to replace it, or --to to load elsewhere"
+	if cmd.Overwrite {
+		reason = "is an ephemeral znode, is below one, or has just been created by another client"
+	}
+	return nil, r, fmt.Errorf("load: conflict 1 of %d: %s %s", len(conflicts), conflicts[0], reason)
+}
