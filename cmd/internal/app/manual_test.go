@@ -34,10 +34,10 @@ func TestManual(t *testing.T) {
 // What a shell offers is what the parser takes.
 func TestCompletions(t *testing.T) {
 	for line, want := range map[string]string{
-		"":                      "serve dev certs ls get set create delete stat getAcl",
+		"":                      "serve dev certs shell zkcli ls tree du get set",
 		"he":                    "health help",
 		"--server a:1 he":       "health help",
-		"help se":               "serve set setAcl",
+		"help se":               "serve set setAcl setquota",
 		"get --s":               "--server --stat",
 		"getacl --ser":          "--server",
 		"ls --output ":          "text json",

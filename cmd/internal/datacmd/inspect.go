@@ -113,7 +113,7 @@ func (i *inspectCmd) tree(c *cli.Console, s *source.Source, meter *source.Meter)
 		return fmt.Errorf("there is no %s in the tree at %v", cli.Printable(path), t.Applied())
 	}
 	if i.Data && !i.JSON {
-		_, err = c.Out.Write(t.Data(top))
+		_, err = cli.Inert(c.Out).Write(t.Data(top))
 		return err
 	}
 	out := newLines(c)

@@ -23,6 +23,9 @@ type lines struct {
 func newLines(c *cli.Console) *lines {
 	w := bufio.NewWriterSize(c.Out, 64<<10)
 	l := &lines{w: w, enc: json.NewEncoder(w)}
+	if c.Terminal() {
+		l.enc = json.NewEncoder(cli.Screen{Terminal: w})
+	}
 	l.enc.SetEscapeHTML(false)
 	return l
 }

@@ -63,7 +63,7 @@ func (t *topCmd) Run(c *cli.Console) error {
 		}
 		usage := top.Compare(readings(before), readings(now))
 		if t.JSON {
-			err = json.NewEncoder(c.Out).Encode(usage)
+			err = json.NewEncoder(cli.Inert(c.Out)).Encode(usage)
 		} else {
 			err = c.Printf("%s", usage.Table(t.Rows))
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -30,7 +31,7 @@ func (cmd *configCmd) run(ctx context.Context, s *session) error {
 	}
 	text := string(data)
 	if cmd.Clients {
-		text = clientAddresses(data)
+		text = clientAddresses(data, s.zk)
 	}
 	text += "\n" + s.statText(stat, cmd.Stat)
 	return s.show(cli.NewZnode(cli.ConfigPath, stat).WithData(data), text, text)
@@ -56,10 +57,17 @@ func (s *session) config(ctx context.Context, watch bool) ([]byte, wire.Stat, er
 }
 
 // clientAddresses returns the version of a configuration and its connection string.
-func clientAddresses(config []byte) string {
+func clientAddresses(config []byte, javaOrder bool) string {
 	var version string
 	var addresses []string
 	entries, _ := properties.Parse(config)
+	if javaOrder { // that of a Java hash table, which doubles when it is three-quarters full
+		size := uint32(16)
+		for len(entries) >= int(size/4*3) {
+			size *= 2
+		}
+		slices.SortStableFunc(entries, func(a, b properties.Property) int { return cmp.Compare(javaHash(a.Key)%size, javaHash(b.Key)%size) })
+	}
 	for _, e := range entries {
 		if e.Key == "version" {
 			version = e.Value
@@ -69,6 +77,13 @@ func clientAddresses(config []byte) string {
 		}
 	}
 	return version + " " + strings.Join(addresses, ",")
+}
+
+func javaHash(key string) (h uint32) {
+	for _, r := range key {
+		h = 31*h + uint32(r)
+	}
+	return h ^ h>>16
 }
 
 // reconfigCmd changes the membership with a single request.

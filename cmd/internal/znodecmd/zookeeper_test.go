@@ -63,7 +63,7 @@ func requireRecorded(t *testing.T, name, server string, names *strings.Replacer)
 	require.Equal(t, want, got)
 }
 
-func TestWithZooKeeper(t *testing.T) {
+func TestJavaServer(t *testing.T) {
 	c, err := cluster.Start(cluster.Options{
 		Dir: t.TempDir(), Size: 1, Command: cluster.ZooKeeper(jars(t)),
 		Extra: []string{"extendedTypesEnabled=true", "enforceQuota=true", "forceSync=no"},
@@ -86,12 +86,12 @@ func TestWithZooKeeper(t *testing.T) {
 	})
 }
 
-func TestZKCliOnAnEnsemble(t *testing.T) {
+func TestJavaClientOnAnEnsemble(t *testing.T) {
 	server, names := startEnsemble(t)
 	requireRecorded(t, "zkcli_ensemble.txt", server, names)
 }
 
-func TestInvocationsOfZKCli(t *testing.T) {
+func TestJavaClientInvocations(t *testing.T) {
 	server := startStandalone(t)
 	for _, c := range zkInvocations {
 		c.want.Out = "Connecting to " + server + "\n" + c.want.Out
