@@ -86,20 +86,22 @@ var layers = []layer{
 
 	{"cmd/quoll", "cmd/internal/app cmd/internal/cli", false},
 	{"cmd/internal/app", "cmd/internal/cli cmd/internal/datacmd cmd/internal/opscmd cmd/internal/servecmd cmd/internal/testcmd " +
-		"cmd/internal/znodecmd", false},
+		"cmd/internal/recipecmd cmd/internal/znodecmd", false},
 	{"cmd/internal/cli", "kerberos log/vfs sasl secure transport transport/client transport/wire zab", false},
 	{"cmd/internal/clitest", ". cmd/internal/cli jepsen/cluster secure transport/backup transport/jute transport/wire zab", false},
 	{"cmd/internal/datacmd", "config internal/startup . cmd/internal/cli datadir internal/layout internal/source log log/vfs properties restore secure transport/client transport/wire tree zab zkdata", false},
 	{"cmd/internal/opscmd", "cmd/internal/cli cmd/internal/doctor cmd/internal/top config transport/client transport/fourletter " +
 		"transport/wire", false},
+	{"cmd/internal/recipecmd", "client client/recipe cmd/internal/cli cmd/internal/supervise transport/client", false},
 	{"cmd/internal/servecmd", ". cmd/internal/cli config internal/atomicfile jepsen/cluster secure transport/admin transport/backup zab", false},
 	{"cmd/internal/testcmd", "cmd/internal/cli cmd/internal/compare cmd/internal/idle cmd/internal/load cmd/internal/measure " +
 		"cmd/internal/null internal/linear internal/verdict jepsen/campaign jepsen/driver jepsen/nemesis jepsen/report jepsen/sim jepsen/workload transport/client", false},
-	{"cmd/internal/znodecmd", "cmd/internal/cli properties restore transport/admin transport/jute tree zab transport/client transport/wire", false},
+	{"cmd/internal/znodecmd", "cmd/internal/cli cmd/internal/recipecmd properties restore transport/admin transport/jute tree zab transport/client transport/wire", false},
 
 	{"cmd/etcdload", "cmd/internal/measure", false},
+	{"cmd/lockload", "client client/recipe", false},
 	{"cmd/internal/compare", ". cmd/internal/idle cmd/internal/load cmd/internal/measure cmd/internal/null cmd/internal/table " +
-		"jepsen/cluster secure transport/client transport/wire", false},
+		"jepsen/cluster secure transport/client transport/fourletter transport/wire", false},
 	{"cmd/internal/doctor", "transport/fourletter", true},
 	{"cmd/internal/flat", "session transport/jute transport/wire tree zab", false},
 	{"cmd/internal/idle", "secure transport/jute transport/wire zab", false},
@@ -107,6 +109,7 @@ var layers = []layer{
 	{"cmd/internal/measure", "", false},
 	{"cmd/internal/null", "transport/jute transport/wire zab", false},
 	{"cmd/internal/operator", "", false},
+	{"cmd/internal/supervise", "", false},
 	{"cmd/internal/table", "cmd/internal/measure", false},
 	{"cmd/internal/top", "transport/fourletter", true},
 
@@ -123,13 +126,14 @@ var layers = []layer{
 	{"jepsen/shrink", "", true},
 	{"jepsen/shell", ". config election tree jepsen/certificates jepsen/check jepsen/driver jepsen/history jepsen/shrink jepsen/sim jepsen/workload log log/vfs secure transport/admin transport/memnet zab", false},
 	{"jepsen/workload", "jepsen/history transport/wire zab", false},
+	{"jepsen/workload/recipes", "client client/recipe jepsen/history transport/client", false},
 	{"jepsen/certificates", "secure", false},
 	{"jepsen/cluster", "jepsen/certificates jepsen/network transport/client transport/fourletter transport/wire zab", false},
 	{"jepsen/network", "", false},
 	{"jepsen/nemesis", "jepsen/cluster jepsen/network", false},
 	{"jepsen/driver", "jepsen/history jepsen/workload transport/jute transport/wire zab", false},
 	{"jepsen/campaign", "internal/verdict jepsen/check jepsen/cluster jepsen/driver jepsen/history jepsen/nemesis jepsen/network " +
-		"jepsen/report jepsen/workload transport/client transport/fourletter transport/wire zab", false},
+		"jepsen/report jepsen/workload jepsen/workload/recipes transport/client transport/fourletter transport/wire zab", false},
 	{"jepsen/report", "internal/verdict", false},
 	{"jepsen/compat", "", false},
 	{"jepsen/compat/monitoring", "", false},

@@ -10,6 +10,7 @@ import (
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/datacmd"
 	"quoll/cmd/internal/opscmd"
+	"quoll/cmd/internal/recipecmd"
 	"quoll/cmd/internal/servecmd"
 	"quoll/cmd/internal/testcmd"
 	"quoll/cmd/internal/znodecmd"
@@ -17,11 +18,12 @@ import (
 
 // commandLine is the command line; a field is a command or a group of commands.
 type commandLine struct {
-	Serve servecmd.Commands `embed:"" group:"Server commands:"`
-	Znode znodecmd.Commands `embed:"" group:"Znode commands:"`
-	Ops   opscmd.Commands   `embed:"" group:"Operations commands:"`
-	Data  datacmd.Commands  `embed:"" group:"Data commands:"`
-	Test  testcmd.Commands  `embed:"" group:"Testing commands:"`
+	Serve  servecmd.Commands  `embed:"" group:"Server commands:"`
+	Znode  znodecmd.Commands  `embed:"" group:"Znode commands:"`
+	Recipe recipecmd.Commands `embed:"" group:"Coordination commands:"`
+	Ops    opscmd.Commands    `embed:"" group:"Operations commands:"`
+	Data   datacmd.Commands   `embed:"" group:"Data commands:"`
+	Test   testcmd.Commands   `embed:"" group:"Testing commands:"`
 
 	Version  cli.VersionCmd `cmd:"" group:"Other commands:" help:"Print the version. Same as --version."`
 	Manual   manualCmd      `cmd:"" group:"Other commands:" hidden:"" help:"Print the man page."`

@@ -17,7 +17,7 @@ type Commands struct {
 	SetACL     oneShot[setACLCmd]     `cmd:"" name:"setAcl" aliases:"setacl,set-acl" help:"Replace the ACL of a znode."`
 	Ephemerals oneShot[ephemeralsCmd] `cmd:"" name:"getEphemerals" aliases:"ephemerals" help:"List the ephemeral znodes in a subtree, with their sessions."`
 	Count      oneShot[countCmd]      `cmd:"" name:"getAllChildrenNumber" aliases:"count" help:"Count the descendants of a znode."`
-	Watch      watchCmd               `cmd:"" aliases:"addWatch,addwatch" help:"Print changes to a znode until interrupted."`
+	Watch      watchCmd               `cmd:"" aliases:"addWatch,addwatch" help:"Print changes to a znode, or run a command for each, until interrupted."`
 	Dump       oneShot[dumpCmd]       `cmd:"" help:"Export a subtree as JSON Lines."`
 	Load       oneShot[loadCmd]       `cmd:"" help:"Create the znodes of a dump."`
 	SetQuota   oneShot[setQuotaCmd]   `cmd:"" name:"setquota" help:"Limit the znodes or bytes in a subtree."`

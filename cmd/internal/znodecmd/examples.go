@@ -54,7 +54,10 @@ func (*ephemeralsCmd) Examples() string { return `quoll getEphemerals /app/locks
 func (*countCmd) Examples() string { return `quoll getAllChildrenNumber /app` }
 
 // Examples implements cli.Command.
-func (*watchCmd) Examples() string { return `quoll watch -R /app` }
+func (*watchCmd) Examples() string {
+	return `quoll watch -R /app
+quoll watch /app/config -- ./reload.sh`
+}
 
 // Examples implements cli.Command.
 func (*syncCmd) Examples() string { return `quoll sync --server zoo2:2181` }

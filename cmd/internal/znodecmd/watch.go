@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"quoll/cmd/internal/cli"
+	"quoll/cmd/internal/recipecmd"
 	"quoll/transport/client"
 	"quoll/transport/wire"
 )
@@ -85,13 +86,17 @@ func follow(t *cli.Target, c *cli.Console, s *client.Client, q *eventQueue, stat
 // watchCmd prints every change to a znode.
 type watchCmd struct {
 	cli.Target
-	Recursive bool          `short:"R" help:"Also watch all descendants."`
-	Path      cli.ZnodePath `arg:"" help:"Path of the znode, which need not exist yet."`
+	Recursive bool           `short:"R" help:"Also watch all descendants."`
+	Path      cli.ZnodePath  `arg:"" help:"Path of the znode, which need not exist yet."`
+	Command   recipecmd.Argv `arg:"" optional:"" passthrough:"partial" help:"Command to run at the start and after each change, after --. It reads the znode's data from standard input."`
 }
 
 // Run performs the command. It sets the watch again after each reconnection and warns that changes
 // in between are not reported.
 func (w *watchCmd) Run(c *cli.Console) error {
+	if len(w.Command) > 0 {
+		return recipecmd.Watch(c, &w.Target, w.Path.String(), w.Recursive, w.Command)
+	}
 	q := newEventQueue()
 	return w.Watching(c, q.add, func(ctx context.Context, s *client.Client) error {
 		mode := wire.AddWatchPersistent
