@@ -149,8 +149,13 @@ func (b *execution) run(ctx context.Context, progress func(driver.Progress, []ne
 	if err != nil {
 		return err
 	}
+	library, root, err := b.startRecipes(ctx, servers)
+	if err != nil {
+		return err
+	}
+	defer library.close(ctx)
 	r, err := driver.Start(ctx, driver.Options{
-		Servers: servers, Root: b.workRoot, Workload: b.Workload, Clients: b.Clients, Absent: b.absentClients(), Pipeline: b.Pipeline, Rate: b.Rate, Session: b.Session, For: b.For, Seed: b.Seed,
+		Servers: servers, Root: root, Workload: b.Workload, Clients: b.Clients, Absent: b.absentClients(), Pipeline: b.Pipeline, Rate: b.Rate, Session: b.Session, For: b.For, Seed: b.Seed,
 		Dial: b.Target.dial, Authenticate: b.Target.Access.Authenticate,
 	})
 	if err != nil {
@@ -182,6 +187,7 @@ func (b *execution) run(ctx context.Context, progress func(driver.Progress, []ne
 	if err = b.recovered(<-broke); err != nil {
 		return err
 	}
+	library.drain(ctx, b)
 	if err = context.Cause(ctx); err != nil {
 		return err
 	}
@@ -196,6 +202,7 @@ func (b *execution) run(ctx context.Context, progress func(driver.Progress, []ne
 		return err
 	}
 	b.res.Outcome, b.res.Faults = r.Outcome(), n.faultsSoFar()
+	b.res.Outcome.History.Leases = library.leases()
 	b.res.Figures = driver.Measure(b.res.Outcome, b.For.Microseconds())
 	b.judge()
 	b.readLogs()

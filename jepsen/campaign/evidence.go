@@ -26,6 +26,7 @@ const (
 	sequentials = "sequential creates"
 	ephemerals  = "ephemeral creates"
 	events      = "watch events"
+	leases      = "leases"
 )
 
 // required lists what each workload tests besides writes and reads.
@@ -40,6 +41,7 @@ var required = map[string][]string{
 	"sequence":  {sequentials},
 	"lock":      {ephemerals, updates},
 	"election":  {ephemerals, updates},
+	"recipes":   {leases},
 	"ephemeral": {ephemerals},
 	"watch":     {events},
 }
@@ -48,9 +50,16 @@ var required = map[string][]string{
 // The final survey does not count.
 func (r *Record) shortfall() []string {
 	count := map[string]int{events: len(r.History.Events)}
+	var last int64
 	for i := range r.History.Ops {
 		if o := &r.History.Ops[i]; o.Client < r.Clients && succeeded(o) {
 			tally(&o.Op, count)
+			last = o.Call.At
+		}
+	}
+	for _, l := range r.History.Leases {
+		if l.From < last { // not the final round
+			count[leases]++
 		}
 	}
 	var short []string

@@ -25,6 +25,7 @@ var quick = []struct {
 	{"lock", []string{"kill-all", "halves"}, 0},
 	{"watch", []string{"kill-leader", "pause", "bridge"}, 0},
 	{"registers", []string{Members, "kill", "pause", "halves"}, 5},
+	{workload.Recipes, []string{"kill-leader", "pause", "halves"}, 0},
 }
 
 const (

@@ -23,7 +23,7 @@ var means = map[string]string{
 	"C-SEQ":     "The name of a sequential znode is assigned only once.",
 	"C-MULTI":   "A multi is applied atomically, and no client sees part of one.",
 	"C-LOCK": "Of two writes that expect the same version only one succeeds, so a fenced lock " +
-		"has only one holder.",
+		"has only one holder. The client library's recipes admit no more holders than they should, in the order of their tokens.",
 	"C-HOLD": "A partitioned client is disconnected before others see its session end, so no " +
 		"other client holds its lock while it believes that it does.",
 	protocolName: "Every reply is well-formed and matches the oldest outstanding request.",

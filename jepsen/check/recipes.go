@@ -165,5 +165,6 @@ func (s *analysis) locks() []Violation {
 		}
 		fences[c] = fence{e, number}
 	}
+	s.leases(r)
 	return r.list
 }

@@ -78,6 +78,7 @@ type History struct {
 	Conns   []Conn      // sorted by Dialed
 	Events  []Event     // sorted by At
 	Commits []Commit    // sorted by Zxid; nil if unknown
+	Leases  []Lease     `json:",omitempty"`
 	End     Moment
 
 	// LocalSessions means that sessions are not committed until their first write. A createSession

@@ -47,6 +47,7 @@ var generators = []struct {
 	{"lock", newLock},
 	{"mixed", newMixed},
 	{"queue", newQueue},
+	{Recipes, newLock},
 	{"register", newRegister},
 	{"registers", newRegisters},
 	{"sequence", newSequence},
@@ -69,6 +70,10 @@ func Mortal(name string) bool {
 
 // Bulk names the high-volume workload. Run it only for seconds, because a history retains all data.
 const Bulk = "bulk"
+
+// Recipes names the workload in which the harness runs package recipes alongside the clients of
+// "lock".
+const Recipes = "recipes"
 
 // Names returns the sorted names of the workloads for runs of any length.
 func Names() []string {

@@ -28,7 +28,7 @@ func TestJepsenRefuses(t *testing.T) {
 		"--target a:1,b:2 --nemesis kill":       "--nemesis kill: cannot inject faults into running servers",
 		"--target a:1 --nemesis none --break x": "--break and --heal must be used together",
 		"--break x --heal y":                    "apply only to running servers",
-		"--matrix quick --for 1m":               "--matrix quick: the runs take 2m30s, but --for is 1m0s",
+		"--matrix quick --for 1m":               "--matrix quick: the runs take 2m55s, but --for is 1m0s",
 		"--workload nothing":                    "--workload nothing: must be one of append",
 		"--nemesis earthquake":                  "--nemesis earthquake: must be all, few, members, none or a list of kill",
 		"--target zookeeper":                    "requires --zookeeper DIR",
@@ -65,7 +65,7 @@ func TestMatrixCutShort(t *testing.T) {
 	}
 	made, code, errs := runMatrix(t, campaign.Quick, time.Hour, two)
 	require.Equal(t, []int{2, 3}, []int{made, code})
-	require.Contains(t, errs, "only 2 of 6 runs fit into 1h0m0s: increase --for\ninconclusive: 2 runs")
+	require.Contains(t, errs, "only 2 of 7 runs fit into 1h0m0s: increase --for\ninconclusive: 2 runs")
 	require.Contains(t, errs, "skipped for lack of time: bank lock watch registers")
 
 	made, code, errs = runMatrix(t, campaign.Full, time.Hour, two)
