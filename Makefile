@@ -59,8 +59,8 @@ fuzz: properties ## run the properties, then every fuzz target for FUZZTIME
 	@for p in $$($(GO) list ./...); do for f in $$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz'); do \
 	$(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$p || exit 1; done; done
 
-bench: build build/zookeeper build/etcd build/etcdload ## benchmark Quoll against Apache ZooKeeper and etcd
-	bin/quoll compare --zookeeper build/zookeeper --etcd build/etcd --etcd-load build/etcdload --out build/bench $(BENCH)
+bench: build build/zookeeper build/etcd build/etcdload build/lockload ## benchmark Quoll against Apache ZooKeeper and etcd
+	bin/quoll compare --zookeeper build/zookeeper --etcd build/etcd --etcd-load build/etcdload --lock-load build/lockload --out build/bench $(BENCH)
 
 build/zookeeper: jepsen/compat/pom.xml # Apache ZooKeeper's jars, from Maven Central
 	rm -rf $@ && mvn -q -f $< dependency:copy-dependencies -DoutputDirectory=$(CURDIR)/$@
@@ -72,6 +72,11 @@ build/etcd: cmd/etcdload/go.mod # the etcd server that matches the client, built
 
 build/etcdload: $(wildcard cmd/etcdload/* cmd/internal/measure/*.go) # the etcd load generator, a separate module
 	cd cmd/etcdload && $(GO) test . && $(GO) build -o $(CURDIR)/$@ .
+
+build/lockload: jepsen/compat/curator.pom.xml $(wildcard cmd/lockload/* client/*.go client/recipe/*.go transport/client/*.go) # the lock load generators
+	rm -rf $@ $@.tmp && mvn -q -f $< dependency:copy-dependencies -DoutputDirectory=$(CURDIR)/$@.tmp
+	javac -nowarn -cp '$@.tmp/*' -d $@.tmp cmd/lockload/LockLoad.java
+	$(GO) -C cmd/lockload build -o $(CURDIR)/$@.tmp/lockload . && mv $@.tmp $@
 
 # The profile for profile-guided optimization comes from servers under the main benchmark loads.
 pgo: build ## regenerate cmd/quoll/default.pgo
@@ -127,7 +132,7 @@ mutants: ## check that every hand-written mutant is caught, then try MUTANTS ran
 	$(GO) run ./jepsen/mutants/run
 	$(GO) run ./jepsen/mutants/run -draw $(MUTANTS)
 
-jepsen: build ## run real processes under faults: six runs from a fresh SEED, a few minutes
+jepsen: build ## run real processes under faults: seven runs from a fresh SEED, a few minutes
 	bin/quoll jepsen --matrix quick --for 6m --seed $(SEED) --out build/jepsen $(JEPSEN)
 
 defects: ## check that the harness catches servers with deliberate bugs

@@ -27,7 +27,7 @@ func TestDefaults(t *testing.T) {
 
 // Every row has a goal, and belongs to a stage that measures it.
 func TestRows(t *testing.T) {
-	c := &comparison{Options: Options{ZooKeeper: "jars"}}
+	c := &comparison{Options: Options{ZooKeeper: "jars", LockLoad: "generators"}}
 	staged := map[string]int{}
 	for _, s := range c.stages() {
 		for _, row := range s.rows {

@@ -13,6 +13,7 @@ type Options struct {
 	ZooKeeper string   // directory with the jars of Apache ZooKeeper; "": it is not measured
 	Etcd      string   // the server of etcd; "": it is not measured
 	EtcdLoad  string   // the load generator for etcd, cmd/etcdload
+	LockLoad  string   // directory with the load generators of cmd/lockload; "": locks are not measured
 	Only      []string // the rows to measure; none: all
 	Quick     bool     // small sizes and short times, whose figures count for nothing
 

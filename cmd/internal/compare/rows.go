@@ -50,6 +50,13 @@ var rows = []table.Row{
 	{Name: "ephemerals", What: "longest wait while a session of many ephemerals closes", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
 	{Name: "list-tenth", What: "longest wait while listing a tenth of the children", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
 	{Name: "list", What: "longest wait while listing all children", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
+	{Name: "lock-1", What: "lock handoffs, 1 contender", Unit: "op/s", Goal: ratio(1), Stretch: ratio(2)},
+	{Name: "lock-1-share", What: "the same, relative to the best other client", Unit: "%", Goal: value(100), Stretch: value(150)},
+	{Name: "lock-10", What: "lock handoffs, 10 contenders", Unit: "op/s", Goal: ratio(1), Stretch: ratio(2)},
+	{Name: "lock-10-share", What: "the same, relative to the best other client", Unit: "%", Goal: value(100), Stretch: value(150)},
+	{Name: "lock-1000", What: "lock handoffs, 1,000 contenders", Unit: "op/s", Goal: ratio(1), Stretch: ratio(2)},
+	{Name: "lock-1000-share", What: "the same, relative to the best other client", Unit: "%", Goal: value(100), Stretch: value(150)},
+	{Name: "lock-wakeups", What: "wake-ups per release, 1,000 contenders", Unit: "events", Lower: true, Goal: value(1.05), Stretch: value(1.01)},
 }
 
 func ratio(times float64) table.Goal { return table.Goal{Ratio: times} }

@@ -22,7 +22,7 @@ func (c *comparison) stages() []stage {
 	if c.ZooKeeper != "" {
 		full = append(full, "import", "heap") // of heap only ZooKeeper's figure; Quoll's is measured in this process
 	}
-	return []stage{
+	stages := []stage{
 		{name: "bare", rows: []string{"empty", "idle", "ls"}, steps: []func() error{c.empty, c.idle, c.list}},
 		{
 			name: "load", rows: []string{"writes", "write-p99", "creates", "reads", "mixed", "one-write", "one-read", "linear", "gap", "gap-follower"},
@@ -45,6 +45,10 @@ func (c *comparison) stages() []stage {
 			first: c.warmUp, steps: []func() error{c.large},
 		},
 	}
+	if c.LockLoad != "" {
+		stages = append(stages, c.lockStages()...)
+	}
+	return stages
 }
 
 // perform starts the servers of a stage, measures its rows and ends the servers. After a step that failed the next one is

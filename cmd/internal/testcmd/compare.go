@@ -18,6 +18,7 @@ type compareCmd struct {
 	ZooKeeper string        `name:"zookeeper" type:"existingdir" placeholder:"DIR" help:"Directory with Apache ZooKeeper's jars. Without it, goals relative to ZooKeeper are not checked."`
 	Etcd      string        `type:"existingfile" placeholder:"FILE" help:"The etcd binary. Without it, etcd's column is empty."`
 	EtcdLoad  string        `type:"existingfile" placeholder:"FILE" help:"The load generator for etcd."`
+	LockLoad  string        `type:"existingdir" placeholder:"DIR" help:"Directory with the load generators for locks. Without it, the lock rows are empty."`
 	Only      []string      `placeholder:"NAME,..." help:"Rows to measure: ${compare_rows}."`
 	Quick     bool          `help:"Use small sizes and short runs as a smoke test; the results are not meaningful."`
 	Duration  time.Duration `help:"How long to measure each workload. Default: 10s, or 2s with --quick."`
@@ -47,6 +48,9 @@ func (m *compareCmd) Validate() error {
 		if !slices.Contains(known, name) {
 			return fmt.Errorf("--only: unknown row %q; the rows are: %s", name, strings.Join(known, " "))
 		}
+		if strings.HasPrefix(name, "lock-") && m.LockLoad == "" {
+			return fmt.Errorf("--only: row %s needs --lock-load; make build/lockload builds it", name)
+		}
 	}
 	return nil
 }
@@ -58,7 +62,7 @@ func (m *compareCmd) Run(c *cli.Console) error {
 		return err
 	}
 	result, err := compare.Run(c.Ctx, compare.Options{
-		ZooKeeper: m.ZooKeeper, Etcd: m.Etcd, EtcdLoad: m.EtcdLoad, Only: m.Only, Quick: m.Quick,
+		ZooKeeper: m.ZooKeeper, Etcd: m.Etcd, EtcdLoad: m.EtcdLoad, LockLoad: m.LockLoad, Only: m.Only, Quick: m.Quick,
 		Duration: m.Duration, Warmup: m.Warmup, Long: m.Long, Fill: m.Fill, Idle: m.Idle, Large: m.Large, Repeat: m.Repeat,
 		Servers: m.Servers, Profile: m.Profile,
 		Program: program, Version: cli.Commit(), Command: strings.Join(os.Args, " "), Progress: c.Err,
