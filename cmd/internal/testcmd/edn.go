@@ -11,7 +11,7 @@ import (
 )
 
 type ednCmd struct {
-	File string `arg:"" type:"existingfile" help:"The history.json.gz of a run of quoll jepsen."`
+	File string `arg:"" type:"path" help:"The history.json.gz of a run of quoll jepsen."`
 	For  string `default:"knossos" enum:"knossos,elle" help:"knossos: one compare-and-set register per znode. elle: the append workload as list-append transactions."`
 	Path string `placeholder:"PATH" help:"For Knossos, export only this znode, with plain values instead of [key value] tuples."`
 }
