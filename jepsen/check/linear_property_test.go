@@ -214,7 +214,7 @@ func TestLongHistoriesNeedNoSearch(t *testing.T) {
 // BenchmarkMillion applies all checks to 1,000,000 operations on one znode, by 50 clients, with 5%
 // indeterminate results. The goal is 30 s and 2 GB.
 func BenchmarkMillion(b *testing.B) {
-	h := registerRun{clients: 50, paths: 1, lost: 0.05}.record(1, 1_000_000)
+	h := registerRun{clients: 50, paths: 1, lost: 0.052}.record(1, 1_000_000)
 	b.Run("valid", func(b *testing.B) {
 		for b.Loop() {
 			require.Empty(b, AllWithin(h, strict))

@@ -95,7 +95,7 @@ func (p *part) firstIllegal(deadline time.Time) []*access {
 // minimize reduces the result of firstIllegal to operations whose results are all needed for the
 // contradiction, as far as time allows.
 func (p *part) minimize(proof []*access, deadline time.Time) []*access {
-	const trial = 200 * time.Millisecond
+	trial := time.Until(deadline) / 100
 	culprit := proof[len(proof)-1]
 	ops := prefix(p.ops, culprit.ret+1)
 	s := shrink.Search[[]*access]{

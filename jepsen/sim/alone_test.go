@@ -26,6 +26,7 @@ func TestNoFalseAlarmWithoutCommits(t *testing.T) {
 		for _, v := range check.AllWithin(h, limits) {
 			require.True(t, v.Undecided, "seed %d: %s at %d: %s", seed, v.Check, v.At.At, v.Text)
 		}
+		require.Empty(t, check.AllWithin(h, check.Limits{SyncByReads: true, Checks: []string{"C-SYNC"}}), "seed %d", seed)
 	}
 }
 

@@ -51,8 +51,9 @@ func (manualCmd) Run(c *cli.Console, parsed *kong.Context) error {
 	m.entry("/etc/default/quoll", "OPTIONS= in this file passes extra flags to quoll serve, such as -Djute.maxbuffer=4194304.")
 	m.line(".SH EXIT STATUS")
 	m.entry("0", "Success.")
-	m.entry("1", "The command failed or was refused.")
-	m.entry("2", "The command line is invalid.")
+	m.entry("1", "The command failed or was refused. For jepsen and check: a guarantee was violated.")
+	m.entry("2", "The command line is invalid. For jepsen and check: also any setup error.")
+	m.entry("3", "For jepsen and check: the result is inconclusive.")
 	return c.Printf("%s", m.text.String())
 }
 

@@ -36,7 +36,8 @@ const referenceIntro = `# Command-line reference
 <!-- Generated from the code. To update: ` + regenerate + ` -->
 
 Results go to standard output; progress, warnings and errors go to standard error. The exit code is 0 on success, 1 if the
-command failed or was refused, and 2 for an invalid command line. As in ZooKeeper's shell, the client flags may precede the
+command failed or was refused, and 2 for an invalid command line; ´jepsen´ and ´check´ exit with their
+[verdict](HARNESS.md#results). As in ZooKeeper's shell, the client flags may precede the
 command, and ´-server´, ´-timeout´ and ´-client-configuration´ also work with one dash. Arguments after ´--´ are never flags.
 `
 

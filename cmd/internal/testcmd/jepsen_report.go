@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"time"
@@ -87,7 +88,8 @@ func (j *jepsenCmd) judge(c *cli.Console) (verdict.Verdict, error) {
 	if err != nil {
 		return "", err
 	}
-	defer func() { _ = f.Close() }() // only read
+	defer func() { _ = f.Close() }()                 // only read
+	defer debug.SetGCPercent(debug.SetGCPercent(50)) // most of the heap is the history, which stays live
 	r, err := campaign.ReadRecord(f)
 	if err != nil {
 		return "", fmt.Errorf("%s: %s\n--judge reads the history.json.gz that quoll jepsen writes; "+
