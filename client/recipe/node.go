@@ -33,14 +33,17 @@ func (n *node) fullPath() string { return path.Join(n.path, n.name) }
 // create creates the znode and its parents. If listed is not nil, it may receive the parent's
 // children, read after the create and in the same round trip.
 func (n *node) create(ctx context.Context, listed *[]string) error {
-	s := n.session
+	s, data := n.session, n.data
+	if data == nil {
+		data = []byte{} // null data makes Curator's GroupMember throw
+	}
 	return s.Retry(ctx, func() error {
 		if err := n.find(ctx); err != nil || n.name != "" {
 			return err
 		}
 		for {
 			n.sent = true
-			result := s.StartCreate(path.Join(n.path, n.prefix), n.data, n.mode)
+			result := s.StartCreate(path.Join(n.path, n.prefix), data, n.mode)
 			var names []string
 			if listed != nil {
 				names, _, _ = s.Children(ctx, n.path) // on an error, the caller lists again

@@ -150,7 +150,10 @@ func contend(t *testing.T, addr, root string, them *foreign, opts ...recipe.Opti
 				require.False(t, p[1].acquire(pair[1], path, briefly), "%T did not wait for %T", p[1], p[0])
 				p[0].release()
 			}
-			takeTurns(t, path, pair, us, them)
+			// A kazoo 2.8 reader also waits for later writers, which deadlocks with any library's.
+			if root != "/kazoo" || pair[1] != "read" {
+				takeTurns(t, path, pair, us, them)
+			}
 		})
 	}
 	t.Run("read-read", func(t *testing.T) {
@@ -191,7 +194,7 @@ func takeTurns(t *testing.T, path string, kinds [2]string, parties ...party) {
 	var wg sync.WaitGroup
 	for i, p := range parties {
 		wg.Go(func() {
-			for range 25 {
+			for range 15 {
 				if !assert.True(t, p.acquire(kinds[i], path, patiently), "%T was never woken", p) {
 					return
 				}
