@@ -46,6 +46,8 @@ type Options struct {
 	Prepare func(server int, data string) error
 	// Prefix, if not nil, is called at each start and returns a prefix for the command line.
 	Prefix func(server int) []string
+	// Launcher, if not nil, replaces Command and all the options that affect zoo.cfg.
+	Launcher Launcher
 }
 
 // Quoll returns the Command that runs a quoll binary with the given quoll serve flags.
@@ -87,12 +89,14 @@ type Cluster struct {
 	opts    Options
 	ports   *portBlock // nil: there were none
 	servers []*server
+
+	keyStore, trustStore string // for LinkTLS
 }
 
 type server struct {
 	dir     string
-	client  string   // host:port, where clients dial
-	members string   // the lines of its zoo.cfg for all servers
+	client  string // host:port, where clients dial
+	node    Node
 	process *process // nil before the first start, and after Kill and Stop
 	ended   error    // how the first process ended that did so by itself
 	endedAt time.Time
@@ -101,6 +105,7 @@ type server struct {
 // process is one life of a server.
 type process struct {
 	cmd     *exec.Cmd
+	group   bool          // cmd leads a process group
 	exited  chan struct{} // closed when it has ended; then cmd.ProcessState says how
 	endedAt time.Time     // it ended; set before exited is closed
 }
@@ -131,7 +136,7 @@ func Start(opts Options) (c *Cluster, err error) {
 		if s.client, err = opts.via(network.Clients, i, c.address(i, clientPort)); err != nil {
 			return c, err
 		}
-		if s.members, err = c.members(i); err != nil {
+		if err = c.describe(i); err != nil {
 			return c, err
 		}
 		if err = c.configure(i); err != nil {
@@ -154,33 +159,22 @@ func (c *Cluster) encryptLinks() error {
 		hosts = append(hosts, c.opts.host(i))
 	}
 	s, err := certificates.Write(filepath.Join(c.opts.Dir, CertificatesDir), hosts, time.Now())
+	c.keyStore, c.trustStore = s.KeyStore.Location, s.TrustStore.Location
 	c.opts.Extra = append(slices.Clip(c.opts.Extra), "sslQuorum=true",
 		"ssl.quorum.keyStore.location="+s.KeyStore.Location, "ssl.quorum.trustStore.location="+s.TrustStore.Location)
 	return err
 }
 
-// members are the lines of zoo.cfg for all servers, with the addresses at which server i reaches them.
-func (c *Cluster) members(i int) (string, error) {
-	if c.opts.Size == 1 {
-		return "", nil
+// members returns the server lines of s's zoo.cfg. A standalone server has none.
+func (s *server) members() string {
+	if len(s.node.Servers) == 1 {
+		return ""
 	}
 	var lines strings.Builder
-	for j := range c.opts.Size {
-		link, err := c.opts.via(i, j, c.address(j, linkPort))
-		if err != nil {
-			return "", err
-		}
-		election, err := c.opts.via(i, j, c.address(j, electionPort))
-		if err != nil {
-			return "", err
-		}
-		_, port, err := net.SplitHostPort(election)
-		if err != nil {
-			return "", err
-		}
-		fmt.Fprintf(&lines, "server.%d=%s:%s\n", j+1, link, port)
+	for _, e := range s.node.Servers {
+		fmt.Fprintf(&lines, "server.%d=%s:%d:%d\n", e.ID, e.Host, e.PeerPort, e.ElectionPort)
 	}
-	return lines.String(), nil
+	return lines.String()
 }
 
 // address returns where a server itself listens.
@@ -205,7 +199,7 @@ func (c *Cluster) port(server, which int) int { return c.ports.port(portsPerServ
 func (c *Cluster) configure(i int) error {
 	s, opts := c.servers[i], &c.opts
 	data := filepath.Join(s.dir, "data")
-	if err := os.MkdirAll(data, 0o755); err != nil {
+	if err := os.MkdirAll(data, 0o755); err != nil || opts.Launcher != nil {
 		return err
 	}
 	tickMs := opts.TickMs
@@ -229,7 +223,7 @@ func (c *Cluster) configure(i int) error {
 	}
 	cfg := fmt.Sprintf("tickTime=%d\ninitLimit=10\nsyncLimit=5\ndataDir=%s\nclientPort=%d\nclientPortAddress=%s\n"+
 		"maxClientCnxns=0\nadmin.enableServer=%t\n4lw.commands.whitelist=*\n%s%s\n",
-		tickMs, data, c.port(i, clientPort), opts.host(i), opts.Admin, s.members, strings.Join(extra, "\n"))
+		tickMs, data, c.port(i, clientPort), opts.host(i), opts.Admin, s.members(), strings.Join(extra, "\n"))
 	if err := os.WriteFile(filepath.Join(data, "myid"), []byte(strconv.Itoa(i+1)), 0o600); err != nil {
 		return err
 	}
@@ -314,25 +308,32 @@ func (c *Cluster) Restart(i int) error {
 			return fmt.Errorf("cluster: server %d: %w", i+1, err)
 		}
 	}
-	args := c.opts.Command(s.zooCfg())
+	args, err := c.command(s)
+	if err != nil {
+		return fmt.Errorf("cluster: server %d: %w", i+1, err)
+	}
 	if c.opts.Prefix != nil {
 		args = append(slices.Clone(c.opts.Prefix(i)), args...)
 	}
 	if c.opts.Network != nil {
 		args = c.opts.Network.Within(i, args)
 	}
-	p := &process{cmd: exec.Command(args[0], args[1:]...), exited: make(chan struct{})}
+	p := &process{cmd: exec.Command(args[0], args[1:]...), group: c.opts.Launcher != nil, exited: make(chan struct{})}
+	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: p.group}
 	p.cmd.Stdout, p.cmd.Stderr, p.cmd.Dir = log, log, s.dir
 	if err := start(p.cmd); err != nil {
 		return fmt.Errorf("cluster: start %s: %w", args[0], err)
 	}
-	go func() {
-		_ = p.cmd.Wait() // ProcessState has it
-		p.endedAt = time.Now()
-		close(p.exited)
-	}()
+	go p.wait()
 	s.process = p
 	return nil
+}
+
+func (c *Cluster) command(s *server) ([]string, error) {
+	if c.opts.Launcher != nil {
+		return c.opts.Launcher.Prepare(&s.node)
+	}
+	return c.opts.Command(s.zooCfg()), nil
 }
 
 func (c *Cluster) signal(i int, sig syscall.Signal, gone bool) {
@@ -344,13 +345,13 @@ func (c *Cluster) signal(i int, sig syscall.Signal, gone bool) {
 		c.recordExit(i)
 		return
 	}
-	_ = p.cmd.Process.Signal(sig) // it may be ending right now
+	p.signal(sig)
 	if gone {
-		_ = p.cmd.Process.Signal(syscall.SIGCONT) // a paused process would not handle the signal
+		p.signal(syscall.SIGCONT) // a paused process would not handle the signal
 		select {
 		case <-p.exited:
 		case <-time.After(stopTimeout):
-			_ = p.cmd.Process.Kill()
+			p.signal(syscall.SIGKILL)
 			<-p.exited
 		}
 		c.servers[i].process = nil
@@ -445,12 +446,41 @@ func (c *Cluster) Ask(ctx context.Context, i int, word string) (string, error) {
 // connection and never answer it.
 const modeTimeout = time.Second
 
-// Mode returns the role of server i as reported by `srvr`, or "" if it is not serving.
+// Mode returns the role of server i as reported by `srvr`, or "" if it is not serving. With a
+// Launcher, the role is "leader" or "follower".
 func (c *Cluster) Mode(ctx context.Context, i int) string {
+	switch l := c.opts.Launcher; {
+	case l == nil:
+	case c.ready(ctx, i) != nil:
+		return ""
+	case c.leads(ctx, i):
+		return "leader"
+	default:
+		return "follower"
+	}
 	ctx, cancel := context.WithTimeout(ctx, modeTimeout)
 	defer cancel()
 	text, _ := c.Ask(ctx, i, "srvr") // no answer: it does not serve
 	return fourletter.ReadSrvr(text).Mode
+}
+
+// ready returns why server i is not serving, or nil.
+func (c *Cluster) ready(ctx context.Context, i int) error {
+	if l := c.opts.Launcher; l != nil {
+		return l.Ready(ctx, &c.servers[i].node)
+	}
+	if c.Mode(ctx, i) == "" {
+		return errors.New("srvr reports no mode")
+	}
+	return nil
+}
+
+func (c *Cluster) leads(ctx context.Context, i int) bool {
+	if l := c.opts.Launcher; l != nil {
+		return l.Leads(ctx, &c.servers[i].node)
+	}
+	mode := c.Mode(ctx, i)
+	return mode == "leader" || mode == "standalone"
 }
 
 // poll is how often a condition of other processes is looked at: there is no event to wait for.
@@ -475,9 +505,19 @@ func Await(ctx context.Context, what string, ok func() bool) error {
 // another fails.
 func (c *Cluster) AwaitServing(ctx context.Context) error {
 	for i, s := range c.servers {
-		err := Await(ctx, "server "+strconv.Itoa(i+1)+" to serve", func() bool { return !c.Running(i) || c.Mode(ctx, i) != "" })
+		var probe error
+		err := Await(ctx, "server "+strconv.Itoa(i+1)+" to serve", func() bool {
+			if !c.Running(i) {
+				return true
+			}
+			err := c.ready(ctx, i)
+			if probe == nil || ctx.Err() == nil { // the deadline says less than the previous failure
+				probe = err
+			}
+			return err == nil
+		})
 		if err != nil {
-			return fmt.Errorf("%w; its log ends:\n%s", err, c.Log(i))
+			return fmt.Errorf("%w (%w); its log ends:\n%s", err, probe, c.Log(i))
 		}
 		if s.process != nil && !s.process.running() {
 			return c.Ended(i)
@@ -492,7 +532,7 @@ var ErrNoLeader = errors.New("cluster: no leader")
 // Leader returns the index of the leader, or of the only server.
 func (c *Cluster) Leader(ctx context.Context) (int, error) {
 	for i := range c.servers {
-		if mode := c.Mode(ctx, i); mode == "leader" || mode == "standalone" {
+		if c.leads(ctx, i) {
 			return i, nil
 		}
 	}

@@ -18,7 +18,7 @@ var starter = sync.OnceValue(func() func(*exec.Cmd) error {
 	go func() {
 		runtime.LockOSThread()
 		for o := range orders {
-			o.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+			o.cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
 			o.result <- o.cmd.Start()
 		}
 	}()
