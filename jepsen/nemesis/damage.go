@@ -10,6 +10,10 @@ import (
 	"strings"
 )
 
+func (n *Nemesis) logFiles() string { return cmp.Or(n.LogFiles, "log.*") }
+
+func (n *Nemesis) snapshotFiles() string { return cmp.Or(n.SnapshotFiles, "snapshot.*") }
+
 // damage does something to the newest file of a kind while its server is away.
 func (a *attack) damage(pattern string, how func(a *attack, name string) error) (func() error, error) {
 	s := a.any()
@@ -63,7 +67,7 @@ func numbered(dir, pattern string) ([]string, error) {
 // flipSnapshot is flip where a server survives it: with an older snapshot that is whole, and the logs since. A server
 // that has lost its only snapshot is right to refuse to start: it does not know what it has promised.
 func flipSnapshot(a *attack, name string) error {
-	all, err := numbered(filepath.Dir(name), "snapshot.*")
+	all, err := numbered(filepath.Dir(name), filepath.Base(a.snapshotFiles()))
 	if err != nil {
 		return err
 	}
@@ -106,6 +110,9 @@ func removeEnd(a *attack, name string) error {
 	for end > 0 && b[end-1] == 0 {
 		end--
 	}
+	if end == 0 {
+		return errors.New("the file is empty")
+	}
 	cut := 1 + a.rnd.IntN(max(1, min(end, 4096)))
 	a.detail = fmt.Sprintf("the last %d of %d bytes", cut, end)
 	return overwrite(name, b[:max(0, end-cut)])
@@ -119,8 +126,9 @@ var keptFiles = []string{"myid", filler}
 func wipe(a *attack) (func() error, error) {
 	s := a.any()
 	a.target.Kill(s)
+	a.confirmData(s)
 	err := a.empty(s)
-	return func() error { return a.start(s) }, err
+	return func() error { return a.start(s) }, errors.Join(err, a.startUnless(err, s))
 }
 
 // empty removes what a server that is away has on its disk.

@@ -9,6 +9,8 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
+	"syscall"
 	"time"
 
 	"quoll/jepsen/network"
@@ -19,6 +21,7 @@ type kind struct {
 	name, what string
 	heavy      bool // takes knowledge from a server: see the budget
 	change     bool // of the members: another fault comes meanwhile
+	leader     bool // is aimed at the leader
 	begin      func(a *attack) (undo func() error, err error)
 	needs      func(n *Nemesis) string // why it cannot be done; nil: it always can
 }
@@ -75,6 +78,9 @@ func find(name string) *kind {
 }
 
 func (k *kind) unavailable(n *Nemesis) string {
+	if k.leader && n.NoLeader {
+		return "the target has no leader probe"
+	}
 	if k.needs == nil {
 		return ""
 	}
@@ -85,7 +91,7 @@ var kinds = []kind{
 	{name: "kill", what: "a server is killed and restarted", begin: func(a *attack) (func() error, error) {
 		return a.kill(a.any())
 	}},
-	{name: "kill-leader", what: "the leader is killed", begin: func(a *attack) (func() error, error) {
+	{name: "kill-leader", what: "the leader is killed", leader: true, begin: func(a *attack) (func() error, error) {
 		return a.kill(a.leader())
 	}},
 	{name: "kill-all", what: "all servers are killed at once", begin: killAll},
@@ -93,15 +99,15 @@ var kinds = []kind{
 	{name: "pause", what: "a server is paused (SIGSTOP) and resumed", begin: func(a *attack) (func() error, error) {
 		return a.pause(a.any())
 	}},
-	{name: "pause-leader", what: "the leader is paused and resumed", begin: func(a *attack) (func() error, error) {
+	{name: "pause-leader", what: "the leader is paused and resumed", leader: true, begin: func(a *attack) (func() error, error) {
 		return a.pause(a.leader())
 	}},
 	{name: "halves", what: "the servers are partitioned into two groups", needs: needsNetwork, begin: halves},
 	{name: "ring", what: "each server can reach a different majority", needs: needsNetwork, begin: ring},
 	{name: "bridge", what: "two partitions overlap in one server", needs: needsNetwork, begin: bridge},
-	{name: "isolate-leader", what: "the leader is isolated from the other servers", needs: needsNetwork, begin: isolate},
+	{name: "isolate-leader", what: "the leader is isolated from the other servers", leader: true, needs: needsNetwork, begin: isolate},
 	{name: "one-way", what: "a server can send but not receive, or the reverse", needs: needsNetwork, begin: oneWay},
-	{name: "clients", what: "the leader is cut off from clients, but not from other servers", needs: needsNetwork, begin: clients},
+	{name: "clients", what: "the leader is cut off from clients, but not from other servers", leader: true, needs: needsNetwork, begin: clients},
 	{name: "slow-net", what: "every packet is delayed by a random time", needs: needsNetwork, begin: slowNet},
 	{name: "loss", what: "packets are dropped", needs: needsPackets, begin: loss},
 	{name: "disk-full", what: "a server's disk is full", needs: needsOwnDisk, begin: diskFull},
@@ -109,16 +115,16 @@ var kinds = []kind{
 	{name: "clock", what: "a server restarts with its monotonic clock offset by days", needs: needsTimeNamespaces, begin: clock},
 	{name: "grow", what: "servers with empty disks join the ensemble, first as observers", change: true, needs: needsMembers, begin: grow},
 	{name: "shrink", what: "servers are removed from the ensemble", change: true, needs: needsMembers, begin: shrink},
-	{name: "remove-leader", what: "the leader is removed from the ensemble", change: true, needs: needsMembers, begin: removeLeader},
+	{name: "remove-leader", what: "the leader is removed from the ensemble", leader: true, change: true, needs: needsMembers, begin: removeLeader},
 	{name: "replace", what: "a server is killed and replaced by one with an empty disk", change: true, needs: needsReplacement, begin: replace},
 	{name: "flip-log", what: "a bit flips in a stopped server's newest log file", heavy: true, needs: needsSeveral, begin: func(a *attack) (func() error, error) {
-		return a.damage("log.*", flip)
+		return a.damage(a.logFiles(), flip)
 	}},
 	{name: "flip-snapshot", what: "a bit flips in a server's newest snapshot, if it has an older one", heavy: true, needs: needsSeveral, begin: func(a *attack) (func() error, error) {
-		return a.damage("snapshot.*", flipSnapshot)
+		return a.damage(a.snapshotFiles(), flipSnapshot)
 	}},
 	{name: "torn-log", what: "a server's newest log file is truncated", heavy: true, needs: needsSeveral, begin: func(a *attack) (func() error, error) {
-		return a.damage("log.*", removeEnd)
+		return a.damage(a.logFiles(), removeEnd)
 	}},
 	{name: "wipe", what: "a stopped server's data directory is wiped", heavy: true, needs: needsSeveral, begin: wipe},
 }
@@ -145,13 +151,18 @@ func needsPackets(n *Nemesis) string {
 }
 
 func (a *attack) kill(s int) (func() error, error) {
+	a.confirmUp(s)
 	a.target.Kill(s)
+	a.confirmDown(s)
 	return func() error { return a.start(s) }, nil
 }
 
 func killAll(a *attack) (func() error, error) {
 	for _, s := range a.shuffled() {
 		a.target.Kill(a.addVictim(s))
+	}
+	for s := range a.target.Size() {
+		a.confirmDown(s)
 	}
 	return func() error {
 		for _, s := range a.shuffled() {
@@ -166,6 +177,7 @@ func killAll(a *attack) (func() error, error) {
 func rolling(a *attack) (func() error, error) {
 	for _, s := range a.shuffled() {
 		a.target.Stop(a.addVictim(s))
+		a.confirmDown(s)
 		a.sleep(a.ctx, a.between(0, 500*time.Millisecond))
 		if err := a.start(s); err != nil {
 			return nil, err
@@ -180,18 +192,16 @@ func rolling(a *attack) (func() error, error) {
 }
 
 func (a *attack) pause(s int) (func() error, error) {
+	a.confirmUp(s)
 	a.target.Pause(s)
+	a.confirmDown(s)
 	return func() error { a.target.Resume(s); return nil }, nil
 }
 
 // cutBoth cuts both directions between two servers.
 func (a *attack) cutBoth(s, o int) {
-	a.Network.Cut(s, o)
-	a.Network.Cut(o, s)
-}
-
-func (a *attack) healNetwork() (func() error, error) {
-	return func() error { a.Network.Heal(); return nil }, nil
+	a.cut(s, o)
+	a.cut(o, s)
 }
 
 func halves(a *attack) (func() error, error) {
@@ -208,7 +218,7 @@ func halves(a *attack) (func() error, error) {
 }
 
 func ring(a *attack) (func() error, error) {
-	order := a.shuffled()
+	order := a.leaderFirst()
 	n := len(order)
 	near := (n/2 + 1) / 2 // neighbours that are heard on each side: with itself, a majority
 	for i := range order {
@@ -224,7 +234,7 @@ func ring(a *attack) (func() error, error) {
 }
 
 func bridge(a *attack) (func() error, error) {
-	order := a.shuffled()
+	order := a.leaderFirst()
 	middle := len(order) / 2
 	for _, s := range order[:middle] {
 		for _, o := range order[middle+1:] {
@@ -246,19 +256,19 @@ func isolate(a *attack) (func() error, error) {
 }
 
 func oneWay(a *attack) (func() error, error) {
-	s := a.leader()
+	s := a.leaderFirst()[0]
 	if a.rnd.IntN(2) == 0 {
-		a.victims = nil
-		s = a.any()
+		s = a.rnd.IntN(a.target.Size())
 	}
+	a.addVictim(s)
 	deaf := a.rnd.IntN(2) == 0
 	for o := range a.target.Size() {
 		switch {
 		case o == s:
 		case deaf:
-			a.Network.Cut(o, s)
+			a.cut(o, s)
 		default:
-			a.Network.Cut(s, o)
+			a.cut(s, o)
 		}
 	}
 	a.detail = map[bool]string{true: "it cannot receive from other servers", false: "it cannot send to other servers"}[deaf]
@@ -267,8 +277,8 @@ func oneWay(a *attack) (func() error, error) {
 
 func clients(a *attack) (func() error, error) {
 	l := a.leader()
-	a.Network.Cut(network.Clients, l)
-	a.Network.Cut(l, network.Clients)
+	a.cut(network.Clients, l)
+	a.cut(l, network.Clients)
 	return a.healNetwork()
 }
 
@@ -292,6 +302,7 @@ func (a *attack) shapeAll(delay, jitter time.Duration, share float64) {
 	for s := range a.target.Size() {
 		for o := range a.target.Size() {
 			if s != o {
+				a.watchLink(s, o)
 				a.Network.Shape(s, o, delay, jitter, share)
 			}
 		}
@@ -311,6 +322,7 @@ const filler = "filler"
 
 func diskFull(a *attack) (func() error, error) {
 	s := a.any()
+	a.confirmData(s)
 	name := filepath.Join(a.target.DataDir(s), filler)
 	f, err := os.Create(name)
 	if err != nil {
@@ -321,6 +333,9 @@ func diskFull(a *attack) (func() error, error) {
 		if _, err = f.Write(b[:size]); err != nil {
 			size /= 2
 		}
+	}
+	if !errors.Is(err, syscall.ENOSPC) {
+		a.unconfirmed = "the disk did not fill up: " + err.Error()
 	}
 	return func() error { return errors.Join(f.Close(), os.Remove(name)) }, nil
 }
@@ -334,20 +349,29 @@ func needsStrace(*Nemesis) string {
 
 func slowSync(a *attack) (func() error, error) {
 	s := a.any()
-	pid := a.target.Pid(s)
-	if pid == 0 {
-		return nil, errors.New("the server is not running")
+	pids := a.pids(s)
+	if len(pids) == 0 {
+		return nil, errNotRunning
 	}
 	late := a.between(5*time.Millisecond, 200*time.Millisecond)
 	a.detail = late.Round(time.Millisecond).String() + " each"
-	cmd := exec.Command("strace", "-f", "-qq", "-o", os.DevNull, "-p", strconv.Itoa(pid), "-e", "trace=fsync,fdatasync",
+	cmd := exec.Command("strace", "-f", "-qq", "-e", "signal=none", "-e", "trace=fsync,fdatasync",
 		"-e", fmt.Sprintf("inject=fsync,fdatasync:delay_exit=%d", late.Microseconds()))
+	for _, pid := range pids {
+		cmd.Args = append(cmd.Args, "-p", strconv.Itoa(pid))
+	}
+	var trace strings.Builder
+	cmd.Stderr = &trace
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
 	return func() error {
 		_ = cmd.Process.Signal(os.Interrupt) // it may have ended with the server
 		_ = cmd.Wait()                       // by that signal
+		if text := trace.String(); !strings.Contains(text, "(DELAYED)") {
+			first, _, _ := strings.Cut(text, "\n")
+			a.unconfirmed = strings.TrimSpace("no fsync was delayed. " + first)
+		}
 		return nil
 	}, nil
 }
@@ -370,6 +394,7 @@ func clock(a *attack) (func() error, error) {
 		return nil, err
 	}
 	return func() error {
+		a.confirmClock(s)
 		a.Launch(s, nil)
 		a.target.Kill(s)
 		return a.start(s)

@@ -85,6 +85,7 @@ func (a *attack) change(what string, steps func(ctx context.Context) error) (und
 		defer grace.Stop()
 		if err := <-done; err != nil {
 			a.detail += ", not finished: " + err.Error()
+			a.unconfirmed = "the change was not acknowledged"
 		}
 		return nil
 	}

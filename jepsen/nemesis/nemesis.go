@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -40,6 +41,8 @@ type Fault struct {
 	To      time.Time `json:"to"`
 	Err     string    `json:"error,omitempty"`  // why injection failed or healing was delayed
 	Failed  bool      `json:"failed,omitempty"` // the injection failed
+	// Unconfirmed is why a fault that was injected is not known to have taken effect.
+	Unconfirmed string `json:"unconfirmed,omitempty"`
 }
 
 // Options selects the faults to inject.
@@ -54,6 +57,13 @@ type Options struct {
 	// Reconfigure changes the ensemble's membership, like cluster.Cluster's method of that name.
 	// Nil means that this is unsupported.
 	Reconfigure func(ctx context.Context, change cluster.Change) (members []int, err error)
+	// First lists the kinds to inject before the others, until each has taken effect once.
+	First []string
+	// NoLeader means that the target cannot identify its leader.
+	NoLeader bool
+	// LogFiles and SnapshotFiles are the glob patterns of the files to corrupt, relative to the
+	// data directory or one of its subdirectories. The defaults are log.* and snapshot.*.
+	LogFiles, SnapshotFiles string
 }
 
 // Nemesis injects faults into a Target. Only Faults is safe for concurrent use.
@@ -126,12 +136,12 @@ func (e *NotServingError) Unwrap() error { return e.Err }
 // a NotServingError if the healed ensemble does not recover.
 func (n *Nemesis) Run(ctx context.Context) error {
 	for n.sleep(ctx, n.between(n.Every/4, n.Every)) && len(n.Kinds) > 0 {
-		k := find(n.Kinds[n.rnd.IntN(len(n.Kinds))])
+		k := n.next(nil)
 		if k.heavy {
 			n.alone(ctx, k)
 			continue
 		}
-		second := find(n.Kinds[n.rnd.IntN(len(n.Kinds))])
+		second := n.next(k)
 		heal := n.do(ctx, k)
 		if (n.rnd.IntN(3) == 0 || k.change) && second != k && !second.heavy && (!k.change || !second.change) {
 			wait := n.Hold / 2
@@ -149,6 +159,27 @@ func (n *Nemesis) Run(ctx context.Context) error {
 	}
 	<-ctx.Done()
 	return n.restore()
+}
+
+// next chooses a fault kind to follow or overlap the current one, if any. It prefers the kinds in
+// First that have not taken effect yet, and among them those tried least often. A kind that keeps
+// failing gets every second turn at most.
+func (n *Nemesis) next(current *kind) *kind {
+	const eager = 2 // attempts
+	name := n.Kinds[n.rnd.IntN(len(n.Kinds))]
+	faults, fewest := n.Faults(), math.MaxInt
+	for _, i := range n.rnd.Perm(len(n.First)) {
+		tries, done := 0, find(n.First[i]) == current
+		for j := range faults {
+			if f := &faults[j]; f.Kind == n.First[i] {
+				tries, done = tries+1, done || !f.Failed && f.Unconfirmed == ""
+			}
+		}
+		if !done && tries < fewest && (tries < eager || len(faults)%2 == 0) {
+			name, fewest = n.First[i], tries
+		}
+	}
+	return find(name)
 }
 
 // restore makes everything whole.
@@ -204,7 +235,7 @@ func (n *Nemesis) do(ctx context.Context, k *kind) (heal func()) {
 		if n.faults[at].To.IsZero() {
 			n.faults[at].To = time.Now()
 		}
-		n.faults[at].Detail = a.detail
+		n.faults[at].Detail, n.faults[at].Unconfirmed = a.detail, a.unconfirmed
 		if failed != nil {
 			n.faults[at].Err = failed.Error()
 		}
@@ -228,7 +259,7 @@ func (n *Nemesis) alone(ctx context.Context, k *kind) {
 
 // allServe waits until every server serves and one of them leads.
 func (n *Nemesis) allServe(ctx context.Context) error {
-	if err := n.target.AwaitServing(ctx); err != nil {
+	if err := n.target.AwaitServing(ctx); err != nil || n.NoLeader {
 		return err
 	}
 	for {
@@ -263,6 +294,9 @@ type attack struct {
 	ctx     context.Context
 	victims []int
 	detail  string
+
+	unconfirmed string           // see Fault
+	links       map[[2]int]int64 // the links that it disturbs, with their counters at the start
 }
 
 // addVictim notes a server that the fault hits.
@@ -279,7 +313,19 @@ func (a *attack) leader() int {
 		a.detail = "the leader"
 		return a.addVictim(l)
 	}
+	a.unconfirmed = "there was no leader, so it hit a random server"
 	return a.any()
+}
+
+// leaderFirst is shuffled, but with the leader first if there is one. Followers may exchange no
+// messages, in which case a cut between them has no effect.
+func (a *attack) leaderFirst() []int {
+	order := a.shuffled()
+	if l, err := a.target.Leader(a.ctx); err == nil {
+		i := slices.Index(order, l)
+		order[0], order[i] = order[i], order[0]
+	}
+	return order
 }
 
 // shuffled returns all servers in any order.

@@ -29,6 +29,8 @@ type ensemble struct {
 	fresh  map[int]bool // started with an empty disk, and not an observer since
 	wrong  []string     // what must not be done to members
 	refuse bool         // every change
+
+	immortal bool // answers even when killed or paused
 }
 
 func newEnsemble(t *testing.T, n int) *ensemble {
@@ -77,7 +79,12 @@ func (e *ensemble) DataDir(i int) string { return e.dirs[i] }
 
 func (e *ensemble) Leader(context.Context) (int, error) { return e.Size() - 1, nil }
 
-func (e *ensemble) Mode(context.Context, int) string { return "follower" }
+func (e *ensemble) Mode(_ context.Context, i int) string {
+	if !e.immortal && (!e.up[i] || e.paused[i]) {
+		return ""
+	}
+	return "follower"
+}
 
 func (e *ensemble) AwaitServing(context.Context) error {
 	if e.sulks {

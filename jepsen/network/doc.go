@@ -55,16 +55,25 @@ type ways struct {
 	mu  sync.Mutex
 	n   int // endpoints; servers come first, Clients last
 	all []way
+	hit []int64 // by direction: packets or writes that were dropped, held back or delayed
 	rnd *rand.Rand
 }
 
 func newWays(servers int) *ways {
 	n := servers + 1
-	return &ways{n: n, all: make([]way, n*n), rnd: rand.New(rand.NewPCG(1, uint64(servers)))}
+	return &ways{n: n, all: make([]way, n*n), hit: make([]int64, n*n), rnd: rand.New(rand.NewPCG(1, uint64(servers)))}
 }
 
-func (w *ways) at(from, to int) *way {
-	return &w.all[(from+w.n)%w.n*w.n+(to+w.n)%w.n]
+func (w *ways) index(from, to int) int { return (from+w.n)%w.n*w.n + (to+w.n)%w.n }
+
+func (w *ways) at(from, to int) *way { return &w.all[w.index(from, to)] }
+
+// Disturbed returns a counter that grows whenever traffic from one endpoint to another is dropped,
+// held back or delayed. It shows whether a fault had any effect.
+func (w *ways) Disturbed(from, to int) int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.hit[w.index(from, to)]
 }
 
 // Cut implements Network.
@@ -95,11 +104,15 @@ func (w *ways) drawFate(from, to int) (lost bool, late time.Duration) {
 	defer w.mu.Unlock()
 	x := w.at(from, to)
 	if x.cut || x.loss > 0 && w.rnd.Float64() < x.loss {
+		w.hit[w.index(from, to)]++
 		return true, 0
 	}
 	late = x.delay
 	if x.jitter > 0 {
 		late += time.Duration(w.rnd.Int64N(int64(x.jitter)))
+	}
+	if late > 0 {
+		w.hit[w.index(from, to)]++
 	}
 	return false, late
 }
