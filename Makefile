@@ -20,7 +20,7 @@ MUTANTS  ?= 20
 SEED     := $(shell od -An -N4 -tu4 /dev/urandom | tr -d ' ')
 SPAN      = $(SEED)-$(shell expr $(SEED) + $(SEEDS) - 1)
 
-.PHONY: help build install package run test test-all race race-servers fuzz bench pgo microbench cover fmt vet lint api check properties interop web sim sim-fixed shell operator mutants jepsen defects docs clean
+.PHONY: help build install package run test test-all race race-servers fuzz bench pgo microbench cover fmt vet lint api check properties interop web sim sim-fixed shell operator mutants jepsen jepsen-etcd defects docs clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-10s %s\n", $$1, $$2}' Makefile
@@ -134,6 +134,10 @@ mutants: ## check that every hand-written mutant is caught, then try MUTANTS ran
 
 jepsen: build ## run real processes under faults: seven runs from a fresh SEED, a few minutes
 	bin/quoll jepsen --matrix quick --for 6m --seed $(SEED) --out build/jepsen $(JEPSEN)
+
+ETCD ?= build/etcd
+jepsen-etcd: $(ETCD) ## test etcd under partitions through the harness's client interface; needs root
+	cd cmd/etcdload && $(TEST) -count=1 -v -run TestUnderPartitions . -etcd $(abspath $(ETCD))
 
 defects: ## check that the harness catches servers with deliberate bugs
 	$(GO) run ./jepsen/defects/run

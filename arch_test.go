@@ -133,7 +133,7 @@ var layers = []layer{
 	{"jepsen/nemesis", "jepsen/cluster jepsen/network", false},
 	{"jepsen/driver", "jepsen/history jepsen/workload transport/jute transport/wire zab", false},
 	{"jepsen/campaign", "internal/verdict jepsen/check jepsen/cluster jepsen/driver jepsen/history jepsen/nemesis jepsen/network " +
-		"jepsen/report jepsen/workload jepsen/workload/recipes transport/client transport/fourletter transport/wire zab", false},
+		"internal/linear jepsen/report jepsen/workload jepsen/workload/recipes properties transport/client transport/fourletter transport/wire zab", false},
 	{"jepsen/report", "internal/verdict", false},
 	{"jepsen/compat", "", false},
 	{"jepsen/compat/monitoring", "", false},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -27,7 +26,7 @@ type Options struct {
 	Servers int // ensemble size, if the run starts the target
 
 	Workload string
-	Nemesis  []string // fault kinds; "all" means every available kind
+	Nemesis  []string // fault kinds; also All, Few, Members and Default
 	Seed     uint64
 	For      time.Duration
 	Rate     float64 // total requests per second; 0 lets the workload set the pace
@@ -37,12 +36,14 @@ type Options struct {
 	Network  string // one of the Network constants
 	LinkTLS  bool   // use TLS between the servers that the run starts
 	Strict   bool   // check plain reads for linearizability too
+	// Checks selects the checks: names from CheckNames, "all", and -NAME to remove one. The default is
+	// the guarantees that the target claims, which is also where a list that begins with -NAME starts.
+	Checks []string
 
 	Dir  string // holds the servers' directories, which are kept if the run fails
 	Keep bool   // keep the directories even if the run passes
 
 	Search time.Duration // time limit for C-LINW; 0 means DefaultSearch
-	Checks []string      // the checks to apply, from CheckNames; nil means all
 }
 
 // Network kinds.
@@ -105,6 +106,7 @@ func Good(verdicts []Verdict) bool {
 // execution is a run of one test.
 type execution struct {
 	Options
+	def      *definition
 	cluster  *cluster.Cluster // nil: the target runs already
 	network  network.Network
 	mounts   []string
@@ -127,8 +129,23 @@ func Run(ctx context.Context, opts Options, progress func(driver.Progress, []nem
 		}
 		opts.Servers = len(opts.Target.Addresses)
 	}
-	b := &execution{Options: opts, res: &Result{Options: opts}}
-	err := b.run(ctx, progress)
+	if opts.LinkTLS && opts.Target.def != nil && !opts.Target.SupportsLinkTLS() {
+		return nil, errors.New("campaign: TLS between the servers needs a target file that uses .KeyStore and .TrustStore")
+	}
+	b := &execution{Options: opts, def: opts.Target.definition(), res: &Result{Options: opts}}
+	var err error
+	if b.Dir, err = filepath.Abs(b.Dir); err != nil { // the servers have their own working directories
+		return nil, err
+	}
+	if b.Checks, err = selectChecks(b.def.checks, b.Checks); err != nil {
+		return nil, fmt.Errorf("campaign: %w", err)
+	}
+	if b.Target.Connect != nil {
+		b.Workload = kvWorkload
+	}
+	b.Strict = b.Strict || b.def.strict
+	b.res.Options.Strict, b.res.Options.Workload = b.Strict, b.Workload
+	err = b.run(ctx, progress)
 	if b.res.Left = b.removeRoot(ctx); err != nil {
 		err = errors.Join(err, b.res.Left)
 	}
@@ -138,6 +155,24 @@ func Run(ctx context.Context, opts Options, progress func(driver.Progress, []nem
 		return nil, err
 	}
 	return b.res, nil
+}
+
+// clients are the clients of a run: a driver.Run or a kvRun.
+type clients interface {
+	Wait()
+	Progress() driver.Progress
+	Survey(ctx context.Context, timeout time.Duration) error
+	Outcome() *driver.Outcome
+}
+
+func (b *execution) startClients(ctx context.Context, servers []string, root string) (clients, error) {
+	if b.Target.Connect != nil {
+		return startKV(ctx, &b.Options, servers)
+	}
+	return driver.Start(ctx, driver.Options{
+		Servers: servers, Root: root, Workload: b.Workload, Clients: b.Clients, Absent: b.absentClients(), Pipeline: b.Pipeline,
+		Rate: b.Rate, Session: b.Session, For: b.For, Seed: b.Seed, Dial: b.Target.dial, Authenticate: b.Target.Access.Authenticate,
+	})
 }
 
 func (b *execution) run(ctx context.Context, progress func(driver.Progress, []nemesis.Fault)) error {
@@ -154,10 +189,7 @@ func (b *execution) run(ctx context.Context, progress func(driver.Progress, []ne
 		return err
 	}
 	defer library.close(ctx)
-	r, err := driver.Start(ctx, driver.Options{
-		Servers: servers, Root: root, Workload: b.Workload, Clients: b.Clients, Absent: b.absentClients(), Pipeline: b.Pipeline, Rate: b.Rate, Session: b.Session, For: b.For, Seed: b.Seed,
-		Dial: b.Target.dial, Authenticate: b.Target.Access.Authenticate,
-	})
+	r, err := b.startClients(ctx, servers, root)
 	if err != nil {
 		return err
 	}
@@ -204,6 +236,10 @@ func (b *execution) run(ctx context.Context, progress func(driver.Progress, []ne
 	b.res.Outcome, b.res.Faults = r.Outcome(), n.faultsSoFar()
 	b.res.Outcome.History.Leases = library.leases()
 	b.res.Figures = driver.Measure(b.res.Outcome, b.For.Microseconds())
+	b.doubts = append(b.doubts, b.res.unconfirmed()...)
+	if len(b.lost) > 0 && !slices.Contains(b.Checks, serveName) {
+		b.doubts = append(b.doubts, "the final state could not be read from every server")
+	}
 	b.judge()
 	b.readLogs()
 	return nil
@@ -230,7 +266,6 @@ func (b *execution) start(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	b.prefix = make([][]string, b.Servers)
-	started := make([]bool, b.Servers)
 	if b.LinkTLS {
 		b.res.NetworkIs += ", with TLS between the servers"
 	}
@@ -242,53 +277,33 @@ func (b *execution) start(ctx context.Context) ([]string, error) {
 		}
 	}
 	b.cluster, err = cluster.Start(cluster.Options{
-		Dir: b.Dir, Size: b.Servers, Command: b.Target.Command, Network: b.network, TickMs: tickMs, Reconfig: b.reconfigures(),
-		Extra: b.config(), LinkTLS: b.LinkTLS,
-		Prepare: func(i int, data string) error {
-			if started[i] {
-				return nil
-			}
-			started[i] = true
-			return os.WriteFile(filepath.Join(data, "initialize"), nil, 0o600)
-		},
+		Dir: b.Dir, Size: b.Servers, Network: b.network, LinkTLS: b.LinkTLS, Launcher: newLauncher(&b.Target, b.Seed),
 		Prefix: func(i int) []string { return b.prefix[i] },
 	})
 	if err != nil {
 		return nil, err
 	}
-	waiting, cancel := context.WithTimeout(ctx, startTimeout)
+	waiting, cancel := context.WithTimeout(ctx, b.def.startTimeout)
 	defer cancel()
 	if err = b.cluster.AwaitServing(waiting); err != nil {
 		return nil, err
+	}
+	if b.def.leader != nil {
+		err = cluster.Await(waiting, "a server to pass the leader probe", func() bool {
+			_, missing := b.cluster.Leader(waiting)
+			return missing == nil
+		})
+		if err != nil {
+			return nil, err
+		}
 	}
 	b.res.Version = b.Target.version(ctx, b.cluster.Servers()[0])
 	return b.cluster.Servers(), nil
 }
 
-// config are the lines of zoo.cfg that every server gets.
-func (b *execution) config() []string {
-	// A server whose disk was wiped must not take itself for a new one.
-	lines := []string{"db.autocreate=false", "zookeeper.snapshot.trust.empty=false"}
-	names := func(line string) bool { return strings.HasPrefix(line, "snapCount=") }
-	if !slices.ContainsFunc(b.Target.Extra, names) {
-		lines = append(lines, fmt.Sprintf("snapCount=%d", snapCount(b.Seed)), "autopurge.purgeInterval=1")
-	}
-	return append(lines, b.Target.Extra...)
-}
-
-// snapCount draws how many txns lie between snapshots: so few that a short run has many of them, is
-// purged, and brings a server that was away up by a snapshot. ZooKeeper takes 2 or more, and either kind of
-// server waits for anything between half of it and all.
-func snapCount(seed uint64) int {
-	const least, most = 100, 2000
-	return least + rand.New(rand.NewPCG(seed, 0x54a9)).IntN(most-least+1)
-}
-
 const (
-	startTimeout  = 90 * time.Second
 	surveyTimeout = 30 * time.Second
 	lostTimeout   = 2 * time.Second // of servers that are known not to serve
-	tickMs        = 500             // of the servers: what takes ticks is to happen within a short run, and often
 )
 
 // connect makes the network that was asked for.

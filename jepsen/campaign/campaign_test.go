@@ -119,23 +119,6 @@ func TestServerThatDoesNotComeBack(t *testing.T) {
 	require.DirExists(t, filepath.Join(dir, "s1"))
 }
 
-// Every server gets a distance between snapshots that a short run goes through, drawn from the seed, unless the target
-// has its own.
-func TestSnapCount(t *testing.T) {
-	drawn := map[int]bool{}
-	for seed := range uint64(50) {
-		n := campaign.SnapCount(seed)
-		require.True(t, n >= 100 && n <= 2000, n)
-		require.Contains(t, campaign.Config(campaign.Options{Seed: seed}), fmt.Sprintf("snapCount=%d", n))
-		drawn[n] = true
-	}
-	require.Greater(t, len(drawn), 40)
-	own := campaign.Config(campaign.Options{Target: campaign.Target{Extra: []string{"snapCount=7"}}})
-	require.Contains(t, own, "snapCount=7")
-	require.NotContains(t, strings.Join(own, " "), "snapCount=1")
-	require.NotContains(t, strings.Join(own, " "), "purge")
-}
-
 // A kind of fault that was tried in vain, or not at all, is named.
 func TestNeverDone(t *testing.T) {
 	r := &campaign.Result{Kinds: []string{"clock", "disk-full", "flip-snapshot", "kill", "wipe"}, Faults: []nemesis.Fault{

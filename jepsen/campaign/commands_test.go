@@ -31,7 +31,7 @@ func TestCommands(t *testing.T) {
 			for _, f := range faults {
 				require.Equal(t, "command", f.Kind)
 				require.False(t, f.To.IsZero())
-				require.Contains(t, f.Err, "exit status 3: no")
+				require.Contains(t, f.Unconfirmed, "exit status 3: no")
 				require.False(t, f.Failed, "nobody knows what it did")
 			}
 			return

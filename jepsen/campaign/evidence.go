@@ -27,6 +27,7 @@ const (
 	ephemerals  = "ephemeral creates"
 	events      = "watch events"
 	leases      = "leases"
+	swaps       = "compare-and-swaps"
 )
 
 // required lists what each workload tests besides writes and reads.
@@ -43,6 +44,7 @@ var required = map[string][]string{
 	"election":  {ephemerals, updates},
 	"recipes":   {leases},
 	"ephemeral": {ephemerals},
+	kvWorkload:  {swaps},
 	"watch":     {events},
 }
 
@@ -86,6 +88,7 @@ func tally(op *history.Op, count map[string]int) {
 		reads:       slices.Contains([]wire.Op{wire.OpGetData, wire.OpExists, wire.OpGetChildren, wire.OpGetChildren2, wire.OpMultiRead}, op.Kind),
 		syncs:       op.Kind == wire.OpSync,
 		updates:     op.Kind == wire.OpSetData,
+		swaps:       op.Kind == wire.OpSetData && op.Ops != nil,
 		deletes:     op.Kind == wire.OpDelete,
 		multis:      op.Kind == wire.OpMulti,
 		multiReads:  op.Kind == wire.OpMultiRead,

@@ -6,17 +6,11 @@ import (
 	"quoll/zab"
 )
 
-// SnapCount is what a seed draws.
-var SnapCount = snapCount
-
 // Xid is the type of a request's number.
 type Xid = zab.Xid
 
 // Drawn picks a few.
 var Drawn = drawNames
-
-// Config returns the lines that every server gets.
-func Config(opts Options) []string { return (&execution{Options: opts}).config() }
 
 // Same is what judges the survey.
 func Same(h *history.History, first int) []check.Violation {

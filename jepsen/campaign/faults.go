@@ -32,10 +32,13 @@ const (
 	All     = "all"     // every available kind
 	Few     = "few"     // a few available kinds, chosen by the seed
 	Members = "members" // membership changes, if the target supports them
+	Default = "default" // kills, pauses and partitions, as far as available
 )
 
 // Groups lists the names of the fault groups.
-var Groups = []string{All, Few, Members}
+var Groups = []string{All, Few, Members, Default}
+
+var defaultKinds = []string{"kill", "kill-leader", "pause-leader", "halves", "isolate-leader"}
 
 // few is how many kinds Few is.
 const few = 3
@@ -44,22 +47,25 @@ const few = 3
 // kind that is asked for by name must be possible.
 func (b *execution) nemesis() (*breaker, error) {
 	if b.cluster == nil {
-		return &breaker{command: &commands{start: b.Target.Break, stop: b.Target.Heal, timeout: commandTimeout, every: commandPause}}, nil
+		return &breaker{command: &commands{start: b.Target.Break, stop: b.Target.Heal, timeout: commandTimeout, every: min(commandPause, b.For/4)}}, nil
 	}
 	opts := nemesis.Options{
 		Seed: b.Seed, Network: b.network, Every: 2 * time.Second, Hold: max(3*time.Second, b.Session),
-		Launch: func(i int, prefix []string) { b.prefix[i] = prefix },
+		Launch:   func(i int, prefix []string) { b.prefix[i] = prefix },
+		NoLeader: b.def.leader == nil, LogFiles: b.def.logFiles, SnapshotFiles: b.def.snapshotFiles,
 	}
-	if b.reconfigures() {
+	if b.def.reconfig && b.Servers > 1 {
 		opts.Reconfigure = b.cluster.Reconfigure
 	}
 	for _, name := range b.Nemesis {
 		if !slices.Contains(Groups, name) {
-			opts.Kinds = append(opts.Kinds, name)
+			opts.Kinds, opts.First = append(opts.Kinds, name), append(opts.First, name)
 			continue
 		}
 		names, missing := nemesis.Available(b.cluster, opts)
-		other := func(kind string) bool { return name == Members && !slices.Contains(nemesis.Changes(), kind) }
+		other := func(kind string) bool {
+			return name == Members && !slices.Contains(nemesis.Changes(), kind) || name == Default && !slices.Contains(defaultKinds, kind)
+		}
 		for _, m := range missing {
 			if !other(m.Kind) {
 				b.res.Skipped = append(b.res.Skipped, m.Kind+": "+m.Why)
@@ -68,7 +74,12 @@ func (b *execution) nemesis() (*breaker, error) {
 		if names = slices.DeleteFunc(names, other); name == Few {
 			names = drawNames(names, b.Seed)
 		}
-		opts.Kinds = append(opts.Kinds, names...)
+		if opts.Kinds = append(opts.Kinds, names...); name == Default {
+			opts.First = append(opts.First, names...)
+		}
+	}
+	if len(b.Nemesis) > 0 && len(opts.Kinds) == 0 {
+		return nil, fmt.Errorf("campaign: none of the faults is available: %s", strings.Join(b.res.Skipped, "; "))
 	}
 	slices.Sort(opts.Kinds)
 	opts.Kinds = slices.Compact(opts.Kinds)
@@ -76,10 +87,6 @@ func (b *execution) nemesis() (*breaker, error) {
 	n, err := nemesis.New(b.cluster, opts)
 	return &breaker{own: n}, err
 }
-
-// reconfigures reports whether the members of the ensemble may change. ZooKeeper keeps its list in files beside zoo.cfg, which a
-// server with an empty disk would still have.
-func (b *execution) reconfigures() bool { return b.Target.Name == "quoll" && b.Servers > 1 }
 
 // drawNames picks a few names.
 func drawNames(names []string, seed uint64) []string {
@@ -97,24 +104,12 @@ func (r *Result) Notes() (all []string) {
 	return all
 }
 
-// NeverDone lists the enabled fault kinds that were never injected. The run says nothing about
-// them.
+// NeverDone lists the enabled fault kinds that never took effect. The run says nothing about them.
 func (r *Result) NeverDone() (all []string) {
 	var undrawn []string
 	for _, kind := range r.Kinds {
-		tried, done, why := 0, false, ""
-		for i := range r.Faults {
-			f := &r.Faults[i]
-			switch {
-			case f.Kind != kind:
-			case f.Failed:
-				tried, why = tried+1, f.Err
-			default:
-				done = true
-			}
-		}
-		switch {
-		case done:
+		switch tried, done, why := r.attempts(kind); {
+		case done > 0:
 		case tried > 0:
 			all = append(all, fmt.Sprintf("%s: tried %d times, %s", kind, tried, why))
 		default:
@@ -123,6 +118,51 @@ func (r *Result) NeverDone() (all []string) {
 	}
 	if len(undrawn) > 0 {
 		all = append(all, strings.Join(undrawn, ", ")+": not selected during this run")
+	}
+	return all
+}
+
+// attempts counts the faults of a kind ("" for all kinds) and those that took effect. why explains
+// the last one that did not.
+func (r *Result) attempts(kind string) (tried, done int, why string) {
+	for i := range r.Faults {
+		f := &r.Faults[i]
+		if kind != "" && f.Kind != kind {
+			continue
+		}
+		switch tried++; {
+		case f.Failed:
+			why = f.Err
+		case f.Unconfirmed != "":
+			why = f.Unconfirmed
+		default:
+			done++
+		}
+	}
+	return tried, done, why
+}
+
+// unconfirmed returns the reasons why the run did not test what it was asked to: a break command
+// failed, a fault kind that was requested by name never took effect, or no fault did.
+func (r *Result) unconfirmed() (all []string) {
+	never := func(kind, what string) {
+		if tried, done, why := r.attempts(kind); done == 0 {
+			if tried == 0 {
+				why = "the run was too short"
+			}
+			all = append(all, what+": "+why)
+		}
+	}
+	for _, kind := range r.Kinds {
+		if slices.Contains(r.Options.Nemesis, kind) {
+			never(kind, "the fault "+kind+" never took effect")
+		}
+	}
+	if tried, done, why := r.attempts(commandKind); done < tried {
+		all = append(all, fmt.Sprintf("the break command failed %d of %d times: %s", tried-done, tried, why))
+	}
+	if len(all) == 0 && (len(r.Kinds) > 0 || r.Options.Target.Break != "") {
+		never("", "no fault took effect")
 	}
 	return all
 }
@@ -152,6 +192,7 @@ func (c *commands) faults() []nemesis.Fault {
 }
 
 const (
+	commandKind    = "command"
 	commandPause   = 4 * time.Second
 	commandTimeout = 30 * time.Second
 )
@@ -159,12 +200,12 @@ const (
 // run fails when the healing command fails: the harness has no other way to heal the target.
 func (c *commands) run(ctx context.Context) error {
 	for c.start != "" && pause(ctx, c.every) {
-		f := nemesis.Fault{Kind: "command", Detail: c.start, From: time.Now()}
+		f := nemesis.Fault{Kind: commandKind, Detail: c.start, From: time.Now()}
 		c.mu.Lock()
 		c.all = append(c.all, f)
 		c.mu.Unlock()
 		if err := c.shell(c.start); err != nil {
-			f.Err = err.Error() // it may have broken something all the same
+			f.Unconfirmed = err.Error() // it may have broken something all the same, so heal it
 		}
 		pause(ctx, c.every)
 		err := c.shell(c.stop)

@@ -18,10 +18,12 @@ func CheckNames() []string { return append(check.Names(), protocolName, sameName
 // excluded returns why a check does not apply to the run, or "" if it does.
 func (r *Record) excluded(name string) string {
 	switch {
+	case r.Workload == kvWorkload && name != linearName && name != serveName:
+		return "it needs ZooKeeper's protocol"
 	case slices.Contains(r.Checks, name):
 		return ""
 	case len(r.Checks) > 0:
-		return "not selected for this run"
+		return "not claimed by the target, or not selected for this run"
 	case name == "C-HOLD" && r.Target != "quoll":
 		return "ZooKeeper does not guarantee it: a partitioned server keeps its clients until syncLimit has passed"
 	default:
@@ -31,6 +33,17 @@ func (r *Record) excluded(name string) string {
 
 // violations runs the checks that apply, and counts the cases that each one examines.
 func (r *Record) violations(search time.Duration) (all []check.Violation, evidence map[string]int) {
+	if r.Workload == kvWorkload {
+		evidence = r.runEvidence()
+		all, evidence[linearName] = checkKV(r.History, search)
+		all = append(all, r.Unserved...)
+	} else {
+		all, evidence = r.znodeViolations(search)
+	}
+	return slices.DeleteFunc(all, func(v check.Violation) bool { return r.excluded(v.Check) != "" }), evidence
+}
+
+func (r *Record) znodeViolations(search time.Duration) (all []check.Violation, evidence map[string]int) {
 	limits := check.DefaultLimits
 	limits.Moves, limits.Search, limits.Strict, limits.Checks = false, search, r.Strict, r.Checks
 	limits.Judged = r.runEvidence()
@@ -47,8 +60,7 @@ func (r *Record) violations(search time.Duration) (all []check.Violation, eviden
 	}
 	differences, compared := same(r.History, r.Clients)
 	limits.Judged[sameName] = compared
-	all = slices.Concat(all, differences, r.Unserved) // SERVE last: what clients saw says more
-	return slices.DeleteFunc(all, func(v check.Violation) bool { return r.excluded(v.Check) != "" }), limits.Judged
+	return slices.Concat(all, differences, r.Unserved), limits.Judged // SERVE last: what clients saw says more
 }
 
 // Judge runs the checks on the record. search is the time limit for C-LINW.

@@ -28,7 +28,13 @@ func (r *Record) describe(verdicts []Verdict, violations []check.Violation) *rep
 		if v.Undecided {
 			continue
 		}
-		x := report.Violation{Check: v.Check, Means: means[v.Check], At: float64(v.At.At) / 1e6, Text: v.Text, History: check.SubHistory(h, v)}
+		x := report.Violation{Check: v.Check, Means: means[v.Check], At: float64(v.At.At) / 1e6, Text: v.Text}
+		if r.Workload == kvWorkload {
+			x.History = kvSubHistory(h, v)
+			out.Violations = append(out.Violations, x)
+			continue
+		}
+		x.History = check.SubHistory(h, v)
 		for _, i := range v.Ops[max(0, len(v.Ops)-provenBy):] {
 			if h.Ops[i].Return == v.At {
 				x.Wrong = check.Describe(h, i)
@@ -54,7 +60,7 @@ func (r *Result) Report(command string) (*report.Run, error) {
 	out.Skipped, out.Never, out.Notes, out.Kinds = r.Skipped, r.NeverDone(), r.Notes(), r.Kinds
 	for _, f := range r.Faults {
 		out.Faults = append(out.Faults, report.Fault{
-			Kind: f.Kind, Servers: f.Servers, Detail: f.Detail, Err: f.Err, Failed: f.Failed,
+			Kind: f.Kind, Servers: f.Servers, Detail: f.Detail, Err: f.Err, Unconfirmed: f.Unconfirmed, Failed: f.Failed,
 			From: report.Since(began, f.From), To: report.Since(began, f.To),
 		})
 	}

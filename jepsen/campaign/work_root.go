@@ -24,6 +24,9 @@ const (
 // prepareRoot creates the znode that a run works below, after each server has answered: a wrong address is a
 // mistake to be told at once, and not what a run is to find out.
 func (b *execution) prepareRoot(ctx context.Context) error {
+	if b.Target.Connect != nil {
+		return nil // there are no znodes
+	}
 	for i, address := range b.Target.Addresses {
 		s, err := b.Target.session(ctx, address)
 		if err != nil {

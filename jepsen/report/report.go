@@ -69,6 +69,8 @@ type Fault struct {
 	To      float64 `json:"to_s"`
 	Err     string  `json:"error,omitempty"`
 	Failed  bool    `json:"failed,omitempty"` // the injection failed
+
+	Unconfirmed string `json:"unconfirmed,omitempty"` // why it is not known to have taken effect
 }
 
 // Figures summarizes the whole run. Times are in milliseconds.

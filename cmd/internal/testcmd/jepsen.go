@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -23,13 +24,14 @@ import (
 // jepsenCmd tests an ensemble of real processes: it runs clients, injects faults, and checks the
 // history that the clients observed.
 type jepsenCmd struct {
-	Target    string `default:"quoll" placeholder:"WHAT" help:"quoll, zookeeper, or HOST:PORT,... of running servers. On running servers the test works under its own znode and removes it afterwards."`
-	Binary    string `type:"path" placeholder:"FILE" help:"The quoll binary to test. Default: this one."`
-	ZooKeeper string `name:"zookeeper" type:"existingdir" placeholder:"DIR" help:"With --target zookeeper: directory with Apache ZooKeeper's jars."`
-	Servers   int    `default:"3" help:"Number of servers to start."`
+	Target     string `default:"quoll" placeholder:"WHAT" help:"quoll, zookeeper, or HOST:PORT,... of running servers. On running servers the test works under its own znode and removes it afterwards."`
+	TargetFile string `type:"path" placeholder:"FILE" help:"Test the server that this YAML file describes, instead of --target. The file's commands run with your privileges."`
+	Binary     string `type:"path" placeholder:"FILE" help:"The binary to test. Default: this one, or the one that --target-file names."`
+	ZooKeeper  string `name:"zookeeper" type:"existingdir" placeholder:"DIR" help:"With --target zookeeper: directory with Apache ZooKeeper's jars."`
+	Servers    int    `default:"3" help:"Number of servers to start."`
 
 	Workload []string      `placeholder:"NAME,..." help:"Client workloads, one run each; list prints them. Default: register."`
-	Nemesis  []string      `placeholder:"NAME,..." help:"Faults to inject: names, all (every fault available here), few (three of those), members (membership changes) or none; list prints them. Default: kill, pause and partitions. Not available for running servers."`
+	Nemesis  []string      `placeholder:"NAME,..." help:"Faults to inject: names, all (every fault available here), few (three of those), members (membership changes) or none; list prints them. Default: default (kills, pauses and partitions). Not available for running servers."`
 	Matrix   string        `enum:",quick,full" default:"" placeholder:"WHICH" help:"Run the quick or full test matrix instead of --workload and --nemesis."`
 	For      time.Duration `default:"30s" help:"Duration of a run; with --matrix, of all runs together."`
 	Rate     float64       `default:"300" help:"Total requests per second; 0 leaves the pace to the workload."`
@@ -40,6 +42,7 @@ type jepsenCmd struct {
 	Network  string        `enum:"auto,namespaces,proxies,none" default:"auto" help:"Network between the servers: auto, namespaces, proxies or none."`
 	LinkTLS  bool          `name:"link-tls" help:"Use TLS between the servers that the test starts."`
 	Strict   bool          `help:"Check plain reads for linearizability, which neither Quoll nor ZooKeeper guarantees."`
+	Checks   []string      `placeholder:"NAME,..." help:"Checks to apply: names, all, or -NAME to remove one; list prints them. Default: the guarantees that the target claims."`
 	Search   time.Duration `default:"30s" help:"Time limit for the linearizability search of one history."`
 
 	Break string `placeholder:"COMMAND" help:"With running servers: shell command that injects a fault, run every few seconds."`
@@ -48,9 +51,10 @@ type jepsenCmd struct {
 
 	Judge string `type:"existingfile" placeholder:"FILE" help:"Check the history.json.gz of an earlier run instead of running a test."`
 
-	Out  string `type:"path" placeholder:"DIR" default:"jepsen-results" help:"Directory for reports, with one subdirectory per run."`
-	Keep bool   `help:"Keep the servers' directories even if the run passes."`
-	JSON bool   `name:"json" help:"Print one JSON line per run."`
+	Out   string `type:"path" placeholder:"DIR" default:"jepsen-results" help:"Directory for reports, with one subdirectory per run."`
+	Keep  bool   `help:"Keep the servers' directories even if the run passes."`
+	JSON  bool   `name:"json" help:"Print one JSON line per run."`
+	JUnit string `name:"junit" type:"path" placeholder:"FILE" help:"Also write the results as JUnit XML."`
 
 	reports []*verdict.Report // of the runs so far
 }
@@ -58,7 +62,7 @@ type jepsenCmd struct {
 // The defaults of --workload and --nemesis.
 var (
 	defaultWorkload = []string{"register"}
-	defaultNemesis  = []string{"kill", "kill-leader", "pause-leader", "halves", "isolate-leader"}
+	defaultNemesis  = []string{campaign.Default}
 )
 
 const listThem = "list"
@@ -72,10 +76,15 @@ func (j *jepsenCmd) Validate() error {
 	}
 	for _, name := range j.Nemesis {
 		if name != listThem && name != noneOfThem && !slices.Contains(campaign.Groups, name) && !slices.Contains(nemesis.Names(), name) {
-			return fmt.Errorf("--nemesis %s: must be all, few, members, none or a list of %s", name, strings.Join(nemesis.Names(), " "))
+			return fmt.Errorf("--nemesis %s: must be all, few, members, default, none or a list of %s", name, strings.Join(nemesis.Names(), " "))
 		}
 	}
+	if err := new(campaign.Record).Select(j.Checks); err != nil && !slices.Contains(j.Checks, listThem) {
+		return fmt.Errorf("--checks: %w", err)
+	}
 	switch {
+	case j.TargetFile != "" && (j.Target != "quoll" || j.ZooKeeper != "" || j.Judge != ""):
+		return errors.New("--target-file cannot be combined with --target, --zookeeper or --judge")
 	case j.For <= 0 || j.Rate < 0 || j.Clients < 1 || j.Pipeline < 1 || j.Session <= 0 || j.Servers < 1 || j.Search <= 0:
 		return errors.New("--for, --clients, --pipeline, --session, --servers and --search must be positive")
 	case j.Target == "zookeeper" && j.ZooKeeper == "":
@@ -94,7 +103,7 @@ func (j *jepsenCmd) Validate() error {
 	if least := campaign.QuickLength(); j.Matrix == campaign.Quick && j.For < least {
 		return fmt.Errorf("--matrix quick: the runs take %v, but --for is %v", least, j.For)
 	}
-	if _, err := j.target(); err != nil {
+	if _, err := j.target(); err != nil && j.TargetFile == "" { // a bad file is a setup error, which --junit records
 		return err
 	}
 	_, err := j.seed()
@@ -130,9 +139,35 @@ func (j *jepsenCmd) Run(c *cli.Console) error {
 			fmt.Fprintf(c.Out, "%-15s %s\n", k.Name, k.What)
 		}
 		return nil
+	case slices.Contains(j.Checks, listThem):
+		for _, name := range campaign.CheckNames() {
+			fmt.Fprintf(c.Out, "%-10s %s\n", name, campaign.Means(name))
+		}
+		return nil
+	}
+	// Find a bad path now rather than after the runs, and leave no earlier result if we are killed.
+	if err := j.writeJUnit(errors.New("the command did not finish")); err != nil {
+		return exitWith(c, "", err)
 	}
 	v, err := j.test(c)
-	return exitWith(c, v, err)
+	return exitWith(c, v, errors.Join(err, j.writeJUnit(err)))
+}
+
+// writeJUnit writes the --junit file: the runs so far, and the error that ended them, if any.
+func (j *jepsenCmd) writeJUnit(failure error) error {
+	if j.JUnit == "" {
+		return nil
+	}
+	all := slices.Clip(j.reports)
+	if failure != nil {
+		setup := &verdict.Report{Title: "setup"}
+		setup.Decide(cli.Plain(failure))
+		all = append(all, setup)
+	}
+	if err := os.MkdirAll(filepath.Dir(j.JUnit), 0o755); err != nil {
+		return err
+	}
+	return write(j.JUnit, all, func(w io.Writer, all []*verdict.Report) error { return verdict.WriteJUnit(w, all...) })
 }
 
 // test performs the runs, or checks a recorded one.
@@ -148,11 +183,8 @@ func (j *jepsenCmd) test(c *cli.Console) (verdict.Verdict, error) {
 	if err != nil {
 		return "", err
 	}
-	runs := j.runs(seed)
+	runs := j.runs(target, seed)
 	fmt.Fprintf(c.Err, "%d runs against %s, from seed %d\n", len(runs), target.Name, seed)
-	for i := range runs {
-		runs[i].Target = target
-	}
 	return j.all(c, runs, func(opts *campaign.Options) (verdict.Verdict, error) { return j.one(c, opts) })
 }
 
@@ -207,6 +239,8 @@ func unmade(runs []campaign.Options, done int) (names []string) {
 
 func (j *jepsenCmd) target() (campaign.Target, error) {
 	switch {
+	case j.TargetFile != "":
+		return campaign.ReadTarget(j.TargetFile, j.Binary)
 	case j.Target == "zookeeper":
 		return campaign.ZooKeeper(j.ZooKeeper), nil
 	case j.running():
@@ -233,10 +267,10 @@ func (j *jepsenCmd) target() (campaign.Target, error) {
 }
 
 // runs expands the flags into a list of runs.
-func (j *jepsenCmd) runs(seed uint64) []campaign.Options {
+func (j *jepsenCmd) runs(target campaign.Target, seed uint64) []campaign.Options {
 	base := campaign.Options{
 		Servers: j.Servers, For: j.For, Rate: j.Rate, Clients: j.Clients, Pipeline: j.Pipeline, Session: j.Session, Network: j.Network,
-		LinkTLS: j.LinkTLS, Strict: j.Strict, Keep: j.Keep, Search: j.Search,
+		LinkTLS: j.LinkTLS, Strict: j.Strict, Keep: j.Keep, Search: j.Search, Target: target, Checks: j.Checks,
 	}
 	if j.Matrix != "" {
 		all := campaign.Matrix(j.Matrix, base, seed, j.For)

@@ -55,7 +55,7 @@ func (j *jepsenCmd) report(c *cli.Console, res *campaign.Result, dir string) err
 			res.Options.Target.Name, cli.Printable(res.Version), f.PerSec, float64(f.P50)/1e3, float64(f.P99)/1e3,
 			float64(f.Gap)/1e6, float64(f.WriteGap)/1e6, f.Errors["unknown"], f.Late, f.Unsent, len(res.Faults))
 		for _, kind := range res.NeverDone() {
-			fmt.Fprintf(c.Out, "  never injected: %s\n", kind)
+			fmt.Fprintf(c.Out, "  never took effect: %s\n", cli.Printable(kind))
 		}
 	}
 	return j.print(c, run, dir)
@@ -95,6 +95,9 @@ func (j *jepsenCmd) judge(c *cli.Console) (verdict.Verdict, error) {
 		return "", fmt.Errorf("%s: %s\n--judge reads the history.json.gz that quoll jepsen writes; "+
 			"use quoll check for histories from other tools", j.Judge, cli.Plain(err))
 	}
+	if err = r.Select(j.Checks); err != nil {
+		return "", fmt.Errorf("--checks: %w", err)
+	}
 	r.Strict = r.Strict || j.Strict
 	run, dir := r.Report(j.Search), ""
 	if run.Verdict == verdict.Invalid {
@@ -122,6 +125,12 @@ func (j *jepsenCmd) again(res *campaign.Result) string {
 		faults = strings.Join(o.Nemesis, ",")
 	}
 	args := []string{"quoll", "jepsen", "--target", j.Target}
+	if j.TargetFile != "" {
+		args = []string{"quoll", "jepsen", "--target-file", j.TargetFile}
+	}
+	if len(j.Checks) > 0 {
+		args = append(args, "--checks="+strings.Join(j.Checks, ",")) // it may begin with a minus
+	}
 	if !j.running() {
 		args = append(args, "--servers", fmt.Sprint(o.Servers), "--nemesis", faults, "--network", o.Network)
 	}

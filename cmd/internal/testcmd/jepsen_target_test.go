@@ -63,3 +63,32 @@ func TestJepsenWithoutAServer(t *testing.T) {
 	require.Empty(t, left)
 	require.Equal(t, "zookeeper\n", (&clitest.Shell{T: t, Server: server}).Must("ls /"))
 }
+
+// A run whose --break fails is not valid, and --junit says why.
+func TestJepsenBreakFails(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs in real time")
+	}
+	junit := filepath.Join(t.TempDir(), "new", "junit.xml")
+	code, out, errs := clitest.Do(t, "jepsen", "--target", clitest.StartServer(t), "--for", "3s", "--rate", "50", "--checks", "C-DUR,C-FIFO",
+		"--break", "no-such-command", "--heal", "true", "--out", t.TempDir(), "--junit", junit)
+	require.Equal(t, 3, code, "%s%s", out, errs)
+	text, err := os.ReadFile(junit)
+	require.NoError(t, err)
+	require.Regexp(t, `<error message="[^"]*(the break command failed .* exit status 127|no fault took effect)`, string(text))
+	require.Regexp(t, `name="C-LINW".*\s*<skipped message="not applicable"`, string(text))
+}
+
+// A target file with an error runs nothing, and --junit records the error.
+func TestJepsenBadTargetFile(t *testing.T) {
+	dir := t.TempDir()
+	file, junit := filepath.Join(dir, "bad.yaml"), filepath.Join(dir, "junit.xml")
+	require.NoError(t, os.WriteFile(file, []byte("start: touch {{.TargetDir}}/ran\nredy: {send: ruok}\n"), 0o600))
+	code, _, errs := clitest.Do(t, "jepsen", "--target-file", file, "--out", dir, "--junit", junit)
+	require.Equal(t, 2, code)
+	require.Contains(t, errs, `bad.yaml: line 2: "redy": unknown key`)
+	require.NoFileExists(t, filepath.Join(dir, "ran"))
+	text, err := os.ReadFile(junit)
+	require.NoError(t, err)
+	require.Regexp(t, `<error message="[^"]*unknown key`, string(text))
+}

@@ -30,8 +30,10 @@ func TestJepsenRefuses(t *testing.T) {
 		"--break x --heal y":                    "apply only to running servers",
 		"--matrix quick --for 1m":               "--matrix quick: the runs take 2m55s, but --for is 1m0s",
 		"--workload nothing":                    "--workload nothing: must be one of append",
-		"--nemesis earthquake":                  "--nemesis earthquake: must be all, few, members, none or a list of kill",
+		"--nemesis earthquake":                  "--nemesis earthquake: must be all, few, members, default, none or a list of kill",
 		"--target zookeeper":                    "requires --zookeeper DIR",
+		"--checks C-NONE":                       `--checks: unknown check "C-NONE"; valid checks are all, C-LINW`,
+		"--target-file f --target a:1":          "--target-file cannot be combined",
 		"--clients 0":                           "must be positive",
 	} {
 		code, _, errs := clitest.Do(t, append([]string{"jepsen"}, strings.Fields(args)...)...)
@@ -126,6 +128,7 @@ func TestAgain(t *testing.T) {
 	for _, args := range [][]string{
 		{"--binary", "/tmp/my quoll", "--rate", "123.456", "--strict", "--search", "7s", "--network", "proxies", "--servers", "5", "--nemesis", "kill,wipe"},
 		{"--target", "h1:1,h2:2,h3:3", "--break", "ssh h1 'kill -9 $(pidof x)'", "--heal", `echo "up" | tee`, "--for", "90s", "--clients", "3"},
+		{"--target-file", "/tmp/my server.yaml", "--checks=-C-SYNC,-SAME", "--nemesis", "default"},
 		{"--nemesis", "none", "--session", "2500ms", "--rate", "0", "--pipeline", "1"},
 	} {
 		parse := func(args []string) (*jepsenCmd, campaign.Options) {
@@ -136,7 +139,7 @@ func TestAgain(t *testing.T) {
 			require.NoError(t, err)
 			seed, err := c.Jepsen.seed()
 			require.NoError(t, err)
-			runs := c.Jepsen.runs(seed)
+			runs := c.Jepsen.runs(campaign.Target{}, seed)
 			require.Len(t, runs, 1)
 			return &c.Jepsen, runs[0]
 		}

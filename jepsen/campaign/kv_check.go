@@ -1,0 +1,121 @@
+package campaign
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"quoll/internal/linear"
+	"quoll/internal/verdict"
+	"quoll/jepsen/check"
+	"quoll/jepsen/history"
+	"quoll/transport/wire"
+)
+
+const linearName = "C-LINW"
+
+// kvEntry is an invocation or a completion in the format of package linear.
+type kvEntry struct {
+	Process int    `json:"process"` // the operation's index in History.Ops
+	Type    string `json:"type"`
+	F       string `json:"f"`
+	Key     string `json:"key"`
+	Value   any    `json:"value"`
+
+	seq int64
+}
+
+// kvEntries converts the history of a kvRun.
+func kvEntries(h *history.History) (all []kvEntry) {
+	for i := range h.Ops {
+		o := &h.Ops[i]
+		e := kvEntry{Process: i, Type: "invoke", F: "write", Key: o.Op.Path, Value: string(o.Op.Data), seq: o.Call.Seq}
+		switch {
+		case o.Op.Kind == wire.OpGetData:
+			e.F, e.Value = "read", string(o.Result.Data)
+		case len(o.Op.Ops) > 0:
+			e.F, e.Value = "cas", []string{string(o.Op.Ops[0].Data), string(o.Op.Data)}
+		}
+		if all = append(all, e); o.Known() {
+			if e.Type, e.seq = "ok", o.Return.Seq; o.Result.Code != wire.OK {
+				e.Type = "fail"
+			}
+			all = append(all, e)
+		}
+	}
+	slices.SortFunc(all, func(a, b kvEntry) int { return cmp.Compare(a.seq, b.seq) })
+	return all
+}
+
+// checkKV is C-LINW for the history of a kvRun. It also returns how many operations it examined.
+func checkKV(h *history.History, search time.Duration) (found []check.Violation, examined int) {
+	ctx, cancel := context.WithTimeout(context.Background(), search)
+	defer cancel()
+	undecided := func(why string) []check.Violation {
+		return []check.Violation{{Check: linearName, At: h.End, Undecided: true, Text: why}}
+	}
+	entries := kvEntries(h)
+	text, _ := json.Marshal(entries) // only strings and numbers
+	var r *verdict.Report
+	parsed, err := linear.Read("history", bytes.NewReader(text), "cas-register")
+	if err == nil {
+		r, err = parsed.Check(ctx, `""`)
+	}
+	if err != nil {
+		return undecided(err.Error()), 0
+	}
+	if r.Checks[0].Outcome == Undecided {
+		found = undecided(r.Checks[0].Why)
+	}
+	for _, proof := range r.Violations {
+		v := check.Violation{Check: linearName, Text: proof.Text, At: h.End}
+		for _, o := range proof.History {
+			v.Ops = append(v.Ops, entries[int(o.Start)-1].Process)
+		}
+		if i := slices.IndexFunc(proof.History, func(o verdict.Operation) bool { return o.Culprit }); i >= 0 {
+			culprit := &h.Ops[v.Ops[i]]
+			v.At, v.Text = culprit.Return, explainKV(h, culprit)
+		}
+		found = append(found, v)
+	}
+	return found, r.Checks[0].Evidence
+}
+
+// explainKV describes the first operation that makes a history impossible to linearize. Values are
+// unique, so if it is a read of a value that was written, that value had been replaced.
+func explainKV(h *history.History, culprit *history.Operation) string {
+	why := "no order of the operations on that key allows it"
+	if culprit.Op.Kind == wire.OpGetData && (len(culprit.Result.Data) == 0 || slices.ContainsFunc(h.Ops, func(w history.Operation) bool {
+		return w.Op.Path == culprit.Op.Path && bytes.Equal(w.Op.Data, culprit.Result.Data) && (w.Op.Ops == nil || succeeded(&w))
+	})) {
+		why = "that value was stale"
+	}
+	return fmt.Sprintf("at %.6f s, %s, but %s", float64(culprit.Return.At)/1e6, describeKV(culprit), why)
+}
+
+func describeKV(o *history.Operation) string {
+	switch {
+	case o.Op.Kind == wire.OpGetData:
+		return fmt.Sprintf("server %d read %.60q from %s", o.Server, o.Result.Data, o.Op.Path)
+	case len(o.Op.Ops) > 0:
+		return fmt.Sprintf("server %d swapped %.60q for %q in %s", o.Server, o.Op.Ops[0].Data, o.Op.Data, o.Op.Path)
+	}
+	return fmt.Sprintf("server %d wrote %q to %s", o.Server, o.Op.Data, o.Op.Path)
+}
+
+// kvSubHistory returns the operations that prove a violation.
+func kvSubHistory(h *history.History, v check.Violation) (all []verdict.Operation) {
+	for _, i := range v.Ops {
+		o := &h.Ops[i]
+		all = append(all, verdict.Operation{
+			Process: "client " + strconv.Itoa(o.Client), Text: describeKV(o),
+			Start: float64(o.Call.At) / 1e6, End: float64(o.Return.At) / 1e6, Indeterminate: !o.Known(), Culprit: o.Return == v.At,
+		})
+	}
+	return all
+}

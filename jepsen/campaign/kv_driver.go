@@ -1,0 +1,219 @@
+package campaign
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"quoll/jepsen/driver"
+	"quoll/jepsen/history"
+	"quoll/transport/wire"
+	"quoll/zab"
+)
+
+// Client is a connection to one server of a key-value store. Implement it, and set Target.Connect,
+// to test a server that does not speak ZooKeeper's protocol. The run then checks that every key is
+// a linearizable register (C-LINW) and that the servers recover (SERVE).
+//
+// Methods are called one at a time and must return when ctx is done. An error means that the
+// outcome is unknown: the operation may take effect at any later time, or never. The client is then
+// closed and replaced. A client must not resend a write that may have been applied.
+type Client interface {
+	// Read returns the value of key, or "" if it has none.
+	Read(ctx context.Context, key string) (value string, err error)
+	// Write sets the value of key, which need not exist. The value is never "".
+	Write(ctx context.Context, key, value string) error
+	// CompareAndSwap sets the value of key if it is old, which is never "".
+	CompareAndSwap(ctx context.Context, key, old, value string) (swapped bool, err error)
+	Close() error
+}
+
+// kvWorkload is the workload of a target with its own Client.
+const kvWorkload = "kv"
+
+const (
+	kvTimeout   = time.Second // for one operation
+	kvRetry     = 50 * time.Millisecond
+	kvOpsPerKey = 60 // keeps each search short
+)
+
+// kvRun drives Clients. It records a read as getData, a write as setData, and a compare-and-swap as
+// a setData whose Ops hold the expected value and which fails with BadVersion. All values are unique.
+type kvRun struct {
+	opts    *Options
+	servers []string
+	began   time.Time
+	running sync.WaitGroup
+
+	mu       sync.Mutex
+	record   history.Recorder
+	issued   int
+	latest   map[string]string // by key: the last value that any client saw
+	progress driver.Progress
+}
+
+// kvClient is one client of a kvRun. It always uses the same server.
+type kvClient struct {
+	*kvRun
+	id, server int
+	conn       Client // nil while disconnected
+	number     int    // in History.Conns
+}
+
+func startKV(ctx context.Context, opts *Options, servers []string) (*kvRun, error) {
+	if len(servers) == 0 || opts.Clients < 1 || opts.For <= 0 {
+		return nil, errors.New("campaign: servers, clients and a duration are required")
+	}
+	r := &kvRun{opts: opts, servers: servers, began: time.Now(), latest: map[string]string{}}
+	r.record.Now = func() int64 { return time.Since(r.began).Microseconds() }
+	for id := range opts.Clients {
+		r.running.Go(func() { (&kvClient{kvRun: r, id: id, server: id % len(servers)}).run(ctx) })
+	}
+	return r, nil
+}
+
+// key returns the nth key. The start time keeps runs against the same servers apart.
+func (r *kvRun) key(n int) string { return fmt.Sprintf("quoll-%x-%d", r.began.UnixMilli(), n) }
+
+func (c *kvClient) run(ctx context.Context) {
+	defer c.disconnect()
+	rnd := rand.New(rand.NewPCG(c.opts.Seed, uint64(c.id)))
+	issuing, cancel := context.WithDeadline(ctx, c.began.Add(c.opts.For))
+	defer cancel()
+	for wait := time.Duration(0); pause(issuing, wait); {
+		wait = 0
+		if c.opts.Rate > 0 {
+			wait = time.Duration(rnd.ExpFloat64() * float64(c.opts.Clients) / c.opts.Rate * float64(time.Second))
+		}
+		if c.connect(ctx) != nil || c.do(ctx, c.next(rnd)) != nil {
+			wait += kvRetry
+		}
+	}
+}
+
+// next returns a read, a write or a compare-and-swap, in the ratio 2:1:1.
+func (r *kvRun) next(rnd *rand.Rand) history.Op {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	op := history.Op{Kind: wire.OpGetData, Path: r.key(r.issued / kvOpsPerKey)}
+	r.issued++
+	if n := rnd.IntN(4); n < 2 {
+		op.Kind, op.Data = wire.OpSetData, fmt.Appendf(nil, "v%d", r.issued)
+		if old := r.latest[op.Path]; n == 0 && old != "" {
+			op.Ops = []history.Op{{Kind: wire.OpCheck, Data: []byte(old)}}
+		}
+	}
+	return op
+}
+
+func (c *kvClient) connect(ctx context.Context) error {
+	if c.conn != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, kvTimeout)
+	defer cancel()
+	conn, err := c.opts.Target.Connect(ctx, c.servers[c.server])
+	if err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.conn, c.number = conn, c.record.Dial(history.Conn{Client: c.id, Server: zab.ServerID(c.server + 1)})
+	c.progress.Connected++
+	return nil
+}
+
+func (c *kvClient) disconnect() {
+	if c.conn == nil {
+		return
+	}
+	_ = c.conn.Close() // every outcome is recorded already
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.conn = nil
+	c.record.Close(c.number)
+	c.progress.Connected--
+}
+
+// do performs and records an operation.
+func (c *kvClient) do(ctx context.Context, op history.Op) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, kvTimeout)
+	defer cancel()
+	c.mu.Lock()
+	n := c.record.Call(history.Operation{Client: c.id, Conn: c.number, Server: zab.ServerID(c.server + 1), Op: op})
+	c.mu.Unlock()
+	value, applied := string(op.Data), true
+	switch {
+	case op.Kind == wire.OpGetData:
+		value, err = c.conn.Read(ctx, op.Path)
+	case op.Ops == nil:
+		err = c.conn.Write(ctx, op.Path, value)
+	default:
+		applied, err = c.conn.CompareAndSwap(ctx, op.Path, string(op.Ops[0].Data), value)
+	}
+	if err != nil {
+		c.disconnect()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case err != nil:
+		c.progress.Unknown++
+	case applied:
+		c.record.Return(n, 0, history.Result{Data: []byte(value)})
+		c.latest[op.Path] = value
+		c.progress.OK++
+	default:
+		c.record.Return(n, 0, history.Result{Code: wire.BadVersion})
+		c.progress.Failed++
+	}
+	return err
+}
+
+// Wait implements clients.
+func (r *kvRun) Wait() { r.running.Wait() }
+
+// Progress implements clients. It is called once per second.
+func (r *kvRun) Progress() driver.Progress {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	p := r.progress
+	p.Elapsed, p.Clients = time.Since(r.began), r.opts.Clients
+	r.progress.AcknowledgedInSecond = p.OK + p.Failed // the total so far
+	p.AcknowledgedInSecond = p.OK + p.Failed - p.AcknowledgedInSecond
+	return p
+}
+
+// Survey implements clients: it reads every key from every server, which exposes lost writes.
+func (r *kvRun) Survey(ctx context.Context, timeout time.Duration) error {
+	failed := make([]error, len(r.servers))
+	for i := range r.servers {
+		r.running.Go(func() {
+			c := &kvClient{kvRun: r, id: r.opts.Clients + i, server: i}
+			defer c.disconnect()
+			for n, replied := 0, time.Now(); n <= r.issued/kvOpsPerKey; {
+				err := c.connect(ctx)
+				if err == nil {
+					err = c.do(ctx, history.Op{Kind: wire.OpGetData, Path: r.key(n)})
+				}
+				if err == nil {
+					n, replied = n+1, time.Now()
+				} else if time.Since(replied) > timeout || !pause(ctx, kvRetry) {
+					failed[i] = fmt.Errorf("survey of server %d: no reply for %v: %w", i+1, timeout, err)
+					return
+				}
+			}
+		})
+	}
+	r.running.Wait()
+	return errors.Join(failed...)
+}
+
+// Outcome implements clients.
+func (r *kvRun) Outcome() *driver.Outcome {
+	r.record.End = r.record.Moment()
+	return &driver.Outcome{History: &r.record.History, Began: r.began}
+}

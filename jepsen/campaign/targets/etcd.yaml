@@ -1,0 +1,19 @@
+# etcd, for the client in cmd/etcdload/jepsen_test.go. The format is in docs/HARNESS.md.
+# All members must see the same peer addresses, so network faults need namespaces, not proxies.
+name: etcd
+binary: ../../../build/etcd # from `make build/etcd`
+start: exec {{.Binary}} --config-file etcd.yaml
+files:
+  etcd.yaml: |
+    name: s{{.ID}}
+    data-dir: {{printf "%q" .DataDir}}
+    listen-client-urls: http://{{.Host}}:{{.ClientPort}}
+    advertise-client-urls: http://{{.Host}}:{{.ClientPort}}
+    listen-peer-urls: http://{{.Host}}:{{.PeerPort}}
+    initial-advertise-peer-urls: http://{{.Host}}:{{.PeerPort}}
+    initial-cluster: {{range $i, $s := .Servers}}{{if $i}},{{end}}s{{.ID}}=http://{{.Host}}:{{.PeerPort}}{{end}}
+ready: {http: /health, expect: '"health": ?"true"'}
+leader: {http: /metrics, expect: "(?m)^etcd_server_is_leader 1$"}
+guarantees: [C-LINW, SERVE]
+log_files: member/wal/*.wal
+snapshot_files: member/snap/*.snap

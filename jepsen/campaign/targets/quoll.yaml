@@ -1,0 +1,43 @@
+# The definition behind `quoll jepsen --target quoll`. The format is in docs/HARNESS.md.
+name: quoll
+binary: quoll
+# Only a first start may create an empty database. A wiped server must sync before it votes.
+init: touch data/initialize
+start: exec {{.Binary}} serve {{.Dir}}/zoo.cfg
+files:
+  data/myid: "{{.ID}}"
+  zoo.cfg: |
+    tickTime=500
+    initLimit=10
+    syncLimit=5
+    dataDir={{.DataDir}}
+    db.autocreate=false
+    zookeeper.snapshot.trust.empty=false
+    clientPortAddress={{.Host}}
+    clientPort={{.ClientPort}}
+    maxClientCnxns=0
+    admin.enableServer=false
+    4lw.commands.whitelist=*
+    {{- with .SnapCount}}
+    snapCount={{.}}
+    autopurge.purgeInterval=1
+    {{- end}}
+    {{- if gt (len .Servers) 1}}
+    {{- range .Servers}}
+    server.{{.ID}}={{.Host}}:{{.PeerPort}}:{{.ElectionPort}}
+    {{- end}}
+    reconfigEnabled=true
+    DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=
+    {{- end}}
+    {{- if .KeyStore}}
+    sslQuorum=true
+    ssl.quorum.keyStore.location={{.KeyStore}}
+    ssl.quorum.trustStore.location={{.TrustStore}}
+    {{- end}}
+start_timeout: 90s
+ready: {send: srvr, expect: "Mode: "}
+leader: {send: srvr, expect: "Mode: (leader|standalone)"}
+guarantees: [all]
+reconfig: true
+log_files: log.*
+snapshot_files: snapshot.*

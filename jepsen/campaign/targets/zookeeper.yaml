@@ -1,0 +1,47 @@
+# The definition behind `quoll jepsen --target zookeeper`. The format is in docs/HARNESS.md.
+name: zookeeper
+binary: ../../../build/zookeeper # the jars, from `make build/zookeeper`
+# Only a first start may create an empty database. A wiped server must sync before it votes.
+init: touch data/initialize
+start: >-
+  exec java -Xmx2g -cp {{.Binary}}/'*'
+  -Dorg.slf4j.simpleLogger.showDateTime=true
+  "-Dorg.slf4j.simpleLogger.dateTimeFormat=yyyy-MM-dd'T'HH:mm:ss.SSS"
+  org.apache.zookeeper.server.quorum.QuorumPeerMain {{.Dir}}/zoo.cfg
+files:
+  data/myid: "{{.ID}}"
+  zoo.cfg: |
+    tickTime=500
+    initLimit=10
+    syncLimit=5
+    dataDir={{.DataDir}}
+    db.autocreate=false
+    zookeeper.snapshot.trust.empty=false
+    clientPortAddress={{.Host}}
+    clientPort={{.ClientPort}}
+    maxClientCnxns=0
+    admin.enableServer=false
+    4lw.commands.whitelist=*
+    {{- with .SnapCount}}
+    snapCount={{.}}
+    autopurge.purgeInterval=1
+    {{- end}}
+    {{- if gt (len .Servers) 1}}
+    {{- range .Servers}}
+    server.{{.ID}}={{.Host}}:{{.PeerPort}}:{{.ElectionPort}}
+    {{- end}}
+    {{- end}}
+    {{- if .KeyStore}}
+    sslQuorum=true
+    ssl.quorum.keyStore.location={{.KeyStore}}
+    ssl.quorum.trustStore.location={{.TrustStore}}
+    {{- end}}
+start_timeout: 90s
+ready: {send: srvr, expect: "Mode: "}
+leader: {send: srvr, expect: "Mode: (leader|standalone)"}
+# A partitioned server keeps its clients until syncLimit has passed.
+guarantees: [all, -C-HOLD]
+# ZooKeeper keeps the membership next to zoo.cfg, where it would survive a wipe.
+reconfig: false
+log_files: log.*
+snapshot_files: snapshot.*
