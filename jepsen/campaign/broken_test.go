@@ -163,7 +163,8 @@ func brokenTarget(t *testing.T, defect string) campaign.Target {
 func untilDecided(t *testing.T, o campaign.Options) *campaign.Result {
 	t.Helper()
 	for limit := 8 * o.For; ; o.For *= 2 {
-		res := run(t, o)
+		res, err := run(t, o)
+		require.NoError(t, err)
 		untouched := o.Target.Name == "drops-events" && slices.ContainsFunc(res.Verdicts, func(v campaign.Verdict) bool {
 			return v.Check == "C-WATCH3" && v.Outcome == campaign.NotExercised
 		})
@@ -173,13 +174,11 @@ func untilDecided(t *testing.T, o campaign.Options) *campaign.Result {
 	}
 }
 
-func run(t *testing.T, o campaign.Options) *campaign.Result {
+func run(t *testing.T, o campaign.Options) (*campaign.Result, error) {
 	t.Helper()
 	o.Dir, o.Servers, o.Clients, o.Rate, o.Seed, o.Session = filepath.Join(t.TempDir(), "it's here"), 1, 4, 200, 1, 20*time.Second
 	o.Network = campaign.NetworkNone
-	res, err := campaign.Run(t.Context(), o, nil)
-	require.NoError(t, err)
-	return res
+	return campaign.Run(t.Context(), o, nil)
 }
 
 // No workload that touches a defect finds the server valid, and the same proxy without one is valid.
@@ -197,7 +196,7 @@ func TestBrokenServers(t *testing.T) {
 	}{
 		{"never-answers", workload.Names(), ""},
 		{"errors-only", workload.Names(), ""},
-		{"drops-events", []string{"watch", "mixed", "lock", "election", "queue", "ephemeral"}, verdict.Invalid},
+		{"drops-events", []string{"watch", "mixed", "lock", "election", "queue", "ephemeral", workload.Recipes}, verdict.Invalid},
 		{"drops-some-events", []string{"watch"}, verdict.Invalid},
 		{"drops-writes", workload.Names(), verdict.Invalid},
 		{"stale-cache", workload.Names(), verdict.Invalid},
@@ -207,8 +206,12 @@ func TestBrokenServers(t *testing.T) {
 			runs.Go(func() {
 				t.Run(row.defect+"/"+name, func(t *testing.T) {
 					o := campaign.Options{Target: brokenTarget(t, row.defect), Workload: name, For: 3 * time.Second}
-					if row.want == "" { // it only waits for timeouts
-						require.NotEqual(t, verdict.Valid, run(t, o).Verdict)
+					if row.want == "" || name == workload.Recipes && row.want != verdict.Valid { // mostly waits for timeouts
+						if res, err := run(t, o); err == nil {
+							require.NotEqual(t, verdict.Valid, res.Verdict)
+						} else {
+							require.Equal(t, workload.Recipes, name, "only its setup needs a working server: %v", err)
+						}
 						return
 					}
 					slots <- struct{}{}
