@@ -56,6 +56,8 @@ func (d *dump) add(line string) error {
 	var record struct {
 		cli.Znode
 		dumpTrailer
+		Ctime json.RawMessage `json:"ctime"` // not used, so any format will do
+		Mtime json.RawMessage `json:"mtime"`
 	}
 	decoder := json.NewDecoder(strings.NewReader(line))
 	decoder.DisallowUnknownFields()
@@ -78,8 +80,10 @@ func (d *dump) add(line string) error {
 func (d *dump) header(line string) error {
 	var h dumpHeader
 	switch err := json.Unmarshal([]byte(line), &h); {
-	case err != nil || h.Format != dumpFormat:
+	case h.Format != dumpFormat:
 		return fmt.Errorf(`not the output of quoll dump, whose first line is {"format":%q,...}`, dumpFormat)
+	case err != nil:
+		return err
 	case h.Version != dumpVersion:
 		return fmt.Errorf("the dump has version %d, but this release reads only version %d", h.Version, dumpVersion)
 	case !tree.ValidatePath([]byte(h.Root)):

@@ -100,11 +100,12 @@ func (cmd *loadCmd) build(d *dump) error {
 }
 
 func (cmd *loadCmd) run(ctx context.Context, s *session) error {
-	subtree, r, err := cmd.pass(ctx, s, true)
+	_, r, err := cmd.pass(ctx, s, true)
 	if err != nil {
 		return fmt.Errorf("%w; nothing was loaded", s.Explain(&s.target, err))
 	}
 	if !cmd.DryRun {
+		var subtree *restore.Subtree
 		var behind []string
 		if subtree, r, err = cmd.pass(ctx, s, false); err == nil {
 			behind, err = subtree.Count(ctx, s.conn)

@@ -134,14 +134,14 @@ func (cmd *setQuotaCmd) run(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
-	warnings := ""
+	var warnings []string
 	for i, unit := range quotaKeys[:2] {
 		exceeded := func(key string) bool { limit, set := limits[key]; return set && limit >= 0 && limit < usage[unit] }
 		if exceeded(unit) || exceeded(quotaKeys[i+2]) {
-			warnings += fmt.Sprintf("[Warning]: the %s quota you create is less than the existing %[1]s:%d\n", unit, usage[unit])
+			warnings = append(warnings, fmt.Sprintf("[Warning]: the %s quota you create is less than the existing %[1]s:%d", unit, usage[unit]))
 		}
 	}
-	return s.show(quotaReport{cmd.Path.String(), limits, usage}, warnings, warnings)
+	return s.show(quotaReport{cmd.Path.String(), limits, usage}, lines(warnings), lines(warnings))
 }
 
 // checkPlace fails if the znode is missing, or an ancestor or a descendant has a quota.
@@ -214,10 +214,8 @@ func (cmd *listQuotaCmd) run(ctx context.Context, s *session) error {
 		}
 		return "none"
 	}
-	text := ""
-	for i, unit := range []string{"znodes", "bytes"} {
-		text += fmt.Sprintf("%s: %d used, soft limit %s, hard limit %s\n", unit, usage[quotaKeys[i]], limit(quotaKeys[i]), limit(quotaKeys[i+2]))
-	}
+	text := fmt.Sprintf("znodes: %d used, soft limit %s, hard limit %s\nbytes: %d used, soft limit %s, hard limit %s\n",
+		usage["count"], limit("count"), limit("countHardLimit"), usage["bytes"], limit("bytes"), limit("byteHardLimit"))
 	return s.show(quotaReport{root, limits, usage}, text, fmt.Sprintf("Output quota for %s %v\nOutput stat for %[1]s %[3]v\n", root, limits, usage))
 }
 

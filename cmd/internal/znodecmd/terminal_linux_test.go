@@ -122,6 +122,9 @@ func TestInterruptOnATerminal(t *testing.T) {
 
 // Nothing that a client has stored can control the terminal, in any front end or format.
 func TestStoredTextStaysText(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a process per command")
+	}
 	const text = "\x1b]0;title\a\u009b31m\nforged"
 	server := startStandalone(t)
 	t.Setenv("QUOLL_HISTORY", "")

@@ -210,7 +210,7 @@ func keeperText(code wire.Code, path string) string {
 	case wire.ReconfigInProgress:
 		return "Another reconfiguration is in progress -- concurrent reconfigs not supported (yet)"
 	case wire.NewConfigNoQuorum:
-		return "No quorum of new config is connected and up-to-date with the leader of last commmitted config - " + //nolint:misspell // sic
+		return "No quorum of new config is connected and up-to-date with the leader of last commmitted config - " + // sic
 			"try invoking reconfiguration after new servers are connected and synced"
 	case wire.SessionExpired:
 		name = "Session expired"

@@ -90,11 +90,11 @@ func (s *session) parseZK(words []string) (v verb, path string, err error) {
 	}
 	e, ok := findVerb(s.Command)
 	if !ok || e.Name != s.Command || e.Name == "help" {
-		text := "ZooKeeper -server host:port -client-configuration properties-file cmd args\n"
+		usage := []string{"ZooKeeper -server host:port -client-configuration properties-file cmd args"}
 		for _, name := range slices.Sorted(maps.Keys(zkSyntax)) {
-			text += "\t" + name + " " + zkSyntax[name].usage + "\n"
+			usage = append(usage, "\t"+name+" "+zkSyntax[name].usage)
 		}
-		return nil, "", &zkError{error: errors.New("unknown command"), text: text + "Command not found: Command not found " + s.Command, code: 127}
+		return nil, "", &zkError{error: errors.New("unknown command"), text: lines(usage) + "Command not found: Command not found " + s.Command, code: 127}
 	}
 	syntax, known := zkSyntax[e.Name]
 	if s.ended() && !syntax.builtin {

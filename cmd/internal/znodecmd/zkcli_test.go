@@ -70,8 +70,8 @@ func describe(r clitest.Result) string {
 	slices.Sort(events)
 	var b strings.Builder
 	for i, text := range []string{zkEventText.ReplaceAllString(r.Out, ""), r.Err, strings.Join(events, "")} {
-		for line := range strings.Lines(text) {
-			line, whole := strings.CutSuffix(line, "\n")
+		for raw := range strings.Lines(text) {
+			line, whole := strings.CutSuffix(raw, "\n")
 			if !whole {
 				line += " (no newline)"
 			} else if strings.HasSuffix(line, " ") {
@@ -126,6 +126,9 @@ func TestZKCliTranscript(t *testing.T) {
 }
 
 func TestZKCliEnsembleTranscript(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts an ensemble")
+	}
 	server, names := startEnsemble(t)
 	want, got := transcript(t, ourClient, "zkcli_ensemble.txt", server, names)
 	require.Equal(t, want, got)
@@ -168,6 +171,9 @@ func TestZKCliInvocations(t *testing.T) {
 	require.True(t, strings.HasSuffix(run("create /raw\nset -b /raw G/8A\nget /raw").Out, "\x1b\xff\x00\n"), "a pipe gets exact bytes")
 	require.Contains(t, run("", "-server", server+"/raw", "config", "-s").Out, "aclVersion = -1", "config ignores the chroot")
 	require.Contains(t, run("addauth nothing x\nls /").Out, "state:AuthFailed type:None path:null zxid: -1\nNot connected\n")
+
+	require.Zero(t, run("", "set", "/raw", "--", "-timeout").Code)
+	require.True(t, strings.HasSuffix(run("", "get", "/raw").Out, "\n-timeout\n"))
 
 	r := run("set -v x /raw y\ndelete /raw") // zkCli dies of an exception
 	require.Equal(t, 1, r.Code)
