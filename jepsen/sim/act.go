@@ -45,7 +45,7 @@ func (n *nemesis) strike(a Act) {
 	s := n.target(a.Who)
 	w.cover.Add("fault: " + a.Do)
 	w.note(uint64(a.AtUs), uint64(a.Who))
-	w.trace(s.id, "act", 0, 0, func() string { return a.Do })
+	w.emit(s.id, "act", 0, 0, func() Step { return Step{Text: a.Do, Type: a.Do} })
 	act, ok := acts[a.Do]
 	if !ok { // ReadPlan refuses such a plan
 		panic("unknown act " + a.Do)

@@ -180,7 +180,7 @@ func watched(plan Plan, play func(Plan) *Result, limit time.Duration) *Result {
 }
 
 func failed(plan Plan, check, text string) *Result {
-	return &Result{Seed: plan.Seed, Violation: &Violation{Check: check, Text: text}}
+	return &Result{Seed: plan.Seed, Violation: &Violation{Check: check, Text: text, Explanation: meanings[check]}}
 }
 
 // add takes the next run into the summary, and returns its failure if it is one.

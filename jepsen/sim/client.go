@@ -144,7 +144,7 @@ func (c *client) disconnected(conn *conn) {
 		return
 	}
 	c.w.record.Close(conn.number)
-	c.w.trace(0, "client disconnected", 0, 0, func() string { return "client " + itoa(int64(c.id)) })
+	c.w.emit(0, "client disconnected", 0, 0, func() Step { return Step{Text: c.name(), Client: c.name()} })
 	c.conn, c.joined = nil, false
 	open := c.open
 	c.open = nil
@@ -258,7 +258,7 @@ func (c *client) ask(op history.Op) int {
 	})
 	c.w.asked[request{c.session, xid}] = n
 	c.open = append(c.open, n)
-	c.w.trace(0, "ask", c.conn.s.id, 0, func() string { return c.describe(n) })
+	c.w.emit(0, "ask", c.conn.s.id, 0, func() Step { return c.opStep(n) })
 	c.send(frame(xid, &op))
 	return n
 }
@@ -303,7 +303,7 @@ func (c *client) reply(body []byte) {
 	}
 	c.w.record.Return(n, h.Zxid, res)
 	c.w.note(uint64(c.id)<<32|uint64(h.Xid), uint64(h.Zxid)^uint64(uint32(h.Code)))
-	c.w.trace(0, "answer", c.conn.s.id, 0, func() string { return c.describe(n) })
+	c.w.emit(0, "answer", c.conn.s.id, 0, func() Step { return c.opStep(n) })
 	c.answered(n, &res)
 }
 

@@ -3,12 +3,14 @@ package sim
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 
 	"quoll/log"
 	"quoll/replica"
 	"quoll/tree"
 	"quoll/zab"
+	"quoll/zab/zabtest"
 )
 
 // disk is the task that owns the log, as disk.go of the root.
@@ -50,6 +52,7 @@ func (d *disk) kick() {
 	if len(records) > 0 {
 		fsync := s.w.between(s.w.plan.FsyncUs[0], s.w.plan.FsyncUs[1])
 		us += fsync
+		s.w.emit(s.id, "fsync", 0, 0, func() Step { return Step{Text: "begins, records=" + itoa(int64(len(records)))} })
 		if s.faults.slowDisk > 0 {
 			d.slowUntil = s.w.now + fsync*s.faults.slowDisk
 		}
@@ -123,8 +126,15 @@ func (d *disk) write(after []zab.Envelope, last uint64) bool {
 // told, as the scheduler likes.
 func (d *disk) release(after []zab.Envelope, last uint64) {
 	s := d.s
+	synced := last > d.durable
 	d.durable = max(d.durable, last)
 	s.w.checker.Synced(s.subject, int(last))
+	if synced {
+		s.w.emit(s.id, "durable", 0, 0, func() Step {
+			epoch, z := s.w.checker.Durable(s.subject)
+			return Step{Text: fmt.Sprintf("after fsync: current=%d last=%s", epoch, zabtest.Z(z)), Epoch: uint32(epoch), Zxid: pair(z)}
+		})
+	}
 	s.rehearse()
 	s.w.examine()
 	if last > d.reported {

@@ -70,6 +70,8 @@ func (s *Step) sentence() string {
 		return "is " + s.Text + " leader=" + with
 	case "act":
 		return "*** " + s.Text
+	case "statement":
+		return "> " + s.Text
 	case "violation":
 		return "VIOLATION " + s.Text
 	case "append":

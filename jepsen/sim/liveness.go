@@ -59,7 +59,7 @@ func (w *World) heal() {
 	w.until(w.now + 100_000)
 	w.extendCore()
 	w.after(w.noticeUs(), w.extendCore) // until then a leader may count on servers that are cut off
-	w.trace(0, "act", 0, 0, func() string { return "healed" })
+	w.emit(0, "act", 0, 0, func() Step { return Step{Text: "healed", Type: "healed"} })
 }
 
 // extendCore makes all servers the core when that needs others than those it has: a change of the membership was begun in

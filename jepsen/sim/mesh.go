@@ -99,7 +99,7 @@ func (n *network) transmit(from, to zab.ServerID) {
 		}
 		n.w.messages++
 		number := n.w.messages
-		n.w.trace(from, "tell", to, number, vote.String)
+		n.w.emit(from, "tell", to, number, func() Step { return voteStep(vote) })
 		p.lastVote = max(n.w.now+n.latency(from, to), p.lastVote)
 		n.hear(from, to, p.lastVote, *vote, number)
 		if n.w.chance(n.w.plan.VoteTwice) {

@@ -220,7 +220,7 @@ func (n *network) send(s *server, env zab.Envelope) {
 	}
 	if env.Msg != nil {
 		n.w.messages++
-		n.w.trace(s.id, "send", e.other().s.id, n.w.messages, describe(env))
+		n.w.emit(s.id, "send", e.other().s.id, n.w.messages, func() Step { return messageStep(env.Msg, env.History) })
 		n.coverSend(env)
 		e.queue = append(e.queue, item{msg: env.Msg, number: n.w.messages})
 	}

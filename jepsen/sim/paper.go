@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"strings"
+
 	"quoll/zab"
 	"quoll/zab/zabtest"
 )
@@ -67,4 +69,66 @@ func (s *server) lead(e zab.Epoch, last zab.Zxid) {
 		s.w.reigns[e] = reign{leader: s, at: s.w.now}
 		s.w.paperFault(s.id, s.w.paper.Leads(s.id, e, last))
 	}
+}
+
+// paperActions maps the kind and type of a step to the action of the paper that it belongs to, by
+// the names in Zab.tla, ZooKeeper's transcription of the paper. "initial" marks a step about the
+// epoch's initial history, and "leader" one that only a leader takes.
+var paperActions = map[string]string{
+	"start": "Restart", "role Looking": "Timeout",
+	"role Leading": "UpdateLeader", "role Following": "FollowLeader",
+
+	"send FollowerInfo": "ConnectAndFollowerSendCEPOCH",
+
+	"receive FollowerInfo": "LeaderProcessCEPOCH", "leader append AcceptedEpoch": "LeaderProcessCEPOCH", "send LeaderInfo": "LeaderProcessCEPOCH",
+
+	"receive LeaderInfo": "FollowerProcessNEWEPOCH", "append AcceptedEpoch": "FollowerProcessNEWEPOCH", "send AckEpoch": "FollowerProcessNEWEPOCH",
+
+	"receive AckEpoch": "LeaderProcessACKEPOCH", "leader append CurrentEpoch": "LeaderProcessACKEPOCH",
+	"send Diff": "LeaderProcessACKEPOCH", "send Trunc": "LeaderProcessACKEPOCH", "send Snap": "LeaderProcessACKEPOCH",
+	"send Proposal initial": "LeaderProcessACKEPOCH", "send NewLeader": "LeaderProcessACKEPOCH",
+
+	"receive Diff": "FollowerProcessNEWLEADER", "receive Trunc": "FollowerProcessNEWLEADER", "receive Snap": "FollowerProcessNEWLEADER",
+	"receive Proposal initial": "FollowerProcessNEWLEADER", "receive NewLeader": "FollowerProcessNEWLEADER",
+	"append Truncate": "FollowerProcessNEWLEADER", "append Install": "FollowerProcessNEWLEADER", "append Txn initial": "FollowerProcessNEWLEADER",
+	"append CurrentEpoch": "FollowerProcessNEWLEADER", "send Ack initial": "FollowerProcessNEWLEADER",
+
+	"receive Ack initial": "LeaderProcessACKLD", "leader commit initial": "LeaderProcessACKLD", "leader deliver initial": "LeaderProcessACKLD",
+	"send UpToDate": "LeaderProcessACKLD",
+
+	"receive UpToDate": "FollowerProcessCOMMITLD", "commit initial": "FollowerProcessCOMMITLD", "deliver initial": "FollowerProcessCOMMITLD",
+
+	"leader append Txn": "LeaderProcessRequest",
+	"send Proposal":     "LeaderBroadcastPROPOSE",
+
+	"receive Proposal": "FollowerProcessPROPOSE", "append Txn": "FollowerProcessPROPOSE", "send Ack": "FollowerProcessPROPOSE",
+
+	"receive Ack": "LeaderProcessACK", "leader commit": "LeaderProcessACK", "leader deliver": "LeaderProcessACK", "send Commit": "LeaderProcessACK",
+
+	"receive Commit": "FollowerProcessCOMMIT", "commit": "FollowerProcessCOMMIT", "deliver": "FollowerProcessCOMMIT",
+}
+
+// paperAction returns the action of a step that a server in state z takes, or "" if the paper has
+// no counterpart.
+func paperAction(s *Step, z *zab.Peer) string {
+	key := strings.TrimSpace(s.Kind + " " + s.Type)
+	switch {
+	case z.Role() == zab.Observing: // the paper has no observers
+		return ""
+	case s.Kind == "role" && (z.Role() == zab.Looking || z.Epoch() == 0):
+		return paperActions["role "+s.Role]
+	}
+	keys := []string{key}
+	if s.Zxid[0] < uint64(z.Epoch()) || s.Zxid[1] == 0 { // the Ack of NewLeader has counter 0
+		keys = []string{key + " initial", key}
+	}
+	for _, k := range keys {
+		if action := paperActions["leader "+k]; action != "" && z.Role() == zab.Leading {
+			return action
+		}
+		if action := paperActions[k]; action != "" {
+			return action
+		}
+	}
+	return ""
 }

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"math"
 
@@ -14,6 +15,7 @@ import (
 	"quoll/session"
 	"quoll/tree"
 	"quoll/zab"
+	"quoll/zab/zabtest"
 )
 
 // The life of a process: boot, crash, and the supervisor that starts it again.
@@ -132,12 +134,14 @@ func (s *server) begin(rec *log.Recovery, t *tree.Tree) {
 	}
 	s.knownDurable = durableState{rec.State.CurrentEpoch, rec.State.History.Last()}
 	s.knownDurableBefore, s.leading, s.chosenEpoch = s.knownDurable, false, 0
-	s.coveredIncarnation = 0
+	s.coveredIncarnation, s.shownCommit = 0, rec.State.Snapshot
 	s.led, s.logged, s.committed = 0, rec.State.History.Last(), rec.State.Snapshot
 	s.w.note(uint64(s.id), uint64(s.process), uint64(rec.State.History.Last()))
-	s.w.trace(s.id, "start", 0, 0, func() string {
-		return "accepted=" + itoa(int64(rec.State.AcceptedEpoch)) + " current=" + itoa(int64(rec.State.CurrentEpoch)) +
-			" last=" + rec.State.History.Last().String() + " snapshot=" + rec.State.Snapshot.String() + silent(rec.State.Silent)
+	s.w.emit(s.id, "start", 0, 0, func() Step {
+		st := &rec.State
+		text := fmt.Sprintf("accepted=%d current=%d last=%s snapshot=%s%s",
+			st.AcceptedEpoch, st.CurrentEpoch, zabtest.Z(st.History.Last()), zabtest.Z(st.Snapshot), silent(st.Silent))
+		return Step{Text: text, Epoch: uint32(st.CurrentEpoch), Zxid: pair(st.History.Last())}
 	})
 	s.peer.Clock(s.wallMs())
 	s.peer.Recommit(storage.ReadCommitted(s.mem, dataDir, rec.State.Tail), &s.act)
@@ -211,11 +215,11 @@ func (s *server) crash(power bool) {
 	if !s.up {
 		return
 	}
-	s.w.trace(s.id, "crash", 0, 0, func() string {
+	s.w.emit(s.id, "crash", 0, 0, func() Step {
 		if power {
-			return "power"
+			return Step{Text: "power", Type: "power"}
 		}
-		return "kill"
+		return Step{Text: "kill", Type: "kill"}
 	})
 	if power {
 		s.w.cover.Add("power loss")

@@ -62,6 +62,9 @@ func (p *scenario) do(line string) (err error) {
 	if line, err = p.substitute(uncommented(line)); err != nil || line == "" {
 		return err
 	}
+	if p.w != nil && !p.planned {
+		p.w.emit(0, "statement", 0, 0, func() Step { return Step{Text: line} })
+	}
 	if err = p.dispatch(line); err != nil || p.w == nil {
 		return err
 	}

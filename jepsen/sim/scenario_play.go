@@ -11,7 +11,7 @@ import (
 // Play plays a scenario: a script with one statement per line, in the language of
 // docs/SCENARIOS.md. It returns the script with each statement's outcome on indented lines below
 // it; outcomes that the script already has are replaced. The error is a *Violation or an invalid
-// statement, wrapped with its line number.
+// statement, wrapped with its line number; the transcript then ends at that line.
 //
 // A scenario is a World without random faults: the only ones are those in the script.
 func Play(text string, tracer Tracer) (transcript string, err error) {
@@ -27,6 +27,7 @@ func Play(text string, tracer Tracer) (transcript string, err error) {
 			err = fmt.Errorf("n=%d: %w", n, err)
 		}
 		if err != nil {
+			sc.lines = sc.lines[:len(outcome)]
 			plays, first = nil, n // only this one is of interest
 		}
 		plays = append(plays, outcome)
@@ -97,9 +98,10 @@ func (sc *script) play(p *scenario, n int) (outcomes []string, err error) {
 	at := 0
 	defer func() {
 		if x := recover(); x != nil { // an assertion in the code under test, as a rule
-			err = &Violation{Check: panicked, Text: fmt.Sprintf("%v\n%s", x, stack())}
+			err = &Violation{Check: panicked, Text: fmt.Sprintf("%v\n%s", x, stack()), Explanation: meanings[panicked]}
 		}
 		if err != nil {
+			outcomes = outcomes[:at+1]
 			err = lineError(sc.numbers[at], uncommented(sc.lines[at]), err)
 		}
 	}()

@@ -52,6 +52,7 @@ type server struct {
 	dirty       []*conn
 
 	shown              roleShown    // to traces
+	shownCommit        zab.Zxid     // the same
 	coveredIncarnation uint64       // incarnation whose leader was looked at for coverage
 	led                zab.Epoch    // as the paper's protocol was told
 	leading            bool         // at the end of the last turn
@@ -262,11 +263,11 @@ func (s *server) take(in *input) {
 	w := s.w
 	for _, m := range in.Messages {
 		w.note(uint64(s.id)<<56|uint64(m.Kind)<<48|uint64(in.Link), uint64(m.Zxid)^uint64(m.Commit)<<7)
-		w.trace(s.id, "receive", in.Server, in.number, func() string { return zabtest.Describe(m) })
+		w.emit(s.id, "receive", in.Server, in.number, func() Step { return messageStep(m, zab.Range{}) })
 		w.checker.Heard(s.subject, in.Link, m)
 	}
 	if in.Kind == replica.VoteCame {
-		w.trace(s.id, "hear", in.Server, in.number, in.Vote.String)
+		w.emit(s.id, "hear", in.Server, in.number, func() Step { return voteStep(&in.Vote) })
 	}
 	s.peer.Hear(&in.Input, &s.act)
 	if in.snap != nil {

@@ -1,18 +1,22 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"runtime/debug"
 	"strconv"
 	"strings"
 
+	"quoll/election"
 	"quoll/replica"
 	"quoll/transport/wire"
+	"quoll/tree"
 	"quoll/zab"
 	"quoll/zab/zabtest"
 )
 
-// Step is one event of a run, for transcripts and viewers.
+// Step is one event of a run, for transcripts and viewers. docs/TRACES.md says which fields each
+// kind of step has.
 type Step struct {
 	At     int64  `json:"at_us"`
 	Server int    `json:"server,omitempty"` // 0 for a client or a global event
@@ -20,19 +24,45 @@ type Step struct {
 	Peer   int    `json:"peer,omitempty"`   // the message's other endpoint
 	Number int64  `json:"number,omitempty"` // pairs a message's send with its receive
 	Text   string `json:"text,omitempty"`
+
+	Type   string `json:"type,omitempty"`   // of the message, record, operation, fault or check
+	Action string `json:"action,omitempty"` // the action of the Zab paper that the step belongs to
+
+	// Zxids are pairs of epoch and counter.
+	Zxid   [2]uint64 `json:"zxid,omitzero"`
+	First  [2]uint64 `json:"first,omitzero"` // of a batch, which ends at Zxid
+	Commit [2]uint64 `json:"commit,omitzero"`
+
+	Epoch     uint32 `json:"epoch,omitempty"`
+	Round     uint64 `json:"round,omitempty"` // of an election or a ping
+	Candidate int    `json:"candidate,omitempty"`
+	Role      string `json:"role,omitempty"`
+	Phase     string `json:"phase,omitempty"`
+	Client    string `json:"client,omitempty"`
+	Xid       int32  `json:"xid,omitempty"`
+	Path      string `json:"path,omitempty"`
+	Code      string `json:"code,omitempty"`
 }
 
 // Tracer receives every step, in order.
 type Tracer interface{ Step(s Step) }
 
-// trace tells the tracer, if there is one. text is called only then.
-func (w *World) trace(server zab.ServerID, kind string, peer zab.ServerID, number int64, text func() string) {
-	if w.tracer != nil {
-		w.tracer.Step(Step{At: w.now, Server: int(server), Kind: kind, Peer: int(peer), Number: number, Text: text()})
+// emit passes a step to the tracer. details is called only if there is one.
+func (w *World) emit(server zab.ServerID, kind string, peer zab.ServerID, number int64, details func() Step) {
+	if w.tracer == nil {
+		return
 	}
+	s := details()
+	s.At, s.Server, s.Kind, s.Peer, s.Number = w.now, int(server), kind, int(peer), number
+	if server != 0 && w.server(server).up && w.server(server).peer != nil {
+		s.Action = paperAction(&s, w.server(server).peer.Zab())
+	}
+	w.tracer.Step(s)
 }
 
-// traceTurn tells what a turn asked for.
+func pair(z zab.Zxid) [2]uint64 { return [2]uint64{uint64(z.Epoch()), z.Counter()} }
+
+// traceTurn reports what a turn decided.
 func (s *server) traceTurn(a *replica.Actions) {
 	w := s.w
 	z := s.peer.Zab()
@@ -42,29 +72,39 @@ func (s *server) traceTurn(a *replica.Actions) {
 		}
 		s.shown = role
 		w.note(uint64(s.id), uint64(role.role), uint64(role.phase), uint64(role.epoch))
-		w.trace(s.id, "role", z.Leader(), 0, func() string {
-			return fmt.Sprintf("%v/%v epoch=%d", role.role, role.phase, role.epoch)
+		w.emit(s.id, "role", z.Leader(), 0, func() Step {
+			text := fmt.Sprintf("%v/%v epoch=%d", role.role, role.phase, role.epoch)
+			return Step{Text: text, Role: role.role.String(), Phase: role.phase.String(), Epoch: uint32(role.epoch)}
 		})
-	}
-	for i := range a.Violations {
-		v := &a.Violations[i]
-		w.trace(s.id, "refuse", 0, 0, func() string { return v.Kind.String() + ": " + v.Text })
 	}
 	if w.tracer == nil {
 		return
 	}
-	for i := range a.Persist {
-		w.trace(s.id, "append", 0, 0, func() string { return zabtest.DescribeRecord(a.Persist[i]) })
+	for _, v := range a.Violations {
+		w.emit(s.id, "refuse", 0, 0, func() Step {
+			if !v.Kind.Valid() { // a timeout
+				return Step{Text: v.Text}
+			}
+			return Step{Text: v.Kind.String() + ": " + v.Text, Type: v.Kind.String()}
+		})
+	}
+	for _, r := range a.Persist {
+		w.emit(s.id, "append", 0, 0, func() Step { return recordStep(r) })
+	}
+	if c := z.Committed(); c != s.shownCommit {
+		if s.shownCommit = c; c != 0 {
+			w.emit(s.id, "commit", 0, 0, func() Step { return Step{Text: "up to " + zabtest.Z(c), Zxid: pair(c)} })
+		}
 	}
 	if a.Install != 0 {
-		w.trace(s.id, "install", 0, 0, a.Install.String)
+		w.emit(s.id, "install", 0, 0, func() Step { return Step{Text: "snapshot " + zabtest.Z(a.Install), Zxid: pair(a.Install)} })
 	}
-	for i := range a.Deliver {
-		w.trace(s.id, "deliver", 0, 0, func() string { return zabtest.Z(a.Deliver[i].Zxid) })
+	for _, t := range a.Deliver {
+		w.emit(s.id, "deliver", 0, 0, func() Step { return Step{Text: zabtest.Z(t.Zxid) + " " + describeTxn(t.Data), Zxid: pair(t.Zxid)} })
 	}
 }
 
-// roleShown is what was told of a server last.
+// roleShown is what was last reported of a server.
 type roleShown struct {
 	role        zab.Role
 	phase       zab.Phase
@@ -73,32 +113,87 @@ type roleShown struct {
 	incarnation uint64
 }
 
-// describe returns a message for a trace.
-func describe(env zab.Envelope) func() string {
-	return func() string {
-		text := zabtest.Describe(env.Msg)
-		if env.History.To != 0 {
-			text += fmt.Sprintf(" then (%s, %s] from the log", zabtest.Z(env.History.From), zabtest.Z(env.History.To))
-		}
-		return text
+func recordStep(r zab.Record) Step {
+	s := Step{Type: r.Kind.String(), Zxid: pair(r.Zxid), Epoch: uint32(r.Epoch)}
+	if r.Kind == zab.RecordTxn {
+		s.Text = zabtest.Z(r.Zxid) + " " + describeTxn(r.Data)
+	} else {
+		s.Text = zabtest.DescribeRecord(r)
 	}
+	return s
 }
 
-// describe returns an operation for a trace.
-func (c *client) describe(op int) string {
+// messageStep describes a message, and the range of the log that follows it, if any.
+func messageStep(m *zab.Message, history zab.Range) Step {
+	s := Step{
+		Text: zabtest.Describe(m), Type: m.Kind.String(),
+		Epoch: uint32(m.Epoch), Zxid: pair(m.Zxid), Commit: pair(m.Commit), Round: m.Seq,
+	}
+	if n := len(m.Txns); n > 0 {
+		s.First, s.Zxid = pair(m.Txns[0].Zxid), pair(m.Txns[n-1].Zxid)
+	}
+	if history.To != 0 {
+		s.Text += fmt.Sprintf(" then (%s, %s] from the log", zabtest.Z(history.From), zabtest.Z(history.To))
+	}
+	return s
+}
+
+func voteStep(n *election.Notification) Step {
+	v := n.Vote
+	text := fmt.Sprintf("%v round=%d no vote", n.State, n.Round)
+	if v.Leader != 0 {
+		text = fmt.Sprintf("%v round=%d vote=%s epoch=%d last=%s", n.State, n.Round, zabtest.Name(v.Leader), v.Epoch, zabtest.Z(v.Zxid))
+	}
+	return Step{Text: text, Type: n.State.String(), Round: n.Round, Candidate: int(v.Leader), Epoch: uint32(v.Epoch), Zxid: pair(v.Zxid)}
+}
+
+// opStep describes a client's operation, with its result if that is known.
+func (c *client) opStep(op int) Step {
 	o := &c.w.record.Ops[op]
-	text := fmt.Sprintf("client %d xid=%d %v %s", c.id, o.Xid, o.Op.Kind, o.Op.Path)
-	if o.Op.Kind == wire.OpMulti {
-		parts := make([]string, len(o.Op.Ops))
-		for i := range o.Op.Ops {
-			parts[i] = fmt.Sprintf(" %v %s", o.Op.Ops[i].Kind, o.Op.Ops[i].Path)
-		}
-		text += strings.Join(parts, "")
+	s := Step{Client: c.name(), Xid: int32(o.Xid), Type: o.Op.Kind.String(), Path: o.Op.Path}
+	s.Text = fmt.Sprintf("%s xid=%d %v %s", s.Client, o.Xid, o.Op.Kind, o.Op.Path)
+	for i := range o.Op.Ops {
+		s.Text += fmt.Sprintf(" %v %s", o.Op.Ops[i].Kind, o.Op.Ops[i].Path)
 	}
 	if o.Known() {
-		text += fmt.Sprintf(" -> %s zxid=%s %s", o.Result.Code.Name(), zabtest.Z(zab.Zxid(o.Zxid)), o.Result.Path)
+		s.Code, s.Zxid = o.Result.Code.Name(), pair(zab.Zxid(o.Zxid))
+		s.Text += fmt.Sprintf(" -> %s zxid=%s %s", s.Code, zabtest.Z(zab.Zxid(o.Zxid)), o.Result.Path)
 	}
-	return text
+	return s
+}
+
+// txnVerbs names operations as scenarios do, where that differs from the protocol.
+var txnVerbs = map[wire.Op]string{
+	wire.OpCreate2: "create", wire.OpSetData: "set", wire.OpCreateSession: "open session", wire.OpCloseSession: "close session",
+}
+
+// describeTxn returns a transaction in the words of a scenario, such as `set /a "x"`.
+func describeTxn(data []byte) string {
+	if _, ok := tree.MembershipOf(data); ok {
+		return "set the membership"
+	}
+	var parts []string
+	h, err := tree.DescribeTxn(data, func(o *tree.TxnOp) {
+		text := cmp.Or(txnVerbs[o.Op], o.Op.String())
+		if len(o.Path) > 0 {
+			text += " " + string(o.Path)
+		}
+		if len(o.Data) > 0 {
+			text += fmt.Sprintf(" %q", brief(o.Data))
+		}
+		if o.Code != wire.OK {
+			text += " fails with " + o.Code.Name()
+		}
+		parts = append(parts, text)
+	})
+	text := strings.Join(parts, "; ")
+	switch {
+	case err != nil:
+		return fmt.Sprintf("%d bytes that are not a transaction", len(data))
+	case h.Op == wire.OpCreateSession, h.Op == wire.OpCloseSession:
+		text += fmt.Sprintf(" (%#x)", h.Session)
+	}
+	return short(text)
 }
 
 func itoa(n int64) string { return strconv.FormatInt(n, 10) }

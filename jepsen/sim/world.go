@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 
 	"quoll/jepsen/history"
 	"quoll/jepsen/model"
@@ -64,10 +65,22 @@ type Violation struct {
 	Text   string `json:"text"`
 	At     int64  `json:"at_us"`
 	Server int    `json:"server,omitempty"`
+
+	// Explanation says in a plain sentence what went wrong.
+	Explanation string `json:"explanation,omitempty"`
 }
 
 // Error implements error.
 func (v *Violation) Error() string { return v.Check + ": " + v.Text }
+
+// Describe returns the violation for a reader: its explanation, then the check's own finding.
+func (v *Violation) Describe() string {
+	where := ""
+	if v.Server != 0 {
+		where = " on server " + name(v.Server)
+	}
+	return fmt.Sprintf("%s\n%s%s at %.3f s: %s", v.Explanation, v.Check, where, float64(v.At)/1e6, strings.TrimSpace(v.Text))
+}
 
 // Result is the outcome of a run.
 type Result struct {
@@ -205,8 +218,10 @@ func (w *World) fail(check string, server zab.ServerID, format string, args ...a
 	if w.broken != nil || !w.plan.checks(check) {
 		return
 	}
-	w.broken = &Violation{Check: check, Text: fmt.Sprintf(format, args...), At: w.now, Server: int(server)}
-	w.trace(server, "violation", 0, 0, func() string { return w.broken.Error() })
+	w.broken = &Violation{Check: check, Text: fmt.Sprintf(format, args...), At: w.now, Server: int(server), Explanation: w.explain(check)}
+	w.emit(server, "violation", 0, 0, func() Step {
+		return Step{Text: w.broken.Error() + "\n" + w.broken.Explanation, Type: check}
+	})
 }
 
 func (w *World) panicked(p any) {

@@ -189,13 +189,15 @@ type simFailure struct {
 	Seeds  uint64 `json:"seeds"` // run up to this one
 	Commit string `json:"commit"`
 	Replay string `json:"replay"`
+
+	Explanation string `json:"explanation"`
 }
 
 // violation reports a failure and how to reproduce it.
 func (r *simReport) violation(f *sim.Failure, seeds uint64, planFile string) {
 	v, replay := f.Violation, r.replay(f.Plan.Seed, planFile)
 	if r.simCmd.JSON {
-		r.jsonLine(simFailure{f.Plan.Seed, v.Check, v.Text, v.At, seeds, cli.Commit(), replay})
+		r.jsonLine(simFailure{f.Plan.Seed, v.Check, v.Text, v.At, seeds, cli.Commit(), replay, v.Explanation})
 		return
 	}
 	r.clearLine()
@@ -204,7 +206,7 @@ func (r *simReport) violation(f *sim.Failure, seeds uint64, planFile string) {
 		where = fmt.Sprintf(" at server %c", 'A'+v.Server-1)
 	}
 	r.print("FAILED seed %d: %s after %.3f s of virtual time%s\n  %s\n  commit: %s\n  replay: %s\n",
-		f.Plan.Seed, v.Check, float64(v.At)/1e6, where, strings.ReplaceAll(strings.TrimSpace(v.Text), "\n", "\n  "), cli.Commit(), replay)
+		f.Plan.Seed, v.Check, float64(v.At)/1e6, where, strings.ReplaceAll(strings.TrimSpace(v.Text)+"\n"+v.Explanation, "\n", "\n  "), cli.Commit(), replay)
 }
 
 // progress periodically prints the progress of a batch.

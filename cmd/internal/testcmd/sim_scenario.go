@@ -53,7 +53,8 @@ func (r *simReport) play(script string) error {
 	if err := interruptible(r.Ctx, func() { outcomes, failure = sim.Play(script, tracer) }); err != nil {
 		return err
 	}
-	if v := (*sim.Violation)(nil); failure != nil && !errors.As(failure, &v) && len(recording.Steps) == 0 && !strings.Contains(outcomes, "\n  ") {
+	var v *sim.Violation
+	if failure != nil && !errors.As(failure, &v) && len(recording.Steps) == 0 && !strings.Contains(outcomes, "\n  ") {
 		return failure // nothing has happened yet
 	}
 	if r.Trace {
@@ -66,6 +67,9 @@ func (r *simReport) play(script string) error {
 		}
 	}
 	r.print("%s", outcomes)
+	if v != nil {
+		r.print("  FAILED: %s\n", strings.ReplaceAll(v.Describe(), "\n", "\n  "))
+	}
 	return errors.Join(failure, r.failed)
 }
 

@@ -1,0 +1,111 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+
+	"quoll/transport/wire"
+	"quoll/zab"
+	"quoll/zab/zabtest"
+)
+
+// meanings says in one sentence what the failure of each check means.
+var meanings = map[string]string{
+	"I-EPOCH":     "A server's epochs went backwards, or it entered an epoch that it had not promised.",
+	"I-PROMISE":   "A server made a promise that is not on its disk, so after a crash it could promise the same epoch to another leader.",
+	"I-LEAD1":     "Two servers lead the same epoch, so they can give the same zxid to different writes.",
+	"I-LEAD2":     "An epoch was led twice, so the same zxid can name two different writes.",
+	"I-UNIQ":      "One zxid names two different transactions, or was assigned by a server that does not lead its epoch.",
+	"I-PROPEST":   "A leader proposed a write before a quorum had accepted it as leader.",
+	"I-CHAIN":     "A log has a gap or a duplicate.",
+	"I-MATCH":     "Two logs share a zxid but differ before it.",
+	"I-INTEGRITY": "A server holds a transaction that no leader proposed.",
+	"I-PREFIX":    "A server applied transactions that are not the committed ones in their order.",
+	"I-LPO":       "A server applied a leader's writes out of order, or skipped one.",
+	"I-GPO":       "A server applied a write of an older epoch after one of a newer epoch.",
+	"I-PI":        "A leader began to serve without a write that some server has already applied.",
+	"I-LC":        "A leader lacks a write that an earlier epoch committed, so that write is lost.",
+	"I-DUR":       "A committed write is on too few disks to survive the next election.",
+	"I-ACKNL":     "A follower confirmed its new leader before the leader's history was on its disk.",
+	"I-ACK":       "A server acknowledged a write that is not on its disk, so a power loss could erase a committed write.",
+	"I-COMMITQ":   "A server treats something as committed that no quorum has on disk.",
+	"I-APPLY":     "A server applied a write that is not yet both committed and on its own disk.",
+	"I-TRUNC":     "A server discarded a committed write.",
+	"I-CEHIST":    "A server claims an epoch whose history it does not have, so it could win an election without committed writes.",
+	"I-PS":        "A follower counts as synchronized although its log differs from its leader's.",
+	"I-SNAP":      "A snapshot is not the committed state at its zxid.",
+	"I-RECOVER":   "After a restart, a server does not find what it had made durable.",
+	"I-ZXIDREAL":  "A server reported a position that is not the end of its durable log, which can elect the wrong leader.",
+	"I-CONN":      "A message was sent at a point of the protocol where it is not allowed.",
+	"I-INC":       "A server still acted in a role that it had left.",
+	"I-BUDGET":    "A queue or a message grew beyond its limit.",
+	"I-TREE":      "A server's znodes differ from what the committed writes produce.",
+	"I-WISH":      "The membership changed although no operator asked for it.",
+	"I-JOINT":     "A membership change bypassed the previous voters, so two quorums might not overlap.",
+	"T1":          "Two conflicting histories were both committed, so one of them loses writes.",
+	"T2":          "A server's committed or applied position went backwards.",
+	"T3":          "A log became shorter without a truncation or a snapshot.",
+	"T4":          "A server changed its epoch outside discovery and synchronization.",
+	"T5":          "A serving leader changed its log other than by appending the next zxid.",
+	"T6":          "A server changed its role or phase in a way that the protocol does not allow.",
+	"T7":          "A server responded to a client before it was synchronized with a leader.",
+	"REFINE":      "A server took a step that the protocol in the Zab paper does not allow.",
+	"R10":         "A server accepted an incomplete snapshot.",
+	"R20":         "The log failed although its disk did not.",
+
+	"C-LINW":    "No single order of the operations explains what the clients saw.",
+	"C-DUR":     "A client was told one result for a write, but the committed history lacks the write or has another result.",
+	"C-ONCE":    "A request took effect twice, or a write appeared that no client sent.",
+	"C-ZXIDORD": "A write that finished before another began was ordered after it.",
+	"C-FIFO":    "A session's requests took effect, or were answered, out of order.",
+	"C-RYW":     "A client did not see its own write.",
+	"C-MONO":    "A client saw an older state after a newer one.",
+	"C-READ":    "A read returned data that the tree did not hold at that zxid.",
+	"C-SYNC":    "A read after a sync missed a write that had completed before the sync.",
+	"C-WATCH1":  "A client saw a change before the watch event for it.",
+	"C-WATCH2":  "A client received a watch event for no change, or twice for one watch.",
+	"C-WATCH3":  "A watched znode changed, but the client received no event.",
+	"C-SESS":    "A session ended too early, or was used after its end.",
+	"C-EPHLIFE": "An ephemeral znode or its session did not live for as long as promised.",
+	"C-SEQ":     "The same sequential name was given out twice.",
+	"C-MULTI":   "A multi took effect only in part.",
+	"C-LOCK":    "Two conflicting writes both succeeded, so two clients could hold the same lock.",
+	"C-HOLD":    "A session ended while its client still believed that it was connected, so two clients could hold the same lock.",
+
+	"L-JOIN":       "After the faults ended, the servers did not settle on one leader.",
+	"L-LEADER":     "The ensemble lost its leader although no fault remained.",
+	"L-OPS":        "After the faults ended, a request got no response.",
+	"L-CONV":       "After the faults ended, a server did not catch up.",
+	"L-SESS":       "An abandoned session did not expire, or a live one did.",
+	"L-NOLIVELOCK": "A server's event loop never finished a turn.",
+	"L-FLOW":       "One slow voter slowed down a quorum that did not need it.",
+	"L-MEM":        "Work remained in a server's queues after every request had its response.",
+	panicked:       "A server stopped because one of its own assertions failed.",
+	Hang:           "The simulation looped without advancing its clock.",
+}
+
+// lostWritePrefix starts the explanation of a violation that loses an acknowledged write.
+const lostWritePrefix = "Lost write: "
+
+// explain returns the Explanation of a violation that is found now. If a new leader lacks a write
+// that a client saw succeed, it names that write.
+func (w *World) explain(check string) string {
+	if check != "I-LC" {
+		return meanings[check]
+	}
+	for _, s := range w.servers {
+		if !s.up || s.peer == nil || !s.peer.Leads() || s.peer.Zab().Phase() != zab.Synchronization {
+			continue
+		}
+		z := s.peer.Zab()
+		for i := range slices.Backward(w.record.Ops) {
+			o := &w.record.Ops[i]
+			at := zab.Zxid(o.Zxid)
+			if o.Known() && o.Op.IsWrite() && o.Result.Code == wire.OK && at > z.LastLogged() && at.Epoch() < z.Epoch() {
+				return fmt.Sprintf(lostWritePrefix+"%s was told that %s succeeded as %s, but %s was then elected for epoch %d with a log that ends at %s.",
+					w.clients[o.Client].name(), describeTxn(w.checker.Data(at)), zabtest.Z(at), zabtest.Name(s.id), z.Epoch(), zabtest.Z(z.LastLogged()))
+			}
+		}
+	}
+	return meanings[check]
+}
