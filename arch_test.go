@@ -94,7 +94,7 @@ var layers = []layer{
 		"transport/wire", false},
 	{"cmd/internal/recipecmd", "client client/recipe cmd/internal/cli cmd/internal/supervise transport/client", false},
 	{"cmd/internal/servecmd", ". cmd/internal/cli config internal/atomicfile jepsen/cluster secure transport/admin transport/backup zab", false},
-	{"cmd/internal/testcmd", "cmd/internal/cli cmd/internal/compare cmd/internal/idle cmd/internal/load cmd/internal/measure " +
+	{"cmd/internal/testcmd", "cmd/internal/sweep cmd/internal/cli cmd/internal/compare cmd/internal/idle cmd/internal/load cmd/internal/measure " +
 		"cmd/internal/null internal/linear internal/verdict jepsen/campaign jepsen/driver jepsen/nemesis jepsen/report jepsen/sim jepsen/workload transport/client", false},
 	{"cmd/internal/znodecmd", "cmd/internal/cli cmd/internal/recipecmd properties restore transport/admin transport/jute tree zab transport/client transport/wire", false},
 
@@ -110,6 +110,7 @@ var layers = []layer{
 	{"cmd/internal/null", "transport/jute transport/wire zab", false},
 	{"cmd/internal/operator", "", false},
 	{"cmd/internal/supervise", "", false},
+	{"cmd/internal/sweep", "jepsen/sim", false},
 	{"cmd/internal/table", "cmd/internal/measure", false},
 	{"cmd/internal/top", "transport/fourletter", true},
 
@@ -221,6 +222,9 @@ func (a *architecture) check(file string, source []byte) {
 		if fault := l.judge(name); fault != "" {
 			a.fault(file, fault, name)
 		}
+	}
+	if strings.Contains(string(source), ".WithQuorumSizes(") && l.files != "jepsen/sim" {
+		a.fault(file, "sets quorum sizes, which only the simulator may do")
 	}
 	if !l.pure {
 		return

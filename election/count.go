@@ -21,7 +21,7 @@ func (e *Election) elected() bool {
 			e.supporters.Add(id)
 		}
 	}
-	return e.supporters.Has(e.vote.Leader) && e.cfg.Ensemble.Quorum(e.supporters)
+	return e.supporters.Has(e.vote.Leader) && e.cfg.Ensemble.Elects(e.supporters)
 }
 
 // agrees reports whether id holds the same vote as this server in this round. If id has already
@@ -173,7 +173,7 @@ func (e *Election) leaderOf(ens *zab.Ensemble) zab.ServerID {
 				have.Add(id)
 			}
 		}
-		if ens.Quorum(have) {
+		if ens.Quorum(have) || ens.Elects(have) { // they differ only in simulations
 			return leader
 		}
 	}
@@ -216,7 +216,7 @@ func (e *Election) lostSupport(from zab.ServerID, n Notification) bool {
 	case n.State == Following:
 		e.supporters.Add(from)
 	}
-	return !e.cfg.Ensemble.Quorum(e.supporters)
+	return !e.cfg.Ensemble.Elects(e.supporters)
 }
 
 // votesOtherwise reports whether the sender of n no longer supports the decision: it has a better
@@ -245,7 +245,7 @@ func (e *Election) Linked(links zab.Set, out *Out) {
 			e.supporters.Remove(id)
 		}
 	}
-	if !e.cfg.Ensemble.Quorum(e.supporters) {
+	if !e.cfg.Ensemble.Elects(e.supporters) {
 		out.Deserted = true
 	}
 }

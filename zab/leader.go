@@ -190,7 +190,7 @@ func (p *Peer) admit(ln *learner, m *Message, out *Actions) bool {
 // same epoch.
 func (p *Peer) tryEpoch(out *Actions) {
 	l := p.asLeader
-	if p.epoch != 0 || !p.Ensemble().Quorum(l.infos) || p.waitsForVoters() {
+	if p.epoch != 0 || !p.Ensemble().Elects(l.infos) || p.waitsForVoters() {
 		return
 	}
 	if l.highest >= MaxEpoch {
@@ -340,7 +340,7 @@ func (p *Peer) tryInitial(out *Actions) {
 		return
 	}
 	l.epochAcks.Add(p.cfg.ID)
-	if !p.Ensemble().Quorum(l.epochAcks) || p.awaitsBetterData() || p.mustYield() {
+	if !p.Ensemble().Elects(l.epochAcks) || p.awaitsBetterData() || p.mustYield() {
 		return
 	}
 	p.phase = Synchronization

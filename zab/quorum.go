@@ -44,6 +44,8 @@ type Ensemble struct {
 	electable    Set
 	groups       []voterGroup // groups with a nonzero weight; nil under majority quorums
 	hierarchical bool
+	minority     int // the most voters that are not a quorum, unless hierarchical
+	electionSize int // set only by WithQuorumSizes
 
 	old, next *Ensemble // the halves of a joint membership (joint.go), otherwise nil
 }
@@ -84,6 +86,7 @@ func NewEnsemble(cfg EnsembleConfig) (*Ensemble, error) {
 			e.electable.Add(m.ID)
 		}
 	}
+	e.minority = len(e.voters) / 2
 	return e, nil
 }
 
@@ -183,7 +186,7 @@ func (e *Ensemble) Quorum(s Set) bool {
 		return e.old.Quorum(s) && e.next.Quorum(s)
 	}
 	if !e.hierarchical {
-		return 2*s.intersect(e.voterSet).Len() > len(e.voters)
+		return s.intersect(e.voterSet).Len() > e.minority
 	}
 	satisfied := 0
 	for i := range e.groups {
@@ -199,6 +202,32 @@ func (e *Ensemble) Quorum(s Set) bool {
 		}
 	}
 	return 2*satisfied > len(e.groups)
+}
+
+// Elects reports whether s is enough to elect a leader and promise it an epoch. It is the same as
+// Quorum, except after WithQuorumSizes.
+func (e *Ensemble) Elects(s Set) bool {
+	if e.electionSize == 0 {
+		return e.Quorum(s)
+	}
+	return s.intersect(e.voterSet).Len() >= e.electionSize
+}
+
+// WithQuorumSizes returns a copy of a majority ensemble in which Elects needs election voters and
+// Quorum needs commit voters. It exists for simulated experiments: sizes that do not intersect lose
+// writes, and neither the configuration, the log nor the digests can represent them.
+func (e *Ensemble) WithQuorumSizes(election, commit int) *Ensemble {
+	sized := *e
+	sized.electionSize, sized.minority = election, commit-1
+	return &sized
+}
+
+// QuorumSizes returns the arguments of WithQuorumSizes, or zeros for any other ensemble.
+func (e *Ensemble) QuorumSizes() (election, commit int) {
+	if e.electionSize == 0 {
+		return 0, 0
+	}
+	return e.electionSize, e.minority + 1
 }
 
 // Voters returns the voters in sorted order. The caller must not modify the slice.

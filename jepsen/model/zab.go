@@ -214,9 +214,9 @@ func (m *Zab) Leads(id zab.ServerID, e zab.Epoch, last zab.Zxid) error {
 		return refuse(leadNew)
 	case m.fails(leadOnce, ep.led == 0):
 		return refuse(leadOnce)
-	case m.fails(leadQuorum, zabtest.Quorum(s.history.last().members, promised)):
+	case m.fails(leadQuorum, zabtest.Elects(s.history.last().members, promised)):
 		return refuse(leadQuorum)
-	case m.fails(leadRecent, older == promised || zabtest.Quorum(s.history.last().members, older)):
+	case m.fails(leadRecent, older == promised || zabtest.Elects(s.history.last().members, older)):
 		return refuse(leadRecent)
 	case m.fails(leadHistory, s.history.last().Zxid == last):
 		return refuse(leadHistory)

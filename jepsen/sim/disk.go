@@ -51,6 +51,9 @@ func (d *disk) kick() {
 	d.slowUntil = 0
 	if len(records) > 0 {
 		fsync := s.w.between(s.w.plan.FsyncUs[0], s.w.plan.FsyncUs[1])
+		if s.fsync != nil {
+			fsync = s.fsync.draw(s.w)
+		}
 		us += fsync
 		s.w.emit(s.id, "fsync", 0, 0, func() Step { return Step{Text: "begins, records=" + itoa(int64(len(records)))} })
 		if s.faults.slowDisk > 0 {

@@ -84,15 +84,8 @@ var meanings = map[string]string{
 	Hang:           "The simulation looped without advancing its clock.",
 }
 
-// lostWritePrefix starts the explanation of a violation that loses an acknowledged write.
-const lostWritePrefix = "Lost write: "
-
-// explain returns the Explanation of a violation that is found now. If a new leader lacks a write
-// that a client saw succeed, it names that write.
-func (w *World) explain(check string) string {
-	if check != "I-LC" {
-		return meanings[check]
-	}
+// lostWrite describes a write that a client saw succeed and that a new leader lacks, or returns "".
+func (w *World) lostWrite() string {
 	for _, s := range w.servers {
 		if !s.up || s.peer == nil || !s.peer.Leads() || s.peer.Zab().Phase() != zab.Synchronization {
 			continue
@@ -102,10 +95,10 @@ func (w *World) explain(check string) string {
 			o := &w.record.Ops[i]
 			at := zab.Zxid(o.Zxid)
 			if o.Known() && o.Op.IsWrite() && o.Result.Code == wire.OK && at > z.LastLogged() && at.Epoch() < z.Epoch() {
-				return fmt.Sprintf(lostWritePrefix+"%s was told that %s succeeded as %s, but %s was then elected for epoch %d with a log that ends at %s.",
+				return fmt.Sprintf("Lost write: %s was told that %s succeeded as %s, but %s was then elected for epoch %d with a log that ends at %s.",
 					w.clients[o.Client].name(), describeTxn(w.checker.Data(at)), zabtest.Z(at), zabtest.Name(s.id), z.Epoch(), zabtest.Z(z.LastLogged()))
 			}
 		}
 	}
-	return meanings[check]
+	return ""
 }

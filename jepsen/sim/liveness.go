@@ -375,7 +375,7 @@ func (w *World) sessionsEnd() bool {
 // due, and a quorum writes the end down.
 func (w *World) expiryUs() int64 {
 	p := &w.plan
-	return int64(6*p.ReportTicks+10)*p.TickUs + 10*(p.FsyncUs[1]+p.LatencyUs[1]+p.BusyUs)
+	return int64(6*p.ReportTicks+10)*p.TickUs + 10*(p.FsyncUs[1]+p.LatencyUs[1]+p.BusyUs+2*w.slowestUs)
 }
 
 // treesEqual reports whether all of the core show all that is committed.

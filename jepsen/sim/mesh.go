@@ -99,6 +99,7 @@ func (n *network) transmit(from, to zab.ServerID) {
 		}
 		n.w.messages++
 		number := n.w.messages
+		n.w.meter.sent(s, "Vote", messageBytes)
 		n.w.emit(from, "tell", to, number, func() Step { return voteStep(vote) })
 		p.lastVote = max(n.w.now+n.latency(from, to), p.lastVote)
 		n.hear(from, to, p.lastVote, *vote, number)

@@ -19,11 +19,13 @@ type network struct {
 // way is one direction between two servers.
 type way struct {
 	lanes     [2]lane
-	deaf      int   // notifications are lost, links live
-	slow      int64 // µs more than usual
-	slowTo    int64 // until
-	lateUntil int64 // until when a fault has held something up on the links
-	connected bool  // the receiver takes the sender for connected
+	delay     *delay // nil unless a scenario sets it
+	pipe      *pipe  // the same
+	deaf      int    // notifications are lost, links live
+	slow      int64  // µs more than usual
+	slowTo    int64  // until
+	lateUntil int64  // until when a fault has held something up on the links
+	connected bool   // the receiver takes the sender for connected
 	meshDue   bool
 	stale     bool                   // of a process that is gone
 	last      *election.Notification // sent again on a new connection
@@ -93,6 +95,9 @@ func (n *network) apart(l *link, until int64) {
 func (n *network) latency(from, to zab.ServerID) int64 {
 	w := n.w
 	us := w.between(w.plan.LatencyUs[0], w.plan.LatencyUs[1])
+	if d := n.way(from, to).delay; d != nil {
+		us = d.draw(w)
+	}
 	if w.chance(w.plan.Hiccups) {
 		us += w.between(0, 50*w.plan.LatencyUs[1])
 		n.way(from, to).late(w.now + us)
@@ -255,7 +260,7 @@ func (n *network) arrival(e *end) int64 {
 // put has a message arrive at the other side, behind everything before it.
 func (n *network) put(e *end, m *zab.Message, number int64) {
 	o := e.other()
-	at := n.arrival(e)
+	at := n.carry(e, m.Kind, wireBytes(m))
 	e.lastAt = at
 	own := *m // the receiver owns it
 	n.arrive(linkLane, e.s.id, o.s.id, at, func() {
@@ -349,7 +354,7 @@ func (n *network) half(o *end, z zab.Zxid, file []byte) {
 // snapshotArrives stores it on the other side, off its loop, then tells the loop.
 func (n *network) snapshotArrives(e *end, it item, file []byte) {
 	o := e.other()
-	at := n.arrival(e)
+	at := n.carry(e, zab.Snap, len(file))
 	e.lastAt = at + o.s.busy(linkTask)
 	n.arrive(linkLane, e.s.id, o.s.id, at, func() {
 		if !o.receives() {

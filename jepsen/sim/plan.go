@@ -70,6 +70,8 @@ type Plan struct {
 	// Checks restricts the run to the named checks; nil means all. The check closest to a bug
 	// usually fails first, so this shows which other checks would catch it.
 	Checks []string `json:"checks,omitempty"`
+
+	electionQuorum, commitQuorum int // set only by scenarios; 0 means majorities
 }
 
 func (p *Plan) checks(check string) bool { return p.Checks == nil || slices.Contains(p.Checks, check) }
@@ -100,6 +102,9 @@ func (p *Plan) ensemble() zab.EnsembleConfig {
 		}
 	}
 	if len(p.Weights) > 0 {
+		if !p.Groups {
+			cfg.Groups = map[int][]zab.ServerID{1: cfg.Voters}
+		}
 		cfg.Weights = map[zab.ServerID]int{}
 		for i, id := range cfg.Voters {
 			cfg.Weights[id] = p.Weights[i%len(p.Weights)]

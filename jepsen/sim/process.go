@@ -54,6 +54,9 @@ func (s *server) peerConfig() replica.Config {
 		c.ReaderTicks = math.MaxInt32 // enables Recommit; no simulated client accepts a read-only server
 	}
 	s.config.read(&c)
+	if p.commitQuorum > 0 { // the log cannot hold quorum sizes, so the membership is static
+		c.Ensemble, c.Servers = s.w.checker.Founders, nil
+	}
 	return c
 }
 

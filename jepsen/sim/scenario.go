@@ -23,6 +23,12 @@ type scenario struct {
 	planned  bool            // the world follows a plan
 	ended    bool            // converge has run
 
+	// Experiments.
+	regions   []region
+	metrics   []Metric
+	loadBytes int64 // that load clients have written, times the servers
+	overload  error // set when they reach a limit
+
 	// The outcome of the command.
 	output   []string
 	repeated string // what was said last
@@ -74,7 +80,7 @@ func (p *scenario) do(line string) (err error) {
 	if p.w.broken != nil {
 		return p.w.broken
 	}
-	return nil
+	return p.overload
 }
 
 // dispatch parses a line and calls its handler.
@@ -123,14 +129,18 @@ func (p *scenario) build(c *command) error {
 		return errDeclared
 	}
 	voters, observers, spares := c.number("voters", 3), c.number("observers", 0), c.number("spares", 0)
+	tick := c.number("tick", 100) // tickTime in ms; the plan counts in ticks of 10 ms
 	plan := Plan{
 		Seed: 1, Voters: voters, Observers: observers, Spares: spares, Workload: "mixed",
 		LatencyUs: [2]int64{200, 100}, FsyncUs: [2]int64{500, 0}, RestartUs: 1_000, TickUs: 10_000,
 		DriftUs:   make([]int64, voters+observers+spares),
-		InitTicks: c.number("init", 100), SyncTicks: c.number("sync", 50), PingTicks: 5, ReportTicks: 5,
+		InitTicks: c.number("init", tick), SyncTicks: c.number("sync", tick/2), PingTicks: tick / 20, ReportTicks: tick / 20,
 		MaxCounter: uint64(c.number("maxcounter", 0)), WindowBytes: c.number("window", 0),
 		SnapCount: 1_000_000, SnapRetain: c.number("retain", 3), SegmentBytes: int64(c.number("segment", 16<<10)),
-		SnapPieces: int64(c.number("pieces", 0)), SessionMs: int32(c.number("session", 2000)), Pipeline: 1 << 20, PauseFactor: 100,
+		SnapPieces: int64(c.number("pieces", 0)), SessionMs: int32(c.number("session", 20*tick)), Pipeline: 1 << 20, PauseFactor: 100,
+	}
+	if err := p.setQuorums(c, &plan); err != nil {
+		return err
 	}
 	p.enter(plan)
 	for _, s := range p.w.servers {

@@ -111,9 +111,12 @@ func (d *scriptClient) joins() error {
 }
 
 // awhile runs the world until ok returns true, for some seconds at most.
-func (p *scenario) awhile(ok func() bool) {
+func (p *scenario) awhile(ok func() bool) { p.within(commandTimeoutUs, ok) }
+
+// within runs the world until ok returns true, for us microseconds at most.
+func (p *scenario) within(us int64, ok func() bool) {
 	w := p.w
-	for end := w.now + commandTimeoutUs; w.broken == nil && !ok() && len(w.queue.heap) > 0 && w.queue.heap[0].at <= end; {
+	for end := w.now + us; w.broken == nil && !ok() && len(w.queue.heap) > 0 && w.queue.heap[0].at <= end; {
 		w.next()
 	}
 }

@@ -55,3 +55,19 @@ func (p *scenario) replay(text string) error {
 }
 
 var errDeclared = errors.New("the ensemble is already declared")
+
+// SetParam returns the script with another value in the param statement for name.
+func SetParam(script, name, value string) (string, error) {
+	statement := "param " + name + "=" + value
+	if !definition.MatchString(statement) {
+		return "", fmt.Errorf("%q: expected a name of lowercase letters and a value without spaces", name+"="+value)
+	}
+	lines := strings.Split(script, "\n")
+	for i, line := range lines {
+		if m := definition.FindStringSubmatch(uncommented(line)); m != nil && m[1] == name {
+			lines[i] = statement
+			return strings.Join(lines, "\n"), nil
+		}
+	}
+	return "", fmt.Errorf("the scenario has no parameter %s: declare it with param %s=VALUE", name, name)
+}

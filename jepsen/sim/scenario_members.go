@@ -23,8 +23,13 @@ func (c *command) ensemble() zab.EnsembleConfig {
 	return zab.EnsembleConfig{Voters: ids("voters"), Observers: ids("observers")}
 }
 
+var errStatic = errors.New("an ensemble with quorum sizes cannot change its members")
+
 // list writes a list of servers into configurations. It is read at the next start.
 func (p *scenario) list(c *command) error {
+	if p.w.plan.commitQuorum > 0 {
+		return errStatic
+	}
 	cfg := c.ensemble()
 	if _, err := zab.NewEnsemble(cfg); err != nil {
 		return err
@@ -38,6 +43,9 @@ func (p *scenario) list(c *command) error {
 
 // reconfig asks a server for other members, and does not wait.
 func (p *scenario) reconfig(c *command) error {
+	if p.w.plan.commitQuorum > 0 {
+		return errStatic
+	}
 	if !c.servers[0].up || !c.servers[0].peer.Serving() {
 		return errors.New("expected a server that is serving")
 	}

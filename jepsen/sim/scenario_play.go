@@ -73,6 +73,15 @@ func readScript(text string) (*script, error) {
 	return sc, nil
 }
 
+// readOnce reads a script that is to be played exactly once.
+func readOnce(text string) (*script, error) {
+	sc, err := readScript(text)
+	if err == nil && sc.from > 0 {
+		err = errors.New("each cannot be combined with a sweep or with seeds: use param")
+	}
+	return sc, err
+}
+
 // isStatement reports whether the words of an indented line are a statement and not an outcome.
 func isStatement(words []string) bool {
 	if len(words) == 0 {

@@ -30,6 +30,7 @@ type statement struct {
 var statements = map[string]statement{
 	"ensemble": {
 		"[voters=1..26] [observers=0..100] [spares=0..9] [session=200..60000] [init=10..100000] [sync=10..100000] " +
+			"[tick=100..2000] [weights=WEIGHTS] [election=1..26] [commit=1..26] " +
 			"[maxcounter=N] [segment=1024..100000000] [retain=1..100] [pieces=0..100000] [window=N]",
 		(*scenario).build,
 	},
@@ -37,6 +38,15 @@ var statements = map[string]statement{
 	"run":      {"TIME", (*scenario).run},
 	"await":    {"SERVER discovery|synchronization|broadcast", (*scenario).await},
 	"converge": {"", (*scenario).converge},
+
+	"region":    {"NAME SERVERS", (*scenario).region},
+	"latency":   {"GROUP GROUP TIME [jitter=TIME] [oneway]", (*scenario).latency},
+	"bandwidth": {"GROUP [GROUP] RATE", (*scenario).bandwidth},
+	"fsync":     {"SERVERS TIME [jitter=TIME]", (*scenario).fsync},
+	"leader":    {"SERVER", (*scenario).leader},
+	"load":      {"SERVERS [rate=1..100000] [inflight=1..1000] [size=0..100000]", (*scenario).load},
+	"measure":   {"TIME", (*scenario).measure},
+	"failover":  {"[isolate]", (*scenario).failover},
 
 	"show":     {"", (*scenario).show},
 	"tree":     {"", (*scenario).trees},
@@ -100,6 +110,7 @@ var clientSyntax = map[string]string{
 type command struct {
 	name    string
 	servers []*server         // all that the line names, in order
+	groups  [][]*server       // the same, by word
 	words   []string          // the other words without a key, in order
 	values  map[string]string // by key; a word without a key is stored under its kind
 }
@@ -184,8 +195,13 @@ func (p *scenario) place(c *command, slots []*slot, word string) error {
 	s := slots[i]
 	s.filled = true
 	switch {
-	case strings.HasPrefix(s.kind, "SERVER"):
-		c.servers = append(c.servers, p.named(word)...)
+	case strings.HasPrefix(s.kind, "SERVER"), s.kind == "GROUP":
+		c.groups = append(c.groups, p.named(word))
+		for _, server := range p.named(word) {
+			if s.kind != "SERVERS" || !slices.Contains(c.servers, server) {
+				c.servers = append(c.servers, server)
+			}
+		}
 	case s.literal():
 		c.words, c.values[word] = append(c.words, word), word
 	default:
@@ -215,6 +231,11 @@ func (p *scenario) named(word string) []*server {
 	if word == "all" {
 		return p.w.servers
 	}
+	for _, r := range p.regions {
+		if r.name == word {
+			return r.servers
+		}
+	}
 	return slices.DeleteFunc(slices.Clone(p.w.servers), func(s *server) bool {
 		return word != zabtest.Name(s.id) && (word != "leader" || s != p.w.leader())
 	})
@@ -233,7 +254,11 @@ func (p *scenario) accepts(kind, word string) bool {
 	switch kind {
 	case "SERVER":
 		return len(p.named(word)) == 1
-	case "SERVERS":
+	case "RATE":
+		return ratePattern.MatchString(word)
+	case "WEIGHTS":
+		return !slices.ContainsFunc(strings.Split(word, ":"), func(w string) bool { return !p.accepts("N", w) })
+	case "SERVERS", "GROUP":
 		return len(p.named(word)) > 0
 	case "LETTERS":
 		return word != "" && !strings.ContainsFunc(word, func(r rune) bool { return !p.accepts("SERVER", string(r)) })
@@ -264,6 +289,7 @@ var kindDescriptions = map[string]string{
 	"SERVER": "a server of this ensemble", "SERVERS": "a server of this ensemble", "LETTERS": "a list of servers such as ABC",
 	"TIME": "a duration such as 200ms, up to 1h", "OFFSET": "a duration such as +1h or -30s",
 	"NAME": "a name that starts with a lowercase letter", "PATH": "a path that starts with /", "WORD": "a word", "N": "a number",
+	"GROUP": "a server, a region or all", "RATE": "a rate such as 100Mbit or 1Gbit", "WEIGHTS": "one number per voter, such as 2:1:1",
 }
 
 func describeKind(kind string) string {

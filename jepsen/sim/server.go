@@ -23,6 +23,8 @@ type server struct {
 	subject *zabtest.Subject
 	mem     *vfs.Mem // what the machine keeps
 	config  configured
+	fsync   *delay // nil unless a scenario sets it
+	uplink  *pipe  // the same
 
 	// The process. Everything from here on begins anew with start.
 	up       bool
@@ -324,6 +326,7 @@ func (s *server) Send(a *replica.Actions) {
 	s.coverTurn(a)
 	s.follow(a.Persist)
 	s.traceTurn(a)
+	w.meter.turn(s, a.Persist)
 	for i := range a.Send {
 		w.net.send(s, a.Send[i])
 		if s.crashPoint() {

@@ -25,6 +25,9 @@ type World struct {
 	oracle   oracle
 	nemesis  nemesis
 
+	meter     *meter // nil unless a scenario measures
+	slowestUs int64  // the longest latency or fsync that a scenario has set
+
 	checker *zabtest.Checker
 	paper   *model.Zab
 	digests map[zab.Zxid]uint64 // of the tree, as the first server to apply it had it
@@ -68,6 +71,8 @@ type Violation struct {
 
 	// Explanation says in a plain sentence what went wrong.
 	Explanation string `json:"explanation,omitempty"`
+	// LostWrite means that the Explanation names an acknowledged write that a new leader lacks.
+	LostWrite bool `json:"lost_write,omitempty"`
 }
 
 // Error implements error.
@@ -120,6 +125,9 @@ func newWorld(plan Plan, tracer Tracer) *World {
 	founders, err := zab.NewEnsemble(plan.ensemble())
 	if err != nil {
 		panic(err)
+	}
+	if plan.commitQuorum > 0 {
+		founders = founders.WithQuorumSizes(plan.electionQuorum, plan.commitQuorum)
 	}
 	ensemble, err := zab.NewEnsemble(plan.machines())
 	if err != nil {
@@ -218,7 +226,10 @@ func (w *World) fail(check string, server zab.ServerID, format string, args ...a
 	if w.broken != nil || !w.plan.checks(check) {
 		return
 	}
-	w.broken = &Violation{Check: check, Text: fmt.Sprintf(format, args...), At: w.now, Server: int(server), Explanation: w.explain(check)}
+	w.broken = &Violation{Check: check, Text: fmt.Sprintf(format, args...), At: w.now, Server: int(server), Explanation: meanings[check]}
+	if lost := w.lostWrite(); check == "I-LC" && lost != "" {
+		w.broken.Explanation, w.broken.LostWrite = lost, true
+	}
 	w.emit(server, "violation", 0, 0, func() Step {
 		return Step{Text: w.broken.Error() + "\n" + w.broken.Explanation, Type: check}
 	})

@@ -7,10 +7,13 @@ import (
 	"quoll/zab"
 )
 
-// Name returns the letter of a server: A is 1.
+// Name returns the letter of a server: A is 1. After Z come S27, S28 and so on.
 func Name(id zab.ServerID) string {
 	if id == 0 {
 		return "-"
+	}
+	if id > 26 {
+		return "S" + id.String()
 	}
 	return string(rune('A' + id - 1))
 }

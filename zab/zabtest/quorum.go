@@ -8,6 +8,9 @@ func Quorum(e *zab.Ensemble, s zab.Set) bool {
 	if old, next := e.Change(); next != nil {
 		return Quorum(old, s) && Quorum(next, s)
 	}
+	if _, commit := e.QuorumSizes(); commit > 0 {
+		return voters(e, s) >= commit
+	}
 	type weights struct{ all, in int }
 	groups := map[int]weights{}
 	for _, m := range e.Members() {
@@ -27,4 +30,22 @@ func Quorum(e *zab.Ensemble, s zab.Set) bool {
 		}
 	}
 	return 2*satisfied > len(groups)
+}
+
+// Elects is to Ensemble.Elects what Quorum is to Ensemble.Quorum.
+func Elects(e *zab.Ensemble, s zab.Set) bool {
+	if election, _ := e.QuorumSizes(); election > 0 {
+		return voters(e, s) >= election
+	}
+	return Quorum(e, s)
+}
+
+// voters counts the voters of e in s.
+func voters(e *zab.Ensemble, s zab.Set) (n int) {
+	for _, id := range e.Voters() {
+		if s.Has(id) {
+			n++
+		}
+	}
+	return n
 }

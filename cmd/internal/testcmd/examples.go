@@ -26,7 +26,9 @@ func (*simCmd) Examples() string {
 # Minimize a failing run.
 quoll sim --seed 42 --shrink
 # Play a scenario, step by step.
-quoll sim crash.scenario --trace`
+quoll sim crash.scenario --trace
+# Measure a scenario for each place of the leader.
+quoll sim docs/studies/leader.scenario --sweep leader=A,C,E`
 }
 
 // Examples implements cli.Command.

@@ -20,7 +20,11 @@ import (
 
 // simCmd runs simulated ensembles under faults and checks them.
 type simCmd struct {
-	File string `arg:"" optional:"" type:"path" help:"Play this scenario and print the outcome of each statement."`
+	File string `arg:"" optional:"" type:"path" help:"Play this scenario and print the outcome of each statement. With --seed or --seeds, continue it with random faults and writes."`
+
+	Set   []string `sep:"none" placeholder:"NAME=VALUE" help:"Set a parameter of the scenario."`
+	Sweep []string `sep:"none" placeholder:"NAME=VALUES" help:"Play the scenario for each value of a parameter, such as leader=A,C,E or commit=1..5, and write its measurements as CSV and SVG. Repeat it to try all combinations; the first is the plot's x axis."`
+	Plot  []string `placeholder:"COLUMN,..." help:"Columns that --sweep plots. Default: latency, throughput, failover time and messages."`
 
 	Seeds string `xor:"what" placeholder:"A-B" help:"Run seeds A to B, or random+N for N seeds from a random start, which is printed. Default: random+1000, or as many as --for allows."`
 	Seed  string `xor:"what" placeholder:"N" help:"Run one seed; random picks one and prints it."`
@@ -36,8 +40,8 @@ type simCmd struct {
 	Stop      bool          `help:"Stop at the first failing seed."`
 
 	Trace     bool          `help:"Print each step of a run and write the trace to files. Requires a scenario, --seed or --plan."`
-	Out       string        `type:"path" placeholder:"DIR" help:"Output directory for the .jsonl, .shiviz and .viewer.json files of --trace and the plan of --shrink. Default: sim-traces for traces, the working directory for plans."`
-	Shrink    bool          `help:"Minimize the first failing run and write its plan to a file."`
+	Out       string        `type:"path" placeholder:"DIR" help:"Output directory for the .jsonl, .shiviz and .viewer.json files of --trace and the results of --shrink and --sweep. Default: sim-traces for traces, otherwise the working directory."`
+	Shrink    bool          `help:"Minimize the first failing run and write its plan or scenario to a file."`
 	ShrinkFor time.Duration `default:"2m" placeholder:"TIME" help:"Time limit for --shrink."`
 	JSON      bool          `name:"json" help:"Print one JSON line per failure and one for the summary."`
 }
@@ -79,6 +83,8 @@ func (s *simCmd) Validate() error {
 	}
 	one := s.Seed != "" || s.Plan != ""
 	switch {
+	case s.Set != nil || s.Sweep != nil || s.Plot != nil:
+		return errors.New("--set, --sweep and --plot require a scenario")
 	case s.Workload != "" && !slices.Contains(workload.Names(), s.Workload):
 		return fmt.Errorf("--workload %s: must be one of %s", s.Workload, strings.Join(workload.Names(), " "))
 	case s.For < 0 || s.Workers < 0 || s.ShrinkFor <= 0:
@@ -190,15 +196,9 @@ func (s *simCmd) Run(c *cli.Console) error {
 	if err != nil {
 		return err
 	}
-	base, count, err := s.span()
+	from, count, err := r.seeds()
 	if err != nil {
 		return err
-	}
-	from := rand.Uint64N(largestRandom)
-	if base != nil {
-		from = *base
-	} else {
-		fmt.Fprintf(c.Err, "seeds from %d\n", from)
 	}
 	if count == 1 {
 		return r.one(sim.Draw(from, limits))
@@ -206,6 +206,20 @@ func (s *simCmd) Run(c *cli.Console) error {
 	return r.batch(sim.Batch{
 		From: from, To: from + count - 1, Limits: limits, Workers: s.Workers, For: s.For, StopAtFirst: s.Stop,
 	})
+}
+
+// seeds returns the first seed, which it prints if it is random, and the number of seeds.
+func (r *simReport) seeds() (from, count uint64, err error) {
+	base, count, err := r.span()
+	if err != nil {
+		return 0, 0, err
+	}
+	if base != nil {
+		return *base, count, nil
+	}
+	from = rand.Uint64N(largestRandom)
+	fmt.Fprintf(r.Err, "seeds from %d\n", from)
+	return from, count, nil
 }
 
 // traces returns the directory for trace files, or "" if none are written.
