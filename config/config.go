@@ -108,7 +108,7 @@ type Config struct {
 	ReadOnlyMode bool
 	// LocalSessions keeps a session local to its server while the client only reads and watches
 	// (localSessionsEnabled). Such a client can create ephemeral znodes only with
-	// LocalSessionsUpgrading (localSessionsUpgradingEnabled).
+	// LocalSessionsUpgrading (localSessionsUpgradingEnabled). A standalone server ignores both.
 	LocalSessions, LocalSessionsUpgrading bool
 	// FourLetterWords lists the enabled four-letter words (4lw.commands.whitelist); "*" enables all
 	// of them. Nil means srvr, plus isro with ReadOnlyMode.
@@ -172,7 +172,7 @@ type Config struct {
 	// BindAttempts is the number of attempts, one per second, to acquire a port or data directory
 	// that is in use (electionPortBindRetry, where 0 means forever). A negative value retries
 	// forever. Zero means DefaultBindAttempts, but forever while this server's host name does not
-	// resolve.
+	// resolve, and two minutes while it resolves to another machine.
 	BindAttempts int
 	// LinkTLS uses TLS between servers and rejects plaintext peers (sslQuorum).
 	LinkTLS bool
@@ -231,6 +231,7 @@ type Config struct {
 	SuperSubject string
 	// EnsembleNames are the names of this ensemble (ensembleAuthName). A client that asks for
 	// another name with the ensemble scheme is disconnected. Nil accepts any name.
+	// If it is nil, the ensemble scheme is disabled; if it is empty, any name is accepted.
 	EnsembleNames []string
 
 	// Audit writes an audit record for each change that a client of this server requests

@@ -186,7 +186,7 @@ var keyGroups = []struct {
 		{
 			name: "localSessionsEnabled", kind: kindBoolean, def: "`false`", direct: true,
 			doc: "Keeps a session local to its server until the client first writes, so that " +
-				"opening and closing it needs no transaction.",
+				"opening and closing it needs no transaction. A standalone server ignores it.",
 			set: keyFlag(func(c *Config) *bool { return &c.LocalSessions }, true),
 		},
 		{
@@ -258,7 +258,7 @@ var keyGroups = []struct {
 			name: "electionPortBindRetry", kind: kindInteger, def: "3", instead: theDefault,
 			doc: "Attempts, one per second, to acquire a port or data directory that is in use. 0 " +
 				"retries forever. If unset, the server also waits indefinitely for its own host " +
-				"name to resolve.",
+				"name to resolve, and two minutes for it to resolve to a local address.",
 			set: setBindAttempts,
 		},
 		{
@@ -431,9 +431,9 @@ var keyGroups = []struct {
 		},
 		{
 			name: "authProvider.N", kind: kindText, def: "none",
-			doc: "Accepts the class names of ZooKeeper's built-in providers. Only " +
-				"`SASLAuthenticationProvider` has an effect: it allows `sasl` ACL entries even " +
-				"without a JAAS file. Other classes are ignored with a warning.",
+			doc: "Accepts the class names of ZooKeeper's built-in providers. " +
+				"`SASLAuthenticationProvider` allows `sasl` ACL entries even without a JAAS file, and " +
+				"`EnsembleAuthenticationProvider` enables the `ensemble` scheme. Other classes are ignored with a warning.",
 		},
 		{
 			name: "enforce.auth.enabled", kind: kindBoolean, def: "`false`",
@@ -497,7 +497,7 @@ var keyGroups = []struct {
 		{
 			name: "ensembleAuthName", kind: kindList, def: "none",
 			doc: "Names of this ensemble. A client that asks for another name with the `ensemble` " +
-				"scheme is disconnected.",
+				"scheme is disconnected. Without this key or its provider, that scheme fails to authenticate.",
 			set: setEnsembleNames,
 		},
 		{

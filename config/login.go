@@ -20,9 +20,9 @@ type requiredAuth struct {
 // are ignored with a warning.
 var providers = map[string]func(*Config){
 	"SASLAuthenticationProvider":     func(c *Config) { c.Login.AllowInACLs = true },
+	"EnsembleAuthenticationProvider": func(c *Config) { c.EnsembleNames = append([]string{}, c.EnsembleNames...) },
 	"DigestAuthenticationProvider":   func(*Config) {}, // always enabled, like those below
 	"IPAuthenticationProvider":       func(*Config) {},
-	"EnsembleAuthenticationProvider": func(*Config) {},
 	"X509AuthenticationProvider":     func(*Config) {}, // on TLS connections
 }
 

@@ -174,7 +174,13 @@ func isPort(text string) bool {
 	return err == nil && n > 0 && strconv.FormatUint(n, 10) == text
 }
 
-// distinct returns an error if two servers listen on the same address.
+func isLoopback(address string) bool {
+	a, err := netip.ParseAddrPort(address)
+	return err == nil && a.Addr().IsLoopback() || strings.HasPrefix(address, "localhost:")
+}
+
+// distinct returns an error if two servers listen on the same address. Loopback client addresses
+// may repeat, because each machine has its own.
 func (l *List) distinct() error {
 	taken := map[string]zab.ServerID{}
 	for i := range l.Servers {
@@ -182,7 +188,11 @@ func (l *List) distinct() error {
 		election := strings.LastIndexByte(s.Address, ':')
 		link := strings.LastIndexByte(s.Address[:election], ':')
 		host := s.Address[:link]
-		for _, a := range []string{s.Address[:election], host + s.Address[election:], s.Client} {
+		addresses := []string{s.Address[:election], host + s.Address[election:]}
+		if !isLoopback(s.Client) {
+			addresses = append(addresses, s.Client)
+		}
+		for _, a := range addresses {
 			if other, again := taken[a]; again && !strings.HasPrefix(a, "0.0.0.0:") && !strings.HasPrefix(a, "[::]:") {
 				return fmt.Errorf("servers %v and %v have the same address %s", other, s.ID, a)
 			}

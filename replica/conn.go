@@ -262,6 +262,9 @@ func (p *Replica) authenticate(c *Conn, xid zab.Xid, d jute.Decoder) bool {
 		return false
 	}
 	ids, ok := p.rules.Authenticate(req.Scheme, req.Auth)
+	if req.Scheme == zab.SchemeEnsemble && p.cfg.EnsembleNames == nil {
+		ok = false // the client would believe that its check had passed
+	}
 	if d.Err() != nil || !ok || !c.AddAuth(ids) {
 		c.End(refusedIdentity.With("scheme %.20q", req.Scheme))
 		c.answer(xid, 0, wire.AuthFailed)

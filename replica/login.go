@@ -19,7 +19,7 @@ type Login interface {
 // isEnsemble reports whether name is one of this ensemble's names. An empty name matches any
 // ensemble.
 func (p *Replica) isEnsemble(name string) bool {
-	return name == "" || p.cfg.EnsembleNames == nil || slices.Contains(p.cfg.EnsembleNames, name)
+	return name == "" || len(p.cfg.EnsembleNames) == 0 || slices.Contains(p.cfg.EnsembleNames, name)
 }
 
 // login handles a SASL token. A client that fails to authenticate is disconnected, unless

@@ -116,7 +116,8 @@ func TestAuditLogOfFailures(t *testing.T) {
 	var log spokenLog
 	adjust := func(c *quoll.Config) {
 		audited(c)
-		c.LocalSessions, c.Logger = true, log.logger()
+		localSessions(false)(c)
+		c.Logger = log.logger()
 	}
 	inEnsemble(t, 1, 0, adjust, func(e *ensemble) {
 		c, leaves := e.local(0), e.local(0)

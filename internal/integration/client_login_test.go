@@ -250,6 +250,13 @@ func (l plainListener) Accept() (net.Conn, error) {
 	return struct{ net.Conn }{c}, err
 }
 
+func TestEnsembleSchemeMustBeConfigured(t *testing.T) {
+	inEnsemble(t, 1, 0, nil, func(e *ensemble) { e.session(0).refuses(wire.AuthFailed, 1, wire.OpAuth, auth("ensemble", "east")) })
+	inEnsemble(t, 1, 0, func(c *quoll.Config) { c.EnsembleNames = []string{} }, func(e *ensemble) {
+		e.session(0).does(1, wire.OpAuth, auth("ensemble", "east"))
+	})
+}
+
 // A client that wants another ensemble is sent away without an answer, and so looks further.
 func TestEnsembleName(t *testing.T) {
 	inEnsemble(t, 1, 0, func(c *quoll.Config) { c.EnsembleNames = []string{"east", "test"} }, func(e *ensemble) {

@@ -11,7 +11,18 @@ import (
 )
 
 func localSessions(upgrading bool) func(*quoll.Config) {
-	return func(c *quoll.Config) { c.LocalSessions, c.LocalSessionsUpgrading = true, upgrading }
+	return func(c *quoll.Config) {
+		c.LocalSessions, c.LocalSessionsUpgrading = true, upgrading
+		if c.Standalone() {
+			c.Servers = []quoll.ServerSpec{{ID: 1, Host: host(0), LinkPort: 2888, ElectionPort: 3888}}
+		}
+	}
+}
+
+func TestStandaloneServerHasNoLocalSessions(t *testing.T) {
+	inEnsemble(t, 1, 0, func(c *quoll.Config) { c.LocalSessions = true }, func(e *ensemble) {
+		e.session(0).does(1, wire.OpCreate, create("/e", "", wire.Ephemeral))
+	})
 }
 
 // local connects to server i with a new session, and checks that no txn opens it.

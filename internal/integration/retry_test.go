@@ -46,6 +46,8 @@ func TestStartIsPatient(t *testing.T) {
 		"port in use, once only":    {syscall.EADDRINUSE, time.Second, 1, 1},
 		"port in use, for ever":     {syscall.EADDRINUSE, time.Hour, -1, 0},
 		"address of a name to come": {syscall.EADDRNOTAVAIL, 1500 * time.Millisecond, 0, 0},
+		"stale address of the name": {syscall.EADDRNOTAVAIL, time.Minute, 0, 0},
+		"name of another machine":   {syscall.EADDRNOTAVAIL, time.Hour, 0, 119 * time.Second},
 		"name not known yet":        {unknown, 10 * time.Minute, 0, 0},
 		"name not known, limited":   {unknown, time.Hour, 5, 4 * time.Second},
 		"port not allowed":          {syscall.EACCES, time.Second, 0, 1},

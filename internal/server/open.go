@@ -30,7 +30,7 @@ func (s *Server) openData(ports *members.Ports) error {
 		return err
 	}
 	var data *startup.Data
-	if err = s.retry(func() (failed error) {
+	if err = s.retry("", func() (failed error) {
 		data, failed = startup.Open(s.ctx, o)
 		return failed
 	}); err != nil {

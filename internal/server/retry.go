@@ -17,13 +17,17 @@ import (
 // retryPause is the time between two attempts, as in ZooKeeper.
 const retryPause = time.Second
 
+// staleNameAttempts is how long a host name may resolve to another machine. DNS caches keep the old
+// address of a restarted pod for a while, but the name may also be wrong.
+const staleNameAttempts = 120
+
 // retry calls open until it succeeds or fails permanently, at most Config.BindAttempts times. A
 // process that is exiting may still hold a port or the data directory, and a new host's name may
-// not resolve yet.
-func (s *Server) retry(open func() error) error {
+// not resolve yet. host is the one that open binds, if any.
+func (s *Server) retry(host string, open func() error) error {
 	for attempt := 1; ; attempt++ {
 		err := open()
-		if err == nil || !retries(s.cfg.BindAttempts, err, attempt) {
+		if err == nil || !retries(s.cfg.BindAttempts, host, err, attempt) {
 			return err
 		}
 		if bits.OnesCount(uint(attempt)) == 1 { // logs with exponential backoff
@@ -38,11 +42,13 @@ func (s *Server) retry(open func() error) error {
 }
 
 // retries reports whether to try again after err. attempts is Config.BindAttempts.
-func retries(attempts int, err error, attempt int) bool {
+func retries(attempts int, host string, err error, attempt int) bool {
 	_, isName := errors.AsType[*net.DNSError](err)
 	switch {
 	case isName:
 		return attempts <= 0 || attempt < attempts
+	case attempts == 0 && errors.Is(err, syscall.EADDRNOTAVAIL) && net.ParseIP(host) == nil:
+		return attempt < staleNameAttempts
 	case errors.Is(err, syscall.EADDRINUSE), errors.Is(err, syscall.EADDRNOTAVAIL), errors.Is(err, vfs.ErrLocked):
 		most := attempts
 		if most == 0 {
@@ -62,7 +68,8 @@ type retryingNetwork struct {
 
 // Listen binds addr, retrying while it is in use. It is called only during startup.
 func (n retryingNetwork) Listen(addr string) (l net.Listener, err error) {
-	err = n.s.retry(func() (err error) {
+	host, _, _ := net.SplitHostPort(addr)
+	err = n.s.retry(host, func() (err error) {
 		l, err = n.Network.Listen(addr)
 		return err
 	})

@@ -61,7 +61,7 @@ func replicaConfig(c *Config, ensemble *zab.Ensemble, boot uint64) replica.Confi
 		KeepTicks:    ticks(clients.KeepTime),
 		MinSessionMs: minSessionMs(c), MaxSessionMs: int32(c.MaxSessionTimeout.Milliseconds()),
 		FinalizeTicks: finalizeWait, ResendTicks: resendVote, MaxResendTicks: maxResendVote,
-		LocalSessions: c.LocalSessions, LocalUpgrades: c.LocalSessionsUpgrading,
+		LocalSessions: c.LocalSessions && !c.Standalone(), LocalUpgrades: c.LocalSessionsUpgrading,
 		Reconfig:    c.ReconfigEnabled,
 		ConfigText:  c.ConfigText(),
 		ConfigMs:    time.Now().UnixMilli(),
