@@ -87,7 +87,7 @@ linters:
         linters: [funlen, errcheck, unparam, forbidigo]
       # The shell around the pure core: it stamps requests, sets deadlines and logs. That the core
       # has no clock at all is checked by arch_test.go.
-      - path: ^(internal/.*|transport/.*|cmd/.*|jepsen/.*|quolltest/.*)$
+      - path: ^(internal/.*|transport/.*|cmd/.*|jepsen/.*|quolltest/.*|client/internal/.*)$
         linters: [forbidigo]
         text: time\.Now
 

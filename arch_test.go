@@ -62,6 +62,7 @@ var layers = []layer{
 	{"transport/client", "sasl secure transport/jute transport/wire zab", false},
 	{"client", "client/internal/conn transport/client transport/wire", false},
 	{"client/internal/conn", "transport/client transport/jute transport/wire", false},
+	{"client/internal/clienttest", ". client quolltest transport/client transport/jute transport/memnet transport/wire zab", false},
 	{"client/recipe", "client client/internal/conn transport/wire", false},
 	{"transport/fourletter", "", true},
 	{"transport/admin", "metrics transport/fourletter", false},

@@ -55,6 +55,9 @@ func (p *pending) end(r Reply) {
 func (c *Client) Do(op wire.Op, encode func(b []byte) []byte, done func(Reply)) {
 	c.mu.Lock()
 	err := c.ended
+	if err == nil && c.closing && op != wire.OpCloseSession {
+		err = ErrClosed // a write to the socket that the server has closed could discard its last reply
+	}
 	if err == nil && len(c.queued)+len(c.auths) >= c.opts.MaxPending {
 		err = ErrTooManyPending
 	}
