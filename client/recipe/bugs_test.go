@@ -25,6 +25,9 @@ import (
 func atEveryRequest(t *testing.T, mayFail bool, fault func(r *request, cancel func())) {
 	for name, newLock := range exclusive {
 		for layout, opts := range map[string][]recipe.Option{"curator": nil, "kazoo": {recipe.WithKazooLayout()}} {
+			if testing.Short() && (layout == "kazoo" || name == "writer" || name == "election") {
+				continue // they share the mutex's code
+			}
 			t.Run(name+"/"+layout, func(t *testing.T) {
 				clienttest.Run(t, func(t *testing.T, w *world) {
 					for _, contended := range []bool{false, true} {

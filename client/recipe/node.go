@@ -88,7 +88,7 @@ func (n *node) find(ctx context.Context) error {
 		name = names[i]
 	}
 	stat, err := n.session.Exists(ctx, path.Join(n.path, name))
-	if err == nil && stat.EphemeralOwner == n.session.SessionID() {
+	if err == nil && stat.EphemeralOwner == n.session.SessionID() && (n.token == 0 || n.token == int64(stat.Czxid)) {
 		n.name, n.token = name, int64(stat.Czxid)
 	}
 	return ignore(err, wire.NoNode)
@@ -101,7 +101,7 @@ func (n *node) remove() error {
 	return n.session.Retry(ctx, func() error {
 		attempts++
 		if !n.mode.Sequential() {
-			n.name = "" // another session may have taken the name over
+			n.name = "" // another member may have taken the name over
 		}
 		if n.name == "" {
 			if err := n.find(ctx); err != nil || n.name == "" {
