@@ -46,7 +46,7 @@ func (s *session) execute(ctx context.Context, v verb) error {
 		ctx, cancel = context.WithTimeout(ctx, s.target.Timeout)
 		defer cancel()
 	}
-	if _, ok := v.(interface{ needsNoConnection() }); !ok {
+	if o, ok := v.(interface{ connects() bool }); !ok || o.connects() {
 		if err := s.connect(ctx); err != nil {
 			return err
 		}

@@ -26,7 +26,7 @@ type walker interface{ walks() bool }
 // offline is embedded by verbs that need no connection.
 type offline struct{}
 
-func (offline) needsNoConnection() {}
+func (offline) connects() bool { return false }
 
 // verbEntry describes a verb to the shells.
 type verbEntry struct {
