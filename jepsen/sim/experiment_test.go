@@ -208,3 +208,17 @@ func FuzzStatement(f *testing.F) {
 		}
 	})
 }
+
+// The studies of the manual play without a violation.
+func TestStudies(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates a minute")
+	}
+	for _, study := range []string{"leader", "quorums", "size"} {
+		script, err := os.ReadFile("../../docs/studies/" + study + ".scenario")
+		require.NoError(t, err)
+		m := measured(t, string(script))
+		require.Positive(t, m["writes_per_s"], study)
+		require.Positive(t, m["failover_ms"], study)
+	}
+}

@@ -25,7 +25,8 @@ func TestAgainstRealServers(t *testing.T) {
 	}
 	links := network.NewProxies(3)
 	defer func() { require.NoError(t, links.Close()) }()
-	c, err := cluster.Start(cluster.Options{Dir: t.TempDir(), Size: 3, Command: cluster.Quoll(*realBinary), Network: links})
+	// A proxy delays one read at a time, so a ping would hold up the write after it. A long tick makes pings rare.
+	c, err := cluster.Start(cluster.Options{Dir: t.TempDir(), Size: 3, TickMs: 30_000, Command: cluster.Quoll(*realBinary), Network: links})
 	defer c.Close()
 	require.NoError(t, err)
 	require.NoError(t, c.AwaitServing(t.Context()))
@@ -56,7 +57,7 @@ func medianWriteMs(t *testing.T, server string) float64 {
 	defer func() { require.NoError(t, conn.Close(t.Context())) }()
 	var samples []time.Duration
 	for range 15 {
-		// A proxy delays one read at a time, so the previous write's commit must be through.
+		// Let the previous write's commit pass through the proxies.
 		time.Sleep(330 * time.Millisecond)
 		begin := time.Now()
 		_, err = conn.SetData(t.Context(), "/", []byte("x"), -1)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 // Play plays a scenario: a script with one statement per line, in the language of
@@ -49,6 +50,9 @@ func readScript(text string) (*script, error) {
 	sc, number, empty := &script{}, 0, true
 	for line := range strings.Lines(text) {
 		number++
+		if strings.ContainsFunc(line, func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\t\r\n", r) }) {
+			return nil, lineError(number, strings.TrimSpace(line), errors.New("a scenario must not contain control characters"))
+		}
 		code := uncommented(line)
 		words := strings.Fields(code)
 		if strings.HasPrefix(line, "  ") {

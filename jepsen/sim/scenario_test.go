@@ -116,6 +116,7 @@ func TestScenarioFaults(t *testing.T) {
 		"ensemble\n  start A":                            `line 2: "start A": remove the indentation`,
 		begin + "  c1 get /a":                            "remove the indentation",
 		begin + "  an outcome\nstop A":                   `line 6: "stop A": unknown statement or client "stop"`,
+		"ensemble # \x1b[2J":                             "control characters",
 		begin + "ensemble":                               "already declared",
 		begin + "start":                                  "expected a server",
 		begin + "start A":                                "A is running",

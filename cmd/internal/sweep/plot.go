@@ -41,15 +41,17 @@ func (p *plot) text(x, y float64, attributes, text string) {
 func (t *Table) WriteSVG(w io.Writer, title string, columns []string) error {
 	p := &plot{table: t}
 	columns = t.chosen(columns)
+	entryWidth := 0 // of the legend
 	for _, r := range t.rows {
 		if label := t.Label(r.point[1:]); !slices.Contains(p.series, label) {
-			p.series = append(p.series, label)
+			p.series, entryWidth = append(p.series, label), max(entryWidth, 30+7*len(label))
 		}
 	}
 	across := min(len(columns), panelsPerRow)
+	entries := max(1, (across*panelWidth-axisLeft)/entryWidth) // per line
 	top := lineHeight + 10
 	if len(t.names) > 1 {
-		top += lineHeight * ((len(p.series) + across - 1) / across)
+		top += lineHeight * ((len(p.series) + entries - 1) / entries)
 	}
 	width, height := across*panelWidth, top+panelHeight*((len(columns)+across-1)/across)
 	fmt.Fprintf(p, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" font-family="sans-serif" font-size="12">`+"\n",
@@ -57,7 +59,7 @@ func (t *Table) WriteSVG(w io.Writer, title string, columns []string) error {
 	p.WriteString(`<rect width="100%" height="100%" fill="white"/>` + "\n")
 	p.text(axisLeft, lineHeight, `font-size="15" font-weight="bold"`, title)
 	for i := 0; i < len(p.series) && len(t.names) > 1; i++ {
-		x, y := float64(axisLeft+i%across*panelWidth), float64(lineHeight*(2+i/across))
+		x, y := float64(axisLeft+i%entries*entryWidth), float64(lineHeight*(2+i/entries))
 		fmt.Fprintf(p, `<rect x="%.0f" y="%.0f" width="10" height="10" fill="%s"/>`+"\n", x, y-9, colors[i%len(colors)])
 		p.text(x+15, y, "", p.series[i])
 	}
