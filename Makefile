@@ -20,7 +20,7 @@ MUTANTS  ?= 20
 SEED     := $(shell od -An -N4 -tu4 /dev/urandom | tr -d ' ')
 SPAN      = $(SEED)-$(shell expr $(SEED) + $(SEEDS) - 1)
 
-.PHONY: help build install package run test test-all race race-servers fuzz bench pgo microbench cover fmt vet lint api check properties interop web sim sim-fixed shell operator mutants jepsen jepsen-etcd defects docs clean
+.PHONY: help build lab install package run test test-all race race-servers fuzz bench pgo microbench cover fmt vet lint api check properties interop web sim sim-fixed shell operator mutants jepsen jepsen-etcd defects docs clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-10s %s\n", $$1, $$2}' Makefile
@@ -28,10 +28,13 @@ help: ## list the targets
 build: ## build bin/quoll
 	$(GO) build -ldflags '-X "main.revision=$(REVISION)" -X "main.version=$(VERSION)"' -o $(BIN) ./cmd/quoll
 
-install: build ## install the program, man page, completions and service under PREFIX=/usr/local
+lab: ## build the Zab lab, a static site, in build/lab
+	rm -rf build/lab && $(GO) run ./lab/site build/lab
+
+install: build lab ## install the program, man page, completions and service under PREFIX=/usr/local
 	PREFIX=$(PREFIX) DESTDIR=$(DESTDIR) packaging/install
 
-package: build ## build archives, .deb and .rpm for Linux on amd64 and arm64 in build/package
+package: build lab ## build archives, .deb and .rpm for Linux on amd64 and arm64 in build/package
 	for arch in amd64 arm64; do $(MAKE) build BIN=build/package/$$arch/quoll GOOS=linux GOARCH=$$arch CGO_ENABLED=0 && \
 	packaging/pack build/package/$$arch/quoll $$arch $(VERSION) || exit 1; done
 
@@ -113,7 +116,7 @@ interop: build ## run third-party client test suites against bin/quoll
 	jepsen/compat/run
 	jepsen/compat/import
 
-web: build ## type-check and lint the browser code, and test it in Chromium (needs Node.js)
+web: build lab ## type-check and lint the browser code, and test it in Chromium (needs Node.js)
 	web/run
 
 sim: sim-fixed ## run the simulator on seeds 1-500, then on SEEDS seeds from a fresh SEED

@@ -115,7 +115,7 @@ func (c *client) send(frame []byte) {
 	conn := c.conn
 	c.sentUs = c.w.now
 	conn.inAt = max(c.w.now+c.w.clientLatency(), conn.inAt)
-	c.w.queue.push(conn.inAt, func() { conn.arrive(frame) })
+	c.w.queue.push(conn.inAt, c.w.camera.clientFrames(conn, frame, false, func() { conn.arrive(frame) }))
 }
 
 // leave ends the connection from the client's side.

@@ -128,7 +128,7 @@ func (s *server) flush(c *conn) {
 		for part := taken.Next(); len(part) > 0; part = taken.Next() {
 			out = append(out, part...)
 		}
-		c.toClient(func() { c.client.receive(c, out) })
+		c.toClient(s.w.camera.clientFrames(c, out, true, func() { c.client.receive(c, out) }))
 		s.resume(c)
 		if s.w.plan.ReadUs > 0 {
 			c.writing, c.Sending = true, len(out)

@@ -32,6 +32,7 @@ func (d *disk) append(records []zab.Record, after []zab.Envelope) {
 		return
 	}
 	d.s.w.checker.Appended(d.s.subject, records)
+	d.s.w.camera.appended(d.s, records)
 	d.records = append(d.records, records...)
 	d.last += uint64(len(records))
 	d.waiting = append(d.waiting, after...)

@@ -114,9 +114,9 @@ func (n *network) transmit(from, to zab.ServerID) {
 func (n *network) hear(from, to zab.ServerID, at int64, vote election.Notification, number int64) {
 	o := n.w.server(to)
 	life := o.process
-	n.arrive(meshLane, from, to, at, func() {
+	n.arrive(meshLane, from, to, at, n.w.traffic.onMesh(from, to, vote, at, func() {
 		if o.up && o.process == life && n.way(from, to).deaf == 0 {
 			o.post(input{Input: replica.Input{Kind: replica.VoteCame, Server: from, Vote: vote}, number: number})
 		}
-	})
+	}))
 }

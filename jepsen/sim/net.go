@@ -263,14 +263,14 @@ func (n *network) put(e *end, m *zab.Message, number int64) {
 	at := n.carry(e, m.Kind, wireBytes(m))
 	e.lastAt = at
 	own := *m // the receiver owns it
-	n.arrive(linkLane, e.s.id, o.s.id, at, func() {
+	n.arrive(linkLane, e.s.id, o.s.id, at, n.w.traffic.onLink(e, m, at, func() {
 		if !o.open {
 			n.w.cover.Add("message for a link that is gone")
 		}
 		if o.receives() {
 			o.s.post(input{Input: replica.Input{Kind: replica.MessagesCame, Link: o.id, Server: e.s.id, Messages: []*zab.Message{&own}}, number: number})
 		}
-	})
+	}))
 }
 
 // writeHistory reads a stretch of the log when its turn comes. A log that cannot give it ends the
@@ -356,7 +356,7 @@ func (n *network) snapshotArrives(e *end, it item, file []byte) {
 	o := e.other()
 	at := n.carry(e, zab.Snap, len(file))
 	e.lastAt = at + o.s.busy(linkTask)
-	n.arrive(linkLane, e.s.id, o.s.id, at, func() {
+	n.arrive(linkLane, e.s.id, o.s.id, at, n.w.traffic.onLink(e, it.msg, at, func() {
 		if !o.receives() {
 			return
 		}
@@ -375,7 +375,7 @@ func (n *network) snapshotArrives(e *end, it item, file []byte) {
 			n.w.cover.Add("snapshot received")
 			o.s.post(input{Input: replica.Input{Kind: replica.MessagesCame, Link: o.id, Server: e.s.id, Messages: []*zab.Message{&own}}, number: it.number})
 		}
-	})
+	}))
 }
 
 // hangUp closes a link from one side. The Replica has forgotten it already. The other side hears of the end after

@@ -154,6 +154,7 @@ func (p *scenario) build(c *command) error {
 // enter creates the scenario's world, with all servers down.
 func (p *scenario) enter(plan Plan) {
 	p.w = newWorld(plan, p.tracer)
+	p.w.traffic = newTraffic(p.w)
 	p.incarnations, p.served = map[*server]uint64{}, map[*server]bool{}
 	for _, s := range p.w.servers {
 		p.shown = append(p.shown, describeServer(s))

@@ -18,6 +18,7 @@ type scriptClient struct {
 	p    *scenario
 	name string
 	c    *client
+	lock *scriptLock // that it holds or awaits
 
 	many  bool // answers are counted, not shown
 	count map[string]int
@@ -50,6 +51,7 @@ func (d *scriptClient) Done(op *history.Op, res *history.Result, known bool) {
 	default:
 		d.p.say("%s: %s: %s", d.name, describeOp(op), describeResult(o, res))
 	}
+	d.lock.done(op, res)
 }
 
 // operation finds the record of what was asked.
@@ -70,10 +72,14 @@ func (d *scriptClient) Event(e history.Event) {
 		of = " of " + zabtest.Z(zab.Zxid(e.Zxid))
 	}
 	d.p.say("%s hears %s %s%s", d.name, e.Type, e.Path, of)
+	d.lock.notified(&e)
 }
 
 // Lost implements workload.Client.
-func (d *scriptClient) Lost() { d.p.say("%s: the session is over", d.name) }
+func (d *scriptClient) Lost() {
+	d.lock = nil
+	d.p.say("%s: the session is over", d.name)
+}
 
 // client makes a client and connects it.
 func (p *scenario) client(c *command) error {
@@ -95,11 +101,14 @@ func (p *scenario) client(c *command) error {
 	p.clients[name] = d
 	p.w.clients = append(p.w.clients, cl)
 	cl.dial()
-	return d.joins()
+	return d.joins(c.has("&"))
 }
 
-// joins waits until the client is connected.
-func (d *scriptClient) joins() error {
+// joins waits until the client is connected, unless async is set.
+func (d *scriptClient) joins(async bool) error {
+	if async {
+		return nil
+	}
 	d.p.awhile(func() bool { return d.c.joined || d.c.conn == nil && d.c.stopped && d.c.session == 0 })
 	switch {
 	case d.c.joined:
@@ -154,7 +163,7 @@ func (d *scriptClient) do(line string) error {
 			d.c.leave()
 			d.p.awhile(func() bool { return d.c.conn == nil })
 		}
-		return d.joins()
+		return d.joins(async)
 	case "away":
 		d.c.silent = true
 		if d.c.conn != nil {
@@ -170,13 +179,17 @@ func (d *scriptClient) do(line string) error {
 	case "back":
 		d.c.silent = false
 		d.c.redial()
-		return d.joins()
+		return d.joins(async)
 	case "auth":
 		if !d.c.joined {
 			return errNotConnected
 		}
 		d.c.authenticate()
 		return nil
+	case "lock":
+		return d.acquire(c.values["PATH"], async)
+	case "unlock":
+		return d.unlock(async)
 	case "wait":
 		d.wait()
 		return nil

@@ -37,6 +37,7 @@ var statements = map[string]statement{
 	"start":    {"SERVERS", each((*scenario).start)},
 	"run":      {"TIME", (*scenario).run},
 	"await":    {"SERVER discovery|synchronization|broadcast", (*scenario).await},
+	"disable":  {"WORD", (*scenario).disable},
 	"converge": {"", (*scenario).converge},
 
 	"region":    {"NAME SERVERS", (*scenario).region},
@@ -73,6 +74,8 @@ var statements = map[string]statement{
 
 	"isolate":   {"SERVERS", each((*scenario).isolate)},
 	"partition": {"SERVERS", (*scenario).partition},
+	"delay":     {"SERVER SERVER WORD [n=N] TIME", (*scenario).postpone},
+	"drop":      {"SERVER SERVER WORD [n=N]", (*scenario).drop},
 	"heal":      {"", func(p *scenario, _ *command) error { p.heal(); return nil }},
 	"hold":      {"SERVER SERVER", (*scenario).hold},
 	"release":   {"SERVER SERVER", (*scenario).hold},
@@ -81,7 +84,7 @@ var statements = map[string]statement{
 
 	"list":     {"SERVERS voters=LETTERS [observers=LETTERS]", (*scenario).list},
 	"reconfig": {"SERVER voters=LETTERS [observers=LETTERS]", (*scenario).reconfig},
-	"client":   {"NAME at SERVER [session=NAME]", (*scenario).client},
+	"client":   {"NAME at SERVER [session=NAME] [&]", (*scenario).client},
 }
 
 const (
@@ -103,7 +106,8 @@ var clientSyntax = map[string]string{
 	"watch":      "PATH [recursive]",
 	"sync":       "[PATH]",
 	"to":         "SERVER",
-	"close":      "", "auth": "", "wait": "", "away": "", "back": "", "gone": "",
+	"lock":       "PATH",
+	"close":      "", "auth": "", "wait": "", "away": "", "back": "", "gone": "", "unlock": "",
 }
 
 // command is a parsed line.
@@ -138,7 +142,7 @@ type slot struct {
 }
 
 // literal reports whether the slot takes one of a list of words.
-func (s *slot) literal() bool { return s.kind[0] >= 'a' }
+func (s *slot) literal() bool { return s.kind[0] >= 'a' || s.kind == "&" }
 
 // parse matches the words of a line against its usage.
 func (p *scenario) parse(words []string, usage string) (*command, error) {

@@ -24,6 +24,8 @@ type World struct {
 	net      network
 	oracle   oracle
 	nemesis  nemesis
+	traffic  *traffic // only in a scenario
+	camera   *camera  // only in the lab
 
 	meter     *meter // nil unless a scenario measures
 	slowestUs int64  // the longest latency or fsync that a scenario has set
@@ -199,9 +201,11 @@ func (w *World) until(t int64) {
 // next lets the next event happen.
 func (w *World) next() {
 	e, _ := w.queue.pop()
+	w.camera.beforeEvent(e.at)
 	w.now = max(w.now, e.at)
 	w.steps++
 	e.do()
+	w.camera.afterEvent()
 }
 
 // after plans an event.

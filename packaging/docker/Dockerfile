@@ -8,12 +8,13 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN make build CGO_ENABLED=0
+RUN make build lab CGO_ENABLED=0
 
 FROM alpine:3.22
 RUN adduser -D -H -u 1000 quoll \
 	&& install -d -o quoll -g quoll /conf /data /datalog
 COPY --from=build /src/bin/quoll /usr/local/bin/
+COPY --from=build /src/build/lab /usr/local/share/quoll/lab
 COPY packaging/docker/entrypoint /usr/local/bin/
 USER 1000:1000
 VOLUME ["/data", "/datalog"]

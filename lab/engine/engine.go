@@ -1,0 +1,54 @@
+// Engine plays runs and lessons for the lab's page. In a browser it is WebAssembly; on any other
+// platform it reads one request from standard input, so that tests can compare the two.
+package main
+
+import (
+	"encoding/json"
+
+	"quoll/internal/film"
+	"quoll/jepsen/sim"
+)
+
+type request struct {
+	Text       string `json:"text"`       // a scenario, a plan or a lesson
+	Outline    bool   `json:"outline"`    // parse a lesson, but do not play it
+	Heartbeats bool   `json:"heartbeats"` // record them
+}
+
+type response struct {
+	Film   *film.Film `json:"film,omitempty"`
+	Lesson *lesson    `json:"lesson,omitempty"`
+	Error  string     `json:"error,omitempty"`
+}
+
+// handle turns a request into a response, both in JSON.
+func handle(input []byte) []byte {
+	var req request
+	var res response
+	err := json.Unmarshal(input, &req)
+	if err == nil {
+		res, err = open(req)
+	}
+	if err != nil {
+		res = response{Error: err.Error()}
+	}
+	output, _ := json.Marshal(res) // it holds only strings, numbers and booleans
+	return output
+}
+
+func open(req request) (res response, err error) {
+	script, err := sim.ReadScenario([]byte(req.Text))
+	if err != nil {
+		return res, err
+	}
+	if req.Outline || isLesson(script) {
+		if res.Lesson, err = parseLesson(script); err != nil || req.Outline {
+			return res, err
+		}
+		script = res.Lesson.script
+	}
+	if res.Film, err = sim.Film(script, req.Heartbeats); err == nil && res.Lesson != nil {
+		res.Lesson.locate(res.Film)
+	}
+	return res, err
+}

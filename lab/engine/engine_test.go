@@ -1,0 +1,127 @@
+package main
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/internal/switches"
+)
+
+func lessons(t *testing.T) map[string]string {
+	t.Helper()
+	paths, err := filepath.Glob("../lessons/*.lesson")
+	require.NoError(t, err)
+	texts := map[string]string{}
+	for _, path := range paths {
+		text, unreadable := os.ReadFile(path)
+		require.NoError(t, unreadable)
+		texts[strings.TrimSuffix(filepath.Base(path), ".lesson")] = string(text)
+	}
+	return texts
+}
+
+var disabling = regexp.MustCompile(`(?m)^setup: disable .*`)
+
+// Every claim of a lesson holds on the production code. The harm that a broken rule does must not
+// happen here, where all rules are on; the Chromium tests see it happen.
+func TestLessons(t *testing.T) {
+	for name, text := range lessons(t) {
+		t.Run(name, func(t *testing.T) {
+			res, err := open(request{Text: disabling.ReplaceAllString(text, "")})
+			require.NoError(t, err)
+			require.Empty(t, res.Film.Violations)
+			texts, spared := []prose{res.Lesson.Title, res.Lesson.Summary}, false
+			for i, s := range res.Lesson.Steps {
+				require.NotEmpty(t, s.Checks, "step %d", i+1)
+				if !disabling.MatchString(text) {
+					require.Empty(t, s.Failed, "step %d; the facts are:\n%s", i+1, strings.Join(s.Facts, "\n"))
+				}
+				spared = spared || slices.ContainsFunc(s.Failed, func(c string) bool { return strings.Contains(c, " got ") })
+				texts = append(texts, s.Say, s.Ask, s.Then)
+				for _, c := range s.Choices {
+					texts = append(texts, c.Text)
+				}
+			}
+			require.Equal(t, disabling.MatchString(text), spared, "whether the rule changes what a client gets")
+			for _, p := range texts {
+				require.Equal(t, p["en"] == "", p["ko"] == "", "not translated: %s", p["en"])
+			}
+		})
+	}
+}
+
+func TestEveryLessonIsListed(t *testing.T) {
+	index, err := os.ReadFile("../lessons/index.txt")
+	require.NoError(t, err)
+	texts := lessons(t)
+	for name := range texts {
+		require.Contains(t, string(index), "\n"+name+"\n")
+	}
+	for _, rule := range switches.Names {
+		require.Contains(t, texts["break-"+rule], "setup: disable "+rule+"\n")
+	}
+}
+
+const begin = "title: T\n---\nsay: S\nsetup: ensemble\n"
+
+func TestFalseClaims(t *testing.T) {
+	res, err := open(request{Text: "\ufeff" + strings.ReplaceAll(begin+`do: start all
+do: run 1s
+check: C is leading
+check: A is leading
+check: C is lead
+check: not A is down
+check: not A is following
+check: not A has 1:1`, "\n", "\r\n")})
+	require.NoError(t, err)
+	require.Equal(t, []string{"A is leading", "C is lead", "not A is following", "not A has 1:1"}, res.Lesson.Steps[0].Failed)
+}
+
+var mistakes = map[string]string{
+	"":                                   "empty",
+	"title: T":                           "at least one step",
+	"title: T\nsay: S":                   `line 2: unknown key "say"`,
+	"ko: T\ntitle: T":                    "line 1: a translation must follow",
+	begin + "say: again":                 "line 5: a second say",
+	begin + "continued":                  `line 5: expected "key: text"`,
+	begin + "answer: yes":                `line 5: unknown key "answer"`,
+	begin + "ask: Q\nwrong: no":          "step 1: a question needs",
+	begin + "---\nthen: T":               "step 2 has no say",
+	begin + "do: start A\nsetup: run 1s": "line 6: setup must come before do",
+	begin + "\n# comment\ndo: fly A":     `line 7: "fly A"`,
+	begin + "do: disable fsync":          "only the lab can turn a rule off",
+	begin + "do: disable gravity":        "unknown rule",
+	begin + "do: drop A B Proposal":      "no such Proposal is in flight",
+	`{"voters": 0}`:                      "invalid plan",
+}
+
+func TestMistakes(t *testing.T) {
+	for text, message := range mistakes {
+		input, err := json.Marshal(request{Text: text})
+		require.NoError(t, err)
+		var res response
+		require.NoError(t, json.Unmarshal(handle(input), &res))
+		require.Contains(t, res.Error, message, text)
+		require.Nil(t, res.Film)
+	}
+}
+
+// The statements of a lesson keep their line numbers, whatever surrounds them.
+func FuzzParseLesson(f *testing.F) {
+	for text := range mistakes {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		if l, err := parseLesson(text); err == nil {
+			require.Equal(t, strings.Count(text, "\n")+1, strings.Count(l.script, "\n"))
+			require.Equal(t, l.statements, l.Steps[len(l.Steps)-1].end)
+		}
+	})
+}

@@ -1,0 +1,199 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"quoll/internal/film"
+)
+
+// lesson is a guided run. docs/LAB.md describes its file.
+type lesson struct {
+	Title   prose   `json:"title"`
+	Summary prose   `json:"summary"`
+	Steps   []*step `json:"steps"`
+
+	script     string // the statements of all steps, each on its line of the file
+	statements int
+}
+
+// prose is a text by language.
+type prose map[string]string
+
+// step is one idea: the student reads, predicts, watches frames From to To, and reads on.
+type step struct {
+	Say     prose    `json:"say"`
+	Ask     prose    `json:"ask"`
+	Choices []choice `json:"choices"`
+	Then    prose    `json:"then"`
+	From    int      `json:"from"`
+	To      int      `json:"to"`
+	Checks  []string `json:"checks"`
+	Failed  []string `json:"failed"` // the checks that do not hold
+	Facts   []string `json:"facts"`  // everything that a check could claim
+
+	begin, end int // statements before the part that is shown, and up to its end
+}
+
+type choice struct {
+	Text  prose `json:"text"`
+	Right bool  `json:"right"`
+}
+
+var titleLine = regexp.MustCompile(`(?m)^\s*title:`)
+
+func isLesson(text string) bool { return titleLine.MatchString(text) }
+
+func parseLesson(text string) (*lesson, error) {
+	l := &lesson{Title: prose{}, Summary: prose{}}
+	var last prose // what a translation refers to
+	var script strings.Builder
+	for i, line := range strings.Split(text, "\n") {
+		line = strings.TrimSpace(line)
+		key, value, _ := strings.Cut(line, ":")
+		key, value = strings.ToLower(strings.TrimSpace(key)), strings.TrimSpace(value)
+		var err error
+		switch {
+		case line == "" || line[0] == '#':
+		case line == "---":
+			l.Steps, last = append(l.Steps, &step{Say: prose{}, Ask: prose{}, Then: prose{}, begin: l.statements, end: l.statements}), nil
+		case value == "":
+			err = errors.New(`expected "key: text" or "---"`)
+		case key == "ko" && (last == nil || last["ko"] != ""):
+			err = errors.New("a translation must follow the text that it translates")
+		case key == "ko":
+			last["ko"] = value
+		default:
+			last, err = l.set(key, value)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("line %d: %w", i+1, err)
+		}
+		if key == "setup" || key == "do" {
+			script.WriteString(value)
+		}
+		script.WriteByte('\n')
+	}
+	l.script = script.String()
+	return l, l.validate()
+}
+
+// set stores one line, and returns its text if that can be translated.
+func (l *lesson) set(key, value string) (prose, error) {
+	texts, s := map[string]prose{"title": l.Title, "summary": l.Summary}, (*step)(nil)
+	if n := len(l.Steps); n > 0 {
+		s = l.Steps[n-1]
+		texts = map[string]prose{"say": s.Say, "ask": s.Ask, "then": s.Then}
+	}
+	switch text := texts[key]; {
+	case len(text) > 0:
+		return nil, fmt.Errorf("a second %s; start a new step with ---", key)
+	case text != nil:
+		text["en"] = value
+		return text, nil
+	case s == nil:
+		return nil, fmt.Errorf("unknown key %.40q; before the first --- the keys are title, summary and ko", key)
+	case key == "right" || key == "wrong":
+		text = prose{"en": value}
+		s.Choices = append(s.Choices, choice{text, key == "right"})
+		return text, nil
+	case key == "check":
+		s.Checks = append(s.Checks, strings.Join(strings.Fields(value), " "))
+	case key == "setup" && s.begin < s.end:
+		return nil, errors.New("setup must come before do")
+	case key == "setup" || key == "do":
+		l.statements++
+		if s.end = l.statements; key == "setup" {
+			s.begin = s.end
+		}
+	default:
+		return nil, fmt.Errorf("unknown key %.40q; the keys of a step are say, ask, right, wrong, setup, do, then, check and ko", key)
+	}
+	return nil, nil
+}
+
+func (l *lesson) validate() error {
+	if len(l.Title) == 0 || len(l.Steps) == 0 {
+		return errors.New("a lesson needs a title and at least one step, which starts with ---")
+	}
+	for i, s := range l.Steps {
+		right := slices.ContainsFunc(s.Choices, func(c choice) bool { return c.Right })
+		switch asks := len(s.Ask) > 0; {
+		case len(s.Say) == 0:
+			return fmt.Errorf("step %d has no say", i+1)
+		case asks != right || asks != (len(s.Choices) > 0):
+			return fmt.Errorf("step %d: a question needs an ask and a right answer", i+1)
+		}
+	}
+	return nil
+}
+
+// locate finds the frames of each step, and evaluates its checks.
+func (l *lesson) locate(f *film.Film) {
+	after := func(statements int) int {
+		if i := slices.IndexFunc(f.Frames, func(fr film.Frame) bool { return fr.Done >= statements }); i >= 0 {
+			return i
+		}
+		return len(f.Frames) - 1 // a violation has ended the run
+	}
+	for _, s := range l.Steps {
+		s.From, s.To = after(s.begin), after(s.end)
+		s.Facts = facts(f, s.From, s.To)
+		for _, check := range s.Checks {
+			claim, negated := strings.CutPrefix(check, "not ")
+			if slices.ContainsFunc(s.Facts, func(fact string) bool { return strings.HasPrefix(fact+" ", claim+" ") }) == negated {
+				s.Failed = append(s.Failed, check)
+			}
+		}
+	}
+}
+
+// facts returns what is true in frame to, and what has happened since frame from.
+func facts(f *film.Film, from, to int) (all []string) {
+	add := func(format string, args ...any) { all = append(all, strings.TrimSpace(fmt.Sprintf(format, args...))) }
+	for _, i := range f.Frames[to].Servers {
+		s := &f.Servers[i]
+		add("%s is %s %s", s.Name, s.Role, s.Leader)
+		add("%s phase %s", s.Name, s.Phase)
+		add("%s vote %s", s.Name, s.Vote)
+		add("%s accepted %d", s.Name, s.Accepted)
+		add("%s current %d", s.Name, s.Current)
+		add("%s voters %s", s.Name, s.Voters)
+		add("%s snapshot %s", s.Name, s.Snapshot)
+		for _, e := range s.Log {
+			add("%s has %s %s %s", s.Name, e.Zxid, e.State, e.Text)
+		}
+		for _, znode := range s.Znodes {
+			add("%s shows %s", s.Name, znode)
+		}
+	}
+	for _, i := range f.Frames[to].Clients {
+		c := &f.Clients[i]
+		add("%s is %s %s", c.Name, c.State, c.Server)
+		for _, op := range c.Waiting {
+			add("%s awaits %s", c.Name, op)
+		}
+		if c.Lock != "" {
+			add("%s holds %s", c.Name, c.Lock)
+		}
+	}
+	for _, frame := range f.Frames[from+1 : to+1] {
+		for _, e := range frame.Events {
+			add("%s %s %s", e.Who, e.Kind, strings.Join(e.Args, " "))
+		}
+	}
+	for _, m := range f.Messages {
+		if m.Sent > from && m.Sent <= to {
+			add("%s sent %s %s", m.From, m.To, m.Text)
+		}
+	}
+	for _, v := range f.Violations {
+		if v.Frame <= to {
+			add("violated %s", v.Check)
+		}
+	}
+	return all
+}

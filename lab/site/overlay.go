@@ -1,0 +1,81 @@
+package main
+
+import (
+	"fmt"
+	"path"
+
+	"quoll/jepsen/mutants"
+)
+
+// edits make the protocol code ask off whether to skip a rule. They exist only in the lab's build.
+var edits = []mutants.Edit{{
+	File: "zab/learner.go",
+	Old:  `		out.ack(link, p.history.Last())`,
+	New: `		if off("fsync") && p.durable >= ls.attested {
+			out.send(link, &Message{Kind: Ack, Zxid: p.history.Last()})
+		} else {
+			out.ack(link, p.history.Last())
+		}`,
+}, {
+	File: "zab/leader_broadcast.go",
+	Old:  `	p.commit(Zxid(l.acks.quorum()), out)`,
+	New: `	if off("quorum") {
+		p.commit(p.lastDurable, out)
+	}
+	p.commit(Zxid(l.acks.quorum()), out)`,
+}, {
+	File: "election/vote.go",
+	Old:  `	case v.Epoch != w.Epoch:`,
+	New:  `	case v.Epoch != w.Epoch && !off("recency") && !off("epoch"):`,
+}, {
+	File: "election/vote.go",
+	Old:  `	case v.Zxid != w.Zxid:`,
+	New:  `	case v.Zxid != w.Zxid && !off("recency"):`,
+}, {
+	File: "zab/leader.go",
+	Old:  `	if ln.votes && moreRecent && !harmless {`,
+	New: `	if off("epoch") {
+		moreRecent = m.Zxid > p.history.Last()
+	}
+	if ln.votes && moreRecent && !harmless && !off("recency") {`,
+}, {
+	File: "zab/learner.go",
+	Old:  `	if !p.setSyncMode(link, m, ModeTrunc, out) {`,
+	New:  `	if !p.setSyncMode(link, m, ModeTrunc, out) || off("truncation") {`,
+}, {
+	File: "zab/barrier.go",
+	Old:  ` && c.waiting[n].round <= c.confirmed && `,
+	New:  ` && (c.waiting[n].round <= c.confirmed || off("confirmation")) && `,
+}, {
+	File: "replica/conn.go",
+	Old:  `; seen > p.tree.Applied() {`,
+	New:  `; seen > p.tree.Applied() && !off("catch-up") {`,
+}, {
+	File: "replica/asks.go",
+	Old:  `		a.confirmed, a.at = true, m.Zxid`,
+	New: `		if a.confirmed = true; !off("catch-up") {
+			a.at = m.Zxid
+		}`,
+}}
+
+const offSource = `package %s
+
+import "quoll/internal/switches"
+
+func off(rule string) bool { return switches.Off[rule] }
+`
+
+// writeOverlay writes the edited files under dir, and returns the argument for go build -overlay.
+func writeOverlay(root, dir string) (string, error) {
+	files, err := (&mutants.Mutant{ID: "lab", Edits: edits}).Files(root)
+	if err != nil {
+		return "", err
+	}
+	for _, e := range edits {
+		pkg := path.Dir(e.File)
+		files[pkg+"/off.go"] = fmt.Sprintf(offSource, pkg)
+	}
+	files["internal/switches/overlaid.go"] = "package switches\n\nfunc init() { overlaid = true }\n"
+	files["metrics/prometheus.go"] = "package metrics\n" // unused here, but its imports would be linked
+	return mutants.WriteOverlay(root, dir, files)
+}
