@@ -1,5 +1,8 @@
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
@@ -9,36 +12,44 @@ import org.apache.curator.retry.RetryForever;
 /** The lock load for Curator's InterProcessMutex. main.go describes it. */
 public class LockLoad {
     static final AtomicLong handoffs = new AtomicLong();
+    static volatile boolean closing;
 
     public static void main(String[] args) throws Exception {
         String[] servers = args[2].split(",");
-        List<InterProcessMutex> locks = new ArrayList<>();
+        List<CuratorFramework> clients = new ArrayList<>();
         for (int i = 0; i < Integer.parseInt(args[1]); i++) {
             CuratorFramework client = CuratorFrameworkFactory.builder().connectString(servers[i % servers.length])
                 .sessionTimeoutMs(30_000).ensembleTracker(false).retryPolicy(new RetryForever(100)).build();
             client.start();
             client.blockUntilConnected();
-            locks.add(new InterProcessMutex(client, args[0]));
+            clients.add(client);
         }
-        for (InterProcessMutex lock : locks) {
-            new Thread(() -> contend(lock)).start();
+        for (CuratorFramework client : clients) {
+            new Thread(() -> contend(new InterProcessMutex(client, args[0]))).start();
         }
         while (System.in.read() >= 0) {
             System.out.println(handoffs.get());
         }
+        closing = true;
+        ExecutorService pool = Executors.newFixedThreadPool(200);
+        clients.forEach(client -> pool.execute(client::close));
+        pool.shutdown();
+        pool.awaitTermination(1, TimeUnit.MINUTES);
         Runtime.getRuntime().halt(0);
     }
 
     static void contend(InterProcessMutex lock) {
         try {
-            while (true) {
+            while (!closing) {
                 lock.acquire();
                 handoffs.incrementAndGet();
                 lock.release();
             }
         } catch (Exception e) {
-            e.printStackTrace();
-            Runtime.getRuntime().halt(1);
+            if (!closing) {
+                e.printStackTrace();
+                Runtime.getRuntime().halt(1);
+            }
         }
     }
 }

@@ -3,17 +3,20 @@
 //	lockload quoll|go-zookeeper PATH CONTENDERS SERVERS
 //
 // Each contender has its own session, on the servers in turn, and acquires and releases the lock
-// at PATH without pause. For each byte on standard input, the program prints the number of
-// acquisitions so far. It exits at the end of the input. LockLoad.java does the same with Curator.
+// at PATH without pause. For each line on standard input, the program prints the number of
+// acquisitions so far. At the end of the input it closes its sessions, which would otherwise
+// expire during the next run. LockLoad.java does the same with Curator.
 package main
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"log"
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,65 +28,78 @@ import (
 
 const sessionTimeout = 30 * time.Second
 
-// contenders connect to a server and return a function that acquires and releases the lock.
-var contenders = map[string]func(server, path string) (func() error, error){
-	"quoll": func(server, path string) (func() error, error) {
+// contender is a session.
+type contender struct {
+	cycle func() error // acquires and releases the lock
+	close func()
+}
+
+// libraries connect a contender to a server.
+var libraries = map[string]func(server, path string) (*contender, error){
+	"quoll": func(server, path string) (*contender, error) {
 		ctx := context.Background()
 		c, err := client.Connect(ctx, server, client.WithSessionTimeout(sessionTimeout))
 		if err != nil {
 			return nil, err
 		}
 		mutex := recipe.NewMutex(c, path)
-		return func() error {
+		cycle := func() error {
 			lease, err := mutex.Lock(ctx)
 			if err != nil {
 				return err
 			}
 			return lease.Release(ctx)
-		}, nil
+		}
+		return &contender{cycle, func() { _ = c.Close(ctx) }}, nil
 	},
-	"go-zookeeper": func(server, path string) (func() error, error) {
+	"go-zookeeper": func(server, path string) (*contender, error) {
 		c, _, err := zk.Connect([]string{server}, sessionTimeout, zk.WithLogInfo(false))
 		if err == nil {
 			_, _, err = c.Exists("/") // wait for the session
 		}
 		lock := zk.NewLock(c, path, zk.WorldACL(zk.PermAll))
-		return func() error {
+		cycle := func() error {
 			if err := lock.Lock(); err != nil {
 				return err
 			}
 			return lock.Unlock()
-		}, err
+		}
+		return &contender{cycle, c.Close}, err
 	},
 }
 
 func main() {
-	if len(os.Args) != 5 || contenders[os.Args[1]] == nil {
+	if len(os.Args) != 5 || libraries[os.Args[1]] == nil {
 		log.Fatal("usage: lockload quoll|go-zookeeper PATH CONTENDERS SERVERS")
 	}
 	n, err := strconv.Atoi(os.Args[3])
 	if err != nil || n < 1 {
 		log.Fatalf("invalid number of contenders %q", os.Args[3])
 	}
-	servers, cycles := strings.Split(os.Args[4], ","), make([]func() error, n)
-	for i := range cycles {
-		if cycles[i], err = contenders[os.Args[1]](servers[i%len(servers)], os.Args[2]); err != nil {
+	servers, contenders := strings.Split(os.Args[4], ","), make([]*contender, n)
+	for i := range contenders {
+		if contenders[i], err = libraries[os.Args[1]](servers[i%len(servers)], os.Args[2]); err != nil {
 			log.Fatal(err)
 		}
 	}
 	var handoffs atomic.Int64
-	for _, cycle := range cycles {
+	var closing atomic.Bool
+	for _, c := range contenders {
 		go func() {
-			for ; ; handoffs.Add(1) {
-				if err := cycle(); err != nil {
+			for ; !closing.Load(); handoffs.Add(1) {
+				if err := c.cycle(); err != nil && !closing.Load() {
 					log.Fatal(err)
 				}
 			}
 		}()
 	}
-	for request := make([]byte, 1); ; fmt.Fprintln(os.Stdout, handoffs.Load()) {
-		if _, err := os.Stdin.Read(request); err != nil {
-			return
-		}
+	for in := bufio.NewScanner(os.Stdin); in.Scan(); {
+		fmt.Fprintln(os.Stdout, handoffs.Load())
 	}
+	closing.Store(true)
+	var wg sync.WaitGroup
+	for _, c := range contenders {
+		wg.Go(c.close)
+	}
+	wg.Wait()
 }

@@ -17,8 +17,7 @@ import (
 // lockClients are the implementations of a mutex, ours first.
 var lockClients = []string{"quoll", "go-zookeeper", "Curator"}
 
-// lockStages returns a stage for each number of contenders. Sessions of earlier runs would
-// otherwise expire during later ones.
+// lockStages returns a stage for each number of contenders.
 func (c *comparison) lockStages() (stages []stage) {
 	for _, n := range []int{1, 10, 1000} {
 		s := stage{name: "lock-" + strconv.Itoa(n), steps: []func() error{func() error { return c.locks(n) }}}
@@ -73,23 +72,30 @@ func (c *comparison) lockRun(e *ensemble, name string, n int) (growth lockCounts
 	if err = errors.Join(err1, err2, cmd.Start()); err != nil {
 		return growth, err
 	}
-	var at [3]lockCounts // when all have connected, after the warm-up, and at the end
-	for i, wait := range []time.Duration{0, c.Warmup, c.Duration} {
+	count := func(after time.Duration) (now lockCounts) {
 		if err == nil {
-			err = pause(c.ctx, wait)
+			err = pause(c.ctx, after)
 		}
 		if err == nil {
-			at[i], err = c.countLocks(e, in, out)
+			now, err = c.countLocks(e, in, out)
+		}
+		return now
+	}
+	// The warm-up begins once the initial rush of contenders has been served.
+	for giveUp := time.Now().Add(time.Minute); err == nil && time.Now().Before(giveUp); {
+		if count(100*time.Millisecond).handoffs >= 100 {
+			break
 		}
 	}
+	first, last := count(c.Warmup), count(c.Duration)
 	if err = errors.Join(err, in.Close(), cmd.Wait()); err != nil {
 		return growth, fmt.Errorf("%w; output: %s", err, &stderr)
 	}
-	if at[2].handoffs == at[1].handoffs {
+	if last.handoffs == first.handoffs {
 		return growth, errors.New("the lock never changed hands")
 	}
 	return lockCounts{
-		at[2].seconds - at[1].seconds, at[2].handoffs - at[1].handoffs, at[2].requests - at[1].requests, at[2].wakeups - at[1].wakeups,
+		last.seconds - first.seconds, last.handoffs - first.handoffs, last.requests - first.requests, last.wakeups - first.wakeups,
 	}, nil
 }
 

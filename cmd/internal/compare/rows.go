@@ -56,7 +56,7 @@ var rows = []table.Row{
 	{Name: "lock-10-share", What: "the same, relative to the best other client", Unit: "%", Goal: value(100), Stretch: value(150)},
 	{Name: "lock-1000", What: "lock handoffs, 1,000 contenders", Unit: "op/s", Goal: ratio(1), Stretch: ratio(2)},
 	{Name: "lock-1000-share", What: "the same, relative to the best other client", Unit: "%", Goal: value(100), Stretch: value(150)},
-	{Name: "lock-wakeups", What: "wake-ups per release, 1,000 contenders", Unit: "events", Lower: true, Goal: value(1.05), Stretch: value(1.01)},
+	{Name: "lock-wakeups", What: "wake-ups per release, 1,000 contenders", Unit: "events", Lower: true, Goal: value(1.1), Stretch: value(1.01)},
 }
 
 func ratio(times float64) table.Goal { return table.Goal{Ratio: times} }

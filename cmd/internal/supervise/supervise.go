@@ -71,7 +71,7 @@ func (c *Command) Run(ctx context.Context, signals <-chan os.Signal) (code int, 
 	if err != nil {
 		return 0, fmt.Errorf("start the supervisor of %q: %w", c.Args[0], err)
 	}
-	defer orders.Close()
+	defer func() { _ = orders.Close() }()
 	exited := make(chan error, 1)
 	go func() { exited <- supervisor.Wait() }()
 	for done := ctx.Done(); ; {
@@ -104,13 +104,13 @@ func (c *Command) start() (*exec.Cmd, *os.File, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	defer r.Close()
+	defer func() { _ = r.Close() }()
 	// ExtraFiles would replace descriptor 3, which the user may have opened for the command.
 	inherited, err := syscall.Dup(int(r.Fd()))
 	if err != nil {
 		return nil, nil, errors.Join(err, w.Close())
 	}
-	defer syscall.Close(inherited)
+	defer func() { _ = syscall.Close(inherited) }()
 	group := 0 // its own, so that a signal to ours does not reach the command twice
 	if attached, _ := terminal(); attached {
 		group = syscall.Getpgrp() // ours, so that it can use the terminal and obeys job control
@@ -133,7 +133,7 @@ func terminal() (attached, foreground bool) {
 	if err != nil {
 		return false, false
 	}
-	defer tty.Close()
+	defer func() { _ = tty.Close() }()
 	group, err := unix.IoctlGetInt(int(tty.Fd()), unix.TIOCGPGRP)
 	return true, err == nil && group == syscall.Getpgrp()
 }

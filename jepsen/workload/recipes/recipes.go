@@ -89,10 +89,10 @@ func Start(ctx context.Context, o Options) (*Run, error) {
 	for _, c := range r.clients {
 		for i, k := range r.kinds(c.Client) {
 			r.wg.Go(func() {
-				ctx, cancel := context.WithTimeout(ctx, o.For)
+				running, cancel := context.WithTimeout(ctx, o.For)
 				defer cancel()
-				for rnd := rand.New(rand.NewPCG(o.Seed, uint64(c.id<<8|i))); ctx.Err() == nil; {
-					r.contend(ctx, c, k, rnd)
+				for rnd := rand.New(rand.NewPCG(o.Seed, uint64(c.id<<8|i))); running.Err() == nil; {
+					r.contend(running, c, k, rnd)
 				}
 			})
 		}
