@@ -53,6 +53,7 @@ func (s *severalServers) contact(c *cli.Console, server string) (*contact, error
 type targets struct {
 	servers []string
 	missing []string // notes on the members that are not among them
+	found   bool     // the servers were discovered through one that was serving
 	idle    bool     // the one server given could not name the others because it has no leader
 }
 
@@ -76,7 +77,7 @@ func (s *severalServers) targets(c *cli.Console) (t targets, err error) {
 			given, printable(cli.Plain(err)), remedy)}
 		return t, c.Ctx.Err()
 	}
-	t.servers = strings.Fields(all.outsider)
+	t.servers, t.found = strings.Fields(all.outsider), true
 	for i := range all.list {
 		if m := &all.list[i]; m.at == "" {
 			t.missing = append(t.missing, m.unlocated()+"; "+remedy)
@@ -104,6 +105,20 @@ func (s *severalServers) members(c *cli.Console, server string) (all *members, e
 		return fault
 	})
 	return all, err
+}
+
+// outcome fails unless every server that the user named is serving. Scripts that check one server
+// must not fail because of another member.
+func (t *targets) outcome(c *cli.Console, serving int) error {
+	if serving == len(t.servers) {
+		return nil
+	}
+	err := fmt.Errorf("%d of %d servers are serving clients", serving, len(t.servers))
+	if t.found && serving > 0 {
+		fmt.Fprintln(c.Err, err)
+		return nil
+	}
+	return err
 }
 
 // report prints which members were left out.

@@ -79,6 +79,10 @@ func TestDiscovery(t *testing.T) {
 	require.Equal(t, cli.ExitFailure, r.Code)
 	require.Contains(t, r.Out, dead+": cannot be reached: connection refused")
 
+	r = clitest.Invoke(t, "", "status", given, auth, "--timeout=30s")
+	require.Zero(t, r.Code, "the server that was named is serving")
+	require.Contains(t, r.Err, "2 of 3 servers are serving")
+
 	r = clitest.Invoke(t, "", "status", given, "--timeout=30s")
 	require.Zero(t, r.Code)
 	require.Regexp(t, "cannot read the list of members .* pass --auth", r.Err)

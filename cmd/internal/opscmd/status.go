@@ -22,7 +22,7 @@ type serverStatus struct {
 	err error // nil: the server serves clients
 }
 
-// Run performs the command. It fails if a server does not serve clients.
+// Run performs the command. It fails if a server that the user named does not serve clients.
 func (s *statusCmd) Run(c *cli.Console) error {
 	t, err := s.targets(c)
 	if err != nil {
@@ -33,7 +33,7 @@ func (s *statusCmd) Run(c *cli.Console) error {
 		return err
 	}
 	defer t.report(c)
-	return showStatus(c, t.servers, all)
+	return showStatus(c, &t, all)
 }
 
 // status sends srvr to a server.
@@ -49,8 +49,8 @@ func (s *severalServers) status(c *cli.Console, server string) serverStatus {
 	return status
 }
 
-func showStatus(c *cli.Console, servers []string, all []serverStatus) error {
-	last, serving := uint64(0), 0
+func showStatus(c *cli.Console, t *targets, all []serverStatus) error {
+	servers, last, serving := t.servers, uint64(0), 0
 	for i := range all {
 		if all[i].err == nil {
 			serving++
@@ -77,10 +77,7 @@ func showStatus(c *cli.Console, servers []string, all []serverStatus) error {
 			fmt.Fprintf(c.Err, "%s: %v\n", servers[i], printable(cli.Plain(err)))
 		}
 	}
-	if serving < len(servers) {
-		return fmt.Errorf("%d of %d servers are serving clients", serving, len(servers))
-	}
-	return nil
+	return t.outcome(c, serving)
 }
 
 // behind returns the number of transactions between two zxids, which is known only within an epoch.

@@ -75,10 +75,7 @@ func (t *topCmd) Run(c *cli.Console) error {
 		fmt.Fprintln(c.Err, note)
 	}
 	found.report(c)
-	if n := serving(now); n < len(now) {
-		return fmt.Errorf("%d of %d servers are serving clients", n, len(now))
-	}
-	return nil
+	return found.outcome(c, serving(now))
 }
 
 // live refreshes the display until the user quits.
