@@ -59,7 +59,7 @@ func TestHTML(t *testing.T) {
 	require.True(t, first < before && before < wrong && wrong < command, "the sub-history follows the sentence, in order")
 	require.Equal(t, 2, strings.Count(page, "Writes happen one by one."), "at the violation and in the list of checks")
 	require.Contains(t, page, `type="number" value="1"`, "logs begin shortly before it")
-	for _, want := range []string{"<title>invalid", "94b5365", "client 1 &amp; 2", "not applicable", "undecided", "no netem", "clock: no time namespaces", "Never injected in this run: loss: tried 1 times", "700.0 ms", "clock: at an offset", "Enabled faults: kill loss", "12 opened, 5 expired", "6 sent late, 4 due but never sent", "1 NoNode"} {
+	for _, want := range []string{"<title>invalid", "94b5365", "client 1 &amp; 2", "not applicable", "undecided", "no netem", "clock: no time namespaces", "Never took effect in this run: loss: tried 1 times", "700.0 ms", "clock: at an offset", "Enabled faults: kill loss", "12 opened, 5 expired", "6 sent late, 4 due but never sent", "1 NoNode"} {
 		require.Contains(t, page, want)
 	}
 	require.NotContains(t, page, "<script>alert")

@@ -24,7 +24,11 @@ func exitWith(c *cli.Console, v verdict.Verdict, err error) error {
 		if v == verdict.Invalid {
 			code = v.ExitCode()
 		}
-		fmt.Fprintln(c.Err, "quoll:", message)
+		lines := strings.Split(strings.ReplaceAll(message, "\t", "    "), "\n")
+		for i := range lines { // the message may quote a server's log
+			lines[i] = cli.Printable(lines[i])
+		}
+		fmt.Fprintln(c.Err, "quoll:", strings.Join(lines, "\n"))
 	}
 	if code == 0 {
 		return nil
