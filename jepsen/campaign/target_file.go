@@ -93,7 +93,8 @@ func parseDefinition(raw []byte) (*definition, error) {
 		}
 	}
 	if !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("%w (indent with spaces, and quote a value that starts with {{ or contains \": \")", err)
+		return nil, fmt.Errorf("%w (use plain spaces, not tabs or no-break spaces; leave out Markdown fences; "+
+			"quote a value that starts with {{ or contains \": \")", err)
 	}
 	d := &definition{
 		files: map[string]*template.Template{}, startTimeout: defaultStartTimeout,

@@ -304,7 +304,7 @@ func (c *Cluster) Restart(i int) error {
 	}
 	defer func() { _ = log.Close() }() // the process has a descriptor of its own
 	if c.opts.Prepare != nil {
-		if err := c.opts.Prepare(i, c.DataDir(i)); err != nil {
+		if err = c.opts.Prepare(i, c.DataDir(i)); err != nil {
 			return fmt.Errorf("cluster: server %d: %w", i+1, err)
 		}
 	}

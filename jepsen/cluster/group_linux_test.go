@@ -30,7 +30,7 @@ func (wrapper) Leads(context.Context, *Node) bool { return true }
 func TestProcessGroup(t *testing.T) {
 	dir := t.TempDir()
 	c, err := Start(Options{Dir: dir, Size: 1, Launcher: wrapper{}})
-	defer c.Close()
+	t.Cleanup(c.Close)
 	require.NoError(t, err)
 	require.NoError(t, c.AwaitServing(t.Context()))
 	text, err := os.ReadFile(filepath.Join(dir, "s1", "pid"))

@@ -83,7 +83,7 @@ func TestMatrixCutShort(t *testing.T) {
 
 // Across runs, invalid outranks a setup error, which outranks inconclusive.
 func TestJepsenExitCodes(t *testing.T) {
-	for script, want := range map[string]int{"vvvvvv": 0, "v?vvvv": 3, "?x?vvv": 1, "?!": 2, "x!": 1} {
+	for script, want := range map[string]int{"vvvvvvv": 0, "v?vvvvv": 3, "?x?vvvv": 1, "?!": 2, "x!": 1} {
 		made, code, errs := runMatrix(t, campaign.Quick, time.Hour, func(n int, _ []campaign.Options) (verdict.Verdict, error) {
 			if script[n-1] == '!' {
 				return "", errors.New("harness")
