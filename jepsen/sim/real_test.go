@@ -24,10 +24,10 @@ func TestAgainstRealServers(t *testing.T) {
 		t.Skip("needs -quoll BINARY")
 	}
 	links := network.NewProxies(3)
-	defer func() { require.NoError(t, links.Close()) }()
+	t.Cleanup(func() { require.NoError(t, links.Close()) })
 	// A proxy delays one read at a time, so a ping would hold up the write after it. A long tick makes pings rare.
 	c, err := cluster.Start(cluster.Options{Dir: t.TempDir(), Size: 3, TickMs: 30_000, Command: cluster.Quoll(*realBinary), Network: links})
-	defer c.Close()
+	t.Cleanup(c.Close) // also after a failed start
 	require.NoError(t, err)
 	require.NoError(t, c.AwaitServing(t.Context()))
 	leader, err := c.Leader(t.Context())

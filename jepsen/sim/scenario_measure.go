@@ -110,7 +110,7 @@ func meanMs(us []int64) float64 {
 // latencies records and prints the mean and the nearest-rank percentiles of some samples.
 func (p *scenario) latencies(name string, us []int64) {
 	slices.Sort(us)
-	text := fmt.Sprintf("mean %.2f", meanMs(us))
+	parts := []string{fmt.Sprintf("mean %.2f", meanMs(us))}
 	p.record(name+"_mean_ms", meanMs(us))
 	for _, percent := range []int{50, 90, 99} {
 		ms := math.NaN()
@@ -118,10 +118,10 @@ func (p *scenario) latencies(name string, us []int64) {
 			ms = float64(us[(len(us)*percent+99)/100-1]) / 1000
 		}
 		p.record(fmt.Sprintf("%s_p%d_ms", name, percent), ms)
-		text += fmt.Sprintf(", p%d %.2f", percent, ms)
+		parts = append(parts, fmt.Sprintf("p%d %.2f", percent, ms))
 	}
 	if len(us) > 0 {
-		p.say("%s latency in ms: %s", name, text)
+		p.say("%s latency in ms: %s", name, strings.Join(parts, ", "))
 	}
 }
 
