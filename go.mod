@@ -2,6 +2,9 @@ module quoll
 
 go 1.26.0
 
+// Java accepts certificates with a negative serial number, and some private CAs issue them.
+godebug x509negativeserial=1
+
 ignore node_modules
 
 require (

@@ -55,6 +55,15 @@ func (a *Authority) Issue(name string, hosts []string, from, until time.Time) (I
 	return sign(template, a)
 }
 
+// IssueClient creates a certificate for client authentication only, which no server accepts from a
+// peer.
+func (a *Authority) IssueClient(name string, from, until time.Time) (Identity, error) {
+	return sign(&x509.Certificate{
+		Subject: pkix.Name{CommonName: name}, NotBefore: from, NotAfter: until,
+		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	}, a)
+}
+
 // sign generates a key and its certificate, which is self-signed if issuer is nil.
 func sign(template *x509.Certificate, issuer *Authority) (Identity, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -35,6 +36,8 @@ type World struct {
 	// Fetch retrieves a certificate revocation list (CRL). If nil, HTTP and file URLs are
 	// supported.
 	Fetch func(ctx context.Context, url string) ([]byte, error)
+	// Lookup resolves a host name to its addresses. If nil, the system's resolver is used.
+	Lookup func(ctx context.Context, host string) ([]string, error)
 }
 
 // Credentials holds the certificates that one side of a connection presents and those it trusts.
@@ -46,6 +49,8 @@ type Credentials struct {
 	terms    terms
 	revoked  revocations
 	state    atomic.Pointer[state]
+	host     string // see SetHost
+	checked  bool   // SetHost has accepted the certificate
 
 	mu      sync.Mutex // guards the remaining fields and serializes changes to state
 	suspect [sha256.Size]byte
@@ -55,11 +60,11 @@ type Credentials struct {
 // state is the parsed contents of the files.
 type state struct {
 	sum     [sha256.Size]byte
-	pairs   []tls.Certificate
+	pairs   []pair
 	roots   *x509.CertPool // nil means the system's CAs
 	lists   []*x509.RevocationList
 	server  *tls.Config
-	expires time.Time
+	skipped []error
 }
 
 // Open loads the files named in settings. Its error wraps an *Error for each problem.
@@ -69,6 +74,9 @@ func Open(settings Settings, use Use, world World) (*Credentials, error) {
 	}
 	if world.Fetch == nil {
 		world.Fetch = fetch
+	}
+	if world.Lookup == nil {
+		world.Lookup = net.DefaultResolver.LookupHost
 	}
 	c := &Credentials{settings: settings, use: use, world: world}
 	c.revoked.fetch, c.revoked.now = world.Fetch, world.Now
@@ -142,6 +150,9 @@ func (c *Credentials) Refresh() (changed bool, err error) {
 		return false, nil
 	}
 	s, err := c.load(read)
+	if err == nil && c.checked {
+		err = c.checkOwn(s)
+	}
 	switch {
 	case err == nil:
 		s.sum = sum
@@ -166,8 +177,19 @@ func (c *Credentials) Broken() bool {
 	return c.broken
 }
 
-// Expires returns the earliest expiry of this side's certificates, or the zero time if it has none.
-func (c *Credentials) Expires() time.Time { return c.state.Load().expires }
+// Skipped returns an *Error for each entry of the stores that cannot be used and is ignored.
+func (c *Credentials) Skipped() []error { return c.state.Load().skipped }
+
+// Expires returns the earliest expiry of the certificates that this side presents, or the zero time
+// if it has none.
+func (c *Credentials) Expires() (first time.Time) {
+	for _, p := range c.usable(c.state.Load()) {
+		if first.IsZero() || p.expires().Before(first) {
+			first = p.expires()
+		}
+	}
+	return first
+}
 
 // DaysLeft returns the whole days until Expires. It is negative after expiry.
 func (c *Credentials) DaysLeft() int {
@@ -209,13 +231,18 @@ func (c *Credentials) open(name string, store *Store, data, secret file) (*conte
 	}
 	found, err := parse(data.data, password)
 	if err != nil {
-		text := fmt.Sprintf("%s %v", store.Location, err)
-		if errors.Is(err, errPassword) || errors.Is(err, errNoPassword) {
-			text += ": see " + c.settings.key(name+".password") + " and " + name + ".passwordPath"
-		}
-		return nil, &Error{c.settings.key(name + ".location"), text, err}
+		return nil, c.storeError(name, store.Location, err)
 	}
 	return found, nil
+}
+
+// storeError reports a problem with the contents of the key store or trust store.
+func (c *Credentials) storeError(name, path string, err error) *Error {
+	text := fmt.Sprintf("%s %v", path, err)
+	if errors.Is(err, errPassword) || errors.Is(err, errNoPassword) {
+		text += ": see " + c.settings.key(name+".password") + " and " + name + ".passwordPath"
+	}
+	return &Error{c.settings.key(name + ".location"), text, err}
 }
 
 func (c *Credentials) unread(err error) string { return "cannot be read: " + err.Error() }
@@ -236,22 +263,21 @@ func (c *Credentials) loadKeys(s *state, f files) error {
 	if store.KeyLocation != "" {
 		apart := Store{Location: store.KeyLocation, Password: store.Password, PasswordPath: store.PasswordPath}
 		keys, keyErr := c.open("keyStore", &apart, f.key, f.keyPassword)
+		if keyErr == nil && len(keys.keys) == 0 && len(keys.badKeys) > 0 {
+			keyErr = c.storeError("keyStore", store.KeyLocation, keys.badKeys[0])
+		}
 		if keyErr != nil {
 			var fault *Error
 			errors.As(keyErr, &fault)
 			return &Error{c.settings.key("keyStore.keyLocation"), fault.Text, keyErr}
 		}
-		found.keys = keys.keys
+		found.keys, found.badKeys = keys.keys, keys.badKeys
 	}
 	if s.pairs, err = found.pairs(); err != nil {
-		return &Error{location, store.Location + " " + err.Error(), err}
+		return c.storeError("keyStore", store.Location, err)
 	}
-	for _, pair := range s.pairs {
-		for _, raw := range pair.Certificate {
-			if cert, err := x509.ParseCertificate(raw); err == nil && (s.expires.IsZero() || cert.NotAfter.Before(s.expires)) {
-				s.expires = cert.NotAfter
-			}
-		}
+	for _, bad := range slices.Concat(found.badKeys, found.badCerts) {
+		s.skipped = append(s.skipped, c.storeError("keyStore", store.Location, bad))
 	}
 	return nil
 }
@@ -272,6 +298,12 @@ func (c *Credentials) loadTrust(s *state, f files) error {
 	found, err := c.open("trustStore", store, f.trustStore, f.trustPassword)
 	if err != nil {
 		return err
+	}
+	for _, bad := range found.badCerts {
+		if len(found.trusted) == 0 {
+			return c.storeError("trustStore", store.Location, bad)
+		}
+		s.skipped = append(s.skipped, c.storeError("trustStore", store.Location, bad))
 	}
 	if len(found.trusted) == 0 {
 		return &Error{Key: location, Text: store.Location + " holds no certificate that is marked as trusted: " +

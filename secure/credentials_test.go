@@ -56,7 +56,7 @@ func (w *world) open(t testing.TB, use Use, s Settings) *Credentials {
 
 func (w *world) world() World {
 	return World{
-		Now: func() time.Time { return w.now }, ReadFile: w.read,
+		Now: func() time.Time { return w.now }, ReadFile: w.read, Lookup: lookup,
 		Fetch: func(_ context.Context, url string) ([]byte, error) { return w.read(url) },
 	}
 }

@@ -7,8 +7,9 @@
 //
 //   - Each connection is verified against the files as they were when it began. Changed files are
 //     reloaded together or not at all; if one is unusable, the previous set stays in effect.
-//   - Certificate names are compared with the dialed address or the list of servers. No DNS lookup
-//     is involved.
+//   - Certificate names are compared with the dialed host, the list of servers or the connection's
+//     address. A DNS lookup only ever goes from a name to addresses.
+//   - A certificate that is not valid for servers never admits a peer.
 //   - Passwords and keys never appear in an error, a log line or a String result.
 //
 // It must not import the server or its transport, which pass it connections and the time.

@@ -2,7 +2,6 @@ package secure
 
 import (
 	"bytes"
-	"crypto"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
 	"github.com/youmark/pkcs8"
-	"software.sslmate.com/src/go-pkcs12"
 
 	"quoll/properties"
 )
@@ -19,6 +17,7 @@ import (
 var (
 	errPassword   = errors.New("cannot be opened with the given password")
 	errNoPassword = errors.New("needs a password, and none was given")
+	errKey        = errors.New("holds a private key that is corrupt, or is not RSA, Ed25519 or ECDSA on a NIST curve")
 	errOldKey     = errors.New("holds a private key with legacy encryption: convert it with openssl pkcs8 -topk8 -in OLD -out new.pem")
 )
 
@@ -52,7 +51,6 @@ func parsePEM(text, password string) (*contents, error) {
 	if begun > 0 {
 		return nil, errors.New("is corrupt: a -----BEGIN block is incomplete or malformed")
 	}
-	c.trusted = c.certs
 	return &c, nil
 }
 
@@ -60,58 +58,56 @@ func parsePEM(text, password string) (*contents, error) {
 func (c *contents) add(block *pem.Block, password string) error {
 	switch is := func(kind string) bool { return strings.HasSuffix(block.Type, kind) }; {
 	case is("CERTIFICATE"):
-		cert, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return fmt.Errorf("holds a certificate that cannot be read: %w", err)
-		}
-		c.certs = append(c.certs, cert)
+		c.addCert(block.Bytes, true)
 	case is("CRL"):
-		list, err := x509.ParseRevocationList(block.Bytes)
+		list, err := parseList(block.Bytes)
 		if err != nil {
 			return fmt.Errorf("holds a revocation list that cannot be read: %w", err)
 		}
 		c.lists = append(c.lists, list)
 	case is("PRIVATE KEY"):
-		if block.Headers["DEK-Info"] != "" {
-			return errOldKey
-		}
-		key, err := parseKey(block, password)
-		if err != nil {
-			return err
-		}
-		return c.addKey(key)
+		c.addKey(parseKey(block, password))
 	}
 	return nil
 }
 
 func parseKey(block *pem.Block, password string) (any, error) {
-	var key any
-	var err error
-	switch block.Type {
-	case "ENCRYPTED PRIVATE KEY":
-		if key, err = pkcs8.ParsePKCS8PrivateKey(block.Bytes, []byte(password)); err != nil {
-			return nil, wrongPassword(password)
-		}
-	case "RSA PRIVATE KEY":
-		key, err = x509.ParsePKCS1PrivateKey(block.Bytes)
-	case "EC PRIVATE KEY":
-		key, err = x509.ParseECPrivateKey(block.Bytes)
+	switch {
+	case block.Headers["DEK-Info"] != "":
+		return nil, errOldKey
+	case block.Type == "ENCRYPTED PRIVATE KEY":
+		return parseEncryptedKey(block.Bytes, password)
+	case block.Type == "RSA PRIVATE KEY":
+		return keyOrError(x509.ParsePKCS1PrivateKey(block.Bytes))
+	case block.Type == "EC PRIVATE KEY":
+		return keyOrError(x509.ParseECPrivateKey(block.Bytes))
 	default:
-		key, err = x509.ParsePKCS8PrivateKey(block.Bytes)
+		return parsePKCS8(block.Bytes)
 	}
-	if err != nil {
-		return nil, errors.New("holds a private key that cannot be read") // the cause might reveal key material
-	}
-	return key, nil
 }
 
-func (c *contents) addKey(key any) error {
-	signer, ok := key.(crypto.Signer)
-	if !ok {
-		return fmt.Errorf("holds a private key of a type that TLS does not support: %T", key)
+func parseEncryptedKey(der []byte, password string) (any, error) {
+	info, err := parseBER(der, 0)
+	if err != nil {
+		return nil, errKey
 	}
-	c.keys = append(c.keys, signer)
-	return nil
+	key, err := newSecret(password).decryptKey(info)
+	if errors.Is(err, errAlgorithm) && info.at(0, 0).oid() == oidPBES2 { // scrypt or AES-GCM
+		if key, err = pkcs8.ParsePKCS8PrivateKey(der, []byte(password)); err != nil {
+			return nil, wrongPassword(password)
+		}
+	}
+	return key, err
+}
+
+func parsePKCS8(der []byte) (any, error) { return keyOrError(x509.ParsePKCS8PrivateKey(der)) }
+
+// keyOrError replaces a parser's error, which might reveal key material.
+func keyOrError(key any, err error) (any, error) {
+	if err != nil {
+		return nil, errKey
+	}
+	return key, nil
 }
 
 // parseJKS parses a JKS store. As in ZooKeeper, the keys must use the store's password.
@@ -137,56 +133,18 @@ func parseJKS(data []byte, password string) (*contents, error) {
 			if err != nil {
 				return nil, err
 			}
-			cert, err := x509.ParseCertificate(entry.Certificate.Content)
-			if err != nil {
-				return nil, fmt.Errorf("holds a certificate %q that cannot be read: %w", alias, err)
-			}
-			c.trusted, c.certs = append(c.trusted, cert), append(c.certs, cert)
+			c.addCert(entry.Certificate.Content, true)
 			continue
 		}
-		if err := c.addEntry(&store, alias, secret); err != nil {
-			return nil, err
+		entry, err := store.GetPrivateKeyEntry(alias, secret)
+		if err != nil {
+			c.addKey(nil, fmt.Errorf("holds a private key %q whose password differs from the store's: change it with keytool -keypasswd", alias))
+			continue
+		}
+		c.addKey(parsePKCS8(entry.PrivateKey))
+		for _, cert := range entry.CertificateChain {
+			c.addCert(cert.Content, false)
 		}
 	}
 	return &c, nil
-}
-
-// addEntry adds a private key from a JKS store, with its certificate chain.
-func (c *contents) addEntry(store *keystore.KeyStore, alias string, secret []byte) error {
-	entry, err := store.GetPrivateKeyEntry(alias, secret)
-	if err != nil {
-		return fmt.Errorf("holds a private key %q whose password differs from the store's: change it with keytool -keypasswd", alias)
-	}
-	key, err := x509.ParsePKCS8PrivateKey(entry.PrivateKey)
-	if err != nil {
-		return fmt.Errorf("holds a private key %q that cannot be read", alias)
-	}
-	for _, raw := range entry.CertificateChain {
-		cert, err := x509.ParseCertificate(raw.Content)
-		if err != nil {
-			return fmt.Errorf("holds a certificate for %q that cannot be read: %w", alias, err)
-		}
-		c.certs = append(c.certs, cert)
-	}
-	return c.addKey(key)
-}
-
-// parsePKCS12 parses a store that holds either one private key or only trusted certificates.
-func parsePKCS12(data []byte, password string) (*contents, error) {
-	trusted, err := pkcs12.DecodeTrustStore(data, password)
-	if err == nil {
-		return &contents{certs: trusted, trusted: trusted}, nil
-	}
-	if errors.Is(err, pkcs12.ErrIncorrectPassword) || errors.Is(err, pkcs12.ErrDecryption) {
-		return nil, wrongPassword(password)
-	}
-	key, cert, more, err := pkcs12.DecodeChain(data, password)
-	if err != nil && strings.Contains(err.Error(), "private key missing") { // certificates that nothing marks as trusted
-		return &contents{}, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("cannot be read as PKCS12: %w", err)
-	}
-	c := &contents{certs: append([]*x509.Certificate{cert}, more...)}
-	return c, c.addKey(key)
 }

@@ -17,7 +17,7 @@ type Carrier interface {
 }
 
 // Network adds TLS to a Carrier for connections between servers. An inbound peer's certificate must
-// name one of Hosts.
+// be valid for servers, and name one of Hosts or the host that the connection comes from.
 type Network struct {
 	Carrier
 	Credentials *Credentials
@@ -45,7 +45,12 @@ func (c *Credentials) Connect(ctx context.Context, conn net.Conn, addr string) (
 	if err != nil {
 		host = addr
 	}
-	secured := tls.Client(conn, c.Client(host))
+	var secured *tls.Conn
+	if c.use == ForLinks {
+		secured = tls.Client(conn, c.dial(host, remoteIP(conn)))
+	} else {
+		secured = tls.Client(conn, c.Client(host))
+	}
 	if err := secured.HandshakeContext(ctx); err != nil {
 		conn.Close()
 		return nil, &HandshakeError{c.explainServer(err), err}
@@ -103,7 +108,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 	c := l.network.Credentials
 	if !l.network.PlainToo {
-		return &secureConn{tls.Server(conn, c.Server(l.network.Hosts()...)), conn, c}, nil
+		return &secureConn{tls.Server(conn, c.accept(l.network.Hosts(), remoteIP(conn))), conn, c}, nil
 	}
 	return &mixedConn{Conn: conn, network: l.network}, nil
 }
@@ -160,7 +165,7 @@ func (c *mixedConn) choose() {
 	c.chosen = begun
 	if BeginsTLS(first[0]) {
 		credentials := c.network.Credentials
-		c.chosen = &secureConn{tls.Server(begun, credentials.Server(c.network.Hosts()...)), c.Conn, credentials}
+		c.chosen = &secureConn{tls.Server(begun, credentials.accept(c.network.Hosts(), remoteIP(c.Conn))), c.Conn, credentials}
 	}
 }
 

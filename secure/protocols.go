@@ -17,6 +17,7 @@ var versions = map[string]uint16{
 type terms struct {
 	min, max uint16
 	suites   []uint16 // for TLS 1.2; nil means Go's defaults
+	suites13 []uint16 // listed for TLS 1.3; crypto/tls enables all of its own
 	auth     tls.ClientAuthType
 }
 
@@ -86,18 +87,18 @@ func (s *Settings) suites(t *terms) (notes, faults []*Error) {
 	}
 	known := slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites())
 	var missing []string
-	is13 := false
 	for _, name := range names {
 		i := slices.IndexFunc(known, func(c *tls.CipherSuite) bool { return strings.EqualFold(name, c.Name) })
 		switch {
 		case i < 0, strings.Contains(name, "_RC4_"), strings.Contains(name, "_3DES_"):
 			missing = append(missing, name)
 		case slices.Equal(known[i].SupportedVersions, []uint16{tls.VersionTLS13}):
-			is13 = true
+			t.suites13 = append(t.suites13, known[i].ID)
 		default:
 			t.suites = append(t.suites, known[i].ID)
 		}
 	}
+	is13 := len(t.suites13) > 0
 	if is13 && len(t.suites) == 0 {
 		t.min = tls.VersionTLS13
 	}
@@ -112,6 +113,16 @@ func (s *Settings) suites(t *terms) (notes, faults []*Error) {
 		faults = append(faults, s.fault("ciphersuites", "has no suite for the enabled protocols"))
 	case len(missing) > 0:
 		notes = append(notes, s.fault("ciphersuites", "unsupported suites are ignored: %s", strings.Join(missing, ",")))
+	}
+	var unlisted []string
+	for _, suite := range known {
+		if t.max == tls.VersionTLS13 && slices.Contains(suite.SupportedVersions, t.max) && !slices.Contains(t.suites13, suite.ID) {
+			unlisted = append(unlisted, suite.Name)
+		}
+	}
+	if len(unlisted) > 0 {
+		notes = append(notes, s.fault("ciphersuites", "is not obeyed for TLS 1.3, whose suites cannot be disabled individually, so a connection may use %s: "+
+			"to enforce the list, name only TLS 1.2 suites", strings.Join(unlisted, " or ")))
 	}
 	return notes, faults
 }

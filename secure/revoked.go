@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/x509"
+	"encoding/asn1"
 	"encoding/pem"
 	"fmt"
 	"io"
@@ -48,6 +49,23 @@ type fetched struct {
 	err   error
 }
 
+// due reports whether to fetch the CRL: at once when it expires, and then every few seconds until
+// there is a valid one.
+func (f *fetched) due(now time.Time) bool {
+	switch age := now.Sub(f.asked); {
+	case f.list != nil && expired(f.list, now):
+		return age > fetchTime || !expired(f.list, f.asked)
+	case f.err != nil:
+		return age > fetchTime
+	default:
+		return f.list == nil || age > listRefresh
+	}
+}
+
+func expired(list *x509.RevocationList, now time.Time) bool {
+	return !list.NextUpdate.IsZero() && now.After(list.NextUpdate)
+}
+
 // check looks up each certificate of a chain, except the trust anchor, in its issuer's CRL.
 func (r *revocations) check(ctx context.Context, chain []*x509.Certificate, given []*x509.RevocationList) error {
 	for i := range len(chain) - 1 {
@@ -74,7 +92,7 @@ func (r *revocations) checkOne(ctx context.Context, cert, issuer *x509.Certifica
 		if !bytes.Equal(list.RawIssuer, issuer.RawSubject) || list.CheckSignatureFrom(issuer) != nil {
 			continue
 		}
-		if !list.NextUpdate.IsZero() && r.now().After(list.NextUpdate) {
+		if expired(list, r.now()) {
 			why = "cannot be checked: its issuer's revocation list has been out of date since " + list.NextUpdate.UTC().Format(time.RFC3339)
 			continue
 		}
@@ -106,7 +124,7 @@ func (r *revocations) get(ctx context.Context, point string) (*x509.RevocationLi
 
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if now := r.now(); f.asked.IsZero() || now.Sub(f.asked) > listRefresh || f.err != nil && now.Sub(f.asked) > fetchTime {
+	if now := r.now(); f.due(now) {
 		f.asked = now
 		list, err := r.load(ctx, point)
 		if f.err = err; err == nil {
@@ -129,7 +147,26 @@ func (r *revocations) load(ctx context.Context, point string) (*x509.RevocationL
 	if block, _ := pem.Decode(data); block != nil {
 		data = block.Bytes
 	}
-	return x509.ParseRevocationList(data)
+	return parseList(data)
+}
+
+// parseList parses a CRL. crypto/x509 reads only version 2; version 1, which openssl writes without
+// a crlnumber file, differs in having no version field and no extensions.
+func parseList(der []byte) (*x509.RevocationList, error) {
+	list, err := x509.ParseRevocationList(der)
+	if err == nil {
+		return list, nil
+	}
+	var v1 struct{ Signed, Algorithm, Signature asn1.RawValue }
+	if _, failure := asn1.Unmarshal(der, &v1); failure != nil || bytes.HasPrefix(v1.Signed.Bytes, []byte{asn1.TagInteger}) {
+		return nil, err
+	}
+	signed := sequence(slices.Concat([]byte{asn1.TagInteger, 1, 1}, v1.Signed.Bytes))
+	if list, err = x509.ParseRevocationList(sequence(slices.Concat(signed, v1.Algorithm.FullBytes, v1.Signature.FullBytes))); err != nil {
+		return nil, err
+	}
+	list.Raw, list.RawTBSRevocationList = der, v1.Signed.FullBytes // what the issuer signed
+	return list, nil
 }
 
 // fetch retrieves a CRL from a distribution point named in a trusted certificate.

@@ -76,8 +76,8 @@ func TestProtocolsAndSuites(t *testing.T) {
 		{Settings{Protocol: "TLSv1.2", EnabledProtocols: "TLSv1.3"}, v13, v13, 0, 0},
 		{Settings{EnabledProtocols: "TLSv1.1, TLSv1.2"}, v12, v12, 0, 1},
 		{Settings{CipherSuites: old}, v12, v12, 1, 0},
-		{Settings{CipherSuites: old + ",TLS_AES_128_GCM_SHA256"}, v12, v13, 1, 0},
-		{Settings{CipherSuites: "TLS_AES_256_GCM_SHA384"}, v13, v13, 0, 0},
+		{Settings{CipherSuites: old + ",TLS_AES_128_GCM_SHA256"}, v12, v13, 1, 1},
+		{Settings{CipherSuites: "TLS_AES_256_GCM_SHA384"}, v13, v13, 0, 1},
 		{Settings{CipherSuites: old + ",TLS_DHE_RSA_WITH_AES_128_CBC_SHA,TLS_RSA_WITH_RC4_128_SHA"}, v12, v12, 1, 1},
 	} {
 		terms, notes, faults := c.s.terms()

@@ -2,6 +2,7 @@ package secure
 
 import (
 	"bytes"
+	"cmp"
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
@@ -24,6 +25,29 @@ type contents struct {
 	certs   []*x509.Certificate // the keys' certificates and their issuers, in file order
 	trusted []*x509.Certificate
 	lists   []*x509.RevocationList
+	// An entry that cannot be used does not spoil the others. These say why each was skipped.
+	badKeys, badCerts []error
+}
+
+// addKey adds the result of parsing a key.
+func (c *contents) addKey(key any, err error) {
+	if signer, ok := key.(crypto.Signer); ok && err == nil {
+		c.keys = append(c.keys, signer)
+	} else {
+		c.badKeys = append(c.badKeys, cmp.Or(err, errKey))
+	}
+}
+
+func (c *contents) addCert(der []byte, trusted bool) {
+	cert, err := x509.ParseCertificate(der)
+	if err != nil {
+		c.badCerts = append(c.badCerts, fmt.Errorf("holds a certificate that cannot be used (number %d): %w", len(c.certs)+len(c.badCerts)+1, err))
+		return
+	}
+	c.certs = append(c.certs, cert)
+	if trusted {
+		c.trusted = append(c.trusted, cert)
+	}
 }
 
 var errTooLarge = fmt.Errorf("is larger than %d MB, too large for a key store", maxStore>>20)
@@ -82,32 +106,34 @@ func parse(data []byte, password string) (*contents, error) {
 	return nil, errors.New("is not a JKS, PKCS12 or PEM key store")
 }
 
-// pairs matches each private key with its certificate chain.
-func (c *contents) pairs() ([]tls.Certificate, error) {
-	if len(c.keys) == 0 {
-		return nil, errors.New("holds no private key")
-	}
-	var out []tls.Certificate
+// pairs matches each private key with its certificates and their chains.
+func (c *contents) pairs() ([]pair, error) {
+	var out []pair
 	for _, key := range c.keys {
 		public, ok := key.Public().(interface{ Equal(crypto.PublicKey) bool })
-		i := slices.IndexFunc(c.certs, func(cert *x509.Certificate) bool { return ok && public.Equal(cert.PublicKey) })
-		if i < 0 {
-			continue
-		}
-		leaf := c.certs[i]
-		pair := tls.Certificate{PrivateKey: key, Leaf: leaf}
-		for cert := leaf; cert != nil; cert = c.issuer(cert) {
-			pair.Certificate = append(pair.Certificate, cert.Raw)
-			if len(pair.Certificate) > len(c.certs) { // the issuers form a cycle
-				break
+		for _, leaf := range c.certs {
+			if !ok || !public.Equal(leaf.PublicKey) {
+				continue
 			}
+			p := pair{Certificate: tls.Certificate{PrivateKey: key, Leaf: leaf}}
+			for cert := leaf; cert != nil && !slices.Contains(p.chain, cert); cert = c.issuer(cert) { // issuers may form a cycle
+				p.chain, p.Certificate.Certificate = append(p.chain, cert), append(p.Certificate.Certificate, cert.Raw)
+			}
+			out = append(out, p)
 		}
-		out = append(out, pair)
 	}
-	if len(out) == 0 {
+	switch {
+	case len(out) > 0:
+		return out, nil
+	case len(c.badKeys) > 0:
+		return nil, c.badKeys[0]
+	case len(c.keys) == 0:
+		return nil, errors.New("holds no private key")
+	case len(c.badCerts) > 0:
+		return nil, c.badCerts[0]
+	default:
 		return nil, errors.New("holds no certificate that matches the private key")
 	}
-	return out, nil
 }
 
 // issuer returns the certificate that signed cert, unless it is absent or cert is self-signed.
@@ -116,7 +142,7 @@ func (c *contents) issuer(cert *x509.Certificate) *x509.Certificate {
 		return nil
 	}
 	i := slices.IndexFunc(c.certs, func(other *x509.Certificate) bool {
-		return bytes.Equal(other.RawSubject, cert.RawIssuer) && cert.CheckSignatureFrom(other) == nil
+		return bytes.Equal(other.RawSubject, cert.RawIssuer) && other.CheckSignature(cert.SignatureAlgorithm, cert.RawTBSCertificate, cert.Signature) == nil
 	})
 	if i < 0 {
 		return nil

@@ -84,7 +84,7 @@ func TestBadStores(t *testing.T) {
 		{[]byte("tickTime=2000\n"), "", "is not a JKS, PKCS12 or PEM key store"},
 		{[]byte("\xce\xce\xce\xce"), "", "JCEKS"},
 	} {
-		_, err := parse(c.data, c.password)
+		err := keyError(c.data, c.password)
 		require.ErrorContains(t, err, c.want)
 		require.NotContains(t, err.Error(), "wrong-one")
 	}
@@ -119,7 +119,7 @@ func TestPEMAsSaved(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	for _, name := range []string{"keytool.jks", "trust.p12", "ec.key", "cert.der"} {
+	for _, name := range []string{"keytool.jks", "trust.p12", "ec.key", "cert.der", "java/no-mac-key.p12", "java/3des.pem", "java/crl-v1.crt"} {
 		f.Add(testFile(f, name), storePassword)
 	}
 	f.Fuzz(func(_ *testing.T, data []byte, password string) {

@@ -7,25 +7,40 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"strings"
 )
 
 // Server returns the TLS configuration for an accepted connection. hosts is the remote address, or
 // the host names of the ensemble. If client host name verification is enabled, the certificate must
 // name one of them.
-func (c *Credentials) Server(hosts ...string) *tls.Config {
+func (c *Credentials) Server(hosts ...string) *tls.Config { return c.accept(hosts, nil) }
+
+// accept is Server for a connection whose source address, if known, may be named too.
+func (c *Credentials) accept(hosts, source []string) *tls.Config {
 	s := c.state.Load()
-	if !c.settings.Hostname.or(true) || !c.settings.ClientHostname.or(c.use == ForLinks) {
+	checkName := c.settings.Hostname.or(true) && c.settings.ClientHostname.or(c.use == ForLinks)
+	if !checkName && c.use != ForLinks {
 		return s.server
 	}
 	config := c.serverConfig(s)
 	config.SessionTicketsDisabled = true // ticket keys belong to a configuration, and this one is used only once
-	config.VerifyConnection = func(cs tls.ConnectionState) error {
-		if len(cs.PeerCertificates) > 0 {
-			if err := isFor(cs.PeerCertificates[0], hosts); err != nil {
-				return err
-			}
+	var claimed string
+	config.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		claimed = announced(hello.SupportedProtos)
+		return c.serverCertificate(s, hello)
+	}
+	config.VerifyConnection = func(cs tls.ConnectionState) (err error) {
+		if len(cs.PeerCertificates) == 0 { // clientAuth allows that
+			return nil
+		}
+		if c.use == ForLinks {
+			err = checkServerUsage(cs.VerifiedChains)
+		}
+		if err == nil && checkName {
+			err = c.checkSource(cs.PeerCertificates[0], hosts, source, claimed)
+		}
+		if err != nil {
+			return err
 		}
 		return c.checkRevoked(s, cs.VerifiedChains)
 	}
@@ -34,29 +49,39 @@ func (c *Credentials) Server(hosts ...string) *tls.Config {
 
 func (c *Credentials) serverConfig(s *state) *tls.Config {
 	return &tls.Config{
-		Time: c.world.Now, Certificates: s.pairs, ClientAuth: c.terms.auth, ClientCAs: s.roots,
+		Time: c.world.Now, ClientAuth: c.terms.auth, ClientCAs: s.roots,
 		MinVersion: c.terms.min, MaxVersion: c.terms.max, CipherSuites: c.terms.suites, DynamicRecordSizingDisabled: true,
+		GetCertificate:   func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) { return c.serverCertificate(s, hello) },
 		VerifyConnection: func(cs tls.ConnectionState) error { return c.checkRevoked(s, cs.VerifiedChains) },
 	}
 }
 
 // Client returns the TLS configuration for a connection to host, the dialed name or address.
-func (c *Credentials) Client(host string) *tls.Config {
-	s := c.state.Load()
+func (c *Credentials) Client(host string) *tls.Config { return c.dial(host, nil) }
+
+// dial is Client for a connection whose remote address, if known, may be named instead of host.
+func (c *Credentials) dial(host string, address []string) *tls.Config {
+	s, hosts := c.state.Load(), []string{host}
 	config := &tls.Config{
-		Time: c.world.Now, Certificates: s.pairs,
+		Time:       c.world.Now,
 		MinVersion: c.terms.min, MaxVersion: c.terms.max, CipherSuites: c.terms.suites, DynamicRecordSizingDisabled: true,
 		// VerifyConnection does the standard verification, but matches host names as Java does.
 		InsecureSkipVerify: true,
-		VerifyConnection:   func(cs tls.ConnectionState) error { return c.verifyServer(s, cs.PeerCertificates, host) },
+		VerifyConnection:   func(cs tls.ConnectionState) error { return c.verifyServer(s, cs.PeerCertificates, hosts) },
+	}
+	for _, p := range c.usable(s) {
+		config.Certificates = append(config.Certificates, p.Certificate)
+	}
+	if c.use == ForLinks {
+		config.NextProtos = c.announcement(s)
 	}
 	if net.ParseIP(host) == nil {
-		config.ServerName = host
+		config.ServerName, hosts = host, append(hosts, address...)
 	}
 	return config
 }
 
-func (c *Credentials) verifyServer(s *state, certs []*x509.Certificate, host string) error {
+func (c *Credentials) verifyServer(s *state, certs []*x509.Certificate, hosts []string) error {
 	options := x509.VerifyOptions{
 		Roots: s.roots, Intermediates: x509.NewCertPool(), CurrentTime: c.world.Now(),
 		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
@@ -69,51 +94,11 @@ func (c *Credentials) verifyServer(s *state, certs []*x509.Certificate, host str
 		return &tls.CertificateVerificationError{UnverifiedCertificates: certs, Err: err}
 	}
 	if c.settings.Hostname.or(true) {
-		if err := isFor(certs[0], []string{host}); err != nil {
+		if err := isFor(certs[0], hosts...); err != nil {
 			return err
 		}
 	}
 	return c.checkRevoked(s, chains)
-}
-
-// NameError reports a certificate that was issued for a different host.
-type NameError struct {
-	Names []string // names in the certificate
-	Hosts []string // acceptable names
-}
-
-// Error implements error.
-func (e *NameError) Error() string {
-	return fmt.Sprintf("the certificate is for %q, not for %q", strings.Join(e.Names, " "), strings.Join(e.Hosts, " "))
-}
-
-// isFor checks that a certificate names one of the hosts. Like Java, it falls back to the common
-// name if there are no subject alternative names, as in certificates from keytool.
-func isFor(cert *x509.Certificate, hosts []string) error {
-	names := cert
-	if len(cert.DNSNames) == 0 && len(cert.IPAddresses) == 0 {
-		name := cert.Subject.CommonName
-		if ip := net.ParseIP(name); ip != nil {
-			names = &x509.Certificate{IPAddresses: []net.IP{ip}}
-		} else {
-			names = &x509.Certificate{DNSNames: []string{name}}
-		}
-	}
-	for _, host := range hosts {
-		if names.VerifyHostname(host) == nil {
-			return nil
-		}
-	}
-	return &NameError{Names: namesOf(names), Hosts: hosts}
-}
-
-// namesOf returns the alternative names of a certificate.
-func namesOf(cert *x509.Certificate) []string {
-	names := slices.Clone(cert.DNSNames)
-	for _, ip := range cert.IPAddresses {
-		names = append(names, ip.String())
-	}
-	return names
 }
 
 // checkRevoked requires at least one chain without a revoked certificate.
@@ -146,6 +131,8 @@ func (c *Credentials) Explain(err error) string {
 	switch {
 	case errors.As(err, &plain):
 		return "it does not speak TLS, which this port requires: enable TLS on it, or point it at the plaintext port"
+	case weakDigest(err) != "":
+		return weakDigest(err) + issuer(err)
 	case errors.As(err, &unknown):
 		return "its certificate was issued by a CA that is not trusted here: add the CA to " + key("trustStore.location") + issuer(err)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
@@ -153,7 +140,7 @@ func (c *Credentials) Explain(err error) string {
 	case errors.As(err, &invalid) && invalid.Reason == x509.IncompatibleUsage:
 		return "its certificate's key usage does not allow this role: issue one for both client and server authentication" + issuer(err)
 	case errors.As(err, &name):
-		return name.Error() + ": issue one with that name, or set " + key("hostnameVerification") + "=false"
+		return text + ": issue one with that name, or set " + key("hostnameVerification") + "=false"
 	case errors.As(err, &revoked):
 		return revoked.Error()
 	case strings.Contains(text, "didn't provide a certificate"):
@@ -169,6 +156,23 @@ func (c *Credentials) Explain(err error) string {
 	default:
 		return text
 	}
+}
+
+// weakDigest explains a chain that failed only because of its signature algorithm, or returns "".
+// crypto/x509 reports it as an unknown authority, with the cause only in the text.
+func weakDigest(err error) string {
+	if err == nil {
+		return ""
+	}
+	_, algorithm, weak := strings.Cut(err.Error(), "insecure algorithm ")
+	if !weak {
+		return ""
+	}
+	digest := "SHA-1"
+	if strings.HasPrefix(algorithm, "MD5") {
+		digest = "MD5"
+	}
+	return "its certificate, or an intermediate CA's, is signed with " + digest + ", which is insecure: reissue it with SHA-256"
 }
 
 // issuer describes the certificate that an error refers to.

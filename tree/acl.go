@@ -92,7 +92,7 @@ func (r *Rules) matches(entry *wire.ACL, id string) bool {
 	case zab.SchemeIP:
 		return ipMatches(entry.ID, id)
 	case zab.SchemeX509:
-		return entry.ID == id
+		return entry.ID == id && id != "" // certificates without a subject are not one user
 	case zab.SchemeSASL:
 		return entry.ID == id || id == superUser || r.anyUser != "" && entry.ID == r.anyUser
 	case zab.SchemeHost:
@@ -139,7 +139,8 @@ func (r *Rules) FixUp(acls []wire.ACL, ids []zab.AuthID) ([]wire.ACL, wire.Code)
 // identify a user, and super is no scheme of a list.
 func (r *Rules) appendAuth(acls []wire.ACL, perms wire.Perm, ids []zab.AuthID) []wire.ACL {
 	for i := range ids {
-		if scheme := ids[i].Scheme; scheme == zab.SchemeDigest && r.digest || scheme == zab.SchemeSASL && r.sasl || scheme == zab.SchemeX509 && r.x509 {
+		if scheme := ids[i].Scheme; scheme == zab.SchemeDigest && r.digest || scheme == zab.SchemeSASL && r.sasl ||
+			scheme == zab.SchemeX509 && r.x509 && ids[i].ID != "" {
 			acls = append(acls, wire.ACL{Perms: perms, Scheme: scheme, ID: ids[i].ID})
 		}
 	}

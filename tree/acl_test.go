@@ -65,6 +65,13 @@ func TestValidateSuperDigest(t *testing.T) {
 	require.ErrorContains(t, tree.ValidateSuperDigest("", ":D/InIHSb7yEEbrWz8b9l71RjZJU="), "user:hash")
 }
 
+func TestEmptySubjectIsNobody(t *testing.T) {
+	rules, nobody := tree.NewRules(tree.Options{X509: true}), ids("x509", "")
+	require.False(t, rules.Check([]wire.ACL{entry(wire.PermAll, "x509", "")}, wire.PermRead, nobody), "ZooKeeper can store such an entry")
+	_, code := rules.FixUp([]wire.ACL{entry(wire.PermAll, "auth", "")}, nobody)
+	require.Equal(t, wire.InvalidACL, code)
+}
+
 func TestCheck(t *testing.T) {
 	rules := tree.NewRules(tree.Options{})
 	bob := tree.GenerateDigest("", "bob:secret")

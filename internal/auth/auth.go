@@ -118,13 +118,11 @@ func (a *Authenticator) PeerNetwork(carrier transport.Network) transport.Network
 }
 
 // Subject returns the identities of a client that presented cert, which TLS has already verified.
+// An empty subject counts as authenticated, but matches no ACL and no superuser.
 func (a *Authenticator) Subject(cert *x509.Certificate) []zab.AuthID {
 	subject := secure.Subject(cert)
-	if subject == "" {
-		return nil
-	}
 	ids := []zab.AuthID{{Scheme: zab.SchemeX509, ID: subject}}
-	if subject == a.superSubject {
+	if subject != "" && subject == a.superSubject {
 		ids = append(ids, zab.AuthID{Scheme: zab.SchemeSuper})
 	}
 	return ids

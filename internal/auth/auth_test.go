@@ -139,7 +139,7 @@ func TestCertificateIdentities(t *testing.T) {
 	}
 	anonymous, err := ca.Issue("", nil, time.Now(), time.Now())
 	require.NoError(t, err)
-	require.Empty(t, open(t, &config.Config{}).Subject(anonymous.Cert), "an empty subject must not match an unset superuser")
+	require.Equal(t, []zab.AuthID{{Scheme: zab.SchemeX509}}, open(t, &config.Config{}).Subject(anonymous.Cert), "an empty subject must not match an unset superuser")
 }
 
 func TestTLSNeverFallsBackToPlaintext(t *testing.T) {
@@ -160,6 +160,18 @@ func TestTLSNeverFallsBackToPlaintext(t *testing.T) {
 	network := open(t, &config.Config{Servers: servers, LinkTLS: true, LinkCertificates: settings}).PeerNetwork(nil).(*secure.Network)
 	require.False(t, network.PlainDial)
 	require.False(t, network.PlainToo)
+}
+
+func TestCertificateThatPeersMustReject(t *testing.T) {
+	settings, err := certificates.Write(t.TempDir(), []string{"zookeeper"}, time.Now())
+	require.NoError(t, err)
+	settings.Prefix = "ssl.quorum."
+	servers := []config.ServerSpec{{ID: 1, Host: "s1"}, {ID: 2, Host: "s2"}}
+	_, err = Open(&config.Config{MyID: 1, Servers: servers, LinkTLS: true, LinkCertificates: settings}, new(metrics.Set), slog.New(slog.DiscardHandler))
+	require.ErrorAs(t, err, new(*config.Error))
+	require.ErrorContains(t, err, `not for "s1": issue one with that name, or set ssl.quorum.hostnameVerification=false`)
+	open(t, &config.Config{MyID: 1, Servers: servers[:1], LinkTLS: true, LinkCertificates: settings})
+	open(t, &config.Config{MyID: 1, Servers: servers, MixedLinks: true, LinkCertificates: settings})
 }
 
 func TestCertificatesAreReloaded(t *testing.T) {

@@ -37,6 +37,9 @@ func (c *Certificates) open(cfg *config.Config, logger *slog.Logger) (err error)
 		if c.peers, err = secure.Open(cfg.LinkCertificates, secure.ForLinks, world); err != nil {
 			return configErrors(err)
 		}
+		if err = c.checkOwn(cfg, logger); err != nil {
+			return configErrors(err)
+		}
 	}
 	if cfg.SecureMetricsAddress != "" {
 		if c.Metrics, err = secure.Open(cfg.MetricsTLS, secure.ForServer, world); err != nil {
@@ -51,8 +54,26 @@ func (c *Certificates) open(cfg *config.Config, logger *slog.Logger) (err error)
 	}
 	for _, p := range c.all() {
 		logger.Info("TLS", "for", p.name, "valid_until", p.Expires())
+		p.logSkipped(logger)
 	}
 	return nil
+}
+
+// checkOwn fails if the other servers must reject this server's certificate. That is only a warning
+// while it has no peers, or does not dial them with TLS yet.
+func (c *Certificates) checkOwn(cfg *config.Config, logger *slog.Logger) error {
+	var host string
+	for _, server := range cfg.Servers {
+		if server.ID == cfg.MyID {
+			host = server.Host
+		}
+	}
+	err := c.peers.SetHost(host)
+	if err != nil && (!cfg.LinkTLS || len(cfg.Servers) == 1) {
+		logger.Warn("this server's certificate will not work between servers", "err", err)
+		return nil
+	}
+	return err
 }
 
 // configErrors converts TLS errors to configuration errors, provided that each names a zoo.cfg key.
@@ -107,6 +128,7 @@ func (p port) check(warned map[string]int, logger *slog.Logger) {
 	}
 	if changed {
 		logger.Info("reloaded certificates", "for", p.name, "valid_until", p.Expires())
+		p.logSkipped(logger)
 		delete(warned, p.name)
 	}
 	days := p.DaysLeft()
@@ -114,6 +136,12 @@ func (p port) check(warned map[string]int, logger *slog.Logger) {
 		warned[p.name] = days
 		logger.Warn("a certificate expires soon or has expired: replace its file (no restart is needed)",
 			"for", p.name, "days", days, "valid_until", p.Expires())
+	}
+}
+
+func (p port) logSkipped(logger *slog.Logger) {
+	for _, err := range p.Skipped() {
+		logger.Warn("ignoring an entry of a key store or trust store", "for", p.name, "err", err)
 	}
 }
 

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -223,6 +224,46 @@ func TestEnsembleWithTLS(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, servers[2].Status().Serving)
 	require.Contains(t, logs[2].String(), "by a CA that is not trusted here: add the CA to ssl.quorum.trustStore.location")
+}
+
+// Each server has a certificate for its own host only, and the new one is not a member yet.
+func TestGrowingWithPerHostCertificates(t *testing.T) {
+	k := newKeys(t)
+	var specs []quoll.ServerSpec
+	var first *server.Server
+	for i, host := range []string{"localhost", "127.0.0.1"} {
+		k.issue(t, host, host)
+		specs = append(specs, quoll.ServerSpec{ID: zab.ServerID(i + 1), Host: host, LinkPort: freePort(t), ElectionPort: freePort(t)})
+		s, _ := startSecure(t, quoll.Config{
+			MyID: specs[i].ID, Servers: specs, ClientAddress: "127.0.0.1:0", ReconfigEnabled: true, SkipACL: true,
+			LinkTLS: true, LinkCertificates: k.settings(host),
+		})
+		first = cmp.Or(first, s)
+	}
+	c, err := client.Dial(t.Context(), client.Options{Servers: []string{first.ClientAddr()}})
+	require.NoError(t, err)
+	defer c.Abandon()
+	change := wire.ReconfigRequest{NewMembers: fmt.Appendf(nil, "server.1=%v,server.2=%v", specs[0], specs[1]), ConfigID: -1}
+	var members []byte
+	require.Eventually(t, func() bool {
+		members, _, err = c.Reconfig(t.Context(), change)
+		return !errors.Is(err, wire.NewConfigNoQuorum) && !errors.Is(err, wire.ReconfigInProgress) // until the leader has its ack
+	}, time.Minute, 10*time.Millisecond)
+	require.NoError(t, err)
+	require.Contains(t, string(members), "server.2=")
+}
+
+func TestEmptySubjectSatisfiesEnforceAuth(t *testing.T) {
+	k := newKeys(t)
+	k.issue(t, "", "app.example.com")
+	s, _ := startSecure(t, quoll.Config{SecureClientAddress: "127.0.0.1:0", ClientTLS: k.settings("server"), RequireAuth: []string{zab.SchemeX509}})
+	c, err := client.Dial(t.Context(), client.Options{Servers: []string{s.ClientAddr()}, TLS: k.client(t, k.settings(""))})
+	require.NoError(t, err)
+	defer c.Abandon()
+	_, err = c.Create(t.Context(), "/private", nil, []wire.ACL{{Perms: wire.PermAll, Scheme: zab.SchemeX509, ID: "CN=bob"}}, wire.Persistent)
+	require.NoError(t, err)
+	_, err = c.SetData(t.Context(), "/private", nil, wire.AnyVersion)
+	require.ErrorIs(t, err, wire.NoAuth)
 }
 
 func freePort(t testing.TB) int {
