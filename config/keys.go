@@ -399,8 +399,8 @@ var keyGroups = []struct {
 		},
 		{
 			name: "ssl.ciphersuites", kind: kindList, def: "Go's defaults",
-			doc: "Cipher suites, by their Java names. TLS 1.3 suites cannot be selected " +
-				"individually.",
+			doc: "Cipher suites, by their Java names. Listing any TLS 1.3 suite enables " +
+				"all three, with a warning.",
 		},
 		{
 			name: "ssl.hostnameVerification", kind: kindBoolean, def: "`true`",
@@ -409,7 +409,7 @@ var keyGroups = []struct {
 		{
 			name: "ssl.clientHostnameVerification", kind: kindBoolean, def: "false; true for `ssl.quorum.`",
 			doc: "Requires the connecting side's certificate to name its address or, between " +
-				"servers, a configured host.",
+				"servers, a member's host or its own.",
 		},
 		{
 			name: "ssl.crl", kind: kindBoolean, def: "`false`",

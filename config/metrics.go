@@ -110,7 +110,7 @@ func (z *zooCfg) finishMetricsTLS() {
 		}
 		switch {
 		case errors.Is(err, secure.ErrUnknownKey):
-			z.warn(s, "unknown key, ignored")
+			z.unknownTLSKey(s, key, true)
 		case err != nil:
 			z.fail(s, "%v", err)
 		case note != "":

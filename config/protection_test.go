@@ -39,6 +39,27 @@ func TestProtectionIsNotIgnored(t *testing.T) {
 	require.ErrorContains(t, err, "-Dquorum.auth.serverRequireSasl: ")
 }
 
+func TestNearMissOfASecurityKey(t *testing.T) {
+	const tls = "secureClientPort=2281\n"
+	for line, want := range map[string]string{
+		"sslQorum=true": "sslQuorum", "sslQuourm=true": "sslQuorum", "ssl.quorum=true": "sslQuorum", "zookeeper.sslQorum=true": "sslQuorum",
+		"enforce.auth.enable=true": "enforce.auth.enabled", "enforceAuthEnabled=true": "enforce.auth.enabled",
+		"quorum.auth.serverRequiresSasl=true": "quorum.auth.serverRequireSasl", "admin.needsClientAuth=true": "admin.needClientAuth",
+		"audit.enabled=true": "audit.enable", "ssl.crls=true": "ssl.crl", "ssl.cipherSuites=x": "ssl.ciphersuites",
+	} {
+		_, _, err := read(t, files{"zoo.cfg": base + tls + line})
+		require.ErrorContains(t, err, "misspelled security setting: use "+want+",", line)
+	}
+	for _, define := range []string{"zookeeper.enforce.auth.enable=true", "sslQorum=true"} {
+		_, _, err := read(t, files{"zoo.cfg": base}, define)
+		require.ErrorContains(t, err, "misspelled security setting", define)
+	}
+	for _, line := range []string{"sslQorum=false", "ssl.quorum.cipherSuites=x", "ssl.provider=x", "quorum.auth.timeout=5", "sslQuorumReloadCertFiles=true"} {
+		_, _, err := read(t, files{"zoo.cfg": base + tls + line})
+		require.NoError(t, err, line)
+	}
+}
+
 // Clients can be made to authenticate, by SASL or otherwise.
 func TestRequiredAuth(t *testing.T) {
 	const file = "java.security.auth.login.config=/etc/jaas.conf\n"

@@ -49,7 +49,7 @@ func (z *zooCfg) finishTLS() {
 		note, err := settings.Set(key, s.value)
 		switch {
 		case errors.Is(err, secure.ErrUnknownKey):
-			z.warn(s, "unknown key, ignored")
+			z.unknownTLSKey(s, key, used)
 		case forAdmin && err != nil:
 			z.warn(s, "%v; %s", err, adminOff)
 			z.cfg.AdminAddress = ""
@@ -66,19 +66,26 @@ func (z *zooCfg) finishTLS() {
 	if z.clientsHaveTLS() {
 		z.checkTLS(z.cfg.ClientTLS)
 	}
+	settings := z.cfg.LinkCertificates
+	settings.Prefix = linkTLS
 	if linksHaveTLS {
-		settings := z.cfg.LinkCertificates
-		settings.Prefix = linkTLS
 		z.checkTLS(settings)
+	} else if z.cfg.AdminHasTLS() { // errors only disable the admin server, when it starts
+		notes, _ := settings.Check()
+		z.warnTLS(notes)
+	}
+}
+
+func (z *zooCfg) warnTLS(notes []*secure.Error) {
+	for _, note := range notes {
+		z.warn(z.at(note.Key), "%s", note.Text)
 	}
 }
 
 // checkTLS runs the checks that do not need to read files.
 func (z *zooCfg) checkTLS(settings secure.Settings) {
 	notes, faults := settings.Check()
-	for _, note := range notes {
-		z.warn(z.at(note.Key), "%s", note.Text)
-	}
+	z.warnTLS(notes)
 	for _, fault := range faults {
 		z.fail(z.at(fault.Key), "%s", fault.Text)
 	}

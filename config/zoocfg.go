@@ -214,7 +214,9 @@ func (z *zooCfg) addDefines(defines []string) {
 		case !isOurs && isJVMProperty(s.name): // every start script passes some
 		case isOurs && isLoggingKey(key) && keyRules[key].set == nil: // of the JVM's logging; every start script passes some
 		case !isOurs:
-			z.warn(s, "unknown property, ignored")
+			if rule.set != nil || !z.rejectNearMiss(s) {
+				z.warn(s, "unknown property, ignored")
+			}
 		default:
 			z.define(key, s)
 		}
@@ -285,7 +287,7 @@ func (z *zooCfg) apply(s setting) {
 	}
 	if key, ok := protectionKey(s.name); ok && (key != s.name || keyRules[key].set == nil) {
 		if isDemand(s.value) {
-			z.fail(s, "misspelled security setting: use %s, or remove this line", key)
+			z.fail(s, misspelled, key)
 		}
 		return
 	}
@@ -297,6 +299,9 @@ func (z *zooCfg) apply(s setting) {
 		default:
 			z.warn(s, "%v; %s", err, rule.instead)
 		}
+		return
+	}
+	if z.rejectNearMiss(s) {
 		return
 	}
 	if strings.HasPrefix(s.name, metricsTLS) {
