@@ -90,7 +90,7 @@ var layers = []layer{
 		"cmd/internal/recipecmd cmd/internal/znodecmd", false},
 	{"cmd/internal/cli", "kerberos log/vfs sasl secure transport transport/client transport/wire zab", false},
 	{"cmd/internal/clitest", ". cmd/internal/cli jepsen/cluster secure transport/backup transport/jute transport/wire zab", false},
-	{"cmd/internal/datacmd", "config internal/startup . cmd/internal/cli datadir internal/layout internal/source log log/vfs properties restore secure transport/client transport/wire tree zab zkdata", false},
+	{"cmd/internal/datacmd", "config internal/startup . cmd/internal/cli datadir internal/layout internal/source log log/vfs properties restore sasl secure transport/backup transport/client transport/wire tree zab zkdata", false},
 	{"cmd/internal/opscmd", "cmd/internal/cli cmd/internal/doctor cmd/internal/top config transport/client transport/fourletter " +
 		"transport/wire", false},
 	{"cmd/internal/recipecmd", "client client/recipe cmd/internal/cli cmd/internal/supervise transport/client", false},

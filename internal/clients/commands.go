@@ -1,20 +1,23 @@
 package clients
 
 import (
+	"errors"
 	"io"
 	"net"
 	"net/netip"
 
 	"quoll/transport/admin"
 	"quoll/transport/backup"
+	"quoll/zab"
 )
 
 // Commands executes the administrative commands that arrive on a client port.
 type Commands interface {
 	// Word returns the response to a four-letter word. arg holds the bytes that followed it.
 	Word(w admin.Word, arg []byte) []byte
-	// Backup writes a backup, or the reason for refusing one, to w. auth is user:password.
-	Backup(w io.Writer, remote netip.AddrPort, auth string) error
+	// Backup writes a backup, or the reason for refusing one, to w. auth is user:password, and
+	// proved holds the identities from the connection's certificate and SASL exchange.
+	Backup(w io.Writer, remote netip.AddrPort, auth string, proved []zab.AuthID) error
 }
 
 // fourLetterWord responds to a four-letter word, and reports whether buf starts with one.
@@ -38,10 +41,44 @@ func (c *conn) backup(buf []byte) error {
 		c.sock.keep(buf)
 		return nil
 	}
-	if err = c.m.commands.Backup(backupWriter{c}, c.remote, auth); err != nil {
+	if string(buf[:len(backup.LoginWord)]) == backup.LoginWord {
+		c.sock.keep(nil) // the tool waits for each response
+		return c.backupLogin([]byte(auth))
+	}
+	c.mu.Lock()
+	proved := c.Auth
+	c.mu.Unlock()
+	if err = c.m.commands.Backup(backupWriter{c}, c.remote, auth, proved); err != nil {
 		return err
 	}
 	return net.ErrClosed
+}
+
+// backupLogin responds to one token of the SASL exchange that may precede a backup request.
+func (c *conn) backupLogin(token []byte) error {
+	reply, err := c.nextToken(token)
+	if err != nil { // only the log says why
+		_ = backup.Refuse(backupWriter{c}, "authentication failed: wrong credentials, or SASL is not configured on the server")
+		return refusedBackupLogin.With("%v", err)
+	}
+	return c.sock.write(backup.AppendToken(nil, reply), c)
+}
+
+func (c *conn) nextToken(token []byte) ([]byte, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.Login == nil {
+		c.Login = c.m.auth.NewLogin(c.remote)
+	}
+	if c.Login == nil {
+		return nil, errors.New("SASL is not configured")
+	}
+	reply, ids, err := c.Login.Next(token)
+	if err == nil && len(ids) > 0 {
+		c.Login = nil
+		c.AddAuth(ids)
+	}
+	return reply, err
 }
 
 // backupWriter writes to a client, which may be slow as long as it keeps reading.

@@ -129,7 +129,7 @@ func (c *conn) receive() error {
 		}
 	}
 	if !c.isClient && len(buf) >= 4 {
-		if string(buf[:4]) == backup.Word {
+		if word := string(buf[:4]); word == backup.Word || word == backup.LoginWord {
 			return c.backup(buf)
 		}
 		if c.fourLetterWord(buf) {

@@ -24,6 +24,7 @@ var (
 	refusedFiles        = replica.Refusal{Why: "the remaining file descriptors are reserved for the server: raise the limit (ulimit -n, LimitNOFILE)"}
 	refusedSilence      = replica.Refusal{Why: "no handshake received in time"}
 	refusedTLS          = replica.Refusal{Why: "the TLS handshake failed"}
+	refusedBackupLogin  = replica.Refusal{Why: "SASL authentication for a backup failed"}
 	refusedLength       = replica.Refusal{Why: "invalid request length"}
 	refusedNoResponse   = replica.Refusal{Why: "no response within the session timeout"}
 	refusedIdleSession  = replica.Refusal{Why: "the client was idle for its whole session timeout"}

@@ -16,12 +16,12 @@ import (
 // A backup contains ACL-protected znodes and session passwords. It is therefore restricted to the
 // superuser, and to local clients if 4lw.commands.whitelist names the command. "*" does not count,
 // because operators set it with commands in mind that expose no data.
-func (s *Service) Backup(w io.Writer, remote netip.AddrPort, digest string) (err error) {
+func (s *Service) Backup(w io.Writer, remote netip.AddrPort, digest string, proved []zab.AuthID) (err error) {
 	ids, _ := tree.NewRules(s.treeOptions).Authenticate(zab.SchemeDigest, []byte(digest))
-	super := slices.ContainsFunc(ids, func(id zab.AuthID) bool { return id.Scheme == zab.SchemeSuper })
+	super := slices.ContainsFunc(slices.Concat(ids, proved), func(id zab.AuthID) bool { return id.Scheme == zab.SchemeSuper })
 	switch local := remote.Addr().IsLoopback() && slices.Contains(s.cfg.FourLetterWords, backup.Word); {
 	case !super && !local:
-		err = backup.Refuse(w, "only the super user may ask for a backup (--auth digest:super:PASSWORD), or a client on the server's own host "+
+		err = backup.Refuse(w, "only the super user may ask for a backup (see --auth and --tls-cert), or a client on the server's own host "+
 			"if 4lw.commands.whitelist there names "+backup.Word)
 	case !s.clients.Admits():
 		err = backup.Refuse(w, "the server has no leader and its data may be stale: use another server, or back up this one's data directory")

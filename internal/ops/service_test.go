@@ -130,7 +130,7 @@ func TestWhoMayTakeABackup(t *testing.T) {
 					want = "no leader"
 				}
 				var response strings.Builder
-				require.NoError(t, r.Backup(&response, from, login))
+				require.NoError(t, r.Backup(&response, from, login, []zab.AuthID{{Scheme: zab.SchemeSASL, ID: "bob"}}))
 				require.Contains(t, response.String(), want, "%q from %v with whitelist %s", login, from, whitelist)
 			}
 		}

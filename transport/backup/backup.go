@@ -11,6 +11,11 @@
 //	0 | snapshot's zxid 8 | its size 8 | last zxid 8 | the file | for each txn: zxid 8, length 4, data | 0 8 | CRC-32C of all 4
 //	1 | the reason for the refusal, as text
 //
+// A SASL exchange may come first, with one request and one response for each token:
+//
+//	"bkau" | length 4 | token
+//	0 | length 4 | token, or a refusal as above
+//
 // The package imports zab and must never import the server.
 package backup
 
@@ -32,7 +37,7 @@ const (
 	granted byte = 0
 	refused byte = 1
 
-	maxAuth     = 1 << 10  // bytes of credentials
+	maxAuth     = 64 << 10 // bytes of credentials; a Kerberos ticket can be large
 	maxTxn      = 64 << 20 // bytes of a txn, as in the log
 	maxReason   = 4 << 10
 	streamBytes = 128 << 10
@@ -45,7 +50,7 @@ func AppendRequest(b []byte, auth string) []byte {
 	return append(binary.BigEndian.AppendUint32(append(b, Word...), uint32(len(auth))), auth...)
 }
 
-// ParseRequest parses the credentials after the word. whole is false while they are incomplete.
+// ParseRequest parses the credentials after either word. whole is false while they are incomplete.
 func ParseRequest(b []byte) (auth string, whole bool, err error) {
 	if len(b) < 4 {
 		return "", false, nil

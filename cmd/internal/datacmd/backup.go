@@ -24,7 +24,7 @@ import (
 type backupCmd struct {
 	LogDir  string        `type:"path" placeholder:"DIR" help:"The server's dataLogDir, if it cannot be found automatically."`
 	Server  []string      `placeholder:"HOST:PORT" help:"Fetch the backup from the first of these servers that provides it, instead of reading a directory."`
-	Auth    string        `placeholder:"digest:super:PASSWORD" help:"With --server: the superuser's credentials, which remote backups require."`
+	Auth    string        `placeholder:"SCHEME:AUTH" help:"With --server: a superuser's credentials, as digest:super:PASSWORD, sasl:USER:PASSWORD or kerberos. Remote backups require these, or a superuser's --tls-cert."`
 	Timeout time.Duration `default:"10s" help:"With --server: give up on a server that sends nothing for this long."`
 	cli.TLSFlags
 	JSON bool   `name:"json" help:"Print JSON."`
@@ -34,7 +34,7 @@ type backupCmd struct {
 
 // Validate is called by the command-line parser.
 func (b *backupCmd) Validate() error {
-	digest, isDigest := strings.CutPrefix(b.Auth, "digest:")
+	_, _, authErr := b.identity()
 	switch {
 	case len(b.Server) == 0 && b.File == "":
 		return errors.New("expected a data directory and the file to write, or --server HOST:PORT and the file")
@@ -42,8 +42,8 @@ func (b *backupCmd) Validate() error {
 		return errors.New("--auth requires --server")
 	case len(b.Server) > 0 && (b.File != "" || b.LogDir != ""):
 		return errors.New("--server fetches from a running server and cannot be combined with directories")
-	case b.Auth != "" && (!isDigest || !strings.Contains(digest, ":")):
-		return errors.New("--auth: expected digest:super:PASSWORD")
+	case authErr != nil:
+		return authErr
 	case b.Timeout <= 0:
 		return fmt.Errorf("--timeout %v: expected a positive duration", b.Timeout)
 	}

@@ -2,6 +2,7 @@ package datacmd
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -9,9 +10,13 @@ import (
 	"strings"
 	"time"
 
+	"quoll/cmd/internal/cli"
 	"quoll/datadir"
 	"quoll/internal/source"
+	"quoll/sasl"
 	"quoll/secure"
+	"quoll/transport/backup"
+	"quoll/transport/client"
 	"quoll/tree"
 )
 
@@ -52,11 +57,50 @@ func (b *backupCmd) ask(ctx context.Context, server string, credentials *secure.
 			return nil, b.Named(err)
 		}
 	}
-	t, err := datadir.Receive(ctx, &timedConn{conn, b.Timeout, meter}, strings.TrimPrefix(b.Auth, "digest:"))
+	timed := &timedConn{conn, b.Timeout, meter}
+	digest, err := b.logIn(timed, server)
+	if err != nil {
+		return nil, err
+	}
+	t, err := datadir.Receive(ctx, timed, digest)
 	if errors.Is(err, io.EOF) {
 		err = fmt.Errorf("the server closed the connection: is it a Quoll server? (%w)", err)
 	}
 	return t, err
+}
+
+// identity parses --auth into the user:password of the digest scheme, or the options for SASL.
+func (b *backupCmd) identity() (digest string, o client.Options, err error) {
+	digest, isDigest := strings.CutPrefix(b.Auth, "digest:")
+	if b.Auth == "" || isDigest && strings.Contains(digest, ":") {
+		return digest, o, nil
+	}
+	flags := cli.AccessFlags{Auth: []string{b.Auth}}
+	if o, err = flags.Identities(); err != nil || len(o.Identities) > 0 {
+		return "", o, errors.New("--auth: expected digest:super:PASSWORD, sasl:USER:PASSWORD or kerberos")
+	}
+	return "", o, nil
+}
+
+// logIn performs the SASL exchange that --auth asks for, or returns its digest credentials.
+func (b *backupCmd) logIn(conn io.ReadWriter, server string) (string, error) {
+	digest, o, err := b.identity()
+	var login client.Login
+	var token []byte
+	switch {
+	case o.Login != nil:
+		login, token, err = o.Login(server)
+	case o.User != nil:
+		login = sasl.NewLogin(sasl.ForClients, o.User.Name, o.User.Password, rand.Text())
+	default:
+		return digest, err
+	}
+	for err == nil && !login.Done() {
+		if token, err = backup.Exchange(conn, token); err == nil {
+			token, err = login.Next(token)
+		}
+	}
+	return "", err
 }
 
 // timedConn is a connection on which each read has a timeout.

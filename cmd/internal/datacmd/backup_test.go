@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +15,8 @@ import (
 	"quoll"
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
+	"quoll/sasl"
+	"quoll/secure"
 	"quoll/transport/backup"
 	"quoll/tree"
 )
@@ -64,6 +67,52 @@ func TestBackupAndRestore(t *testing.T) {
 
 // hangsUp returns the address of a port of this test where every connection is closed without a word.
 func hangsUp(t *testing.T) string { return clitest.ConnServer(t, func(net.Conn) {}) }
+
+func TestEverySuperuserCanTakeABackup(t *testing.T) {
+	dir := t.TempDir()
+	ca, err := secure.NewAuthority("ca", time.Now().Add(-time.Hour), time.Now().Add(time.Hour))
+	require.NoError(t, err)
+	write := func(name string, data ...[]byte) string {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), slices.Concat(data...), 0o600))
+		return filepath.Join(dir, name)
+	}
+	issue := func(name string) string {
+		id, failed := ca.Issue(name, []string{"127.0.0.1"}, ca.Cert.NotBefore, ca.Cert.NotAfter)
+		require.NoError(t, failed)
+		cert, key, failed := id.PEM()
+		require.NoError(t, failed)
+		return write(name+".pem", cert, key)
+	}
+	root, _, err := ca.PEM()
+	require.NoError(t, err)
+	trust := write("ca.pem", root)
+	jaas := write("jaas.conf", []byte(`Server { DigestLoginModule required user_admin="one" user_bob="two"; };`))
+	server, err := quoll.Start(t.Context(), quoll.Config{
+		DataDir: t.TempDir(), ClientAddress: "127.0.0.1:0", MixedClientPort: true, SuperSubject: "CN=admin",
+		ClientTLS: secure.Settings{KeyStore: secure.Store{Location: issue("server")}, TrustStore: secure.Store{Location: trust}},
+		Login:     sasl.Settings{File: jaas, SuperUsers: []string{"admin"}},
+	})
+	require.NoError(t, err)
+	t.Cleanup(func() { <-server.Done() })
+	require.NoError(t, server.AwaitServing(t.Context()))
+	const notSuper = "only the super user may ask"
+	for _, c := range []struct{ auth, cert, refusal string }{
+		{auth: "sasl:admin:one"},
+		{cert: "admin"},
+		{auth: "sasl:admin:one", cert: "bob"},
+		{auth: "sasl:bob:two", refusal: notSuper},
+		{cert: "bob", refusal: notSuper},
+		{auth: "sasl:admin:two", refusal: "authentication failed"},
+	} {
+		args := []string{"backup", t.TempDir(), "--server", server.ClientAddr(), "--auth", c.auth}
+		if c.cert != "" {
+			args = append(args, "--tls-ca", trust, "--tls-cert", issue(c.cert))
+		}
+		r := clitest.Invoke(t, "", args...)
+		require.Equal(t, c.refusal == "", r.Code == 0, "%v: %s", c, r.Err)
+		require.Contains(t, r.Err, c.refusal)
+	}
+}
 
 // A server gives its tree to the super user from anywhere, and to its own machine where the word is named.
 func TestBackupFromAServer(t *testing.T) {
