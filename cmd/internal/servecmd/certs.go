@@ -19,9 +19,10 @@ import (
 
 // certsCmd generates a private CA and certificates, for sites without a CA of their own.
 type certsCmd struct {
-	Days  int      `default:"730" help:"Validity of the certificates, in days."`
-	Dir   string   `arg:"" type:"path" help:"Output directory. If it already holds a CA, that CA issues the new certificates, which renews them."`
-	Names []string `arg:"" optional:"" help:"Host names and addresses of all servers, as clients and zoo.cfg spell them. Default: those in the existing certificate, or this machine's."`
+	Days    int      `default:"730" help:"Validity of the certificates, in days."`
+	Replace bool     `help:"Drop the names in the existing certificate that are not given again."`
+	Dir     string   `arg:"" type:"path" help:"Output directory. If it already holds a CA, that CA issues the new certificates, which renews them."`
+	Names   []string `arg:"" optional:"" help:"Host names and addresses of all servers, as clients and zoo.cfg spell them. They are added to those in the existing certificate. Default: this machine's."`
 }
 
 // authorityYears is the CA's lifetime. It is long because replacing the CA means updating every
@@ -32,6 +33,9 @@ const authorityYears = 20
 func (c *certsCmd) Validate() error {
 	if c.Days < 1 || c.Days > 365*authorityYears {
 		return fmt.Errorf("--days %d: must be 1 to %d", c.Days, 365*authorityYears)
+	}
+	if c.Replace && len(c.Names) == 0 {
+		return errors.New("--replace requires the new names")
 	}
 	for _, name := range c.Names {
 		if strings.ContainsAny(name, "/ \t") || strings.Count(name, ":") == 1 {
@@ -72,16 +76,14 @@ func (c *certsCmd) make() (names []string, until time.Time, err error) {
 	if until.After(authority.Cert.NotAfter) {
 		until = authority.Cert.NotAfter
 	}
-	for name, hosts := range map[string][]string{"server": names, "client": nil} {
-		id, issueErr := authority.Issue("quoll "+name, hosts, now.Add(-time.Hour), until) // allow for clock skew
-		if issueErr == nil {
-			issueErr = c.writeIdentity(name, id, authority, password)
-		}
-		if issueErr != nil {
-			return nil, until, issueErr
-		}
+	from := now.Add(-time.Hour) // allow for clock skew
+	server, serverErr := authority.Issue("quoll server", names, from, until)
+	client, clientErr := authority.IssueClient("quoll client", from, until)
+	if err = errors.Join(serverErr, clientErr); err != nil {
+		return nil, until, err
 	}
-	return names, until, errors.Join(c.writeTrust(authority, password),
+	return names, until, errors.Join(c.writeIdentity("server", server, authority, password),
+		c.writeIdentity("client", client, authority, password), c.writeTrust(authority, password),
 		c.write("client.properties", 0o644, []byte(c.text(clientProperties, names))))
 }
 
@@ -112,13 +114,13 @@ func (c *certsCmd) authority(now time.Time) (*secure.Authority, error) {
 
 // hosts returns the names for the server certificate. They always include the loopback names.
 func (c *certsCmd) hosts() ([]string, error) {
-	names := c.Names
-	if len(names) == 0 {
+	names := slices.Clone(c.Names)
+	if !c.Replace {
 		old, err := secure.CertificateNames(c.file("server.pem"))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return nil, err
+			return nil, fmt.Errorf("cannot keep the names in %s: %w; give all names with --replace", c.file("server.pem"), err)
 		}
-		names = old
+		names = append(names, slices.DeleteFunc(old, func(name string) bool { return slices.Contains(c.Names, name) })...)
 	}
 	if len(names) == 0 {
 		if host, err := os.Hostname(); err == nil {
@@ -127,7 +129,7 @@ func (c *certsCmd) hosts() ([]string, error) {
 	}
 	for _, local := range []string{"localhost", "127.0.0.1", "::1"} {
 		if !slices.Contains(names, local) {
-			names = append(slices.Clip(names), local)
+			names = append(names, local)
 		}
 	}
 	return names, nil

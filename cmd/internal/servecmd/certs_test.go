@@ -2,9 +2,11 @@ package servecmd
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -60,6 +62,22 @@ func TestCertificatesForClients(t *testing.T) {
 		require.NotZero(t, r.Code)
 		require.Contains(t, r.Err, want)
 	}
+}
+
+func TestCertificatesKeepTheirNames(t *testing.T) {
+	dir := t.TempDir()
+	for _, step := range []struct{ args, want string }{
+		{"zoo1 zoo2", "zoo1 zoo2"}, {"zoo3 zoo1", "zoo3 zoo1 zoo2"}, {"zoo2 --replace", "zoo2"},
+	} {
+		r := clitest.Invoke(t, "", append([]string{"certs", dir}, strings.Fields(step.args)...)...)
+		require.Zero(t, r.Code, r.Err)
+		names, err := secure.CertificateNames(filepath.Join(dir, "server.pem"))
+		require.NoError(t, err)
+		require.Equal(t, step.want+" localhost 127.0.0.1 ::1", strings.Join(names, " "))
+	}
+	client, err := tls.LoadX509KeyPair(filepath.Join(dir, "client.pem"), filepath.Join(dir, "client.pem"))
+	require.NoError(t, err)
+	require.Equal(t, []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}, client.Leaf.ExtKeyUsage, "it cannot be a peer's")
 }
 
 func TestCertificatesRefused(t *testing.T) {
