@@ -20,11 +20,11 @@ const (
 // parsePKCS12 parses a store with any number of keys and certificates. go-pkcs12 cannot: it reads
 // either a single key or only trusted certificates, and requires a MAC.
 func parsePKCS12(data []byte, password string) (*contents, error) {
-	secret := newSecret(password)
-	c, err := readPKCS12(data, secret)
+	s := newSecret(password)
+	c, err := readPKCS12(data, s)
 	if password == "" && errors.Is(err, errNoPassword) { // tools disagree on how to encode no password
-		secret.bmp = nil
-		c, err = readPKCS12(data, secret)
+		s.bmp = nil
+		c, err = readPKCS12(data, s)
 	}
 	if err != nil && !errors.Is(err, wrongPassword(password)) {
 		err = fmt.Errorf("cannot be read as PKCS12: %w", err)
