@@ -110,6 +110,10 @@ func TestDisjointQuorumsLoseAWrite(t *testing.T) {
 		require.ErrorAs(t, err, &v)
 		require.Regexp(t, `^Lost write: writer. was told that create /x\d+ succeeded as \d+:\d+, but . was then elected`, v.Explanation)
 		require.Contains(t, transcript, ": ok at ")
+		f, err := Film(transcript, false)
+		require.NoError(t, err)
+		require.NotEmpty(t, f.Violations, "the lab shows the failure")
+		require.Equal(t, v.Check, f.Violations[0].Check)
 		return
 	}
 	t.Fatal("no seed lost a write")
