@@ -91,6 +91,7 @@ func read(path string, text []byte, defines []string,
 		z.finish()
 		z.validate()
 		z.keepReady()
+		z.keepJAASProperties(defines)
 	}
 	slices.SortStableFunc(z.warnings, func(a, b Warning) int { return cmp.Compare(a.Line, b.Line) })
 	if err := errors.Join(z.faults...); err != nil {

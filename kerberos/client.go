@@ -61,6 +61,7 @@ func (l *Login) request() ([]byte, error) {
 // request returns an initial token and the authenticator in it. binding is the channel binding, and
 // gss holds the GSS-API flags.
 func (t *Ticket) request(binding []byte, gss uint32) (token []byte, from types.Authenticator, err error) {
+	defer contain(&err, errors.New("the ticket is corrupt: obtain a new one"))
 	if from, err = types.NewAuthenticator(t.Realm, t.Name); err != nil {
 		return nil, from, err
 	}
@@ -84,13 +85,14 @@ func (t *Ticket) request(binding []byte, gss uint32) (token []byte, from types.A
 }
 
 // choose reads the security layers that the server offers and selects none.
-func (l *Login) choose(answer []byte) ([]byte, error) {
+func (l *Login) choose(answer []byte) (choice []byte, err error) {
+	defer contain(&err, errProof)
 	var offer gssapi.WrapToken
-	if offer.Unmarshal(answer, true) != nil {
+	if len(answer) > MaxToken || offer.Unmarshal(answer, true) != nil {
 		return nil, errors.New("the server does not support Kerberos authentication")
 	}
-	if right, err := offer.Verify(l.key, keyusage.GSSAPI_ACCEPTOR_SEAL); !right || err != nil {
-		return nil, errors.New("the server could not decrypt the ticket, so its identity is unproven")
+	if right, failed := offer.Verify(l.key, keyusage.GSSAPI_ACCEPTOR_SEAL); !right || failed != nil {
+		return nil, errProof
 	}
 	if len(offer.Payload) < 4 || offer.Payload[0]&1 == 0 {
 		return nil, errors.New("the server requires a SASL security layer, which is not supported")

@@ -62,11 +62,7 @@ func (s *Service) Begin() *Context { return &Context{service: s} }
 // Accept verifies a client's ticket and returns its principal. If the client requests mutual
 // authentication, the reply carries the server's proof.
 func (c *Context) Accept(token []byte) (answer []byte, client string, err error) {
-	defer func() {
-		if recover() != nil { // the library can panic on malformed input
-			answer, client, err = nil, "", errToken
-		}
-	}()
+	defer contain(&err, errToken)
 	request, err := parseRequest(token)
 	if err != nil {
 		return nil, "", err
@@ -209,7 +205,8 @@ func (c *Context) Wrap(message []byte) ([]byte, error) {
 }
 
 // Unwrap verifies a message that the client has signed and returns its payload.
-func (c *Context) Unwrap(token []byte) ([]byte, error) {
+func (c *Context) Unwrap(token []byte) (message []byte, err error) {
+	defer contain(&err, errToken)
 	if len(token) < gssapi.HdrLen || len(token) > MaxToken {
 		return nil, errToken
 	}

@@ -60,17 +60,17 @@ type grant struct {
 
 // logIn obtains a ticket-granting ticket.
 func (a *account) logIn(ctx context.Context) (g grant, err error) {
-	defer giveUp(&err)
+	defer contain(&err, errAnswer)
 	a.settings.LibDefaults.DefaultTktEnctypeIDs = nil
 	stamp := types.PAData{PADataType: patype.PA_ENC_TIMESTAMP}
 	for _, kind := range modernTypes {
-		key, version, missing := a.keys.GetEncryptionKey(a.name, a.realm, 0, kind)
-		if missing != nil {
+		found := selectKey(a.keys, a.name, a.realm, 0, kind).Entries
+		if len(found) == 0 {
 			continue
 		}
 		a.settings.LibDefaults.DefaultTktEnctypeIDs = append(a.settings.LibDefaults.DefaultTktEnctypeIDs, kind)
 		if stamp.PADataValue == nil {
-			if stamp.PADataValue, err = timestamp(key, version); err != nil {
+			if stamp.PADataValue, err = timestamp(found[0].Key, int(found[0].KVNO)); err != nil {
 				return g, err
 			}
 		}
@@ -95,7 +95,11 @@ func (a *account) logIn(ctx context.Context) (g grant, err error) {
 	if err = reply.Unmarshal(answer); err != nil {
 		return g, errAnswer
 	}
-	owner := credentials.NewFromPrincipalName(a.name, a.realm).WithKeytab(a.keys)
+	key := selectKey(a.keys, a.name, a.realm, reply.EncPart.KVNO, reply.EncPart.EType)
+	for i := range key.Entries {
+		key.Entries[i].KVNO = uint32(reply.EncPart.KVNO) // the library insists on the KDC's version
+	}
+	owner := credentials.NewFromPrincipalName(a.name, a.realm).WithKeytab(key)
 	if _, err = reply.DecryptEncPart(owner); err != nil {
 		return g, errOtherKey
 	}
@@ -120,7 +124,7 @@ func timestamp(key types.EncryptionKey, version int) ([]byte, error) {
 
 // ticketFor obtains a service ticket, following cross-realm referrals.
 func (a *account) ticketFor(ctx context.Context, g grant, service, realm string) (_ grant, err error) {
-	defer giveUp(&err)
+	defer contain(&err, errAnswer)
 	a.settings.LibDefaults.DefaultTGSEnctypeIDs = modernTypes
 	at := a.realm
 	for range maxHops {
@@ -168,10 +172,11 @@ var (
 	errOtherKey = errors.New("the keytab's key does not match the KDC's: regenerate the keytab with ktadd")
 )
 
-// giveUp converts a panic in the library, which parses network input, into an error.
-func giveUp(err *error) {
+// contain, when deferred, converts a panic into the given error. The library can panic on malformed
+// input, so every function that passes it any must do this.
+func contain(err *error, as error) {
 	if recover() != nil {
-		*err = errAnswer
+		*err = as
 	}
 }
 

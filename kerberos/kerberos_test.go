@@ -255,3 +255,36 @@ func FuzzAccept(f *testing.F) {
 		require.Error(t, err)
 	})
 }
+
+// A ticket is decrypted with the key of its version, or else with the highest version.
+func TestKeyVersions(t *testing.T) {
+	const kind = etypeID.AES256_CTS_HMAC_SHA1_96
+	old, current, both := keysOf(t, "old", 1, zoo1), keysOf(t, "new", 1, zoo1), keysOf(t, "new", 3, zoo1)
+	both.Entries = append(both.Entries, old.Entries...)
+	s, _ := open(t, both, zoo1)
+	for _, c := range []struct {
+		keys     *keytab.Keytab
+		version  int
+		accepted bool
+	}{{old, 1, true}, {current, 3, true}, {current, 4, true}, {current, 0, true}, {old, 4, false}, {current, 1, false}} {
+		ticket := issue(t, c.keys, zoo1, kind, 0, time.Hour)
+		ticket.Ticket.EncPart.KVNO = c.version
+		_, token, err := NewLogin(ticket)
+		require.NoError(t, err)
+		_, _, err = s.Begin().Accept(token)
+		require.Equal(t, c.accepted, err == nil, "version %d: %v", c.version, err)
+	}
+}
+
+// The library panics on a ciphertext that is shorter than its checksum.
+func TestShortCiphertext(t *testing.T) {
+	keys := keysOf(t, "secret", 1, zoo1)
+	s, _ := open(t, keys, zoo1)
+	ticket := issue(t, keys, zoo1, etypeID.AES256_CTS_HMAC_SHA1_96, 0, time.Hour)
+	ticket.Ticket.EncPart.Cipher = []byte{1}
+	_, token, err := NewLogin(ticket)
+	require.NoError(t, err)
+	_, client, err := s.Begin().Accept(token)
+	require.Error(t, err)
+	require.Empty(t, client)
+}

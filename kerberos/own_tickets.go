@@ -53,7 +53,7 @@ func OpenTickets(keytab, principal, configuration string, door Door, now func() 
 		}
 		principal += "@" + realm
 	}
-	if settings, err := config.Load(configuration); settings == nil {
+	if _, err := loadConfig(configuration); err != nil {
 		return nil, fmt.Errorf("cannot locate a KDC: %w", err)
 	}
 	owner, err := Open(keytab, principal, now)
@@ -174,8 +174,8 @@ func (o *OwnTickets) due(changed bool) (services []string) {
 
 // logIn rereads the configuration and obtains a ticket-granting ticket.
 func (o *OwnTickets) logIn(ctx context.Context) (*account, grant, error) {
-	settings, err := config.Load(o.configuration)
-	if settings == nil {
+	settings, err := loadConfig(o.configuration)
+	if err != nil {
 		return nil, grant{}, err
 	}
 	a := &account{
@@ -196,7 +196,7 @@ func (o *OwnTickets) resolve(settings *config.Config, service string) (name, rea
 
 // RealmOf returns the realm that a host belongs to.
 func (o *OwnTickets) RealmOf(host string) string {
-	if settings, _ := config.Load(o.configuration); settings != nil {
+	if settings, _ := loadConfig(o.configuration); settings != nil {
 		return cmp.Or(settings.ResolveRealm(host), o.owner.realm)
 	}
 	return o.owner.realm

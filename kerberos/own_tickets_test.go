@@ -179,7 +179,7 @@ func TestKDCRefuses(t *testing.T) {
 		fails("zk/zoo9", `the KDC does not know "zk/zoo9@HERE": create it with addprinc`)
 		require.NoError(t, kdctest.WriteKeytab(l.keytab, "learner/zoo1", realm, "guessed secret", 1))
 		fails("zk/zoo8", "the keytab's key does not match the KDC's: regenerate the keytab with ktadd")
-		require.NoError(t, os.WriteFile(l.conf, []byte("[libdefaults]\ndefault_realm = HERE\n"), 0o600))
+		require.NoError(t, os.WriteFile(l.conf, []byte("[libdefaults]\ndefault_realm = HERE\ndns_lookup_kdc = false\n"), 0o600))
 		fails("zk/zoo7", "krb5.conf names no kdc for HERE")
 		require.NoError(t, os.Remove(l.conf))
 		fails("zk/zoo6", "no such file")
@@ -209,7 +209,7 @@ func TestOtherRealm(t *testing.T) {
 		_, err = l.Get(t.Context(), "zk/zoo1.there@HERE")
 		require.ErrorContains(t, err, `the KDC does not know "zk/zoo1.there@HERE"`)
 		require.NoError(t, l.kdc.Trust("HERE", "THERE"))
-		require.NoError(t, os.WriteFile(l.conf, []byte("[libdefaults]\ndns_lookup_kdc = true\n[domain_realm]\n.there = THERE\n"), 0o600))
+		require.NoError(t, os.WriteFile(l.conf, []byte("[libdefaults]\n[domain_realm]\n.there = THERE\n"), 0o600))
 		var asked []string
 		l.door.LookupSRV = func(_ context.Context, service, proto, name string) (string, []*net.SRV, error) {
 			asked = append(asked, "_"+service+"._"+proto+"."+name)
@@ -250,4 +250,14 @@ func TestNoKDC(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A keytab made from the password may have another key version than the KDC.
+func TestOwnKeyOfAnotherVersion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLearner(t, zoo1)
+		require.NoError(t, l.kdc.Add("learner/zoo1", realm, "secret", 4))
+		require.NoError(t, l.Renew(t.Context()))
+		require.True(t, l.has(zoo1))
+	})
 }

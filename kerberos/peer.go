@@ -111,11 +111,10 @@ func (l *PeerLogin) Next(answer []byte) (token []byte, err error) {
 // check verifies that the peer decrypted the ticket: its reply must echo a timestamp that only the
 // session key reveals.
 func (l *PeerLogin) check(answer []byte) (err error) {
-	defer func() {
-		if recover() != nil { // the library can panic on malformed input
-			err = errProof
-		}
-	}()
+	defer contain(&err, errProof)
+	if len(answer) > MaxToken {
+		return errProof
+	}
 	var mechanism asn1.ObjectIdentifier
 	rest, err := asn1.UnmarshalWithParams(answer, &mechanism, "application,explicit,tag:0")
 	var reply messages.APRep

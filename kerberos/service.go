@@ -3,13 +3,13 @@ package kerberos
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/jcmturner/gokrb5/v8/config"
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/types"
 )
@@ -131,15 +131,36 @@ func (s *Service) keytab() *keytab.Keytab {
 
 // key returns the key that decrypts a ticket for name.
 func (s *Service) key(name types.PrincipalName, realm string, version int, kind int32) (types.EncryptionKey, error) {
-	switch key, _, err := s.keytab().GetEncryptionKey(name, realm, version, kind); {
+	switch found := selectKey(s.keytab(), name, realm, version, kind).Entries; {
 	case !s.is(name.PrincipalNameString(), realm):
-		return key, &OtherServiceError{name.PrincipalNameString() + "@" + realm, s.Principal()}
-	case err != nil:
-		return key, fmt.Errorf("its ticket is for %.100q, but the keytab has no key for it with version %d and type %d: add it with ktadd",
-			name.PrincipalNameString()+"@"+realm, version, kind)
+		return types.EncryptionKey{}, &OtherServiceError{name.PrincipalNameString() + "@" + realm, s.Principal()}
+	case len(found) == 0:
+		return types.EncryptionKey{}, fmt.Errorf("its ticket is for %.100q, but the keytab has no key for it of type %d: add it with ktadd",
+			name.PrincipalNameString()+"@"+realm, kind)
 	default:
-		return key, nil
+		return found[0].Key, nil
 	}
+}
+
+// selectKey returns a keytab with at most one entry: the principal's key of this type and version,
+// or else, as in Java, the one with the highest version. A keytab made from a password often has
+// the right key under an arbitrary version.
+func selectKey(keys *keytab.Keytab, name types.PrincipalName, realm string, version int, kind int32) *keytab.Keytab {
+	one, best := keytab.New(), int64(-1)
+	for i := range keys.Entries {
+		e := &keys.Entries[i]
+		if e.Key.KeyType != kind || e.Principal.Realm != realm || !slices.Equal(e.Principal.Components, name.NameString) {
+			continue
+		}
+		rank := int64(e.KVNO)
+		if version != 0 && e.KVNO == uint32(version) {
+			rank = math.MaxInt64
+		}
+		if rank > best || rank == best && e.Timestamp.After(one.Entries[0].Timestamp) {
+			one.Entries, best = append(one.Entries[:0], *e), rank
+		}
+	}
+	return one
 }
 
 // once reports whether an authenticator is new, and remembers it for as long as it could be
@@ -166,13 +187,4 @@ func (u uses) add(use [32]byte, now time.Time) bool {
 	}
 	u[use] = now
 	return true
-}
-
-// DefaultRealm returns the default_realm of a krb5.conf.
-func DefaultRealm(path string) (string, error) {
-	c, err := config.Load(path)
-	if c == nil {
-		return "", err
-	}
-	return c.LibDefaults.DefaultRealm, nil
 }

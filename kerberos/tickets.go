@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/jcmturner/gokrb5/v8/client"
-	"github.com/jcmturner/gokrb5/v8/config"
 	"github.com/jcmturner/gokrb5/v8/credentials"
 )
 
@@ -16,15 +15,16 @@ const service = "zookeeper/"
 // TicketFor returns a ticket for the server on host, using the credential cache that kinit wrote.
 // cache is a path with an optional FILE: prefix, and configuration is the krb5.conf that locates
 // the KDC.
-func TicketFor(host, cache, configuration string) (Ticket, error) {
+func TicketFor(host, cache, configuration string) (_ Ticket, err error) {
+	defer contain(&err, errors.New("the credential cache or the KDC's response is malformed: run kinit"))
 	cache = strings.TrimPrefix(cache, "FILE:")
 	c, err := loadCache(cache)
 	if err != nil {
 		return Ticket{}, fmt.Errorf("cannot read a ticket from %s: run kinit with KRB5CCNAME=FILE:%s: %w", cache, cache, err)
 	}
-	settings, err := config.Load(configuration)
-	if settings == nil {
-		return Ticket{}, fmt.Errorf("%s: %w", configuration, err)
+	settings, err := loadConfig(configuration)
+	if err != nil {
+		return Ticket{}, fmt.Errorf("cannot read the Kerberos configuration: %w", err)
 	}
 	user, err := client.NewFromCCache(c, settings, client.DisablePAFXFAST(true))
 	if err != nil {
@@ -41,10 +41,6 @@ func TicketFor(host, cache, configuration string) (Ticket, error) {
 
 // loadCache reads a credential cache. The library panics on a corrupt one.
 func loadCache(path string) (c *credentials.CCache, err error) {
-	defer func() {
-		if recover() != nil {
-			err = errors.New("is corrupt")
-		}
-	}()
+	defer contain(&err, errors.New("is corrupt"))
 	return credentials.LoadCCache(path)
 }

@@ -44,7 +44,7 @@ func (e *FileError) Error() string {
 	return fmt.Sprintf("line %d: %s", e.Line, e.Text)
 }
 
-// ParseFile parses a JAAS file:
+// ParseFileWith parses a JAAS file:
 //
 //	Server {
 //	    org.apache.zookeeper.server.auth.DigestLoginModule required
@@ -53,12 +53,13 @@ func (e *FileError) Error() string {
 //
 // Files have the same meaning as in Java. In addition, comments may start with #, the final
 // semicolon is optional, and values without syntax characters need no quotes.
-func ParseFile(text []byte) ([]Section, error) {
+// Values may refer to the defined system properties as ${name}.
+func ParseFileWith(text []byte, defined map[string]Secret) ([]Section, error) {
 	decoded, err := properties.Text(text)
 	if err != nil {
 		return nil, &FileError{Text: err.Error()}
 	}
-	p := parser{lexer: lexer{rest: decoded, line: 1}}
+	p := parser{lexer: lexer{rest: decoded, line: 1}, properties: defined}
 	var sections []Section
 	names := map[string]bool{}
 	for p.advance(); p.is.kind != end; {
@@ -83,6 +84,8 @@ type parser struct {
 	lexer
 	is  token // the next one
 	err error
+
+	properties map[string]Secret
 }
 
 func (p *parser) advance() {
@@ -173,9 +176,8 @@ func (p *parser) option() Option {
 	case bare && strings.HasSuffix(o.Value, ","):
 		p.is.line = o.Line
 		p.fail(commas)
-	case strings.Contains(o.Value, "${") && strings.Contains(o.Value[strings.Index(o.Value, "${"):], "}"):
-		p.is.line = o.Line
-		p.fail("%q refers to a Java system property with ${...}: write the value itself", o)
+	default:
+		o.Value = p.expand(o)
 	}
 	return o
 }

@@ -153,3 +153,21 @@ func FuzzParseFile(f *testing.F) {
 		}
 	})
 }
+
+func TestPropertiesAreExpanded(t *testing.T) {
+	defined := map[string]Secret{"a": "sesame", "b": "${a}", "empty": ""}
+	parse := func(value string) ([]Section, error) {
+		return ParseFileWith([]byte(`Server { M required key="`+value+`"; };`), defined)
+	}
+	for value, want := range map[string]string{
+		"${a}": "sesame", "x${a}${/}${a}y": "xsesame/sesamey", "${b}": "${a}", "x${empty}": "x", "${{a}}${a}": "${{a}}sesame", "${a": "${a", "$a": "$a",
+	} {
+		sections, err := parse(value)
+		require.NoError(t, err, value)
+		require.Equal(t, want, sections[0].Modules[0].Options[0].Value)
+	}
+	for value, want := range map[string]string{"x${c}": "is not set", "${}": "is not set", "${empty}": "is empty"} {
+		_, err := parse(value)
+		require.ErrorContains(t, err, want)
+	}
+}

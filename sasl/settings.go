@@ -1,5 +1,7 @@
 package sasl
 
+import "strings"
+
 // DefaultKerberosFile is the default path of the Kerberos configuration.
 const DefaultKerberosFile = "/etc/krb5.conf"
 
@@ -7,6 +9,8 @@ const DefaultKerberosFile = "/etc/krb5.conf"
 type Settings struct {
 	// File is the JAAS file (java.security.auth.login.config). If it is empty, SASL is disabled.
 	File string
+	// Properties are the system properties that File refers to as ${name}.
+	Properties map[string]Secret
 	// Section is the JAAS section that the server uses (sasl.serverconfig). It defaults to Server.
 	Section string
 	// SuperPassword overrides the password of the user "super"
@@ -28,6 +32,11 @@ type Settings struct {
 	AllowFailed bool
 	// AllowInACLs permits the sasl scheme in ACLs even if File is empty (authProvider.*).
 	AllowInACLs bool
+}
+
+// Path returns File without the prefixes that Java accepts.
+func (s *Settings) Path() string {
+	return strings.TrimPrefix(strings.TrimPrefix(s.File, "="), "file:")
 }
 
 // ServerSettings configures authentication between the servers of an ensemble. Their credentials

@@ -19,7 +19,6 @@ import (
 	"context"
 	"crypto/x509"
 	"log/slog"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -57,11 +56,11 @@ func Open(cfg *config.Config, counters *metrics.Set, logger *slog.Logger) (*Auth
 	if err := a.TLS.open(cfg, logger); err != nil {
 		return nil, err
 	}
-	path := strings.TrimPrefix(strings.TrimPrefix(cfg.Login.File, "="), "file:") // prefixes that Java accepts
+	path := cfg.Login.Path()
 	if path == "" {
 		return a, nil
 	}
-	f, err := readJAAS(path)
+	f, err := readJAAS(path, cfg.Login.Properties)
 	if err != nil {
 		return nil, err
 	}

@@ -206,3 +206,19 @@ func TestAllTLSErrorsAreReported(t *testing.T) {
 	require.ErrorIs(t, err, io.EOF)
 	require.ErrorContains(t, err, "is unknown")
 }
+
+// Properties reach the JAAS file from the command line and from zoo.cfg, without a warning.
+func TestJAASProperties(t *testing.T) {
+	jaas := writeFile(t, `Server { DigestLoginModule required user_bob="${bob.password}" user_eve="${zookeeper.eve}"; };`)
+	cfg, warnings, err := config.Read(writeFile(t, "clientPort=2181\neve=eve-secret\ndataDir="+t.TempDir()),
+		[]string{"java.security.auth.login.config=" + jaas, "bob.password=bob-secret", "zookeeper.eve=eve-secret"})
+	require.NoError(t, err)
+	for _, w := range warnings {
+		require.NotContains(t, w.Text, "unknown")
+	}
+	open(t, &cfg)
+	f, err := readJAAS(jaas, cfg.Login.Properties)
+	require.NoError(t, err)
+	options := f.find("Server").Modules[0].Options
+	require.Equal(t, []string{"bob-secret", "eve-secret"}, []string{options[0].Value, options[1].Value})
+}

@@ -3,6 +3,8 @@ package auth
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io/fs"
 	"log/slog"
 	"time"
 
@@ -30,7 +32,11 @@ func (c *clientSASL) openKerberos(f *jaasFile, section *sasl.Section) error {
 	}
 	names.RemoveHost, names.RemoveRealm = c.settings.RemoveHost, c.settings.RemoveRealm
 	path := cmp.Or(c.settings.KerberosFile, sasl.DefaultKerberosFile)
-	if names.DefaultRealm, err = kerberos.DefaultRealm(path); err != nil || names.DefaultRealm == "" {
+	// Guessing the realm of a file that exists could change user names.
+	if names.DefaultRealm, err = kerberos.DefaultRealm(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return &config.Error{Key: "java.security.krb5.conf", Text: err.Error()}
+	}
+	if names.DefaultRealm == "" {
 		names.DefaultRealm = service.Realm()
 		c.logger.Info("no default_realm in the Kerberos configuration; using this server's realm", "file", path, "realm", names.DefaultRealm)
 	}

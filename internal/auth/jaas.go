@@ -14,13 +14,13 @@ type jaasFile struct {
 	sections []sasl.Section
 }
 
-func readJAAS(path string) (*jaasFile, error) {
+func readJAAS(path string, properties map[string]sasl.Secret) (*jaasFile, error) {
 	f := &jaasFile{path: path}
 	text, err := os.ReadFile(f.path)
 	if err != nil {
 		return nil, &config.Error{Key: config.LoginKey, Text: err.Error()}
 	}
-	if f.sections, err = sasl.ParseFile(text); err != nil {
+	if f.sections, err = sasl.ParseFileWith(text, properties); err != nil {
 		return nil, f.errorf("%v", err)
 	}
 	return f, nil

@@ -1,0 +1,97 @@
+package kerberos
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jcmturner/gokrb5/v8/config"
+	"github.com/stretchr/testify/require"
+)
+
+// loadFiles writes the files, in which DIR stands for their directory, and loads krb5.conf.
+func loadFiles(t *testing.T, files map[string]string) (*config.Config, error) {
+	dir := t.TempDir()
+	for name, text := range files {
+		path := filepath.Join(dir, name)
+		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		require.NoError(t, os.WriteFile(path, []byte(strings.ReplaceAll(text, "DIR", dir)), 0o600))
+	}
+	return loadConfig(filepath.Join(dir, "krb5.conf"))
+}
+
+const oddProfile = `text before the first section
+[logging]
+ default = FILE:/var/log/krb5libs.log
+[libdefaults]
+ dns_canonicalize_hostname = fallback
+ qualify_shortname = ""
+ forwardable = on
+ renew_lifetime = for ever
+ ticket_lifetime = 10h
+ OTHER = {
+  default_realm = NESTED
+ }
+ default_realm = LATER
+[realms]*
+ HERE =
+ {
+  auth_to_local_names = {
+   kdc = nested
+  }
+  auth_to_local = RULE:[2:$1](^a{2}$)s/a/b/
+  kdc = [::1]
+  kdc* = "two:750"
+  kdc = https://proxy/KdcProxy
+ }*
+[domain_realm]
+ Example.com = HERE # and its subdomains
+ example.com = LATER
+`
+
+// The layout is that of a Red Hat host that has joined a domain.
+func TestProfile(t *testing.T) {
+	const ignored = "[libdefaults]\ndefault_realm = IGNORED"
+	c, err := loadFiles(t, map[string]string{
+		"krb5.conf":    "includedir DIR/d/\nincludedir DIR/none\ninclude DIR/none\n" + oddProfile,
+		"d/.a.conf":    ignored,
+		"d/a.rpmsave":  ignored,
+		"d/a/nested":   ignored,
+		"d/b.x.conf":   "\ufeff[libdefaults]\r\n default_realm = HERE\r\ninclude DIR/krb5.conf\r\ninclude DIR/kdcs",
+		"d/crypto-pol": ignored + "\npermitted_enctypes = DEFAULT -rc4",
+		"kdcs":         "[realms]\nHERE = {\nkdc = one\n}",
+	})
+	require.NoError(t, err)
+	require.Equal(t, "HERE", c.LibDefaults.DefaultRealm)
+	require.Equal(t, []config.Realm{{Realm: "HERE", KDC: []string{"one:88", "[::1]:88", "two:750"}}}, c.Realms)
+	require.Equal(t, "HERE", c.ResolveRealm("zoo1.example.com"))
+	require.Equal(t, 10*time.Hour, c.LibDefaults.TicketLifetime)
+	require.True(t, c.LibDefaults.Forwardable)
+}
+
+func TestProfileErrors(t *testing.T) {
+	for text, want := range map[string]string{
+		"[realms":                         "krb5.conf:1: a ] is missing",
+		"[realms]\n}":                     "krb5.conf:2: this } closes nothing",
+		"[libdefaults]\ndefault_realm A":  "krb5.conf:2: expected NAME = VALUE",
+		"module /lib/x.so:y":              "modules are not supported",
+		strings.Repeat("#", maxProfile+1): "larger than 4 MiB",
+	} {
+		_, err := loadFiles(t, map[string]string{"krb5.conf": text})
+		require.ErrorContains(t, err, want)
+	}
+}
+
+func FuzzProfile(f *testing.F) {
+	f.Add(oddProfile)
+	f.Add("[realms]\n{\n=\n{\nkdc=[\n}\n[domain_realm]\n=")
+	f.Fuzz(func(t *testing.T, text string) {
+		if strings.Contains(text, "include") {
+			t.Skip("would read this host's files")
+		}
+		c, err := loadFiles(t, map[string]string{"krb5.conf": text})
+		require.NotEqual(t, c == nil, err == nil)
+	})
+}
