@@ -50,6 +50,7 @@ test('the lab', async t => {
 
   await page.goto(url)
   await idle()
+  t.diagnostic(`interactive after ${Math.round(await page.evaluate(() => performance.now()))} ms`)
 
   await t.test('a step plays to its end, and steps back', async () => {
     const before = await text('#state')
@@ -146,6 +147,7 @@ test('the lab', async t => {
 
     await seek(150)
     const shown = [await text('#state'), await text('#hash'), await text('#clock')]
+    await page.waitForURL(/&at=150$/)
     await page.reload()
     await idle()
     assert.deepEqual([await text('#state'), await text('#hash'), await text('#clock')], shown)
@@ -167,6 +169,16 @@ test('the lab', async t => {
     const scenario = readFileSync(root + 'jepsen/sim/testdata/zk-2845.scenario', 'utf8')
     await page.locator('#file').setInputFiles({ name: 'a.scenario', mimeType: 'text/plain', buffer: Buffer.from('\ufeff' + scenario.replaceAll('\n', '\r\n'), 'utf16le') })
     await page.getByText(native(scenario).hash).waitFor()
+  })
+
+  await t.test('a shrunken failure ends at its violation', async () => {
+    const shrunk = dir + '/shrunk'
+    assert.throws(() => quoll('sim', root + 'docs/studies/unsafe.scenario', '--seeds', '1-20', '--shrink', '--out', shrunk))
+    writeFileSync(opened, readFileSync(`${shrunk}/${readdirSync(shrunk).find(name => name.endsWith('.scenario'))}`))
+    await visit('file')
+    assert.equal(await page.locator('#invariants .broken').count(), 0)
+    await finish()
+    assert.ok((await page.locator('#invariants .broken').count()) > 0)
   })
 
   await t.test('bad input gives a message, and never becomes markup', async () => {

@@ -24,7 +24,7 @@ type Frame struct {
 	Checked int      `json:"checked"` // invariant evaluations so far
 
 	// The first Done statements, followed by Resume, lead to exactly this frame, so a run can
-	// branch here. Fixed marks the inside of a statement that cannot be interrupted.
+	// branch here. Fixed means that it cannot: the run is over, or within an indivisible statement.
 	Done   int      `json:"done"`
 	Resume []string `json:"resume"`
 	Fixed  bool     `json:"fixed"`

@@ -84,6 +84,7 @@ func (c *camera) play(line string) (err error) {
 		default: // an assertion of the server, which may have left its state inconsistent
 			text, _, _ := strings.Cut(fmt.Sprint(x), "\n")
 			c.w.broken = &Violation{Check: panicked, Text: text}
+			c.Frames[len(c.Frames)-1].Fixed = true
 			c.Violations = append(c.Violations, film.Violation{Frame: len(c.Frames) - 1, Check: panicked, Text: text})
 		}
 	}()
@@ -139,6 +140,9 @@ func (c *camera) afterEvent() {
 		text := v.Text
 		if v.Server != 0 {
 			text = name(v.Server) + " " + text
+		}
+		if v.Explanation != "" {
+			text = v.Explanation + " (" + text + ")"
 		}
 		c.Violations, c.changed = []film.Violation{{Frame: len(c.Frames), Check: v.Check, Text: text}}, true
 	}
@@ -203,8 +207,8 @@ func (c *camera) shoot(ended bool) {
 	}
 	if !ended {
 		f.Resume = c.interrupted()
-		f.Fixed = f.Resume == nil
 	}
+	f.Fixed = !ended && f.Resume == nil || c.p.ended || c.w.broken != nil
 	c.Frames = append(c.Frames, f)
 }
 

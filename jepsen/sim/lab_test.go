@@ -71,6 +71,7 @@ func TestFilmEndsAtAViolation(t *testing.T) {
 	require.Len(t, f.Violations, 1)
 	require.Equal(t, "I-RECOVER", f.Violations[0].Check)
 	require.Equal(t, len(f.Frames)-1, f.Violations[0].Frame)
+	require.True(t, f.Frames[len(f.Frames)-1].Fixed)
 }
 
 func TestFilmIsLimited(t *testing.T) {

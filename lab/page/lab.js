@@ -24,6 +24,8 @@ let progress = { step: 0, stage: 'predict', answer: -1 }
 let origin = ''
 /** Counts requests, so that only the latest takes effect. */
 let requests = 0
+let pending = 0 // tasks
+let remembering = 0 // a timer
 
 const course = download('lessons/index.txt').then(text => text.split(/[\r\n]+/).map(line => line.trim()).filter(line => line && line[0] !== '#'))
 /** @type {string[]} */
@@ -40,8 +42,9 @@ const player = new Player({
     } else remember()
   },
   beyond(play) {
-    if (!current?.lesson) attempt(() => branch(['run 1s']))
-    else if (progress.stage === 'predict') watch(-1, play)
+    if (!current?.lesson) {
+      if (!current?.film.frames[player.last].fixed) attempt(() => branch(['run 1s']))
+    } else if (progress.stage === 'predict') watch(-1, play)
     else if (play) {
       player.seek(current.lesson.steps[progress.step].from)
       player.play()
@@ -54,16 +57,18 @@ const player = new Player({
  * @param {() => Promise<unknown>} task
  */
 async function attempt(task) {
+  pending++
   document.body.ariaBusy = 'true'
   try {
     await task()
     $('error').hidden = true
+    remember()
   } catch (error) {
     fill($('error'), t('failed', error instanceof Error ? error.message : String(error))).hidden = false
     $('error').scrollIntoView({ block: 'nearest' })
   }
   $('loading').hidden = true
-  document.body.ariaBusy = 'false'
+  document.body.ariaBusy = String(--pending > 0)
 }
 
 /**
@@ -96,9 +101,12 @@ function showRun(film, frame) {
   drawGuide()
 }
 
-/** Opens what the URL names. */
-async function route() {
-  const url = new URLSearchParams(location.hash.slice(1))
+/**
+ * Opens what an address names.
+ * @param {string} address
+ */
+async function route(address) {
+  const url = new URLSearchParams(new URL(address).hash.slice(1))
   if (url.has('lang')) translate(url.get('lang'))
   names = await course
   const number = (/** @type {string} */ key) => {
@@ -129,11 +137,10 @@ function fragment() {
   return '#' + url
 }
 
-/** Updates the URL. Browsers refuse this beyond some rate, and the next call makes up for it. */
+/** Updates the URL once things have settled, because browsers limit the rate of updates. */
 function remember() {
-  try {
-    if (document.body.ariaBusy !== 'true') history.replaceState(null, '', fragment())
-  } catch {}
+  clearTimeout(remembering)
+  remembering = setTimeout(() => pending === 0 && history.replaceState(null, '', fragment()), 300)
 }
 
 /**
@@ -157,7 +164,7 @@ async function branch(statements) {
   const { done, resume, fixed } = current.film.frames[player.frame]
   if (fixed) throw new Error(t('fixed'))
   const play = statements.length > 0 && (player.playing || player.frame === player.last)
-  const before = [...current.film.script.slice(0, done), ...(resume ?? [])].filter(line => line !== 'converge')
+  const before = [...current.film.script.slice(0, done), ...(resume ?? [])]
   const waits = statements[0]?.startsWith('run ')
   if (current.lesson) origin = fragment()
   await open([...before, ...statements, lookahead].join('\n'), before.length + (waits ? 0 : statements.length))
@@ -288,8 +295,8 @@ heartbeats.onchange = () => attempt(async () => {
   const opened = await load(current.source, current.text)
   if (opened?.lesson) go(progress.step)
   else if (opened) showRun(opened.film, opened.film.frames.findLastIndex(f => f.at <= at && f.done <= done))
-}).then(remember)
-addEventListener('hashchange', () => attempt(route))
+})
+addEventListener('hashchange', event => attempt(() => route(event.newURL)))
 
 translate(navigator.language.slice(0, 2))
-attempt(route)
+attempt(() => route(location.href))

@@ -61,7 +61,7 @@ function drawInvariants(film, frame) {
   const items = invariants.map(([name]) => {
     const v = broken.find(({ check }) => invariants.find(([, pattern]) => pattern.test(check))?.[0] === name)
     if (v) return html('li', 'broken', t(name), html('small', '', `${v.check}: ${v.text}`))
-    return name !== 'otherCheck' && html('li', broken.length && name !== 'clientsConsistent' ? 'unchecked' : '', t(name))
+    return name !== 'otherCheck' && html('li', broken.length && !(film.disabled && name === 'clientsConsistent') ? 'unchecked' : '', t(name))
   })
   const isBroken = (/** @type {HTMLElement | false} */ item) => !!item && item.className === 'broken'
   fill($('invariants'), ...items.filter(isBroken), ...items.filter(item => !isBroken(item)))

@@ -1,7 +1,7 @@
 // The animated ensemble: servers in a ring, their clients outside it, and messages in between.
 import { $, fill, svg } from './dom.js'
 import { t } from './strings.js'
-import { clientsAt, inFlight, serversAt } from './types.js'
+import { clientsAt, inFlight, serversAt, shortName } from './types.js'
 
 /** @import { Film, Message, Selection } from './types.js' */
 /** @typedef {{x: number, y: number, r: number}} Place */
@@ -97,7 +97,7 @@ export function drawStage(film, frame, selected, select) {
       svg('text', { class: 'letter', y: -8 }, s.name), svg('text', { class: 'role', y: 15 }, t(s.role)), !!trouble && badge(trouble, r + 4))
   })
   const users = clients.map(c => {
-    const name = c.name.replace('client ', '').slice(0, 6)
+    const name = shortName(c.name)
     const width = Math.max(44, widthOf(name) + 6)
     return control(c.name, 'node client ' + c.state, c.name, pill('ring', width + 9, 39), pill('body', width, 30), svg('text', {}, name), !!c.lock && badge(t('lockBadge'), 21))
   })

@@ -71,7 +71,7 @@ export const strings = {
   notANumber: ['“{0}” in the link must be a number', '링크의 “{0}” 값은 숫자여야 합니다'],
   badLink: ['the link has an unknown part “{0}”', '링크에 알 수 없는 부분이 있습니다: “{0}”'],
   noLesson: ['there is no lesson “{0}”', '“{0}” 레슨이 없습니다'],
-  fixed: ['this statement cannot be interrupted; step to before or after it', '이 명령은 중간에 끊을 수 없습니다. 명령의 앞이나 뒤로 이동하세요'],
+  fixed: ['the run cannot take another course at this point; step back', '이 시점에서는 실행을 바꿀 수 없습니다. 뒤로 이동하세요'],
 
   ensemble: ['The ensemble', '앙상블'],
   playback: ['Playback', '재생'],

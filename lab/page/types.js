@@ -29,3 +29,6 @@ export const clientsAt = (film, frame) => (film.frames[frame].clients ?? []).map
 
 /** @type {(message: Message, frame: number) => boolean} */
 export const inFlight = (message, frame) => message.sent <= frame && (message.ended < 0 || frame < message.ended)
+
+/** A client's name in at most five characters. Generated names differ at their end. */
+export const shortName = (/** @type {string} */ name) => name.replace('client ', 'c').replace(/^(..).{2,}(..)$/, '$1…$2')
