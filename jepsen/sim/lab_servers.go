@@ -246,11 +246,11 @@ func votersOf(e *zab.Ensemble) string {
 	if old, next := e.Change(); old != nil {
 		return votersOf(old) + "+" + votersOf(next)
 	}
-	letters := ""
+	var letters strings.Builder
 	for _, id := range e.Voters() {
-		letters += letter(id)
+		letters.WriteString(letter(id))
 	}
-	return letters
+	return letters.String()
 }
 
 // znodes lists the first znodes of a tree, with their data.

@@ -42,7 +42,7 @@ function layout(film, frame) {
     own.forEach((client, k) => {
       const x = Math.min(528, Math.max(32, at.x + side * 150))
       const rise = Math.abs(x - at.x) < 125 ? (at.y > center.y + 20 ? 62 : -62) : -20
-      places.set(client.name, { x, y: Math.min(396, Math.max(22, at.y + rise)) + k * (at.y > center.y + 20 ? -50 : 50), r: 17 })
+      places.set(client.name, { x, y: Math.min(386, Math.max(22, at.y + rise)) + k * (at.y > center.y + 20 ? -50 : 50), r: 17 })
     })
   })
   return places
