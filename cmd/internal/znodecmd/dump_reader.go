@@ -19,12 +19,13 @@ type dump struct {
 	root      string
 	znodes    []tree.Znode    // without the ephemeral ones
 	ephemeral map[string]bool // for every path in the dump
+	noACL     map[string]bool // the paths for which the dump has no ACL
 	ended     bool
 }
 
 // readDump reads a whole dump. An error names the line.
 func readDump(in io.Reader) (*dump, error) {
-	d := &dump{ephemeral: map[string]bool{}}
+	d := &dump{ephemeral: map[string]bool{}, noACL: map[string]bool{}}
 	lines := script{in: in}
 	for number := 1; ; number++ {
 		line, err := lines.readLine("")
@@ -61,7 +62,10 @@ func (d *dump) add(line string) error {
 	}
 	decoder := json.NewDecoder(strings.NewReader(line))
 	decoder.DisallowUnknownFields()
+	var wrongType *json.UnmarshalTypeError
 	switch err := decoder.Decode(&record); {
+	case errors.As(err, &wrongType):
+		return fmt.Errorf(`unexpected JSON %s; a znode looks like {"path":"/a","data":{"text":"hello"},"acl":["world:anyone:r"],"version":0}`, wrongType.Value)
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return errors.New("the line is truncated")
 	case err != nil:
@@ -80,6 +84,8 @@ func (d *dump) add(line string) error {
 func (d *dump) header(line string) error {
 	var h dumpHeader
 	switch err := json.Unmarshal([]byte(line), &h); {
+	case strings.TrimSpace(line) == "{":
+		return errors.New("expected one JSON object per line; jq needs -c for that")
 	case h.Format != dumpFormat:
 		return fmt.Errorf(`not the output of quoll dump, whose first line is {"format":%q,...}`, dumpFormat)
 	case err != nil:
@@ -107,6 +113,8 @@ func (d *dump) znode(z *cli.Znode) error {
 		return fmt.Errorf("the parent of %s is ephemeral", z.Path)
 	case z.Data != nil && z.Data.Text != nil && z.Data.Base64 != nil:
 		return fmt.Errorf("%s has both text and base64 data", z.Path)
+	case z.ACL != nil && len(z.ACL) == 0:
+		return fmt.Errorf("the ACL of %s is empty; it needs at least one entry", z.Path)
 	}
 	stored := tree.Znode{Path: []byte(z.Path), ACL: openACL, Creates: max((z.Cversion+z.NumChildren)/2, 0)}
 	if z.Data != nil && z.Data.Text != nil {
@@ -127,6 +135,8 @@ func (d *dump) znode(z *cli.Znode) error {
 	}
 	if acl != nil {
 		stored.ACL = wire.AppendACLs(nil, acl)
+	} else {
+		d.noACL[z.Path] = true
 	}
 	if d.ephemeral[z.Path] = z.EphemeralOwner != "" && z.EphemeralOwner != "0x0"; !d.ephemeral[z.Path] {
 		d.znodes = append(d.znodes, stored)

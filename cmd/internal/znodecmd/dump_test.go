@@ -98,6 +98,20 @@ func TestLoadOverwritesOnlyOnRequest(t *testing.T) {
 	require.Contains(t, s.load(smallDump, "--to=/zookeeper/a").Err, "belongs to the servers")
 }
 
+func TestDumpWithoutACLsDoesNotOpenAZnode(t *testing.T) {
+	s := against(t, startStandalone(t))
+	s.script("create /a old\ncreate /a/b old\ncreate /c new\ncreate /c/b new\nsetAcl /a/b ip:127.0.0.1:cdrwa")
+	dump := s.Must("dump --no-acl /c")
+	r := s.load(dump, "--to=/a", "--overwrite")
+	require.Equal(t, cli.ExitFailure, r.Code)
+	require.Regexp(t, "/a/b: the dump has no ACL .*--no-acl; nothing was loaded", r.Err)
+	require.Equal(t, "oldip:127.0.0.1:cdrwa\n", s.Must("get /a")+s.Must("getAcl /a/b"))
+
+	require.Contains(t, s.load(dump, "--to=/a", "--overwrite", "--no-acl").Out, "2 overwritten")
+	s.Must("set /a/b old")
+	require.Contains(t, s.load(dump, "--to=/a", "--overwrite").Out, "1 overwritten", "an open znode has nothing to lose")
+}
+
 func TestDumpWholeTreeToFile(t *testing.T) {
 	from, to := against(t, startStandalone(t)), against(t, startStandalone(t))
 	from.script("create /a\ncreate /a/b x world:anyone:r,digest:u:hash=:a\nsetquota -n 5 /a")
@@ -129,6 +143,9 @@ func TestMalformedDump(t *testing.T) {
 		{`"é"`, `"é","base64":"AA=="`, "line 2: /a has both"},
 		{`"text":"é"`, `"base64":"?"`, "line 2: "},
 		{`"data"`, `"dat"`, `line 2: json: unknown field "dat"`},
+		{`{"format"`, "{\n" + `"format"`, "line 1: expected one JSON object per line; jq needs -c"},
+		{`{"text":"é"}`, `"é"`, "line 2: unexpected JSON string; a znode looks like"},
+		{`/b"}`, `/b","acl":[]}`, "line 3: the ACL of /a/b is empty"},
 		{"anyone:cdrwa", "anyone:x", "line 2: ACL entry"},
 		{`"/a",`, `"/a","ephemeralOwner":"0x7",`, "line 3: the parent of /a/b is ephemeral"},
 		{"/a/b", "/a", "line 3: /a appears twice"},

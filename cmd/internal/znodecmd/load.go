@@ -13,6 +13,7 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/restore"
+	"quoll/transport/wire"
 	"quoll/tree"
 )
 
@@ -25,7 +26,8 @@ type loadCmd struct {
 	File      string        `arg:"" default:"-" help:"Output of quoll dump; - is standard input."`
 
 	tree    *tree.Tree
-	largest []byte // data
+	largest []byte          // data
+	noACL   map[string]bool // destinations that get the open ACL only because the dump has none
 	report  loadReport
 }
 
@@ -68,15 +70,19 @@ func (cmd *loadCmd) prepare(s *session) error {
 // build turns the dump into a tree, with its root at the destination.
 func (cmd *loadCmd) build(d *dump) error {
 	root := cmd.report.Root
+	cmd.noACL = map[string]bool{}
 	for i := range d.znodes {
 		z := &d.znodes[i]
 		to := path.Join(root, strings.TrimPrefix(string(z.Path), d.root))
 		if isSystem(to) {
 			return fmt.Errorf("load %s: /zookeeper belongs to the servers; choose another place with --to; nothing was loaded", to)
 		}
-		if z.Path = []byte(to); cmd.NoACL {
+		if cmd.NoACL {
 			z.ACL = openACL
+		} else if d.noACL[string(z.Path)] {
+			cmd.noACL[to] = true
 		}
+		z.Path = []byte(to)
 		if len(z.Data) > len(cmd.largest) {
 			cmd.largest = z.Data
 		}
@@ -137,6 +143,11 @@ func (cmd *loadCmd) pass(ctx context.Context, s *session, dry bool) (*restore.Su
 		case len(znode) < len(r.Root): // an existing ancestor
 			return nil
 		case a == restore.Overwritten:
+			if dry && cmd.noACL[znode] {
+				if err := requireOpen(ctx, s, znode); err != nil {
+					return err
+				}
+			}
 			r.Overwritten++
 		case a == restore.Same:
 			r.Unchanged++
@@ -157,4 +168,14 @@ func (cmd *loadCmd) pass(ctx context.Context, s *session, dry bool) (*restore.Su
 		reason = "is an ephemeral znode, is below one, or has just been created by another client"
 	}
 	return nil, r, fmt.Errorf("load: conflict 1 of %d: %s %s", len(conflicts), conflicts[0], reason)
+}
+
+// requireOpen keeps a dump without ACLs from silently removing the protection of an existing znode.
+func requireOpen(ctx context.Context, s *session, znode string) error {
+	acl, _, err := s.conn.ACL(ctx, znode)
+	if err != nil || bytes.Equal(wire.AppendACLs(nil, acl), openACL) {
+		return err
+	}
+	return fmt.Errorf("load %s: the dump has no ACL for this znode, so --overwrite would open it to everyone; "+
+		"add its ACL to the dump, or allow that with --no-acl", znode)
 }
