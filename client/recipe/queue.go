@@ -72,8 +72,8 @@ func (b *base) blocker(names []string, own string) (blocker string, err error) {
 	for _, name := range names {
 		r, sequence := parseContender(name)
 		present = present || name == own
-		if (r == nil || r.family != mine.family) && !b.warned.Swap(true) {
-			b.conn.Log().Warn("a znode under a lock has a different layout; if another library created it, its owner may not wait for this client",
+		if (r == nil || r.family != mine.family && !isOurs(name)) && !b.warned.Swap(true) {
+			b.conn.Log().Warn("a znode under a lock has a different layout; if it belongs to a semaphore or another library, its owner may not wait for this client",
 				"path", b.path, "znode", name)
 		}
 		switch {

@@ -209,6 +209,11 @@ func TestLayouts(t *testing.T) {
 				require.NoError(t, c.DeleteAll(ctx, "/p"))
 			}
 		}
+		// This package's contenders wait for each other, whatever their roles.
+		reader := must(recipe.NewRWMutex(c, "/p").RLock(ctx))
+		_, busy := recipe.NewMutex(c, "/p").TryLock(ctx)
+		require.ErrorIs(t, busy, recipe.ErrLocked)
+		require.NoError(t, reader.Release(ctx))
 		require.Empty(t, log.String())
 
 		// A contender in any layout blocks, and is reported once.

@@ -61,6 +61,27 @@ func TestSharedAndLimit(t *testing.T) {
 	}
 }
 
+func TestWarnsOnlyOfUnsafeUse(t *testing.T) {
+	r := newRig(t)
+	holder := r.start("lock /a --shared", "")
+	holder.line()
+	for _, c := range []struct {
+		line   string
+		code   int
+		stderr string
+	}{
+		{"lock /a --wait 0", 124, `^quoll: lock /a: not acquired[^\n]*\n$`},
+		{"lock /a --limit 1", 0, "--limit does not wait for a lock without --limit"},
+		{"lock /b --limit 1 --grace 4s", 0, "^$"},
+		{"elect /c --grace 5s", 0, "raise --timeout to 1m15s"},
+	} {
+		p := r.start(c.line, "true")
+		p.ends(c.code)
+		require.Regexp(t, c.stderr, p.stderr(), c.line)
+	}
+	holder.signal(syscall.SIGTERM).ends(0)
+}
+
 func TestSignalsPassThrough(t *testing.T) {
 	r := newRig(t)
 	p := r.start("lock /a", `for s in QUIT USR1 USR2; do trap "echo $s" $s; done; trap 'exit 0' TERM

@@ -69,6 +69,10 @@ func (h *Holder) hold(c *cli.Console, lease *recipe.Lease) (err error) {
 	switch {
 	case lease.Context().Err() != nil:
 	case len(h.Command) > 0:
+		if h.Grace > h.Timeout/15 {
+			fmt.Fprintf(c.Err, "quoll: warning: with --grace %v the command may still be running when the next holder starts; "+
+				"lower it, or raise --timeout to %v\n", h.Grace, 15*h.Grace)
+		}
 		err = run(lease.Context(), c, supervise.Command{
 			Args: h.Command, In: c.In, Grace: h.Grace, Env: []string{"QUOLL_FENCING_TOKEN=" + token, "QUOLL_ZNODE=" + lease.Path()},
 		})
