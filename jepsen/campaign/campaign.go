@@ -289,16 +289,36 @@ func (b *execution) start(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	if b.def.leader != nil {
-		err = cluster.Await(waiting, "a server to pass the leader probe", func() bool {
-			_, missing := b.cluster.Leader(waiting)
-			return missing == nil
-		})
+		err = awaitLeader(waiting, b.Servers, func(i int) bool { return b.cluster.Mode(waiting, i) == "leader" })
 		if err != nil {
 			return nil, err
 		}
 	}
 	b.res.Version = b.Target.version(ctx, b.cluster.Servers()[0])
 	return b.cluster.Servers(), nil
+}
+
+// awaitLeader waits until exactly one server leads. A probe that followers pass too would aim the
+// leader faults at a follower and still confirm them. Two rounds must agree, because probes time out.
+func awaitLeader(ctx context.Context, servers int, leads func(i int) bool) error {
+	var leaders, several []int
+	err := cluster.Await(ctx, "exactly one server to pass the leader probe", func() bool {
+		previous := leaders
+		leaders = nil
+		for i := range servers {
+			if leads(i) {
+				leaders = append(leaders, i+1)
+			}
+		}
+		if len(leaders) > max(1, len(several)) {
+			several = leaders
+		}
+		return len(leaders) == 1 && slices.Equal(leaders, previous)
+	})
+	if err != nil && several != nil {
+		return fmt.Errorf("%w (servers %v all passed it: the probe also matches followers, or the servers did not form one ensemble)", err, several)
+	}
+	return err
 }
 
 const (

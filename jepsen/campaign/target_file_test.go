@@ -1,6 +1,7 @@
 package campaign
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -175,6 +176,18 @@ func TestSetupErrors(t *testing.T) {
 		_, err := Run(t.Context(), o, nil)
 		require.ErrorContains(t, err, c.want)
 	}
+}
+
+// A leader probe must single out one server.
+func TestAwaitLeader(t *testing.T) {
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	require.ErrorContains(t, awaitLeader(ended, 3, func(int) bool { return false }), "exactly one server to pass the leader probe")
+	require.ErrorContains(t, awaitLeader(ended, 3, func(i int) bool { return i > 0 }), "servers [2 3] all passed it")
+
+	probes := 0 // at first, two servers claim to lead
+	require.NoError(t, awaitLeader(t.Context(), 3, func(i int) bool { probes++; return i == 2 || probes == 1 }))
+	require.Equal(t, 9, probes, "two more rounds must agree")
 }
 
 func TestSelectChecks(t *testing.T) {
