@@ -132,6 +132,19 @@ func TestMalformedInput(t *testing.T) {
 	}
 }
 
+// Concatenating the logs of two clients would make this stale read look linearizable.
+func TestTimesThatContradictTheOrder(t *testing.T) {
+	const history = `{:process 0 :type :invoke :f :write :value 1 :time 10} {:process 0 :type :ok :f :write :time 20}
+{:process 0 :type :invoke :f :read :time 70} {:process 0 :type :ok :f :read :value 1 :time 80}
+{:process 1 :type :invoke :f :write :value 2 :time 30}
+{:process 1 :type :ok :f :write :time %s}`
+	_, err := linear.Read("h", strings.NewReader(fmt.Sprintf(history, "40")), "register")
+	require.ErrorContains(t, err, "h:4:1: by its time, this operation ended before")
+	for _, end := range []string{"70", "75", "-1", "nil"} { // logged late, or not timed
+		require.Equal(t, verdict.Valid, check(t, "register", fmt.Sprintf(history, end)).Verdict, end)
+	}
+}
+
 // sequential builds a text log from lines of the form "f argument result".
 func sequential(lines ...string) (text string) {
 	for _, line := range lines {

@@ -126,7 +126,7 @@ func export(w io.Writer, h *history.History, convert func(*history.Operation) (f
 		}
 	}
 	if len(ops) == 0 {
-		return 0, errors.New("the history has no operations to export; use the register, registers, counter or append workload")
+		return 0, errors.New("no operations to export; check --path, and use the register, registers, counter or append workload")
 	}
 	return len(ops), writeEntries(w, ops)
 }

@@ -53,6 +53,7 @@ type call struct {
 	argument, result   *edn.Value // nil if the entry has no value
 	invoked, completes int        // offsets
 	failed             bool
+	time, notBefore    float64 // its invocation's :time, and pairing.latest at that point
 }
 
 // Read parses the history in r for a model. The name appears in errors and in the report.
@@ -82,7 +83,8 @@ type pairing struct {
 	calls    []*call
 	open     map[string]*call // by process
 	position int
-	index    int // the last :index
+	index    int     // the last :index
+	latest   float64 // the highest :time at which an operation that has succeeded was invoked
 }
 
 func (p *pairing) add(entry edn.Value, at int) error {
@@ -112,6 +114,8 @@ func (p *pairing) add(entry edn.Value, at int) error {
 		if key, keyed := entry.Get("key"); keyed {
 			c.key = key.String()
 		}
+		c.time, _ = timeOf(entry)
+		c.notBefore = p.latest
 		p.open[process], p.calls = c, append(p.calls, c)
 	case kind != "ok" && kind != "fail" && kind != "info":
 		return edn.Errorf(at, "unknown type %.40q; expected invoke, ok, fail or info", kind)
@@ -121,9 +125,31 @@ func (p *pairing) add(entry edn.Value, at int) error {
 		delete(p.open, process)
 		if c.failed = kind == "fail"; kind == "ok" {
 			c.end, c.result, c.completes = p.position, value, at
+			return p.checkOrder(c, entry)
 		}
 	}
 	return nil
+}
+
+// checkOrder rejects an operation that is listed entirely after another but timed entirely before
+// it, as in logs that were concatenated rather than merged. A delay between reading the clock and
+// logging an entry cannot cause that.
+func (p *pairing) checkOrder(c *call, completion edn.Value) error {
+	if end, ok := timeOf(completion); ok && end < c.notBefore {
+		return edn.Errorf(c.completes, "by its time, this operation ended before an earlier one in the file began; "+
+			"sort the entries by time, or remove that field if it does not come from one clock")
+	}
+	p.latest = max(p.latest, c.time)
+	return nil
+}
+
+// timeOf returns an entry's :time, or 0 and false if that is not a number or is Jepsen's -1.
+func timeOf(entry edn.Value) (float64, bool) {
+	v, _ := entry.Get("time")
+	if t, err := strconv.ParseFloat(v.Text, 64); err == nil && t >= 0 {
+		return t, true
+	}
+	return 0, false
 }
 
 // fields returns the fields that every entry has.
