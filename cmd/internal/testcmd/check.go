@@ -1,7 +1,6 @@
 package testcmd
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -41,34 +40,40 @@ func (k *checkCmd) Validate() error {
 }
 
 func (k *checkCmd) Run(c *cli.Console) error {
-	result, err := k.run(c)
-	return exitWith(c, result, err)
+	if err := writeJUnit(k.JUnit, nil, errUnfinished); err != nil {
+		return exitWith(c, "", err)
+	}
+	reports, err := k.checkAll(c)
+	var verdicts []verdict.Verdict
+	for _, r := range reports {
+		verdicts = append(verdicts, r.Verdict)
+	}
+	result := verdict.Combine(verdicts...)
+	if err == nil && len(reports) > 1 && !k.JSON {
+		fmt.Fprintf(c.Out, "%d histories: %s\n", len(reports), result)
+	}
+	if err == nil && k.HTML != "" {
+		err = write(k.HTML, reports[0], func(w io.Writer, r *verdict.Report) error { return r.WriteHTML(w, "") })
+	}
+	return exitWith(c, result, errors.Join(err, writeJUnit(k.JUnit, reports, err)))
 }
 
-func (k *checkCmd) run(c *cli.Console) (verdict.Verdict, error) {
-	var reports []*verdict.Report
-	var verdicts []verdict.Verdict
+// checkAll prints a report for each history. One that cannot be read does not hide the others.
+func (k *checkCmd) checkAll(c *cli.Console) (reports []*verdict.Report, failures error) {
 	for _, name := range k.Files {
 		r, err := k.check(c, name)
 		switch {
 		case err != nil:
 		case k.JSON:
-			err = r.WriteJSON(c.Out)
+			reports, err = append(reports, r), r.WriteJSON(c.Out)
 		default:
-			err = r.WriteText(c.Out)
+			reports, err = append(reports, r), r.WriteText(c.Out)
 		}
-		if err != nil {
-			return verdict.Combine(verdicts...), err
+		if failures = errors.Join(failures, err); err != nil && c.Ctx.Err() != nil {
+			break
 		}
-		reports, verdicts = append(reports, r), append(verdicts, r.Verdict)
 	}
-	result := verdict.Combine(verdicts...)
-	if len(reports) > 1 && !k.JSON {
-		fmt.Fprintf(c.Out, "%d histories: %s\n", len(reports), result)
-	}
-	return result, errors.Join(
-		saveReport(k.HTML, func(w io.Writer) error { return reports[0].WriteHTML(w, "") }),
-		saveReport(k.JUnit, func(w io.Writer) error { return verdict.WriteJUnit(w, reports...) }))
+	return reports, failures
 }
 
 func (k *checkCmd) check(c *cli.Console, name string) (*verdict.Report, error) {
@@ -94,16 +99,4 @@ func (k *checkCmd) check(c *cli.Console, name string) (*verdict.Report, error) {
 		return nil, c.Ctx.Err()
 	}
 	return r, err
-}
-
-// saveReport writes a file, unless name is empty.
-func saveReport(name string, write func(io.Writer) error) error {
-	if name == "" {
-		return nil
-	}
-	var b bytes.Buffer
-	if err := write(&b); err != nil {
-		return err
-	}
-	return os.WriteFile(name, b.Bytes(), 0o644)
 }

@@ -23,3 +23,17 @@ func TestCheckExitCodes(t *testing.T) {
 	require.Equal(t, 1, clitest.Invoke(t, "", "check", "--model", "register", "--html", filepath.Join(dir, "r.html"), file).Code)
 	require.Contains(t, clitest.ReadFile(t, dir, "r.html"), "&lt;b&gt;")
 }
+
+// A malformed history neither hides the verdicts of the others nor leaves an earlier JUnit file.
+func TestCheckContinuesAfterMalformedHistory(t *testing.T) {
+	dir := t.TempDir()
+	empty, junit := filepath.Join(dir, "empty.edn"), filepath.Join(dir, "new", "junit.xml")
+	require.NoError(t, os.WriteFile(empty, nil, 0o600))
+	const reading = "0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :read nil\n1 :ok :read "
+	for value, code := range map[string]int{"1": 2, "2": 1} {
+		require.Equal(t, code, clitest.Invoke(t, reading+value, "check", "--model", "register", "--junit", junit, empty, "-").Code)
+		text := clitest.ReadFile(t, dir, "new/junit.xml")
+		require.Contains(t, text, `<testsuite name="standard input`)
+		require.Regexp(t, `<error message="[^"]*empty.edn:1:1: found no operations`, text)
+	}
+}

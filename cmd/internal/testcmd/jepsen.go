@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -146,28 +145,11 @@ func (j *jepsenCmd) Run(c *cli.Console) error {
 		return nil
 	}
 	// Find a bad path now rather than after the runs, and leave no earlier result if we are killed.
-	if err := j.writeJUnit(errors.New("the command did not finish")); err != nil {
+	if err := writeJUnit(j.JUnit, nil, errUnfinished); err != nil {
 		return exitWith(c, "", err)
 	}
 	v, err := j.test(c)
-	return exitWith(c, v, errors.Join(err, j.writeJUnit(err)))
-}
-
-// writeJUnit writes the --junit file: the runs so far, and the error that ended them, if any.
-func (j *jepsenCmd) writeJUnit(failure error) error {
-	if j.JUnit == "" {
-		return nil
-	}
-	all := slices.Clip(j.reports)
-	if failure != nil {
-		setup := &verdict.Report{Title: "setup"}
-		setup.Decide(cli.Plain(failure))
-		all = append(all, setup)
-	}
-	if err := os.MkdirAll(filepath.Dir(j.JUnit), 0o755); err != nil {
-		return err
-	}
-	return write(j.JUnit, all, func(w io.Writer, all []*verdict.Report) error { return verdict.WriteJUnit(w, all...) })
+	return exitWith(c, v, errors.Join(err, writeJUnit(j.JUnit, j.reports, err)))
 }
 
 // test performs the runs, or checks a recorded one.
