@@ -226,3 +226,38 @@ func TestStudies(t *testing.T) {
 		require.Positive(t, m["failover_ms"], study)
 	}
 }
+
+func TestLatencyGaps(t *testing.T) {
+	const regions = "region us A\nregion eu B\nregion asia C\nlatency us eu 4ms\nlatency us asia 7ms\n"
+	for setup, gap := range map[string]string{
+		"ensemble\n" + regions:                                       "from B (eu) to C (asia)",
+		"ensemble\n" + regions + "latency eu asia 9ms oneway":        "from C (asia) to B (eu)",
+		"ensemble voters=4\n" + regions + "latency eu asia 9ms":      "from A (us) to D (no region)",
+		"ensemble\n" + regions + "latency eu asia 9ms":               "",
+		"ensemble\nlatency all all 200us\n" + regions:                "",
+		"ensemble\nregion us A B\nlatency us C 4ms":                  "",
+		"ensemble\nregion far C\nlatency A far 4ms\nlatency B C 4ms": "",
+		"ensemble\nregion writers A":                                 "",
+	} {
+		for _, statement := range []string{"measure 1ms", "failover"} {
+			_, err := Measure(setup + "\nstart all\nleader A\n" + statement)
+			if gap == "" {
+				require.NoError(t, err, setup)
+			} else {
+				require.ErrorContains(t, err, "no latency is set "+gap, setup)
+			}
+		}
+	}
+}
+
+func TestUnusedParameter(t *testing.T) {
+	for _, line := range []string{"leader A", "leader A # $at", "leader $attic"} {
+		_, err := SetParam("param at=A\n"+line, "at", "B")
+		require.ErrorContains(t, err, "line 1: the parameter at has no effect", line)
+	}
+	for _, line := range []string{"leader $at", "leader ${at}"} {
+		script, err := SetParam("param at=A\n"+line, "at", "B")
+		require.NoError(t, err)
+		require.Equal(t, "param at=B\n"+line, script)
+	}
+}

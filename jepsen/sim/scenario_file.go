@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -56,15 +57,23 @@ func (p *scenario) replay(text string) error {
 
 var errDeclared = errors.New("the ensemble is already declared")
 
-// SetParam returns the script with another value in the param statement for name.
+// SetParam returns the script with another value in the param statement for name. A parameter that
+// no statement uses is an error, since every value would give the same result.
 func SetParam(script, name, value string) (string, error) {
 	statement := "param " + name + "=" + value
 	if !definition.MatchString(statement) {
 		return "", fmt.Errorf("%q: expected a name of lowercase letters and a value without spaces", name+"="+value)
 	}
 	lines := strings.Split(script, "\n")
+	uses := func(line string) bool {
+		refs := reference.FindAllString(uncommented(line), -1)
+		return slices.Contains(refs, "$"+name) || slices.Contains(refs, "${"+name+"}")
+	}
 	for i, line := range lines {
 		if m := definition.FindStringSubmatch(uncommented(line)); m != nil && m[1] == name {
+			if !slices.ContainsFunc(lines[i+1:], uses) {
+				return "", fmt.Errorf("line %d: the parameter %s has no effect: write $%s where its value belongs", i+1, name, name)
+			}
 			lines[i] = statement
 			return strings.Join(lines, "\n"), nil
 		}

@@ -131,6 +131,9 @@ func (p *scenario) measure(c *command) error {
 	if us == 0 {
 		return errors.New("the duration must be positive")
 	}
+	if err := p.checkLatencies(); err != nil {
+		return err
+	}
 	w.until(w.now + us)
 	writes := slices.Concat(slices.Collect(maps.Values(m.writes))...)
 	done := int64(len(writes))
@@ -169,6 +172,9 @@ func (p *scenario) failover(c *command) (err error) {
 	w, old, begin := p.w, p.w.leader(), p.w.now
 	if old == nil {
 		return errors.New("there is no leader now")
+	}
+	if err = p.checkLatencies(); err != nil {
+		return err
 	}
 	if c.has("isolate") {
 		err = p.isolate(old)

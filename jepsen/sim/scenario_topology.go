@@ -67,6 +67,42 @@ func (p *scenario) latency(c *command) error {
 	return nil
 }
 
+// checkLatencies rejects a latency matrix with a gap. The default would put two regions next to each
+// other, and a measurement would look plausible but be wrong.
+func (p *scenario) checkLatencies() error {
+	var gap error
+	anySet := false
+	up := slices.DeleteFunc(slices.Clone(p.w.servers), func(s *server) bool { return !s.up })
+	for _, a := range up {
+		for _, b := range up {
+			either, both := false, false
+			for _, r := range p.regions {
+				hasA, hasB := slices.Contains(r.servers, a), slices.Contains(r.servers, b)
+				either, both = either || hasA || hasB, both || hasA && hasB
+			}
+			if a != b && p.w.net.way(a.id, b.id).delay != nil {
+				anySet = true
+			} else if either && !both && gap == nil {
+				gap = fmt.Errorf("no latency is set from %s to %s: add a latency statement for them, "+
+					"or put them in the same region", p.located(a), p.located(b))
+			}
+		}
+	}
+	if !anySet {
+		return nil // the regions are only names
+	}
+	return gap
+}
+
+// located names a server and its region.
+func (p *scenario) located(s *server) string {
+	name := "no region"
+	if i := slices.IndexFunc(p.regions, func(r region) bool { return slices.Contains(r.servers, s) }); i >= 0 {
+		name = p.regions[i].name
+	}
+	return fmt.Sprintf("%s (%s)", zabtest.Name(s.id), name)
+}
+
 func (p *scenario) fsync(c *command) error {
 	for _, s := range c.servers {
 		s.fsync = p.delay(c)

@@ -40,7 +40,7 @@ func TestSimScenario(t *testing.T) {
 func TestSimSweep(t *testing.T) {
 	dir := t.TempDir()
 	file := scenarioFile(t, "param ms=1\nparam commit=2\nparam note=x\nensemble commit=$commit\nlatency all all ${ms}ms\nfsync all 1ms\n"+
-		"start all\nleader A\nload A inflight=1\nmeasure 50ms\n")
+		"start all\nleader A\nload A inflight=1\nmeasure 50ms\nclient c at A\nc create /a $note\n")
 	code, out, errs := doLong(t, "sim", file, "--sweep", "ms=2,5", "--sweep", "commit=1..2", "--sweep", "note=<b>", "--out", dir)
 	require.Zero(t, code, errs)
 	require.Regexp(t, `(?m)^5 +2 +<b> +11 `, out)
