@@ -43,9 +43,10 @@ type choice struct {
 	Right bool  `json:"right"`
 }
 
-var titleLine = regexp.MustCompile(`(?m)^\s*title:`)
+// lessonLine matches a title or the start of a step, so that a typo in one still leaves a lesson.
+var lessonLine = regexp.MustCompile(`(?mi)^\s*(title\s*:|---\s*$)`)
 
-func isLesson(text string) bool { return titleLine.MatchString(text) }
+func isLesson(text string) bool { return lessonLine.MatchString(text) }
 
 func parseLesson(text string) (*lesson, error) {
 	l := &lesson{Title: prose{}, Summary: prose{}}
