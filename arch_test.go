@@ -46,7 +46,7 @@ var layers = []layer{
 	{"properties", "", true},
 	{"secure", "properties", false},
 	{"sasl", "properties", true},
-	{"kerberos", "", false},
+	{"kerberos", "properties", false},
 	{"kerberos/kdctest", "", false},
 	{"audit", "", false},
 	{"log/vfs", "", false},

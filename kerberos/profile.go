@@ -62,9 +62,8 @@ func (p *profile) read(path string) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close()
 	raw, err := io.ReadAll(io.LimitReader(f, maxProfile+1))
-	if err != nil {
+	if err = errors.Join(err, f.Close()); err != nil {
 		return err
 	}
 	if len(raw) > maxProfile {
@@ -179,7 +178,7 @@ var requestSettings = []string{
 // config converts the profile for the library. A value that it does not know keeps its default.
 func (p *profile) config() (*config.Config, error) {
 	const header = "[libdefaults]\n"
-	known := header + "dns_lookup_kdc = true\n" // the default of MIT Kerberos and Java
+	known := []string{header, "dns_lookup_kdc = true\n"} // the default of MIT Kerberos and Java
 	for _, tag := range requestSettings {
 		value := p.value(tag)
 		if on, ok := map[string]bool{"on": true, "off": false, "nil": false}[strings.ToLower(value)]; ok {
@@ -187,10 +186,10 @@ func (p *profile) config() (*config.Config, error) {
 		}
 		line := tag + " = " + value + "\n"
 		if _, err := config.NewFromString(header + line); err == nil {
-			known += line
+			known = append(known, line)
 		}
 	}
-	c, err := config.NewFromString(known)
+	c, err := config.NewFromString(strings.Join(known, ""))
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
 package sasl
 
-// ParseFile is [ParseFileWith] without any system properties but the standard ones.
+// ParseFile is [ParseFileWith] without any system properties.
 func ParseFile(text []byte) ([]Section, error) { return ParseFileWith(text, nil) }

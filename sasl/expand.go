@@ -1,10 +1,6 @@
 package sasl
 
-import (
-	"os"
-	"os/user"
-	"regexp"
-)
+import "regexp"
 
 // reference matches ${name}, and ${{text}}, which Java leaves as it is.
 var reference = regexp.MustCompile(`(?s)\$\{\{.*?(\}\}|$)|\$\{[^}]*\}`)
@@ -19,34 +15,14 @@ func (p *parser) expand(o Option) string {
 		if ref[2] == '{' {
 			return ref
 		}
-		name := ref[2 : len(ref)-1]
-		if value, ok := p.properties[name]; ok {
-			return string(value)
-		}
-		value := standardProperty(name)
-		if value == "" {
+		value, ok := p.properties[ref[2:len(ref)-1]]
+		if !ok {
 			fail("not set") // without the name, which may be part of a password
 		}
-		return value
+		return string(value)
 	})
 	if expanded == "" && o.Value != "" {
 		fail("empty")
 	}
 	return expanded
-}
-
-// standardProperty returns a property that every JVM defines, or "".
-func standardProperty(name string) string {
-	switch name {
-	case "/", "file.separator":
-		return string(os.PathSeparator)
-	case "user.dir":
-		dir, _ := os.Getwd()
-		return dir
-	case "user.home", "user.name":
-		if u, err := user.Current(); err == nil {
-			return map[string]string{"user.home": u.HomeDir, "user.name": u.Username}[name]
-		}
-	}
-	return ""
 }

@@ -155,7 +155,7 @@ func FuzzParseFile(f *testing.F) {
 }
 
 func TestPropertiesAreExpanded(t *testing.T) {
-	defined := map[string]Secret{"a": "sesame", "b": "${a}", "empty": ""}
+	defined := map[string]Secret{"a": "sesame", "b": "${a}", "empty": "", "/": "/"}
 	parse := func(value string) ([]Section, error) {
 		return ParseFileWith([]byte(`Server { M required key="`+value+`"; };`), defined)
 	}

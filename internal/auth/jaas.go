@@ -2,7 +2,9 @@ package auth
 
 import (
 	"fmt"
+	"maps"
 	"os"
+	"os/user"
 
 	"quoll/config"
 	"quoll/sasl"
@@ -20,10 +22,24 @@ func readJAAS(path string, properties map[string]sasl.Secret) (*jaasFile, error)
 	if err != nil {
 		return nil, &config.Error{Key: config.LoginKey, Text: err.Error()}
 	}
-	if f.sections, err = sasl.ParseFileWith(text, properties); err != nil {
+	if f.sections, err = sasl.ParseFileWith(text, withStandardProperties(properties)); err != nil {
 		return nil, f.errorf("%v", err)
 	}
 	return f, nil
+}
+
+// withStandardProperties adds the system properties that every JVM defines.
+func withStandardProperties(defined map[string]sasl.Secret) map[string]sasl.Secret {
+	const separator = sasl.Secret(os.PathSeparator)
+	all := map[string]sasl.Secret{"/": separator, "file.separator": separator}
+	if dir, err := os.Getwd(); err == nil {
+		all["user.dir"] = sasl.Secret(dir)
+	}
+	if u, err := user.Current(); err == nil {
+		all["user.home"], all["user.name"] = sasl.Secret(u.HomeDir), sasl.Secret(u.Username)
+	}
+	maps.Copy(all, defined)
+	return all
 }
 
 // find returns the named section, or nil.
