@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 
 	"quoll/internal/atomicfile"
@@ -30,6 +31,9 @@ func (r *Report) Repair() (moved []string, err error) {
 // same tree, because a partly moved log could yield a different one.
 func mend(opts log.Options) (moved []string, err error) {
 	release, err := startup.Lock(opts)
+	if errors.Is(err, vfs.ErrLocked) {
+		err = fmt.Errorf("a server is running in %s: stop it first", opts.SnapDir)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -38,6 +42,9 @@ func mend(opts log.Options) (moved []string, err error) {
 		if err = choose(opts); err != nil {
 			return nil, err
 		}
+	}
+	if moved, err = quarantineNewestCorrupt(opts); err != nil {
+		return moved, err
 	}
 	segments, err := log.Segments(opts.FS, opts.Dir)
 	for _, name := range segments {
@@ -52,6 +59,27 @@ func mend(opts log.Options) (moved []string, err error) {
 	}
 	if err == nil {
 		err = unmark(opts)
+	}
+	return moved, err
+}
+
+// quarantineNewestCorrupt moves aside the corrupt snapshots that are newer than the newest valid
+// one, as the next start would.
+func quarantineNewestCorrupt(opts log.Options) (moved []string, err error) {
+	names, err := log.SnapshotFiles(opts.FS, opts.SnapDir)
+	for _, name := range slices.Backward(names) {
+		_, err = log.ReadSnapshotFile(opts.FS, name, func(r io.Reader) error {
+			_, failure := io.Copy(io.Discard, r)
+			return failure
+		})
+		if !errors.Is(err, log.ErrBadSnapshot) {
+			break
+		}
+		var to string
+		if to, err = log.Aside(opts.FS, opts.SnapDir, path.Base(name)); err != nil {
+			break
+		}
+		moved = append(moved, to)
 	}
 	return moved, err
 }
