@@ -25,7 +25,7 @@ func TestSubjects(t *testing.T) {
 		require.Equal(t, want, code, id)
 		_, code = tree.NewRules(tree.Options{}).FixUp(acl, nil)
 		require.Equal(t, wire.InvalidACL, code, "without TLS nobody has a certificate")
-		require.True(t, rules.Check(acl, wire.PermRead, []zab.AuthID{{Scheme: "x509", ID: id}}))
+		require.Equal(t, id != "", rules.Check(acl, wire.PermRead, []zab.AuthID{{Scheme: "x509", ID: id}}), "an empty subject matches no ACL")
 		require.False(t, rules.Check(acl, wire.PermRead, []zab.AuthID{{Scheme: "x509", ID: id + "x"}, {Scheme: "sasl", ID: id}}))
 	}
 	who := []zab.AuthID{{Scheme: "ip", ID: "1.2.3.4"}, {Scheme: "x509", ID: "CN=a"}}

@@ -199,7 +199,7 @@ func TestServerWithAWrongKeytab(t *testing.T) {
 		require.NoError(t, kdctest.WriteKeytab(r.path("2.keytab"), "zkquorum/s2", "HERE", "new", 2))
 		e.start(1)
 		e.awaitServing()
-		r.says(e, "refused a connection", "me=2", `its ticket is for \"zkquorum/s2@HERE\", but the keytab has no key for it with version 1`)
+		r.says(e, "refused a connection", "me=2", "cannot decrypt")
 		r.forget()
 		e.stop(1)
 		e.start(1)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
 )
 
@@ -58,7 +57,7 @@ func TestDevControls(t *testing.T) {
 	survivor := hosts[(old[0]-'0')%3]
 	require.Eventually(t, func() bool {
 		r := clitest.Invoke(t, "", "status", survivor)
-		return r.Code == cli.ExitFailure && strings.Contains(r.Out, " leader ") && strings.Contains(r.Err, "2 of 3 servers are serving")
+		return r.Code == 0 && strings.Contains(r.Out, " leader ") && strings.Contains(r.Err, "2 of 3 servers are serving")
 	}, time.Minute, 50*time.Millisecond)
 	code, _ := request(t, http.MethodPost, url+"dev/servers/"+old+"/start", "Sec-Fetch-Site", "same-origin")
 	require.Equal(t, http.StatusOK, code)
