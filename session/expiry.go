@@ -42,7 +42,6 @@ type deadline struct {
 	server  uint64 // that its client is connected to, by Boot; 0: not known yet
 	former  uint64 // another server that the client may still be connected to; see Move
 	expires int64  // tick at which its timeout has passed since the last message
-	bucket  int64  // number of the bucket that holds the slot, at most that of expires
 	timeout int32  // ticks
 	removed bool   // the slot is free once its bucket is due
 }
@@ -99,7 +98,6 @@ func (e *Expiry) Add(id zab.SessionID, timeoutTicks, now int64) {
 }
 
 func (e *Expiry) addToBucket(slot uint32, edge int64) {
-	e.slots[slot].bucket = edge
 	if len(e.buckets) == 0 || edge < e.firstBucket {
 		e.firstBucket = edge
 	}
