@@ -1,9 +1,12 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
+	"strings"
 
 	"github.com/alecthomas/kong"
 
@@ -67,11 +70,30 @@ func Run(args []string, c *cli.Console) (code int) {
 
 // parse parses and validates a command line without running it.
 func parse(args []string, c *cli.Console) (*kong.Context, error) {
-	return newParser(c).Parse(arrange(servecmd.MarkJVMFlags(args)))
+	args = arrange(servecmd.MarkJVMFlags(args))
+	return newParser(grammarFor(args), c).Parse(args)
 }
 
-func newParser(c *cli.Console) *kong.Kong {
-	return kong.Must(&commandLine{},
+// grammarFor returns the part of commandLine that args need. A parser for all commands takes longer
+// to build than most of them take to run, so a command that args name gets a grammar of its own.
+// Aliases, mistakes and the commands outside the groups get the whole one.
+func grammarFor(args []string) any {
+	for group := range reflect.TypeFor[commandLine]().Fields() {
+		if _, embedded := group.Tag.Lookup("embed"); !embedded || len(args) == 0 {
+			continue
+		}
+		for command := range group.Type.Fields() {
+			if cmp.Or(command.Tag.Get("name"), strings.ToLower(command.Name)) == args[0] {
+				group.Type = reflect.StructOf([]reflect.StructField{command})
+				return reflect.New(reflect.StructOf([]reflect.StructField{group})).Interface()
+			}
+		}
+	}
+	return &commandLine{}
+}
+
+func newParser(grammar any, c *cli.Console) *kong.Kong {
+	return kong.Must(grammar,
 		kong.Name("quoll"),
 		kong.Description("A ZooKeeper-compatible coordination service and its tools."),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true}),

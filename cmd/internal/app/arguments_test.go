@@ -5,6 +5,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"quoll/cmd/internal/cli"
+	"quoll/cmd/internal/clitest"
 )
 
 // What people type by habit means what they mean.
@@ -25,4 +28,17 @@ func TestArrange(t *testing.T) {
 		require.Equal(t, want, strings.Join(arrange(strings.Fields(line)), " "), line)
 	}
 	require.Empty(t, arrange(nil))
+}
+
+// A command's own grammar gives the same help as the whole one.
+func TestGrammarOfOneCommand(t *testing.T) {
+	var whole strings.Builder
+	parser := newParser(&commandLine{}, &cli.Console{Out: &whole})
+	for _, command := range parser.Model.Leaves(false) {
+		args := []string{command.Name, "--help"}
+		whole.Reset()
+		require.Panics(t, func() { _, _ = parser.Parse(arrange(args)) }, "--help exits")
+		require.Equal(t, whole.String(), clitest.Invoke(t, "", args...).Out)
+	}
+	require.Len(t, newParser(grammarFor([]string{"getAcl"}), &cli.Console{}).Model.Children, 1)
 }

@@ -11,7 +11,7 @@ import (
 	"quoll/cmd/internal/clitest"
 )
 
-func model() *kong.Node { return newParser(&cli.Console{}).Model.Node }
+func model() *kong.Node { return newParser(&commandLine{}, &cli.Console{}).Model.Node }
 
 // The manual page has every command and flag that --help shows, and no line that man would take for a request of its own.
 func TestManual(t *testing.T) {
