@@ -89,7 +89,7 @@ var layers = []layer{
 	{"cmd/internal/app", "cmd/internal/cli cmd/internal/datacmd cmd/internal/opscmd cmd/internal/servecmd cmd/internal/testcmd " +
 		"cmd/internal/recipecmd cmd/internal/znodecmd", false},
 	{"cmd/internal/cli", "kerberos log/vfs sasl secure transport transport/client transport/wire zab", false},
-	{"cmd/internal/clitest", ". cmd/internal/cli jepsen/cluster secure transport/backup transport/jute transport/wire zab", false},
+	{"cmd/internal/clitest", ". cmd/internal/cli jepsen/cluster secure transport transport/backup transport/jute transport/wire zab", false},
 	{"cmd/internal/datacmd", "config internal/startup . cmd/internal/cli datadir internal/layout internal/source log log/vfs properties restore sasl secure transport/backup transport/client transport/wire tree zab zkdata", false},
 	{"cmd/internal/opscmd", "cmd/internal/cli cmd/internal/doctor cmd/internal/top config transport/client transport/fourletter " +
 		"transport/wire", false},
@@ -105,7 +105,7 @@ var layers = []layer{
 		"jepsen/cluster secure transport/client transport/fourletter transport/wire", false},
 	{"cmd/internal/doctor", "transport/fourletter", true},
 	{"cmd/internal/flat", "session transport/jute transport/wire tree zab", false},
-	{"cmd/internal/idle", "secure transport/jute transport/wire zab", false},
+	{"cmd/internal/idle", "secure transport/client transport/jute transport/wire zab", false},
 	{"cmd/internal/load", "cmd/internal/measure transport/client transport/wire", false},
 	{"cmd/internal/measure", "", false},
 	{"cmd/internal/null", "transport/jute transport/wire zab", false},

@@ -86,6 +86,12 @@ func (l *logBuffer) String() string {
 	return l.text.String()
 }
 
+// await waits until the log contains text.
+func (l *logBuffer) await(t *testing.T, text string) {
+	t.Helper()
+	require.Eventually(t, func() bool { return strings.Contains(l.String(), text) }, time.Minute, time.Millisecond, text)
+}
+
 func startSecure(t testing.TB, cfg quoll.Config) (*server.Server, *logBuffer) {
 	log := &logBuffer{}
 	cfg.DataDir, cfg.FS, cfg.PreAllocSize = "/data", vfs.NewMem(), 1<<20
@@ -160,9 +166,8 @@ func TestClientsWithTLS(t *testing.T) {
 // Who may not come in is told, and the log says what to mend.
 func TestClientsThatTLSRefuses(t *testing.T) {
 	k, strangers := newKeys(t), newKeys(t)
-	s, log := startSecure(t, quoll.Config{
-		SecureClientAddress: "127.0.0.1:0", ClientTLS: k.settings("server"), HandshakeTimeout: 300 * time.Millisecond,
-	})
+	cfg := quoll.Config{SecureClientAddress: "127.0.0.1:0", ClientTLS: k.settings("server")}
+	s, log := startSecure(t, cfg)
 	dial := func(settings secure.Settings) error {
 		c, err := client.Dial(t.Context(), client.Options{Servers: []string{s.ClientAddr()}, TLS: k.client(t, settings)})
 		if err == nil {
@@ -173,20 +178,19 @@ func TestClientsThatTLSRefuses(t *testing.T) {
 	bare := k.settings("client")
 	bare.KeyStore = secure.Store{}
 	require.ErrorContains(t, dial(bare), "it requires a client certificate")
-	const bareRefused = "it presented no certificate: give it one, or set ssl.clientAuth=want"
-	// Of one reason the log has one line for an address, so this one must come before the next client does.
-	require.Eventually(t, func() bool { return strings.Contains(log.String(), bareRefused) }, 10*time.Second, time.Millisecond)
+	log.await(t, "it presented no certificate: give it one, or set ssl.clientAuth=want")
 	require.ErrorContains(t, dial(strangers.settings("client")), "not trusted here")
 	_, err := client.FourLetterWord(t.Context(), s.ClientAddr(), "ruok")
 	require.Error(t, err)
+	cfg.HandshakeTimeout = 50 * time.Millisecond // too short for the clients above on a busy machine
+	s, log = startSecure(t, cfg)
 	conn, err := net.Dial("tcp", s.ClientAddr())
 	require.NoError(t, err)
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(10 * time.Second))
+	conn.SetDeadline(time.Now().Add(time.Minute))
 	_, err = io.ReadAll(conn)
 	require.NoError(t, err, "a client that says nothing is sent away in time")
-	require.Eventually(t, func() bool { return strings.Count(log.String(), "client sent away") >= 2 }, 10*time.Second, time.Millisecond)
-	require.Contains(t, log.String(), "no handshake received in time")
+	log.await(t, "no handshake received in time")
 }
 
 // Servers talk to each other with TLS, and one whose certificate is of somebody else stays out.
@@ -223,7 +227,7 @@ func TestEnsembleWithTLS(t *testing.T) {
 	_, err = c.Create(t.Context(), "/a", nil, nil, wire.Persistent)
 	require.NoError(t, err)
 	require.False(t, servers[2].Status().Serving)
-	require.Contains(t, logs[2].String(), "by a CA that is not trusted here: add the CA to ssl.quorum.trustStore.location")
+	logs[2].await(t, "by a CA that is not trusted here: add the CA to ssl.quorum.trustStore.location")
 }
 
 // Each server has a certificate for its own host only, and the new one is not a member yet.

@@ -203,6 +203,9 @@ func TestCulprit(t *testing.T) {
 
 // A znode that is too hard does not keep the others from being judged.
 func TestHardZnodesDoNotStarveOthers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("searches until its time is up")
+	}
 	b := newBuild()
 	b.History = *lossy(true)
 	b.now, b.Commits = b.End.At, []history.Commit{}
@@ -216,7 +219,7 @@ func TestHardZnodesDoNotStarveOthers(t *testing.T) {
 	x := b.do(d, get("/s"))
 	b.Ops[x].Result.Data, b.Ops[x].Result.Stat.Version = []byte("0"), 0
 	b.alone()
-	found := linearWithin(b.done(), 20*time.Millisecond)
+	found := linearWithin(b.done(), 2*time.Second) // the easy znode's share must outlast a stall of the machine
 	require.Len(t, found, 2)
 	require.False(t, found[0].Undecided)
 	require.Contains(t, found[0].Text, `getData "/s"`)

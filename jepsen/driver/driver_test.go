@@ -3,31 +3,49 @@ package driver
 import (
 	"context"
 	"encoding/binary"
+	"fmt"
 	"net"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"quoll/jepsen/history"
 	"quoll/transport/jute"
+	"quoll/transport/memnet"
 	"quoll/transport/wire"
 	"quoll/zab"
 )
 
-// falseServer is a server that opens any session and answers each request as the test likes.
-func falseServer(t *testing.T, answer func(h wire.RequestHeader) (frame []byte, ok bool)) string {
-	t.Helper()
-	return answering(t, 2000, func(h wire.RequestHeader, _ *jute.Decoder) ([]byte, bool) { return answer(h) })
+// fakes is a network of fake servers. The tests run in virtual time, so their figures do not depend
+// on the machine's load.
+type fakes struct {
+	t       *testing.T
+	host    *memnet.Host
+	servers int
 }
 
-// answering is liar for those who want to see the bodies of requests.
-func answering(t *testing.T, timeoutMs int32, answer func(h wire.RequestHeader, body *jute.Decoder) (frame []byte, ok bool)) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = l.Close() })
+func withFakes(t *testing.T, test func(*testing.T, *fakes)) {
+	synctest.Test(t, func(t *testing.T) { test(t, &fakes{t: t, host: memnet.New().Host("h")}) })
+}
+
+func (n *fakes) dial(ctx context.Context, _, address string) (net.Conn, error) {
+	return n.host.Dial(ctx, address)
+}
+
+// falseServer is a server that opens any session and answers each request as the test likes.
+func (n *fakes) falseServer(answer func(h wire.RequestHeader) (frame []byte, ok bool)) string {
+	return n.answering(2000, func(h wire.RequestHeader, _ *jute.Decoder) ([]byte, bool) { return answer(h) })
+}
+
+// answering is falseServer for those who want to see the bodies of requests.
+func (n *fakes) answering(timeoutMs int32, answer func(h wire.RequestHeader, body *jute.Decoder) (frame []byte, ok bool)) string {
+	n.servers++
+	l, err := n.host.Listen(fmt.Sprint("h:", n.servers))
+	require.NoError(n.t, err)
+	n.t.Cleanup(func() { _ = l.Close() })
 	go func() {
 		for id := zab.SessionID(1); ; id++ {
 			c, err := l.Accept()
@@ -66,11 +84,11 @@ func replyFrame(xid zab.Xid, zxid int64, code wire.Code, body []byte) []byte {
 	return wire.EndFrame(append(b, body...), 0)
 }
 
-func drive(t *testing.T, server string, length time.Duration) *Outcome {
-	t.Helper()
+func (n *fakes) drive(server string, length time.Duration) *Outcome {
+	t := n.t
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	r, err := Start(ctx, Options{Servers: []string{server}, Workload: "set", Clients: 3, Rate: 600, For: length, Seed: 1})
+	r, err := Start(ctx, Options{Servers: []string{server}, Dial: n.dial, Workload: "set", Clients: 3, Rate: 600, For: length, Seed: 1})
 	require.NoError(t, err)
 	r.Wait()
 	p := r.Progress()
@@ -91,109 +109,109 @@ func TestStrangeAnswers(t *testing.T) {
 		}, "cannot decode a reply header"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			out := drive(t, falseServer(t, c.answer), 300*time.Millisecond)
-			require.NotEmpty(t, out.Faults)
-			require.Contains(t, out.Faults[0].Text, c.want)
-			for i := range out.History.Ops {
-				require.False(t, out.History.Ops[i].Known())
-			}
+			withFakes(t, func(t *testing.T, n *fakes) {
+				out := n.drive(n.falseServer(c.answer), 300*time.Millisecond)
+				require.NotEmpty(t, out.Faults)
+				require.Contains(t, out.Faults[0].Text, c.want)
+				for i := range out.History.Ops {
+					require.False(t, out.History.Ops[i].Known())
+				}
+			})
 		})
 	}
 }
 
 // What is never answered is unknown, not failed, and the clients come back for more.
 func TestSilence(t *testing.T) {
-	var asked atomic.Int64
-	out := drive(t, falseServer(t, func(h wire.RequestHeader) ([]byte, bool) {
-		n := asked.Add(1)
-		if n%20 == 0 {
-			return nil, false // the connection ends
+	withFakes(t, func(t *testing.T, n *fakes) {
+		var asked atomic.Int64
+		out := n.drive(n.falseServer(func(h wire.RequestHeader) ([]byte, bool) {
+			i := asked.Add(1)
+			if i%20 == 0 {
+				return nil, false // the connection ends
+			}
+			if h.Op == wire.OpCreate && i%2 == 0 {
+				return replyFrame(h.Xid, i, wire.NodeExists, nil), true
+			}
+			return replyFrame(h.Xid, i, wire.NoNode, nil), true
+		}), time.Second)
+		require.Empty(t, out.Faults)
+		f := Measure(out, time.Second.Microseconds())
+		require.Positive(t, f.Errors["unknown"])
+		require.Greater(t, f.Errors["NoNode"], 20)
+		require.Zero(t, f.OK)
+		require.EqualValues(t, time.Second.Microseconds(), f.Gap)
+		require.Greater(t, len(out.History.Conns), 3)
+		for i := range out.History.Conns {
+			require.False(t, out.History.Conns[i].Closed.IsZero(), "nothing is left open")
 		}
-		if h.Op == wire.OpCreate && n%2 == 0 {
-			return replyFrame(h.Xid, n, wire.NodeExists, nil), true
-		}
-		return replyFrame(h.Xid, n, wire.NoNode, nil), true
-	}), time.Second)
-	require.Empty(t, out.Faults)
-	f := Measure(out, time.Second.Microseconds())
-	require.Positive(t, f.Errors["unknown"])
-	require.Greater(t, f.Errors["NoNode"], 20)
-	require.Zero(t, f.OK)
-	require.EqualValues(t, time.Second.Microseconds(), f.Gap)
-	require.Greater(t, len(out.History.Conns), 3)
-	for i := range out.History.Conns {
-		require.False(t, out.History.Conns[i].Closed.IsZero(), "nothing is left open")
-	}
+	})
 }
 
 // Some clients fall silent for longer than their session lasts, without a word, and come back with it.
 func TestAbsentClients(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs in real time")
-	}
-	const timeout = 300 * time.Millisecond
-	address := answering(t, int32(timeout.Milliseconds()), func(h wire.RequestHeader, _ *jute.Decoder) ([]byte, bool) {
-		return replyFrame(h.Xid, int64(h.Xid), wire.NoNode, nil), true
-	})
-	r, err := Start(t.Context(), Options{Servers: []string{address}, Workload: "register", Clients: 4, Absent: 1, Rate: 200, For: 3 * time.Second, Seed: 3})
-	require.NoError(t, err)
-	r.Wait()
-	h := r.Outcome().History
-	last := map[int]*history.Conn{}
-	away := map[int]int{}
-	for i := range h.Conns {
-		c := &h.Conns[i]
-		if before := last[c.Client]; before != nil && c.Dialed.At-before.Closed.At > timeout.Microseconds() {
-			away[c.Client]++
-			require.Equal(t, before.Session, c.Asked, "it comes back with its session")
+	withFakes(t, func(t *testing.T, n *fakes) {
+		const timeout = 300 * time.Millisecond
+		address := n.answering(int32(timeout.Milliseconds()), func(h wire.RequestHeader, _ *jute.Decoder) ([]byte, bool) {
+			return replyFrame(h.Xid, int64(h.Xid), wire.NoNode, nil), true
+		})
+		r, err := Start(t.Context(), Options{Servers: []string{address}, Dial: n.dial, Workload: "register", Clients: 4, Absent: 1, Rate: 200, For: 3 * time.Second, Seed: 3})
+		require.NoError(t, err)
+		r.Wait()
+		h := r.Outcome().History
+		last := map[int]*history.Conn{}
+		away := map[int]int{}
+		for i := range h.Conns {
+			c := &h.Conns[i]
+			if before := last[c.Client]; before != nil && c.Dialed.At-before.Closed.At > timeout.Microseconds() {
+				away[c.Client]++
+				require.Equal(t, before.Session, c.Asked, "it comes back with its session")
+			}
+			last[c.Client] = c
 		}
-		last[c.Client] = c
-	}
-	require.Greater(t, away[3], 1)
-	require.Len(t, away, 1, "the others stay")
-	for i := range h.Ops {
-		o := &h.Ops[i]
-		require.False(t, !h.Conns[o.Conn].Closed.IsZero() && h.Conns[o.Conn].Closed.Before(o.Call))
-		require.NotEqual(t, wire.OpCloseSession, o.Op.Kind, "not a word")
-	}
-	_, err = Start(t.Context(), Options{Servers: []string{address}, Workload: "register", Clients: 4, Absent: 5, For: time.Second})
-	require.Error(t, err)
+		require.Greater(t, away[3], 1)
+		require.Len(t, away, 1, "the others stay")
+		for i := range h.Ops {
+			o := &h.Ops[i]
+			require.False(t, !h.Conns[o.Conn].Closed.IsZero() && h.Conns[o.Conn].Closed.Before(o.Call))
+			require.NotEqual(t, wire.OpCloseSession, o.Op.Kind, "not a word")
+		}
+		_, err = Start(t.Context(), Options{Servers: []string{address}, Dial: n.dial, Workload: "register", Clients: 4, Absent: 5, For: time.Second})
+		require.Error(t, err)
+	})
 }
 
 // The rate is that of the requests and not of the answers: what a stall held up leaves later, its time counts from
 // when it was due, and what never left is counted.
 func TestOpenLoop(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs in real time")
-	}
-	const rate, length, stall = 400, 2 * time.Second, 600 * time.Millisecond
-	begin := time.Now()
-	answer := func(h wire.RequestHeader) ([]byte, bool) {
-		if since := time.Since(begin); since > 500*time.Millisecond && since < 500*time.Millisecond+stall {
-			time.Sleep(500*time.Millisecond + stall - since)
+	withFakes(t, func(t *testing.T, n *fakes) {
+		const rate, length, stall = 400, 2 * time.Second, 600 * time.Millisecond
+		begin := time.Now()
+		answer := func(h wire.RequestHeader) ([]byte, bool) {
+			if since := time.Since(begin); since > 500*time.Millisecond && since < 500*time.Millisecond+stall {
+				time.Sleep(500*time.Millisecond + stall - since)
+			}
+			return replyFrame(h.Xid, int64(h.Xid), wire.NoNode, nil), true
 		}
-		return replyFrame(h.Xid, int64(h.Xid), wire.NoNode, nil), true
-	}
-	run := func(pipeline int, address string) *Outcome {
-		begin = time.Now()
-		r, err := Start(t.Context(), Options{Servers: []string{address}, Workload: "register", Clients: 2, Rate: rate, Pipeline: pipeline, For: length, Seed: 3})
-		require.NoError(t, err)
-		r.Wait()
-		return r.Outcome()
-	}
-	out := run(2, falseServer(t, answer))
-	f := Measure(out, length.Microseconds())
-	require.InDelta(t, rate*length.Seconds(), f.Asked+f.Unsent, 150, "what was due does not depend on the server")
-	require.InDelta(t, f.Asked, f.Asked+f.Unsent, 40, "it is made up for")
-	require.Greater(t, f.Late, 100, "what was due while it stood still was held up")
-	require.Less(t, f.Late, f.Asked*3/4)
-	require.Greater(t, f.P99, (stall / 2).Microseconds(), "and has waited from when it was due")
+		run := func(pipeline int, address string) *Outcome {
+			r, err := Start(t.Context(), Options{Servers: []string{address}, Dial: n.dial, Workload: "register", Clients: 2, Rate: rate, Pipeline: pipeline, For: length, Seed: 3})
+			require.NoError(t, err)
+			r.Wait()
+			return r.Outcome()
+		}
+		out := run(2, n.falseServer(answer))
+		f := Measure(out, length.Microseconds())
+		require.InDelta(t, rate*length.Seconds(), f.Asked+f.Unsent, 150, "what was due does not depend on the server")
+		require.InDelta(t, f.Asked, f.Asked+f.Unsent, 40, "it is made up for")
+		require.Greater(t, f.Late, 100, "what was due while it stood still was held up")
+		require.Less(t, f.Late, f.Asked*3/4)
+		require.Greater(t, f.P99, (stall / 2).Microseconds(), "and has waited from when it was due")
 
-	begin = time.Now()
-	silent := run(3, falseServer(t, func(wire.RequestHeader) ([]byte, bool) { time.Sleep(time.Minute); return nil, false }))
-	require.InDelta(t, len(silent.History.Ops)+silent.Unsent, f.Asked+f.Unsent, 1, "nor on its answers")
-	require.LessOrEqual(t, len(silent.History.Ops), 2*3*4, "no more are open than the pipeline takes")
-	require.Greater(t, silent.Unsent, 700)
+		silent := run(3, n.falseServer(func(wire.RequestHeader) ([]byte, bool) { <-t.Context().Done(); return nil, false }))
+		require.InDelta(t, len(silent.History.Ops)+silent.Unsent, f.Asked+f.Unsent, 1, "nor on its answers")
+		require.LessOrEqual(t, len(silent.History.Ops), 2*3*4, "no more are open than the pipeline takes")
+		require.Greater(t, silent.Unsent, 700)
+	})
 }
 
 // A frame is as long as it says, within reason.

@@ -2,8 +2,6 @@ package driver
 
 import (
 	"context"
-	"fmt"
-	"net"
 	"slices"
 	"sync"
 	"testing"
@@ -11,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/jepsen/cluster"
 	"quoll/jepsen/history"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
@@ -24,9 +21,9 @@ type znodeServer struct {
 	asked   []string // the operation and the path
 }
 
-func newZnodeServer(t *testing.T, names ...string) *znodeServer {
+func (n *fakes) znodeServer(names ...string) *znodeServer {
 	s := &znodeServer{}
-	s.address = answering(t, 2000, func(h wire.RequestHeader, d *jute.Decoder) ([]byte, bool) {
+	s.address = n.answering(2000, func(h wire.RequestHeader, d *jute.Decoder) ([]byte, bool) {
 		path := ""
 		if h.Op != wire.OpCloseSession && h.Op != wire.OpPing {
 			path = string(d.Buffer())
@@ -60,38 +57,39 @@ func newZnodeServer(t *testing.T, names ...string) *znodeServer {
 
 // What one server has and another lacks is asked for at both; and so is what was written and is nowhere.
 func TestSurveyReadsTheUnion(t *testing.T) {
-	one, two := newZnodeServer(t, "a", "b"), newZnodeServer(t, "a", "c")
-	r := &Run{opts: Options{Servers: []string{one.address, two.address}, Dial: new(net.Dialer).DialContext}, began: time.Now()}
-	r.record.Now = func() int64 { return time.Since(r.began).Microseconds() }
-	r.record.Dial(history.Conn{})
-	r.record.Call(history.Operation{Op: history.Op{Kind: wire.OpCreate, Path: "/lost"}})
-	sequential := r.record.Call(history.Operation{Op: history.Op{Kind: wire.OpCreate, Path: "/q-", Mode: wire.PersistentSequential}})
-	r.record.Return(sequential, 4, history.Result{Path: "/q-0000000001"})
-	require.NoError(t, r.Survey(t.Context(), time.Minute))
-	require.Empty(t, r.Outcome().Faults)
-	for _, s := range []*znodeServer{one, two} {
-		for _, path := range []string{"/", "/a", "/b", "/c", "/lost", "/q-0000000001"} {
-			require.Contains(t, s.asked, wire.OpGetData.String()+" "+path)
-			require.Contains(t, s.asked, wire.OpGetACL.String()+" "+path)
+	withFakes(t, func(t *testing.T, n *fakes) {
+		one, two := n.znodeServer("a", "b"), n.znodeServer("a", "c")
+		r := &Run{opts: Options{Servers: []string{one.address, two.address}, Dial: n.dial}, began: time.Now()}
+		r.record.Now = func() int64 { return time.Since(r.began).Microseconds() }
+		r.record.Dial(history.Conn{})
+		r.record.Call(history.Operation{Op: history.Op{Kind: wire.OpCreate, Path: "/lost"}})
+		sequential := r.record.Call(history.Operation{Op: history.Op{Kind: wire.OpCreate, Path: "/q-", Mode: wire.PersistentSequential}})
+		r.record.Return(sequential, 4, history.Result{Path: "/q-0000000001"})
+		require.NoError(t, r.Survey(t.Context(), time.Minute))
+		require.Empty(t, r.Outcome().Faults)
+		for _, s := range []*znodeServer{one, two} {
+			for _, path := range []string{"/", "/a", "/b", "/c", "/lost", "/q-0000000001"} {
+				require.Contains(t, s.asked, wire.OpGetData.String()+" "+path)
+				require.Contains(t, s.asked, wire.OpGetACL.String()+" "+path)
+			}
+			require.NotContains(t, s.asked, wire.OpGetData.String()+" /zookeeper")
+			require.NotContains(t, s.asked, wire.OpGetData.String()+" /q-")
+			reads := slices.Index(s.asked, wire.OpGetData.String()+" /")
+			require.Equal(t, wire.OpSync.String()+" /", s.asked[reads-1], "reads count as current only right behind a sync")
 		}
-		require.NotContains(t, s.asked, wire.OpGetData.String()+" /zookeeper")
-		require.NotContains(t, s.asked, wire.OpGetData.String()+" /q-")
-		reads := slices.Index(s.asked, wire.OpGetData.String()+" /")
-		require.Equal(t, wire.OpSync.String()+" /", s.asked[reads-1], "reads count as current only right behind a sync")
-	}
+	})
 }
 
 // A server that does not answer does not keep the others from being read.
 func TestSurveyWithoutOneServer(t *testing.T) {
-	ports, release, err := cluster.TakePorts(1)
-	require.NoError(t, err)
-	defer release()
-	dead := fmt.Sprintf("127.0.0.1:%d", ports[0])
-	s := newZnodeServer(t, "a")
-	r := &Run{opts: Options{Servers: []string{dead, s.address}, Dial: new(net.Dialer).DialContext}, began: time.Now()}
-	r.record.Now = func() int64 { return time.Since(r.began).Microseconds() }
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	require.ErrorContains(t, r.Survey(ctx, time.Second), "survey of server 1: no reply for 1s")
-	require.Contains(t, s.asked, wire.OpGetData.String()+" /a")
+	withFakes(t, func(t *testing.T, n *fakes) {
+		const dead = "h:2181"
+		s := n.znodeServer("a")
+		r := &Run{opts: Options{Servers: []string{dead, s.address}, Dial: n.dial}, began: time.Now()}
+		r.record.Now = func() int64 { return time.Since(r.began).Microseconds() }
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		require.ErrorContains(t, r.Survey(ctx, time.Second), "survey of server 1: no reply for 1s")
+		require.Contains(t, s.asked, wire.OpGetData.String()+" /a")
+	})
 }

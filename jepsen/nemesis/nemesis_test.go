@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -201,33 +202,35 @@ func TestShapesOfPartitions(t *testing.T) {
 
 // A seed decides what is done, and what takes knowledge from a server is done while all serve, alone.
 func TestRun(t *testing.T) {
-	run := func(seed uint64) ([]Fault, *ensemble) {
-		e := newEnsemble(t, 3)
-		n, err := New(e, Options{Kinds: []string{"kill", "pause", "wipe", "torn-log"}, Seed: seed})
-		require.NoError(t, err)
-		quick(n)
-		ctx, cancel := context.WithTimeout(t.Context(), 150*time.Millisecond)
-		defer cancel()
-		require.NoError(t, n.Run(ctx))
-		require.NoError(t, e.AwaitServing(ctx))
-		return n.Faults(), e
-	}
-	first, _ := run(5)
-	second, _ := run(5)
-	require.Greater(t, len(first), 4)
-	for i := range min(len(first), len(second), 5) {
-		require.Equal(t, first[i].Kind, second[i].Kind)
-		require.Equal(t, first[i].Servers, second[i].Servers)
-	}
-	for i, f := range first {
-		require.False(t, f.To.IsZero())
-		if !find(f.Kind).heavy {
-			continue
+	synctest.Test(t, func(t *testing.T) {
+		run := func(seed uint64) ([]Fault, *ensemble) {
+			e := newEnsemble(t, 3)
+			n, err := New(e, Options{Kinds: []string{"kill", "pause", "wipe", "torn-log"}, Seed: seed})
+			require.NoError(t, err)
+			quick(n)
+			ctx, cancel := context.WithTimeout(t.Context(), 150*time.Millisecond)
+			defer cancel()
+			require.NoError(t, n.Run(ctx))
+			require.NoError(t, e.AwaitServing(ctx))
+			return n.Faults(), e
 		}
-		for j, o := range first {
-			require.True(t, i == j || o.To.Before(f.From) || f.To.Before(o.From), "%v and %v at once", f, o)
+		first, _ := run(5)
+		second, _ := run(5)
+		require.Greater(t, len(first), 4)
+		for i := range min(len(first), len(second), 5) {
+			require.Equal(t, first[i].Kind, second[i].Kind)
+			require.Equal(t, first[i].Servers, second[i].Servers)
 		}
-	}
+		for i, f := range first {
+			require.False(t, f.To.IsZero())
+			if !find(f.Kind).heavy {
+				continue
+			}
+			for j, o := range first {
+				require.True(t, i == j || o.To.Before(f.From) || f.To.Before(o.From), "%v and %v at once", f, o)
+			}
+		}
+	})
 }
 
 // The newest file is the one with the highest number; what is only reserved at its end is not damaged.

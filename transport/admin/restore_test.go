@@ -5,9 +5,9 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -52,25 +52,24 @@ func TestRestoreOverHTTP(t *testing.T) {
 
 // A large file may take longer than other requests, as long as something comes.
 func TestRestoreOfSlowClient(t *testing.T) {
-	s := &restoring{guarded: &guarded{server: leader()}}
-	port := httptest.NewUnstartedServer(admin.NewWords(s, built, nil).Handler())
-	port.Config.ReadTimeout, port.Config.WriteTimeout = 200*time.Millisecond, 200*time.Millisecond
-	port.Start()
-	defer port.Close()
-	body, part := io.Pipe()
-	go func() {
-		for range 4 {
-			time.Sleep(100 * time.Millisecond)
-			_, _ = io.WriteString(part, "tree") // the server says what it has got
-		}
-		part.Close()
-	}()
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, port.URL+"/commands/restore", body)
-	require.NoError(t, err)
-	r.Header.Set("Authorization", "digest super:secret")
-	answer, err := http.DefaultClient.Do(r)
-	require.NoError(t, err)
-	defer answer.Body.Close()
-	require.Equal(t, http.StatusOK, answer.StatusCode)
-	require.Equal(t, "super "+strings.Repeat("tree", 4), s.got)
+	synctest.Test(t, func(t *testing.T) {
+		s := &restoring{guarded: &guarded{server: leader()}}
+		client := serveHTTP(t, admin.NewWords(s, built, nil).Handler(), 200*time.Millisecond)
+		body, part := io.Pipe()
+		go func() {
+			for range 4 {
+				time.Sleep(100 * time.Millisecond)
+				_, _ = io.WriteString(part, "tree") // the server says what it has got
+			}
+			part.Close()
+		}()
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://admin:8080/commands/restore", body)
+		require.NoError(t, err)
+		r.Header.Set("Authorization", "digest super:secret")
+		answer, err := client.Do(r)
+		require.NoError(t, err)
+		defer answer.Body.Close()
+		require.Equal(t, http.StatusOK, answer.StatusCode)
+		require.Equal(t, "super "+strings.Repeat("tree", 4), s.got)
+	})
 }

@@ -5,14 +5,16 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"net/http"
-	"net/http/httptest"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"quoll/transport/admin"
+	"quoll/transport/memnet"
 )
 
 // saving is a server with a snapshot, which it takes a while to write.
@@ -63,27 +65,39 @@ func TestSnapshotNeedsSuperUser(t *testing.T) {
 	}
 }
 
+// serveHTTP serves s at http://admin:8080 in a synctest bubble, and returns a client for it.
+func serveHTTP(t *testing.T, s http.Handler, timeout time.Duration) *http.Client {
+	host := memnet.New().Host("admin")
+	l, err := host.Listen("admin:8080")
+	require.NoError(t, err)
+	port := &http.Server{Handler: s, ReadTimeout: timeout, WriteTimeout: timeout}
+	go port.Serve(l)
+	t.Cleanup(func() { port.Close() })
+	return &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+		return host.Dial(ctx, addr)
+	}}}
+}
+
 // A large tree may take longer than other answers. A client that gets less than all sees it.
 func TestSnapshotOverHTTP(t *testing.T) {
-	s := &saving{guarded: &guarded{server: leader()}, data: bytes.Repeat([]byte("tree"), 1<<18), takes: 500 * time.Millisecond}
-	port := httptest.NewUnstartedServer(admin.NewWords(s, built, nil).Handler())
-	port.Config.ReadTimeout, port.Config.WriteTimeout = 100*time.Millisecond, 100*time.Millisecond
-	port.Start()
-	defer port.Close()
-	get := func() (data []byte, err error) {
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, port.URL+"/commands/snapshot", nil)
+	synctest.Test(t, func(t *testing.T) {
+		s := &saving{guarded: &guarded{server: leader()}, data: bytes.Repeat([]byte("tree"), 1<<18), takes: 500 * time.Millisecond}
+		client := serveHTTP(t, admin.NewWords(s, built, nil).Handler(), 100*time.Millisecond)
+		get := func() (data []byte, err error) {
+			r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://admin:8080/commands/snapshot", nil)
+			require.NoError(t, err)
+			r.Header.Set("Authorization", "digest super:secret")
+			answer, err := client.Do(r)
+			require.NoError(t, err)
+			defer answer.Body.Close()
+			require.Equal(t, http.StatusOK, answer.StatusCode)
+			return io.ReadAll(answer.Body)
+		}
+		data, err := get()
 		require.NoError(t, err)
-		r.Header.Set("Authorization", "digest super:secret")
-		answer, err := http.DefaultClient.Do(r)
-		require.NoError(t, err)
-		defer answer.Body.Close()
-		require.Equal(t, http.StatusOK, answer.StatusCode)
-		return io.ReadAll(answer.Body)
-	}
-	data, err := get()
-	require.NoError(t, err)
-	require.True(t, bytes.Equal(s.data, data))
-	s.missed = 5
-	_, err = get()
-	require.ErrorIs(t, err, io.ErrUnexpectedEOF)
+		require.True(t, bytes.Equal(s.data, data))
+		s.missed = 5
+		_, err = get()
+		require.ErrorIs(t, err, io.ErrUnexpectedEOF)
+	})
 }

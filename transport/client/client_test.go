@@ -53,13 +53,15 @@ func (c *collector) take() []string {
 func TestPipelining(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := &fakeServer{addr: "a"}
-		a.handle = func(r request) []byte { return ok(r, int64(r.Xid)) }
+		queued := make(chan struct{}) // until then the server is busy, and requests gather
+		a.handle = func(r request) []byte { <-queued; return ok(r, int64(r.Xid)) }
 		c := dial(t, newNetwork(t, a))
 		const total = 1000
 		var xids []int64
 		for range total {
 			c.Do(wire.OpSync, nil, func(r client.Reply) { xids = append(xids, r.Zxid) })
 		}
+		close(queued)
 		synctest.Wait()
 		require.Len(t, xids, total)
 		for i, x := range xids {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll/cmd/internal/cli"
+	"quoll/transport"
 )
 
 // Result is the exit code and output of a command.
@@ -19,8 +20,13 @@ type Result struct {
 
 // Invoke runs a command line with the given standard input.
 func Invoke(t *testing.T, stdin string, args ...string) Result {
+	return InvokeOn(t, nil, stdin, args...)
+}
+
+// InvokeOn is Invoke on another network than TCP, such as an in-memory one in a synctest bubble.
+func InvokeOn(t *testing.T, network transport.Network, stdin string, args ...string) Result {
 	var out, errs bytes.Buffer
-	c := &cli.Console{Ctx: t.Context(), In: strings.NewReader(stdin), Out: &out, Err: &errs}
+	c := &cli.Console{Ctx: t.Context(), In: strings.NewReader(stdin), Out: &out, Err: &errs, Network: network}
 	code := Run(args, c)
 	return Result{code, out.String(), errs.String()}
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"quoll/secure"
+	"quoll/transport/client"
 )
 
 // Options are the flags of quoll idle.
@@ -23,6 +24,7 @@ type Options struct {
 	Watch    string              // path of a znode that every session watches; "": none
 	Timeout  time.Duration       // of the sessions, each of which pings three times in it
 	TLS      *secure.Credentials // nil: the connections are plain
+	Dial     client.DialFunc     // nil: TCP
 }
 
 // Hold holds sessions for the process that called Start. It writes "ready" to out once all are
@@ -31,7 +33,7 @@ func Hold(ctx context.Context, o Options, in io.Reader, out io.Writer) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var events atomic.Int64
-	s := &Sessions{Timeout: o.Timeout, Watch: o.Watch, TLS: o.TLS, OnLoss: cancel}
+	s := &Sessions{Timeout: o.Timeout, Watch: o.Watch, TLS: o.TLS, Dial: o.Dial, OnLoss: cancel}
 	s.OnEvent = func() {
 		if events.Add(1) == int64(o.Sessions) {
 			_, _ = io.WriteString(out, "told\n") // the reader may have gone

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"quoll/secure"
+	"quoll/transport/client"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
 	"quoll/zab"
@@ -26,6 +27,7 @@ type Sessions struct {
 	Timeout time.Duration       // of the sessions, each of which pings three times in it
 	Watch   string              // path of a znode that every session watches; "": none
 	TLS     *secure.Credentials // nil: the connections are plain
+	Dial    client.DialFunc     // nil: TCP
 	OnEvent func()              // is called for each event of a watch
 	OnLoss  func(error)         // is called for each session whose connection the server has closed
 
@@ -97,11 +99,7 @@ func (s *Sessions) openPatiently(ctx context.Context, server string) error {
 
 // open opens one session and starts the goroutine that reads what the server sends to it.
 func (s *Sessions) open(ctx context.Context, server string) error {
-	var d net.Dialer
-	conn, err := d.DialContext(ctx, "tcp", server)
-	if err == nil && s.TLS != nil {
-		conn, err = s.TLS.Connect(ctx, conn, server)
-	}
+	conn, err := (&client.Options{Dial: s.Dial, TLS: s.TLS}).Connect(ctx, server)
 	if err != nil {
 		return err
 	}

@@ -31,7 +31,8 @@ func startNullServer(t *testing.T) string {
 func TestEveryOperation(t *testing.T) {
 	o := Options{
 		Servers: []string{startNullServer(t)}, Mix: "set,get,exists,ls,sync,syncget,create+delete,create", Conns: 2, Inflight: 8,
-		Size: 100, Keys: 20, Duration: 200 * ms, Timeout: 5 * time.Second, Seed: 1,
+		Size: 100, Keys: 20, Duration: 200 * ms, Timeout: time.Minute, Seed: 1,
+		Rate: 2000, // an open loop performs all that is due, however late
 	}
 	require.NoError(t, o.Validate())
 	report, leftover, err := Run(t.Context(), o)

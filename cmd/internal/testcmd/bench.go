@@ -57,6 +57,7 @@ func (b *benchCmd) Run(c *cli.Console) error {
 	}
 	options := b.options()
 	options.Access = access
+	options.Access.Dial = c.Dialer()
 	report, leftover, err := load.Run(c.Ctx, options)
 	if leftover != nil {
 		fmt.Fprintln(c.Err, "quoll:", leftover)

@@ -22,6 +22,6 @@ func (i *idleCmd) Run(c *cli.Console) error {
 	if err != nil {
 		return err
 	}
-	o := idle.Options{Servers: i.Servers, Sessions: i.Sessions, Watch: i.Watch, Timeout: i.Timeout, TLS: credentials}
+	o := idle.Options{Servers: i.Servers, Sessions: i.Sessions, Watch: i.Watch, Timeout: i.Timeout, TLS: credentials, Dial: c.Dialer()}
 	return idle.Hold(c.Ctx, o, c.In, c.Out)
 }

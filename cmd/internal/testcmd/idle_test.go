@@ -17,21 +17,22 @@ import (
 
 // Idle sessions ping for as long as they are wanted, and are closed when they are not.
 func TestIdle(t *testing.T) {
-	f := clitest.StartFake(t)
-	in, release := io.Pipe()
-	out, said := io.Pipe()
-	ended := make(chan int)
-	go func() {
-		ended <- clitest.Run([]string{"idle", "--servers=" + f.Addr, "--sessions=7", "--timeout=300ms"}, &cli.Console{Ctx: t.Context(), In: in, Out: said, Err: io.Discard})
-	}()
-	ready := make([]byte, 16)
-	n, err := out.Read(ready)
-	require.NoError(t, err)
-	require.Equal(t, "ready\n", string(ready[:n]))
-	require.Eventually(t, func() bool { return f.Counted(wire.OpPing) >= 14 }, 5*time.Second, ms)
-	release.Close()
-	require.Zero(t, <-ended)
-	require.Equal(t, 7, f.Counted(wire.OpCloseSession))
+	withFake(t, func(t *testing.T, f *fake) {
+		in, release := io.Pipe()
+		out, said := io.Pipe()
+		ended := make(chan int)
+		go func() {
+			ended <- clitest.Run([]string{"idle", "--servers=" + f.Addr, "--sessions=7", "--timeout=300ms"}, &cli.Console{Ctx: t.Context(), In: in, Out: said, Err: io.Discard, Network: f.host})
+		}()
+		ready := make([]byte, 16)
+		n, err := out.Read(ready)
+		require.NoError(t, err)
+		require.Equal(t, "ready\n", string(ready[:n]))
+		require.Eventually(t, func() bool { return f.Counted(wire.OpPing) >= 14 }, 5*time.Second, ms)
+		release.Close()
+		require.Zero(t, <-ended)
+		require.Equal(t, 7, f.Counted(wire.OpCloseSession))
+	})
 }
 
 // That a server drops an idle session is told: what is measured is not what was meant.
