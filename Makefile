@@ -20,7 +20,7 @@ MUTANTS  ?= 20
 SEED     := $(shell od -An -N4 -tu4 /dev/urandom | tr -d ' ')
 SPAN      = $(SEED)-$(shell expr $(SEED) + $(SEEDS) - 1)
 
-.PHONY: help build lab install package run test test-all race race-servers fuzz bench pgo microbench cover fmt vet lint api check properties interop web sim sim-fixed shell operator mutants jepsen jepsen-etcd defects docs clean
+.PHONY: help build lab install package run test test-all race race-servers fuzz bench pgo microbench cover fmt vet cross lint api check properties interop web sim sim-fixed shell operator mutants jepsen jepsen-etcd defects docs clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-10s %s\n", $$1, $$2}' Makefile
@@ -98,6 +98,11 @@ fmt: ## format all Go files
 
 vet: ## run go vet
 	$(GO) vet ./...
+
+# Nothing runs these binaries, so skip optimization, inlining and debug information.
+cross: ## check that the program builds for Windows and macOS
+	for target in windows/amd64 darwin/arm64; do GOOS=$${target%/*} GOARCH=$${target#*/} CGO_ENABLED=0 \
+	$(GO) build -pgo=off -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' -o /dev/null ./cmd/quoll || exit 1; done
 
 # Code that only tests may call: test support, libraries for applications, released API that the commands no longer use, and the client half of a protocol.
 FOR_TESTS = deprecated.go:|hooks.go:|^client/|^jepsen/|^transport/memnet/|^transport/wire/|^log/vfs/fault.go:|^log/found.go:|^datadir/.*: (Backup|Restore|load|Place.resolved)$$|test/

@@ -18,6 +18,7 @@ import (
 	"text/template"
 	"time"
 
+	"quoll/internal/platform"
 	"quoll/jepsen/cluster"
 )
 
@@ -59,8 +60,8 @@ func (v *variables) run(ctx context.Context, t *template.Template) ([]byte, erro
 	}
 	cmd := exec.CommandContext(ctx, "sh", "-c", script)
 	cmd.Dir, cmd.WaitDelay = v.Dir, time.Second
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.SysProcAttr = platform.ProcessGroup(true)
+	cmd.Cancel = func() error { return platform.SignalGroup(cmd.Process.Pid, syscall.SIGKILL) }
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("%q: %w: %.500s", script, cmp.Or(ctx.Err(), err), bytes.TrimSpace(out))

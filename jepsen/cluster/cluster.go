@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"quoll/internal/platform"
 	"quoll/jepsen/certificates"
 	"quoll/jepsen/network"
 	"quoll/transport/client"
@@ -319,7 +320,7 @@ func (c *Cluster) Restart(i int) error {
 		args = c.opts.Network.Within(i, args)
 	}
 	p := &process{cmd: exec.Command(args[0], args[1:]...), group: c.opts.Launcher != nil, exited: make(chan struct{})}
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: p.group}
+	p.cmd.SysProcAttr = platform.ProcessGroup(p.group)
 	p.cmd.Stdout, p.cmd.Stderr, p.cmd.Dir = log, log, s.dir
 	if err := start(p.cmd); err != nil {
 		return fmt.Errorf("cluster: start %s: %w", args[0], err)
@@ -347,7 +348,7 @@ func (c *Cluster) signal(i int, sig syscall.Signal, gone bool) {
 	}
 	p.signal(sig)
 	if gone {
-		p.signal(syscall.SIGCONT) // a paused process would not handle the signal
+		p.signal(platform.SIGCONT) // a paused process would not handle the signal
 		select {
 		case <-p.exited:
 		case <-time.After(stopTimeout):
@@ -374,13 +375,13 @@ func (c *Cluster) Kill(i int) { c.signal(i, syscall.SIGKILL, true) }
 func (c *Cluster) Stop(i int) { c.signal(i, syscall.SIGTERM, true) }
 
 // Pause suspends server i until Resume is called.
-func (c *Cluster) Pause(i int) { c.signal(i, syscall.SIGSTOP, false) }
+func (c *Cluster) Pause(i int) { c.signal(i, platform.SIGSTOP, false) }
 
 // Resume resumes a paused server.
-func (c *Cluster) Resume(i int) { c.signal(i, syscall.SIGCONT, false) }
+func (c *Cluster) Resume(i int) { c.signal(i, platform.SIGCONT, false) }
 
 // Profile starts or stops profiling on a server run with quoll serve --profile.
-func (c *Cluster) Profile(i int) { c.signal(i, syscall.SIGUSR2, false) }
+func (c *Cluster) Profile(i int) { c.signal(i, platform.SIGUSR2, false) }
 
 // Close kills the running servers and releases their ports.
 func (c *Cluster) Close() {

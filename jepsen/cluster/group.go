@@ -7,6 +7,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"quoll/internal/platform"
 )
 
 // A Launcher's server is a process group, because start scripts often do not exec the server.
@@ -14,7 +16,7 @@ import (
 // signal sends sig to the server. An error means that it has just exited.
 func (p *process) signal(sig syscall.Signal) {
 	if p.group {
-		_ = syscall.Kill(-p.cmd.Process.Pid, sig)
+		_ = platform.SignalGroup(p.cmd.Process.Pid, sig)
 	} else {
 		_ = p.cmd.Process.Signal(sig)
 	}
@@ -38,7 +40,7 @@ func (p *process) wait() {
 
 // groupMembers returns the live processes of a group. It finds none on a system without /proc.
 func groupMembers(pgid int) (pids []int) {
-	if syscall.Kill(-pgid, 0) != nil {
+	if platform.SignalGroup(pgid, 0) != nil {
 		return nil
 	}
 	entries, _ := os.ReadDir("/proc")

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"runtime"
 	"strconv"
 	"syscall"
 )
@@ -55,7 +56,8 @@ func takePorts(n int) (*portBlock, error) {
 		if err == nil {
 			return b, nil
 		}
-		if !errors.Is(err, syscall.EADDRINUSE) && !errors.Is(err, syscall.EACCES) {
+		// Windows has error numbers of its own, so any failure there counts as a port in use.
+		if !errors.Is(err, syscall.EADDRINUSE) && !errors.Is(err, syscall.EACCES) && runtime.GOOS != "windows" {
 			return nil, fmt.Errorf("cluster: look for free ports: %w", err)
 		}
 	}

@@ -4,8 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
+
+	"github.com/gofrs/flock"
 )
 
 // ErrLocked means that another process holds the lock.
@@ -17,7 +21,7 @@ func OS() FS { return osFS{} }
 type osFS struct{}
 
 func openOS(name string, flag int) (File, error) {
-	f, err := os.OpenFile(filepath.FromSlash(name), flag, 0)
+	f, err := openFile(filepath.FromSlash(name), flag, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +38,7 @@ func (osFS) Create(name string) (File, error) {
 
 // createFile creates a file, failing if it exists.
 func createFile(name string) (*os.File, error) {
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o644)
+	f, err := openFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o644)
 	if err == nil {
 		inherit(f)
 	}
@@ -87,6 +91,39 @@ func (osFS) Lock(name string) (io.Closer, error) {
 		return nil, fmt.Errorf("lock %s: %w", name, err)
 	}
 	return l, nil
+}
+
+// lockFile takes a lock that the kernel releases however the process exits. On Linux it must remain
+// an flock(2) of this file, or it would not exclude earlier releases.
+func lockFile(name string) (io.Closer, error) {
+	// Create the file here, so that it gets the right owner.
+	if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
+		f, err := createFile(name)
+		if err == nil {
+			err = f.Close()
+		}
+		if err != nil && !errors.Is(err, fs.ErrExist) { // another process may have just created it
+			return nil, err
+		}
+	}
+	lock := flock.New(name, flock.SetFlag(os.O_RDWR)) // NFS requires write access for an exclusive lock
+	err := retry(func() error {
+		locked, err := lock.TryLock()
+		if err == nil && !locked {
+			return ErrLocked
+		}
+		return err
+	})
+	return lock, err
+}
+
+// retry repeats a system call that a signal interrupted.
+func retry(call func() error) error {
+	for {
+		if err := call(); !errors.Is(err, syscall.EINTR) {
+			return err
+		}
+	}
 }
 
 func (osFS) Free(dir string) (uint64, error) { return freeBytes(filepath.FromSlash(dir)) }

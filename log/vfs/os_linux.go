@@ -2,7 +2,6 @@ package vfs
 
 import (
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -32,28 +31,6 @@ func preallocate(f *os.File, have, size int64) error {
 		return f.Truncate(size)
 	}
 	return os.NewSyscallError("fallocate", err)
-}
-
-// lockFile uses flock, which the kernel releases however the process exits.
-func lockFile(name string) (io.Closer, error) {
-	f, err := os.OpenFile(name, os.O_RDWR, 0)
-	if errors.Is(err, fs.ErrNotExist) {
-		f, err = createFile(name)
-	}
-	if errors.Is(err, fs.ErrExist) { // another process made it just now
-		f, err = os.OpenFile(name, os.O_RDWR, 0)
-	}
-	if err != nil {
-		return nil, err
-	}
-	err = retry(func() error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) })
-	if err == nil {
-		return f, nil
-	}
-	if errors.Is(err, unix.EWOULDBLOCK) {
-		err = ErrLocked
-	}
-	return nil, errors.Join(err, f.Close())
 }
 
 // inherit gives a new file to the owner of its directory if this process runs as root. Operators
@@ -92,13 +69,4 @@ func freeBytes(dir string) (uint64, error) {
 		return 0, os.NewSyscallError("statfs", err)
 	}
 	return s.Bavail * uint64(s.Bsize), nil
-}
-
-// retry repeats a system call that a signal interrupted.
-func retry(call func() error) error {
-	for {
-		if err := call(); !errors.Is(err, unix.EINTR) {
-			return err
-		}
-	}
 }

@@ -41,6 +41,27 @@ func TestOwner(t *testing.T) {
 	require.Equal(t, []uint32{0, 0}, owner(t, mine))
 }
 
+// Earlier releases call flock(2) on the same file. Each must exclude the other, and a file that a
+// crash left behind must exclude neither.
+func TestLockExcludesEarlierReleases(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "LOCK")
+	earlier, err := os.Create(name)
+	require.NoError(t, err)
+	defer earlier.Close()
+	flock := func(how int) error { return syscall.Flock(int(earlier.Fd()), how|syscall.LOCK_NB) }
+
+	require.NoError(t, flock(syscall.LOCK_EX))
+	_, err = vfs.OS().Lock(name)
+	require.ErrorIs(t, err, vfs.ErrLocked)
+	require.NoError(t, flock(syscall.LOCK_UN))
+
+	lock, err := vfs.OS().Lock(name)
+	require.NoError(t, err)
+	require.ErrorIs(t, flock(syscall.LOCK_EX), syscall.EWOULDBLOCK)
+	require.NoError(t, lock.Close())
+	require.NoError(t, flock(syscall.LOCK_EX))
+}
+
 // owner returns the user and the group of a file.
 func owner(t *testing.T, name string) []uint32 {
 	t.Helper()

@@ -3,10 +3,6 @@
 package vfs
 
 import (
-	"errors"
-	"fmt"
-	"io"
-	"io/fs"
 	"math"
 	"os"
 	"runtime"
@@ -24,23 +20,6 @@ func syncDir(d *os.File) error {
 
 // preallocate only sets the size: these systems have no portable way to reserve space.
 func preallocate(f *os.File, _, size int64) error { return f.Truncate(size) }
-
-// lockFile has no lock that dies with the process, so that a crash leaves the file behind; the
-// error says so.
-func lockFile(name string) (io.Closer, error) {
-	f, err := createFile(name)
-	if errors.Is(err, fs.ErrExist) {
-		return nil, fmt.Errorf("%w (if none runs, remove %s)", ErrLocked, name)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return exclusive{f}, nil
-}
-
-type exclusive struct{ f *os.File }
-
-func (e exclusive) Close() error { return errors.Join(e.f.Close(), os.Remove(e.f.Name())) }
 
 // inherit does nothing: only Linux has packages with a service whose user is not the operator.
 func inherit(*os.File) {}

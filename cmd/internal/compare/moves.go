@@ -8,10 +8,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"quoll/cmd/internal/measure"
 	"quoll/cmd/internal/table"
+	"quoll/internal/platform"
 )
 
 const (
@@ -19,8 +19,7 @@ const (
 	backupsAllowed = "4lw.commands.whitelist=*,bkup"
 )
 
-// tool runs a command of Quoll and returns how many seconds it took, and its largest resident memory in bytes, which only
-// Linux tells.
+// tool runs a command of Quoll and returns how many seconds it took, and its largest resident memory in bytes.
 func (c *comparison) tool(args ...string) (seconds, memory float64, err error) {
 	c.awaitQuiet()
 	cmd := exec.CommandContext(c.ctx, c.Program, args...)
@@ -30,9 +29,7 @@ func (c *comparison) tool(args ...string) (seconds, memory float64, err error) {
 	if err != nil {
 		return 0, 0, fmt.Errorf("quoll %s: %w; output: %s", strings.Join(args, " "), err, out)
 	}
-	if used, ok := cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
-		memory = float64(used.Maxrss) * 1024
-	}
+	memory = platform.PeakMemory(cmd.ProcessState)
 	c.progress("quoll %s: %.2f s, %.0f MB", args[0], seconds, memory/1e6)
 	return seconds, memory, nil
 }

@@ -9,11 +9,11 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"quoll/cmd/internal/cli"
 	"quoll/datadir"
+	"quoll/internal/platform"
 	"quoll/internal/source"
 	"quoll/log/vfs"
 	"quoll/transport/client"
@@ -80,7 +80,7 @@ func newBackupText(s *datadir.Saved) backupText {
 
 // keepPrivate makes the files that this process creates readable by their owner only. A copy of a
 // tree holds data that ACLs protect, and session passwords.
-func keepPrivate() { syscall.Umask(0o077) }
+func keepPrivate() { platform.KeepFilesPrivate() }
 
 // Run performs the command.
 func (b *backupCmd) Run(c *cli.Console) error {

@@ -1,8 +1,9 @@
 package measure
 
 import (
-	"syscall"
 	"time"
+
+	"quoll/internal/platform"
 )
 
 // Stopwatch measures the time since the start of a run, on the monotonic clock.
@@ -21,18 +22,9 @@ type CPU struct {
 }
 
 // StartCPU starts measuring.
-func StartCPU() CPU { return CPU{watch: StartWatch(), used: processTime()} }
+func StartCPU() CPU { return CPU{watch: StartWatch(), used: platform.CPUTime()} }
 
 // Cores returns how many cores the process kept busy, on average, since the start.
 func (c CPU) Cores() float64 {
-	return float64(processTime()-c.used) / float64(max(c.watch.Now(), 1))
-}
-
-// processTime returns what the process has used up; 0 where the system does not tell.
-func processTime() time.Duration {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		return 0
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+	return float64(platform.CPUTime()-c.used) / float64(max(c.watch.Now(), 1))
 }

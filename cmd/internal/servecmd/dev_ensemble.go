@@ -15,6 +15,7 @@ import (
 
 	"quoll"
 	"quoll/cmd/internal/cli"
+	"quoll/internal/platform"
 	"quoll/transport/admin"
 )
 
@@ -133,7 +134,7 @@ func (e *devEnsemble) run() error {
 // readLines sends the lines of in. A background job that reads its terminal is normally suspended;
 // with SIGTTIN ignored the read fails instead, and is retried in case the job returns.
 func readLines(in io.Reader, lines chan<- string, ended <-chan struct{}) {
-	signal.Ignore(syscall.SIGTTIN)
+	signal.Ignore(platform.SIGTTIN)
 	for {
 		scanner := bufio.NewScanner(in)
 		for scanner.Scan() {

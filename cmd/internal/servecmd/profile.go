@@ -9,7 +9,8 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime/pprof"
-	"syscall"
+
+	"quoll/internal/platform"
 )
 
 // profiler writes profiles for go tool pprof: a CPU profile of an interval and, at its end, a
@@ -25,7 +26,7 @@ type profiler struct {
 // newProfiler subscribes to SIGUSR2, which would otherwise kill the process.
 func newProfiler(dir string) *profiler {
 	p := &profiler{dir: dir, signals: make(chan os.Signal, 8)} // buffered: the next signal may arrive while a profile is being written
-	signal.Notify(p.signals, syscall.SIGUSR2)
+	signal.Notify(p.signals, platform.SIGUSR2)
 	return p
 }
 

@@ -12,6 +12,7 @@ import (
 	"quoll"
 	"quoll/cmd/internal/cli"
 	"quoll/config"
+	"quoll/internal/platform"
 )
 
 // shutdownTimeout bounds a graceful shutdown. Acknowledged writes are already on disk, so giving up
@@ -48,6 +49,9 @@ func (s *serveCmd) Run(c *cli.Console) error {
 	cfg.RememberServers = func(l config.DynamicList) error { return l.Remember(&cfg) }
 	cli.ManageMemory(cfg.Logger)
 	if s.Profile != "" {
+		if err := platform.RequireUnix("--profile"); err != nil {
+			return err
+		}
 		ctx, cancel := context.WithCancel(c.Ctx)
 		p := newProfiler(s.Profile)
 		var profiling sync.WaitGroup

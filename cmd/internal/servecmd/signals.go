@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/platform"
 )
 
 // outlive opens the log of a command that runs servers and makes the process independent of
@@ -19,7 +20,7 @@ func outlive(c *cli.Console, l logging) (servers *serverLog, end func()) {
 	c.Err, servers = log, l.open(log)
 	quit, level, ended := make(chan os.Signal, 1), make(chan os.Signal, 1), make(chan struct{})
 	signal.Notify(quit, syscall.SIGQUIT)
-	signal.Notify(level, syscall.SIGUSR1)
+	signal.Notify(level, platform.SIGUSR1)
 	go func() {
 		for {
 			select {

@@ -1,0 +1,3 @@
+// Package platform wraps the signals and process calls that Windows lacks, so that their callers
+// compile everywhere. A feature that depends on them checks RequireUnix first.
+package platform
