@@ -72,7 +72,7 @@ var layers = []layer{
 	{"config", "internal/atomicfile log/vfs membership properties sasl secure transport transport/admin transport/backup tree zab", false},
 	{".", "config internal/server metrics replica transport/admin tree zab", false},
 	{"internal/auth", "config kerberos metrics replica sasl secure transport transport/admin zab", false},
-	{"internal/storage", "config internal/flow log log/vfs metrics replica tree zab", false},
+	{"internal/storage", "internal/atomicfile config internal/flow log log/vfs metrics replica tree zab", false},
 	{"internal/startup", "internal/atomicfile config internal/lineage log log/vfs membership tree zab zkdata", false},
 	{"internal/members", "config internal/startup membership replica transport zab", false},
 	{"internal/integration", "", false},
@@ -91,8 +91,8 @@ var layers = []layer{
 		"cmd/internal/recipecmd cmd/internal/znodecmd", false},
 	{"cmd/internal/cli", "kerberos log/vfs sasl secure transport transport/client transport/wire zab", false},
 	{"cmd/internal/clitest", ". cmd/internal/cli jepsen/cluster secure transport transport/backup transport/jute transport/wire zab", false},
-	{"cmd/internal/datacmd", "internal/platform config internal/startup . cmd/internal/cli datadir internal/layout internal/source log log/vfs properties restore sasl secure transport/backup transport/client transport/wire tree zab zkdata", false},
-	{"cmd/internal/opscmd", "cmd/internal/cli cmd/internal/doctor cmd/internal/top config transport/client transport/fourletter " +
+	{"cmd/internal/datacmd", "internal/storage internal/platform config internal/startup . cmd/internal/cli datadir internal/layout internal/source log log/vfs properties restore sasl secure transport/backup transport/client transport/wire tree zab zkdata", false},
+	{"cmd/internal/opscmd", "internal/source secure cmd/internal/cli cmd/internal/doctor cmd/internal/top config transport/client transport/fourletter " +
 		"transport/wire", false},
 	{"cmd/internal/recipecmd", "client client/recipe cmd/internal/cli cmd/internal/supervise transport/client", false},
 	{"cmd/internal/servecmd", "internal/platform . cmd/internal/cli config internal/atomicfile jepsen/cluster secure transport/admin transport/backup zab", false},

@@ -3,6 +3,7 @@ package audit
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"sync"
 	"time"
 )
@@ -34,10 +35,13 @@ type Log struct {
 }
 
 // Open returns a Log that appends to the file at path, or to standard output if path is empty. It
-// calls failed with the number of lines that could not be written.
+// creates missing directories, and calls failed with the number of lines that could not be written.
 func Open(path string, now func() time.Time, failed func(err error, lines int)) (*Log, error) {
 	l := &Log{path: path, now: now, failed: failed, wake: make(chan struct{}, 1), done: make(chan struct{}), file: os.Stdout}
 	if path != "" {
+		if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
+			return nil, err
+		}
 		if err := l.open(); err != nil {
 			return nil, err
 		}

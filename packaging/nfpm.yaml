@@ -26,6 +26,6 @@ scripts:
   postremove: packaging/scripts/postremove
 overrides:
   deb:
-    depends: [passwd]
+    depends: [bash, passwd]
   rpm:
-    depends: [shadow-utils]
+    depends: [bash, shadow-utils]

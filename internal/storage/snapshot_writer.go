@@ -218,11 +218,12 @@ func (n *snapshotter) write(ctx context.Context, view *tree.View) *Snapshot {
 	n.opts.Metrics.Snapshots.Time(done.took, 1)
 	n.last.Store(&lastSnapshot{done.Zxid, time.Now()})
 	n.opts.Logger.Info("snapshot written", "zxid", done.Zxid, "took", done.took)
-	if n.opts.Config.PurgeInterval < 0 {
+	keep, purge := snapshotsToKeep(n.opts.Config)
+	if !purge {
 		done.Horizon = n.log.Horizon()
 		return done
 	}
-	done.Horizon, done.Err = n.log.Purge(n.opts.Config.SnapRetainCount)
+	done.Horizon, done.Err = n.log.Purge(keep)
 	return done
 }
 

@@ -101,7 +101,7 @@ func (f osFile) Truncate(size int64) error { return errors.Join(f.flush(), f.Fil
 }`,
 }, {
 	File: "log/vfs/os.go",
-	Old: `	"path/filepath"`,
+	Old:  `	"path/filepath"`,
 	New: `	"path/filepath"
 	"sync"
 	"time"`,

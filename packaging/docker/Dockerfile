@@ -11,14 +11,20 @@ COPY . .
 RUN make build lab CGO_ENABLED=0
 
 FROM alpine:3.22
-RUN adduser -D -H -u 1000 quoll \
-	&& install -d -o quoll -g quoll /conf /data /datalog
+# The links serve commands written for the official image, such as ./bin/zkServer.sh status.
+# hadolint ignore=DL3018
+RUN apk add --no-cache bash \
+	&& adduser -D -H -u 1000 quoll \
+	&& install -d -o quoll -g quoll /conf /data /datalog /logs \
+	&& ln -s /usr/local/bin/zkServer.sh /usr/local/bin/zkCli.sh /usr/local/bin/zkCleanup.sh /bin/ \
+	&& ln -s /usr/local/bin/entrypoint /docker-entrypoint.sh
 COPY --from=build /src/bin/quoll /usr/local/bin/
 COPY --from=build /src/build/lab /usr/local/share/quoll/lab
-COPY packaging/docker/entrypoint /usr/local/bin/
+COPY packaging/bin/*.sh packaging/docker/entrypoint /usr/local/bin/
+ENV ZOO_CONF_DIR=/conf ZOO_DATA_DIR=/data ZOO_DATA_LOG_DIR=/datalog ZOO_LOG_DIR=/logs
 USER 1000:1000
-VOLUME ["/data", "/datalog"]
-EXPOSE 2181 2888 3888
-HEALTHCHECK --start-period=1m CMD ["quoll", "health"]
+VOLUME ["/data", "/datalog", "/logs"]
+EXPOSE 2181 2888 3888 8080
+HEALTHCHECK --start-period=1m CMD ["entrypoint", "health"]
 ENTRYPOINT ["entrypoint"]
 CMD ["serve"]

@@ -28,8 +28,12 @@ func newContainer(t *testing.T, shell string, env ...string) *container {
 	for _, dir := range []string{"bin", "conf", "data", "datalog"} {
 		require.NoError(t, os.Mkdir(c.path(dir), 0o755))
 	}
-	c.write("bin/quoll", "#!/bin/sh\nprintf '%s\\n' quoll \"$@\"\n")
-	require.NoError(t, os.Chmod(c.path("bin/quoll"), 0o755))
+	for _, name := range []string{"quoll", "zkServer.sh"} {
+		// A link, because a file that was just written cannot always be executed (ETXTBSY).
+		echo, err := filepath.Abs("testdata/echo")
+		require.NoError(t, err)
+		require.NoError(t, os.Symlink(echo, c.path("bin/"+name)))
+	}
 	c.env = append([]string{
 		"PATH=" + c.path("bin") + ":" + os.Getenv("PATH"),
 		"ZOO_CONF_DIR=" + c.path("conf"), "ZOO_DATA_DIR=" + c.path("data"), "ZOO_DATA_LOG_DIR=" + c.path("datalog"),
@@ -60,16 +64,22 @@ func (c *container) run(args ...string) (words []string, said string, err error)
 	return strings.Fields(string(out)), errs.String(), err
 }
 
-// serve starts the server and returns its configuration as Quoll understands it, without a warning.
+// serve starts the server and returns its configuration as Quoll understands it.
 func (c *container) serve(args ...string) quoll.Config {
 	c.t.Helper()
 	words, said, err := c.run(args...)
 	require.NoError(c.t, err, said)
 	require.Empty(c.t, said)
-	require.Equal(c.t, []string{"quoll", "serve", c.path("conf/zoo.cfg")}, words)
+	if len(args) < 2 {
+		args = []string{"quoll", "serve", c.path("conf/zoo.cfg")}
+	}
+	require.Equal(c.t, args, words)
 	cfg, warnings, err := quoll.ReadConfig(c.path("conf/zoo.cfg"), nil)
 	require.NoError(c.t, err)
-	require.Empty(c.t, warnings)
+	for _, w := range warnings {
+		require.Len(c.t, cfg.Servers, 1, w)
+		require.Contains(c.t, w.String(), "cannot tolerate any server failure")
+	}
 	return cfg
 }
 
@@ -94,6 +104,7 @@ func TestVariables(t *testing.T) {
 		require.Equal(t, 5, cfg.InitLimit)
 		require.Equal(t, 2, cfg.SyncLimit)
 		require.Equal(t, 60, cfg.MaxClientCnxns)
+		require.Equal(t, ":8080", cfg.AdminAddress)
 
 		const three = "ZOO_SERVERS=server.1=zoo1:2888:3888;2181 server.2=zoo2:2888:3888;2181\n server.3=zoo3:2888:3888;2181"
 		c := newContainer(t, shell, "ZOO_MY_ID=2", three, "ZOO_TICK_TIME=1000", "ZOO_INIT_LIMIT=7", "ZOO_SYNC_LIMIT=3",
@@ -116,6 +127,31 @@ func TestVariables(t *testing.T) {
 		require.Equal(t, ":2181", cfg.ClientAddress)
 		require.Equal(t, []string{"*"}, cfg.FourLetterWords)
 	})
+}
+
+// The ports are those that the official image opens in the same environment.
+func TestPorts(t *testing.T) {
+	const (
+		three = "ZOO_SERVERS=server.1=zoo1:2888:3888 server.2=zoo2:2888:3888 server.3=zoo3:2888:3888"
+		tls   = "ZOO_CFG_EXTRA=secureClientPort=2281 ssl.keyStore.location=/key ssl.trustStore.location=/trust"
+	)
+	for _, c := range []struct {
+		env                   []string
+		client, secure, admin string
+		servers               int
+	}{
+		{[]string{"ZOO_PORT=2182", "ZOO_ADMINSERVER_ENABLED=false"}, ":2182", "", "", 0},
+		{[]string{"ZOO_PORT=tcp://10.0.0.9:2999", "ZOO_CFG_EXTRA=admin.enableServer=false"}, ":2181", "", "", 0},
+		{[]string{tls}, ":2181", ":2281", ":8080", 0},
+		{[]string{tls, three}, "", ":2281", ":8080", 3},
+		{[]string{"ZOO_STANDALONE_ENABLED=false"}, "0.0.0.0:2181", "", ":8080", 1},
+		{[]string{"ZOO_MY_ID=4", "ZOO_CFG_EXTRA=standaloneEnabled=False clientPort=2182"}, ":2182", "", ":8080", 1},
+		{[]string{"ZOO_STANDALONE_ENABLED=false", three}, ":2181", "", ":8080", 3},
+	} {
+		cfg := newContainer(t, "sh", c.env...).serve()
+		require.Equal(t, []string{c.client, c.secure, c.admin}, []string{cfg.ClientAddress, cfg.SecureClientAddress, cfg.AdminAddress}, c.env)
+		require.Len(t, cfg.Servers, c.servers, c.env)
+	}
 }
 
 // Files that are there count more than variables, and are never written over.
@@ -143,6 +179,13 @@ func TestOtherCommands(t *testing.T) {
 		words, _, err = c.run()
 		require.NoError(t, err)
 		require.Equal(t, []string{"quoll", "serve", "-Dzookeeper.snapCount=5", "-Xmx1g", c.path("conf/zoo.cfg")}, words)
+
+		c = newContainer(t, shell, "ZOO_LOG_DIR=/logs")
+		_, _, err = c.run("sh", "-c", "test -f conf/zoo.cfg && zkServer.sh start-foreground")
+		require.NoError(t, err)
+		words, _, err = c.run()
+		require.NoError(t, err)
+		require.Contains(t, words, "-Dzookeeper.log.dir=/logs")
 	})
 }
 
@@ -152,6 +195,7 @@ func TestNotWritable(t *testing.T) {
 		for _, dir := range []string{"conf", "data"} {
 			c := newContainer(t, shell)
 			require.NoError(t, os.RemoveAll(c.path(dir)))
+			c.write(dir, "not a directory")
 			words, said, err := c.run()
 			require.Error(t, err)
 			require.Empty(t, words)

@@ -20,16 +20,19 @@ type AccessFlags struct {
 }
 
 // FromEnvironment fills in the credentials that no flag has set.
-func (f *AccessFlags) FromEnvironment() error {
+func (f *AccessFlags) FromEnvironment() (err error) {
 	f.TLSFlags.FromEnvironment()
 	if len(f.Auth) > 0 {
 		return nil
 	}
 	f.Auth = strings.FieldsFunc(os.Getenv("QUOLL_AUTH"), func(r rune) bool { return r == '\n' || r == '\r' })
-	if _, err := f.Identities(); err != nil { // its message may quote a password
+	if _, err = f.Identities(); err != nil { // its message may quote a password
 		return errors.New("QUOLL_AUTH: expected one SCHEME:AUTH per line, such as digest:user:password, and at most one for SASL")
 	}
-	return nil
+	if len(f.Auth) == 0 {
+		f.Auth, err = f.JVM.auth()
+	}
+	return err
 }
 
 // Identities returns the client options for --auth. It reads no files.

@@ -17,11 +17,13 @@ type TLSFlags struct {
 	TLSCert string `name:"tls-cert" placeholder:"FILE" help:"Use TLS and present this client certificate: a PEM file that includes the private key, unless --tls-key is given."`
 	TLSKey  string `name:"tls-key" placeholder:"FILE" help:"Private key for --tls-cert."`
 	Client  string `name:"client-configuration" placeholder:"FILE" help:"ZooKeeper client properties file with zookeeper.client.secure and zookeeper.ssl.* settings."`
+
+	JVM JVMFlags `hidden:"" name:"jvm-flags" env:"QUOLL_JVM_FLAGS"`
 }
 
 // FromEnvironment reads the TLS settings from the environment, unless a flag has set any of them.
 func (f *TLSFlags) FromEnvironment() {
-	if *f == (TLSFlags{}) {
+	if *f == (TLSFlags{JVM: f.JVM}) {
 		f.TLSCA, f.TLSCert, f.TLSKey = os.Getenv("QUOLL_TLS_CA"), os.Getenv("QUOLL_TLS_CERT"), os.Getenv("QUOLL_TLS_KEY")
 		f.Client = os.Getenv("QUOLL_CLIENT_CONFIGURATION")
 	}
@@ -38,6 +40,11 @@ func (f *TLSFlags) Credentials() (*secure.Credentials, error) {
 		}
 		if s, use, err = secure.ParseClientFile(text); err != nil {
 			return nil, fmt.Errorf("--client-configuration %s: %w", f.Client, err)
+		}
+	} else if text := f.JVM.clientFile(); text != nil {
+		var err error
+		if s, use, err = secure.ParseClientFile(text); err != nil {
+			return nil, fmt.Errorf("the -D flags in CLIENT_JVMFLAGS and JVMFLAGS: %w", err)
 		}
 	}
 	if f.TLSKey != "" && f.TLSCert == "" {
@@ -57,11 +64,11 @@ func (f *TLSFlags) Credentials() (*secure.Credentials, error) {
 }
 
 // Named rewrites a TLS error to name the flags instead of the equivalent properties, unless the
-// settings came from a properties file.
+// settings came from properties.
 func (f *TLSFlags) Named(err error) error {
 	_, files := errors.AsType[*secure.Error](err)
 	_, handshake := errors.AsType[*secure.HandshakeError](err)
-	if f.Client != "" || !files && !handshake {
+	if f.Client != "" || f.JVM.clientFile() != nil || !files && !handshake {
 		return err
 	}
 	flags := strings.NewReplacer("ssl.trustStore.location", "--tls-ca", "ssl.keyStore.location", "--tls-cert", "ssl.keyStore.keyLocation", "--tls-key")

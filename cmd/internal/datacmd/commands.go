@@ -8,5 +8,6 @@ type Commands struct {
 	Import  importCmd  `cmd:"" help:"Import a ZooKeeper data directory or snapshot."`
 	Inspect inspectCmd `cmd:"" help:"Show the contents of a data directory, archive, log segment, snapshot or backup."`
 	Fsck    fsckCmd    `cmd:"" help:"Check whether a server can start from a data directory, and repair it."`
+	Purge   purgeCmd   `cmd:"" help:"Remove old snapshots and log segments, if the server is configured not to."`
 	Recover recoverCmd `cmd:"" help:"Start a new ensemble from the remaining data after a quorum is lost for good. Can lose writes."`
 }

@@ -38,6 +38,9 @@ quoll inspect /var/lib/quoll --path /app`
 }
 
 // Examples implements cli.Command.
+func (*purgeCmd) Examples() string { return `quoll purge --keep 5 /etc/quoll/zoo.cfg` }
+
+// Examples implements cli.Command.
 func (*fsckCmd) Examples() string {
 	return `quoll fsck /etc/quoll/zoo.cfg
 # Apply the proposed repair. Stop the server first.

@@ -8,4 +8,5 @@ type Commands struct {
 	Top        topCmd        `cmd:"" help:"Show the busiest clients, subtrees, operations and watches."`
 	Member     memberCmd     `cmd:"" help:"List, add, remove, promote or demote members of a running ensemble."`
 	FourLetter fourLetterCmd `cmd:"" name:"4lw" help:"Send a four-letter word, such as srvr, to a server."`
+	ZKServer   zkServerCmd   `cmd:"" name:"zkserver" hidden:"" help:"Print what zkServer.sh needs to know about a server."`
 }

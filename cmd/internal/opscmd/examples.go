@@ -6,7 +6,8 @@ func (*statusCmd) Examples() string { return `quoll status zoo1:2181` }
 // Examples implements cli.Command.
 func (*healthCmd) Examples() string {
 	return `# Print the mode of the local server, as a readiness probe.
-quoll health`
+quoll health
+quoll health --config /etc/quoll/zoo.cfg`
 }
 
 // Examples implements cli.Command.
@@ -34,3 +35,6 @@ quoll member remove 2 --auth digest:super:PASSWORD`
 
 // Examples implements cli.Command.
 func (*fourLetterCmd) Examples() string { return `quoll 4lw srvr zoo1:2181` }
+
+// Examples implements cli.Command.
+func (*zkServerCmd) Examples() string { return `quoll zkserver status /etc/quoll/zoo.cfg` }

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"time"
 
 	"quoll/cmd/internal/cli"
+	"quoll/secure"
 	"quoll/transport/client"
 	"quoll/transport/fourletter"
 )
@@ -18,6 +20,7 @@ type fourLetterCmd struct {
 	Word    string        `arg:"" help:"Word to send: ruok, srvr, stat, mntr, conf, cons, dump, envi, wchs, isro and others."`
 	Server  string        `arg:"" optional:"" default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"Server to query, as HOST:PORT."`
 	At      string        `name:"server" placeholder:"HOST:PORT" help:"Same as the argument."`
+	Config  string        `type:"path" placeholder:"ZOO.CFG" help:"Query the local server on the client port that this file sets. If that requires TLS, the server's own certificate is the default."`
 	cli.TLSFlags
 }
 
@@ -42,6 +45,9 @@ func (f *fourLetterCmd) Validate() error {
 	if len(f.Word) != 4 {
 		return fmt.Errorf("%q is not a four-letter word; try srvr, mntr or ruok", f.Word)
 	}
+	if f.Config != "" && (f.At != "" || f.Server != "127.0.0.1:2181") {
+		return errors.New("--config already names the server; omit its address")
+	}
 	_, err := f.server()
 	return err
 }
@@ -55,13 +61,26 @@ func (f *fourLetterCmd) Run(c *cli.Console) error {
 	return c.Printf("%s\n", answer)
 }
 
+// target returns the server to query and the credentials for it.
+func (f *fourLetterCmd) target() (server string, credentials *secure.Credentials, err error) {
+	if f.Config == "" {
+		if server, err = f.server(); err == nil {
+			credentials, err = f.Credentials()
+		}
+		return server, credentials, err
+	}
+	local, err := readLocal(f.Config, f.JVM)
+	if err != nil {
+		return "", nil, err
+	}
+	f.At = net.JoinHostPort(local.host, local.port)
+	credentials, err = local.credentials(&f.TLSFlags)
+	return f.At, credentials, err
+}
+
 // ask returns the server's reply.
 func (f *fourLetterCmd) ask(c *cli.Console) (string, error) {
-	server, err := f.server()
-	if err != nil {
-		return "", err
-	}
-	credentials, err := f.Credentials()
+	server, credentials, err := f.target()
 	if err != nil {
 		return "", err
 	}

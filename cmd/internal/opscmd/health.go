@@ -14,12 +14,13 @@ type healthCmd struct {
 	Timeout time.Duration `default:"5s" help:"Timeout for the query."`
 	Server  string        `arg:"" optional:"" default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"Server to query, as HOST:PORT."`
 	At      string        `name:"server" placeholder:"HOST:PORT" help:"Same as the argument."`
+	Config  string        `type:"path" placeholder:"ZOO.CFG" help:"Query the local server on the client port that this file sets. If that requires TLS, the server's own certificate is the default."`
 	cli.TLSFlags
 }
 
 // question is srvr, which every server answers regardless of its whitelist.
 func (h *healthCmd) question() *fourLetterCmd {
-	return &fourLetterCmd{Timeout: h.Timeout, Word: "srvr", Server: h.Server, At: h.At, TLSFlags: h.TLSFlags}
+	return &fourLetterCmd{Timeout: h.Timeout, Word: "srvr", Server: h.Server, At: h.At, Config: h.Config, TLSFlags: h.TLSFlags}
 }
 
 // Validate is called by the command line's parser.
@@ -27,14 +28,23 @@ func (h *healthCmd) Validate() error { return h.question().Validate() }
 
 // Run performs the command.
 func (h *healthCmd) Run(c *cli.Console) error {
-	question := h.question()
-	answer, err := question.ask(c)
+	mode, err := h.mode(c)
 	if err != nil {
 		return err
 	}
+	return c.Printf("%s\n", mode)
+}
+
+// mode returns the server's mode, or an error if it is not serving clients.
+func (h *healthCmd) mode(c *cli.Console) (string, error) {
+	question := h.question()
+	answer, err := question.ask(c)
+	if err != nil {
+		return "", err
+	}
 	if mode := fourletter.ReadSrvr(answer).Mode; mode != "" {
-		return c.Printf("%s\n", mode)
+		return mode, nil
 	}
 	server, _ := question.server()
-	return fmt.Errorf("%s is not serving clients: %s", server, strings.TrimSpace(answer))
+	return "", fmt.Errorf("%s is not serving clients: %s", server, strings.TrimSpace(answer))
 }

@@ -1,0 +1,222 @@
+package app
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/cmd/internal/clitest"
+)
+
+// host has the scripts of packaging/bin and the image's entry point on its PATH, and the test
+// binary as quoll.
+type host struct {
+	t    *testing.T
+	dir  string
+	port int
+	env  []string
+}
+
+func newHost(t *testing.T) *host {
+	if _, err := exec.LookPath("bash"); err != nil || testing.Short() {
+		t.Skip("needs bash, and starts many processes")
+	}
+	t.Parallel()
+	h := &host{t: t, dir: t.TempDir(), port: clitest.FreePort(t)}
+	self, err := os.Executable()
+	require.NoError(t, err)
+	require.NoError(t, os.Symlink(self, h.dir+"/quoll"))
+	for _, script := range []string{"bin/zkServer.sh", "bin/zkCli.sh", "bin/zkCleanup.sh", "docker/entrypoint"} {
+		target, aerr := filepath.Abs("../../../packaging/" + script)
+		require.NoError(t, aerr)
+		require.NoError(t, os.Symlink(target, filepath.Join(h.dir, filepath.Base(script))))
+	}
+	h.env = []string{clitest.AsCommand + "=1", "PATH=" + h.dir + ":" + os.Getenv("PATH"), "ZOO_CONF_DIR=" + h.dir, "ZOO_LOG_DIR=" + h.dir + "/logs"}
+	t.Cleanup(func() { h.run("zkServer.sh", "stop") })
+	return h
+}
+
+// configure writes zoo.cfg as a Windows editor would. PORT stands for the host's port.
+func (h *host) configure(lines string) {
+	text := "\ufeffdataDir = " + h.dir + "/data\ndataLogDir=" + h.dir + "/datalog\nforceSync=no\npreAllocSize=64\n" + lines + "\n"
+	text = strings.NewReplacer("PORT", strconv.Itoa(h.port), "\n", "\r\n").Replace(text)
+	require.NoError(h.t, os.WriteFile(h.dir+"/zoo.cfg", []byte(text), 0o644))
+}
+
+func (h *host) command(name string, args ...string) *exec.Cmd {
+	cmd := exec.Command(filepath.Join(h.dir, name), args...)
+	cmd.Env = h.env
+	return cmd
+}
+
+func (h *host) run(name string, args ...string) clitest.Result {
+	var errs strings.Builder
+	cmd := h.command(name, args...)
+	cmd.Stderr = &errs
+	out, _ := cmd.Output() // the exit code tells
+	return clitest.Result{Code: cmd.ProcessState.ExitCode(), Out: string(out), Err: errs.String()}
+}
+
+// expect runs a command line, checks its exit code, and returns its output.
+func (h *host) expect(code int, line string) string {
+	h.t.Helper()
+	words := strings.Fields(line)
+	r := h.run(words[0], words[1:]...)
+	require.Equal(h.t, code, r.Code, "%s: %+v", line, r)
+	return r.Out
+}
+
+// await repeats a command until it succeeds, and returns its output.
+func (h *host) await(name string, args ...string) string {
+	h.t.Helper()
+	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(50 * time.Millisecond) {
+		r := h.run(name, args...)
+		if r.Code == 0 {
+			return r.Out
+		}
+		require.True(h.t, time.Now().Before(end), "%s: %+v", name, r)
+	}
+}
+
+// background runs a server until the test ends.
+func (h *host) background(name string, args ...string) {
+	cmd := h.command(name, args...)
+	require.NoError(h.t, cmd.Start())
+	h.t.Cleanup(func() {
+		_ = cmd.Process.Kill() // it may have exited
+		_ = cmd.Wait()
+	})
+}
+
+const plaintext = "clientPort=PORT\nclientPortAddress=127.0.0.1\n"
+
+// The phrases and exit codes are ZooKeeper's.
+func TestZKServer(t *testing.T) {
+	h := newHost(t)
+	h.configure(plaintext + "audit.enable=true\nauditlog.file=audit/audit.log")
+	found := fmt.Sprintf("Client port found: %d. Client address: 127.0.0.1. Client SSL: false.\n", h.port)
+	pidFile := h.dir + "/data/zookeeper_server.pid"
+	require.Equal(t, found+"Error contacting service. It is probably not running.\n", h.expect(1, "zkServer.sh status"))
+	require.Equal(t, "Starting zookeeper ... STARTED\n", h.expect(0, "zkServer.sh start"))
+	require.Equal(t, found+"Mode: standalone\n", h.await("zkServer.sh", "status"))
+	require.FileExists(t, h.dir+"/logs/audit/audit.log")
+	pid := clitest.ReadFile(t, h.dir, "data/zookeeper_server.pid")
+	require.Equal(t, "Starting zookeeper ... already running as process "+pid+".\n", h.expect(1, "zkServer.sh start"))
+
+	zkCli := fmt.Sprintf("zkCli.sh -server 127.0.0.1:%d ", h.port)
+	h.expect(0, zkCli+"create /kept value")
+	require.Equal(t, "Stopping zookeeper ... STOPPED\nStarting zookeeper ... STARTED\n", h.expect(0, "zkServer.sh --config "+h.dir+" restart zoo.cfg"))
+	h.await("zkServer.sh", "status", h.dir+"/zoo.cfg")
+	require.Contains(t, h.expect(0, zkCli+"get /kept"), "\nvalue\n")
+	h.expect(1, zkCli+"get /missing")
+
+	// An invalid edit breaks neither the probes nor stop, but the next start.
+	h.configure(plaintext + "tickTime=soon")
+	h.await("zkServer.sh", "status")
+	require.Equal(t, "Stopping zookeeper ... STOPPED\n", h.expect(0, "zkServer.sh stop"))
+	require.NoFileExists(t, pidFile)
+
+	// A stale PID file may name an unrelated process, such as this one.
+	require.NoError(t, os.WriteFile(pidFile, []byte(strconv.Itoa(os.Getpid())), 0o644))
+	require.Contains(t, h.expect(0, "zkServer.sh stop"), "no zookeeper to stop")
+	r := h.run("zkServer.sh", "start")
+	require.Equal(t, "Starting zookeeper ... FAILED TO START\n", r.Out)
+	require.Equal(t, 1, r.Code)
+	require.Contains(t, r.Err, "tickTime")
+	h.expect(2, "zkServer.sh reload")
+}
+
+// With only a TLS port, the probes use the server's certificate. zkCli.sh takes its certificate and
+// password from the JVM flags.
+func TestScriptsWithTLSAndSASL(t *testing.T) {
+	h := newHost(t)
+	jaas := `Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_bob="secret"; };
+		Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="bob" password="secret"; };`
+	require.NoError(t, os.WriteFile(h.dir+"/jaas.conf", []byte(jaas), 0o600))
+	env := "JVMFLAGS='-Xmx1g -Djava.security.auth.login.config=" + h.dir + "/jaas.conf'\n"
+	require.NoError(t, os.WriteFile(h.dir+"/java.env", []byte(env), 0o600))
+	stores := regexp.MustCompile(`(?m)^ssl\.(key|trust)Store.*`).FindAllString(h.expect(0, "quoll certs "+h.dir+"/keys zoo1"), -1)
+	h.configure(strings.Join(stores, "\n") + "\nsecureClientPort=PORT\nsecureClientPortAddress=127.0.0.1\n" +
+		"authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider")
+	h.background("zkServer.sh", "start-foreground")
+	require.Contains(t, h.await("zkServer.sh", "status"), "Client SSL: true.\nMode: standalone\n")
+
+	settings := regexp.MustCompile(`(?m)^zookeeper\..*`).FindAllString(clitest.ReadFile(t, h.dir, "keys/client.properties"), -1)
+	h.env = append(h.env, "CLIENT_JVMFLAGS=-D"+strings.Join(settings, " -D"))
+	require.Contains(t, h.expect(0, fmt.Sprintf("zkCli.sh -server 127.0.0.1:%d whoami", h.port)), "sasl: bob")
+	require.Equal(t, "Stopping zookeeper ... STOPPED\n", h.expect(0, "zkServer.sh stop"))
+}
+
+// The image's health check finds a client port that is not 2181.
+func TestImageHealthCheck(t *testing.T) {
+	h := newHost(t)
+	var check []string
+	line := regexp.MustCompile(`HEALTHCHECK.*CMD (\[.*\])`).FindStringSubmatch(clitest.ReadFile(t, "../../../packaging/docker", "Dockerfile"))
+	require.NoError(t, json.Unmarshal([]byte(line[1]), &check))
+	h.env = append(h.env, "ZOO_DATA_DIR="+h.dir+"/data", "ZOO_DATA_LOG_DIR="+h.dir+"/datalog", "ZOO_ADMINSERVER_ENABLED=false",
+		fmt.Sprintf("ZOO_SERVERS=server.1=localhost:2888:3888;127.0.0.1:%d", h.port)) // standalone, so it binds only the last port
+	h.expect(1, strings.Join(check, " "))
+	h.background("entrypoint")
+	require.Equal(t, "standalone\n", h.await(check[0], check[1:]...))
+	require.Contains(t, h.expect(1, "zkServer.sh stop"), "FAILED TO STOP", "the script did not start this server")
+}
+
+// zkCleanup.sh purges a stopped server at once and a running one after its next snapshot. It keeps
+// everything if the data is corrupt.
+func TestZKCleanup(t *testing.T) {
+	h := newHost(t)
+	h.configure(plaintext + "autopurge.purgeInterval=0\nsnapCount=4")
+	files := func(pattern string) []string {
+		names, err := filepath.Glob(h.dir + "/data*/" + pattern)
+		require.NoError(t, err)
+		return names
+	}
+	shell := &clitest.Shell{T: t, Server: fmt.Sprintf("127.0.0.1:%d", h.port)}
+	start := func(line string) {
+		h.expect(0, "zkServer.sh start")
+		h.await("zkServer.sh", "status")
+		shell.Must(line)
+	}
+	writeUntil := func(done func() bool) {
+		for end := time.Now().Add(2 * time.Minute); !done(); {
+			require.True(t, time.Now().Before(end))
+			shell.Must("set /a " + strings.Repeat("x", 40_000))
+		}
+	}
+	h.expect(1, "zkCleanup.sh -n 3") // there is no data yet
+	start("create /a")
+	writeUntil(func() bool { return len(files("snapshot.*")) >= 8 })
+	oldest := files("snapshot.*")[0]
+	require.Contains(t, h.expect(0, "zkCleanup.sh -n 5"), "after its next snapshot")
+	writeUntil(func() bool { return files("snapshot.*")[0] != oldest })
+	require.Empty(t, files("purge"))
+	writeUntil(func() bool { return len(files("snapshot.*")) >= 8 })
+	shell.Must("set /a last")
+	h.expect(0, "zkServer.sh stop")
+
+	all, snapshots, segments := files("*"), files("snapshot.*"), files("log.*")
+	h.expect(1, "zkCleanup.sh -n 2")
+	h.expect(1, "zkCleanup.sh")
+	newest := snapshots[len(snapshots)-1]
+	intact := clitest.ReadFile(t, "", newest)
+	require.NoError(t, os.WriteFile(newest, []byte(intact[:len(intact)/2]), 0o644))
+	h.expect(1, "zkCleanup.sh -n 3")
+	require.Equal(t, all, files("*"))
+	require.NoError(t, os.WriteFile(newest, []byte(intact), 0o644))
+
+	require.Contains(t, h.expect(0, "zkCleanup.sh -n 3"), "Removing file: "+snapshots[0])
+	require.Equal(t, snapshots[len(snapshots)-3:], files("snapshot.*"))
+	require.NoFileExists(t, segments[0])
+	require.Empty(t, h.expect(0, "zkCleanup.sh "+h.dir+"/data -n 3"))
+	start("stat /a")
+	require.Equal(t, "last", strings.TrimSpace(shell.Must("get /a")))
+}

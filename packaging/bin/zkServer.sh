@@ -1,0 +1,114 @@
+#!/usr/bin/env bash
+# Stands in for ZooKeeper's zkServer.sh. Health checks and runbooks depend on its exit codes and on
+# the phrases that it prints to standard output, so those are ZooKeeper's.
+ZOOBINDIR=$(dirname "$(readlink -f "$0")")
+# shellcheck source=zkEnv.sh
+. "$ZOOBINDIR/zkEnv.sh" || exit 1
+
+case ${1:-} in
+start | start-foreground | stop | restart | status | print-cmd) ;;
+version) exec "$QUOLL" version ;;
+*)
+	echo "Usage: $0 [--config <conf-dir>] {start|start-foreground|stop|restart|status|version|print-cmd} [<zoo.cfg>]" >&2
+	exit 2
+	;;
+esac
+[ -z "${2:-}" ] || use_config "$2"
+echo "Using config: $ZOOCFG" >&2
+
+# query COMMAND... runs a command that needs the JVM flags to find and reach the server.
+query() { QUOLL_JVM_FLAGS="${CLIENT_JVMFLAGS:-} ${SERVER_JVMFLAGS:-} ${JVMFLAGS:-}" "$QUOLL" "$@"; }
+if [ "$1" = status ]; then
+	query zkserver status "$ZOOCFG"
+	exit
+fi
+
+data=$("$QUOLL" zkserver data-dir "$ZOOCFG") || exit 1
+: "${ZOOPIDFILE:=$data/zookeeper_server.pid}"
+if [ -z "${ZOO_LOG_DIR:-}" ]; then
+	ZOO_LOG_DIR=/var/log/quoll
+	[ -w $ZOO_LOG_DIR ] || ZOO_LOG_DIR=$data
+fi
+# shellcheck disable=SC2206 # the flags are split at spaces
+serve=("$QUOLL" serve "-Dzookeeper.log.dir=$ZOO_LOG_DIR" ${SERVER_JVMFLAGS:-} ${JVMFLAGS:-} "$ZOOCFG")
+
+# running succeeds if the PID file names a server, and sets pid. After a crash, another process may
+# have the same PID. The server may also be the ZooKeeper that Quoll is replacing.
+running() {
+	pid=$(cat "$ZOOPIDFILE" 2>/dev/null)
+	[[ $pid =~ ^[1-9][0-9]*$ ]] || return 1
+	{ tr '\0' ' ' <"/proc/$pid/cmdline" || ps -ww -o args= -p "$pid"; } 2>/dev/null |
+		grep -qE 'quoll serve |org\.apache\.zookeeper\.server\.'
+}
+
+# create FILE makes way for a new file. With noclobber, root then never writes through a symbolic
+# link that the directory's owner has planted.
+create() { mkdir -p "$(dirname "$1")" && rm -f "$1"; }
+set -o noclobber
+
+start() {
+	printf 'Starting zookeeper ... '
+	if running; then
+		echo "already running as process $pid."
+		return 1
+	fi
+	local out=$ZOO_LOG_DIR/zookeeper-${USER:-}-server-$HOSTNAME.out tries
+	if query 4lw srvr --config "$ZOOCFG" >/dev/null 2>&1; then
+		echo "already running, without $ZOOPIDFILE."
+		return 1
+	fi
+	create "$out" && create "$ZOOPIDFILE" || { echo "FAILED TO START" && return 1; }
+	nohup "${serve[@]}" >"$out" 2>&1 </dev/null &
+	pid=$!
+	if ! printf %s $pid >"$ZOOPIDFILE"; then
+		kill $pid
+		echo "FAILED TO WRITE PID"
+		return 1
+	fi
+	# Wait for the ports and the data, but not for a quorum. A large tree may take longer to load.
+	for ((tries = 0; tries < 100; tries++)); do
+		if ! kill -0 $pid 2>/dev/null; then
+			rm -f "$ZOOPIDFILE"
+			echo "FAILED TO START"
+			tail -n 20 "$out" >&2
+			return 1
+		fi
+		! grep -qs 'server started' "$out" || break
+		sleep 0.1
+	done
+	echo STARTED
+}
+
+stop() {
+	printf 'Stopping zookeeper ... '
+	if ! running; then
+		if query 4lw srvr --config "$ZOOCFG" >/dev/null 2>&1; then
+			echo "FAILED TO STOP"
+			echo "The server is running, but $ZOOPIDFILE does not name it. Stop it the way it was started, such as: systemctl stop quoll" >&2
+			return 1
+		fi
+		rm -f "$ZOOPIDFILE"
+		echo "no zookeeper to stop (could not find file $ZOOPIDFILE)"
+		return 0
+	fi
+	local end=$((SECONDS + 30))
+	kill "$pid" || end=0
+	while running; do
+		[ $SECONDS -lt $end ] || { echo "FAILED TO STOP" && return 1; }
+		sleep 0.1
+	done
+	rm -f "$ZOOPIDFILE"
+	echo STOPPED
+}
+
+case $1 in
+start) start ;;
+stop) stop ;;
+restart) stop && start ;;
+print-cmd) printf '%q ' "${serve[@]}" && echo ;;
+start-foreground)
+	# Record the PID if possible, for service files that pair this command with `stop`.
+	running || { create "$ZOOPIDFILE" && printf %s $$ >"$ZOOPIDFILE"; } 2>/dev/null
+	exec "${serve[@]}"
+	;;
+esac
