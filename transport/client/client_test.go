@@ -331,11 +331,14 @@ func TestProtocolViolations(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				a, b := &fakeServer{addr: "a", handle: answer}, &fakeServer{addr: "b"}
-				c := dial(t, newNetwork(t, a, b))
+				// Server a responds only once both requests are queued; a later one would go to b.
+				queued := make(chan struct{})
+				a := &fakeServer{addr: "a", handle: func(r request) []byte { <-queued; return answer(r) }}
+				c := dial(t, newNetwork(t, a, &fakeServer{addr: "b"}))
 				var errs []error
 				c.Do(wire.OpSync, nil, func(r client.Reply) { errs = append(errs, r.Err) })
 				c.Do(wire.OpSync, nil, func(r client.Reply) { errs = append(errs, r.Err) })
+				close(queued)
 				synctest.Wait()
 				require.Len(t, errs, 2)
 				require.ErrorIs(t, errs[1], client.ErrConnectionLoss)
