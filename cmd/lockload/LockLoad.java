@@ -1,9 +1,10 @@
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Scanner;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.framework.recipes.locks.InterProcessMutex;
@@ -11,7 +12,8 @@ import org.apache.curator.retry.RetryForever;
 
 /** The lock load for Curator's InterProcessMutex. main.go describes it. */
 public class LockLoad {
-    static final AtomicLong handoffs = new AtomicLong();
+    static final Semaphore running = new Semaphore(0, true); // guards handoffs
+    static long handoffs;
     static volatile boolean closing;
 
     public static void main(String[] args) throws Exception {
@@ -27,8 +29,12 @@ public class LockLoad {
         for (CuratorFramework client : clients) {
             new Thread(() -> contend(new InterProcessMutex(client, args[0]))).start();
         }
-        while (System.in.read() >= 0) {
-            System.out.println(handoffs.get());
+        for (Scanner in = new Scanner(System.in); in.hasNextLine(); handoffs = 0) {
+            long ms = Long.parseLong(in.nextLine());
+            running.release();
+            Thread.sleep(ms);
+            running.acquire();
+            System.out.println(handoffs);
         }
         closing = true;
         ExecutorService pool = Executors.newFixedThreadPool(200);
@@ -42,7 +48,9 @@ public class LockLoad {
         try {
             while (!closing) {
                 lock.acquire();
-                handoffs.incrementAndGet();
+                running.acquire();
+                handoffs++;
+                running.release();
                 lock.release();
             }
         } catch (Exception e) {

@@ -3,13 +3,13 @@
 //	lockload quoll|go-zookeeper PATH CONTENDERS SERVERS
 //
 // Each contender has its own session, on the servers in turn, and acquires and releases the lock
-// at PATH without pause. For each line on standard input, the program prints the number of
-// acquisitions so far. At the end of the input it closes its sessions, which would otherwise
-// expire during the next run. LockLoad.java does the same with Curator.
+// at PATH. Each line on standard input is a number of milliseconds: the contenders run for that
+// long, and the program prints how often the lock changed hands. In between, the holder keeps the
+// lock, so that the queue stays full while another library takes its turn. At the end of the input
+// the program closes its sessions. LockLoad.java does the same with Curator.
 package main
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"log"
@@ -30,7 +30,7 @@ const sessionTimeout = 30 * time.Second
 
 // contender is a session.
 type contender struct {
-	cycle func() error // acquires and releases the lock
+	cycle func(hold func()) error // acquires the lock, calls hold and releases it
 	close func()
 }
 
@@ -43,11 +43,12 @@ var libraries = map[string]func(server, path string) (*contender, error){
 			return nil, err
 		}
 		mutex := recipe.NewMutex(c, path)
-		cycle := func() error {
+		cycle := func(hold func()) error {
 			lease, err := mutex.Lock(ctx)
 			if err != nil {
 				return err
 			}
+			hold()
 			return lease.Release(ctx)
 		}
 		return &contender{cycle, func() { _ = c.Close(ctx) }}, nil
@@ -58,10 +59,11 @@ var libraries = map[string]func(server, path string) (*contender, error){
 			_, _, err = c.Exists("/") // wait for the session
 		}
 		lock := zk.NewLock(c, path, zk.WorldACL(zk.PermAll))
-		cycle := func() error {
+		cycle := func(hold func()) error {
 			if err := lock.Lock(); err != nil {
 				return err
 			}
+			hold()
 			return lock.Unlock()
 		}
 		return &contender{cycle, c.Close}, err
@@ -82,19 +84,34 @@ func main() {
 			log.Fatal(err)
 		}
 	}
-	var handoffs atomic.Int64
-	var closing atomic.Bool
+	var (
+		paused   sync.Mutex // guards handoffs
+		handoffs int
+		closing  atomic.Bool
+	)
+	hold := func() {
+		paused.Lock()
+		defer paused.Unlock()
+		handoffs++
+	}
+	paused.Lock()
 	for _, c := range contenders {
 		go func() {
-			for ; !closing.Load(); handoffs.Add(1) {
-				if err := c.cycle(); err != nil && !closing.Load() {
+			for !closing.Load() {
+				if err := c.cycle(hold); err != nil && !closing.Load() {
 					log.Fatal(err)
 				}
 			}
 		}()
 	}
-	for in := bufio.NewScanner(os.Stdin); in.Scan(); {
-		fmt.Fprintln(os.Stdout, handoffs.Load())
+	for ms := 0; ; handoffs = 0 {
+		if _, err := fmt.Scanln(&ms); err != nil {
+			break
+		}
+		paused.Unlock()
+		time.Sleep(time.Duration(ms) * time.Millisecond)
+		paused.Lock()
+		fmt.Fprintln(os.Stdout, handoffs)
 	}
 	closing.Store(true)
 	var wg sync.WaitGroup

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -29,86 +31,120 @@ func (c *comparison) lockStages() (stages []stage) {
 	return stages
 }
 
+// lockTurn is how long one client runs before the next takes over. A lock's rate follows the latency
+// of the disk and of wake-ups, which drifts by more within seconds than the clients differ.
+const lockTurn = 100 * time.Millisecond
+
 // locks measures each client with n contenders on each ensemble.
 func (c *comparison) locks(n int) error {
 	row := "lock-" + strconv.Itoa(n)
 	for _, e := range c.ensembles {
-		var rates []float64
-		for _, name := range lockClients {
-			cost, err := c.lockRun(e, name, n)
-			if err != nil {
-				return fmt.Errorf("row %s: %s on %s: %w", row, name, e.system, err)
-			}
-			rates = append(rates, cost.handoffs/cost.seconds)
+		loads, err := c.runLockLoads(e, n)
+		if err != nil {
+			return fmt.Errorf("row %s on %s: %w", row, e.system, err)
+		}
+		for _, l := range loads {
 			text := fmt.Sprintf("%s on %s: %.0f/s, %.1f requests and %.2f wake-ups each",
-				name, e.system, cost.handoffs/cost.seconds, cost.requests/cost.handoffs, cost.wakeups/cost.handoffs)
+				l.name, e.system, l.rate(), l.requests/l.handoffs, l.wakeups/l.handoffs)
 			c.progress("%s, %s", row, text)
 			c.result.Note(row+"-share", "%s", text)
-			if n == 1000 && len(rates) == 1 {
-				c.result.Set("lock-wakeups", e.system, cost.wakeups/cost.handoffs)
-			}
 		}
-		c.result.Set(row, e.system, rates[0])
-		c.result.Set(row+"-share", e.system, 100*rates[0]/max(rates[1], rates[2]))
+		ours := loads[0]
+		c.result.Set(row, e.system, ours.rate())
+		c.result.Set(row+"-share", e.system, 100*ours.rate()/max(loads[1].rate(), loads[2].rate()))
+		if n == 1000 {
+			c.result.Set("lock-wakeups", e.system, ours.wakeups/ours.handoffs)
+		}
 	}
 	return nil
 }
 
-// lockCounts are totals at a moment, or their growth during a run.
+// lockCounts are totals over the turns of one client.
 type lockCounts struct{ seconds, handoffs, requests, wakeups float64 }
 
-// lockRun runs one load generator; cmd/lockload describes their interface.
-func (c *comparison) lockRun(e *ensemble, name string, n int) (growth lockCounts, err error) {
-	cmd := exec.CommandContext(c.ctx, filepath.Join(c.LockLoad, "lockload"), name)
-	if name == "Curator" {
-		cmd = exec.CommandContext(c.ctx, "java", "-cp", c.LockLoad+":"+filepath.Join(c.LockLoad, "*"), "LockLoad")
-	}
-	cmd.Args = append(cmd.Args, "/"+name, strconv.Itoa(n), strings.Join(e.Servers(), ","))
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	in, err1 := cmd.StdinPipe()
-	out, err2 := cmd.StdoutPipe()
-	c.awaitQuiet()
-	if err = errors.Join(err1, err2, cmd.Start()); err != nil {
-		return growth, err
-	}
-	count := func(after time.Duration) (now lockCounts) {
-		if err == nil {
-			err = pause(c.ctx, after)
-		}
-		if err == nil {
-			now, err = c.countLocks(e, in, out)
-		}
-		return now
-	}
-	// The warm-up begins once the initial rush of contenders has been served.
-	for giveUp := time.Now().Add(time.Minute); err == nil && time.Now().Before(giveUp); {
-		if count(100*time.Millisecond).handoffs >= 100 {
-			break
-		}
-	}
-	first, last := count(c.Warmup), count(c.Duration)
-	if err = errors.Join(err, in.Close(), cmd.Wait()); err != nil {
-		return growth, fmt.Errorf("%w; output: %s", err, &stderr)
-	}
-	if last.handoffs == first.handoffs {
-		return growth, errors.New("the lock never changed hands")
-	}
-	return lockCounts{
-		last.seconds - first.seconds, last.handoffs - first.handoffs, last.requests - first.requests, last.wakeups - first.wakeups,
-	}, nil
+func (n *lockCounts) rate() float64 { return n.handoffs / n.seconds }
+
+// lockLoad is a running load generator; cmd/lockload describes their interface.
+type lockLoad struct {
+	lockCounts
+	name   string
+	cmd    *exec.Cmd
+	in     io.WriteCloser
+	out    io.Reader
+	stderr bytes.Buffer
 }
 
-// countLocks asks the load generator for its handoffs, and the servers for the requests that they
-// have received and the watch events that they have sent.
-func (c *comparison) countLocks(e *ensemble, in io.Writer, out io.Reader) (now lockCounts, err error) {
-	if _, err = in.Write([]byte{'\n'}); err != nil {
-		return now, err
+// runLockLoads starts a load generator for each client, lets them take turns, and stops them.
+func (c *comparison) runLockLoads(e *ensemble, n int) (loads []*lockLoad, err error) {
+	defer func() {
+		for _, l := range loads {
+			if failure := errors.Join(l.in.Close(), l.cmd.Wait()); failure != nil {
+				err = errors.Join(err, fmt.Errorf("%s: %w; output: %s", l.name, failure, &l.stderr))
+			}
+		}
+	}()
+	c.awaitQuiet()
+	for _, name := range lockClients {
+		var l *lockLoad
+		if l, err = c.startLockLoad(e, name, n); err != nil {
+			return loads, err
+		}
+		loads = append(loads, l)
+		// The warm-up begins once the initial rush of contenders has been served.
+		for giveUp := time.Now().Add(time.Minute); l.handoffs < 100 && time.Now().Before(giveUp); {
+			if err = c.takeTurn(e, l); err != nil {
+				return loads, err
+			}
+		}
 	}
-	if _, err = fmt.Fscanln(out, &now.handoffs); err != nil {
-		return now, err
+	for _, phase := range []time.Duration{c.Warmup, c.Duration} {
+		for _, l := range loads {
+			l.lockCounts = lockCounts{}
+		}
+		for round := 0; time.Duration(round)*lockTurn < phase; round++ {
+			for _, i := range rand.Perm(len(loads)) {
+				if err = c.takeTurn(e, loads[i]); err != nil {
+					return loads, err
+				}
+			}
+		}
 	}
-	now.seconds = time.Since(c.result.Started).Seconds()
+	if i := slices.IndexFunc(loads, func(l *lockLoad) bool { return l.handoffs == 0 }); i >= 0 {
+		err = fmt.Errorf("%s: the lock never changed hands", loads[i].name)
+	}
+	return loads, err
+}
+
+func (c *comparison) startLockLoad(e *ensemble, name string, n int) (*lockLoad, error) {
+	l := &lockLoad{name: name, cmd: exec.CommandContext(c.ctx, filepath.Join(c.LockLoad, "lockload"), name)}
+	if name == "Curator" {
+		l.cmd = exec.CommandContext(c.ctx, "java", "-cp", c.LockLoad+":"+filepath.Join(c.LockLoad, "*"), "LockLoad")
+	}
+	l.cmd.Args = append(l.cmd.Args, "/"+name, strconv.Itoa(n), strings.Join(e.Servers(), ","))
+	l.cmd.Stderr = &l.stderr
+	var err1, err2 error
+	l.in, err1 = l.cmd.StdinPipe()
+	l.out, err2 = l.cmd.StdoutPipe()
+	return l, errors.Join(err1, err2, l.cmd.Start())
+}
+
+// takeTurn runs l for one turn and adds it to its totals.
+func (c *comparison) takeTurn(e *ensemble, l *lockLoad) error {
+	before, err1 := c.serverLockCounts(e)
+	begin, handoffs := time.Now(), 0.0
+	_, err2 := fmt.Fprintln(l.in, lockTurn.Milliseconds())
+	_, err3 := fmt.Fscanln(l.out, &handoffs)
+	l.seconds += time.Since(begin).Seconds()
+	after, err4 := c.serverLockCounts(e)
+	l.handoffs += handoffs
+	l.requests += after.requests - before.requests
+	l.wakeups += after.wakeups - before.wakeups
+	return errors.Join(err1, err2, err3, err4)
+}
+
+// serverLockCounts returns how many requests the servers have received and how many watch events
+// they have sent.
+func (c *comparison) serverLockCounts(e *ensemble) (now lockCounts, err error) {
 	for i := range e.Size() {
 		text, err := e.Ask(c.ctx, i, "mntr")
 		if err != nil {
