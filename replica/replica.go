@@ -129,6 +129,7 @@ type Replica struct {
 
 	wish      *wish    // the configured server list
 	wishSince zab.Zxid // the membership that its voters should replace; 0 if not yet known
+	wasMember bool     // it has served as a member since it started
 	editSince zab.Zxid // the same for its addresses and observers
 
 	awaitsFirst bool // the list was read before bootstrap; the first membership is not applied yet
@@ -218,6 +219,7 @@ func (p *Replica) Tick(out *Actions) {
 	}
 	if p.serving {
 		p.expireLocally()
+		p.followIfRemoved()
 	}
 	p.forgetResumptions()
 	p.advance(out)

@@ -86,12 +86,24 @@ func TestClientChangesTheEnsemble(t *testing.T) {
 	})
 }
 
-// Servers on different machines may all have the same loopback client address.
-func TestLoopbackClientAddressesMayRepeat(t *testing.T) {
-	inEnsemble(t, 2, 0, knowsUpTo, func(e *ensemble) {
+// Kubernetes operators start a new server as an observer, remove it, and add it as a voter. Their
+// servers may all have the same loopback client address.
+func TestRemovedObserverCanBecomeAVoter(t *testing.T) {
+	inEnsemble(t, 1, 1, knowsUpTo, func(e *ensemble) {
 		c := e.dial(client.Options{}, 0)
-		_, _, err := c.Reconfig(e.ctx, joining("server.3=s3:2888:3888:observer;127.0.0.1:2181", "server.4=s4:2888:3888:observer;127.0.0.1:2181"))
+		_, _, err := c.Reconfig(e.ctx, joining(line(1, "observer")))
 		require.NoError(t, err)
+		_, _, err = c.Reconfig(e.ctx, joining(line(1, "participant")))
+		require.ErrorIs(t, err, wire.NewConfigNoQuorum, "an observer cannot acknowledge its promotion")
+		time.Sleep(time.Second) // virtual
+		_, _, err = c.Reconfig(e.ctx, leaving("2"))
+		require.NoError(t, err)
+		time.Sleep(time.Second)
+		_, _, err = c.Reconfig(e.ctx, joining(line(1, "participant")))
+		require.NoError(t, err)
+		_, _, err = c.Reconfig(e.ctx, joining("server.3=s3:2888:3888:observer;127.0.0.1:2181", "server.4=s4:2888:3888:observer;127.0.0.1:2181"))
+		require.NoError(t, err)
+		e.converge()
 	})
 }
 

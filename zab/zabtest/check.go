@@ -115,6 +115,7 @@ type server struct {
 	durableStates  durableStates
 	barriers       map[uint64]zab.Zxid // highest zxid delivered anywhere when a barrier was asked
 	upToDateIn     uint64              // incarnation in which UPTODATE came
+	removed        bool                // it has had a membership that omits it, so even an observer may follow
 	knownCommitted zab.Zxid            // highest committed zxid that its Peer had in broadcast
 	links          []*link
 	hasDeadLinks   bool // some of links are dead

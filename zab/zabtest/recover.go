@@ -48,7 +48,7 @@ func (c *Checker) Recovered(s *Subject, st *zab.State) {
 	if sv.silent != st.Silent {
 		sv.silent, c.recount = st.Silent, true
 	}
-	sv.upToDateIn, sv.knownCommitted = 0, 0
+	sv.upToDateIn, sv.knownCommitted, sv.removed = 0, 0, false
 	sv.view = view{committed: st.Snapshot, delivered: st.Snapshot}
 	sv.checked, sv.comparedTo = -1, notCompared
 	sv.durableStates.reset(durableState{d.durable.current, d.durable.history.last.Zxid})

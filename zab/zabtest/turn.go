@@ -141,6 +141,7 @@ func (c *Checker) checkRole(s *server, was, now view) {
 	p := s.Peer
 	odd := now.incarnation%2 == 1
 	same := was.incarnation == now.incarnation
+	s.removed = s.removed || !p.Ensemble().IsMember(s.ID)
 	switch {
 	case now.incarnation < was.incarnation,
 		odd == (now.role == zab.Looking),
@@ -152,7 +153,7 @@ func (c *Checker) checkRole(s *server, was, now view) {
 		c.failf(s, "T6", "goes from %v/%v in epoch %d to %v/%v in epoch %d (incarnations %d, %d)", was.role, was.phase,
 			was.epoch, now.role, now.phase, now.epoch, was.incarnation, now.incarnation)
 	case now.role == zab.Leading && (!s.voter || c.Members == nil && !c.ensemble.Electable(s.ID) || p.Silent()),
-		now.role == zab.Following && (!s.voter || p.Silent()),
+		now.role == zab.Following && (!s.voter && !s.removed || p.Silent()),
 		now.role == zab.Observing && s.voter && !s.Observes && !s.silent && !was.silent && !same: // it may have got its vote back later in this turn
 		c.failf(s, "T6", "is %v, which is not allowed for this server", now.role)
 	case now.committed < was.committed, now.delivered < was.delivered:
