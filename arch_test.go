@@ -54,6 +54,7 @@ var layers = []layer{
 	{"internal/atomicfile", "log/vfs", false},
 	{"log", "internal/atomicfile log/vfs zab", false},
 	{"transport/backup", "zab", false},
+	{"internal/zkexport", "log/vfs transport/jute transport/wire tree zab zkdata", false},
 	{"internal/layout", "log log/vfs zab", false},
 	{"internal/source", "datadir internal/layout log log/vfs properties restore transport/wire tree zab zkdata", false},
 	{"datadir", "internal/atomicfile config internal/startup internal/layout log log/vfs membership transport/backup transport/jute transport/wire tree zab", false},
@@ -91,7 +92,7 @@ var layers = []layer{
 		"cmd/internal/recipecmd cmd/internal/znodecmd", false},
 	{"cmd/internal/cli", "kerberos log/vfs sasl secure transport transport/client transport/wire zab", false},
 	{"cmd/internal/clitest", ". cmd/internal/cli jepsen/cluster secure transport transport/backup transport/jute transport/wire zab", false},
-	{"cmd/internal/datacmd", "internal/storage internal/platform config internal/startup . cmd/internal/cli datadir internal/layout internal/source log log/vfs properties restore sasl secure transport/backup transport/client transport/wire tree zab zkdata", false},
+	{"cmd/internal/datacmd", "internal/storage internal/platform internal/zkexport config internal/startup . cmd/internal/cli datadir internal/layout internal/source log log/vfs properties restore sasl secure transport/backup transport/client transport/wire tree zab zkdata", false},
 	{"cmd/internal/opscmd", "internal/source secure cmd/internal/cli cmd/internal/doctor cmd/internal/top config transport/client transport/fourletter " +
 		"transport/wire", false},
 	{"cmd/internal/recipecmd", "client client/recipe cmd/internal/cli cmd/internal/supervise transport/client", false},

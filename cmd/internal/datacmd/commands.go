@@ -6,6 +6,7 @@ type Commands struct {
 	Archive archiveCmd `cmd:"" help:"Continuously archive a server's log for point-in-time recovery."`
 	Restore restoreCmd `cmd:"" help:"Restore a data directory from a backup, or a subtree to a running ensemble."`
 	Import  importCmd  `cmd:"" help:"Import a ZooKeeper data directory or snapshot."`
+	Export  exportCmd  `cmd:"" help:"Write a tree as a data directory from which ZooKeeper starts."`
 	Inspect inspectCmd `cmd:"" help:"Show the contents of a data directory, archive, log segment, snapshot or backup."`
 	Fsck    fsckCmd    `cmd:"" help:"Check whether a server can start from a data directory, and repair it."`
 	Purge   purgeCmd   `cmd:"" help:"Remove old snapshots and log segments, if the server is configured not to."`

@@ -31,6 +31,13 @@ quoll import /etc/zookeeper/zoo.cfg /etc/quoll/zoo.cfg`
 }
 
 // Examples implements cli.Command.
+func (*exportCmd) Examples() string {
+	return `quoll export --format zookeeper /var/lib/quoll /var/lib/zookeeper --zookeeper-version 3.9
+# ZooKeeper 3.4 has neither containers nor TTL znodes.
+quoll export --format zookeeper /backup/latest.gz /var/lib/zookeeper --zookeeper-version 3.4.14 --make-persistent`
+}
+
+// Examples implements cli.Command.
 func (*inspectCmd) Examples() string {
 	return `quoll inspect /var/lib/quoll
 # List the transactions that touched a subtree.

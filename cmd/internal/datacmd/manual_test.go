@@ -147,6 +147,9 @@ func TestManual(t *testing.T) {
 		"2026-01-31 12:00:00 UTC", at.Format("2006-01-02 15:04:05.000 MST"),
 	}
 
+	s.run("Export to ZooKeeper")
+	require.Equal(t, "good", must(t, "inspect", s.top+"/zookeeper", "--log-dir", s.top+"/zookeeper", "--path", "/app", "--data"))
+
 	s.shell().Must("delete /app")
 	require.Contains(t, s.run("Archive the log"), "run.000001")
 	require.True(t, strings.HasSuffix(s.run("Inspect data"), "\ngood"))
