@@ -79,9 +79,13 @@ check: A is leading
 check: C is lead
 check: not A is down
 check: not A is following
-check: not A has 1:1`, "\n", "\r\n")})
+check: not A has 1:1
+check: not A shws /x
+check: not Z has 1:1
+check: not A holds /lock`, "\n", "\r\n")})
 	require.NoError(t, err)
-	require.Equal(t, []string{"A is leading", "C is lead", "not A is following", "not A has 1:1"}, res.Lesson.Steps[0].Failed)
+	require.Equal(t, []string{"A is leading", "C is lead", "not A is following", "not A has 1:1", "not A shws /x", "not Z has 1:1"},
+		res.Lesson.Steps[0].Failed)
 }
 
 var mistakes = map[string]string{

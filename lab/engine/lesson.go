@@ -140,16 +140,32 @@ func (l *lesson) locate(f *film.Film) {
 		}
 		return len(f.Frames) - 1 // a violation has ended the run
 	}
+	// A misspelled claim matches no fact, so its negation would always hold.
+	known := map[string]bool{"has": true, "shows": true, "awaits": true, "holds": true, "sent": true}
 	for _, s := range l.Steps {
 		s.From, s.To = after(s.begin), after(s.end)
 		s.Facts = facts(f, s.From, s.To)
+		for _, fact := range s.Facts {
+			subject, verb := subjectAndVerb(fact)
+			known[subject], known[verb] = true, true
+		}
+	}
+	for _, s := range l.Steps {
 		for _, check := range s.Checks {
 			claim, negated := strings.CutPrefix(check, "not ")
-			if slices.ContainsFunc(s.Facts, func(fact string) bool { return strings.HasPrefix(fact+" ", claim+" ") }) == negated {
+			subject, verb := subjectAndVerb(claim)
+			holds := slices.ContainsFunc(s.Facts, func(fact string) bool { return strings.HasPrefix(fact+" ", claim+" ") })
+			if holds == negated || negated && subject != "violated" && (!known[subject] || !known[verb]) {
 				s.Failed = append(s.Failed, check)
 			}
 		}
 	}
+}
+
+func subjectAndVerb(claim string) (subject, verb string) {
+	subject, rest, _ := strings.Cut(claim, " ")
+	verb, _, _ = strings.Cut(rest, " ")
+	return subject, verb
 }
 
 // facts returns what is true in frame to, and what has happened since frame from.
