@@ -33,13 +33,60 @@ type relation struct {
 type profile struct {
 	relations []relation
 	seen      map[string]bool // files already read, which ends include cycles
+	final     map[string]bool // sections, subsections and relations marked with *, by key
+	pending   string          // a tag without a value, whose { may follow on the next line
+}
+
+// overridden replaces the name of a section or relation that an earlier one has made final.
+const overridden = "\n"
+
+func key(path ...string) string { return strings.Join(path, "\n") }
+
+func newProfile() *profile { return &profile{seen: map[string]bool{}, final: map[string]bool{}} }
+
+// enter returns the path of a section, subsection or relation inside open. If the tag has a *,
+// later ones of the same name are ignored, as in MIT Kerberos 1.22.
+func (p *profile) enter(open []string, tag string) []string {
+	name, _, final := strings.Cut(tag, "*")
+	path := append(slices.Clip(open), strings.TrimSpace(name))
+	if p.final[key(path...)] {
+		path[len(open)] = overridden
+	} else if final {
+		p.final[key(path...)] = true
+	}
+	return path
 }
 
 // loadConfig reads a krb5.conf.
 func loadConfig(path string) (*config.Config, error) {
-	p := profile{seen: map[string]bool{}}
+	p := newProfile()
 	if err := p.read(path); err != nil {
 		return nil, err
+	}
+	return p.config()
+}
+
+// loadConfigList reads a list of files and directories in the syntax of KRB5_CONFIG. As in MIT
+// Kerberos, those that are missing or unreadable are skipped unless all are.
+func loadConfigList(list string) (*config.Config, error) {
+	p, paths := newProfile(), strings.Split(list, string(filepath.ListSeparator))
+	var skipped []error
+	for _, path := range paths {
+		var err error
+		if info, _ := os.Stat(path); info != nil && info.IsDir() {
+			err = p.include("includedir", path)
+		} else {
+			err = p.read(path)
+		}
+		failed, ok := errors.AsType[*fs.PathError](err)
+		if ok && failed.Path == path && (errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)) {
+			skipped = append(skipped, err)
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	if len(skipped) == len(paths) {
+		return nil, errors.Join(skipped...)
 	}
 	return p.config()
 }
@@ -57,11 +104,11 @@ func (p *profile) read(path string) error {
 	if p.seen[path] {
 		return nil
 	}
-	p.seen[path] = true
 	f, err := os.Open(path)
 	if err != nil {
 		return err
 	}
+	p.seen[path] = true
 	raw, err := io.ReadAll(io.LimitReader(f, maxProfile+1))
 	if err = errors.Join(err, f.Close()); err != nil {
 		return err
@@ -98,34 +145,45 @@ func (p *profile) line(open []string, line string) ([]string, error) {
 	case line == "" || line[0] == '#' || line[0] == ';':
 		return open, nil
 	case line[0] == '[':
-		name, _, closed := strings.Cut(line[1:], "]")
+		name, rest, closed := strings.Cut(line[1:], "]")
 		if !closed {
 			return nil, errors.New("a ] is missing after the section name")
 		}
-		return []string{name}, nil
+		if strings.HasPrefix(rest, "*") {
+			name += "*"
+		}
+		return p.enter(nil, name), nil
 	case len(open) == 0 || !slices.Contains([]string{"libdefaults", "realms", "domain_realm"}, open[0]):
 		return open, nil
-	case line[0] == '{' && len(p.relations) > 0: // opens the subsection that the previous line names
-		return append(slices.Clip(open), p.relations[len(p.relations)-1].tag), nil
+	case line[0] == '{' && p.pending != "":
+		return p.enter(open, p.pending), nil
 	case line[0] == '}' && len(open) == 1:
 		return nil, errors.New("this } closes nothing: remove it")
 	case line[0] == '}':
+		if strings.HasPrefix(line, "}*") {
+			p.final[key(open...)] = true
+		}
 		return open[:len(open)-1], nil
 	}
 	tag, value, ok := strings.Cut(line, "=")
 	if !ok {
 		return nil, errors.New("expected NAME = VALUE")
 	}
-	tag, value = strings.TrimRight(tag, "* \t"), strings.TrimSpace(value)
+	p.pending, value = "", strings.TrimSpace(value)
 	if quoted, is := strings.CutPrefix(value, `"`); is {
 		value, _, _ = strings.Cut(quoted, `"`)
 	} else {
 		value = strings.TrimSpace(value[:strings.IndexAny(value+"#", "#;")])
-		if value == "{" {
-			return append(slices.Clip(open), tag), nil
+		switch value {
+		case "{":
+			return p.enter(open, tag), nil
+		case "":
+			p.pending, tag = tag, strings.ReplaceAll(tag, "*", "")
 		}
 	}
-	p.relations = append(p.relations, relation{open, tag, value})
+	if path := p.enter(open, tag); !slices.Contains(path, overridden) {
+		p.relations = append(p.relations, relation{open, path[len(open)], value})
+	}
 	return open, nil
 }
 

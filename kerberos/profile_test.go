@@ -11,15 +11,19 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// loadFiles writes the files, in which DIR stands for their directory, and loads krb5.conf.
-func loadFiles(t *testing.T, files map[string]string) (*config.Config, error) {
+// writeFiles writes the files, in which DIR stands for their directory, and returns it.
+func writeFiles(t *testing.T, files map[string]string) string {
 	dir := t.TempDir()
 	for name, text := range files {
 		path := filepath.Join(dir, name)
 		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
 		require.NoError(t, os.WriteFile(path, []byte(strings.ReplaceAll(text, "DIR", dir)), 0o600))
 	}
-	return loadConfig(filepath.Join(dir, "krb5.conf"))
+	return dir
+}
+
+func loadFiles(t *testing.T, files map[string]string) (*config.Config, error) {
+	return loadConfig(filepath.Join(writeFiles(t, files), "krb5.conf"))
 }
 
 const oddProfile = `text before the first section
@@ -69,6 +73,49 @@ func TestProfile(t *testing.T) {
 	require.Equal(t, "HERE", c.ResolveRealm("zoo1.example.com"))
 	require.Equal(t, 10*time.Hour, c.LibDefaults.TicketLifetime)
 	require.True(t, c.LibDefaults.Forwardable)
+}
+
+func TestFinalMarkers(t *testing.T) {
+	const later = "\n[realms]\nA = {\nkdc = later\n}\nB = {\nkdc = other\n}"
+	for first, want := range map[string]string{
+		"[realms]\nA = {\nkdc = a\n}":                            "a:88 later:88 other:88",
+		"[realms]*\nA = {\nkdc = a\n}\nA = {\nkdc = b\n}":        "a:88 b:88",
+		"[realms]\nA* = {\nkdc = a\nkdc = b\n}":                  "a:88 b:88 other:88",
+		"[realms]\nA* =\n{\nkdc = a\n}":                          "a:88 other:88",
+		"[realms]\nA = {\nkdc = a\n}*":                           "a:88 other:88",
+		"[realms]\nA = {\nkdc = a\nkdc* = b\nkdc = c\n}":         "a:88 b:88 other:88",
+		"[realms]\nA = {\nkdc = a\nx = {\n}*\n}\n[libdefaults]*": "a:88 later:88 other:88",
+	} {
+		dir := writeFiles(t, map[string]string{"first": first, "later": later, "both": first + later, "includes": "include DIR/first" + later})
+		for _, list := range []string{"first:later", "both", "includes"} {
+			c, err := loadConfigList(inDir(dir, list))
+			require.NoError(t, err)
+			var kdcs []string
+			for _, realm := range c.Realms {
+				kdcs = append(kdcs, realm.KDC...)
+			}
+			require.Equal(t, want, strings.Join(kdcs, " "), "%s: %s", list, first)
+		}
+	}
+}
+
+// inDir turns a list of names into a value of KRB5_CONFIG.
+func inDir(dir, list string) string {
+	return dir + "/" + strings.ReplaceAll(list, ":", string(filepath.ListSeparator)+dir+"/")
+}
+
+func TestConfigList(t *testing.T) {
+	const realm = "[libdefaults]\ndefault_realm = "
+	dir := writeFiles(t, map[string]string{"a": realm + "A", "d/b.conf": realm + "B", "d/a~": realm + "BACKUP", "broken": "[realms"})
+	for list, want := range map[string]string{"a": "A", "a:d": "A", "d:a": "B", "none:a:none": "A"} {
+		c, err := loadConfigList(inDir(dir, list))
+		require.NoError(t, err)
+		require.Equal(t, want, c.LibDefaults.DefaultRealm, list)
+	}
+	_, err := loadConfigList(inDir(dir, "none:none"))
+	require.ErrorIs(t, err, os.ErrNotExist)
+	_, err = loadConfigList(inDir(dir, "a:broken"))
+	require.ErrorContains(t, err, "broken:1")
 }
 
 func TestProfileErrors(t *testing.T) {

@@ -14,7 +14,7 @@ const service = "zookeeper/"
 
 // TicketFor returns a ticket for the server on host, using the credential cache that kinit wrote.
 // cache is a path with an optional FILE: prefix, and configuration is the krb5.conf that locates
-// the KDC.
+// the KDC, or a list as in KRB5_CONFIG.
 func TicketFor(host, cache, configuration string) (_ Ticket, err error) {
 	defer contain(&err, errors.New("the credential cache or the KDC's response is malformed: run kinit"))
 	cache = strings.TrimPrefix(cache, "FILE:")
@@ -22,7 +22,7 @@ func TicketFor(host, cache, configuration string) (_ Ticket, err error) {
 	if err != nil {
 		return Ticket{}, fmt.Errorf("cannot read a ticket from %s: run kinit with KRB5CCNAME=FILE:%s: %w", cache, cache, err)
 	}
-	settings, err := loadConfig(configuration)
+	settings, err := loadConfigList(configuration)
 	if err != nil {
 		return Ticket{}, fmt.Errorf("cannot read the Kerberos configuration: %w", err)
 	}

@@ -14,7 +14,7 @@ var environment = []struct{ name, help string }{
 	{"GOGC", "Garbage collection target of the Go runtime. If it is unset, Quoll tunes it to the size of the heap."},
 	{"GOMEMLIMIT", "Soft memory limit of the Go runtime. If it is unset, Quoll derives it from the container's memory limit."},
 	{"KRB5CCNAME", "Credential cache for --auth kerberos. Default: /tmp/krb5cc_UID."},
-	{"KRB5_CONFIG", "Kerberos configuration for --auth kerberos. Default: /etc/krb5.conf."},
+	{"KRB5_CONFIG", "Kerberos configuration for --auth kerberos: files or directories, separated by colons. Default: /etc/krb5.conf."},
 	{"NOTIFY_SOCKET", "Socket on which serve reports readiness and status to systemd."},
 	{"QUOLL_SERVER", "Default for the client flag --server."},
 	{"QUOLL_AUTH", "Default for the client flag --auth, one credential per line. Unlike a flag, it does not show in the process list."},
