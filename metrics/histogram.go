@@ -148,6 +148,25 @@ func (d *distribution) below(power int) (n int64) {
 	return n
 }
 
+// Interval reads a Histogram from a point in time, without resetting it for other readers. The zero
+// value covers everything. It is safe for concurrent use.
+type Interval struct{ start atomic.Pointer[distribution] }
+
+// Reset starts the interval now.
+func (i *Interval) Reset(h *Histogram) { i.start.Store(h.read()) }
+
+// Read returns the count, sum and extremes of the interval. The extremes are accurate to a bucket.
+func (i *Interval) Read(h *Histogram) Spread {
+	start := i.start.Load()
+	now := h.read()
+	d := now.since(start)
+	s := Spread{Count: d.count, Sum: now.sum, Least: d.least(), Most: min(d.quantile(1), now.most)}
+	if start != nil {
+		s.Sum -= start.sum
+	}
+	return s
+}
+
 // Sizes tracks the last, smallest and largest size. It is safe for concurrent use.
 type Sizes struct{ last, least, most atomic.Int64 }
 

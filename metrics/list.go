@@ -86,7 +86,7 @@ func (s *Set) counters() []counter {
 		{"watch_bytes", "Watch event bytes sent to clients.", &s.WatchBytes},
 		{"connection_request_count", "Requests to create or resume a session.", &s.ConnectRequests},
 		{"connection_revalidate_count", "Requests to resume an existing session.", &s.Revalidations},
-		{"connection_drop_count", "Client connections closed.", &s.Dropped},
+		{"connection_drop_count", "Connections that the client closed without closing its session.", &s.Dropped},
 		{"sessionless_connections_expired", "Connections closed because they sent no request.", &s.Silent},
 		{"stale_sessions_expired", "On the leader: expired sessions.", &s.Expired},
 		{"large_requests_rejected", "Requests rejected for exceeding jute.maxbuffer.", &s.LargeRequests},

@@ -52,7 +52,7 @@ func TestWhoIsAdmittedAsAPeer(t *testing.T) {
 		usage                []x509.ExtKeyUsage
 		verify               Choice
 	}{
-		"a member's host":               {names: "x member", host: "member"},
+		"a member's host":               {names: "x member", host: "member"}, // from any address: the name does not resolve
 		"common name beside an address": {names: "member 10.9.9.9", host: "member"},
 		"common name beside a name":     {names: "member other", host: "member", refusal: "not for"},
 		"source address":                {names: "x 127.0.0.1", host: "new"},

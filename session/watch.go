@@ -35,9 +35,10 @@ const (
 	Persistent                           // every event on the path itself
 	PersistentRecursive                  // the whole subtree, but never NodeChildrenChanged
 
-	standard  = Data | Child
-	dataTable = Data | Persistent | PersistentRecursive
-	allModes  = Data | Child | Persistent | PersistentRecursive
+	standard   = Data | Child
+	dataTable  = Data | Persistent | PersistentRecursive
+	childTable = Child | Persistent
+	allModes   = Data | Child | Persistent | PersistentRecursive
 )
 
 // WatcherType selects the watches for checkWatches and removeWatches. Its values are those on the
@@ -96,12 +97,18 @@ type watchedPath struct {
 	inData uint32 // watches that stand in the data table; of a free slot: the next free one
 }
 
-// watchingConn is a connection that watches something.
+// watchingConn is a connection that watches something, or has had a watch in the data table.
 type watchingConn struct {
 	id     ConnID
-	first  uint32 // of its watches, newest first; 0: the slot is free
-	inData uint32 // watches that stand in the data table; of a free slot: the next free one
+	first  uint32 // of its watches, newest first
+	inData uint32 // watches in the data table, plus hasWatched; of a free slot: the next free one
 }
+
+// hasWatched is set in inData by a connection's first watch in the data table. It keeps the slot
+// in use until RemoveConn.
+const hasWatched = 1 << 31
+
+func (c *watchingConn) count() int { return int(c.inData &^ hasWatched) }
 
 // watch is all watches of one connection on one path. It is in two linked lists, that of its path and
 // that of its connection, so that it can be removed from both without a search.
@@ -138,6 +145,7 @@ type Watches struct {
 	longest   int // bytes of the longest path that had one, since there was none
 
 	dataPaths, dataConns, dataWatches int // Totals
+	childWatches                      int // the size of the child table
 
 	matches []ConnID // scratch of Trigger
 }
@@ -200,14 +208,16 @@ func (w *Watches) RemoveConn(c ConnID) {
 	if conn == 0 {
 		return
 	}
+	w.conns.Edit(conn).inData |= hasWatched // so that the last watch does not free the slot
 	for id := w.conns.At(conn).first; id != 0; {
 		next := w.watches.At(id).nextOfConn
 		w.set(id, 0)
 		id = next
 	}
+	w.dropConn(conn)
 }
 
-// set changes the modes of a watch. A watch without modes is removed, and so are a path and a connection
+// set changes the modes of a watch. A watch without modes is removed, and so is a path
 // without watches.
 func (w *Watches) set(id uint32, after Mode) {
 	x := w.watches.Edit(id)
@@ -228,19 +238,20 @@ func (w *Watches) updateCounts(p *watchedPath, conn *watchingConn, before, after
 			w.longest = max(w.longest, int(p.size))
 		}
 	}
+	w.childWatches += present(after&childTable) - present(before&childTable)
 	switch d := present(after&dataTable) - present(before&dataTable); {
 	case d > 0:
 		w.dataWatches++
 		w.dataPaths += 1 - min(int(p.inData), 1)
-		w.dataConns += 1 - min(int(conn.inData), 1)
+		w.dataConns += 1 - min(conn.count(), 1)
 		p.inData++
-		conn.inData++
+		conn.inData = (conn.inData + 1) | hasWatched
 	case d < 0:
 		p.inData--
 		conn.inData--
 		w.dataWatches--
 		w.dataPaths -= 1 - min(int(p.inData), 1)
-		w.dataConns -= 1 - min(int(conn.inData), 1)
+		w.dataConns -= 1 - min(conn.count(), 1)
 	}
 }
 
@@ -316,16 +327,25 @@ func (w *Watches) addRecursiveWatchers(path []byte) {
 	}
 }
 
-// Totals returns the size of the data table as wchs shows it: the number of watching connections,
-// of watched paths, and of watches.
+// Totals returns the size of the data table: the number of watching connections, of
+// watched paths, and of watches.
 func (w *Watches) Totals() (conns, paths, watches int) {
 	return w.dataConns, w.dataPaths, w.dataWatches
+}
+
+// ChildTotal returns the number of watches in the child table.
+func (w *Watches) ChildTotal() int { return w.childWatches }
+
+// HasWatched reports whether c has had a watch in the data table, even one that has since fired.
+func (w *Watches) HasWatched(c ConnID) bool {
+	conn := w.findConn(c)
+	return conn != 0 && w.conns.At(conn).inData&hasWatched != 0
 }
 
 // Count returns the number of watches that one connection has in the data table.
 func (w *Watches) Count(c ConnID) int {
 	if conn := w.findConn(c); conn != 0 {
-		return int(w.conns.At(conn).inData)
+		return w.conns.At(conn).count()
 	}
 	return 0
 }

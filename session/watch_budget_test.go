@@ -72,7 +72,7 @@ func TestWatchesFreeTheirSlots(t *testing.T) {
 		}
 		require.Zero(t, w.byPair.Len()+w.byPath.Len()+w.byConn.Len())
 		require.Zero(t, w.text.Used())
-		require.Zero(t, w.recursive+w.dataPaths+w.dataConns+w.dataWatches)
+		require.Zero(t, w.recursive+w.dataPaths+w.dataConns+w.dataWatches+w.childWatches)
 	}
 	round()
 	paths, conns, watches := w.paths.Len(), w.conns.Len(), w.watches.Len()

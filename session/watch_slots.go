@@ -139,7 +139,7 @@ func (w *Watches) dropWatch(id uint32) {
 	if p.first == 0 {
 		w.dropPath(x.path)
 	}
-	if c.first == 0 {
+	if c.first == 0 && c.inData&hasWatched == 0 {
 		w.dropConn(x.conn())
 	}
 }

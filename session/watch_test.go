@@ -16,7 +16,10 @@ import (
 
 // watchModel keeps watches as ZooKeeper does, without any index: two tables of path, connection and mode, and
 // every event a walk over all of it.
-type watchModel struct{ data, child map[watchKey]bool }
+type watchModel struct {
+	data, child map[watchKey]bool
+	listed      map[session.ConnID]bool // in wchc
+}
 
 type watchKey struct {
 	path string
@@ -25,12 +28,12 @@ type watchKey struct {
 }
 
 func newWatchModel() *watchModel {
-	return &watchModel{data: map[watchKey]bool{}, child: map[watchKey]bool{}}
+	return &watchModel{data: map[watchKey]bool{}, child: map[watchKey]bool{}, listed: map[session.ConnID]bool{}}
 }
 
 func (m *watchModel) add(c session.ConnID, path string, mode session.Mode) {
 	if mode != session.Child {
-		m.data[watchKey{path, c, mode}] = true
+		m.data[watchKey{path, c, mode}], m.listed[c] = true, true
 	}
 	if mode == session.Child || mode == session.Persistent {
 		m.child[watchKey{path, c, mode}] = true
@@ -65,6 +68,7 @@ func (m *watchModel) remove(c session.ConnID, path string, t session.WatcherType
 }
 
 func (m *watchModel) removeConn(c session.ConnID) {
+	delete(m.listed, c)
 	drop := func(k watchKey, _ bool) bool { return k.conn == c }
 	maps.DeleteFunc(m.data, drop)
 	maps.DeleteFunc(m.child, drop)
@@ -173,6 +177,14 @@ func requireSameData(t require.TestingT, m *watchModel, w *session.Watches) {
 	conns, paths, watches := m.totals()
 	gotConns, gotPaths, gotWatches := w.Totals()
 	require.Equal(t, [3]int{conns, paths, watches}, [3]int{gotConns, gotPaths, gotWatches})
+	children := map[watchKey]bool{}
+	for k := range m.child {
+		children[watchKey{path: k.path, conn: k.conn}] = true
+	}
+	require.Len(t, children, w.ChildTotal())
+	for c := range session.ConnID(26) {
+		require.Equal(t, m.listed[c], w.HasWatched(c), "connection %d", c)
+	}
 	byPath, byConn := []watchKey(nil), []watchKey(nil)
 	for path, c := range w.ByPath() {
 		byPath = append(byPath, watchKey{path: path, conn: c})

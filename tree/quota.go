@@ -3,6 +3,8 @@ package tree
 import (
 	"bytes"
 	"iter"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -191,4 +193,28 @@ func (t *Tree) QuotaStats(path []byte) (text []byte, ok bool) {
 	}
 	text = strconv.AppendInt([]byte("count="), q.used.znodes, 10)
 	return strconv.AppendInt(append(text, ",bytes="...), q.used.bytes, 10), true
+}
+
+// QuotaUsage is the state of one quota. A limit is the hard one if that is set, else the soft one,
+// else -1.
+type QuotaUsage struct {
+	Path                    string
+	Znodes, Bytes           int64
+	ZnodesLimit, BytesLimit int64
+}
+
+// Quotas returns all quotas, sorted by path.
+func (t *Tree) Quotas() (all []QuotaUsage) {
+	limit := func(hard, soft int64) int64 {
+		if hard >= 0 {
+			return hard
+		}
+		return soft
+	}
+	for _, of := range slices.Sorted(maps.Keys(t.quotas)) {
+		if q := t.quotas[of]; !q.ended {
+			all = append(all, QuotaUsage{of, q.used.znodes, q.used.bytes, limit(q.hard.znodes, q.soft.znodes), limit(q.hard.bytes, q.soft.bytes)})
+		}
+	}
+	return all
 }

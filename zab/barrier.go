@@ -75,6 +75,14 @@ func (p *Peer) Confirm(id uint64) {
 	}
 }
 
+// PendingBarriers returns the number of barriers, of all servers, that are waiting on this leader.
+func (p *Peer) PendingBarriers() int {
+	if p.asLeader == nil {
+		return 0
+	}
+	return len(p.asLeader.rounds.waiting)
+}
+
 func (p *Peer) addWaiter(link LinkID, id uint64) {
 	c := &p.asLeader.rounds
 	c.waiting = append(c.waiting, waiter{round: c.last + 1, link: link, id: id, zxid: p.history.Last()})

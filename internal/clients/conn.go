@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -350,6 +351,9 @@ func (m *Manager) removeClient(c *conn, err error) {
 	if r := c.Refusal(); r != nil {
 		m.refusals.log(c.remote, c.Session, r)
 	}
+	if !c.Close && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
+		m.metrics.Dropped.Add(1)
+	}
 	c.unanswered()
 	open := c.Joining() || !c.Idle()
 	heard := c.Open() && c.active.Load() && !c.ReadOnly
@@ -360,7 +364,6 @@ func (m *Manager) removeClient(c *conn, err error) {
 	m.treeMu.RUnlock()
 	m.table.remove(c, heard)
 	m.audit.Disconnected(c.ID)
-	m.metrics.Dropped.Add(1)
 	c.close()
 	if open {
 		b := m.newBatch()

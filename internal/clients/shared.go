@@ -66,8 +66,14 @@ func (w *Watches) Trigger(e wire.EventType, path []byte, emit func(session.ConnI
 func (w *Watches) total() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	_, _, watches := w.table.Totals()
-	return watches
+	_, _, data := w.table.Totals()
+	return data + w.table.ChildTotal()
+}
+
+func (w *Watches) hasWatched(c session.ConnID) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.table.HasWatched(c)
 }
 
 func (w *Watches) count(c session.ConnID) int {

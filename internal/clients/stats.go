@@ -16,7 +16,9 @@ import (
 // stats holds the counters for all connections together. Any goroutine may update them.
 type stats struct {
 	received, sent, rejected, authFailed atomic.Int64
-	latency                              latency
+	latency                              latency // of the requests that go through the loop
+	reads                                metrics.Interval
+	pingsAtReset                         atomic.Int64
 }
 
 // latency summarizes the times from the arrival of a request to its response.
@@ -45,9 +47,18 @@ func (l *latency) reset() {
 
 // read returns the latencies in milliseconds.
 func (l *latency) read() admin.Latency {
-	ms := admin.Latency{Min: l.minUs.Load() / 1000, Max: l.maxUs.Load() / 1000}
-	if n := l.count.Load(); n > 0 {
-		ms.Avg = float64(l.sumUs.Load()) / float64(n) / 1000
+	us := l.spread()
+	return inMillis(&us)
+}
+
+func (l *latency) spread() metrics.Spread {
+	return metrics.Spread{Count: l.count.Load(), Sum: l.sumUs.Load(), Least: l.minUs.Load(), Most: l.maxUs.Load()}
+}
+
+func inMillis(us *metrics.Spread) admin.Latency {
+	ms := admin.Latency{Min: us.Least / 1000, Max: us.Most / 1000}
+	if us.Count > 0 {
+		ms.Avg = float64(us.Sum) / float64(us.Count) / 1000
 	}
 	return ms
 }
@@ -98,7 +109,9 @@ func (c *conn) answered(seq uint64, op wire.Op, r *tree.Result) {
 	c.stats.lastResponse = now
 	c.stats.lastLatency = max(0, now.Sub(came)) // the loop does not read the clock for every response
 	c.stats.latency.add(c.stats.lastLatency)
-	c.m.stats.latency.add(c.stats.lastLatency)
+	if op != wire.OpSync { // timed with the reads
+		c.m.stats.latency.add(c.stats.lastLatency)
+	}
 	if c.m.metrics.Slow.IsSlow(c.stats.lastLatency) {
 		c.slowAnswer(op, r, came, now)
 	}

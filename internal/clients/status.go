@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"time"
 
+	"quoll/metrics"
 	"quoll/session"
 	"quoll/transport/admin"
 	"quoll/transport/wire"
@@ -26,14 +27,31 @@ type Stats struct {
 func (m *Manager) Stats() Stats {
 	return Stats{
 		Connections: m.table.count(), Watches: m.watches.total(), Received: m.stats.received.Load(), Sent: m.stats.sent.Load(),
-		Rejected: m.stats.rejected.Load(), AuthFailed: m.stats.authFailed.Load(), Latency: m.stats.latency.read(), Memory: m.memory.Load(),
+		Rejected: m.stats.rejected.Load(), AuthFailed: m.stats.authFailed.Load(), Latency: m.latency(), Memory: m.memory.Load(),
 	}
 }
+
+// latency covers all requests, as in ZooKeeper. It is combined here from counters that exist anyway,
+// so that reads pay nothing for it. Pings are answered at once and count as zero.
+func (m *Manager) latency() admin.Latency {
+	all, reads := m.stats.latency.spread(), m.stats.reads.Read(&m.metrics.Reads)
+	for _, more := range []metrics.Spread{reads, {Count: m.pings() - m.stats.pingsAtReset.Load()}} {
+		if more.Count > 0 && (all.Count == 0 || more.Least < all.Least) {
+			all.Least = more.Least
+		}
+		all.Count, all.Sum, all.Most = all.Count+more.Count, all.Sum+more.Sum, max(all.Most, more.Most)
+	}
+	return inMillis(&all)
+}
+
+func (m *Manager) pings() int64 { return m.metrics.Ops[wire.OpPing].Load() }
 
 // Reset zeroes the packet and latency counters of the server or of every connection.
 func (m *Manager) Reset(what admin.ResetScope) {
 	if what == admin.ResetServer {
 		m.stats.latency.reset()
+		m.stats.reads.Reset(&m.metrics.Reads)
+		m.stats.pingsAtReset.Store(m.pings())
 		m.stats.received.Store(0)
 		m.stats.sent.Store(0)
 		return
@@ -61,6 +79,18 @@ func (m *Manager) Watches() []admin.Watch {
 		all = append(all, admin.Watch{Path: path, Session: uint64(sessions[id])})
 	}
 	return all
+}
+
+// Watchers lists the sessions that have set a data watch on their current connection.
+func (m *Manager) Watchers() (sessions []uint64) {
+	for _, c := range m.table.all() {
+		if m.watches.hasWatched(c.ID) {
+			c.mu.Lock()
+			sessions = append(sessions, uint64(c.Session))
+			c.mu.Unlock()
+		}
+	}
+	return sessions
 }
 
 // TopWatcher returns the client with the most watches, and their number.

@@ -55,7 +55,7 @@ func TestMostOfAll(t *testing.T) {
 		createAll("/a/0/b c", many)
 		time.Sleep(time.Minute)
 		require.Equal(t, []string{"/a/0/b c 10000"}, named("quoll_most_children"))
-		require.Contains(t, string(e.word(0, "mntr")), "\nzk_/a/0/b\\x20c_most_children\t10000\n")
+		require.Contains(t, string(e.word(0, "mntr")), "\nzk___x2Fa__x2F0__x2Fb__x5Cx20c_most_children\t10000\n")
 	})
 }
 

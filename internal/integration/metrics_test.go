@@ -20,6 +20,7 @@ import (
 	"quoll/metrics"
 	"quoll/transport/admin"
 	"quoll/transport/client"
+	"quoll/transport/fourletter"
 	"quoll/transport/wire"
 )
 
@@ -132,7 +133,7 @@ func TestMntrHasAllMetrics(t *testing.T) {
 		text := string(e.word(e.leader(), admin.Mntr))
 		for _, m := range e.servers[e.leader()].Metrics() {
 			for i := range m.Samples {
-				require.Regexp(t, `(?m)^zk_((avg|cnt)_)?`+regexp.QuoteMeta(m.PlainName(&m.Samples[i]))+`\t`, text)
+				require.Regexp(t, `(?m)^zk_((avg|cnt)_)?`+regexp.QuoteMeta(fourletter.EscapeName(m.PlainName(&m.Samples[i])))+`\t`, text)
 			}
 		}
 		for line := range strings.Lines(text) {
@@ -288,7 +289,9 @@ func TestEventsAreCountedOnce(t *testing.T) {
 			}
 			require.Equal(t, want, got)
 		}
-		counts(func() { e.session(i).does(1, wire.OpCloseSession, nil) }, numbers{"connection_request_count": 1, "connection_drop_count": 1, "looking_count": 0})
+		counts(func() { e.session(i).does(1, wire.OpCloseSession, nil) }, numbers{"connection_request_count": 1, "connection_drop_count": 0, "looking_count": 0})
+		counts(func() { e.asks(i, "srvr") }, numbers{"connection_drop_count": 0})
+		counts(func() { e.session(i).nc.Close() }, numbers{"connection_drop_count": 1})
 		leader := e.leader()
 		e.stop(3 - i - leader)
 		counts(func() { e.stop(leader) }, numbers{"looking_count": 1, "election_time_count": 0})

@@ -3,6 +3,7 @@ package ops
 import (
 	"cmp"
 	"context"
+	"strings"
 	"time"
 
 	"quoll/metrics"
@@ -41,12 +42,40 @@ func (s *Service) Metrics() []metrics.Metric {
 		metrics.NewGauge("quoll_epoch_txns", "Counter of the last transaction in the log within its epoch.", r.Logged.Counter()),
 		metrics.NewGauge("quoll_client_bytes", "Memory held by queued requests and unread responses.", s.clients.Stats().Memory),
 		metrics.NewGauge("quoll_last_snapshot_seconds", "When the last snapshot was written, in Unix seconds; 0 if none since startup.", written))
-	all = append(all, s.shared()...)
+	all = append(append(all, s.shared()...), s.quotaMetrics()...)
 	if refreshed := s.refreshed.Load(); refreshed != nil {
 		all = append(all, *refreshed...)
 	}
 	if r.State == zab.Leading && len(s.cfg.Servers) > 0 {
 		all = append(all, s.learnerMetrics(r)...)
+	}
+	return all
+}
+
+// quotaMetrics sums the quotas below each top-level znode. As in ZooKeeper, a missing limit adds -1.
+func (s *Service) quotaMetrics() []metrics.Metric {
+	var quotas []tree.QuotaUsage
+	s.loop.ReadTree(func(t *tree.Tree) { quotas = t.Quotas() })
+	all := []metrics.Metric{
+		metrics.NewLabelled("quota_count_usage_per_namespace", "Znodes under quotas, by top-level znode.", "key"),
+		metrics.NewLabelled("quota_bytes_usage_per_namespace", "Bytes of data under quotas, by top-level znode.", "key"),
+		metrics.NewLabelled("quota_count_limit_per_namespace", "Sum of the quotas' znode limits, by top-level znode.", "key"),
+		metrics.NewLabelled("quota_bytes_limit_per_namespace", "Sum of the quotas' byte limits, by top-level znode.", "key"),
+	}
+	index := map[string]int{}
+	for _, q := range quotas {
+		top, _, _ := strings.Cut(q.Path[1:], "/")
+		at, known := index[top]
+		if !known {
+			at = len(index)
+			index[top] = at
+		}
+		for i, n := range []int64{q.Znodes, q.Bytes, q.ZnodesLimit, q.BytesLimit} {
+			if !known {
+				all[i].Set(top, 0)
+			}
+			all[i].Samples[at].Value += float64(n)
+		}
 	}
 	return all
 }

@@ -39,6 +39,7 @@ type Role struct {
 	Logged      zab.Zxid // the last transaction in the log
 
 	Outstanding   int // requests in flight
+	PendingSyncs  int // on the leader
 	LocalSessions int
 }
 

@@ -102,16 +102,14 @@ func (s *Service) quorum(r *Role, st *admin.Status) {
 	}
 	sizes := &s.meter.proposals
 	st.Leader = &admin.LeaderStatus{
-		Learners: len(r.Learners), Uptime: time.Since(r.Since), PendingChange: r.Awaits,
+		Learners: len(r.Learners), Uptime: time.Since(r.Since), PendingChange: r.Awaits, PendingSyncs: r.PendingSyncs,
 		Proposals: admin.Sizes{Last: sizes.last.Load(), Min: sizes.least.Load(), Max: sizes.most.Load()},
 	}
 	for _, l := range r.Learners {
 		switch {
-		case !l.Synced:
-			st.Leader.PendingSyncs++
-		case l.Votes:
+		case l.Synced && l.Votes:
 			st.Leader.SyncedFollowers++
-		default:
+		case l.Synced:
 			st.Leader.SyncedObservers++
 			st.Quorum.SyncedObservers++
 		}
@@ -259,6 +257,9 @@ func (s *Service) Connections() []admin.Connection { return s.clients.Connection
 
 // Watches implements admin.Source.
 func (s *Service) Watches() []admin.Watch { return s.clients.Watches() }
+
+// Watchers implements admin.WatcherLister.
+func (s *Service) Watchers() []uint64 { return s.clients.Watchers() }
 
 // Reset implements admin.Source.
 func (s *Service) Reset(what admin.ResetScope) { s.clients.Reset(what) }

@@ -108,7 +108,7 @@ func (s *Server) publish() {
 	r := &ops.Role{
 		Serving: p.Serving(), Since: old.Since, State: z.Role(), Phase: z.Phase(), Sync: z.SyncMode(), Left: z.Left(),
 		Incarnation: z.Incarnation(), Leader: z.Leader(), Learners: z.Learners(), Members: *z.Membership(), Logged: z.LastLogged(),
-		Outstanding: p.Open(), LocalSessions: p.LocalSessions(), Awaits: p.Awaits(),
+		Outstanding: p.Open(), PendingSyncs: z.PendingBarriers(), LocalSessions: p.LocalSessions(), Awaits: p.Awaits(),
 	}
 	if !same {
 		s.logger.Info("role", "role", r.State.String(), "phase", r.Phase.String(), "epoch", z.Epoch(), "leader", z.Leader(),

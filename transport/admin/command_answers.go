@@ -198,19 +198,14 @@ func (q *query) votingView() (object, error) {
 }
 
 func (q *query) watchSummary() (object, error) {
-	watches := q.words.source.Watches()
-	paths, sessions := map[string]bool{}, map[uint64]bool{}
-	for _, w := range watches {
-		paths[w.Path], sessions[w.Session] = true, true
-	}
-	return object{"num_connections": len(sessions), "num_paths": len(paths), "num_total_watches": len(watches)}, nil
+	sessions, paths, watches := q.words.watchTotals()
+	return object{"num_connections": sessions, "num_paths": paths, "num_total_watches": watches}, nil
 }
 
 func (q *query) watchesBySession() (object, error) {
 	all := map[string][]string{}
-	for _, w := range q.words.source.Watches() {
-		id := strconv.FormatInt(int64(w.Session), 10)
-		all[id] = append(all[id], w.Path)
+	for session, paths := range q.words.watchesBySession() {
+		all[strconv.FormatInt(int64(session), 10)] = paths
 	}
 	return object{"session_id_to_watched_paths": all}, nil
 }

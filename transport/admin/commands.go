@@ -57,7 +57,7 @@ var commands = []command{
 	{name: "observer_connection_stat_reset", aliases: "orst", help: "Does nothing: observers have no such counters.", action: true, run: constant("", nil)},
 	{name: "observers", aliases: "obsr", help: "List the observers that this server feeds.", run: (*query).observers},
 	{name: "restore", aliases: "rest", help: "Restore the ensemble from a backup.", action: true, all: true, stream: (*Words).restore},
-	{name: "ruok", help: "Check that the process is responding.", always: true, run: constant("", nil)},
+	{name: "ruok", help: "Check that the server is serving clients.", run: constant("", nil)},
 	{name: "server_stats", aliases: "srvr", help: "Show server statistics.", disk: true, run: (*query).serverStats},
 	{name: "set_log_level", help: "Set the log level: ?level=debug, info, warn or error.", always: true, action: true, run: (*query).setLogLevel},
 	{name: "set_trace_mask", aliases: "stmk", help: "Set the trace mask, which has no effect.", always: true, action: true, run: (*query).setTraceMask},

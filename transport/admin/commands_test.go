@@ -212,3 +212,15 @@ func TestProbes(t *testing.T) {
 	h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/commands/ruok", nil))
 	require.Equal(t, http.StatusMethodNotAllowed, w.Code)
 }
+
+// Without a leader the command reports an error, while the four-letter word stays imok.
+func TestRuokWithoutLeader(t *testing.T) {
+	s := leader()
+	_, body := request(s, "10.0.0.7:4000", "http://zk:8080/commands/ruok")
+	require.JSONEq(t, `{"command": "ruok", "error": null}`, body)
+	s.status.Serving = false
+	code, body := request(s, "10.0.0.7:4000", "http://zk:8080/commands/ruok")
+	require.Equal(t, http.StatusOK, code)
+	require.JSONEq(t, `{"command": "ruok", "error": "This ZooKeeper instance is not currently serving requests"}`, body)
+	require.Equal(t, "imok", string(admin.NewWords(s, built, []string{"ruok"}).Answer(admin.Ruok, nil)))
+}

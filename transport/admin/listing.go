@@ -1,7 +1,7 @@
 package admin
 
 import (
-	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -46,19 +46,35 @@ func (a *answer) envi() {
 	}
 }
 
-func (a *answer) wchs() {
-	watches := a.words.source.Watches()
-	paths, sessions := map[string]struct{}{}, map[uint64]struct{}{}
-	for _, w := range watches {
-		paths[w.Path] = struct{}{}
-		sessions[w.Session] = struct{}{}
+// watchesBySession returns the paths that each session watches. As in ZooKeeper, a session stays
+// listed after its last watch has fired.
+func (w *Words) watchesBySession() map[uint64][]string {
+	all := map[uint64][]string{}
+	if l, ok := w.source.(WatcherLister); ok {
+		for _, session := range l.Watchers() {
+			all[session] = []string{}
+		}
 	}
-	a.int(int64(len(sessions)))
-	a.text(" connections watching ")
-	a.int(int64(len(paths)))
-	a.text(" paths\nTotal watches:")
-	a.int(int64(len(watches)))
-	a.text("\n")
+	for _, watch := range w.source.Watches() {
+		all[watch.Session] = append(all[watch.Session], watch.Path)
+	}
+	return all
+}
+
+func (w *Words) watchTotals() (sessions, paths, watches int) {
+	all, distinct := w.watchesBySession(), map[string]struct{}{}
+	for _, watched := range all {
+		watches += len(watched)
+		for _, path := range watched {
+			distinct[path] = struct{}{}
+		}
+	}
+	return len(all), len(distinct), watches
+}
+
+func (a *answer) wchs() {
+	sessions, paths, watches := a.words.watchTotals()
+	a.text(strconv.Itoa(sessions), " connections watching ", strconv.Itoa(paths), " paths\nTotal watches:", strconv.Itoa(watches), "\n")
 }
 
 // wchp lists the sessions of each path, wchc the paths of each session.
@@ -77,14 +93,13 @@ func (a *answer) wchp() {
 }
 
 func (a *answer) wchc() {
-	watches := a.words.source.Watches()
-	slices.SortStableFunc(watches, func(v, w Watch) int { return cmp.Compare(v.Session, w.Session) })
-	for i, w := range watches {
-		if i == 0 || w.Session != watches[i-1].Session {
-			a.hex(w.Session)
-			a.text("\n")
+	all := a.words.watchesBySession()
+	for _, session := range slices.Sorted(maps.Keys(all)) {
+		a.hex(session)
+		a.text("\n")
+		for _, path := range all[session] {
+			a.text("\t", path, "\n")
 		}
-		a.text("\t", w.Path, "\n")
 	}
 	a.text("\n")
 }

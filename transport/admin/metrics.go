@@ -6,9 +6,9 @@ import "quoll/metrics"
 // them.
 func (s *Status) Metrics() []metrics.Metric {
 	all := []metrics.Metric{
-		metrics.NewDecimal("avg_latency", "Average write latency, in ms.", s.Latency.Avg),
-		metrics.NewGauge("max_latency", "Maximum write latency, in ms.", s.Latency.Max),
-		metrics.NewGauge("min_latency", "Minimum write latency, in ms.", s.Latency.Min),
+		metrics.NewDecimal("avg_latency", "Average request latency, in ms.", s.Latency.Avg),
+		metrics.NewGauge("max_latency", "Maximum request latency, in ms.", s.Latency.Max),
+		metrics.NewGauge("min_latency", "Minimum request latency, in ms.", s.Latency.Min),
 		metrics.NewGauge("packets_received", "Requests received from clients.", s.Received),
 		metrics.NewGauge("packets_sent", "Responses and watch events sent to clients.", s.Sent),
 		metrics.NewGauge("num_alive_connections", "Open client connections.", s.Connections),
@@ -53,7 +53,7 @@ func (l *LeaderStatus) metrics() []metrics.Metric {
 		metrics.NewGauge("synced_followers", "Followers synchronized with the leader.", l.SyncedFollowers),
 		metrics.NewGauge("synced_non_voting_followers", "Non-voting followers.", l.SyncedNonVotingFollowers),
 		metrics.NewGauge("synced_observers", "Observers synchronized with the leader.", l.SyncedObservers),
-		metrics.NewGauge("pending_syncs", "Followers and observers that are still synchronizing.", l.PendingSyncs),
+		metrics.NewGauge("pending_syncs", "Sync requests that are waiting on the leader.", l.PendingSyncs),
 		metrics.NewGauge("leader_uptime", "Time since this server became the leader, in ms.", l.Uptime.Milliseconds()),
 		metrics.NewGauge("last_proposal_size", "Size of the last proposal, in bytes.", l.Proposals.Last),
 		metrics.NewGauge("max_proposal_size", "Size of the largest proposal, in bytes.", l.Proposals.Max),

@@ -1,10 +1,14 @@
 package admin
 
-import "quoll/metrics"
+import (
+	"quoll/metrics"
+	"quoll/transport/fourletter"
+)
 
 // mntr prints ZooKeeper's keys, without those of Netty and the JVM.
 func (a *answer) mntr() {
 	a.words.monitor(&a.status, func(name string, value any) {
+		name = fourletter.EscapeName(name)
 		switch v := value.(type) {
 		case int64:
 			a.pair("zk_"+name, "\t", v)

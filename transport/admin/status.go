@@ -34,6 +34,12 @@ type Measurer interface {
 	OpenFiles() (n, limit int64)
 }
 
+// WatcherLister is a Source that remembers sessions whose watches have all fired.
+type WatcherLister interface {
+	// Watchers lists the sessions that have set a data watch on their current connection.
+	Watchers() []uint64
+}
+
 // Member is a Source with the information that only HTTP commands and probes need.
 type Member interface {
 	// Ready returns nil if the server is serving clients, and the reason otherwise. If fresh is
@@ -160,7 +166,7 @@ type LeaderStatus struct {
 	SyncedFollowers          int
 	SyncedNonVotingFollowers int
 	SyncedObservers          int
-	PendingSyncs             int
+	PendingSyncs             int           // sync requests that are waiting
 	Uptime                   time.Duration // as a leader
 	Proposals                Sizes
 

@@ -81,7 +81,7 @@ func ReadMntr(answer string) Numbers {
 	for line := range strings.Lines(answer) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), "\t")
 		if n, ok := number(value); ok {
-			all[strings.TrimPrefix(name, "zk_")] = n
+			all[unescapeName(strings.TrimPrefix(name, "zk_"))] = n
 		}
 	}
 	return all

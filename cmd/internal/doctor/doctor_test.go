@@ -106,7 +106,7 @@ var illnesses = []struct {
 	}},
 	{"one server gets a snapshot", CutOff, func(s []Server) {
 		lost(&s[1], Idle, "")
-		set(&s[0], "synced_followers", 1, "pending_syncs", 1)
+		set(&s[0], "synced_followers", 1, "learners", 2)
 	}, []string{"s2: is not serving clients: the leader is syncing 1 server"}},
 	{"a server stands alone", Apart, func(s []Server) {
 		s[2].Mode, s[2].Zxid, s[2].Settings = "standalone", 1, map[string]string{}

@@ -101,7 +101,8 @@ func unavailable(servers []Server) (all []Finding) {
 // cutOff describes a server that is running but has not joined the serving quorum.
 func cutOff(s *Server, serving []Server, meaning string) Finding {
 	for i := range serving {
-		if n := serving[i].Numbers["pending_syncs"]; n > 0 {
+		leader := serving[i].Numbers
+		if n := leader["learners"] - leader["synced_followers"] - leader["synced_non_voting_followers"] - leader["synced_observers"]; n > 0 {
 			return Finding{
 				CutOff, s.Name, "is not serving clients: the leader is syncing " + plural(n, "server"), meaning,
 				"wait. If the sync never finishes, the network or a disk is too slow for initLimit: raise it in zoo.cfg on all servers.",
