@@ -37,15 +37,28 @@ type Import struct {
 
 // Position returns the zxid of the converted tree. It is higher than any that a client has seen, and
 // keeps the order of ZooKeeper's elections: current epoch first, then last zxid.
+//
+// Hosts whose current epoch has no txn yet can still differ, because some ZooKeeper releases enter an
+// epoch before its history is durable (ZOOKEEPER-4643). They get the last positions of the previous
+// epoch, ranked by the epoch of their last txn and the low bits of its counter.
 func (i *Import) Position() zab.Zxid {
-	return zab.Zxid(max(uint64(i.Last), uint64(i.CurrentEpoch)<<32)) + zab.MakeZxid(1, 1)
+	const rankBits, oldest = 24, 16
+	at := uint64(i.Last)
+	if i.CurrentEpoch > i.Last.Epoch() {
+		age := uint64(min(i.CurrentEpoch-i.Last.Epoch(), oldest))
+		at = uint64(i.CurrentEpoch)<<32 - age<<rankBits + at%(1<<rankBits)
+	}
+	return zab.Zxid(at) + zab.MakeZxid(1, 1)
 }
 
-// Seed returns the seed of the new history. One Quoll epoch covers the zxids of 256 ZooKeeper epochs.
+// Promise returns AcceptedEpoch as a Quoll epoch. One of those covers the zxids of 256 of ZooKeeper's.
+func (i *Import) Promise() zab.Epoch { return zab.Epoch(i.AcceptedEpoch>>8 + 1) }
+
+// Seed returns the seed of the new history.
 func (i *Import) Seed() Seed {
 	return Seed{
 		Token: lineage.Token([]byte("import"), []byte(i.Voters)), Position: i.Position(),
-		Epoch: max(zab.Epoch(i.AcceptedEpoch>>8+1), i.Position().Epoch()),
+		Epoch: max(i.Promise(), i.Position().Epoch()),
 	}
 }
 
@@ -98,7 +111,7 @@ func overtaken(o log.Options) (untouched bool, err error) {
 	now := then
 	_ = now.ReadEpochs(o.FS)
 	now.Last = lastOfZooKeeper(o.FS, now.SnapDir, now.LogDir)
-	if now.Position() <= then.Position() {
+	if now.Last <= then.Last && now.CurrentEpoch <= max(then.CurrentEpoch, then.Last.Epoch()) {
 		return false, nil
 	}
 	return endsAt(o, then.Position()), fmt.Errorf("%s was imported at ZooKeeper's txn %v in epoch %d, but the files in %s have since reached %v in epoch %d",

@@ -127,7 +127,7 @@ func TestImportOnEachHost(t *testing.T) {
 	late := zooKeeper(t)
 	require.NoError(t, os.WriteFile(filepath.Join(late, "version-2", "currentEpoch"), []byte("2"), 0o600))
 	winner := imported(t, synced, configs[0].DataDir)
-	require.Equal(t, "0x10100000001", winner.Zxid)
+	require.Equal(t, "0x100ff000007", winner.Zxid)
 	require.NotEqual(t, winner.Znodes, imported(t, zooKeeper(t), configs[1].DataDir).Znodes)
 	configs[2].DataDir = late // in place: ZooKeeper's files must not keep it from rejoining
 	imported(t, late, late)
