@@ -31,6 +31,7 @@ type layer struct {
 // line with the package that it is for, since a line without one is a fault.
 var layers = []layer{
 	{"internal/lineage", "", true},
+	{"internal/zkpass", "", true},
 	{"zab", "internal/lineage", true},
 	{"election", "internal/lineage zab", true},
 	{"membership", "zab", true},
@@ -38,10 +39,10 @@ var layers = []layer{
 	{"transport/wire", "transport/jute zab", true},
 	{"transport/wire/wiretest", "transport/wire zab", true},
 	{"tree/slab", "", true},
-	{"tree", "transport/jute transport/wire tree/slab zab", true},
-	{"zkdata", "transport/jute transport/wire tree/slab zab", false},
+	{"tree", "internal/zkpass transport/jute transport/wire tree/slab zab", true},
+	{"zkdata", "internal/zkpass transport/jute transport/wire tree/slab zab", false},
 	{"session", "transport/wire tree tree/slab zab", true},
-	{"replica", "election internal/lineage membership session transport/jute transport/wire tree zab", true},
+	{"replica", "election internal/zkpass internal/lineage membership session transport/jute transport/wire tree zab", true},
 
 	{"properties", "", true},
 	{"secure", "properties", false},
@@ -74,7 +75,8 @@ var layers = []layer{
 	{".", "config internal/server metrics replica transport/admin tree zab", false},
 	{"internal/auth", "config kerberos metrics replica sasl secure transport transport/admin zab", false},
 	{"internal/storage", "internal/atomicfile config internal/flow log log/vfs metrics replica tree zab", false},
-	{"internal/startup", "internal/atomicfile config internal/lineage log log/vfs membership tree zab zkdata", false},
+	{"internal/startup", "internal/atomicfile config internal/lineage log log/vfs membership properties tree zab zkdata", false},
+	{"internal/migrate", "datadir internal/source internal/startup internal/zkexport log log/vfs membership properties tree zab zkdata", false},
 	{"internal/members", "config internal/startup membership replica transport zab", false},
 	{"internal/integration", "", false},
 	{"internal/flow", "", false},
@@ -92,7 +94,7 @@ var layers = []layer{
 		"cmd/internal/recipecmd cmd/internal/znodecmd", false},
 	{"cmd/internal/cli", "kerberos log/vfs sasl secure transport transport/client transport/wire zab", false},
 	{"cmd/internal/clitest", ". cmd/internal/cli jepsen/cluster secure transport transport/backup transport/jute transport/wire zab", false},
-	{"cmd/internal/datacmd", "internal/storage internal/platform internal/zkexport config internal/startup . cmd/internal/cli datadir internal/layout internal/source log log/vfs properties restore sasl secure transport/backup transport/client transport/wire tree zab zkdata", false},
+	{"cmd/internal/datacmd", "internal/auth internal/migrate metrics internal/storage internal/platform internal/zkexport config internal/startup . cmd/internal/cli datadir internal/layout internal/source log log/vfs properties restore sasl secure transport/backup transport/client transport/wire tree zab zkdata", false},
 	{"cmd/internal/opscmd", "internal/source secure cmd/internal/cli cmd/internal/doctor cmd/internal/top config transport/client transport/fourletter " +
 		"transport/wire", false},
 	{"cmd/internal/recipecmd", "client client/recipe cmd/internal/cli cmd/internal/supervise transport/client", false},

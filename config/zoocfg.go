@@ -69,6 +69,22 @@ func ReadAsWritten(path string, defines []string) (Config, []Warning, error) {
 	})
 }
 
+// ReadAssumingID is like Read, but takes myid for the content of a myid file that does not exist. It
+// is for tools that check a configuration before its data directory has been created.
+func ReadAssumingID(path string, defines []string, myid string) (Config, []Warning, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return Config{}, nil, fmt.Errorf("configuration: %w", err)
+	}
+	return read(path, text, defines, func(name string) ([]byte, error) {
+		content, failed := os.ReadFile(name)
+		if filepath.Base(name) == "myid" && myid != "" && errors.Is(failed, os.ErrNotExist) {
+			return []byte(myid), nil
+		}
+		return content, failed
+	})
+}
+
 // read is Read with file access supplied by the caller.
 func read(path string, text []byte, defines []string,
 	readFile func(string) ([]byte, error),

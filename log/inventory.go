@@ -31,6 +31,9 @@ const abandonedName = "putaside"
 // zookeeperDir is the subdirectory of dataDir and dataLogDir in which ZooKeeper keeps its files.
 const zookeeperDir = "version-2"
 
+// sealedPrefix starts the name under which quoll migrate keeps that subdirectory.
+const sealedPrefix = zookeeperDir + ".sealed."
+
 // takeInventory lists a directory.
 func (l *Log) takeInventory(dir string) (*inventory, error) {
 	names, err := l.fs.List(dir)
@@ -46,6 +49,9 @@ func (l *Log) takeInventory(dir string) (*inventory, error) {
 			inv.snapshots = append(inv.snapshots, z)
 		} else if isTemporary(name) {
 			inv.unfinished = append(inv.unfinished, at)
+		}
+		if strings.HasPrefix(name, sealedPrefix) {
+			inv.zookeeper = at
 		}
 		switch name {
 		case initializeName:

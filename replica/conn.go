@@ -45,6 +45,9 @@ type Conn struct {
 	// for a new session.
 	Password  [wire.PasswordSize]byte
 	TimeoutMs int32
+	// DerivePassword gives a new session the password that ZooKeeper derives from its ID instead.
+	// The host sets it before the handshake.
+	DerivePassword bool
 
 	// ReadOnly means that there is no leader and the client may only read (read_only.go). The host
 	// sets it before the first frame.
@@ -234,6 +237,9 @@ func (p *Replica) greet(c *Conn, frame []byte) Handled {
 		h.Step = StepSubmit
 		h.Request = zab.Request{Op: int32(wire.OpCreateSession), Auth: c.Auth}
 		h.Request.Body = jute.AppendBuffer(jute.AppendInt(nil, c.TimeoutMs), c.Password[:])
+		if c.DerivePassword { // a leader of an earlier release ignores this, and uses the random one
+			h.Request.Body = jute.AppendBool(h.Request.Body, true)
+		}
 		return h
 	}
 	h.Step = StepRevalidate
@@ -334,6 +340,7 @@ func (p *Replica) Reply(c *Conn, t Ticket, r *tree.Result) {
 		c.refused(r.Opened)
 		return
 	case c.state == joining && r.Opened != 0:
+		c.Password = r.Session.Password
 		c.joined(r.Opened, p.now)
 		return
 	case c.state == joining: // close without a response, as in the next case

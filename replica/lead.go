@@ -59,7 +59,7 @@ func (l *leading) begin(p *Replica) {
 	l.owners = session.NewOwners()
 	l.taken = make(map[uint64]uint64)
 	l.boots, l.granted = make(map[zab.LinkID]uint64), make(map[uint64]int64)
-	l.expiry.Grant(0, p.now+int64(p.cfg.GraceTicks), p.now)
+	l.expiry.Grant(0, p.now+int64(p.cfg.GraceTicks+p.cfg.HandoverTicks), p.now)
 	l.reapAt = p.now + p.cfg.ReapTicks
 	l.wishes, l.wishedAt = make(map[zab.ServerID]*wish), p.zab.Membership().Since
 	p.tree.EachSession(func(s *tree.Session) bool {

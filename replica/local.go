@@ -3,6 +3,7 @@ package replica
 import (
 	"slices"
 
+	"quoll/internal/zkpass"
 	"quoll/session"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
@@ -72,9 +73,13 @@ func (p *Replica) openLocally(t Ticket, create *zab.Request, out *Actions) {
 	d := jute.NewDecoder(create.Body)
 	s := &localSession{timeoutMs: d.Int()}
 	password := d.Buffer()
-	copy(s.password[:], password)
 	p.requests.lastN++ // all IDs of this process come from one sequence
 	id := sessionsOf(p.cfg.ID) | localMark | zab.SessionID(p.cfg.Boot+p.requests.lastN)&(localMark-1)
+	if d.Bool() { // Conn.DerivePassword
+		derived := zkpass.Derive(int64(id))
+		password = derived[:]
+	}
+	copy(s.password[:], password)
 	p.locals.byID[id] = s
 	p.ask(ask{Ticket: t, revalidation: &zab.Revalidation{Session: id, Password: password, TimeoutMs: s.timeoutMs}}, out)
 }

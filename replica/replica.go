@@ -36,6 +36,9 @@ type Config struct {
 	Reconfig bool
 	// FoundTicks is how long a new ensemble waits for absent servers, which may hold data.
 	FoundTicks int
+	// HandoverTicks is added to the time that a new leader gives each session, because a server of
+	// the system that this one replaces may still respond to its clients for that long.
+	HandoverTicks int
 
 	// Boot identifies this process in its request IDs (zab.RequestID). It must differ from that of
 	// every other process of the ensemble, past or present, so the shell generates it randomly.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"quoll/internal/zkpass"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
 	"quoll/zab"
@@ -387,6 +388,10 @@ func (p *Pending) openSession(body, b []byte) ([]byte, wire.Code) {
 	// 65,536 epochs before, for that many bits of the epoch fit in.
 	if kindOf(id) != ephemeral || p.session(id).exists {
 		return b, wire.SystemError
+	}
+	if d.Bool() { // optional: the server asks for the password that ZooKeeper would give this ID
+		derived := zkpass.Derive(int64(id))
+		password = derived[:]
 	}
 	p.setSession(id, pendingSession{exists: true})
 	return jute.AppendBuffer(jute.AppendInt(b, timeoutMs), password), wire.OK

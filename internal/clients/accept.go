@@ -88,5 +88,6 @@ func (m *Manager) newConn(nc net.Conn) *conn {
 		c.Auth = []zab.AuthID{{Scheme: zab.SchemeIP, ID: c.remote.Addr().String()}}
 	}
 	rand.Read(c.Password[:])
+	c.DerivePassword = m.DerivesPasswords()
 	return c
 }

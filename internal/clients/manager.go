@@ -26,6 +26,9 @@ type Options struct {
 	Auth Authenticator
 	TLS  *secure.Credentials // nil if no client port uses TLS
 
+	// DerivePasswords reports whether new sessions get ZooKeeper's passwords. It may be nil.
+	DerivePasswords func() bool
+
 	Audit      *auditlog.Log // may be nil
 	Metrics    *metrics.Set
 	WriteTimes *metrics.WriteTimes
@@ -60,6 +63,7 @@ type Manager struct {
 	metrics    *metrics.Set
 	writeTimes *metrics.WriteTimes
 	logger     *slog.Logger
+	derive     func() bool // Options.DerivePasswords
 
 	table    table
 	files    files
@@ -88,7 +92,7 @@ type Manager struct {
 func New(o Options) *Manager {
 	m := &Manager{
 		limits: o.Limits, ports: o.Ports, replica: o.Replica, treeMu: &o.Shared.TreeMu, watches: &o.Shared.Watches, auth: o.Auth, tls: o.TLS,
-		audit: o.Audit, metrics: o.Metrics, writeTimes: o.WriteTimes, logger: o.Logger,
+		audit: o.Audit, metrics: o.Metrics, writeTimes: o.WriteTimes, logger: o.Logger, derive: o.DerivePasswords,
 		lookups: make(chan struct{}, nameLookups), refusals: refusals{logger: o.Logger, metrics: o.Metrics}, started: time.Now(),
 		batches: make(chan *Batch, queuedBatches), spare: make(chan *Batch, spareBatches),
 	}
@@ -117,6 +121,9 @@ func (m *Manager) Start(ctx context.Context, commands Commands) {
 
 // Ports returns the listeners.
 func (m *Manager) Ports() Ports { return m.ports }
+
+// DerivesPasswords reports whether new sessions get the passwords that ZooKeeper would derive.
+func (m *Manager) DerivesPasswords() bool { return m.derive != nil && m.derive() }
 
 // Close closes the ports and all connections. The context of Start must have ended.
 func (m *Manager) Close() {

@@ -41,6 +41,11 @@ func (s *Server) openData(ports *members.Ports) error {
 	s.members = members.New(members.Options{
 		Config: &s.cfg, Logger: s.logger, Ports: ports, TookOver: data.Recovery.From != 0, SetPeers: s.setServers,
 	}, &core)
+	if data.JustMigrated(o.Log) {
+		// Any quorum of converted hosts has every write, so none waits for the rest. A partitioned
+		// ZooKeeper leader answers pings for syncLimit.
+		core.FoundTicks, core.HandoverTicks = 0, core.SyncTicks
+	}
 	s.replica = replica.New(core, data.Recovery.State, data.Tree, &s.shared.Watches, &s.shared.Views)
 	s.replica.Recommit(storage.ReadCommitted(s.cfg.FS, s.cfg.DataDir, data.Recovery.State.Tail), &s.act)
 	return s.members.Attach(s.replica)

@@ -17,6 +17,7 @@ import (
 	"quoll/internal/clients"
 	"quoll/internal/members"
 	"quoll/internal/ops"
+	"quoll/internal/startup"
 	"quoll/internal/storage"
 	"quoll/log"
 	"quoll/log/vfs"
@@ -139,6 +140,7 @@ func (s *Server) open(ports *clients.Ports, added *members.Ports) error {
 	s.clients = clients.New(clients.Options{
 		Limits: clientLimits(&s.cfg), Ports: *ports, Replica: s.replica, Shared: s.shared,
 		Auth: s.auth, TLS: s.auth.TLS.Clients, Audit: s.audit, Metrics: &s.meter.Set, WriteTimes: &s.meter.Writes, Logger: s.logger,
+		DerivePasswords: startup.WatchPasswords(s.cfg.FS, s.cfg.DataDir, s.logger),
 	})
 	s.role.Store(&ops.Role{})
 	if len(s.cfg.Servers) > 0 {

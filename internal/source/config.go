@@ -72,3 +72,16 @@ func (c *Config) checkPaths() error {
 	}
 	return nil
 }
+
+// Members returns the settings that hold the server, group and weight lines: those of the
+// dynamicConfigFile, if there is one. It fails while ZooKeeper is changing them.
+func (c *Config) Members() (map[string]string, error) {
+	if _, err := os.Stat(c.Path + ".dynamic.next"); err == nil {
+		return nil, fmt.Errorf("%s.dynamic.next shows that a reconfiguration is in progress, so the hosts may disagree on the voters: "+
+			"let ZooKeeper finish it, then stop ZooKeeper again", c.Path)
+	}
+	if name := c.Keys["dynamicConfigFile"]; name != "" {
+		return ReadProperties(name)
+	}
+	return c.Keys, nil
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 
@@ -195,3 +196,29 @@ func (s *ZooKeeper) Damage() error {
 
 // Close implements datadir.Source.
 func (s *ZooKeeper) Close() {}
+
+// Reconfigured returns the data of /zookeeper/config if a reconfig txn wrote it. Otherwise each server
+// fills in that znode from its own zoo.cfg, and only some have saved it in a snapshot.
+func Reconfigured(t *zkdata.Tree) []byte {
+	for z := range t.Znodes() {
+		if string(z.Path) == "/zookeeper/config" && z.Stat.Mzxid.Counter() != 0 {
+			return slices.Clone(z.Data)
+		}
+	}
+	return nil
+}
+
+// ContentOf returns a ZooKeeper tree as the content of a Quoll tree, in which its sessions can
+// resume. It closes the sessions whose IDs are reserved in Quoll, which server 255 creates.
+func ContentOf(t *zkdata.Tree) *tree.Content {
+	c := &tree.Content{Znodes: restore.Znodes(t)}
+	sessions := t.Sessions()
+	for _, id := range slices.Sorted(maps.Keys(sessions)) {
+		if zkdata.Ephemeral(id) {
+			c.Sessions = append(c.Sessions, tree.Session{ID: zab.SessionID(id), TimeoutMs: sessions[id], Password: zkdata.Password(id)})
+		} else {
+			t.CloseSession(id)
+		}
+	}
+	return c
+}

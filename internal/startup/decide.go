@@ -12,7 +12,7 @@ const (
 	Missing                    // snapshots or the directories file show that there was a log
 	Mismatched                 // an older copy, or not the log that belongs to the snapshots
 	Corrupt                    // records or snapshots that were durable cannot be read
-	Unusable                   // misplaced files, a newer format, ZooKeeper's files, a stale import or an interrupted repair
+	Unusable                   // misplaced files, a newer format, ZooKeeper's files, a seal, a stale import or an interrupted repair
 	Installing                 // restore, import or recover was interrupted after its commit point
 	numLogStates
 )

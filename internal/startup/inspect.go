@@ -78,6 +78,11 @@ func glance(o *Options) (*Inspection, error) {
 			in.Log = Unusable
 		}
 	}
+	if names.has(migrationName) {
+		if err = checkMigration(o); err != nil {
+			in.Log, in.Problem = Unusable, err
+		}
+	}
 	// With the silent file the operator says that there are servers which this data does not know.
 	grewLater := in.Silent && o.Reconfig && !o.Standalone
 	in.Peers = !o.SoleVoter && (o.Peers || grewLater || names.has(config.LastServersName) ||

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"path"
 	"slices"
 	"strconv"
@@ -77,6 +78,22 @@ func Install(ctx context.Context, o log.Options, seed Seed, content *tree.Conten
 	}
 	more, err := install(ctx, o, seed, content)
 	return append(moved, more...), err
+}
+
+// HoldsData reports whether the directories hold a log, a snapshot or an interrupted Install.
+func HoldsData(o log.Options) (bool, error) {
+	o = withDefaults(o)
+	names, err := list(o)
+	if _, _, installing := names.seed(); installing || err != nil {
+		return installing, err
+	}
+	for _, dir := range directories(o) {
+		there, failed := dataFiles(log.Options{FS: o.FS, Dir: dir, SnapDir: dir})
+		if len(there) > 0 || failed != nil && !errors.Is(failed, fs.ErrNotExist) {
+			return len(there) > 0, failed
+		}
+	}
+	return false, nil
 }
 
 // confirmStart asks the table about data that a tool has just installed, so that the tool fails if
@@ -170,6 +187,9 @@ func finishInstall(o log.Options) (moved []string, err error) {
 		return nil, err
 	}
 	there, err := dataFiles(o)
+	if err == nil && names.has(migrationName) {
+		err = forgetConversion(o)
+	}
 	if err != nil {
 		return nil, err
 	}

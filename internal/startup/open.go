@@ -117,6 +117,9 @@ func Apply(ctx context.Context, o Options, in *Inspection) (*Data, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err = checkMigration(&o); err != nil { // the host may have moved out before the log was locked
+		return nil, errors.Join(err, l.Close())
+	}
 	return &Data{Log: l, Recovery: found, Moved: moved}, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"quoll/config"
 	"quoll/log"
 	"quoll/log/vfs"
+	"quoll/membership"
 	"quoll/tree"
 )
 
@@ -22,6 +23,8 @@ type Options struct {
 	Peers      bool   // the configuration names another voter
 	Standalone bool   // the configuration has no server lines
 	Voters     uint64 // digest of the configured voters
+	// Members is the configured server list, or nil if a tool does not know it.
+	Members *membership.List
 	// Reconfig is true if clients can add voters that neither the configuration nor old data names.
 	Reconfig bool
 	// SoleVoter overrides all evidence of peers (fsck --voters 1).
@@ -47,7 +50,7 @@ func OptionsOf(c *config.Config) (Options, error) {
 			FS: c.FS, Dir: absolute(c.DataLogDir), SnapDir: absolute(c.DataDir), Server: c.MyID,
 			SegmentBytes: min(c.PreAllocSize, maxSegmentBytes), NoSync: c.NoSync, Autocreate: !c.RequireInitialize,
 		},
-		Peers:      HasPeers(c.Membership(), c.MyID),
+		Peers: HasPeers(c.Membership(), c.MyID), Members: c.Membership(),
 		Standalone: c.Standalone(), Voters: ensemble.VotersDigest(), Reconfig: c.ReconfigEnabled, Logger: c.Logger,
 	}, nil
 }

@@ -7,6 +7,7 @@ type Commands struct {
 	Restore restoreCmd `cmd:"" help:"Restore a data directory from a backup, or a subtree to a running ensemble."`
 	Import  importCmd  `cmd:"" help:"Import a ZooKeeper data directory or snapshot."`
 	Export  exportCmd  `cmd:"" help:"Write a tree as a data directory from which ZooKeeper starts."`
+	Migrate migrateCmd `cmd:"" help:"Move one host of a live ensemble from ZooKeeper to Quoll, or back."`
 	Inspect inspectCmd `cmd:"" help:"Show the contents of a data directory, archive, log segment, snapshot or backup."`
 	Fsck    fsckCmd    `cmd:"" help:"Check whether a server can start from a data directory, and repair it."`
 	Purge   purgeCmd   `cmd:"" help:"Remove old snapshots and log segments, if the server is configured not to."`

@@ -26,7 +26,7 @@ quoll restore --path /app --server zoo1:2181 /backup/snapshot.0000010000000072`
 // Examples implements cli.Command.
 func (*importCmd) Examples() string {
 	return `quoll import --dry-run /etc/zookeeper/zoo.cfg
-# On each host, after stopping its ZooKeeper.
+# Copy the data of a stopped ZooKeeper. To replace a live one, use quoll migrate.
 quoll import /etc/zookeeper/zoo.cfg /etc/quoll/zoo.cfg`
 }
 

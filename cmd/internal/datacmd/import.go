@@ -16,6 +16,7 @@ import (
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/tree"
+	"quoll/zkdata"
 )
 
 // importCmd converts ZooKeeper's data. It only reads the source.
@@ -110,6 +111,15 @@ func (i *importCmd) check(from *source.ZooKeeper, cfg *source.Config, r *importR
 		err = origin.Seed().Check()
 	}
 	return origin, err
+}
+
+// zooKeeperVoters returns the voters of the ensemble; see startup.VotersOf. cfg may be nil.
+func zooKeeperVoters(cfg *source.Config, t *zkdata.Tree) (string, error) {
+	if cfg == nil {
+		return startup.VotersIn(source.Reconfigured(t)), nil
+	}
+	keys, err := cfg.Members()
+	return startup.VotersOf(keys), err
 }
 
 // write creates the data directory.

@@ -5,8 +5,7 @@ import (
 	"slices"
 
 	"quoll/cmd/internal/cli"
-	"quoll/restore"
-	"quoll/transport/wire"
+	"quoll/internal/source"
 	"quoll/tree"
 	"quoll/zab"
 	"quoll/zkdata"
@@ -36,11 +35,7 @@ func newConverter(t *zkdata.Tree, r *importReport, dropSessions bool) *converter
 // content returns what is to be written, and completes the report.
 func (s *converter) content() *tree.Content {
 	s.count()
-	c := &tree.Content{Znodes: restore.Znodes(s.tree)}
-	sessions := s.tree.Sessions()
-	for _, id := range slices.Sorted(maps.Keys(sessions)) {
-		c.Sessions = append(c.Sessions, tree.Session{ID: zab.SessionID(id), TimeoutMs: sessions[id], Password: zkdata.Password(id)})
-	}
+	c := source.ContentOf(s.tree)
 	s.report.Sessions = len(c.Sessions)
 	return c
 }
@@ -70,10 +65,11 @@ func (s *converter) count() {
 		locked[string(z.ACL)]++
 	}
 	for raw, n := range locked {
-		acls := zkdata.DecodeACL([]byte(raw))
-		for _, scheme := range []string{zab.SchemeSASL, zab.SchemeX509} {
-			if slices.ContainsFunc(acls, func(a wire.ACL) bool { return a.Scheme == scheme }) {
-				r.schemes[scheme] += n
+		seen := []string{zab.SchemeWorld, zab.SchemeDigest, zab.SchemeIP, zab.SchemeHost, zab.SchemeSuper} // these need no setup
+		for _, entry := range zkdata.DecodeACL([]byte(raw)) {
+			if !slices.Contains(seen, entry.Scheme) {
+				seen = append(seen, entry.Scheme)
+				r.schemes[entry.Scheme] += n
 			}
 		}
 	}

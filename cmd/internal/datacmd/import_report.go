@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quoll/cmd/internal/cli"
+	"quoll/zab"
 	"quoll/zkdata"
 )
 
@@ -99,6 +100,10 @@ func (r *importReport) explain() {
 		note("%s imported; hard limits are enforced if zoo.cfg has enforceQuota=true", count(r.Quotas, "quota"))
 	}
 	for _, scheme := range slices.Sorted(maps.Keys(r.schemes)) {
+		if scheme != zab.SchemeSASL && scheme != zab.SchemeX509 {
+			note("Quoll has no provider for the ACL scheme %q, so its entries in %s grant nothing", scheme, count(r.schemes[scheme], "znode"))
+			continue
+		}
 		note("%s may be used by clients that have authenticated with %s: enable it in Quoll, or these clients lose access",
 			count(r.schemes[scheme], "znode"), scheme)
 	}
@@ -111,8 +116,8 @@ func count(n int, what string) string {
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
-// text is the report for people.
-func (r *importReport) text() string {
+// findings describes what was read.
+func (r *importReport) findings() string {
 	var b strings.Builder
 	from := "no snapshot"
 	if r.Snapshot != "" {
@@ -139,6 +144,13 @@ func (r *importReport) text() string {
 			fmt.Fprintf(&b, "%-11s %s\n", part.head, line)
 		}
 	}
+	return b.String()
+}
+
+// text is the report for people.
+func (r *importReport) text() string {
+	var b strings.Builder
+	b.WriteString(r.findings())
 	if r.Directory == "" {
 		b.WriteString("written     nothing (--dry-run)\n")
 		return b.String()

@@ -87,11 +87,7 @@ func busyAddress(cfg *source.Config) string {
 	if cfg == nil {
 		return ""
 	}
-	for _, key := range []string{"clientPort", "secureClientPort"} {
-		if cfg.Keys[key] == "" {
-			continue
-		}
-		address := net.JoinHostPort(strings.Trim(cfg.Keys[key+"Address"], "[]"), cfg.Keys[key])
+	for _, address := range clientAddresses(cfg) {
 		l, err := net.Listen("tcp", address)
 		if errors.Is(err, syscall.EADDRINUSE) {
 			return address
@@ -100,4 +96,14 @@ func busyAddress(cfg *source.Config) string {
 		}
 	}
 	return ""
+}
+
+// clientAddresses returns the addresses that clientPort and secureClientPort set.
+func clientAddresses(cfg *source.Config) (all []string) {
+	for _, key := range []string{"clientPort", "secureClientPort"} {
+		if cfg.Keys[key] != "" {
+			all = append(all, net.JoinHostPort(strings.Trim(cfg.Keys[key+"Address"], "[]"), cfg.Keys[key]))
+		}
+	}
+	return all
 }

@@ -74,7 +74,6 @@ func (s *site) run(heading string) (out string) {
 			s.stop()
 		case "systemctl start --no-block quoll":
 			s.servers = clitest.RunServers(s.t, s.configs)
-		case "systemctl disable --now zookeeper": // its files were recorded
 		default:
 			for i := range s.configs {
 				if i == 0 || comment == "on every server" {
@@ -128,7 +127,7 @@ func TestManual(t *testing.T) {
 		}
 	}
 	s := newSite(t)
-	require.Contains(t, s.run("Migrate from ZooKeeper"), "voters      server.1 server.2 server.3;")
+	require.Contains(t, s.run("Import ZooKeeper's data"), "voters      server.1 server.2 server.3;")
 	znodes := strings.Count(clitest.ReadFile(t, realData, "shown"), "\n") - 1
 	require.Equal(t, fmt.Sprintln(znodes), s.shell().Must("count /"))
 	s.write("backup/zookeeper.snapshot", clitest.ReadFile(t, realData, "snapshot.6.gz"))

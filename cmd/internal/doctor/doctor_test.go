@@ -184,6 +184,9 @@ var illnesses = []struct {
 	{"a client of an Apache ZooKeeper that watches", ManyWatches, func(s []Server) { set(&s[1], "watch_count", 2_000_000) }, []string{
 		"s2: a client has 200,000 watches on average",
 	}},
+	{"an unfinished migration", GuessablePasswords, func(s []Server) { set(&s[1], "derived_passwords", 1) }, []string{
+		"s2: the migration from ZooKeeper is not finished",
+	}},
 	{"versions", VersionsDiffer, func(s []Server) { s[1].Version = "3.9.4-quoll-0" }, []string{"s2: has version 3.9.4-quoll-0, others have 3.9.5-quoll-1234"}},
 	{"settings", SettingsDiffer, func(s []Server) {
 		s[1].Settings["syncLimit"], s[1].Settings[membership] = "7", "server.1=b\n"

@@ -36,6 +36,7 @@ const (
 	ManyWatches
 	LoginsFail
 	HandshakesFail
+	GuessablePasswords
 	VersionsDiffer
 	SettingsDiffer
 )
@@ -109,7 +110,7 @@ func judge(servers []Server) (all []Finding) {
 	}
 	for i := range members {
 		s := &members[i]
-		for _, examine := range []func(*Server) []Finding{pendingChange, disk, room, snapshots, certificates, files, writes, clients, watches, zxids} {
+		for _, examine := range []func(*Server) []Finding{pendingChange, disk, room, snapshots, certificates, files, writes, clients, watches, zxids, passwords} {
 			for _, f := range examine(s) {
 				f.Server = s.Name
 				all = append(all, f)

@@ -163,3 +163,14 @@ func zxids(s *Server) []Finding {
 		Remedy:  "restart the leader at a quiet time; the next leader starts a new epoch.",
 	}}
 }
+
+func passwords(s *Server) []Finding {
+	if s.Numbers["derived_passwords"] == 0 {
+		return nil
+	}
+	return []Finding{{
+		Illness: GuessablePasswords, Fact: "the migration from ZooKeeper is not finished",
+		Meaning: "Session passwords are as guessable as ZooKeeper's: a client that learns a session's ID can take it over or close it.",
+		Remedy:  "once you no longer need the way back, run `quoll migrate finish` on every host.",
+	}}
+}

@@ -1,0 +1,161 @@
+package datacmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"quoll/cmd/internal/cli"
+	"quoll/config"
+	"quoll/internal/auth"
+	"quoll/internal/migrate"
+	"quoll/internal/source"
+	"quoll/internal/startup"
+	"quoll/log"
+	"quoll/log/vfs"
+	"quoll/metrics"
+	"quoll/zab"
+)
+
+// checklist is the report of migrate check.
+type checklist struct {
+	report
+	failures int
+}
+
+// verdict records the outcome of a check: its error, or else what was found to be in order.
+func (l *checklist) verdict(err error, format string, args ...any) {
+	if err == nil {
+		l.line("ok", format, args...)
+		return
+	}
+	for text := range strings.Lines(cli.Plain(err)) {
+		l.failures++
+		l.line("FAILED", "%s", strings.TrimSpace(text))
+	}
+}
+
+// check tests everything that migrate in and the first start will need. It writes nothing.
+func (m *migrateCmd) check(c *cli.Console) error {
+	h, err := openHost(m.From, cmp.Or(m.To, m.From))
+	if err != nil {
+		return err
+	}
+	peers := h.askPeers(c.Ctx, patientAnswer)
+	began := time.Now()
+	plan, err := h.PlanIn(c.Ctx)
+	reading := time.Since(began)
+	var l checklist
+	if err == nil && plan.Outcome == migrate.Unchanged {
+		return c.Printf("This host has already moved to Quoll in %s.\n", h.DataDir)
+	}
+	l.verdict(err, "ZooKeeper's files are intact and can be sealed")
+	cfg := l.checkConfiguration(h, cmp.Or(h.quoll, h.zooKeeper).Path, m.Define)
+	var from *source.ZooKeeper
+	if plan != nil {
+		from = plan.From
+	}
+	l.verdict(errors.Join(h.checkVoters(from), peers.disagreement()), "voters: %s", cmp.Or(h.Voters, "standalone"))
+	if len(peers.unknown) > 0 {
+		l.line("note", "servers %s did not report their voters: check that this command prints the same voters there", strings.Join(peers.unknown, ", "))
+	}
+	if from != nil {
+		l.checkData(c.Ctx, plan, cfg, reading)
+	}
+	if err = cmp.Or(c.Ctx.Err(), c.Printf("%s", l.String())); err == nil && l.failures > 0 {
+		err = fmt.Errorf("this host is not ready to move: %s", count(l.failures, "problem"))
+	}
+	return err
+}
+
+// checkConfiguration reads the zoo.cfg that Quoll will use, and the credentials that it names. It
+// returns nil if a server would refuse the file.
+func (l *checklist) checkConfiguration(h *movingHost, name string, defines []string) *config.Config {
+	cfg, warnings, err := config.ReadAssumingID(name, defines, h.MyID)
+	if l.verdict(err, "Quoll accepts %s", name); err != nil {
+		return nil
+	}
+	for _, w := range warnings {
+		l.line("note", "%v", w)
+	}
+	cfg.SetDefaults()
+	_, err = auth.Open(&cfg, &metrics.Set{}, slog.New(slog.DiscardHandler))
+	l.verdict(err, "its key stores, JAAS file and keytabs, if any, can be read by this user")
+	if h.quoll != nil && !slices.Equal(clientAddresses(h.quoll), clientAddresses(h.zooKeeper)) {
+		l.line("note", "the two files set different client ports: clients must know Quoll's, or they lose their sessions")
+	}
+	if h.zooKeeper.Keys["localSessionsEnabled"] == "true" {
+		l.line("note", "local sessions are in no file and will expire; they own no ephemeral znodes")
+	}
+	return &cfg
+}
+
+// checkData converts the tree in memory. cfg may be nil.
+func (l *checklist) checkData(ctx context.Context, plan *migrate.Arrival, cfg *config.Config, reading time.Duration) {
+	began := time.Now()
+	r := describeImport(plan)
+	content := source.ContentOf(plan.From.State)
+	_, err := startup.Install(ctx, log.Options{FS: vfs.NewMem(), SnapDir: "/data"}, plan.Origin.Seed(), content, false)
+	// Starting the server and syncing a follower each load the tree once more.
+	pause := (2 * (reading + time.Since(began))).Round(time.Millisecond)
+	if r.strangeSessions > 0 {
+		err = errors.Join(err, fmt.Errorf("%s would be lost, because IDs that start with 0xff are reserved in Quoll: "+
+			"ZooKeeper creates them as server 255, and in releases before 3.4.6", count(r.strangeSessions, "session")))
+	}
+	l.verdict(err, "%s and %s convert", count(r.Znodes, "znode"), count(r.Sessions, "session"))
+	for _, fault := range r.Faults {
+		l.line("note", "%s", fault)
+	}
+	if cfg != nil {
+		l.verdict(unusableSchemes(r.schemes, cfg), "Quoll can authenticate clients for every ACL scheme in use")
+	}
+	l.verdict(plan.CheckSpace(), "there is enough disk space")
+	var shortest time.Duration
+	for _, s := range content.Sessions {
+		if timeout := time.Duration(s.TimeoutMs) * time.Millisecond; shortest == 0 || timeout < shortest {
+			shortest = timeout
+		}
+	}
+	l.checkPause(pause, shortest)
+}
+
+// checkPause leaves half of the shortest session timeout, which is 0 if there are no sessions, for
+// stopping ZooKeeper and for the clients' backoff.
+func (l *checklist) checkPause(pause, shortest time.Duration) {
+	switch {
+	case shortest == 0:
+		l.verdict(nil, "writes will pause for about %v; there are no sessions", pause)
+	case pause > shortest/2:
+		l.verdict(fmt.Errorf("writes would pause for about %v, more than half of the shortest session timeout, %v: "+
+			"raise those clients' timeout first, or they may give up their sessions", pause, shortest), "")
+	default:
+		l.verdict(nil, "writes will pause for about %v; the shortest session timeout is %v", pause, shortest)
+	}
+}
+
+// unusableSchemes reports the ACL schemes, given with their numbers of znodes, that no client of a
+// server with this configuration could match.
+func unusableSchemes(schemes map[string]int, cfg *config.Config) error {
+	var all []error
+	for _, scheme := range slices.Sorted(maps.Keys(schemes)) {
+		remedy := "Quoll has no such authentication provider, so change those ACLs first"
+		switch {
+		case cfg.SkipACL,
+			scheme == zab.SchemeSASL && cfg.Login.Path() != "",
+			scheme == zab.SchemeX509 && (cfg.SecureClientAddress != "" || cfg.MixedClientPort):
+			continue
+		case scheme == zab.SchemeSASL:
+			remedy = "configure a JAAS file for Quoll; if it is set with -D, pass that flag to this command too"
+		case scheme == zab.SchemeX509:
+			remedy = "configure a TLS client port for Quoll"
+		}
+		all = append(all, fmt.Errorf("clients would lose access to %s with ACL entries of the scheme %q: %s", count(schemes[scheme], "znode"), scheme, remedy))
+	}
+	return errors.Join(all...)
+}
