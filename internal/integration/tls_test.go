@@ -180,8 +180,6 @@ func TestClientsThatTLSRefuses(t *testing.T) {
 	require.ErrorContains(t, dial(bare), "it requires a client certificate")
 	log.await(t, "it presented no certificate: give it one, or set ssl.clientAuth=want")
 	require.ErrorContains(t, dial(strangers.settings("client")), "not trusted here")
-	_, err := client.FourLetterWord(t.Context(), s.ClientAddr(), "ruok")
-	require.Error(t, err)
 	cfg.HandshakeTimeout = 50 * time.Millisecond // too short for the clients above on a busy machine
 	s, log = startSecure(t, cfg)
 	conn, err := net.Dial("tcp", s.ClientAddr())
@@ -191,6 +189,8 @@ func TestClientsThatTLSRefuses(t *testing.T) {
 	_, err = io.ReadAll(conn)
 	require.NoError(t, err, "a client that says nothing is sent away in time")
 	log.await(t, "no handshake received in time")
+	_, err = client.FourLetterWord(t.Context(), s.ClientAddr(), "ruok")
+	require.Error(t, err)
 }
 
 // Servers talk to each other with TLS, and one whose certificate is of somebody else stays out.
