@@ -41,9 +41,10 @@ package: build lab ## build archives, .deb and .rpm for Linux on amd64 and arm64
 run: build ## run a local ensemble of SERVERS servers, with client ports from 127.0.0.1:2181
 	bin/quoll dev --servers $(SERVERS)
 
-# rapid divides its number of checks by five under -short; 500 keeps the usual 100.
+# rapid divides its number of checks by five under -short; 500 keeps the usual 100. GOGC saves the
+# compiler, the linker and the tests most of their garbage collection.
 test: ## run the tests with fixed seeds, except the long ones
-	RAPID_CHECKS=500 $(TEST) -vet=off -short ./...
+	GOGC=400 RAPID_CHECKS=500 $(TEST) -vet=off -short ./...
 
 test-all: ## run all tests with fixed seeds
 	$(TEST) ./...

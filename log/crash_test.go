@@ -81,6 +81,9 @@ func TestCrashPoints(t *testing.T) {
 	changes := whole.fault.Changes()
 	require.Greater(t, changes, 120)
 	for k := 1; k <= changes; k++ {
+		if testing.Short() && k%7 != 0 {
+			continue
+		}
 		for _, after := range []bool{false, true} {
 			d := newDriver(t, options(), vfs.CrashAt(k, after))
 			require.True(t, stopped(life(d)), "change %d", k)

@@ -352,6 +352,9 @@ func manyZnodes(t *testing.T, n int) string {
 // A large tree comes back while others write, and all clients stay connected. Beside the trees and the disks, which are in memory
 // here, it takes little.
 func TestAdminRestoreLargeTree(t *testing.T) {
+	if testing.Short() {
+		t.Skip("moves a lot of data")
+	}
 	file := manyZnodes(t, 100_000)
 	inEnsemble(t, 3, 0, withRestore, func(e *ensemble) {
 		i := e.follower()
@@ -395,6 +398,9 @@ func TestAdminRestoreLargeTree(t *testing.T) {
 // Whoever dies in the middle of a restore, the leader or the server that was asked, all servers agree, and the tree is good. With
 // another leader the restore goes on. Where the server that was asked is gone, another one completes it.
 func TestAdminRestoreInterrupted(t *testing.T) {
+	if testing.Short() {
+		t.Skip("moves a lot of data")
+	}
 	const znodes = 20_000
 	file := manyZnodes(t, znodes)
 	adjust := func(cfg *quoll.Config) { // the restore takes time, so it cannot end while the test has something to do

@@ -234,6 +234,9 @@ func recovered(t *testing.T, disk *vfs.Mem, seed uint64, acknowledged int, after
 // What was acknowledged is there, what was never asked for is not, and starting once more changes
 // nothing; neither does a crash in the middle of starting.
 func TestCrashAtEveryDiskOperation(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a campaign")
+	}
 	steps := crashScenario()
 	after := contentsAfter(steps)
 	points := 0

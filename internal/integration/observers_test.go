@@ -12,6 +12,9 @@ import (
 
 // Fifty observers serve clients, and go on with the next leader when the first one dies: linked to the leader, and fed by its followers.
 func TestFiftyObservers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs 53 servers")
+	}
 	t.Run("leader", func(t *testing.T) { testFiftyObservers(t, 0) })
 	t.Run("followers", func(t *testing.T) { testFiftyObservers(t, 2191) })
 }

@@ -236,6 +236,9 @@ func (e *ensemble) overload(victim int) {
 // Clients that ask for much behind their writes, all at once, get all of it, however late they begin to read. Until then
 // the server holds little for each, and others notice nothing.
 func TestClientsThatReadLate(t *testing.T) {
+	if testing.Short() {
+		t.Skip("moves a lot of data")
+	}
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
 		const conns, reads, size = 16, 60, 500_000 // 480 MB of answers
 		other := e.session(0)

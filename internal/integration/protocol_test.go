@@ -451,6 +451,9 @@ func TestSilentSessionExpires(t *testing.T) {
 
 // What a client does not read holds the server's memory; there is an end to that.
 func TestClientThatDoesNotReadIsDropped(t *testing.T) {
+	if testing.Short() {
+		t.Skip("moves a lot of data")
+	}
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
 		deaf, c := e.session(0), e.session(0)
 		watch := wire.AddWatchRequest{Path: []byte("/"), Mode: wire.AddWatchPersistentRecursive}
@@ -487,6 +490,9 @@ func TestClientThatDoesNotReadIsDropped(t *testing.T) {
 // A small request can ask for much. What the answers may take has a limit: a multiRead is refused above it, and reads
 // that wait behind a write are answered as fast as the client reads.
 func TestAnswersAreBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("moves a lot of data")
+	}
 	var full atomic.Bool
 	wrap := func(c *quoll.Config) { c.FS = vfs.NewFault(c.FS, vfs.FullWhile(full.Load)) }
 	inEnsemble(t, 1, 0, wrap, func(e *ensemble) {

@@ -91,6 +91,9 @@ func TestEnsembleComesBackFromFullDisks(t *testing.T) {
 // One client with a large identity and many small writes: forwarded together they must not become
 // a message that no link carries.
 func TestLargeIdentitiesDoNotBreakTheLink(t *testing.T) {
+	if testing.Short() {
+		t.Skip("moves a lot of data")
+	}
 	inEnsemble(t, 3, 0, nil, func(e *ensemble) {
 		f := e.follower()
 		c := e.session(f)
@@ -112,6 +115,9 @@ func TestLargeIdentitiesDoNotBreakTheLink(t *testing.T) {
 
 // A server whose links broke gathers writes; when it is back, they must not flood its new link.
 func TestBacklogComesInPieces(t *testing.T) {
+	if testing.Short() {
+		t.Skip("moves a lot of data")
+	}
 	inEnsemble(t, 3, 0, nil, func(e *ensemble) {
 		cut := e.follower()
 		var clients []*rawConn

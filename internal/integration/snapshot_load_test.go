@@ -18,6 +18,9 @@ import (
 // A large snapshot is loaded while the log is recovered. What the log then says of it stands: one that is damaged is put
 // aside, and the server begins with the one before.
 func TestLargeSnapshotsAreLoadedEarly(t *testing.T) {
+	if testing.Short() {
+		t.Skip("moves a lot of data")
+	}
 	for _, damage := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) { largeSnapshotIsLoaded(t, damage) })
 	}

@@ -62,6 +62,9 @@ func (w *writer) run(ctx context.Context) {
 // leader with SIGKILL again and again. Nothing that was acknowledged may be lost, nothing may be
 // there that nobody wrote, no session may expire, and all trees are equal at the end.
 func TestLeaderKilledTenTimes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs real processes in real time")
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	c, err := cluster.Start(cluster.Options{Dir: t.TempDir(), Size: 3, Command: cluster.Quoll(quollBinary(t)), Extra: []string{"snapCount=2000"}})

@@ -11,6 +11,9 @@ import (
 
 // Each mutant compiles.
 func TestCompile(t *testing.T) {
+	if testing.Short() {
+		t.Skip("type-checks every mutant")
+	}
 	sources, err := draw.Load(t.Context(), root)
 	require.NoError(t, err)
 	for _, m := range mutants.All() {

@@ -30,7 +30,7 @@ var (
 
 const (
 	maxFailures = 10 // ends a batch: more would add nothing
-	shortSeeds  = 20 // with -short
+	shortSeeds  = 5  // with -short
 )
 
 // Whatever breaks, clients get what they are promised by the real servers.

@@ -69,6 +69,9 @@ func FuzzReadPlan(f *testing.F) {
 // They must never fail again. A plan finds its bug as long as the order of events stays, so each
 // bug has a test of its own too, and where it could be put back it is a mutant.
 func TestPlansThatFailed(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a campaign")
+	}
 	names, err := filepath.Glob("testdata/plans/*.plan.json")
 	require.NoError(t, err)
 	require.NotEmpty(t, names)

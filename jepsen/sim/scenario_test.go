@@ -22,6 +22,9 @@ func TestScenarios(t *testing.T) {
 	rewrite := flag.Lookup("rewrite").Value.String() == "true"
 	for _, path := range files(t, "testdata/*.scenario") {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".scenario"), func(t *testing.T) {
+			if testing.Short() && strings.HasPrefix(filepath.Base(path), "zk-") {
+				t.Skip("replays a bug of ZooKeeper")
+			}
 			script, err := os.ReadFile(path)
 			require.NoError(t, err)
 			require.Contains(t, string(script), "\nconverge\n", "only converge checks the history")

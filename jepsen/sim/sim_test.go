@@ -10,6 +10,9 @@ import (
 
 // The same plan gives the same run, event by event.
 func TestSameSeedSameRun(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a campaign")
+	}
 	for seed := uint64(1); seed <= 20; seed++ {
 		plan := sim.Draw(seed, sim.Limits{})
 		first, second := sim.Run(plan, nil), sim.Run(plan, nil)

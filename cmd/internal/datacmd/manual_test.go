@@ -121,6 +121,9 @@ func (s *site) typeOn(i int, command string) string {
 
 // Every command in docs/BACKUP.md runs as written, and does what the page says.
 func TestManual(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a process per command")
+	}
 	for _, tool := range []string{"bash", "curl", "gzip", "find"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			t.Skip(err)

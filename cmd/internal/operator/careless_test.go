@@ -21,6 +21,9 @@ var (
 // An operator makes random mistakes on two ensembles, and the invariants in oracle_test.go hold.
 func TestCarelessOperator(t *testing.T) {
 	first, last := seedRange(t, *seeds)
+	if testing.Short() {
+		last = min(last, first+2)
+	}
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()

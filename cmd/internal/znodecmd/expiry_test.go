@@ -12,6 +12,9 @@ import (
 
 // create -e fails once its session must have expired, even if no server is left to say so.
 func TestCreateEphemeralEndsWithItsSession(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for a session timeout")
+	}
 	t.Parallel()
 	e := quolltest.Start(t, 1)
 	holder := clitest.Begin(t, "create", "--server="+e.ConnectString(), "--timeout=4s", "-e", "/held")

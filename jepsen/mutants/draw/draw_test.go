@@ -30,6 +30,9 @@ func (p *source) file(name string) *file {
 
 // Each drawn mutant is a change of the server that compiles, the same seed gives the same one, and all kinds come.
 func TestDraw(t *testing.T) {
+	if testing.Short() {
+		t.Skip("type-checks the whole server")
+	}
 	sources, err := Load(t.Context(), root)
 	require.NoError(t, err)
 	seen := map[string]bool{}
