@@ -20,7 +20,7 @@ MUTANTS  ?= 20
 SEED     := $(shell od -An -N4 -tu4 /dev/urandom | tr -d ' ')
 SPAN      = $(SEED)-$(shell expr $(SEED) + $(SEEDS) - 1)
 
-.PHONY: help build lab install package run test test-all race race-servers fuzz bench pgo microbench cover fmt vet cross lint api check properties interop web sim sim-fixed shell operator mutants jepsen jepsen-etcd defects docs clean
+.PHONY: help build lab install package run test test-all race race-servers fuzz bench pgo microbench cover fmt vet cross lint api check properties interop kubernetes web sim sim-fixed shell operator mutants jepsen jepsen-etcd defects docs clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-10s %s\n", $$1, $$2}' Makefile
@@ -121,6 +121,9 @@ check: vet lint api test ## run what a commit must pass; lint also rejects unfor
 interop: build ## run third-party client test suites against bin/quoll
 	jepsen/compat/run
 	jepsen/compat/import
+
+kubernetes: ## scale, upgrade and restore the Helm chart under load (needs root and micromamba)
+	packaging/test/kubernetes
 
 web: build lab ## type-check and lint the browser code, and test it in Chromium (needs Node.js)
 	web/run

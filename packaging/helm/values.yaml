@@ -1,0 +1,121 @@
+# docs/KUBERNETES.md explains how to scale, enable TLS, back up and restore.
+
+# Required: an image built from packaging/docker/Dockerfile, such as REGISTRY/quoll:TAG.
+image: ""
+imagePullPolicy: IfNotPresent
+imagePullSecrets: [] # [{name: SECRET}]
+
+# Servers that vote: 1, 3, 5 or 7. Their IDs start at 1.
+voters: 3
+# Former voters that keep running until the ensemble has removed them. To go from five voters to
+# three, upgrade with voters=3,retiring=2, and then with retiring=0.
+retiring: 0
+# Servers that serve clients without voting. Their IDs start at 101.
+observers: 0
+
+# Run the pods without their servers, for quoll restore, recover and fsck.
+maintenance: false
+
+# Additional zoo.cfg keys; see docs/CONFIGURATION.md. A change restarts the servers one at a time.
+config:
+  tickTime: 2000
+  initLimit: 10
+  syncLimit: 5
+  4lw.commands.whitelist: srvr,mntr,ruok,conf
+logLevel: info # debug, info, warn or error
+logFormat: text # or json
+
+# Each server's volumes. Kubernetes does not allow these values to change after installation.
+storage:
+  size: 10Gi
+  className: "" # the cluster's default
+  logSize: "" # if set, the transaction log gets a volume of its own
+  logClassName: ""
+
+resources:
+  requests: {cpu: 500m, memory: 1Gi}
+  limits: {memory: 2Gi}
+
+# How voters, and observers among themselves, are spread: required, preferred or none.
+spread:
+  nodes: required
+  zones: preferred
+# How many voters a node drain may evict at once. It must leave a majority.
+maxUnavailable: 1
+# How long a restarted server must serve before the next one restarts, so that its clients can settle.
+minReadySeconds: 10
+
+# Each Secret holds tls.crt, tls.key and ca.crt, as cert-manager writes them.
+tls:
+  client:
+    secretName: "" # opens port 2281
+    clientAuth: need # whether clients must present a certificate: need, want or none
+    plaintext: true # if false, port 2181 is reachable only inside the pod
+  quorum:
+    secretName: ""
+    # A running ensemble moves one step per upgrade: no Secret, accept, prefer, require.
+    mode: require
+
+superuser:
+  secretName: "" # its key "password" enables the identity digest:super:PASSWORD
+
+metrics:
+  enabled: true # Prometheus metrics on port 7000
+  serviceMonitor:
+    enabled: false # needs the Prometheus Operator
+    interval: 30s
+    labels: {}
+
+backup:
+  enabled: false # needs superuser.secretName
+  claimName: "" # an existing PersistentVolumeClaim
+  schedule: "0 3 * * *"
+  keepDays: 30
+  resources: # the job holds the whole tree in memory
+    requests: {cpu: 100m, memory: 1Gi}
+    limits: {memory: 2Gi}
+
+# Init containers that run after /conf/zoo.cfg and myid are written. Unless they set their own, they
+# get the server's image, volumeMounts, resources and securityContext.
+initContainers: []
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+
+# Ready means serving clients. Live means responding, even while there is no leader.
+readinessProbe:
+  exec: {command: [quoll, health]}
+  periodSeconds: 5
+  timeoutSeconds: 6
+livenessProbe:
+  exec: {command: [quoll, 4lw, srvr]}
+  periodSeconds: 10
+  timeoutSeconds: 11
+  failureThreshold: 6
+startupProbe: # a large tree takes a while to load
+  exec: {command: [quoll, 4lw, srvr]}
+  periodSeconds: 5
+  timeoutSeconds: 11
+  failureThreshold: 120
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+
+podAnnotations: {}
+podLabels: {}
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+
+# The prefix of all object names. Default: RELEASE-quoll, or RELEASE if that contains "quoll".
+fullnameOverride: ""
+clusterDomain: cluster.local

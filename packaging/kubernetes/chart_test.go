@@ -1,0 +1,200 @@
+package kubernetes_test
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	monitoring "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring/v1"
+	"github.com/stretchr/testify/require"
+	apps "k8s.io/api/apps/v1"
+	core "k8s.io/api/core/v1"
+	policy "k8s.io/api/policy/v1"
+	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"sigs.k8s.io/yaml"
+)
+
+// everything turns on each optional part of the chart.
+const everything = "voters=5,retiring=2,observers=2,maxUnavailable=2,spread.nodes=preferred,spread.zones=required," +
+	"storage.className=fast,storage.logSize=1Gi,storage.logClassName=faster,superuser.secretName=super," +
+	"tls.client.secretName=a,tls.client.plaintext=false,tls.quorum.secretName=b,backup.enabled=true,backup.claimName=backups," +
+	"metrics.serviceMonitor.enabled=true,metrics.serviceMonitor.labels.release=prometheus,imagePullSecrets[0].name=pull," +
+	"initContainers[0].name=extra,extraEnv[0].name=GOGC,extraVolumes[0].name=jaas,extraVolumes[0].secret.secretName=jaas," +
+	"extraVolumeMounts[0].name=jaas,extraVolumeMounts[0].mountPath=/jaas,podLabels.team=a,podAnnotations.note=b," +
+	"nodeSelector.disk=ssd,tolerations[0].operator=Exists,priorityClassName=high,fullnameOverride=a234567890123456789012345678901234567890123"
+
+func render(args ...string) (string, error) {
+	out, err := exec.Command("helm", append([]string{"template", "quoll", chart, "--namespace=default", "--set=image=quoll:new"}, args...)...).CombinedOutput()
+	return string(out), err
+}
+
+// manifests are the objects of a file that refer to each other.
+type manifests struct {
+	services map[string]core.Service
+	budgets  map[string]policy.PodDisruptionBudget
+	sets     []apps.StatefulSet
+	monitors []monitoring.ServiceMonitor
+}
+
+func decode[T any](object string) (v T) {
+	must(yaml.UnmarshalStrict([]byte(object), &v))
+	return v
+}
+
+// validate has the API server validate each object. ServiceMonitors are checked against the operator's types.
+func validate(text string) (*manifests, error) {
+	m := &manifests{services: map[string]core.Service{}, budgets: map[string]policy.PodDisruptionBudget{}}
+	for object := range strings.SplitSeq(text, "\n---\n") {
+		var head meta.PartialObjectMetadata
+		if err := yaml.Unmarshal([]byte(object), &head); err != nil {
+			return nil, err
+		}
+		if head.APIVersion == monitoring.SchemeGroupVersion.String() && head.Kind == monitoring.ServiceMonitorsKind {
+			m.monitors = append(m.monitors, decode[monitoring.ServiceMonitor](object))
+			continue
+		}
+		group := map[bool]string{false: "/apis/", true: "/api/"}[head.APIVersion == "v1"] + head.APIVersion
+		if err := call("POST", group+"/namespaces/default/"+strings.ToLower(head.Kind)+"s?dryRun=All&fieldValidation=Strict", object, nil); err != nil {
+			return nil, err
+		}
+		switch head.Kind {
+		case "Service":
+			m.services[head.Name] = decode[core.Service](object)
+		case "PodDisruptionBudget":
+			m.budgets[head.Name] = decode[policy.PodDisruptionBudget](object)
+		case "StatefulSet":
+			m.sets = append(m.sets, decode[apps.StatefulSet](object))
+		}
+	}
+	return m, nil
+}
+
+// checkManifests verifies that the objects are valid and find each other.
+func checkManifests(t *testing.T, text string) *manifests {
+	m, err := validate(text)
+	require.NoError(t, err)
+	require.Len(t, m.services, 2)
+	require.NotEmpty(t, m.sets)
+	for _, set := range m.sets {
+		pod := labels.Set(set.Spec.Template.Labels)
+		require.Equal(t, set.Spec.Selector, m.budgets[set.Name].Spec.Selector)
+		ports := map[string]int32{}
+		for _, port := range set.Spec.Template.Spec.Containers[0].Ports {
+			ports[port.Name] = port.ContainerPort
+		}
+		for _, service := range m.services {
+			require.True(t, labels.SelectorFromSet(service.Spec.Selector).Matches(pod), service.Name)
+			for _, port := range service.Spec.Ports {
+				require.Equal(t, port.Port, ports[port.Name], port.Name)
+			}
+		}
+		headless := m.services[set.Spec.ServiceName]
+		require.Equal(t, core.ClusterIPNone, headless.Spec.ClusterIP)
+		require.True(t, headless.Spec.PublishNotReadyAddresses)
+
+		volumes := map[string]bool{}
+		for _, v := range set.Spec.Template.Spec.Volumes {
+			volumes[v.Name] = true
+		}
+		for _, claim := range set.Spec.VolumeClaimTemplates {
+			volumes[claim.Name] = true
+		}
+		for _, mount := range set.Spec.Template.Spec.Containers[0].VolumeMounts {
+			require.True(t, volumes[mount.Name], mount.Name)
+		}
+	}
+	return m
+}
+
+func TestChart(t *testing.T) {
+	t.Parallel()
+	var m *manifests
+	for _, values := range []string{"voters=3", "maintenance=true,metrics.enabled=false,spread.nodes=none,spread.zones=none", everything} {
+		require.NoError(t, run("helm", "lint", "--strict", chart, "--set=image=quoll:new", "--set", values))
+		text, err := render("--set", values)
+		require.NoError(t, err, text)
+		m = checkManifests(t, text)
+	}
+
+	// Prometheus finds each server once, under the job name in the alerting rules.
+	monitor := m.monitors[0].Spec
+	for name, service := range m.services {
+		selected := labels.SelectorFromSet(monitor.Selector.MatchLabels).Matches(labels.Set(service.Labels))
+		require.Equal(t, name == m.sets[0].Spec.ServiceName, selected, name)
+		if selected {
+			require.Equal(t, "quoll", service.Labels[monitor.JobLabel])
+			require.Contains(t, service.Spec.Ports, core.ServicePort{Name: monitor.Endpoints[0].Port, Port: 7000})
+		}
+	}
+}
+
+// Numbers from a values file are floats to Helm, and Kubernetes expands $(NAME).
+func TestConfigValues(t *testing.T) {
+	t.Parallel()
+	file := work + "/values.yaml"
+	require.NoError(t, os.WriteFile(file, []byte(`{voters: 5, config: {jute.maxbuffer: 4194304, skipACL: "no", audit.enable: true, superUser: "a: $(ID) $$"}}`), 0o600))
+	text, err := render("--values", file)
+	require.NoError(t, err, text)
+	env := checkManifests(t, text).sets[0].Spec.Template.Spec.InitContainers[0].Env
+	require.Subset(t, strings.Split(env[len(env)-1].Value, "\n"),
+		[]string{"jute.maxbuffer=4194304", "skipACL=no", "audit.enable=true", "superUser=a: $$(ID) $$$$", "tickTime=2000"})
+}
+
+func TestMistakesAreRefused(t *testing.T) {
+	t.Parallel()
+	for values, want := range map[string]string{
+		"image=":                           "image is required",
+		"replicas=5":                       "replicas",
+		"voters=4":                         "voters",
+		"observers=-1":                     "observers",
+		"storage.size=10":                  "size",
+		"tls.quorum.secret=a":              "secret",
+		"spread.zones=true":                "zones",
+		"backup.schedule=nightly":          "schedule",
+		"config.a=b\nserver.9=c":           "config",
+		"maxUnavailable=2":                 "take the quorum",
+		"tls.client.plaintext=false":       "no client port",
+		"backup.enabled=true":              "backup.claimName and superuser.secretName",
+		"fullnameOverride=1st":             "must start with a letter",
+		"podLabels.quoll/role=a":           "selects pods",
+		"config.reconfigEnabled=true":      "manages the membership",
+		`config.server\.4=a:1:2`:           "manages the membership",
+		`config.zookeeper\.sslQuorum=true`: "use tls",
+		"metrics.enabled=false,metrics.serviceMonitor.enabled=true": "needs metrics.enabled",
+	} {
+		text, err := render("--set", values)
+		require.Error(t, err, values)
+		require.Contains(t, text, want, values)
+	}
+}
+
+func TestPlainManifest(t *testing.T) {
+	t.Parallel()
+	text, err := os.ReadFile("quoll.yaml")
+	require.NoError(t, err)
+	set := checkManifests(t, string(text)).sets[0].Spec
+
+	// Each pod is in the server list, under its ID and name.
+	var servers []string
+	for i := range *set.Replicas {
+		id := set.Ordinals.Start + i
+		servers = append(servers, fmt.Sprintf("server.%d=quoll-%[1]d.%s:2888:3888;2181", id, set.ServiceName))
+	}
+	require.Contains(t, set.Template.Spec.Containers[0].Env, core.EnvVar{Name: "ZOO_SERVERS", Value: strings.Join(servers, " ")})
+
+	// Validation finds a field that is misspelled, misplaced or of the wrong type.
+	for right, wrong := range map[string]string{
+		"podManagementPolicy": "podManagmentPolicy",
+		"replicas: 3":         "replicas: three",
+		"maxUnavailable: 1":   "maxUnavailable: [1]",
+		"apps/v1":             "apps/v1beta9",
+		"runAsNonRoot: true":  "readOnlyRootFilesystem: true",
+	} {
+		require.Contains(t, string(text), right)
+		_, err = validate(strings.Replace(string(text), right, wrong, 1))
+		require.Error(t, err, wrong)
+	}
+}
