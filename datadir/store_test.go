@@ -3,6 +3,7 @@ package datadir_test
 import (
 	"io/fs"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -53,21 +54,21 @@ func TestOpenBesideAServer(t *testing.T) {
 	require.NoError(t, w.log.Close())
 	w.opts.NoSync = true // the kernel does not lose power here
 	w.open()
-	var written atomic.Uint64
+	var written, looks atomic.Uint64
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for i := range 400 {
+		for i := 0; i < 400 || looks.Load() < 4 && !t.Failed(); i++ {
 			w.create("/n-", strings.Repeat("x", i%700), wire.EphemeralSequential)
 			written.Store(uint64(w.last()))
-			if i%50 == 49 {
+			if i%50 == 49 && i < 400 {
 				w.snapshot()
 				w.purge()
 			}
 		}
 	}()
-	looks := 0
-	for last := zab.Zxid(0); ; looks++ {
+	defer func() { <-done }()
+	for last := zab.Zxid(0); ; looks.Add(1) {
 		atLeast := zab.Zxid(written.Load())
 		s, err := datadir.Open(datadir.Place{Dir: dir + "/data", LogDir: dir + "/log"})
 		require.NoError(t, err)
@@ -80,11 +81,45 @@ func TestOpenBesideAServer(t *testing.T) {
 		s.Close()
 		select {
 		case <-done:
-			require.Greater(t, looks, 3)
 			return
 		default:
 		}
 	}
+}
+
+// beforeList is a disk that calls a function before it lists a directory.
+type beforeList struct {
+	vfs.FS
+	call func(dir string)
+}
+
+func (d beforeList) List(dir string) ([]string, error) {
+	d.call(dir)
+	return d.FS.List(dir)
+}
+
+// The server snapshots and purges after Open has listed the snapshots, but before it lists the log.
+func TestOpenIsOvertakenByAPurge(t *testing.T) {
+	disk := vfs.NewMem()
+	w := newWriter(t, disk)
+	round := func() {
+		for range 50 {
+			w.create("/n-", strings.Repeat("x", 500), wire.EphemeralSequential)
+		}
+		w.snapshot()
+		w.purge()
+	}
+	round()
+	overtake, listed := sync.OnceFunc(func() { round(); round(); round() }), false
+	s, err := datadir.Open(datadir.Place{Dir: dataDir, LogDir: logDir, FS: beforeList{disk, func(dir string) {
+		if listed = listed || dir == dataDir; listed && dir == logDir {
+			overtake()
+		}
+	}}})
+	require.NoError(t, err)
+	defer s.Close()
+	require.NoError(t, s.Refusal)
+	require.Equal(t, w.last(), s.Last())
 }
 
 // A file alone tells what it can: a segment its txns, without those that were taken back, and a snapshot its tree.

@@ -294,8 +294,8 @@ func Freeze(opts Options) (*vfs.Overlay, error) {
 }
 
 // freezeAttempts limits retries when a server purges files while Freeze opens them. Purges are
-// minutes apart.
-const freezeAttempts = 10
+// minutes apart, but each file that one removes can cost an attempt.
+const freezeAttempts = 100
 
 func freeze(o *vfs.Overlay, opts Options) error {
 	// Open the metadata and snapshots first and the segments last, newest first, so that nothing in
@@ -332,7 +332,13 @@ func freeze(o *vfs.Overlay, opts Options) error {
 			return fmt.Errorf("log: open segment %s: %w", name, err)
 		}
 	}
-	return nil
+	// A purge keeps the log from the second newest snapshot on. So after two new ones, it may have
+	// removed the segments that follow the snapshots in the view before they were listed.
+	now, err := SnapshotFiles(opts.FS, opts.SnapDir)
+	if err == nil && len(slices.DeleteFunc(now, func(name string) bool { return slices.Contains(snaps, name) })) >= 2 {
+		err = fmt.Errorf("log: the snapshots in %s were replaced while the log was opened: %w", opts.SnapDir, fs.ErrNotExist)
+	}
+	return err
 }
 
 // freezeSegment opens a segment and, if it may still be growing, hides later writes to it. It
