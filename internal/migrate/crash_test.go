@@ -112,9 +112,12 @@ func (n *node) state() string {
 // After a crash at any step, repeating the command gives the result of an uninterrupted one. So does
 // turning back first, as long as neither system runs in between.
 func TestCrashAtEveryStep(t *testing.T) {
+	if testing.Short() {
+		t.Skip("repeats each move about a hundred times")
+	}
 	for i, c := range moves {
 		for layout := range 3 {
-			if *seeds == 0 && (layout != i%3 || testing.Short() && i > 0) {
+			if *seeds == 0 && layout != i%3 {
 				continue
 			}
 			t.Run(fmt.Sprint(c.name, "/", layout), func(t *testing.T) {

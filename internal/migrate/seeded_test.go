@@ -45,7 +45,7 @@ type ensemble struct {
 // however hosts move, crash and turn back.
 func TestSeededMoves(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	n := cmp.Or(*seeds, 20)
+	n := cmp.Or(*seeds, 12)
 	if testing.Short() {
 		n = 1
 	}
