@@ -34,7 +34,7 @@ spec:
                     --tls-ca /tls/ca.crt {{ if eq $tls.clientAuth "need" }}--tls-cert /tls/tls.crt --tls-key /tls/tls.key {{ end }}\
                   {{- end }}
                     /backup/
-                  find /backup -maxdepth 1 -name 'snapshot.*' -mmin +{{ mul .Values.backup.keepDays 1440 }} -delete
+                  find /backup -maxdepth 1 -name 'snapshot.*' -mmin +{{ mul .Values.backup.keepDays 1440 }} -exec rm {} +
               env:
                 - {{ include "quoll.password" . }}
               volumeMounts:
