@@ -24,6 +24,9 @@ type ensemble struct {
 // startServers starts the ensembles of a stage and waits until they serve.
 func (c *comparison) startServers(s stage) error {
 	c.progress("stage %s: starting servers", s.name)
+	if s.own {
+		return nil
+	}
 	if s.tls {
 		if err := c.certificates(); err != nil {
 			return err

@@ -85,9 +85,10 @@ func (c *comparison) gap(row string, e *ensemble, choose chooseVictim) (ms float
 // gapDuring lets a client write to some servers for some time, does something to the ensemble meanwhile, and returns the
 // longest time without an acknowledgement.
 func (c *comparison) gapDuring(row string, e *ensemble, servers []string, length time.Duration, disturb func() error) (ms float64, err error) {
+	c.awaitQuiet() // before the timer starts, or the disturbance could precede the run
 	done := make(chan error, 1)
 	begin := time.AfterFunc(disturbAfter, func() { done <- disturb() })
-	report, err := c.load(e, load.Options{Gap: true, Servers: servers, Size: 100, Duration: length})
+	report, err := c.loadNow(e, load.Options{Gap: true, Servers: servers, Size: 100, Duration: length})
 	if !begin.Stop() {
 		err = errors.Join(err, <-done)
 	}

@@ -22,6 +22,8 @@ var rows = []table.Row{
 	{Name: "gap-add", What: "write gap, a server joins", Unit: "ms", Lower: true, Goal: value(100), Stretch: value(50)},
 	{Name: "gap-remove", What: "write gap, a server is removed", Unit: "ms", Lower: true, Goal: value(100), Stretch: value(50)},
 	{Name: "gap-remove-leader", What: "write gap, the leader is removed", Unit: "ms", Lower: true, Goal: value(100), Stretch: value(50)},
+	{Name: "gap-migrate-tenth", What: "write gap, migration with a tenth of the znodes", Unit: "ms", Lower: true, Goal: value(2000), Stretch: value(1000)},
+	{Name: "gap-migrate", What: "write gap, migration with all znodes", Unit: "ms", Lower: true, Goal: value(6000), Stretch: value(3000)},
 	{Name: "tls-writes", What: "writes over TLS", Unit: "op/s", Goal: ratio(8), Stretch: ratio(10)},
 	{Name: "tls-writes-share", What: "writes over TLS, relative to plaintext", Unit: "%", Goal: value(70), Stretch: value(85)},
 	{Name: "tls-reads", What: "reads over TLS", Unit: "op/s", Goal: ratio(8), Stretch: ratio(10)},

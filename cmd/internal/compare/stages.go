@@ -13,6 +13,7 @@ type stage struct {
 	etcd  bool         // etcd takes part
 	tls   bool         // the servers have a port for TLS, too
 	grows bool         // the members change: there is one server more than otherwise
+	own   bool         // the steps start their own servers
 	first func() error // what all steps need; without it none is measured; nil: nothing
 	steps []func() error
 }
@@ -40,6 +41,7 @@ func (c *comparison) stages() []stage {
 			name: "full", rows: full,
 			first: c.fill, steps: []func() error{c.restarts, c.moves, c.besideBackup, c.scrapes, c.lowest, c.fullGaps},
 		},
+		{name: "migrate", rows: []string{"gap-migrate-tenth", "gap-migrate"}, own: true, steps: []func() error{c.migrations}},
 		{
 			name: "large", rows: []string{"values", "multis", "watches", "expiry", "ephemerals", "list-tenth", "list"},
 			first: c.warmUp, steps: []func() error{c.large},

@@ -1,0 +1,102 @@
+package compare
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"time"
+
+	"quoll/cmd/internal/table"
+	"quoll/jepsen/cluster"
+)
+
+// migrationRun is how long the writer runs. It must outlast the move of the remaining servers.
+const migrationRun = 20 * time.Second
+
+// migrations measures for how long no write is acknowledged while a filled ZooKeeper ensemble moves
+// to Quoll.
+func (c *comparison) migrations() error {
+	for i, row := range []string{"gap-migrate-tenth", "gap-migrate"} {
+		if !c.wants(row) {
+			continue
+		}
+		if c.ZooKeeper == "" || c.Servers < 3 {
+			c.result.Note(row, "requires ZooKeeper and at least three servers")
+			continue
+		}
+		znodes := []int{max(1, c.Fill/tenthPart), c.Fill}[i]
+		var gaps []float64
+		for range c.Repeat {
+			gap, err := c.migration(row, znodes)
+			if err != nil {
+				return fmt.Errorf("row %s: %w", row, err)
+			}
+			gaps = append(gaps, gap)
+		}
+		c.result.Set(row, table.Quoll, median(gaps))
+		c.result.Note(row, "%d znodes of 100 bytes, moved one server at a time with the leader last", znodes)
+	}
+	return nil
+}
+
+// migration fills a new ZooKeeper ensemble and moves it in place. The pause begins when ZooKeeper
+// loses its quorum, so the servers that it can spare move before the writer starts.
+func (c *comparison) migration(row string, znodes int) (ms float64, err error) {
+	defer c.stopServers()
+	home, err := os.MkdirTemp(c.dir, row+"-")
+	if err != nil {
+		return 0, err
+	}
+	command := cluster.ZooKeeper(c.ZooKeeper)
+	started, err := cluster.Start(cluster.Options{Dir: home, Size: c.Servers, Command: func(zooCfg string) []string { return command(zooCfg) }})
+	e := &ensemble{system: table.ZooKeeper, Cluster: started}
+	if c.ensembles = append(c.ensembles, e); err != nil {
+		return 0, err
+	}
+	if err = e.awaitServing(c.ctx); err != nil {
+		return 0, err
+	}
+	fill := c.fillOptions()
+	fill.Fill = znodes
+	if _, err = c.loadNow(e, fill); err != nil {
+		return 0, err
+	}
+	leader, err := e.Leader(c.ctx)
+	if err != nil {
+		return 0, err
+	}
+	command, e.system = cluster.Quoll(c.Program), table.Quoll
+	move := func(from, to int) (failed error) { // counted from the server after the leader
+		for n := from; n < to && failed == nil; n++ {
+			failed = c.migrateServer(e, (leader+1+n)%e.Size())
+		}
+		return failed
+	}
+	spare, quorum := (e.Size()-1)/2, e.Size()/2+1
+	if err = move(0, spare); err != nil {
+		return 0, err
+	}
+	keep := c.keep // a long gap is no sign of a bug here
+	ms, err = c.gapDuring(row, e, e.Servers(), migrationRun, func() error { return move(spare, quorum) })
+	if c.keep = keep; err != nil {
+		return 0, err
+	}
+	if ms >= float64((migrationRun-disturbAfter-time.Second)/time.Millisecond) {
+		return 0, fmt.Errorf("writes did not resume within %.0f ms", ms)
+	}
+	if err = move(quorum, e.Size()); err != nil {
+		return 0, err
+	}
+	return ms, e.awaitServing(c.ctx)
+}
+
+// migrateServer replaces one ZooKeeper server with Quoll, in the same directory.
+func (c *comparison) migrateServer(e *ensemble, i int) error {
+	e.Stop(i)
+	zooCfg := filepath.Join(e.DataDir(i), "..", "zoo.cfg")
+	if out, err := exec.CommandContext(c.ctx, c.Program, "migrate", "in", zooCfg, zooCfg).CombinedOutput(); err != nil {
+		return fmt.Errorf("quoll migrate in: %w; output: %s", err, out)
+	}
+	return e.Restart(i)
+}
