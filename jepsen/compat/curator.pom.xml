@@ -4,10 +4,11 @@
   <groupId>quoll</groupId>
   <artifactId>compat-curator</artifactId>
   <version>1</version>
+  <properties><curator>5.9.0</curator><zookeeper>3.9.6</zookeeper></properties>
   <dependencies>
-    <dependency><groupId>org.apache.curator</groupId><artifactId>curator-recipes</artifactId><version>5.9.0</version></dependency>
+    <dependency><groupId>org.apache.curator</groupId><artifactId>curator-recipes</artifactId><version>${curator}</version></dependency>
     <dependency>
-      <groupId>org.apache.zookeeper</groupId><artifactId>zookeeper</artifactId><version>3.9.6</version>
+      <groupId>org.apache.zookeeper</groupId><artifactId>zookeeper</artifactId><version>${zookeeper}</version>
       <exclusions><exclusion><groupId>ch.qos.logback</groupId><artifactId>*</artifactId></exclusion></exclusions>
     </dependency>
     <!-- Turn logging off. -->

@@ -41,6 +41,9 @@ type party interface {
 //	acquire KIND PATH MILLISECONDS    true or false; for a group, once the member "us" is visible
 //	release                           true
 //	leader PATH                       the leader's ID; its own is "them"
+//	session                           the session's ID, after a round trip to a server
+//	watch PATH                        true; sets a one-shot data watch, which in kazoo is a DataWatch
+//	fired PATH MILLISECONDS           whether that watch has reported a change
 type foreign struct {
 	t   *testing.T
 	in  io.Writer
@@ -48,7 +51,7 @@ type foreign struct {
 }
 
 func startForeign(t *testing.T, argv ...string) *foreign {
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 6*time.Minute)
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()

@@ -1,6 +1,9 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
@@ -8,11 +11,13 @@ import org.apache.curator.framework.recipes.leader.LeaderLatch;
 import org.apache.curator.framework.recipes.locks.*;
 import org.apache.curator.framework.recipes.nodes.GroupMember;
 import org.apache.curator.retry.RetryForever;
+import org.apache.zookeeper.Watcher;
 
 /** Runs Curator's recipes on command. recipes_test.go describes the protocol. */
 public class Contender {
     static CuratorFramework client;
     static AutoCloseable held;
+    static final Map<String, CountDownLatch> watches = new HashMap<>();
 
     public static void main(String[] args) throws Exception {
         client = CuratorFrameworkFactory.newClient(args[0], new RetryForever(100));
@@ -35,6 +40,24 @@ public class Contender {
                 return true;
             case "leader":
                 return new LeaderLatch(client, words[1]).getLeader().getId();
+            case "session":
+                client.checkExists().forPath("/");
+                return client.getZookeeperClient().getZooKeeper().getSessionId();
+            case "watch":
+                CountDownLatch fired = new CountDownLatch(1);
+                watches.put(words[1], fired);
+                Watcher watcher = event -> {
+                    if (event.getType() != Watcher.Event.EventType.None) {
+                        fired.countDown();
+                    }
+                };
+                while (client.checkExists().forPath(words[1]) == null) { // this server may lag
+                    Thread.sleep(10);
+                }
+                client.getData().usingWatcher(watcher).forPath(words[1]);
+                return true;
+            case "fired":
+                return watches.get(words[1]).await(Long.parseLong(words[2]), TimeUnit.MILLISECONDS);
             default:
                 throw new IllegalArgumentException(words[0]);
         }
