@@ -17,7 +17,7 @@ import (
 
 const (
 	migrationName = "migration" // in the data directory; see Migration
-	// PasswordsName, in the data directory, makes the server give new sessions the passwords that
+	// PasswordsName is the file in the data directory that gives new sessions the passwords that
 	// ZooKeeper would derive, so that they survive a move back.
 	PasswordsName = "derivedpasswords"
 )
