@@ -45,6 +45,7 @@ var storage = []Mutant{
 		Adapted: "Snapshots hold committed states only, so no truncation leaves one behind. One that was received and never installed may lie beyond the history, and the same lookup keeps both out.",
 		Expect:  []string{"I-RECOVER", "I-SNAP", "I-TREE", "panic"},
 		Faults:  []string{"snapshot", "links", "crash-point", "restarts"},
+		Tests:   "./log",
 		Edits: []Edit{{
 			File: "log/log.go",
 			Old:  `		return z < b.horizon || !b.history.Contains(z)`,
