@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -105,6 +106,19 @@ func (r *realm) forget() {
 	r.log.with("")
 }
 
+// restart restarts a server, and requires that no login has failed so far. The stop itself may cut
+// a handshake short, so what is logged at that instant does not count.
+func (r *realm) restart(e *ensemble, i int) {
+	synctest.Wait()
+	require.NotContains(e.t, r.log.all(), "refused a connection")
+	require.NotContains(e.t, r.log.all(), "cannot authenticate")
+	e.stop(i)
+	synctest.Wait()
+	r.log.with("")
+	e.start(i)
+	e.awaitServing()
+}
+
 func containsAll(line string, texts []string) bool {
 	for _, text := range texts {
 		if !strings.Contains(line, text) {
@@ -135,9 +149,7 @@ func TestServersLogInWithKerberos(t *testing.T) {
 		})
 		time.Sleep(3 * r.kdc.Lifetime)
 		for i := range e.servers {
-			e.stop(i)
-			e.start(i)
-			e.awaitServing()
+			r.restart(e, i)
 		}
 		e.converge()
 		require.NotContains(t, r.log.all(), "refused a connection")
@@ -165,9 +177,7 @@ func TestPasswordsToKerberos(t *testing.T) {
 		}{{2, false}, {1, false}, {1, true}, {2, true}, {3, true}} {
 			round, tickets = next.round, next.tickets
 			for i := range e.servers {
-				e.stop(i)
-				e.start(i)
-				e.awaitServing()
+				r.restart(e, i)
 				version++
 				e.session((i+1)%3).does(2, wire.OpSetData, setData("/", "x", version))
 			}
