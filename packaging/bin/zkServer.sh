@@ -13,6 +13,10 @@ version) exec "$QUOLL" version ;;
 	exit 2
 	;;
 esac
+if [ -n "$BAD_ENV_FILE" ] && [[ $1 = *start* ]]; then
+	echo "Cannot $1: $BAD_ENV_FILE is unreadable, has a syntax error or is not UTF-8, so its settings would be lost. Correct it and try again." >&2
+	exit 1
+fi
 [ -z "${2:-}" ] || use_config "$2"
 echo "Using config: $ZOOCFG" >&2
 

@@ -135,6 +135,27 @@ func TestZKServer(t *testing.T) {
 	h.expect(2, "zkServer.sh reload")
 }
 
+// A server never starts without the settings in java.env, but a bad file does not prevent a stop.
+func TestEnvironmentFiles(t *testing.T) {
+	h := newHost(t)
+	h.configure(plaintext)
+	write := func(text string) { require.NoError(t, os.WriteFile(h.dir+"/java.env", []byte(text), 0o600)) }
+	for _, text := range []string{"JVMFLAGS=-Da=b\nfalse", "\ufeffJVMFLAGS=-Da=b", "if true; then\r\nJVMFLAGS=-Da=b\r\nfi\r\n"} {
+		write(text)
+		require.Contains(t, h.expect(0, "zkServer.sh print-cmd"), " -Da=b ", text)
+	}
+	for _, text := range []string{"JVMFLAGS='-Da=b\n", "\xff\xfeA\x00=\x001\x00"} {
+		write(text)
+		for _, command := range []string{"start", "restart", "start-foreground"} {
+			r := h.run("zkServer.sh", command)
+			require.Equal(t, 1, r.Code, r)
+			require.Empty(t, r.Out)
+			require.Contains(t, r.Err, "java.env is unreadable, has a syntax error")
+		}
+		h.expect(0, "zkServer.sh stop")
+	}
+}
+
 // With only a TLS port, the probes use the server's certificate. zkCli.sh takes its certificate and
 // password from the JVM flags.
 func TestScriptsWithTLSAndSASL(t *testing.T) {
