@@ -168,6 +168,27 @@ func TestFilesStay(t *testing.T) {
 	})
 }
 
+// Mistakes, and the variables of other ZooKeeper images, never pass silently.
+func TestMistakes(t *testing.T) {
+	shells(t, func(t *testing.T, shell string) {
+		for variable, want := range map[string]string{
+			"ZOO_SERVERS=zoo1:2888:3888,zoo2:2888:3888":                 "would run standalone",
+			"ZOO_SERVERS=server1=zoo1:2888:3888 server2=zoo2:2888:3888": "would run standalone",
+			"ZOO_MY_ID=zoo-1": "is not a number",
+		} {
+			c := newContainer(t, shell, variable)
+			_, said, err := c.run()
+			require.Error(t, err, variable)
+			require.Contains(t, said, want)
+			require.NoFileExists(t, c.path("conf/zoo.cfg"))
+			require.NoFileExists(t, c.path("data/myid"))
+		}
+		_, said, err := newContainer(t, shell, "ZOO_ENABLE_AUTH=yes").run()
+		require.NoError(t, err)
+		require.Contains(t, said, "ZOO_ENABLE_AUTH is ignored")
+	})
+}
+
 func TestOtherCommands(t *testing.T) {
 	shells(t, func(t *testing.T, shell string) {
 		c := newContainer(t, shell, "JVMFLAGS=-Dzookeeper.snapCount=5 -Xmx1g")
