@@ -20,6 +20,14 @@
 {{- if and $v.backup.enabled (not (and $v.backup.claimName $v.superuser.secretName)) }}
   {{- fail "backup.enabled needs backup.claimName and superuser.secretName" }}
 {{- end }}
+{{- if and $v.storage.logClassName (not $v.storage.logSize) }}
+  {{- fail "storage.logClassName needs storage.logSize, which gives the transaction log its own volume" }}
+{{- end }}
+{{- range $v.extraEnv }}
+  {{- if regexMatch "^((SERVER_)?JVMFLAGS|ZOO_.*)$" .name }}
+    {{- fail (printf "extraEnv: the chart's servers ignore %s: put the settings under config" .name) }}
+  {{- end }}
+{{- end }}
 {{- range $key, $_ := $v.podLabels }}
   {{- if regexMatch "^(app.kubernetes.io/(name|instance|component)|quoll/role)$" $key }}
     {{- fail (printf "podLabels: the chart selects pods by %s: remove it" $key) }}
