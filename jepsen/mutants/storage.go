@@ -176,6 +176,7 @@ var storage = []Mutant{
 		Rules:  "R5",
 		Expect: []string{"I-LC", "I-DUR", "I-LEAD2", "I-PROMISE", "I-ZXIDREAL", "I-RECOVER", "REFINE"},
 		Faults: []string{"wipe", "power"},
+		Tests:  "./log",
 		Edits: []Edit{{
 			File: "log/takeover.go",
 			Old:  `		silent:     !r.hasInitialize() && (r.mustLearn() || !l.opts.Autocreate),`,
