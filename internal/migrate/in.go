@@ -184,7 +184,7 @@ func (a *Arrival) Apply(ctx context.Context) error {
 	}
 	defer unlock()
 	// Quoll's side is prepared behind its seal, so that ZooKeeper stays usable if that fails.
-	m := startup.Migration{Voters: h.Voters, Files: a.Kept}
+	m := startup.Migration{Voters: h.Voters, From: h.ZooKeeper[0], Files: a.Kept}
 	if a.Outcome == Undone {
 		m.Converted = a.record.Converted
 	}

@@ -9,9 +9,11 @@ import (
 	"strconv"
 
 	"quoll/datadir"
+	"quoll/internal/layout"
 	"quoll/internal/startup"
 	"quoll/internal/zkexport"
 	"quoll/log"
+	"quoll/log/vfs"
 	"quoll/membership"
 	"quoll/tree"
 	"quoll/zab"
@@ -39,7 +41,7 @@ type Departure struct {
 // to Quoll.
 func (h *Host) Out(to zkexport.Target) (*Departure, error) {
 	m, err := h.Record()
-	if err = cmp.Or(err, h.CheckSeal()); err != nil {
+	if err = cmp.Or(err, h.CheckSeal(), h.checkReturn(m)); err != nil {
 		return nil, err
 	}
 	unlock, err := h.lock(m)
@@ -70,6 +72,15 @@ func (h *Host) Out(to zkexport.Target) (*Departure, error) {
 		return nil, err
 	}
 	return d, h.unseal(next.Files)
+}
+
+// checkReturn refuses a ZooKeeper other than the one that the host moved from, which would stay sealed
+// or be unsealed later with stale files. A seal identifies a directory that has been renamed since.
+func (h *Host) checkReturn(m *startup.Migration) error {
+	if m == nil || m.From == "" || h.Sealed() || layout.Same(vfs.OS(), m.From, h.ZooKeeper[0]) {
+		return nil
+	}
+	return fmt.Errorf("this host moved from the ZooKeeper in %s, not %s: name the zoo.cfg with that dataDir", m.From, h.ZooKeeper[0])
 }
 
 // checkDestination refuses ZooKeeper directories that this host has not sealed, unless they are empty.
@@ -158,9 +169,9 @@ func (d *Departure) checkVoters(t *tree.Tree) error {
 // that commits the move.
 func (d *Departure) prepare() (*startup.Migration, error) {
 	h := d.host
-	next := &startup.Migration{Voters: h.Voters, Files: h.freeName()}
+	next := &startup.Migration{Voters: h.Voters, From: h.ZooKeeper[0], Files: h.freeName()}
 	if d.record == nil && !h.Sealed() { // a seal needs a record
-		if err := (&startup.Migration{Serves: true, Voters: h.Voters, Files: next.Files}).Write(h.Disk, h.DataDir); err != nil {
+		if err := (&startup.Migration{Serves: true, Voters: h.Voters, From: next.From, Files: next.Files}).Write(h.Disk, h.DataDir); err != nil {
 			return nil, err
 		}
 	}

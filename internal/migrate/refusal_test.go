@@ -89,9 +89,10 @@ func TestOutRefuses(t *testing.T) {
 		}
 		refuses("each host must convert its own data", func(h *migrate.Host) { h.MyID = "2" })
 		refuses("make them agree", func(h *migrate.Host) { h.Voters += " server.4" })
+		refuses("moved from the ZooKeeper in "+n.ZooKeeper[0], func(h *migrate.Host) { h.ZooKeeper = []string{t.TempDir()} })
 		refuses("is not sealed", func(h *migrate.Host) {
-			h.ZooKeeper = []string{t.TempDir()}
-			require.NoError(t, os.Mkdir(h.ZooKeeper[0]+"/version-2", 0o755))
+			h.ZooKeeper = []string{h.ZooKeeper[0], t.TempDir()}
+			require.NoError(t, os.Mkdir(h.ZooKeeper[1]+"/version-2", 0o755))
 		})
 		refuses("has no record of it", func(h *migrate.Host) { h.DataDir = t.TempDir() })
 

@@ -30,6 +30,8 @@ type Migration struct {
 	Serves bool `json:"serves"`
 	// Voters are those with which the host last moved; see VotersOf.
 	Voters string `json:"voters"`
+	// From is the dataDir of the ZooKeeper that the host moves from and back to.
+	From string `json:"from"`
 	// Files is the name under which ZooKeeper's version-2 directories are kept while it is sealed.
 	Files string `json:"files"`
 	// Converted is what the last move wrote for the system that may run. It is nil unless that was

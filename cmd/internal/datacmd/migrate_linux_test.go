@@ -323,7 +323,10 @@ func TestMigrateStandalone(t *testing.T) {
 		m.refuses("containers", "out", m.quoll, m.zooKeeper, "--extended-types")
 		m.write("three.cfg", "dataDir="+m.top+"/zk\nserver.1=127.0.0.1:1:2\nserver.2=127.0.0.1:3:4\n")
 		m.refuses(`Quoll's ensemble has "standalone"`, "out", m.quoll, m.top+"/three.cfg")
+		m.write("other.cfg", "dataDir="+m.top+"/other\n")
+		m.refuses("moved from the ZooKeeper in "+m.top+"/zk,", "out", m.quoll, m.top+"/other.cfg")
 		must(t, "migrate", "out", m.quoll, m.zooKeeper, "--extended-types", "--zookeeper-version=3.9")
+		m.refuses("moved from the ZooKeeper in "+m.top+"/zk,", "out", m.quoll, m.top+"/other.cfg")
 	}
 }
 
