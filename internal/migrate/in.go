@@ -118,6 +118,11 @@ func (a *Arrival) read(ctx context.Context) error {
 	if err != nil {
 		return noVote(err)
 	}
+	// A snapshot lacks the txns acknowledged since, unless an earlier move has just exported it.
+	if m == nil && len(files.Logs) == 0 {
+		return noVote(fmt.Errorf("%s has no txn log: check dataLogDir in ZooKeeper's zoo.cfg; "+
+			"if this server has not logged anything yet, connect a client to it first", files.LogDir))
+	}
 	a.Outcome, a.From = Converted, &source.ZooKeeper{Files: files}
 	if a.From.State, a.From.Report, err = zkdata.Load(ctx, files, zkdata.LoadOptions{Gaps: true}); err != nil {
 		return noVote(err)

@@ -199,7 +199,11 @@ func (n *node) saveZooKeeper(z zooKeeper) {
 	if z.last != 0 {
 		export, err := zkexport.Prepare(z.tree(n.t), zkexport.Target{})
 		require.NoError(n.t, err)
+		// The model keeps its txns in snapshots, but a first move requires a log.
+		emptyLog := n.ZooKeeper[len(n.ZooKeeper)-1] + "/version-2/log.1"
+		require.NoError(n.t, os.RemoveAll(emptyLog))
 		require.NoError(n.t, export.Write(noSync{vfs.OS()}, dir, 0, 0))
+		require.NoError(n.t, os.WriteFile(emptyLog, nil, 0o644))
 	}
 	require.NoError(n.t, os.WriteFile(dir+"/currentEpoch", fmt.Append(nil, z.current), 0o644))
 	require.NoError(n.t, os.WriteFile(dir+"/acceptedEpoch", fmt.Append(nil, z.accepted), 0o644))

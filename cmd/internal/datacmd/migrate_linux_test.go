@@ -249,6 +249,10 @@ func TestMigrateRefusesBadInput(t *testing.T) {
 			m.write("zk/version-2/snapshot.6.gz", "junk")
 			require.NoError(t, os.Remove(m.top+"/zk/version-2/log.1"))
 		},
+		"has no txn log: check dataLogDir": func(m *machine) {
+			require.NoError(t, os.Remove(m.top+"/zk/version-2/log.1"))
+			require.NoError(t, os.Remove(m.top+"/zk/version-2/log.7"))
+		},
 		"instead of an epoch":      func(m *machine) { m.write("zk/version-2/currentEpoch", "\x00") },
 		"zklog/version-2: no such": func(m *machine) { m.write("zk.cfg", "dataDir="+m.top+"/zk\ndataLogDir="+m.top+"/zklog\n"+m.lines) },
 		`cfg has "standalone"`:     func(m *machine) { m.write("quoll.cfg", "dataDir="+m.top+"/quoll\n") },
