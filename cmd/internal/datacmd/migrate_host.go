@@ -50,6 +50,10 @@ func openHost(zooCfg, quoll string) (*movingHost, error) {
 	if err != nil {
 		return nil, err
 	}
+	if _, failed := os.Lstat(filepath.Join(to.Dir, "version-2")); failed == nil && lacksVersion2(from.Dir) {
+		return nil, fmt.Errorf("ZooKeeper's version-2 is in %s, not in %s: the two arguments seem to be swapped; "+
+			"name the system that you are leaving first", to.Dir, from.Dir)
+	}
 	members, err := from.Config.Members()
 	if err != nil {
 		return nil, err
@@ -77,6 +81,12 @@ func openHost(zooCfg, quoll string) (*movingHost, error) {
 		return nil, fmt.Errorf("%s does not name a server of %s: %w", myid, zooCfg, cmp.Or(err, fmt.Errorf("it holds %.20q", text)))
 	}
 	return h, nil
+}
+
+// lacksVersion2 reports whether dir is known to hold neither ZooKeeper's files nor their seal.
+func lacksVersion2(dir string) bool {
+	_, err := os.Lstat(filepath.Join(dir, "version-2"))
+	return errors.Is(err, os.ErrNotExist)
 }
 
 // parseServers returns the server lines by ID. A malformed one has no addresses.

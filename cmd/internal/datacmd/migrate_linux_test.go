@@ -276,6 +276,17 @@ func TestMigrateRefusesBadInput(t *testing.T) {
 	}
 }
 
+func TestMigrateRefusesSwappedArguments(t *testing.T) {
+	m := newMachines(t, 3)[0]
+	m.write("quoll/myid", "1")
+	for range 2 { // before and after the move
+		m.refuses("swapped", "check", m.quoll, m.zooKeeper)
+		m.refuses("swapped", "in", m.quoll, m.zooKeeper, "--without-data")
+		m.refuses("swapped", "out", m.zooKeeper, m.quoll, "--without-data")
+		must(t, "migrate", "in", m.zooKeeper, m.quoll)
+	}
+}
+
 func TestMigrateRefusesWhileZooKeeperRuns(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for the port")
