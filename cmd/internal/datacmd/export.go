@@ -11,6 +11,7 @@ import (
 	"quoll/cmd/internal/cli"
 	"quoll/datadir"
 	"quoll/internal/layout"
+	"quoll/internal/migrate"
 	"quoll/internal/source"
 	"quoll/internal/zkexport"
 	"quoll/log/vfs"
@@ -94,6 +95,9 @@ func (x *exportCmd) checkDestination(final string) error {
 	}
 	if filepath.Base(x.Dir) == filepath.Base(final) {
 		return fmt.Errorf("ZooKeeper would not find %s: name its dataDir, %s", final, filepath.Dir(x.Dir))
+	}
+	if (&migrate.Host{ZooKeeper: []string{x.Dir}}).Sealed() {
+		return fmt.Errorf("quoll migrate has sealed %s: move back with `quoll migrate out`, or name another directory", x.Dir)
 	}
 	if _, err := os.Lstat(final); err == nil {
 		return fmt.Errorf("%s already exists: name another directory, or move it away, together with version-2 in ZooKeeper's dataLogDir", final)

@@ -287,6 +287,14 @@ func TestMigrateRefusesSwappedArguments(t *testing.T) {
 	}
 }
 
+func TestExportDoesNotAdviseRemovingTheSeal(t *testing.T) {
+	m := newMachines(t, 1)[0]
+	must(t, "migrate", "in", m.zooKeeper, m.quoll)
+	r := clitest.Invoke(t, "", "export", "--format=zookeeper", m.quoll, m.top+"/zk")
+	require.Equal(t, cli.ExitFailure, r.Code)
+	require.Contains(t, r.Err, "move back with `quoll migrate out`")
+}
+
 func TestMigrateRefusesWhileZooKeeperRuns(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for the port")
