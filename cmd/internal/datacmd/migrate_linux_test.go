@@ -253,6 +253,7 @@ func TestMigrateRefusesBadInput(t *testing.T) {
 			require.NoError(t, os.Remove(m.top+"/zk/version-2/log.1"))
 			require.NoError(t, os.Remove(m.top+"/zk/version-2/log.7"))
 		},
+		"the logs cannot replace":  func(m *machine) { m.write("zk/version-2/snapshot.100000500", "junk") },
 		"instead of an epoch":      func(m *machine) { m.write("zk/version-2/currentEpoch", "\x00") },
 		"zklog/version-2: no such": func(m *machine) { m.write("zk.cfg", "dataDir="+m.top+"/zk\ndataLogDir="+m.top+"/zklog\n"+m.lines) },
 		`cfg has "standalone"`:     func(m *machine) { m.write("quoll.cfg", "dataDir="+m.top+"/quoll\n") },
