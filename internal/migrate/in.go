@@ -130,10 +130,6 @@ func (a *Arrival) read(ctx context.Context) error {
 	if err = a.From.Damage(); err != nil {
 		return noVote(err)
 	}
-	// A server that was synced from a snapshot has no log of the txns in it.
-	if skipped := a.From.Report.Skipped; len(skipped) > 0 && a.From.State.Last < files.Snapshots[len(files.Snapshots)-1].Zxid {
-		return noVote(fmt.Errorf("%s; the logs cannot replace that snapshot, because they end at %v", skipped[0], a.From.State.Last))
-	}
 	if a.Origin.Last = a.From.State.Last; a.Origin.Last == 0 && a.Origin.CurrentEpoch == 0 && startup.SeveralVoters(h.Voters) {
 		return noVote(fmt.Errorf("the ZooKeeper in %s has never joined its ensemble", files.SnapDir))
 	}

@@ -187,6 +187,10 @@ func (s *ZooKeeper) Damage() error {
 	case s.Report.Gap != "":
 		return fmt.Errorf("%w %s: put the missing log file back, or use the data of another server of the ensemble",
 			zkdata.ErrGap, s.Report.Gap)
+	case len(s.Report.Skipped) > 0 && s.State.Last < s.Files.Snapshots[len(s.Files.Snapshots)-1].Zxid:
+		// A server that was synced from a snapshot has no log of the txns in it.
+		return fmt.Errorf("%s; the logs cannot replace that snapshot, because they end at %v: use the data of another server of the ensemble",
+			s.Report.Skipped[0], s.State.Last)
 	case s.Report.Mismatch != 0:
 		return fmt.Errorf("after txn %v the tree does not match ZooKeeper's digest: this server has lost data or diverged; "+
 			"use the data of another server of the ensemble", s.Report.Mismatch)

@@ -125,6 +125,9 @@ func TestImportRefuses(t *testing.T) {
 			remove("snapshot.*")(d)
 			require.NoError(t, os.Remove(filepath.Join(d, "version-2", "log.1")))
 		}, want: "--force"},
+		"a snapshot past the logs is corrupt": {spoil: func(d string) {
+			require.NoError(t, os.WriteFile(filepath.Join(d, "version-2", "snapshot.100000500"), []byte("junk"), 0o644))
+		}, want: "the logs cannot replace"},
 		"log of a later version": {spoil: damage("log.*", func(b []byte) []byte { b[7] = 3; return b }), want: "newer ZooKeeper"},
 		"snapshot empty":         {spoil: damage("snapshot.*", func([]byte) []byte { return nil }), says: "an older one"},
 	} {
