@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log"
-	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -14,6 +13,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -32,6 +32,7 @@ type release struct {
 	namespace string
 	core      string // the path of the namespace in the core API
 	service   core.Service
+	dials     atomic.Int64
 
 	mu       sync.Mutex
 	acked    []string // the znodes whose creation was acknowledged
@@ -134,10 +135,10 @@ func (p *pod) exec(stdin io.Reader, words ...string) (string, error) {
 	return string(out), err
 }
 
-// dial connects as through the Service, to any pod that is ready.
+// dial connects as through the Service, to the next pod if it is ready.
 func (r *release) dial(network, _ string, timeout time.Duration) (net.Conn, error) {
 	if pods := r.servers(); len(pods) > 0 {
-		if p := pods[rand.IntN(len(pods))]; p.ready.Load() {
+		if p := pods[int(r.dials.Add(1))%len(pods)]; p.ready.Load() {
 			return net.DialTimeout(network, p.ip.String()+":2181", timeout)
 		}
 	}
