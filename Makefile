@@ -52,8 +52,8 @@ test-all: ## run all tests with fixed seeds
 race: ## run all tests under the race detector
 	$(RACE) ./...
 
-race-servers: # the packages with most of the goroutines; TestOverload is too slow under the detector
-	$(RACE) -skip '^TestOverload$$' . ./internal/... ./transport/... ./jepsen/shell
+race-servers: # the packages with most of the goroutines; TestOverload and migrate are too slow under the detector
+	$(RACE) -skip '^TestOverload$$' . $$($(GO) list ./internal/... | grep -v /migrate) ./transport/... ./jepsen/shell
 	$(RACE) -run Beside ./log
 
 properties: ## run the property tests with a fresh SEED
