@@ -153,6 +153,8 @@ func (s *server) checkRefusal(err error, h *harm, name, before string, inSnapsho
 	case inSnapshot && s.own().count >= 2:
 		s.w.fail("I-RECOVER", s.id,
 			"%s: %s, and recovery refuses although another snapshot remains: %v", h.name, name, err)
+	case errors.Is(err, log.ErrLogGone) && s.up && s.peer.Zab().AcceptedEpoch() == 0:
+		// The log is only a header, and a corrupt one looks like an interrupted creation.
 	case !inSnapshot && h.spoil != nil && (refused.Segment != name && refused.Segment != before || !refused.Damaged()):
 		s.w.fail("I-RECOVER", s.id, "%s: %s, and recovery reports a different cause: %v",
 			h.name, name, err)
