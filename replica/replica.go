@@ -234,6 +234,11 @@ func (p *Replica) Notification(from zab.ServerID, n election.Notification, out *
 		p.zab.AskToVote(true)
 		p.look(out)
 	}
+	if p.serving && p.Leads() {
+		// It may have bootstrapped since its election. A server with an outdated membership follows
+		// only a leader that names its history.
+		p.identify()
+	}
 	p.election.Receive(from, n, &p.elect)
 	p.vote(out)
 	p.advance(out)
@@ -385,19 +390,25 @@ func (p *Replica) look(out *Actions) {
 	p.retire()
 	p.looking = true
 	p.own = p.ballot()
-	if p.cfg.Servers != nil {
-		s := election.Identity{
-			Name: p.zab.Name(), HistoryName: p.zab.Membership().Name, Ensemble: p.zab.Ensemble(),
-			Supports: p.zab.MayVote() && !p.full, MaybeWiped: p.zab.MaybeWiped(), Bootstrapping: p.zab.Bootstrapping(),
-		}
-		// The stored membership does not bind a server whose data no quorum of it relies on.
-		if p.cfg.Copy || !s.Ensemble.IsVoter(p.cfg.ID) {
-			s.Configured = p.cfg.Ensemble
-		}
-		p.election.SetIdentity(s)
-	}
+	p.identify()
 	p.election.Start(p.own, &p.elect)
 	p.vote(out)
+}
+
+// identify tells the election which ensemble this server belongs to.
+func (p *Replica) identify() {
+	if p.cfg.Servers == nil {
+		return
+	}
+	s := election.Identity{
+		Name: p.zab.Name(), HistoryName: p.zab.Membership().Name, Ensemble: p.zab.Ensemble(),
+		Supports: p.zab.MayVote() && !p.full, MaybeWiped: p.zab.MaybeWiped(), Bootstrapping: p.zab.Bootstrapping(),
+	}
+	// The stored membership does not bind a server whose data no quorum of it relies on.
+	if p.cfg.Copy || !s.Ensemble.IsVoter(p.cfg.ID) {
+		s.Configured = p.cfg.Ensemble
+	}
+	p.election.SetIdentity(s)
 }
 
 // ballot returns this server's vote for itself, based on what is durable and never on what is

@@ -389,7 +389,8 @@ func (p *Peer) leaderTick(out *Actions) {
 	clear(l.learners[len(kept):])
 	l.learners = kept
 	switch {
-	case p.phase == Broadcast && !p.Ensemble().Quorum(live): // R23
+	// R23. The txns before a pending change still need a quorum of the previous membership.
+	case p.phase == Broadcast && (!p.Ensemble().Quorum(live) || !l.acks.ensemble.Quorum(live)):
 		p.leave(QuorumLost, out)
 		return
 	case p.phase == Broadcast && p.lastDurable < l.sentBefore(p.now) && len(p.Ensemble().Voters()) > 1:

@@ -216,7 +216,7 @@ func (p *Peer) writeLate(out *Actions) {
 		Faults: []string{"partition"},
 		Edits: []Edit{{
 			File: "zab/leader.go",
-			Old: `	case p.phase == Broadcast && !p.Ensemble().Quorum(live):
+			Old: `	case p.phase == Broadcast && (!p.Ensemble().Quorum(live) || !l.acks.ensemble.Quorum(live)):
 		p.leave(QuorumLost, out)
 		return
 `,
