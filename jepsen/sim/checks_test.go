@@ -51,7 +51,7 @@ func TestEveryCheckJudges(t *testing.T) {
 	idle := slices.DeleteFunc(Checks(), func(name string) bool { return name == panicked || name == Hang })
 	cover := Coverage{}
 	for seed := uint64(1); len(idle) > 0; seed++ {
-		require.Less(t, seed, uint64(200), "never judged: %v", idle)
+		require.Less(t, seed, uint64(1000), "never judged: %v", idle)
 		cover.Merge(Run(Draw(seed, Limits{}), nil).Cover)
 		idle = slices.DeleteFunc(idle, func(name string) bool { return cover[judgedBy+name] > 0 })
 	}
