@@ -123,6 +123,7 @@ func (p *Peer) confirmRounds(out *Actions) {
 	if p.phase != Broadcast {
 		return
 	}
+	p.syncCleared(out)
 	for len(c.questions) > 0 && c.questions[0].round <= c.confirmed {
 		out.Barriers = append(out.Barriers, BarrierDone{ID: c.questions[0].id})
 		c.questions = c.questions[1:]

@@ -55,7 +55,7 @@ const (
 	connected  stage = iota // nothing received yet
 	informed                // FOLLOWERINFO received
 	invited                 // LEADERINFO sent
-	promised                // ACKEPOCH received; waiting for the initial history to be fixed
+	promised                // ACKEPOCH received; waiting for the initial history, or for a clearance
 	subscribed              // sync stream sent; receives all broadcasts
 	synced                  // NEWLEADER acked
 )
@@ -72,6 +72,7 @@ type learner struct {
 	oldVersion    bool // it runs the first release, which does not support memberships
 	newPromise    bool // it promised the epoch on this link; only such a promise can count
 	stage         stage
+	clearance     clearance
 	last          Zxid   // its last zxid, from ACKEPOCH
 	sum           uint64 // fingerprint of that transaction, or 0 if unknown
 	sync          string // label of the chosen row of syncTable
@@ -172,6 +173,7 @@ func (p *Peer) admit(ln *learner, m *Message, out *Actions) bool {
 	if ln.otherEnsemble {
 		return true // its promises were made to another ensemble
 	}
+	p.requireClearance(ln)
 	l.highest = max(l.highest, m.Epoch)
 	p.highestClaimed = max(p.highestClaimed, m.Epoch)
 	if ln.votes && p.sameMembership(m) {
@@ -298,6 +300,10 @@ func (p *Peer) onAckEpoch(link LinkID, m *Message, out *Actions) {
 		return
 	}
 	ln.last, ln.sum = m.Zxid, m.Sum
+	if ln.clearance.round != 0 {
+		ln.stage = promised
+		return
+	}
 	if p.phase != Discovery {
 		p.startSync(ln, out)
 		return
