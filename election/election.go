@@ -350,7 +350,10 @@ func (e *Election) evaluate(out *Out) {
 	if !e.finalizing {
 		e.finalizing, e.finalTicks = true, e.cfg.FinalizeTicks
 	}
-	if e.finalTicks <= 0 || e.unanimous() {
+	// A candidate that has just failed waits in any case. Its supporters may be about to adopt the
+	// better vote of a server that it is not connected to, and would desert it in every round.
+	retries := e.vote.Leader == e.cfg.ID && e.failed == e.cfg.ID && e.failedTicks > 0
+	if e.finalTicks <= 0 || e.unanimous() && !retries {
 		e.decide(e.vote, e.round, out)
 	}
 }

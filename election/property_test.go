@@ -515,3 +515,27 @@ func TestFailedCandidateMustClaim(t *testing.T) {
 	require.Zero(t, hear(election.Looking))
 	require.EqualValues(t, 3, hear(election.Leading))
 }
+
+// Server 1 supports server 2 and then deserts it for server 3, to which 2 has no connection. If 2
+// decided at once in every round, they would repeat this as fast as the network allows.
+func TestDesertedCandidateWaitsForBetterVote(t *testing.T) {
+	ensemble, err := zab.NewEnsemble(zab.EnsembleConfig{Voters: []zab.ServerID{1, 2, 3}})
+	require.NoError(t, err)
+	e, out, own := election.New(election.Config{ID: 2, Ensemble: ensemble}), new(election.Out), election.Vote{Leader: 2}
+	hear := func(v election.Vote) {
+		e.Receive(1, election.Notification{State: election.Looking, Vote: v, Round: e.Round()}, out)
+	}
+	e.Connected(1, out)
+	e.Start(own, out)
+	hear(own)
+	require.Equal(t, election.Leading, e.State())
+	hear(election.Vote{Leader: 3})
+	require.True(t, out.Deserted)
+	e.Start(own, out)
+	hear(own)
+	for range 2 {
+		require.Equal(t, election.Looking, e.State())
+		e.Tick(out)
+	}
+	require.Equal(t, election.Leading, e.State())
+}
