@@ -144,8 +144,12 @@ func (p *meshPeer) dial() {
 	for p.shouldDial() {
 		conn, v, err := m.connect(m.ctx, p.id)
 		if err == nil {
-			pauses.reset()
+			opened := now()
 			err = p.sendTo(conn, v)
+			// Two servers with one ID displace each other's connections, so a short life is a failure.
+			if now().Sub(opened) >= meshPauseMax {
+				pauses.reset()
+			}
 			m.conns.drop(conn)
 			m.log.Info("election connection down", "server", p.id, "err", err)
 		} else {
