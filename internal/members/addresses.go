@@ -42,8 +42,21 @@ func (t *Tracker) Found(a transport.Address) {
 // either they add no host to its configuration, or the configuration already leads to that
 // ensemble. A clone at other addresses meets neither condition until it has replaced the membership.
 func belongs(cfg *config.Config, l *membership.List) bool {
+	agree, differ, unknown := compareAddresses(cfg, l)
+	return unknown == 0 || agree > 0 && differ == 0
+}
+
+// fromClone reports whether the first membership that an empty server receives must have come from
+// a clone: it has every configured server at another address, and names further hosts.
+func fromClone(cfg *config.Config, l *membership.List) bool {
+	agree, differ, unknown := compareAddresses(cfg, l)
+	return agree == 0 && differ > 0 && unknown > 0
+}
+
+// compareAddresses counts the other servers of l that the configuration has at the same address,
+// at another one, or not at all.
+func compareAddresses(cfg *config.Config, l *membership.List) (agree, differ, unknown int) {
 	configured := cfg.Membership()
-	agree, differ, unknown := 0, 0, 0
 	for ; l != nil; l = l.Old {
 		for _, s := range l.Servers {
 			switch own := configured.Server(s.ID); {
@@ -57,7 +70,7 @@ func belongs(cfg *config.Config, l *membership.List) bool {
 			}
 		}
 	}
-	return unknown == 0 || agree > 0 && differ == 0
+	return agree, differ, unknown
 }
 
 // allServers returns the servers of l and of the configuration. Where both name a server, the

@@ -33,6 +33,7 @@ type Tracker struct {
 	notes     startup.Notes
 	notesText string // as it is on disk
 	mustJoin  bool   // see startup.MustJoin
+	empty     bool   // the server started without a history, and has adopted no membership since
 
 	adopted   zab.Zxid // the last membership whose addresses were taken
 	committed zab.Zxid // the last one that was known to be committed
@@ -89,7 +90,7 @@ func noteList(n *startup.Notes, list *membership.List, voters *zab.Ensemble, wri
 // Attach gives the Tracker the replica that was built from the configuration, and persists the
 // notes. The replica must not start if it fails.
 func (t *Tracker) Attach(r *replica.Replica) error {
-	t.replica = r
+	t.replica, t.empty = r, r.Zab().LastLogged() == 0
 	return t.writeNotes()
 }
 
@@ -143,6 +144,7 @@ func (t *Tracker) adopt(m *zab.Membership) {
 	if t.notes.Then == nil {
 		t.notes.Then = l
 	}
+	t.notes.Copy, t.empty = t.notes.Copy || t.empty && fromClone(t.Config, l), false
 	t.notes.Peers = startup.HasPeers(l, t.Config.MyID)
 	t.updateNotes()
 	if !t.notes.Copy {

@@ -71,6 +71,13 @@ func TestCopyBelongs(t *testing.T) {
 	}
 }
 
+func TestServerSyncedByCloneIsACopy(t *testing.T) {
+	production := configOf("prod", 1, 2, 3).Membership()
+	require.True(t, fromClone(configOf("stage", 4, 1, 2), production))
+	require.False(t, fromClone(configOf("prod", 4, 1), production), "a new member with a partial list")
+	require.False(t, fromClone(configOf("proxy", 4, 1, 2, 3), production), "it knows every server by another name")
+}
+
 func TestCopyDialsNoReportedLeader(t *testing.T) {
 	for _, isCopy := range []bool{false, true} {
 		dials := false
