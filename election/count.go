@@ -93,17 +93,20 @@ func (e *Election) mayJoin(claim Notification) bool {
 	return related || !e.otherEnsemble(claim)
 }
 
-// Obstacles returns the other voters that cannot currently help this server form a quorum: those
-// that are not connected, those that hold a different history, and those that do not vote until a
-// leader has synced them.
+// Obstacles returns the servers that cannot currently help this one form a quorum: voters that are
+// not connected, connected servers that hold a different history, and voters that do not vote until
+// a leader has synced them.
 func (e *Election) Obstacles() (unreachable, foreign, unsynced []zab.ServerID) {
+	for _, id := range e.peers {
+		if n := e.heard[id]; n.Ensemble != 0 && e.otherEnsemble(n) {
+			foreign = append(foreign, id)
+		}
+	}
 	for _, id := range e.cfg.Ensemble.Voters() {
 		switch n := e.heard[id]; {
-		case id == e.cfg.ID:
+		case id == e.cfg.ID, slices.Contains(foreign, id):
 		case !e.connected.Has(id):
 			unreachable = append(unreachable, id)
-		case n.Ensemble != 0 && e.otherEnsemble(n):
-			foreign = append(foreign, id)
 		case n.hasNoVote() || e.needsAllVoters(n):
 			unsynced = append(unsynced, id)
 		}

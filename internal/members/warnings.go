@@ -2,6 +2,7 @@ package members
 
 import (
 	"log/slog"
+	"strings"
 	"time"
 
 	"quoll/replica"
@@ -49,6 +50,10 @@ func (w *warnings) update(r *replica.Replica, logger *slog.Logger, tick time.Dur
 	}
 	w.obstacles = obstacles
 	advice := "start the missing servers, or correct the server lines, myid, dataDir or dataLogDir"
+	if strings.Contains(obstacles, "another history") {
+		advice += "; to join the other history instead, stop this server and move everything but myid out of dataDir and dataLogDir, " +
+			"which loses the writes that only this server has"
+	}
 	if z := r.Zab(); z.LastLogged() != 0 || z.Silent() {
 		advice += "; only if a quorum of these voters is lost for good or can no longer vote, or this server is a clone: stop the remaining " +
 			"servers, list only them in zoo.cfg, and run `quoll recover zoo.cfg` on each, which can lose acknowledged writes. " +

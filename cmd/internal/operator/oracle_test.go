@@ -2,6 +2,7 @@ package operator
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -17,7 +18,8 @@ const (
 	keepsData = "DATA"
 	// A quorum of voters that run with undamaged disks and the right list serves clients.
 	staysAvailable = "AVAILABLE"
-	// While that quorum serves, every voter started with the right list and myid rejoins unaided.
+	// While that quorum serves, every voter started with the right list and myid rejoins unaided. One
+	// whose disk belongs to other voters may stay out instead, if it says why and its advice works.
 	rejoins = "REJOIN"
 	// Servers that see each other's writes have the same tree.
 	replicasEqual = "EQUAL"
@@ -174,12 +176,35 @@ func (w *world) awaitIntact(e *ensemble) {
 		w.violatef(staysAvailable, "%v are an undamaged quorum of %v and do not all serve", intact, e.voters)
 	}
 	for _, m := range e.voters.where(e.configured) {
-		if !await(serveTimeout, func() bool { return !m.running() || m.serving() }) || !m.running() {
+		rejoined := func() bool {
+			return await(serveTimeout, func() bool { return !m.running() || m.serving() }) && m.running()
+		}
+		ok := rejoined()
+		if !ok && m.detached && m.staysOutOf(e) {
+			w.checkLoops()
+			m.stop()
+			w.wipe(m)
+			w.start(m)
+			ok = rejoined()
+		}
+		if !ok {
 			w.checkLoops()
 			w.violatef(rejoins, "%v does not rejoin %v", m, intact)
 			w.followAdvice(m)
 		}
 	}
+}
+
+var staysOut = regexp.MustCompile(`"no quorum" voters="\[([\d ]+)\]" why=.*hold another history.*to join the other history`)
+
+// staysOutOf reports whether m has said that its data has other voters than e, and how to join e.
+func (m *machine) staysOutOf(e *ensemble) bool {
+	var ids []string
+	for _, v := range e.voters {
+		ids = append(ids, fmt.Sprint(v.id))
+	}
+	said := staysOut.FindStringSubmatch(m.process.said())
+	return said != nil && said[1] != strings.Join(ids, " ")
 }
 
 func (w *world) checkLoops() {
