@@ -165,11 +165,26 @@ func (l *loader) replay() error {
 		if l.options.To != 0 && file.Zxid > l.options.To {
 			break
 		}
-		if err := l.readLog(file); err != nil {
+		l.report.Logs++
+		if err := l.readLiveLog(file); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// readLiveLog reads a log that ZooKeeper may be writing. A read that overlaps a write can return
+// the padding where a txn begins, followed by the rest of that txn. Corruption therefore counts
+// only if a second read finds it at the same offset.
+func (l *loader) readLiveLog(file File) error {
+	for suspect := int64(-1); ; {
+		err := l.readLog(file) // skips the txns that were already applied
+		failure, ok := errors.AsType[*FileError](err)
+		if !ok || failure.Offset == suspect {
+			return err
+		}
+		suspect = failure.Offset
+	}
 }
 
 func (l *loader) readLog(file File) error {
@@ -179,7 +194,6 @@ func (l *loader) readLog(file File) error {
 	}
 	defer done()
 	log := NewLogReader(r)
-	l.report.Logs++
 	for {
 		txn, err := log.Next()
 		switch {

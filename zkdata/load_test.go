@@ -238,3 +238,47 @@ func TestDigestTellsWhatIsLost(t *testing.T) {
 	})
 	require.NotZero(t, report.Mismatch)
 }
+
+// beforeRead is a context that calls f whenever Load checks it, which Load does before each read.
+type beforeRead struct {
+	context.Context
+	f func()
+}
+
+func (c beforeRead) Err() error {
+	c.f()
+	return nil
+}
+
+// A read that overlaps ZooKeeper's write of a txn may miss the txn's first bytes.
+func TestLogThatIsBeingWritten(t *testing.T) {
+	m := modelOfToday()
+	for range 5 {
+		m.step()
+	}
+	at := len(m.log)
+	for len(m.log) == at {
+		m.step()
+	}
+	name := filepath.Join(t.TempDir(), "log.1")
+	overlapped := slices.Clone(m.log)
+	clear(overlapped[at : at+8])
+	files := &Files{Logs: []File{{Path: name, Zxid: 1}}}
+	load := func(reads ...[]byte) (*Report, error) {
+		require.NoError(t, os.WriteFile(name, nil, 0o600))
+		_, report, err := Load(beforeRead{t.Context(), func() {
+			if len(reads) > 0 {
+				require.NoError(t, os.WriteFile(name, reads[0], 0o600))
+				reads = reads[1:]
+			}
+		}}, files, LoadOptions{Gaps: true})
+		return report, err
+	}
+	want, err := load(m.log)
+	require.NoError(t, err)
+	got, err := load(overlapped, m.log)
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+	_, err = load(overlapped)
+	require.ErrorIs(t, err, ErrDamaged)
+}
