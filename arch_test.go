@@ -71,37 +71,38 @@ var layers = []layer{
 	{"transport/admin", "metrics transport/fourletter", false},
 	{"transport/web", "", false},
 	{"metrics", "", false},
-	{"config", "internal/atomicfile log/vfs membership properties sasl secure transport transport/admin transport/backup tree zab", false},
+	{"config", "internal/memory internal/atomicfile log/vfs membership properties sasl secure transport transport/admin transport/backup tree zab", false},
 	{".", "config internal/server metrics replica transport/admin tree zab", false},
 	{"internal/auth", "config kerberos metrics replica sasl secure transport transport/admin zab", false},
-	{"internal/storage", "internal/atomicfile config internal/flow log log/vfs metrics replica tree zab", false},
+	{"internal/storage", "internal/memory internal/atomicfile config internal/flow log log/vfs metrics replica tree zab", false},
 	{"internal/startup", "internal/atomicfile config internal/lineage log log/vfs membership properties tree zab zkdata", false},
 	{"internal/migrate", "datadir internal/layout internal/source internal/startup internal/zkexport log log/vfs membership properties tree zab zkdata", false},
 	{"internal/members", "config internal/startup membership replica transport zab", false},
 	{"internal/integration", "", false},
 	{"internal/flow", "", false},
+	{"internal/memory", "", false},
 	{"internal/auditlog", "audit replica session transport/jute transport/wire tree zab", false},
-	{"internal/clients", "internal/auditlog internal/flow metrics replica secure session transport transport/admin transport/backup " +
+	{"internal/clients", "internal/memory internal/auditlog internal/flow metrics replica secure session transport transport/admin transport/backup " +
 		"transport/wire tree zab", false},
 	{"internal/browser", "replica transport/wire tree zab", false},
-	{"internal/ops", "audit config internal/auditlog internal/auth internal/browser internal/clients internal/storage log membership metrics restore replica secure " +
+	{"internal/ops", "internal/memory audit config internal/auditlog internal/auth internal/browser internal/clients internal/storage log membership metrics restore replica secure " +
 		"transport transport/admin transport/backup transport/client transport/web transport/wire tree zab", false},
-	{"internal/server", "config election internal/auditlog internal/auth internal/clients internal/members internal/ops internal/startup internal/storage " +
+	{"internal/server", "internal/memory config election internal/auditlog internal/auth internal/clients internal/members internal/ops internal/startup internal/storage " +
 		"log log/vfs metrics replica transport transport/admin tree zab", false},
 
 	{"cmd/quoll", "cmd/internal/app cmd/internal/cli", false},
 	{"cmd/internal/app", "cmd/internal/cli cmd/internal/datacmd cmd/internal/opscmd cmd/internal/servecmd cmd/internal/testcmd " +
 		"cmd/internal/recipecmd cmd/internal/znodecmd", false},
-	{"cmd/internal/cli", "kerberos log/vfs sasl secure transport transport/client transport/wire zab", false},
+	{"cmd/internal/cli", "internal/memory kerberos log/vfs sasl secure transport transport/client transport/wire zab", false},
 	{"cmd/internal/clitest", ". cmd/internal/cli jepsen/cluster secure transport transport/backup transport/jute transport/wire zab", false},
 	{"cmd/internal/datacmd", "internal/auth internal/migrate metrics internal/storage internal/platform internal/zkexport config internal/startup . cmd/internal/cli datadir internal/layout internal/source log log/vfs properties restore sasl secure transport/backup transport/client transport/wire tree zab zkdata", false},
 	{"cmd/internal/opscmd", "internal/source secure cmd/internal/cli cmd/internal/doctor cmd/internal/top config transport/client transport/fourletter " +
 		"transport/wire", false},
 	{"cmd/internal/recipecmd", "client client/recipe cmd/internal/cli cmd/internal/supervise transport/client", false},
 	{"cmd/internal/servecmd", "internal/platform . cmd/internal/cli config internal/atomicfile jepsen/cluster secure transport/admin transport/backup zab", false},
-	{"cmd/internal/testcmd", "cmd/internal/sweep cmd/internal/cli cmd/internal/compare cmd/internal/idle cmd/internal/load cmd/internal/measure " +
+	{"cmd/internal/testcmd", "internal/memory cmd/internal/sweep cmd/internal/cli cmd/internal/compare cmd/internal/idle cmd/internal/load cmd/internal/measure " +
 		"cmd/internal/null internal/linear internal/verdict jepsen/campaign jepsen/driver jepsen/nemesis jepsen/report jepsen/sim jepsen/workload transport/client", false},
-	{"cmd/internal/znodecmd", "cmd/internal/cli cmd/internal/recipecmd properties restore transport/admin transport/jute tree zab transport/client transport/wire", false},
+	{"cmd/internal/znodecmd", "internal/memory cmd/internal/cli cmd/internal/recipecmd properties restore transport/admin transport/jute tree zab transport/client transport/wire", false},
 
 	{"cmd/etcdload", "cmd/internal/measure", false},
 	{"cmd/lockload", "client client/recipe", false},

@@ -127,6 +127,7 @@ func (c *Config) checkClients(f *faultList) {
 	if c.MaxBuffer > maxMaxBuffer {
 		f.add("jute.maxbuffer", "%d is too large: the maximum is %d", c.MaxBuffer, maxMaxBuffer)
 	}
+	f.atLeast("MemoryLimit", c.MemoryLimit, 0)
 	f.atLeast("znode.container.maxPerMinute", int64(c.ContainerMaxPerMinute), 1)
 	f.atLeast("znode.container.maxNeverUsedIntervalMs", c.ContainerMaxNeverUsed.Milliseconds(), 0)
 }

@@ -207,6 +207,15 @@ type Config struct {
 	// setting applies.
 	EnforceQuota bool
 
+	// MemoryLimit is the memory that this server may use, in bytes. The server scales its buffers to
+	// it, and the ensemble derives its data budget from it. Zero means no limit. It has no key:
+	// the quoll command sets it from GOMEMLIMIT or the container's limit.
+	MemoryLimit int64
+	// DataBudget is the memory, in bytes, beyond which the tree may not grow (quoll.dataBudget). The
+	// leader's setting applies. Zero means a third of the smallest MemoryLimit among the voters,
+	// and a negative value means no budget.
+	DataBudget int64
+
 	// SkipACL disables all ACL checks (skipACL).
 	SkipACL bool
 	// SuperDigest is the optional digest identity, user:base64(digest), that bypasses all ACLs

@@ -19,6 +19,9 @@ const (
 func TestFaultyLines(t *testing.T) {
 	for line, want := range map[string]string{
 		"tickTime=\"2000\"":                      `tickTime: "\"2000\"" is not a number; remove the quotes, which are read as part of the value`,
+		"quoll.dataBudget=512":                   `quoll.dataBudget: "512" is less than 1MiB: write the size with a unit, like 512MiB, or use off`,
+		"quoll.dataBudget=1,5G":                  `quoll.dataBudget: "1,5G" is not a size: write it like 512MiB or 2GB, or use off`,
+		"quoll.dataBudget=9999T":                 `quoll.dataBudget: "9999T" is too large: use off for no budget`,
 		"tickTime=2s":                            `tickTime: "2s" is not a number`,
 		"tickTime=":                              `tickTime: "" is not a number`,
 		"tickTime=2000 # ms":                     `tickTime: "2000 # ms" is not a number (comments must be on their own line)`,

@@ -33,6 +33,7 @@ const (
 	kindYesNo        valueKind = "yes or no"
 	kindInteger      valueKind = "integer"
 	kindBytes        valueKind = "bytes"
+	kindSize         valueKind = "size"
 	kindKibibytes    valueKind = "KiB"
 	kindMilliseconds valueKind = "ms"
 	kindTicks        valueKind = "ticks"
@@ -306,6 +307,12 @@ var keyGroups = []struct {
 			doc: "Rejects writes that would exceed a hard quota; otherwise they are only logged. " +
 				"The leader's setting applies.",
 			set: keyFlag(func(c *Config) *bool { return &c.EnforceQuota }, true),
+		},
+		{
+			name: "quoll.dataBudget", kind: kindSize, def: "a third of the memory limit", jvm: true,
+			doc: "The [data budget](LIMITS.md#memory), such as `512MiB` or `2GB`, or `off`. " +
+				"The leader's setting applies. Specific to Quoll.",
+			set: setDataBudget,
 		},
 	}},
 	{title: "TLS", keys: []keyRule{

@@ -8,7 +8,11 @@ import (
 // SharedHash returns a checksum of the settings that should be the same on every server of an
 // ensemble. It excludes secrets and per-host settings such as directories and ports.
 func (c *Config) SharedHash() uint32 {
-	return crc32.ChecksumIEEE(fmt.Appendf(nil, "%#v", []any{
+	var later []byte // settings that earlier releases lack count only if they are set
+	if c.DataBudget != 0 {
+		later = fmt.Append(later, c.DataBudget)
+	}
+	return crc32.ChecksumIEEE(fmt.Appendf(later, "%#v", []any{
 		c.TickTime, c.InitLimit, c.SyncLimit, c.MinSessionTimeout, c.MaxSessionTimeout, c.MaxBuffer, c.ExtendedTypes, c.EnforceQuota,
 		c.ReconfigEnabled, c.SkipACL, c.DigestAlg, c.DigestDisabled, c.RequireAuth,
 		c.Login.RemoveHost, c.Login.RemoveRealm, c.Login.NameRules,

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quoll/internal/memory"
 	"quoll/properties"
 	"quoll/zab"
 )
@@ -47,17 +48,17 @@ const fromCommandLine = "-D"
 // joined error, each an *Error with its file and line, and the Config must then not be used. Read
 // leaves FS, Network, Logger, SetLogLevel, SaveServers and RememberServers nil.
 func Read(path string, defines []string) (Config, []Warning, error) {
-	text, err := os.ReadFile(path)
+	text, err := memory.ReadFile(path)
 	if err != nil {
 		return Config{}, nil, fmt.Errorf("configuration: %w", err)
 	}
-	return read(path, text, defines, os.ReadFile)
+	return read(path, text, defines, memory.ReadFile)
 }
 
 // ReadAsWritten is like Read, but never completes the server list from the file LastServersName.
 // It is for tools that replace the ensemble which that file describes.
 func ReadAsWritten(path string, defines []string) (Config, []Warning, error) {
-	text, err := os.ReadFile(path)
+	text, err := memory.ReadFile(path)
 	if err != nil {
 		return Config{}, nil, fmt.Errorf("configuration: %w", err)
 	}
@@ -65,19 +66,19 @@ func ReadAsWritten(path string, defines []string) (Config, []Warning, error) {
 		if filepath.Base(name) == LastServersName {
 			return nil, os.ErrNotExist
 		}
-		return os.ReadFile(name)
+		return memory.ReadFile(name)
 	})
 }
 
 // ReadAssumingID is like Read, but takes myid for the content of a myid file that does not exist. It
 // is for tools that check a configuration before its data directory has been created.
 func ReadAssumingID(path string, defines []string, myid string) (Config, []Warning, error) {
-	text, err := os.ReadFile(path)
+	text, err := memory.ReadFile(path)
 	if err != nil {
 		return Config{}, nil, fmt.Errorf("configuration: %w", err)
 	}
 	return read(path, text, defines, func(name string) ([]byte, error) {
-		content, failed := os.ReadFile(name)
+		content, failed := memory.ReadFile(name)
 		if filepath.Base(name) == "myid" && myid != "" && errors.Is(failed, os.ErrNotExist) {
 			return []byte(myid), nil
 		}

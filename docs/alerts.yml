@@ -32,6 +32,11 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations: {summary: '{{ $labels.instance }}: Less than 1 GiB of disk space is free. A server with a full disk cannot write.'}
+      - alert: QuollDataNearBudget
+        expr: '(quoll_data_budget_bytes > bool 0) * quoll_data_bytes / (quoll_data_budget_bytes + 1) > 0.8'
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: '{{ $labels.instance }}: The data is above 80% of its budget. Delete znodes or add memory before writes fail.'}
       - alert: QuollFewFileDescriptors
         expr: 'open_file_descriptor_count / max_file_descriptor_count > 0.8'
         for: 5m

@@ -55,6 +55,7 @@ type heldRequest struct {
 // still hold a lease from that predecessor.
 func (l *leading) begin(p *Replica) {
 	l.pending = tree.NewPending(p.tree)
+	p.deriveBudget()
 	l.expiry = session.NewExpiry(p.cfg.BucketTicks)
 	l.owners = session.NewOwners()
 	l.taken = make(map[uint64]uint64)

@@ -120,8 +120,8 @@ func (p *Replica) readExists(c *Conn, d *jute.Decoder) wire.Code {
 		return wire.BadArguments
 	}
 	n, code := p.node(c, path, wire.PermRead)
-	if watch && (code == wire.OK || code == wire.NoNode) {
-		p.watches.Add(c.ID, string(path), session.Data)
+	if watch && (code == wire.OK || code == wire.NoNode) && !p.addWatch(c, string(path), session.Data) {
+		return wire.QuotaExceeded
 	}
 	if code == wire.OK {
 		p.stat(c, path, n)
@@ -138,8 +138,8 @@ func (p *Replica) readData(c *Conn, d *jute.Decoder) wire.Code {
 	if code != wire.OK {
 		return code
 	}
-	if watch {
-		p.watches.Add(c.ID, string(path), session.Data)
+	if watch && !p.addWatch(c, string(path), session.Data) {
+		return wire.QuotaExceeded
 	}
 	p.appendData(c, path, n)
 	return wire.OK
@@ -213,8 +213,8 @@ func (p *Replica) children(c *Conn, d *jute.Decoder) (path []byte, n tree.NodeID
 	if n, code = p.node(c, path, wire.PermRead); code != wire.OK {
 		return nil, 0, code
 	}
-	if watch {
-		p.watches.Add(c.ID, string(path), session.Child)
+	if watch && !p.addWatch(c, string(path), session.Child) {
+		return nil, 0, wire.QuotaExceeded
 	}
 	p.appendList(c, n)
 	return path, n, wire.OK

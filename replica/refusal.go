@@ -27,6 +27,7 @@ var (
 	refusedSession         = Refusal{Why: "failed to create a session"}
 	refusedClosing         = Refusal{Why: "failed to close the session because the disk is full; it will expire instead"}
 	refusedReads           = Refusal{Why: TooMuchToRead}
+	refusedWatches         = Refusal{Why: "the client reconnected with more watches than this server's memory limit allows"}
 	refusedOver            = Refusal{Why: "the session has expired, or its password is wrong", Ordinary: true}
 	RefusedNoLeader        = Refusal{Why: "this server has no leader; the client can try another server", Ordinary: true}
 	RefusedMoved           = Refusal{Why: "the session has moved to another connection", Ordinary: true}

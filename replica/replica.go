@@ -79,6 +79,11 @@ type Config struct {
 	ReapBatch   int   // maximum number of deletions proposed per scan
 	NeverUsedMs int64 // age at which a container that never had a child is deleted; 0: never
 
+	Memory Memory // the data budget and the limit on watches
+
+	// Standalone means that no other server can ever expire a session, so the lease never runs out.
+	Standalone bool
+
 	ListMost int // child count from which a list is encoded from a frozen view; 0: DefaultListMost
 
 	ConfigText string // contents of /zookeeper/config
@@ -125,6 +130,7 @@ type Replica struct {
 
 	lead        leading  // leader state; empty in other roles
 	standing    standing // state of the relationship with the leader
+	budget      budgeting
 	locals      localSessions
 	requests    requestQueue // local clients' writes that await a response, in order
 	resumptions resumptions  // sessions with which clients have reconnected

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"maps"
+	"math"
 	"slices"
 
 	"quoll/session"
@@ -66,6 +67,7 @@ func (p *Replica) Report(ids []zab.SessionID, nowMs int64, out *Actions) {
 	}
 	if p.Leads() {
 		p.lead.expiry.Report(p.cfg.Boot, p.now)
+		p.deriveBudget() // the voters may have changed
 	}
 	if st.question != 0 { // one request at a time: the next one reports the age of this one's grant
 		return
@@ -104,7 +106,7 @@ func (p *Replica) Welcome(c *Conn, nowMs int64) {
 // askLease sends a learner's lease request to the leader. The request includes the age of the last
 // grant, from which the leader learns up to what time this server's activity reports are complete.
 func (p *Replica) askLease(n uint64, out *Actions) {
-	r := zab.Revalidation{ID: zab.RequestID{Boot: p.cfg.Boot, N: n}}
+	r := zab.Revalidation{ID: zab.RequestID{Boot: p.cfg.Boot, N: n}, Password: p.capacityReport()}
 	if p.standing.confirmed {
 		r.TimeoutMs = int32((p.now - p.standing.answered) * p.cfg.TickMs)
 	}
@@ -118,7 +120,7 @@ func (p *Replica) unreported() bool { return p.serving && !p.standing.reported }
 // grantedBy handles the leader's response to this learner's lease request.
 func (p *Replica) grantedBy(answer *zab.Revalidation) {
 	if answer.Session == 0 {
-		p.standing.leaderTakesIDs = len(answer.Password) > 0
+		p.readGrantText(answer.Password)
 		p.granted(answer.ID.N)
 	}
 }
@@ -137,6 +139,9 @@ func (p *Replica) Assured() bool { return p.serving && p.standing.confirmed }
 
 // Lease returns how long this server may serve its clients, on the clock passed to Report.
 func (p *Replica) Lease() session.Lease {
+	if p.cfg.Standalone {
+		return session.Lease{SinceMs: p.standing.since, GraceMs: math.MaxInt64 / 2}
+	}
 	return session.Lease{SinceMs: p.standing.since, GraceMs: int64(p.cfg.GraceTicks) * p.cfg.TickMs}
 }
 
@@ -164,6 +169,7 @@ type leaseQuestion struct {
 // identifies the process behind the link.
 func (p *Replica) leaseAsked(link zab.LinkID, r zab.Revalidation) {
 	l := &p.lead
+	p.capacityReported(link, r.Password)
 	if r.ID.N == 0 {
 		maps.DeleteFunc(l.boots, func(link zab.LinkID, _ uint64) bool { _, ok := p.zab.Learner(link); return !ok })
 		l.boots[link] = r.ID.Boot
@@ -193,7 +199,7 @@ func (p *Replica) grantLease(id uint64, out *Actions) {
 		if _, ok := p.zab.Learner(q.link); !ok {
 			return
 		}
-		q.Valid, q.Password = true, leaderTakesIDs
+		q.Valid, q.Password = true, p.grantText()
 		out.Send = append(out.Send, zab.Envelope{Link: q.link, Msg: &zab.Message{Kind: zab.RevalidateReply, Revalidation: q.Revalidation}})
 		l.granted[q.ID.Boot] = p.now
 		l.expiry.Grant(q.ID.Boot, until, p.now)

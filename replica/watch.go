@@ -31,10 +31,10 @@ func (p *Replica) rewatch(c *Conn, op wire.Op, d *jute.Decoder) wire.Code {
 		p.catchUp(c, replayedWatch{path, session.CatchUpChild}, since)
 	}
 	for _, path := range req.Persistent {
-		p.watches.Add(c.ID, path, session.Persistent)
+		p.replayWatch(c, path, session.Persistent)
 	}
 	for _, path := range req.PersistentRecursive {
-		p.watches.Add(c.ID, path, session.PersistentRecursive)
+		p.replayWatch(c, path, session.PersistentRecursive)
 	}
 	return wire.OK
 }
@@ -55,7 +55,7 @@ func (p *Replica) catchUp(c *Conn, w replayedWatch, since zab.Zxid) (fired bool)
 		c.event(e, path, -1)
 		return true
 	}
-	p.watches.Add(c.ID, w.path, w.kind.Mode())
+	p.replayWatch(c, w.path, w.kind.Mode())
 	if denied || !exists { // a missing znode may be created with an ACL that denies READ
 		c.withhold(w, since)
 	}
@@ -67,13 +67,16 @@ func (p *Replica) readAddWatch(c *Conn, d *jute.Decoder) wire.Code {
 	if d.Err() != nil {
 		return wire.MarshallingError
 	}
+	m := session.Persistent
 	switch mode {
 	case wire.AddWatchPersistent:
-		p.watches.Add(c.ID, path, session.Persistent)
 	case wire.AddWatchPersistentRecursive:
-		p.watches.Add(c.ID, path, session.PersistentRecursive)
+		m = session.PersistentRecursive
 	default:
 		return wire.MarshallingError
+	}
+	if !p.addWatch(c, path, m) {
+		return wire.QuotaExceeded
 	}
 	c.Out = jute.AppendInt(c.Out, int32(wire.OK)) // the protocol uses an ErrorResponse even on success
 	return wire.OK

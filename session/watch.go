@@ -141,6 +141,8 @@ type Watches struct {
 	byPath, byConn, byPair        slab.Index
 	freePath, freeConn, freeWatch uint32
 
+	held []int64 // watchCost of each connection's watches, by slot; nil until AddWithin is used
+
 	recursive int // recursive watches; without any, an event need not look at ancestors
 	longest   int // bytes of the longest path that had one, since there was none
 
@@ -179,6 +181,42 @@ func (w *Watches) Add(c ConnID, path string, m Mode) {
 		id = w.newWatch(p, conn)
 	}
 	w.set(id, w.watches.At(id).modes()|m)
+}
+
+// watchCost estimates the memory of a watch, as if no other connection watched its path.
+func watchCost(pathLen int) int64 { return 37 + 29 + slab.Cost(pathLen) }
+
+// charge adds to the memory of a connection's watches, if that is being counted.
+func (w *Watches) charge(conn uint32, bytes int64) {
+	if w.held == nil {
+		return
+	}
+	for int(conn) >= len(w.held) {
+		w.held = append(w.held, 0)
+	}
+	w.held[conn] += bytes
+}
+
+// AddWithin is like Add, but reports false instead if the memory of c's watches would grow beyond
+// limit bytes.
+func (w *Watches) AddWithin(c ConnID, path string, m Mode, limit int64) bool {
+	if w.held == nil {
+		w.held = make([]int64, w.conns.Len())
+		for id := uint32(1); id < w.watches.Len(); id++ {
+			if x := w.watches.At(id); x.path != 0 {
+				w.charge(x.conn(), watchCost(int(w.paths.At(x.path).size)))
+			}
+		}
+	}
+	need := watchCost(len(path))
+	if conn := w.findConn(c); conn != 0 {
+		need += w.held[conn]
+	}
+	if need > limit && !w.Has(c, path, WatcherAny) {
+		return false
+	}
+	w.Add(c, path, m)
+	return true
 }
 
 // Has reports whether c has a watch of type t on path.

@@ -109,6 +109,7 @@ func (w *Watches) newWatch(path, conn uint32) uint32 {
 		w.watches.Edit(c.first).prevOfConn = id
 	}
 	p.first, c.first = id, id
+	w.charge(conn, watchCost(int(p.size)))
 	w.byPair.Insert(id, w.hashWatch(path, conn))
 	return id
 }
@@ -117,6 +118,7 @@ func (w *Watches) newWatch(path, conn uint32) uint32 {
 func (w *Watches) dropWatch(id uint32) {
 	x := *w.watches.At(id)
 	p, c := w.paths.Edit(x.path), w.conns.Edit(x.conn())
+	w.charge(x.conn(), -watchCost(int(p.size)))
 	if x.prevOfPath != 0 {
 		w.watches.Edit(x.prevOfPath).nextOfPath = x.nextOfPath
 	} else {

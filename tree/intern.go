@@ -24,7 +24,8 @@ type aclStore struct {
 	refs    []uint32 // znodes with the list, by id
 	byRaw   map[string]aclID
 	free    []aclID
-	hosts   int // lists that name a host, in use
+	hosts   int   // lists that name a host, in use
+	bytes   int64 // aclBytes of all lists
 }
 
 func newACLStore(gen *slab.Generation) aclStore {
@@ -58,6 +59,7 @@ func (s *aclStore) add(raw string) aclID {
 	}
 	*s.entries.Edit(uint32(id)) = entry
 	s.byRaw[raw] = id
+	s.bytes += aclBytes(len(raw))
 	if namesHost(entry.acls) {
 		s.hosts++
 	}
@@ -74,6 +76,7 @@ func (s *aclStore) release(id aclID) {
 		s.hosts--
 	}
 	delete(s.byRaw, entry.raw)
+	s.bytes -= aclBytes(len(entry.raw))
 	*entry = aclEntry{}
 	s.free = append(s.free, id)
 }

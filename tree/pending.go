@@ -30,6 +30,7 @@ type Pending struct {
 	undoQuotas   quotas // by path; one that was not there is empty
 
 	warnings []QuotaWarning
+	budget   budget
 
 	current preparation
 
@@ -44,6 +45,10 @@ type preparation struct {
 	nowMs   int64
 	session zab.SessionID
 	auth    []zab.AuthID
+
+	// Tracked only under a budget (footprint.go).
+	growth   int64 // of the footprint, by the ops so far
+	addsData bool  // one of them enlarges a znode other than a quota's
 }
 
 // nodeState is what checks need to know of a znode.
@@ -113,6 +118,7 @@ func (p *Pending) Committed(z zab.Zxid) {
 	if z > p.tree.applied {
 		panic("tree: the overlay cannot discard changes that the tree has not applied")
 	}
+	p.budget.settle(z)
 	for p.done < len(p.queue) && p.queue[p.done].zxid <= z {
 		switch e := &p.queue[p.done]; {
 		case e.node == 0:
@@ -322,6 +328,7 @@ func (p *Pending) rollback() {
 		*p.sessions[u.id] = u.old
 	}
 	p.undoQuota()
+	p.current.growth = 0
 	p.undoNodes = p.undoNodes[:0]
 	p.undoSessions = p.undoSessions[:0]
 }

@@ -40,6 +40,7 @@ func (p *Pending) Prepare(req *zab.Request, zxid zab.Zxid, nowMs int64, b []byte
 		p.rollback()
 		b = jute.AppendInt(b[:head], int32(code))
 	}
+	p.budget.charge(zxid, p.current.growth)
 	return b
 }
 
@@ -69,7 +70,11 @@ func (p *Pending) appendRecord(op wire.Op, body, b []byte) ([]byte, wire.Code) {
 		if err != nil {
 			return b, wire.MarshallingError
 		}
-		return p.appendChange(&q, b)
+		var code wire.Code
+		if b, code = p.appendChange(&q, b); code != wire.OK {
+			return b, code
+		}
+		return b, p.checkBudget()
 	case wire.OpMulti:
 		return p.appendMulti(body, b)
 	case wire.OpCreateSession:
@@ -201,6 +206,7 @@ func (p *Pending) addNode(parentPath []byte, parent nodeState, c *change, acls [
 		owner.created = p.addCreated(c.owner, owner.created, i)
 		p.setSession(c.owner, owner)
 	}
+	p.resize(c.path, -1, len(c.data))
 	p.countChange(c.path, amount{1, int64(len(c.data))}, c.data)
 	return wire.OK
 }
@@ -271,6 +277,7 @@ func (p *Pending) removeNode(path []byte) {
 		owner.bytes -= pathBytes(len(path))
 		p.setSession(n.owner, owner)
 	}
+	p.resize(path, int(n.size), -1)
 	p.countChange(path, amount{-1, -int64(n.size)}, nil)
 }
 
@@ -292,6 +299,7 @@ func (p *Pending) setData(q *request, c *change) wire.Code {
 	if !p.tree.arena.Room() {
 		return wire.SystemError
 	}
+	p.resize(q.Path, int(n.size), len(q.Data))
 	c.count = nextVersion(n.version)
 	n.version, n.mtime, n.size = c.count, p.current.nowMs, int32(len(q.Data))
 	p.setNode(q.Path, n)
@@ -361,6 +369,7 @@ func (p *Pending) fixUp(acls []wire.ACL, c *change) ([]wire.ACL, wire.Code) {
 	}
 	p.acl = wire.AppendACLs(p.acl[:0], acls)
 	c.acl = p.acl
+	p.useACL(c.acl)
 	return acls, wire.OK
 }
 

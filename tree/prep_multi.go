@@ -15,13 +15,21 @@ func (p *Pending) appendMulti(body, b []byte) ([]byte, wire.Code) {
 	}
 	start := len(b)
 	b = jute.AppendInt(b, int32(len(p.ops)))
+	grower := 0 // the op after which the net growth stays positive
 	for i := range p.ops {
+		if p.current.growth <= 0 {
+			grower = i
+		}
 		b = jute.AppendInt(b, int32(p.ops[i].Op))
 		var code wire.Code
 		if b, code = p.appendChange(&p.ops[i], b); code != wire.OK {
 			p.rollback()
 			return appendFailedMulti(b[:start], len(p.ops), i, code), wire.OK
 		}
+	}
+	if code := p.checkBudget(); code != wire.OK {
+		p.rollback()
+		return appendFailedMulti(b[:start], len(p.ops), grower, code), wire.OK
 	}
 	return b, wire.OK
 }

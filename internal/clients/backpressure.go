@@ -71,7 +71,7 @@ func (c *conn) isFull(frame []byte) (full bool, timeout time.Duration) {
 // share returns a per-connection limit: normal, or reduced if all connections together exceed
 // MemoryBytes.
 func (m *Manager) share(normal, reduced int) int {
-	if m.memory.Load() > MemoryBytes {
+	if m.memory.Load() > int64(m.limits.Memory.Scale(MemoryBytes)) {
 		return reduced
 	}
 	return normal

@@ -10,6 +10,7 @@ import (
 
 	"quoll/internal/auditlog"
 	"quoll/internal/flow"
+	"quoll/internal/memory"
 	"quoll/metrics"
 	"quoll/replica"
 	"quoll/secure"
@@ -44,6 +45,7 @@ type Limits struct {
 	HandshakeTimeout time.Duration
 	Grace            time.Duration // see session.Lease
 	MinSessionMs     int32         // the shortest session timeout
+	Memory           memory.Limit  // scales the buffers
 	ReportTicks      int           // between reports of active sessions to the leader
 }
 
@@ -99,7 +101,7 @@ func New(o Options) *Manager {
 	m.table.init()
 	m.files.init(o.Limits.Servers)
 	m.gate.Init()
-	m.writable.Init(RequestBytes)
+	m.writable.Init(o.Limits.Memory.Scale(RequestBytes))
 	m.outbox.init(runtime.GOMAXPROCS(0))
 	return m
 }

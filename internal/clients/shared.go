@@ -2,6 +2,7 @@ package clients
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"quoll/session"
 	"quoll/transport/wire"
@@ -26,6 +27,8 @@ func NewShared(seed uint64) *Shared {
 type Watches struct {
 	mu    sync.Mutex
 	table *session.Watches
+
+	rejected atomic.Int64
 }
 
 // Add sets a watch.
@@ -34,6 +37,20 @@ func (w *Watches) Add(c session.ConnID, path string, m session.Mode) {
 	defer w.mu.Unlock()
 	w.table.Add(c, path, m)
 }
+
+// AddWithin sets a watch and reports true, unless c's watches would exceed limit bytes.
+func (w *Watches) AddWithin(c session.ConnID, path string, m session.Mode, limit int64) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	added := w.table.AddWithin(c, path, m, limit)
+	if !added {
+		w.rejected.Add(1)
+	}
+	return added
+}
+
+// Rejected returns the number of watches that AddWithin has rejected.
+func (w *Watches) Rejected() int64 { return w.rejected.Load() }
 
 // Has reports whether c has a watch of type t on path.
 func (w *Watches) Has(c session.ConnID, path string, t session.WatcherType) bool {

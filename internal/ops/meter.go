@@ -20,6 +20,8 @@ import (
 // Meter holds the metrics of one server and counts what its event loop does. It exists before the
 // Service, because startup is measured too. Only the loop calls its methods.
 type Meter struct {
+	Memory MemoryMeter
+
 	Set    metrics.Set
 	Writes metrics.WriteTimes
 

@@ -43,6 +43,7 @@ func (s *Service) Metrics() []metrics.Metric {
 		metrics.NewGauge("quoll_client_bytes", "Memory held by queued requests and unread responses.", s.clients.Stats().Memory),
 		metrics.NewGauge("quoll_last_snapshot_seconds", "When the last snapshot was written, in Unix seconds; 0 if none since startup.", written))
 	all = append(append(all, s.shared()...), s.quotaMetrics()...)
+	all = append(all, s.memoryMetrics()...)
 	if s.clients.DerivesPasswords() {
 		all = append(all, metrics.NewGauge("quoll_derived_passwords", "1 until quoll migrate finish: session passwords are guessable.", int64(1)))
 	}

@@ -38,6 +38,8 @@ func (s *Service) troubles() metrics.Metric {
 		{"snapshot_errors", s.meter.Set.SnapshotErrors.Load()},
 		{"connections_rejected", s.clients.Stats().Rejected},
 		{"large_requests", s.meter.Set.LargeRequests.Load()},
+		{"watches_rejected", s.meter.Memory.watchesRejected.Load()},
+		{"writes_over_budget", s.meter.Memory.writesRejected.Load()},
 		{"failed_logins", s.clients.Stats().AuthFailed},
 		{"failed_handshakes", s.meter.Set.Handshakes.Load()},
 	} {

@@ -9,6 +9,7 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 
+	"quoll/internal/memory"
 	"quoll/restore"
 	"quoll/transport/admin"
 	"quoll/tree"
@@ -68,6 +69,10 @@ func (s *Service) readBackup(f *admin.File) (*tree.Tree, error) {
 	limits := restore.Limits{Request: s.cfg.MaxBuffer, Rules: tree.NewRules(s.treeOptions), TTL: s.cfg.ExtendedTypes}
 	if err = restore.Check(t, limits); err != nil {
 		return nil, admin.Refuse(http.StatusBadRequest, "nothing was changed: %v", err)
+	}
+	if budget := s.meter.Memory.budget.Load(); budget > 0 && t.Footprint() > budget {
+		return nil, admin.Refuse(http.StatusInsufficientStorage, "nothing was changed: the file's data takes %s, but the data budget is %s: "+
+			"raise the memory limit or quoll.dataBudget", memory.Size(t.Footprint()), memory.Size(budget))
 	}
 	return t, s.checkDiskSpace(t)
 }

@@ -127,6 +127,7 @@ func (s *Server) publish() {
 func (s *Server) tick(now time.Time) {
 	s.store.Tick(now)
 	s.meter.Tick(now)
+	s.meter.Memory.Tick(now, s.replica, s.shared.Watches.Rejected())
 	s.replica.Tick(&s.act)
 	s.clients.Tick(now, &s.act)
 }

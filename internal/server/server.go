@@ -91,6 +91,7 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	}
 	s.quotaLog.logger = s.logger
 	s.meter.Init(&cfg, s.logger)
+	s.meter.Memory.Init(&cfg, s.logger)
 	if s.cfg.FS == nil {
 		s.cfg.FS = vfs.OS()
 	}
@@ -169,7 +170,7 @@ func (s *Server) openLinks() (err error) {
 	members, network := s.addresses(s.cfg.Servers), s.auth.PeerNetwork(s.cfg.Network)
 	s.links, err = transport.StartLinks(transport.LinksOptions{
 		Identity: id, Addresses: members, Network: network, Logins: s.auth.PeerLogins(), ListenAddr: link, ObserverAddr: s.cfg.ListenForObservers(),
-		Handler: linkHandler{s}, Storage: s.store, QueueBytes: linkQueueBytes, Logger: s.logger,
+		Handler: linkHandler{s}, Storage: s.store, QueueBytes: linkBytes(&s.cfg), Logger: s.logger,
 	})
 	if err != nil {
 		return err

@@ -1,9 +1,11 @@
 package server
 
 import (
+	"math"
 	"time"
 
 	"quoll/internal/clients"
+	"quoll/internal/memory"
 	"quoll/internal/ops"
 	"quoll/internal/storage"
 	"quoll/replica"
@@ -26,9 +28,14 @@ const readerWait = 2 * time.Second
 
 // clientLimits returns the limits for client connections.
 func clientLimits(c *Config) clients.Limits {
+	grace := c.TickTime
+	if c.Standalone() {
+		grace = math.MaxInt64 // see replica.Config.Standalone
+	}
 	return clients.Limits{
 		MaxBuffer: c.MaxBuffer, MaxCnxns: c.MaxCnxns, MaxClientCnxns: c.MaxClientCnxns, Servers: len(c.Servers),
-		HandshakeTimeout: c.HandshakeTimeout, Grace: c.TickTime, MinSessionMs: minSessionMs(c), ReportTicks: ticks(c.TickTime / 2),
+		HandshakeTimeout: c.HandshakeTimeout, Grace: grace, MinSessionMs: minSessionMs(c), ReportTicks: ticks(c.TickTime / 2),
+		Memory: memory.Limit(c.MemoryLimit),
 	}
 }
 
@@ -68,6 +75,8 @@ func replicaConfig(c *Config, ensemble *zab.Ensemble, boot uint64) replica.Confi
 		RequireAuth: c.RequireAuth, EnsembleNames: c.EnsembleNames, LoginOptional: c.Login.AllowFailed,
 		NeverUsedMs: c.ContainerMaxNeverUsed.Milliseconds(),
 	}
+	p.Standalone = c.Standalone()
+	fitMemory(&p, c)
 	if c.ReadOnlyMode {
 		p.ReaderTicks = ticks(max(readerWait, c.TickTime))
 	}
@@ -76,6 +85,20 @@ func replicaConfig(c *Config, ensemble *zab.Ensemble, boot uint64) replica.Confi
 		p.ReapBatch = max(1, int(c.ContainerCheckInterval*time.Duration(c.ContainerMaxPerMinute)/time.Minute))
 	}
 	return p
+}
+
+// fitMemory sets the Replica's limits that depend on the memory limit.
+func fitMemory(p *replica.Config, c *Config) {
+	limit := memory.Limit(c.MemoryLimit)
+	p.Memory = replica.Memory{Capacity: limit.Capacity(), Budget: c.DataBudget, WatchBytes: limit.Watches(c.DataBudget)}
+	p.LeadBytes, p.WindowBytes = limit.Scale(replica.DefaultLeadBytes), limit.Scale(zab.DefaultWindowBytes)
+}
+
+// linkBytes returns the limit of a link's queue. However small the server is, the queue must hold
+// the requests in flight to the leader, or the link would close under normal load.
+func linkBytes(c *Config) int {
+	least := replica.FlyingBytes + 2*treeOptions(c, 0).MaxTxnBytes
+	return min(linkQueueBytes, max(least, memory.Limit(c.MemoryLimit).Scale(linkQueueBytes)))
 }
 
 // storageOptions connects the store to the event loop and the links.

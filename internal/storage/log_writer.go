@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"quoll/internal/flow"
+	"quoll/internal/memory"
 	"quoll/log"
 	"quoll/metrics"
 	"quoll/zab"
@@ -46,7 +47,7 @@ type writer struct {
 func (w *writer) init(l *log.Log, opts *Options) {
 	w.log, w.opts = l, opts
 	w.wake, w.prepareDue, w.synced = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
-	w.unsynced.Init(MaxUnsynced)
+	w.unsynced.Init(memory.Limit(opts.Config.MemoryLimit).Scale(MaxUnsynced))
 }
 
 // Append queues records, and messages to send once they are durable. It never blocks.

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"quoll/internal/memory"
 	"quoll/log"
 	"quoll/tree"
 	"quoll/zab"
@@ -46,6 +47,9 @@ type snapshotter struct {
 	opts *Options
 	work chan *tree.View              // holds at most one view
 	last atomic.Pointer[lastSnapshot] // nil until this process has written one
+
+	// hurry disables throttling while the log outgrows what a restart could hold in memory.
+	hurry atomic.Bool
 
 	// Used only by the event loop.
 	busy      bool
@@ -107,10 +111,17 @@ func (n *snapshotter) chooseDistance() {
 	} else {
 		n.limit.replay = replayBudget/2 + rand.N(replayBudget/2+1)
 	}
-	if size := n.opts.Config.SnapSizeLimit; size > 0 {
+	size := n.opts.Config.SnapSizeLimit
+	if most := n.replayable(); most > 0 && (size <= 0 || most < size) {
+		size = most
+	}
+	if size > 0 {
 		n.limit.bytes = size/2 + rand.Int64N(size/2+1)
 	}
 }
+
+// replayable returns how much log the memory limit allows after a snapshot, or 0 without a limit.
+func (n *snapshotter) replayable() int64 { return memory.Limit(n.opts.Config.MemoryLimit).Replay() }
 
 func (n *snapshotter) due() bool {
 	return n.txns >= n.limit.txns || n.bytes >= n.limit.bytes ||
@@ -125,6 +136,7 @@ func (n *snapshotter) count(txns []zab.Txn) {
 		n.bytes += int64(len(txns[i].Data))
 	}
 	if n.due() {
+		n.hurry.Store(n.busy && n.replayable() > 0 && n.bytes >= n.limit.bytes)
 		n.begin()
 	}
 }
@@ -192,6 +204,7 @@ func (n *snapshotter) begin() {
 		return
 	}
 	n.busy = true
+	n.hurry.Store(false)
 	n.chooseDistance()
 	n.work <- n.opts.Views.Take(n.opts.Live())
 }
@@ -210,7 +223,9 @@ func (n *snapshotter) run(ctx context.Context) {
 func (n *snapshotter) write(ctx context.Context, view *tree.View) *Snapshot {
 	done := &Snapshot{view: view, Zxid: view.Zxid()}
 	start := time.Now()
-	write := func(w io.Writer) error { return view.Write(&throttledWriter{ctx: ctx, w: w, since: time.Now()}) }
+	write := func(w io.Writer) error {
+		return view.Write(&throttledWriter{ctx: ctx, w: w, since: time.Now(), hurry: &n.hurry})
+	}
 	if done.Err = n.log.CreateSnapshot(done.Zxid, write); done.Err != nil {
 		return done
 	}
@@ -232,6 +247,7 @@ func (n *snapshotter) write(ctx context.Context, view *tree.View) *Snapshot {
 type throttledWriter struct {
 	ctx   context.Context
 	w     io.Writer
+	hurry *atomic.Bool  // no pauses while it is true; may be nil
 	since time.Time     // when work on the next chunk began
 	debt  time.Duration // sleep that is still owed
 }
@@ -244,6 +260,9 @@ func (l *throttledWriter) Write(b []byte) (int, error) {
 	n, err := l.w.Write(b)
 	now := time.Now()
 	l.debt += pausePerWork * now.Sub(l.since)
+	if l.hurry != nil && l.hurry.Load() {
+		l.debt = 0
+	}
 	if l.debt >= longestPause/10 { // shorter pauses cost more than they save
 		pause := min(l.debt, longestPause)
 		rest := time.NewTimer(pause)

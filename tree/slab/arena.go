@@ -41,6 +41,7 @@ type Arena struct {
 	open   [numClasses]uint32 // list of the chunks with a free slot
 	vacant []uint32           // places in chunks without a chunk
 	large  int                // chunks of largeClass
+	held   int64              // Cost of all blocks
 }
 
 // chunkMeta is what the owner of an Arena knows of a chunk; a view needs none of it.
@@ -70,6 +71,23 @@ func classBytes(class uint8) int {
 	step := (int(class) - 8) / 4
 	return (128 << step) + ((int(class)-8)%4+1)<<(step+5)
 }
+
+// Cost returns the memory that a block of n bytes occupies.
+func Cost(n int) int64 {
+	const page = 8 << 10 // the runtime allocates objects above 32 KiB in whole pages
+	switch {
+	case n == 0:
+		return 0
+	case n <= maxSmall:
+		return int64(classBytes(classOf(n)))
+	case n <= 4*page:
+		return int64(n + n/8) // its size classes waste at most an eighth
+	}
+	return max(int64(n+page-1)/page*page, Cost(4*page))
+}
+
+// Held returns the total Cost of the allocated blocks.
+func (a *Arena) Held() int64 { return a.held }
 
 // Blocks is a read-only handle to an Arena's chunks.
 type Blocks [][]byte
@@ -154,6 +172,7 @@ func (a *Arena) Alloc(n int) Block {
 		c := a.addChunk(n, largeClass)
 		a.meta[c].used = 1
 		a.large++
+		a.held += Cost(n)
 		return Block(c << blockBits)
 	}
 	class := classOf(n)
@@ -171,6 +190,7 @@ func (a *Arena) Alloc(n int) Block {
 	m.taken[m.hint] |= 1 << bit
 	m.used++
 	size := classBytes(class)
+	a.held += int64(size)
 	if int(m.used) == arenaBytes/size {
 		a.dropOpen(c)
 	}
@@ -187,10 +207,12 @@ func (a *Arena) Free(b Block) {
 	m := &a.meta[c]
 	if m.class == largeClass {
 		a.large--
+		a.held -= Cost(len(a.chunks[c]))
 		a.removeChunk(c)
 		return
 	}
 	size := classBytes(m.class)
+	a.held -= int64(size)
 	if PoisonFreed {
 		for i, w := 0, a.Edit(b, size); i < size; i++ {
 			w[i] = poisonByte

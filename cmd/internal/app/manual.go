@@ -12,7 +12,7 @@ import (
 // environment lists the environment variables that the program reads.
 var environment = []struct{ name, help string }{
 	{"GOGC", "Garbage collection target of the Go runtime. If it is unset, Quoll tunes it to the size of the heap."},
-	{"GOMEMLIMIT", "Soft memory limit of the Go runtime. If it is unset, Quoll derives it from the container's memory limit."},
+	{"GOMEMLIMIT", "Soft memory limit of the Go runtime. If it is unset, Quoll derives it from the container's memory limit. A server's data budget is a third of it."},
 	{"KRB5CCNAME", "Credential cache for --auth kerberos. Default: /tmp/krb5cc_UID."},
 	{"KRB5_CONFIG", "Kerberos configuration for --auth kerberos: files or directories, separated by colons. Default: /etc/krb5.conf."},
 	{"NOTIFY_SOCKET", "Socket on which serve reports readiness and status to systemd."},

@@ -104,7 +104,7 @@ func (c *Console) refused(e *client.Error) string {
 		}
 		return "the server rejected the path or the options"
 	case wire.QuotaExceeded:
-		return "the quota of an ancestor znode is exceeded"
+		return "quota exceeded: an ancestor's quota, the ensemble's data budget or the limit on watches; see quoll listquota and quoll doctor"
 	default:
 		return e.Code.Error()
 	}

@@ -3,9 +3,9 @@ package cli
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"strings"
 
+	"quoll/internal/memory"
 	"quoll/sasl"
 )
 
@@ -48,7 +48,7 @@ func (j JVMFlags) auth() ([]string, error) {
 	if name == "" || strings.EqualFold(j.property("zookeeper.sasl.client"), "false") {
 		return nil, nil
 	}
-	text, err := os.ReadFile(strings.TrimPrefix(name, "file:"))
+	text, err := memory.ReadFile(strings.TrimPrefix(name, "file:"))
 	if err != nil {
 		return nil, fmt.Errorf("java.security.auth.login.config: %w", err)
 	}

@@ -1,14 +1,19 @@
 package cli
 
 import (
+	"fmt"
 	"log/slog"
 	"math"
 	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
+	"sync/atomic"
 
 	"github.com/KimMachineGun/automemlimit/memlimit"
+
+	"quoll/internal/memory"
 )
 
 // ManageMemory tunes the garbage collector for commands that run servers or hold a whole tree. GOGC
@@ -25,6 +30,41 @@ func ManageMemory(logger *slog.Logger) {
 	default:
 		logger.Info("memory limit set", "GOMEMLIMIT", limit)
 	}
+}
+
+// ServerMemory is ManageMemory for commands that run servers. It returns the memory limit, or 0 if
+// there is none. A server protects itself with its data budget, so guardMemory leaves it alone.
+func ServerMemory(logger *slog.Logger) int64 {
+	serving.Store(true)
+	ManageMemory(logger)
+	if limit := debug.SetMemoryLimit(-1); limit < math.MaxInt64 {
+		return limit
+	}
+	return 0
+}
+
+var serving atomic.Bool
+
+// guardMemory ends the process with a message once its live heap exceeds the memory limit, before
+// the kernel or the runtime ends it without one. Commands survive that as they survive being
+// killed. The limit is looked up after the first collection, which most commands never reach.
+func guardMemory() {
+	limit := sync.OnceValue(func() uint64 {
+		_, _ = memlimit.Set() // without a container's limit, the machine's applies
+		most := uint64(debug.SetMemoryLimit(-1))
+		if machine, err := memlimit.FromSystem(); err == nil {
+			most = min(most, machine/10*9)
+		}
+		return most
+	})
+	afterEachCollection(func() {
+		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+		if metrics.Read(live); !serving.Load() && live[0].Value.Uint64() > limit() {
+			fmt.Fprintf(os.Stderr, "quoll: out of memory: the input needs more than the limit of %s, so the command did not finish. "+
+				"Run it with more memory: raise GOMEMLIMIT or the container's limit, or use a larger machine.\n", memory.Size(int64(limit())))
+			os.Exit(ExitFailure)
+		}
+	})
 }
 
 // Between two collections the heap may grow by as much as a collection has to scan, which amortizes

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"quoll/internal/memory"
 	"quoll/secure"
 )
 
@@ -34,7 +35,7 @@ func (f *TLSFlags) Credentials() (*secure.Credentials, error) {
 	var s secure.Settings
 	use := false
 	if f.Client != "" {
-		text, err := os.ReadFile(f.Client)
+		text, err := memory.ReadFile(f.Client)
 		if err != nil {
 			return nil, fmt.Errorf("--client-configuration: %w", err)
 		}

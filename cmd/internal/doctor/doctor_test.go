@@ -184,6 +184,20 @@ var illnesses = []struct {
 	{"a client of an Apache ZooKeeper that watches", ManyWatches, func(s []Server) { set(&s[1], "watch_count", 2_000_000) }, []string{
 		"s2: a client has 200,000 watches on average",
 	}},
+	{"data near its budget", BudgetFull, func(s []Server) {
+		for i := range s {
+			set(&s[i], "data_bytes", 90<<20)
+			set(&s[i], "data_budget_bytes", 100<<20)
+		}
+		set(&s[0], "writes_over_budget_last_hour", 2)
+	}, []string{"s1, s2, s3: the data takes 90 MB, 90 % of its budget of 100 MB; 2 writes failed in the last hour"}},
+	{"a small observer", SmallMemory, func(s []Server) {
+		set(&s[1], "memory_too_small", 1)
+		set(&s[1], "memory_limit_bytes", 100<<20)
+	}, []string{"s2: its memory limit is 100 MB, but the ensemble has no data budget"}},
+	{"rejected watches", ManyWatches, func(s []Server) { set(&s[1], "watches_rejected_last_hour", 3) }, []string{
+		"s2: 3 requests to set a watch failed in the last hour",
+	}},
 	{"an unfinished migration", GuessablePasswords, func(s []Server) { set(&s[1], "derived_passwords", 1) }, []string{
 		"s2: the migration from ZooKeeper is not finished",
 	}},

@@ -17,6 +17,8 @@ const (
 	CutOff
 	CertificateEnded
 	NoRoom
+	BudgetFull
+	SmallMemory
 	SlowDisk
 	ManyElections
 	Lag
@@ -94,7 +96,7 @@ func lasts(f Finding, before []Server, earlier []Finding) bool {
 		return !slices.ContainsFunc(before, func(s Server) bool { return s.serves() })
 	case NotReached, StandsStill, CutOff: // a server that is not serving may move between these
 		return slices.ContainsFunc(before, func(s Server) bool { return s.Name == f.Server && !s.serves() })
-	case Apart, ManyElections, ManyChildren: // these are about all servers
+	case Apart, ManyElections, ManyChildren, BudgetFull: // these are about all servers
 		return slices.ContainsFunc(earlier, func(e Finding) bool { return e.Illness == f.Illness })
 	default:
 		return slices.ContainsFunc(earlier, func(e Finding) bool { return e.Illness == f.Illness && e.Server == f.Server })
@@ -105,12 +107,12 @@ func lasts(f Finding, before []Server, earlier []Finding) bool {
 func judge(servers []Server) (all []Finding) {
 	all = append(unavailable(servers), missingFollowers(servers)...)
 	members := slices.DeleteFunc(slices.Clone(servers), func(s Server) bool { return !s.serves() })
-	for _, examine := range []func([]Server) []Finding{apart, elections, clocks, versions, settings, children} {
+	for _, examine := range []func([]Server) []Finding{apart, elections, clocks, versions, settings, children, budget} {
 		all = append(all, examine(members)...)
 	}
 	for i := range members {
 		s := &members[i]
-		for _, examine := range []func(*Server) []Finding{pendingChange, disk, room, snapshots, certificates, files, writes, clients, watches, zxids, passwords} {
+		for _, examine := range []func(*Server) []Finding{pendingChange, disk, room, memory, snapshots, certificates, files, writes, clients, watches, zxids, passwords} {
 			for _, f := range examine(s) {
 				f.Server = s.Name
 				all = append(all, f)

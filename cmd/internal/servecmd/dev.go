@@ -59,7 +59,7 @@ func (d *devCmd) Run(c *cli.Console) (err error) {
 		}
 		defer remove()
 	}
-	cli.ManageMemory(logger.Logger)
+	limit := cli.ServerMemory(logger.Logger)
 	ports, release, err := d.takePorts()
 	if err != nil {
 		return err
@@ -72,6 +72,7 @@ func (d *devCmd) Run(c *cli.Console) (err error) {
 		}
 	}
 	for i := range configs {
+		configs[i].MemoryLimit = limit / int64(len(configs)) // they share the process
 		configs[i].Logger, configs[i].SetLogLevel = logger.With("server", configs[i].MyID), logger.command
 	}
 	ensemble := newDevEnsemble(c, configs)

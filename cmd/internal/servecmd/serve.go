@@ -47,7 +47,7 @@ func (s *serveCmd) Run(c *cli.Console) error {
 	cfg.Logger, cfg.SetLogLevel, cfg.Network = logger.Logger, logger.command, c.Network
 	cfg.SaveServers = func(l config.DynamicList) error { return l.Save(s.Config, s.Define) }
 	cfg.RememberServers = func(l config.DynamicList) error { return l.Remember(&cfg) }
-	cli.ManageMemory(cfg.Logger)
+	cfg.MemoryLimit = cli.ServerMemory(cfg.Logger)
 	if s.Profile != "" {
 		if err := platform.RequireUnix("--profile"); err != nil {
 			return err

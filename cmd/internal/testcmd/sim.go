@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/memory"
 	"quoll/jepsen/sim"
 	"quoll/jepsen/workload"
 )
@@ -182,7 +183,7 @@ func (s *simCmd) Run(c *cli.Console) error {
 		return r.scenario()
 	}
 	if s.Plan != "" {
-		text, err := os.ReadFile(s.Plan)
+		text, err := memory.ReadFile(s.Plan)
 		if err != nil {
 			return err
 		}

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
 	"quoll/cmd/internal/sweep"
+	"quoll/internal/memory"
 	"quoll/jepsen/sim"
 )
 
@@ -37,7 +37,7 @@ func (s *simCmd) validateScenario() error {
 
 // scenario plays the scenario file.
 func (r *simReport) scenario() error {
-	file, err := os.ReadFile(r.File)
+	file, err := memory.ReadFile(r.File)
 	if err != nil {
 		return err
 	}

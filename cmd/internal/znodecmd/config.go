@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/memory"
 	"quoll/properties"
 	"quoll/transport/client"
 	"quoll/transport/jute"
@@ -128,7 +128,7 @@ func (cmd *reconfigCmd) prepare(*session) (err error) {
 
 // readMembers reads a dynamic configuration file. The leader validates its entries.
 func readMembers(name string) ([]byte, error) {
-	text, err := os.ReadFile(name)
+	text, err := memory.ReadFile(name)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/term"
 
+	"quoll/internal/memory"
 	"quoll/properties"
 )
 
@@ -73,7 +74,7 @@ func asUTF8(r io.Reader) (io.Reader, error) {
 	if len(start) < 2 || start[0] < 0xfe && (start[0] == 0) == (start[1] == 0) {
 		return in, nil
 	}
-	all, err := io.ReadAll(in)
+	all, err := memory.ReadAll(in, 2*maxLine)
 	if err != nil {
 		return nil, err
 	}

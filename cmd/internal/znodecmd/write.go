@@ -5,11 +5,11 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/memory"
 	"quoll/transport/client"
 	"quoll/transport/wire"
 )
@@ -48,7 +48,7 @@ func (s *session) argument(text string) ([]byte, error) {
 	if text != "-" || !s.oneShot {
 		return []byte(text), nil
 	}
-	data, err := io.ReadAll(s.In)
+	data, err := memory.ReadAll(s.In, memory.MaxInput)
 	if err != nil {
 		return nil, fmt.Errorf("read standard input: %w", err)
 	}

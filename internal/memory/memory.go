@@ -1,0 +1,48 @@
+// Package memory divides a server's memory limit between its tree, watches and buffers, and reads
+// input of unknown size without exhausting memory. docs/LIMITS.md explains the shares.
+package memory
+
+import "fmt"
+
+// Limit is the memory that a server may use, in bytes. Zero means no limit.
+type Limit int64
+
+// Capacity returns the largest tree that the server should hold, or 0 without a limit. It is a
+// third, because a server holds two trees while it installs the leader's snapshot, and up to two
+// while it writes a snapshot under load. The last third is for buffers and watches.
+func (l Limit) Capacity() int64 { return int64(l) / 3 }
+
+// Replay returns how many bytes of log may follow a snapshot, or 0 without a limit. A server that
+// starts holds them in memory in addition to the tree.
+func (l Limit) Replay() int64 { return int64(l) / 4 }
+
+// Watches returns the memory that one connection's watches may use, or 0 for no limit. budget is
+// the configured data budget: 0 if it is derived, negative if it is disabled.
+func (l Limit) Watches(budget int64) int64 {
+	if budget < 0 {
+		return 0
+	}
+	return max(l.Capacity(), budget) / 4
+}
+
+// Buffers have their full size from this limit up, where they add up to a quarter of it.
+const (
+	fullSize = 2 << 30
+	minShare = 16 // smaller buffers would hold less than one large request
+)
+
+// Scale returns the size of a buffer that has n bytes on a large server.
+func (l Limit) Scale(n int) int {
+	if l <= 0 || l >= fullSize {
+		return n
+	}
+	return max(n/minShare, int(int64(n)*int64(l)/fullSize))
+}
+
+// Size formats a number of bytes for a message.
+func Size(n int64) string {
+	if n >= 1<<30 {
+		return fmt.Sprintf("%.4g GiB", float64(n)/(1<<30))
+	}
+	return fmt.Sprintf("%.4g MiB", float64(n)/(1<<20))
+}

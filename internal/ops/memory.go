@@ -1,0 +1,118 @@
+package ops
+
+import (
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"quoll/config"
+	"quoll/internal/memory"
+	"quoll/metrics"
+	"quoll/replica"
+	"quoll/tree"
+	"quoll/zab"
+)
+
+const (
+	nearBudget   = 0.8 // the share of the budget from which the server warns
+	memoryRepeat = time.Minute
+)
+
+// MemoryMeter reports on the data budget and the limit on watches, in the log and the metrics.
+type MemoryMeter struct {
+	limit      memory.Limit
+	configured int64 // Config.DataBudget
+	logger     *slog.Logger
+
+	budget                          atomic.Int64
+	short                           atomic.Int64 // 1 if the budget is too large for this server
+	writesRejected, watchesRejected atomic.Int64
+
+	// Used only by the event loop.
+	logged struct{ writes, watches int64 } // the counters at their last warning
+	quiet  struct{ near, writes, watches time.Time }
+}
+
+// Init prepares m for a server with this configuration.
+func (m *MemoryMeter) Init(c *config.Config, logger *slog.Logger) {
+	m.limit, m.configured, m.logger = memory.Limit(c.MemoryLimit), c.DataBudget, logger
+}
+
+// Tick updates the metrics and logs what is due. watchesRejected is the total so far. Only the
+// event loop calls it.
+func (m *MemoryMeter) Tick(now time.Time, p *replica.Replica, watchesRejected int64) {
+	m.writesRejected.Add(p.OverBudget())
+	m.watchesRejected.Store(watchesRejected)
+	if p.Assured() {
+		m.observe(now, p.Budget(), p.Tree().Footprint(), p.Zab().Role() == zab.Observing)
+	}
+}
+
+func (m *MemoryMeter) observe(now time.Time, b replica.DataBudget, used int64, observer bool) {
+	if m.budget.Swap(b.Bytes) != b.Bytes {
+		m.logBudget(b)
+	}
+	if !m.tooSmall(b.Bytes, observer) {
+		m.short.Store(0)
+	} else if m.short.Swap(1) == 0 {
+		m.logger.Warn("this server's memory limit is too small for the ensemble's data budget, so it can run out of memory: "+
+			"raise its limit, or set quoll.dataBudget on the voters", "limit", memory.Size(int64(m.limit)), "fits", memory.Size(m.limit.Capacity()))
+	}
+	due := func(quietUntil *time.Time) bool {
+		if now.Before(*quietUntil) {
+			return false
+		}
+		*quietUntil = now.Add(memoryRepeat)
+		return true
+	}
+	const remedy = ": delete znodes, or raise the memory limit or quoll.dataBudget"
+	if n := m.writesRejected.Load(); n > m.logged.writes && due(&m.quiet.writes) {
+		m.logger.Warn("the data budget is full, so writes that add data fail with QuotaExceeded"+remedy,
+			"used", memory.Size(used), "budget", memory.Size(b.Bytes), "rejected", n-m.logged.writes)
+		m.logged.writes, m.quiet.near = n, m.quiet.writes
+	}
+	if b.Bytes > 0 && float64(used) >= nearBudget*float64(b.Bytes) && due(&m.quiet.near) {
+		m.logger.Warn("the data is near or above its budget"+remedy, "used", memory.Size(used), "budget", memory.Size(b.Bytes))
+	}
+	if n := m.watchesRejected.Load(); n > m.logged.watches && due(&m.quiet.watches) {
+		m.logger.Warn("a client has too many watches, so further ones fail with QuotaExceeded: find it with the wchc command",
+			"limit", memory.Size(m.limit.Watches(m.configured)), "rejected", n-m.logged.watches)
+		m.logged.watches = n
+	}
+}
+
+func (m *MemoryMeter) logBudget(b replica.DataBudget) {
+	switch b.Bytes {
+	case 0:
+		m.logger.Info("no data budget")
+	case b.Capacity:
+		m.logger.Info("data budget derived from the smallest memory limit", "budget", memory.Size(b.Bytes), "smallest", b.Smallest)
+	default:
+		m.logger.Info("data budget set by the leader's quoll.dataBudget", "budget", memory.Size(b.Bytes))
+	}
+}
+
+// tooSmall reports whether the tree may outgrow this server. A derived budget ignores observers. A
+// configured one is the operator's choice, unless two trees of that size cannot fit.
+func (m *MemoryMeter) tooSmall(budget int64, observer bool) bool {
+	switch {
+	case m.limit == 0 || m.configured < 0:
+		return false
+	case observer && (budget == 0 || m.configured == 0):
+		return budget == 0 || budget > m.limit.Capacity()
+	default:
+		return budget > int64(m.limit)/2
+	}
+}
+
+func (s *Service) memoryMetrics() []metrics.Metric {
+	var used int64
+	s.loop.ReadTree(func(t *tree.Tree) { used = t.Footprint() })
+	m := &s.meter.Memory
+	return []metrics.Metric{
+		metrics.NewGauge("quoll_data_bytes", "Estimated memory of the znodes, which counts against the data budget.", used),
+		metrics.NewGauge("quoll_data_budget_bytes", "The data budget that the leader enforces; 0 if there is none.", m.budget.Load()),
+		metrics.NewGauge("quoll_memory_limit_bytes", "This server's memory limit; 0 if there is none.", int64(m.limit)),
+		metrics.NewGauge("quoll_memory_too_small", "1 if the data budget allows a larger tree than this server can hold.", m.short.Load()),
+	}
+}
