@@ -77,31 +77,6 @@ var trees = []Mutant{
 			}
 			return b, wire.OK
 `,
-		}, {
-			File: "tree/prep_multi.go",
-			Old: `	start := len(b)
-	b = jute.AppendInt(b, int32(len(p.ops)))
-`,
-			New: `	b = jute.AppendInt(b, int32(len(p.ops)))
-`,
-		}, {
-			File: "tree/prep_multi.go",
-			Old: `func appendFailedMulti(b []byte, ops, failed int, code wire.Code) []byte {
-	b = jute.AppendInt(b, int32(ops))
-	for i := range ops {
-		result := wire.OK
-		if i == failed {
-			result = code
-		} else if i > failed {
-			result = wire.RuntimeInconsistency
-		}
-		b = jute.AppendInt(b, int32(wire.OpError))
-		b = jute.AppendInt(b, int32(result))
-	}
-	return b
-}
-`,
-			New: ``,
 		}},
 	},
 	{
