@@ -348,8 +348,8 @@ var keyGroups = []struct {
 		"The keys below configure client connections. The same keys with the prefix `ssl.quorum.` " +
 		"configure connections between servers and the admin server, and with `metricsProvider.ssl.` " +
 		"the metrics port. Certificates are reloaded when their files change. `ssl.ocsp=true`, " +
-		"`ssl.context.supplier.class` and a custom `ssl.authProvider` are errors; `ssl.sslProvider`, " +
-		"`ssl.handshakeDetectionTimeoutMillis` and `ssl.allowReverseDnsLookup` are ignored.", keys: []keyRule{
+		"`ssl.context.supplier.class` and a custom `ssl.authProvider` are errors; `ssl.sslProvider` " +
+		"and `ssl.handshakeDetectionTimeoutMillis` are ignored.", keys: []keyRule{
 		{
 			name: "ssl.keyStore.location", kind: kindPath, def: "none",
 			doc: "Key store with this server's private key and certificate, in JKS, PKCS12 or PEM " +
@@ -416,7 +416,12 @@ var keyGroups = []struct {
 		{
 			name: "ssl.clientHostnameVerification", kind: kindBoolean, def: "false; true for `ssl.quorum.`",
 			doc: "Requires the connecting side's certificate to name its address or, between " +
-				"servers, a member's host or its own.",
+				"servers, a host that resolves to it.",
+		},
+		{
+			name: "ssl.allowReverseDnsLookup", kind: kindBoolean, def: "false; true for `ssl.quorum.`",
+			doc: "If false, only the address will do. Reverse DNS is never used, so `true` has no " +
+				"effect on clients.",
 		},
 		{
 			name: "ssl.crl", kind: kindBoolean, def: "`false`",

@@ -17,7 +17,8 @@ type Carrier interface {
 }
 
 // Network adds TLS to a Carrier for connections between servers. An inbound peer's certificate must
-// be valid for servers, and name one of Hosts or the host that the connection comes from.
+// be valid for servers, and name the connection's source address or a host that resolves to it:
+// one of Hosts, or the one that the peer announces.
 type Network struct {
 	Carrier
 	Credentials *Credentials

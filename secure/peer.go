@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -57,6 +58,9 @@ func (c *Credentials) rejection(s *state, cert *x509.Certificate) string {
 	if _, err := cert.Verify(x509.VerifyOptions{Roots: s.roots, Intermediates: intermediates, CurrentTime: c.world.Now()}); weakDigest(err) != "" {
 		return weakDigest(err)
 	}
+	if c.checksSource() && c.settings.SourceByName == No && len(hostNames(cert).IPAddresses) == 0 {
+		return "it names no IP address, which " + c.settings.key("allowReverseDnsLookup") + "=false requires: add the address, or remove that line"
+	}
 	wrongName := isFor(cert, c.host)
 	if wrongName == nil || c.host == "" || !c.settings.Hostname.or(true) {
 		return ""
@@ -98,22 +102,64 @@ func announced(protocols []string) string {
 	return ""
 }
 
-// checkSource checks that the verified certificate of a connecting party names one of hosts, the
-// connection's source address, or the announced host if that resolves to the source address. The
-// last two admit a server that is not a member yet. Only a name in the certificate is looked up.
+// checksSource reports whether a connecting party's certificate must match its source address.
+func (c *Credentials) checksSource() bool {
+	return c.settings.Hostname.or(true) && c.settings.ClientHostname.or(c.use == ForLinks)
+}
+
+// sourceError reports that a connecting party's certificate does not match its source address.
+type sourceError struct{ error }
+
+func (e sourceError) Unwrap() error { return e.error }
+
+// checkSource checks that the verified certificate of a connecting party names the connection's
+// source address or, between servers, a host that resolves to that address now. The host is a
+// member's, or the announced one, which admits a server that is not a member yet. If the connection
+// has no IP address, naming one of hosts is enough.
 func (c *Credentials) checkSource(cert *x509.Certificate, hosts, source []string, claimed string) error {
-	err := isFor(cert, slices.Concat(hosts, source)...)
-	if err == nil || c.use != ForLinks || len(source) == 0 || isFor(cert, claimed) != nil {
-		return err
+	if len(source) == 0 {
+		return isFor(cert, hosts...)
 	}
-	addresses, failure := c.lookup(claimed)
-	if slices.ContainsFunc(addresses, func(a string) bool { return parseIP(a).Equal(parseIP(source[0])) }) {
+	wrongName := isFor(cert, source...)
+	if wrongName == nil || c.use != ForLinks || c.settings.SourceByName == No {
+		return wrongName
+	}
+	hosts = slices.DeleteFunc(append(slices.Clone(hosts), claimed), func(host string) bool {
+		return parseIP(host) != nil || isFor(cert, host) != nil
+	})
+	slices.Sort(hosts)
+	hosts = slices.Compact(hosts)
+
+	// A wildcard names every member, and a slow lookup for one of them must not keep out the others.
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTime)
+	defer cancel()
+	results := make(chan error, len(hosts))
+	for _, host := range hosts {
+		go func() { results <- c.resolvesTo(ctx, host, parseIP(source[0])) }()
+	}
+	var reasons []string
+	for range hosts {
+		err := <-results
+		if err == nil {
+			return nil
+		}
+		reasons = append(reasons, ", and "+err.Error())
+	}
+	slices.Sort(reasons)
+	return fmt.Errorf("%w%s", wrongName, strings.Join(reasons, ""))
+}
+
+// resolvesTo looks host up anew on every call, because a restarted pod has a new address.
+func (c *Credentials) resolvesTo(ctx context.Context, host string, source net.IP) error {
+	addresses, err := c.world.Lookup(ctx, host)
+	switch {
+	case err != nil:
+		return fmt.Errorf("%q does not resolve (%w)", host, err)
+	case slices.ContainsFunc(addresses, func(a string) bool { return parseIP(a).Equal(source) }):
 		return nil
+	default:
+		return fmt.Errorf("%q resolves to %s", host, strings.Join(addresses, " "))
 	}
-	if failure != nil {
-		return fmt.Errorf("%w, and %q does not resolve (%w)", err, claimed, failure)
-	}
-	return fmt.Errorf("%w, and %q resolves to %s", err, claimed, strings.Join(addresses, " "))
 }
 
 var errNotServer = errors.New("its certificate is only for clients, so it cannot be a peer: issue one whose extended key usage allows both serverAuth and clientAuth")

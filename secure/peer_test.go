@@ -8,6 +8,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -42,6 +44,8 @@ func (w *world) certify(t *testing.T, a *Authority, names string, usage ...x509.
 	w.put("peer.pem", cert, key)
 }
 
+func members() []string { return []string{"gone.member", "here.member", "there.member", "10.0.0.9"} }
+
 func TestWhoIsAdmittedAsAPeer(t *testing.T) {
 	w, a := newWorld(), newAuthority(t, "ours")
 	w.trust(t, "trust", a)
@@ -50,33 +54,43 @@ func TestWhoIsAdmittedAsAPeer(t *testing.T) {
 	for name, c := range map[string]struct {
 		names, host, refusal string
 		usage                []x509.ExtKeyUsage
-		verify               Choice
+		setting              string
 	}{
-		"a member's host":               {names: "x member", host: "member"}, // from any address: the name does not resolve
-		"common name beside an address": {names: "member 10.9.9.9", host: "member"},
-		"common name beside a name":     {names: "member other", host: "member", refusal: "not for"},
-		"source address":                {names: "x 127.0.0.1", host: "new"},
-		"another address":               {names: "x 10.0.0.1", host: "here", refusal: "not for"},
-		"announced host":                {names: "x other here", host: "here"},
-		"announced host by wildcard":    {names: "x *.east", host: "here.east"},
-		"own line is 0.0.0.0":           {names: "x here", host: "0.0.0.0"},
-		"host that is elsewhere":        {names: "x there", host: "there", refusal: `"there" resolves to 10.0.0.2`},
-		"host that does not resolve":    {names: "x new", host: "new", refusal: "no such host"},
-		"host not in the certificate":   {names: "x there", host: "here", refusal: "not for"},
-		"reverse DNS":                   {names: "x localhost", host: "127.0.0.1", refusal: "not for"},
-		"client at the source address":  {names: "x 127.0.0.1", host: "127.0.0.1", usage: clientOnly, refusal: "only for clients"},
-		"client on a member's host":     {names: "x member", host: "member", usage: clientOnly, refusal: "only for clients"},
-		"no verification":               {names: "x", host: "new", verify: No},
-		"client without verification":   {names: "x", host: "new", verify: No, usage: clientOnly, refusal: "only for clients"},
+		"member":                          {names: "x here.member", host: "here.member"},
+		"member that announces nothing":   {names: "x *.member", host: "0.0.0.0"},
+		"member from elsewhere":           {names: "x there.member", host: "there.member", refusal: "set ssl.clientHostnameVerification=false"},
+		"member that does not resolve":    {names: "x gone.member", host: "gone.member", refusal: "no such host"},
+		"member's address from elsewhere": {names: "x 10.0.0.9", host: "10.0.0.9", refusal: `not for "127.0.0.1"`},
+		"member behind NAT":               {names: "x there.member", host: "there.member", setting: "clientHostnameVerification"},
+		"host where addresses count":      {names: "x here.member", host: "here.member", setting: "allowReverseDnsLookup", refusal: "not for"},
+		"address where addresses count":   {names: "x 127.0.0.1", host: "here.member", setting: "allowReverseDnsLookup"},
+		"common name beside an address":   {names: "here.member 10.9.9.9", host: "here.member"},
+		"common name beside a name":       {names: "here.member other", host: "here.member", refusal: "not for"},
+		"source address":                  {names: "x 127.0.0.1", host: "new"},
+		"another address":                 {names: "x 10.0.0.1", host: "here", refusal: "not for"},
+		"announced host":                  {names: "x other here", host: "here"},
+		"announced host by wildcard":      {names: "x *.east", host: "here.east"},
+		"own line is 0.0.0.0":             {names: "x here", host: "0.0.0.0"},
+		"host that is elsewhere":          {names: "x there", host: "there", refusal: `"there" resolves to 10.0.0.2`},
+		"host that does not resolve":      {names: "x new", host: "new", refusal: "no such host"},
+		"host not in the certificate":     {names: "x there", host: "here", refusal: "not for"},
+		"reverse DNS":                     {names: "x localhost", host: "127.0.0.1", refusal: "not for"},
+		"client at the source address":    {names: "x 127.0.0.1", host: "127.0.0.1", usage: clientOnly, refusal: "only for clients"},
+		"client on a member's host":       {names: "x here.member", host: "here.member", usage: clientOnly, refusal: "only for clients"},
+		"no verification":                 {names: "x", host: "new", setting: "hostnameVerification"},
+		"client without verification":     {names: "x", host: "new", setting: "hostnameVerification", usage: clientOnly, refusal: "only for clients"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w.certify(t, a, c.names, c.usage...)
 			peer := w.open(t, ForLinks, stores("peer.pem", "trust"))
 			_ = peer.SetHost(c.host) // it dials even if it should not have started
 			s := stores("server.pem", "trust")
-			s.Hostname = c.verify
+			if c.setting != "" {
+				_, err := s.Set(c.setting, "false")
+				require.NoError(t, err)
+			}
 			for _, mixed := range []bool{false, true} {
-				server := &Network{Carrier: tcp{}, Credentials: w.open(t, ForLinks, s), Hosts: func() []string { return []string{"member"} }, PlainToo: mixed}
+				server := &Network{Carrier: tcp{}, Credentials: w.open(t, ForLinks, s), Hosts: members, PlainToo: mixed}
 				err := talk(t, &Network{Carrier: tcp{}, Credentials: peer}, server)
 				if c.refusal == "" {
 					require.NoError(t, err)
@@ -86,6 +100,35 @@ func TestWhoIsAdmittedAsAPeer(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A restarted pod is admitted as soon as DNS has its new address, even while lookups of other
+// members hang. Its old address stops counting just as soon.
+func TestSourceIsResolvedForEachConnection(t *testing.T) {
+	w, a := newWorld(), newAuthority(t, "ours")
+	w.trust(t, "trust", a)
+	w.certify(t, a, "x *.member")
+	c := w.open(t, ForLinks, stores("peer.pem", "trust"))
+	cert := c.state.Load().pairs[0].Leaf
+	synctest.Test(t, func(t *testing.T) {
+		for _, address := range []string{"10.0.0.2", "10.0.0.3", "10.0.0.2"} {
+			c.world.Lookup = func(ctx context.Context, host string) ([]string, error) {
+				if host == "there.member" {
+					return []string{address}, nil
+				}
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			began := time.Now()
+			if err := c.checkSource(cert, members(), []string{"10.0.0.3"}, ""); address == "10.0.0.3" {
+				require.NoError(t, err)
+				require.Zero(t, time.Since(began))
+			} else {
+				require.ErrorContains(t, err, `"there.member" resolves to 10.0.0.2`)
+			}
+			synctest.Wait()
+		}
+	})
 }
 
 // named is a carrier on which the dialed name resolves to 127.0.0.1.
@@ -147,6 +190,9 @@ func TestOwnCertificateIsChecked(t *testing.T) {
 	}
 
 	w.certify(t, a, "here")
+	byAddress := s
+	byAddress.SourceByName = No
+	require.ErrorContains(t, w.open(t, ForLinks, byAddress).SetHost("here"), "ssl.allowReverseDnsLookup=false")
 	good, c := w.files["peer.pem"], w.open(t, ForLinks, s)
 	require.NoError(t, c.SetHost("here"))
 	w.certify(t, a, "there")

@@ -35,6 +35,10 @@ type Settings struct {
 	// ClientHostname controls whether a connecting party's certificate must name its host
 	// (clientHostnameVerification). The default is yes for peers and no for clients.
 	ClientHostname Choice
+	// SourceByName controls whether a connecting peer's certificate may name a host instead of the
+	// source address (allowReverseDnsLookup). The default is yes. Despite the key's name, the host
+	// is resolved forward.
+	SourceByName Choice
 	// CRL rejects certificates that are revoked or whose revocation status is unknown (crl).
 	CRL bool
 }
@@ -113,6 +117,7 @@ var setters = map[string]func(s *Settings, value string) error{
 	"ciphersuites":            text(func(s *Settings) *string { return &s.CipherSuites }),
 	"clientAuth":              text(func(s *Settings) *string { return &s.ClientAuth }),
 	"hostnameVerification":    choice(func(s *Settings) *Choice { return &s.Hostname }),
+	"allowReverseDnsLookup":   choice(func(s *Settings) *Choice { return &s.SourceByName }),
 	"clientHostnameVerification": choice(func(s *Settings) *Choice {
 		return &s.ClientHostname
 	}),
@@ -147,7 +152,6 @@ var absent = map[string]struct {
 		inert: []string{"", "5000"},
 		text:  "the handshake timeout is 5 s for peers and nio.sessionlessCnxnTimeout for clients: ignored",
 	},
-	"allowReverseDnsLookup": {inert: []string{"", "false"}, text: "reverse DNS lookups are never made: ignored"},
 }
 
 // Set sets a key, given without its prefix, such as keyStore.location. A non-empty note warns that

@@ -28,7 +28,7 @@ func TestSet(t *testing.T) {
 		KeyStore:   Store{"/k.jks", "jks", "hush", "/p", "/k.key"},
 		TrustStore: Store{"/t.p12", "PKCS12", "hush", "/q", ""},
 		Protocol:   "TLSv1.2", EnabledProtocols: "TLSv1.2,TLSv1.3", CipherSuites: "X", ClientAuth: "want",
-		Hostname: No, ClientHostname: Yes, CRL: true,
+		Hostname: No, ClientHostname: Yes, SourceByName: No, CRL: true,
 	}, s)
 	require.True(t, s.Asked())
 	require.False(t, (&Settings{Prefix: "ssl.quorum."}).Asked())

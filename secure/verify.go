@@ -15,10 +15,10 @@ import (
 // name one of them.
 func (c *Credentials) Server(hosts ...string) *tls.Config { return c.accept(hosts, nil) }
 
-// accept is Server for a connection whose source address, if known, may be named too.
+// accept is Server for a connection whose source address may be known; see checkSource.
 func (c *Credentials) accept(hosts, source []string) *tls.Config {
 	s := c.state.Load()
-	checkName := c.settings.Hostname.or(true) && c.settings.ClientHostname.or(c.use == ForLinks)
+	checkName := c.checksSource()
 	if !checkName && c.use != ForLinks {
 		return s.server
 	}
@@ -29,18 +29,19 @@ func (c *Credentials) accept(hosts, source []string) *tls.Config {
 		claimed = announced(hello.SupportedProtos)
 		return c.serverCertificate(s, hello)
 	}
-	config.VerifyConnection = func(cs tls.ConnectionState) (err error) {
+	config.VerifyConnection = func(cs tls.ConnectionState) error {
 		if len(cs.PeerCertificates) == 0 { // clientAuth allows that
 			return nil
 		}
 		if c.use == ForLinks {
-			err = checkServerUsage(cs.VerifiedChains)
+			if err := checkServerUsage(cs.VerifiedChains); err != nil {
+				return err
+			}
 		}
-		if err == nil && checkName {
-			err = c.checkSource(cs.PeerCertificates[0], hosts, source, claimed)
-		}
-		if err != nil {
-			return err
+		if checkName {
+			if err := c.checkSource(cs.PeerCertificates[0], hosts, source, claimed); err != nil {
+				return sourceError{err}
+			}
 		}
 		return c.checkRevoked(s, cs.VerifiedChains)
 	}
@@ -139,6 +140,9 @@ func (c *Credentials) Explain(err error) string {
 		return "its certificate has expired, or is not valid yet: renew it, and check the clocks" + issuer(err)
 	case errors.As(err, &invalid) && invalid.Reason == x509.IncompatibleUsage:
 		return "its certificate's key usage does not allow this role: issue one for both client and server authentication" + issuer(err)
+	case errors.As(err, new(sourceError)):
+		return text + ": issue one that names the address it connects from or, if it is behind NAT or a proxy, set " +
+			key("clientHostnameVerification") + "=false"
 	case errors.As(err, &name):
 		return text + ": issue one with that name, or set " + key("hostnameVerification") + "=false"
 	case errors.As(err, &revoked):
