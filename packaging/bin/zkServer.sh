@@ -2,17 +2,25 @@
 # Stands in for ZooKeeper's zkServer.sh. Health checks and runbooks depend on its exit codes and on
 # the phrases that it prints to standard output, so those are ZooKeeper's.
 ZOOBINDIR=$(dirname "$(readlink -f "$0")")
+# zkEnv.sh expects `--config DIR` first, but it may also follow the command or the file.
+if [ "${2:-}" = --config ] && [ $# -ge 3 ]; then
+	set -- "$2" "$3" "$1" "${@:4}"
+elif [ "${3:-}" = --config ] && [ $# -ge 4 ]; then
+	set -- "$3" "$4" "$1" "$2" "${@:5}"
+fi
 # shellcheck source=zkEnv.sh
 . "$ZOOBINDIR/zkEnv.sh" || exit 1
 
+usage() {
+	echo "Usage: $0 [--config <conf-dir>] {start|start-foreground|stop|restart|status|version|print-cmd} [<zoo.cfg>]" >&2
+	exit 2
+}
 case ${1:-} in
 start | start-foreground | stop | restart | status | print-cmd) ;;
 version) exec "$QUOLL" version ;;
-*)
-	echo "Usage: $0 [--config <conf-dir>] {start|start-foreground|stop|restart|status|version|print-cmd} [<zoo.cfg>]" >&2
-	exit 2
-	;;
+*) usage ;;
 esac
+[[ ${2:-} != -* && ${3:-} != --config* ]] || usage
 if [ -n "$BAD_ENV_FILE" ] && [[ $1 = *start* ]]; then
 	echo "Cannot $1: $BAD_ENV_FILE is unreadable, has a syntax error or is not UTF-8, so its settings would be lost. Correct it and try again." >&2
 	exit 1
@@ -108,7 +116,13 @@ stop() {
 case $1 in
 start) start ;;
 stop) stop ;;
-restart) stop && start ;;
+restart)
+	if ! QUOLL_JVM_FLAGS="-Dzookeeper.log.dir=$ZOO_LOG_DIR ${SERVER_JVMFLAGS:-} ${JVMFLAGS:-}" "$QUOLL" zkserver check "$ZOOCFG"; then
+		echo "Cannot restart: the server would not start with this configuration, so it was not stopped. Correct it and try again." >&2
+		exit 1
+	fi
+	stop && start
+	;;
 print-cmd) printf '%q ' "${serve[@]}" && echo ;;
 start-foreground)
 	# Record the PID if possible, for service files that pair this command with `stop`.

@@ -119,8 +119,23 @@ func TestZKServer(t *testing.T) {
 	require.Contains(t, h.expect(0, zkCli+"get /kept"), "\nvalue\n")
 	h.expect(1, zkCli+"get /missing")
 
-	// An invalid edit breaks neither the probes nor stop, but the next start.
-	h.configure(plaintext + "tickTime=soon")
+	// --config may follow the command or the file.
+	require.NoError(t, os.Mkdir(h.dir+"/other", 0o755))
+	for _, line := range []string{"print-cmd --config DIR a.cfg", "print-cmd a.cfg --config DIR"} {
+		require.NoError(t, os.WriteFile(h.dir+"/other/a.cfg", []byte("dataDir=/unused"), 0o644))
+		require.Contains(t, h.expect(0, "zkServer.sh "+strings.Replace(line, "DIR", h.dir+"/other", 1)), h.dir+"/other/a.cfg")
+	}
+	h.await("zkServer.sh", "status", "--config", h.dir)
+	h.expect(2, "zkServer.sh status --config")
+
+	// An invalid edit breaks neither the probes nor stop, and restart leaves the server running.
+	for _, bad := range []string{"java.security.auth.login.config=" + h.dir + "/missing", "tickTime=soon"} {
+		h.configure(plaintext + bad)
+		refused := h.run("zkServer.sh", "restart")
+		key, _, _ := strings.Cut(bad, "=")
+		require.Equal(t, clitest.Result{Code: 1, Err: refused.Err}, refused)
+		require.Contains(t, refused.Err, key)
+	}
 	h.await("zkServer.sh", "status")
 	require.Equal(t, "Stopping zookeeper ... STOPPED\n", h.expect(0, "zkServer.sh stop"))
 	require.NoFileExists(t, pidFile)

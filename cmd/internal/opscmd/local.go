@@ -3,13 +3,16 @@ package opscmd
 import (
 	"cmp"
 	"fmt"
+	"log/slog"
 	"net"
 	"strings"
 	"time"
 
 	"quoll/cmd/internal/cli"
 	"quoll/config"
+	"quoll/internal/auth"
 	"quoll/internal/source"
+	"quoll/metrics"
 	"quoll/secure"
 )
 
@@ -55,9 +58,24 @@ func (s *localServer) credentials(flags *cli.TLSFlags) (*secure.Credentials, err
 
 // zkServerCmd is the part of zkServer.sh that has to parse zoo.cfg.
 type zkServerCmd struct {
-	Query  string `arg:"" enum:"status,data-dir" help:"What to print."`
+	Query  string `arg:"" enum:"status,data-dir,check" help:"What to print or check."`
 	Config string `arg:"" type:"path" name:"zoo.cfg" help:"The server's configuration."`
 	cli.TLSFlags
+}
+
+// checkConfig fails if a server would not start because of its zoo.cfg, or the certificates, JAAS
+// file and keytabs that it names. It changes nothing, so it is safe beside a running server.
+func checkConfig(zooCfg string, flags cli.JVMFlags) error {
+	cfg, _, err := config.Read(zooCfg, flags.Defines())
+	if err != nil {
+		return err
+	}
+	if err = cfg.Validate(); err != nil {
+		return err
+	}
+	cfg.SetDefaults()
+	_, err = auth.Open(&cfg, new(metrics.Set), slog.New(slog.DiscardHandler))
+	return err
 }
 
 // statusTimeout is that of ZooKeeper's script.
@@ -65,6 +83,9 @@ const statusTimeout = 5 * time.Second
 
 // Run performs the command. Health checks search the output of status for ZooKeeper's phrases.
 func (z *zkServerCmd) Run(c *cli.Console) error {
+	if z.Query == "check" {
+		return checkConfig(z.Config, z.JVM)
+	}
 	if z.Query == "data-dir" {
 		keys, err := source.ReadProperties(z.Config)
 		if keys["dataDir"] == "" {
