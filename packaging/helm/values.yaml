@@ -54,7 +54,7 @@ tls:
   quorum:
     secretName: ""
     # A running ensemble moves one step per upgrade: no Secret, accept, prefer, require.
-    mode: require
+    mode: "" # needs secretName, with which it defaults to require
 
 superuser:
   secretName: "" # its key "password" enables the identity digest:super:PASSWORD

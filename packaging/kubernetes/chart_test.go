@@ -157,6 +157,8 @@ func TestMistakesAreRefused(t *testing.T) {
 		"config.a=b\nserver.9=c":           "config",
 		"maxUnavailable=2":                 "take the quorum",
 		"tls.client.plaintext=false":       "no client port",
+		"tls.quorum.mode=require":          "set tls.quorum.secretName",
+		"tls.quorum.mode=accept":           "set tls.quorum.secretName",
 		"backup.enabled=true":              "backup.claimName and superuser.secretName",
 		"storage.logClassName=fast":        "needs storage.logSize",
 		"extraEnv[0].name=JVMFLAGS":        "ignore JVMFLAGS",

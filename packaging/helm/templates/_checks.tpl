@@ -14,6 +14,9 @@
 {{- if not (or $v.tls.client.plaintext $v.tls.client.secretName) }}
   {{- fail "tls.client.plaintext=false leaves no client port: set tls.client.secretName" }}
 {{- end }}
+{{- if and $v.tls.quorum.mode (not $v.tls.quorum.secretName) }}
+  {{- fail (printf "tls.quorum.mode=%s has no effect without a certificate: set tls.quorum.secretName, or tls.quorum.mode=\"\" for no quorum TLS" $v.tls.quorum.mode) }}
+{{- end }}
 {{- if and $v.metrics.serviceMonitor.enabled (not $v.metrics.enabled) }}
   {{- fail "metrics.serviceMonitor.enabled needs metrics.enabled" }}
 {{- end }}

@@ -26,8 +26,8 @@ ssl.keyStore.keyLocation=/tls/client/tls.key
 ssl.trustStore.location=/tls/client/ca.crt
 {{- end }}
 {{- if $tls.quorum.secretName }}
-sslQuorum={{ ne $tls.quorum.mode "accept" }}
-portUnification={{ ne $tls.quorum.mode "require" }}
+sslQuorum={{ ne (include "quoll.quorumTLS" .) "accept" }}
+portUnification={{ ne (include "quoll.quorumTLS" .) "require" }}
 ssl.quorum.keyStore.location=/tls/quorum/tls.crt
 ssl.quorum.keyStore.keyLocation=/tls/quorum/tls.key
 ssl.quorum.trustStore.location=/tls/quorum/ca.crt

@@ -26,7 +26,7 @@ app.kubernetes.io/component: server
 {{- end }}
 
 {{- define "quoll.quorumTLS" -}}
-{{ if .Values.tls.quorum.secretName }}{{ .Values.tls.quorum.mode }}{{ else }}none{{ end }}
+{{ if .Values.tls.quorum.secretName }}{{ .Values.tls.quorum.mode | default "require" }}{{ else }}none{{ end }}
 {{- end }}
 
 {{/* The part of a pod's spec that servers and backup jobs share. */}}
