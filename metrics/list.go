@@ -156,7 +156,7 @@ func (s *Set) bucketed(label string, h *Histogram) Sample {
 // namespaces returns the traffic of each top-level znode.
 func (s *Set) namespaces() []Metric {
 	reads := Metric{Name: "read_per_namespace", Help: "Bytes read by this server's clients, by top-level znode.", Kind: SummaryKind, Label: "key"}
-	writes := Metric{Name: "write_per_namespace", Help: "Transaction bytes, by top-level znode.", Kind: SummaryKind, Label: "key"}
+	writes := Metric{Name: "write_per_namespace", Help: "Bytes of paths and data written, by top-level znode.", Kind: SummaryKind, Label: "key"}
 	for _, t := range s.Subtrees.all() {
 		if n := t.Reads.Load(); n > 0 {
 			reads.Samples = append(reads.Samples, Sample{Label: s.Subtrees.label(t), Spread: &Spread{Count: n, Sum: t.ReadBytes.Load()}})

@@ -25,7 +25,7 @@ type Batch struct {
 // Begin returns a Batch for requests that arrived at now.
 func (s *Set) Begin(now time.Time) Batch { return Batch{set: s, now: now} }
 
-// Answer records the size of a response that was produced immediately.
+// Answer records the size of a response.
 func (b *Batch) Answer(size int) {
 	if size == 0 {
 		return
@@ -47,13 +47,14 @@ func (b *Batch) Request(bytes int, op uint8) {
 	b.ops++
 }
 
-// Read records a read: its path, or nil if it has none, and the size of its response.
+// Read records a read: its path, or nil if it has none, and the bytes read, or a negative number if
+// it does not count for its subtree.
 func (b *Batch) Read(path []byte, size int, answered bool) {
 	if answered {
 		b.answered++
 	}
 	b.path, b.readOp = path, b.op
-	if path == nil {
+	if path == nil || size < 0 {
 		return
 	}
 	if b.subtree == nil || !b.subtree.Has(path) {
@@ -81,7 +82,9 @@ func (b *Batch) flushReads() {
 
 // End adds the batch to the Set. If the reads were slow, it returns the last one for logging.
 func (b *Batch) End() (slow *SlowRequest, op uint8) {
-	b.set.BytesReceived.Add(b.bytes)
+	if b.bytes > 0 {
+		b.set.BytesReceived.Add(b.bytes)
+	}
 	b.flushOps()
 	b.flushReads()
 	if b.answered > 0 {

@@ -109,14 +109,18 @@ func (t *WriteTimes) Apply(txn *Txn) {
 			t.set.Expired.Add(1)
 		}
 	}
-	if txn.Path == nil {
-		return
+	if txn.Path != nil {
+		t.Wrote(txn.Path, txn.Bytes)
 	}
-	if t.subtree == nil || !t.subtree.Has(txn.Path) {
-		t.subtree = t.set.Subtrees.Of(txn.Path)
+}
+
+// Wrote counts a write to a znode. A transaction may contain many.
+func (t *WriteTimes) Wrote(path []byte, bytes int) {
+	if t.subtree == nil || !t.subtree.Has(path) {
+		t.subtree = t.set.Subtrees.Of(path)
 	}
 	t.subtree.Writes.Add(1)
-	t.subtree.WrittenBytes.Add(int64(txn.Bytes))
+	t.subtree.WrittenBytes.Add(int64(bytes))
 }
 
 // find returns the disk write that contained zxid. The result has no times if the transaction

@@ -3,6 +3,7 @@ package tree
 import (
 	"encoding/binary"
 
+	"quoll/transport/jute"
 	"quoll/transport/wire"
 )
 
@@ -38,4 +39,28 @@ func InfoOf(txn []byte) (info TxnInfo) {
 		info.Path = rest[:n]
 	}
 	return info
+}
+
+// EachWrite calls f for each znode that a transaction creates, deletes or sets the data of. Unlike
+// DescribeTxn, it does not allocate. It accepts any input.
+func EachWrite(txn []byte, f func(path, data []byte)) {
+	d := jute.NewDecoder(txn)
+	var h Header
+	h.decode(&d)
+	if wire.Code(d.Int()) != wire.OK || h.Op == wire.OpCreateSession {
+		return
+	}
+	op, n := h.Op, 1
+	if h.Op == wire.OpMulti || h.Op == wire.OpCloseSession {
+		op, n = wire.OpDelete, d.Count(4)
+	}
+	for ; n > 0 && d.Err() == nil; n-- {
+		if h.Op == wire.OpMulti {
+			op = wire.Op(d.Int())
+		}
+		var c change
+		if c.decode(op, &d); d.Err() == nil && op != wire.OpError && op != wire.OpCheck && op != wire.OpSetACL {
+			f(c.path, c.data)
+		}
+	}
 }

@@ -13,8 +13,10 @@ import (
 // InfoOf and DescribeTxn say the same of each txn.
 func TestInfoOf(t *testing.T) {
 	s := newServer(tree.Options{})
+	var writes []string
 	check := func(wantPath string) {
 		t.Helper()
+		tree.EachWrite(s.buf, func(path, data []byte) { writes = append(writes, string(path)+"="+string(data)) })
 		h, err := tree.DescribeTxn(s.buf, func(*tree.TxnOp) {})
 		require.NoError(t, err)
 		info := tree.InfoOf(s.buf)
@@ -35,7 +37,9 @@ func TestInfoOf(t *testing.T) {
 	check("/a")
 	s.submit(zab.Request{Session: s.session, Op: int32(wire.OpCloseSession)})
 	check("")
+	require.Equal(t, []string{"/a=x", "/a=yy", "/a=", "/a="}, writes)
 	for n := range s.buf {
+		tree.EachWrite(s.buf[:n], func(_, _ []byte) {})
 		tree.InfoOf(s.buf[:n]) // must not panic
 	}
 }

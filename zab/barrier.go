@@ -75,12 +75,19 @@ func (p *Peer) Confirm(id uint64) {
 	}
 }
 
-// PendingBarriers returns the number of barriers, of all servers, that are waiting on this leader.
-func (p *Peer) PendingBarriers() int {
+// PendingBarriers returns the number of uncommitted proposals that learners' barriers are waiting
+// for on this leader, which is what ZooKeeper reports as pending_syncs.
+func (p *Peer) PendingBarriers() (n int) {
 	if p.asLeader == nil {
 		return 0
 	}
-	return len(p.asLeader.rounds.waiting)
+	last := p.committed
+	for _, w := range p.asLeader.rounds.waiting { // in zxid order
+		if w.link != 0 && w.zxid > last {
+			n, last = n+1, w.zxid
+		}
+	}
+	return n
 }
 
 func (p *Peer) addWaiter(link LinkID, id uint64) {

@@ -26,7 +26,11 @@ func (c *conn) fourLetterWord(buf []byte) bool {
 	if !ok {
 		return false
 	}
-	_ = c.sock.write(c.m.commands.Word(word, buf[4:]), c) // fails only if the client is gone
+	c.m.stats.received.Add(1)
+	c.m.metrics.BytesReceived.Add(int64(len(word)))
+	response := c.m.commands.Word(word, buf[4:])
+	c.m.stats.sent.Add(1)
+	_ = c.sock.write(response, c) // fails only if the client is gone
 	c.sock.endTLS()
 	return true
 }

@@ -55,6 +55,8 @@ type conn struct {
 	countedBytes int  // this connection's part of Manager.memory
 	dropped      bool // the connection has ended and countedBytes is 0
 
+	output outputMeter // guarded by the right to write; see writing
+
 	changed chan struct{} // wakes the reader: the handshake is decided or a writer made progress
 	decided atomic.Bool   // the handshake is decided
 	closed  chan struct{} // closed by close
@@ -207,7 +209,7 @@ func (c *conn) handleBatch(buf []byte) (rest []byte, err error) {
 		m.audit.Submitted(c.ID, c.remote.Addr(), &h)
 		buf = next
 		c.received(frame, now)
-		c.count(&counts, frame, max(0, len(c.Out)-out), now)
+		c.count(&counts, frame, c.Out[min(out, len(c.Out)):], now)
 		if h.AuthFailed {
 			m.stats.authFailed.Add(1)
 		}

@@ -18,7 +18,6 @@ type stats struct {
 	received, sent, rejected, authFailed atomic.Int64
 	latency                              latency // of the requests that go through the loop
 	reads                                metrics.Interval
-	pingsAtReset                         atomic.Int64
 }
 
 // latency summarizes the times from the arrival of a request to its response.
@@ -102,7 +101,7 @@ func (c *conn) answered(seq uint64, op wire.Op, r *tree.Result) {
 		return
 	}
 	now := c.m.writeTimes.Now()
-	if r != nil && op.IsWrite() {
+	if r != nil { // as in ZooKeeper, opening and closing a session are updates too
 		c.m.writeTimes.Answered(came, now)
 		c.times.Answered(now)
 	}
@@ -155,10 +154,9 @@ func (r *requestTimes) answered(seq uint64) (came time.Time, ok bool) {
 	return came, true
 }
 
-// count counts a request that the Replica has handled, and the size of its immediate response. The
+// count counts a request that the Replica has handled. reply is its immediate response, if any. The
 // caller holds c.mu.
-func (c *conn) count(b *metrics.Batch, frame []byte, answer int, now time.Time) {
-	b.Answer(answer)
+func (c *conn) count(b *metrics.Batch, frame, reply []byte, now time.Time) {
 	op := replica.OpOf(frame)
 	switch {
 	case c.Joining():
@@ -169,15 +167,67 @@ func (c *conn) count(b *metrics.Batch, frame []byte, answer int, now time.Time) 
 	}
 	b.Request(wire.LengthSize+len(frame), uint8(op))
 	waits := c.times.Wait(c.WaitingReads(), op.IsRead() || op == wire.OpSync, now)
-	if op.IsRead() {
-		b.Read(replica.PathOf(frame), answer, !waits)
+	if op.IsRead() || op == wire.OpPing { // ZooKeeper times pings as reads
+		path := replica.PathOf(frame)
+		b.Read(path, bytesRead(op, path, reply), !waits)
 	}
 }
 
-// countOutput counts the bytes that are about to be written. The caller holds c.mu.
-func (c *conn) countOutput() {
-	if c.Sending > 0 {
-		c.m.metrics.ResponseBytes.Add(int64(c.Sending - c.UnreadEvents()))
-		c.m.metrics.WatchBytes.Add(int64(c.UnreadEvents()))
+// bytesRead returns what ZooKeeper adds to read_per_namespace: the sizes of the path, of a Stat, and
+// of the data or the children's names. It returns -1 for a read that ZooKeeper does not count.
+func bytesRead(op wire.Op, path, reply []byte) int {
+	const bodyAt, statBytes = wire.LengthSize + 16, 68
+	if op != wire.OpExists && op != wire.OpGetData && op != wire.OpGetChildren && op != wire.OpGetChildren2 ||
+		len(reply) == bodyAt { // an error
+		return -1
 	}
+	n := 0
+	if len(reply) >= bodyAt+4 && op != wire.OpExists {
+		n = int(int32(binary.BigEndian.Uint32(reply[bodyAt:]))) // bytes of data, or children
+		if op != wire.OpGetData {
+			n = len(reply) - bodyAt - 4 - 4*n
+		}
+		if op == wire.OpGetChildren2 {
+			n -= statBytes
+		}
+	}
+	return len(path) + statBytes + max(0, n)
+}
+
+// outputMeter measures the frames that a connection sends. Only the connection's current writer
+// uses it.
+type outputMeter struct {
+	begun bool // the connect response, which ZooKeeper does not count, has been sent
+	rest  int  // bytes of a frame that continues in the next part
+}
+
+// count counts one part of the output and returns it. As in ZooKeeper, sizes exclude the length
+// prefix.
+func (o *outputMeter) count(set *metrics.Set, part []byte) []byte {
+	sizes := set.Begin(time.Time{})
+	var responses, events int64
+	at := o.rest
+	for at+wire.LengthSize+4 <= len(part) {
+		size, xid := int(binary.BigEndian.Uint32(part[at:])), zab.Xid(binary.BigEndian.Uint32(part[at+wire.LengthSize:]))
+		at += wire.LengthSize + size
+		switch {
+		case !o.begun:
+			o.begun = true
+			continue
+		case xid == wire.XidNotification:
+			events += int64(size)
+		default:
+			responses += int64(size)
+		}
+		sizes.Answer(size)
+	}
+	o.rest = max(0, at-len(part))
+	sizes.End()
+	if responses > 0 {
+		set.ResponseBytes.Add(responses)
+	}
+	if events > 0 {
+		set.WatchBytes.Add(events)
+	}
+	return part
 }

@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"time"
 
-	"quoll/metrics"
 	"quoll/session"
 	"quoll/transport/admin"
 	"quoll/transport/wire"
@@ -32,26 +31,21 @@ func (m *Manager) Stats() Stats {
 }
 
 // latency covers all requests, as in ZooKeeper. It is combined here from counters that exist anyway,
-// so that reads pay nothing for it. Pings are answered at once and count as zero.
+// so that reads pay nothing for it.
 func (m *Manager) latency() admin.Latency {
 	all, reads := m.stats.latency.spread(), m.stats.reads.Read(&m.metrics.Reads)
-	for _, more := range []metrics.Spread{reads, {Count: m.pings() - m.stats.pingsAtReset.Load()}} {
-		if more.Count > 0 && (all.Count == 0 || more.Least < all.Least) {
-			all.Least = more.Least
-		}
-		all.Count, all.Sum, all.Most = all.Count+more.Count, all.Sum+more.Sum, max(all.Most, more.Most)
+	if reads.Count > 0 && (all.Count == 0 || reads.Least < all.Least) {
+		all.Least = reads.Least
 	}
+	all.Count, all.Sum, all.Most = all.Count+reads.Count, all.Sum+reads.Sum, max(all.Most, reads.Most)
 	return inMillis(&all)
 }
-
-func (m *Manager) pings() int64 { return m.metrics.Ops[wire.OpPing].Load() }
 
 // Reset zeroes the packet and latency counters of the server or of every connection.
 func (m *Manager) Reset(what admin.ResetScope) {
 	if what == admin.ResetServer {
 		m.stats.latency.reset()
 		m.stats.reads.Reset(&m.metrics.Reads)
-		m.stats.pingsAtReset.Store(m.pings())
 		m.stats.received.Store(0)
 		m.stats.sent.Store(0)
 		return

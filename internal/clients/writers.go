@@ -128,7 +128,7 @@ func (c *conn) writeResponses() {
 	for more && err == nil {
 		var rest []byte
 		if !out.Long() {
-			rest, err = c.sock.tryWrite(out.Next())
+			rest, err = c.sock.tryWrite(c.output.count(c.m.metrics, out.Next()))
 		}
 		if err == nil && (len(rest) > 0 || out.Long()) {
 			left := out
@@ -162,7 +162,7 @@ func (c *conn) writeAll(first []byte, out *replica.Outgoing) error {
 	err := c.sock.write(first, c)
 	for more := true; more && err == nil; {
 		for part := out.Next(); len(part) > 0 && err == nil; part = out.Next() {
-			err = c.sock.write(part, c)
+			err = c.sock.write(c.output.count(c.m.metrics, part), c)
 		}
 		if err == nil {
 			more, err = c.nextOutput(out)
@@ -221,7 +221,6 @@ func (c *conn) nextOutput(out *replica.Outgoing) (more bool, err error) {
 		c.resumeReads()
 	}
 	c.Sending = c.Unread()
-	c.countOutput()
 	*out = c.m.replica.Take(&c.Conn, c.spare)
 	if !out.Empty() {
 		c.spare = nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll"
 	"quoll/transport/admin"
 	"quoll/transport/client"
 	"quoll/transport/wire"
@@ -50,27 +51,83 @@ func TestWatchesAndQuotasCountAsInZooKeeper(t *testing.T) {
 	})
 }
 
-// A sync is pending while the leader cannot reach its quorum. Reads count in the average latency.
-func TestPendingSyncsAndLatency(t *testing.T) {
+// The expected values in this file are those of ZooKeeper 3.9.6; see jepsen/compat/monitoring.
+func TestSizesCountAsInZooKeeper(t *testing.T) {
+	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
+		c := e.dial(client.Options{}, 0)
+		ok := func(results ...any) { require.Nil(t, results[len(results)-1]) }
+		ok(c.Create(e.ctx, "/app", []byte("abc"), nil, persistent))
+		ok(c.Create(e.ctx, "/app/a", nil, nil, wire.Ephemeral))
+		ok(c.Data(e.ctx, "/app"))
+		ok(c.Children(e.ctx, "/app"))
+		ok(c.Exists(e.ctx, "/app"))
+		_, _, err := c.Data(e.ctx, "/app/missing")
+		require.ErrorIs(t, err, wire.NoNode)
+		ok(c.Close(e.ctx))
+		e.pass(time.Second) // the loop publishes its counts with a tick
+		got := e.numbers(0)
+		for name, want := range map[string]float64{
+			"write_per_namespace{app}_count": 3, "write_per_namespace{app}_sum": 7 + 6 + 6, // closing the session deletes /app/a
+			"read_per_namespace{app}_count": 3, "read_per_namespace{app}_sum": 3*(4+68) + 3 + 1,
+			"response_bytes": 24 + 26 + 91 + 93 + 84 + 16 + 16, "min_client_response_size": 16, "max_client_response_size": 93,
+			"updatelatency_count": 4, "proposal_count": 0, "commit_count": 0,
+		} {
+			require.InDelta(t, want, got[name], 0, name)
+		}
+	})
+}
+
+// pending_syncs counts the uncommitted proposals that learners' syncs wait for.
+func TestPendingSyncs(t *testing.T) {
+	inEnsemble(t, 3, 1, func(c *quoll.Config) { c.SyncLimit = 100 }, func(e *ensemble) {
+		e.settle()
+		const observer = 3
+		leader := e.leader()
+		var sessions []*rawConn
+		for range 6 {
+			sessions = append(sessions, e.session(observer))
+		}
+		for i := range observer {
+			if i != leader {
+				e.net.Partition(host(leader), host(i))
+			}
+		}
+		sync := wiretest.Request(1, wire.OpSync, wiretest.OnPath("/"))
+		write := wiretest.Request(1, wire.OpSetData, (&wire.SetDataRequest{Path: []byte("/"), Version: -1}).Append)
+		for i, step := range []struct {
+			request []byte
+			pending float64
+		}{{sync, 0}, {write, 0}, {sync, 1}, {sync, 1}, {write, 1}, {sync, 2}} {
+			sessions[i].say(step.request)
+			e.pass(200 * time.Millisecond) // the loop publishes its state every half tick
+			require.InDelta(t, step.pending, e.numbers(leader)["pending_syncs"], 0, "step %d", i)
+		}
+		e.rejoin(leader)
+		for _, c := range sessions {
+			c.reply()
+		}
+		e.await("no pending sync", func() bool { return e.numbers(leader)["pending_syncs"] == 0 })
+	})
+}
+
+// Syncs, reads and pings count in the average latency.
+func TestLatency(t *testing.T) {
 	inEnsemble(t, 3, 0, nil, func(e *ensemble) {
 		e.settle()
 		leader := e.leader()
 		c := e.session(leader)
-		root := (&wire.PathWatchRequest{Path: []byte("/")}).Append
-		require.Zero(t, e.numbers(leader)["pending_syncs"])
 		e.word(leader, admin.Srst)
 		e.isolate(leader)
 		c.say(wiretest.Request(1, wire.OpSync, wiretest.OnPath("/")))
-		e.await("a pending sync", func() bool { return e.numbers(leader)["pending_syncs"] == 1 })
 		time.Sleep(10 * time.Millisecond)
 		e.rejoin(leader)
 		c.reply()
-		e.await("no pending sync", func() bool { return e.numbers(leader)["pending_syncs"] == 0 })
 		before := e.status(leader).Latency
 		require.Positive(t, before.Min)
-		c.does(2, wire.OpExists, root)
+		c.does(2, wire.OpExists, (&wire.PathWatchRequest{Path: []byte("/")}).Append)
+		c.does(wire.XidPing, wire.OpPing, nil)
 		after := e.status(leader).Latency
-		require.InDelta(t, before.Avg/2, after.Avg, 0.001)
+		require.InDelta(t, before.Avg/3, after.Avg, 0.001)
 		require.Equal(t, admin.Latency{Avg: after.Avg, Max: before.Max}, after)
 		e.word(leader, admin.Srst)
 		require.Zero(t, e.status(leader).Latency)

@@ -74,18 +74,22 @@ func (m *Meter) Appending(records []zab.Record, appended uint64, leads bool) {
 		return
 	}
 	m.Writes.Given(uint64(first), uint64(last), appended+uint64(len(records)))
-	if leads {
+	switch {
+	case !m.member: // as in ZooKeeper, a standalone server neither proposes nor commits
+	case leads:
 		m.Set.Proposals.Add(txns)
-	} else {
+	default:
 		m.Set.LearnedProposals.Add(txns)
 	}
 }
 
 // Committed counts n committed transactions.
 func (m *Meter) Committed(n int, leads bool) {
-	if leads {
+	switch {
+	case !m.member:
+	case leads:
 		m.Set.Commits.Add(int64(n))
-	} else {
+	default:
 		m.Set.LearnedCommits.Add(int64(n))
 	}
 }
@@ -93,9 +97,8 @@ func (m *Meter) Committed(n int, leads bool) {
 // Applying counts a transaction that is about to be applied.
 func (m *Meter) Applying(txn zab.Txn) {
 	info := tree.InfoOf(txn.Data)
-	m.Writes.Apply(&metrics.Txn{
-		Zxid: uint64(txn.Zxid), TimeMs: info.TimeMs, Path: info.Path, Bytes: len(txn.Data), Expired: info.Expired,
-	})
+	m.Writes.Apply(&metrics.Txn{Zxid: uint64(txn.Zxid), TimeMs: info.TimeMs, Expired: info.Expired})
+	tree.EachWrite(txn.Data, func(path, data []byte) { m.Writes.Wrote(path, len(path)+len(data)) })
 }
 
 // otherCause labels the elections whose cause is not in causes.

@@ -53,7 +53,7 @@ func (l *LeaderStatus) metrics() []metrics.Metric {
 		metrics.NewGauge("synced_followers", "Followers synchronized with the leader.", l.SyncedFollowers),
 		metrics.NewGauge("synced_non_voting_followers", "Non-voting followers.", l.SyncedNonVotingFollowers),
 		metrics.NewGauge("synced_observers", "Observers synchronized with the leader.", l.SyncedObservers),
-		metrics.NewGauge("pending_syncs", "Sync requests that are waiting on the leader.", l.PendingSyncs),
+		metrics.NewGauge("pending_syncs", "Uncommitted proposals that learners' sync requests are waiting for.", l.PendingSyncs),
 		metrics.NewGauge("leader_uptime", "Time since this server became the leader, in ms.", l.Uptime.Milliseconds()),
 		metrics.NewGauge("last_proposal_size", "Size of the last proposal, in bytes.", l.Proposals.Last),
 		metrics.NewGauge("max_proposal_size", "Size of the largest proposal, in bytes.", l.Proposals.Max),

@@ -166,7 +166,7 @@ type LeaderStatus struct {
 	SyncedFollowers          int
 	SyncedNonVotingFollowers int
 	SyncedObservers          int
-	PendingSyncs             int           // sync requests that are waiting
+	PendingSyncs             int           // uncommitted proposals that learners' syncs wait for
 	Uptime                   time.Duration // as a leader
 	Proposals                Sizes
 

@@ -54,6 +54,7 @@ func TestCommandsBesideZooKeeper(t *testing.T) {
 			visit(t, c.Servers()[i], fmt.Sprint("/a", role))
 			urls[system][role] = c.AdminURL(i) + "/commands"
 		}
+		require.Subset(t, monitor(t, c, leader), map[string]float64{"pending_syncs": 0})
 	}
 	manual, err := os.ReadFile("../../../docs/MONITORING.md")
 	require.NoError(t, err)
