@@ -77,20 +77,16 @@ func (c *Content) Write(w io.Writer) error {
 		count++
 	}
 	b := builder{snapshotWriter: snapshotWriter{w: w, buf: make([]byte, 0, snapshotBuffer)}, lists: lists}
-	b.hashes = make([]uint64, len(order))
 	b.header(c.Zxid, len(c.Sessions), len(order), count)
-	for i, raw := range order {
-		b.hashes[i] = slab.Hash(seedACL, []byte(raw))
+	for _, raw := range order {
 		b.list(raw)
 	}
 	for i := range c.Sessions {
-		s := &c.Sessions[i]
-		rec := session{id: s.ID, last: s.Last, password: s.Password, timeoutMs: s.TimeoutMs}
-		b.sum += sessionTerm(&rec)
+		rec := b.addSession(&c.Sessions[i])
 		b.session(&rec)
 	}
 	for z := range c.Znodes {
-		if b.add(z); b.err != nil {
+		if b.write(z); b.err != nil {
 			break
 		}
 	}
@@ -102,14 +98,33 @@ func (c *Content) Write(w io.Writer) error {
 	return nil
 }
 
-// builder writes znodes one after another.
+// Digest returns the digest of the tree that Write describes. It iterates over the znodes once.
+func (c *Content) Digest() (uint64, error) {
+	var b builder
+	for i := range c.Sessions {
+		b.addSession(&c.Sessions[i])
+	}
+	count := 0
+	for z := range c.Znodes {
+		if b.add(z); b.err != nil {
+			return 0, fmt.Errorf("tree: digest of content %v: %w", c.Zxid, b.err)
+		}
+		count++
+	}
+	return digest(b.sum, c.Zxid, count), nil
+}
+
+// builder sums and writes znodes one after another.
 type builder struct {
 	snapshotWriter
 	lists  map[string]uint64
-	hashes []uint64 // of the lists, for the digest
 	sum    uint64
-	path   []byte // of the znode before
-	family []step // from the root to it
+	family []step // from the root to the current znode
+
+	// The current znode:
+	path  []byte
+	node  node
+	extra extra
 }
 
 // step is a znode on the way from the root to the one that is being written.
@@ -118,39 +133,52 @@ type step struct {
 	hash    uint64
 }
 
-func (b *builder) add(z *Znode) {
-	path, name := z.Path, []byte(nil)
-	hash := seedRoot
+// addSession adds s to the sum, and returns its record.
+func (b *builder) addSession(s *Session) session {
+	rec := session{id: s.ID, last: s.Last, password: s.Password, timeoutMs: s.TimeoutMs}
+	b.sum += sessionTerm(&rec)
+	return rec
+}
+
+// add makes z the current znode and adds it to the sum. It returns its name, and how many levels
+// its parent is above the previous znode.
+func (b *builder) add(z *Znode) (name []byte, up int) {
+	path, hash := z.Path, seedRoot
 	if len(b.family) == 0 {
 		path = nil
 	} else {
 		var parent []byte
 		parent, name = Split(path)
 		parent = bytes.TrimSuffix(parent, []byte{'/'})
-		up := 0
 		for last := b.family[len(b.family)-1]; !bytes.Equal(b.path[:last.pathLen], parent); up++ {
 			if b.family = b.family[:len(b.family)-1]; len(b.family) == 0 {
 				b.err = errors.Join(b.err, fmt.Errorf("znode %q does not follow its parent", z.Path))
-				return
+				return nil, 0
 			}
 			last = b.family[len(b.family)-1]
 		}
 		hash = slab.Hash(b.family[len(b.family)-1].hash, name)
-		b.buf = binary.AppendUvarint(b.buf, uint64(up))
-		b.buf = binary.AppendUvarint(b.buf, uint64(len(name)))
-		b.bytes(name)
 	}
 	b.path = append(b.path[:0], path...)
 	b.family = append(b.family, step{pathLen: len(path), hash: hash})
-	list := b.lists[string(z.ACL)]
-	n := node{
+	b.node = node{
 		czxid: z.Czxid, mzxid: z.Mzxid, ctime: z.Ctime, mtime: z.Mtime,
 		version: z.Version, aversion: z.Aversion, dataLen: int32(len(z.Data)),
 	}
 	if z.Data == nil {
-		n.dataLen = -1
+		b.node.dataLen = -1
 	}
-	k := extra{pzxid: z.Pzxid, owner: z.Owner, creates: z.Creates}
-	b.sum += createTerm(hash, &n, z.Owner, b.hashes[list]) + contentTerm(hash, &n, z.Data) + childrenTerm(hash, &k)
-	b.znode(&n, &k, list, z.Data)
+	b.extra = extra{pzxid: z.Pzxid, owner: z.Owner, creates: z.Creates}
+	b.sum += createTerm(hash, &b.node, z.Owner, slab.Hash(seedACL, z.ACL)) + contentTerm(hash, &b.node, z.Data) + childrenTerm(hash, &b.extra)
+	return name, up
+}
+
+func (b *builder) write(z *Znode) {
+	name, up := b.add(z)
+	if len(b.family) > 1 { // the root has no name
+		b.buf = binary.AppendUvarint(b.buf, uint64(up))
+		b.buf = binary.AppendUvarint(b.buf, uint64(len(name)))
+		b.bytes(name)
+	}
+	b.znode(&b.node, &b.extra, b.lists[string(z.ACL)], z.Data)
 }

@@ -23,6 +23,9 @@ func TestContentIsTheTree(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, again.Verify())
 		require.Equal(t, s.Digest(), again.Digest())
+		digest, err := s.Content().Digest()
+		require.NoError(t, err)
+		require.Equal(t, s.Digest(), digest)
 		require.Equal(t, s.Applied(), again.Applied())
 		require.Equal(t, s.SessionCount(), again.SessionCount())
 		require.Equal(t, familyOf(s.Tree, "/"), familyOf(again, "/"))
@@ -44,6 +47,8 @@ func TestContentThatCannotBeWritten(t *testing.T) {
 		_ = yield(&tree.Znode{Path: []byte("/")}) && yield(&tree.Znode{Path: []byte("/a/b")})
 	}
 	require.ErrorContains(t, c.Write(io.Discard), "/a/b")
+	_, err := c.Digest()
+	require.ErrorContains(t, err, "/a/b")
 }
 
 type failing struct{ err error }

@@ -1,9 +1,9 @@
 package zkdata
 
 import (
+	"bytes"
 	"encoding/binary"
 	"hash/crc32"
-	"strings"
 )
 
 // ZooKeeper's digest of a tree, version 2: the sum of one term for each znode, the CRC-32 of its path, its data and its
@@ -13,21 +13,19 @@ const digestVersion = 2
 
 // term is what a znode adds to the digest.
 func (t *Tree) term(path []byte, id uint32) uint64 {
-	if strings.HasPrefix(string(path), zkPath+"/") {
+	if bytes.HasPrefix(path, []byte(zkPath+"/")) {
 		return 0
 	}
 	n := t.at(id)
-	var b [60]byte
-	for i, v := range [...]int64{n.czxid, n.mzxid, n.pzxid, n.ctime, n.mtime} {
-		binary.BigEndian.PutUint64(b[8*i:], uint64(v))
+	b := append(append(t.scratch[:0], path...), t.data(n)...) // one long CRC is faster than three short ones
+	for _, v := range [...]int64{n.czxid, n.mzxid, n.pzxid, n.ctime, n.mtime} {
+		b = binary.BigEndian.AppendUint64(b, uint64(v))
 	}
-	for i, v := range [...]int32{n.version, n.creates, n.aversion} {
-		binary.BigEndian.PutUint32(b[40+4*i:], uint32(v))
+	for _, v := range [...]int32{n.version, n.creates, n.aversion} {
+		b = binary.BigEndian.AppendUint32(b, uint32(v))
 	}
-	binary.BigEndian.PutUint64(b[52:], uint64(n.owner))
-	sum := crc32.ChecksumIEEE(path)
-	sum = crc32.Update(sum, crc32.IEEETable, t.data(n))
-	return uint64(crc32.Update(sum, crc32.IEEETable, b[:]))
+	t.scratch = binary.BigEndian.AppendUint64(b, uint64(n.owner))
+	return uint64(crc32.ChecksumIEEE(t.scratch))
 }
 
 // Digest returns ZooKeeper's digest of the tree.

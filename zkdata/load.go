@@ -290,6 +290,5 @@ func (l *loader) finish() error {
 		r.Orphans += t.CloseSession(owner)
 	}
 	t.countQuotas()
-	t.order()
 	return nil
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"math"
 	"math/rand/v2"
+	"slices"
+	"sync"
 
 	"quoll/transport/jute"
 	"quoll/transport/wire"
@@ -42,6 +44,9 @@ type store struct {
 	seed  uint64 // names may have been chosen by anybody
 	free  uint32
 	count int
+
+	sorting sync.Mutex    // walks may be concurrent
+	order   *siblingOrder // nil: not computed; see sorted
 }
 
 func newStore() *store {
@@ -142,6 +147,7 @@ func (s *store) add(parent uint32, name, data []byte, n node) (uint32, error) {
 	}
 	*s.at(id) = n
 	s.count++
+	s.order = nil
 	return id, nil
 }
 
@@ -163,6 +169,7 @@ func (s *store) drop(id uint32) {
 	*s.at(id) = node{next: s.free}
 	s.free = id
 	s.count--
+	s.order = nil
 }
 
 // replace gives a znode other data.
@@ -178,7 +185,7 @@ func (s *store) replace(id uint32, data []byte) error {
 
 // lists holds each distinct access control list once, as its bytes in jute. Ids begin with 1.
 type lists struct {
-	raw []string
+	raw [][]byte
 	ids map[string]uint32
 }
 
@@ -191,7 +198,7 @@ func (l *lists) add(raw []byte) uint32 {
 	plain := wire.AppendACLs(nil, wire.DecodeACLs(&d))
 	id, ok := l.ids[string(plain)]
 	if !ok {
-		l.raw = append(l.raw, string(plain))
+		l.raw = append(l.raw, slices.Clip(plain))
 		id = uint32(len(l.raw))
 		l.ids[string(plain)] = id
 	}

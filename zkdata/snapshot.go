@@ -141,7 +141,6 @@ func readSnapshot(name string, z Zxid, r io.Reader) (*Tree, error) {
 	if x.err != nil {
 		return nil, &FileError{Path: name, Offset: x.offset(), Err: x.err}
 	}
-	x.tree.order()
 	return x.tree, nil
 }
 

@@ -1,9 +1,6 @@
 package zkdata
 
 import (
-	"bytes"
-	"cmp"
-	"iter"
 	"math"
 	"slices"
 
@@ -22,6 +19,7 @@ type Tree struct {
 	owned    map[int64]map[uint32]struct{} // ephemerals by session, also by those that are gone
 	digest   uint64                        // as ZooKeeper counts it, see digest.go
 	end      ending                        // of the snapshot that it comes from
+	scratch  []byte                        // for term
 }
 
 // The paths that every ZooKeeper has.
@@ -171,85 +169,4 @@ func (t *Tree) appendPath(b []byte, id uint32) []byte {
 		b = slices.Insert(b, from, append([]byte{'/'}, name...)...)
 	}
 	return b
-}
-
-// Znodes walks the tree: parents before their children, and siblings from newest to oldest. Two
-// servers with the same state thus give the same walk, although their files differ in order.
-func (t *Tree) Znodes() iter.Seq[*Znode] {
-	return func(yield func(*Znode) bool) {
-		w := walk{tree: t, yield: yield}
-		w.visit(rootID)
-	}
-}
-
-type walk struct {
-	tree  *Tree
-	yield func(*Znode) bool
-	path  []byte
-	znode Znode
-}
-
-func (w *walk) visit(id uint32) bool {
-	t := w.tree
-	n := t.at(id)
-	var acl []byte
-	if n.acl != 0 {
-		acl = []byte(t.lists.raw[n.acl-1])
-	}
-	w.znode = Znode{
-		Path: w.path, Data: t.data(n), ACL: acl,
-		Stat: Stat{
-			Czxid: Zxid(n.czxid), Mzxid: Zxid(n.mzxid), Pzxid: Zxid(n.pzxid), Ctime: n.ctime, Mtime: n.mtime,
-			Version: n.version, Aversion: n.aversion, Creates: n.creates, Owner: n.owner, Children: int(n.children),
-		},
-	}
-	if id == rootID {
-		w.znode.Path = []byte{'/'}
-	}
-	if !w.yield(&w.znode) {
-		return false
-	}
-	length := len(w.path)
-	for child := n.first; child != 0; child = t.at(child).next {
-		w.path = append(append(w.path[:length], '/'), t.name(t.at(child))...)
-		if !w.visit(child) {
-			return false
-		}
-	}
-	w.path = w.path[:length]
-	return true
-}
-
-// order sorts the children of every znode from the newest to the oldest, those of one txn by name. New ones are put in front,
-// so there is only something to do behind a snapshot, which has them in the order of a hash table.
-func (t *Tree) order() {
-	compare := func(a, b uint32) int {
-		x, y := t.at(a), t.at(b)
-		if x.czxid != y.czxid {
-			return cmp.Compare(y.czxid, x.czxid)
-		}
-		return bytes.Compare(t.name(y), t.name(x))
-	}
-	var ids []uint32
-	for id := uint32(1); id < t.nodes.Len(); id++ {
-		ids = ids[:0]
-		for child := t.at(id).first; child != 0; child = t.at(child).next {
-			ids = append(ids, child)
-		}
-		if slices.IsSortedFunc(ids, compare) {
-			continue
-		}
-		slices.SortFunc(ids, compare)
-		t.at(id).first = ids[0]
-		for i, child := range ids {
-			n := t.at(child)
-			n.prev, n.next = 0, 0
-			if i > 0 {
-				n.prev = ids[i-1]
-			}
-			if i+1 < len(ids) {
-				n.next = ids[i+1]
-			}
-		}
-	}
 }

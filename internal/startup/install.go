@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"quoll/config"
 	"quoll/internal/atomicfile"
@@ -136,7 +137,7 @@ func install(ctx context.Context, o log.Options, seed Seed, content *tree.Conten
 	}
 	file := path.Join(o.SnapDir, temporary)
 	_, err = log.WriteSnapshotFile(o.FS, file, seed.Position, func(w io.Writer) error {
-		return stamped.Write(interruptible{ctx, w})
+		return writeAhead(stamped, interruptible{ctx, w})
 	})
 	if err == nil {
 		err = errors.Join(verifySeed(o, file), ctx.Err())
@@ -151,19 +152,30 @@ func install(ctx context.Context, o log.Options, seed Seed, content *tree.Conten
 	return finishInstall(o)
 }
 
+// writeAhead encodes c on another goroutine while w, on this one, compresses it.
+func writeAhead(c *tree.Content, w io.Writer) error {
+	from, to := io.Pipe()
+	var encoding sync.WaitGroup
+	encoding.Go(func() { to.CloseWithError(c.Write(to)) })
+	_, err := io.CopyBuffer(w, from, make([]byte, 256<<10)) // takes a whole write, so the encoder can go on
+	from.CloseWithError(err)
+	encoding.Wait()
+	return err
+}
+
 // verifySeed reads a snapshot back, down to the last znode, before anything is replaced by it.
 func verifySeed(o log.Options, file string) error {
-	_, err := log.ReadSnapshotFile(o.FS, file, func(r io.Reader) error {
-		t, err := tree.Restore(tree.Options{Go: func(f func()) { go f() }}, r)
-		if err != nil {
-			return err
-		}
-		if _, ok := lineage.ParseOrigin(t.Membership()); !ok {
-			return errors.New("the tree has no " + configPath)
-		}
-		return nil
+	t, err := loadTree(tree.Options{Go: func(f func()) { go f() }}, func(restore func(io.Reader) error) error {
+		_, failed := log.ReadSnapshotFile(o.FS, file, restore)
+		return failed
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	if _, ok := lineage.ParseOrigin(t.Membership()); !ok {
+		return errors.New("the tree has no " + configPath)
+	}
+	return nil
 }
 
 // CompleteInstall completes an interrupted Install, if there is one. No server may be running.

@@ -79,25 +79,16 @@ func (s Seed) stamp(c *tree.Content) (*tree.Content, error) {
 			}
 		}
 	}}
-	var end trailer
-	if err := stamped.Write(&end); err != nil {
+	digest, err := stamped.Digest()
+	if err != nil {
 		return nil, err
 	}
-	origin := lineage.Origin{Token: s.Token, Position: uint64(s.Position), Digest: binary.BigEndian.Uint64(end[:]), From: s.from}
+	origin := lineage.Origin{Token: s.Token, Position: uint64(s.Position), Digest: digest, From: s.from}
 	if s.from == 0 {
 		origin.From = s.Token
 	}
 	text = origin.Text()
 	return stamped, nil
-}
-
-// trailer keeps the last bytes of a serialized tree, which are its digest.
-type trailer [8]byte
-
-func (t *trailer) Write(b []byte) (int, error) {
-	tail := append(t[:len(t):len(t)], b[max(0, len(b)-len(t)):]...)
-	copy(t[:], tail[len(tail)-len(t):])
-	return len(b), nil
 }
 
 // RecoverySeed returns the seed for force-recovering a server whose last tree is t. voters is the

@@ -2,7 +2,6 @@ package startup
 
 import (
 	"context"
-	"io"
 	"path"
 	"testing"
 
@@ -226,18 +225,6 @@ func TestRecoverySeeds(t *testing.T) {
 		if epochA > epochB || epochA == epochB && lastA > lastB && lastA.Epoch() == epochA {
 			require.Greater(t, a.Position, b.Position)
 		}
-	})
-}
-
-func TestTrailerKeepsTheLastBytes(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		var end trailer
-		all := make([]byte, len(end))
-		for _, b := range rapid.SliceOf(rapid.SliceOf(rapid.Byte())).Draw(t, "writes") {
-			_, _ = io.Writer(&end).Write(b)
-			all = append(all, b...)
-		}
-		require.Equal(t, all[len(all)-len(end):], end[:])
 	})
 }
 
