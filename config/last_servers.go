@@ -123,7 +123,7 @@ func (z *zooCfg) recallOwnLine() {
 	}
 	for line := range strings.Lines(list) {
 		value, own := strings.CutPrefix(strings.TrimSpace(line), "server."+cfg.MyID.String()+"=")
-		spec, _, err := parseServerSpec(value)
+		spec, _, err := ParseServerLine(value)
 		if !own || err != nil {
 			continue
 		}

@@ -54,7 +54,7 @@ func (z *zooCfg) applyServer(s setting, number string) error {
 	if _, again := z.servers[id]; again {
 		return fmt.Errorf("server %d is listed twice", id)
 	}
-	spec, notes, err := parseServerSpec(s.value)
+	spec, notes, err := ParseServerLine(s.value)
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func trimSeparators(value string) string {
 	return emptyEnd.ReplaceAllString(strings.TrimRight(value, "; \t"), "$1")
 }
 
-// parseServerSpec parses the value of a server line:
+// ParseServerLine parses the value of a server line:
 //
 //	address ["|" address]... [";" [[host ":"] port] [";" [host ":"] port]]
 //	address = host ":" port ":" port [":" ("participant" | "observer")]
@@ -123,7 +123,7 @@ func trimSeparators(value string) string {
 // and the part after the second is the TLS client address. Only the first of several addresses is
 // used, because each pair of servers has a single connection that is redialed when it breaks. The
 // notes describe what was ignored.
-func parseServerSpec(value string) (spec ServerSpec, notes []string, err error) {
+func ParseServerLine(value string) (spec ServerSpec, notes []string, err error) {
 	bare := trimSeparators(value)
 	if bare != value {
 		notes = append(notes, "a trailing separator is ignored")

@@ -5,9 +5,13 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"path"
 	"reflect"
+	"slices"
+	"strings"
 
+	"quoll/internal/layout"
 	"quoll/internal/startup"
 	"quoll/log"
 	"quoll/log/vfs"
@@ -48,6 +52,25 @@ func noVote(err error) error { return fmt.Errorf("%w: %w", ErrNoVote, err) }
 func (h *Host) acceptsLoss(err error) bool {
 	return errors.Is(err, ErrNoVote) && h.WithoutData && startup.SeveralVoters(h.Voters)
 }
+
+// CheckPaths refuses directories that were evidently mixed up.
+func (h *Host) CheckPaths() error {
+	if _, err := os.Lstat(path.Join(h.DataDir, liveName)); err == nil && isAbsent(path.Join(h.ZooKeeper[0], liveName)) {
+		return fmt.Errorf("ZooKeeper's version-2 is in %s, not in %s: the two arguments seem to be swapped; "+
+			"name the system that you are leaving first", h.DataDir, h.ZooKeeper[0])
+	}
+	for _, dir := range h.ZooKeeper {
+		for _, ours := range h.directories() {
+			if strings.HasPrefix(path.Base(ours), liveName) && layout.Same(vfs.OS(), path.Dir(ours), dir) {
+				return fmt.Errorf("%s holds ZooKeeper's own files: name %s, or another directory", ours, dir)
+			}
+		}
+	}
+	return nil
+}
+
+// directories returns Quoll's.
+func (h *Host) directories() []string { return slices.Compact([]string{h.DataDir, h.LogDir}) }
 
 // Record returns the record of the last move, or nil.
 func (h *Host) Record() (*startup.Migration, error) { return startup.ReadMigration(h.Disk, h.DataDir) }
@@ -94,16 +117,20 @@ func (h *Host) lock(m *startup.Migration) (unlock func(), err error) {
 // snapshotBytes estimates the size of a znode in either system's snapshots.
 func snapshotBytes(name, data []byte) int64 { return int64(len(name)+len(data)) + 80 }
 
+// nearest returns dir, or the closest directory above it that exists.
+func nearest(dir string) string {
+	for isAbsent(dir) && dir != path.Dir(dir) {
+		dir = path.Dir(dir)
+	}
+	return dir
+}
+
 // checkSpace returns an error unless dir, which need not exist yet, has room for a snapshot of this
 // size and for a new log.
 func (h *Host) checkSpace(dir string, snapshot int64) error {
 	const firstLog = 32 << 20
 	need := uint64(snapshot) + firstLog
-	free, err := h.Disk.Free(dir)
-	for at := dir; errors.Is(err, fs.ErrNotExist) && at != path.Dir(at); {
-		at = path.Dir(at)
-		free, err = h.Disk.Free(at)
-	}
+	free, err := h.Disk.Free(nearest(dir))
 	if err == nil && free < need {
 		err = fmt.Errorf("the disk of %s has %d MiB free, and the converted data needs about %d MiB: free some space", dir, free>>20, need>>20+1)
 	}

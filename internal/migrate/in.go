@@ -76,7 +76,7 @@ func (h *Host) checkStillSealed() error {
 
 // checkDestination refuses directories that belong to another Quoll server.
 func (h *Host) checkDestination(m *startup.Migration) error {
-	if err := h.CheckSeal(); err != nil {
+	if err := cmp.Or(h.CheckSeal(), h.CheckAccess(nil)); err != nil {
 		return err
 	}
 	if text, err := os.ReadFile(path.Join(h.DataDir, "myid")); err == nil && h.MyID != "" && ParseID(text) != h.MyID {
@@ -178,7 +178,7 @@ func (a *Arrival) Apply(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, dir := range []string{h.DataDir, h.LogDir} {
+	for _, dir := range h.directories() {
 		if err := errors.Join(h.Disk.MkdirAll(dir), h.Disk.SyncDir(path.Dir(dir))); err != nil {
 			return err
 		}

@@ -44,6 +44,12 @@ func (h *Host) Out(to zkexport.Target) (*Departure, error) {
 	if err = cmp.Or(err, h.CheckSeal(), h.checkReturn(m)); err != nil {
 		return nil, err
 	}
+	// Locking creates files that can never be removed safely, so a refusal must come before that.
+	if slices.ContainsFunc(h.directories(), lacksLock) && (m == nil || m.Serves) {
+		if err = h.rehearseOut(m, to); err != nil {
+			return nil, err
+		}
+	}
 	unlock, err := h.lock(m)
 	if err != nil {
 		return nil, err
@@ -56,12 +62,7 @@ func (h *Host) Out(to zkexport.Target) (*Departure, error) {
 		}
 		return d, h.unseal(m.Files)
 	}
-	if err = d.checkDestination(); err != nil {
-		return nil, err
-	}
-	if err = d.read(to); h.acceptsLoss(err) {
-		d.Outcome, d.Loss = Emptied, err
-	} else if err != nil {
+	if err = d.plan(to); err != nil {
 		return nil, err
 	}
 	next, err := d.prepare()
@@ -72,6 +73,29 @@ func (h *Host) Out(to zkexport.Target) (*Departure, error) {
 		return nil, err
 	}
 	return d, h.unseal(next.Files)
+}
+
+func lacksLock(dir string) bool { return isAbsent(path.Join(dir, log.LockName)) }
+
+// rehearseOut returns the error with which Out would refuse. It writes nothing, and needs no lock.
+func (h *Host) rehearseOut(m *startup.Migration, to zkexport.Target) error {
+	overlay, dry := vfs.NewOverlay(h.Disk), *h
+	defer overlay.Close()
+	dry.Disk = OS{FS: overlay}
+	return (&Departure{host: &dry, record: m}).plan(to)
+}
+
+// plan decides the outcome.
+func (d *Departure) plan(to zkexport.Target) error {
+	if err := d.checkDestination(); err != nil {
+		return err
+	}
+	err := d.read(to)
+	if d.host.acceptsLoss(err) {
+		d.Outcome, d.Loss = Emptied, err
+		return nil
+	}
+	return err
 }
 
 // checkReturn refuses a ZooKeeper other than the one that the host moved from, which would stay sealed
@@ -118,7 +142,7 @@ func (d *Departure) read(to zkexport.Target) error {
 	switch {
 	case store.Refusal != nil:
 		return noVote(store.Refusal)
-	case st.Silent, store.Last() == 0, slices.ContainsFunc([]string{h.DataDir, h.LogDir}, isSilent):
+	case st.Silent, store.Last() == 0, slices.ContainsFunc(h.directories(), isSilent):
 		return noVote(fmt.Errorf("no leader has synced the server in %s since it lost its data", h.DataDir))
 	case d.hasLog && startup.SeveralVoters(h.Voters) && store.Server.String() != h.MyID:
 		return fmt.Errorf("%s belongs to server %v, but ZooKeeper's myid is %s: each host must convert its own data", h.DataDir, store.Server, h.MyID)

@@ -68,12 +68,11 @@ func (i *importCmd) Run(c *cli.Console) (err error) {
 	if err != nil {
 		return err
 	}
-	content := newConverter(from.State, r, i.DropSessions).content()
-	r.Zxid, r.Voters, r.Epoch = origin.Position().String(), origin.Voters, origin.CurrentEpoch
-	r.explain()
+	r.closeSessions(from.State, i.DropSessions)
+	r.describe(from.State, origin)
 	if !i.DryRun {
 		to.FS = meter.FS(c.Ctx, vfs.OS())
-		err = metered(c, "writing and verifying", meter, func() error { return i.write(c, to, origin, content, r) })
+		err = metered(c, "writing and verifying", meter, func() error { return i.write(c, to, origin, source.ContentOf(from.State), r) })
 		reportMoved(c, r.Moved)
 	}
 	switch {

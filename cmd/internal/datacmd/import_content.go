@@ -5,23 +5,16 @@ import (
 	"slices"
 
 	"quoll/cmd/internal/cli"
-	"quoll/internal/source"
 	"quoll/tree"
 	"quoll/zab"
 	"quoll/zkdata"
 )
 
-// converter turns ZooKeeper's tree into Quoll's, and counts what it holds.
-type converter struct {
-	tree   *zkdata.Tree
-	report *importReport
-}
-
-func newConverter(t *zkdata.Tree, r *importReport, dropSessions bool) *converter {
-	s := &converter{tree: t, report: r}
+// closeSessions closes those of ZooKeeper's sessions that are not converted, or all of them.
+func (r *importReport) closeSessions(t *zkdata.Tree, all bool) {
 	for _, id := range slices.Sorted(maps.Keys(t.Sessions())) {
 		switch {
-		case dropSessions:
+		case all:
 			r.droppedSessions++
 			r.droppedEphemerals += t.CloseSession(id)
 		case !zkdata.Ephemeral(id): // created by server 255
@@ -29,22 +22,13 @@ func newConverter(t *zkdata.Tree, r *importReport, dropSessions bool) *converter
 			r.droppedEphemerals += t.CloseSession(id)
 		}
 	}
-	return s
-}
-
-// content returns what is to be written, and completes the report.
-func (s *converter) content() *tree.Content {
-	s.count()
-	c := source.ContentOf(s.tree)
-	s.report.Sessions = len(c.Sessions)
-	return c
+	r.Sessions = len(t.Sessions())
 }
 
 // count gathers the statistics of the report.
-func (s *converter) count() {
-	r := s.report
-	locked := map[string]int{} // znodes by list, for those that name schemes
-	for z := range s.tree.Znodes() {
+func (r *importReport) count(t *zkdata.Tree) {
+	locked := map[string]*int{} // znodes by list; pointers, because an assignment would copy the key
+	for z := range t.Znodes() {
 		r.Znodes++
 		r.DataBytes += int64(len(z.Data))
 		switch owner := z.Stat.Owner; {
@@ -62,14 +46,18 @@ func (s *converter) count() {
 		if _, limits := tree.Split(z.Path); string(limits) == "zookeeper_limits" {
 			r.Quotas++
 		}
-		locked[string(z.ACL)]++
+		if n := locked[string(z.ACL)]; n != nil {
+			*n++
+		} else {
+			locked[string(z.ACL)] = new(1)
+		}
 	}
 	for raw, n := range locked {
 		seen := []string{zab.SchemeWorld, zab.SchemeDigest, zab.SchemeIP, zab.SchemeHost, zab.SchemeSuper} // these need no setup
 		for _, entry := range zkdata.DecodeACL([]byte(raw)) {
 			if !slices.Contains(seen, entry.Scheme) {
 				seen = append(seen, entry.Scheme)
-				r.schemes[entry.Scheme] += n
+				r.schemes[entry.Scheme] += *n
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/startup"
 	"quoll/zab"
 	"quoll/zkdata"
 )
@@ -55,6 +56,13 @@ func newImportReport(files *zkdata.Files, found *zkdata.Report, last zkdata.Zxid
 		Faults: []string{}, LeftOut: []string{}, Notes: []string{},
 		files: files, found: found, schemes: map[string]int{},
 	}
+}
+
+// describe completes the report. It only reads the tree.
+func (r *importReport) describe(t *zkdata.Tree, origin *startup.Import) {
+	r.Zxid, r.Voters, r.Epoch = origin.Position().String(), origin.Voters, origin.CurrentEpoch
+	r.count(t)
+	r.explain()
 }
 
 // explain describes the problems found, what was left out, and what will be different.

@@ -15,6 +15,7 @@ import (
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
 	"quoll/datadir"
+	"quoll/internal/source"
 	"quoll/internal/startup"
 	"quoll/log"
 	"quoll/log/vfs"
@@ -199,7 +200,9 @@ func TestSettling(t *testing.T) {
 	for _, drop := range []bool{false, true} {
 		from := grow()
 		r := newImportReport(&zkdata.Files{}, &zkdata.Report{}, from.Last)
-		content := newConverter(from, r, drop).content()
+		r.closeSessions(from, drop)
+		r.count(from)
+		content := source.ContentOf(from)
 		r.explain()
 		disk, origin := vfs.NewMem(), startup.Import{Last: from.Last}
 		_, err := origin.Install(t.Context(), log.Options{FS: disk, SnapDir: "/data"}, content, false)

@@ -7,6 +7,7 @@ import (
 	"path"
 	"reflect"
 	"strings"
+	"sync"
 
 	"quoll/cmd/internal/cli"
 	"quoll/internal/migrate"
@@ -23,6 +24,7 @@ type migrateCmd struct {
 	To     string `arg:"" optional:"" type:"path" help:"The side to move to. Both may be the same zoo.cfg."`
 
 	Define      []string `short:"D" sep:"none" placeholder:"NAME=VALUE" help:"With check: a system property that Quoll will be started with."`
+	User        string   `placeholder:"NAME" help:"With check: the user that Quoll will run as, by default the one who runs this command."`
 	WithoutData bool     `help:"With in or out: if this host's data is missing or corrupt, move without it and sync from the leader. With out, use it only once ZooKeeper serves."`
 	zkexport.Target
 }
@@ -36,7 +38,7 @@ func (*migrateCmd) Help() string {
 // Examples implements cli.Command.
 func (*migrateCmd) Examples() string {
 	return `# While ZooKeeper runs:
-quoll migrate check /etc/zookeeper/zoo.cfg /etc/quoll/zoo.cfg
+quoll migrate check /etc/zookeeper/zoo.cfg /etc/quoll/zoo.cfg --user quoll
 # After stopping it on this host:
 quoll migrate in /etc/zookeeper/zoo.cfg /etc/quoll/zoo.cfg
 # The way back, after stopping Quoll on this host:
@@ -56,6 +58,8 @@ func (m *migrateCmd) Validate() error {
 		return errors.New("finish takes only Quoll's zoo.cfg or data directory")
 	case m.Action != "check" && len(m.Define) > 0:
 		return errors.New("-D requires check")
+	case m.Action != "check" && m.User != "":
+		return errors.New("--user requires check")
 	case !moves && m.WithoutData:
 		return errors.New("--without-data requires in or out")
 	case m.Action != "out" && !reflect.ValueOf(m.Target).IsZero():
@@ -120,10 +124,16 @@ func (m *migrateCmd) in(c *cli.Console) error {
 			return err
 		}
 	}
+	var describing sync.WaitGroup // on another core, because writes may be paused
 	if plan.From != nil {
-		r.WriteString(describeImport(plan).findings())
+		found := beginReport(plan.From)
+		describing.Go(func() {
+			found.describe(plan.From.State, &plan.Origin)
+			r.WriteString(found.findings())
+		})
 	}
-	if err = plan.Apply(c.Ctx); err != nil {
+	err = plan.Apply(c.Ctx)
+	if describing.Wait(); err != nil {
 		return err
 	}
 	switch plan.Outcome {
@@ -142,13 +152,10 @@ func (m *migrateCmd) in(c *cli.Console) error {
 	return c.Printf("%sStart Quoll now.\n", r.String())
 }
 
-// describeImport returns the report on a conversion.
-func describeImport(plan *migrate.Arrival) *importReport {
-	from := plan.From
+// beginReport starts the report on a conversion. Nothing changes the tree afterwards.
+func beginReport(from *source.ZooKeeper) *importReport {
 	r := newImportReport(from.Files, from.Report, from.State.Last)
-	newConverter(from.State, r, false).content()
-	r.Zxid, r.Voters, r.Epoch = plan.Origin.Position().String(), plan.Origin.Voters, plan.Origin.CurrentEpoch
-	r.explain()
+	r.closeSessions(from.State, false)
 	return r
 }
 

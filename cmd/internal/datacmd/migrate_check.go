@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"os"
+	"os/user"
 	"slices"
 	"strings"
 	"time"
@@ -47,6 +49,12 @@ func (m *migrateCmd) check(c *cli.Console) error {
 	if err != nil {
 		return err
 	}
+	var account *user.User
+	if m.User != "" {
+		if account, err = user.Lookup(m.User); err != nil {
+			return fmt.Errorf("--user: %w", err)
+		}
+	}
 	peers := h.askPeers(c.Ctx, patientAnswer)
 	began := time.Now()
 	plan, err := h.PlanIn(c.Ctx)
@@ -56,7 +64,12 @@ func (m *migrateCmd) check(c *cli.Console) error {
 		return c.Printf("This host has already moved to Quoll in %s.\n", h.DataDir)
 	}
 	l.verdict(err, "ZooKeeper's files are intact and can be sealed")
-	cfg := l.checkConfiguration(h, cmp.Or(h.quoll, h.zooKeeper).Path, m.Define)
+	if account != nil {
+		l.verdict(h.CheckAccess(account), "the user %s can write to Quoll's directories", m.User)
+	} else if os.Geteuid() == 0 {
+		l.line("note", "file permissions were checked for root: if Quoll will run as another user, name it with --user")
+	}
+	cfg := l.checkConfiguration(h, account, m.Define)
 	var from *source.ZooKeeper
 	if plan != nil {
 		from = plan.From
@@ -74,10 +87,16 @@ func (m *migrateCmd) check(c *cli.Console) error {
 	return err
 }
 
-// checkConfiguration reads the zoo.cfg that Quoll will use, and the credentials that it names. It
-// returns nil if a server would refuse the file.
-func (l *checklist) checkConfiguration(h *movingHost, name string, defines []string) *config.Config {
-	cfg, warnings, err := config.ReadAssumingID(name, defines, h.MyID)
+// checkConfiguration reads the zoo.cfg that Quoll will use, and the credentials that it names, as
+// Quoll's user. It returns nil if a server would refuse the file.
+func (l *checklist) checkConfiguration(h *movingHost, account *user.User, defines []string) *config.Config {
+	name := cmp.Or(h.quoll, h.zooKeeper).Path
+	var cfg config.Config
+	var warnings []config.Warning
+	err := migrate.AsUser(account, func() (failed error) {
+		cfg, warnings, failed = config.ReadAssumingID(name, defines, h.MyID)
+		return failed
+	})
 	if l.verdict(err, "Quoll accepts %s", name); err != nil {
 		return nil
 	}
@@ -85,8 +104,11 @@ func (l *checklist) checkConfiguration(h *movingHost, name string, defines []str
 		l.line("note", "%v", w)
 	}
 	cfg.SetDefaults()
-	_, err = auth.Open(&cfg, &metrics.Set{}, slog.New(slog.DiscardHandler))
-	l.verdict(err, "its key stores, JAAS file and keytabs, if any, can be read by this user")
+	err = migrate.AsUser(account, func() error {
+		_, failed := auth.Open(&cfg, &metrics.Set{}, slog.New(slog.DiscardHandler))
+		return failed
+	})
+	l.verdict(err, "its key stores, JAAS file and keytabs, if any, can be read")
 	if h.quoll != nil && !slices.Equal(clientAddresses(h.quoll), clientAddresses(h.zooKeeper)) {
 		l.line("note", "the two files set different client ports: clients must know Quoll's, or they lose their sessions")
 	}
@@ -99,11 +121,11 @@ func (l *checklist) checkConfiguration(h *movingHost, name string, defines []str
 // checkData converts the tree in memory. cfg may be nil.
 func (l *checklist) checkData(ctx context.Context, plan *migrate.Arrival, cfg *config.Config, reading time.Duration) {
 	began := time.Now()
-	r := describeImport(plan)
+	r := beginReport(plan.From)
+	r.describe(plan.From.State, &plan.Origin)
 	content := source.ContentOf(plan.From.State)
 	_, err := startup.Install(ctx, log.Options{FS: vfs.NewMem(), SnapDir: "/data"}, plan.Origin.Seed(), content, false)
-	// Starting the server and syncing a follower each load the tree once more.
-	pause := (2 * (reading + time.Since(began))).Round(time.Millisecond)
+	pause := expectedPause(reading + time.Since(began))
 	if r.strangeSessions > 0 {
 		err = errors.Join(err, fmt.Errorf("%s would be lost, because IDs that start with 0xff are reserved in Quoll: "+
 			"ZooKeeper creates them as server 255, and in releases before 3.4.6", count(r.strangeSessions, "session")))
@@ -125,8 +147,15 @@ func (l *checklist) checkData(ctx context.Context, plan *migrate.Arrival, cfg *c
 	l.checkPause(pause, shortest)
 }
 
+// expectedPause returns how long writes pause if a conversion takes this long. Stopping the JVM and the
+// election take up to a second. Then the leader loads the tree, and a follower receives it, which
+// together take about half as long as converting it.
+func expectedPause(conversion time.Duration) time.Duration {
+	return (time.Second + conversion*3/2).Round(10 * time.Millisecond)
+}
+
 // checkPause leaves half of the shortest session timeout, which is 0 if there are no sessions, for
-// stopping ZooKeeper and for the clients' backoff.
+// the operator's commands and the clients' backoff.
 func (l *checklist) checkPause(pause, shortest time.Duration) {
 	switch {
 	case shortest == 0:

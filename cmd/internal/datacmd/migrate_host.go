@@ -12,15 +12,17 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
+	"quoll/cmd/internal/cli"
 	"quoll/config"
-	"quoll/internal/layout"
 	"quoll/internal/migrate"
 	"quoll/internal/source"
 	"quoll/internal/startup"
 	"quoll/log/vfs"
+	"quoll/properties"
 	"quoll/transport/client"
 )
 
@@ -28,14 +30,8 @@ import (
 type movingHost struct {
 	migrate.Host
 	zooKeeper *source.Config
-	quoll     *source.Config // nil if only a directory was named
-	servers   map[string]serverLine
-}
-
-// serverLine is a server.N line.
-type serverLine struct {
-	config.ServerSpec
-	client string // the part after the semicolon, as host:port; may be empty
+	quoll     *source.Config               // nil if only a directory was named
+	servers   map[string]config.ServerSpec // by ID
 }
 
 // openHost reads the configuration. It does not validate ZooKeeper's, which Quoll may never run with.
@@ -50,28 +46,22 @@ func openHost(zooCfg, quoll string) (*movingHost, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, failed := os.Lstat(filepath.Join(to.Dir, "version-2")); failed == nil && lacksVersion2(from.Dir) {
-		return nil, fmt.Errorf("ZooKeeper's version-2 is in %s, not in %s: the two arguments seem to be swapped; "+
-			"name the system that you are leaving first", to.Dir, from.Dir)
-	}
 	members, err := from.Config.Members()
 	if err != nil {
 		return nil, err
 	}
-	h := &movingHost{zooKeeper: from.Config, quoll: to.Config, servers: parseServers(members), Host: migrate.Host{
+	h := &movingHost{zooKeeper: from.Config, quoll: to.Config, servers: map[string]config.ServerSpec{}, Host: migrate.Host{
 		Disk: migrate.OS{FS: vfs.OS()}, ZooKeeper: slices.Compact([]string{from.Dir, from.LogDir}), Voters: startup.VotersOf(members),
 	}}
 	if h.DataDir, err = filepath.Abs(to.Dir); err == nil {
 		h.LogDir, err = filepath.Abs(to.LogDir)
 	}
-	if err != nil {
+	if err = cmp.Or(err, h.CheckPaths()); err != nil {
 		return nil, err
 	}
-	for _, dir := range h.ZooKeeper {
-		for _, ours := range []string{h.DataDir, h.LogDir} {
-			if strings.HasPrefix(filepath.Base(ours), "version-2") && layout.Same(vfs.OS(), filepath.Dir(ours), dir) {
-				return nil, fmt.Errorf("%s holds ZooKeeper's own files: name %s, or another directory", ours, dir)
-			}
+	for key, value := range members {
+		if id, ok := strings.CutPrefix(key, "server."); ok { // a malformed line has no addresses
+			h.servers[migrate.ParseID([]byte(id))], _, _ = config.ParseServerLine(value)
 		}
 	}
 	myid := filepath.Join(from.Dir, "myid")
@@ -83,39 +73,12 @@ func openHost(zooCfg, quoll string) (*movingHost, error) {
 	return h, nil
 }
 
-// lacksVersion2 reports whether dir is known to hold neither ZooKeeper's files nor their seal.
-func lacksVersion2(dir string) bool {
-	_, err := os.Lstat(filepath.Join(dir, "version-2"))
-	return errors.Is(err, os.ErrNotExist)
-}
-
-// parseServers returns the server lines by ID. A malformed one has no addresses.
-func parseServers(keys map[string]string) map[string]serverLine {
-	servers := map[string]serverLine{}
-	for key, value := range keys {
-		id, ok := strings.CutPrefix(key, "server.")
-		if !ok {
-			continue
-		}
-		addresses, clients, _ := strings.Cut(value, ";")
-		first, _, _ := strings.Cut(addresses, "|")
-		var s serverLine
-		s.ServerSpec, _ = config.ParseServerAddress(strings.TrimRight(first, ": \t"))
-		s.client, _, _ = strings.Cut(strings.TrimSpace(clients), ";")
-		if s.client != "" && !strings.Contains(s.client, ":") {
-			s.client = ":" + s.client
-		}
-		servers[migrate.ParseID([]byte(id))] = s
-	}
-	return servers
-}
-
 // addresses returns those on which ZooKeeper listens on this host.
 func (h *movingHost) addresses() []string {
 	all := clientAddresses(h.zooKeeper)
 	self := h.servers[h.MyID]
-	if len(all) == 0 && self.client != "" {
-		all = append(all, self.client)
+	if len(all) == 0 && self.ClientAddress != "" {
+		all = append(all, self.ClientAddress)
 	}
 	if self.Host != "" {
 		all = append(all, self.LinkAddress(), self.ElectionAddress())
@@ -127,6 +90,9 @@ const (
 	// portWait is how long a port may stay in use. A ZooKeeper that was killed holds it until its
 	// process is gone, and a sealed one binds it briefly each time a supervisor restarts it.
 	portWait = 2 * time.Second
+	// turnAwayAfter slows down clients that reconnect in a tight loop while no server has a leader.
+	// They and the servers that reject them would otherwise take the processors from the conversion.
+	turnAwayAfter = 50 * time.Millisecond
 	// hurriedAnswer and patientAnswer bound network queries during the pause and before it.
 	hurriedAnswer, patientAnswer = 300 * time.Millisecond, 5 * time.Second
 )
@@ -169,7 +135,7 @@ func holdPort(ctx context.Context, address string) (net.Listener, error) {
 		if err == nil {
 			go func() {
 				for conn, failed := l.Accept(); failed == nil; conn, failed = l.Accept() {
-					conn.Close()
+					time.AfterFunc(turnAwayAfter, func() { conn.Close() })
 				}
 			}()
 		}
@@ -187,8 +153,7 @@ type peerSurvey struct {
 	differ  []error
 }
 
-// askPeers starts to send conf to the other servers. ZooKeeper 3.4 does not list its voters in the
-// response, and later releases respond only if conf is in their whitelist.
+// askPeers starts to ask the other servers for their voters.
 func (h *movingHost) askPeers(ctx context.Context, timeout time.Duration) *peerSurvey {
 	s := &peerSurvey{}
 	for id, line := range h.servers {
@@ -196,12 +161,12 @@ func (h *movingHost) askPeers(ctx context.Context, timeout time.Duration) *peerS
 			continue
 		}
 		s.asking.Go(func() {
-			voters := h.votersAt(ctx, timeout, id, line)
+			voters, version := h.votersAt(ctx, timeout, id, line)
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			if voters == "" {
 				s.unknown = append(s.unknown, id)
-			} else if err := h.CheckVoters("server "+id, voters); err != nil {
+			} else if err := h.CheckVoters(fmt.Sprintf("server %s (configuration version %.16q)", id, version), voters); err != nil {
 				s.differ = append(s.differ, err)
 			}
 		})
@@ -209,19 +174,58 @@ func (h *movingHost) askPeers(ctx context.Context, timeout time.Duration) *peerS
 	return s
 }
 
-// votersAt returns the voters that a server runs with, or "" if it does not say.
-func (h *movingHost) votersAt(ctx context.Context, timeout time.Duration, id string, line serverLine) string {
-	_, port, _ := net.SplitHostPort(line.client)
+// votersAt returns the voters that a server runs with, or "" if it does not say, as ZooKeeper 3.4
+// never does. The client port may be a guess, so the response must prove who sent it.
+func (h *movingHost) votersAt(ctx context.Context, timeout time.Duration, id string, line config.ServerSpec) (voters, version string) {
+	_, port, _ := net.SplitHostPort(line.ClientAddress)
 	if port = cmp.Or(port, h.zooKeeper.Keys["clientPort"]); port == "" || line.Host == "" {
-		return ""
+		return "", ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	conf, _ := client.FourLetterWord(ctx, net.JoinHostPort(line.Host, port), "conf")
-	if !strings.Contains(conf, "\nserverId="+id+"\n") || !strings.Contains(conf, "\nelectionPort="+strconv.Itoa(line.ElectionPort)+"\n") {
-		return "" // the port was a guess, and belongs to another server
+	address := net.JoinHostPort(line.Host, port)
+	text, _ := client.FourLetterWord(ctx, address, "conf")
+	if !strings.Contains(text, "\nserverId="+id+"\n") { // conf is not whitelisted by default
+		text = configZnode(ctx, address, id)
 	}
-	return startup.VotersIn([]byte(conf))
+	lines, _ := properties.Parse([]byte(text))
+	keys := map[string]string{}
+	for _, l := range lines {
+		keys[l.Key] = l.Value
+	}
+	if own, _, _ := config.ParseServerLine(keys["server."+id]); own.ElectionPort != line.ElectionPort {
+		return "", ""
+	}
+	return startup.VotersOf(keys), keys["version"]
+}
+
+// configZnode returns the data of /zookeeper/config on ZooKeeper server id, or "". Anyone may read
+// it, and each server fills it in from the configuration that it runs with.
+func configZnode(ctx context.Context, address, id string) string {
+	var dialed atomic.Bool
+	c, err := client.Dial(ctx, client.Options{
+		Servers:        []string{address},
+		SessionTimeout: time.Hour, // a check on another host must not find it the shortest
+		Dial: func(ctx context.Context, address string) (net.Conn, error) {
+			if dialed.Swap(true) { // do not wait for a server that has no leader
+				return nil, net.ErrClosed
+			}
+			return new(net.Dialer).DialContext(ctx, "tcp", address)
+		},
+	})
+	if err != nil {
+		return ""
+	}
+	defer func() { _ = c.Close(ctx) }()
+	// A session ID starts with the low byte of the ID of the server that created it.
+	if n, _ := strconv.ParseUint(id, 10, 64); byte(n) != byte(c.SessionID()>>56) {
+		return ""
+	}
+	if _, err = c.Sync(ctx, cli.ConfigPath); err != nil { // it may not have applied a reconfig yet
+		return ""
+	}
+	data, _, _ := c.Data(ctx, cli.ConfigPath)
+	return string(data)
 }
 
 // disagreement waits for the responses, and returns an error if a server has other voters.

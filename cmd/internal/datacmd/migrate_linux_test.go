@@ -1,13 +1,16 @@
 package datacmd
 
 import (
+	"encoding/binary"
 	"fmt"
 	"io"
 	"io/fs"
 	"net"
 	"os"
+	"os/user"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +24,7 @@ import (
 	"quoll/internal/source"
 	"quoll/jepsen/cluster"
 	"quoll/transport/client"
+	"quoll/transport/jute"
 	"quoll/transport/wire"
 	"quoll/zkdata"
 )
@@ -120,11 +124,14 @@ func newRunbook(t *testing.T) *runbook {
 // run types each command on all machines, and returns the output.
 func (b *runbook) run(commands ...string) (out string) {
 	require.NotEmpty(b.t, commands)
+	me, err := user.Current()
+	require.NoError(b.t, err)
 	for _, command := range commands {
 		var started []*quoll.Server
 		for _, m := range b.machines {
 			args := strings.Fields(strings.NewReplacer(
 				"/etc/zookeeper/zoo.cfg", m.zooKeeper, "/conf/zoo.cfg", m.zooKeeper, "/etc/quoll/zoo.cfg", m.quoll,
+				"--user quoll", "--user "+me.Username,
 				"zoo1:2181", b.machines[0].client, "zoo2:2181", b.machines[1].client, "zoo3:2181", b.machines[2].client,
 			).Replace(command))
 			switch command {
@@ -272,7 +279,7 @@ func TestMigrateRefusesBadInput(t *testing.T) {
 	m := newMachines(t, 3)[0]
 	m.refuses("is not ZooKeeper's zoo.cfg", "in", m.top+"/zk", m.quoll)
 	m.refuses("no migration to finish", "finish", m.quoll)
-	for _, args := range [][]string{{"in", "a"}, {"out", "a"}, {"finish", "a", "b"}, {"in", "a", "b", "--keep-acls"}, {"check", "a", "--without-data"}} {
+	for _, args := range [][]string{{"in", "a"}, {"out", "a"}, {"finish", "a", "b"}, {"in", "a", "b", "--keep-acls"}, {"check", "a", "--without-data"}, {"in", "a", "b", "--user=a"}} {
 		require.Equal(t, cli.ExitUsage, clitest.Invoke(t, "", append([]string{"migrate"}, args...)...).Code, args)
 	}
 }
@@ -307,21 +314,101 @@ func TestMigrateRefusesWhileZooKeeperRuns(t *testing.T) {
 	m.refuses("ZooKeeper is running", "in", m.zooKeeper, m.quoll)
 }
 
-func TestMigrateComparesVotersWithOtherServers(t *testing.T) {
-	machines := newMachines(t, 3)
-	m, other := machines[0], machines[1]
-	l, err := net.Listen("tcp", other.client)
-	require.NoError(t, err)
-	defer l.Close()
-	go func() {
-		for conn, failed := l.Accept(); failed == nil; conn, failed = l.Accept() {
-			_, _ = io.ReadFull(conn, make([]byte, len("conf")))
-			_, port, _ := net.SplitHostPort(other.election)
-			fmt.Fprintf(conn, "tickTime=1\nserverId=2\nelectionPort=%s\nmembership: \n%sserver.4=127.0.0.1:1:2:participant\nversion=0", port, m.lines)
-			conn.Close()
+// mockZooKeeper answers one connection as server id, whose members are these. Without conf in its
+// whitelist, it serves them only as a znode.
+func mockZooKeeper(conn net.Conn, id int64, members string, conf bool) {
+	defer conn.Close()
+	var head [4]byte
+	for first := true; ; first = false {
+		if _, err := io.ReadFull(conn, head[:]); err != nil {
+			return
+		} else if string(head[:]) == "conf" {
+			if conf {
+				fmt.Fprintf(conn, "tickTime=1\nserverId=%d\nmembership: \n%s", id, members)
+			}
+			return
 		}
-	}()
-	m.refuses(`server 2 has "server.1 server.2 server.3 server.4"`, "check", m.zooKeeper, m.quoll)
+		request := make([]byte, binary.BigEndian.Uint32(head[:]))
+		if _, err := io.ReadFull(conn, request); err != nil {
+			return
+		}
+		reply := append(request[:4:4], make([]byte, 8+4)...) // xid, zxid and no error
+		switch op := wire.Op(binary.BigEndian.Uint32(request[4:])); {
+		case first:
+			reply = jute.AppendBuffer(jute.AppendLong(jute.AppendLong(nil, 600_000), id<<56|1), make([]byte, 16))
+		case op == wire.OpSync:
+			reply = append(reply, request[8:]...)
+		case op == wire.OpGetData:
+			reply = append(jute.AppendBuffer(reply, []byte(members)), make([]byte, 68)...) // and a stat
+		}
+		_, _ = conn.Write(jute.AppendBuffer(nil, reply))
+	}
+}
+
+func TestMigrateComparesVotersWithOtherServers(t *testing.T) {
+	const fourth = "server.4=127.0.0.1:1:2:participant\n"
+	for _, conf := range []bool{true, false} {
+		for _, peer := range []struct {
+			id         int64
+			more, want string
+		}{
+			{2, fourth, `server 2 (configuration version "1a") has "server.1 server.2 server.3 server.4"`},
+			{2, "", "servers 3 did not report"},
+			{3, fourth, "servers 2, 3 did not report"}, // another server has that port
+		} {
+			machines := newMachines(t, 3)
+			m := machines[0]
+			l, err := net.Listen("tcp", machines[1].client)
+			require.NoError(t, err)
+			go func() {
+				for conn, failed := l.Accept(); failed == nil; conn, failed = l.Accept() {
+					go mockZooKeeper(conn, peer.id, m.lines+peer.more+"version=1a", conf)
+				}
+			}()
+			r := clitest.Invoke(t, "", "migrate", "check", m.zooKeeper, m.quoll)
+			require.NoError(t, l.Close())
+			require.Contains(t, r.Out, peer.want)
+			require.Equal(t, strings.Contains(peer.want, "server.4"), r.Code == cli.ExitFailure, r.Out)
+		}
+	}
+}
+
+func TestMigrateCheckActsAsQuollsUser(t *testing.T) {
+	nobody, err := user.Lookup("nobody")
+	if err != nil || os.Geteuid() != 0 {
+		t.Skip("needs root and the user nobody")
+	}
+	uid, _ := strconv.Atoi(nobody.Uid)
+	m := newMachines(t, 3)[0]
+	dir, args := m.top+"/quoll", []string{"check", m.zooKeeper, m.quoll, "--user=nobody"}
+	require.NoError(t, os.Chmod(filepath.Dir(m.top), 0o755))
+	require.NoError(t, os.Chmod(m.top, 0o755))
+	require.Contains(t, must(t, "migrate", "check", m.zooKeeper, m.quoll), "name it with --user")
+	m.refuses("the user nobody does not own "+m.top+",", args...)
+	require.NoError(t, os.Mkdir(dir, 0o500))
+	require.NoError(t, os.Chown(dir, uid, -1))
+	m.refuses("the user nobody cannot use "+dir, args...)
+	require.NoError(t, os.Chmod(dir, 0o700))
+	m.refuses(m.quoll+": permission denied", args...)
+	require.NoError(t, os.Chown(m.quoll, uid, -1))
+	for above := filepath.Dir(m.top); above != "/"; above = filepath.Dir(above) {
+		if info, failed := os.Stat(above); failed != nil || info.Mode()&0o001 == 0 {
+			t.Skip("other users cannot enter", above)
+		}
+	}
+	must(t, append([]string{"migrate"}, args...)...)
+	m.write("quoll/LOCK", "")
+	m.refuses("LOCK: permission denied", args...)
+	m.refuses("unknown user", "check", m.zooKeeper, m.quoll, "--user=no such user")
+}
+
+// Not even a lock file is left in a directory that no server has used.
+func TestRefusedMoveBackLeavesNoLock(t *testing.T) {
+	m := newMachines(t, 3)[0]
+	m.write("quoll/myid", "1")
+	m.refuses("was not sealed by a migration", "out", m.quoll, m.zooKeeper)
+	must(t, "migrate", "in", m.zooKeeper, m.top+"/other")
+	m.refuses("has no record of it", "out", m.quoll, m.zooKeeper)
 }
 
 // A host that was converted into a bare directory must not serve alone while ZooKeeper has a quorum.
