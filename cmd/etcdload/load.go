@@ -21,6 +21,9 @@ const (
 	patience = 10 * time.Second
 	// drainTime is how long a run waits after its window for operations that were due in it.
 	drainTime = 10 * time.Second
+	// gapPatience is how long the writer of --gap waits before it starts another write. etcd drops
+	// a write that it has forwarded to a dead leader, and reports that only after seven seconds.
+	gapPatience = 100 * time.Millisecond
 	// prefix is of all keys of all runs, which remove them.
 	prefix = "/quoll-bench/"
 )
@@ -103,7 +106,11 @@ func (l *loader) measure(ctx context.Context) *measure.Report {
 				loader: l, client: c, pace: pace, record: recorders[i%len(recorders)],
 				rng: rand.New(rand.NewPCG(uint64(i), uint64(slot))),
 			}
-			wg.Go(func() { s.run(ctx) })
+			run := s.run
+			if l.gap {
+				run = s.runGap
+			}
+			wg.Go(func() { run(ctx) })
 		}
 	}
 	wg.Wait()
@@ -113,7 +120,7 @@ func (l *loader) measure(ctx context.Context) *measure.Report {
 	}
 	return measure.NewReport(measure.Setup{
 		Servers: l.endpoints, Mix: l.mixText, Conns: l.conns, Inflight: l.inflight, Size: l.size, Keys: len(l.keys),
-		Rate: l.rate, Warmup: l.warmup, Cores: cores,
+		Rate: l.rate, Warmup: l.warmup, Began: l.clock.At(l.warmup), Cores: cores,
 	}, recorders[0])
 }
 
@@ -173,14 +180,35 @@ func (s *slotRun) run(ctx context.Context) {
 		case due > now:
 			time.Sleep(due - now)
 		}
-		kind := s.mix.Pick(s.rng)
-		err := s.perform(ctx, kind, s.keys[s.rng.IntN(len(s.keys))])
-		if err != nil {
-			s.record.Fail(kind, due, reason(err))
-			continue
-		}
-		s.record.Ack(kind, due, s.clock.Now())
+		s.once(ctx, due, s.mix.Pick(s.rng), s.keys[s.rng.IntN(len(s.keys))])
 	}
+}
+
+// runGap does one write after another. An overdue write stays in flight, and counts if it succeeds.
+func (s *slotRun) runGap(ctx context.Context) {
+	var writes sync.WaitGroup
+	defer writes.Wait()
+	for due := time.Duration(0); due < s.duration && ctx.Err() == nil; due = max(due+s.options.pace, s.clock.Now()) {
+		time.Sleep(due - s.clock.Now())
+		done := make(chan struct{})
+		writes.Go(func() {
+			s.once(ctx, due, measure.Set, s.keys[0])
+			close(done)
+		})
+		select {
+		case <-done:
+		case <-time.After(gapPatience):
+		}
+	}
+}
+
+// once performs an operation and records its outcome.
+func (s *slotRun) once(ctx context.Context, due time.Duration, kind measure.Kind, key string) {
+	if err := s.perform(ctx, kind, key); err != nil {
+		s.record.Fail(kind, due, reason(err))
+		return
+	}
+	s.record.Ack(kind, due, s.clock.Now())
 }
 
 func (s *slotRun) perform(ctx context.Context, kind measure.Kind, key string) error {

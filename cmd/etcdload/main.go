@@ -35,6 +35,8 @@ type options struct {
 	duration  time.Duration
 	warmup    time.Duration
 	rate      float64
+	gap       bool
+	pace      time.Duration
 	asJSON    bool
 	null      bool
 }
@@ -86,6 +88,8 @@ func parse(args []string) (*options, error) {
 	f.DurationVar(&o.duration, "duration", 10*time.Second, "how long to measure")
 	f.DurationVar(&o.warmup, "warmup", 2*time.Second, "how long to run before measuring")
 	f.Float64Var(&o.rate, "rate", 0, "open loop: start this many operations per second; 0 means a closed loop")
+	f.BoolVar(&o.gap, "gap", false, "measure write gaps: one writer on the first endpoint, which waits at most "+gapPatience.String()+" for a response")
+	f.DurationVar(&o.pace, "pace", 0, "with --gap, the interval between writes")
 	f.BoolVar(&o.asJSON, "json", false, "print the report as JSON")
 	f.BoolVar(&o.null, "null", false, "run a null server for this load generator and print its address")
 	if err := f.Parse(args); err != nil {
@@ -95,6 +99,9 @@ func parse(args []string) (*options, error) {
 		return nil, fmt.Errorf("unexpected argument %q; see --help", f.Arg(0))
 	}
 	o.endpoints = strings.Split(*endpoints, ",")
+	if o.gap {
+		o.conns, o.inflight, o.warmup, o.mixText, o.keys = 1, 1, 0, "set=100", 1
+	}
 	if o.conns < 1 || o.inflight < 1 || o.keys < 1 || o.size < 0 || o.duration <= 0 || o.warmup < 0 || o.rate < 0 {
 		return nil, errors.New("--conns, --inflight, --keys and --duration must be positive; --size, --warmup and --rate must not be negative")
 	}

@@ -23,8 +23,7 @@ type comparison struct {
 	result *table.Result
 
 	// Of the stage under way:
-	ensembles []*ensemble // of Quoll and ZooKeeper
-	etcd      *etcd       // nil: it does not take part
+	ensembles []*ensemble // of the systems that take part
 	profiles  int         // that each server of Quoll has written
 	treeBytes float64     // by which the memory of Quoll's average server grew in the fill
 

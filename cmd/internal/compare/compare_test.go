@@ -41,7 +41,7 @@ func TestRows(t *testing.T) {
 			require.Less(t, row.Stretch.Value, row.Goal.Value, row.Name)
 		}
 	}
-	require.Len(t, staged, len(rows))
+	require.Len(t, staged, len(rows)+1, "the rows and the sweep")
 	require.Len(t, selectRows([]string{"gap", "ls"}), 2)
 }
 
@@ -136,4 +136,34 @@ func TestSnapshotCounter(t *testing.T) {
 		require.Equal(t, name, filepath.Base(left[i]))
 	}
 	require.FileExists(t, filepath.Join(dir, "version-2", "log.1"))
+}
+
+// The warm-up ends on a plateau, and not on one slow round.
+func TestFlat(t *testing.T) {
+	require.False(t, flat([]float64{10, 10, 10, 10, 10}), "too few rounds")
+	require.False(t, flat([]float64{5, 8, 10, 12, 14, 11}))
+	require.True(t, flat([]float64{5, 8, 14, 15, 14, 15, 14, 15}))
+}
+
+// Only the samples within the load's window count.
+func TestServerCores(t *testing.T) {
+	require.Equal(t, 1230*time.Millisecond, processTime("7 (a) b) S 1 7 7 0 -1 4194304 90 0 0 0 100 23 5 6 20 0 1\n"))
+	require.Zero(t, processTime(""))
+	at := func(s int64) time.Time { return time.Unix(s, 0) }
+	samples := cpuSamples{{at(0), 0}, {at(1), 2 * time.Second}, {at(3), 3 * time.Second}, {at(4), 5 * time.Second}}
+	require.InDelta(t, 0.5, samples.cores(at(1), 2*time.Second), 1e-9)
+	require.Zero(t, samples.cores(at(2), time.Second))
+}
+
+// The seconds just before and after the failure do not count.
+func TestRemainingRate(t *testing.T) {
+	require.InDelta(t, 25, remainingRate(&measure.Report{PerSecond: []int64{100, 90, 0, 20, 30}}), 0)
+}
+
+func TestMissingStraceIsAFailure(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	c := &comparison{Options: Options{Only: []string{"hung-disk"}}}
+	require.ErrorContains(t, c.grayFailures(), "row hung-disk needs strace")
+	c.Only = []string{"writes"}
+	require.NoError(t, c.grayFailures())
 }

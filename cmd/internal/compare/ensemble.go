@@ -14,7 +14,7 @@ import (
 	"quoll/jepsen/cluster"
 )
 
-// ensemble is the servers of one of the systems that speak ZooKeeper's protocol.
+// ensemble is the servers of one system.
 type ensemble struct {
 	system table.System
 	*cluster.Cluster
@@ -39,8 +39,9 @@ func (c *comparison) startServers(s stage) error {
 	if c.ZooKeeper != "" {
 		commands[table.ZooKeeper] = cluster.ZooKeeper(c.ZooKeeper)
 	}
-	for _, system := range []table.System{table.ZooKeeper, table.Quoll} {
-		if commands[system] == nil {
+	for _, system := range []table.System{table.ZooKeeper, table.Quoll, table.Etcd} {
+		etcd := system == table.Etcd && s.etcd && c.Etcd != ""
+		if commands[system] == nil && !etcd {
 			continue
 		}
 		home := filepath.Join(c.dir, s.name, string(system))
@@ -48,6 +49,9 @@ func (c *comparison) startServers(s stage) error {
 			return err
 		}
 		options := cluster.Options{Dir: home, Size: c.Servers, Command: commands[system], Reconfig: s.grows}
+		if etcd {
+			options.Launcher = etcdLauncher(c.Etcd)
+		}
 		if s.grows {
 			options.Size++
 		}
@@ -60,12 +64,6 @@ func (c *comparison) startServers(s stage) error {
 		started, err := cluster.Start(options)
 		c.ensembles = append(c.ensembles, &ensemble{system: system, Cluster: started})
 		if err != nil {
-			return err
-		}
-	}
-	if s.etcd && c.Etcd != "" {
-		var err error
-		if c.etcd, err = startEtcd(c.ctx, c.Etcd, c.EtcdLoad, filepath.Join(c.dir, s.name, string(table.Etcd)), c.Servers); err != nil {
 			return err
 		}
 	}
@@ -83,10 +81,6 @@ func (c *comparison) stopServers() {
 		e.Close()
 	}
 	c.ensembles, c.profiles = nil, 0
-	if c.etcd != nil {
-		c.etcd.close()
-		c.etcd = nil
-	}
 }
 
 // deadServers returns an error that tells of servers that ended by themselves.
@@ -130,28 +124,24 @@ func (e *ensemble) resident() (float64, error) {
 	return float64(sum) / float64(e.Size()), nil
 }
 
-// warmUp loads every ensemble until its code is compiled and its caches are filled.
-func (c *comparison) warmUp() error {
-	for _, e := range c.ensembles {
-		for _, mix := range []string{"set=50,get=50", "create+delete=100"} {
-			if _, err := c.load(e, load.Options{Mix: mix, Conns: 16, Inflight: 32, Size: 100, Keys: 1000, Duration: 2 * c.Warmup}); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 // load puts load on one ensemble, once the machine is quiet: on all of its servers, unless the options name some.
 func (c *comparison) load(e *ensemble, o load.Options) (*measure.Report, error) {
 	c.awaitQuiet()
-	return c.loadNow(e, o)
+	stop := sampleCPU(e)
+	report, err := c.loadNow(e, o)
+	if samples := stop(); err == nil {
+		report.ServerCores = samples.cores(report.Began, time.Duration(report.Seconds*float64(time.Second)))
+	}
+	return report, err
 }
 
 func (c *comparison) loadNow(e *ensemble, o load.Options) (*measure.Report, error) {
 	o.Timeout, o.Seed = 10*time.Second, 1
 	if o.Servers == nil {
 		o.Servers = e.Servers()
+	}
+	if e.system == table.Etcd {
+		return c.loadEtcd(o)
 	}
 	defer c.profile(e, &o)()
 	report, leftover, err := load.Run(c.ctx, o)

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"quoll/cmd/internal/load"
+	"quoll/cmd/internal/measure"
+	"quoll/cmd/internal/table"
 )
 
 const (
@@ -30,8 +32,23 @@ type chooseVictim func(ctx context.Context, e *ensemble) (victim int, servers []
 
 // killLeader chooses the leader. The writer may use every server, the leader too.
 func killLeader(ctx context.Context, e *ensemble) (int, []string, error) {
+	if e.system == table.Etcd { // its writer stays with one server
+		return leaderSeenFromFollowers(ctx, e)
+	}
 	leader, err := e.Leader(ctx)
 	return leader, e.Servers(), err
+}
+
+// leaderSeenFromFollowers chooses the leader. The writer uses only the followers.
+func leaderSeenFromFollowers(ctx context.Context, e *ensemble) (int, []string, error) {
+	leader, err := e.Leader(ctx)
+	return leader, slices.Delete(e.Servers(), leader, leader+1), err
+}
+
+// leaderSeenFromItself chooses the leader. The writer starts there, and moves if it is disconnected.
+func leaderSeenFromItself(ctx context.Context, e *ensemble) (int, []string, error) {
+	leader, followers, err := leaderSeenFromFollowers(ctx, e)
+	return leader, slices.Insert(followers, 0, e.Servers()[leader]), err
 }
 
 // killFollower chooses a follower that the writer is not connected to.
@@ -42,6 +59,11 @@ func killFollower(ctx context.Context, e *ensemble) (int, []string, error) {
 
 // gapRow measures for how long no write is acknowledged when a server is killed.
 func (c *comparison) gapRow(row string, choose chooseVictim) error {
+	return c.failureRow(row, func(e *ensemble) (float64, error) { return c.gap(row, e, choose) })
+}
+
+// failureRow fills a row with the median of several measurements, in each of which a server fails.
+func (c *comparison) failureRow(row string, once func(e *ensemble) (float64, error)) (err error) {
 	if !c.wants(row) {
 		return nil
 	}
@@ -49,18 +71,20 @@ func (c *comparison) gapRow(row string, choose chooseVictim) error {
 		c.result.Note(row, "requires at least three servers")
 		return nil
 	}
+systems:
 	for _, e := range c.ensembles {
-		var gaps []float64
+		var figures []float64
 		for range c.Repeat {
-			gap, err := c.gap(row, e, choose)
-			if err != nil {
-				return fmt.Errorf("row %s: %w", row, err)
+			figure, failed := once(e)
+			if failed != nil {
+				err = errors.Join(err, fmt.Errorf("row %s: %w", row, failed))
+				continue systems
 			}
-			gaps = append(gaps, gap)
+			figures = append(figures, figure)
 		}
-		c.result.Set(row, e.system, median(gaps))
+		c.result.Set(row, e.system, median(figures))
 	}
-	return nil
+	return err
 }
 
 // gap kills a server while a client writes, starts it again, and returns the longest time without an acknowledgement.
@@ -85,20 +109,30 @@ func (c *comparison) gap(row string, e *ensemble, choose chooseVictim) (ms float
 // gapDuring lets a client write to some servers for some time, does something to the ensemble meanwhile, and returns the
 // longest time without an acknowledgement.
 func (c *comparison) gapDuring(row string, e *ensemble, servers []string, length time.Duration, disturb func() error) (ms float64, err error) {
-	c.awaitQuiet() // before the timer starts, or the disturbance could precede the run
-	done := make(chan error, 1)
-	begin := time.AfterFunc(disturbAfter, func() { done <- disturb() })
-	report, err := c.loadNow(e, load.Options{Gap: true, Servers: servers, Size: 100, Duration: length})
-	if !begin.Stop() {
-		err = errors.Join(err, <-done)
-	}
+	report, err := c.writeDuring(row, e, load.Options{Servers: servers, Duration: length}, disturb)
 	if err != nil {
 		return 0, err
 	}
-	c.addRun(row, e.system, report)
 	if report.LongestGap > suspectGap {
 		c.keep = true
 		c.progress("%s: nothing was acknowledged for %.0f ms", e.system, report.LongestGap)
 	}
 	return report.LongestGap, nil
+}
+
+// writeDuring runs one writer, and calls disturb after disturbAfter.
+func (c *comparison) writeDuring(row string, e *ensemble, o load.Options, disturb func() error) (*measure.Report, error) {
+	c.awaitQuiet() // before the timer starts, or the disturbance could precede the run
+	done := make(chan error, 1)
+	begin := time.AfterFunc(disturbAfter, func() { done <- disturb() })
+	o.Gap, o.Size = true, 100
+	report, err := c.loadNow(e, o)
+	if !begin.Stop() {
+		err = errors.Join(err, <-done)
+	}
+	if err != nil {
+		return nil, err
+	}
+	c.addRun(row, e.system, report)
+	return report, nil
 }

@@ -25,6 +25,15 @@ func (c *comparison) loaderCosts() error {
 	return c.etcdLoaderCost(all)
 }
 
+// nullOptions returns the options for a workload against a null server, whose rate is steady enough
+// for a shorter run.
+func (c *comparison) nullOptions(w workload, address string) load.Options {
+	o := c.workloadOptions(w, 0)
+	o.Servers, o.Timeout, o.Seed = []string{address}, servingTimeout, 1
+	o.Duration, o.Warmup = o.Duration/2, o.Warmup/2
+	return o
+}
+
 func (c *comparison) zooKeeperLoaderCost(all []workload) error {
 	address, stop, err := null.Start(c.Program, "null")
 	if err != nil {
@@ -32,9 +41,7 @@ func (c *comparison) zooKeeperLoaderCost(all []workload) error {
 	}
 	defer stop()
 	for _, w := range all {
-		o := c.workloadOptions(w, 0)
-		o.Servers, o.Timeout, o.Seed = []string{address}, servingTimeout, 1
-		report, _, err := load.Run(c.ctx, o)
+		report, _, err := load.Run(c.ctx, c.nullOptions(w, address))
 		if err != nil {
 			return fmt.Errorf("loader cost, %s: %w", w.mix, err)
 		}
@@ -49,12 +56,11 @@ func (c *comparison) etcdLoaderCost(all []workload) error {
 		return fmt.Errorf("loader cost: %w", err)
 	}
 	defer stop()
-	server := &etcd{loader: c.EtcdLoad, endpoints: []string{address}}
 	for _, w := range all {
 		if !w.etcd {
 			continue
 		}
-		report, err := server.load(c.ctx, c.workloadOptions(w, 0))
+		report, err := c.loadEtcd(c.nullOptions(w, address))
 		if err != nil {
 			return fmt.Errorf("loader cost, %s: %w", w.mix, err)
 		}
@@ -76,16 +82,9 @@ const nearLimit = 0.5
 // processors, the load generator takes from the servers long before it reaches its own limit.
 func (c *comparison) noteLoaderLimits() {
 	for _, run := range c.result.Runs {
-		protocol := run.System
-		if protocol == table.Quoll {
-			protocol = table.ZooKeeper
-		}
-		for _, l := range c.result.Loader {
-			same := l.Protocol == protocol && l.Mix == run.Report.Mix && l.Conns == run.Report.Conns
-			if same && run.Report.Conns > 1 && run.Report.Total.Rate > nearLimit*l.Rate {
-				c.result.Note(run.Row, "%s reached %.0f %% of the load generator's limit, measured against the null server",
-					run.System, 100*run.Report.Total.Rate/l.Rate)
-			}
+		limit := c.result.NullRate(run)
+		if rate := run.Report.Total.Rate; limit > 0 && run.Report.Conns > 1 && rate > nearLimit*limit {
+			c.result.Note(run.Row, "%s reached %.0f %% of the load generator's limit, measured against the null server", run.System, 100*rate/limit)
 		}
 	}
 }

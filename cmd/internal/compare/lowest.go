@@ -1,10 +1,12 @@
 package compare
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +14,7 @@ import (
 
 	"quoll/cmd/internal/load"
 	"quoll/cmd/internal/table"
+	"quoll/transport/fourletter"
 )
 
 // lowest measures the lowest whole second of writes as a part of the mean. It writes for so long that the servers write
@@ -21,19 +24,73 @@ func (c *comparison) lowest() error {
 		return nil
 	}
 	for _, e := range c.ensembles {
-		counter := countSnapshots(e.DataDir(0), e.system == table.ZooKeeper)
-		report, err := c.load(e, load.Options{Mix: "set=100", Conns: 16, Inflight: 32, Size: 100, Keys: 1000, Duration: c.Long, Warmup: c.Warmup})
-		begun, failed := counter.stop()
-		if err = errors.Join(err, failed); err != nil {
+		if err := c.lowestOn(e); err != nil {
 			return fmt.Errorf("row lowest: %w", err)
 		}
-		c.addRun("lowest", e.system, report)
-		if low := report.Total.LowestSecond; low != nil && report.Total.Rate > 0 {
-			c.result.Set("lowest", e.system, 100*float64(*low)/report.Total.Rate)
-		}
-		c.result.Note("lowest", "%s started %d snapshots on server 1", e.system, begun)
 	}
 	return nil
+}
+
+func (c *comparison) lowestOn(e *ensemble) error {
+	c.awaitQuiet()
+	before, err := e.epoch(c.ctx)
+	if err != nil {
+		return err
+	}
+	stop, err := spin(c.Busy)
+	defer stop()
+	if err != nil {
+		return err
+	}
+	counter := countSnapshots(e.DataDir(0), e.system == table.ZooKeeper)
+	report, err := c.loadNow(e, load.Options{Mix: "set=100", Conns: 16, Inflight: 32, Size: 100, Keys: 1000, Duration: c.Long, Warmup: c.Warmup})
+	begun, failed := counter.stop()
+	if err = errors.Join(err, failed); err != nil {
+		return err
+	}
+	c.addRun("lowest", e.system, report)
+	if low := report.Total.LowestSecond; low != nil && report.Total.Rate > 0 {
+		c.result.Set("lowest", e.system, 100*float64(*low)/report.Total.Rate)
+	}
+	after, err := e.epoch(c.ctx)
+	if err != nil {
+		return err
+	}
+	c.result.Note("lowest", "%s had %d elections and %d snapshots on server 1 in %v, with %d spinning processes",
+		e.system, after-before, begun, c.Long, c.Busy)
+	return nil
+}
+
+// epoch returns the epoch of the leader's last transaction. Every completed election increments it.
+func (e *ensemble) epoch(ctx context.Context) (uint64, error) {
+	if err := e.awaitServing(ctx); err != nil {
+		return 0, err
+	}
+	leader, err := e.Leader(ctx)
+	if err != nil {
+		return 0, err
+	}
+	text, err := e.Ask(ctx, leader, "srvr")
+	return fourletter.ReadSrvr(text).Zxid >> 32, err
+}
+
+// spin starts n processes that keep a CPU busy until stop is called or this process exits.
+func spin(n int) (stop func(), err error) {
+	var all []*exec.Cmd
+	stop = func() {
+		for _, cmd := range all {
+			_ = cmd.Process.Kill() // it may have exited
+			_ = cmd.Wait()         // its error says that it was killed
+		}
+	}
+	for range n {
+		cmd := exec.Command("sh", "-c", "while kill -0 $PPID; do :; done")
+		if err := cmd.Start(); err != nil {
+			return stop, fmt.Errorf("start a spinning process: %w", err)
+		}
+		all = append(all, cmd)
+	}
+	return stop, nil
 }
 
 // snapshotCounter counts the snapshots that a server begins.

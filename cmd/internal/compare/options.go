@@ -26,6 +26,7 @@ type Options struct {
 	Large    int           // children of the largest znode; the other large requests shrink with it
 	Repeat   int           // measurements of which the median counts: killed leaders, restarts, listings
 
+	Busy    int    // processes that spin during the row "lowest"
 	Servers int    // of each system
 	Profile string // directory in which Quoll's servers write a profile of each run of load; "": none
 
@@ -63,11 +64,12 @@ func (o *Options) wants(row string) bool { return len(o.Only) == 0 || slices.Con
 // settings are the options that the figures depend on, for the reader of the table.
 func (o *Options) settings() map[string]string {
 	return map[string]string{
-		"duration":       o.Duration.String() + " after " + o.Warmup.String(),
-		"long run":       o.Long.String(),
-		"znodes":         strconv.Itoa(o.Fill),
-		"idle sessions":  strconv.Itoa(o.Idle),
-		"largest family": strconv.Itoa(o.Large),
-		"servers":        fmt.Sprintf("%d of each system, on loopback", o.Servers),
+		"duration":                o.Duration.String() + " after " + o.Warmup.String(),
+		"repetitions":             strconv.Itoa(o.Repeat),
+		"long run":                o.Long.String(),
+		"znodes":                  strconv.Itoa(o.Fill),
+		"idle sessions":           strconv.Itoa(o.Idle),
+		"largest znode, children": strconv.Itoa(o.Large),
+		"servers":                 fmt.Sprintf("%d of each system, on loopback", o.Servers),
 	}
 }

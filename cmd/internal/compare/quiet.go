@@ -18,6 +18,9 @@ const (
 // a system may still write a snapshot, and that must not be in the figures of the next system, which has the same
 // processors and the same disk. Only on Linux the machine tells what its processors do; elsewhere there is no wait.
 func (c *comparison) awaitQuiet() {
+	if c.Quick { // its figures do not count anyway
+		return
+	}
 	_ = exec.CommandContext(c.ctx, "sync").Run() // not every system has this program
 	for until := time.Now().Add(quietTimeout); time.Now().Before(until); {
 		before, err := os.ReadFile("/proc/stat")

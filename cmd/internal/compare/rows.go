@@ -8,17 +8,24 @@ import (
 
 // rows are all rows of the table, with their goals. A measurement may fill several of them.
 var rows = []table.Row{
-	{Name: "writes", What: "writes", Unit: "op/s", Goal: ratio(5), Stretch: ratio(8)},
+	{Name: "writes", What: "writes, pipelined", Unit: "op/s", Goal: ratio(10), Stretch: ratio(12), Cost: true},
 	{Name: "creates", What: "creates and deletes", Unit: "op/s", Goal: ratio(5), Stretch: ratio(8)},
-	{Name: "write-p99", What: "write p99 at that load", Unit: "ms", Lower: true, Goal: ratio(5), Stretch: ratio(10)},
-	{Name: "one-write", What: "one write, one client, p50", Unit: "ms", Lower: true, Goal: ratio(2), Stretch: ratio(3)},
+	{Name: "write-p99", What: "write p99, pipelined", Unit: "ms", Lower: true, Goal: ratio(5), Stretch: ratio(10)},
+	{Name: "sync-writes", What: "writes, 256 synchronous clients", Unit: "op/s", Goal: ratio(3), Cost: true},
+	{Name: "writes-16k", What: "writes of 16 KB", Unit: "op/s", Goal: ratio(2.5), Cost: true},
+	{Name: "one-write-rate", What: "writes, one synchronous client", Unit: "op/s", Goal: ratio(1.5)},
+	{Name: "one-write-p99", What: "one write, one client, p99", Unit: "ms", Lower: true, Goal: ratio(1)},
+	{Name: "one-write", What: "one write, one client, p50", Unit: "ms", Lower: true, Goal: ratio(2), Stretch: ratio(3), Cost: true},
 	{Name: "reads", What: "reads", Unit: "op/s", Goal: ratio(5), Stretch: ratio(8)},
 	{Name: "mixed", What: "90 % reads", Unit: "op/s", Goal: ratio(5), Stretch: ratio(8)},
 	{Name: "one-read", What: "one read, one client, p50", Unit: "ms", Lower: true, Goal: ratio(2), Stretch: ratio(3)},
 	{Name: "linear", What: "linearizable reads", Unit: "op/s", Goal: ratio(1), Stretch: ratio(2)},
 	{Name: "gap", What: "write gap, leader killed", Unit: "ms", Lower: true, Goal: value(100), Stretch: value(50)},
+	{Name: "frozen", What: "write gap, leader frozen", Unit: "ms", Lower: true, Goal: value(1000)},
+	{Name: "hung-disk", What: "write gap, leader's fsync hangs", Unit: "ms", Lower: true, Goal: value(1000)},
+	{Name: "slow-disk", What: "write rate, leader's fsync takes 500 ms", Unit: "%", Goal: ratio(1)},
 	{Name: "gap-follower", What: "write gap, a follower killed", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
-	{Name: "gap-full", What: "write gap, with all znodes", Unit: "ms", Lower: true, Goal: value(150), Stretch: value(60)},
+	{Name: "gap-full", What: "write gap, leader killed, all znodes", Unit: "ms", Lower: true, Goal: value(150), Stretch: value(60)},
 	{Name: "gap-add", What: "write gap, a server joins", Unit: "ms", Lower: true, Goal: value(100), Stretch: value(50)},
 	{Name: "gap-remove", What: "write gap, a server is removed", Unit: "ms", Lower: true, Goal: value(100), Stretch: value(50)},
 	{Name: "gap-remove-leader", What: "write gap, the leader is removed", Unit: "ms", Lower: true, Goal: value(100), Stretch: value(50)},
@@ -69,7 +76,7 @@ func RowNames() (names []string) {
 	for _, r := range rows {
 		names = append(names, r.Name)
 	}
-	return append(names, loaderRow)
+	return append(names, table.SweepRow, loaderRow)
 }
 
 // selectRows returns the rows with these names; without names all.

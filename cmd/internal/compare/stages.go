@@ -3,6 +3,8 @@ package compare
 import (
 	"errors"
 	"fmt"
+
+	"quoll/cmd/internal/table"
 )
 
 // stage is a part of the comparison that begins with fresh servers, so that what one part leaves behind in memory and on
@@ -26,12 +28,15 @@ func (c *comparison) stages() []stage {
 	stages := []stage{
 		{name: "bare", rows: []string{"empty", "idle", "ls"}, steps: []func() error{c.empty, c.idle, c.list}},
 		{
-			name: "load", rows: []string{"writes", "write-p99", "creates", "reads", "mixed", "one-write", "one-read", "linear", "gap", "gap-follower"},
-			etcd: true, first: c.warmUp, steps: []func() error{c.workloads, c.linear, c.gaps},
+			name: "load", rows: []string{
+				"writes", "write-p99", "sync-writes", "writes-16k", "creates", "reads", "mixed", "one-write", "one-write-rate", "one-write-p99",
+				"one-read", "linear", table.SweepRow, "frozen", "slow-disk", "hung-disk", "gap", "gap-follower",
+			},
+			etcd: true, first: c.warmUp, steps: []func() error{c.sweep, c.linear, c.workloads, c.grayFailures, c.gaps},
 		},
 		{
 			name: "members", rows: []string{"gap-add", "gap-remove", "gap-remove-leader"}, grows: true,
-			first: c.warmUp, steps: []func() error{c.memberGaps},
+			first: c.warmUpBriefly, steps: []func() error{c.memberGaps},
 		},
 		{
 			name: "tls", rows: []string{"tls-writes", "tls-writes-share", "tls-reads", "tls-reads-share", "tls-one-read", "tls-idle"}, tls: true,

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
 
 	"quoll/cmd/internal/load"
@@ -13,18 +14,22 @@ type workload struct {
 	row             string
 	mix             string
 	conns, inflight int
+	size            int    // of a value; 0: 100 bytes
+	p99Row, rateRow string // further rows that the same run fills
 	etcd            bool   // etcd is measured, too
 	openLoop        bool   // it is measured again as an open loop
 	zooKeeperMix    string // what ZooKeeper does instead of mix; "": the same
 }
 
 var workloads = []workload{
-	{row: "writes", mix: "set=100", conns: 16, inflight: 32, etcd: true, openLoop: true},
+	{row: "writes", mix: "set=100", conns: 16, inflight: 32, etcd: true, openLoop: true, p99Row: "write-p99"},
+	{row: "sync-writes", mix: "set=100", conns: 256, inflight: 1, etcd: true},
 	{row: "creates", mix: "create+delete=100", conns: 16, inflight: 32},
 	{row: "reads", mix: "get=100", conns: 16, inflight: 32, etcd: true, openLoop: true},
 	{row: "mixed", mix: "get=90,set=10", conns: 16, inflight: 32, etcd: true, openLoop: true},
-	{row: "one-write", mix: "set=100", conns: 1, inflight: 1, etcd: true},
+	{row: "one-write", mix: "set=100", conns: 1, inflight: 1, etcd: true, p99Row: "one-write-p99", rateRow: "one-write-rate"},
 	{row: "one-read", mix: "get=100", conns: 1, inflight: 1, etcd: true},
+	{row: "writes-16k", mix: "set=100", conns: 16, inflight: 4, size: 16 << 10, etcd: true},
 }
 
 var linearWorkload = workload{row: "linear", mix: "syncget=100", conns: 16, inflight: 32, etcd: true, zooKeeperMix: "get=100"}
@@ -40,22 +45,22 @@ func (w *workload) value(report *measure.Report) float64 {
 // workloadOptions returns the options of the load generator for a workload. rate is that of an open loop; 0: a closed loop.
 func (c *comparison) workloadOptions(w workload, rate float64) load.Options {
 	return load.Options{
-		Mix: w.mix, Conns: w.conns, Inflight: w.inflight, Size: 100, Keys: 1000, Rate: rate, Duration: c.Duration, Warmup: c.Warmup,
+		Mix: w.mix, Conns: w.conns, Inflight: w.inflight, Size: cmp.Or(w.size, 100), Keys: 1000,
+		Rate: rate, Duration: c.Duration, Warmup: c.Warmup,
 	}
 }
 
 // workloads measures the rows of the list above, each as a closed loop and then, if it says so, as an open loop.
 func (c *comparison) workloads() error {
 	for _, w := range workloads {
-		if !c.wants(w.row) && (w.row != "writes" || !c.wants("write-p99")) {
+		if !c.wants(w.row) && !c.wants(w.p99Row) && !c.wants(w.rateRow) {
 			continue
 		}
 		closed, err := c.loadAll(w, 0, nil)
 		for system, report := range closed {
 			c.result.Set(w.row, system, w.value(report))
-			if w.row == "writes" {
-				c.result.Set("write-p99", system, report.Total.Latency.P99)
-			}
+			c.result.Set(w.p99Row, system, report.Total.Latency.P99)
+			c.result.Set(w.rateRow, system, report.Total.Rate)
 		}
 		if err == nil && w.openLoop && !c.Quick {
 			rate := openLoopRate(closed)
@@ -63,6 +68,19 @@ func (c *comparison) workloads() error {
 		}
 		if err != nil {
 			return fmt.Errorf("row %s: %w", w.row, err)
+		}
+	}
+	return nil
+}
+
+// sweep measures writes with 1 to 1,000 synchronous clients, for the plot.
+func (c *comparison) sweep() error {
+	if !c.wants(table.SweepRow) {
+		return nil
+	}
+	for _, clients := range []int{1, 4, 16, 64, 256, 1000} {
+		if _, err := c.loadAll(workload{row: table.SweepRow, mix: "set=100", conns: clients, inflight: 1, etcd: true}, 0, nil); err != nil {
+			return fmt.Errorf("sweep, %d clients: %w", clients, err)
 		}
 	}
 	return nil
@@ -90,7 +108,7 @@ func (c *comparison) linear() error {
 func (c *comparison) loadAll(w workload, rate float64, skip func(table.System) bool) (map[table.System]*measure.Report, error) {
 	reports := map[table.System]*measure.Report{}
 	for _, e := range c.ensembles {
-		if skip != nil && skip(e.system) {
+		if skip != nil && skip(e.system) || e.system == table.Etcd && !w.etcd {
 			continue
 		}
 		o := c.workloadOptions(w, rate)
@@ -104,15 +122,6 @@ func (c *comparison) loadAll(w workload, rate float64, skip func(table.System) b
 		c.addRun(w.row, e.system, report)
 		reports[e.system] = report
 	}
-	if !w.etcd || c.etcd == nil || skip != nil && skip(table.Etcd) {
-		return reports, nil
-	}
-	report, err := c.etcd.load(c.ctx, c.workloadOptions(w, rate))
-	if err != nil {
-		return reports, err
-	}
-	c.addRun(w.row, table.Etcd, report)
-	reports[table.Etcd] = report
 	return reports, nil
 }
 

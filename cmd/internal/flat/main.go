@@ -1,6 +1,6 @@
 // Command flat measures the costs that must not grow with scale: the time per operation from 10 to
 // ten million znodes and from 1 to ten million watches, the memory for each, and garbage collection
-// time. It prints the figures that docs/PERFORMANCE.md explains. Every run uses the same data.
+// time. It prints the figures that docs/PROFILING.md explains. Every run uses the same data.
 package main
 
 import (

@@ -28,6 +28,8 @@ type Options struct {
 	Keep     bool          // the znodes of the run stay
 	Seed     uint64        // of the choice of operations and znodes
 
+	// These have no flag of the same name.
+	Pace   time.Duration  // with Gap, the interval between writes; missed ones are not made up for
 	Access client.Options // how clients get in: TLS, logins and identities
 }
 

@@ -135,6 +135,6 @@ func (r *run) measure(ctx context.Context) (*measure.Report, error) {
 func (r *run) setup(cores float64) measure.Setup {
 	return measure.Setup{
 		Servers: r.Servers, Mix: r.Mix, Conns: r.Conns, Inflight: r.Inflight, Size: r.Size, Keys: r.Keys,
-		Fill: r.Fill, Rate: r.Rate, Warmup: r.Warmup, Cores: cores,
+		Fill: r.Fill, Rate: r.Rate, Warmup: r.Warmup, Began: r.clock.At(r.Warmup), Cores: cores,
 	}
 }

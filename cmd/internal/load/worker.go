@@ -47,6 +47,9 @@ func newWorker(r *run, id int, conn *client.Client) *worker {
 		w.interval = time.Duration(float64(r.Conns) / r.Rate * float64(time.Second))
 		w.nextDue = w.interval * time.Duration(id) / time.Duration(r.Conns)
 	}
+	if r.Gap {
+		w.interval = r.Pace
+	}
 	for range r.Inflight {
 		w.free = append(w.free, newSlot(w))
 	}
@@ -93,7 +96,7 @@ func (w *worker) run(ctx context.Context) {
 
 // notBegun returns how many operations of an open loop were due and did not start. The caller holds mu.
 func (w *worker) notBegun() int64 {
-	if w.interval == 0 || w.nextDue >= w.stopAt {
+	if w.load.Rate == 0 || w.nextDue >= w.stopAt {
 		return 0
 	}
 	return int64((w.stopAt - w.nextDue) / w.interval)
@@ -146,6 +149,9 @@ func (w *worker) nextOperation(now time.Duration) *slot {
 		w.budget--
 	}
 	w.nextDue += w.interval
+	if w.load.Gap {
+		due, w.nextDue = now, max(w.nextDue, now)
+	}
 	s.due, s.conn = due, w.conn
 	s.choose()
 	return s

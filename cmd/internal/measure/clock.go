@@ -15,6 +15,9 @@ func StartWatch() Stopwatch { return Stopwatch{start: time.Now()} }
 // Now returns the time since the start.
 func (w Stopwatch) Now() time.Duration { return time.Since(w.start) }
 
+// At returns the time of day at d after the start.
+func (w Stopwatch) At(d time.Duration) time.Time { return w.start.Add(d) }
+
 // CPU measures the CPU time of this process.
 type CPU struct {
 	watch Stopwatch

@@ -24,9 +24,15 @@ type Report struct {
 	Warmup   float64  `json:"warmupSeconds"`
 	Seconds  float64  `json:"seconds"`
 
+	Began time.Time `json:"began,omitzero"` // when the warm-up ended
+
 	// LoaderCores is how many cores the loader kept busy: close to what the machine has, it is the
 	// loader that was measured.
 	LoaderCores float64 `json:"loaderCores,omitempty"`
+	// ServerCores is how many cores all servers together kept busy. Only quoll compare measures it.
+	ServerCores float64 `json:"serverCores,omitempty"`
+
+	PerSecond []int64 `json:"perSecond,omitempty"` // operations acknowledged in each whole second
 
 	Ops          []OpReport       `json:"ops"`
 	Total        OpReport         `json:"total"`
@@ -81,6 +87,7 @@ type Setup struct {
 	Fill     int           // znodes that the run was to create; 0: it ran for a time
 	Rate     float64       // of an open loop; 0: closed
 	Warmup   time.Duration // before the window
+	Began    time.Time     // of the window
 	Cores    float64       // that the loader kept busy
 }
 
@@ -90,8 +97,8 @@ func NewReport(p Setup, r *Recorder) *Report {
 	report := &Report{
 		Servers: p.Servers, Mix: p.Mix, Conns: p.Conns, Inflight: p.Inflight, Size: p.Size, Keys: p.Keys,
 		OpenLoop: p.Rate, Warmup: p.Warmup.Seconds(), Seconds: window.Seconds(),
-		LoaderCores: p.Cores,
-		Errors:      r.errors, SessionsLost: r.lost,
+		Began: p.Began, LoaderCores: p.Cores,
+		Errors: r.errors, SessionsLost: r.lost,
 	}
 	if p.Fill > 0 {
 		report.Mix, report.Keys, report.Warmup = fmt.Sprintf("fill=%d", p.Fill), 0, 0
@@ -114,6 +121,7 @@ func NewReport(p Setup, r *Recorder) *Report {
 		}
 	}
 	report.Total = newOpReport("total", &total, window)
+	report.PerSecond = total.wholeSeconds(window)
 	gap, at := r.longestGap()
 	report.LongestGap = float64(gap) / float64(time.Millisecond)
 	report.LongestGapAt = at.Seconds()
@@ -125,12 +133,18 @@ func newOpReport(name string, rec *kindRecord, window time.Duration) OpReport {
 	if window > 0 {
 		o.Rate = float64(rec.acks) / window.Seconds()
 	}
-	if whole := int(window / time.Second); whole > 0 { // the last second may be cut short
-		seconds := grow(slices.Clone(rec.seconds), whole-1)[:whole]
+	if seconds := rec.wholeSeconds(window); len(seconds) > 0 {
 		lowest := slices.Min(seconds)
 		o.LowestSecond = &lowest
 	}
 	return o
+}
+
+// wholeSeconds returns the acknowledgements in each second, except for a last one that was cut short.
+func (k *kindRecord) wholeSeconds(window time.Duration) []int64 {
+	seconds := make([]int64, window/time.Second)
+	copy(seconds, k.seconds)
+	return seconds
 }
 
 // Text formats the report for a terminal.

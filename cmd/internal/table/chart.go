@@ -89,9 +89,7 @@ func (r *Result) Chart() string {
 		height += panelHead + lineHeight*len(p.bars)
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %d %d" font-family="sans-serif" font-size="12">`+"\n",
-		chartWidth, height, chartWidth, height)
-	fmt.Fprintf(&b, `<rect width="%d" height="%d" fill="white"/>`+"\n", chartWidth, height)
+	beginSVG(&b, height)
 	legend(&b)
 	top := chartMargin
 	for _, p := range panels {
@@ -100,6 +98,13 @@ func (r *Result) Chart() string {
 	}
 	b.WriteString("</svg>\n")
 	return b.String()
+}
+
+// beginSVG starts an image with a white background.
+func beginSVG(b *strings.Builder, height int) {
+	fmt.Fprintf(b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %d %d" font-family="sans-serif" font-size="12">`+"\n",
+		chartWidth, height, chartWidth, height)
+	fmt.Fprintf(b, `<rect width="%d" height="%d" fill="white"/>`+"\n", chartWidth, height)
 }
 
 // legend says whose bars are which.
@@ -128,10 +133,10 @@ func (p *panel) scale() scale {
 	return s
 }
 
-func (s scale) x(v float64) float64 {
-	part := (math.Log(v) - math.Log(s.low)) / (math.Log(s.high) - math.Log(s.low))
-	return labelWidth + part*(chartWidth-labelWidth-textWidth)
-}
+// part returns the position of v, from 0 at the low end to 1 at the high end.
+func (s scale) part(v float64) float64 { return math.Log(v/s.low) / math.Log(s.high/s.low) }
+
+func (s scale) x(v float64) float64 { return labelWidth + s.part(v)*(chartWidth-labelWidth-textWidth) }
 
 // ticks are the round multiples within the scale.
 func (s scale) ticks() (all []float64) {

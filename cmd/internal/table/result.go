@@ -103,12 +103,47 @@ func (r *Result) Note(name, format string, args ...any) {
 type grid [][]string
 
 func (r *Result) rowGrid() grid {
-	g := grid{{"what", "unit", "Quoll", "ZooKeeper", "etcd", "to ZooKeeper", "to etcd", "goal", "stretch", "reached"}}
+	g := grid{{"Benchmark", "Unit", "Quoll", "ZooKeeper", "etcd", "vs. ZooKeeper", "vs. etcd", "Goal", "Stretch", "Reached"}}
 	for i := range r.Rows {
 		row := &r.Rows[i]
 		g = append(g, []string{
 			row.What, row.Unit, row.figureText(Quoll), row.figureText(ZooKeeper), row.figureText(Etcd),
 			row.ratioText(Quoll, ZooKeeper), row.ratioText(Quoll, Etcd), row.goalText(row.Goal), row.goalText(row.Stretch), string(row.Verdict()),
+		})
+	}
+	return g
+}
+
+// NullRate returns the rate of a run's workload against the null server, or 0 if it is unknown.
+func (r *Result) NullRate(run Run) float64 {
+	protocol := run.System
+	if protocol == Quoll {
+		protocol = ZooKeeper
+	}
+	for _, l := range r.Loader {
+		if l.Protocol == protocol && l.Mix == run.Report.Mix && l.Conns == run.Report.Conns && l.Inflight == run.Report.Inflight {
+			return l.Rate
+		}
+	}
+	return 0
+}
+
+// costGrid has a line for each closed loop of writes: the CPU time of all servers per write, and the
+// rate relative to a server that does nothing.
+func (r *Result) costGrid() grid {
+	g := grid{{"Cost of writes", "System", "Server CPU per write, µs", "Client CPU, µs", "Null server, op/s", "Share of that rate"}}
+	for _, run := range r.Runs {
+		p, row := run.Report, r.Row(run.Row)
+		if row == nil || !row.Cost || p.OpenLoop > 0 || p.ServerCores == 0 || p.Total.Rate == 0 {
+			continue
+		}
+		null, share := "-", "-"
+		if rate := r.NullRate(run); rate > 0 {
+			null, share = figure(rate), short(100*p.Total.Rate/rate)+"%"
+		}
+		g = append(g, []string{
+			fmt.Sprintf("%d × %d, %s B", p.Conns, p.Inflight, thousands(int64(p.Size))), string(run.System),
+			figure(p.ServerCores / p.Total.Rate * 1e6), figure(p.LoaderCores / p.Total.Rate * 1e6), null, share,
 		})
 	}
 	return g
@@ -129,6 +164,9 @@ func (r *Result) runGrid() grid {
 	g := grid{{"run", "system", "loop", "op/s", "lowest s", "p50 ms", "p99", "p99.9", "max", "longest gap ms", "loader cores"}}
 	for _, run := range r.Runs {
 		t, loop, lowest := run.Report.Total, "closed", "-"
+		if run.Row == SweepRow {
+			run.Row += " " + thousands(int64(run.Report.Conns))
+		}
 		if run.Report.OpenLoop > 0 {
 			loop = "open, " + thousands(int64(run.Report.OpenLoop)) + "/s"
 		}
@@ -146,7 +184,7 @@ func (r *Result) runGrid() grid {
 // Text is the table for a terminal.
 func (r *Result) Text() string {
 	var b strings.Builder
-	for _, g := range []grid{r.rowGrid(), r.runGrid(), r.largeGrid(), r.loaderGrid()} {
+	for _, g := range []grid{r.rowGrid(), r.costGrid(), r.runGrid(), r.largeGrid(), r.loaderGrid()} {
 		if len(g) == 1 {
 			continue
 		}
@@ -163,7 +201,8 @@ func (r *Result) Text() string {
 	return b.String()
 }
 
-// Markdown renders the whole result, with the context needed to interpret it.
+// Markdown renders the whole result, with the context needed to interpret it. The part before the
+// heading "Details" is what docs/PERFORMANCE.md shows.
 func (r *Result) Markdown() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Measured %s with `%s`.\n\n", r.Started.UTC().Format("2006-01-02 15:04 MST"), r.Command)
@@ -173,11 +212,10 @@ func (r *Result) Markdown() string {
 	for _, name := range slices.Sorted(maps.Keys(r.Settings)) {
 		fmt.Fprintf(&b, "- %s: %s\n", name, r.Settings[name])
 	}
-	for _, g := range []grid{r.rowGrid(), r.runGrid(), r.largeGrid(), r.loaderGrid()} {
-		if len(g) > 1 {
-			b.WriteByte('\n')
-			g.markdown(&b)
-		}
+	r.rowGrid().markdown(&b)
+	r.costGrid().markdown(&b)
+	if len(r.sweepCurves()) > 0 {
+		b.WriteString("\n![Throughput and p99 latency of writes by number of synchronous clients](sweep.svg)\n")
 	}
 	if remarks := r.remarks(); len(remarks) > 0 {
 		b.WriteByte('\n')
@@ -185,10 +223,18 @@ func (r *Result) Markdown() string {
 			fmt.Fprintf(&b, "- %s\n", remark)
 		}
 	}
+	b.WriteString("\n## Details\n")
+	for _, g := range []grid{r.runGrid(), r.largeGrid(), r.loaderGrid()} {
+		g.markdown(&b)
+	}
 	return b.String()
 }
 
 func (g grid) markdown(b *strings.Builder) {
+	if len(g) == 1 {
+		return
+	}
+	b.WriteByte('\n')
 	for i, line := range g {
 		cells := make([]string, 0, len(line))
 		for _, cell := range line {
@@ -217,7 +263,7 @@ func (r *Result) remarks() (all []string) {
 	return all
 }
 
-// Write creates dir and writes results.json, table.md and chart.svg to it.
+// Write creates dir and writes results.json, table.md, chart.svg and sweep.svg to it.
 func (r *Result) Write(dir string) error {
 	text, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
@@ -230,7 +276,10 @@ func (r *Result) Write(dir string) error {
 		name string
 		text []byte
 	}{
-		{"results.json", append(text, '\n')}, {"table.md", []byte(r.Markdown())}, {"chart.svg", []byte(r.Chart())},
+		{"results.json", append(text, '\n')},
+		{"table.md", []byte(r.Markdown())},
+		{"chart.svg", []byte(r.Chart())},
+		{"sweep.svg", []byte(r.Sweep())},
 	} {
 		if err := os.WriteFile(filepath.Join(dir, f.name), f.text, 0o644); err != nil {
 			return fmt.Errorf("write the results: %w", err)

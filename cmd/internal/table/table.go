@@ -26,6 +26,7 @@ type Row struct {
 	What    string             `json:"what"`
 	Unit    string             `json:"unit"`
 	Lower   bool               `json:"lowerIsBetter,omitempty"`
+	Cost    bool               `json:"-"` // its runs also appear in the table of costs
 	Goal    Goal               `json:"goal"`
 	Stretch Goal               `json:"stretch"`
 	Figures map[System]float64 `json:"figures"` // of those that were measured

@@ -184,3 +184,26 @@ func TestLargeTable(t *testing.T) {
 	require.Regexp(t, `list +quoll +12\.0 .* 34\.0 .* 5\.00`, r.Text())
 	require.InDelta(t, 34, r.Large[0].During.Longest(), 0)
 }
+
+func TestCosts(t *testing.T) {
+	report := &measure.Report{Conns: 256, Inflight: 1, Size: 100, ServerCores: 1.5, LoaderCores: 0.5, Total: measure.OpReport{Rate: 50_000}}
+	r := table.Result{
+		Rows:   []table.Row{{Name: "sync", Cost: true}},
+		Runs:   []table.Run{{Row: "sync", System: table.Quoll, Report: report}, {Row: "sync", System: table.Etcd, Report: report}},
+		Loader: []table.LoaderCost{{Protocol: table.ZooKeeper, Conns: 256, Inflight: 1, Rate: 200_000}},
+	}
+	require.Contains(t, r.Markdown(), "| 256 × 1, 100 B | quoll | 30.0 | 10.0 | 200,000 | 25% |\n| 256 × 1, 100 B | etcd | 30.0 | 10.0 | - | - |\n")
+}
+
+func TestSweep(t *testing.T) {
+	r := sample()
+	require.Zero(t, elements(t, r.Sweep())["polyline"])
+	for clients, rate := range map[int]float64{1: 1000, 16: 0, 1000: 50_000} {
+		total := measure.OpReport{Rate: rate, Latency: measure.Latencies{P99: 0.3 * float64(clients)}}
+		r.Runs = append(r.Runs, table.Run{Row: table.SweepRow, System: table.Quoll, Report: &measure.Report{Conns: clients, Total: total}})
+	}
+	require.Equal(t, 2*2, elements(t, r.Sweep())["circle"], "two plots, without the run that completed nothing")
+	require.Contains(t, r.Sweep(), "Quoll, 1000 clients: 50,000")
+	require.NotContains(t, r.Sweep(), "NaN")
+	require.Contains(t, r.Markdown(), "(sweep.svg)")
+}

@@ -24,20 +24,21 @@ type compareCmd struct {
 	Duration  time.Duration `help:"How long to measure each workload. Default: 10s, or 2s with --quick."`
 	Warmup    time.Duration `help:"How long to run before measuring. Default: 3s, or 1s with --quick."`
 	Long      time.Duration `help:"How long to write when looking for the slowest second. Default: 5m, or 10s with --quick."`
+	Busy      int           `placeholder:"N" help:"Number of processes that keep CPUs busy during that run, which also counts elections."`
 	Fill      int           `help:"Number of znodes to create and to restart with. Default: 1000000, or 20000 with --quick."`
 	Idle      int           `help:"Number of idle sessions. Default: 20000, or 1000 with --quick."`
 	Large     int           `help:"Number of children of the largest znode; the other large workloads scale with it. Default: 1000000, or 20000 with --quick."`
 	Repeat    int           `help:"Repetitions of the failover, restart and listing measurements, whose median is reported. Default: 3, or 1 with --quick."`
 	Servers   int           `default:"3" help:"Number of servers per system."`
 	Profile   string        `type:"existingdir" placeholder:"DIR" help:"Make Quoll's servers write a profile of each load run to this directory, numbered by process. The results include the overhead."`
-	Out       string        `type:"path" placeholder:"DIR" help:"Write results.json, table.md and chart.svg to this directory."`
+	Out       string        `type:"path" placeholder:"DIR" help:"Write results.json, table.md, chart.svg and sweep.svg to this directory."`
 }
 
 // Validate is called by the command line's parser.
 func (m *compareCmd) Validate() error {
 	switch {
-	case m.Duration < 0 || m.Warmup < 0 || m.Long < 0 || m.Fill < 0 || m.Idle < 0 || m.Large < 0 || m.Repeat < 0:
-		return errors.New("--duration, --warmup, --long, --fill, --idle, --large and --repeat must be positive")
+	case m.Duration < 0 || m.Warmup < 0 || m.Long < 0 || m.Busy < 0 || m.Fill < 0 || m.Idle < 0 || m.Large < 0 || m.Repeat < 0:
+		return errors.New("--duration, --warmup, --long, --busy, --fill, --idle, --large and --repeat must be positive")
 	case m.Servers < 1:
 		return fmt.Errorf("--servers=%d: must be at least 1", m.Servers)
 	case (m.Etcd == "") != (m.EtcdLoad == ""):
@@ -64,7 +65,7 @@ func (m *compareCmd) Run(c *cli.Console) error {
 	result, err := compare.Run(c.Ctx, compare.Options{
 		ZooKeeper: m.ZooKeeper, Etcd: m.Etcd, EtcdLoad: m.EtcdLoad, LockLoad: m.LockLoad, Only: m.Only, Quick: m.Quick,
 		Duration: m.Duration, Warmup: m.Warmup, Long: m.Long, Fill: m.Fill, Idle: m.Idle, Large: m.Large, Repeat: m.Repeat,
-		Servers: m.Servers, Profile: m.Profile,
+		Busy: m.Busy, Servers: m.Servers, Profile: m.Profile,
 		Program: program, Version: cli.Commit(), Command: strings.Join(os.Args, " "), Progress: c.Err,
 	})
 	if result == nil {
@@ -74,7 +75,7 @@ func (m *compareCmd) Run(c *cli.Console) error {
 		if failed := result.Write(m.Out); failed != nil {
 			return errors.Join(err, failed)
 		}
-		fmt.Fprintln(c.Err, "written:", filepath.Join(m.Out, "{results.json,table.md,chart.svg}"))
+		fmt.Fprintln(c.Err, "written:", filepath.Join(m.Out, "{results.json,table.md,chart.svg,sweep.svg}"))
 	}
 	return errors.Join(err, c.Printf("%s", result.Text()))
 }

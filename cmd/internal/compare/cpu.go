@@ -1,0 +1,79 @@
+package compare
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	cpuPoll   = 100 * time.Millisecond
+	clockTick = 10 * time.Millisecond // the unit of CPU time in /proc
+)
+
+// cpuSample is the CPU time that an ensemble's servers have used up to some moment.
+type cpuSample struct {
+	at   time.Time
+	used time.Duration
+}
+
+type cpuSamples []cpuSample
+
+// sampleCPU samples the servers' CPU time until stop is called. Only the load generator's report
+// tells which samples fall between its setup and its cleanup. Without /proc, the time is always 0.
+func sampleCPU(e *ensemble) (stop func() cpuSamples) {
+	var files []string
+	for i := range e.Size() {
+		files = append(files, fmt.Sprintf("/proc/%d/stat", e.Pid(i)))
+	}
+	result := make(chan cpuSamples)
+	stopping := make(chan struct{})
+	go func() {
+		var all cpuSamples
+		for {
+			sample := cpuSample{at: time.Now()}
+			for _, file := range files {
+				stat, _ := os.ReadFile(file) // the stage reports a server that has died
+				sample.used += processTime(string(stat))
+			}
+			all = append(all, sample)
+			select {
+			case <-time.After(cpuPoll):
+			case <-stopping:
+				result <- all
+				return
+			}
+		}
+	}()
+	return func() cpuSamples {
+		close(stopping)
+		return <-result
+	}
+}
+
+// processTime returns the user and system time in /proc/PID/stat, or 0 if it is malformed.
+func processTime(stat string) (used time.Duration) {
+	const utime = 11 // counted from the field after the program's name, which may contain spaces
+	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
+	if len(fields) < utime+2 {
+		return 0
+	}
+	for _, field := range fields[utime : utime+2] {
+		ticks, _ := strconv.ParseInt(field, 10, 64)
+		used += time.Duration(ticks) * clockTick
+	}
+	return used
+}
+
+// cores returns how many cores were busy on average in a window, or 0 if it has too few samples.
+func (s cpuSamples) cores(from time.Time, length time.Duration) float64 {
+	s = slices.DeleteFunc(slices.Clone(s), func(x cpuSample) bool { return x.at.Before(from) || x.at.After(from.Add(length)) })
+	if len(s) < 2 {
+		return 0
+	}
+	first, last := s[0], s[len(s)-1]
+	return float64(last.used-first.used) / float64(last.at.Sub(first.at))
+}

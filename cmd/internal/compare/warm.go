@@ -1,0 +1,60 @@
+package compare
+
+import (
+	"fmt"
+	"time"
+
+	"quoll/cmd/internal/load"
+	"quoll/cmd/internal/table"
+)
+
+const (
+	warmRound  = 3 * time.Second
+	warmWindow = 3    // rounds whose mean rate is compared with that of as many before them
+	warmGain   = 1.05 // a rate that grew by less is flat
+	warmRounds = 60   // after which a rate that still grows is reported
+)
+
+// warmUp loads every ensemble until its caches are filled, and ZooKeeper until its rate is flat,
+// which is when the JVM has compiled its code.
+func (c *comparison) warmUp() error { return c.warm(!c.Quick) }
+
+// warmUpBriefly is for stages that keep restarting servers, whose JVMs start cold anyway.
+func (c *comparison) warmUpBriefly() error { return c.warm(false) }
+
+func (c *comparison) warm(untilFlat bool) error {
+	for _, e := range c.ensembles {
+		o := load.Options{Mix: "set=40,get=40,create+delete=20", Conns: 16, Inflight: 32, Size: 100, Keys: 1000, Duration: warmRound}
+		if e.system == table.Etcd {
+			o.Mix = "set=50,get=50"
+		}
+		var rates []float64
+		for len(rates) == 0 || untilFlat && e.system == table.ZooKeeper && !flat(rates) {
+			if len(rates) == warmRounds {
+				c.result.Failures = append(c.result.Failures, fmt.Sprintf("%s: its rate was still growing after the warm-up", e.system))
+				break
+			}
+			report, err := c.loadNow(e, o)
+			if err != nil {
+				return err
+			}
+			rates = append(rates, report.Total.Rate)
+		}
+		c.progress("warm-up, %s: %.0f op/s", e.system, rates)
+	}
+	return nil
+}
+
+// flat reports whether the rates of successive rounds have stopped growing.
+func flat(rates []float64) bool {
+	n := len(rates)
+	return n >= 2*warmWindow && mean(rates[n-warmWindow:]) < warmGain*mean(rates[n-2*warmWindow:n-warmWindow])
+}
+
+func mean[T int64 | float64](values []T) float64 {
+	var sum T
+	for _, v := range values {
+		sum += v
+	}
+	return float64(sum) / float64(len(values))
+}
