@@ -155,12 +155,13 @@ type Interval struct{ start atomic.Pointer[distribution] }
 // Reset starts the interval now.
 func (i *Interval) Reset(h *Histogram) { i.start.Store(h.read()) }
 
-// Read returns the count, sum and extremes of the interval. The extremes are accurate to a bucket.
+// Read returns the count, sum and extremes of the interval. The extremes are rounded outward to
+// their buckets, except that the largest value ever recorded is exact.
 func (i *Interval) Read(h *Histogram) Spread {
 	start := i.start.Load()
 	now := h.read()
 	d := now.since(start)
-	s := Spread{Count: d.count, Sum: now.sum, Least: d.least(), Most: min(d.quantile(1), now.most)}
+	s := Spread{Count: d.count, Sum: now.sum, Least: d.least(), Most: min(least(bucketOf(d.quantile(1))+1)-1, now.most)}
 	if start != nil {
 		s.Sum -= start.sum
 	}

@@ -75,3 +75,19 @@ func TestSizes(t *testing.T) {
 	last, least, most = s.Read()
 	require.Equal(t, []int64{4, 3, 9}, []int64{last, least, most})
 }
+
+// The extremes of an interval enclose its values, so that an average never lies outside them.
+func TestIntervalExtremes(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var h Histogram
+		var i Interval
+		earlier, v := rapid.Int64Range(0, 1<<30).Draw(t, "earlier"), rapid.Int64Range(0, 1<<30).Draw(t, "v")
+		h.Add(earlier, 1)
+		require.Equal(t, earlier, i.Read(&h).Most)
+		i.Reset(&h)
+		require.Zero(t, i.Read(&h))
+		h.Add(v, 1)
+		s := i.Read(&h)
+		require.True(t, v-v/8 <= s.Least && s.Least <= v && v <= s.Most && s.Most <= v+v/8, "%+v", s)
+	})
+}

@@ -60,14 +60,14 @@ func TestValuesBesideZooKeeper(t *testing.T) {
 }
 
 // checkLatency checks that avg_latency is the mean of all reads and writes since srst, in the unit
-// of their summaries. The tolerances cover rounding: mntr truncates to whole milliseconds.
+// of their summaries. The tolerances cover rounding to whole milliseconds and to buckets.
 func checkLatency(t *testing.T, server *cluster.Cluster) {
 	require.EventuallyWithT(t, func(c *assert.CollectT) {
 		m := monitor(c, server, 0)
 		count := m["cnt_readlatency"] + m["cnt_updatelatency"]
 		assert.InDelta(c, m["sum_readlatency"]+m["sum_updatelatency"], m["avg_latency"]*count, 3)
 		assert.Equal(c, max(m["max_readlatency"], m["max_updatelatency"]), m["max_latency"])
-		assert.Equal(c, min(m["min_readlatency"], m["min_updatelatency"]), m["min_latency"])
+		assert.InDelta(c, min(m["min_readlatency"], m["min_updatelatency"]), m["min_latency"], 1+m["min_latency"]/8)
 		assert.LessOrEqual(c, m["min_latency"], m["avg_latency"])
 		assert.LessOrEqual(c, m["avg_latency"], m["max_latency"]+1)
 	}, patience, poll)
