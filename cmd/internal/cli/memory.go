@@ -45,23 +45,29 @@ func ServerMemory(logger *slog.Logger) int64 {
 
 var serving atomic.Bool
 
+// commandLimit returns the memory that a command may use.
+var commandLimit = sync.OnceValue(func() uint64 {
+	_, _ = memlimit.Set() // without a container's limit, the machine's applies
+	most := uint64(debug.SetMemoryLimit(-1))
+	if machine, err := memlimit.FromSystem(); err == nil {
+		most = min(most, machine/10*9)
+	}
+	return most
+})
+
+// BufferLimit returns n, or less if a buffer that doubles up to n bytes could exhaust the command's
+// memory in one step, before guardMemory notices.
+func BufferLimit(n int) int { return int(min(uint64(n), commandLimit()/4)) }
+
 // guardMemory ends the process with a message once its live heap exceeds the memory limit, before
 // the kernel or the runtime ends it without one. Commands survive that as they survive being
 // killed. The limit is looked up after the first collection, which most commands never reach.
 func guardMemory() {
-	limit := sync.OnceValue(func() uint64 {
-		_, _ = memlimit.Set() // without a container's limit, the machine's applies
-		most := uint64(debug.SetMemoryLimit(-1))
-		if machine, err := memlimit.FromSystem(); err == nil {
-			most = min(most, machine/10*9)
-		}
-		return most
-	})
 	afterEachCollection(func() {
 		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-		if metrics.Read(live); !serving.Load() && live[0].Value.Uint64() > limit() {
+		if metrics.Read(live); !serving.Load() && live[0].Value.Uint64() > commandLimit() {
 			fmt.Fprintf(os.Stderr, "quoll: out of memory: the input needs more than the limit of %s, so the command did not finish. "+
-				"Run it with more memory: raise GOMEMLIMIT or the container's limit, or use a larger machine.\n", memory.Size(int64(limit())))
+				"Run it with more memory: raise GOMEMLIMIT or the container's limit, or use a larger machine.\n", memory.Size(int64(commandLimit())))
 			os.Exit(ExitFailure)
 		}
 	})

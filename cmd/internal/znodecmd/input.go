@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/term"
 
+	"quoll/cmd/internal/cli"
 	"quoll/internal/memory"
 	"quoll/properties"
 )
@@ -51,13 +52,13 @@ func (s *script) readLine(string) (string, error) {
 			return "", err
 		}
 		s.lines = bufio.NewScanner(in)
-		s.lines.Buffer(nil, maxLine)
+		s.lines.Buffer(nil, cli.BufferLimit(maxLine))
 		s.lines.Split(scanLine)
 	}
 	switch {
 	case !s.lines.Scan():
 		if s.lines.Err() == bufio.ErrTooLong { //nolint:errorlint // Scanner does not wrap it
-			return "", fmt.Errorf("a line is longer than %d MiB", maxLine>>20)
+			return "", fmt.Errorf("a line is longer than %d MiB", cli.BufferLimit(maxLine)>>20)
 		}
 		return "", cmp.Or(s.lines.Err(), io.EOF)
 	case first:
