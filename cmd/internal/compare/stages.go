@@ -46,11 +46,11 @@ func (c *comparison) stages() []stage {
 			name: "full", rows: full,
 			first: c.fill, steps: []func() error{c.restarts, c.moves, c.besideBackup, c.scrapes, c.lowest, c.fullGaps},
 		},
-		{name: "migrate", rows: []string{"gap-migrate-tenth", "gap-migrate"}, own: true, steps: []func() error{c.migrations}},
 		{
 			name: "large", rows: []string{"values", "multis", "watches", "expiry", "ephemerals", "list-tenth", "list"},
 			first: c.warmUp, steps: []func() error{c.large},
 		},
+		{name: "migrate", rows: []string{"gap-migrate-tenth", "gap-migrate"}, own: true, steps: []func() error{c.migrations}},
 	}
 	if c.LockLoad != "" {
 		stages = append(stages, c.lockStages()...)
