@@ -251,6 +251,12 @@ var keyGroups = []struct {
 			set: keyCount(func(c *Config) *int { return &c.SyncLimit }, positive),
 		},
 		{
+			name: "quoll.fastFailover", kind: kindBoolean, def: "`true`", jvm: true,
+			doc: "Replaces a [silent leader](PROTOCOL.md#fast-failover) within a second. " +
+				"`false` waits for `syncLimit`, as ZooKeeper does.",
+			set: keyFlag(func(c *Config) *bool { return &c.NoFastFailover }, false),
+		},
+		{
 			name: "electionAlg", kind: kindInteger, def: "`3`", direct: true,
 			doc: "Must be 3, fast leader election.",
 			set: setElectionAlg,

@@ -15,6 +15,8 @@ type Config struct {
 	// belong to an ensemble that is about to be bootstrapped, and this server may not be a member
 	// itself.
 	AcceptNonMembers bool
+	// Heartbeats is announced in this server's notifications while it leads.
+	Heartbeats bool
 
 	// FinalizeTicks is how long a quorum waits for a better vote from a connected voter that has
 	// not agreed yet. The default is 2.
@@ -63,6 +65,7 @@ type Election struct {
 
 	supporters zab.Set // servers with the same vote in this round; on a leader, its followers
 	confirmed  bool    // Confirm was called, so lost support no longer matters
+	suspects   bool    // see Suspect
 
 	identity Identity
 
@@ -141,7 +144,7 @@ func (e *Election) Start(own Vote, out *Out) {
 		// The same leader may fail again immediately, so avoid rejoining it in a tight loop.
 		e.failed, e.failedTicks = e.vote.Leader, e.cfg.FinalizeTicks
 	}
-	e.state, e.own, e.confirmed = Looking, own, false
+	e.state, e.own, e.confirmed, e.suspects = Looking, own, false, false
 	// Earlier notifications belong to the previous election. A claim to lead must be renewed in
 	// this one.
 	clear(e.heard)
@@ -414,6 +417,7 @@ func (e *Election) State() State { return e.state }
 
 func (e *Election) notification() Notification {
 	n := Notification{State: e.state, Vote: e.vote, Round: e.round, Ensemble: e.identity.HistoryName}
+	n.Heartbeats, n.Suspects = e.cfg.Heartbeats && e.state == Leading, e.suspects
 	if e.cfg.AcceptNonMembers {
 		n.Founding, n.MaybeWiped, n.Serves = e.identity.Name == 0, e.identity.MaybeWiped, e.confirmed && e.state == Leading
 	}

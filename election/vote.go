@@ -90,6 +90,10 @@ type Notification struct {
 	MaybeWiped bool   // the sender's disk may have been wiped
 	Serves     bool   // the sender leads and a quorum follows it
 	AsksVote   bool   // the sender counts the receiver as a voter, but it reported no vote
+
+	// Only servers that support fast failover send the remaining fields.
+	Heartbeats bool // the sender leads, and pings often enough for its silence to be suspicious
+	Suspects   bool // the sender has lost contact with its leader; see Election.Suspect
 }
 
 // hasNoVote reports whether the sender declared that it has no vote.
@@ -99,5 +103,9 @@ func (n Notification) hasNoVote() bool {
 
 // String formats n for traces and logs.
 func (n Notification) String() string {
-	return fmt.Sprintf("%s, votes %s in round %d", n.State, n.Vote, n.Round)
+	text := fmt.Sprintf("%s, votes %s in round %d", n.State, n.Vote, n.Round)
+	if n.Suspects {
+		text += ", suspects the leader"
+	}
+	return text
 }

@@ -53,6 +53,10 @@ type Config struct {
 	KeepTicks   int   // how long client connections stay open without a leader; may be 0
 	ReaderTicks int   // time without a leader until read-only mode (read_only.go); 0 disables it
 
+	// SuspectTicks is the shortest silence after which a leader is suspected (detector.go). If it
+	// is 0 or at least SyncTicks, only SyncTicks applies.
+	SuspectTicks int
+
 	FinalizeTicks  int // how long to wait for a better vote once a quorum agrees
 	ResendTicks    int // initial interval for resending a vote; doubles up to MaxResendTicks
 	MaxResendTicks int
@@ -127,6 +131,10 @@ type Replica struct {
 
 	now    int64 // monotonic ticks since startup, used for every deadline (R31)
 	wallMs int64 // wall clock time, used only as data
+	ticked bool  // the current turn has had a tick
+
+	detector     detector // of a silent leader; reset with the role
+	abstainUntil int64    // tick until which this server is not a candidate (abstain.go)
 
 	lead        leading  // leader state; empty in other roles
 	standing    standing // state of the relationship with the leader
@@ -188,7 +196,7 @@ func New(cfg Config, state zab.State, t *tree.Tree, watches WatchTable, views Vi
 	p.firing.emit = p.firing.tell // bound once, to avoid allocating a closure per change
 	protocol := zab.Config{
 		ID: cfg.ID, Ensemble: cfg.Ensemble, MaxCounter: cfg.MaxCounter, WindowBytes: cfg.WindowBytes,
-		InitTicks: cfg.InitTicks, SyncTicks: cfg.SyncTicks, PingTicks: cfg.PingTicks,
+		InitTicks: cfg.InitTicks, SyncTicks: cfg.SyncTicks, PingTicks: cfg.pingTicks(), PacePings: cfg.fastFailover(),
 	}
 	if cfg.Servers != nil {
 		p.wish, p.wishSince, p.editSince = newWish(cfg.Servers), cfg.WishSince, cfg.EditSince
@@ -201,7 +209,7 @@ func New(cfg Config, state zab.State, t *tree.Tree, watches WatchTable, views Vi
 	p.zab = zab.New(protocol, state)
 	p.election = election.New(election.Config{
 		ID: cfg.ID, Ensemble: cfg.Ensemble, AcceptNonMembers: cfg.Servers != nil, FinalizeTicks: cfg.FinalizeTicks,
-		ResendTicks: cfg.ResendTicks, MaxResendTicks: cfg.MaxResendTicks,
+		ResendTicks: cfg.ResendTicks, MaxResendTicks: cfg.MaxResendTicks, Heartbeats: cfg.fastFailover(),
 	})
 	return p
 }
@@ -217,6 +225,13 @@ func (p *Replica) Clock(wallMs int64) { p.wallMs = wallMs }
 func (p *Replica) Tick(out *Actions) {
 	p.now++
 	p.zab.Tick(&out.Actions)
+	if !p.ticked && p.zab.Serving() {
+		p.watchLeader(out)
+	}
+	p.ticked = true
+	if p.looking && p.now == p.abstainUntil {
+		p.look(out)
+	}
 	if p.looking {
 		p.election.Tick(&p.elect)
 		p.vote(out)
@@ -247,6 +262,7 @@ func (p *Replica) Notification(from zab.ServerID, n election.Notification, out *
 	}
 	p.election.Receive(from, n, &p.elect)
 	p.vote(out)
+	p.leaveIfAbandoned(out)
 	p.advance(out)
 }
 
@@ -290,7 +306,10 @@ func (p *Replica) count(out *Actions) {
 }
 
 // Progress reports that a snapshot or history is being transferred on link, so the link is alive.
-func (p *Replica) Progress(link zab.LinkID) { p.zab.Progress(link) }
+func (p *Replica) Progress(link zab.LinkID) {
+	p.heardOn(link)
+	p.zab.Progress(link)
+}
 
 // Durable reports that the first seq records emitted in Persist are on disk.
 func (p *Replica) Durable(seq uint64, out *Actions) {
@@ -303,6 +322,7 @@ func (p *Replica) Durable(seq uint64, out *Actions) {
 
 // Receive handles a message that arrived on link.
 func (p *Replica) Receive(link zab.LinkID, m *zab.Message, out *Actions) {
+	p.heardOn(link)
 	switch m.Kind {
 	case zab.Requests, zab.Touch, zab.Revalidate, zab.Wish:
 		p.fromLearner(link, m, out)
@@ -346,6 +366,7 @@ func (p *Replica) Abdicate(out *Actions) {
 
 // Flush ends a turn and batches its output into one message per link.
 func (p *Replica) Flush(out *Actions) {
+	p.ticked = false
 	if p.serving {
 		p.forward(out)
 	}
@@ -384,6 +405,7 @@ func (p *Replica) advance(out *Actions) {
 	}
 	out.Barriers = out.Barriers[:0]
 	if p.serving && !p.zab.Serving() {
+		p.standAside()
 		p.retire()
 	}
 	if p.zab.Role() == zab.Looking && !p.looking {
@@ -420,7 +442,7 @@ func (p *Replica) identify() {
 // ballot returns this server's vote for itself, based on what is durable and never on what is
 // applied (R5, R11). It returns the zero Vote if this server is not eligible.
 func (p *Replica) ballot() election.Vote {
-	if p.full || !p.zab.MayLead() {
+	if p.full || p.now < p.abstainUntil || !p.zab.MayLead() {
 		return election.Vote{}
 	}
 	return election.Vote{Leader: p.cfg.ID, Zxid: p.zab.LastDurable(), Epoch: p.zab.CurrentEpoch()}
@@ -440,7 +462,7 @@ func (p *Replica) vote(out *Actions) {
 	if leader == 0 || !p.looking {
 		return
 	}
-	p.looking = false
+	p.looking, p.abstainUntil = false, 0
 	if leader == p.cfg.ID {
 		p.zab.Lead(&out.Actions)
 	} else {
@@ -489,6 +511,7 @@ func (p *Replica) retire() {
 	p.serving = false
 	old := &p.standing
 	p.standing = standing{since: old.since, unconfirmed: old.unconfirmed, leaderTakesIDs: old.leaderTakesIDs}
+	p.detector = detector{}
 	p.lead = leading{}
 }
 

@@ -14,6 +14,7 @@ import (
 type standing struct {
 	question uint64 // RequestID.N of the pending lease request, or 0
 	asked    int64  // when that request was sent, in ms on the host's clock
+	askedAt  int64  // the same in ticks
 	since    int64  // when the last granted request was sent
 	answered int64  // tick at which that grant arrived
 
@@ -73,7 +74,7 @@ func (p *Replica) Report(ids []zab.SessionID, nowMs int64, out *Actions) {
 		return
 	}
 	p.requests.lastN++
-	st.question, st.asked, st.covered = p.requests.lastN, nowMs, len(st.unconfirmed)
+	st.question, st.asked, st.askedAt, st.covered = p.requests.lastN, nowMs, p.now, len(st.unconfirmed)
 	if p.Leads() {
 		p.zab.Confirm(st.question)
 		return
@@ -129,6 +130,7 @@ func (p *Replica) grantedBy(answer *zab.Revalidation) {
 func (p *Replica) granted(n uint64) {
 	if st := &p.standing; n != 0 && n == st.question {
 		st.question, st.since, st.answered, st.confirmed = 0, st.asked, p.now, true
+		p.detector.renewed(p.now-st.askedAt, int64(p.cfg.SuspectTicks))
 		st.unconfirmed = slices.Delete(st.unconfirmed, 0, st.covered)
 	}
 }
@@ -146,9 +148,9 @@ func (p *Replica) Lease() session.Lease {
 }
 
 // Keeps reports whether client connections stay open while there is no leader. They do after a
-// broken link, because that election takes milliseconds. They do not if the leader was
-// unresponsive, the quorum is lost, the disk is full or hung, or the election takes too long:
-// clients will then find another server sooner than this one finds a leader.
+// broken link or a successful pre-vote, because that election takes milliseconds. They do not if
+// the leader timed out, the quorum is lost, the disk is full or hung, or the election takes too
+// long: clients will then find another server sooner than this one finds a leader.
 func (p *Replica) Keeps() bool {
 	switch p.zab.Left() {
 	case zab.LeaderSilent, zab.QuorumLost, zab.NoQuorumInTime, zab.DiskHangs, zab.DiskFull:

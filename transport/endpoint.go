@@ -143,6 +143,7 @@ func (e *endpoint) acceptHello(conn net.Conn) (hello, error) {
 		answerRefusal(conn, err, func(r *refusal) []byte { return encodeRefusal(e.channel, r, min(max(h.version, version1), newest)) })
 		return h, err
 	}
+	h.version = min(h.version, e.channel.newest())
 	answer := e.identity.hello(h.sender, h.version)
 	answer.mechanism = h.mechanism
 	opening := encodeHello(e.channel, answer)
@@ -182,15 +183,13 @@ func (e *endpoint) admit(h *hello) error {
 // connect dials server and makes the handshake in the newest version that both know. The caller drops the connection
 // at its end. A refusal is not remembered: an upgraded server takes version 1, too, and the members cannot change while such a link lasts.
 func (e *endpoint) connect(ctx context.Context, server zab.ServerID) (net.Conn, version, error) {
-	v := newest
-	conn, err := e.dial(ctx, e.identity.hello(server, v))
+	conn, v, err := e.dial(ctx, e.identity.hello(server, e.channel.newest()))
 	if r, ok := errors.AsType[*refusal](err); ok && r.peer && r.cause == causeVersion {
 		if e.logins.LogIn != nil {
 			return nil, v, refuse(causeLogin, "server %v runs an older release without quorum authentication: upgrade it, "+
 				"or set quorum.auth.learnerRequireSasl=false on this server until then", server)
 		}
-		v = version1
-		if conn, err = e.dial(ctx, e.identity.hello(server, v)); err == nil {
+		if conn, v, err = e.dial(ctx, e.identity.hello(server, version1)); err == nil {
 			e.log.Info("a server runs an older release", "port", e.channel.String(), "server", server)
 		}
 	}
@@ -198,65 +197,66 @@ func (e *endpoint) connect(ctx context.Context, server zab.ServerID) (net.Conn, 
 }
 
 // dial opens one connection to the target of ours, and makes the handshake with that.
-func (e *endpoint) dial(ctx context.Context, ours hello) (net.Conn, error) {
+func (e *endpoint) dial(ctx context.Context, ours hello) (net.Conn, version, error) {
 	address := e.addresses.address(ours.target)
 	if address == "" {
-		return nil, errNoAddress
+		return nil, 0, errNoAddress
 	}
 	login, err := e.beginLogin(ctx, ours)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.dialTimeout)
 	defer cancel()
 	conn, err := e.network.Dial(ctx, address)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	if !e.conns.add(conn) {
-		return nil, ErrShutdown
+		return nil, 0, ErrShutdown
 	}
-	if err := e.exchangeHello(conn, ours, login); err != nil {
+	v, err := e.exchangeHello(conn, ours, login)
+	if err != nil {
 		e.conns.drop(conn)
-		return nil, err
+		return nil, 0, err
 	}
-	return conn, nil
+	return conn, v, nil
 }
 
 // exchangeHello is the dialing side of the handshake. ours is this server's hello, without the
-// mechanism. login is nil if this server does not authenticate.
-func (e *endpoint) exchangeHello(conn net.Conn, ours hello, login Login) error {
+// mechanism. login is nil if this server does not authenticate. It returns the version to speak.
+func (e *endpoint) exchangeHello(conn net.Conn, ours hello, login Login) (version, error) {
 	if err := conn.SetDeadline(now().Add(e.handshakeTimeout)); err != nil {
-		return err
+		return 0, err
 	}
 	server := ours.target
 	if login != nil {
 		ours.mechanism = e.logins.Mechanism
 	}
 	if _, err := conn.Write(encodeHello(e.channel, ours)); err != nil {
-		return fmt.Errorf("write hello: %w", err)
+		return 0, fmt.Errorf("write hello: %w", err)
 	}
 	h, err := readAnswer(conn, e.channel, ours.version)
 	if errors.Is(err, io.EOF) {
-		return fmt.Errorf("connection closed during the handshake: check that this is the %s of a Quoll server: %w", e.channel, err)
+		return 0, fmt.Errorf("connection closed during the handshake: check that this is the %s of a Quoll server: %w", e.channel, err)
 	}
 	if err != nil {
-		return err
+		return 0, err
 	}
 	caller := e.identity
 	caller.Self = ours.sender
 	if err := caller.verify(h, server, e.addresses.member); err != nil {
-		return err
+		return 0, err
 	}
 	if h.mechanism != ours.mechanism {
-		return refuse(causeLogin, "server %v did not request authentication: it runs a release without quorum authentication, or is an impostor", server)
+		return 0, refuse(causeLogin, "server %v did not request authentication: it runs a release without quorum authentication, or is an impostor", server)
 	}
 	if h.mechanism != "" {
 		if err := e.logIn(conn, server, login); err != nil {
-			return err
+			return 0, err
 		}
 	}
-	return conn.SetDeadline(time.Time{})
+	return min(h.version, ours.version), conn.SetDeadline(time.Time{})
 }
 
 // logRefusal logs an accepted connection whose handshake failed.

@@ -45,7 +45,7 @@ const (
 	magic         = "QUOLL"
 	preambleBytes = len(magic) + 3
 	helloFields1  = 4 // in version 1
-	helloFields   = 3 // at least; one more with a login, two with a relay, and later releases may add some
+	helloFields   = 3 // at least; a login, a relay and a version follow, and later releases may add more
 	maxCluster    = 255
 	maxReason     = 512
 )
@@ -57,7 +57,26 @@ const (
 	version1 version = 1 // the first release
 	version2 version = 2 // servers may have different lists of servers
 	newest           = version2
+	// version3 adds to the notifications and exists only on election connections. It is offered in a
+	// field of the hello that older servers ignore, after the preamble of version 2.
+	version3 version = 3
 )
+
+// preamble returns the version that the preamble states.
+func (v version) preamble() version {
+	if v == version3 {
+		return version2
+	}
+	return v
+}
+
+// newest returns the highest version of a channel.
+func (c channel) newest() version {
+	if c == channelElection {
+		return version3
+	}
+	return newest
+}
 
 // channel says to which port a connection goes.
 type channel byte
@@ -148,7 +167,7 @@ func refuse(c cause, format string, args ...any) *refusal {
 
 // hello is the frame in which a server introduces itself.
 type hello struct {
-	version    version // of the preamble
+	version    version
 	cluster    string
 	membership uint64 // in version 1 only
 	sender     zab.ServerID
@@ -202,11 +221,13 @@ func appendPreamble(b []byte, ch channel, v version) []byte {
 // encodeHello returns preamble and hello.
 func encodeHello(ch channel, h hello) []byte {
 	e := newEncoder()
-	e.out.buf = appendPreamble(nil, ch, h.version)
+	e.out.buf = appendPreamble(nil, ch, h.version.preamble())
 	fields := helloFields
 	switch {
 	case h.version == version1:
 		fields = helloFields1
+	case h.version > newest:
+		fields += 3
 	case h.relay != 0:
 		fields += 2
 	case h.mechanism != "":
@@ -222,8 +243,11 @@ func encodeHello(ch channel, h hello) []byte {
 	if fields > helloFields && h.version != version1 {
 		e.string(h.mechanism)
 	}
-	if h.relay != 0 && h.version != version1 {
+	if fields > helloFields+1 {
 		e.uint(uint64(h.relay))
+	}
+	if h.version > newest {
+		e.uint(uint64(h.version))
 	}
 	e.finish(start)
 	return e.out.buf
@@ -264,7 +288,7 @@ func readAnswer(r io.Reader, ch channel, v version) (hello, error) {
 		return hello{}, err
 	}
 	h, err := readHelloFrame(r, got)
-	if refused, ok := errors.AsType[*refusal](err); got != v && (err == nil || ok && !refused.peer) {
+	if refused, ok := errors.AsType[*refusal](err); got != v.preamble() && (err == nil || ok && !refused.peer) {
 		err = refuse(causeVersion, "offered peer protocol version %d, but the peer replied with %d: run the same release", v, got)
 	}
 	return h, err
@@ -343,7 +367,10 @@ func (d *decoder) hello(h *hello, n int) {
 	if n > helloFields+1 && h.version != version1 {
 		h.relay = d.server()
 	}
-	if n > helloFields+2 && h.version != version1 && d.err == nil {
+	if n > helloFields+2 && h.version != version1 && d.uint(math.MaxUint16) > uint64(newest) {
+		h.version = version3
+	}
+	if n > helloFields+3 && h.version != version1 && d.err == nil {
 		d.in.pos = len(d.in.buf) // a later release may add fields, which are ignored
 	}
 }

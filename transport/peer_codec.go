@@ -505,11 +505,16 @@ const (
 	markBlank
 	markServes
 	markAsksVote
+	markHeartbeats // since version 3
+	markSuspects
 	allMarks = 1<<iota - 1
 )
 
 // notification appends the frame of n.
 func (e *encoder) notification(n election.Notification, v version) {
+	if v < version3 {
+		n.Heartbeats, n.Suspects = false, false
+	}
 	fields := notificationFields
 	if v >= version2 {
 		fields += 2
@@ -531,7 +536,14 @@ func marksOf(n *election.Notification) (marks uint64) {
 	for _, m := range [...]struct {
 		set  bool
 		mark uint64
-	}{{n.Founding, markFree}, {n.MaybeWiped, markBlank}, {n.Serves, markServes}, {n.AsksVote, markAsksVote}} {
+	}{
+		{n.Founding, markFree},
+		{n.MaybeWiped, markBlank},
+		{n.Serves, markServes},
+		{n.AsksVote, markAsksVote},
+		{n.Heartbeats, markHeartbeats},
+		{n.Suspects, markSuspects},
+	} {
 		if m.set {
 			marks |= m.mark
 		}
@@ -558,7 +570,7 @@ func (d *decoder) notification(kind uint8, fields int) (n election.Notification,
 		n.Ensemble = d.uint(math.MaxUint64)
 		marks := d.uint(allMarks)
 		n.Founding, n.MaybeWiped, n.Serves = marks&markFree != 0, marks&markBlank != 0, marks&markServes != 0
-		n.AsksVote = marks&markAsksVote != 0
+		n.AsksVote, n.Heartbeats, n.Suspects = marks&markAsksVote != 0, marks&markHeartbeats != 0, marks&markSuspects != 0
 	}
 	if n.State == 0 {
 		d.fail("invalid state")

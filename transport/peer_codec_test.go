@@ -451,7 +451,7 @@ func FuzzNotification(f *testing.F) {
 		}
 		e, v := newEncoder(), version1
 		if payload[0] == 0x98 { // an array of eight
-			v = version2
+			v = version3
 		}
 		e.notification(n, v)
 		require.Equal(t, payload, e.out.buf[lengthBytes:])

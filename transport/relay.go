@@ -162,7 +162,7 @@ func (r *relay) connectOnward(h hello, leader zab.ServerID) (up *link, conn net.
 	ours.sender, ours.relay = h.sender, r.identity.Self
 	ctx, cancel := context.WithTimeout(r.ctx, relayTimeout)
 	defer cancel()
-	conn, err = r.links.endpoint.dial(ctx, ours)
+	conn, _, err = r.links.endpoint.dial(ctx, ours)
 	return up, conn, err
 }
 
@@ -329,7 +329,7 @@ func (r *relay) candidates(leader zab.ServerID) (ids []zab.ServerID) {
 
 // through connects to leader through one relay.
 func (r *relay) through(ctx context.Context, id, leader zab.ServerID) (net.Conn, error) {
-	conn, err := r.dial(ctx, r.identity.hello(id, newest))
+	conn, _, err := r.dial(ctx, r.identity.hello(id, newest))
 	if err != nil {
 		return nil, err
 	}

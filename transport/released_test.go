@@ -209,3 +209,29 @@ func TestReleasedServerInTheMesh(t *testing.T) {
 		v.stop(t)
 	})
 }
+
+// The second release ignores the offer of version 3 in a hello, and would reject its flags.
+func TestSecondReleaseGetsNoNewFlags(t *testing.T) {
+	const preamble, heartbeat = "51554f4c4c450002", "000000029151"
+	for hello, flags := range map[string]string{
+		"000000099460a4626c75650102":       "04",
+		"0000000c9760a4626c75650102a00003": "34",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := memnet.New()
+			l, err := m.Host("h1").Listen("h1:3888")
+			require.NoError(t, err)
+			v := vote(t, m.Host("h2"), 2, func(o *transport.MeshOptions) { o.Addresses = addresses(2) })
+			conn, err := l.Accept()
+			require.NoError(t, err)
+			expect(t, conn, preamble+"0000000c9760a4626c75650201a00003")
+			say(t, conn, preamble+hello+heartbeat)
+			expect(t, conn, heartbeat)
+			v.Notify(1, election.Notification{State: election.Leading, Serves: true, Heartbeats: true, Suspects: true})
+			expect(t, conn, "000000099850030000000000"+flags)
+			require.NoError(t, conn.Close())
+			require.NoError(t, l.Close())
+			v.stop(t)
+		})
+	}
+}

@@ -421,9 +421,26 @@ func (p *Peer) leaderTick(out *Actions) {
 		p.inviteOther(ln, out)
 	}
 	l.sentAt[p.now%int64(len(l.sentAt))] = l.sent
-	if p.phase >= Synchronization && p.now-l.rounds.pinged >= int64(p.cfg.PingTicks) {
+	if p.phase >= Synchronization && p.now-l.rounds.pinged >= int64(p.cfg.PingTicks) && !p.Unanswered() {
 		l.rounds.due = true
 	}
+}
+
+// Unanswered reports whether this leader has suspended its pings, because it has not heard from a
+// quorum since one interval before the last of them. The replies to that ping end the suspension.
+func (p *Peer) Unanswered() bool {
+	l := p.asLeader
+	if l == nil || !p.cfg.PacePings || p.phase != Broadcast {
+		return false
+	}
+	var heard Set
+	heard.Add(p.cfg.ID)
+	for _, ln := range l.learners {
+		if ln.counts && ln.lastHeard >= l.rounds.pinged-int64(p.cfg.PingTicks) {
+			heard.Add(ln.server)
+		}
+	}
+	return !p.Ensemble().Quorum(heard)
 }
 
 // overdue returns the reason to drop a learner, or "" if there is none. A learner whose disk does

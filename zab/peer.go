@@ -25,6 +25,9 @@ type Config struct {
 	InitTicks int // timeout for discovery and synchronization; progress resets it
 	SyncTicks int // timeout for an unresponsive peer during broadcast
 	PingTicks int // interval between pings; well below SyncTicks
+	// PacePings suspends the periodic pings while no quorum answers them, so that a leader that can
+	// send but not receive falls silent.
+	PacePings bool
 
 	MaxCounter  uint64 // last counter of an epoch (R22); 0 means the constant MaxCounter
 	WindowBytes int    // committed transactions kept in memory; 0 means DefaultWindowBytes

@@ -83,6 +83,7 @@ const (
 	Removed        Cause = "leader: it does not vote any more"
 	MayVote        Cause = "learner: it may vote from now on"
 	OtherHistory   Cause = "its history is not that of the ensemble"
+	Abandoned      Cause = "a quorum has lost contact with the leader"
 	Asked          Cause = "asked to"
 )
 

@@ -79,7 +79,7 @@ func TestSizesCountAsInZooKeeper(t *testing.T) {
 
 // pending_syncs counts the uncommitted proposals that learners' syncs wait for.
 func TestPendingSyncs(t *testing.T) {
-	inEnsemble(t, 3, 1, func(c *quoll.Config) { c.SyncLimit = 100 }, func(e *ensemble) {
+	inEnsemble(t, 3, 1, func(c *quoll.Config) { c.SyncLimit, c.NoFastFailover = 100, true }, func(e *ensemble) {
 		e.settle()
 		const observer = 3
 		leader := e.leader()

@@ -202,7 +202,8 @@ func TestLateWelcomeIsNotSent(t *testing.T) {
 
 // A write whose answer takes long does not shorten the time that the session lives after that answer.
 func TestSessionOutlivesASlowAnswer(t *testing.T) {
-	inEnsemble(t, 3, 0, usualTicks, func(e *ensemble) {
+	keepLeader := func(c *quoll.Config) { usualTicks(c); c.NoFastFailover = true }
+	inEnsemble(t, 3, 0, keepLeader, func(e *ensemble) {
 		const timeout = 20 * time.Second
 		leader := e.leader()
 		c := e.sessionOf(leader, timeout)

@@ -107,7 +107,7 @@ const otherCause = "other"
 // causes are the metric labels for the reasons to leave a role.
 var causes = map[zab.Cause]string{
 	zab.QuorumLost: "quorum_lost", zab.NoQuorumInTime: "no_quorum_in_time", zab.DiskHangs: "disk_hangs", zab.CounterUsedUp: "counter_used_up",
-	zab.LockedOut: "locked_out", zab.LeaderGone: "leader_gone", zab.LeaderSilent: "leader_silent", zab.LeaderRefused: "leader_refused",
+	zab.Abandoned: "abandoned", zab.LockedOut: "locked_out", zab.LeaderGone: "leader_gone", zab.LeaderSilent: "leader_silent", zab.LeaderRefused: "leader_refused",
 	zab.DiskFull: "disk_full", zab.Removed: "removed", zab.MayVote: "may_vote", zab.OtherHistory: "other_history", zab.Asked: "asked",
 }
 

@@ -22,6 +22,10 @@ const (
 	maxResendVote = 200
 )
 
+// suspectWait is the shortest silence after which a leader is suspected. It is as long as a
+// failover within one second allows, so that a busy machine is rarely mistaken for a dead one.
+const suspectWait = 700 * time.Millisecond
+
 // readerWait is how long a server must be without a leader before it enters read-only mode. As in
 // ZooKeeper, tickTime applies instead if it is longer.
 const readerWait = 2 * time.Second
@@ -77,6 +81,9 @@ func replicaConfig(c *Config, ensemble *zab.Ensemble, boot uint64) replica.Confi
 	}
 	p.Standalone = c.Standalone()
 	fitMemory(&p, c)
+	if !c.NoFastFailover {
+		p.SuspectTicks = ticks(suspectWait)
+	}
 	if c.ReadOnlyMode {
 		p.ReaderTicks = ticks(max(readerWait, c.TickTime))
 	}

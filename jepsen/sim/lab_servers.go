@@ -176,7 +176,7 @@ func (c *camera) serverEvents(s *serverShot, was, now *serverMarks) {
 		switch z.Left() {
 		case zab.QuorumLost:
 			kind, rule = "lostQuorum", "R23"
-		case zab.LeaderGone, zab.LeaderSilent:
+		case zab.LeaderGone, zab.LeaderSilent, zab.Abandoned:
 			kind = "lostLeader"
 		default:
 		}

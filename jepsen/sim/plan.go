@@ -44,6 +44,7 @@ type Plan struct {
 	InitTicks    int    `json:"init_ticks"`
 	SyncTicks    int    `json:"sync_ticks"`
 	PingTicks    int    `json:"ping_ticks"`
+	SuspectTicks int    `json:"suspect_ticks,omitempty"` // 0 disables fast failover
 	ReportTicks  int    `json:"report_ticks"`
 	MaxCounter   uint64 `json:"max_counter,omitempty"`
 	WindowBytes  int    `json:"window_bytes,omitempty"`
@@ -164,6 +165,7 @@ func Draw(seed uint64, l Limits) Plan {
 	p.Unvouched = rand.New(rand.NewPCG(seed, 3)).IntN(3) == 0
 	p.LocalSessions = rand.New(rand.NewPCG(seed, 4)).IntN(4) == 0
 	p.Timeouts = rand.New(rand.NewPCG(seed, 5)).IntN(2) == 0
+	p.SuspectTicks = []int{0, 20, 25}[rand.New(rand.NewPCG(seed, 6)).IntN(3)]
 	return p
 }
 

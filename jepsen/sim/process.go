@@ -48,7 +48,7 @@ func (s *server) peerConfig() replica.Config {
 		TickMs: p.TickUs / 1000, BucketTicks: 5, GraceTicks: 2 * p.ReportTicks, KeepTicks: int(int64(p.SessionMs) * 250 / p.TickUs), InitTicks: p.InitTicks, SyncTicks: p.SyncTicks, PingTicks: p.PingTicks,
 		FinalizeTicks: 2, ResendTicks: 10, MaxResendTicks: 40, MinSessionMs: 200, MaxSessionMs: 60_000,
 		Reconfig: true, LocalSessions: p.LocalSessions, LocalUpgrades: p.LocalSessions,
-		ReapTicks: 50, ReapBatch: 10, NeverUsedMs: 500, ListMost: 3,
+		ReapTicks: 50, ReapBatch: 10, NeverUsedMs: 500, ListMost: 3, SuspectTicks: p.SuspectTicks,
 	}
 	if p.ReadOnly {
 		c.ReaderTicks = math.MaxInt32 // enables Recommit; no simulated client accepts a read-only server

@@ -54,7 +54,7 @@ var requiredOfThree = []string{
 	"snapshot installed", "half a snapshot received", "disk wiped", "old disk restored", "sector in the wrong place",
 	"damage to the end of a log is noticed", "late joiner", "follower is ahead", "pace measured with a slow voter",
 	"weights count", "fault: new list", "fault: reconfig", "moment: change begun", "moment: change received", "moment: change ending",
-	"left: " + string(zab.Removed), "left: " + string(zab.MayVote),
+	"left: " + string(zab.Removed), "left: " + string(zab.MayVote), "left: " + string(zab.Abandoned),
 }
 
 // Required returns the events that a batch of plans within these limits must cover. Nothing is

@@ -135,7 +135,8 @@ func (p *scenario) build(c *command) error {
 		LatencyUs: [2]int64{200, 100}, FsyncUs: [2]int64{500, 0}, RestartUs: 1_000, TickUs: 10_000,
 		DriftUs:   make([]int64, voters+observers+spares),
 		InitTicks: c.number("init", tick), SyncTicks: c.number("sync", tick/2), PingTicks: tick / 20, ReportTicks: tick / 20,
-		MaxCounter: uint64(c.number("maxcounter", 0)), WindowBytes: c.number("window", 0),
+		SuspectTicks: c.number("suspect", 70),
+		MaxCounter:   uint64(c.number("maxcounter", 0)), WindowBytes: c.number("window", 0),
 		SnapCount: 1_000_000, SnapRetain: c.number("retain", 3), SegmentBytes: int64(c.number("segment", 16<<10)),
 		SnapPieces: int64(c.number("pieces", 0)), SessionMs: int32(c.number("session", 20*tick)), Pipeline: 1 << 20, PauseFactor: 100,
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quoll/election"
 	"quoll/zab"
 	"quoll/zab/zabtest"
 )
@@ -233,6 +234,13 @@ func (p *scenario) leader(c *command) error {
 	serves := func(o *server) bool { return o.peer.Serving() }
 	p.within(electUs, func() bool { return all(voters, serves) })
 	w.plan.OracleUs = 0
+	for _, from := range up { // the real notifications, which the oracle has dropped
+		for _, to := range up {
+			if last := w.net.way(from.id, to.id).last; last != nil {
+				w.net.notify(from, election.Send{To: to.id, N: *last})
+			}
+		}
+	}
 	p.within(electUs, func() bool { return all(up, serves) })
 	if w.broken == nil && (w.leader() != s || !all(up, serves)) {
 		return fmt.Errorf("%s did not become the leader of all running servers: it needs a quorum, the most recent log, "+

@@ -229,6 +229,7 @@ func elections(members []Server) []Finding {
 // advices maps the most frequent cause of elections, by its name in mntr, to a remedy.
 var advices = map[string]string{
 	"leader_silent": "the usual cause was a leader timeout. Check the network and look for a stalled machine (swapping, an overloaded host). A higher syncLimit in zoo.cfg tolerates longer pauses.",
+	"abandoned":     "the usual cause was that a quorum lost contact with the leader. Check the network and look for a stalled machine (swapping, an overloaded host). quoll.fastFailover=false in zoo.cfg tolerates longer pauses.",
 	"quorum_lost":   "the usual cause was that the leader lost its followers. Check the network and look for stalled machines (swapping, an overloaded host). A higher syncLimit in zoo.cfg tolerates longer pauses.",
 	"leader_gone":   "the usual cause was that the leader exited or its connection broke. Check its log and journalctl -u quoll.",
 	"disk_hangs":    "the usual cause was a slow disk. Give the log a dedicated disk with dataLogDir in zoo.cfg.",

@@ -1,0 +1,45 @@
+package election
+
+import "quoll/zab"
+
+// Suspect announces whether this server has lost contact with its leader. The server keeps its
+// role: a suspicion is a pre-vote, which has an effect only if a quorum shares it (Abandoned).
+func (e *Election) Suspect(suspects bool, out *Out) {
+	if suspects != e.suspects {
+		e.suspects = suspects
+		e.broadcast(out)
+	}
+}
+
+// Abandoned reports whether enough voters to elect another leader have lost contact with this
+// server's leader, or have left it. The leader itself is not counted.
+func (e *Election) Abandoned() bool {
+	var lost zab.Set
+	if e.suspects {
+		lost.Add(e.cfg.ID)
+	}
+	for _, id := range e.cfg.Ensemble.Voters() {
+		if id != e.vote.Leader && e.lostLeader(e.heard[id]) {
+			lost.Add(id)
+		}
+	}
+	return e.cfg.Ensemble.Elects(lost)
+}
+
+// lostLeader reports whether the sender of n suspects this server's leader, is looking for another
+// one or has found one.
+func (e *Election) lostLeader(n Notification) bool {
+	switch {
+	case n.State == 0 || n.hasNoVote() || e.otherEnsemble(n):
+		return false
+	case n.State == Looking:
+		return true
+	case sameLeadership(n.Vote, e.vote):
+		return n.Suspects
+	default:
+		return n.Vote.Epoch >= e.vote.Epoch // a new leader has its old epoch until it serves
+	}
+}
+
+// Heard returns the latest notification from id, or the zero Notification if there is none.
+func (e *Election) Heard(id zab.ServerID) Notification { return e.heard[id] }

@@ -1,0 +1,157 @@
+package sim
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/zab"
+)
+
+// outage is a scenario with ZooKeeper's sample timing (syncLimit is 10 s), led by A.
+type outage struct {
+	*scenario
+	t      *testing.T
+	script []string
+}
+
+func newOutage(t *testing.T, options, topology string) *outage {
+	o := &outage{scenario: newScenario(nil), t: t}
+	o.play("ensemble tick=2000 session=10000 %s\n%s\nstart all\nleader A", options, topology)
+	return o
+}
+
+func (o *outage) play(format string, args ...any) {
+	o.t.Helper()
+	for line := range strings.Lines(fmt.Sprintf(format, args...)) {
+		line = strings.TrimSpace(line)
+		o.script = append(o.script, line)
+		require.NoError(o.t, o.do(line), "%s", strings.Join(o.script, "\n"))
+	}
+}
+
+// reaches requires that ok becomes true within ms milliseconds.
+func (o *outage) reaches(ms int64, what string, ok func() bool) {
+	o.t.Helper()
+	o.within(ms*1000, ok)
+	require.True(o.t, ok(), "%s within %d ms\n%s\n%s", what, ms, strings.Join(o.script, "\n"), o.w.state())
+}
+
+func (o *outage) epoch() zab.Epoch { return o.w.leader().peer.Zab().Epoch() }
+
+// replaced reports whether all other servers serve under a leader that is not A.
+func (o *outage) replaced() bool {
+	for _, s := range o.w.servers[1:] {
+		if !s.peer.Assured() || s.peer.Zab().Leader() == 1 {
+			return false
+		}
+	}
+	return true
+}
+
+// connections returns the number of client connections made so far.
+func (o *outage) connections() int { return len(o.w.record.Conns) }
+
+// block holds back lanes between A and all other servers, in one or both directions.
+func (o *outage) block(from, to bool, lanes ...int) {
+	o.script = append(o.script, fmt.Sprintf("# lanes %v blocked: from A %v, to A %v", lanes, from, to))
+	for _, s := range o.w.servers[1:] {
+		for _, lane := range lanes {
+			if from {
+				o.w.net.block(lane, 1, s.id)
+			}
+			if to {
+				o.w.net.block(lane, s.id, 1)
+			}
+		}
+	}
+}
+
+func TestSilentLeaderIsReplacedWithinASecond(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 1))
+	for _, fault := range []func(*outage){
+		func(o *outage) { o.play("pause A 20s") },
+		func(o *outage) { o.play("isolate A") },
+		func(o *outage) { o.block(true, false, both...) },
+		func(o *outage) { o.block(false, true, both...) },
+		func(o *outage) { o.block(true, true, linkLane) },
+		func(o *outage) { o.block(true, false, linkLane) },
+		func(o *outage) { o.block(false, true, linkLane) },
+	} {
+		for voters := 3; voters <= 5; voters++ {
+			o := newOutage(t, fmt.Sprintf("voters=%d observers=%d", voters, r.IntN(2)), "latency all all 500us jitter=1ms")
+			o.play("load B C inflight=1\nrun %dms", r.IntN(100))
+			before := o.connections()
+			fault(o)
+			o.reaches(1000, "another server leads", o.replaced)
+			o.play("run 100ms")
+			require.Equal(t, before, o.connections(), "the followers' clients stay connected")
+			require.Zero(t, o.w.meter.failed)
+		}
+	}
+}
+
+func TestMinorityCannotDeposeTheLeader(t *testing.T) {
+	for _, c := range []struct{ voters, fault string }{
+		{"3", "pause B 3s"},
+		{"3", "isolate B"},
+		{"3", "hold A B"},
+		{"3", "hold B A"},
+		{"3", "crash C\nhold A B"},
+		{"3", "pause B C 3s"},
+		{"3", "pause all 3s"},
+		{"3", "pause A 550ms"},
+		{"5", "partition B C"},
+		{"5", "hold A B\nhold A C"},
+	} {
+		o := newOutage(t, "voters="+c.voters, "")
+		epoch := o.epoch()
+		o.play("load A rate=10\n%s\nrun 4s\nheal\nrun 1s", c.fault)
+		require.Equal(t, epoch, o.epoch(), c.fault)
+		require.Empty(t, o.w.servers[1].peer.Zab().Left(), c.fault)
+	}
+}
+
+func TestSlowNetworkCausesNoElection(t *testing.T) {
+	for _, c := range []struct{ topology, load string }{
+		{"latency all all 150ms jitter=150ms", "load all rate=3\nrun 60s"},
+		{"bandwidth A 4Mbit", "load A inflight=2 size=100000\nrun 5s"},
+		{"fsync all 400ms jitter=400ms", "load A rate=5\nrun 10s"},
+	} {
+		o := newOutage(t, "", "")
+		epoch := o.epoch()
+		o.play("%s\n%s", c.topology, c.load)
+		require.Equal(t, epoch, o.epoch(), c.topology)
+	}
+}
+
+// Over slow links a silence that would end a nearby leader's epoch is tolerated.
+func TestTimeoutAdapts(t *testing.T) {
+	o := newOutage(t, "", "")
+	epoch := o.epoch()
+	o.play("latency all all 150ms jitter=100ms\nrun 5s\npause A 900ms\nrun 3s")
+	require.Equal(t, epoch, o.epoch())
+	o.play("latency all all 1ms\nrun 40s\npause A 20s")
+	o.reaches(1000, "another server leads", o.replaced)
+}
+
+// One server without fast failover stands for an older release: as leader it announces no
+// heartbeats, and as follower it never suspects.
+func TestMixedEnsembleWaitsForSyncLimit(t *testing.T) {
+	for _, old := range []zab.ServerID{1, 2} {
+		o := &outage{scenario: newScenario(nil), t: t}
+		o.play("ensemble tick=2000")
+		for _, s := range o.w.servers {
+			if o.w.plan.SuspectTicks = 70; s.id == old {
+				o.w.plan.SuspectTicks = 0
+			}
+			o.play("start %s", name(int(s.id)))
+		}
+		o.play("leader A\nrun 3s\npause A 20s\nrun 8s")
+		require.False(t, o.replaced())
+		o.reaches(2200, "another server leads", o.replaced)
+	}
+}

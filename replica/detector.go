@@ -1,0 +1,96 @@
+package replica
+
+import "quoll/zab"
+
+// heartbeatMs is the interval between a leader's pings when fast failover is enabled.
+const heartbeatMs = 100
+
+// peakDecay is the number of samples over which a peak falls to about a third: 25 s of heartbeats.
+const peakDecay = 256
+
+// detector decides when a learner suspects that its leader is gone. It affects only liveness. Its
+// unit is the tick, and it counts at most one per turn: further ticks make up for time in which
+// this process was not running, and so could not have heard anything.
+type detector struct {
+	armed     bool  // the leader has announced that it sends heartbeats
+	silence   int64 // since the last sign of life
+	gap       peak  // between signs of life: the heartbeat interval plus jitter
+	roundTrip peak  // of lease renewals
+}
+
+// peak is a maximum that decays, in 1/65536 of a tick.
+type peak int64
+
+func (k *peak) add(ticks int64) { *k = max(*k, peak(ticks<<16)) }
+func (k *peak) decay()          { *k -= *k / peakDecay }
+func (k peak) ticks() int64     { return int64(k >> 16) }
+
+// timeout returns the silence after which the leader is suspected. Zab's own timeout, SyncTicks,
+// ends the role if this one is longer.
+func (d *detector) timeout(floor int64) int64 {
+	return max(floor, 2*d.gap.ticks()+d.roundTrip.ticks())
+}
+
+// heard records a sign of life. Samples are capped at the timeout, so that an outage raises it
+// moderately rather than disabling the detector.
+func (d *detector) heard(floor int64) {
+	if d.silence > 0 {
+		d.gap.add(min(d.silence, d.timeout(floor)))
+		d.silence = 0
+	}
+}
+
+// renewed records how long a lease renewal took.
+func (d *detector) renewed(ticks, floor int64) { d.roundTrip.add(min(ticks, d.timeout(floor))) }
+
+// fastFailover reports whether failures are detected before SyncTicks have passed.
+func (c *Config) fastFailover() bool { return c.SuspectTicks > 0 && c.SuspectTicks < c.SyncTicks }
+
+// pingTicks returns the interval between the leader's pings.
+func (c *Config) pingTicks() int {
+	if c.fastFailover() {
+		return min(c.PingTicks, int(ticksOf(heartbeatMs, c.TickMs)))
+	}
+	return c.PingTicks
+}
+
+// heardOn notes that bytes have arrived on link.
+func (p *Replica) heardOn(link zab.LinkID) {
+	if p.zab.IsLeaderLink(link) {
+		p.detector.heard(int64(p.cfg.SuspectTicks))
+	}
+}
+
+// watchLeader advances the detector by one tick.
+func (p *Replica) watchLeader(out *Actions) {
+	if !p.serving || !p.cfg.fastFailover() {
+		return
+	}
+	d := &p.detector
+	d.armed = d.armed || p.election.Heard(p.zab.Leader()).Heartbeats
+	if d.armed {
+		if p.now%int64(p.cfg.pingTicks()) == 0 {
+			d.gap.decay()
+			d.roundTrip.decay()
+		}
+		// A server with a backlog for its disk may have stopped reading from the link.
+		if p.zab.LastDurable() == p.zab.LastLogged() {
+			d.silence++
+		}
+		p.election.Suspect(p.suspects(), &p.elect)
+		p.vote(out)
+	}
+	p.leaveIfAbandoned(out)
+}
+
+func (p *Replica) suspects() bool {
+	return p.detector.silence > p.detector.timeout(int64(p.cfg.SuspectTicks))
+}
+
+// leaveIfAbandoned ends the role if this server has lost contact and a quorum agrees. A leader
+// follows the same rule, or it would keep inviting servers that cannot reach its peer port.
+func (p *Replica) leaveIfAbandoned(out *Actions) {
+	if p.zab.Serving() && (p.suspects() || p.zab.Unanswered()) && p.election.Abandoned() {
+		p.zab.Resign(zab.Abandoned, &out.Actions)
+	}
+}
