@@ -63,9 +63,10 @@ type Election struct {
 	round        uint64
 	highestRound uint64 // highest round so far; round is lower only after joining a leader
 
-	supporters zab.Set // servers with the same vote in this round; on a leader, its followers
-	confirmed  bool    // Confirm was called, so lost support no longer matters
-	suspects   bool    // see Suspect
+	supporters zab.Set      // servers with the same vote in this round; on a leader, its followers
+	confirmed  bool         // Confirm was called, so lost support no longer matters
+	suspects   bool         // see Suspect
+	successor  zab.ServerID // see Nominate
 
 	identity Identity
 
@@ -246,6 +247,9 @@ func (e *Election) answer(from zab.ServerID, n Notification, out *Out) {
 		// would come from an old notification.
 		e.announce(n.Vote.Epoch, e.state, out)
 	}
+	if n.State == Leading && from == e.vote.Leader {
+		e.Nominate(n.Successor, out)
+	}
 	if e.lostSupport(from, n) {
 		out.Deserted = true
 	}
@@ -256,6 +260,10 @@ func (e *Election) answer(from zab.ServerID, n Notification, out *Out) {
 func (e *Election) compare(from zab.ServerID, n Notification, news bool, out *Out) {
 	if from == e.vote.Leader && e.isNoCandidate(n) {
 		e.sinceSent = e.resend // the next Tick withdraws the vote
+	}
+	if news && n.Vote == (Vote{}) && n.Successor == e.cfg.ID {
+		// The sender waits for this server's vote, and may have received it before it was looking.
+		out.Send = append(out.Send, Send{from, e.notification()})
 	}
 	if !e.votes() || n.Vote == (Vote{}) {
 		return // a server without a vote joins later and does not affect the voters' round
@@ -368,7 +376,7 @@ func (e *Election) startsHistory() bool {
 }
 
 func (e *Election) decide(vote Vote, round uint64, out *Out) {
-	e.vote, e.round = vote, round
+	e.vote, e.round, e.successor = vote, round, 0
 	e.highestRound = max(e.highestRound, round)
 	switch {
 	case vote.Leader == e.cfg.ID:
@@ -417,7 +425,7 @@ func (e *Election) State() State { return e.state }
 
 func (e *Election) notification() Notification {
 	n := Notification{State: e.state, Vote: e.vote, Round: e.round, Ensemble: e.identity.HistoryName}
-	n.Heartbeats, n.Suspects = e.cfg.Heartbeats && e.state == Leading, e.suspects
+	n.Heartbeats, n.Suspects, n.Successor = e.cfg.Heartbeats && e.state == Leading, e.suspects, e.successor
 	if e.cfg.AcceptNonMembers {
 		n.Founding, n.MaybeWiped, n.Serves = e.identity.Name == 0, e.identity.MaybeWiped, e.confirmed && e.state == Leading
 	}

@@ -43,3 +43,15 @@ func (e *Election) lostLeader(n Notification) bool {
 
 // Heard returns the latest notification from id, or the zero Notification if there is none.
 func (e *Election) Heard(id zab.ServerID) Notification { return e.heard[id] }
+
+// Nominate announces the server that should win the next election; 0 withdraws the nomination. A
+// leader calls it, and its learners repeat the name. It lasts until that election is decided.
+func (e *Election) Nominate(successor zab.ServerID, out *Out) {
+	if successor != e.successor {
+		e.successor = successor
+		e.broadcast(out)
+	}
+}
+
+// Successor returns the nominated server, or 0.
+func (e *Election) Successor() zab.ServerID { return e.successor }

@@ -92,8 +92,9 @@ type Notification struct {
 	AsksVote   bool   // the sender counts the receiver as a voter, but it reported no vote
 
 	// Only servers that support fast failover send the remaining fields.
-	Heartbeats bool // the sender leads, and pings often enough for its silence to be suspicious
-	Suspects   bool // the sender has lost contact with its leader; see Election.Suspect
+	Heartbeats bool         // the sender leads, and pings often enough for its silence to be suspicious
+	Suspects   bool         // the sender has lost contact with its leader; see Election.Suspect
+	Successor  zab.ServerID // the server that should lead next; see Election.Nominate
 }
 
 // hasNoVote reports whether the sender declared that it has no vote.
@@ -106,6 +107,9 @@ func (n Notification) String() string {
 	text := fmt.Sprintf("%s, votes %s in round %d", n.State, n.Vote, n.Round)
 	if n.Suspects {
 		text += ", suspects the leader"
+	}
+	if n.Successor != 0 {
+		text += fmt.Sprintf(", nominates %d", n.Successor)
 	}
 	return text
 }

@@ -29,6 +29,7 @@ type leading struct {
 	awaits   string                 // what a membership change is waiting for
 	reformAt int64
 	refused  RefusedChange
+	transfer transfer
 
 	questions []question // in arrival order
 

@@ -367,6 +367,7 @@ func (p *Replica) Abdicate(out *Actions) {
 // Flush ends a turn and batches its output into one message per link.
 func (p *Replica) Flush(out *Actions) {
 	p.ticked = false
+	p.advanceTransfer(out)
 	if p.serving {
 		p.forward(out)
 	}

@@ -201,11 +201,11 @@ const (
 // disk. While the disk keeps up, a typical ensemble has less than this in flight.
 const DefaultLeadBytes = 32 << 20
 
-// crowded reports whether a leader holds requests back: too much is outstanding, or its history
-// has no committed identity yet.
+// crowded reports whether a leader holds requests back: too much is outstanding, its history has no
+// committed identity yet, or it is about to hand over.
 func (p *Replica) crowded() bool {
 	_, n := p.zab.Outstanding()
-	return n >= p.cfg.LeadBytes || p.zab.Bootstrapping()
+	return n >= p.cfg.LeadBytes || p.zab.Bootstrapping() || p.lead.transfer.draining
 }
 
 // forward passes the unsent requests to the leader. On the leader itself, it proposes them.
@@ -286,7 +286,9 @@ func (p *Replica) propose(r *zab.Request, origin zab.ServerID, out *Actions) {
 	case p.moved(r):
 		code = wire.SessionMoved
 	case wire.Op(r.Op) == wire.OpReconfig:
-		if code = p.reconfigure(r, origin, out); code == wire.OK {
+		if to, ok := successorIn(r); ok {
+			r, code = p.requestTransfer(r, origin, to)
+		} else if code = p.reconfigure(r, origin, out); code == wire.OK {
 			return
 		}
 	}

@@ -498,6 +498,7 @@ func (d *decoder) revalidation() (r zab.Revalidation) {
 }
 
 // A notification has two more fields since version 2: the name of the sender's ensemble, and marks.
+// Version 3 adds the successor, unless there is none.
 const notificationFields = 5
 
 const (
@@ -513,11 +514,14 @@ const (
 // notification appends the frame of n.
 func (e *encoder) notification(n election.Notification, v version) {
 	if v < version3 {
-		n.Heartbeats, n.Suspects = false, false
+		n.Heartbeats, n.Suspects, n.Successor = false, false, 0
 	}
 	fields := notificationFields
 	if v >= version2 {
 		fields += 2
+	}
+	if n.Successor != 0 {
+		fields++
 	}
 	start := e.begin(kindNotification, fields)
 	e.uint(uint64(n.State))
@@ -528,6 +532,9 @@ func (e *encoder) notification(n election.Notification, v version) {
 	if v >= version2 {
 		e.uint(n.Ensemble)
 		e.uint(marksOf(&n))
+	}
+	if n.Successor != 0 {
+		e.uint(uint64(n.Successor))
 	}
 	e.finish(start)
 }
@@ -557,7 +564,8 @@ func (d *decoder) notification(kind uint8, fields int) (n election.Notification,
 	if kind != kindNotification {
 		d.fail("kind %d on an election connection", kind)
 	}
-	later := fields == notificationFields+2
+	nominates := fields == notificationFields+3
+	later := fields == notificationFields+2 || nominates
 	if !later {
 		d.fields(kind, fields, notificationFields)
 	}
@@ -571,6 +579,11 @@ func (d *decoder) notification(kind uint8, fields int) (n election.Notification,
 		marks := d.uint(allMarks)
 		n.Founding, n.MaybeWiped, n.Serves = marks&markFree != 0, marks&markBlank != 0, marks&markServes != 0
 		n.AsksVote, n.Heartbeats, n.Suspects = marks&markAsksVote != 0, marks&markHeartbeats != 0, marks&markSuspects != 0
+	}
+	if nominates {
+		if n.Successor = d.server(); n.Successor == 0 {
+			d.fail("a successor without an ID")
+		}
 	}
 	if n.State == 0 {
 		d.fail("invalid state")

@@ -442,6 +442,9 @@ func FuzzNotification(f *testing.F) {
 	e = newEncoder()
 	e.notification(election.Notification{State: election.Looking, Ensemble: 1 << 63, Founding: true, Serves: true}, version2)
 	f.Add(e.out.buf[lengthBytes:])
+	e = newEncoder()
+	e.notification(election.Notification{State: election.Following, Suspects: true, Successor: 3}, version3)
+	f.Add(e.out.buf[lengthBytes:])
 	f.Fuzz(func(t *testing.T, payload []byte) {
 		d := newDecoder()
 		n, err := d.notification(d.open(payload))
@@ -450,7 +453,7 @@ func FuzzNotification(f *testing.F) {
 			return
 		}
 		e, v := newEncoder(), version1
-		if payload[0] == 0x98 { // an array of eight
+		if payload[0] >= 0x98 { // an array of eight or more
 			v = version3
 		}
 		e.notification(n, v)

@@ -213,9 +213,9 @@ func TestReleasedServerInTheMesh(t *testing.T) {
 // The second release ignores the offer of version 3 in a hello, and would reject its flags.
 func TestSecondReleaseGetsNoNewFlags(t *testing.T) {
 	const preamble, heartbeat = "51554f4c4c450002", "000000029151"
-	for hello, flags := range map[string]string{
-		"000000099460a4626c75650102":       "04",
-		"0000000c9760a4626c75650102a00003": "34",
+	for hello, frame := range map[string]string{
+		"000000099460a4626c75650102":       "00000009985003000000000004",
+		"0000000c9760a4626c75650102a00003": "0000000a99500300000000003401",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := memnet.New()
@@ -227,8 +227,8 @@ func TestSecondReleaseGetsNoNewFlags(t *testing.T) {
 			expect(t, conn, preamble+"0000000c9760a4626c75650201a00003")
 			say(t, conn, preamble+hello+heartbeat)
 			expect(t, conn, heartbeat)
-			v.Notify(1, election.Notification{State: election.Leading, Serves: true, Heartbeats: true, Suspects: true})
-			expect(t, conn, "000000099850030000000000"+flags)
+			v.Notify(1, election.Notification{State: election.Leading, Serves: true, Heartbeats: true, Suspects: true, Successor: 1})
+			expect(t, conn, frame)
 			require.NoError(t, conn.Close())
 			require.NoError(t, l.Close())
 			v.stop(t)

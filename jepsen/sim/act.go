@@ -158,6 +158,6 @@ func init() { // a map literal would refer to itself through strike
 		"bit rot": rot, "wipe": wipe, "pause": pause, "clock jump": clockJump, "starve": starve, "stranger": stranger, "new list": newList, "reconfig": reconfig,
 		"snapshot": takeSnapshot, "dead branch": deadBranch, "client cut": clientCut, "client twin": clientTwin, "client silent": clientSilent,
 		"client flood": clientFlood, "client farewell": clientFarewell, "client greed": clientGreed, "client excess": clientExcess, "old disk": oldDisk, "damage": damage,
-		"new disk": newDisk, "other disk": otherDisk, "old log": oldLog,
+		"new disk": newDisk, "other disk": otherDisk, "old log": oldLog, "transfer": transferLead,
 	}
 }

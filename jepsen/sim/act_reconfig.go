@@ -46,8 +46,19 @@ func (s *server) askFor(l *membership.List) {
 		}
 		lines = append(lines, fmt.Sprintf("server.%v=%s:%s;2181", m.ID, m.Address, role))
 	}
+	s.askReconfig(strings.Join(lines, "\n"))
+}
+
+// transferLead has an operator ask s to make the server Other the leader.
+func transferLead(_ *nemesis, a *Act, s *server) {
+	if s.up && s.peer.Serving() {
+		s.askReconfig("leader=" + itoa(int64(a.Other)))
+	}
+}
+
+func (s *server) askReconfig(members string) {
 	r := zab.Request{Op: int32(wire.OpReconfig), Auth: []zab.AuthID{{Scheme: zab.SchemeSuper}}}
-	r.Body = (&wire.ReconfigRequest{NewMembers: []byte(strings.Join(lines, "\n")), ConfigID: -1}).Append(nil)
+	r.Body = (&wire.ReconfigRequest{NewMembers: []byte(members), ConfigID: -1}).Append(nil)
 	for _, c := range s.w.clients {
 		if c.joined && c.conn.s == s {
 			r.Session = c.session

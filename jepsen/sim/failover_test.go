@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -154,4 +155,69 @@ func TestMixedEnsembleWaitsForSyncLimit(t *testing.T) {
 		require.False(t, o.replaced())
 		o.reaches(2200, "another server leads", o.replaced)
 	}
+}
+
+// transfer asks, through the server via, for a transfer of leadership.
+func (o *outage) transfer(via, to int) {
+	o.script = append(o.script, fmt.Sprintf("# transfer to %d through %d", to, via))
+	transferLead(nil, &Act{Other: to}, o.w.servers[via-1])
+}
+
+// longestWrite returns the longest time, in ms, that a load client has waited for a response.
+func (o *outage) longestWrite() (ms int64) {
+	for _, writes := range o.w.meter.writes {
+		ms = max(ms, slices.Max(writes)/1000)
+	}
+	return ms
+}
+
+func TestTransferIsQuickAndKeepsClients(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 1))
+	for voters := 2; voters <= 5; voters++ {
+		o := newOutage(t, fmt.Sprintf("voters=%d observers=%d", voters, voters%2), "latency all all 100us jitter=1ms\nfsync all 500us jitter=1ms")
+		o.play("load all rate=300")
+		before := o.connections()
+		for range 12 {
+			to := 1 + r.IntN(voters)
+			o.transfer(1+r.IntN(len(o.w.servers)), to)
+			o.play("run 80ms")
+			require.Equal(t, zab.ServerID(to), o.w.leader().id, "%s", strings.Join(o.script, "\n"))
+		}
+		require.Less(t, o.longestWrite(), int64(50))
+		require.Equal(t, before, o.connections())
+		require.Zero(t, o.w.meter.failed)
+	}
+}
+
+// A transfer that cannot succeed costs neither an election nor a pause.
+func TestTransferIsGivenUp(t *testing.T) {
+	for _, c := range []struct {
+		fault string
+		to    int
+		why   string
+	}{
+		{"", 4, "not a voter"},
+		{"", 9, "not a voter"},
+		{"crash B\nrun 10ms", 2, "not connected"},
+		{"hang B\nrun 200ms", 2, "did not catch up"},
+		{"pause C 5s", 2, "server 3 did not respond"},
+	} {
+		o := newOutage(t, "observers=1", "")
+		epoch := o.epoch()
+		o.play("load A rate=50\n%s", c.fault)
+		o.transfer(1, c.to)
+		o.play("run 2100ms")
+		require.Equal(t, epoch, o.epoch(), c.fault)
+		require.Contains(t, o.w.leader().peer.RefusedChange().Why, c.why)
+		require.Less(t, o.longestWrite(), int64(10), c.fault)
+	}
+}
+
+func TestSuccessorDiesDuringTheTransfer(t *testing.T) {
+	o := newOutage(t, "", "")
+	o.play("load A rate=50")
+	o.transfer(1, 2)
+	o.reaches(50, "the leader steps down", o.w.servers[0].peer.Looking)
+	o.play("crash B")
+	o.reaches(600, "another server leads", func() bool { return o.w.leader() != nil })
 }

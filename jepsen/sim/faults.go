@@ -213,6 +213,9 @@ var faults = []Fault{
 			}
 		}
 	}},
+	{"handover", "an operator transfers leadership, also to servers that cannot lead (N25)", func(d *drawer, p *Plan) {
+		d.acts(p, 1, 6, func(a *Act) { a.Do, a.Who, a.Other = "transfer", d.target(p), d.from(1, p.servers()) })
+	}},
 }
 
 // acts draws from lo to hi acts.

@@ -30,7 +30,9 @@ func (*memberCmd) Examples() string {
 quoll member add 4=zoo4:2888:3888 --auth digest:super:PASSWORD
 # Replace server 3 with server 5.
 quoll member add 5=zoo5:2888:3888 --replace 3 --auth digest:super:PASSWORD
-quoll member remove 2 --auth digest:super:PASSWORD`
+quoll member remove 2 --auth digest:super:PASSWORD
+# Make server 1 the leader.
+quoll member lead 1 --auth digest:super:PASSWORD`
 }
 
 // Examples implements cli.Command.

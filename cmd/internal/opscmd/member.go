@@ -23,7 +23,7 @@ type memberCmd struct {
 	cli.Target
 	Wait    time.Duration `default:"10m" help:"How long to wait for a new server to sync."`
 	Replace []string      `placeholder:"N" help:"With add: remove these servers in the same change that makes the new ones voters."`
-	Action  string        `arg:"" enum:"list,add,remove,promote,demote" default:"list" help:"list, add, remove, promote (observer to voter) or demote (voter to observer)."`
+	Action  string        `arg:"" enum:"list,add,remove,promote,demote,lead" default:"list" help:"list, add, remove, promote (observer to voter), demote (voter to observer) or lead (transfer leadership)."`
 	Servers []string      `arg:"" optional:"" help:"With add: N=HOST:PORT:PORT[:observer][;CLIENTPORT], as in a server.N line. Otherwise server IDs."`
 }
 
@@ -34,6 +34,8 @@ func (cmd *memberCmd) Validate() error {
 		return fmt.Errorf("list takes no servers; did you mean member add %s?", cmd.Servers[0])
 	case cmd.Action != "list" && len(cmd.Servers) == 0:
 		return errors.New("expected at least one server")
+	case cmd.Action == "lead" && len(cmd.Servers) > 1:
+		return errors.New("lead takes one server")
 	case cmd.Action != "add" && len(cmd.Replace) > 0:
 		return errors.New("--replace requires add")
 	}
@@ -142,6 +144,8 @@ func (cmd *memberCmd) Run(c *cli.Console) error {
 			err = cmd.give(ctx, s, all, voter)
 		case "demote":
 			err = cmd.give(ctx, s, all, observer)
+		case "lead":
+			err = cmd.lead(ctx, c, s, all)
 		}
 		if err != nil {
 			return err
@@ -299,20 +303,22 @@ func (cmd *memberCmd) change(ctx context.Context, s *client.Client, all *members
 		r.Leaving = []byte(strings.Join(leaving, ","))
 	}
 	_, _, err := s.Reconfig(ctx, r)
-	refusal, ok := errors.AsType[*client.Error](err)
-	if !ok {
-		return err
-	}
-	text, known := map[wire.Code]string{
+	return explainRefusal(err, map[wire.Code]string{
 		wire.NewConfigNoQuorum:  "too few of the new voters are running and in sync to form a quorum. Start them first; the leader's log names them",
 		wire.ReconfigInProgress: "another membership change is in progress. Try again when it has finished",
 		wire.ReconfigDisabled:   "dynamic reconfiguration is disabled. Set reconfigEnabled=true in zoo.cfg on all servers and restart them one at a time",
 		wire.BadVersion:         "the membership has changed in the meantime. Check quoll member list and try again",
-		wire.NoAuth:             "not allowed. Authenticate as the superuser, for example with --auth digest:super:PASSWORD",
+		wire.NoAuth:             needsSuperuser,
 		wire.BadArguments:       "the leader rejected the new membership; see its log for the reason",
-	}[refusal.Code]
-	if !known {
-		return err
+	})
+}
+
+const needsSuperuser = "not allowed. Authenticate as the superuser, for example with --auth digest:super:PASSWORD"
+
+// explainRefusal replaces the text of a server's error with the one for its code, if there is one.
+func explainRefusal(err error, texts map[wire.Code]string) error {
+	if refusal, ok := errors.AsType[*client.Error](err); ok && texts[refusal.Code] != "" {
+		return cli.ExplainAs(texts[refusal.Code], err)
 	}
-	return cli.ExplainAs(text, err)
+	return err
 }

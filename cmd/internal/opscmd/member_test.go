@@ -74,6 +74,8 @@ func TestMember(t *testing.T) {
 
 	s.Must("member demote 4" + super)
 	require.Eventually(t, func() bool { return roles() == "1 participant follower\n2 participant follower\n4 observer observer\n" }, 10*time.Second, 50*time.Millisecond)
+	require.Contains(t, s.Run("member lead 4"+super).Err, "is an observer and cannot lead")
+	require.Contains(t, s.Run("member lead 1").Err, "Authenticate as the superuser")
 	s.Must("member promote 4" + super)
 	require.Contains(t, s.Run("member promote 4"+super).Err, "server 4 is already a participant")
 	require.Contains(t, s.Run("member remove 9"+super).Err, "server 9 is not a member")
@@ -86,6 +88,7 @@ func TestMemberUsage(t *testing.T) {
 		"add":                     "expected at least one server",
 		"add zoo4:2888:3888":      "expected N=HOST:PORT:PORT",
 		"add 4=zoo4:2888":         `"zoo4:2888" is not host`,
+		"lead 1 2":                "lead takes one server",
 		"remove zoo4":             "is not a server ID",
 		"promote 4 --replace=3":   "requires add",
 		"add 4=a:1:2 --replace=c": "is not a server ID",

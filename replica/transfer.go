@@ -1,0 +1,125 @@
+package replica
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"quoll/transport/jute"
+	"quoll/transport/wire"
+	"quoll/zab"
+)
+
+// transferMs is how long a leader tries to hand over before it gives up and continues.
+const transferMs = 2000
+
+// transfer is a leadership transfer in progress. The leader names a successor in its notifications,
+// and its followers repeat the name. The leader then stops proposing, waits until the successor has
+// its whole history, and steps down. In the election that follows, all the others abstain. This is
+// an ordinary election, so safety does not depend on any of it (R24).
+type transfer struct {
+	to       zab.ServerID // 0 if there is no transfer
+	from     zab.Zxid     // the end of the history when the transfer began
+	deadline int64
+	draining bool // requests are held back
+}
+
+// emptyMulti is the body of a multi without operations: a header with type -1, done and error -1.
+var emptyMulti = []byte{0xff, 0xff, 0xff, 0xff, 1, 0xff, 0xff, 0xff, 0xff}
+
+// successorIn returns the server that a reconfig request names as the next leader. Such a request
+// has "leader=N" in place of the new members.
+func successorIn(r *zab.Request) (zab.ServerID, bool) {
+	var q wire.ReconfigRequest
+	d := jute.NewDecoder(r.Body)
+	q.Decode(&d)
+	text, ok := strings.CutPrefix(string(q.NewMembers), "leader=")
+	n, err := strconv.ParseUint(text, 10, 63)
+	if !ok || err != nil || d.Err() != nil || q.Joining != nil || q.Leaving != nil {
+		return 0, false
+	}
+	return zab.MakeServerID(n), true
+}
+
+// requestTransfer starts a transfer for a client. It returns the transaction to prepare, which
+// changes nothing and tells the client that the transfer has begun, or the reason to refuse.
+func (p *Replica) requestTransfer(r *zab.Request, origin, to zab.ServerID) (*zab.Request, wire.Code) {
+	present := p.present()
+	code, why := wire.OK, ""
+	switch {
+	case !p.lead.pending.Alive(r.Session):
+		return r, wire.SessionExpired
+	case !p.lead.pending.MayReconfigure(r.Auth):
+		code, why = wire.NoAuth, "the client has no write permission on /zookeeper/config"
+	case !p.zab.Ensemble().Electable(to):
+		code, why = wire.BadArguments, "it is not a voter with a weight"
+	case p.cfg.Servers == nil || present.earlier.Has(origin):
+		code, why = wire.BadArguments, "this ensemble does not support leadership transfer"
+	case !present.ready.Has(to):
+		code, why = wire.NewConfigNoQuorum, "it is not connected and in sync"
+	case p.lead.transfer.to != 0 && p.lead.transfer.to != to:
+		code, why = wire.ReconfigInProgress, "another transfer is in progress"
+	case to != p.cfg.ID && p.lead.transfer.to == 0:
+		p.beginTransfer(to, transferMs)
+	}
+	if code != wire.OK {
+		p.refuseTransfer(to, why)
+		return r, code
+	}
+	accepted := *r
+	accepted.Op, accepted.Body = int32(wire.OpMulti), emptyMulti
+	return &accepted, wire.OK
+}
+
+func (p *Replica) refuseTransfer(to zab.ServerID, why string) {
+	p.lead.refused = RefusedChange{N: p.lead.refused.N + 1, Why: fmt.Sprintf("cannot transfer leadership to server %v: %s", to, why)}
+}
+
+func (p *Replica) beginTransfer(to zab.ServerID, withinMs int32) {
+	ticks := min(ticksOf(withinMs, p.cfg.TickMs), int64(p.cfg.SyncTicks))
+	p.lead.transfer = transfer{to: to, from: p.zab.LastLogged(), deadline: p.now + ticks}
+}
+
+// advanceTransfer takes the next step of a transfer, if there is one.
+func (p *Replica) advanceTransfer(out *Actions) {
+	t := &p.lead.transfer
+	if t.to == 0 || !p.zab.Serving() {
+		return
+	}
+	acked, unaware := p.successorProgress()
+	last := p.zab.LastLogged()
+	t.draining = unaware == 0 && acked >= t.from
+	switch {
+	case t.draining && acked == last && p.zab.Committed() == last:
+		p.zab.Abdicate(&out.Actions)
+		p.advance(out)
+		return
+	case p.now < t.deadline:
+	case unaware != 0:
+		p.refuseTransfer(t.to, fmt.Sprintf("server %v did not respond, or runs an earlier version", unaware))
+		*t = transfer{}
+	default:
+		p.refuseTransfer(t.to, "it did not catch up in time")
+		*t = transfer{}
+	}
+	p.election.Nominate(t.to, &p.elect)
+	p.vote(out)
+}
+
+// successorProgress returns what the successor has acknowledged, and a connected voter that has not
+// repeated its name, or 0.
+func (p *Replica) successorProgress() (acked zab.Zxid, unaware zab.ServerID) {
+	to := p.lead.transfer.to
+	for _, l := range p.zab.Learners() {
+		if !l.Votes || !l.Synced {
+			continue
+		}
+		if l.Server == to {
+			acked = l.Acked
+		}
+		if p.election.Heard(l.Server).Successor != to {
+			unaware = l.Server
+		}
+	}
+	return acked, unaware
+}
