@@ -162,8 +162,8 @@ type Config struct {
 	// SyncLimit is the number of ticks without a message after which the leader and a learner
 	// disconnect (syncLimit). Zero means DefaultSyncLimit.
 	SyncLimit int
-	// NoFastFailover makes this server wait for SyncLimit before it gives up on a silent leader, as
-	// ZooKeeper does (quoll.fastFailover=false).
+	// NoFastFailover makes this server wait for SyncLimit before it gives up on a silent leader or on
+	// its own disk (quoll.fastFailover=false).
 	NoFastFailover bool
 	// ListenOnAllIPs binds the quorum and election ports to all addresses instead of the host in
 	// this server's entry (quorumListenOnAllIPs).

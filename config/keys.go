@@ -252,8 +252,8 @@ var keyGroups = []struct {
 		},
 		{
 			name: "quoll.fastFailover", kind: kindBoolean, def: "`true`", jvm: true,
-			doc: "Replaces a [silent leader](PROTOCOL.md#fast-failover) within a second. " +
-				"`false` waits for `syncLimit`, as ZooKeeper does.",
+			doc: "[Fails over](PROTOCOL.md#fast-failover) from a silent leader or a slow disk within a second. " +
+				"`false` waits for `syncLimit`.",
 			set: keyFlag(func(c *Config) *bool { return &c.NoFastFailover }, false),
 		},
 		{

@@ -53,8 +53,9 @@ type Config struct {
 	KeepTicks   int   // how long client connections stay open without a leader; may be 0
 	ReaderTicks int   // time without a leader until read-only mode (read_only.go); 0 disables it
 
-	// SuspectTicks is the shortest silence after which a leader is suspected (detector.go). If it
-	// is 0 or at least SyncTicks, only SyncTicks applies.
+	// SuspectTicks is the shortest silence after which a leader is suspected (detector.go), and
+	// scales the limits for a slow disk (disk_lag.go). If it is 0 or at least SyncTicks, only
+	// SyncTicks applies.
 	SuspectTicks int
 
 	FinalizeTicks  int // how long to wait for a better vote once a quorum agrees
@@ -134,7 +135,8 @@ type Replica struct {
 	ticked bool  // the current turn has had a tick
 
 	detector     detector // of a silent leader; reset with the role
-	abstainUntil int64    // tick until which this server is not a candidate (abstain.go)
+	disk         diskLag
+	abstainUntil int64 // tick until which this server is not a candidate (abstain.go)
 
 	lead        leading  // leader state; empty in other roles
 	standing    standing // state of the relationship with the leader
@@ -229,6 +231,7 @@ func (p *Replica) Tick(out *Actions) {
 		p.watchLeader(out)
 	}
 	p.ticked = true
+	p.watchDisk()
 	if p.looking && p.now == p.abstainUntil {
 		p.look(out)
 	}
@@ -237,7 +240,9 @@ func (p *Replica) Tick(out *Actions) {
 		p.vote(out)
 	}
 	if p.serving && p.Leads() && !p.zab.Bootstrapping() {
-		p.expire(out)
+		if !p.disk.late { // a client that this disk holds up may be unable to renew its session
+			p.expire(out)
+		}
 		p.reap(out)
 		p.reform(out)
 	}
@@ -512,7 +517,7 @@ func (p *Replica) retire() {
 	p.serving = false
 	old := &p.standing
 	p.standing = standing{since: old.since, unconfirmed: old.unconfirmed, leaderTakesIDs: old.leaderTakesIDs}
-	p.detector = detector{}
+	p.detector, p.disk.samples, p.disk.late = detector{}, nil, false
 	p.lead = leading{}
 }
 

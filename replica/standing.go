@@ -136,8 +136,8 @@ func (p *Replica) granted(n uint64) {
 }
 
 // Assured reports whether this server may serve clients: it has a role in an epoch, and the leader
-// has since confirmed that the epoch is still current.
-func (p *Replica) Assured() bool { return p.serving && p.standing.confirmed }
+// has since confirmed that the epoch is still current. Its disk must keep up too.
+func (p *Replica) Assured() bool { return p.serving && p.standing.confirmed && !p.DiskBehind() }
 
 // Lease returns how long this server may serve its clients, on the clock passed to Report.
 func (p *Replica) Lease() session.Lease {
@@ -152,6 +152,9 @@ func (p *Replica) Lease() session.Lease {
 // the leader timed out, the quorum is lost, the disk is full or hung, or the election takes too
 // long: clients will then find another server sooner than this one finds a leader.
 func (p *Replica) Keeps() bool {
+	if p.DiskBehind() {
+		return false
+	}
 	switch p.zab.Left() {
 	case zab.LeaderSilent, zab.QuorumLost, zab.NoQuorumInTime, zab.DiskHangs, zab.DiskFull:
 		return p.serving

@@ -22,6 +22,7 @@ type transfer struct {
 	from     zab.Zxid     // the end of the history when the transfer began
 	deadline int64
 	draining bool // requests are held back
+	forced   bool // the leader's disk is failing, so it steps down at the deadline in any case
 }
 
 // emptyMulti is the body of a multi without operations: a header with type -1, done and error -1.
@@ -89,9 +90,13 @@ func (p *Replica) advanceTransfer(out *Actions) {
 	acked, unaware := p.successorProgress()
 	last := p.zab.LastLogged()
 	t.draining = unaware == 0 && acked >= t.from
+	why := zab.Asked
+	if t.forced {
+		why = zab.DiskHangs
+	}
 	switch {
-	case t.draining && acked == last && p.zab.Committed() == last:
-		p.zab.Abdicate(&out.Actions)
+	case t.draining && acked == last && p.zab.Committed() == last, t.forced && p.now >= t.deadline:
+		p.zab.Resign(why, &out.Actions)
 		p.advance(out)
 		return
 	case p.now < t.deadline:

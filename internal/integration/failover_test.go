@@ -52,3 +52,30 @@ func TestLeadershipTransfer(t *testing.T) {
 		}
 	})
 }
+
+func TestLeaderWithHungDiskHandsOver(t *testing.T) {
+	syncs := new(slowSyncs)
+	adjust := func(c *quoll.Config) { c.TickTime, c.FS = 2*time.Second, &slowDisk{FS: c.FS, syncs: syncs, id: c.MyID} }
+	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
+		e.settle()
+		old, other := e.leader(), e.follower()
+		stuck := e.session(old)
+		syncs.hold()
+		for i := range e.servers {
+			if i != old {
+				syncs.spare(e.specs[i].ID)
+			}
+		}
+		begin := time.Now()
+		kept := e.session(other)
+		require.WithinRange(t, stuck.untilClosed(), begin.Add(500*time.Millisecond), begin.Add(time.Second))
+		e.otherLeader(old)
+		time.Sleep(100 * time.Millisecond) // on the fake clock, until the follower has a lease too
+		require.Equal(t, stuck.session, e.resume(other, stuck).session)
+		kept.does(1, wire.OpGetData, plain("/"))
+		require.False(t, e.status(old).Serving)
+
+		syncs.release()
+		e.await("the old leader serves again", func() bool { return e.status(old).Serving })
+	})
+}

@@ -41,7 +41,7 @@ func slowRequests(t *testing.T, log *lines, from int) (all []slowLine, size int)
 func TestSlowRequestsInTheLog(t *testing.T) {
 	log, syncs := new(lines), new(slowSyncs)
 	adjust := func(c *quoll.Config) {
-		c.SyncLimit = 300 // a minute, or the leader would give up
+		c.SyncLimit, c.NoFastFailover = 300, true // a minute, or the leader would give up
 		c.FS = &slowDisk{FS: c.FS, syncs: syncs, id: c.MyID}
 		c.Logger = slog.New(slog.NewJSONHandler(log, nil)).With("server", c.MyID.Number())
 	}

@@ -23,7 +23,7 @@ import (
 func (s *Service) Status() admin.Status {
 	r, c := s.loop.Role(), s.clients.Stats()
 	st := admin.Status{
-		Serving: r.Serving || s.clients.ServesReaders(), Mode: s.mode(r),
+		Serving: r.Serving && !r.DiskBehind || s.clients.ServesReaders(), Mode: s.mode(r),
 		Latency:  c.Latency,
 		Received: c.Received, Sent: c.Sent, Outstanding: int64(r.Outstanding), LocalSessions: r.LocalSessions,
 		Connections: c.Connections, Dropped: c.Rejected, AuthFailed: c.AuthFailed,
@@ -68,7 +68,7 @@ func (s *Service) mode(r *Role) admin.Mode {
 	switch {
 	case !r.Serving && s.clients.ServesReaders():
 		return admin.ModeReadOnly
-	case !r.Serving:
+	case !r.Serving, r.DiskBehind:
 		return ""
 	case len(s.cfg.Servers) == 0:
 		return admin.ModeStandalone
@@ -118,6 +118,9 @@ func (s *Service) quorum(r *Role, st *admin.Status) {
 
 // Ready implements admin.Member.
 func (s *Service) Ready(fresh time.Duration) error {
+	if s.loop.Role().DiskBehind {
+		return errors.New("the log's disk is slower than the quorum's")
+	}
 	if !s.clients.Admits() {
 		return errors.New("there is no leader, or it has not responded for too long")
 	}

@@ -102,13 +102,20 @@ func (s *Server) publish() {
 	z, old := p.Zab(), s.role.Load()
 	same := old.Serving == p.Serving() && old.State == z.Role() && old.Phase == z.Phase()
 	replaced := old.Members.Since != z.Membership().Since
-	if same && !replaced && !s.clients.ReportDue() {
+	if same && !replaced && old.DiskBehind == p.DiskBehind() && !s.clients.ReportDue() {
 		return
 	}
 	r := &ops.Role{
 		Serving: p.Serving(), Since: old.Since, State: z.Role(), Phase: z.Phase(), Sync: z.SyncMode(), Left: z.Left(),
 		Incarnation: z.Incarnation(), Leader: z.Leader(), Learners: z.Learners(), Members: *z.Membership(), Logged: z.LastLogged(),
 		Outstanding: p.Open(), PendingSyncs: z.PendingBarriers(), LocalSessions: p.LocalSessions(), Awaits: p.Awaits(),
+		DiskBehind: p.DiskBehind(),
+	}
+	switch {
+	case r.DiskBehind && !old.DiskBehind:
+		s.logger.Warn("the log's disk is behind the quorum's: clients are turned away until it recovers")
+	case old.DiskBehind && !r.DiskBehind:
+		s.logger.Info("clients are no longer turned away because of the log's disk")
 	}
 	if !same {
 		s.logger.Info("role", "role", r.State.String(), "phase", r.Phase.String(), "epoch", z.Epoch(), "leader", z.Leader(),

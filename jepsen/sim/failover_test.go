@@ -221,3 +221,80 @@ func TestSuccessorDiesDuringTheTransfer(t *testing.T) {
 	o.play("crash B")
 	o.reaches(600, "another server leads", func() bool { return o.w.leader() != nil })
 }
+
+// roam lets all clients reconnect to any server.
+func (o *outage) roam() {
+	for _, c := range o.w.clients {
+		c.partners = o.w.ensemble.Voters()
+	}
+}
+
+func TestSlowDiskLosesItsClients(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates a minute of writes")
+	}
+	for _, fault := range []string{"hang %s", "fsync %s 500ms"} {
+		for i, victim := range []string{"A", "B"} {
+			for _, load := range []string{"load " + victim + " inflight=1", "load all rate=100"} {
+				o := newOutage(t, "", "fsync all 2ms")
+				s, epoch := o.w.servers[i], o.epoch()
+				o.play("%s\nrun 100ms", load)
+				o.roam()
+				var sessions []zab.SessionID
+				for _, c := range o.w.clients {
+					sessions = append(sessions, c.session)
+				}
+				o.play(fault, victim)
+				o.reaches(900, "the server turns clients away", s.peer.DiskBehind)
+				o.reaches(300, "all clients are on healthy servers", func() bool {
+					return !slices.ContainsFunc(o.w.clients, func(c *client) bool { return !c.joined || c.conn.s == s })
+				})
+				o.meter()
+				o.play("run 1s")
+				require.Less(t, o.longestWrite(), int64(50))
+				require.True(t, s.peer.DiskBehind())
+				require.False(t, s.peer.Assured())
+				require.Equal(t, victim == "A", o.epoch() == epoch+1, "only a leader's disk causes an election, and only one")
+
+				o.play("unhang %s\nfsync %[1]s 2ms", victim)
+				o.reaches(4000, "the server accepts clients again", s.peer.Assured)
+				for i, c := range o.w.clients {
+					require.Equal(t, sessions[i], c.session)
+				}
+			}
+		}
+	}
+}
+
+func TestDisksThatAreNotBehind(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates a minute of writes")
+	}
+	for _, fault := range []string{
+		"hang A\nrun 550ms\nunhang A\nrun 3s\nhang A\nrun 550ms\nunhang A",
+		"hang B\nrun 550ms\nunhang B",
+		"hang all\nrun 3s\nunhang all",
+		"hang A\nrun 20ms\nhang all\nrun 3s\nunhang all",
+		"fsync all 500ms\nrun 10s",
+		"fsync all 300ms jitter=400ms\nrun 20s",
+		"crash C\nfsync A 500ms\nrun 5s",
+		"crash C\nfsync B 500ms\nrun 5s",
+		"pause B 3s\nrun 3s",
+	} {
+		o := newOutage(t, "observers=1", "")
+		epoch := o.epoch()
+		o.play("load A B D rate=100\nrun 100ms")
+		before := o.connections()
+		o.play("%s\nrun 1s", fault)
+		require.Equal(t, epoch, o.epoch(), fault)
+		require.Equal(t, before, o.connections(), fault)
+		require.Zero(t, o.w.cover["disk is behind"], fault)
+	}
+}
+
+// The leader does not wait for a voter that ignores the nomination, as an earlier release would.
+func TestFailingLeaderStepsDownInAnyCase(t *testing.T) {
+	o := newOutage(t, "voters=5", "")
+	o.play("load B rate=100\npause E 20s\nhang A")
+	o.reaches(1000, "another server leads", func() bool { return o.w.leader() != nil && o.w.leader().id != 1 })
+}

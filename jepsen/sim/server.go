@@ -449,6 +449,9 @@ func (s *server) apply(a *replica.Actions) {
 // publish shows the state after a turn to the other tasks.
 func (s *server) publish() {
 	serving := s.peer.Assured()
+	if s.peer.DiskBehind() {
+		s.w.cover.Add("disk is behind")
+	}
 	if !s.peer.Zab().AwaitsSnapshot() {
 		s.staged = nil
 	}
