@@ -174,7 +174,7 @@ func TestOverload(t *testing.T) {
 				rates = append(rates, new(atomic.Int64))
 				c.FS = overloadedDisk{c.FS, rates[len(rates)-1]}
 				c.MaxClientCnxns = -1
-				c.SyncLimit = 50 // times 200 ms: the ten seconds that servers have by default
+				c.SyncLimit = 50                            // times 200 ms: the ten seconds that servers have by default
 				c.NoFastFailover = test.name != "all disks" // the bounds must hold without a handover too
 			}
 			inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
