@@ -1,15 +1,25 @@
-"""A pytest plugin that removes a race from kazoo's tests of rejected SASL credentials.
-
-They expect start() to raise AuthFailedError, which it does only if it has queued its check of the
-chroot before the server rejects the client. Otherwise it reports a timeout, whatever the server.
-"""
+"""A pytest plugin that removes races from kazoo's tests. They can fail with any server."""
 import time
 
 import pytest
 
 
 @pytest.fixture(autouse=True)
+def prefer_one_server(monkeypatch):
+    """Tests expect a client to see another's write without a sync, which holds only on one server."""
+    from kazoo.testing.harness import KazooTestHarness
+
+    get_client = KazooTestHarness._get_client
+
+    def in_order(self, **options):
+        return get_client(self, **{"randomize_hosts": False, **options})
+
+    monkeypatch.setattr(KazooTestHarness, "_get_client", in_order)
+
+
+@pytest.fixture(autouse=True)
 def authenticate_after_first_request(request, monkeypatch):
+    """start() raises AuthFailedError only if it has queued a request before the server rejects it."""
     if request.node.name not in ("test_invalid_sasl_auth", "test_invalid_gssapi_auth"):
         return
     from kazoo.protocol.connection import ConnectionHandler
