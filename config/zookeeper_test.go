@@ -75,7 +75,7 @@ func TestReadsWhatZooKeeperReads(t *testing.T) {
 	for _, key := range keys {
 		for value := range strings.SplitSeq("|0|-1|1|7|abc|true|TRUE|yes|no|1.5|0x10|+5|1_000|99999999999|\"5\"|5 # x|5;|5,", "|") {
 			// A name would be looked up, and Quoll's own keys are judged by nobody else.
-			if !slices.Contains([]string{"clientPortAddress", "secureClientPortAddress", "dynamicConfigFile", "dataDir", "quoll.clusterName", "quoll.request.warningthresholdms"}, key) {
+			if !slices.Contains([]string{"clientPortAddress", "secureClientPortAddress", "dynamicConfigFile", "dataDir"}, key) && !strings.HasPrefix(key, "quoll.") {
 				add("1", "clientPort=2181", key+"="+value)
 			}
 		}
