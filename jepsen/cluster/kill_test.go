@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -40,6 +41,7 @@ type writer struct {
 	acked   map[string]string // path: data
 	unknown map[string]bool   // the outcome was lost with a connection
 	expired bool
+	acks    atomic.Int64 // len(acked), for other goroutines
 }
 
 func (w *writer) run(ctx context.Context) {
@@ -49,6 +51,7 @@ func (w *writer) run(ctx context.Context) {
 		switch {
 		case err == nil:
 			w.acked[path] = data
+			w.acks.Add(1)
 		case errors.Is(err, client.ErrSessionExpired):
 			w.expired = true
 			return
@@ -83,6 +86,7 @@ func TestLeaderKilledTenTimes(t *testing.T) {
 		require.NoError(t, c.Restart(leader))
 		require.NoError(t, c.AwaitServing(ctx))
 	}
+	awaitEnoughAcks(t, ctx, writers)
 	stop()
 	wait()
 	check(t, ctx, c, writers)
@@ -109,6 +113,18 @@ func startWriters(t *testing.T, ctx, writing context.Context, c *cluster.Cluster
 		wg.Go(func() { w.run(writing) })
 	}
 	return writers, wg.Wait
+}
+
+// awaitEnoughAcks waits for the number of acknowledged writes that check requires.
+func awaitEnoughAcks(t *testing.T, ctx context.Context, writers []*writer) {
+	t.Helper()
+	require.NoError(t, cluster.Await(ctx, "enough acknowledged writes", func() bool {
+		var n int64
+		for _, w := range writers {
+			n += w.acks.Load()
+		}
+		return n > kills*100
+	}))
 }
 
 func awaitLeader(t *testing.T, ctx context.Context, c *cluster.Cluster) (leader int) {

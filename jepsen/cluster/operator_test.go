@@ -40,6 +40,7 @@ func (o *operation) underLoad(steps func()) []*writer {
 	defer stop()
 	writers, wait := startWriters(o.t, o.ctx, writing, o.Cluster)
 	steps()
+	awaitEnoughAcks(o.t, o.ctx, writers)
 	stop()
 	wait()
 	check(o.t, o.ctx, o.Cluster, writers)
