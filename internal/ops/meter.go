@@ -37,6 +37,7 @@ func (m *Meter) Init(cfg *config.Config, logger *slog.Logger) {
 	m.Set.Clock, m.Set.OpNames = time.Now, opNames()
 	m.Set.Slow.Threshold, m.Set.Slow.Logger = max(0, cfg.RequestWarning), logger
 	m.Writes.Init(&m.Set)
+	m.Memory.Init(cfg, logger)
 	if m.member {
 		m.Set.Causes.Declare(append(slices.Sorted(maps.Values(causes)), otherCause)...)
 		m.roles.Start(&m.Set, m.started)

@@ -91,7 +91,6 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	}
 	s.quotaLog.logger = s.logger
 	s.meter.Init(&cfg, s.logger)
-	s.meter.Memory.Init(&cfg, s.logger)
 	if s.cfg.FS == nil {
 		s.cfg.FS = vfs.OS()
 	}
