@@ -167,3 +167,8 @@ func TestMissingStraceIsAFailure(t *testing.T) {
 	c.Only = []string{"writes"}
 	require.NoError(t, c.grayFailures())
 }
+
+func TestEpochOf(t *testing.T) {
+	require.EqualValues(t, 2, epochOf(table.Quoll, 0x20000000007))
+	require.EqualValues(t, 2, epochOf(table.ZooKeeper, 0x200000007))
+}

@@ -71,7 +71,15 @@ func (e *ensemble) epoch(ctx context.Context) (uint64, error) {
 		return 0, err
 	}
 	text, err := e.Ask(ctx, leader, "srvr")
-	return fourletter.ReadSrvr(text).Zxid >> 32, err
+	return epochOf(e.system, fourletter.ReadSrvr(text).Zxid), err
+}
+
+// epochOf returns the epoch of a zxid, whose counter has 40 bits in Quoll and 32 in ZooKeeper.
+func epochOf(system table.System, zxid uint64) uint64 {
+	if system == table.Quoll {
+		return zxid >> 40
+	}
+	return zxid >> 32
 }
 
 // spin starts n processes that keep a CPU busy until stop is called or this process exits.
