@@ -26,6 +26,7 @@ func startAdmin(t *testing.T, k *keys, adjust func(*quoll.Config)) *server.Serve
 	s, err := server.Start(t.Context(), cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, s.Shutdown(context.Background())) })
+	require.NoError(t, s.AwaitServing(t.Context()))
 	return s
 }
 
