@@ -132,6 +132,7 @@ type Log struct {
 	// spareMu is held while the next segment is created or taken. Lock it before mu.
 	spareMu sync.Mutex
 	spare   vfs.File    // the preallocated next segment, or nil; guarded by spareMu
+	zeroed  int64       // bytes of spare that have been zero-filled; guarded by spareMu
 	filled  atomic.Bool // spare has been zero-filled
 
 	mu        sync.Mutex
@@ -143,6 +144,8 @@ type Log struct {
 	snaps     []zab.Zxid // complete snapshots in SnapDir, ascending
 	received  []zab.Zxid // snapshots received but not yet installed, which must not be purged
 	tempCount int        // counter for temporary file names
+
+	blockBytes int // moving average of the size of a block; guarded by mu
 }
 
 // Open locks the log's directories and recovers the log. It returns a CorruptError for corruption

@@ -33,8 +33,8 @@ func TestPreparedSegmentsTakeOver(t *testing.T) {
 			}
 		}
 	}()
-	const txns = 3000
-	data := make([]byte, 10<<10)
+	const txns = 10_000
+	data := make([]byte, 3<<10) // blocks small enough for zero-filling
 	for i := range txns {
 		data[0] = byte(i)
 		require.NoError(t, l.Append([]zab.Record{{Kind: zab.RecordTxn, Zxid: zab.MakeZxid(1, uint64(i+1)), Data: data}}))
@@ -58,8 +58,8 @@ func TestPreparedSegmentsTakeOver(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-// A segment that is prepared was written from its first byte to its last, and synced: then no fsync of the log has to wait for
-// new blocks of the file.
+// While blocks are small, the next segment is written from its first byte to its last and synced, so
+// that no fsync of the log waits for new blocks of the file. While they are large, it is only created.
 func TestPreparedSegmentsAreWritten(t *testing.T) {
 	written, synced := map[string]int64{}, map[string]int64{}
 	disk := vfs.NewFault(vfs.NewMem(), func(op vfs.Op) vfs.Effect {
@@ -74,15 +74,27 @@ func TestPreparedSegmentsAreWritten(t *testing.T) {
 	opts := log.Options{FS: disk, Dir: "/log", Server: 1, SegmentBytes: 4 << 20, PreallocBytes: 4 << 20, Autocreate: true}
 	l, _, err := log.Open(opts)
 	require.NoError(t, err)
-	require.NoError(t, l.Append([]zab.Record{
-		{Kind: zab.RecordAcceptedEpoch, Epoch: 1},
-		{Kind: zab.RecordCurrentEpoch, Epoch: 1},
-		{Kind: zab.RecordTxn, Zxid: zab.MakeZxid(1, 1), Data: make([]byte, 1<<20)},
-	}))
-	require.NoError(t, l.Sync())
-	require.True(t, l.PrepareDue())
-	require.NoError(t, l.Prepare())
-	require.Equal(t, opts.PreallocBytes, synced["/log/"+log.SegmentName(2)])
-	require.False(t, l.PrepareDue())
+	require.NoError(t, l.Append([]zab.Record{{Kind: zab.RecordAcceptedEpoch, Epoch: 1}, {Kind: zab.RecordCurrentEpoch, Epoch: 1}}))
+	last := zab.MakeZxid(1, 0)
+	write := func(blocks, size int) {
+		for range blocks {
+			last++
+			require.NoError(t, l.Append([]zab.Record{{Kind: zab.RecordTxn, Zxid: last, Data: make([]byte, size)}}))
+			require.NoError(t, l.Sync())
+		}
+	}
+	prepare := func() (filled int64) {
+		require.True(t, l.PrepareDue())
+		require.NoError(t, l.Prepare())
+		require.False(t, l.PrepareDue())
+		require.Contains(t, synced, "/log/"+log.SegmentName(2))
+		return synced["/log/"+log.SegmentName(2)]
+	}
+	write(1, 1<<20)
+	require.False(t, l.PrepareDue(), "the segment is not half full")
+	write(2, 1<<20)
+	require.Zero(t, prepare())
+	write(100, 100)
+	require.Equal(t, opts.PreallocBytes, prepare())
 	require.NoError(t, l.Close())
 }

@@ -5,7 +5,6 @@ import (
 	"path"
 	"time"
 
-	"quoll/log/vfs"
 	"quoll/zab"
 )
 
@@ -156,6 +155,7 @@ func (l *Log) writeBlock(event *SyncEvent) error {
 	if !l.opts.NoSync {
 		l.durable = position{Segment: p.segment.sequence, Offset: p.base + int64(n), Chain: l.chain}
 	}
+	l.blockBytes += (len(p.buf) - l.blockBytes) / 16
 	p.records, p.changesNeeds = 0, false
 	if cap(p.buf) > keepBuffer {
 		p.buf = nil
@@ -187,7 +187,7 @@ func (l *Log) beginSegment() error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p.segment.file, l.spare = l.spare, nil
+	p.segment.file, l.spare, l.zeroed = l.spare, nil, 0
 	p.segment.filled = l.filled.Swap(false)
 	l.current = p.segment
 	l.segments = append(l.segments, p.segment)
@@ -216,100 +216,7 @@ func (l *Log) Idle() error {
 	if l.pending.records > 0 {
 		return nil
 	}
-	if err := l.writeMark(false); err != nil {
-		return err
-	}
-	_, _, err := l.makeSpare(l.opts.SegmentBytes / 2)
-	return err
-}
-
-// fillPiece is how much of a spare segment is zero-filled at once. It is small so that neither a
-// concurrent fsync of the log nor a writer that needs the segment waits long.
-const fillPiece = 1 << 20
-
-// firstBytes is how far a segment that was not zero-filled grows before Prepare creates one that
-// is.
-const firstBytes = 64 << 10
-
-// Prepare creates and zero-fills the next segment once the current one is half full. In a segment
-// that is merely preallocated, every fsync also waits for the file system's journal, because blocks
-// change from reserved to written. The first segment of a process is like that, so the log leaves
-// it as soon as a filled one is ready. One goroutine at a time may call Prepare, concurrently with
-// all other methods. Any error it returns is fatal.
-func (l *Log) Prepare() error {
-	l.mu.Lock()
-	due := l.spareDue()
-	l.mu.Unlock()
-	file, sequence, err := l.makeSpare(due)
-	if file == nil || err != nil {
-		return err
-	}
-	zeros := make([]byte, min(fillPiece, max(0, l.opts.PreallocBytes)))
-	for off := int64(0); off+fillPiece <= l.opts.PreallocBytes; off += fillPiece {
-		if taken, err := l.fill(file, sequence, zeros, off); taken || err != nil {
-			return err
-		}
-	}
-	l.spareMu.Lock()
-	l.filled.Store(l.spare == file)
-	l.spareMu.Unlock()
-	return nil
-}
-
-// PrepareDue reports whether Prepare has work to do.
-func (l *Log) PrepareDue() bool {
-	if !l.spareMu.TryLock() {
-		return false // the spare segment is being created
-	}
-	made := l.spare != nil
-	l.spareMu.Unlock()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return !made && l.current.end >= l.spareDue()
-}
-
-// spareDue returns the size of the current segment at which the next one should be created.
-func (l *Log) spareDue() int64 {
-	if !l.current.filled {
-		return min(l.opts.SegmentBytes/2, firstBytes)
-	}
-	return l.opts.SegmentBytes / 2
-}
-
-// makeSpare creates and returns the next segment, if the current one has reached the size due and
-// there is no spare yet.
-func (l *Log) makeSpare(due int64) (vfs.File, uint64, error) {
-	l.spareMu.Lock()
-	defer l.spareMu.Unlock()
-	l.mu.Lock()
-	sequence, end := l.current.sequence+1, l.current.end
-	l.mu.Unlock()
-	if l.spare != nil || end < due {
-		return nil, 0, l.Err()
-	}
-	file, err := l.createSegment(sequence)
-	if err != nil {
-		return nil, 0, l.Err() // if the disk is still full later, Sync reports it
-	}
-	l.spare = file
-	return file, sequence, nil
-}
-
-// fill writes and syncs one chunk of zeros, unless the writer has already taken the segment.
-func (l *Log) fill(file vfs.File, sequence uint64, zeros []byte, off int64) (taken bool, err error) {
-	l.spareMu.Lock()
-	defer l.spareMu.Unlock()
-	if l.spare != file {
-		return true, nil
-	}
-	name := path.Join(l.opts.Dir, segmentName(sequence))
-	if _, err := file.WriteAt(zeros, off); err != nil {
-		return false, l.fail("write", name, err)
-	}
-	if err := file.Sync(); err != nil {
-		return false, l.fail("sync", name, err)
-	}
-	return false, nil
+	return l.writeMark(false)
 }
 
 // writeMark writes the next block's mark in advance. The mark proves that the last block was
