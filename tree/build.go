@@ -65,16 +65,24 @@ func (t *Tree) Content() *Content {
 
 // Write writes the state in the format of View.Write. It does not validate the content; to do that,
 // read the result back with Restore.
-func (c *Content) Write(w io.Writer) error {
+func (c *Content) Write(w io.Writer) error { return c.WriteStamped(w, nil) }
+
+// WriteStamped is Write for content that refers to its own digest. Between the two iterations it
+// calls stamp, if not nil, with the digest of the first. The second may then yield other data, but
+// the same znodes with the same ACLs.
+func (c *Content) WriteStamped(w io.Writer, stamp func(digest uint64)) error {
 	lists := map[string]uint64{}
 	var order []string
+	var first builder
 	count := 0
 	for z := range c.Znodes {
 		if _, ok := lists[string(z.ACL)]; !ok {
 			lists[string(z.ACL)] = uint64(len(order))
 			order = append(order, string(z.ACL))
 		}
-		count++
+		if count++; stamp != nil && first.err == nil { // the second iteration reports the error
+			first.add(z)
+		}
 	}
 	b := builder{snapshotWriter: snapshotWriter{w: w, buf: make([]byte, 0, snapshotBuffer)}, lists: lists}
 	b.header(c.Zxid, len(c.Sessions), len(order), count)
@@ -82,8 +90,13 @@ func (c *Content) Write(w io.Writer) error {
 		b.list(raw)
 	}
 	for i := range c.Sessions {
-		rec := b.addSession(&c.Sessions[i])
+		s := &c.Sessions[i]
+		rec := session{id: s.ID, last: s.Last, password: s.Password, timeoutMs: s.TimeoutMs}
+		b.sum += sessionTerm(&rec)
 		b.session(&rec)
+	}
+	if stamp != nil {
+		stamp(digest(first.sum+b.sum, c.Zxid, count))
 	}
 	for z := range c.Znodes {
 		if b.write(z); b.err != nil {
@@ -96,22 +109,6 @@ func (c *Content) Write(w io.Writer) error {
 		return fmt.Errorf("tree: write content %v: %w", c.Zxid, b.err)
 	}
 	return nil
-}
-
-// Digest returns the digest of the tree that Write describes. It iterates over the znodes once.
-func (c *Content) Digest() (uint64, error) {
-	var b builder
-	for i := range c.Sessions {
-		b.addSession(&c.Sessions[i])
-	}
-	count := 0
-	for z := range c.Znodes {
-		if b.add(z); b.err != nil {
-			return 0, fmt.Errorf("tree: digest of content %v: %w", c.Zxid, b.err)
-		}
-		count++
-	}
-	return digest(b.sum, c.Zxid, count), nil
 }
 
 // builder sums and writes znodes one after another.
@@ -131,13 +128,6 @@ type builder struct {
 type step struct {
 	pathLen int // without the '/' of the root
 	hash    uint64
-}
-
-// addSession adds s to the sum, and returns its record.
-func (b *builder) addSession(s *Session) session {
-	rec := session{id: s.ID, last: s.Last, password: s.Password, timeoutMs: s.TimeoutMs}
-	b.sum += sessionTerm(&rec)
-	return rec
 }
 
 // add makes z the current znode and adds it to the sum. It returns its name, and how many levels

@@ -23,15 +23,14 @@ func TestContentIsTheTree(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, again.Verify())
 		require.Equal(t, s.Digest(), again.Digest())
-		digest, err := s.Content().Digest()
-		require.NoError(t, err)
-		require.Equal(t, s.Digest(), digest)
 		require.Equal(t, s.Applied(), again.Applied())
 		require.Equal(t, s.SessionCount(), again.SessionCount())
 		require.Equal(t, familyOf(s.Tree, "/"), familyOf(again, "/"))
 
 		var twice bytes.Buffer
-		require.NoError(t, s.Content().Write(&twice))
+		var stamped uint64
+		require.NoError(t, s.Content().WriteStamped(&twice, func(digest uint64) { stamped = digest }))
+		require.Equal(t, s.Digest(), stamped)
 		require.Equal(t, file.Bytes(), twice.Bytes(), "equal states give equal bytes")
 	}
 }
@@ -47,8 +46,7 @@ func TestContentThatCannotBeWritten(t *testing.T) {
 		_ = yield(&tree.Znode{Path: []byte("/")}) && yield(&tree.Znode{Path: []byte("/a/b")})
 	}
 	require.ErrorContains(t, c.Write(io.Discard), "/a/b")
-	_, err := c.Digest()
-	require.ErrorContains(t, err, "/a/b")
+	require.ErrorContains(t, c.WriteStamped(io.Discard, func(uint64) {}), "/a/b")
 }
 
 type failing struct{ err error }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 
+	"quoll/internal/indexer"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
 	"quoll/tree/slab"
@@ -18,13 +19,16 @@ import (
 // proportional to the bytes read.
 func Restore(o Options, r io.Reader) (*Tree, error) {
 	x := restorer{snapshotReader: snapshotReader{r: r, buf: make([]byte, 0, firstBuffer)}, tree: empty(o)}
-	x.indexer.tree = x.tree
+	x.indexer = indexer.Indexer{Index: &x.tree.index, Go: o.Go}
 	x.header()
 	x.readACLs()
 	x.readSessions()
 	x.readNodes()
-	if x.indexer.finish() {
-		x.fail("two children of a znode have the same name")
+	for _, pair := range x.indexer.Flush() {
+		a, b := x.tree.at(NodeID(pair.Older)), x.tree.at(NodeID(pair.Newer))
+		if a.parent == b.parent && string(x.tree.name(a)) == string(x.tree.name(b)) {
+			x.fail("two children of a znode have the same name")
+		}
 	}
 	if x.err == nil {
 		x.finish()
@@ -48,7 +52,7 @@ type restorer struct {
 	acls      []aclID
 	ancestors []ancestor // from the root to the znode read last
 	name      []byte     // of the znode being read
-	indexer   indexer
+	indexer   indexer.Indexer
 }
 
 // ancestor is a znode on the way from the root to the one that is being read.
@@ -189,7 +193,7 @@ func (x *restorer) node(name []byte) {
 	} else {
 		parent := &x.ancestors[len(x.ancestors)-1]
 		a.id = t.attachUnindexed(parent.id, parent.lastChild, name, data, n, k)
-		x.indexer.add(a.id, t.hashName(parent.id, name))
+		x.indexer.Add(uint32(a.id), t.hashName(parent.id, name))
 		parent.lastChild = a.id
 		a.path, a.pathLen = slab.Hash(parent.path, name), parent.pathLen+1+len(name)
 	}

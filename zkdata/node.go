@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"quoll/internal/indexer"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
 	"quoll/tree/slab"
@@ -40,10 +41,12 @@ type store struct {
 	gen   slab.Generation
 	nodes slab.Table[node]
 	arena slab.Arena
-	index slab.Index
 	seed  uint64 // names may have been chosen by anybody
 	free  uint32
 	count int
+
+	index   slab.Index
+	indexer indexer.Indexer // must be flushed after add, before index is used
 
 	sorting sync.Mutex    // walks may be concurrent
 	order   *siblingOrder // nil: not computed; see sorted
@@ -52,6 +55,7 @@ type store struct {
 func newStore() *store {
 	s := &store{gen: slab.NewGeneration(), seed: rand.Uint64()}
 	s.nodes, s.arena, s.index = slab.NewTable[node](&s.gen), slab.NewArena(&s.gen), slab.NewIndex()
+	s.indexer = indexer.Indexer{Index: &s.index, Go: func(f func()) { go f() }}
 	return s
 }
 
@@ -143,7 +147,7 @@ func (s *store) add(parent uint32, name, data []byte, n node) (uint32, error) {
 		}
 		p.first = id
 		p.children++
-		s.index.Insert(id, s.hash(parent, name))
+		s.indexer.Add(id, s.hash(parent, name))
 	}
 	*s.at(id) = n
 	s.count++

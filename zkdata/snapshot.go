@@ -186,13 +186,13 @@ func (x *snapshotReader) readZnodes() {
 		}
 		parent := x.parent(path)
 		if x.err != nil {
-			return
+			break
 		}
 		x.path = append(x.path[:0], path...) // it dies with the next read
 		id := x.znode(parent)
 		x.family = append(x.family, ancestor{id: id, pathLen: len(path)})
 	}
-	if x.err == nil && len(x.family) == 0 {
+	if x.flushIndex(); x.err == nil && len(x.family) == 0 {
 		x.fail(damaged("it has no root"))
 	}
 	x.readSeal()
@@ -217,6 +217,7 @@ func (x *snapshotReader) parent(path []byte) uint32 {
 			return a.id
 		}
 	}
+	x.flushIndex()
 	id := x.tree.lookup(above)
 	if id == 0 {
 		x.fail(damaged("the znode %q has no parent", path))
@@ -256,13 +257,19 @@ func (x *snapshotReader) add(parent uint32, data, rest []byte) uint32 {
 		acl: list,
 	}
 	_, name := split(x.path)
-	if parent != 0 && x.tree.child(parent, name) != 0 {
-		x.fail(damaged("the znode %q occurs twice", x.path))
-		return 0
-	}
-	id, err := x.tree.attach(parent, x.path, name, data, n)
+	id, err := x.tree.attachUnflushed(parent, x.path, name, data, n)
 	x.fail(err)
 	return id
+}
+
+// flushIndex makes the znodes read so far available to lookups, and rejects duplicates.
+func (x *snapshotReader) flushIndex() {
+	t := x.tree
+	for _, pair := range t.indexer.Flush() {
+		if a, b := t.at(pair.Older), t.at(pair.Newer); x.err == nil && a.parent == b.parent && string(t.name(a)) == string(t.name(b)) {
+			x.fail(damaged("the znode %q occurs twice", t.appendPath(nil, pair.Newer)))
+		}
+	}
 }
 
 // readSeal verifies everything up to here.

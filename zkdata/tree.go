@@ -126,11 +126,20 @@ func (t *Tree) complete() {
 // Count returns the number of znodes.
 func (t *Tree) Count() int { return t.count }
 
+// Bytes returns the memory that the names and data of all znodes occupy.
+func (t *Tree) Bytes() int64 { return t.arena.Held() }
+
 // Sessions returns the timeout of each session in milliseconds, by session ID.
 func (t *Tree) Sessions() map[int64]int32 { return t.sessions }
 
 // attach adds a znode, which counts in the digest and for its session.
 func (t *Tree) attach(parent uint32, path, name, data []byte, n node) (uint32, error) {
+	defer t.indexer.Flush()
+	return t.attachUnflushed(parent, path, name, data, n)
+}
+
+// attachUnflushed is attach for many znodes in a row, after which the caller flushes the indexer.
+func (t *Tree) attachUnflushed(parent uint32, path, name, data []byte, n node) (uint32, error) {
 	id, err := t.add(parent, name, data, n)
 	if err != nil {
 		return 0, err

@@ -211,11 +211,8 @@ func (a *Arrival) Apply(ctx context.Context) error {
 
 // CheckSpace returns an error if the converted data would not fit.
 func (a *Arrival) CheckSpace() error {
-	var size int64
-	for z := range a.From.State.Znodes() {
-		size += snapshotBytes(z.Path, z.Data)
-	}
-	return a.host.checkSpace(a.host.DataDir, size)
+	t := a.From.State
+	return a.host.checkSpace(a.host.DataDir, t.Bytes()+int64(t.Count())*snapshotBytes(nil, nil))
 }
 
 // prepare writes everything that Quoll needs to start.

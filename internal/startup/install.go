@@ -127,55 +127,54 @@ func install(ctx context.Context, o log.Options, seed Seed, content *tree.Conten
 	if err := errors.Join(seed.Check(), o.FS.MkdirAll(o.Dir)); err != nil {
 		return nil, err
 	}
-	stamped, err := seed.stamp(content)
-	if err != nil {
-		return nil, err
-	}
 	temporary := log.TemporaryName("seed")
-	if err = remove(o, temporary); err != nil {
+	if err := remove(o, temporary); err != nil {
 		return nil, err
 	}
 	file := path.Join(o.SnapDir, temporary)
-	_, err = log.WriteSnapshotFile(o.FS, file, seed.Position, func(w io.Writer) error {
-		return writeAhead(stamped, interruptible{ctx, w})
+	_, err := log.WriteSnapshotFile(o.FS, file, seed.Position, func(w io.Writer) error {
+		return writeVerified(seed, content, interruptible{ctx, w})
 	})
 	if err == nil {
-		err = errors.Join(verifySeed(o, file), ctx.Err())
+		_, err = checkSeedFile(o, file)
+		err = errors.Join(err, ctx.Err())
 	}
 	if err != nil {
 		return nil, errors.Join(err, remove(o, temporary))
 	}
-	committed := path.Join(o.SnapDir, seedPrefix+strconv.Itoa(int(max(seed.Epoch, seed.Position.Epoch()))))
+	epoch := max(seed.Epoch, seed.Position.Epoch())
+	committed := path.Join(o.SnapDir, seedPrefix+strconv.Itoa(int(epoch)))
 	if err = atomicfile.Publish(o.FS, file, committed); err != nil {
 		return nil, err
 	}
-	return finishInstall(o)
+	return rollForward(o, committed, epoch, seed.Position)
 }
 
-// writeAhead encodes c on another goroutine while w, on this one, compresses it.
-func writeAhead(c *tree.Content, w io.Writer) error {
+// writeVerified writes the seed to w, and verifies it by building a tree from the same bytes.
+// Encoding, compressing and verifying run concurrently, because a migration pauses writes meanwhile.
+func writeVerified(seed Seed, c *tree.Content, w io.Writer) error {
 	from, to := io.Pipe()
 	var encoding sync.WaitGroup
-	encoding.Go(func() { to.CloseWithError(c.Write(to)) })
-	_, err := io.CopyBuffer(w, from, make([]byte, 256<<10)) // takes a whole write, so the encoder can go on
-	from.CloseWithError(err)
-	encoding.Wait()
-	return err
-}
-
-// verifySeed reads a snapshot back, down to the last znode, before anything is replaced by it.
-func verifySeed(o log.Options, file string) error {
+	encoding.Go(func() { to.CloseWithError(seed.write(c, to)) })
 	t, err := loadTree(tree.Options{Go: func(f func()) { go f() }}, func(restore func(io.Reader) error) error {
-		_, failed := log.ReadSnapshotFile(o.FS, file, restore)
-		return failed
+		return restore(io.TeeReader(from, w))
 	})
-	if err != nil {
+	from.CloseWithError(err)
+	if encoding.Wait(); err != nil {
 		return err
 	}
 	if _, ok := lineage.ParseOrigin(t.Membership()); !ok {
 		return errors.New("the tree has no " + configPath)
 	}
 	return nil
+}
+
+// checkSeedFile reads a snapshot back, verifies its checksum and returns its zxid.
+func checkSeedFile(o log.Options, file string) (zab.Zxid, error) {
+	return log.ReadSnapshotFile(o.FS, file, func(r io.Reader) error {
+		_, err := io.Copy(io.Discard, r)
+		return err
+	})
 }
 
 // CompleteInstall completes an interrupted Install, if there is one. No server may be running.
@@ -185,16 +184,22 @@ func CompleteInstall(o log.Options) error {
 }
 
 // finishInstall rolls a committed seed forward, if there is one. Each step can be repeated.
-func finishInstall(o log.Options) (moved []string, err error) {
+func finishInstall(o log.Options) ([]string, error) {
 	names, err := list(o)
 	file, epoch, ok := names.seed()
 	if err != nil || !ok {
 		return nil, err
 	}
-	z, err := log.ReadSnapshotFile(o.FS, file, func(r io.Reader) error {
-		_, failed := io.Copy(io.Discard, r)
-		return failed
-	})
+	z, err := checkSeedFile(o, file)
+	if err != nil {
+		return nil, err
+	}
+	return rollForward(o, file, epoch, z)
+}
+
+// rollForward replaces all data with the committed seed in file, which holds the state at z.
+func rollForward(o log.Options, file string, epoch zab.Epoch, z zab.Zxid) (moved []string, err error) {
+	names, err := list(o)
 	if err = errors.Join(err, o.FS.MkdirAll(o.Dir)); err != nil {
 		return nil, err
 	}

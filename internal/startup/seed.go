@@ -1,6 +1,7 @@
 package startup
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -64,8 +65,8 @@ func WithoutSessions(t *tree.Tree) *tree.Content {
 	return c
 }
 
-// stamp returns c at the seed's position, with the token in place of the membership.
-func (s Seed) stamp(c *tree.Content) (*tree.Content, error) {
+// write writes c at the seed's position, with the token in place of the membership.
+func (s Seed) write(c *tree.Content, w io.Writer) error {
 	text := []byte{}
 	stamped := &tree.Content{Zxid: s.Position, Sessions: c.Sessions, Znodes: func(yield func(*tree.Znode) bool) {
 		for z := range c.Znodes {
@@ -79,16 +80,9 @@ func (s Seed) stamp(c *tree.Content) (*tree.Content, error) {
 			}
 		}
 	}}
-	digest, err := stamped.Digest()
-	if err != nil {
-		return nil, err
-	}
-	origin := lineage.Origin{Token: s.Token, Position: uint64(s.Position), Digest: digest, From: s.from}
-	if s.from == 0 {
-		origin.From = s.Token
-	}
-	text = origin.Text()
-	return stamped, nil
+	return stamped.WriteStamped(w, func(digest uint64) {
+		text = lineage.Origin{Token: s.Token, Position: uint64(s.Position), Digest: digest, From: cmp.Or(s.from, s.Token)}.Text()
+	})
 }
 
 // RecoverySeed returns the seed for force-recovering a server whose last tree is t. voters is the
