@@ -39,8 +39,9 @@ var layers = []layer{
 	{"transport/wire", "transport/jute zab", true},
 	{"transport/wire/wiretest", "transport/wire zab", true},
 	{"tree/slab", "", true},
-	{"tree", "internal/zkpass transport/jute transport/wire tree/slab zab", true},
-	{"zkdata", "internal/zkpass transport/jute transport/wire tree/slab zab", false},
+	{"internal/indexer", "tree/slab", true},
+	{"tree", "internal/indexer internal/zkpass transport/jute transport/wire tree/slab zab", true},
+	{"zkdata", "internal/indexer internal/zkpass transport/jute transport/wire tree/slab zab", false},
 	{"session", "transport/wire tree tree/slab zab", true},
 	{"replica", "election internal/zkpass internal/lineage membership session transport/jute transport/wire tree zab", true},
 
@@ -106,7 +107,7 @@ var layers = []layer{
 
 	{"cmd/etcdload", "cmd/internal/measure", false},
 	{"cmd/lockload", "client client/recipe", false},
-	{"cmd/internal/compare", "internal/platform . cmd/internal/idle cmd/internal/load cmd/internal/measure cmd/internal/null cmd/internal/table " +
+	{"cmd/internal/compare", "log/vfs internal/platform . cmd/internal/idle cmd/internal/load cmd/internal/measure cmd/internal/null cmd/internal/table " +
 		"jepsen/cluster secure transport/client transport/fourletter transport/wire", false},
 	{"cmd/internal/doctor", "transport/fourletter", true},
 	{"cmd/internal/flat", "session transport/jute transport/wire tree zab", false},

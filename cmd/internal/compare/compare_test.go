@@ -142,7 +142,8 @@ func TestSnapshotCounter(t *testing.T) {
 func TestFlat(t *testing.T) {
 	require.False(t, flat([]float64{10, 10, 10, 10, 10}), "too few rounds")
 	require.False(t, flat([]float64{5, 8, 10, 12, 14, 11}))
-	require.True(t, flat([]float64{5, 8, 14, 15, 14, 15, 14, 15}))
+	require.False(t, flat([]float64{13, 15, 23, 26, 22, 24, 34, 36, 40, 30, 36, 47}), "a slow round hides the growth from a mean")
+	require.True(t, flat([]float64{5, 8, 14, 15, 14, 15, 14, 15, 14}))
 }
 
 // Only the samples within the load's window count.

@@ -93,7 +93,7 @@ func (c *comparison) gap(row string, e *ensemble, choose chooseVictim) (ms float
 	if err != nil {
 		return 0, err
 	}
-	ms, err = c.gapDuring(row, e, servers, gapRun, func() error {
+	ms, err = c.gapDuring(row, e, load.Options{Servers: servers, Duration: gapRun}, func() error {
 		e.Kill(victim)
 		return nil
 	})
@@ -108,8 +108,8 @@ func (c *comparison) gap(row string, e *ensemble, choose chooseVictim) (ms float
 
 // gapDuring lets a client write to some servers for some time, does something to the ensemble meanwhile, and returns the
 // longest time without an acknowledgement.
-func (c *comparison) gapDuring(row string, e *ensemble, servers []string, length time.Duration, disturb func() error) (ms float64, err error) {
-	report, err := c.writeDuring(row, e, load.Options{Servers: servers, Duration: length}, disturb)
+func (c *comparison) gapDuring(row string, e *ensemble, o load.Options, disturb func() error) (ms float64, err error) {
+	report, err := c.writeDuring(row, e, o, disturb)
 	if err != nil {
 		return 0, err
 	}

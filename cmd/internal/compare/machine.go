@@ -1,7 +1,6 @@
 package compare
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -10,25 +9,21 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
-	"time"
 
-	"quoll/cmd/internal/measure"
 	"quoll/cmd/internal/table"
 )
 
 // describeMachine notes in the result what the figures were measured on.
 func (c *comparison) describeMachine() error {
 	facts := machineFacts(runtime.Version())
-	sync, err := fsyncTime(c.dir)
+	disk, err := diskFacts(c.dir, c.Servers)
 	if err != nil {
 		return err
 	}
 	if mounts, failed := os.ReadFile("/proc/mounts"); failed == nil { // there is one on Linux only
 		facts = append(facts, table.Fact{Name: "file system of the servers", Value: fileSystem(string(mounts), c.dir)})
 	}
-	facts = append(facts,
-		table.Fact{Name: "fsync of 512 appended bytes", Value: fmt.Sprintf("%.2f ms (median)", sync.Seconds()*1e3)},
-		table.Fact{Name: "Quoll", Value: c.Version})
+	facts = append(append(facts, disk...), table.Fact{Name: "Quoll", Value: c.Version})
 	if c.ZooKeeper != "" {
 		facts = append(facts, table.Fact{Name: "ZooKeeper", Value: zooKeeperVersion(c.ZooKeeper)})
 	}
@@ -101,32 +96,6 @@ func fileSystem(mounts, dir string) string {
 		}
 	}
 	return kind
-}
-
-// fsyncTime returns the median time of an append and its fsync in the directory of the servers. One write after another
-// cannot be faster.
-func fsyncTime(dir string) (time.Duration, error) {
-	f, err := os.Create(filepath.Join(dir, "fsync"))
-	if err != nil {
-		return 0, fmt.Errorf("measure the disk: %w", err)
-	}
-	defer func() {
-		_ = f.Close() // its data are not needed
-		_ = os.Remove(f.Name())
-	}()
-	block := bytes.Repeat([]byte("q"), 512)
-	var took []float64
-	for range 200 {
-		watch := measure.StartWatch()
-		if _, err = f.Write(block); err == nil {
-			err = f.Sync()
-		}
-		if err != nil {
-			return 0, fmt.Errorf("measure the disk: %w", err)
-		}
-		took = append(took, float64(watch.Now()))
-	}
-	return time.Duration(median(took)), nil
 }
 
 // zooKeeperVersion returns the version in the name of the jar.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"quoll/cmd/internal/load"
 	"quoll/jepsen/cluster"
 )
 
@@ -41,7 +42,7 @@ func (c *comparison) changeMembers(e *ensemble, gaps map[string][]float64) error
 	}
 	others := slices.Delete(e.Servers(), victim, victim+1) // of the writer
 	measure := func(row string, servers []string, length time.Duration, disturb func() error) error {
-		gap, failed := c.gapDuring(row, e, servers, length, disturb)
+		gap, failed := c.gapDuring(row, e, load.Options{Servers: servers, Duration: length}, disturb)
 		gaps[row] = append(gaps[row], gap)
 		return failed
 	}

@@ -7,12 +7,17 @@ import (
 	"path/filepath"
 	"time"
 
+	"quoll/cmd/internal/load"
 	"quoll/cmd/internal/table"
 	"quoll/jepsen/cluster"
 )
 
 // migrationRun is how long the writer runs. It must outlast the move of the remaining servers.
 const migrationRun = 20 * time.Second
+
+// migrationRetry is the writer's pause between rounds of connection attempts. It adds to the gap, but
+// reconnecting without a pause for seconds would take much of a core from the conversion.
+const migrationRetry = 20 * time.Millisecond
 
 // migrations measures for how long no write is acknowledged while a filled ZooKeeper ensemble moves
 // to Quoll.
@@ -78,7 +83,9 @@ func (c *comparison) migration(row string, znodes int) (ms float64, err error) {
 		return 0, err
 	}
 	keep := c.keep // a long gap is no sign of a bug here
-	ms, err = c.gapDuring(row, e, e.Servers(), migrationRun, func() error { return move(spare, quorum) })
+	writer := load.Options{Duration: migrationRun}
+	writer.Access.RetryPause = migrationRetry
+	ms, err = c.gapDuring(row, e, writer, func() error { return move(spare, quorum) })
 	if c.keep = keep; err != nil {
 		return 0, err
 	}

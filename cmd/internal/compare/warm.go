@@ -2,6 +2,7 @@ package compare
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"quoll/cmd/internal/load"
@@ -10,7 +11,7 @@ import (
 
 const (
 	warmRound  = 3 * time.Second
-	warmWindow = 3    // rounds whose mean rate is compared with that of as many before them
+	warmWindow = 5    // rounds whose best rate is compared with the best before them
 	warmGain   = 1.05 // a rate that grew by less is flat
 	warmRounds = 60   // after which a rate that still grows is reported
 )
@@ -45,10 +46,11 @@ func (c *comparison) warm(untilFlat bool) error {
 	return nil
 }
 
-// flat reports whether the rates of successive rounds have stopped growing.
+// flat reports whether the rates of successive rounds have stopped growing. It compares the
+// best rounds, because one round that the compiler slows down can make a mean look flat.
 func flat(rates []float64) bool {
 	n := len(rates)
-	return n >= 2*warmWindow && mean(rates[n-warmWindow:]) < warmGain*mean(rates[n-2*warmWindow:n-warmWindow])
+	return n > warmWindow && slices.Max(rates[n-warmWindow:]) < warmGain*slices.Max(rates[:n-warmWindow])
 }
 
 func mean[T int64 | float64](values []T) float64 {

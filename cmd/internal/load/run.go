@@ -2,6 +2,7 @@ package load
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -84,7 +85,7 @@ func (r *run) clientOptions(i int) client.Options {
 	o := r.Access
 	o.Servers, o.SessionTimeout = servers, r.Timeout
 	if r.Gap { // the time to find another server must not be a part of the gap
-		o.ConnectTimeout, o.RetryPause = 250*time.Millisecond, time.Millisecond
+		o.ConnectTimeout, o.RetryPause = 250*time.Millisecond, cmp.Or(o.RetryPause, time.Millisecond)
 	}
 	return o
 }
