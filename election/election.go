@@ -67,6 +67,7 @@ type Election struct {
 	confirmed  bool         // Confirm was called, so lost support no longer matters
 	suspects   bool         // see Suspect
 	successor  zab.ServerID // see Nominate
+	declines   bool         // see Decline
 
 	identity Identity
 
@@ -247,7 +248,7 @@ func (e *Election) answer(from zab.ServerID, n Notification, out *Out) {
 		// would come from an old notification.
 		e.announce(n.Vote.Epoch, e.state, out)
 	}
-	if n.State == Leading && from == e.vote.Leader {
+	if n.State == Leading && from == e.vote.Leader && (n.Successor != e.cfg.ID || !e.declines) {
 		e.Nominate(n.Successor, out)
 	}
 	if e.lostSupport(from, n) {

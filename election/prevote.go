@@ -53,5 +53,8 @@ func (e *Election) Nominate(successor zab.ServerID, out *Out) {
 	}
 }
 
+// Decline sets whether this server ignores its own nomination. Its leader then keeps leading.
+func (e *Election) Decline(declines bool) { e.declines = declines }
+
 // Successor returns the nominated server, or 0.
 func (e *Election) Successor() zab.ServerID { return e.successor }

@@ -98,6 +98,7 @@ func (p *Replica) watchDisk() {
 	d.observe(z.LastLogged(), z.Committed(), z.LastDurable(), tolerance)
 	d.late = d.late && z.Role() != zab.Observing // an observer cannot tell how long the quorum needs
 	d.judge(int64(2*p.cfg.SuspectTicks+2) / 3)
+	p.election.Decline(d.behind)
 	if !d.behind || !d.late || !p.Leads() || p.lead.transfer.forced {
 		return
 	}

@@ -101,7 +101,7 @@ func (p *Replica) advanceTransfer(out *Actions) {
 		return
 	case p.now < t.deadline:
 	case unaware != 0:
-		p.refuseTransfer(t.to, fmt.Sprintf("server %v did not respond, or runs an earlier version", unaware))
+		p.refuseTransfer(t.to, fmt.Sprintf("server %v did not respond, has a slow disk or runs an earlier version", unaware))
 		*t = transfer{}
 	default:
 		p.refuseTransfer(t.to, "it did not catch up in time")

@@ -24,6 +24,9 @@ func (cmd *memberCmd) lead(ctx context.Context, c *cli.Console, s *client.Client
 	case m.at == "":
 		return fmt.Errorf("%s, so the transfer could not be verified and was not started", m.unlocated())
 	}
+	if err = cmd.status(c, m).err; err != nil {
+		return fmt.Errorf("server %s is not serving clients, so the transfer was not started: %w", m.Number, err)
+	}
 	const upgrade = "the leader or another server runs a release without leadership transfer"
 	if _, _, err = s.Reconfig(ctx, wire.ReconfigRequest{NewMembers: []byte("leader=" + m.Number), ConfigID: -1}); err != nil {
 		return explainRefusal(err, map[wire.Code]string{
