@@ -42,6 +42,9 @@ func (r *restoreCmd) subtree(c *cli.Console, t *tree.Tree, meter *source.Meter) 
 		}
 		err := metered(c, "restoring", meter, func() error { return s.Restore(ctx, session, report) })
 		if err != nil {
+			if !r.DryRun && counts[restore.Created]+counts[restore.Overwritten] > 0 {
+				fmt.Fprintln(c.Err, "the restore is incomplete; what was restored remains, and repeating the command restores the rest")
+			}
 			return err
 		}
 		_ = out.flush() // to memory
