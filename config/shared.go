@@ -12,6 +12,9 @@ func (c *Config) SharedHash() uint32 {
 	if c.DataBudget != 0 {
 		later = fmt.Append(later, c.DataBudget)
 	}
+	if c.NoFastFailover {
+		later = append(later, "no fast failover"...)
+	}
 	return crc32.ChecksumIEEE(fmt.Appendf(later, "%#v", []any{
 		c.TickTime, c.InitLimit, c.SyncLimit, c.MinSessionTimeout, c.MaxSessionTimeout, c.MaxBuffer, c.ExtendedTypes, c.EnforceQuota,
 		c.ReconfigEnabled, c.SkipACL, c.DigestAlg, c.DigestDisabled, c.RequireAuth,

@@ -270,7 +270,7 @@ func (c *conn) awaitSession() error {
 				election.Reset(share)
 				continue
 			}
-			return replica.RefusedNoLeader
+			return c.m.whyClosed()
 		case <-c.closed:
 		case <-c.m.stopped:
 		case <-deadline.C:

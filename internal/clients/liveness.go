@@ -44,6 +44,9 @@ func (m *Manager) AwaitLeader(timeout time.Duration, cancel <-chan struct{}) boo
 	return m.gate.Pass(timeout, cancel)
 }
 
+// HasLeader reports whether AwaitLeader would return at once.
+func (m *Manager) HasLeader() bool { return m.gate.IsOpen() }
+
 // LeaseAge returns the time since a quorum last confirmed the leader, as far as this server knows.
 func (m *Manager) LeaseAge() time.Duration {
 	return time.Duration(m.clock()-m.leaseSince.Load()) * time.Millisecond
@@ -68,12 +71,20 @@ func (c *conn) awaitLeader() error {
 	}
 	lease := c.m.lease()
 	if !known || !lease.Keeps(timeout, c.m.clock()) {
-		return replica.RefusedNoLeader // a response would hide that the session may have expired
+		return c.m.whyClosed() // a response would hide that the session may have expired
 	}
 	if !c.m.gate.Pass(time.Duration(timeout)*time.Millisecond, c.closed) {
-		return replica.RefusedNoLeader
+		return c.m.whyClosed()
 	}
 	return nil
+}
+
+// whyClosed returns the reason for turning a client away while the server admits none.
+func (m *Manager) whyClosed() replica.Refusal {
+	if m.diskBehind.Load() {
+		return refusedSlowDisk
+	}
+	return replica.RefusedNoLeader
 }
 
 // lease returns how long clients may be served without confirmation from the leader.
@@ -96,7 +107,7 @@ func (m *Manager) closeUnconfirmed() {
 		return
 	}
 	n := m.table.closeUnconfirmed(func(timeoutMs int32) bool { return kept && lease.Keeps(timeoutMs, now) })
-	if n > 0 {
+	if n > 0 && !m.replica.DiskBehind() { // that has a warning of its own
 		m.logger.Warn("disconnecting clients so that they can find a server with a leader", "connections", n,
 			"unconfirmed", time.Duration(now-lease.SinceMs)*time.Millisecond, "left", string(m.replica.Zab().Left()))
 	}

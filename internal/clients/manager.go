@@ -77,6 +77,7 @@ type Manager struct {
 	gate          flow.Gate    // open while the server has a confirmed leader
 	leaseSince    atomic.Int64 // the Replica's Lease.SinceMs, published for the connections
 	servesReaders atomic.Bool  // read-only mode is active
+	diskBehind    atomic.Bool  // see replica.DiskBehind
 	reportIn      int          // ticks until the next report; used by the loop
 
 	batches  chan *Batch  // to the loop
@@ -141,6 +142,7 @@ func (m *Manager) Wait() { m.wg.Wait() }
 // AfterTurn publishes the Replica's state to the connections. The loop calls it after every turn.
 func (m *Manager) AfterTurn() {
 	m.leaseSince.Store(m.replica.Lease().SinceMs)
+	m.diskBehind.Store(m.replica.DiskBehind())
 	m.gate.Set(m.replica.Assured())
 	waiting, _ := m.replica.Backlog()
 	m.writable.Add(waiting - m.openCost) // releases the writes that have completed

@@ -28,6 +28,7 @@ var (
 	refusedLength       = replica.Refusal{Why: "invalid request length"}
 	refusedNoResponse   = replica.Refusal{Why: "no response within the session timeout"}
 	refusedIdleSession  = replica.Refusal{Why: "the client was idle for its whole session timeout"}
+	refusedSlowDisk     = replica.Refusal{Why: "this server's disk is behind the quorum's; the client can try another server", Ordinary: true}
 	refusedEvents       = replica.Refusal{Why: "the client does not keep up with its watch events"}
 	refusedNotReading   = replica.Refusal{Why: "the client does not read its responses"}
 	refusedExpired      = replica.Refusal{Why: "the session has ended", Ordinary: true}

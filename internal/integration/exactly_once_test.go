@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -45,7 +46,7 @@ func TestRequestInFlightWhenALinkBreaks(t *testing.T) {
 			synctest.Wait() // both have noticed
 			require.False(t, e.status(at).Serving)
 			e.net.Unblock(host(leader), host(at))
-			e.await("the server to be back", func() bool { return e.status(at).Serving })
+			e.await("the server to be back", func() bool { return strings.HasSuffix(e.status(at).Quorum.Peer, "broadcast") })
 			e.net.Heal(host(leader), host((leader+2)%3))
 			e.net.Heal(host(leader), host(other))
 			for range cap(replies) {

@@ -73,6 +73,7 @@ func TestLeaderWithHungDiskHandsOver(t *testing.T) {
 		time.Sleep(100 * time.Millisecond) // on the fake clock, until the follower has a lease too
 		require.Equal(t, stuck.session, e.resume(other, stuck).session)
 		kept.does(1, wire.OpGetData, plain("/"))
+		e.await("the old leader follows, and blames its disk", func() bool { return e.status(old).DiskBehind })
 		require.False(t, e.status(old).Serving)
 
 		syncs.release()

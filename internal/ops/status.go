@@ -22,8 +22,9 @@ import (
 // Status implements admin.Source. It omits what DiskUsage and OpenFiles measure.
 func (s *Service) Status() admin.Status {
 	r, c := s.loop.Role(), s.clients.Stats()
+	mode := s.mode(r)
 	st := admin.Status{
-		Serving: r.Serving && !r.DiskBehind || s.clients.ServesReaders(), Mode: s.mode(r),
+		Serving: mode != "", Mode: mode, DiskBehind: r.DiskBehind,
 		Latency:  c.Latency,
 		Received: c.Received, Sent: c.Sent, Outstanding: int64(r.Outstanding), LocalSessions: r.LocalSessions,
 		Connections: c.Connections, Dropped: c.Rejected, AuthFailed: c.AuthFailed,
@@ -68,7 +69,7 @@ func (s *Service) mode(r *Role) admin.Mode {
 	switch {
 	case !r.Serving && s.clients.ServesReaders():
 		return admin.ModeReadOnly
-	case !r.Serving, r.DiskBehind:
+	case !r.Serving, !s.clients.HasLeader(): // whoever reads a mode must be able to connect
 		return ""
 	case len(s.cfg.Servers) == 0:
 		return admin.ModeStandalone

@@ -87,8 +87,8 @@ func (s *Server) collect() {
 func (s *Server) turn() {
 	s.replica.Turn((*host)(s), &s.act)
 	s.store.EndTurn()
+	s.publish() // first, so that the status is current once clients are admitted
 	s.clients.AfterTurn()
-	s.publish()
 	s.members.AfterTurn()
 	if w := s.replica.QuotaWarnings(); len(w) > 0 {
 		s.quotaLog.log(time.Now(), w)

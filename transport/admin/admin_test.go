@@ -222,6 +222,8 @@ func TestNotServing(t *testing.T) {
 		require.Equal(t, "This ZooKeeper instance is not currently serving requests\n", ask(s, word), "%q", word)
 	}
 	require.Equal(t, "imok", ask(s, admin.Ruok))
+	s.status.DiskBehind = true
+	require.Equal(t, "This ZooKeeper instance is not currently serving requests\nThe log's disk is behind the quorum's\n", ask(s, admin.Srvr))
 	require.Equal(t, "null", ask(s, admin.Isro))
 	require.Equal(t, "306", ask(s, admin.Gtmk))
 	require.Contains(t, ask(s, admin.Envi), "zookeeper.version=")

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"quoll/transport/fourletter"
 )
 
 // notServing is the response to most words while there is no leader.
@@ -57,7 +59,10 @@ func (w *Words) Answer(word Word, argument []byte) []byte {
 	if !rule.bare {
 		a.status = w.source.Status()
 		if !a.status.Serving && !rule.always {
-			return []byte(notServing)
+			if a.text(notServing); a.status.DiskBehind { // a state that ZooKeeper does not have
+				a.text(fourletter.DiskBehind, "\n")
+			}
+			return a.out
 		}
 		a.measure(&rule)
 	}

@@ -101,6 +101,9 @@ type Status struct {
 	Serving bool // clients are served: there is a leader, or the server is standalone
 	Mode    Mode // while Serving
 
+	// DiskBehind means that the server has a leader, but is not Serving because of its disk.
+	DiskBehind bool
+
 	Latency     Latency
 	Received    int64 // packets from clients
 	Sent        int64 // packets to clients

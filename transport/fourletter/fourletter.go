@@ -67,6 +67,10 @@ func ReadSrvr(answer string) (s Srvr) {
 // Idle reports whether a reply says that the server is not serving clients.
 func Idle(answer string) bool { return strings.Contains(answer, "not currently serving requests") }
 
+// DiskBehind is the second line of that reply from a Quoll server that turns clients away because
+// of a slow disk.
+const DiskBehind = "The log's disk is behind the quorum's"
+
 // Refused reports whether a reply says that the word is not in the server's whitelist.
 func Refused(answer string) bool {
 	return strings.HasSuffix(strings.TrimSpace(answer), " is not executed because it is not in the whitelist.")

@@ -55,7 +55,7 @@ func (c *Console) Unreached(flag string, servers []string, timeout time.Duration
 	case errors.Is(err, syscall.ECONNREFUSED):
 		text = fmt.Sprintf("connect to %s: connection refused; specify the servers with %s HOST:PORT", where, flag)
 	case errors.Is(err, client.ErrNotServing):
-		text = fmt.Sprintf("%s: the server is not serving: it has no quorum, is still starting, has too many connections from this host, "+
+		text = fmt.Sprintf("%s: the server is not serving: it has no quorum, is still starting, has a slow disk, has too many connections from this host, "+
 			"or expects TLS on this port (--tls-ca); "+
 			"run quoll 4lw srvr for details", where)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):

@@ -101,6 +101,9 @@ var illnesses = []struct {
 	{"one server is cut off", CutOff, func(s []Server) { lost(&s[1], Idle, ""); set(&s[0], "synced_followers", 1) }, []string{
 		"s2: is running but not serving clients: it cannot find the leader",
 	}},
+	{"one server has a slow disk", CutOff, func(s []Server) { lost(&s[1], Idle, ""); s[1].DiskBehind = true }, []string{
+		"s2: is not serving clients: its disk is behind the quorum's",
+	}},
 	{"one server only serves readers", CutOff, func(s []Server) { s[1].Mode = "read-only"; set(&s[0], "synced_followers", 1) }, []string{
 		"s2: is running but not serving clients: it cannot find the leader",
 	}},
@@ -207,7 +210,7 @@ var illnesses = []struct {
 		set(&s[1], "settings_hash", 5)
 	}, []string{"s2: has different settings: syncLimit=7, others have 5; different server.N lines"}},
 	{"settings that conf does not show", SettingsDiffer, func(s []Server) { set(&s[1], "settings_hash", 5) }, []string{
-		"s2: has different settings: its zoo.cfg differs in a setting that all servers should share, such as tickTime, syncLimit, jute.maxbuffer or skipACL",
+		"s2: has different settings: its zoo.cfg differs in a setting that all servers should share, such as tickTime, jute.maxbuffer, skipACL, quoll.fastFailover or quoll.dataBudget",
 	}},
 }
 
@@ -314,7 +317,7 @@ func TestClocks(t *testing.T) {
 
 // The answer to conf is read, whatever else is in them.
 func TestParse(t *testing.T) {
-	require.Equal(t, map[string]string{"tickTime": "2000", "dataDir": "/a=b", membership: "server.1=a:1:2;3\nversion=1\n"},
+	require.Equal(t, map[string]string{"tickTime": "2000", "dataDir": "/a=b", membership: "server.1=a:1:2;3\n", "version": "1"},
 		ParseSettings("tickTime=2000\ndataDir=/a=b\nmembership: \nserver.1=a:1:2;3\nversion=1"))
 }
 

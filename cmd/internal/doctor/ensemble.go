@@ -47,7 +47,7 @@ const (
 func unavailable(servers []Server) (all []Finding) {
 	serving := with(servers, (*Server).serves)
 	votes := len(with(serving, func(s *Server) bool { return s.Mode != "observer" }))
-	idle := with(servers, func(s *Server) bool { return !s.serves() && s.State <= Idle })
+	idle := with(servers, func(s *Server) bool { return !s.serves() && s.State <= Idle && !s.DiskBehind })
 	n := voters(servers)
 	meaning := "No other server is serving clients either."
 	switch {
@@ -71,6 +71,11 @@ func unavailable(servers []Server) (all []Finding) {
 				"check the machine for memory pressure, disk errors (dmesg) and a stopped process (kill -CONT PID), then restart the server.",
 			})
 		default:
+			if s.DiskBehind {
+				all = append(all, Finding{
+					CutOff, s.Name, "is not serving clients: its disk is behind the quorum's", "It still votes, and resumes when its disk recovers.", ownDisk,
+				})
+			}
 		}
 	}
 	switch {
@@ -312,7 +317,7 @@ func settings(members []Server) (all []Finding) {
 	}
 	_, others := alike(hashes)
 	for _, i := range others {
-		all = append(all, differs(told[i].Name, "its zoo.cfg differs in a setting that all servers should share, such as tickTime, syncLimit, jute.maxbuffer or skipACL"))
+		all = append(all, differs(told[i].Name, "its zoo.cfg differs in a setting that all servers should share, such as tickTime, jute.maxbuffer, skipACL, quoll.fastFailover or quoll.dataBudget"))
 	}
 	return all
 }

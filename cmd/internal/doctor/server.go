@@ -23,6 +23,8 @@ type Server struct {
 	State State
 	Why   string // the error, if the server did not respond
 
+	DiskBehind bool // it is Idle because its disk is behind the quorum's
+
 	// From srvr, if the server is serving.
 	Mode, Version string
 	Zxid          uint64
@@ -48,7 +50,7 @@ func ParseSettings(answer string) map[string]string {
 		key, value, ok := strings.Cut(strings.TrimSpace(line), "=")
 		switch {
 		case !ok:
-		case strings.HasPrefix(key, "server."), key == "version":
+		case strings.HasPrefix(key, "server."):
 			all[membership] += key + "=" + value + "\n"
 		default:
 			all[key] = value

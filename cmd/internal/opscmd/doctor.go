@@ -79,7 +79,7 @@ func (d *doctorCmd) visit(c *cli.Console, server string) doctor.Server {
 	status := fourletter.ReadSrvr(answer)
 	switch {
 	case fourletter.Idle(answer):
-		s.State = doctor.Idle
+		s.State, s.DiskBehind = doctor.Idle, strings.Contains(answer, fourletter.DiskBehind)
 		return s
 	case status.Mode == "":
 		s.State, s.Why = doctor.Unreachable, "not a ZooKeeper server; it replied "+strconv.Quote(answer[:min(len(answer), 60)])

@@ -44,7 +44,7 @@ func (s *severalServers) status(c *cli.Console, server string) serverStatus {
 	}
 	status := serverStatus{Srvr: fourletter.ReadSrvr(answer)}
 	if status.Mode == "" {
-		status.err = errors.New(strings.TrimSpace(answer))
+		status.err = errors.New(strings.ReplaceAll(strings.TrimSpace(answer), "\n", ". "))
 	}
 	return status
 }
