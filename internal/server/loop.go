@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"runtime"
 	"time"
 
 	"quoll/internal/ops"
@@ -18,6 +19,12 @@ const (
 
 	linkQueueBytes = 64 << 20 // per link; a learner that lags further is dropped and syncs again
 )
+
+// busyWrites is the number of writes in flight from which the loop yields before each turn. Go runs
+// a woken goroutine next, so the loop would otherwise overtake the readers of other ready
+// connections, and each request would get a turn and a message of its own. A lone writer has nobody
+// to wait for.
+const busyWrites = 4
 
 // event is what other goroutines send to the loop: an Input for the Replica, or a request to the
 // loop itself.
@@ -60,6 +67,9 @@ func (s *Server) loop(ctx context.Context) {
 		case b := <-s.clients.Batches():
 			s.clients.Proceed(b, &s.act)
 		case <-s.store.Synced(): // collect notifies the Replica
+		}
+		if s.replica.Open() >= busyWrites {
+			runtime.Gosched()
 		}
 		s.collect()
 		s.turn()
