@@ -88,7 +88,7 @@ func (t *Tree) create(txn *Txn, op *Op) error {
 		return nil
 	}
 	z := int64(txn.Zxid)
-	_, err := t.attach(parent, op.Path, name, op.Data, node{
+	err := t.attach(parent, op.Path, name, op.Data, node{
 		czxid: z, mzxid: z, pzxid: z, ctime: txn.TimeMs, mtime: txn.TimeMs, owner: op.Owner, acl: acl,
 	})
 	return err
@@ -133,7 +133,7 @@ func (t *Tree) CloseSession(session int64) int {
 func (t *Tree) Ephemerals(session int64) [][]byte {
 	paths := make([][]byte, 0, len(t.owned[session]))
 	for id := range t.owned[session] {
-		paths = append(paths, t.appendPath(nil, id))
+		paths = append(paths, t.pathOf(id))
 	}
 	slices.SortFunc(paths, bytes.Compare)
 	return paths

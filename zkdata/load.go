@@ -272,7 +272,7 @@ func (l *loader) finish() error {
 	for id := uint32(1); id < t.nodes.Len(); id++ {
 		if n := t.at(id); n.acl == 0 && (n.parent != 0 || id == rootID) {
 			n.acl = t.lists.add(lostACL)
-			r.Locked = append(r.Locked, string(t.appendPath(nil, id)))
+			r.Locked = append(r.Locked, string(t.pathOf(id)))
 		}
 	}
 	for owner, ids := range t.owned {

@@ -267,7 +267,7 @@ func (x *snapshotReader) flushIndex() {
 	t := x.tree
 	for _, pair := range t.indexer.Flush() {
 		if a, b := t.at(pair.Older), t.at(pair.Newer); x.err == nil && a.parent == b.parent && string(t.name(a)) == string(t.name(b)) {
-			x.fail(damaged("the znode %q occurs twice", t.appendPath(nil, pair.Newer)))
+			x.fail(damaged("the znode %q occurs twice", t.pathOf(pair.Newer)))
 		}
 	}
 }

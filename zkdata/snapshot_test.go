@@ -39,7 +39,7 @@ func TestLargeSnapshotIsIndexed(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, len(paths), tree.Count())
 	for _, path := range paths {
-		require.Equal(t, path, string(tree.appendPath(nil, tree.lookup([]byte(path)))))
+		require.Equal(t, path, string(tree.pathOf(tree.lookup([]byte(path)))))
 	}
 	for _, at := range []int{2, 2 * indexer.BatchSize, len(paths)} {
 		_, err = ReadSnapshot("snapshot.1", snapshotOf(slices.Insert(slices.Clone(paths), at, "/n0")))

@@ -85,7 +85,7 @@ func newTree() *Tree {
 // New returns the tree of a new ZooKeeper server.
 func New() *Tree {
 	t := newTree()
-	_, err := t.attach(0, nil, nil, []byte{}, node{acl: t.lists.add(openACL)})
+	err := t.attach(0, nil, nil, []byte{}, node{acl: t.lists.add(openACL)})
 	if err != nil {
 		panic(err) // it has room for one
 	}
@@ -117,7 +117,7 @@ func (t *Tree) complete() {
 			n.acl, n.aversion, n.version = t.lists.add(readOnly), -1, -1
 		}
 		above, name := split([]byte(path))
-		if _, err := t.attach(t.lookup(above), []byte(path), name, []byte{}, n); err != nil {
+		if err := t.attach(t.lookup(above), []byte(path), name, []byte{}, n); err != nil {
 			panic(err) // New has room, and Load looks before
 		}
 	}
@@ -133,9 +133,10 @@ func (t *Tree) Bytes() int64 { return t.arena.Held() }
 func (t *Tree) Sessions() map[int64]int32 { return t.sessions }
 
 // attach adds a znode, which counts in the digest and for its session.
-func (t *Tree) attach(parent uint32, path, name, data []byte, n node) (uint32, error) {
-	defer t.indexer.Flush()
-	return t.attachUnflushed(parent, path, name, data, n)
+func (t *Tree) attach(parent uint32, path, name, data []byte, n node) error {
+	_, err := t.attachUnflushed(parent, path, name, data, n)
+	t.indexer.Flush()
+	return err
 }
 
 // attachUnflushed is attach for many znodes in a row, after which the caller flushes the indexer.
@@ -170,12 +171,11 @@ func (t *Tree) detach(path []byte, id uint32) {
 	t.drop(id)
 }
 
-// appendPath appends the path of a znode, "" for the root.
-func (t *Tree) appendPath(b []byte, id uint32) []byte {
-	from := len(b)
+// pathOf returns the path of a znode, "" for the root.
+func (t *Tree) pathOf(id uint32) (b []byte) {
 	for ; id != rootID; id = t.at(id).parent {
 		name := t.name(t.at(id))
-		b = slices.Insert(b, from, append([]byte{'/'}, name...)...)
+		b = slices.Insert(b, 0, append([]byte{'/'}, name...)...)
 	}
 	return b
 }
