@@ -69,7 +69,10 @@ func (l *Log) prepareStep(zeros *[]byte) (done bool, err error) {
 		*zeros = make([]byte, fillPiece)
 	}
 	name := path.Join(l.opts.Dir, segmentName(sequence))
-	if _, err = l.spare.WriteAt(*zeros, l.zeroed); err != nil {
+	switch _, err = l.spare.WriteAt(*zeros, l.zeroed); {
+	case isFull(err): // not every file system reserves space; the segment is usable as it is
+		return true, nil
+	case err != nil:
 		return true, l.fail("write", name, err)
 	}
 	if err = l.spare.Sync(); err != nil {

@@ -1,6 +1,7 @@
 package log_test
 
 import (
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -61,9 +62,11 @@ func TestPreparedSegmentsTakeOver(t *testing.T) {
 // While blocks are small, the next segment is written from its first byte to its last and synced, so
 // that no fsync of the log waits for new blocks of the file. While they are large, it is only created.
 func TestPreparedSegmentsAreWritten(t *testing.T) {
-	written, synced := map[string]int64{}, map[string]int64{}
+	written, synced, full := map[string]int64{}, map[string]int64{}, false
 	disk := vfs.NewFault(vfs.NewMem(), func(op vfs.Op) vfs.Effect {
 		switch {
+		case op.Kind == vfs.OpWrite && full:
+			return vfs.Effect{Err: syscall.ENOSPC}
 		case op.Kind == vfs.OpWrite && op.Offset == written[op.Name]:
 			written[op.Name] += int64(op.Len)
 		case op.Kind == vfs.OpSync:
@@ -95,6 +98,9 @@ func TestPreparedSegmentsAreWritten(t *testing.T) {
 	write(2, 1<<20)
 	require.Zero(t, prepare())
 	write(100, 100)
+	full = true
+	require.NoError(t, l.Prepare(), "a full disk only postpones the filling")
+	full = false
 	require.Equal(t, opts.PreallocBytes, prepare())
 	require.NoError(t, l.Close())
 }
