@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	quietShare   = 0.05                   // a machine is quiet when it uses at most this part of the processors' time
+	quietShare   = 0.2                    // of the processors' time; nine idle servers can take half of that
 	quietWindow  = 500 * time.Millisecond // in which that is measured
 	quietTimeout = 30 * time.Second       // after which the next run begins anyway
 )
@@ -47,7 +47,7 @@ func busyShare(before, after string) float64 {
 }
 
 // processorTime reads the first line of /proc/stat: "cpu", then the ticks that all processors together have spent on user,
-// nice, system, idle, waiting for the disk, and others.
+// nice, system, idle, waiting for the disk, interrupts, soft interrupts and other virtual machines, which counts as idle.
 func processorTime(stat string) (total, idle float64) {
 	line, _, _ := strings.Cut(stat, "\n")
 	for i, field := range strings.Fields(strings.TrimPrefix(line, "cpu")) {
@@ -56,7 +56,7 @@ func processorTime(stat string) (total, idle float64) {
 			return 0, 0
 		}
 		total += ticks
-		if i == 3 || i == 4 {
+		if i == 3 || i == 4 || i == 7 {
 			idle += ticks
 		}
 	}
