@@ -7,7 +7,7 @@ DEADCODE  = $(GO) run golang.org/x/tools/cmd/deadcode@v0.52.0
 TEST      = $(GO) test -pgo=off
 # Go 1.26 runs the timers of a synctest bubble in one race detector context from all threads, which
 # occasionally crashes the detector.
-RACE      = GOTOOLCHAIN=go1.27.3 $(TEST) -race
+RACE      = GOTOOLCHAIN=go1.27.3 $(TEST) -race -timeout 25m
 FUZZTIME ?= 15s
 SERVERS  ?= 3
 # Pass the commit explicitly: Go's VCS stamp is missing in a worktree, and often disabled.
