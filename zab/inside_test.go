@@ -3,8 +3,10 @@ package zab
 import (
 	"fmt"
 	"regexp"
+	"runtime"
 	"slices"
 	"testing"
+	"weak"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
@@ -75,6 +77,31 @@ func TestSyncPlanMakesTheLearnerAPrefix(t *testing.T) {
 		require.Equal(t, leader.Last(), learner.Last())
 	})
 	require.Len(t, labels, len(syncTable), "every row was used")
+}
+
+// TestWindowReleasesData: whatever the sizes of earlier txns, the garbage collector can free all but
+// twice the limit.
+func TestWindowReleasesData(t *testing.T) {
+	const limit, large = 64 << 10, 4 << 10
+	for _, small := range []int{0, 100, 1000, 1500} {
+		w, last := newWindow(0, limit), MakeZxid(1, 0)
+		var data []weak.Pointer[byte]
+		for i := range small + 300 {
+			var b []byte
+			if i >= small {
+				b = make([]byte, large)
+				data = append(data, weak.Make(&b[0]))
+			}
+			last++
+			w.append(Txn{Zxid: last, Data: b})
+			w.trim(last)
+			if i >= small && i%50 == 0 {
+				runtime.GC()
+				data = slices.DeleteFunc(data, func(p weak.Pointer[byte]) bool { return p.Value() == nil })
+				require.LessOrEqual(t, len(data)*large, 2*limit+large, "after %d empty txns and %d large ones", small, i-small)
+			}
+		}
+	}
 }
 
 // TestWindowKeepsWhatIsNeeded compares the window with the list of all txns.

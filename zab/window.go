@@ -16,6 +16,7 @@ type window struct {
 	baseData []byte // that transaction's data, if known, for its fingerprint
 	txns     []Txn
 	bytes    int // size of txns, including overhead
+	dropped  int // size of the trimmed transactions that are still in the array of txns
 	limit    int
 }
 
@@ -32,16 +33,19 @@ func (w *window) last() Zxid {
 }
 
 // append adds a transaction that the caller has already appended to the history.
-//
-// A full array is replaced by one of twice the length. A trimmed window keeps reaching the end of
-// its array, and the built-in append, which grows large slices by only a quarter, would copy each
-// transaction four times.
 func (w *window) append(t Txn) {
 	if len(w.txns) == cap(w.txns) {
-		w.txns = append(make([]Txn, 0, max(16, 2*len(w.txns))), w.txns...)
+		w.move()
 	}
 	w.txns = append(w.txns, t)
 	w.bytes += t.Size()
+}
+
+// move copies txns to a new array of twice the length. A trimmed window keeps reaching the end of
+// its array, and the built-in append, which grows large slices by only a quarter, would copy each
+// transaction four times.
+func (w *window) move() {
+	w.txns, w.dropped = append(make([]Txn, 0, max(16, 2*len(w.txns))), w.txns...), 0
 }
 
 // count returns the number of transactions at or before z.
@@ -91,10 +95,16 @@ func (w *window) trim(keep Zxid) {
 	n := 0
 	for n < len(w.txns) && w.bytes > w.limit && w.txns[n].Zxid <= keep {
 		w.bytes -= w.txns[n].Size()
+		w.dropped += w.txns[n].Size()
 		n++
 	}
 	if n > 0 {
 		w.base, w.baseData = w.txns[n-1].Zxid, w.txns[n-1].Data
 		w.txns = w.txns[n:]
+	}
+	// The array keeps their data alive, and one that was sized for small transactions has room for
+	// gigabytes of large ones.
+	if w.dropped > max(w.bytes, w.limit) {
+		w.move()
 	}
 }
