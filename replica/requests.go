@@ -293,9 +293,7 @@ func (p *Replica) propose(r *zab.Request, origin zab.ServerID, out *Actions) {
 		}
 	}
 	p.ownEarly(r)
-	if cap(p.block)-len(p.block) < 4<<10 {
-		p.block = make([]byte, 0, 64<<10)
-	}
+	p.reserve(len(r.Body) + txnSlack)
 	n := len(p.block)
 	var data []byte
 	if code != wire.OK {
@@ -307,6 +305,23 @@ func (p *Replica) propose(r *zab.Request, origin zab.ServerID, out *Actions) {
 		p.block = p.block[:n+len(data)]
 	}
 	p.zab.Propose(slices.Clip(data), &out.Actions)
+}
+
+const (
+	blockBytes = 64 << 10
+	txnSlack   = 256 // by which a transaction is usually larger than its request, at most
+)
+
+// reserve makes room for n bytes in p.block. A large transaction gets a block of its own, because it
+// would waste the end of a shared one.
+func (p *Replica) reserve(n int) {
+	switch {
+	case n <= cap(p.block)-len(p.block):
+	case n < blockBytes/16:
+		p.block = make([]byte, 0, blockBytes)
+	default:
+		p.block = make([]byte, 0, n)
+	}
 }
 
 // fromLearner handles the messages that a follower or observer sends on behalf of its clients. A
