@@ -83,7 +83,7 @@ const nearLimit = 0.5
 func (c *comparison) noteLoaderLimits() {
 	for _, run := range c.result.Runs {
 		limit := c.result.NullRate(run)
-		if rate := run.Report.Total.Rate; limit > 0 && run.Report.Conns > 1 && rate > nearLimit*limit {
+		if rate := run.Report.Total.Rate; limit > 0 && !run.System.IsNull() && run.Report.Conns > 1 && rate > nearLimit*limit {
 			c.result.Note(run.Row, "%s reached %.0f %% of the load generator's limit, measured against the null server", run.System, 100*rate/limit)
 		}
 	}

@@ -62,6 +62,9 @@ func (c *comparison) workloads() error {
 			c.result.Set(w.p99Row, system, report.Total.Latency.P99)
 			c.result.Set(w.rateRow, system, report.Total.Rate)
 		}
+		if err == nil {
+			err = c.limits(w)
+		}
 		if err == nil && w.openLoop && !c.Quick {
 			rate := openLoopRate(closed)
 			_, err = c.loadAll(w, rate, func(system table.System) bool { return rateOf(closed, system) <= rate })

@@ -1,6 +1,7 @@
 // Package null is a ZooKeeper-protocol server that replies immediately and stores nothing. Running
 // a load generator against it measures the generator, and so shows the rate up to which its results
-// can be trusted.
+// can be trusted. Several such servers can also form an ensemble that only does the I/O of
+// replication, which shows what a machine's sockets and disk allow any replicated log.
 package null
 
 import (
@@ -10,6 +11,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"sync/atomic"
 
 	"quoll/transport/jute"
@@ -21,6 +23,7 @@ import (
 type Server struct {
 	Data []byte
 
+	member   *member // nil: responses leave at once
 	sessions atomic.Int64
 }
 
@@ -43,28 +46,29 @@ func (s *Server) Serve(l net.Listener) error {
 	}
 }
 
-// bufferSize holds any request of a benchmark: one that is larger than it ends the connection.
-const bufferSize = wire.MaxFrame + wire.LengthSize
-
 // converse answers one connection. Answers leave when there is nothing more to read, as those of a
 // server under load do, so that the cost of system calls is shared on both sides.
 func (s *Server) converse(conn net.Conn) error {
 	in := bufio.NewReaderSize(conn, 64<<10)
-	frame := make([]byte, bufferSize)
-	var out []byte
+	var requests, out []byte
 	for greeted := false; ; greeted = true {
 		var head [wire.LengthSize]byte
 		if _, err := io.ReadFull(in, head[:]); err != nil {
 			return err
 		}
+		if s.member != nil && string(head[:]) == joinWord {
+			return s.member.lead(conn)
+		}
 		n, ok := wire.FrameLength(head, wire.MaxFrame)
 		if !ok {
 			return fmt.Errorf("a frame begins with % x: %w", head, wire.ErrMalformed)
 		}
-		if _, err := io.ReadFull(in, frame[:n]); err != nil {
+		requests = slices.Grow(requests, n)[:len(requests)+n]
+		frame := requests[len(requests)-n:]
+		if _, err := io.ReadFull(in, frame); err != nil {
 			return err
 		}
-		d := jute.NewDecoder(frame[:n])
+		d := jute.NewDecoder(frame)
 		over := false
 		if greeted {
 			out, over = s.answer(out, &d)
@@ -74,10 +78,12 @@ func (s *Server) converse(conn net.Conn) error {
 		if in.Buffered() > 0 && !over {
 			continue
 		}
-		if _, err := conn.Write(out); err != nil || over {
+		if s.member != nil && greeted && !over {
+			s.member.submit(conn, requests, out)
+		} else if _, err := conn.Write(out); err != nil || over {
 			return err
 		}
-		out = out[:0]
+		requests, out = requests[:0], out[:0]
 	}
 }
 

@@ -9,13 +9,50 @@ import (
 	"io"
 	"net"
 	"os/exec"
+	"path/filepath"
 	"strings"
+
+	"quoll/log/vfs"
 )
 
+// Options are the flags of quoll null.
+type Options struct {
+	Address   string `default:"127.0.0.1:0" help:"Address to listen on; it is printed at startup."`
+	Size      int    `default:"100" help:"Data size of every znode, in bytes."`
+	Log       string `type:"path" placeholder:"FILE" help:"Create this file, and reply once a majority of the ensemble has synced the request."`
+	Leader    string `placeholder:"ADDRESS" help:"With --log: follow the null server at this address."`
+	Overwrite bool   `help:"With --log: overwrite the file in a circle instead of appending."`
+}
+
 // Run implements quoll null for the process that called Start. It writes its address to out and
-// returns at the end of in. size is the data size of every znode, in bytes.
-func Run(ctx context.Context, address string, size int, in io.Reader, out io.Writer) error {
-	l, err := net.Listen("tcp", address)
+// returns at the end of in.
+func Run(ctx context.Context, o Options, in io.Reader, out io.Writer) error {
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	s := &Server{Data: bytes.Repeat([]byte("q"), o.Size)}
+	if o.Log != "" {
+		file, err := vfs.OS().Create(filepath.ToSlash(o.Log))
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		log, err := newLogFile(file, o.Overwrite)
+		if err != nil {
+			return err
+		}
+		s.member = newMember(log, end)
+	}
+	if s.member != nil && o.Leader != "" {
+		conn, err := net.Dial("tcp", o.Leader)
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		if err = s.member.follow(conn); err != nil {
+			return fmt.Errorf("join the null server at %s: %w", o.Leader, err)
+		}
+	}
+	l, err := net.Listen("tcp", o.Address)
 	if err != nil {
 		return fmt.Errorf("listen for the null server: %w", err)
 	}
@@ -23,18 +60,15 @@ func Run(ctx context.Context, address string, size int, in io.Reader, out io.Wri
 	if _, err := fmt.Fprintf(out, "%s\n", l.Addr()); err != nil {
 		return err
 	}
-	ended := make(chan error, 2)
-	go func() { ended <- (&Server{Data: bytes.Repeat([]byte("q"), size)}).Serve(l) }()
+	go func() { end(s.Serve(l)) }()
 	go func() {
 		_, err := io.Copy(io.Discard, in)
-		ended <- err
+		end(err)
 	}()
-	select {
-	case err := <-ended:
-		return err
-	case <-ctx.Done():
+	if <-ctx.Done(); errors.Is(context.Cause(ctx), context.Canceled) {
 		return nil
 	}
+	return context.Cause(ctx)
 }
 
 // Start launches a program that serves like Run and returns its address. The program exits when its

@@ -117,7 +117,7 @@ func (r *Result) rowGrid() grid {
 // NullRate returns the rate of a run's workload against the null server, or 0 if it is unknown.
 func (r *Result) NullRate(run Run) float64 {
 	protocol := run.System
-	if protocol == Quoll {
+	if protocol != Etcd {
 		protocol = ZooKeeper
 	}
 	for _, l := range r.Loader {
@@ -131,19 +131,22 @@ func (r *Result) NullRate(run Run) float64 {
 // costGrid has a line for each closed loop of writes: the CPU time of all servers per write, and the
 // rate relative to a server that does nothing.
 func (r *Result) costGrid() grid {
-	g := grid{{"Cost of writes", "System", "Server CPU per write, µs", "Client CPU, µs", "Null server, op/s", "Share of that rate"}}
+	g := grid{{"Cost of writes", "System", "op/s", "p99, ms", "Server CPU per write, µs", "Client CPU, µs", "Null server, op/s", "Share of that rate"}}
 	for _, run := range r.Runs {
 		p, row := run.Report, r.Row(run.Row)
-		if row == nil || !row.Cost || p.OpenLoop > 0 || p.ServerCores == 0 || p.Total.Rate == 0 {
+		if row == nil || !row.Cost || p.OpenLoop > 0 || p.Total.Rate == 0 {
 			continue
 		}
-		null, share := "-", "-"
+		servers, null, share := "-", "-", "-"
+		if p.ServerCores > 0 {
+			servers = figure(p.ServerCores / p.Total.Rate * 1e6)
+		}
 		if rate := r.NullRate(run); rate > 0 {
 			null, share = figure(rate), short(100*p.Total.Rate/rate)+"%"
 		}
 		g = append(g, []string{
 			fmt.Sprintf("%d × %d, %s B", p.Conns, p.Inflight, thousands(int64(p.Size))), string(run.System),
-			figure(p.ServerCores / p.Total.Rate * 1e6), figure(p.LoaderCores / p.Total.Rate * 1e6), null, share,
+			figure(p.Total.Rate), figure(p.Total.Latency.P99), servers, figure(p.LoaderCores / p.Total.Rate * 1e6), null, share,
 		})
 	}
 	return g

@@ -17,7 +17,16 @@ const (
 	Etcd      System = "etcd"
 )
 
-// Systems lists all systems.
+// The null ensembles, which only do the I/O of replication. They have runs, but no columns.
+const (
+	NullAppending   System = "null ensemble, appending"
+	NullOverwriting System = "null ensemble, overwriting"
+)
+
+// IsNull reports whether s is a null ensemble.
+func (s System) IsNull() bool { return s == NullAppending || s == NullOverwriting }
+
+// Systems lists the systems that have columns.
 var Systems = []System{Quoll, ZooKeeper, Etcd}
 
 // Row is one line of the table.

@@ -187,12 +187,13 @@ func TestLargeTable(t *testing.T) {
 
 func TestCosts(t *testing.T) {
 	report := &measure.Report{Conns: 256, Inflight: 1, Size: 100, ServerCores: 1.5, LoaderCores: 0.5, Total: measure.OpReport{Rate: 50_000}}
+	report.Total.Latency.P99 = 7
 	r := table.Result{
 		Rows:   []table.Row{{Name: "sync", Cost: true}},
 		Runs:   []table.Run{{Row: "sync", System: table.Quoll, Report: report}, {Row: "sync", System: table.Etcd, Report: report}},
 		Loader: []table.LoaderCost{{Protocol: table.ZooKeeper, Conns: 256, Inflight: 1, Rate: 200_000}},
 	}
-	require.Contains(t, r.Markdown(), "| 256 × 1, 100 B | quoll | 30.0 | 10.0 | 200,000 | 25% |\n| 256 × 1, 100 B | etcd | 30.0 | 10.0 | - | - |\n")
+	require.Contains(t, r.Markdown(), "| 256 × 1, 100 B | quoll | 50,000 | 7.00 | 30.0 | 10.0 | 200,000 | 25% |\n| 256 × 1, 100 B | etcd | 50,000 | 7.00 | 30.0 | 10.0 | - | - |\n")
 }
 
 func TestSweep(t *testing.T) {
