@@ -71,6 +71,11 @@ func ReadSnapshotFile(disk vfs.FS, name string, restore func(io.Reader) error) (
 	return readSnapshotFile(disk, name, nil, restore)
 }
 
+// CheckSnapshotFile verifies a snapshot file's checksum without decompressing it, and returns its zxid.
+func CheckSnapshotFile(disk vfs.FS, name string) (zab.Zxid, error) {
+	return readSnapshotFile(disk, name, nil, nil)
+}
+
 func readSnapshotFile(disk vfs.FS, name string, tee io.Writer, restore func(io.Reader) error) (zab.Zxid, error) {
 	file, err := disk.Open(name)
 	if err != nil {
@@ -124,7 +129,7 @@ func CopySnapshotFile(from vfs.FS, name string, to vfs.FS, copied string, restor
 // directory is left to the caller, which may want to verify the file first. On error, no file is
 // left behind.
 func WriteSnapshotFile(disk vfs.FS, name string, z zab.Zxid, write func(io.Writer) error) (size int64, err error) {
-	return newSnapshotFile(disk, name, func(f *snapshotFile) error { return encodeSnapshot(f, z, write) })
+	return newSnapshotFile(disk, name, func(f *snapshotFile) error { return encodeSnapshot(f, z, toolEncoders, write) })
 }
 
 // SnapshotName returns the file name of the snapshot at z.

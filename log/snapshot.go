@@ -141,7 +141,7 @@ func (f *snapshotFile) seal() error {
 }
 
 // encodeSnapshot writes a complete snapshot file.
-func encodeSnapshot(f *snapshotFile, z zab.Zxid, write func(io.Writer) error) error {
+func encodeSnapshot(f *snapshotFile, z zab.Zxid, encoders *sync.Pool, write func(io.Writer) error) error {
 	if _, err := f.Write(snapshotHead(z)); err != nil {
 		return err
 	}
@@ -156,16 +156,23 @@ func encodeSnapshot(f *snapshotFile, z zab.Zxid, write func(io.Writer) error) er
 	return f.seal()
 }
 
-// encoders pools zstd encoders. Creating one clears megabytes of memory, which matters when
+// These pool zstd encoders. Creating one clears megabytes of memory, which matters when
 // snapshots are small and frequent. An encoder's output does not depend on its earlier use.
-var encoders = sync.Pool{New: func() any {
-	enc, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest),
-		zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(snapshotWindow), zstd.WithEncoderCRC(false))
-	if err != nil {
-		panic(err) // the options are constants
-	}
-	return enc
-}}
+//
+// A server compresses on the calling goroutine, so that it can throttle the work. A tool is waited
+// for, and compresses concurrently.
+var serverEncoders, toolEncoders = encoderPool(1), encoderPool(2)
+
+func encoderPool(concurrency int) *sync.Pool {
+	return &sync.Pool{New: func() any {
+		enc, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest),
+			zstd.WithEncoderConcurrency(concurrency), zstd.WithWindowSize(snapshotWindow), zstd.WithEncoderCRC(false))
+		if err != nil {
+			panic(err) // the options are constants
+		}
+		return enc
+	}}
+}
 
 // checkHead validates a snapshot's header.
 func checkHead(b []byte, z zab.Zxid) error {
@@ -233,7 +240,8 @@ func (b *partReader) Read(p []byte) (int, error) {
 
 // decodeSnapshot reads a snapshot file of the given size from r, passes its state to restore and
 // verifies the whole file. The checksum comes last, so the caller must be prepared to discard what
-// restore built. If tee is not nil, it receives the file's bytes even when they are corrupt.
+// restore built. If tee is not nil, it receives the file's bytes even when they are corrupt. If
+// restore is nil, the state is not decompressed.
 func decodeSnapshot(r io.Reader, z zab.Zxid, size int64, tee io.Writer, restore func(io.Reader) error) error {
 	if size < minSnapshot {
 		return badSnapshot("too short (%d bytes)", size)
@@ -281,6 +289,10 @@ func (p *stateReader) Read(b []byte) (int, error) {
 }
 
 func decompress(stream *partReader, restore func(io.Reader) error) error {
+	if restore == nil {
+		_, err := io.Copy(io.Discard, stream)
+		return err
+	}
 	dec, err := zstd.NewReader(stream, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
 		zstd.WithDecoderMaxWindow(snapshotWindow))
 	if err != nil {

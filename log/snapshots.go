@@ -15,7 +15,7 @@ import (
 // write is compressed. The snapshot appears atomically, and is durable when CreateSnapshot returns
 // nil. It is safe for concurrent use.
 func (l *Log) CreateSnapshot(z zab.Zxid, write func(io.Writer) error) error {
-	temporary, err := l.store(z, func(f *snapshotFile) error { return encodeSnapshot(f, z, write) })
+	temporary, err := l.store(z, func(f *snapshotFile) error { return encodeSnapshot(f, z, serverEncoders, write) })
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package tree
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -69,20 +70,30 @@ func (c *Content) Write(w io.Writer) error { return c.WriteStamped(w, nil) }
 
 // WriteStamped is Write for content that refers to its own digest. Between the two iterations it
 // calls stamp, if not nil, with the digest of the first. The second may then yield other data, but
-// the same znodes with the same ACLs.
+// the same znodes with the same ACLs. With stamp, it also rejects what Restore would, before it writes
+// anything, except for siblings with the same name.
 func (c *Content) WriteStamped(w io.Writer, stamp func(digest uint64)) error {
 	lists := map[string]uint64{}
 	var order []string
 	var first builder
 	count := 0
+	rules := contentRules{sessions: map[zab.SessionID]bool{}}
+	for _, s := range c.Sessions {
+		rules.session(s.ID)
+	}
 	for z := range c.Znodes {
 		if _, ok := lists[string(z.ACL)]; !ok {
 			lists[string(z.ACL)] = uint64(len(order))
 			order = append(order, string(z.ACL))
+			rules.acl(z)
 		}
-		if count++; stamp != nil && first.err == nil { // the second iteration reports the error
-			first.add(z)
+		if count++; stamp != nil && first.err == nil {
+			name, _ := first.add(z)
+			rules.znode(z, name, first.family)
 		}
+	}
+	if err := cmp.Or(first.err, rules.err); stamp != nil && err != nil {
+		return err
 	}
 	b := builder{snapshotWriter: snapshotWriter{w: w, buf: make([]byte, 0, snapshotBuffer)}, lists: lists}
 	b.header(c.Zxid, len(c.Sessions), len(order), count)
@@ -128,6 +139,7 @@ type builder struct {
 type step struct {
 	pathLen int // without the '/' of the root
 	hash    uint64
+	owner   zab.SessionID
 }
 
 // add makes z the current znode and adds it to the sum. It returns its name, and how many levels
@@ -150,7 +162,7 @@ func (b *builder) add(z *Znode) (name []byte, up int) {
 		hash = slab.Hash(b.family[len(b.family)-1].hash, name)
 	}
 	b.path = append(b.path[:0], path...)
-	b.family = append(b.family, step{pathLen: len(path), hash: hash})
+	b.family = append(b.family, step{pathLen: len(path), hash: hash, owner: z.Owner})
 	b.node = node{
 		czxid: z.Czxid, mzxid: z.Mzxid, ctime: z.Ctime, mtime: z.Mtime,
 		version: z.Version, aversion: z.Aversion, dataLen: int32(len(z.Data)),

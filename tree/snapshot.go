@@ -92,10 +92,7 @@ func (x *restorer) readACLs() {
 		if x.err != nil {
 			return
 		}
-		// Only what the encoder makes may come in: the bytes are the identity of a list.
-		d := jute.NewDecoder(raw)
-		acls := wire.DecodeACLs(&d)
-		if d.Err() != nil || d.Len() != 0 || string(wire.AppendACLs(nil, acls)) != string(raw) {
+		if !validACL(raw) {
 			x.fail("an ACL cannot be decoded")
 			return
 		}
@@ -105,6 +102,13 @@ func (x *restorer) readACLs() {
 		}
 		x.acls = append(x.acls, x.tree.acls.add(string(raw)))
 	}
+}
+
+// validACL accepts only what the encoder produces, because the bytes are the identity of a list.
+func validACL(raw []byte) bool {
+	d := jute.NewDecoder(raw)
+	acls := wire.DecodeACLs(&d)
+	return d.Err() == nil && d.Len() == 0 && string(wire.AppendACLs(nil, acls)) == string(raw)
 }
 
 func (x *restorer) readSessions() {

@@ -2,12 +2,14 @@ package zkdata
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"hash/adler32"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
 
 	"quoll/internal/indexer"
 	"quoll/transport/jute"
@@ -46,4 +48,16 @@ func TestLargeSnapshotIsIndexed(t *testing.T) {
 		require.ErrorIs(t, err, ErrDamaged)
 		require.ErrorContains(t, err, `"/n0" occurs twice`)
 	}
+}
+
+func TestRadixSort(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var keys []sortKey
+		for id, czxid := range rapid.SliceOfN(rapid.Int64Min(0), 1, 50).Draw(t, "czxids") {
+			keys = append(keys, sortKey{czxid, uint32(id)})
+		}
+		want := slices.SortedStableFunc(slices.Values(keys), func(a, b sortKey) int { return cmp.Compare(b.czxid, a.czxid) })
+		got, _ := radixSort(keys, nil)
+		require.Equal(t, want, got)
+	})
 }

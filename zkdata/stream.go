@@ -6,6 +6,8 @@ import (
 	"hash"
 	"hash/adler32"
 	"io"
+	"slices"
+	"sync"
 
 	"quoll/transport/jute"
 )
@@ -20,8 +22,12 @@ type stream struct {
 	at   int   // of buf is read
 	past int64 // bytes before buf
 
-	sum    hash.Hash32 // Adler-32 of everything before buf[summed:]
-	summed int
+	// The checksum takes a sixth of a snapshot's reading time, so another goroutine adds the previous
+	// buffer to it while the current one is parsed.
+	sum      hash.Hash32 // Adler-32 of everything before buf[summed:], once summing is done
+	summed   int
+	summing  sync.WaitGroup
+	previous []byte
 
 	err error
 }
@@ -40,6 +46,7 @@ func (s *stream) fail(err error) {
 
 // checksum returns the Adler-32 of everything that was read.
 func (s *stream) checksum() uint32 {
+	s.summing.Wait()
 	s.sum.Write(s.buf[s.summed:s.at])
 	s.summed = s.at
 	return s.sum.Sum32()
@@ -51,9 +58,11 @@ func (s *stream) fill() {
 		return
 	}
 	if s.at > 0 {
-		s.checksum()
+		parsed := s.buf[s.summed:s.at]
+		s.summing.Wait()
+		s.summing.Go(func() { s.sum.Write(parsed) })
 		s.past += int64(s.at)
-		s.buf = s.buf[:copy(s.buf, s.buf[s.at:])]
+		s.buf, s.previous = append(slices.Grow(s.previous[:0], streamBuffer), s.buf[s.at:]...), s.buf
 		s.at, s.summed = 0, 0
 	}
 	if len(s.buf) == cap(s.buf) {

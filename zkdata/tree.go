@@ -146,6 +146,9 @@ func (t *Tree) attachUnflushed(parent uint32, path, name, data []byte, n node) (
 		return 0, err
 	}
 	t.digest += t.term(path, id)
+	if n.owner == 0 {
+		return id, nil
+	}
 	if _, session := t.sessions[n.owner]; session || Ephemeral(n.owner) {
 		if t.owned[n.owner] == nil {
 			t.owned[n.owner] = map[uint32]struct{}{}

@@ -43,18 +43,17 @@ func (s *store) sorted() *siblingOrder {
 			o.end[parent]++
 		}
 	}
-	type key struct {
-		czxid int64
-		id    uint32
-	}
-	var keys []key
+	var keys, spare []sortKey
 	for id := uint32(1); id < s.nodes.Len(); id++ {
 		group := o.of(id)
 		keys = slices.Grow(keys[:0], len(group))
 		for _, child := range group {
-			keys = append(keys, key{s.at(child).czxid, child})
+			keys = append(keys, sortKey{s.at(child).czxid, child})
 		}
-		slices.SortFunc(keys, func(a, b key) int {
+		if len(keys) >= radixFrom { // the comparison sort then only has to break ties
+			keys, spare = radixSort(keys, spare)
+		}
+		slices.SortFunc(keys, func(a, b sortKey) int {
 			if a.czxid != b.czxid {
 				return cmp.Compare(b.czxid, a.czxid)
 			}
@@ -66,6 +65,43 @@ func (s *store) sorted() *siblingOrder {
 	}
 	s.order = o
 	return o
+}
+
+type sortKey struct {
+	czxid int64
+	id    uint32
+}
+
+// radixFrom is the number of siblings from which radixSort is faster than comparisons.
+const radixFrom = 256
+
+// radixSort sorts keys by descending czxid. It alternates between the two arrays, and returns the
+// result and the other one.
+func radixSort(keys, spare []sortKey) (sorted, other []sortKey) {
+	spare = slices.Grow(spare[:0], len(keys))[:len(keys)]
+	var differ uint64
+	for _, k := range keys {
+		differ |= uint64(k.czxid ^ keys[0].czxid)
+	}
+	for shift := 0; differ>>shift != 0; shift += 8 {
+		if byte(differ>>shift) == 0 {
+			continue
+		}
+		var next [256]int
+		for _, k := range keys {
+			next[^byte(k.czxid>>shift)]++
+		}
+		for digit, start := 0, 0; digit < len(next); digit++ {
+			next[digit], start = start, start+next[digit]
+		}
+		for _, k := range keys {
+			digit := ^byte(k.czxid >> shift)
+			spare[next[digit]] = k
+			next[digit]++
+		}
+		keys, spare = spare, keys
+	}
+	return keys, spare
 }
 
 // warmBatch is how many siblings a walk fetches from memory at once.

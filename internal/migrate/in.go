@@ -222,7 +222,7 @@ func (a *Arrival) prepare(ctx context.Context, content *tree.Content) (c *startu
 	case Converted:
 		seed := a.Origin.Seed()
 		c = &startup.Conversion{Zxid: seed.Position, CurrentEpoch: uint32(seed.Position.Epoch()), AcceptedEpoch: uint32(seed.Epoch)}
-		_, err = startup.Install(ctx, h.options(), seed, content, true)
+		err = startup.InstallConverted(ctx, h.options(), seed, content)
 	case Undone:
 		if a.Origin.AcceptedEpoch > a.record.Converted.AcceptedEpoch {
 			err = h.promise(a.Origin.Promise())

@@ -52,6 +52,18 @@ func ensembleNotes() []string { return []string{notesName, joinName, config.Last
 // If it is interrupted, the directories keep their old data, or the next start or the next Install
 // completes the replacement.
 func Install(ctx context.Context, o log.Options, seed Seed, content *tree.Content, replace bool) (moved []string, err error) {
+	return lockAndInstall(ctx, o, seed, replace, func(w io.Writer) error { return writeVerified(seed, content, w) })
+}
+
+// InstallConverted is Install for a migration, during which writes are paused. It replaces existing
+// data, and checks the content without building a tree from the result. The server does that next, and
+// until a leader has accepted it, the host can return to ZooKeeper's untouched files.
+func InstallConverted(ctx context.Context, o log.Options, seed Seed, content *tree.Content) error {
+	_, err := lockAndInstall(ctx, o, seed, true, func(w io.Writer) error { return seed.write(content, w) })
+	return err
+}
+
+func lockAndInstall(ctx context.Context, o log.Options, seed Seed, replace bool, write func(io.Writer) error) (moved []string, err error) {
 	o = withDefaults(o)
 	if err = seed.Check(); err != nil {
 		return nil, err
@@ -77,7 +89,7 @@ func Install(ctx context.Context, o log.Options, seed Seed, content *tree.Conten
 	if len(there) > 0 && !repeated && !replace {
 		return moved, fmt.Errorf("%w: %s", log.ErrHoldsData, there[0])
 	}
-	more, err := install(ctx, o, seed, content)
+	more, err := install(ctx, o, seed, write)
 	return append(moved, more...), err
 }
 
@@ -123,7 +135,7 @@ func dataFiles(o log.Options) ([]string, error) {
 }
 
 // install is Install for a caller that holds the lock.
-func install(ctx context.Context, o log.Options, seed Seed, content *tree.Content) ([]string, error) {
+func install(ctx context.Context, o log.Options, seed Seed, write func(io.Writer) error) ([]string, error) {
 	if err := errors.Join(seed.Check(), o.FS.MkdirAll(o.Dir)); err != nil {
 		return nil, err
 	}
@@ -132,11 +144,9 @@ func install(ctx context.Context, o log.Options, seed Seed, content *tree.Conten
 		return nil, err
 	}
 	file := path.Join(o.SnapDir, temporary)
-	_, err := log.WriteSnapshotFile(o.FS, file, seed.Position, func(w io.Writer) error {
-		return writeVerified(seed, content, interruptible{ctx, w})
-	})
+	_, err := log.WriteSnapshotFile(o.FS, file, seed.Position, func(w io.Writer) error { return write(interruptible{ctx, w}) })
 	if err == nil {
-		_, err = checkSeedFile(o, file)
+		_, err = log.CheckSnapshotFile(o.FS, file)
 		err = errors.Join(err, ctx.Err())
 	}
 	if err != nil {
@@ -151,7 +161,6 @@ func install(ctx context.Context, o log.Options, seed Seed, content *tree.Conten
 }
 
 // writeVerified writes the seed to w, and verifies it by building a tree from the same bytes.
-// Encoding, compressing and verifying run concurrently, because a migration pauses writes meanwhile.
 func writeVerified(seed Seed, c *tree.Content, w io.Writer) error {
 	from, to := io.Pipe()
 	var encoding sync.WaitGroup
@@ -169,14 +178,6 @@ func writeVerified(seed Seed, c *tree.Content, w io.Writer) error {
 	return nil
 }
 
-// checkSeedFile reads a snapshot back, verifies its checksum and returns its zxid.
-func checkSeedFile(o log.Options, file string) (zab.Zxid, error) {
-	return log.ReadSnapshotFile(o.FS, file, func(r io.Reader) error {
-		_, err := io.Copy(io.Discard, r)
-		return err
-	})
-}
-
 // CompleteInstall completes an interrupted Install, if there is one. No server may be running.
 func CompleteInstall(o log.Options) error {
 	_, err := finishInstall(withDefaults(o))
@@ -190,7 +191,7 @@ func finishInstall(o log.Options) ([]string, error) {
 	if err != nil || !ok {
 		return nil, err
 	}
-	z, err := checkSeedFile(o, file)
+	z, err := log.CheckSnapshotFile(o.FS, file)
 	if err != nil {
 		return nil, err
 	}

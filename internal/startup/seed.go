@@ -121,7 +121,8 @@ func newHistory(ctx context.Context, o *Options, in *Inspection) ([]string, erro
 	for _, txn := range st.Tail {
 		t.Apply(txn, &result)
 	}
-	return install(ctx, opts, RecoverySeed(opts, t, st.CurrentEpoch, o.Voters), WithoutSessions(t))
+	seed := RecoverySeed(opts, t, st.CurrentEpoch, o.Voters)
+	return install(ctx, opts, seed, func(w io.Writer) error { return writeVerified(seed, WithoutSessions(t), w) })
 }
 
 // HighestEpoch returns the highest epoch that any readable file in the directories knows,

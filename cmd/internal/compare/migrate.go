@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quoll/cmd/internal/load"
+	"quoll/cmd/internal/measure"
 	"quoll/cmd/internal/table"
 	"quoll/jepsen/cluster"
 )
@@ -100,10 +101,13 @@ func (c *comparison) migration(row string, znodes int) (ms float64, err error) {
 
 // migrateServer replaces one ZooKeeper server with Quoll, in the same directory.
 func (c *comparison) migrateServer(e *ensemble, i int) error {
+	watch := measure.StartWatch()
 	e.Stop(i)
+	stopped := watch.Now()
 	zooCfg := filepath.Join(e.DataDir(i), "..", "zoo.cfg")
 	if out, err := exec.CommandContext(c.ctx, c.Program, "migrate", "in", zooCfg, zooCfg).CombinedOutput(); err != nil {
 		return fmt.Errorf("quoll migrate in: %w; output: %s", err, out)
 	}
+	c.progress("server %d: ZooKeeper stopped in %.2f s, converted in %.2f s", i+1, stopped.Seconds(), (watch.Now() - stopped).Seconds())
 	return e.Restart(i)
 }
