@@ -88,7 +88,7 @@ var layers = []layer{
 	{"internal/browser", "replica transport/wire tree zab", false},
 	{"internal/ops", "internal/memory audit config internal/auditlog internal/auth internal/browser internal/clients internal/storage log membership metrics restore replica secure " +
 		"transport transport/admin transport/backup transport/client transport/web transport/wire tree zab", false},
-	{"internal/server", "internal/memory config election internal/auditlog internal/auth internal/clients internal/members internal/ops internal/startup internal/storage " +
+	{"internal/server", "internal/flow internal/memory config election internal/auditlog internal/auth internal/clients internal/members internal/ops internal/startup internal/storage " +
 		"log log/vfs metrics replica transport transport/admin tree zab", false},
 
 	{"cmd/quoll", "cmd/internal/app cmd/internal/cli", false},

@@ -3,6 +3,7 @@ package clients
 import (
 	"io"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -80,7 +81,7 @@ func TestRecycledBuffersKeepTheStreamIntact(t *testing.T) {
 				c.mu.Lock()
 				c.Out = append(c.Out, response...)
 				c.mu.Unlock()
-				c.writeResponses()
+				c.writeResponses(directBytes)
 			} else {
 				got := make([]byte, max(1, len(unread)-[]int{0, 5, 50, 500}[random.IntN(4)]))
 				_, err := io.ReadFull(reader, got)
@@ -116,7 +117,7 @@ func TestSharedWriterNeverWaitsForAClient(t *testing.T) {
 		c.mu.Lock()
 		c.Out, c.Close = append(c.Out, response...), i == 99
 		c.mu.Unlock()
-		c.writeResponses()
+		c.writeResponses(math.MaxInt)
 	}
 	got, err := io.ReadAll(reader)
 	require.NoError(t, err)

@@ -60,6 +60,7 @@ func (m *Manager) submit(b *Batch) bool {
 	m.writable.Add(b.cost)
 	select {
 	case m.batches <- b:
+		m.submitted()
 		return true
 	case <-m.stopped:
 		return false

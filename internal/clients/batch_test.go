@@ -13,7 +13,7 @@ import (
 // A batch costs one allocation, the block for its request bodies. The bodies no longer alias the
 // read buffer, and none can grow into the next.
 func TestBatchAllocatesOnce(t *testing.T) {
-	m := &Manager{spare: make(chan *Batch, 1), batches: make(chan *Batch, 1)}
+	m := &Manager{submitted: func() {}, spare: make(chan *Batch, 1), batches: make(chan *Batch, 1)}
 	frames := bytes.Repeat([]byte("frame"), 20*batchFrames)
 	batch := func() {
 		w := m.newBatch()

@@ -24,6 +24,9 @@ type Options struct {
 	Replica *replica.Replica // owned by the event loop
 	Shared  *Shared          // Replica was created with its Watches and Views
 
+	// Submitted is called, with no lock held, after a batch has been queued for the loop.
+	Submitted func()
+
 	Auth Authenticator
 	TLS  *secure.Credentials // nil if no client port uses TLS
 
@@ -80,12 +83,13 @@ type Manager struct {
 	diskBehind    atomic.Bool  // see replica.DiskBehind
 	reportIn      int          // ticks until the next report; used by the loop
 
-	batches  chan *Batch  // to the loop
-	spare    chan *Batch  // back from the loop, for reuse
-	writable flow.Budget  // writes in flight, up to RequestBytes
-	openCost int          // the part of writable that the Replica holds; used by the loop
-	memory   atomic.Int64 // held by all connections; see conn.updateUsage
-	outbox   outbox       // from the loop to the writers
+	batches   chan *Batch  // to the loop
+	submitted func()       // Options.Submitted
+	spare     chan *Batch  // back from the loop, for reuse
+	writable  flow.Budget  // writes in flight, up to RequestBytes
+	openCost  int          // the part of writable that the Replica holds; used by the loop
+	memory    atomic.Int64 // held by all connections; see conn.updateUsage
+	outbox    outbox       // from the loop to the writers
 
 	stopped <-chan struct{}
 	wg      sync.WaitGroup
@@ -97,7 +101,7 @@ func New(o Options) *Manager {
 		limits: o.Limits, ports: o.Ports, replica: o.Replica, treeMu: &o.Shared.TreeMu, watches: &o.Shared.Watches, auth: o.Auth, tls: o.TLS,
 		audit: o.Audit, metrics: o.Metrics, writeTimes: o.WriteTimes, logger: o.Logger, derive: o.DerivePasswords,
 		lookups: make(chan struct{}, nameLookups), refusals: refusals{logger: o.Logger, metrics: o.Metrics}, started: time.Now(),
-		batches: make(chan *Batch, queuedBatches), spare: make(chan *Batch, spareBatches),
+		batches: make(chan *Batch, queuedBatches), submitted: o.Submitted, spare: make(chan *Batch, spareBatches),
 	}
 	m.table.init()
 	m.files.init(o.Limits.Servers)

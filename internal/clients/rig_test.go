@@ -76,8 +76,9 @@ func newManager(p *replica.Replica, shared *Shared, ports Ports) *Manager {
 	set, times := &metrics.Set{Clock: time.Now}, new(metrics.WriteTimes)
 	times.Init(set)
 	return New(Options{
-		Limits: Limits{MaxBuffer: 1 << 20, MaxClientCnxns: 3, HandshakeTimeout: time.Second, Grace: time.Second, MinSessionMs: 1000, ReportTicks: 5},
-		Ports:  ports, Replica: p, Shared: shared, Metrics: set, WriteTimes: times, Logger: slog.New(slog.DiscardHandler),
+		Submitted: func() {},
+		Limits:    Limits{MaxBuffer: 1 << 20, MaxClientCnxns: 3, HandshakeTimeout: time.Second, Grace: time.Second, MinSessionMs: 1000, ReportTicks: 5},
+		Ports:     ports, Replica: p, Shared: shared, Metrics: set, WriteTimes: times, Logger: slog.New(slog.DiscardHandler),
 	})
 }
 

@@ -3,6 +3,7 @@ package clients
 import (
 	"context"
 	"errors"
+	"math"
 	"net"
 	"os"
 	"sync"
@@ -101,25 +102,35 @@ func (m *Manager) writeClients(ctx context.Context) {
 		case <-m.outbox.wake:
 		}
 		for c := m.outbox.next(); c != nil; c = m.outbox.next() {
-			c.writeResponses()
+			c.writeResponses(math.MaxInt)
 		}
 	}
 }
 
-// Flush hands the connections with new output to the writers.
+// directBytes is the most that the loop writes to a client itself.
+const directBytes = 4 << 10
+
+// Flush hands the connections with new output to the writers. The response to a lone write is
+// written at once, which takes less time than waking a writer.
 func (m *Manager) Flush() {
 	t := &m.table
-	if len(t.answered)+len(t.notified) == 0 {
+	switch {
+	case len(t.answered)+len(t.notified) == 0:
 		return
+	case len(t.answered) == 1 && len(t.notified) == 0 && m.replica.Open() == 0:
+		t.answered[0].outboxLists.And(^uint32(listAnswered))
+		t.answered[0].writeResponses(directBytes)
+	default:
+		m.outbox.add(t.answered, t.notified)
 	}
-	m.outbox.add(t.answered, t.notified)
 	clear(t.answered)
 	clear(t.notified)
 	t.answered, t.notified = t.answered[:0], t.notified[:0]
 }
 
-// writeResponses writes as much of Out as the socket accepts without blocking.
-func (c *conn) writeResponses() {
+// writeResponses writes as much of Out as the socket accepts without blocking, up to limit bytes.
+// It leaves the rest to a new goroutine.
+func (c *conn) writeResponses(limit int) {
 	if !c.beginWrite() {
 		return // the active writer also takes the new output
 	}
@@ -128,7 +139,10 @@ func (c *conn) writeResponses() {
 	for more && err == nil {
 		var rest []byte
 		if !out.Long() {
-			rest, err = c.sock.tryWrite(c.output.count(c.m.metrics, out.Next()))
+			rest = c.output.count(c.m.metrics, out.Next())
+			if limit -= len(rest); limit >= 0 {
+				rest, err = c.sock.tryWrite(rest)
+			}
 		}
 		if err == nil && (len(rest) > 0 || out.Long()) {
 			left := out

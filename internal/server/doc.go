@@ -2,7 +2,7 @@
 // loop. The root package exposes it as quoll.Server. docs/ARCHITECTURE.md lists the goroutines.
 //
 // Invariants:
-//   - One goroutine, the event loop, owns the Replica.
+//   - The event loop owns the Replica. One goroutine at a time runs its turns; see turns.go.
 //   - The effects in replica.Actions are performed in the order that replica.Turn prescribes.
 //   - Timeouts are measured in ticks. Delayed ticks are made up, but a pause of the process counts as
 //     one tick, so it expires no session and no peer.

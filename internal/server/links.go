@@ -55,7 +55,8 @@ func (h linkHandler) LinkMessages(link zab.LinkID, messages []*zab.Message) {
 		}
 	}
 	h.s.store.Admit(e.bytes, h.s.ctx.Done())
-	h.s.post(e)
+	h.s.enqueue(e)
+	h.s.hurry()
 }
 
 func (h linkHandler) LinkProgress(link zab.LinkID) {

@@ -13,7 +13,7 @@ import (
 // Transactions from a link wait while the disk is behind; other messages do not.
 func TestTxnsWaitForTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &Server{inbox: make(chan event, inboxEvents), ctx: t.Context()}
+		s := &Server{turns: newTurns(), ctx: t.Context()}
 		s.store = storage.New(nil, storage.Options{Config: &s.cfg})
 		h := linkHandler{s}
 		txns := func() []*zab.Message {
@@ -29,7 +29,7 @@ func TestTxnsWaitForTheDisk(t *testing.T) {
 		synctest.Wait()
 		require.Equal(t, storage.MaxUnsynced>>20, sent, "the last one that passed filled the budget")
 		h.LinkMessages(2, []*zab.Message{{Kind: zab.Ack}})
-		require.Len(t, s.inbox, sent+1)
+		require.Len(t, s.turns.inbox, sent+1)
 		s.store.Consume(storage.MaxUnsynced)
 		s.store.EndTurn()
 		synctest.Wait()

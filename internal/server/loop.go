@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"time"
 
+	"quoll/internal/flow"
 	"quoll/internal/ops"
 	"quoll/internal/storage"
 	"quoll/replica"
@@ -20,12 +21,6 @@ const (
 	linkQueueBytes = 64 << 20 // per link; a learner that lags further is dropped and syncs again
 )
 
-// busyWrites is the number of writes in flight from which the loop yields before each turn. Go runs
-// a woken goroutine next, so the loop would otherwise overtake the readers of other ready
-// connections, and each request would get a turn and a message of its own. A lone writer has nobody
-// to wait for.
-const busyWrites = 4
-
 // event is what other goroutines send to the loop: an Input for the Replica, or a request to the
 // loop itself.
 type event struct {
@@ -37,15 +32,21 @@ type event struct {
 	expiries      chan<- map[zab.SessionID]time.Time // requests the session expiry times; buffered
 }
 
-// post sends an event to the loop, blocking while the inbox is full.
-func (s *Server) post(e event) {
+// enqueue adds an event to the inbox, blocking while that is full. The caller must ask for a turn.
+func (s *Server) enqueue(e event) {
 	select {
-	case s.inbox <- e:
+	case s.turns.inbox <- e:
 	case <-s.ctx.Done():
 	}
 }
 
-// loop is the event loop, the goroutine that owns s.replica and s.act.
+// post sends an event to the loop.
+func (s *Server) post(e event) {
+	s.enqueue(e)
+	flow.Signal(s.turns.due)
+}
+
+// loop runs the turns for ticks, and all those that no other goroutine runs; see hurry.
 func (s *Server) loop(ctx context.Context) {
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
@@ -54,42 +55,49 @@ func (s *Server) loop(ctx context.Context) {
 	s.replica.Start(&s.act)
 	s.turn()
 	for {
+		s.turns.release()
 		select {
 		case <-ctx.Done():
+			s.turns.acquire() // for good
 			return
 		case <-ticker.C:
+			s.turns.acquire()
+			s.turns.concurrent.Store(false)
 			now := time.Now()
 			for range clock.due(now) {
 				s.tick(now)
 			}
-		case e := <-s.inbox:
-			s.hear(e)
-		case b := <-s.clients.Batches():
-			s.clients.Proceed(b, &s.act)
-		case <-s.store.Synced(): // collect notifies the Replica
+		case <-s.turns.due:
+			s.turns.acquire()
 		}
 		if s.replica.Open() >= busyWrites {
 			runtime.Gosched()
 		}
 		s.collect()
 		s.turn()
-		s.shared.Views.Sweep()
 	}
 }
 
 // collect adds the waiting inputs to the current turn, so that they share one write and one fsync.
 func (s *Server) collect() {
+	select {
+	case <-s.turns.due: // this turn takes the inputs that it announced
+	default:
+	}
 	now := time.Now()
 	s.meter.Writes.Turn(now)
 	s.replica.Clock(now.UnixMilli())
 	if n, grown := s.store.Durable(); grown {
 		s.replica.Durable(n, &s.act)
 	}
-	for range min(len(s.inbox), turnBatches) {
-		s.hear(<-s.inbox)
+	for range min(len(s.turns.inbox), turnBatches) {
+		s.hear(<-s.turns.inbox)
 	}
 	for range min(len(s.clients.Batches()), turnBatches) {
 		s.clients.Proceed(<-s.clients.Batches(), &s.act)
+	}
+	if len(s.turns.inbox)+len(s.clients.Batches()) > 0 {
+		flow.Signal(s.turns.due)
 	}
 }
 
@@ -97,12 +105,16 @@ func (s *Server) collect() {
 func (s *Server) turn() {
 	s.replica.Turn((*host)(s), &s.act)
 	s.store.EndTurn()
+	if s.replica.Open() > 1 || s.store.Outstanding() > 1 {
+		s.turns.concurrent.Store(true)
+	}
 	s.publish() // first, so that the status is current once clients are admitted
 	s.clients.AfterTurn()
 	s.members.AfterTurn()
 	if w := s.replica.QuotaWarnings(); len(w) > 0 {
 		s.quotaLog.log(time.Now(), w)
 	}
+	s.shared.Views.Sweep()
 }
 
 // publish updates s.role if the role or the membership has changed, and otherwise as often as

@@ -55,7 +55,7 @@ type Server struct {
 	clients *clients.Manager
 	ops     *ops.Service
 
-	inbox chan event // to the loop, from all but client connections
+	turns turns
 
 	members  *members.Tracker
 	quotaLog quotaLog
@@ -83,7 +83,7 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	}
 	s := &Server{
 		cfg: cfg, ensemble: ensemble, logger: cfg.Logger, boot: randomUint64(),
-		inbox: make(chan event, inboxEvents),
+		turns: newTurns(),
 		ended: make(chan struct{}),
 	}
 	if s.logger == nil {
@@ -138,7 +138,7 @@ func (s *Server) open(ports *clients.Ports, added *members.Ports) error {
 	s.meter.Loaded()
 	s.store = storage.New(s.log, s.storageOptions())
 	s.clients = clients.New(clients.Options{
-		Limits: clientLimits(&s.cfg), Ports: *ports, Replica: s.replica, Shared: s.shared,
+		Limits: clientLimits(&s.cfg), Ports: *ports, Replica: s.replica, Shared: s.shared, Submitted: s.hurry,
 		Auth: s.auth, TLS: s.auth.TLS.Clients, Audit: s.audit, Metrics: &s.meter.Set, WriteTimes: &s.meter.Writes, Logger: s.logger,
 		DerivePasswords: startup.WatchPasswords(s.cfg.FS, s.cfg.DataDir, s.logger),
 	})

@@ -114,6 +114,7 @@ func (s *Server) storageOptions() storage.Options {
 		Config: &s.cfg, Tree: treeOptions(&s.cfg, s.boot), Views: &s.shared.Views, Live: s.replica.Tree,
 		Metrics: &s.meter.Set, WriteTimes: &s.meter.Writes, Logger: s.logger,
 		Send:         func(env zab.Envelope) { s.links.Send(env) },
+		Synced:       s.hurry,
 		DiskFull:     func(full bool) { s.post(event{Input: replica.Input{Kind: replica.DiskIsFull, Yes: full}}) },
 		SnapshotDone: func(done *storage.Snapshot) { s.post(event{snapshot: done}) },
 		Fail:         s.fail,

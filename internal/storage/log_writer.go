@@ -36,7 +36,6 @@ type writer struct {
 
 	wake       chan struct{} // records or messages were queued
 	prepareDue chan struct{} // the log needs its next segment
-	synced     chan struct{} // durable has advanced
 	durable    atomic.Uint64 // sequence number of the last record on disk
 
 	// Used only by the event loop.
@@ -46,7 +45,7 @@ type writer struct {
 
 func (w *writer) init(l *log.Log, opts *Options) {
 	w.log, w.opts = l, opts
-	w.wake, w.prepareDue, w.synced = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
+	w.wake, w.prepareDue = make(chan struct{}, 1), make(chan struct{}, 1)
 	w.unsynced.Init(memory.Limit(opts.Config.MemoryLimit).Scale(MaxUnsynced))
 }
 
@@ -72,8 +71,8 @@ func (w *writer) Append(records []zab.Record, after []zab.Envelope) {
 // Appended returns the number of records appended so far.
 func (w *writer) Appended() uint64 { return w.last }
 
-// Synced is signaled when Durable has something new to report.
-func (w *writer) Synced() <-chan struct{} { return w.synced }
+// Outstanding returns the number of appended records that Durable has not reported yet.
+func (w *writer) Outstanding() uint64 { return w.last - w.reported }
 
 // Durable returns the number of durable records, and whether it has grown since the last call.
 func (w *writer) Durable() (n uint64, grown bool) {
@@ -132,7 +131,7 @@ func (w *writer) run(ctx context.Context) {
 		}
 		if len(records) > 0 {
 			w.unsynced.Add(-n)
-			flow.Signal(w.synced)
+			w.opts.Synced()
 			if w.log.PrepareDue() {
 				flow.Signal(w.prepareDue)
 			}

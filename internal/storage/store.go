@@ -31,7 +31,7 @@ import (
 	"quoll/zab"
 )
 
-// Options connects a Store to its server. The callbacks Send, DiskFull, SnapshotDone and Fail run
+// Options connects a Store to its server. The callbacks from Send on run
 // on background goroutines.
 type Options struct {
 	Config     *config.Config // for the data directory and the snapshot and purge settings
@@ -45,6 +45,8 @@ type Options struct {
 	Live func() *tree.Tree
 	// Send sends a message whose records have become durable.
 	Send func(zab.Envelope)
+	// Synced reports that Durable has something new. No lock is held, so it may run a turn.
+	Synced func()
 	// DiskFull reports that the disk has filled up, or has free space again.
 	DiskFull func(full bool)
 	// SnapshotDone must arrange for the event loop to call FinishSnapshot.

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll/config"
+	"quoll/internal/flow"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/metrics"
@@ -42,6 +43,7 @@ type fixture struct {
 
 	inject    atomic.Pointer[func(vfs.Op) vfs.Effect]
 	sent      chan *vfs.Mem // for each message, the disk at the moment it was sent
+	synced    chan struct{}
 	full      chan bool
 	failed    chan error
 	snapshots chan *Snapshot
@@ -52,6 +54,7 @@ func withStore(t *testing.T, test func(*fixture)) {
 		f := &fixture{
 			t: t, mem: vfs.NewMem(), tree: tree.New(tree.Options{}),
 			sent: make(chan *vfs.Mem, 9), full: make(chan bool, 9), failed: make(chan error, 9), snapshots: make(chan *Snapshot, 9),
+			synced: make(chan struct{}, 1),
 		}
 		f.cfg = config.Config{DataDir: dataDir, SnapRetainCount: 3, FS: vfs.NewFault(f.mem, func(op vfs.Op) vfs.Effect {
 			if inject := f.inject.Load(); inject != nil {
@@ -66,6 +69,7 @@ func withStore(t *testing.T, test func(*fixture)) {
 			Config: &f.cfg, Views: new(tree.Views), Metrics: set, WriteTimes: times, Logger: slog.New(slog.DiscardHandler),
 			Live:         func() *tree.Tree { return f.tree },
 			Send:         func(zab.Envelope) { f.sent <- f.mem.Kill() },
+			Synced:       func() { flow.Signal(f.synced) },
 			DiskFull:     func(full bool) { f.full <- full },
 			SnapshotDone: func(s *Snapshot) { f.snapshots <- s },
 			Fail:         func(err error) { f.failed <- err },
@@ -135,7 +139,7 @@ func TestAcknowledgedRecordsSurvivePowerLoss(t *testing.T) {
 				_, r := openLog(t, disk.PowerLoss(seed))
 				require.Equal(t, txnAt(n).Zxid, r.State.History.Last())
 			}
-			<-f.Synced()
+			<-f.synced
 			durable, grown := f.Durable()
 			require.Equal(t, n, durable)
 			require.True(t, grown)
