@@ -129,7 +129,7 @@ func CopySnapshotFile(from vfs.FS, name string, to vfs.FS, copied string, restor
 // directory is left to the caller, which may want to verify the file first. On error, no file is
 // left behind.
 func WriteSnapshotFile(disk vfs.FS, name string, z zab.Zxid, write func(io.Writer) error) (size int64, err error) {
-	return newSnapshotFile(disk, name, func(f *snapshotFile) error { return encodeSnapshot(f, z, toolEncoders, write) })
+	return newSnapshotFile(disk, name, func(f *snapshotFile) error { return encodeSnapshot(f, z, newEncoder(2), write) })
 }
 
 // SnapshotName returns the file name of the snapshot at z.

@@ -141,38 +141,33 @@ func (f *snapshotFile) seal() error {
 }
 
 // encodeSnapshot writes a complete snapshot file.
-func encodeSnapshot(f *snapshotFile, z zab.Zxid, encoders *sync.Pool, write func(io.Writer) error) error {
+func encodeSnapshot(f *snapshotFile, z zab.Zxid, enc *zstd.Encoder, write func(io.Writer) error) error {
 	if _, err := f.Write(snapshotHead(z)); err != nil {
 		return err
 	}
-	enc := encoders.Get().(*zstd.Encoder)
 	enc.Reset(f)
 	err := write(enc)
 	if err = errors.Join(err, enc.Close()); err != nil {
-		return err // do not reuse an encoder that failed
+		return err
 	}
 	enc.Reset(nil)
-	encoders.Put(enc)
 	return f.seal()
 }
 
-// These pool zstd encoders. Creating one clears megabytes of memory, which matters when
-// snapshots are small and frequent. An encoder's output does not depend on its earlier use.
-//
-// A server compresses on the calling goroutine, so that it can throttle the work. A tool is waited
-// for, and compresses concurrently.
-var serverEncoders, toolEncoders = encoderPool(1), encoderPool(2)
-
-func encoderPool(concurrency int) *sync.Pool {
-	return &sync.Pool{New: func() any {
-		enc, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest),
-			zstd.WithEncoderConcurrency(concurrency), zstd.WithWindowSize(snapshotWindow), zstd.WithEncoderCRC(false))
-		if err != nil {
-			panic(err) // the options are constants
-		}
-		return enc
-	}}
+// newEncoder returns an encoder that compresses on this many goroutines; 1 means the caller's.
+func newEncoder(goroutines int) *zstd.Encoder {
+	enc, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(snapshotWindow),
+		zstd.WithEncoderCRC(false), zstd.WithEncoderConcurrency(goroutines), zstd.WithConcurrentBlocks(goroutines > 1))
+	if err != nil {
+		panic(err) // the options are constants
+	}
+	return enc
 }
+
+// encoders pools the servers' encoders, which use the caller's goroutine so that it can throttle them.
+// Creating one clears megabytes of memory, which matters when snapshots are small and frequent. An
+// encoder's output does not depend on its earlier use.
+var encoders = sync.Pool{New: func() any { return newEncoder(1) }}
 
 // checkHead validates a snapshot's header.
 func checkHead(b []byte, z zab.Zxid) error {

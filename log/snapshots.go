@@ -7,7 +7,9 @@ import (
 	"path"
 	"slices"
 
+	"github.com/klauspost/compress/zstd"
 	"quoll/log/vfs"
+
 	"quoll/zab"
 )
 
@@ -15,10 +17,12 @@ import (
 // write is compressed. The snapshot appears atomically, and is durable when CreateSnapshot returns
 // nil. It is safe for concurrent use.
 func (l *Log) CreateSnapshot(z zab.Zxid, write func(io.Writer) error) error {
-	temporary, err := l.store(z, func(f *snapshotFile) error { return encodeSnapshot(f, z, serverEncoders, write) })
+	enc := encoders.Get().(*zstd.Encoder)
+	temporary, err := l.store(z, func(f *snapshotFile) error { return encodeSnapshot(f, z, enc, write) })
 	if err != nil {
-		return err
+		return err // do not reuse an encoder that failed
 	}
+	encoders.Put(enc)
 	return l.publish(z, temporary, false)
 }
 
