@@ -77,7 +77,7 @@ var layers = []layer{
 	{"internal/auth", "config kerberos metrics replica sasl secure transport transport/admin zab", false},
 	{"internal/storage", "internal/memory internal/atomicfile config internal/flow log log/vfs metrics replica tree zab", false},
 	{"internal/startup", "internal/atomicfile config internal/lineage log log/vfs membership properties tree zab zkdata", false},
-	{"internal/migrate", "datadir internal/layout internal/source internal/startup internal/zkexport log log/vfs membership properties tree zab zkdata", false},
+	{"internal/migrate", "restore datadir internal/layout internal/source internal/startup internal/zkexport log log/vfs membership properties tree zab zkdata", false},
 	{"internal/members", "config internal/startup membership replica transport zab", false},
 	{"internal/integration", "", false},
 	{"internal/flow", "", false},

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"slices"
 
 	"quoll/transport/jute"
 	"quoll/tree/slab"
@@ -66,24 +67,29 @@ func (t *Tree) Content() *Content {
 
 // Write writes the state in the format of View.Write. It does not validate the content; to do that,
 // read the result back with Restore.
-func (c *Content) Write(w io.Writer) error { return c.WriteStamped(w, nil) }
+func (c *Content) Write(w io.Writer) error { return c.WriteStamped(w, nil, nil) }
 
 // WriteStamped is Write for content that refers to its own digest. Between the two iterations it
 // calls stamp, if not nil, with the digest of the first. The second may then yield other data, but
 // the same znodes with the same ACLs. With stamp, it also rejects what Restore would, before it writes
 // anything, except for siblings with the same name.
-func (c *Content) WriteStamped(w io.Writer, stamp func(digest uint64)) error {
+//
+// unsorted, if not nil, replaces the first iteration. It yields siblings in any order.
+func (c *Content) WriteStamped(w io.Writer, unsorted iter.Seq[*Znode], stamp func(digest uint64)) error {
 	lists := map[string]uint64{}
 	var order []string
 	var first builder
-	count := 0
+	count, survey := 0, c.Znodes
+	if unsorted != nil {
+		survey = unsorted
+	}
 	rules := contentRules{sessions: map[zab.SessionID]bool{}}
 	for _, s := range c.Sessions {
 		rules.session(s.ID)
 	}
-	for z := range c.Znodes {
+	for z := range survey {
 		if _, ok := lists[string(z.ACL)]; !ok {
-			lists[string(z.ACL)] = uint64(len(order))
+			lists[string(z.ACL)] = 0
 			order = append(order, string(z.ACL))
 			rules.acl(z)
 		}
@@ -95,9 +101,13 @@ func (c *Content) WriteStamped(w io.Writer, stamp func(digest uint64)) error {
 	if err := cmp.Or(first.err, rules.err); stamp != nil && err != nil {
 		return err
 	}
+	if unsorted != nil {
+		slices.Sort(order) // equal states give equal bytes
+	}
 	b := builder{snapshotWriter: snapshotWriter{w: w, buf: make([]byte, 0, snapshotBuffer)}, lists: lists}
 	b.header(c.Zxid, len(c.Sessions), len(order), count)
-	for _, raw := range order {
+	for i, raw := range order {
+		lists[raw] = uint64(i)
 		b.list(raw)
 	}
 	for i := range c.Sessions {

@@ -34,7 +34,7 @@ func TestContentIsTheTree(t *testing.T) {
 
 		var twice bytes.Buffer
 		var stamped uint64
-		require.NoError(t, s.Content().WriteStamped(&twice, func(digest uint64) { stamped = digest }))
+		require.NoError(t, s.Content().WriteStamped(&twice, nil, func(digest uint64) { stamped = digest }))
 		require.Equal(t, s.Digest(), stamped)
 		require.Equal(t, file.Bytes(), twice.Bytes(), "equal states give equal bytes")
 	}
@@ -67,7 +67,7 @@ func TestWriteStampedRejectsWhatRestoreWould(t *testing.T) {
 		var file, stamped bytes.Buffer
 		require.NoError(t, c.Write(&file))
 		_, want := tree.Restore(tree.Options{}, &file)
-		got := c.WriteStamped(&stamped, func(uint64) {})
+		got := c.WriteStamped(&stamped, nil, func(uint64) {})
 		require.Equal(t, want == nil, got == nil, "Restore: %v; WriteStamped: %v", want, got)
 		require.Equal(t, want == nil, stamped.Len() > 0)
 	})
@@ -84,7 +84,7 @@ func TestContentThatCannotBeWritten(t *testing.T) {
 		_ = yield(&tree.Znode{Path: []byte("/")}) && yield(&tree.Znode{Path: []byte("/a/b")})
 	}
 	require.ErrorContains(t, c.Write(io.Discard), "/a/b")
-	require.ErrorContains(t, c.WriteStamped(io.Discard, func(uint64) {}), "/a/b")
+	require.ErrorContains(t, c.WriteStamped(io.Discard, nil, func(uint64) {}), "/a/b")
 }
 
 type failing struct{ err error }

@@ -2,13 +2,12 @@ package zkdata
 
 import (
 	"compress/gzip"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
-
-	"quoll/transport/jute"
 )
 
 // A snapshot, in the primitives of jute:
@@ -248,13 +247,13 @@ func (x *snapshotReader) znode(parent uint32) uint32 {
 }
 
 func (x *snapshotReader) add(parent uint32, data, rest []byte) uint32 {
-	d := jute.NewDecoder(rest)
-	// The lists are written before the znodes, so one that was new then may be missing: a txn of the log brings it.
-	list := x.lists[d.Long()]
+	long := func(at int) int64 { return int64(binary.BigEndian.Uint64(rest[at:])) }
+	int4 := func(at int) int32 { return int32(binary.BigEndian.Uint32(rest[at:])) }
 	n := node{
-		czxid: d.Long(), mzxid: d.Long(), ctime: d.Long(), mtime: d.Long(),
-		version: d.Int(), creates: d.Int(), aversion: d.Int(), owner: d.Long(), pzxid: d.Long(),
-		acl: list,
+		// The lists are written before the znodes, so one that was new then may be missing: a txn of the log brings it.
+		acl:   x.lists[long(0)],
+		czxid: long(8), mzxid: long(16), ctime: long(24), mtime: long(32),
+		version: int4(40), creates: int4(44), aversion: int4(48), owner: long(52), pzxid: long(60),
 	}
 	_, name := split(x.path)
 	id, err := x.tree.attachUnflushed(parent, x.path, name, data, n)

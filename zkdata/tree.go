@@ -20,6 +20,7 @@ type Tree struct {
 	digest   uint64                        // as ZooKeeper counts it, see digest.go
 	end      ending                        // of the snapshot that it comes from
 	scratch  []byte                        // for term
+	unsorted bool                          // see Unsorted
 }
 
 // The paths that every ZooKeeper has.

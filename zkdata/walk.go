@@ -11,9 +11,20 @@ import (
 // servers with the same state thus give the same walk, although their files differ in order.
 func (t *Tree) Znodes() iter.Seq[*Znode] {
 	return func(yield func(*Znode) bool) {
-		w := walk{tree: t, order: t.sorted(), yield: yield}
+		w := walk{tree: t, yield: yield}
+		if !t.unsorted {
+			w.order = t.sorted()
+		}
 		w.visit(rootID)
 	}
+}
+
+// Unsorted returns a read-only view of t whose walks visit siblings in the order of their memory,
+// which is several times as fast.
+func (t *Tree) Unsorted() *Tree {
+	view := *t
+	view.unsorted = true
+	return &view
 }
 
 // siblingOrder lists the children of every znode from the newest to the oldest, and those of one txn
@@ -126,7 +137,7 @@ func (s *store) warm(ids []uint32) (sum byte) {
 
 type walk struct {
 	tree  *Tree
-	order *siblingOrder
+	order *siblingOrder // nil means unsorted
 	yield func(*Znode) bool
 	path  []byte
 	znode Znode
@@ -156,14 +167,27 @@ func (w *walk) visit(id uint32) bool {
 		return true
 	}
 	length := len(w.path)
+	if w.order == nil {
+		for child := n.first; child != 0; child = t.at(child).next {
+			if !w.descend(length, child) {
+				return false
+			}
+		}
+		return true
+	}
 	for batch := range slices.Chunk(w.order.of(id), warmBatch) {
 		t.warm(batch)
 		for _, child := range batch {
-			w.path = append(append(w.path[:length], '/'), t.name(t.at(child))...)
-			if !w.visit(child) {
+			if !w.descend(length, child) {
 				return false
 			}
 		}
 	}
 	return true
+}
+
+// descend visits a child of the znode whose path has this length.
+func (w *walk) descend(length int, child uint32) bool {
+	w.path = append(append(w.path[:length], '/'), w.tree.name(w.tree.at(child))...)
+	return w.visit(child)
 }

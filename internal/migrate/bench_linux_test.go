@@ -43,7 +43,7 @@ func BenchmarkPause(b *testing.B) {
 		from, _, err = zkdata.Load(b.Context(), files, zkdata.LoadOptions{})
 		require.NoError(b, err)
 		o, origin := log.Options{FS: vfs.OS(), SnapDir: dir + "/quoll"}, startup.Import{Last: from.Last}
-		require.NoError(b, startup.InstallConverted(b.Context(), o, origin.Seed(), source.ContentOf(from)))
+		require.NoError(b, startup.InstallConverted(b.Context(), o, origin.Seed(), source.ContentOf(from), restore.Znodes(from.Unsorted())))
 		for range 2 {
 			_, err = datadir.ReadBackup(o.FS, o.SnapDir+"/"+log.SnapshotName(origin.Position()))
 			require.NoError(b, err)

@@ -15,6 +15,7 @@ import (
 	"quoll/internal/startup"
 	"quoll/log"
 	"quoll/properties"
+	"quoll/restore"
 	"quoll/tree"
 	"quoll/zab"
 	"quoll/zkdata"
@@ -222,7 +223,7 @@ func (a *Arrival) prepare(ctx context.Context, content *tree.Content) (c *startu
 	case Converted:
 		seed := a.Origin.Seed()
 		c = &startup.Conversion{Zxid: seed.Position, CurrentEpoch: uint32(seed.Position.Epoch()), AcceptedEpoch: uint32(seed.Epoch)}
-		err = startup.InstallConverted(ctx, h.options(), seed, content)
+		err = startup.InstallConverted(ctx, h.options(), seed, content, restore.Znodes(a.From.State.Unsorted()))
 	case Undone:
 		if a.Origin.AcceptedEpoch > a.record.Converted.AcceptedEpoch {
 			err = h.promise(a.Origin.Promise())

@@ -204,7 +204,7 @@ func (s *ZooKeeper) Close() {}
 // Reconfigured returns the data of /zookeeper/config if a reconfig txn wrote it. Otherwise each server
 // fills in that znode from its own zoo.cfg, and only some have saved it in a snapshot.
 func Reconfigured(t *zkdata.Tree) []byte {
-	for z := range t.Znodes() {
+	for z := range t.Unsorted().Znodes() {
 		if string(z.Path) == "/zookeeper/config" && z.Stat.Mzxid.Counter() != 0 {
 			return slices.Clone(z.Data)
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
 	"path"
 	"slices"
 	"strconv"
@@ -57,9 +58,10 @@ func Install(ctx context.Context, o log.Options, seed Seed, content *tree.Conten
 
 // InstallConverted is Install for a migration, during which writes are paused. It replaces existing
 // data, and checks the content without building a tree from the result. The server does that next, and
-// until a leader has accepted it, the host can return to ZooKeeper's untouched files.
-func InstallConverted(ctx context.Context, o log.Options, seed Seed, content *tree.Content) error {
-	_, err := lockAndInstall(ctx, o, seed, true, func(w io.Writer) error { return seed.write(content, w) })
+// until a leader has accepted it, the host can return to ZooKeeper's untouched files. unsorted yields
+// the content's znodes with siblings in any order.
+func InstallConverted(ctx context.Context, o log.Options, seed Seed, content *tree.Content, unsorted iter.Seq[*tree.Znode]) error {
+	_, err := lockAndInstall(ctx, o, seed, true, func(w io.Writer) error { return seed.write(content, unsorted, w) })
 	return err
 }
 
@@ -164,7 +166,7 @@ func install(ctx context.Context, o log.Options, seed Seed, write func(io.Writer
 func writeVerified(seed Seed, c *tree.Content, w io.Writer) error {
 	from, to := io.Pipe()
 	var encoding sync.WaitGroup
-	encoding.Go(func() { to.CloseWithError(seed.write(c, to)) })
+	encoding.Go(func() { to.CloseWithError(seed.write(c, nil, to)) })
 	t, err := loadTree(tree.Options{Go: func(f func()) { go f() }}, func(restore func(io.Reader) error) error {
 		return restore(io.TeeReader(from, w))
 	})

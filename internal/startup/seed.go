@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"iter"
 	"path"
 
 	"quoll/internal/lineage"
@@ -65,22 +66,29 @@ func WithoutSessions(t *tree.Tree) *tree.Content {
 	return c
 }
 
-// write writes c at the seed's position, with the token in place of the membership.
-func (s Seed) write(c *tree.Content, w io.Writer) error {
+// write writes c at the seed's position, with the token in place of the membership. unsorted may be
+// nil; see tree.Content.WriteStamped.
+func (s Seed) write(c *tree.Content, unsorted iter.Seq[*tree.Znode], w io.Writer) error {
 	text := []byte{}
-	stamped := &tree.Content{Zxid: s.Position, Sessions: c.Sessions, Znodes: func(yield func(*tree.Znode) bool) {
-		for z := range c.Znodes {
-			if string(z.Path) == configPath {
-				config := *z
-				config.Data, config.Version = text, -1
-				z = &config
-			}
-			if !yield(z) {
-				return
+	withText := func(all iter.Seq[*tree.Znode]) iter.Seq[*tree.Znode] {
+		if all == nil {
+			return nil
+		}
+		return func(yield func(*tree.Znode) bool) {
+			for z := range all {
+				if string(z.Path) == configPath {
+					config := *z
+					config.Data, config.Version = text, -1
+					z = &config
+				}
+				if !yield(z) {
+					return
+				}
 			}
 		}
-	}}
-	return stamped.WriteStamped(w, func(digest uint64) {
+	}
+	stamped := &tree.Content{Zxid: s.Position, Sessions: c.Sessions, Znodes: withText(c.Znodes)}
+	return stamped.WriteStamped(w, withText(unsorted), func(digest uint64) {
 		text = lineage.Origin{Token: s.Token, Position: uint64(s.Position), Digest: digest, From: cmp.Or(s.from, s.Token)}.Text()
 	})
 }

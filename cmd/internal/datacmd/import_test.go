@@ -19,6 +19,7 @@ import (
 	"quoll/internal/startup"
 	"quoll/log"
 	"quoll/log/vfs"
+	"quoll/restore"
 	"quoll/transport/client"
 	"quoll/zkdata"
 )
@@ -209,6 +210,11 @@ func TestSettling(t *testing.T) {
 		require.NoError(t, err)
 		to, err := datadir.ReadBackup(disk, "/data/"+log.SnapshotName(origin.Position()))
 		require.NoError(t, err)
+		moved := log.Options{FS: disk, SnapDir: "/moved"}
+		require.NoError(t, startup.InstallConverted(t.Context(), moved, origin.Seed(), content, restore.Znodes(from.Unsorted())))
+		same, err := datadir.ReadBackup(disk, "/moved/"+log.SnapshotName(origin.Position()))
+		require.NoError(t, err)
+		require.Equal(t, to.Digest(), same.Digest(), "a migration and an import give the same tree")
 		require.Empty(t, datadir.Members(to))
 		require.Greater(t, uint64(to.Applied()), uint64(from.Last))
 		_, kept := to.Lookup([]byte("/e"))
