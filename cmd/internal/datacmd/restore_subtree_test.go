@@ -2,6 +2,7 @@ package datacmd
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -85,6 +86,22 @@ func TestRestoreACLsLast(t *testing.T) {
 		}
 		require.Contains(t, to.Must("stat /app/q"), "cversion = 3")
 	}
+}
+
+func TestRestoreSaysThatItIsIncomplete(t *testing.T) {
+	from, dir := standalone(t)
+	for _, line := range []string{"create /app", "create /app/a", "create /app/z", "create /app/z/child"} {
+		from.Must(line)
+	}
+	to, _ := standalone(t)
+	to.Must("create /app")
+	to.Must("create --acl world:anyone:r /app/z")
+	for _, incomplete := range []bool{true, false} { // the second attempt changes nothing
+		r := clitest.Invoke(t, "", "restore", dir, "--path", "/app", "--server", to.Server)
+		require.Equal(t, 1, r.Code)
+		require.Equal(t, incomplete, strings.Contains(r.Err, "the restore is incomplete"), r.Err)
+	}
+	to.Must("get /app/a")
 }
 
 // A znode that the client may not read is not said to differ.
