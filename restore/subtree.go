@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"quoll/transport/client"
@@ -99,7 +100,7 @@ func (s *Subtree) Restore(ctx context.Context, c *client.Client, report func(Act
 			err = s.seal(ctx)
 		}
 		if err != nil {
-			return err
+			return incomplete{err}
 		}
 	}
 	return s.report(report)
@@ -214,3 +215,10 @@ func (s *Subtree) refused(op wire.Op, path string, code wire.Code) error {
 	}
 	return nil
 }
+
+// ErrIncomplete matches the errors of a Restore that had begun to write.
+var ErrIncomplete = errors.New("the restore is incomplete")
+
+type incomplete struct{ error }
+
+func (e incomplete) Unwrap() []error { return []error{e.error, ErrIncomplete} }

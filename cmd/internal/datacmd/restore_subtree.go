@@ -3,6 +3,7 @@ package datacmd
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -42,7 +43,7 @@ func (r *restoreCmd) subtree(c *cli.Console, t *tree.Tree, meter *source.Meter) 
 		}
 		err := metered(c, "restoring", meter, func() error { return s.Restore(ctx, session, report) })
 		if err != nil {
-			if !r.DryRun && counts[restore.Created]+counts[restore.Overwritten] > 0 {
+			if errors.Is(err, restore.ErrIncomplete) {
 				fmt.Fprintln(c.Err, "the restore is incomplete; what was restored remains, and repeating the command restores the rest")
 			}
 			return err

@@ -96,8 +96,8 @@ func TestRestoreSaysThatItIsIncomplete(t *testing.T) {
 	to, _ := standalone(t)
 	to.Must("create /app")
 	to.Must("create --acl world:anyone:r /app/z")
-	for _, incomplete := range []bool{true, false} { // the second attempt changes nothing
-		r := clitest.Invoke(t, "", "restore", dir, "--path", "/app", "--server", to.Server)
+	for path, incomplete := range map[string]bool{"/app": true, "/none": false} {
+		r := clitest.Invoke(t, "", "restore", dir, "--path", path, "--server", to.Server)
 		require.Equal(t, 1, r.Code)
 		require.Equal(t, incomplete, strings.Contains(r.Err, "the restore is incomplete"), r.Err)
 	}
