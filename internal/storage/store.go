@@ -31,8 +31,8 @@ import (
 	"quoll/zab"
 )
 
-// Options connects a Store to its server. The callbacks from Send on run
-// on background goroutines.
+// Options connects a Store to its server. All callbacks but Live run on background
+// goroutines.
 type Options struct {
 	Config     *config.Config // for the data directory and the snapshot and purge settings
 	Tree       tree.Options   // for the trees of received snapshots

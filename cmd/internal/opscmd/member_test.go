@@ -67,6 +67,9 @@ func TestMember(t *testing.T) {
 	s.Must("member remove 4" + super)
 
 	require.NoError(t, servers[2].Shutdown(t.Context()))
+	require.Eventually(t, func() bool { // server 3 may have been the leader
+		return strings.Contains(s.Run("member lead 3"+super).Err, "server 3 is not serving clients, so the transfer was not started")
+	}, 30*time.Second, 50*time.Millisecond)
 	clitest.RunServer(t, configs[3])
 	out := s.Must("member add --replace=3 " + line(3) + super)
 	require.Contains(t, out, "SERVER")
