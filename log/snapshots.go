@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
-	"quoll/log/vfs"
 
+	"quoll/log/vfs"
 	"quoll/zab"
 )
 

@@ -167,16 +167,12 @@ func validName(name []byte) bool {
 
 // node reads the rest of a znode's record and adds the znode below the last of ancestors.
 func (x *restorer) node(name []byte) {
-	b := x.fixed(statBytes)
-	if x.err != nil {
-		return
-	}
+	d := jute.NewDecoder(x.fixed(statBytes))
 	var n node
 	var k extra
-	be := binary.BigEndian // a jute.Decoder would take a tenth of the loading time
-	n.czxid, n.mzxid, k.pzxid = zab.Zxid(be.Uint64(b)), zab.Zxid(be.Uint64(b[8:])), zab.Zxid(be.Uint64(b[16:]))
-	n.ctime, n.mtime, k.owner = int64(be.Uint64(b[24:])), int64(be.Uint64(b[32:])), zab.SessionID(be.Uint64(b[40:]))
-	n.version, k.creates, n.aversion = int32(be.Uint32(b[48:])), int32(be.Uint32(b[52:])), int32(be.Uint32(b[56:]))
+	n.czxid, n.mzxid, k.pzxid = zab.Zxid(d.Long()), zab.Zxid(d.Long()), zab.Zxid(d.Long())
+	n.ctime, n.mtime, k.owner = d.Long(), d.Long(), zab.SessionID(d.Long())
+	n.version, k.creates, n.aversion = d.Int(), d.Int(), d.Int()
 	list := x.uvarint()
 	data := x.data()
 	if x.err != nil {
@@ -208,8 +204,7 @@ func (x *restorer) node(name []byte) {
 	if owned {
 		t.addEphemeral(a.id, a.pathLen)
 	}
-	stored := t.at(a.id)
-	t.sum += createTerm(a.path, stored, k.owner, t.acls.at(n.acl).hash) + contentTerm(a.path, stored, data) + childrenTerm(a.path, &k)
+	t.sum += t.terms(a.path, t.at(a.id))
 	t.count++
 	t.dataSize += int64(a.pathLen + len(data))
 	x.ancestors = append(x.ancestors, a)
@@ -307,10 +302,6 @@ func (s *snapshotReader) atEnd() bool {
 }
 
 func (s *snapshotReader) uvarint() uint64 {
-	if s.err == nil && s.at < len(s.buf) && s.buf[s.at] < 0x80 { // most have one byte
-		s.at++
-		return uint64(s.buf[s.at-1])
-	}
 	for s.err == nil {
 		v, n := binary.Uvarint(s.buf[s.at:])
 		switch {
