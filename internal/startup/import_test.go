@@ -1,10 +1,12 @@
 package startup
 
 import (
+	"bytes"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/tree"
 	"quoll/zkdata"
 )
 
@@ -22,4 +24,31 @@ func TestPositionKeepsTheOrderOfVotes(t *testing.T) {
 			}
 		}
 	}
+}
+
+// Servers of one ensemble differ in /zookeeper/config, which each writes when it starts. If their seeds
+// differed too, all but the leader would quarantine an up-to-date tree and fetch it again.
+func TestEqualTreesGiveEqualSeeds(t *testing.T) {
+	seedOf := func(change func(*tree.Znode)) []byte {
+		all := tree.New(tree.Options{}).Content().Znodes
+		content := &tree.Content{Znodes: func(yield func(*tree.Znode) bool) {
+			for z := range all {
+				if change(z); !yield(z) {
+					return
+				}
+			}
+		}}
+		var b bytes.Buffer
+		require.NoError(t, (&Import{CurrentEpoch: 1, Last: 1<<32 + 7}).Seed().write(content, nil, &b))
+		return b.Bytes()
+	}
+	rewritten := func(path string) []byte {
+		return seedOf(func(z *tree.Znode) {
+			if string(z.Path) == path {
+				z.Data, z.Mzxid, z.Mtime = []byte("version=100000000"), 1<<32, 1_700_000_000_000
+			}
+		})
+	}
+	require.Equal(t, rewritten("none"), rewritten(configPath))
+	require.NotEqual(t, rewritten("none"), rewritten("/zookeeper/quota"))
 }

@@ -77,8 +77,10 @@ func (s Seed) write(c *tree.Content, unsorted iter.Seq[*tree.Znode], w io.Writer
 		return func(yield func(*tree.Znode) bool) {
 			for z := range all {
 				if string(z.Path) == configPath {
+					// Each ZooKeeper server rewrites this znode when it starts, outside any txn. Its stat
+					// would make equal trees differ.
 					config := *z
-					config.Data, config.Version = text, -1
+					config.Data, config.Version, config.Mzxid, config.Mtime = text, -1, 0, 0
 					z = &config
 				}
 				if !yield(z) {
