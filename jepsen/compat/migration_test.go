@@ -186,8 +186,9 @@ func (m *migration) migrate(args ...string) error {
 	return err
 }
 
-// move takes all hosts to Quoll or back, the leader last. Whenever a quorum runs the same server,
-// the workloads must make progress.
+// move takes all hosts to Quoll or back. Whenever a quorum runs the same server, the workloads must
+// make progress. A rolling move leaves the leader for last, which is the harder order: it outlives its
+// quorum, and may have logged more than the hosts that moved.
 func (m *migration) move(toQuoll, rolling bool) {
 	leader := -1
 	m.await("a leader", func() (ok bool) {

@@ -41,7 +41,7 @@ func (c *comparison) migrations() error {
 			gaps = append(gaps, gap)
 		}
 		c.result.Set(row, table.Quoll, median(gaps))
-		c.result.Note(row, "%d znodes of 100 bytes, moved one server at a time with the leader last", znodes)
+		c.result.Note(row, "%d znodes of 100 bytes, moved one server at a time, with the leader completing the quorum", znodes)
 	}
 	return nil
 }
@@ -73,13 +73,13 @@ func (c *comparison) migration(row string, znodes int) (ms float64, err error) {
 		return 0, err
 	}
 	command, e.system = cluster.Quoll(c.Program), table.Quoll
-	move := func(from, to int) (failed error) { // counted from the server after the leader
+	spare, quorum := (e.Size()-1)/2, e.Size()/2+1
+	move := func(from, to int) (failed error) { // in the runbook's order: the leader follows the spare servers
 		for n := from; n < to && failed == nil; n++ {
-			failed = c.migrateServer(e, (leader+1+n)%e.Size())
+			failed = c.migrateServer(e, (leader+e.Size()-spare+n)%e.Size())
 		}
 		return failed
 	}
-	spare, quorum := (e.Size()-1)/2, e.Size()/2+1
 	if err = move(0, spare); err != nil {
 		return 0, err
 	}
