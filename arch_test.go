@@ -62,7 +62,7 @@ var layers = []layer{
 	{"datadir", "internal/atomicfile config internal/startup internal/layout log log/vfs membership transport/backup transport/jute transport/wire tree zab", false},
 	{"restore", "log transport/client transport/jute transport/wire tree zab zkdata", false},
 	{"transport/memnet", "", false},
-	{"transport", "election transport/jute transport/memnet transport/wire zab", false},
+	{"transport", "election internal/platform transport/jute transport/memnet transport/wire zab", false},
 	{"transport/client", "sasl secure transport/jute transport/wire zab", false},
 	{"client", "client/internal/conn transport/client transport/wire", false},
 	{"client/internal/conn", "transport/client transport/jute transport/wire", false},
@@ -83,7 +83,7 @@ var layers = []layer{
 	{"internal/flow", "", false},
 	{"internal/memory", "", false},
 	{"internal/auditlog", "audit replica session transport/jute transport/wire tree zab", false},
-	{"internal/clients", "internal/memory internal/auditlog internal/flow metrics replica secure session transport transport/admin transport/backup " +
+	{"internal/clients", "internal/platform internal/memory internal/auditlog internal/flow metrics replica secure session transport transport/admin transport/backup " +
 		"transport/wire tree zab", false},
 	{"internal/browser", "replica transport/wire tree zab", false},
 	{"internal/ops", "internal/memory audit config internal/auditlog internal/auth internal/browser internal/clients internal/storage log membership metrics restore replica secure " +

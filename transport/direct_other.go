@@ -2,7 +2,10 @@
 
 package transport
 
-import "net"
+import (
+	"io"
+	"net"
+)
 
 // direct takes nothing here: the writer's goroutine does it all.
 type direct struct{}
@@ -10,3 +13,5 @@ type direct struct{}
 func newDirect(net.Conn) *direct { return &direct{} }
 
 func (*direct) write([]byte) int { return 0 }
+
+func readDirectly(conn net.Conn) io.Reader { return conn }

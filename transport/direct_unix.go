@@ -3,8 +3,12 @@
 package transport
 
 import (
+	"errors"
+	"io"
 	"net"
 	"syscall"
+
+	"quoll/internal/platform"
 )
 
 // direct writes to a socket without waiting for it. If nothing else is queued, the caller of Send writes its frame
@@ -18,13 +22,8 @@ type direct struct {
 }
 
 func newDirect(conn net.Conn) *direct {
-	d := &direct{}
-	if c, ok := conn.(syscall.Conn); ok {
-		if raw, err := c.SyscallConn(); err == nil {
-			d.raw = raw
-		}
-	}
-	d.once = func(fd uintptr) { d.n, _ = syscall.Write(int(fd), d.p) }
+	d := &direct{raw: socketOf(conn)}
+	d.once = func(fd uintptr) { d.n, _ = platform.TrySend(fd, d.p) }
 	return d
 }
 
@@ -41,5 +40,51 @@ func (d *direct) write(p []byte) int {
 	if err != nil {
 		return 0
 	}
-	return max(0, d.n)
+	return d.n
+}
+
+// socketOf returns nil unless conn is an operating system socket.
+func socketOf(conn net.Conn) syscall.RawConn {
+	if c, ok := conn.(syscall.Conn); ok {
+		if raw, err := c.SyscallConn(); err == nil {
+			return raw
+		}
+	}
+	return nil
+}
+
+// directReader reads a socket with platform.TryReceive.
+type directReader struct {
+	raw  syscall.RawConn
+	once func(fd uintptr) (done bool)
+	p    []byte
+	n    int
+	err  error
+}
+
+// readDirectly returns the cheapest reader of conn.
+func readDirectly(conn net.Conn) io.Reader {
+	r := &directReader{raw: socketOf(conn)}
+	if r.raw == nil {
+		return conn
+	}
+	r.once = func(fd uintptr) bool {
+		r.n, r.err = platform.TryReceive(fd, r.p)
+		return !errors.Is(r.err, syscall.EAGAIN)
+	}
+	return r
+}
+
+// Read implements io.Reader, and honors the connection's deadline.
+func (r *directReader) Read(p []byte) (int, error) {
+	r.p = p
+	err := r.raw.Read(r.once)
+	r.p = nil
+	switch {
+	case err != nil:
+		return 0, err
+	case r.n == 0 && r.err == nil && len(p) > 0:
+		return 0, io.EOF
+	}
+	return r.n, r.err
 }

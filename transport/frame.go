@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 )
 
 // A frame is a length and that many bytes, which are one msgpack array whose first element says
@@ -100,14 +99,14 @@ func (d *decoder) fields(kind uint8, got, want int) {
 // frameReader cuts what arrives into frames. Its buffer grows only when it is full of bytes that
 // came, so a length is never believed before its bytes are there.
 type frameReader struct {
-	conn  net.Conn
+	conn  io.Reader
 	limit int
 	buf   []byte // buf[from:to] has arrived and was not handed out
 	from  int
 	to    int
 }
 
-func newFrameReader(conn net.Conn, limit int) *frameReader {
+func newFrameReader(conn io.Reader, limit int) *frameReader {
 	return &frameReader{conn: conn, limit: limit, buf: make([]byte, min(readBuffer, lengthBytes+limit))}
 }
 

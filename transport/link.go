@@ -69,7 +69,7 @@ type stream struct {
 func newLink(s *Links, id zab.LinkID, conn net.Conn, h hello, dialed bool) *link {
 	return &link{
 		links: s, id: id, server: h.sender, version: h.version, dialed: dialed, relayed: h.relay != 0, conn: conn, direct: newDirect(conn),
-		in: newFrameReader(conn, maxFrame), dec: newDecoder(),
+		in: newFrameReader(readDirectly(conn), maxFrame), dec: newDecoder(),
 		wake: make(chan struct{}, 1), done: make(chan struct{}),
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"net"
 	"syscall"
+
+	"quoll/internal/platform"
 )
 
 func (k *socket) init(nc net.Conn) {
@@ -22,12 +24,7 @@ func (k *socket) init(nc net.Conn) {
 // readable reads the available input. If there is none it returns false, and the runtime calls it
 // again when there is.
 func (k *socket) readable(fd uintptr) bool {
-	k.readErr = k.fill(func(b []byte) (n int, err error) {
-		for err = syscall.EINTR; err == syscall.EINTR; {
-			n, err = syscall.Read(int(fd), b)
-		}
-		return n, err
-	})
+	k.readErr = k.fill(func(b []byte) (int, error) { return platform.TryReceive(fd, b) })
 	return !errors.Is(k.readErr, syscall.EAGAIN)
 }
 
@@ -35,11 +32,10 @@ func (k *socket) readable(fd uintptr) bool {
 // waits.
 func (k *socket) writable(fd uintptr) bool {
 	for len(k.out) > 0 {
-		n, err := syscall.Write(int(fd), k.out)
+		n, err := platform.TrySend(fd, k.out)
 		switch err {
 		case nil:
 			k.out = k.out[n:]
-		case syscall.EINTR:
 		case syscall.EAGAIN:
 			return true
 		default:
