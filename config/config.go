@@ -55,7 +55,7 @@ type Config struct {
 	// SnapSizeLimit is the number of log bytes between snapshots (snapSizeLimitInKb), randomized
 	// like SnapCount. Zero means DefaultSnapSizeLimit, and a negative value no limit.
 	SnapSizeLimit int64
-	// PreAllocSize is the size in bytes of a log segment, which is zero-filled before use
+	// PreAllocSize is the size in bytes of a log segment, which is preallocated
 	// (preAllocSize, in KiB). It is capped at 16 MiB. Zero means DefaultPreAllocSize.
 	PreAllocSize int64
 	// PurgeInterval disables purging of old snapshots and log segments if it is negative

@@ -117,6 +117,7 @@ type Log struct {
 	current     *segment // the segment being written
 	markWritten bool     // the mark after the last block is already written
 	mark        []byte   // one-sector buffer for writeMark
+	meanBlock   int      // moving average of the size of a block
 	scratch     record   // used by Append; a local variable would escape to the heap for every record
 
 	namesMu  sync.Mutex  // held while renaming snapshots or purging files; lock it before mu
@@ -131,9 +132,7 @@ type Log struct {
 
 	// spareMu is held while the next segment is created or taken. Lock it before mu.
 	spareMu sync.Mutex
-	spare   vfs.File    // the preallocated next segment, or nil; guarded by spareMu
-	zeroed  int64       // bytes of spare that have been zero-filled; guarded by spareMu
-	filled  atomic.Bool // spare has been zero-filled
+	spare   vfs.File // the preallocated next segment, or nil; guarded by spareMu
 
 	mu        sync.Mutex
 	err       error      // the error that failed the log; never cleared (R20)
@@ -144,8 +143,6 @@ type Log struct {
 	snaps     []zab.Zxid // complete snapshots in SnapDir, ascending
 	received  []zab.Zxid // snapshots received but not yet installed, which must not be purged
 	tempCount int        // counter for temporary file names
-
-	blockBytes int // moving average of the size of a block; guarded by mu
 }
 
 // Open locks the log's directories and recovers the log. It returns a CorruptError for corruption

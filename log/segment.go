@@ -61,7 +61,7 @@ type segment struct {
 	file     vfs.File // nil until the file exists
 	header   int64    // header size
 	end      int64    // offset of the next block; everything before it is durable
-	filled   bool     // zero-filled by Prepare before use
+	zeroed   int64    // end of the zeros that zeroAhead has written; used only by the log writer
 	refs     int      // guarded by Log.mu
 }
 

@@ -79,7 +79,7 @@ func (l *Log) append(rec *zab.Record) {
 func (l *Log) beginBlock() {
 	p, current := &l.pending, l.current
 	p.segment, p.base, p.header = current, current.end, nil
-	if current.end >= l.opts.SegmentBytes || !current.filled && l.filled.Load() {
+	if current.end >= l.opts.SegmentBytes {
 		next := &segment{sequence: current.sequence + 1, refs: 1}
 		h := header{
 			server:   l.opts.Server,
@@ -142,20 +142,24 @@ func (l *Log) writeBlock(event *SyncEvent) error {
 		return l.diskError("write", l.segmentPath(p.segment), err)
 	}
 	event.Write = l.now().Sub(start)
+	end := p.base + int64(len(p.buf))
 	if !l.opts.NoSync {
 		start = l.now()
+		if err := l.zeroAhead(p.segment, end, len(p.buf)); err != nil {
+			return err
+		}
 		if err := p.segment.file.Sync(); err != nil {
 			return l.fail("sync", l.segmentPath(p.segment), err)
 		}
 		event.Sync = l.now().Sub(start)
+		evict(p.segment, end, len(p.buf))
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p.segment.end = p.base + int64(len(p.buf))
+	p.segment.end = end
 	if !l.opts.NoSync {
 		l.durable = position{Segment: p.segment.sequence, Offset: p.base + int64(n), Chain: l.chain}
 	}
-	l.blockBytes += (len(p.buf) - l.blockBytes) / 16
 	p.records, p.changesNeeds = 0, false
 	if cap(p.buf) > keepBuffer {
 		p.buf = nil
@@ -187,8 +191,7 @@ func (l *Log) beginSegment() error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p.segment.file, l.spare, l.zeroed = l.spare, nil, 0
-	p.segment.filled = l.filled.Swap(false)
+	p.segment.file, l.spare = l.spare, nil
 	l.current = p.segment
 	l.segments = append(l.segments, p.segment)
 	p.header = nil

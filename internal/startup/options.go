@@ -35,7 +35,7 @@ type Options struct {
 	Logger  *slog.Logger // nil discards
 }
 
-// maxSegmentBytes bounds the size of a log segment. A segment is zero-filled before use and deleted
+// maxSegmentBytes bounds the size of a log segment. A segment is preallocated and deleted
 // as a whole, so it must not be large; creating one takes time, so it must not be small.
 const maxSegmentBytes = 16 << 20
 

@@ -15,6 +15,9 @@ func dataSync(f *os.File) error {
 	return os.NewSyscallError("fdatasync", err)
 }
 
+// Evict advises the kernel to drop the file's clean pages before upTo from its cache.
+func (f osFile) Evict(upTo int64) { _ = unix.Fadvise(int(f.Fd()), 0, upTo, unix.FADV_DONTNEED) }
+
 // syncDir ignores file systems that cannot fsync a directory, such as some network and FUSE file
 // systems. Names are then only as durable as the file system makes them.
 func syncDir(d *os.File) error {

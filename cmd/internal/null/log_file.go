@@ -2,8 +2,10 @@ package null
 
 import "quoll/log/vfs"
 
-// logBytes is by how much a log file grows at once.
-const logBytes = 64 << 20
+const (
+	logBytes  = 64 << 20  // by how much a log file grows at once
+	evictFrom = 128 << 10 // writes of this size leave the page cache, as in Quoll's log
+)
 
 // logFile is a member's log, which nobody reads. It is preallocated and appended to, as ZooKeeper's
 // is. Or it is overwritten in a circle, which keeps no history and is the best case for a disk.
@@ -39,5 +41,9 @@ func (l *logFile) append(b []byte) error {
 		return err
 	}
 	l.at += int64(len(b))
-	return l.file.Sync()
+	err := l.file.Sync()
+	if f, ok := l.file.(interface{ Evict(upTo int64) }); ok && !l.overwrite && len(b) >= evictFrom {
+		f.Evict(l.at)
+	}
+	return err
 }

@@ -1,0 +1,40 @@
+package log
+
+// This file spares the kernel work around a block's fsync. None of it changes the log's contents.
+
+const (
+	// zeroBelow is the mean block size up to which the log writes zeros ahead of itself.
+	zeroBelow = 16 << 10
+	// zeroAheadBytes is how many it writes at once: enough that it delays only one of 500 lone writes.
+	zeroAheadBytes = 256 << 10
+	// evictFrom is the size from which a durable block is evicted from the page cache.
+	evictFrom = 128 << 10
+)
+
+var zeroPiece [zeroAheadBytes]byte
+
+// zeroAhead writes zeros behind the block that ends at end, unless they are there. In space that is
+// merely preallocated, every fsync also has to persist metadata, because the file system marks the
+// space as written. The zeros do that once for many blocks. They double the bytes written, so they
+// pay only while blocks are small.
+func (l *Log) zeroAhead(s *segment, end int64, blockBytes int) error {
+	l.meanBlock += (blockBytes - l.meanBlock) / 16
+	n := min(zeroAheadBytes, l.opts.PreallocBytes-l.opts.PreallocBytes%sectorBytes-end)
+	if end <= s.zeroed || n <= 0 || max(l.meanBlock, blockBytes/4) >= zeroBelow {
+		return nil
+	}
+	if _, err := s.file.WriteAt(zeroPiece[:n], end); err != nil && !isFull(err) { // not every file system reserves space
+		return l.fail("write", l.segmentPath(s), err)
+	}
+	s.zeroed = end + n
+	return nil
+}
+
+// evict drops a large block from the page cache once it is durable. Bulk writes would otherwise fill
+// the cache at the speed of the disk, and getting fresh pages costs more than copying into them. Only
+// a restart or a follower that is far behind reads the block again.
+func evict(s *segment, end int64, blockBytes int) {
+	if f, ok := s.file.(interface{ Evict(upTo int64) }); ok && blockBytes >= evictFrom {
+		f.Evict(end)
+	}
+}
