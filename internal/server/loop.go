@@ -105,7 +105,7 @@ func (s *Server) collect() {
 func (s *Server) turn() {
 	s.replica.Turn((*host)(s), &s.act)
 	s.store.EndTurn()
-	if s.replica.Open() > 1 || s.store.Outstanding() > 1 {
+	if s.replica.Open() > 1 || s.store.Outstanding() > 2 { // a lone write can commit before the local disk has the previous one
 		s.turns.concurrent.Store(true)
 	}
 	s.publish() // first, so that the status is current once clients are admitted
