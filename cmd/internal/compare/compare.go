@@ -105,7 +105,4 @@ func (c *comparison) addRun(row string, system table.System, report *measure.Rep
 }
 
 // median returns that of several values; the higher of two.
-func median(values []float64) float64 {
-	values = slices.Sorted(slices.Values(values))
-	return values[len(values)/2]
-}
+func median(values []float64) float64 { return medianBy(values, func(v float64) float64 { return v }) }

@@ -14,17 +14,18 @@ import (
 type largeThing struct {
 	row     string
 	prepare func(r *largeRun) (do func() error, err error)
+	repeats bool // do is called in several rounds, of which the median counts
 }
 
 // largeThings are measured in this order. The last one is that after which ZooKeeper does not serve any more.
 var largeThings = []largeThing{
-	{"values", (*largeRun).values},
-	{"multis", (*largeRun).multis},
-	{"watches", (*largeRun).watches},
-	{"expiry", (*largeRun).expiry},
-	{"list-tenth", func(r *largeRun) (func() error, error) { return r.lists(r.size / tenthPart) }},
-	{"list", func(r *largeRun) (func() error, error) { return r.lists(r.size) }},
-	{"ephemerals", (*largeRun).ephemerals},
+	{row: "values", prepare: (*largeRun).values, repeats: true},
+	{row: "multis", prepare: (*largeRun).multis},
+	{row: "watches", prepare: (*largeRun).watches},
+	{row: "expiry", prepare: (*largeRun).expiry},
+	{row: "list-tenth", prepare: func(r *largeRun) (func() error, error) { return r.lists(r.size / tenthPart) }},
+	{row: "list", prepare: func(r *largeRun) (func() error, error) { return r.lists(r.size) }},
+	{row: "ephemerals", prepare: (*largeRun).ephemerals},
 }
 
 // largeTimeout is that of the sessions here. They must not expire while a server is busy with a large thing.
@@ -33,6 +34,7 @@ const largeTimeout = 30 * time.Second
 // large measures how long small requests wait beside large things, on one ensemble after the other.
 func (c *comparison) large() (err error) {
 	for _, e := range c.ensembles {
+		c.awaitQuiet() // the previous system may still be writing a snapshot
 		failed := c.largeOn(e)
 		switch {
 		case failed == nil:
@@ -89,19 +91,22 @@ func (c *comparison) measureLarge(e *ensemble, r *largeRun, p *probes, thing lar
 	if err != nil {
 		return fmt.Errorf("prepare: %w", err)
 	}
-	before, _, err := p.during(r.ctx, func() error { return pause(c.ctx, c.Warmup) })
-	if err != nil {
-		return err
+	var all []table.Large
+	for len(all) == 0 || thing.repeats && len(all) < c.rounds() {
+		before, _, failed := p.during(r.ctx, func() error { return pause(c.ctx, c.Warmup) })
+		if failed != nil {
+			return failed
+		}
+		during, took, failed := p.during(r.ctx, do)
+		if failed != nil {
+			return failed
+		}
+		all = append(all, table.Large{Row: thing.row, System: e.system, Took: took.Seconds() * 1e3, Before: before, During: during})
+		c.progress("%s, %s: took %v; longest waits %.1f ms (read) and %.1f ms (write), before that %.1f and %.1f",
+			thing.row, e.system, took.Round(time.Millisecond), during.Read.Max, during.Write.Max, before.Read.Max, before.Write.Max)
 	}
-	during, took, err := p.during(r.ctx, do)
-	if err != nil {
-		return err
-	}
-	c.result.Set(thing.row, e.system, during.Longest())
-	c.result.Large = append(c.result.Large, table.Large{
-		Row: thing.row, System: e.system, Took: took.Seconds() * 1e3, Before: before, During: during,
-	})
-	c.progress("%s, %s: took %v; longest waits %.1f ms (read) and %.1f ms (write), before that %.1f and %.1f",
-		thing.row, e.system, took.Round(time.Millisecond), during.Read.Max, during.Write.Max, before.Read.Max, before.Write.Max)
+	typical := medianBy(all, func(l table.Large) float64 { return l.During.Longest() })
+	c.result.Set(thing.row, e.system, typical.During.Longest())
+	c.result.Large = append(c.result.Large, typical)
 	return nil
 }

@@ -3,6 +3,7 @@ package compare
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"quoll/cmd/internal/load"
 	"quoll/cmd/internal/measure"
@@ -27,7 +28,7 @@ var workloads = []workload{
 	{row: "creates", mix: "create+delete=100", conns: 16, inflight: 32},
 	{row: "reads", mix: "get=100", conns: 16, inflight: 32, etcd: true, openLoop: true},
 	{row: "mixed", mix: "get=90,set=10", conns: 16, inflight: 32, etcd: true, openLoop: true},
-	{row: "one-write", mix: "set=100", conns: 1, inflight: 1, etcd: true, p99Row: "one-write-p99", rateRow: "one-write-rate"},
+	{row: "one-write", mix: "set=100", conns: 1, inflight: 1, etcd: true, openLoop: true, p99Row: "one-write-p99", rateRow: "one-write-rate"},
 	{row: "one-read", mix: "get=100", conns: 1, inflight: 1, etcd: true},
 	{row: "writes-16k", mix: "set=100", conns: 16, inflight: 4, size: 16 << 10, etcd: true},
 }
@@ -58,12 +59,12 @@ func (c *comparison) workloads() error {
 		}
 		closed, err := c.loadAll(w, 0, nil)
 		for system, report := range closed {
+			if slices.Contains(nullEnsembles, system) {
+				continue
+			}
 			c.result.Set(w.row, system, w.value(report))
 			c.result.Set(w.p99Row, system, report.Total.Latency.P99)
 			c.result.Set(w.rateRow, system, report.Total.Rate)
-		}
-		if err == nil {
-			err = c.limits(w)
 		}
 		if err == nil && w.openLoop && !c.Quick {
 			rate := openLoopRate(closed)
@@ -106,26 +107,42 @@ func (c *comparison) linear() error {
 	return nil
 }
 
-// loadAll runs a workload on one system after the other, but for those that skip names (nil: none), and returns their
-// reports. rate is that of an open loop; 0: a closed loop. With an error come the reports of the systems before it.
+// loadAll runs a workload on each system, except those that skip names (nil: none), and returns their
+// reports. rate is that of an open loop, or 0 for a closed loop. The closed loops in the table of costs
+// are repeated, and also run on the null ensembles. With an error come the reports made before it.
 func (c *comparison) loadAll(w workload, rate float64, skip func(table.System) bool) (map[table.System]*measure.Report, error) {
-	reports := map[table.System]*measure.Report{}
+	var systems []table.System
+	running := map[table.System]*ensemble{}
 	for _, e := range c.ensembles {
-		if skip != nil && skip(e.system) || e.system == table.Etcd && !w.etcd {
-			continue
+		if (skip == nil || !skip(e.system)) && (e.system != table.Etcd || w.etcd) {
+			systems, running[e.system] = append(systems, e.system), e
 		}
+	}
+	rounds := 1
+	if row := c.result.Row(w.row); row != nil && row.Cost && rate == 0 {
+		rounds, systems = c.rounds(), append(systems, nullEnsembles...)
+	}
+	reports, err := alternate(rounds, systems, func(system table.System) (report *measure.Report, err error) {
 		o := c.workloadOptions(w, rate)
-		if e.system == table.ZooKeeper && w.zooKeeperMix != "" {
+		if system == table.ZooKeeper && w.zooKeeperMix != "" {
 			o.Mix = w.zooKeeperMix
 		}
-		report, err := c.load(e, o)
-		if err != nil {
-			return reports, err
+		if e := running[system]; e != nil {
+			report, err = c.load(e, o)
+		} else if report, err = c.limit(o, system); err != nil {
+			err = fmt.Errorf("%s: %w", system, err)
 		}
-		c.addRun(w.row, e.system, report)
-		reports[e.system] = report
+		if err == nil && rounds > 1 {
+			c.progress("%s, %s: %.0f op/s, p99 %.2f ms, %d failed", w.row, system, report.Total.Rate, report.Total.Latency.P99, report.Total.Failed)
+		}
+		return report, err
+	})
+	for _, system := range systems {
+		if report := reports[system]; report != nil {
+			c.addRun(w.row, system, report)
+		}
 	}
-	return reports, nil
+	return reports, err
 }
 
 // openLoopRate is the rate of the open loops, the same for all systems: half of what ZooKeeper did in the closed loop. No
