@@ -21,6 +21,8 @@ type Options struct {
 	Ports  *Ports // nil if clients may not change ports
 	// TookOver is true if the log was last written by another server.
 	TookOver bool
+	// Converted is the zxid of the data if a migration has just converted it, and otherwise 0.
+	Converted zab.Zxid
 	// SetPeers replaces the servers to dial.
 	SetPeers func([]config.ServerSpec)
 }
@@ -49,7 +51,7 @@ func New(o Options, core *replica.Config) *Tracker {
 	cfg := o.Config
 	t := &Tracker{
 		Options: o, dialed: cfg.Servers, notes: startup.ReadNotes(cfg.FS, cfg.DataDir), mustJoin: startup.MustJoin(cfg.FS, cfg.DataDir),
-		toRemember: newListWriter(cfg.RememberServers, config.LastServersName),
+		toRemember: newListWriter(cfg.RememberServers, config.LastServersName), warned: warnings{converted: o.Converted},
 	}
 	if cfg.ReconfigEnabled {
 		t.toSave = newListWriter(cfg.SaveServers, "the configuration")

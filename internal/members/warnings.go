@@ -15,6 +15,8 @@ const quietTicks = 3
 
 // warnings remembers what was logged, so that each condition is logged once.
 type warnings struct {
+	converted zab.Zxid // see Options
+
 	awaits    string
 	refused   replica.RefusedChange
 	unlisted  zab.ServerID // the last leader that a copy did not dial
@@ -49,15 +51,25 @@ func (w *warnings) update(r *replica.Replica, logger *slog.Logger, tick time.Dur
 		return
 	}
 	w.obstacles = obstacles
+	z := r.Zab()
+	logger.Warn("no quorum", "voters", z.Ensemble().Voters(), "why", obstacles, "advice", w.advice(obstacles, z.LastLogged(), z.Silent()))
+}
+
+// advice says what to do about a missing quorum.
+func (w *warnings) advice(obstacles string, logged zab.Zxid, silent bool) string {
+	if logged != 0 && logged == w.converted {
+		return "this host has moved from ZooKeeper and waits until a quorum has, which is expected during a migration; " +
+			"run `quoll migrate in` and start Quoll on the other hosts, or turn back with `quoll migrate out`"
+	}
 	advice := "start the missing servers, or correct the server lines, myid, dataDir or dataLogDir"
 	if strings.Contains(obstacles, "another history") {
 		advice += "; to join the other history instead, stop this server and move everything but myid out of dataDir and dataLogDir, " +
 			"which loses the writes that only this server has"
 	}
-	if z := r.Zab(); z.LastLogged() != 0 || z.Silent() {
+	if logged != 0 || silent {
 		advice += "; only if a quorum of these voters is lost for good or can no longer vote, or this server is a clone: stop the remaining " +
 			"servers, list only them in zoo.cfg, and run `quoll recover zoo.cfg` on each, which can lose acknowledged writes. " +
 			"A recovered ensemble starts when all its voters are running"
 	}
-	logger.Warn("no quorum", "voters", r.Zab().Ensemble().Voters(), "why", obstacles, "advice", advice)
+	return advice
 }

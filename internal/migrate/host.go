@@ -143,7 +143,7 @@ func Finish(disk vfs.FS, dataDir string) error {
 	case err != nil:
 		return err
 	case m == nil:
-		return fmt.Errorf("%s has no migration to finish: name the zoo.cfg or dataDir that was given to `quoll migrate in`", dataDir)
+		return fmt.Errorf("%s has no migration to finish: name Quoll's zoo.cfg or dataDir, the second argument of `quoll migrate in`", dataDir)
 	case !m.Serves:
 		return fmt.Errorf("%s is sealed, because this host has moved back to ZooKeeper or its move is incomplete: run `quoll migrate in` first", dataDir)
 	}

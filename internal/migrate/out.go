@@ -116,8 +116,9 @@ func (d *Departure) checkDestination() error {
 	for _, dir := range h.ZooKeeper {
 		live := path.Join(dir, liveName)
 		if !isSeal(live) && !isAbsent(live) {
-			return fmt.Errorf("%s exists and was not sealed by a migration to %s: name the Quoll directory that this host moved to, "+
-				"or stop ZooKeeper and move that directory away", live, h.DataDir)
+			return fmt.Errorf("%s exists and was not sealed by a migration to %s: if this host has not moved, there is nothing to undo; "+
+				"otherwise name the Quoll directory that it moved to. Only to replace ZooKeeper's data with Quoll's, "+
+				"stop ZooKeeper and move that directory away", live, h.DataDir)
 		}
 	}
 	return nil

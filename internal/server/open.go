@@ -38,10 +38,11 @@ func (s *Server) openData(ports *members.Ports) error {
 	}
 	s.log, s.shared = data.Log, clients.NewShared(s.boot)
 	core := replicaConfig(&s.cfg, s.ensemble, s.boot)
-	s.members = members.New(members.Options{
-		Config: &s.cfg, Logger: s.logger, Ports: ports, TookOver: data.Recovery.From != 0, SetPeers: s.setServers,
-	}, &core)
+	tracking := members.Options{Config: &s.cfg, Logger: s.logger, Ports: ports, TookOver: data.Recovery.From != 0, SetPeers: s.setServers}
 	if data.JustMigrated(o.Log) {
+		tracking.Converted = data.Recovery.State.Snapshot
+	}
+	if s.members = members.New(tracking, &core); tracking.Converted != 0 {
 		// Any quorum of converted hosts has every write, so none waits for the rest. A partitioned
 		// ZooKeeper leader answers pings for syncLimit.
 		core.FoundTicks, core.HandoverTicks = 0, core.SyncTicks

@@ -116,8 +116,12 @@ func WatchPasswords(disk vfs.FS, dir string, logger *slog.Logger) func() bool {
 			return false
 		}
 		_, err := disk.Stat(name)
-		if err != nil && !finished.Swap(true) {
-			logger.Info("the migration is finished: new sessions get random passwords", "why", err)
+		switch {
+		case err == nil || finished.Swap(true):
+		case errors.Is(err, fs.ErrNotExist):
+			logger.Info("the migration is finished: new sessions get random passwords")
+		default:
+			logger.Warn("new sessions get random passwords, and will not survive `quoll migrate out`", "why", err)
 		}
 		return err == nil
 	}

@@ -185,7 +185,7 @@ func (d *Data) report(o *Options) {
 		logger.Warn("dataDir holds log.* files that are not used, because the log is in dataLogDir",
 			"dataDir", o.Log.SnapDir, "dataLogDir", o.Log.Dir, "files", r.Unused)
 	}
-	if r.Restored != 0 {
+	if r.Restored != 0 && !d.JustMigrated(o.Log) { // a conversion includes the whole log
 		logger.Warn("a new log starts from a snapshot; later transactions are not on this server", "snapshot", r.Restored)
 	}
 	if r.New && !st.Silent {

@@ -75,8 +75,8 @@ func (m *migrateCmd) check(c *cli.Console) error {
 		from = plan.From
 	}
 	l.verdict(errors.Join(h.checkVoters(from), peers.disagreement()), "voters: %s", cmp.Or(h.Voters, "standalone"))
-	if len(peers.unknown) > 0 {
-		l.line("note", "servers %s did not report their voters: check that this command prints the same voters there", strings.Join(peers.unknown, ", "))
+	for _, peer := range peers.unknown {
+		l.line("note", "%s did not report its voters: check that this command prints the same voters there", peer)
 	}
 	if from != nil {
 		l.checkData(c.Ctx, plan, cfg, reading)

@@ -149,7 +149,7 @@ func holdPort(ctx context.Context, address string) (net.Listener, error) {
 type peerSurvey struct {
 	asking  sync.WaitGroup
 	mu      sync.Mutex
-	unknown []string // IDs of the servers that did not say
+	unknown []string // the servers that did not say, and where they were asked
 	differ  []error
 }
 
@@ -161,11 +161,12 @@ func (h *movingHost) askPeers(ctx context.Context, timeout time.Duration) *peerS
 			continue
 		}
 		s.asking.Go(func() {
-			voters, version := h.votersAt(ctx, timeout, id, line)
+			address := h.clientAddress(line)
+			voters, version := votersAt(ctx, timeout, id, line, address)
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			if voters == "" {
-				s.unknown = append(s.unknown, id)
+				s.unknown = append(s.unknown, "server "+id+" at "+cmp.Or(address, "an unknown client port"))
 			} else if err := h.CheckVoters(fmt.Sprintf("server %s (configuration version %.16q)", id, version), voters); err != nil {
 				s.differ = append(s.differ, err)
 			}
@@ -174,16 +175,24 @@ func (h *movingHost) askPeers(ctx context.Context, timeout time.Duration) *peerS
 	return s
 }
 
-// votersAt returns the voters that a server runs with, or "" if it does not say, as ZooKeeper 3.4
-// never does. The client port may be a guess, so the response must prove who sent it.
-func (h *movingHost) votersAt(ctx context.Context, timeout time.Duration, id string, line config.ServerSpec) (voters, version string) {
+// clientAddress returns where another server accepts clients, or "". Unless its line has a client
+// port, that is assumed to be the same as this host's.
+func (h *movingHost) clientAddress(line config.ServerSpec) string {
 	_, port, _ := net.SplitHostPort(line.ClientAddress)
 	if port = cmp.Or(port, h.zooKeeper.Keys["clientPort"]); port == "" || line.Host == "" {
+		return ""
+	}
+	return net.JoinHostPort(line.Host, port)
+}
+
+// votersAt returns the voters that a server runs with, or "" if it does not say, as ZooKeeper 3.4
+// never does. The client port may be a guess, so the response must prove who sent it.
+func votersAt(ctx context.Context, timeout time.Duration, id string, line config.ServerSpec, address string) (voters, version string) {
+	if address == "" {
 		return "", ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	address := net.JoinHostPort(line.Host, port)
 	text, _ := client.FourLetterWord(ctx, address, "conf")
 	if !strings.Contains(text, "\nserverId="+id+"\n") { // conf is not whitelisted by default
 		text = configZnode(ctx, address, id)

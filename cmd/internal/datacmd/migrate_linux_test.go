@@ -353,8 +353,8 @@ func TestMigrateComparesVotersWithOtherServers(t *testing.T) {
 			more, want string
 		}{
 			{2, fourth, `server 2 (configuration version "1a") has "server.1 server.2 server.3 server.4"`},
-			{2, "", "servers 3 did not report"},
-			{3, fourth, "servers 2, 3 did not report"}, // another server has that port
+			{2, "", "server 3 at 127.0.0.1:"},
+			{3, fourth, "server 2 at 127.0.0.1:"}, // another server has that port
 		} {
 			machines := newMachines(t, 3)
 			m := machines[0]
@@ -368,6 +368,7 @@ func TestMigrateComparesVotersWithOtherServers(t *testing.T) {
 			r := clitest.Invoke(t, "", "migrate", "check", m.zooKeeper, m.quoll)
 			require.NoError(t, l.Close())
 			require.Contains(t, r.Out, peer.want)
+			require.Equal(t, peer.id != 2, strings.Contains(r.Out, "server 2 at "+machines[1].client+" did not report"))
 			require.Equal(t, strings.Contains(peer.want, "server.4"), r.Code == cli.ExitFailure, r.Out)
 		}
 	}
