@@ -33,10 +33,10 @@ func (k *socket) readable(fd uintptr) bool {
 func (k *socket) writable(fd uintptr) bool {
 	for len(k.out) > 0 {
 		n, err := platform.TrySend(fd, k.out)
-		switch err {
-		case nil:
+		switch {
+		case err == nil:
 			k.out = k.out[n:]
-		case syscall.EAGAIN:
+		case errors.Is(err, syscall.EAGAIN):
 			return true
 		default:
 			k.writeErr = err
