@@ -24,6 +24,10 @@ const (
 	connPipeBytes  = 4 << 20 // requests queued behind the connection's own writes
 	pipeShare      = 64 << 10
 
+	// connWriteBytes limits one connection's writes in flight. Writes commit in order, so everybody
+	// else's wait behind them. A single write may be larger.
+	connWriteBytes = 2 << 20
+
 	accountBytes = 4 << 10 // smaller changes are not added to the total
 )
 
@@ -64,7 +68,9 @@ func (c *conn) awaitRoom(frame []byte) error {
 func (c *conn) isFull(frame []byte) (full bool, timeout time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	full = c.Waiting() > c.m.share(connPipeBytes, pipeShare) || c.Owes(frame)
+	inFlight := c.arrivals.bytes()
+	full = c.Waiting() > c.m.share(connPipeBytes, pipeShare) || c.Owes(frame) ||
+		inFlight > 0 && inFlight+len(frame) > connWriteBytes && replica.OpOf(frame).IsWrite()
 	return full && !c.Close, time.Duration(c.TimeoutMs) * time.Millisecond
 }
 

@@ -174,3 +174,23 @@ func TestIdleConnectionHoldsNoBuffers(t *testing.T) {
 		require.Zero(r, cap(idle.Out)+cap(idle.spare))
 	})
 }
+
+// A client that pipelines large writes gets only a few of them ahead of another client's write.
+func TestLargeWritesLeaveRoomForOthers(t *testing.T) {
+	inRig(t, func(r *rig) {
+		const writes = 6
+		bulk, other := r.connect(), r.connect()
+		var frames [][]byte
+		for range writes {
+			frames = append(frames, bulk.set("/", strings.Repeat("x", 1_000_000)))
+		}
+		go func() { _, _ = bulk.Write(slices.Concat(frames...)) }()
+		synctest.Wait()
+		require.Len(r, r.m.Batches(), 2)
+		other.call(other.set("/", "small"))
+		for i := range writes {
+			xid, _ := bulk.response()
+			require.EqualValues(r, int(bulk.xid)-writes+1+i, xid)
+		}
+	})
+}

@@ -218,7 +218,7 @@ func (c *conn) handleBatch(buf []byte) (rest []byte, err error) {
 			break
 		}
 		if h.Step != replica.StepNone {
-			c.arrivals.sent(h.Seq, now)
+			c.arrivals.sent(h.Seq, now, len(frame))
 			if b == nil {
 				b = m.newBatch()
 			}

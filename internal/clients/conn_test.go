@@ -76,7 +76,7 @@ func TestRequestTimes(t *testing.T) {
 		for range 20 {
 			for range rapid.IntRange(0, 80).Draw(t, "requests") {
 				sent++
-				r.sent(sent, time.Unix(int64(sent), 0))
+				r.sent(sent, time.Unix(int64(sent), 0), 10)
 			}
 			seq := rapid.Uint64Range(done, sent+1).Draw(t, "answered")
 			came, ok := r.answered(seq)
@@ -86,6 +86,7 @@ func TestRequestTimes(t *testing.T) {
 			}
 			_, open := r.open()
 			require.EqualValues(t, sent-done, open)
+			require.Equal(t, 10*open, r.bytes())
 		}
 	})
 }

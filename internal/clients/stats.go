@@ -116,28 +116,43 @@ func (c *conn) answered(seq uint64, op wire.Op, r *tree.Result) {
 	}
 }
 
-// requestTimes holds the arrival times of a connection's requests in flight, whose tickets are
-// numbered consecutively.
+// requestTimes holds the arrival times and sizes of a connection's requests in flight, whose tickets
+// are numbered consecutively.
 type requestTimes struct {
 	first uint64 // ticket of times[head]
 	head  int
-	times []time.Time
+	times []arrival
+	total int64 // bytes of all requests so far
 }
 
-func (r *requestTimes) sent(seq uint64, now time.Time) {
+type arrival struct {
+	at     time.Time
+	before int64 // total when it arrived
+}
+
+func (r *requestTimes) sent(seq uint64, now time.Time, bytes int) {
 	if r.head == len(r.times) {
 		r.times, r.head, r.first = r.times[:0], 0, seq
 	}
 	if r.head > 64 && r.head > len(r.times)/2 {
 		r.times, r.head = r.times[:copy(r.times, r.times[r.head:])], 0
 	}
-	r.times = append(r.times, now)
+	r.times = append(r.times, arrival{now, r.total})
+	r.total += int64(bytes)
+}
+
+// bytes returns the size of the requests in flight.
+func (r *requestTimes) bytes() int {
+	if r.head == len(r.times) {
+		return 0
+	}
+	return int(r.total - r.times[r.head].before)
 }
 
 // open returns when the oldest request in flight arrived, and how many there are.
 func (r *requestTimes) open() (first time.Time, n int) {
 	if n = len(r.times) - r.head; n > 0 {
-		first = r.times[r.head]
+		first = r.times[r.head].at
 	}
 	return first, n
 }
@@ -148,7 +163,7 @@ func (r *requestTimes) answered(seq uint64) (came time.Time, ok bool) {
 		return time.Time{}, false
 	}
 	r.head += int(seq - r.first)
-	came = r.times[r.head]
+	came = r.times[r.head].at
 	r.head++
 	r.first = seq + 1
 	return came, true
