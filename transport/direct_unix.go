@@ -22,7 +22,7 @@ type direct struct {
 }
 
 func newDirect(conn net.Conn) *direct {
-	d := &direct{raw: socketOf(conn)}
+	d := &direct{raw: platform.SocketOf(conn)}
 	d.once = func(fd uintptr) { d.n, _ = platform.TrySend(fd, d.p) }
 	return d
 }
@@ -43,16 +43,6 @@ func (d *direct) write(p []byte) int {
 	return d.n
 }
 
-// socketOf returns nil unless conn is an operating system socket.
-func socketOf(conn net.Conn) syscall.RawConn {
-	if c, ok := conn.(syscall.Conn); ok {
-		if raw, err := c.SyscallConn(); err == nil {
-			return raw
-		}
-	}
-	return nil
-}
-
 // directReader reads a socket with platform.TryReceive.
 type directReader struct {
 	raw  syscall.RawConn
@@ -64,7 +54,7 @@ type directReader struct {
 
 // readDirectly returns the cheapest reader of conn.
 func readDirectly(conn net.Conn) io.Reader {
-	r := &directReader{raw: socketOf(conn)}
+	r := &directReader{raw: platform.SocketOf(conn)}
 	if r.raw == nil {
 		return conn
 	}

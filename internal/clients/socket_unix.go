@@ -12,11 +12,7 @@ import (
 
 func (k *socket) init(nc net.Conn) {
 	k.Conn = nc
-	sc, ok := nc.(syscall.Conn)
-	if !ok {
-		return
-	}
-	if raw, err := sc.SyscallConn(); err == nil {
+	if raw := platform.SocketOf(nc); raw != nil {
 		k.raw, k.onReadable, k.onWritable = raw, k.readable, k.writable
 	}
 }
