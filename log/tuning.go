@@ -13,10 +13,10 @@ const (
 
 var zeroPiece [zeroAheadBytes]byte
 
-// zeroAhead writes zeros behind the block that ends at end, unless they are there. In space that is
+// zeroAhead writes zeros after the block that ends at end, unless they are there. In space that is
 // merely preallocated, every fsync also has to persist metadata, because the file system marks the
 // space as written. The zeros do that once for many blocks. They double the bytes written, so they
-// pay only while blocks are small.
+// pay only while blocks are small. The mean lags, so a block of four times zeroBelow gets none either.
 func (l *Log) zeroAhead(s *segment, end int64, blockBytes int) error {
 	l.meanBlock += (blockBytes - l.meanBlock) / 16
 	n := min(zeroAheadBytes, l.opts.PreallocBytes-l.opts.PreallocBytes%sectorBytes-end)

@@ -42,7 +42,8 @@ func (s *Server) openData(ports *members.Ports) error {
 	if data.JustMigrated(o.Log) {
 		tracking.Converted = data.Recovery.State.Snapshot
 	}
-	if s.members = members.New(tracking, &core); tracking.Converted != 0 {
+	s.members = members.New(tracking, &core)
+	if tracking.Converted != 0 {
 		// Any quorum of converted hosts has every write, so none waits for the rest. A partitioned
 		// ZooKeeper leader answers pings for syncLimit.
 		core.FoundTicks, core.HandoverTicks = 0, core.SyncTicks
