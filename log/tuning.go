@@ -7,8 +7,9 @@ const (
 	zeroBelow = 16 << 10
 	// zeroAheadBytes is how many it writes at once: enough that it delays only one of 500 lone writes.
 	zeroAheadBytes = 256 << 10
-	// evictFrom is the size from which a durable block is evicted from the page cache.
-	evictFrom = 128 << 10
+	// A durable block is evicted from the page cache if it has evictFrom bytes, in records of
+	// largeRecord bytes on average.
+	evictFrom, largeRecord = 128 << 10, 4 << 10
 )
 
 var zeroPiece [zeroAheadBytes]byte
@@ -30,11 +31,11 @@ func (l *Log) zeroAhead(s *segment, end int64, blockBytes int) error {
 	return nil
 }
 
-// evict drops a large block from the page cache once it is durable. Bulk writes would otherwise fill
-// the cache at the speed of the disk, and getting fresh pages costs more than copying into them. Only
-// a restart or a follower that is far behind reads the block again.
-func evict(s *segment, end int64, blockBytes int) {
-	if f, ok := s.file.(interface{ Evict(upTo int64) }); ok && blockBytes >= evictFrom {
+// evict drops a block of large records from the page cache once it is durable. They would otherwise
+// fill the cache at the speed of the disk, and getting fresh pages costs more than copying into them.
+// Small records arrive too slowly for that to matter, and a restart gains from finding them cached.
+func evict(s *segment, end int64, blockBytes, records int) {
+	if f, ok := s.file.(interface{ Evict(upTo int64) }); ok && blockBytes >= max(evictFrom, records*largeRecord) {
 		f.Evict(end)
 	}
 }

@@ -91,7 +91,7 @@ func (f *evictingFile) Evict(upTo int64) {
 
 func TestLargeBlocksAreEvictedOnceDurable(t *testing.T) {
 	var evictions [][2]int64
-	_, write := openForBlocks(t, evictingFS{vfs.NewMem(), &evictions})
+	l, write := openForBlocks(t, evictingFS{vfs.NewMem(), &evictions})
 	write(10, 64<<10)
 	require.Empty(t, evictions)
 	write(3, 200<<10)
@@ -99,4 +99,9 @@ func TestLargeBlocksAreEvictedOnceDurable(t *testing.T) {
 	for _, e := range evictions {
 		require.Equal(t, e[1], e[0])
 	}
+	for i := range uint64(1000) {
+		require.NoError(t, l.Append([]zab.Record{{Kind: zab.RecordTxn, Zxid: zab.MakeZxid(1, 14+i), Data: make([]byte, 200)}}))
+	}
+	require.NoError(t, l.Sync())
+	require.Len(t, evictions, 3, "small records stay cached")
 }

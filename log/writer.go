@@ -152,7 +152,7 @@ func (l *Log) writeBlock(event *SyncEvent) error {
 			return l.fail("sync", l.segmentPath(p.segment), err)
 		}
 		event.Sync = l.now().Sub(start)
-		evict(p.segment, end, len(p.buf))
+		evict(p.segment, end, len(p.buf), p.records)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
