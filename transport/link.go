@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"quoll/internal/platform"
 	"quoll/zab"
 )
 
@@ -41,12 +42,12 @@ type link struct {
 	sendProgress    progressLimiter // writer only
 
 	mu      sync.Mutex
-	direct  *direct       // used while queued is 0: the writer has nothing then
-	pending batch         // what the writer has not taken yet
-	queued  int           // bytes of pending, and of what the writer took and has not written
-	err     error         // why the link ended; the first reason stays
-	wake    chan struct{} // the writer's: pending is not empty
-	done    chan struct{} // closed when err is set
+	direct  *platform.Sender // used while queued is 0: the writer has nothing then
+	pending batch            // what the writer has not taken yet
+	queued  int              // bytes of pending, and of what the writer took and has not written
+	err     error            // why the link ended; the first reason stays
+	wake    chan struct{}    // the writer's: pending is not empty
+	done    chan struct{}    // closed when err is set
 }
 
 // batch is a run of frames with streams in between.
@@ -68,8 +69,8 @@ type stream struct {
 
 func newLink(s *Links, id zab.LinkID, conn net.Conn, h hello, dialed bool) *link {
 	return &link{
-		links: s, id: id, server: h.sender, version: h.version, dialed: dialed, relayed: h.relay != 0, conn: conn, direct: newDirect(conn),
-		in: newFrameReader(readDirectly(conn), maxFrame), dec: newDecoder(),
+		links: s, id: id, server: h.sender, version: h.version, dialed: dialed, relayed: h.relay != 0, conn: conn, direct: platform.NewSender(conn),
+		in: newFrameReader(platform.NewReader(conn), maxFrame), dec: newDecoder(),
 		wake: make(chan struct{}, 1), done: make(chan struct{}),
 	}
 }
@@ -99,8 +100,10 @@ func (l *link) fail(err error) {
 	_ = l.conn.Close()
 }
 
-// enqueue writes a small frame directly if nothing is queued. Otherwise it copies the frame to the queue, with the
-// streams behind it. If the queue is empty, a frame may be larger than its limit, or it could never be sent.
+// enqueue writes a small frame directly if nothing is queued: the writer might otherwise be scheduled
+// behind the fsync that begins in the same turn, and delay the followers' fsyncs. Other frames are
+// copied to the queue, with the streams behind them. If the queue is empty, a frame may exceed its
+// limit, or it could never be sent.
 func (l *link) enqueue(frame []byte, streams []stream) {
 	size := len(frame)
 	for i := range streams {
@@ -111,7 +114,7 @@ func (l *link) enqueue(frame []byte, streams []stream) {
 	tooLong := len(frame) > lengthBytes+maxFrame
 	if l.err == nil && !full && !tooLong {
 		if l.queued == 0 && len(streams) == 0 && len(frame) <= directBytes {
-			n := l.direct.write(frame)
+			n := l.direct.Send(frame)
 			frame, size = frame[n:], size-n
 		}
 		l.add(frame, streams, size)

@@ -125,15 +125,17 @@ type Client struct {
 	identities  []Identity // that Auth has added
 	xid         zab.Xid
 	writerWaits bool          // the writer waits on wake
+	direct      sender        // of the latest writer's connection; used only while that writer waits
 	holdWrites  bool          // callbacks of replies are running: their requests are written together
 	wake        chan struct{} // wakes the writer; capacity one
 
 	// Only the session's goroutine writes these.
 	inflight []pending // taken from queued; inflight[head:] wait for their replies
 	head     int
-	in       []byte // bytes that were read and not yet delivered
-	next     int    // the server to try next
-	reader   bool   // the server has no leader: see read_only.go
+	answered atomic.Int32 // xid of the last reply
+	in       []byte       // bytes that were read and not yet delivered
+	next     int          // the server to try next
+	reader   bool         // the server has no leader: see read_only.go
 	password [wire.PasswordSize]byte
 	backoff  time.Duration // the last pause, before jitter
 

@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"quoll/internal/platform"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
 	"quoll/zab"
@@ -16,7 +17,12 @@ const (
 	readSize = 64 << 10
 	// maxKept is the largest buffer that is kept after a burst, in bytes.
 	maxKept = 1 << 20
+	// directBytes is the most that a caller writes to the socket itself, while it holds the lock.
+	directBytes = 4 << 10
 )
+
+// sender is a platform.Sender.
+type sender interface{ Send(p []byte) int }
 
 // Reply is the outcome of a request.
 type Reply struct {
@@ -79,18 +85,25 @@ func (c *Client) Do(op wire.Op, encode func(b []byte) []byte, done func(Reply)) 
 		c.queued = append(c.queued, p)
 	}
 	c.out = wire.AppendRequest(c.out, p.xid, op, encode)
-	wake := c.mustWake()
+	wake := c.flush(p.xid == zab.Xid(c.answered.Load())+1) // a pipeline is batched by the writer
 	c.mu.Unlock()
 	if wake {
 		c.signal()
 	}
 }
 
-// mustWake reports whether the caller must call signal after it has released mu, which it holds.
-func (c *Client) mustWake() bool {
-	wake := c.writerWaits && !c.holdWrites && len(c.out) > 0
-	c.writerWaits = c.writerWaits && !wake
-	return wake
+// flush starts sending c.out, unless the writer is busy or writes are held. If no more requests are
+// expected soon, it writes them itself, which saves waking the writer and a thread for it. It reports
+// whether the caller must call signal after it has released mu, which it holds.
+func (c *Client) flush(complete bool) (wake bool) {
+	if !c.writerWaits || c.holdWrites || len(c.out) == 0 {
+		return false
+	}
+	if complete && len(c.out) <= directBytes {
+		c.out = c.out[:copy(c.out, c.out[c.direct.Send(c.out):])]
+	}
+	c.writerWaits = len(c.out) == 0
+	return !c.writerWaits
 }
 
 // signal wakes the writer. One waiting signal is enough.
@@ -105,7 +118,7 @@ func (c *Client) signal() {
 func (c *Client) setHoldWrites(on bool) {
 	c.mu.Lock()
 	c.holdWrites = on
-	wake := c.mustWake()
+	wake := c.flush(true)
 	c.mu.Unlock()
 	if wake {
 		c.signal()
@@ -127,10 +140,11 @@ func (c *Client) write(conn net.Conn, stop <-chan struct{}) {
 	ping := time.NewTicker(c.pingInterval())
 	defer ping.Stop()
 	var buf []byte
+	direct := platform.NewSender(conn)
 	for {
 		c.mu.Lock()
 		for len(c.out) == 0 || c.holdWrites {
-			c.writerWaits = true
+			c.writerWaits, c.direct = true, direct
 			c.mu.Unlock()
 			select {
 			case <-c.wake:
@@ -160,13 +174,13 @@ func (c *Client) read(conn net.Conn) error {
 	if cap(c.in) < readSize || cap(c.in) > maxKept {
 		c.in = make([]byte, readSize)
 	}
-	fill := 0
+	in, fill := platform.NewReader(conn), 0
 	for {
 		// Pings go out at least every third of the timeout; two thirds of silence is a dead server.
 		if err := conn.SetReadDeadline(after(c.Timeout() * 2 / 3)); err != nil {
 			return err
 		}
-		n, err := conn.Read(c.in[fill:])
+		n, err := in.Read(c.in[fill:])
 		if err != nil {
 			return err
 		}
@@ -263,5 +277,8 @@ func (c *Client) take(xid zab.Xid) (p pending, ok bool) {
 	}
 	p = c.inflight[c.head]
 	c.head++
+	if xid > 0 {
+		c.answered.Store(int32(xid))
+	}
 	return p, true
 }

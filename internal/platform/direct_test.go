@@ -1,6 +1,6 @@
 //go:build unix
 
-package transport
+package platform
 
 import (
 	"bytes"
@@ -27,9 +27,9 @@ func socketPair(t *testing.T) (near, far net.Conn) {
 	return near, far
 }
 
-func TestDirectReaderBehavesLikeItsConnection(t *testing.T) {
+func TestReaderBehavesLikeItsConnection(t *testing.T) {
 	near, far := socketPair(t)
-	r, b := readDirectly(near), make([]byte, 1)
+	r, b := NewReader(near), make([]byte, 1)
 	require.NoError(t, near.SetReadDeadline(time.Now().Add(time.Millisecond)))
 	_, err := r.Read(b)
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
@@ -49,19 +49,28 @@ func TestDirectReaderBehavesLikeItsConnection(t *testing.T) {
 	require.ErrorIs(t, err, net.ErrClosed)
 }
 
-func TestDirectTakesWhatTheSocketTakes(t *testing.T) {
+func TestSenderTakesWhatTheSocketTakes(t *testing.T) {
 	near, _ := socketPair(t)
-	d := newDirect(near)
+	d := NewSender(near)
 	frame := make([]byte, 3000)
-	require.Zero(t, testing.AllocsPerRun(5, func() { d.write(frame) }))
-	require.Equal(t, len(frame), d.write(frame))
+	require.Zero(t, testing.AllocsPerRun(5, func() { d.Send(frame) }))
+	require.Equal(t, len(frame), d.Send(frame))
 	last := len(frame)
 	for last == len(frame) { // nobody reads: sooner or later it takes less, and does not wait
-		last = d.write(frame)
+		last = d.Send(frame)
 	}
-	require.Less(t, d.write(frame), len(frame))
+	require.Less(t, d.Send(frame), len(frame))
 	require.NoError(t, near.Close())
-	require.Zero(t, d.write(frame), "a closed socket")
+	require.Zero(t, d.Send(frame), "a closed socket")
 	pipe, _ := net.Pipe()
-	require.Zero(t, newDirect(pipe).write(frame), "no socket")
+	require.Zero(t, NewSender(pipe).Send(frame), "no socket")
+}
+
+func TestWrappedConnectionIsNotBypassed(t *testing.T) {
+	near, _ := socketPair(t)
+	tcp, ok := near.(*net.TCPConn)
+	require.True(t, ok)
+	wrapped := struct{ *net.TCPConn }{tcp}
+	require.Zero(t, NewSender(wrapped).Send([]byte("x")))
+	require.Equal(t, wrapped, NewReader(wrapped))
 }

@@ -1,7 +1,0 @@
-//go:build !unix
-
-package clients
-
-import "net"
-
-func (k *socket) init(nc net.Conn) { k.Conn = nc }
