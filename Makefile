@@ -14,6 +14,8 @@ SERVERS  ?= 3
 REVISION  = $(shell git ls-files --error-unmatch go.mod >/dev/null 2>&1 && git describe --always --abbrev=40 --dirty=-modified --exclude '*')
 VERSION   = $(shell packaging/version)
 BIN       = bin/quoll
+# Like the packages, bin/quoll is static unless CGO_ENABLED=1 asks for the C library's resolver.
+CGO       = $(or $(CGO_ENABLED),0)
 SEEDS    ?= 2000
 MUTANTS  ?= 20
 # Campaigns start at a fresh seed, which their command line shows. SEED=N repeats one.
@@ -26,7 +28,7 @@ help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-10s %s\n", $$1, $$2}' Makefile
 
 build: ## build bin/quoll
-	$(GO) build -ldflags '-X "main.revision=$(REVISION)" -X "main.version=$(VERSION)"' -o $(BIN) ./cmd/quoll
+	CGO_ENABLED=$(CGO) $(GO) build -ldflags '-X "main.revision=$(REVISION)" -X "main.version=$(VERSION)"' -o $(BIN) ./cmd/quoll
 
 lab: ## build the Zab lab, a static site, in build/lab
 	rm -rf build/lab && $(GO) run ./lab/site build/lab
@@ -48,6 +50,7 @@ test: ## run the tests with fixed seeds, except the long ones
 
 test-all: ## run all tests with fixed seeds
 	$(TEST) ./...
+	CGO_ENABLED=0 $(TEST) ./internal/platform
 
 race: ## run all tests under the race detector
 	$(RACE) ./...

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"quoll/internal/platform"
 	"quoll/log/vfs"
 )
 
@@ -40,6 +41,7 @@ func Run(ctx context.Context, o Options, in io.Reader, out io.Writer) error {
 		if err != nil {
 			return err
 		}
+		platform.CoalesceTimers() // like a real server
 		s.member = newMember(log, end)
 	}
 	if s.member != nil && o.Leader != "" {

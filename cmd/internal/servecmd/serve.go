@@ -48,6 +48,7 @@ func (s *serveCmd) Run(c *cli.Console) error {
 	cfg.SaveServers = func(l config.DynamicList) error { return l.Save(s.Config, s.Define) }
 	cfg.RememberServers = func(l config.DynamicList) error { return l.Remember(&cfg) }
 	cfg.MemoryLimit = cli.ServerMemory(cfg.Logger)
+	platform.CoalesceTimers()
 	if s.Profile != "" {
 		if err := platform.RequireUnix("--profile"); err != nil {
 			return err

@@ -1,0 +1,6 @@
+//go:build !linux
+
+package platform
+
+// CoalesceTimers does nothing: timer slack is a feature of Linux.
+func CoalesceTimers() {}
