@@ -103,6 +103,7 @@ fmt: ## format all Go files
 
 vet: ## run go vet
 	$(GO) vet ./...
+	$(GO) -C cmd/lockload vet . # a separate module, whose go.mod must follow the client's imports
 
 # Nothing runs these binaries, so skip optimization, inlining and debug information.
 cross: ## check that the program builds for Windows and macOS
