@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quoll/internal/mix"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
 	"quoll/tree/slab"
@@ -236,12 +237,13 @@ func (t *Tree) setData(c *change, r *Result) NodeID {
 	id := t.mustLookup(c.path, r)
 	n := t.edit(id)
 	hash := pathHash(c.path)
-	t.sum -= t.contentTerm(hash, n)
+	before, after := mix.Pair(seedContent, t.data(n), c.data)
+	t.sum -= hashedContentTerm(hash, n, before)
 	more := int64(len(c.data) - n.dataBytes())
 	t.dataSize += more
 	t.replaceData(id, c.data)
 	n.version, n.mzxid, n.mtime = c.count, r.Zxid, r.TimeMs
-	t.sum += t.contentTerm(hash, n)
+	t.sum += hashedContentTerm(hash, n, after)
 	r.Changes = append(r.Changes, Change{Type: DataChanged, Path: c.path, ACL: t.acls.at(n.acl).acls})
 	if len(t.quotas) != 0 {
 		t.countChange(c.path, amount{0, more})

@@ -70,7 +70,12 @@ func createTerm(path uint64, n *node, owner zab.SessionID, acl uint64) uint64 {
 }
 
 func contentTerm(path uint64, n *node, data []byte) uint64 {
-	h := slab.Fold(path^seedContent, slab.Hash(seedContent, data))
+	return hashedContentTerm(path, n, slab.Hash(seedContent, data))
+}
+
+// hashedContentTerm is contentTerm for a caller that has hashed the data with seedContent.
+func hashedContentTerm(path uint64, n *node, dataHash uint64) uint64 {
+	h := slab.Fold(path^seedContent, dataHash)
 	h = slab.Fold(h, uint64(uint32(n.version))<<1|uint64(uint32(n.dataLen)>>31)) // null is not empty
 	h = slab.Fold(h, uint64(n.mzxid))
 	return slab.Fold(h, uint64(n.mtime))
