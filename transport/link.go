@@ -39,6 +39,7 @@ type link struct {
 	in              *frameReader    // reader only
 	dec             *decoder        // reader only
 	receiveProgress progressLimiter // reader only
+	enc             *encoder        // writer only
 	sendProgress    progressLimiter // writer only
 
 	mu      sync.Mutex
@@ -70,7 +71,7 @@ type stream struct {
 func newLink(s *Links, id zab.LinkID, conn net.Conn, h hello, dialed bool) *link {
 	return &link{
 		links: s, id: id, server: h.sender, version: h.version, dialed: dialed, relayed: h.relay != 0, conn: conn, direct: platform.NewSender(conn),
-		in: newFrameReader(platform.NewReader(conn), maxFrame), dec: newDecoder(),
+		in: newFrameReader(platform.NewReader(conn), maxFrame), dec: newDecoder(), enc: newEncoder(),
 		wake: make(chan struct{}, 1), done: make(chan struct{}),
 	}
 }
@@ -130,7 +131,9 @@ func (l *link) enqueue(frame []byte, streams []stream) {
 	}
 }
 
-// postpones returns about how long the frame of m is if the writer is to encode it, and 0 if the caller of Send does.
+// postpones returns the approximate length of m's frame if the writer is to encode it, and 0 if the
+// caller of Send is. The writer encodes behind a backlog, and for large values, where avoiding the
+// copy into the queue gains more than encoding once for all links.
 func (l *link) postpones(m *zab.Message) (size int) {
 	if len(m.Txns) == 0 || l.relayed && canName(m) {
 		return 0
@@ -138,7 +141,7 @@ func (l *link) postpones(m *zab.Message) (size int) {
 	l.mu.Lock()
 	queued := l.queued
 	l.mu.Unlock()
-	if queued < backlogBytes {
+	if queued < backlogBytes && len(m.Txns[0].Data) <= directBytes {
 		return 0
 	}
 	for i := range m.Txns {
@@ -195,10 +198,6 @@ func (l *link) takePending(spent batch) batch {
 }
 
 func (l *link) writeBatch(b batch) error {
-	var e *encoder
-	if len(b.streams) > 0 {
-		e = newEncoder()
-	}
 	at := 0
 	for i, s := range b.streams {
 		b.streams[i] = stream{} // the array is used again, and must not keep txns
@@ -206,7 +205,7 @@ func (l *link) writeBatch(b batch) error {
 			return err
 		}
 		at = s.at
-		if err := l.writeStream(e, s); err != nil {
+		if err := l.writeStream(l.enc, s); err != nil {
 			return err
 		}
 		l.written(streamCost + s.bytes)

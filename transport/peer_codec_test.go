@@ -655,6 +655,15 @@ func TestSizeOfAPostponedMessage(t *testing.T) {
 	})
 }
 
+// Without a backlog, only large values are left to the writer.
+func TestLargeValuesArePostponed(t *testing.T) {
+	proposal := func(n, size int) *zab.Message {
+		return &zab.Message{Kind: zab.Proposal, Txns: slices.Repeat([]zab.Txn{{Zxid: 1, Data: make([]byte, size)}}, n)}
+	}
+	require.Zero(t, new(link).postpones(proposal(1000, 100)))
+	require.Positive(t, new(link).postpones(proposal(1, 16<<10)))
+}
+
 // A field of another type is refused where it stands, whatever follows it.
 func TestWrongTypes(t *testing.T) {
 	for i, read := range []func(d *decoder){
