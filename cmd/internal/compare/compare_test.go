@@ -138,12 +138,13 @@ func TestSnapshotCounter(t *testing.T) {
 	require.FileExists(t, filepath.Join(dir, "version-2", "log.1"))
 }
 
-// The warm-up ends on a plateau, and not on one slow round.
+// The warm-up ends on a long plateau. The JVM also passes short ones, and slow rounds.
 func TestFlat(t *testing.T) {
-	require.False(t, flat([]float64{10, 10, 10, 10, 10}), "too few rounds")
-	require.False(t, flat([]float64{5, 8, 10, 12, 14, 11}))
-	require.False(t, flat([]float64{13, 15, 23, 26, 22, 24, 34, 36, 40, 30, 36, 47}), "a slow round hides the growth from a mean")
-	require.True(t, flat([]float64{5, 8, 14, 15, 14, 15, 14, 15, 14}))
+	rates := []float64{2, 3, 4.4, 4, 4.3, 4.1, 4.4, 4.2, 4.5, 7, 10, 13, 11, 14.3, 13, 13, 14, 14, 10, 13, 14, 12, 14, 14.5}
+	for n := range rates {
+		require.False(t, flat(rates[:n]), "after %d rounds", n)
+	}
+	require.True(t, flat(rates))
 }
 
 // Only the samples within the load's window count.

@@ -11,7 +11,7 @@ import (
 
 const (
 	warmRound  = 3 * time.Second
-	warmWindow = 5    // rounds whose best rate is compared with the best before them
+	warmWindow = 10   // rounds whose best rate is compared with the best before them
 	warmGain   = 1.05 // a rate that grew by less is flat
 	warmRounds = 60   // after which a rate that still grows is reported
 )
