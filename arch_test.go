@@ -115,7 +115,7 @@ var layers = []layer{
 	{"cmd/internal/idle", "secure transport/client transport/jute transport/wire zab", false},
 	{"cmd/internal/load", "cmd/internal/measure transport/client transport/wire", false},
 	{"cmd/internal/measure", "internal/platform", false},
-	{"cmd/internal/null", "internal/platform log/vfs transport/jute transport/wire zab", false},
+	{"cmd/internal/null", "internal/platform log/vfs transport/jute transport/wire tree zab", false},
 	{"cmd/internal/operator", "", false},
 	{"cmd/internal/supervise", "internal/platform", false},
 	{"cmd/internal/sweep", "jepsen/sim", false},

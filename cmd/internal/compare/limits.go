@@ -12,9 +12,6 @@ import (
 	"quoll/cmd/internal/table"
 )
 
-// nullEnsembles only do the I/O of replication. No real system on this machine can be much faster.
-var nullEnsembles = []table.System{table.NullAppending, table.NullOverwriting}
-
 // limit starts a null ensemble and puts load on it.
 func (c *comparison) limit(o load.Options, system table.System) (*measure.Report, error) {
 	dir, err := os.MkdirTemp(c.dir, "null-")
@@ -24,7 +21,10 @@ func (c *comparison) limit(o load.Options, system table.System) (*measure.Report
 	defer os.RemoveAll(dir)
 	o.Timeout, o.Seed = servingTimeout, 1
 	for i := range c.Servers {
-		args := []string{"null", "--log", filepath.Join(dir, fmt.Sprint(i)), fmt.Sprint("--overwrite=", system == table.NullOverwriting)}
+		args := []string{
+			"null", "--log", filepath.Join(dir, fmt.Sprint(i)),
+			fmt.Sprint("--overwrite=", system == table.NullOverwriting), fmt.Sprint("--tree=", system == table.NullWithTree),
+		}
 		if i > 0 {
 			args = append(args, "--leader", o.Servers[0])
 		}

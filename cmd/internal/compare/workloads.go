@@ -3,7 +3,6 @@ package compare
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"quoll/cmd/internal/load"
 	"quoll/cmd/internal/measure"
@@ -59,7 +58,7 @@ func (c *comparison) workloads() error {
 		}
 		closed, err := c.loadAll(w, 0, nil)
 		for system, report := range closed {
-			if slices.Contains(nullEnsembles, system) {
+			if system.IsNull() {
 				continue
 			}
 			c.result.Set(w.row, system, w.value(report))
@@ -119,8 +118,8 @@ func (c *comparison) loadAll(w workload, rate float64, skip func(table.System) b
 		}
 	}
 	rounds := 1
-	if row := c.result.Row(w.row); row != nil && row.Cost && rate == 0 {
-		rounds, systems = c.rounds(), append(systems, nullEnsembles...)
+	if row := selectRows([]string{w.row}); len(row) == 1 && row[0].Cost && rate == 0 && c.Profile == "" {
+		rounds, systems = c.rounds(), append(systems, table.NullEnsembles...)
 	}
 	reports, err := alternate(rounds, systems, func(system table.System) (report *measure.Report, err error) {
 		o := c.workloadOptions(w, rate)

@@ -21,10 +21,11 @@ const (
 
 // member does the I/O of replication and nothing else. Requests travel to the leader and from there
 // to all members, as opaque bytes, and their responses are held until a majority has synced them.
-// There are no checksums, elections or recovery.
+// There are no checksums, elections or recovery, and a tree is optional.
 type member struct {
 	log    *pump
-	leader *pump // nil on the leader
+	leader *pump   // nil on the leader
+	tree   *znodes // nil: the log holds the requests themselves
 
 	releasing sync.Mutex // keeps responses in order
 
@@ -90,6 +91,9 @@ func (m *member) follow(conn net.Conn) error {
 			m.logged += int64(len(b))
 			m.log.add(b, m.logged)
 			m.log.run(len(b) < loneBytes)
+			if m.tree != nil {
+				m.tree.applyAll(b)
+			}
 		}
 	})
 	return err
@@ -149,13 +153,17 @@ func (m *member) submit(conn net.Conn, requests, responses []byte) {
 
 // propose queues requests for every log. The caller holds mu, and calls run after releasing it.
 func (m *member) propose(from *voter, requests []byte) (run func()) {
-	m.logged += int64(len(requests))
+	records := requests
+	if m.tree != nil {
+		records = m.tree.execute(requests)
+	}
+	m.logged += int64(len(records))
 	m.proposals = append(m.proposals, proposal{from, int64(len(requests)), m.logged})
 	followers, lone := m.voters[1:], len(m.proposals) == 1 && len(requests) < loneBytes
 	for _, v := range followers {
-		v.link.add(requests, 0)
+		v.link.add(records, 0)
 	}
-	m.log.add(requests, m.logged)
+	m.log.add(records, m.logged)
 	return func() {
 		for _, v := range followers {
 			v.link.run(lone)

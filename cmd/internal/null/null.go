@@ -63,7 +63,7 @@ func (s *Server) converse(conn net.Conn) error {
 		if !ok {
 			return fmt.Errorf("a frame begins with % x: %w", head, wire.ErrMalformed)
 		}
-		requests = slices.Grow(requests, n)[:len(requests)+n]
+		requests = slices.Grow(append(requests, head[:]...), n)[:len(requests)+len(head)+n]
 		frame := requests[len(requests)-n:]
 		if _, err := io.ReadFull(in, frame); err != nil {
 			return err

@@ -23,6 +23,7 @@ type Options struct {
 	Log       string `type:"path" placeholder:"FILE" help:"Create this file, and reply once a majority of the ensemble has synced the request."`
 	Leader    string `placeholder:"ADDRESS" help:"With --log: follow the null server at this address."`
 	Overwrite bool   `help:"With --log: overwrite the file in a circle instead of appending."`
+	Tree      bool   `help:"With --log: also apply the writes to a znode tree. All members must agree on this flag."`
 }
 
 // Run implements quoll null for the process that called Start. It writes its address to out and
@@ -42,7 +43,9 @@ func Run(ctx context.Context, o Options, in io.Reader, out io.Writer) error {
 			return err
 		}
 		platform.CoalesceTimers() // like a real server
-		s.member = newMember(log, end)
+		if s.member = newMember(log, end); o.Tree {
+			s.member.tree = newZnodes(end)
+		}
 	}
 	if s.member != nil && o.Leader != "" {
 		conn, err := net.Dial("tcp", o.Leader)

@@ -3,6 +3,7 @@ package table
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -17,14 +18,18 @@ const (
 	Etcd      System = "etcd"
 )
 
-// The null ensembles, which only do the I/O of replication. They have runs, but no columns.
+// The null ensembles, which do the I/O of replication without a protocol. They have runs, but no columns.
 const (
 	NullAppending   System = "null ensemble, appending"
 	NullOverwriting System = "null ensemble, overwriting"
+	NullWithTree    System = "null ensemble, appending, with a tree"
 )
 
+// NullEnsembles lists them all.
+var NullEnsembles = []System{NullWithTree, NullAppending, NullOverwriting}
+
 // IsNull reports whether s is a null ensemble.
-func (s System) IsNull() bool { return s == NullAppending || s == NullOverwriting }
+func (s System) IsNull() bool { return slices.Contains(NullEnsembles, s) }
 
 // Systems lists the systems that have columns.
 var Systems = []System{Quoll, ZooKeeper, Etcd}
