@@ -1,11 +1,14 @@
 package clients
 
 import (
+	"errors"
 	"io"
 	"net"
 	"sync"
 	"syscall"
 	"time"
+
+	"quoll/internal/platform"
 )
 
 const (
@@ -30,6 +33,13 @@ type socket struct {
 
 	// The methods readable and writable. Creating a method value allocates, so it is done once.
 	onReadable, onWritable func(fd uintptr) bool
+}
+
+func (k *socket) init(nc net.Conn) {
+	k.Conn = nc
+	if raw := platform.SocketOf(nc); raw != nil {
+		k.raw, k.onReadable, k.onWritable = raw, k.readable, k.writable
+	}
 }
 
 // fd returns the file descriptor, or -1 if there is none.
@@ -61,6 +71,13 @@ func (k *socket) receive() ([]byte, error) {
 		return nil, k.readErr
 	}
 	return *k.in, nil
+}
+
+// readable reads the available input. If there is none it returns false, and the runtime calls it
+// again when there is.
+func (k *socket) readable(fd uintptr) bool {
+	k.readErr = k.fill(func(b []byte) (int, error) { return platform.TryReceive(fd, b) })
+	return !errors.Is(k.readErr, syscall.EAGAIN)
 }
 
 // fill calls read once, with the free part of the buffer.
@@ -116,6 +133,24 @@ func (k *socket) tryWriteRaw(b []byte) (rest []byte, err error) {
 	}
 	rest, k.out = k.out, nil
 	return rest, err
+}
+
+// writable writes until the kernel accepts no more. It always returns true, so the runtime never
+// waits.
+func (k *socket) writable(fd uintptr) bool {
+	for len(k.out) > 0 {
+		n, err := platform.TrySend(fd, k.out)
+		switch {
+		case err == nil:
+			k.out = k.out[n:]
+		case errors.Is(err, syscall.EAGAIN):
+			return true
+		default:
+			k.writeErr = err
+			return true
+		}
+	}
+	return true
 }
 
 // progressListener is notified whenever a slow client has read more.
