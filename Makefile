@@ -103,6 +103,7 @@ fmt: ## format all Go files
 
 vet: ## run go vet
 	$(GO) vet ./...
+	CGO_ENABLED=0 $(GO) vet ./internal/platform # has files that only build without cgo
 	$(GO) -C cmd/lockload vet . # a separate module, whose go.mod must follow the client's imports
 
 # Nothing runs these binaries, so skip optimization, inlining and debug information.
