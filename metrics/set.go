@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -102,6 +103,16 @@ type ByName struct {
 
 // Add increments the count for name.
 func (b *ByName) Add(name string) { b.add(name, 1) }
+
+// Load returns the count for name.
+func (b *ByName) Load(name string) int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if i := slices.Index(b.names, name); i >= 0 {
+		return b.counts[i]
+	}
+	return 0
+}
 
 // Declare registers names with a count of 0, because Prometheus does not see an increase in a
 // counter that first appears with the value 1.

@@ -136,6 +136,7 @@ type Replica struct {
 
 	detector     detector // of a silent leader; reset with the role
 	disk         diskLag
+	nominated    bool  // a successor was nominated when the latest election began (transfer.go)
 	abstainUntil int64 // tick until which this server is not a candidate (abstain.go)
 
 	lead        leading  // leader state; empty in other roles
@@ -422,6 +423,9 @@ func (p *Replica) advance(out *Actions) {
 // look starts an election.
 func (p *Replica) look(out *Actions) {
 	p.retire()
+	if !p.looking {
+		p.nominated = p.election.Successor() != 0
+	}
 	p.looking = true
 	p.own = p.ballot()
 	p.identify()

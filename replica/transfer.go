@@ -128,3 +128,12 @@ func (p *Replica) successorProgress() (acked zab.Zxid, unaware zab.ServerID) {
 	}
 	return acked, unaware
 }
+
+// Left returns why this server left its previous role. To Zab, a leader that hands over merely closes
+// its links; a learner that knew of the transfer reports that instead.
+func (p *Replica) Left() zab.Cause {
+	if p.nominated && p.zab.Left() == zab.LeaderGone {
+		return zab.Asked
+	}
+	return p.zab.Left()
+}

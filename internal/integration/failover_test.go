@@ -28,10 +28,17 @@ func TestPartitionedLeaderIsReplaced(t *testing.T) {
 	}
 }
 
-// Each voter takes over in turn, while every server keeps its client.
+// Each voter takes over in turn, while every server keeps its client and reports no failure.
 func TestLeadershipTransfer(t *testing.T) {
-	inEnsemble(t, 3, 0, withSuper, func(e *ensemble) {
+	inEnsemble(t, 3, 1, withSuper, func(e *ensemble) {
 		e.settle()
+		failures := func() (all []float64) {
+			for i := range e.servers {
+				all = append(all, e.numbers(i)["quoll_last_hour{elections}"], e.numbers(i)["quoll_elections_total{leader_gone}"])
+			}
+			return all
+		}
+		before := failures()
 		conns := []*rawConn{e.session(0), e.session(1), e.session(2)}
 		operator := e.dial(client.Options{}, 1)
 		lead := func(i int) error {
@@ -50,6 +57,9 @@ func TestLeadershipTransfer(t *testing.T) {
 				c.does(1, wire.OpGetData, plain("/"))
 			}
 		}
+		require.Equal(t, before, failures())
+		e.kill(0)
+		e.await("a crash counts", func() bool { return e.numbers(1)["quoll_last_hour{elections}"] > before[2] })
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"quoll/metrics"
+	"quoll/zab"
 	"quoll/tree"
 )
 
@@ -28,12 +29,13 @@ func (s *Service) shared() []metrics.Metric {
 
 // troubles counts the events that should be rare.
 func (s *Service) troubles() metrics.Metric {
+	planned := s.meter.Set.Causes.Load(causes[zab.Asked]) // before Lookings, which is incremented first
 	all := metrics.NewLabelled("quoll_last_hour", "Occurrences in the last hour of events that should be rare.", "count")
 	for _, c := range []struct {
 		name string
 		n    int64
 	}{
-		{"elections", s.meter.Set.Lookings.Load()},
+		{"elections", s.meter.Set.Lookings.Load() - planned},
 		{"slow_fsyncs", s.meter.Set.SlowFsyncs.Load()},
 		{"snapshot_errors", s.meter.Set.SnapshotErrors.Load()},
 		{"connections_rejected", s.clients.Stats().Rejected},

@@ -128,7 +128,7 @@ func (s *Server) publish() {
 		return
 	}
 	r := &ops.Role{
-		Serving: p.Serving(), Since: old.Since, State: z.Role(), Phase: z.Phase(), Sync: z.SyncMode(), Left: z.Left(),
+		Serving: p.Serving(), Since: old.Since, State: z.Role(), Phase: z.Phase(), Sync: z.SyncMode(), Left: p.Left(),
 		Incarnation: z.Incarnation(), Leader: z.Leader(), Learners: z.Learners(), Members: *z.Membership(), Logged: z.LastLogged(),
 		Outstanding: p.Open(), PendingSyncs: z.PendingBarriers(), LocalSessions: p.LocalSessions(), Awaits: p.Awaits(),
 		DiskBehind: p.DiskBehind(),
@@ -141,7 +141,7 @@ func (s *Server) publish() {
 	}
 	if !same {
 		s.logger.Info("role", "role", r.State.String(), "phase", r.Phase.String(), "epoch", z.Epoch(), "leader", z.Leader(),
-			"zxid", z.LastLogged(), "left", string(z.Left()))
+			"zxid", z.LastLogged(), "left", string(r.Left))
 	}
 	if !z.AwaitsSnapshot() {
 		s.store.DropReceived()
