@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -94,6 +95,7 @@ func (r *run) clientOptions(i int) client.Options {
 func (r *run) measure(ctx context.Context) (*measure.Report, error) {
 	workers := make([]*worker, r.Conns)
 	recorders := make([]*measure.Recorder, min(r.Conns, measure.MaxRecorders))
+	unreached := slices.Clone(r.hosts[:min(len(r.hosts), r.Conns)])
 	for i := range workers {
 		s, err := client.Dial(ctx, r.clientOptions(i))
 		if err != nil {
@@ -101,6 +103,7 @@ func (r *run) measure(ctx context.Context) (*measure.Report, error) {
 		}
 		defer s.Abandon()
 		workers[i] = newWorker(r, i, s)
+		unreached = slices.DeleteFunc(unreached, func(host string) bool { return host == s.Server() })
 	}
 	r.clock = measure.StartWatch() // the time of the connections does not count
 	cpu := measure.StartCPU()
@@ -129,7 +132,9 @@ func (r *run) measure(ctx context.Context) (*measure.Report, error) {
 	for _, w := range workers {
 		w.closeSession(closing)
 	}
-	return measure.NewReport(r.setup(cores), recorders[0]), nil
+	report := measure.NewReport(r.setup(cores), recorders[0])
+	report.Unreached = unreached
+	return report, nil
 }
 
 // setup is what the report repeats of the options. cores is how many cores the load generator kept busy.

@@ -39,6 +39,7 @@ type Report struct {
 	LongestGap   float64          `json:"longestGapMs"` // without any acknowledgement
 	LongestGapAt float64          `json:"longestGapAtSeconds"`
 	Errors       map[string]int64 `json:"errors,omitempty"`
+	Unreached    []string         `json:"unreached,omitempty"` // servers whose connections went to others
 	SessionsLost int64            `json:"sessionsLost,omitempty"`
 }
 

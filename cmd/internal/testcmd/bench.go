@@ -66,7 +66,22 @@ func (b *benchCmd) Run(c *cli.Console) error {
 		return c.Unreached("--servers", b.Servers, b.Timeout, b.Refused(err))
 	}
 	report.Command = strings.Join(cli.WithoutSecrets(os.Args), " ")
-	return b.print(c, report)
+	if err = b.print(c, report); err != nil {
+		return err
+	}
+	return b.shortfall(report)
+}
+
+// shortfall returns an error if the run did less than it was asked to.
+func (b *benchCmd) shortfall(r *measure.Report) error {
+	switch {
+	case len(r.Unreached) > 0 && !b.Gap:
+		return fmt.Errorf("the load went to fewer servers than listed, because %s accepted no connection: correct --servers, or check with quoll status",
+			strings.Join(r.Unreached, ", "))
+	case r.Total.Acked < int64(b.Fill):
+		return fmt.Errorf("only %d of %d creates were acknowledged: the report lists the errors", r.Total.Acked, b.Fill)
+	}
+	return nil
 }
 
 func (b *benchCmd) print(c *cli.Console, r *measure.Report) error {

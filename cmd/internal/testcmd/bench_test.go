@@ -119,6 +119,17 @@ func TestBenchFill(t *testing.T) {
 	})
 }
 
+// A run that did less than it was asked to prints its report and fails.
+func TestBenchShortfall(t *testing.T) {
+	withFake(t, func(t *testing.T, f *fake) {
+		r := clitest.InvokeOn(t, f.host, "", "bench", "--servers="+f.Addr+",fake:2999", "--conns=2", "--keys=5", "--warmup=0s", "--duration=50ms")
+		require.Equal(t, 1, r.Code)
+		require.Contains(t, r.Out, "rate/s")
+		require.Contains(t, r.Err, "fake:2999 accepted no connection")
+	})
+	require.ErrorContains(t, (&benchCmd{Fill: 3}).shortfall(&measure.Report{Total: measure.OpReport{Acked: 2}}), "2 of 3")
+}
+
 // An open loop starts what is due, no more: the rate is the asked one, not what would go.
 func TestBenchOpenLoop(t *testing.T) {
 	withFake(t, func(t *testing.T, f *fake) {
