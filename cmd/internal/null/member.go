@@ -81,8 +81,15 @@ func pumpTo(conn net.Conn) *pump {
 // follow makes m a follower. All followers must join before the first request.
 func (m *member) follow(conn net.Conn) error {
 	_, err := io.WriteString(conn, joinWord)
+	theirs := []byte{0}
 	if err == nil {
-		_, err = conn.Read(make([]byte, 1))
+		_, err = conn.Read(theirs)
+	}
+	if err == nil && theirs[0] != m.mode() {
+		err = errors.New("it must be a leader, and either both or neither must have --tree")
+	}
+	if err != nil {
+		return err
 	}
 	m.leader = pumpTo(conn)
 	go receive(conn, func(b []byte, committed int64) {
@@ -96,7 +103,18 @@ func (m *member) follow(conn net.Conn) error {
 			}
 		}
 	})
-	return err
+	return nil
+}
+
+// mode is a leader's answer to joinWord, and what a new follower expects.
+func (m *member) mode() byte {
+	switch {
+	case m.leader != nil:
+		return 'f'
+	case m.tree != nil:
+		return 't'
+	}
+	return 'l'
 }
 
 // lead serves a follower until its connection ends.
@@ -105,7 +123,7 @@ func (m *member) lead(conn net.Conn) error {
 	m.mu.Lock()
 	m.voters = append(m.voters, v)
 	m.mu.Unlock()
-	if _, err := conn.Write([]byte{0}); err != nil {
+	if _, err := conn.Write([]byte{m.mode()}); err != nil {
 		return err
 	}
 	receive(conn, func(b []byte, synced int64) {

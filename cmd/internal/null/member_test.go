@@ -66,3 +66,15 @@ func TestResponsesWaitForAMajority(t *testing.T) {
 		}
 	}
 }
+
+func TestFollowerRejectsAnotherMode(t *testing.T) {
+	for _, other := range []*member{{tree: newZnodes(nil)}, {leader: &pump{}}} {
+		near, far := net.Pipe()
+		go func() {
+			_, _ = io.ReadFull(far, make([]byte, len(joinWord)))
+			_ = other.lead(far)
+		}()
+		require.ErrorContains(t, new(member).follow(near), "--tree")
+		near.Close()
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -20,10 +21,21 @@ import (
 type Options struct {
 	Address   string `default:"127.0.0.1:0" help:"Address to listen on; it is printed at startup."`
 	Size      int    `default:"100" help:"Data size of every znode, in bytes."`
-	Log       string `type:"path" placeholder:"FILE" help:"Create this file, and reply once a majority of the ensemble has synced the request."`
+	Log       string `type:"path" placeholder:"FILE" help:"Create this temporary file, and reply once a majority of the ensemble has synced the request."`
 	Leader    string `placeholder:"ADDRESS" help:"With --log: follow the null server at this address."`
 	Overwrite bool   `help:"With --log: overwrite the file in a circle instead of appending."`
-	Tree      bool   `help:"With --log: also apply the writes to a znode tree. All members must agree on this flag."`
+	Tree      bool   `help:"With --log: also apply the writes to a znode tree."`
+}
+
+// Validate rejects flags that would be ignored.
+func (o *Options) Validate() error {
+	switch {
+	case o.Size < 0:
+		return errors.New("--size must not be negative")
+	case o.Log == "" && (o.Leader != "" || o.Overwrite || o.Tree):
+		return errors.New("--leader, --overwrite and --tree need --log")
+	}
+	return nil
 }
 
 // Run implements quoll null for the process that called Start. It writes its address to out and
@@ -37,6 +49,7 @@ func Run(ctx context.Context, o Options, in io.Reader, out io.Writer) error {
 		if err != nil {
 			return err
 		}
+		defer os.Remove(o.Log) // nobody reads it
 		defer file.Close()
 		log, err := newLogFile(file, o.Overwrite)
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 type Commands struct {
 	Bench   benchCmd   `cmd:"" help:"Measure the throughput and latency of servers under load."`
 	Compare compareCmd `cmd:"" help:"Benchmark Quoll, Apache ZooKeeper and etcd side by side."`
-	Null    nullCmd    `cmd:"" hidden:"" help:"Run a server that replies at once without doing any work, to measure the load generator."`
+	Null    nullCmd    `cmd:"" hidden:"" help:"Run a server that replies at once without doing any work, to measure the load generator. It exits at the end of its standard input."`
 	Idle    idleCmd    `cmd:"" hidden:"" help:"Hold idle sessions open."`
 	Sim     simCmd     `cmd:"" help:"Run simulated ensembles with injected faults and check their guarantees."`
 	Lab     labCmd     `cmd:"" help:"Serve the lab, where you can learn and break the protocol in a browser."`

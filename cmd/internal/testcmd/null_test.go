@@ -29,3 +29,9 @@ func TestNullCommand(t *testing.T) {
 	release.Close()
 	require.Zero(t, <-ended)
 }
+
+func TestNullRejectsIgnoredFlags(t *testing.T) {
+	for _, flag := range []string{"--tree", "--overwrite", "--leader=127.0.0.1:1", "--size=-1"} {
+		require.Equal(t, 2, clitest.Run([]string{"null", flag}, &cli.Console{Ctx: t.Context(), In: new(bytes.Buffer), Out: io.Discard, Err: io.Discard}), flag)
+	}
+}
