@@ -41,6 +41,9 @@ func (l Limit) Scale(n int) int {
 
 // Size formats a number of bytes for a message.
 func Size(n int64) string {
+	if n >= 1<<40 {
+		return fmt.Sprintf("%.4g TiB", float64(n)/(1<<40))
+	}
 	if n >= 1<<30 {
 		return fmt.Sprintf("%.4g GiB", float64(n)/(1<<30))
 	}

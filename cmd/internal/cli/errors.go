@@ -72,7 +72,7 @@ func TooLarge(data []byte, err error) error {
 		return err
 	}
 	return &explained{cause: err, text: fmt.Sprintf("the server closed the connection after a request with %d bytes of data; "+
-		"the limit is %d bytes unless jute.maxbuffer is raised on the server", len(data), wire.MaxFrame)}
+		"a request, with its path and header, is limited to %d bytes unless jute.maxbuffer is raised on the server", len(data), wire.MaxFrame)}
 }
 
 // refused explains an error code returned by a server.
