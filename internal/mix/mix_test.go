@@ -5,6 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	_ "quoll/internal/proptest"
 )
 
 func TestPairEqualsTwoHashes(t *testing.T) {

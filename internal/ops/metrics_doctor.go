@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"quoll/metrics"
-	"quoll/zab"
 	"quoll/tree"
+	"quoll/zab"
 )
 
 // This file has the metrics for `quoll doctor`: values to compare between servers, recent incidents

@@ -49,7 +49,7 @@ func Run(ctx context.Context, o Options, in io.Reader, out io.Writer) error {
 		if err != nil {
 			return err
 		}
-		defer os.Remove(o.Log) // nobody reads it
+		defer func() { _ = os.Remove(o.Log) }() // nobody reads it
 		defer file.Close()
 		log, err := newLogFile(file, o.Overwrite)
 		if err != nil {
