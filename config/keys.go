@@ -317,7 +317,7 @@ var keyGroups = []struct {
 		{
 			name: "quoll.dataBudget", kind: kindSize, def: "a third of the memory limit", jvm: true,
 			doc: "The [data budget](LIMITS.md#memory), such as `512MiB` or `2GB`, or `off`. " +
-				"The leader's setting applies. Specific to Quoll.",
+				"`GB` is decimal; `G` and `GiB` are binary. The leader's setting applies. Specific to Quoll.",
 			set: setDataBudget,
 		},
 	}},
