@@ -279,11 +279,14 @@ func (p *Replica) MeshUp(id zab.ServerID, out *Actions) {
 	p.advance(out)
 }
 
+// falseStart is the cause for leaving a role before its epoch is established.
+const falseStart zab.Cause = "the elected leader is gone or has lost its supporters"
+
 // MeshDown reports that an election connection to id is down.
 func (p *Replica) MeshDown(id zab.ServerID, out *Actions) {
 	p.election.Disconnected(id)
 	if id == p.zab.Leader() && p.zab.Phase() == zab.Discovery {
-		p.zab.Abdicate(&out.Actions) // it died before it could lead, so stop dialing it
+		p.zab.Resign(falseStart, &out.Actions) // it died before it could lead, so stop dialing it
 	}
 	p.count(out)
 	p.advance(out)
@@ -466,7 +469,7 @@ func (p *Replica) vote(out *Actions) {
 	if deserted && !p.looking && !p.zab.Serving() {
 		// The voters left to look for another leader before the epoch was established, so there is
 		// no point in waiting out the init limit (ZOOKEEPER-3109).
-		p.zab.Abdicate(&out.Actions)
+		p.zab.Resign(falseStart, &out.Actions)
 		return
 	}
 	if leader == 0 || !p.looking {

@@ -130,7 +130,8 @@ func (p *Replica) successorProgress() (acked zab.Zxid, unaware zab.ServerID) {
 }
 
 // Left returns why this server left its previous role. To Zab, a leader that hands over merely closes
-// its links; a learner that knew of the transfer reports that instead.
+// its links; a learner that knew of the transfer reports that instead. The leader waits only for its
+// followers to know, so an observer occasionally reports a broken link.
 func (p *Replica) Left() zab.Cause {
 	if p.nominated && p.zab.Left() == zab.LeaderGone {
 		return zab.Asked

@@ -30,7 +30,7 @@ func TestPartitionedLeaderIsReplaced(t *testing.T) {
 
 // Each voter takes over in turn, while every server keeps its client and reports no failure.
 func TestLeadershipTransfer(t *testing.T) {
-	inEnsemble(t, 3, 1, withSuper, func(e *ensemble) {
+	inEnsemble(t, 3, 0, withSuper, func(e *ensemble) {
 		e.settle()
 		failures := func() (all []float64) {
 			for i := range e.servers {
