@@ -3,6 +3,7 @@ package idle
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -76,6 +78,7 @@ type process struct {
 	in     io.Closer
 	out    *bufio.Reader
 	stderr bytes.Buffer
+	wait   func() error // waits for the exit; the error includes stderr
 }
 
 // Start opens n sessions in child processes and waits until all are open. program is the quoll
@@ -98,6 +101,12 @@ func Start(program string, servers []string, n int, args ...string) (all Process
 			return all, fmt.Errorf("start the sessions: %w", err)
 		}
 		p.in, p.out = in, bufio.NewReader(out)
+		p.wait = sync.OnceValue(func() error {
+			if err := p.cmd.Wait(); err != nil {
+				return fmt.Errorf("%w: %s", err, bytes.TrimSpace(p.stderr.Bytes()))
+			}
+			return nil
+		})
 		all = append(all, p)
 	}
 	return all, all.Await("open its sessions")
@@ -108,7 +117,7 @@ func Start(program string, servers []string, n int, args ...string) (all Process
 func (all Processes) Await(what string) error {
 	for i, p := range all {
 		if _, err := p.out.ReadString('\n'); err != nil {
-			return fmt.Errorf("process %d of %d did not %s", i+1, len(all), what)
+			return fmt.Errorf("process %d of %d did not %s: %w", i+1, len(all), what, cmp.Or(p.wait(), err))
 		}
 	}
 	return nil
@@ -118,7 +127,7 @@ func (all Processes) Await(what string) error {
 func (all Processes) Kill() {
 	for _, p := range all {
 		_ = p.cmd.Process.Kill() // it may have ended
-		_ = p.cmd.Wait()         // its error says that it was killed
+		_ = p.wait()             // its error says that it was killed
 	}
 }
 
@@ -129,8 +138,8 @@ func (all Processes) Close() (err error) {
 		_ = p.in.Close() // an error means that the process has ended, and Wait tells why
 	}
 	for _, p := range all {
-		if failed := p.cmd.Wait(); failed != nil {
-			err = errors.Join(err, fmt.Errorf("idle sessions: %w: %s", failed, p.stderr.String()))
+		if failed := p.wait(); failed != nil {
+			err = errors.Join(err, fmt.Errorf("idle sessions: %w", failed))
 		}
 	}
 	return err
