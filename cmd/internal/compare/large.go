@@ -34,8 +34,9 @@ const largeTimeout = 30 * time.Second
 // large measures how long small requests wait beside large things, on one ensemble after the other.
 func (c *comparison) large() (err error) {
 	for _, e := range c.ensembles {
-		c.awaitQuiet() // the previous system may still be writing a snapshot
+		c.awaitQuiet()
 		failed := c.largeOn(e)
+		e.Close() // after the last row, ZooKeeper would keep the machine busy with elections
 		switch {
 		case failed == nil:
 		case e.system == table.Quoll || c.ctx.Err() != nil:

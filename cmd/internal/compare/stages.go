@@ -3,6 +3,8 @@ package compare
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 
 	"quoll/cmd/internal/table"
 )
@@ -65,6 +67,8 @@ func (c *comparison) perform(s stage) (err error) {
 		c.stopServers()
 		if err != nil {
 			err = fmt.Errorf("stage %s: %w", s.name, err)
+		} else if !c.keep {
+			_ = os.RemoveAll(filepath.Join(c.dir, s.name)) // gigabytes; Run tries again at the end
 		}
 	}()
 	if err = c.startServers(s); err != nil {
