@@ -29,7 +29,7 @@ var (
 	refusedReads           = Refusal{Why: TooMuchToRead}
 	refusedWatches         = Refusal{Why: "the client reconnected with more watches than this server's memory limit allows"}
 	refusedOver            = Refusal{Why: "the session has expired, or its password is wrong", Ordinary: true}
-	RefusedNoLeader        = Refusal{Why: "this server has no leader; the client can try another server", Ordinary: true}
+	RefusedNoLeader        = Refusal{Why: "this server has no leader, or has not heard from it recently; the client can try another server", Ordinary: true}
 	RefusedMoved           = Refusal{Why: "the session has moved to another connection", Ordinary: true}
 )
 
