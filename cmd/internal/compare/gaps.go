@@ -17,7 +17,7 @@ const (
 	disturbAfter = 2 * time.Second
 	gapRun       = 8 * time.Second
 	joinRun      = 20 * time.Second // the same for a server that joins, which has to start and to learn
-	// suspectGap, in ms, is longer than an election takes. After such a gap the servers' logs are kept.
+	// suspectGap, in ms, is longer than an election takes. If Quoll has such a gap, the logs are kept.
 	suspectGap = 3000
 )
 
@@ -113,7 +113,7 @@ func (c *comparison) gapDuring(row string, e *ensemble, o load.Options, disturb 
 	if err != nil {
 		return 0, err
 	}
-	if report.LongestGap > suspectGap {
+	if report.LongestGap > suspectGap && e.system == table.Quoll {
 		c.keep = true
 		c.progress("%s: nothing was acknowledged for %.0f ms", e.system, report.LongestGap)
 	}
