@@ -55,8 +55,11 @@ test-all: ## run all tests with fixed seeds
 race: ## run all tests under the race detector
 	$(RACE) ./...
 
-race-servers: # the packages with most of the goroutines; TestOverload and migrate are too slow under the detector
-	$(RACE) -skip '^TestOverload$$' . $$($(GO) list ./internal/... | grep -v /migrate) ./transport/... ./jepsen/shell
+# These tests, and those of migrate, take a minute or more each under the detector.
+SLOW_RACES = Overload|AdminRestoreLargeTree|CrashAtEveryDiskOperation|FiftyObservers
+
+race-servers: # the packages with most of the goroutines
+	$(RACE) -skip '^Test($(SLOW_RACES))$$' . $$($(GO) list ./internal/... | grep -v /migrate) ./transport/... ./jepsen/shell
 	$(RACE) -run Beside ./log
 
 properties: ## run the property tests with a fresh SEED
