@@ -55,7 +55,7 @@ test-all: ## run all tests with fixed seeds
 race: ## run all tests under the race detector
 	$(RACE) ./...
 
-# These tests, and those of migrate, take a minute or more each under the detector.
+# These tests, and those of migrate, are too slow for CI under the detector.
 SLOW_RACES = Overload|AdminRestoreLargeTree|CrashAtEveryDiskOperation|FiftyObservers
 
 race-servers: # the packages with most of the goroutines
