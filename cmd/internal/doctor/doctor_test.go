@@ -128,11 +128,11 @@ var illnesses = []struct {
 		"s2: slow disk: 2 writes to the log took longer than fsync.warningthresholdms in the last hour",
 	}},
 	{"little room", NoRoom, func(s []Server) { set(&s[0], "dataLogDir_disk_free_bytes", 200<<20) }, []string{
-		"s1: the disk is nearly full: 200 MB free for dataLogDir",
+		"s1: the disk is nearly full: 200 MiB free for dataLogDir",
 	}},
 	{"little room for much data", NoRoom, func(s []Server) {
 		set(&s[0], "dataLogDir_disk_free_bytes", 5<<30, "dataDir_disk_free_bytes", 5<<30, "approximate_data_size", 2<<30)
-	}, []string{"s1: the disk is nearly full: 5.0 GB free for dataDir and dataLogDir"}},
+	}, []string{"s1: the disk is nearly full: 5.0 GiB free for dataDir and dataLogDir"}},
 	{"elections", ManyElections, func(s []Server) {
 		set(&s[0], "elections_last_hour", 4)
 		set(&s[2], "elections_last_hour", 1200, "leader_silent_elections_total", 2)
@@ -193,11 +193,11 @@ var illnesses = []struct {
 			set(&s[i], "data_budget_bytes", 100<<20)
 		}
 		set(&s[0], "writes_over_budget_last_hour", 2)
-	}, []string{"s1, s2, s3: the data takes 90 MB, 90 % of its budget of 100 MB; 2 writes failed in the last hour"}},
+	}, []string{"s1, s2, s3: the data takes 90 MiB, 90 % of its budget of 100 MiB; 2 writes failed in the last hour"}},
 	{"a small observer", SmallMemory, func(s []Server) {
 		set(&s[1], "memory_too_small", 1)
 		set(&s[1], "memory_limit_bytes", 100<<20)
-	}, []string{"s2: its memory limit is 100 MB, but the ensemble has no data budget"}},
+	}, []string{"s2: its memory limit is 100 MiB, but the ensemble has no data budget"}},
 	{"rejected watches", ManyWatches, func(s []Server) { set(&s[1], "watches_rejected_last_hour", 3) }, []string{
 		"s2: 3 requests to set a watch failed in the last hour",
 	}},

@@ -27,9 +27,9 @@ func digits(n float64) string {
 // size returns a number of bytes in words.
 func size(bytes float64) string {
 	if bytes < 1<<30 {
-		return fmt.Sprintf("%.0f MB", bytes/(1<<20))
+		return fmt.Sprintf("%.0f MiB", bytes/(1<<20))
 	}
-	return fmt.Sprintf("%.1f GB", bytes/(1<<30))
+	return fmt.Sprintf("%.1f GiB", bytes/(1<<30))
 }
 
 const (

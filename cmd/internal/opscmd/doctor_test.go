@@ -135,7 +135,7 @@ func TestDoctorFindsIllnesses(t *testing.T) {
 		},
 		"small disk": {
 			change: func(cfg *quoll.Config) { cfg.FS = smallDisk{cfg.FS} },
-			want:   `^s3: the disk is nearly full: 200 MB free for dataDir and dataLogDir$`,
+			want:   `^s3: the disk is nearly full: 200 MiB free for dataDir and dataLogDir$`,
 		},
 		"other settings": {
 			change: func(cfg *quoll.Config) { cfg.SyncLimit = 9 },
