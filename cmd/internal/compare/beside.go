@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"quoll/cmd/internal/load"
 	"quoll/cmd/internal/table"
@@ -12,6 +13,9 @@ import (
 // writesBeside is the rate of the open loop whose p99 is compared with and without something else going on: that of a busy
 // ensemble which has room left.
 const writesBeside = 5000
+
+// longestBeside is the duration from which beside no longer lengthens its runs.
+const longestBeside = time.Minute
 
 // beside compares the p99 of Quoll's writes while do is called, again and again, with that of the run before it. what says in a note
 // what do makes; n counts its calls.
@@ -26,12 +30,11 @@ func (c *comparison) beside(row, what string, do func(ctx context.Context, e *en
 		}
 		var ratios []float64
 		all := 0
-		for range c.Repeat {
+		for len(ratios) < c.Repeat {
 			alone, err := c.load(e, o)
 			if err != nil {
 				return fmt.Errorf("row %s: %w", row, err)
 			}
-			c.addRun(row, e.system, alone)
 			c.awaitQuiet()
 			stop := c.repeat(func(ctx context.Context, n int) error { return do(ctx, e, n) })
 			loaded, err := c.loadNow(e, o)
@@ -39,6 +42,14 @@ func (c *comparison) beside(row, what string, do func(ctx context.Context, e *en
 			if err = errors.Join(err, failed); err != nil {
 				return fmt.Errorf("row %s: %w", row, err)
 			}
+			if n < 2 { // the first began during the warm-up, so none was measured in full
+				if o.Duration >= longestBeside {
+					return fmt.Errorf("row %s: fewer than two %s finished in %v; raise --duration or lower --fill", row, what, o.Duration)
+				}
+				o.Duration *= 2
+				continue
+			}
+			c.addRun(row, e.system, alone)
 			c.addRun(row, e.system, loaded)
 			all += n
 			ratios = append(ratios, loaded.Total.Latency.P99/alone.Total.Latency.P99)
