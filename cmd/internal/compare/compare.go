@@ -94,14 +94,23 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// addRun adds the report of a run to the result. A note tells of operations that failed, but for the rows in which a
-// server is killed, where some always do.
-func (c *comparison) addRun(row string, system table.System, report *measure.Report) {
-	if failed := report.Total.Failed; failed > 0 && !strings.HasPrefix(row, "gap") {
-		c.result.Note(row, "%s: %d of %d operations failed", system, failed, failed+report.Total.Acked)
+// addRun adds a run of one or more rounds to the result. It notes failed operations, except in the
+// rows that kill a server, where some always fail.
+func (c *comparison) addRun(row string, system table.System, rounds ...*measure.Report) {
+	var failed, acked int64
+	for _, report := range rounds {
+		failed += report.Total.Failed
+		acked += report.Total.Acked
 	}
-	c.progress("%s, %s: %s", row, system, report.Text())
-	c.result.Runs = append(c.result.Runs, table.Run{Row: row, System: system, Report: report})
+	if failed > 0 && !strings.HasPrefix(row, "gap") {
+		c.result.Note(row, "%s: %d of %d operations failed", system, failed, failed+acked)
+	}
+	run := table.Run{Row: row, System: system, Report: medianBy(rounds, table.Rate)}
+	if len(rounds) > 1 {
+		run.Rounds = rounds
+	}
+	c.progress("%s, %s: %s", row, system, run.Report.Text())
+	c.result.Runs = append(c.result.Runs, run)
 }
 
 // median returns that of several values; the higher of two.

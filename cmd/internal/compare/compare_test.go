@@ -63,7 +63,9 @@ func TestBusyShare(t *testing.T) {
 // A figure of a run in which operations failed does not stand without a word.
 func TestFailedOperationsAreNoted(t *testing.T) {
 	c := &comparison{Options: Options{Progress: io.Discard}, result: &table.Result{Rows: selectRows([]string{"writes", "gap"})}}
-	c.addRun("writes", table.Etcd, &measure.Report{Total: measure.OpReport{Acked: 90, Failed: 10}})
+	typical := &measure.Report{Total: measure.OpReport{Acked: 40, Rate: 40}}
+	c.addRun("writes", table.Etcd, &measure.Report{Total: measure.OpReport{Acked: 10, Failed: 10}}, typical, typical)
+	require.Same(t, typical, c.result.Runs[0].Report)
 	c.addRun("gap", table.Etcd, &measure.Report{Total: measure.OpReport{Acked: 90, Failed: 10}})
 	require.Equal(t, "etcd: 10 of 100 operations failed", c.result.Row("writes").Note)
 	require.Empty(t, c.result.Row("gap").Note)
@@ -86,8 +88,8 @@ func TestLoaderLimits(t *testing.T) {
 
 // The open loops have the same rate for all systems, one that ZooKeeper can do with ease.
 func TestOpenLoopRate(t *testing.T) {
-	report := func(rate float64) *measure.Report { return &measure.Report{Total: measure.OpReport{Rate: rate}} }
-	closed := map[table.System]*measure.Report{table.Quoll: report(900), table.Etcd: report(20)}
+	report := func(rate float64) table.Rounds { return table.Rounds{{Total: measure.OpReport{Rate: rate}}} }
+	closed := map[table.System]table.Rounds{table.Quoll: report(900), table.Etcd: report(20)}
 	require.InDelta(t, 450, openLoopRate(closed), 0)
 	closed[table.ZooKeeper] = report(200)
 	require.InDelta(t, 100, openLoopRate(closed), 0)

@@ -124,8 +124,16 @@ func (e *ensemble) resident() (float64, error) {
 	return float64(sum) / float64(e.Size()), nil
 }
 
-// load puts load on one ensemble, once the machine is quiet: on all of its servers, unless the options name some.
+// load puts load on one ensemble once the machine is quiet. Unless the options name servers, it uses
+// all of them, or a follower for a lone client: the leader would save it two hops.
 func (c *comparison) load(e *ensemble, o load.Options) (*measure.Report, error) {
+	if o.Servers == nil && o.Conns == 1 {
+		i, err := e.follower(c.ctx)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", e.system, err)
+		}
+		o.Servers = []string{e.Servers()[i]}
+	}
 	c.awaitQuiet()
 	stop := sampleCPU(e)
 	report, err := c.loadNow(e, o)

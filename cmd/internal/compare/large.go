@@ -93,7 +93,7 @@ func (c *comparison) measureLarge(e *ensemble, r *largeRun, p *probes, thing lar
 		return fmt.Errorf("prepare: %w", err)
 	}
 	var all []table.Large
-	for len(all) == 0 || thing.repeats && len(all) < c.rounds() {
+	for len(all) == 0 || thing.repeats && len(all) < c.Rounds {
 		before, _, failed := p.during(r.ctx, func() error { return pause(c.ctx, c.Warmup) })
 		if failed != nil {
 			return failed

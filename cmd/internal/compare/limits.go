@@ -35,7 +35,7 @@ func (c *comparison) limit(o load.Options, system table.System) (*measure.Report
 		defer stop()
 		o.Servers = append(o.Servers, address)
 	}
-	slices.Reverse(o.Servers) // a lone writer uses a follower, as it usually does in a real ensemble
+	slices.Reverse(o.Servers) // a lone writer uses a follower, as with the real systems
 	c.awaitQuiet()
 	report, _, err := load.Run(c.ctx, o)
 	return report, err

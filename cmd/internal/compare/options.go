@@ -25,6 +25,7 @@ type Options struct {
 	Idle     int           // sessions that only ping
 	Large    int           // children of the largest znode; the other large requests shrink with it
 	Repeat   int           // measurements of which the median counts: killed leaders, restarts, listings
+	Rounds   int           // of the write workloads in the table of costs, and of the row "values"
 
 	Busy    int    // processes that spin during the row "lowest"
 	Servers int    // of each system
@@ -38,9 +39,9 @@ type Options struct {
 
 // setDefaults fills in what the caller left open.
 func (o *Options) setDefaults() {
-	full := Options{Duration: 10 * time.Second, Warmup: 3 * time.Second, Long: 5 * time.Minute, Fill: 1_000_000, Idle: 20_000, Large: 1_000_000, Repeat: 3}
+	full := Options{Duration: 10 * time.Second, Warmup: 3 * time.Second, Long: 5 * time.Minute, Fill: 1_000_000, Idle: 20_000, Large: 1_000_000, Repeat: 3, Rounds: 7}
 	if o.Quick {
-		full = Options{Duration: 2 * time.Second, Warmup: time.Second, Long: 10 * time.Second, Fill: 20_000, Idle: 1000, Large: 20_000, Repeat: 1}
+		full = Options{Duration: 2 * time.Second, Warmup: time.Second, Long: 10 * time.Second, Fill: 20_000, Idle: 1000, Large: 20_000, Repeat: 1, Rounds: 1}
 	}
 	setDefault(&o.Duration, full.Duration)
 	setDefault(&o.Warmup, full.Warmup)
@@ -49,6 +50,7 @@ func (o *Options) setDefaults() {
 	setDefault(&o.Idle, full.Idle)
 	setDefault(&o.Large, full.Large)
 	setDefault(&o.Repeat, full.Repeat)
+	setDefault(&o.Rounds, full.Rounds)
 }
 
 func setDefault[T comparable](option *T, value T) {
@@ -66,6 +68,7 @@ func (o *Options) settings() map[string]string {
 	return map[string]string{
 		"duration":                o.Duration.String() + " after " + o.Warmup.String(),
 		"repetitions":             strconv.Itoa(o.Repeat),
+		"rounds":                  strconv.Itoa(o.Rounds),
 		"long run":                o.Long.String(),
 		"znodes":                  strconv.Itoa(o.Fill),
 		"idle sessions":           strconv.Itoa(o.Idle),

@@ -10,24 +10,16 @@ import (
 	"quoll/cmd/internal/table"
 )
 
-func TestAlternateKeepsEachSystemsMedian(t *testing.T) {
-	systems := []table.System{table.Quoll, table.ZooKeeper}
-	for _, c := range []struct {
-		rates, want []float64
-		err         error
-	}{
-		{rates: []float64{90, 3, 10, 1, 20, 2}, want: []float64{20, 2}},
-		{rates: []float64{90, 3, 10}, want: []float64{90, 3}, err: io.EOF},
-	} {
-		n := 0
-		typical, err := alternate(3, systems, func(system table.System) (*measure.Report, error) {
-			require.Equal(t, systems[n%2], system)
-			if n++; n > len(c.rates) {
-				return nil, io.EOF
-			}
-			return &measure.Report{Total: measure.OpReport{Rate: c.rates[n-1]}}, nil
-		})
-		require.Equal(t, c.err, err)
-		require.Equal(t, c.want, []float64{typical[table.Quoll].Total.Rate, typical[table.ZooKeeper].Total.Rate})
-	}
+func TestAlternateReversesTheOrderAndKeepsPartialRounds(t *testing.T) {
+	report := func(n float64) *measure.Report { return &measure.Report{Seconds: n} }
+	n := 0.0
+	all, err := alternate(3, []table.System{table.Quoll, table.ZooKeeper}, func(table.System) (*measure.Report, error) {
+		if n++; n == 6 {
+			return nil, io.EOF
+		}
+		return report(n), nil
+	})
+	require.ErrorIs(t, err, io.EOF)
+	require.Equal(t, table.Rounds{report(1), report(4), report(5)}, all[table.Quoll])
+	require.Equal(t, table.Rounds{report(2), report(3)}, all[table.ZooKeeper])
 }

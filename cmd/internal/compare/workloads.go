@@ -57,17 +57,12 @@ func (c *comparison) workloads() error {
 			continue
 		}
 		closed, err := c.loadAll(w, 0, nil)
-		for system, report := range closed {
-			if system.IsNull() {
-				continue
-			}
-			c.result.Set(w.row, system, w.value(report))
-			c.result.Set(w.p99Row, system, report.Total.Latency.P99)
-			c.result.Set(w.rateRow, system, report.Total.Rate)
-		}
+		c.result.SetRounds(w.row, closed, w.value)
+		c.result.SetRounds(w.p99Row, closed, table.P99)
+		c.result.SetRounds(w.rateRow, closed, table.Rate)
 		if err == nil && w.openLoop && !c.Quick {
 			rate := openLoopRate(closed)
-			_, err = c.loadAll(w, rate, func(system table.System) bool { return rateOf(closed, system) <= rate })
+			_, err = c.loadAll(w, rate, func(system table.System) bool { return closed[system].Median(table.Rate) <= rate })
 		}
 		if err != nil {
 			return fmt.Errorf("row %s: %w", w.row, err)
@@ -96,9 +91,7 @@ func (c *comparison) linear() error {
 		return nil
 	}
 	reports, err := c.loadAll(linearWorkload, 0, nil)
-	for system, report := range reports {
-		c.result.Set(linearWorkload.row, system, report.Total.Rate)
-	}
+	c.result.SetRounds(linearWorkload.row, reports, table.Rate)
 	if err != nil {
 		return fmt.Errorf("row %s: %w", linearWorkload.row, err)
 	}
@@ -109,7 +102,7 @@ func (c *comparison) linear() error {
 // loadAll runs a workload on each system, except those that skip names (nil: none), and returns their
 // reports. rate is that of an open loop, or 0 for a closed loop. The closed loops in the table of costs
 // are repeated, and also run on the null ensembles. With an error come the reports made before it.
-func (c *comparison) loadAll(w workload, rate float64, skip func(table.System) bool) (map[table.System]*measure.Report, error) {
+func (c *comparison) loadAll(w workload, rate float64, skip func(table.System) bool) (map[table.System]table.Rounds, error) {
 	var systems []table.System
 	running := map[table.System]*ensemble{}
 	for _, e := range c.ensembles {
@@ -119,7 +112,7 @@ func (c *comparison) loadAll(w workload, rate float64, skip func(table.System) b
 	}
 	rounds := 1
 	if row := selectRows([]string{w.row}); len(row) == 1 && row[0].Cost && rate == 0 && c.Profile == "" {
-		rounds, systems = c.rounds(), append(systems, table.NullEnsembles...)
+		rounds, systems = c.Rounds, append(systems, table.NullEnsembles...)
 	}
 	reports, err := alternate(rounds, systems, func(system table.System) (report *measure.Report, err error) {
 		o := c.workloadOptions(w, rate)
@@ -137,8 +130,8 @@ func (c *comparison) loadAll(w workload, rate float64, skip func(table.System) b
 		return report, err
 	})
 	for _, system := range systems {
-		if report := reports[system]; report != nil {
-			c.addRun(w.row, system, report)
+		if all := reports[system]; len(all) > 0 {
+			c.addRun(w.row, system, all...)
 		}
 	}
 	return reports, err
@@ -146,17 +139,9 @@ func (c *comparison) loadAll(w workload, rate float64, skip func(table.System) b
 
 // openLoopRate is the rate of the open loops, the same for all systems: half of what ZooKeeper did in the closed loop. No
 // system is overloaded then, so that the latencies can be compared.
-func openLoopRate(closed map[table.System]*measure.Report) float64 {
-	if rate := rateOf(closed, table.ZooKeeper); rate > 0 {
+func openLoopRate(closed map[table.System]table.Rounds) float64 {
+	if rate := closed[table.ZooKeeper].Median(table.Rate); rate > 0 {
 		return rate / 2
 	}
-	return rateOf(closed, table.Quoll) / 2
-}
-
-// rateOf returns the rate in the report of a system; 0: it has none.
-func rateOf(reports map[table.System]*measure.Report, system table.System) float64 {
-	if report := reports[system]; report != nil {
-		return report.Total.Rate
-	}
-	return 0
+	return closed[table.Quoll].Median(table.Rate) / 2
 }

@@ -38,7 +38,15 @@ type Fact struct {
 type Run struct {
 	Row    string          `json:"row"`
 	System System          `json:"system"`
-	Report *measure.Report `json:"report"`
+	Report *measure.Report `json:"report"`           // of several rounds, the one with the median rate
+	Rounds Rounds          `json:"rounds,omitempty"` // nil if there was only one
+}
+
+func (r Run) all() Rounds {
+	if r.Rounds == nil {
+		return Rounds{r.Report}
+	}
+	return r.Rounds
 }
 
 // LoaderCost is a load generator's performance against the null server. A real server's figure that
@@ -129,27 +137,42 @@ func (r *Result) NullRate(run Run) float64 {
 }
 
 // costGrid has a line for each closed loop of writes: the CPU time of all servers per write, and the
-// rate relative to a server that does nothing.
+// rate relative to ZooKeeper and to a server that does nothing. Each figure is a median of rounds.
 func (r *Result) costGrid() grid {
-	g := grid{{"Cost of writes", "System", "op/s", "p99, ms", "Server CPU per write, µs", "Client CPU, µs", "Null server, op/s", "Share of that rate"}}
+	g := grid{{"Cost of writes", "System", "op/s", "vs. ZooKeeper", "p99, ms", "Server CPU per write, µs", "Client CPU, µs", "Null server, op/s", "Share of that rate"}}
 	for _, run := range r.Runs {
-		p, row := run.Report, r.Row(run.Row)
+		p, row, all := run.Report, r.Row(run.Row), run.all()
 		if row == nil || !row.Cost || p.OpenLoop > 0 || p.Total.Rate == 0 {
 			continue
 		}
 		servers, null, share := "-", "-", "-"
 		if p.ServerCores > 0 {
-			servers = figure(p.ServerCores / p.Total.Rate * 1e6)
+			servers = figure(all.Median(serverCPU))
 		}
 		if rate := r.NullRate(run); rate > 0 {
-			null, share = figure(rate), short(100*p.Total.Rate/rate)+"%"
+			null, share = figure(rate), short(100*all.Median(Rate)/rate)+"%"
 		}
 		g = append(g, []string{
 			fmt.Sprintf("%d × %d, %s B", p.Conns, p.Inflight, thousands(int64(p.Size))), string(run.System),
-			figure(p.Total.Rate), figure(p.Total.Latency.P99), servers, figure(p.LoaderCores / p.Total.Rate * 1e6), null, share,
+			figure(all.Median(Rate)), all.Relative(r.baseline(run), Rate).String(),
+			figure(all.Median(P99)), servers, figure(all.Median(clientCPU)), null, share,
 		})
 	}
 	return g
+}
+
+func serverCPU(r *measure.Report) float64 { return r.ServerCores / r.Total.Rate * 1e6 }
+
+func clientCPU(r *measure.Report) float64 { return r.LoaderCores / r.Total.Rate * 1e6 }
+
+// baseline returns ZooKeeper's rounds of the workload that another system ran, or nil.
+func (r *Result) baseline(of Run) Rounds {
+	for _, run := range r.Runs {
+		if run.System == ZooKeeper && of.System != ZooKeeper && run.Row == of.Row && run.Report.OpenLoop == of.Report.OpenLoop {
+			return run.all()
+		}
+	}
+	return nil
 }
 
 func (r *Result) loaderGrid() grid {
@@ -254,6 +277,9 @@ func (g grid) markdown(b *strings.Builder) {
 func (r *Result) remarks() (all []string) {
 	if r.Quick {
 		all = append(all, "This was a quick run: it checks that everything can be measured, but its figures are not meaningful.")
+	}
+	if slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Paired.High > 0 }) {
+		all = append(all, "A ratio with a range is the median of the ratios within each round, with its 95% confidence interval.")
 	}
 	for i := range r.Rows {
 		if note := r.Rows[i].Note; note != "" {

@@ -43,7 +43,8 @@ type Row struct {
 	Cost    bool               `json:"-"` // its runs also appear in the table of costs
 	Goal    Goal               `json:"goal"`
 	Stretch Goal               `json:"stretch"`
-	Figures map[System]float64 `json:"figures"` // of those that were measured
+	Figures map[System]float64 `json:"figures"`         // of those that were measured
+	Paired  Ratio              `json:"paired,omitzero"` // Quoll's figure relative to ZooKeeper's, if measured in rounds
 	Note    string             `json:"note,omitempty"`
 }
 
@@ -68,6 +69,9 @@ const (
 // or low values.
 func (r *Row) Times(a, b System) (float64, bool) {
 	x, y := r.Figures[a], r.Figures[b]
+	if r.isPaired(a, b) {
+		x, y = r.Paired.Median, 1
+	}
 	if x <= 0 || y <= 0 {
 		return 0, false
 	}
@@ -76,6 +80,8 @@ func (r *Row) Times(a, b System) (float64, bool) {
 	}
 	return x / y, true
 }
+
+func (r *Row) isPaired(a, b System) bool { return a == Quoll && b == ZooKeeper && r.Paired != Ratio{} }
 
 // Attained returns the fraction of a goal that Quoll reached; 1 means that it is met.
 func (r *Row) Attained(g Goal) (float64, bool) {
@@ -127,6 +133,9 @@ func (r *Row) goalText(g Goal) string {
 // ratioText is how a figure relates to another: 5.2x is more, 1/5.2 is less of it. That more of
 // something bad is not good is for the verdict to say.
 func (r *Row) ratioText(a, b System) string {
+	if r.isPaired(a, b) {
+		return r.Paired.String()
+	}
 	times, ok := r.Times(a, b)
 	if !ok {
 		return "-"

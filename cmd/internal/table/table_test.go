@@ -193,7 +193,12 @@ func TestCosts(t *testing.T) {
 		Runs:   []table.Run{{Row: "sync", System: table.Quoll, Report: report}, {Row: "sync", System: table.Etcd, Report: report}},
 		Loader: []table.LoaderCost{{Protocol: table.ZooKeeper, Conns: 256, Inflight: 1, Rate: 200_000}},
 	}
-	require.Contains(t, r.Markdown(), "| 256 × 1, 100 B | quoll | 50,000 | 7.00 | 30.0 | 10.0 | 200,000 | 25% |\n| 256 × 1, 100 B | etcd | 50,000 | 7.00 | 30.0 | 10.0 | - | - |\n")
+	require.Contains(t, r.Markdown(), "| 256 × 1, 100 B | quoll | 50,000 | - | 7.00 | 30.0 | 10.0 | 200,000 | 25% |\n| 256 × 1, 100 B | etcd | 50,000 | - | 7.00 | 30.0 | 10.0 | - | - |\n")
+
+	r.Runs[0].Rounds = rounds(30, 10, 80)
+	r.Runs = append(r.Runs, table.Run{Row: "sync", System: table.ZooKeeper, Report: report, Rounds: rounds(20, 5, 40)})
+	require.Contains(t, r.Markdown(), "| quoll | 30.0 | 2.00x |")
+	require.Contains(t, r.Markdown(), "| zookeeper | 20.0 | - |")
 }
 
 func TestSweep(t *testing.T) {

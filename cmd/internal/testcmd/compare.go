@@ -29,6 +29,7 @@ type compareCmd struct {
 	Idle      int           `help:"Number of idle sessions. Default: 20000, or 1000 with --quick."`
 	Large     int           `help:"Number of children of the largest znode; the other large workloads scale with it. Default: 1000000, or 20000 with --quick."`
 	Repeat    int           `help:"Repetitions of the failover, restart and listing measurements, whose median is reported. Default: 3, or 1 with --quick."`
+	Rounds    int           `help:"Rounds of the rows writes, sync-writes, writes-16k, one-write and values. Six or more give the write rows a confidence interval. Default: 7, or 1 with --quick."`
 	Servers   int           `default:"3" help:"Number of servers per system."`
 	Profile   string        `type:"existingdir" placeholder:"DIR" help:"Make Quoll's servers write a profile of each load run to this directory, numbered by process. The results include the overhead."`
 	Out       string        `type:"path" placeholder:"DIR" help:"Write results.json, table.md, chart.svg and sweep.svg to this directory."`
@@ -37,8 +38,8 @@ type compareCmd struct {
 // Validate is called by the command line's parser.
 func (m *compareCmd) Validate() error {
 	switch {
-	case m.Duration < 0 || m.Warmup < 0 || m.Long < 0 || m.Busy < 0 || m.Fill < 0 || m.Idle < 0 || m.Large < 0 || m.Repeat < 0:
-		return errors.New("--duration, --warmup, --long, --busy, --fill, --idle, --large and --repeat must be positive")
+	case m.Duration < 0 || m.Warmup < 0 || m.Long < 0 || m.Busy < 0 || m.Fill < 0 || m.Idle < 0 || m.Large < 0 || m.Repeat < 0 || m.Rounds < 0:
+		return errors.New("--duration, --warmup, --long, --busy, --fill, --idle, --large, --repeat and --rounds must be positive")
 	case m.Servers < 1:
 		return fmt.Errorf("--servers=%d: must be at least 1", m.Servers)
 	case (m.Etcd == "") != (m.EtcdLoad == ""):
@@ -64,7 +65,7 @@ func (m *compareCmd) Run(c *cli.Console) error {
 	}
 	result, err := compare.Run(c.Ctx, compare.Options{
 		ZooKeeper: m.ZooKeeper, Etcd: m.Etcd, EtcdLoad: m.EtcdLoad, LockLoad: m.LockLoad, Only: m.Only, Quick: m.Quick,
-		Duration: m.Duration, Warmup: m.Warmup, Long: m.Long, Fill: m.Fill, Idle: m.Idle, Large: m.Large, Repeat: m.Repeat,
+		Duration: m.Duration, Warmup: m.Warmup, Long: m.Long, Fill: m.Fill, Idle: m.Idle, Large: m.Large, Repeat: m.Repeat, Rounds: m.Rounds,
 		Busy: m.Busy, Servers: m.Servers, Profile: m.Profile,
 		Program: program, Version: cli.Commit(), Command: strings.Join(os.Args, " "), Progress: c.Err,
 	})
