@@ -30,6 +30,7 @@ type members struct {
 	list       []member
 	version    int64
 	clientPort string // for server lines without one; empty if unknown
+	self       string // the contact's ID, if it is a member
 	outsider   string // the contact's address, if it is not a member
 }
 
@@ -95,6 +96,7 @@ func parseMembers(text string) (*members, error) {
 func (k *contact) locate(all *members, self int, conf map[string]string) {
 	var ownHost, ownPort string
 	if self >= 0 {
+		all.self = all.list[self].Number
 		ownHost, ownPort = k.endpoint(&all.list[self])
 	}
 	shared := k.listeningPort(ownHost, ownPort, conf)
@@ -126,6 +128,15 @@ func (k *contact) locate(all *members, self int, conf map[string]string) {
 	}
 	if self < 0 && !slices.ContainsFunc(all.list, func(m member) bool { return m.at == k.address }) {
 		all.outsider = k.address
+	}
+}
+
+// adopt locates the member that another contact has identified as itself. The peer addresses must
+// match, because that contact may belong to another ensemble.
+func (all *members) adopt(theirs *members) {
+	m, _ := all.number(theirs.self)
+	if found, _ := theirs.number(theirs.self); m != nil && m.at == "" && m.Address == found.Address {
+		m.at, m.Clients = found.at, found.Clients
 	}
 }
 

@@ -125,3 +125,29 @@ func TestUnlocatedMembers(t *testing.T) {
 	idle := wordServer(t, "This ZooKeeper instance is not currently serving requests\n")
 	require.Contains(t, clitest.Invoke(t, "", "status", idle).Err, "has no leader, so it cannot name the other members")
 }
+
+// Such members are located once the user names them, whichever of them gets the session.
+func TestNamedMembersAreLocated(t *testing.T) {
+	configs := clitest.Ensemble(t, 3, t.TempDir())
+	for i := range configs {
+		configs[i].SuperDigest = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="
+	}
+	addresses := make([]string, len(configs))
+	for i, server := range clitest.RunServers(t, configs) {
+		addresses[i] = server.ClientAddr()
+	}
+	const lead = "member lead 1 --auth=digest:super:test"
+	s := &clitest.Shell{T: t, Server: addresses[1]}
+	require.Contains(t, s.Run(lead).Err, listAll)
+
+	s.Server = strings.Join(addresses, ",")
+	require.Regexp(t, "(?s)"+strings.Join(addresses, ".*"), s.Must("member list"))
+	require.Regexp(t, addresses[0]+" +leader", s.Must(lead))
+}
+
+func TestAdoptIgnoresStrangers(t *testing.T) {
+	all := members{list: []member{{Number: "1", Address: "a:1:2"}}}
+	all.adopt(&members{self: "1", list: []member{{Number: "1", Address: "a:3:4", at: "a:7"}}})
+	all.adopt(&members{list: []member{{Number: "1", Address: "a:1:2", at: "a:7"}}})
+	require.Empty(t, all.list[0].at)
+}

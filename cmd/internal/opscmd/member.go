@@ -107,14 +107,31 @@ func (m *member) line() string {
 	return "server." + m.Number + "=" + m.Address + ":" + m.Role + ";" + m.Clients
 }
 
-// load reads the membership through s.
+// load reads the membership through s. If that leaves members unlocated, it also asks the other
+// servers that the user has named.
 func (cmd *memberCmd) load(ctx context.Context, c *cli.Console, s *client.Client) (*members, error) {
 	k, err := cmd.queries().contact(c, s.Server())
 	if err != nil {
 		return nil, err
 	}
-	return k.discover(ctx, s)
+	all, err := k.discover(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	opts, err := cmd.Options()
+	for _, server := range opts.Servers {
+		if server == k.address || !slices.ContainsFunc(all.list, func(m member) bool { return m.at == "" }) || !k.responds(server) {
+			continue
+		}
+		if theirs, failed := cmd.queries().members(c, server); failed == nil { // otherwise it stays unlocated
+			all.adopt(theirs)
+		}
+	}
+	return all, err
 }
+
+// listAll is the remedy for a member that could not be located.
+const listAll = "list the addresses of all running members in --server"
 
 // queries returns the settings for four-letter words.
 func (cmd *memberCmd) queries() *severalServers {
@@ -170,7 +187,7 @@ func (cmd *memberCmd) show(c *cli.Console, all *members) error {
 		pending = cmp.Or(pending, status.PendingChange)
 		if m.at == "" {
 			m.State = "unknown"
-			fmt.Fprintln(c.Err, m.unlocated())
+			fmt.Fprintln(c.Err, m.unlocated()+"; "+listAll)
 		} else if status.err != nil {
 			fmt.Fprintf(c.Err, "server %s at %s: %s\n", m.Number, m.at, printable(cli.Plain(status.err)))
 		}

@@ -22,7 +22,7 @@ func (cmd *memberCmd) lead(ctx context.Context, c *cli.Console, s *client.Client
 	case m.Role != voter:
 		return fmt.Errorf("server %s is an observer and cannot lead; run quoll member promote %[1]s first", m.Number)
 	case m.at == "":
-		return fmt.Errorf("%s, so the transfer could not be verified and was not started", m.unlocated())
+		return fmt.Errorf("%s, so the transfer could not be verified and was not started; %s", m.unlocated(), listAll)
 	}
 	if err = cmd.status(c, m).err; err != nil {
 		return fmt.Errorf("server %s is not serving clients, so the transfer was not started: %w", m.Number, err)
