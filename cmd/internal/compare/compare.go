@@ -57,7 +57,7 @@ func Run(ctx context.Context, o Options) (*table.Result, error) {
 func (c *comparison) measure() error {
 	var failures []error
 	note := func(err error) {
-		if err != nil {
+		if err != nil && c.ctx.Err() == nil { // Ctrl-C also ends the servers
 			failures = append(failures, err)
 			c.result.Failures = append(c.result.Failures, err.Error())
 		}
@@ -72,6 +72,7 @@ func (c *comparison) measure() error {
 	}
 	c.noteLoaderLimits()
 	if err := context.Cause(c.ctx); err != nil {
+		c.result.Failures = append(c.result.Failures, "the run was interrupted, so its last row may have fewer rounds than requested")
 		return err
 	}
 	return errors.Join(failures...)

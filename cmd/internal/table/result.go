@@ -278,8 +278,9 @@ func (r *Result) remarks() (all []string) {
 	if r.Quick {
 		all = append(all, "This was a quick run: it checks that everything can be measured, but its figures are not meaningful.")
 	}
-	if slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Paired.High > 0 }) {
-		all = append(all, "A ratio with a range is the median of the ratios within each round, with its 95% confidence interval.")
+	if slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Paired != Ratio{} }) {
+		all = append(all, "A ratio with two decimals is the median of the ratios within each round, and a range is its 95% confidence interval. "+
+			"The table of runs shows only the round with the median rate.")
 	}
 	for i := range r.Rows {
 		if note := r.Rows[i].Note; note != "" {

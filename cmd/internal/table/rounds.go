@@ -3,6 +3,7 @@ package table
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"golang.org/x/perf/benchmath"
 
@@ -58,6 +59,9 @@ func (r Rounds) Relative(base Rounds, m Metric) Ratio {
 		return Ratio{}
 	}
 	s := summarize(ratios)
+	// Of two middle ratios, only the geometric mean treats both systems alike.
+	slices.Sort(ratios)
+	s.Center = math.Sqrt(ratios[(len(ratios)-1)/2] * ratios[len(ratios)/2])
 	if math.IsInf(s.Hi-s.Lo, 0) {
 		return Ratio{Median: s.Center}
 	}
@@ -89,5 +93,12 @@ func (r *Result) SetRounds(name string, all map[System]Rounds, m Metric) {
 	}
 	if row := r.Row(name); row != nil && len(all[Quoll]) > 1 {
 		row.Paired = all[Quoll].Relative(all[ZooKeeper], m)
+		goal := row.Goal.Ratio
+		if row.Lower {
+			goal = 1 / goal
+		}
+		if row.Paired.Low < goal && goal < row.Paired.High {
+			r.Note(name, "the goal is within the confidence interval; raise --rounds to decide")
+		}
 	}
 }

@@ -43,9 +43,18 @@ func TestRatioOfFewRounds(t *testing.T) {
 		"-":                 nil,
 		"2.00x":             rounds(0, 1),
 		"3.00x":             rounds(1, 1, 1, 1, 1),
-		"3.50x (1.00-6.00)": rounds(1, 1, 1, 1, 1, 1, 1),
+		"3.46x (1.00-6.00)": rounds(1, 1, 1, 1, 1, 1, 1),
 	} {
 		require.Equal(t, want, rounds(1, 2, 3, 4, 5, 6).Relative(base, table.Rate).String())
+	}
+}
+
+func TestUndecidedGoalIsNoted(t *testing.T) {
+	all := map[table.System]table.Rounds{table.Quoll: rounds(1, 2, 3, 4, 5, 6), table.ZooKeeper: rounds(4, 4, 4, 4, 4, 4)}
+	for _, lower := range []bool{false, true} { // the interval is from 1/4 to 1.5
+		r := table.Result{Rows: []table.Row{{Name: "row", Goal: table.Goal{Ratio: 2}, Lower: lower}}}
+		r.SetRounds("row", all, table.Rate)
+		require.Equal(t, lower, r.Rows[0].Note != "")
 	}
 }
 

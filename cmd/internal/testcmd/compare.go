@@ -39,7 +39,7 @@ type compareCmd struct {
 func (m *compareCmd) Validate() error {
 	switch {
 	case m.Duration < 0 || m.Warmup < 0 || m.Long < 0 || m.Busy < 0 || m.Fill < 0 || m.Idle < 0 || m.Large < 0 || m.Repeat < 0 || m.Rounds < 0:
-		return errors.New("--duration, --warmup, --long, --busy, --fill, --idle, --large, --repeat and --rounds must be positive")
+		return errors.New("--duration, --warmup, --long, --busy, --fill, --idle, --large, --repeat and --rounds must be positive, or 0 for the default")
 	case m.Servers < 1:
 		return fmt.Errorf("--servers=%d: must be at least 1", m.Servers)
 	case (m.Etcd == "") != (m.EtcdLoad == ""):
@@ -63,6 +63,11 @@ func (m *compareCmd) Run(c *cli.Console) error {
 	if err != nil {
 		return err
 	}
+	if m.Out != "" {
+		if err = os.MkdirAll(m.Out, 0o755); err != nil {
+			return fmt.Errorf("--out: %w", err)
+		}
+	}
 	result, err := compare.Run(c.Ctx, compare.Options{
 		ZooKeeper: m.ZooKeeper, Etcd: m.Etcd, EtcdLoad: m.EtcdLoad, LockLoad: m.LockLoad, Only: m.Only, Quick: m.Quick,
 		Duration: m.Duration, Warmup: m.Warmup, Long: m.Long, Fill: m.Fill, Idle: m.Idle, Large: m.Large, Repeat: m.Repeat, Rounds: m.Rounds,
@@ -72,11 +77,12 @@ func (m *compareCmd) Run(c *cli.Console) error {
 	if result == nil {
 		return err
 	}
+	err = errors.Join(err, c.Printf("%s", result.Text()))
 	if m.Out != "" {
 		if failed := result.Write(m.Out); failed != nil {
 			return errors.Join(err, failed)
 		}
 		fmt.Fprintln(c.Err, "written:", filepath.Join(m.Out, "{results.json,table.md,chart.svg,sweep.svg}"))
 	}
-	return errors.Join(err, c.Printf("%s", result.Text()))
+	return err
 }

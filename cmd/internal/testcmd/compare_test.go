@@ -39,6 +39,13 @@ func TestCompareKeepsEvidence(t *testing.T) {
 	require.NotEmpty(t, result.Machine)
 }
 
+func TestCompareChecksOutBeforeMeasuring(t *testing.T) {
+	r := clitest.Invoke(t, "", "compare", "--quick", "--only=heap", "--out="+os.Args[0])
+	require.Equal(t, cli.ExitFailure, r.Code)
+	require.Contains(t, r.Err, "--out: ")
+	require.Empty(t, r.Out)
+}
+
 // A command line that makes no sense is refused before anything starts.
 func TestCompareCommandLine(t *testing.T) {
 	for args, want := range map[string]string{
