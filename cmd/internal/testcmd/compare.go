@@ -77,12 +77,12 @@ func (m *compareCmd) Run(c *cli.Console) error {
 	if result == nil {
 		return err
 	}
-	err = errors.Join(err, c.Printf("%s", result.Text()))
-	if m.Out != "" {
-		if failed := result.Write(m.Out); failed != nil {
-			return errors.Join(err, failed)
+	if m.Out != "" { // first, because printing to a closed pipe ends the process
+		failed := result.Write(m.Out)
+		if failed == nil {
+			fmt.Fprintln(c.Err, "written:", filepath.Join(m.Out, "{results.json,table.md,chart.svg,sweep.svg}"))
 		}
-		fmt.Fprintln(c.Err, "written:", filepath.Join(m.Out, "{results.json,table.md,chart.svg,sweep.svg}"))
+		err = errors.Join(err, failed)
 	}
-	return err
+	return errors.Join(err, c.Printf("%s", result.Text()))
 }
