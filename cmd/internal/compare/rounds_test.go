@@ -22,4 +22,8 @@ func TestAlternateReversesTheOrderAndKeepsPartialRounds(t *testing.T) {
 	require.ErrorIs(t, err, io.EOF)
 	require.Equal(t, table.Rounds{report(1), report(4), report(5)}, all[table.Quoll])
 	require.Equal(t, table.Rounds{report(2), report(3)}, all[table.ZooKeeper])
+
+	all, err = alternate(3, []table.System{table.Quoll}, func(table.System) (*measure.Report, error) { return report(0), nil })
+	require.NoError(t, err)
+	require.Len(t, all[table.Quoll], 3)
 }

@@ -69,7 +69,7 @@ func NewLoaderCost(protocol System, r *measure.Report) LoaderCost {
 		Rate: r.Total.Rate, P50: r.Total.Latency.P50, Cores: r.LoaderCores,
 	}
 	if c.Rate > 0 {
-		c.PerOp = c.Cores / c.Rate * 1e6
+		c.PerOp = clientCPU(r)
 	}
 	return c
 }
