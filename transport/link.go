@@ -132,25 +132,33 @@ func (l *link) enqueue(frame []byte, streams []stream) {
 }
 
 // postpones returns the approximate length of m's frame if the writer is to encode it, and 0 if the
-// caller of Send is. The writer encodes behind a backlog, and for large values, where avoiding the
-// copy into the queue gains more than encoding once for all links.
+// caller of Send is. The writer encodes behind a backlog, and for large values, which it need not
+// copy (gather.go).
 func (l *link) postpones(m *zab.Message) (size int) {
-	if len(m.Txns) == 0 || l.relayed && canName(m) {
-		return 0
-	}
-	l.mu.Lock()
-	queued := l.queued
-	l.mu.Unlock()
-	if queued < backlogBytes && len(m.Txns[0].Data) <= directBytes {
-		return 0
-	}
-	for i := range m.Txns {
-		size += len(m.Txns[i].Data) + txnBytes
+	switch {
+	case l.relayed && canName(m):
+	case len(m.Txns) > 0 && (len(m.Txns[0].Data) > gatherBytes || l.backlogged()):
+		for i := range m.Txns {
+			size += len(m.Txns[i].Data) + txnBytes
+		}
+	case len(m.Requests) > 0 && len(m.Requests[0].Body) > gatherBytes:
+		for i := range m.Requests {
+			size += len(m.Requests[i].Body) + requestByte
+			for _, id := range m.Requests[i].Auth {
+				size += len(id.Scheme) + len(id.ID) + authBytes
+			}
+		}
 	}
 	if size <= directBytes || size > maxFrame/2 { // short ones share a write; enqueue refuses one that is too long
 		return 0
 	}
 	return size
+}
+
+func (l *link) backlogged() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.queued >= backlogBytes
 }
 
 // add puts a frame and streams into the queue. The caller holds mu.

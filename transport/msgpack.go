@@ -34,6 +34,9 @@ func (s *sink) WriteByte(c byte) error {
 type encoder struct {
 	out sink
 	enc *msgpack.Encoder
+
+	gathering bool     // see gather
+	splices   []splice // the values that out omits meanwhile
 }
 
 func newEncoder() *encoder {
@@ -58,6 +61,10 @@ func (e *encoder) array(n int)     { must(e.enc.EncodeArrayLen(n)) }
 // bin writes bytes; nil is written as no bytes and reads as nil.
 func (e *encoder) bin(v []byte) {
 	must(e.enc.EncodeBytesLen(len(v)))
+	if e.gathering && len(v) > gatherBytes {
+		e.splices = append(e.splices, splice{len(e.out.buf), v})
+		return
+	}
 	e.out.buf = append(e.out.buf, v...)
 }
 

@@ -662,6 +662,10 @@ func TestLargeValuesArePostponed(t *testing.T) {
 	}
 	require.Zero(t, new(link).postpones(proposal(1000, 100)))
 	require.Positive(t, new(link).postpones(proposal(1, 16<<10)))
+	forwarded := requestsMessage(1000)
+	require.Zero(t, new(link).postpones(forwarded))
+	forwarded.Requests[0].Body = make([]byte, 16<<10)
+	require.InEpsilon(t, len(Frame(forwarded)), new(link).postpones(forwarded), 0.2)
 }
 
 // A field of another type is refused where it stands, whatever follows it.

@@ -34,9 +34,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func (l *link) writeStream(e *encoder, s stream) error {
 	if s.message != nil {
-		defer e.reset()
-		e.message(s.message, l.version)
-		return l.links.writePieces(l.conn, e.out.buf, func(int) {})
+		return l.writeMessage(e, s.message)
 	}
 	if s.snapshot {
 		if err := l.sendSnapshot(e, s.to, s.membership); err != nil {
