@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"quoll/internal/mix"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
 	"quoll/tree/slab"
@@ -237,11 +236,10 @@ func (t *Tree) setData(c *change, r *Result) NodeID {
 	id := t.mustLookup(c.path, r)
 	n := t.edit(id)
 	hash := pathHash(c.path)
-	before, after := mix.Pair(seedContent, t.data(n), c.data)
-	t.sum -= hashedContentTerm(hash, n, before)
+	t.sum -= hashedContentTerm(hash, n, t.dataHash(id, n))
 	more := int64(len(c.data) - n.dataBytes())
 	t.dataSize += more
-	t.replaceData(id, c.data)
+	after := t.replaceData(id, c.data)
 	n.version, n.mzxid, n.mtime = c.count, r.Zxid, r.TimeMs
 	t.sum += hashedContentTerm(hash, n, after)
 	r.Changes = append(r.Changes, Change{Type: DataChanged, Path: c.path, ACL: t.acls.at(n.acl).acls})

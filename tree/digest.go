@@ -73,6 +73,20 @@ func contentTerm(path uint64, n *node, data []byte) uint64 {
 	return hashedContentTerm(path, n, slab.Hash(seedContent, data))
 }
 
+// rememberedBytes is the size from which setData remembers the hash of a value, so that the next one
+// need not read the value that it replaces.
+const rememberedBytes = 4 << 10
+
+// dataHash returns the hash of the data of n, whose ID is id.
+func (t *Tree) dataHash(id NodeID, n *node) uint64 {
+	if n.dataLen >= rememberedBytes {
+		if hash, ok := t.dataHashes[id]; ok {
+			return hash
+		}
+	}
+	return slab.Hash(seedContent, t.data(n))
+}
+
 // hashedContentTerm is contentTerm for a caller that has hashed the data with seedContent.
 func hashedContentTerm(path uint64, n *node, dataHash uint64) uint64 {
 	h := slab.Fold(path^seedContent, dataHash)

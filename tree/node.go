@@ -3,6 +3,7 @@ package tree
 import (
 	"math"
 
+	"quoll/internal/mix"
 	"quoll/transport/wire"
 	"quoll/tree/slab"
 	"quoll/zab"
@@ -278,6 +279,7 @@ func (t *Tree) detach(id NodeID) {
 	}
 	t.index.Remove(uint32(id), t.hashName(n.parent, t.name(&n)))
 	t.reapable.clear(id)
+	delete(t.dataHashes, id)
 	t.arena.Free(n.block)
 	t.freeExtra(n.extra)
 	t.freeNode(id)
@@ -302,8 +304,9 @@ func (t *Tree) freeNode(id NodeID) {
 	t.free = id
 }
 
-// replaceData gives a znode other data, in place when the block has the right size.
-func (t *Tree) replaceData(id NodeID, data []byte) {
+// replaceData gives a znode other data, in place when the block has the right size. It returns the
+// new dataHash.
+func (t *Tree) replaceData(id NodeID, data []byte) uint64 {
 	n := t.edit(id)
 	size := int(n.nameLen) + len(data)
 	if !t.arena.Fits(n.block, size) {
@@ -312,11 +315,17 @@ func (t *Tree) replaceData(id NodeID, data []byte) {
 		copy(t.arena.Edit(n.block, size), name)
 		t.arena.Free(old)
 	}
-	copy(t.arena.Edit(n.block, size)[n.nameLen:], data)
+	hash := mix.Copy(seedContent, t.arena.Edit(n.block, size)[n.nameLen:], data)
+	if len(data) >= rememberedBytes {
+		t.dataHashes[id] = hash
+	} else if n.dataLen >= rememberedBytes {
+		delete(t.dataHashes, id)
+	}
 	n.dataLen = int32(len(data))
 	if data == nil {
 		n.dataLen = -1
 	}
+	return hash
 }
 
 // slotSet is a set of znodes as a bitmap over their slots.

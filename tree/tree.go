@@ -26,6 +26,7 @@ type Tree struct {
 	sessions   sessionTable
 	reapable   slotSet // containers and znodes with a time to live
 	quotas     quotas
+	dataHashes map[NodeID]uint64 // see dataHash
 
 	applied    zab.Zxid
 	sum        uint64 // of the digest's terms, see digest.go
@@ -49,7 +50,7 @@ func New(o Options) *Tree {
 }
 
 func empty(o Options) *Tree {
-	t := &Tree{options: o, rules: NewRules(o), gen: slab.NewGeneration(), quotas: quotas{}}
+	t := &Tree{options: o, rules: NewRules(o), gen: slab.NewGeneration(), quotas: quotas{}, dataHashes: map[NodeID]uint64{}}
 	t.nodes = slab.NewTable[node](&t.gen)
 	t.extras = slab.NewTable[extra](&t.gen)
 	t.arena = slab.NewArena(&t.gen)

@@ -31,6 +31,7 @@ func (t *Tree) Verify() error {
 type verifier struct {
 	tree     *Tree
 	sum      uint64
+	hashes   int // correct entries of Tree.dataHashes
 	count    int
 	dataSize int64
 	blocks   int
@@ -86,6 +87,9 @@ func (v *verifier) walk() error {
 func (v *verifier) checkNode(f frame, n *node) error {
 	t := v.tree
 	v.sum += t.terms(f.path, n)
+	if hash, ok := t.dataHashes[f.id]; ok && hash == slab.Hash(seedContent, t.data(n)) {
+		v.hashes++
+	}
 	v.count++
 	v.dataSize += int64(f.pathLen + n.dataBytes())
 	v.refs[n.acl]++
@@ -179,6 +183,7 @@ func (v *verifier) checkTotals() error {
 		found, kept uint64
 	}{
 		{"digest sum", v.sum, t.sum},
+		{"remembered hashes", uint64(v.hashes), uint64(len(t.dataHashes))},
 		{"znodes", uint64(v.count), uint64(t.count)},
 		{"bytes", uint64(v.dataSize), uint64(t.dataSize)},
 		{"ephemerals", uint64(ephemerals), uint64(t.ephemerals)},

@@ -23,15 +23,20 @@ func Fold(h, v uint64) uint64 {
 // who does not know it cannot choose bytes that make a product zero.
 func Hash(seed uint64, b []byte) uint64 { return resume(seed^Spread(uint64(len(b))), seed, b) }
 
-// Pair returns the Hash of a and of b. Each step of a hash waits for the product of the previous
-// one, so the CPU computes two interleaved hashes in about the time of one.
-func Pair(seed uint64, a, b []byte) (ofA, ofB uint64) {
-	g, h := seed^Spread(uint64(len(a))), seed^Spread(uint64(len(b)))
-	for ; len(a) > 16 && len(b) > 16; a, b = a[16:], b[16:] {
-		g = foldWords(g, seed, binary.LittleEndian.Uint64(a), binary.LittleEndian.Uint64(a[8:]))
-		h = foldWords(h, seed, binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:]))
+// Copy copies src to dst, which must be as long, and returns its Hash. Each step of a hash waits for
+// the product of the previous one, so the copy is nearly free.
+func Copy(seed uint64, dst, src []byte) uint64 {
+	h, i := seed^Spread(uint64(len(src))), 0
+	dst = dst[:len(src)]
+	for ; i < len(src)-16; i += 16 {
+		from, to := src[i:i+16:i+16], dst[i:i+16:i+16]
+		v, w := binary.LittleEndian.Uint64(from), binary.LittleEndian.Uint64(from[8:])
+		binary.LittleEndian.PutUint64(to, v)
+		binary.LittleEndian.PutUint64(to[8:], w)
+		h = foldWords(h, seed, v, w)
 	}
-	return resume(g, seed, a), resume(h, seed, b)
+	copy(dst[i:], src[i:])
+	return resume(h, seed, src[i:])
 }
 
 // resume finishes a hash whose state is h and whose remaining input is b.
