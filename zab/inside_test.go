@@ -104,6 +104,16 @@ func TestWindowReleasesData(t *testing.T) {
 	}
 }
 
+// A stream of large values keeps the live heap nearly constant.
+func TestWindowReleasesLargeValuesEarly(t *testing.T) {
+	w, data := newWindow(0, DefaultWindowBytes), make([]byte, 16<<10)
+	for z := MakeZxid(1, 1); z.Counter() < 5000; z++ {
+		w.append(Txn{Zxid: z, Data: data})
+		w.trim(z)
+		require.LessOrEqual(t, w.dropped, DefaultWindowBytes/8)
+	}
+}
+
 // TestWindowKeepsWhatIsNeeded compares the window with the list of all txns.
 func TestWindowKeepsWhatIsNeeded(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
