@@ -86,8 +86,8 @@ func (k *socket) fill(read func([]byte) (int, error)) error {
 		k.in = readBuffers.Get().(*[]byte)
 	}
 	b := *k.in
-	if len(b) == cap(b) {
-		b = append(make([]byte, 0, 2*cap(b)), b...) // grows only when full, so announcing a large request allocates nothing
+	if len(b) == cap(b) { // grows only when full, so announcing a large request allocates nothing
+		b = append(make([]byte, 0, max(2*cap(b), keptBuffer)), b...)
 	}
 	n, err := read(b[len(b):cap(b)])
 	if n <= 0 {
