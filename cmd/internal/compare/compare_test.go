@@ -55,7 +55,8 @@ func TestFileSystem(t *testing.T) {
 
 func TestBusyShare(t *testing.T) {
 	const before = "cpu  100 0 50 800 50 0 0 0 0 0\ncpu0 1 2 3\n"
-	require.InDelta(t, 0.25, busyShare(before, "cpu  110 5 60 860 65 0 0 0 0 0\n"), 1e-9)
+	require.InDelta(t, 0.25, busyShare(before, "cpu  110 5 60 860 50 0 0 15 0 0\n"), 1e-9)
+	require.InDelta(t, 0.5, busyShare(before, "cpu  100 0 50 850 100 0 0 0 0 0\n"), 1e-9, "waiting for the disk")
 	require.Zero(t, busyShare(before, before))
 	require.Zero(t, busyShare("", "cpu  a b\n"))
 }

@@ -12,6 +12,10 @@ const (
 	quietShare   = 0.2                    // of the processors' time; nine idle servers can take half of that
 	quietWindow  = 500 * time.Millisecond // in which that is measured
 	quietTimeout = 30 * time.Second       // after which the next run begins anyway
+
+	// calmDelay covers the two seconds within which Quoll notices that a load has ended, and starts a
+	// snapshot and a purge. Until then the machine only seems quiet.
+	calmDelay = 2200 * time.Millisecond
 )
 
 // awaitQuiet waits until the files are written back to the disk and the machine does next to nothing. When its load ends,
@@ -47,7 +51,8 @@ func busyShare(before, after string) float64 {
 }
 
 // processorTime reads the first line of /proc/stat: "cpu", then the ticks that all processors together have spent on user,
-// nice, system, idle, waiting for the disk, interrupts, soft interrupts and other virtual machines, which counts as idle.
+// nice, system, idle, waiting for the disk, interrupts, soft interrupts and other virtual machines. Only
+// the last also counts as idle: a purge can keep the disk busy without using a processor.
 func processorTime(stat string) (total, idle float64) {
 	line, _, _ := strings.Cut(stat, "\n")
 	for i, field := range strings.Fields(strings.TrimPrefix(line, "cpu")) {
@@ -56,7 +61,7 @@ func processorTime(stat string) (total, idle float64) {
 			return 0, 0
 		}
 		total += ticks
-		if i == 3 || i == 4 || i == 7 {
+		if i == 3 || i == 7 {
 			idle += ticks
 		}
 	}

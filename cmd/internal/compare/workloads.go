@@ -124,6 +124,9 @@ func (c *comparison) loadAll(w workload, rate float64, skip func(table.System) b
 		} else if report, err = c.limit(o, system); err != nil {
 			err = fmt.Errorf("%s: %w", system, err)
 		}
+		if system == table.Quoll && !c.Quick {
+			_ = pause(c.ctx, calmDelay) // the next run reports an interruption
+		}
 		if err == nil && rounds > 1 {
 			c.progress("%s, %s: %.0f op/s, p99 %.2f ms, %d failed", w.row, system, report.Total.Rate, report.Total.Latency.P99, report.Total.Failed)
 		}
