@@ -47,6 +47,20 @@ func (m *machine) installed() (found bool) {
 	return found
 }
 
+// baseOfLog returns the index of the snapshot exactly at which the log starts, or -1. That is all the
+// trace an installation leaves if its record ended a segment, which a purge has then removed.
+func (m *machine) baseOfLog(snapshots []string) int {
+	names, _ := log.Segments(m.disk, dataDir)
+	if len(names) == 0 {
+		return -1
+	}
+	first, err := log.ReadSegmentHeader(m.disk, names[0])
+	if err != nil {
+		return -1 // the server itself reports unreadable segments
+	}
+	return slices.Index(snapshots, path.Join(dataDir, log.SnapshotName(first.Last)))
+}
+
 // keepOne deletes all but one of the retained snapshots; the server must be able to start from it
 // and the log. An older snapshot may exist because purging it failed, but the log no longer reaches
 // back to it.
@@ -55,7 +69,7 @@ func (m *machine) keepOne(r *rand.Rand) {
 	if len(files) < 2 || m.installed() {
 		return
 	}
-	old := max(0, len(files)-quoll.DefaultSnapRetainCount)
+	old := max(0, len(files)-quoll.DefaultSnapRetainCount, m.baseOfLog(files))
 	i := old + r.IntN(len(files)-old)
 	m.w.tracef("server %d has to start from %s alone, of %d snapshots", m.id, path.Base(files[i]), len(files))
 	for _, name := range slices.Delete(files, i, i+1) {
