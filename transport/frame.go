@@ -55,7 +55,7 @@ func (e *encoder) begin(kind uint8, n int) int {
 
 // finish writes the length of the frame that starts at start.
 func (e *encoder) finish(start int) {
-	binary.BigEndian.PutUint32(e.out.buf[start:], uint32(len(e.out.buf)-start-lengthBytes+e.splicedAfter(start)))
+	binary.BigEndian.PutUint32(e.out.buf[start:], uint32(len(e.out.buf)-start-lengthBytes+e.splicedBytes()))
 }
 
 // raw appends the frame of a payload that came from another server.

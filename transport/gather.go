@@ -16,10 +16,10 @@ type splice struct {
 	value []byte
 }
 
-// splicedAfter returns the total size of the values that belong after an offset of the buffer.
-func (e *encoder) splicedAfter(offset int) (n int) {
-	for i := len(e.splices) - 1; i >= 0 && e.splices[i].at > offset; i-- {
-		n += len(e.splices[i].value)
+// splicedBytes returns the total size of the values that the buffer omits from the current frame.
+func (e *encoder) splicedBytes() (n int) {
+	for _, s := range e.splices {
+		n += len(s.value)
 	}
 	return n
 }
