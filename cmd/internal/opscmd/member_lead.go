@@ -3,6 +3,7 @@ package opscmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"quoll/cmd/internal/cli"
@@ -10,10 +11,11 @@ import (
 	"quoll/transport/wire"
 )
 
-// transferWait is how long lead waits for the new leader. The old one gives up after two seconds.
+// transferWait is how long lead waits for the outcome. The old leader gives up after two seconds.
 const transferWait = 10 * time.Second
 
-// lead transfers leadership to a voter, and waits until that server reports that it leads.
+// lead transfers leadership to a voter. It waits until that server leads and the members that were
+// serving clients follow it, so that the next step of a maintenance script finds them all.
 func (cmd *memberCmd) lead(ctx context.Context, c *cli.Console, s *client.Client, all *members) error {
 	m, err := all.number(cmd.Servers[0])
 	switch {
@@ -27,6 +29,10 @@ func (cmd *memberCmd) lead(ctx context.Context, c *cli.Console, s *client.Client
 	if err = cmd.status(c, m).err; err != nil {
 		return fmt.Errorf("server %s is not serving clients, so the transfer was not started: %w", m.Number, err)
 	}
+	before, err := askAll(c, all.list, func(m member) serverStatus { return cmd.status(c, &m) })
+	if err != nil {
+		return err
+	}
 	const upgrade = "the leader or another server runs a release without leadership transfer"
 	if _, _, err = s.Reconfig(ctx, wire.ReconfigRequest{NewMembers: []byte("leader=" + m.Number), ConfigID: -1}); err != nil {
 		return explainRefusal(err, map[wire.Code]string{
@@ -39,12 +45,26 @@ func (cmd *memberCmd) lead(ctx context.Context, c *cli.Console, s *client.Client
 	}
 	ctx, cancel := context.WithTimeout(ctx, transferWait)
 	defer cancel()
-	for cmd.status(c, m).Mode != "leader" {
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("server %s did not become the leader. A voter may be slow or run an earlier release; see the leader's log", m.Number)
-		case <-time.After(50 * time.Millisecond): // polling interval
+	if !cmd.awaitMode(ctx, c, m, "leader") {
+		return fmt.Errorf("server %s did not become the leader. A voter may be slow or run an earlier release; see the leader's log", m.Number)
+	}
+	for i := range all.list {
+		other, served := &all.list[i], before[i].Mode != "" && before[i].Mode != "read-only"
+		if other != m && served && !cmd.awaitMode(ctx, c, other, "follower", "observer") {
+			return fmt.Errorf("server %s is now the leader, but server %s has not resumed serving clients; see its log", m.Number, other.Number)
 		}
 	}
 	return nil
+}
+
+// awaitMode polls m until it reports one of the modes. It returns false if ctx ends first.
+func (cmd *memberCmd) awaitMode(ctx context.Context, c *cli.Console, m *member, modes ...string) bool {
+	for !slices.Contains(modes, cmd.status(c, m).Mode) {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(50 * time.Millisecond): // polling interval
+		}
+	}
+	return true
 }
