@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"io"
 	"log/slog"
 	"math"
 	"os"
@@ -44,6 +45,21 @@ func ServerMemory(logger *slog.Logger) int64 {
 }
 
 var serving atomic.Bool
+
+// leastLimit is less than the Go runtime itself needs, so a smaller GOMEMLIMIT lacks its unit.
+const leastLimit = 1 << 20
+
+// ignoreTinyLimit discards a GOMEMLIMIT such as 512, which means bytes. One voter with that limit
+// would lower the data budget of the whole ensemble to nothing.
+func ignoreTinyLimit(w io.Writer) {
+	limit := debug.SetMemoryLimit(-1)
+	if limit >= leastLimit {
+		return
+	}
+	fmt.Fprintf(w, "quoll: ignoring GOMEMLIMIT, which is only %d bytes; use a unit such as MiB or GiB, as in GOMEMLIMIT=512MiB\n", limit)
+	debug.SetMemoryLimit(math.MaxInt64)
+	_ = os.Unsetenv("GOMEMLIMIT") // lets the container's limit apply; the name is valid
+}
 
 // commandLimit returns the memory that a command may use.
 var commandLimit = sync.OnceValue(func() uint64 {

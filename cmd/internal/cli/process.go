@@ -21,6 +21,7 @@ func endings() []os.Signal {
 
 // Main runs the command line of this process and exits with its exit code.
 func Main(run func(args []string, c *Console) int) {
+	ignoreTinyLimit(os.Stderr)
 	guardMemory()
 	ctx, stop := signal.NotifyContext(context.Background(), endings()...)
 	code := run(os.Args[1:], &Console{Ctx: ctx, In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
