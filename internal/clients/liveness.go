@@ -109,7 +109,7 @@ func (m *Manager) closeUnconfirmed() {
 	n := m.table.closeUnconfirmed(func(timeoutMs int32) bool { return kept && lease.Keeps(timeoutMs, now) })
 	if n > 0 && !m.replica.DiskBehind() { // that has a warning of its own
 		m.logger.Warn("disconnecting clients so that they can find a server with a leader", "connections", n,
-			"unconfirmed", time.Duration(now-lease.SinceMs)*time.Millisecond, "left", string(m.replica.Zab().Left()))
+			"unconfirmed", time.Duration(now-lease.SinceMs)*time.Millisecond)
 	}
 }
 

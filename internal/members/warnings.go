@@ -33,7 +33,7 @@ func (w *warnings) update(r *replica.Replica, logger *slog.Logger, tick time.Dur
 	}
 	if refused := r.RefusedChange(); refused != w.refused {
 		if w.refused = refused; refused.N > 0 {
-			logger.Warn("a client's membership change was refused; nothing has changed", "why", refused.Why)
+			logger.Warn("a client's membership change or leadership transfer was refused; nothing has changed", "why", refused.Why)
 		}
 	}
 	if r.Serving() {

@@ -56,7 +56,7 @@ func (m *MemoryMeter) observe(now time.Time, b replica.DataBudget, used int64, o
 		m.short.Store(0)
 	} else if m.short.Swap(1) == 0 {
 		m.logger.Warn("this server's memory limit is too small for the ensemble's data budget, so it can run out of memory: "+
-			"raise its limit, or set quoll.dataBudget on the voters", "limit", memory.Size(int64(m.limit)), "fits", memory.Size(m.limit.Capacity()))
+			"raise its limit, or lower the budget with quoll.dataBudget on the voters", "limit", memory.Size(int64(m.limit)), "fits", memory.Size(m.limit.Capacity()))
 	}
 	due := func(quietUntil *time.Time) bool {
 		if now.Before(*quietUntil) {

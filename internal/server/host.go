@@ -61,7 +61,7 @@ func (s *host) Clients() (sessions []zab.SessionID, nowMs int64) {
 // logViolation logs why the Replica closed a link.
 func (s *host) logViolation(v *zab.Violation) {
 	if v.Kind == 0 { // the link timed out
-		s.logger.Warn("learner is too slow, link closed", "link", v.Link, "why", v.Text)
+		s.logger.Warn("learner is too slow, link closed", "link", v.Link, "why", v.Text, "tick", tick)
 		return
 	}
 	s.logger.Warn("protocol violation, link closed", "link", v.Link, "message", v.Kind.String(), "what", v.Text)

@@ -141,7 +141,7 @@ func (s *Server) publish() {
 	}
 	if !same {
 		s.logger.Info("role", "role", r.State.String(), "phase", r.Phase.String(), "epoch", z.Epoch(), "leader", z.Leader(),
-			"zxid", z.LastLogged(), "left", string(r.Left))
+			"zxid", z.LastLogged(), "left", describeCause(r.Left))
 	}
 	if !z.AwaitsSnapshot() {
 		s.store.DropReceived()
@@ -151,6 +151,15 @@ func (s *Server) publish() {
 	}
 	s.meter.RoleChanged(old, r)
 	s.role.Store(r)
+}
+
+// describeCause words a cause for the log. The text of QuorumLost, which scenario files quote,
+// names only the timeout, but a leader also loses its quorum as soon as the links close.
+func describeCause(c zab.Cause) string {
+	if c == zab.QuorumLost {
+		return "leader: too many followers disconnected or timed out to keep a quorum"
+	}
+	return string(c)
 }
 
 func (s *Server) tick(now time.Time) {
