@@ -8,10 +8,15 @@ groups:
         labels: {severity: critical}
         annotations: {summary: '{{ $labels.instance }}: The process has exited or its metrics port is closed. Check its log.'}
       - alert: QuollNoLeader
-        expr: 'quoll_role{role="looking"} == 1'
+        expr: '(quoll_role{role="looking"} unless ignoring(role) quoll_disk_behind == 1) == 1'
         for: 30s
         labels: {severity: critical}
         annotations: {summary: '{{ $labels.instance }}: No leader, so clients are not served. Check that a majority of servers are up and can reach each other.'}
+      - alert: QuollDiskBehind
+        expr: 'quoll_disk_behind == 1'
+        for: 30s
+        labels: {severity: critical}
+        annotations: {summary: '{{ $labels.instance }}: The disk is much slower than the other voters'' disks, so clients are not served. Check the disk of the transaction log.'}
       - alert: QuollManyElections
         expr: 'increase(election_time_count[1h]) > 3'
         for: 0s

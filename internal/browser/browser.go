@@ -108,7 +108,7 @@ func (b *Browser) respond(r *http.Request) (z *znode, status int, reason string)
 	case r.ParseForm() != nil || !strings.HasPrefix(r.Form.Get("path"), "/"):
 		return nil, http.StatusBadRequest, "The path must start with a slash."
 	case !b.Serving():
-		return nil, http.StatusServiceUnavailable, "This server has no leader, so it serves no reads."
+		return nil, http.StatusServiceUnavailable, "This server serves no reads: it has no leader, or its disk is behind the quorum's."
 	}
 	switch z, code := b.read(ids, r.Form.Get("path"), r.Form.Get("prefix"), r.Form.Get("after")); code {
 	case wire.OK:

@@ -85,6 +85,8 @@ func TestLeaderWithHungDiskHandsOver(t *testing.T) {
 		kept.does(1, wire.OpGetData, plain("/"))
 		e.await("the old leader follows, and blames its disk", func() bool { return e.status(old).DiskBehind })
 		require.False(t, e.status(old).Serving)
+		require.InDelta(t, 1, e.numbers(old)["quoll_disk_behind"], 0)
+		require.Zero(t, e.numbers(other)["quoll_disk_behind"])
 
 		syncs.release()
 		e.await("the old leader serves again", func() bool { return e.status(old).Serving })

@@ -45,7 +45,7 @@ const (
 
 // The states of a server that are no Mode.
 const (
-	stateLooking = "looking" // it answers, and has no leader
+	stateLooking = "looking" // it answers, but has no leader or a slow disk
 	stateGone    = "gone"    // it does not answer
 	stateUnknown = "unknown" // it cannot be asked
 )
@@ -188,6 +188,9 @@ func (w *Words) own(s *Status) serverView {
 	if !s.Serving {
 		v.State = stateLooking
 	}
+	if s.DiskBehind {
+		v.Why = fourletter.DiskBehind
+	}
 	return v
 }
 
@@ -207,6 +210,8 @@ func parseView(answer string, err error) (v serverView) {
 	switch {
 	case v.State != "":
 		return v
+	case fourletter.Idle(answer) && strings.Contains(answer, fourletter.DiskBehind):
+		return serverView{State: stateLooking, Why: fourletter.DiskBehind}
 	case fourletter.Idle(answer):
 		return serverView{State: stateLooking}
 	default:
@@ -270,12 +275,16 @@ func (o *overview) judge() {
 		case s.State == stateUnknown:
 			least = "At least "
 			without = append(without, fmt.Sprintf("Server %d cannot be queried.", s.ID))
+		case s.Why == fourletter.DiskBehind:
+			without = append(without, fmt.Sprintf("Server %d has a slow disk.", s.ID))
 		default:
 			without = append(without, fmt.Sprintf("Server %d has no leader.", s.ID))
 		}
 	}
 	all := len(o.Servers)
 	switch {
+	case here.Why == fourletter.DiskBehind:
+		o.Health, o.Text = bad, "This server's disk is behind the quorum's, so it turns clients away until the disk recovers."
 	case here.State == string(ModeReadOnly) || !here.serves():
 		o.Health, o.Text = bad, fmt.Sprintf("This server has no leader, so it accepts no writes. It can reach %d of %d voters, including itself.", voting, voters)
 	case all == 1:

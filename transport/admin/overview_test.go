@@ -19,6 +19,7 @@ import (
 
 	"quoll/metrics"
 	"quoll/transport/admin"
+	"quoll/transport/fourletter"
 )
 
 // friendly is a server with neighbours: their answers by number, or errors.
@@ -121,6 +122,16 @@ func TestOverview(t *testing.T) {
 		time.Sleep(time.Second)
 		o, _ = look(t, h)
 		require.Equal(t, "poor: At least 1 of 2 servers are serving clients. Server 2 cannot be queried.", o.Health+": "+o.Text)
+
+		s.answers[2] = waiting + fourletter.DiskBehind + "\n"
+		time.Sleep(time.Second)
+		o, _ = look(t, h)
+		require.Equal(t, "1 of 2 servers are serving clients. Server 2 has a slow disk.", o.Text)
+
+		s.status.Serving, s.status.Mode, s.status.DiskBehind = false, "", true
+		time.Sleep(time.Second)
+		o, _ = look(t, h)
+		require.Contains(t, o.Text, "This server's disk is behind the quorum's")
 	})
 }
 

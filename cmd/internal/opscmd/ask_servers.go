@@ -54,7 +54,7 @@ type targets struct {
 	servers []string
 	missing []string // notes on the members that are not among them
 	found   bool     // the servers were discovered through one that was serving
-	idle    bool     // the one server given could not name the others because it has no leader
+	idle    bool     // the one server given could not name the others because it is not serving
 }
 
 // targets returns the servers given or, if that is a single member of an ensemble, all members.
@@ -66,7 +66,7 @@ func (s *severalServers) targets(c *cli.Console) (t targets, err error) {
 	given := t.servers[0]
 	answer, _ := s.ask(c, given, "srvr") // the command reports a failure when it asks again
 	if t.idle = fourletter.Idle(answer); t.idle {
-		t.missing = []string{given + " has no leader, so it cannot name the other members: " + remedy}
+		t.missing = []string{given + " is not serving clients, so it cannot name the other members: " + remedy}
 	}
 	if mode := fourletter.ReadSrvr(answer).Mode; mode == "" || mode == "standalone" {
 		return t, nil

@@ -123,7 +123,7 @@ func TestUnlocatedMembers(t *testing.T) {
 		require.Equal(t, command == "doctor", r.Code != 0, command)
 	}
 	idle := wordServer(t, "This ZooKeeper instance is not currently serving requests\n")
-	require.Contains(t, clitest.Invoke(t, "", "status", idle).Err, "has no leader, so it cannot name the other members")
+	require.Contains(t, clitest.Invoke(t, "", "status", idle).Err, "is not serving clients, so it cannot name the other members")
 }
 
 // Such members are located once the user names them, whichever of them gets the session.

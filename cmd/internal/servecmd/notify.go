@@ -50,7 +50,7 @@ func announceTo(ctx context.Context, conn net.Conn, server *quoll.Server) {
 	look := time.NewTicker(roleInterval)
 	defer look.Stop()
 	for said := ""; ; {
-		status := "STATUS=Not serving clients: no leader"
+		status := "STATUS=Not serving clients: no leader, or a slow disk"
 		if mode := server.Status().Mode; mode != "" {
 			status = "STATUS=Serving clients, mode " + string(mode)
 		}

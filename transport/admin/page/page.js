@@ -95,7 +95,7 @@ function draw(card) {
 }
 
 /** @type {Record<string, string>} */
-const states = { gone: 'unreachable', looking: 'no leader', unknown: 'unknown' }
+const states = { gone: 'unreachable', looking: 'not serving', unknown: 'unknown' }
 
 /** @param {Server} s @param {Overview} view */
 function showServer(s, view) {
