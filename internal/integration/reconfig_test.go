@@ -180,7 +180,7 @@ func TestReconfigIsRefused(t *testing.T) {
 			_, _, err := c.Reconfig(e.ctx, r)
 			require.ErrorIs(t, err, code)
 			synctest.Wait()
-			require.Len(t, log.with("was refused; nothing has changed"), 1, "the log says why")
+			require.Len(t, log.with("membership change or leadership transfer was refused"), 1, "the log says why")
 		}
 		refused(leaving("3"), wire.NoAuth)
 		require.NoError(t, c.Auth(e.ctx, "digest", []byte("super:test")))
