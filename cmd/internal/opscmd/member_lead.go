@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"quoll/cmd/internal/cli"
@@ -46,7 +47,7 @@ func (cmd *memberCmd) lead(ctx context.Context, c *cli.Console, s *client.Client
 	ctx, cancel := context.WithTimeout(ctx, transferWait)
 	defer cancel()
 	if !cmd.awaitMode(ctx, c, m, "leader") {
-		return fmt.Errorf("server %s did not become the leader. A voter may be slow or run an earlier release; see the leader's log", m.Number)
+		return fmt.Errorf("server %s did not become the leader. %s; see the leader's log", m.Number, likelyObstacle(all.list, before))
 	}
 	for i := range all.list {
 		other, served := &all.list[i], before[i].Mode != "" && before[i].Mode != "read-only"
@@ -55,6 +56,21 @@ func (cmd *memberCmd) lead(ctx context.Context, c *cli.Console, s *client.Client
 		}
 	}
 	return nil
+}
+
+// likelyObstacle explains a transfer that did not complete, given the members' status before it.
+// The leader waits for every connected voter, but not for observers.
+func likelyObstacle(list []member, before []serverStatus) string {
+	var silent []string
+	for i := range list {
+		if list[i].Role == voter && before[i].err != nil {
+			silent = append(silent, "server "+list[i].Number)
+		}
+	}
+	if len(silent) == 0 {
+		return "A voter may be slow or run an earlier release"
+	}
+	return "Not serving clients: " + strings.Join(silent, ", ") + ". A frozen voter blocks transfers until the leader drops it after syncLimit, so try again"
 }
 
 // awaitMode polls m until it reports one of the modes. It returns false if ctx ends first.

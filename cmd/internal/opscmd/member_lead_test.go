@@ -2,6 +2,7 @@ package opscmd
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -50,4 +51,11 @@ func TestMemberLeadWaitsForAllMembers(t *testing.T) {
 		want[next] = "leader"
 		require.Equal(t, want, []string{all[0].State, all[1].State, all[2].State, all[3].State})
 	}
+}
+
+func TestFailedTransferNamesSilentVoters(t *testing.T) {
+	list := []member{{Number: "1", Role: voter}, {Number: "2", Role: voter}, {Number: "3", Role: observer}}
+	silent := serverStatus{err: errors.New("timeout")}
+	require.Contains(t, likelyObstacle(list, []serverStatus{{}, silent, silent}), "Not serving clients: server 2. ")
+	require.Contains(t, likelyObstacle(list, []serverStatus{{}, {}, silent}), "A voter may be slow")
 }
