@@ -7,7 +7,8 @@ DEADCODE  = $(GO) run golang.org/x/tools/cmd/deadcode@v0.52.0
 TEST      = $(GO) test -pgo=off
 # Go 1.26 runs the timers of a synctest bubble in one race detector context from all threads, which
 # occasionally crashes the detector.
-RACE      = GOTOOLCHAIN=go1.27.3 $(TEST) -race -timeout 25m
+RACE_ENV  = GOTOOLCHAIN=go1.27.3
+RACE      = $(RACE_ENV) $(TEST) -race -timeout 25m
 FUZZTIME ?= 15s
 SERVERS  ?= 3
 # Pass the commit explicitly: Go's VCS stamp is missing in a worktree, and often disabled.
@@ -22,7 +23,7 @@ MUTANTS  ?= 20
 SEED     := $(shell od -An -N4 -tu4 /dev/urandom | tr -d ' ')
 SPAN      = $(SEED)-$(shell expr $(SEED) + $(SEEDS) - 1)
 
-.PHONY: help build lab install package run test test-all race race-servers fuzz bench pgo microbench cover fmt vet cross lint api check properties interop kubernetes web sim sim-fixed shell operator mutants jepsen jepsen-etcd defects docs clean
+.PHONY: help build lab install package run test test-all race race-servers precompile fuzz bench pgo microbench cover fmt vet cross lint api check properties interop kubernetes web sim sim-fixed shell operator mutants jepsen jepsen-etcd defects docs clean
 
 help: ## list the targets
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-10s %s\n", $$1, $$2}' Makefile
@@ -57,10 +58,16 @@ race: ## run all tests under the race detector
 
 # These tests, and those of migrate, are too slow for CI under the detector.
 SLOW_RACES = Overload|AdminRestoreLargeTree|CrashAtEveryDiskOperation|FiftyObservers
+# The packages with most of the goroutines.
+CONCURRENT = . $$($(GO) list ./internal/... | grep -v /migrate) ./transport/... ./jepsen/shell
 
-race-servers: # the packages with most of the goroutines
-	$(RACE) -skip '^Test($(SLOW_RACES))$$' . $$($(GO) list ./internal/... | grep -v /migrate) ./transport/... ./jepsen/shell
+race-servers:
+	$(RACE) -skip '^Test($(SLOW_RACES))$$' $(CONCURRENT)
 	$(RACE) -run Beside ./log
+
+precompile: # fill the build cache for test-all and race-servers
+	$(GO) list -pgo=off -test -export ./... > /dev/null
+	$(RACE_ENV) $(GO) list -pgo=off -race -test -export $(CONCURRENT) ./log > /dev/null
 
 properties: ## run the property tests with a fresh SEED
 	RAPID_SEED=$(SEED) $(TEST) -count=1 $$($(GO) list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | awk '/pgregory.net\/rapid/{print $$1}')

@@ -5,7 +5,10 @@ go 1.26.0
 // Java accepts certificates with a negative serial number, and some private CAs issue them.
 godebug x509negativeserial=1
 
-ignore node_modules
+ignore (
+	./build
+	node_modules
+)
 
 require (
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
