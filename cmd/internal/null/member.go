@@ -74,6 +74,10 @@ func newMember(log *logFile, fail func(error)) *member {
 	return m
 }
 
+// replicate makes m do what any server must, at the least cost: it applies the writes to a tree,
+// keeps reading while its disk is busy, and as the leader tells every follower of a commit.
+func (m *member) replicate(tree *znodes) { m.tree, m.log.detached = tree, true }
+
 func pumpTo(conn net.Conn) *pump {
 	return &pump{flush: func(message []byte, _ int64) { _, _ = conn.Write(message) }} // the load stalls after an error
 }
@@ -196,8 +200,11 @@ func (m *member) synced(v *voter, mark int64) {
 	v.synced = max(v.synced, mark)
 	for ; len(m.proposals) > 0 && m.majorityHas(m.proposals[0].end); m.proposals = m.proposals[1:] {
 		p := m.proposals[0]
-		if p.from.committed += p.size; p.from.link != nil {
-			p.from.link.add(nil, p.from.committed)
+		p.from.committed += p.size
+		for _, f := range m.voters[1:] {
+			if f == p.from || m.tree != nil {
+				f.link.add(nil, f.committed)
+			}
 		}
 	}
 	followers, own := m.voters[1:], m.voters[0].committed

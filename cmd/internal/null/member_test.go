@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll/log/vfs"
+	"quoll/transport/jute"
+	"quoll/transport/wire"
 )
 
 // gatedFile is a log whose fsyncs wait for a token each.
@@ -22,30 +24,41 @@ func (gatedFile) Preallocate(int64) error                { return nil }
 func (gatedFile) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil }
 func (f gatedFile) Sync() error                          { <-f.tokens; return nil }
 
-// The limit would be too high if a response left before a majority had synced its request.
-func TestResponsesWaitForAMajority(t *testing.T) {
+// gatedEnsemble starts three members, the leader first, and returns them with their logs.
+func gatedEnsemble(t *testing.T, withTree bool) (members []*member, files []gatedFile) {
+	t.Helper()
+	fail := func(err error) { t.Error(err) }
+	for i := range 3 {
+		files = append(files, gatedFile{tokens: make(chan struct{})})
+		members = append(members, newMember(&logFile{file: files[i]}, fail))
+		if withTree {
+			members[i].replicate(newZnodes(fail))
+		}
+		if i == 0 {
+			continue
+		}
+		near, far := net.Pipe()
+		t.Cleanup(func() { near.Close() })
+		go func() {
+			_, err := io.ReadFull(far, make([]byte, len(joinWord)))
+			if err = errors.Join(err, members[0].lead(far)); err != nil {
+				fail(err)
+			}
+		}()
+		require.NoError(t, members[i].follow(near))
+		synctest.Wait()
+	}
+	return members, files
+}
+
+// requireMajority checks that a request is answered once any two members have synced it, and no
+// sooner, whichever member receives it.
+func requireMajority(t *testing.T, withTree bool, request []byte) {
+	t.Helper()
 	for via := range 3 {
 		for slow := range 3 {
 			synctest.Test(t, func(t *testing.T) {
-				var members []*member
-				var files []gatedFile
-				for i := range 3 {
-					files = append(files, gatedFile{tokens: make(chan struct{})})
-					members = append(members, newMember(&logFile{file: files[i]}, func(err error) { t.Error(err) }))
-					if i == 0 {
-						continue
-					}
-					near, far := net.Pipe()
-					defer near.Close()
-					go func() {
-						_, err := io.ReadFull(far, make([]byte, len(joinWord)))
-						if err = errors.Join(err, members[0].lead(far)); err != nil {
-							t.Error(err)
-						}
-					}()
-					require.NoError(t, members[i].follow(near))
-					synctest.Wait()
-				}
+				members, files := gatedEnsemble(t, withTree)
 				server, client := net.Pipe()
 				answered := make(chan byte, 1)
 				go func() {
@@ -53,7 +66,7 @@ func TestResponsesWaitForAMajority(t *testing.T) {
 					_, _ = client.Read(b)
 					answered <- b[0]
 				}()
-				members[via].submit(server, make([]byte, loneBytes), []byte{'r'})
+				members[via].submit(server, request, []byte{'r'})
 				for _, i := range []int{(slow + 1) % 3, (slow + 2) % 3} {
 					synctest.Wait()
 					require.Empty(t, answered)
@@ -65,6 +78,19 @@ func TestResponsesWaitForAMajority(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The limit would be too high if a response left before a majority had synced its request.
+func TestResponsesWaitForAMajority(t *testing.T) {
+	requireMajority(t, false, make([]byte, loneBytes))
+}
+
+// An ensemble with a tree bounds Quoll's rate, so like Quoll it must keep reading during an fsync.
+func TestMembersWithATreeReadDuringAnFsync(t *testing.T) {
+	header := jute.AppendInt(jute.AppendInt(nil, 1), int32(wire.OpDelete))
+	request := jute.AppendBuffer(nil, jute.AppendInt(jute.AppendBuffer(header, []byte("/a")), -1))
+	require.Less(t, len(request), loneBytes)
+	requireMajority(t, true, request)
 }
 
 func TestFollowerRejectsAnotherMode(t *testing.T) {

@@ -24,7 +24,7 @@ type Options struct {
 	Log       string `type:"path" placeholder:"FILE" help:"Create this temporary file, and reply once a majority of the ensemble has synced the request."`
 	Leader    string `placeholder:"ADDRESS" help:"With --log: follow the null server at this address."`
 	Overwrite bool   `help:"With --log: overwrite the file in a circle instead of appending."`
-	Tree      bool   `help:"With --log: also apply the writes to a znode tree."`
+	Tree      bool   `help:"With --log: also apply the writes to a znode tree, sync in the background and send commits to all followers."`
 }
 
 // Validate rejects flags that would be ignored.
@@ -57,7 +57,7 @@ func Run(ctx context.Context, o Options, in io.Reader, out io.Writer) error {
 		}
 		platform.CoalesceTimers() // like a real server
 		if s.member = newMember(log, end); o.Tree {
-			s.member.tree = newZnodes(end)
+			s.member.replicate(newZnodes(end))
 		}
 	}
 	if s.member != nil && o.Leader != "" {

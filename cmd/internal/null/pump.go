@@ -11,7 +11,8 @@ const loneBytes = 256
 
 // pump batches messages: what is added during one flush shares the next.
 type pump struct {
-	flush func(message []byte, mark int64)
+	flush    func(message []byte, mark int64)
+	detached bool // the caller of run must not wait for flush
 
 	mu         sync.Mutex
 	next, last []byte // next is empty, or starts with room for the header
@@ -31,15 +32,15 @@ func (p *pump) add(b []byte, mark int64) {
 
 // run flushes what has been added, unless another goroutine is doing that. A lone writer is fastest
 // if the caller does it now, and many writers if a new goroutine does it once they have all added.
-func (p *pump) run(now bool) {
+func (p *pump) run(lone bool) {
 	p.mu.Lock()
 	start := !p.running && len(p.next) > 0
 	p.running = p.running || start
 	p.mu.Unlock()
-	if start && now {
+	if start && lone && !p.detached {
 		p.drain(false)
 	} else if start {
-		go p.drain(true)
+		go p.drain(!lone)
 	}
 }
 
