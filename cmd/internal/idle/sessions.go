@@ -9,6 +9,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"quoll/secure"
@@ -87,14 +88,21 @@ func (s *Sessions) Open(ctx context.Context, servers []string, n int) error {
 // refusedPause is between two attempts to open a session.
 const refusedPause = 100 * time.Millisecond
 
-// openPatiently opens one session. A server that is busy may refuse it, so it tries again for as long as a session lasts, as clients do.
+// openPatiently opens one session. A busy server refuses new sessions until it has renewed its
+// lease, so this retries for one session timeout, as clients do.
 func (s *Sessions) openPatiently(ctx context.Context, server string) error {
 	for end := time.Now().Add(s.Timeout); ; time.Sleep(refusedPause) {
 		err := s.open(ctx, server)
-		if err == nil || ctx.Err() != nil || time.Now().After(end) || !errors.Is(err, io.EOF) {
+		if err == nil || ctx.Err() != nil || time.Now().After(end) || !refused(err) {
 			return err
 		}
 	}
+}
+
+// refused reports whether the server closed the connection. That is a reset instead of EOF if it
+// had not read the handshake yet.
+func refused(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
 // open opens one session and starts the goroutine that reads what the server sends to it.
