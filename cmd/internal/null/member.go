@@ -48,6 +48,7 @@ type response struct {
 type voter struct {
 	link              *pump // nil for the leader
 	synced, committed int64
+	told              int64 // the value of committed in its last message
 }
 
 // proposal is the part of the log up to end, which holds size bytes of requests from one voter.
@@ -198,13 +199,15 @@ func (m *member) propose(from *voter, requests []byte) (run func()) {
 func (m *member) synced(v *voter, mark int64) {
 	m.mu.Lock()
 	v.synced = max(v.synced, mark)
+	waiting := len(m.proposals)
 	for ; len(m.proposals) > 0 && m.majorityHas(m.proposals[0].end); m.proposals = m.proposals[1:] {
 		p := m.proposals[0]
 		p.from.committed += p.size
-		for _, f := range m.voters[1:] {
-			if f == p.from || m.tree != nil {
-				f.link.add(nil, f.committed)
-			}
+	}
+	for _, f := range m.voters[1:] {
+		if f.told < f.committed || m.tree != nil && len(m.proposals) < waiting {
+			f.told = f.committed
+			f.link.add(nil, f.committed)
 		}
 	}
 	followers, own := m.voters[1:], m.voters[0].committed

@@ -93,6 +93,21 @@ func TestMembersWithATreeReadDuringAnFsync(t *testing.T) {
 	requireMajority(t, true, request)
 }
 
+func TestWhoIsToldOfACommit(t *testing.T) {
+	for tree, want := range map[*znodes][2]int{nil: {1, 0}, {}: {1, 1}} {
+		var messages [2]int
+		m := &member{tree: tree, voters: []*voter{{}}}
+		for i := range messages {
+			m.voters = append(m.voters, &voter{link: &pump{flush: func([]byte, int64) { messages[i]++ }}})
+		}
+		m.proposals = []proposal{{m.voters[1], 1, 1}, {m.voters[1], 1, 2}}
+		for _, v := range m.voters {
+			m.synced(v, 2)
+		}
+		require.Equal(t, want, messages, "with a tree: %t", tree != nil)
+	}
+}
+
 func TestFollowerRejectsAnotherMode(t *testing.T) {
 	for _, other := range []*member{{tree: newZnodes(nil)}, {leader: &pump{}}} {
 		near, far := net.Pipe()
