@@ -28,7 +28,8 @@ type Watches struct {
 	mu    sync.Mutex
 	table *session.Watches
 
-	rejected atomic.Int64
+	rejected     atomic.Int64  // by AddWithin, since the last Manager.RejectedWatches
+	lastRejected atomic.Uint64 // the session.ConnID of the last of them
 }
 
 // Add sets a watch.
@@ -44,13 +45,11 @@ func (w *Watches) AddWithin(c session.ConnID, path string, m session.Mode, limit
 	defer w.mu.Unlock()
 	added := w.table.AddWithin(c, path, m, limit)
 	if !added {
+		w.lastRejected.Store(uint64(c))
 		w.rejected.Add(1)
 	}
 	return added
 }
-
-// Rejected returns the number of watches that AddWithin has rejected.
-func (w *Watches) Rejected() int64 { return w.rejected.Load() }
 
 // Has reports whether c has a watch of type t on path.
 func (w *Watches) Has(c session.ConnID, path string, t session.WatcherType) bool {

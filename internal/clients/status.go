@@ -97,6 +97,17 @@ func (m *Manager) TopWatcher() (remote netip.AddrPort, watches int) {
 	return remote, watches
 }
 
+// RejectedWatches returns how many watches have exceeded their connection's limit since the last
+// call, and the client that requested the last one. The address is invalid if it has disconnected.
+func (m *Manager) RejectedWatches() (n int64, client netip.AddrPort) {
+	if n = m.watches.rejected.Swap(0); n > 0 {
+		if c := m.table.byID(session.ConnID(m.watches.lastRejected.Load())); c != nil {
+			client = c.remote
+		}
+	}
+	return n, client
+}
+
 // Connections lists the connections, oldest first.
 func (m *Manager) Connections() []admin.Connection {
 	var all []admin.Connection

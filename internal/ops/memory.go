@@ -1,7 +1,9 @@
 package ops
 
 import (
+	"cmp"
 	"log/slog"
+	"net/netip"
 	"sync/atomic"
 	"time"
 
@@ -29,8 +31,9 @@ type MemoryMeter struct {
 	writesRejected, watchesRejected atomic.Int64
 
 	// Used only by the event loop.
-	logged struct{ writes, watches int64 } // the counters at their last warning
-	quiet  struct{ near, writes, watches time.Time }
+	logged  struct{ writes, watches int64 } // the counters at their last warning
+	quiet   struct{ near, writes, watches time.Time }
+	watcher string // the last client with a rejected watch since the last warning
 }
 
 // Init prepares m for a server with this configuration.
@@ -38,11 +41,18 @@ func (m *MemoryMeter) Init(c *config.Config, logger *slog.Logger) {
 	m.limit, m.configured, m.logger = memory.Limit(c.MemoryLimit), c.DataBudget, logger
 }
 
-// Tick updates the metrics and logs what is due. watchesRejected is the total so far. Only the
-// event loop calls it.
-func (m *MemoryMeter) Tick(now time.Time, p *replica.Replica, watchesRejected int64) {
+// CountRejectedWatches records n more rejected watches and, if its address is valid, the client
+// that requested the last one. Only the event loop calls it.
+func (m *MemoryMeter) CountRejectedWatches(n int64, client netip.AddrPort) {
+	m.watchesRejected.Add(n)
+	if client.IsValid() {
+		m.watcher = client.String()
+	}
+}
+
+// Tick updates the metrics and logs what is due. Only the event loop calls it.
+func (m *MemoryMeter) Tick(now time.Time, p *replica.Replica) {
 	m.writesRejected.Add(p.OverBudget())
-	m.watchesRejected.Store(watchesRejected)
 	if p.Assured() {
 		m.observe(now, p.Budget(), p.Tree().Footprint(), p.Zab().Role() == zab.Observing)
 	}
@@ -75,9 +85,11 @@ func (m *MemoryMeter) observe(now time.Time, b replica.DataBudget, used int64, o
 		m.logger.Warn("the data is near or above its budget"+remedy, "used", memory.Size(used), "budget", memory.Size(b.Bytes))
 	}
 	if n := m.watchesRejected.Load(); n > m.logged.watches && due(&m.quiet.watches) {
-		m.logger.Warn("a client has too many watches, so further ones fail with QuotaExceeded: find it with the wchc command",
+		m.logger.Warn("a client has too many watches, so further ones fail with QuotaExceeded: "+
+			"use a persistent recursive watch instead, or raise the memory limit or quoll.dataBudget",
+			"client", cmp.Or(m.watcher, "disconnected"),
 			"limit", memory.Size(m.limit.Watches(m.configured)), "rejected", n-m.logged.watches)
-		m.logged.watches = n
+		m.logged.watches, m.watcher = n, ""
 	}
 }
 

@@ -2,6 +2,7 @@ package ops
 
 import (
 	"log/slog"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -32,8 +33,11 @@ func TestMemoryWarnings(t *testing.T) {
 	m.writesRejected.Add(2)
 	require.Empty(t, after(time.Second, 100))
 	require.Contains(t, after(time.Minute, 100), "rejected=2")
-	m.watchesRejected.Add(1)
-	require.Contains(t, after(time.Second, 0), "too many watches")
+	m.CountRejectedWatches(1, netip.MustParseAddrPort("192.0.2.1:5000"))
+	m.CountRejectedWatches(0, netip.AddrPort{})
+	require.Regexp(t, "too many watches.* client=192.0.2.1:5000 .* rejected=1", after(time.Second, 0))
+	m.CountRejectedWatches(2, netip.AddrPort{})
+	require.Regexp(t, "client=disconnected .* rejected=2", after(time.Minute, 0))
 }
 
 func TestMemoryTooSmall(t *testing.T) {

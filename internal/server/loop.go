@@ -165,7 +165,8 @@ func describeCause(c zab.Cause) string {
 func (s *Server) tick(now time.Time) {
 	s.store.Tick(now)
 	s.meter.Tick(now)
-	s.meter.Memory.Tick(now, s.replica, s.shared.Watches.Rejected())
+	s.meter.Memory.CountRejectedWatches(s.clients.RejectedWatches())
+	s.meter.Memory.Tick(now, s.replica)
 	s.replica.Tick(&s.act)
 	s.clients.Tick(now, &s.act)
 }
