@@ -2,6 +2,7 @@ package replica_test
 
 import (
 	"fmt"
+	"runtime"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -130,4 +131,46 @@ func TestLeaderLearnsOfAnAbsentVoterFromAFollower(t *testing.T) {
 	follower.peer.Receive(zab.LinkID(follower.peer.Zab().Leader()), grant, &follower.act)
 	w.renew()
 	require.Equal(t, replica.DataBudget{Bytes: 5000, Smallest: 4, Capacity: 5000}, leader.peer.Budget())
+}
+
+// The window of recent transactions is bounded by their lengths. A failed write becomes a tiny
+// transaction, which must not keep the buffer for its whole request alive.
+func TestFailedWritesDoNotRetainTheirSize(t *testing.T) {
+	const size, writes = 100_000, 200
+	data := make([]byte, size)
+	create := func(path string) []byte {
+		return (&wire.CreateRequest{Path: []byte(path), Data: data, ACL: wire.OpenACL}).Append(nil)
+	}
+	set := wire.SetDataRequest{Path: []byte("/"), Data: data, Version: 7}
+	multi := wire.MultiOp{Op: wire.OpCreate, Path: []byte("/a"), Data: data, ACL: wire.OpenACL}
+	for _, test := range []struct {
+		name string
+		op   wire.Op
+		body []byte
+		want wire.Code
+	}{
+		{"over budget", wire.OpCreate, create("/a"), wire.QuotaExceeded},
+		{"no parent", wire.OpCreate, create("/a/b"), wire.NoNode},
+		{"bad version", wire.OpSetData, set.Append(nil), wire.BadVersion},
+		{"multi", wire.OpMulti, wire.MultiEnd.Append(multi.Append(nil)), wire.OK}, // its results have the error
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			w := newAllocWorld(t, 3, func(c *replica.Config) { c.Memory.Budget = size / 2 })
+			_, follower := w.leader()
+			c := w.client(follower, 1)
+			before := liveHeap()
+			for range writes {
+				require.Equal(t, test.want, w.call(follower, c, test.op, test.body))
+			}
+			require.Less(t, liveHeap()-before, int64(size*writes/10))
+			runtime.KeepAlive(w)
+		})
+	}
+}
+
+func liveHeap() int64 {
+	runtime.GC()
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
 }

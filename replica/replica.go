@@ -158,7 +158,7 @@ type Replica struct {
 	result tree.Result     // result of the transaction being applied; reused
 	firing firing          // the watch event being delivered
 	elect  election.Out    // output of the election's last input; reused
-	block  []byte          // arena for transactions, to avoid allocating each one
+	arena  arena           // memory for the transactions that a leader proposes
 	reqs   []zab.Request   // scratch
 	ids    []zab.SessionID // scratch
 }

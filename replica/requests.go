@@ -293,35 +293,13 @@ func (p *Replica) propose(r *zab.Request, origin zab.ServerID, out *Actions) {
 		}
 	}
 	p.ownEarly(r)
-	p.reserve(len(r.Body) + txnSlack)
-	n := len(p.block)
-	var data []byte
+	txn := p.arena.buffer(len(r.Body))
 	if code != wire.OK {
-		data = p.lead.pending.Refuse(r, z, p.wallMs, code, p.block[n:n])
+		txn = p.lead.pending.Refuse(r, z, p.wallMs, code, txn)
 	} else {
-		data = p.lead.pending.Prepare(r, z, p.wallMs, p.block[n:n])
+		txn = p.lead.pending.Prepare(r, z, p.wallMs, txn)
 	}
-	if n+len(data) <= cap(p.block) && &data[0] == &p.block[:n+1][n] {
-		p.block = p.block[:n+len(data)]
-	}
-	p.zab.Propose(slices.Clip(data), &out.Actions)
-}
-
-const (
-	blockBytes = 64 << 10
-	txnSlack   = 256 // by which a transaction is usually larger than its request, at most
-)
-
-// reserve makes room for n bytes in p.block. A large transaction gets a block of its own, because it
-// would waste the end of a shared one.
-func (p *Replica) reserve(n int) {
-	switch {
-	case n <= cap(p.block)-len(p.block):
-	case n < blockBytes/16:
-		p.block = make([]byte, 0, blockBytes)
-	default:
-		p.block = make([]byte, 0, n)
-	}
+	p.zab.Propose(p.arena.keep(txn), &out.Actions)
 }
 
 // fromLearner handles the messages that a follower or observer sends on behalf of its clients. A

@@ -235,9 +235,9 @@ func (t *Tree) Expire(id zab.SessionID) {
 `,
 		}, {
 			File: "replica/requests.go",
-			Old: `	p.zab.Propose(slices.Clip(data), &out.Actions)
+			Old: `	p.zab.Propose(p.arena.keep(txn), &out.Actions)
 `,
-			New: `	p.recent = zab.Txn{Zxid: p.zab.Propose(slices.Clip(data), &out.Actions), Data: data}
+			New: `	p.recent = zab.Txn{Zxid: p.zab.Propose(p.arena.keep(txn), &out.Actions), Data: txn}
 `,
 		}, {
 			File: "replica/asks.go",
