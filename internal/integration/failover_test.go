@@ -87,6 +87,8 @@ func TestLeaderWithHungDiskHandsOver(t *testing.T) {
 		require.False(t, e.status(old).Serving)
 		require.InDelta(t, 1, e.numbers(old)["quoll_disk_behind"], 0)
 		require.Zero(t, e.numbers(other)["quoll_disk_behind"])
+		require.Greater(t, e.numbers(old)["quoll_log_stall_seconds"], 0.5)
+		require.Less(t, e.numbers(other)["quoll_log_stall_seconds"], 0.5)
 
 		syncs.release()
 		e.await("the old leader serves again", func() bool { return e.status(old).Serving })

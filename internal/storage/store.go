@@ -22,6 +22,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"time"
 
 	"quoll/config"
 	"quoll/log"
@@ -61,12 +62,14 @@ type Store struct {
 	snapshotter
 	receiver
 	commits commitRecorder
+	stall   stallWatch
 }
 
 // New returns a Store for an open log. The caller closes the log after Run has returned.
 func New(l *log.Log, opts Options) *Store {
 	s := &Store{receiver: receiver{log: l, opts: &opts}}
 	s.commits = commitRecorder{disk: opts.Config.FS, dir: opts.Config.DataDir, logger: opts.Logger, changed: make(chan struct{}, 1)}
+	s.stall = stallWatch{threshold: opts.Config.FsyncWarning, logger: opts.Logger}
 	s.writer.init(l, &opts)
 	s.snapshotter.init(l, &opts)
 	return s
@@ -81,6 +84,16 @@ func (s *Store) Run(ctx context.Context) {
 	s.snapshotter.run(ctx)
 	wg.Wait()
 }
+
+// Tick does the periodic work. Only the event loop calls it.
+func (s *Store) Tick(now time.Time) {
+	s.stall.observe(now, s.Appended(), s.durable.Load())
+	s.snapshotter.Tick(now)
+}
+
+// Stalled returns how long the log write in progress had taken at the last Tick, or 0 if there was
+// none. It is safe for concurrent use.
+func (s *Store) Stalled() time.Duration { return time.Duration(s.stall.elapsed.Load()) }
 
 // Applied reports that txns, which are committed, have been applied to the tree. It starts a
 // snapshot if one is due.

@@ -127,6 +127,9 @@ var illnesses = []struct {
 	{"a disk that hangs", SlowDisk, func(s []Server) { set(&s[1], "slow_fsyncs_last_hour", 2, "elections_last_hour", 9) }, []string{
 		"s2: slow disk: 2 writes to the log took longer than fsync.warningthresholdms in the last hour",
 	}},
+	{"a write that has not finished", SlowDisk, func(s []Server) { s[0].Numbers["log_stall_seconds"] = 0.2; s[1].Numbers["log_stall_seconds"] = 3.2 }, []string{
+		"s2: stalled disk: a write to the log has not finished after 3 s",
+	}},
 	{"little room", NoRoom, func(s []Server) { set(&s[0], "dataLogDir_disk_free_bytes", 200<<20) }, []string{
 		"s1: the disk is nearly full: 200 MiB free for dataLogDir",
 	}},

@@ -39,7 +39,8 @@ const (
 
 	// lastResort ends every remedy for a missing quorum. A server without a leader replies with
 	// ZooKeeper's fixed sentence, which monitors match, so only its log can name the voters.
-	lastResort = " Only if a majority of the voters is gone for good (search the log for \"no quorum\" to see who they are), " +
+	lastResort = " Stalled disks also prevent a quorum (search the logs for \"has not finished\"). " +
+		"Only if a majority of the voters is gone for good (search the log for \"no quorum\" to see who they are), " +
 		"stop the remaining servers, list only them in zoo.cfg and run quoll recover zoo.cfg on each; it can lose acknowledged writes."
 )
 

@@ -34,6 +34,7 @@ func size(bytes float64) string {
 
 const (
 	slowFsync  = 50 // ms: a hard disk without a cache takes 10
+	hungFsync  = 1  // seconds
 	fewFsyncs  = 10 // fewer samples say nothing about a disk
 	ownDisk    = "give the log a dedicated disk, preferably an SSD, with dataLogDir in zoo.cfg. Check what else writes to this one (iostat -x 1)."
 	diskCounts = "Every write waits for a majority of the disks. If one stalls for long, sessions expire."
@@ -42,6 +43,12 @@ const (
 // disk finds a slow log disk.
 func disk(s *Server) []Finding {
 	n := s.Numbers
+	if stall := n["log_stall_seconds"]; stall >= hungFsync {
+		return []Finding{{
+			Illness: SlowDisk, Fact: fmt.Sprintf("stalled disk: a write to the log has not finished after %.0f s", stall),
+			Meaning: diskCounts, Remedy: "check the log's disk for errors (dmesg), load (iostat -x 1) and free space.",
+		}}
+	}
 	if hangs := n["slow_fsyncs_last_hour"]; hangs > 0 {
 		return []Finding{{
 			Illness: SlowDisk, Fact: "slow disk: " + plural(hangs, "write") + " to the log took longer than fsync.warningthresholdms in the last hour",

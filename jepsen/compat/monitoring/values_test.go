@@ -19,7 +19,7 @@ import (
 	"quoll/transport/wire"
 )
 
-// compared are the metrics that the workload alone determines, except those that MONITORING.md
+// compared are the metrics that the workload alone determines, except those that METRICS.md
 // lists as different.
 const compared = `watch_count connection_drop_count connection_request_count num_alive_connections global_sessions
 	znode_count ephemerals_count cnt_readlatency cnt_app_read_per_namespace cnt_app_write_per_namespace
