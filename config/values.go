@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"quoll/internal/memory"
 	"quoll/properties"
 	"quoll/transport/admin"
 	"quoll/transport/backup"
@@ -164,36 +165,9 @@ func setMaxBuffer(z *zooCfg, value string) error {
 	return err
 }
 
-// sizeUnits are the units of a size, in lower case. A single letter is binary, as in -Xmx.
-var sizeUnits = map[string]float64{
-	"": 1, "b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9, "tb": 1e12,
-	"k": 1 << 10, "ki": 1 << 10, "kib": 1 << 10, "m": 1 << 20, "mi": 1 << 20, "mib": 1 << 20,
-	"g": 1 << 30, "gi": 1 << 30, "gib": 1 << 30, "t": 1 << 40, "ti": 1 << 40, "tib": 1 << 40,
-}
-
-// setDataBudget parses a size or "off". It rejects a size below 1 MiB, which most likely lacks its
-// unit and would stop all writes.
-func setDataBudget(z *zooCfg, value string) error {
-	text := strings.ToLower(value)
-	if text == "off" {
-		z.cfg.DataBudget = -1
-		return nil
-	}
-	unit := strings.TrimLeft(text, "0123456789.")
-	n, err := strconv.ParseFloat(strings.TrimSuffix(text, unit), 64)
-	factor, known := sizeUnits[strings.TrimSpace(unit)]
-	switch n *= factor; {
-	case strings.ContainsAny(value, "#!"):
-		return fmt.Errorf("%q is not a size (comments must be on their own line)", value)
-	case err != nil || !known:
-		return fmt.Errorf("%q is not a size: write it like 512MiB or 2GB, or use off", value)
-	case n < 1<<20:
-		return fmt.Errorf("%q is less than 1MiB: write the size with a unit, like 512MiB, or use off", value)
-	case n > 1<<50:
-		return fmt.Errorf("%q is too large: use off for no budget", value)
-	}
-	z.cfg.DataBudget = int64(n)
-	return nil
+func setDataBudget(z *zooCfg, value string) (err error) {
+	z.cfg.DataBudget, err = memory.ParseBudget(value)
+	return err
 }
 
 // setClientPort treats 0 as no port, as ZooKeeper does.

@@ -3,22 +3,16 @@ package tree
 import (
 	"bytes"
 
+	"quoll/internal/footprint"
 	"quoll/transport/wire"
-	"quoll/tree/slab"
 	"quoll/zab"
 )
 
-// nodeBytes is the memory of a znode without its name and data: the record, the index entry and an
-// average share of an extra.
-const nodeBytes = 100
-
-// aclBytes estimates the memory of an interned ACL from its encoded size. The store holds it both
-// encoded and decoded, and an entry of 12 bytes or more decodes to 40 plus its strings.
-func aclBytes(encoded int) int64 { return 100 + 4*int64(encoded) }
-
 // Footprint estimates the memory that the znodes and their ACLs occupy. It depends only on the
 // tree's contents, so all servers agree on it, and a delete lowers it immediately.
-func (t *Tree) Footprint() int64 { return int64(t.count)*nodeBytes + t.arena.Held() + t.acls.bytes }
+func (t *Tree) Footprint() int64 {
+	return int64(t.count)*footprint.Overhead + t.arena.Held() + t.acls.bytes
+}
 
 // budget is the overlay's state for rejecting growth. It is idle while limit is 0.
 type budget struct {
@@ -54,7 +48,7 @@ func (p *Pending) resize(path []byte, from, to int) {
 		if size < 0 {
 			return 0
 		}
-		return nodeBytes + slab.Cost(len(name)+size)
+		return footprint.Znode(len(name), size)
 	}
 	more := cost(to) - cost(from)
 	p.current.growth += more
@@ -66,7 +60,7 @@ func (p *Pending) resize(path []byte, from, to int) {
 // useACL notes that the transaction being prepared stores an encoded ACL.
 func (p *Pending) useACL(raw []byte) {
 	if p.budget.limit != 0 && p.tree.acls.byRaw[string(raw)] == 0 {
-		p.current.growth += aclBytes(len(raw))
+		p.current.growth += footprint.ACL(len(raw))
 	}
 }
 

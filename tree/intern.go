@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"quoll/internal/footprint"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
 	"quoll/tree/slab"
@@ -25,7 +26,7 @@ type aclStore struct {
 	byRaw   map[string]aclID
 	free    []aclID
 	hosts   int   // lists that name a host, in use
-	bytes   int64 // aclBytes of all lists
+	bytes   int64 // footprint of all lists
 }
 
 func newACLStore(gen *slab.Generation) aclStore {
@@ -59,7 +60,7 @@ func (s *aclStore) add(raw string) aclID {
 	}
 	*s.entries.Edit(uint32(id)) = entry
 	s.byRaw[raw] = id
-	s.bytes += aclBytes(len(raw))
+	s.bytes += footprint.ACL(len(raw))
 	if namesHost(entry.acls) {
 		s.hosts++
 	}
@@ -76,7 +77,7 @@ func (s *aclStore) release(id aclID) {
 		s.hosts--
 	}
 	delete(s.byRaw, entry.raw)
-	s.bytes -= aclBytes(len(entry.raw))
+	s.bytes -= footprint.ACL(len(entry.raw))
 	*entry = aclEntry{}
 	s.free = append(s.free, id)
 }

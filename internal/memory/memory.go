@@ -2,8 +2,6 @@
 // input of unknown size without exhausting memory. docs/LIMITS.md explains the shares.
 package memory
 
-import "fmt"
-
 // Limit is the memory that a server may use, in bytes. Zero means no limit.
 type Limit int64
 
@@ -11,6 +9,15 @@ type Limit int64
 // third, because a server holds two trees while it installs the leader's snapshot, and up to two
 // while it writes a snapshot under load. The last third is for buffers and watches.
 func (l Limit) Capacity() int64 { return int64(l) / 3 }
+
+// NearBudget is the share of the data budget from which servers and tools warn.
+const NearBudget = 0.8
+
+// LimitFor returns the limit to recommend for a tree of this size. It lets the tree grow by half.
+func LimitFor(tree int64) Limit { return 3 * Limit(tree+tree/2) }
+
+// TooSmallFor reports whether a configured budget is unsafe, because two such trees cannot fit.
+func (l Limit) TooSmallFor(budget int64) bool { return l > 0 && budget > int64(l)/2 }
 
 // Replay returns how many bytes of log may follow a snapshot, or 0 without a limit. A server that
 // starts holds them in memory in addition to the tree.
@@ -37,15 +44,4 @@ func (l Limit) Scale(n int) int {
 		return n
 	}
 	return max(n/minShare, int(int64(n)*int64(l)/fullSize))
-}
-
-// Size formats a number of bytes for a message.
-func Size(n int64) string {
-	if n >= 1<<40 {
-		return fmt.Sprintf("%.4g TiB", float64(n)/(1<<40))
-	}
-	if n >= 1<<30 {
-		return fmt.Sprintf("%.4g GiB", float64(n)/(1<<30))
-	}
-	return fmt.Sprintf("%.4g MiB", float64(n)/(1<<20))
 }

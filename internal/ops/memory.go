@@ -15,10 +15,7 @@ import (
 	"quoll/zab"
 )
 
-const (
-	nearBudget   = 0.8 // the share of the budget from which the server warns
-	memoryRepeat = time.Minute
-)
+const memoryRepeat = time.Minute
 
 // MemoryMeter reports on the data budget and the limit on watches, in the log and the metrics.
 type MemoryMeter struct {
@@ -81,7 +78,7 @@ func (m *MemoryMeter) observe(now time.Time, b replica.DataBudget, used int64, o
 			"used", memory.Size(used), "budget", memory.Size(b.Bytes), "rejected", n-m.logged.writes)
 		m.logged.writes, m.quiet.near = n, m.quiet.writes
 	}
-	if b.Bytes > 0 && float64(used) >= nearBudget*float64(b.Bytes) && due(&m.quiet.near) {
+	if b.Bytes > 0 && float64(used) >= memory.NearBudget*float64(b.Bytes) && due(&m.quiet.near) {
 		m.logger.Warn("the data is near or above its budget"+remedy, "used", memory.Size(used), "budget", memory.Size(b.Bytes))
 	}
 	if n := m.watchesRejected.Load(); n > m.logged.watches && due(&m.quiet.watches) {
@@ -113,7 +110,7 @@ func (m *MemoryMeter) tooSmall(budget int64, observer bool) bool {
 	case observer && (budget == 0 || m.configured == 0):
 		return budget == 0 || budget > m.limit.Capacity()
 	default:
-		return budget > int64(m.limit)/2
+		return m.limit.TooSmallFor(budget)
 	}
 }
 

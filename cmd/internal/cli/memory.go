@@ -38,8 +38,14 @@ func ManageMemory(logger *slog.Logger) {
 func ServerMemory(logger *slog.Logger) int64 {
 	serving.Store(true)
 	ManageMemory(logger)
+	return int64(MemoryLimit())
+}
+
+// MemoryLimit returns GOMEMLIMIT or the limit derived from the container's, or 0 if there is none.
+func MemoryLimit() memory.Limit {
+	_, _ = memlimit.Set() // a limit that cannot be read counts as none
 	if limit := debug.SetMemoryLimit(-1); limit < math.MaxInt64 {
-		return limit
+		return memory.Limit(limit)
 	}
 	return 0
 }

@@ -75,10 +75,11 @@ func (i *importCmd) Run(c *cli.Console) (err error) {
 		err = metered(c, "writing and verifying", meter, func() error { return i.write(c, to, origin, source.ContentOf(from.State), r) })
 		reportMoved(c, r.Moved)
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case i.JSON:
+	}
+	warnOfBudget(c, to.Config, r.MemoryBytes)
+	if i.JSON {
 		return c.JSON(r)
 	}
 	return c.Printf("%s", r.text())

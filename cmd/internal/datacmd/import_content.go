@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/footprint"
 	"quoll/tree"
 	"quoll/zab"
 	"quoll/zkdata"
@@ -43,7 +44,9 @@ func (r *importReport) count(t *zkdata.Tree) {
 		if string(z.Path) == cli.ConfigPath {
 			r.members = len(z.Data) > 0
 		}
-		if _, limits := tree.Split(z.Path); string(limits) == "zookeeper_limits" {
+		_, name := tree.Split(z.Path)
+		r.MemoryBytes += footprint.Znode(len(name), len(z.Data))
+		if string(name) == "zookeeper_limits" {
 			r.Quotas++
 		}
 		if n := locked[string(z.ACL)]; n != nil {
@@ -53,6 +56,7 @@ func (r *importReport) count(t *zkdata.Tree) {
 		}
 	}
 	for raw, n := range locked {
+		r.MemoryBytes += footprint.ACL(len(raw))
 		seen := []string{zab.SchemeWorld, zab.SchemeDigest, zab.SchemeIP, zab.SchemeHost, zab.SchemeSuper} // these need no setup
 		for _, entry := range zkdata.DecodeACL([]byte(raw)) {
 			if !slices.Contains(seen, entry.Scheme) {

@@ -33,6 +33,8 @@ type importReport struct {
 	Quotas     int   `json:"quotas"`
 	Sessions   int   `json:"sessions"`
 
+	MemoryBytes int64 `json:"memoryBytes"` // what counts against the data budget
+
 	LeftOut []string `json:"leftOut"`
 	Notes   []string `json:"notes"`
 
@@ -137,6 +139,7 @@ func (r *importReport) findings() string {
 	fmt.Fprintf(&b, "voters      %s; hosts can only start together if this line is the same\n", cmp.Or(r.Voters, "standalone, or not in these files"))
 	fmt.Fprintf(&b, "found       %s with %d bytes of data: %s, %s, %d with a TTL; %s\n",
 		count(r.Znodes, "znode"), r.DataBytes, count(r.Ephemerals, "ephemeral"), count(r.Containers, "container"), r.Expiring, count(r.Sessions, "session"))
+	fmt.Fprintf(&b, "memory      %s\n", sizing(r.MemoryBytes))
 	switch {
 	case r.found.Mismatch != 0:
 	case r.Digests > 0:

@@ -23,9 +23,10 @@ type migrateCmd struct {
 	From   string `arg:"" type:"path" help:"The side to move from. ZOOKEEPER is ZooKeeper's zoo.cfg; QUOLL is Quoll's zoo.cfg or data directory."`
 	To     string `arg:"" optional:"" type:"path" help:"The side to move to. Both may be the same zoo.cfg."`
 
-	Define      []string `short:"D" sep:"none" placeholder:"NAME=VALUE" help:"With check: a system property that Quoll will be started with."`
-	User        string   `placeholder:"NAME" help:"With check: the user that Quoll will run as, by default the one who runs this command."`
-	WithoutData bool     `help:"With in or out: if this host's data is missing or corrupt, move without it and sync from the leader. With out, use it only once ZooKeeper serves."`
+	Define      []string     `short:"D" sep:"none" placeholder:"NAME=VALUE" help:"With check: a system property that Quoll will be started with."`
+	User        string       `placeholder:"NAME" help:"With check: the user that Quoll will run as, by default the one who runs this command."`
+	MemoryLimit *memoryLimit `placeholder:"SIZE" help:"With check: the memory limit that Quoll will have (GOMEMLIMIT, or 90% of its container's), or off. By default, that of this command."`
+	WithoutData bool         `help:"With in or out: if this host's data is missing or corrupt, move without it and sync from the leader. With out, use it only once ZooKeeper serves."`
 	zkexport.Target
 }
 
@@ -60,6 +61,8 @@ func (m *migrateCmd) Validate() error {
 		return errors.New("-D requires check")
 	case m.Action != "check" && m.User != "":
 		return errors.New("--user requires check")
+	case m.Action != "check" && m.MemoryLimit != nil:
+		return errors.New("--memory-limit requires check")
 	case !moves && m.WithoutData:
 		return errors.New("--without-data requires in or out")
 	case m.Action != "out" && !reflect.ValueOf(m.Target).IsZero():
@@ -125,17 +128,20 @@ func (m *migrateCmd) in(c *cli.Console) error {
 		}
 	}
 	var describing sync.WaitGroup // on another core, because writes may be paused
+	var used int64
 	if plan.From != nil {
 		found := beginReport(plan.From)
 		describing.Go(func() {
 			found.describe(plan.From.State, &plan.Origin)
 			r.WriteString(found.findings())
+			used = found.MemoryBytes
 		})
 	}
 	err = plan.Apply(c.Ctx)
 	if describing.Wait(); err != nil {
 		return err
 	}
+	warnOfBudget(c, h.quoll, used)
 	switch plan.Outcome {
 	case migrate.Unchanged:
 		return c.Printf("This host has already moved to Quoll in %s.\n", h.DataDir)

@@ -79,7 +79,19 @@ func (m *migrateCmd) check(c *cli.Console) error {
 		l.line("note", "%s did not report its voters: check that this command prints the same voters there", peer)
 	}
 	if from != nil {
-		l.checkData(c.Ctx, plan, cfg, reading)
+		began = time.Now()
+		r := beginReport(from)
+		r.describe(from.State, &plan.Origin)
+		reading += time.Since(began)
+		if cfg != nil {
+			l.checkBudget(expectedBudget{cfg.DataBudget, m.MemoryLimit.orOwn()}, r.MemoryBytes)
+		}
+		// Print the verdicts so far, because the trial conversion may exceed this command's memory.
+		if err = c.Printf("%s", l.String()); err != nil {
+			return err
+		}
+		l.Reset()
+		l.checkData(c.Ctx, plan, r, cfg, reading)
 	}
 	if err = cmp.Or(c.Ctx.Err(), c.Printf("%s", l.String())); err == nil && l.failures > 0 {
 		err = fmt.Errorf("this host is not ready to move: %s", count(l.failures, "problem"))
@@ -119,10 +131,8 @@ func (l *checklist) checkConfiguration(h *movingHost, account *user.User, define
 }
 
 // checkData converts the tree in memory. cfg may be nil.
-func (l *checklist) checkData(ctx context.Context, plan *migrate.Arrival, cfg *config.Config, reading time.Duration) {
+func (l *checklist) checkData(ctx context.Context, plan *migrate.Arrival, r *importReport, cfg *config.Config, reading time.Duration) {
 	began := time.Now()
-	r := beginReport(plan.From)
-	r.describe(plan.From.State, &plan.Origin)
 	content := source.ContentOf(plan.From.State)
 	_, err := startup.Install(ctx, log.Options{FS: vfs.NewMem(), SnapDir: "/data"}, plan.Origin.Seed(), content, false)
 	pause := expectedPause(reading + time.Since(began))
@@ -145,6 +155,20 @@ func (l *checklist) checkData(ctx context.Context, plan *migrate.Arrival, cfg *c
 		}
 	}
 	l.checkPause(pause, shortest)
+}
+
+// checkBudget fails if clients could not create znodes after the move.
+func (l *checklist) checkBudget(b expectedBudget, used int64) {
+	switch warning, full := b.judge(used); {
+	case full:
+		l.verdict(errors.New(warning), "")
+	case warning != "":
+		l.line("note", "%s", warning)
+	}
+	if b.limit.TooSmallFor(b.configured) {
+		l.line("note", "quoll.dataBudget is more than half of the memory limit, so the server can run out of memory before it rejects writes")
+	}
+	l.line("memory", "%s", sizing(used))
 }
 
 // expectedPause returns how long writes pause if a conversion takes this long. Stopping the JVM and the

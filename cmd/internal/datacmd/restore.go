@@ -102,6 +102,7 @@ func (r *restoreCmd) directory(c *cli.Console, t *tree.Tree, from, to source.Loc
 	if err != nil {
 		return err
 	}
+	warnOfBudget(c, to.Config, t.Footprint())
 	saved := &datadir.Saved{File: done.File, Zxid: t.Applied(), Znodes: t.NodeCount() - 1 - t.EphemeralCount(), Bytes: done.Bytes, Digest: t.Digest()}
 	if r.Output == "json" {
 		return c.JSON(restoreText{newBackupText(saved), done.Moved, t.SessionCount(), uint32(done.FirstEpoch)})

@@ -112,7 +112,7 @@ func judge(servers []Server) (all []Finding) {
 	}
 	for i := range members {
 		s := &members[i]
-		for _, examine := range []func(*Server) []Finding{pendingChange, disk, room, memory, snapshots, certificates, files, writes, clients, watches, zxids, passwords} {
+		for _, examine := range []func(*Server) []Finding{pendingChange, disk, room, memoryLimit, snapshots, certificates, files, writes, clients, watches, zxids, passwords} {
 			for _, f := range examine(s) {
 				f.Server = s.Name
 				all = append(all, f)

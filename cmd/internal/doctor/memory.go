@@ -1,9 +1,10 @@
 package doctor
 
-import "fmt"
+import (
+	"fmt"
 
-// nearBudget is the share of the data budget from which it is reported.
-const nearBudget = 0.8
+	"quoll/internal/memory"
+)
 
 // budget finds data that is near its budget. All servers have the same data, so one finding is
 // enough.
@@ -16,7 +17,7 @@ func budget(members []Server) []Finding {
 			used, limit = n["data_bytes"], b
 		}
 	}
-	if limit == 0 || used < nearBudget*limit {
+	if limit == 0 || used < memory.NearBudget*limit {
 		return nil
 	}
 	fact := fmt.Sprintf("the data takes %s, %.0f %% of its budget of %s", size(used), 100*used/limit, size(limit))
@@ -26,12 +27,26 @@ func budget(members []Server) []Finding {
 	return []Finding{{
 		Illness: BudgetFull, Server: names(members), Fact: fact,
 		Meaning: "At the budget, writes that add data fail with QuotaExceeded. Reads, deletes and sessions continue.",
-		Remedy:  "delete znodes (quoll du shows the largest subtrees), or raise the memory limit of the smallest voter, or quoll.dataBudget if it is set.",
+		Remedy:  "delete znodes (quoll du shows the largest subtrees), or " + raiseBudget(members, used, limit),
 	}}
 }
 
-// memory finds a server that the data may outgrow, and clients at the limit on watches.
-func memory(s *Server) (all []Finding) {
+// raiseBudget says how to make room for the data. It names every voter that is too small, because
+// raising only the smallest limit would pass the problem on to the next.
+func raiseBudget(members []Server, used, budget float64) string {
+	limit := func(s *Server) memory.Limit { return memory.Limit(s.Numbers["memory_limit_bytes"]) }
+	needed := memory.LimitFor(int64(used))
+	small := with(members, func(s *Server) bool { return s.Mode != "observer" && limit(s) > 0 && limit(s) < needed })
+	if len(with(small, func(s *Server) bool { return limit(s).Capacity() == int64(budget) })) > 0 {
+		return fmt.Sprintf("raise the memory limit of %s to at least %s. The limits of voters that are down or were not examined count too, "+
+			"and quoll.dataBudget overrides them all.", names(small), memory.SizeUp(int64(needed)))
+	}
+	return fmt.Sprintf("raise quoll.dataBudget to at least %s. If that is not set, raise the memory limit of every voter, "+
+		"including those that are down, to at least %s.", memory.SizeUp(needed.Capacity()), memory.SizeUp(int64(needed)))
+}
+
+// memoryLimit finds a server that the data may outgrow, and clients at the limit on watches.
+func memoryLimit(s *Server) (all []Finding) {
 	n := s.Numbers
 	if n["memory_too_small"] != 0 {
 		allowed := "the ensemble has no data budget"
