@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"log/slog"
@@ -38,12 +39,17 @@ func ManageMemory(logger *slog.Logger) {
 func ServerMemory(logger *slog.Logger) int64 {
 	serving.Store(true)
 	ManageMemory(logger)
-	return int64(MemoryLimit())
+	return int64(runtimeLimit())
 }
 
 // MemoryLimit returns GOMEMLIMIT or the limit derived from the container's, or 0 if there is none.
 func MemoryLimit() memory.Limit {
 	_, _ = memlimit.Set() // a limit that cannot be read counts as none
+	return runtimeLimit()
+}
+
+// runtimeLimit returns the Go runtime's current memory limit, or 0 if there is none.
+func runtimeLimit() memory.Limit {
 	if limit := debug.SetMemoryLimit(-1); limit < math.MaxInt64 {
 		return memory.Limit(limit)
 	}
@@ -69,8 +75,7 @@ func ignoreTinyLimit(w io.Writer) {
 
 // commandLimit returns the memory that a command may use.
 var commandLimit = sync.OnceValue(func() uint64 {
-	_, _ = memlimit.Set() // without a container's limit, the machine's applies
-	most := uint64(debug.SetMemoryLimit(-1))
+	most := uint64(cmp.Or(MemoryLimit(), math.MaxInt64))
 	if machine, err := memlimit.FromSystem(); err == nil {
 		most = min(most, machine/10*9)
 	}

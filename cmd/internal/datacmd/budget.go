@@ -2,7 +2,6 @@ package datacmd
 
 import (
 	"fmt"
-	"strings"
 
 	"quoll/cmd/internal/cli"
 	"quoll/internal/memory"
@@ -41,7 +40,7 @@ func warnOfBudget(c *cli.Console, cfg *source.Config, used int64) {
 	b := expectedBudget{limit: cli.MemoryLimit()}
 	if cfg != nil && cfg.Keys[key] != "" {
 		var err error
-		if b.configured, err = memory.ParseBudget(strings.TrimSpace(cfg.Keys[key])); err != nil {
+		if b.configured, err = memory.ParseBudget(cfg.Keys[key]); err != nil {
 			fmt.Fprintf(c.Err, "warning: a server will reject %s in %s: %v\n", key, cfg.Path, err)
 			return
 		}

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"slices"
 
 	"quoll/internal/memory"
 )
@@ -37,7 +38,7 @@ func raiseBudget(members []Server, used, budget float64) string {
 	limit := func(s *Server) memory.Limit { return memory.Limit(s.Numbers["memory_limit_bytes"]) }
 	needed := memory.LimitFor(int64(used))
 	small := with(members, func(s *Server) bool { return s.Mode != "observer" && limit(s) > 0 && limit(s) < needed })
-	if len(with(small, func(s *Server) bool { return limit(s).Capacity() == int64(budget) })) > 0 {
+	if slices.ContainsFunc(small, func(s Server) bool { return limit(&s).Capacity() == int64(budget) }) {
 		return fmt.Sprintf("raise the memory limit of %s to at least %s. The limits of voters that are down or were not examined count too, "+
 			"and quoll.dataBudget overrides them all.", names(small), memory.SizeUp(int64(needed)))
 	}
