@@ -177,14 +177,14 @@ func TestWindowKeepsWhatIsNeeded(t *testing.T) {
 // TestMarksRememberEveryRecord compares the queue with one entry for each record.
 func TestMarksRememberEveryRecord(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var ms marks
-		want := []mark{{}} // by record number
+		var ms pendingWrites
+		want := []pendingWrite{{}} // by record number
 		durable, last := uint64(0), MakeZxid(1, 0)
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
 			seq := uint64(len(want))
 			switch rapid.IntRange(0, 4).Draw(t, "step") {
 			case 0:
-				m := mark{kind: RecordAcceptedEpoch, first: seq, seq: seq, last: last, epoch: Epoch(seq)}
+				m := pendingWrite{kind: RecordAcceptedEpoch, first: seq, seq: seq, last: last, epoch: Epoch(seq)}
 				ms.push(m)
 				want = append(want, m)
 			case 1:
@@ -209,7 +209,7 @@ func TestMarksRememberEveryRecord(t *testing.T) {
 				if rapid.IntRange(0, 5).Draw(t, "new epoch") == 0 {
 					last = MakeZxid(last.Epoch()+1, 1)
 				}
-				m := mark{kind: RecordTxn, first: seq, seq: seq, last: last}
+				m := pendingWrite{kind: RecordTxn, first: seq, seq: seq, last: last}
 				ms.push(m)
 				want = append(want, m)
 			}
@@ -292,9 +292,9 @@ func TestMembershipAt(t *testing.T) {
 func TestMarksKnowOfAnInstallation(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		installs := rapid.SliceOf(rapid.SampledFrom([]Zxid{0, 7})).Draw(t, "installs")
-		var ms marks
+		var ms pendingWrites
 		for i, z := range installs {
-			ms.push(mark{kind: RecordCurrentEpoch, first: uint64(i + 1), seq: uint64(i + 1), install: z})
+			ms.push(pendingWrite{kind: RecordCurrentEpoch, first: uint64(i + 1), seq: uint64(i + 1), install: z})
 		}
 		for i := range len(installs) + 1 {
 			require.Equal(t, slices.Contains(installs[i:], 7), ms.installs())

@@ -31,16 +31,16 @@ func (m SyncMode) kind() Kind {
 	return [...]Kind{ModeDiff: Diff, ModeTrunc: Trunc, ModeSnap: Snap}[m]
 }
 
-// verdict is a cell of the sync table: the value that a fact must have for the row to match.
-type verdict uint8
+// condition is a cell of the sync table: the value that a fact must have for the row to match.
+type condition uint8
 
 const (
-	either verdict = iota // any value matches
+	either condition = iota // any value matches
 	yes
 	no
 )
 
-func (v verdict) accepts(fact bool) bool {
+func (v condition) accepts(fact bool) bool {
 	return v == either || (v == yes) == fact
 }
 
@@ -55,7 +55,7 @@ type syncFacts struct {
 // syncRow is one row of the sync table.
 type syncRow struct {
 	label                 string
-	member, floor, memory verdict
+	member, floor, memory condition
 	mode                  SyncMode
 }
 

@@ -5,9 +5,9 @@ import "slices"
 // txnOverhead is the memory that a transaction uses in addition to its data.
 const txnOverhead = 64
 
-// worthMoving is the memory that a move must release, per transaction that it copies, to be
+// minFreedPerCopy is the memory that a move must release, per transaction that it copies, to be
 // negligible beside the cost of receiving that much data.
-const worthMoving = 2 << 10
+const minFreedPerCopy = 2 << 10
 
 // window keeps the tail of the history in memory: every transaction not yet delivered or sent, and
 // as many older ones as fit in limit bytes. A briefly disconnected learner can thus be synced
@@ -109,7 +109,7 @@ func (w *window) trim(keep Zxid) {
 	// The array keeps their data alive, and one that was sized for small transactions has room for
 	// gigabytes of large ones. Large ones are released early: if the live heap swings, the runtime
 	// keeps returning pages to the kernel and faulting them in again.
-	if w.dropped > max(w.bytes, w.limit) || w.dropped > worthMoving*len(w.txns) {
+	if w.dropped > max(w.bytes, w.limit) || w.dropped > minFreedPerCopy*len(w.txns) {
 		w.move()
 	}
 }

@@ -14,7 +14,7 @@ var broadcast = []Mutant{
 		out.ack(link, p.history.Last())
 	}`,
 			New: `	if ls.gotNewLeader && p.role == Following {
-		if p.durable >= ls.attested {
+		if p.durable >= ls.newLeaderRecord {
 			out.send(link, &Message{Kind: Ack, Zxid: p.history.Last()})
 		} else {
 			out.ack(link, p.history.Last())
@@ -119,7 +119,7 @@ var broadcast = []Mutant{
 		}, {
 			File: "zab/peer.go",
 			Old: `	case p.delivered > p.lastDurable:
-		p.bug("delivered past what is durable (R16)")
+		p.panicInvariant("delivered past what is durable (R16)")
 `,
 			New: ``,
 		}},
@@ -151,7 +151,7 @@ var broadcast = []Mutant{
 		}, {
 			File: "zab/leader.go",
 			Old: `	case p.history.Last() > l.initial && p.phase == Broadcast && p.history.Last().Epoch() != p.epoch:
-		p.bug("proposed a transaction outside its own epoch")
+		p.panicInvariant("proposed a transaction outside its own epoch")
 `,
 			New: ``,
 		}, {

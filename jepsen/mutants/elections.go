@@ -25,20 +25,20 @@ var elections = []Mutant{
 		Faults:  []string{"votes", "restarts", "leader"},
 		Tests:   "./election",
 		Edits: []Edit{{
-			File: "election/count.go",
-			Old: `		claim := e.heard[leader]
+			File: "election/quorum.go",
+			Old: `		claim := e.received[leader]
 		if claim.State != Leading || claim.Vote.Leader != leader {`,
 			New: `		claim := e.word(leader)
 		if leader == e.cfg.ID || claim.Vote.Leader != leader {`,
 		}, {
-			File: "election/count.go",
+			File: "election/quorum.go",
 			New: `// word is what is said of a leader: by itself, else by whoever follows it.
 func (e *Election) word(leader zab.ServerID) Notification {
-	if n := e.heard[leader]; n.State == Leading && n.Vote.Leader == leader {
+	if n := e.received[leader]; n.State == Leading && n.Vote.Leader == leader {
 		return n
 	}
 	for _, id := range e.cfg.Ensemble.Voters() {
-		if n := e.heard[id]; n.State == Following && n.Vote.Leader == leader {
+		if n := e.received[id]; n.State == Following && n.Vote.Leader == leader {
 			return n
 		}
 	}
@@ -47,7 +47,7 @@ func (e *Election) word(leader zab.ServerID) Notification {
 `,
 		}, {
 			File: "election/election.go",
-			Old:  `		claim := e.heard[leader]`,
+			Old:  `		claim := e.received[leader]`,
 			New:  `		claim := e.word(leader)`,
 		}},
 	},
@@ -59,7 +59,7 @@ func (e *Election) word(leader zab.ServerID) Notification {
 		Faults: []string{"votes", "restarts", "leader"},
 		Tests:  "./election",
 		Edits: []Edit{{
-			File: "election/count.go",
+			File: "election/quorum.go",
 			Old: `	if n.Round != e.round {
 		return false
 	}`,

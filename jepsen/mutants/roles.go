@@ -11,8 +11,8 @@ var roles = []Mutant{
 		Faults:  []string{"leader", "links"},
 		Edits: []Edit{{
 			File: "zab/learner.go",
-			Old:  `	if p.phase != Synchronization || !ls.upToDate || p.durable < ls.attested {`,
-			New:  `	if p.phase != Synchronization || !ls.gotNewLeader || p.durable < ls.attested {`,
+			Old:  `	if p.phase != Synchronization || !ls.upToDate || p.durable < ls.newLeaderRecord {`,
+			New:  `	if p.phase != Synchronization || !ls.gotNewLeader || p.durable < ls.newLeaderRecord {`,
 		}, {
 			File: "zab/peer.go",
 			Old: `	Following: {
@@ -71,7 +71,7 @@ var roles = []Mutant{
 
 func (p *Peer) ackNewLeader(out *Actions) {
 	ls := p.asLearner
-	if ls.gotNewLeader && !ls.acked && p.durable >= ls.attested {
+	if ls.gotNewLeader && !ls.acked && p.durable >= ls.newLeaderRecord {
 		ls.acked = true
 		out.send(ls.link, &Message{Kind: Ack, Zxid: MakeZxid(p.epoch, 0)})
 	}

@@ -233,7 +233,7 @@ var synchronization = []Mutant{
 			New: `	if p.phase != Discovery {
 		l := p.asLeader
 		if ln.votes && m.Epoch < p.epoch && (m.Epoch > l.was || m.Epoch == l.was && m.Zxid > l.initial) {
-			p.refuse(ln, m.Kind, "more recent than the initial history", out)
+			p.reject(ln, m.Kind, "more recent than the initial history", out)
 			return
 		}
 		p.startSync(ln, out)`,

@@ -1,7 +1,7 @@
 package zab
 
-// mark describes the state that becomes durable with the records up to seq.
-type mark struct {
+// pendingWrite describes the state that becomes durable with the records up to seq.
+type pendingWrite struct {
 	kind       RecordKind
 	first, seq uint64 // records covered; several only for consecutive transactions of one epoch
 	last       Zxid   // end of the durable history once seq is durable
@@ -9,15 +9,16 @@ type mark struct {
 	install    Zxid // with RecordCurrentEpoch: the generation that becomes the history
 }
 
-// marks is the queue of records that were emitted in Persist but are not yet known to be durable.
-// Consecutive transactions share a mark, so the queue normally holds one or two at any load.
-type marks struct {
-	queue []mark
+// pendingWrites is the queue of records that were emitted in Persist but are not yet known to be
+// durable. Consecutive transactions share an entry, so the queue normally holds one or two at any
+// load.
+type pendingWrites struct {
+	queue []pendingWrite
 	head  int
 }
 
-// push appends a mark, merging it with the previous one if possible.
-func (ms *marks) push(m mark) {
+// push appends an entry, merging it with the previous one if possible.
+func (ms *pendingWrites) push(m pendingWrite) {
 	if n := len(ms.queue); n > ms.head && m.kind == RecordTxn {
 		tail := &ms.queue[n-1]
 		if tail.kind == RecordTxn && tail.seq+1 == m.first && tail.last+1 == m.last {
@@ -28,11 +29,11 @@ func (ms *marks) push(m mark) {
 	ms.queue = append(ms.queue, m)
 }
 
-// pop returns the next mark that is durable at seq. If only part of a run of transactions is
+// pop returns the next entry that is durable at seq. If only part of a run of transactions is
 // durable, it returns that part.
-func (ms *marks) pop(seq uint64) (mark, bool) {
+func (ms *pendingWrites) pop(seq uint64) (pendingWrite, bool) {
 	if ms.head == len(ms.queue) || ms.queue[ms.head].first > seq {
-		return mark{}, false
+		return pendingWrite{}, false
 	}
 	m := ms.queue[ms.head]
 	if m.seq > seq {
@@ -47,8 +48,8 @@ func (ms *marks) pop(seq uint64) (mark, bool) {
 	return m, true
 }
 
-// installs reports whether any queued mark switches the history to a received snapshot.
-func (ms *marks) installs() bool {
+// installs reports whether any queued entry switches the history to a received snapshot.
+func (ms *pendingWrites) installs() bool {
 	for i := range ms.queue[ms.head:] {
 		if ms.queue[ms.head+i].install != 0 {
 			return true
