@@ -13,10 +13,10 @@ const abstainMs = 500
 // abstain keeps this server from standing until the next election is decided, or for abstainMs.
 func (p *Replica) abstain() { p.abstainUntil = p.now + ticksOf(abstainMs, p.cfg.TickMs) }
 
-// standAside is called when this server stops serving. It abstains in favor of a nominated
+// maybeAbstain is called when this server stops serving. It abstains in favor of a nominated
 // successor. So does a leader that its followers have given up: it has the most recent history, so
 // it would otherwise be elected again.
-func (p *Replica) standAside() {
+func (p *Replica) maybeAbstain() {
 	if next := p.election.Successor(); next != 0 && next != p.cfg.ID {
 		p.abstain()
 	}

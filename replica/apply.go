@@ -29,33 +29,33 @@ type Sink interface {
 // order, while holding the tree's write lock.
 func (p *Replica) Apply(txn zab.Txn, sink Sink) {
 	r := &p.result
-	req, own := p.answers(txn)
-	if own && len(p.asks) > 0 {
+	req, own := p.popRequest(txn)
+	if own && len(p.queries) > 0 {
 		sink.Before(req.Ticket)
 	}
 	p.tree.Apply(txn, r)
-	if p.awaitsFirst {
-		p.founded(txn)
+	if p.awaitsBootstrap {
+		p.checkBootstrapTxn(txn)
 	}
 	for i := range r.Changes {
-		p.fire(&r.Changes[i], r.Zxid, sink)
+		p.triggerWatches(&r.Changes[i], r.Zxid, sink)
 	}
 	if own {
 		if r.Code == wire.SessionMoved {
-			p.requests.strand(req.Conn)
+			p.requests.abandonMoved(req.Conn)
 		}
 		if r.Op == wire.OpSetACL && r.Code == wire.OK && string(r.Path) == configPath {
 			n, _ := p.tree.Lookup(r.Path)
-			_, r.Stat = p.shown(r.Path, n)
+			_, r.Stat = p.clientView(r.Path, n)
 		}
-		p.changed(&req)
+		p.setReconfigResult(&req)
 		sink.Reply(req.Ticket, r)
 	}
 	if r.Opened != 0 {
-		p.lead.opened(r, p.now, p.cfg.TickMs)
+		p.lead.trackSession(r, p.now, p.cfg.TickMs)
 	}
 	if r.Closed != 0 {
-		p.lead.closed(r.Closed)
+		p.lead.untrackSession(r.Closed)
 		sink.Closed(r.Closed)
 	}
 }
@@ -64,9 +64,9 @@ func (p *Replica) Apply(txn zab.Txn, sink Sink) {
 // next call to Apply.
 func (p *Replica) LastResult() *tree.Result { return &p.result }
 
-// answers removes and returns the pending request that produced txn, if that request came from one
-// of this server's connections.
-func (p *Replica) answers(txn zab.Txn) (request, bool) {
+// popRequest removes and returns the pending request that produced txn, if that request came from
+// one of this server's connections.
+func (p *Replica) popRequest(txn zab.Txn) (request, bool) {
 	h, err := tree.DecodeHeader(txn.Data)
 	if err != nil || h.ID.Boot != p.cfg.Boot || h.ID.N == 0 {
 		return request{}, false
@@ -78,21 +78,22 @@ func (p *Replica) answers(txn zab.Txn) (request, bool) {
 	return req, ok
 }
 
-// firing holds the event for which watches are currently being triggered.
-type firing struct {
+// watchEvent holds the event for which watches are currently being triggered.
+type watchEvent struct {
 	sink Sink
 	kind session.EventType
 	path []byte
 	zxid zab.Zxid
 	acl  []wire.ACL
-	emit func(session.ConnID) // tell, bound once to avoid an allocation per event
+	emit func(session.ConnID) // notify, bound once to avoid an allocation per event
 }
 
-func (f *firing) tell(id session.ConnID) { f.sink.Event(id, f.kind, f.path, f.zxid, f.acl) }
+func (f *watchEvent) notify(id session.ConnID) { f.sink.Event(id, f.kind, f.path, f.zxid, f.acl) }
 
-// fire triggers the watches affected by a change: first the znode's own, then its parent's.
-func (p *Replica) fire(c *tree.Change, z zab.Zxid, sink Sink) {
-	f := &p.firing
+// triggerWatches triggers the watches affected by a change: first the znode's own, then its
+// parent's.
+func (p *Replica) triggerWatches(c *tree.Change, z zab.Zxid, sink Sink) {
+	f := &p.event
 	f.sink, f.zxid = sink, z
 	f.kind, f.path, f.acl = wire.EventType(c.Type), c.Path, c.ACL // both types use the same values
 	p.watches.Trigger(f.kind, f.path, f.emit)
@@ -111,6 +112,6 @@ func (p *Replica) fire(c *tree.Change, z zab.Zxid, sink Sink) {
 func (p *Replica) Install(t *tree.Tree) {
 	p.tree = t
 	p.requests = requestQueue{lastN: p.requests.lastN}
-	p.asks, p.resumptions = nil, resumptions{}
-	p.awaitsFirst = false // a snapshot does not show which membership came first
+	p.queries, p.resumptions = nil, resumptions{}
+	p.awaitsBootstrap = false // a snapshot does not show which membership came first
 }

@@ -22,18 +22,21 @@ import (
 //
 // A client can resume a local session only on the server that created it; any other server reports
 // it as expired. However, the first server may still hold an unsent write from that client, and the
-// upgrade would revive the session. So before it responds, the other server bars the ID by creating
-// a session with that ID that no client can use. The late write then fails.
+// upgrade would revive the session. So before it responds, the other server fences the ID by
+// creating a session with that ID that no client can use. The late write then fails.
 
-// localMark is set in the IDs of local sessions, and stays set after an upgrade. In IDs assigned by
-// a leader this bit is part of the epoch, which never grows that large.
-const localMark = zab.SessionID(1) << 55
+// localSessionBit is set in the IDs of local sessions, and stays set after an upgrade. In IDs
+// assigned by a leader this bit is part of the epoch, which never grows that large.
+const localSessionBit = zab.SessionID(1) << 55
 
 // isLocal reports whether a session was created as a local session.
-func isLocal(id zab.SessionID) bool { return id&localMark != 0 && id>>56 != readerSessions>>56 }
+func isLocal(id zab.SessionID) bool {
+	return id&localSessionBit != 0 && id>>56 != readOnlySessionPrefix>>56
+}
 
-// barXid identifies a createSession issued by bar in the log. A client's createSession has xid 0.
-const barXid = wire.XidNotification
+// fenceXid identifies a createSession from fenceLocalSession in the log. A client's createSession
+// has xid 0.
+const fenceXid = wire.XidNotification
 
 // localSession is the state of a local session, which may outlive its client's connection.
 type localSession struct {
@@ -66,7 +69,7 @@ var leaderTakesIDs = []byte{1}
 // opensLocally reports whether new sessions are local.
 func (p *Replica) opensLocally() bool { return p.cfg.LocalSessions && p.leaderTakesIDs() }
 
-func (p *Replica) leaderTakesIDs() bool { return p.Leads() || p.standing.leaderTakesIDs }
+func (p *Replica) leaderTakesIDs() bool { return p.Leads() || p.lease.leaderTakesIDs }
 
 // openLocally creates a local session for the client waiting on t, from its createSession request.
 func (p *Replica) openLocally(t Ticket, create *zab.Request, out *Actions) {
@@ -74,14 +77,15 @@ func (p *Replica) openLocally(t Ticket, create *zab.Request, out *Actions) {
 	s := &localSession{timeoutMs: d.Int()}
 	password := d.Buffer()
 	p.requests.lastN++ // all IDs of this process come from one sequence
-	id := sessionsOf(p.cfg.ID) | localMark | zab.SessionID(p.cfg.Boot+p.requests.lastN)&(localMark-1)
+	id := sessionPrefix(p.cfg.ID) | localSessionBit | zab.SessionID(p.cfg.Boot+p.requests.lastN)&(localSessionBit-1)
 	if d.Bool() { // Conn.DerivePassword
 		derived := zkpass.Derive(int64(id))
 		password = derived[:]
 	}
 	copy(s.password[:], password)
 	p.locals.byID[id] = s
-	p.ask(ask{Ticket: t, revalidation: &zab.Revalidation{Session: id, Password: password, TimeoutMs: s.timeoutMs}}, out)
+	v := &zab.Revalidation{Session: id, Password: password, TimeoutMs: s.timeoutMs}
+	p.startQuery(leaderQuery{Ticket: t, revalidation: v}, out)
 }
 
 // resumeLocally revalidates a local session and stores the verdict in r. It returns false if this
@@ -112,44 +116,46 @@ func (p *Replica) writeLocally(t Ticket, r *zab.Request, s *localSession, out *A
 		return true
 	}
 	p.locals.remove(r.Session)
-	p.create(Ticket{Conn: t.Conn}, r.Session, 0, s.timeoutMs, s.password[:])
+	p.createSessionWithID(Ticket{Conn: t.Conn}, r.Session, 0, s.timeoutMs, s.password[:])
 	return false
 }
 
-// create asks the leader to create a session with an ID chosen by this server.
-func (p *Replica) create(t Ticket, id zab.SessionID, xid zab.Xid, timeoutMs int32, password []byte) {
+// createSessionWithID asks the leader to create a session with an ID chosen by this server.
+func (p *Replica) createSessionWithID(t Ticket, id zab.SessionID, xid zab.Xid, timeoutMs int32, password []byte) {
 	body := jute.AppendBuffer(jute.AppendInt(nil, timeoutMs), password)
 	p.requests.push(p.cfg.Boot, t, zab.Request{Session: id, Xid: xid, Op: int32(wire.OpCreateSession), Body: body})
 }
 
-// ownEarly records the owner of a formerly local session as soon as the leader proposes its
-// createSession, because the very next request may be a write for that session from another server.
-// Ordinary sessions do not need this: their ID is unknown until the createSession is applied.
-func (p *Replica) ownEarly(r *zab.Request) {
+// recordUpgradeOwner records the owner of a formerly local session as soon as the leader proposes
+// its createSession, because the very next request may be a write for that session from another
+// server. Ordinary sessions do not need this: their ID is unknown until the createSession is
+// applied.
+func (p *Replica) recordUpgradeOwner(r *zab.Request) {
 	if wire.Op(r.Op) == wire.OpCreateSession && isLocal(r.Session) && !p.lead.pending.Alive(r.Session) {
 		p.lead.owners.Move(r.Session, r.ID.Boot)
 	}
 }
 
-// barUndecided reports whether the response to a handshake has to wait, because the leader has
-// rejected a local session's ID but has not said yet whether it can bar it. The first lease says so.
-func (p *Replica) barUndecided(a *ask) bool {
+// fenceUndecided reports whether the response to a handshake has to wait, because the leader has
+// rejected a local session's ID but has not said yet whether it can fence it. The first lease says
+// so.
+func (p *Replica) fenceUndecided(a *leaderQuery) bool {
 	v := a.revalidation
 	return v != nil && !v.Valid && isLocal(v.Session) && !p.leaderTakesIDs() && !p.Assured()
 }
 
-// bar handles a handshake that tries to resume a local session that the leader has rejected. It
-// returns true if it has replaced or deferred the response to the client.
-func (p *Replica) bar(a *ask, out *Actions) bool {
+// fenceLocalSession handles a handshake that tries to resume a local session that the leader has
+// rejected. It returns true if it has replaced or deferred the response to the client.
+func (p *Replica) fenceLocalSession(a *leaderQuery, out *Actions) bool {
 	v := a.revalidation
 	if v == nil || v.Valid || !isLocal(v.Session) || p.locals.byID[v.Session] != nil || !p.leaderTakesIDs() {
 		return false
 	}
 	switch s, known := p.tree.Session(v.Session); {
 	case !known:
-		// The bar must last until no server can still hold a write from this client.
+		// The fence must last until no server can still hold a write from this client.
 		ms := max(p.cfg.MaxSessionMs, int32(2*int64(p.cfg.SyncTicks)*p.cfg.TickMs))
-		p.create(a.Ticket, v.Session, barXid, ms, make([]byte, wire.PasswordSize))
+		p.createSessionWithID(a.Ticket, v.Session, fenceXid, ms, make([]byte, wire.PasswordSize))
 	case string(s.Password[:]) == string(v.Password): // upgraded in the meantime, so the client must retry
 		out.Answers = append(out.Answers, Answer{Ticket: a.Ticket, Code: wire.SessionMoved})
 	default:
@@ -158,18 +164,18 @@ func (p *Replica) bar(a *ask, out *Actions) bool {
 	return true
 }
 
-// hearLocally renews the local sessions among ids and returns the remaining IDs.
-func (p *Replica) hearLocally(ids []zab.SessionID) []zab.SessionID {
+// renewLocalSessions renews the local sessions among ids and returns the remaining IDs.
+func (p *Replica) renewLocalSessions(ids []zab.SessionID) []zab.SessionID {
 	if len(p.locals.byID) == 0 {
 		return ids
 	}
 	return slices.DeleteFunc(ids, func(id zab.SessionID) bool { return isLocal(id) && p.locals.expiry.Touch(id, p.now) })
 }
 
-// expireLocally removes the local sessions whose clients have been idle for too long. Their
+// expireLocalSessions removes the local sessions whose clients have been idle for too long. Their
 // connections have already been closed (see Silent).
-func (p *Replica) expireLocally() {
+func (p *Replica) expireLocalSessions() {
 	if p.cfg.LocalSessions {
-		p.locals.expiry.Advance(p.now, expireMost, func(id zab.SessionID) { delete(p.locals.byID, id) })
+		p.locals.expiry.Advance(p.now, maxExpiriesPerTick, func(id zab.SessionID) { delete(p.locals.byID, id) })
 	}
 }

@@ -14,9 +14,9 @@ import (
 
 // resumption tracks a session that a new connection is trying to resume.
 type resumption struct {
-	conn  session.ConnID // the last connection to ask, not necessarily the last one accepted
-	asked bool           // the leader has not responded to that connection yet
-	held  []request      // requests from other connections, in order
+	conn    session.ConnID // the last connection to ask, not necessarily the last one accepted
+	pending bool           // the leader has not responded to that connection yet
+	held    []request      // requests from other connections, in order
 }
 
 // resumptions holds the resumptions that are in progress or were decided recently. Decided ones are
@@ -33,9 +33,9 @@ type decidedResumption struct {
 	until int64
 }
 
-// resume records that connection t.Conn is resuming a session, and holds back the unsent requests
-// from the session's other connections.
-func (p *Replica) resume(t Ticket, id zab.SessionID) {
+// beginResumption records that connection t.Conn is resuming a session, and holds back the unsent
+// requests from the session's other connections.
+func (p *Replica) beginResumption(t Ticket, id zab.SessionID) {
 	if p.resumptions.sessions == nil {
 		p.resumptions.sessions = map[zab.SessionID]*resumption{}
 	}
@@ -44,26 +44,26 @@ func (p *Replica) resume(t Ticket, id zab.SessionID) {
 		r = &resumption{}
 		p.resumptions.sessions[id] = r
 	}
-	r.conn, r.asked = t.Conn, true
+	r.conn, r.pending = t.Conn, true
 	if q := &p.requests; q.sent < len(q.queue) {
-		q.forget(func(old *request) bool {
-			mine := old.Session == id && old.Conn != t.Conn
-			if mine {
+		q.removeUnsent(func(old *request) bool {
+			older := old.Session == id && old.Conn != t.Conn
+			if older {
 				r.held = append(r.held, *old)
 			}
-			return mine
+			return older
 		})
 	}
 }
 
-// left holds back or rejects a request if another connection has since asked for its session. It
-// reports whether it did either.
-func (p *Replica) left(t Ticket, req *zab.Request, out *Actions) bool {
+// interceptSuperseded holds back or rejects a request if another connection has since asked for its
+// session. It reports whether it did either.
+func (p *Replica) interceptSuperseded(t Ticket, req *zab.Request, out *Actions) bool {
 	r := p.resumptions.sessions[req.Session]
 	if r == nil || t.Conn == r.conn {
 		return false
 	}
-	if r.asked {
+	if r.pending {
 		r.held = append(r.held, request{Ticket: t, Request: *req})
 	} else {
 		out.Answers = append(out.Answers, Answer{Ticket: t, Xid: req.Xid, Code: wire.SessionMoved})
@@ -71,9 +71,9 @@ func (p *Replica) left(t Ticket, req *zab.Request, out *Actions) bool {
 	return true
 }
 
-// resumed handles the leader's verdict on a resumption. If over is true, requests from older
-// connections must no longer take effect.
-func (p *Replica) resumed(t Ticket, id zab.SessionID, over bool, out *Actions) {
+// finishResumption handles the leader's verdict on a resumption. If over is true, requests from
+// older connections must no longer take effect.
+func (p *Replica) finishResumption(t Ticket, id zab.SessionID, superseded bool, out *Actions) {
 	r := p.resumptions.sessions[id]
 	if r == nil {
 		return
@@ -82,7 +82,7 @@ func (p *Replica) resumed(t Ticket, id zab.SessionID, over bool, out *Actions) {
 	r.held = nil
 	for i := range held {
 		switch q := &held[i]; {
-		case over && q.Conn != t.Conn:
+		case superseded && q.Conn != t.Conn:
 			out.Answers = append(out.Answers, Answer{Ticket: q.Ticket, Xid: q.Xid, Code: wire.SessionMoved})
 		case t.Conn != r.conn: // yet another connection has asked since
 			r.held = append(r.held, *q)
@@ -93,19 +93,19 @@ func (p *Replica) resumed(t Ticket, id zab.SessionID, over bool, out *Actions) {
 	if t.Conn != r.conn {
 		return
 	}
-	if r.asked = false; !over {
+	if r.pending = false; !superseded {
 		delete(p.resumptions.sessions, id)
 		return
 	}
 	p.resumptions.decided = append(p.resumptions.decided, decidedResumption{id, t.Conn, p.now + int64(p.cfg.GraceTicks)})
 }
 
-// forgetResumptions runs on every tick and removes the decided resumptions whose grace period has
+// expireResumptions runs on every tick and removes the decided resumptions whose grace period has
 // passed.
-func (p *Replica) forgetResumptions() {
+func (p *Replica) expireResumptions() {
 	d := p.resumptions.decided
 	for len(d) > 0 && d[0].until <= p.now {
-		if r := p.resumptions.sessions[d[0].id]; r != nil && r.conn == d[0].conn && !r.asked {
+		if r := p.resumptions.sessions[d[0].id]; r != nil && r.conn == d[0].conn && !r.pending {
 			delete(p.resumptions.sessions, d[0].id)
 		}
 		d = d[1:]

@@ -42,15 +42,15 @@ func (p *Replica) Turn(h Host, a *Actions) {
 			return
 		}
 		a.Reset()
-		if !p.Caught(a) && !p.presentClients(h, a) {
+		if !p.Caught(a) && !p.reportAllClients(h, a) {
 			return
 		}
 	}
 }
 
-// presentClients reports all connected clients to a leader that does not know about them yet.
-func (p *Replica) presentClients(h Host, a *Actions) bool {
-	if !p.unreported() {
+// reportAllClients reports all connected clients to a leader that does not know about them yet.
+func (p *Replica) reportAllClients(h Host, a *Actions) bool {
+	if !p.needsFullReport() {
 		return false
 	}
 	all, now := h.Clients()

@@ -25,7 +25,7 @@ var own = []Mutant{
 		Edits: []Edit{{
 			File: "replica/conn.go",
 			Old:  `	if c.Close {`,
-			New:  `	if c.Close && c.state == greeting {`,
+			New:  `	if c.Close && c.state == awaitingConnect {`,
 		}},
 	},
 	{
@@ -47,8 +47,8 @@ var own = []Mutant{
 		Expect: []string{"L-LEADER", "I-ZXIDREAL", "panic"},
 		Edits: []Edit{{
 			File: "replica/replica.go",
-			Old:  `	if p.looking && p.ballot() != p.own {`,
-			New:  `	if p.looking && p.ballot() != p.own && p.full {`,
+			Old:  `	if p.looking && p.selfVote() != p.ownVote {`,
+			New:  `	if p.looking && p.selfVote() != p.ownVote && p.diskFull {`,
 		}},
 	},
 	{
@@ -58,9 +58,9 @@ var own = []Mutant{
 		Expect: []string{"C-SESS"},
 		Tests:  "./replica",
 		Edits: []Edit{{
-			File: "replica/lead.go",
-			Old:  `; there && !p.lead.pending.Alive(q.Session) {`,
-			New:  `; there && !p.lead.pending.Alive(q.Session) && q.at == 0 {`,
+			File: "replica/leader.go",
+			Old:  `; exists && !p.lead.pending.Alive(q.Session) {`,
+			New:  `; exists && !p.lead.pending.Alive(q.Session) && q.at == 0 {`,
 		}},
 	},
 	{
@@ -95,10 +95,10 @@ var own = []Mutant{
 `,
 		}, {
 			File: "replica/requests.go",
-			Old:  `func (p *Replica) Gone(c session.ConnID) { p.requests.lose(c) }`,
+			Old:  `func (p *Replica) Gone(c session.ConnID) { p.requests.abandonClosed(c) }`,
 			New: `func (p *Replica) Gone(c session.ConnID) {
-	p.requests.lose(c)
-	p.requests.leave()
+	p.requests.abandonClosed(c)
+	p.requests.dropAbandoned()
 }`,
 		}},
 	},
@@ -125,11 +125,11 @@ var own = []Mutant{
 			Old:  `	return nowMs-l.SinceMs <= l.GraceMs+int64(timeoutMs)/3`,
 			New:  `	return true`,
 		}, {
-			File: "replica/standing.go",
-			Old:  `		return p.serving || p.now-p.retired <= int64(p.cfg.KeepTicks)`,
+			File: "replica/lease.go",
+			Old:  `		return p.serving || p.now-p.stoppedServingAt <= int64(p.cfg.KeepTicks)`,
 			New:  `		return true`,
 		}, {
-			File: "replica/standing.go",
+			File: "replica/lease.go",
 			Old: `		return p.serving
 	default:`,
 			New: `		return true
@@ -322,10 +322,10 @@ var own = []Mutant{
 		Expect: []string{"I-WISH"},
 		Faults: []string{"reconfig"},
 		Edits: []Edit{{
-			File: "replica/wish.go",
-			Old: `		p.wishSince = max(m.Since, readBefore)
-		p.awaitsFirst = m.Since == 0`,
-			New: `		p.wishSince = m.Since`,
+			File: "replica/desired_membership.go",
+			Old: `		p.votersEditedAt = max(m.Since, beforeBootstrap)
+		p.awaitsBootstrap = m.Since == 0`,
+			New: `		p.votersEditedAt = m.Since`,
 		}},
 	},
 	{
@@ -392,7 +392,7 @@ var own = []Mutant{
 	},
 	{
 		ID: "M130", Title: "a desired membership takes effect without a quorum of the old voters", Rules: "R14",
-		Edits:  []Edit{{File: "replica/members.go", Old: "next.Name, next.Old = l.Name, l", New: "next.Name, next.Old = l.Name, next"}},
+		Edits:  []Edit{{File: "replica/membership.go", Old: "next.Name, next.Old = l.Name, l", New: "next.Name, next.Old = l.Name, next"}},
 		Expect: []string{"I-JOINT"},
 	},
 }

@@ -109,14 +109,14 @@ func (p *Peer) ackNewLeader(out *Actions) {
 		Expect:  []string{"panic", "C-LINW", "C-READ", "C-MULTI", "C-DUR", "I-TREE"},
 		Faults:  []string{"leader", "partition"},
 		Edits: []Edit{{
-			File: "replica/lead.go",
-			Old: `type leading struct {
+			File: "replica/leader.go",
+			Old: `type leaderState struct {
 `,
-			New: `type leading struct {
+			New: `type leaderState struct {
 	kept *tree.Pending
 `,
 		}, {
-			File: "replica/lead.go",
+			File: "replica/leader.go",
 			Old: `	l.pending = tree.NewPending(p.tree)
 `,
 			New: `	if l.pending = l.kept; l.pending == nil {
@@ -125,13 +125,13 @@ func (p *Peer) ackNewLeader(out *Actions) {
 `,
 		}, {
 			File: "replica/replica.go",
-			Old: `	p.lead = leading{}
+			Old: `	p.lead = leaderState{}
 `,
 			New: `	kept := p.lead.kept
 	if p.lead.pending != nil {
 		kept = p.lead.pending
 	}
-	p.lead = leading{kept: kept}
+	p.lead = leaderState{kept: kept}
 `,
 		}},
 	},

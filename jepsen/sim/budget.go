@@ -66,7 +66,7 @@ func (p *Plan) answers(znodes int) int {
 }
 
 const (
-	answerBytes = 100     // counts an answer at least (replica/pace.go)
+	answerBytes = 100     // counts an answer at least (replica/backpressure.go)
 	nameBytes   = 32      // of a child in a list, at most: the workloads have short names
 	flyingBytes = 8 << 20 // of the requests that are with the leader at most (replica/requests.go)
 	minWaiting  = 64      // a request that waits counts so much at least (replica/conn.go)

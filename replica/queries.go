@@ -8,9 +8,9 @@ import (
 	"quoll/zab"
 )
 
-// ask is a request from a local connection that the leader resolves without a transaction: either a
-// barrier (sync) or a revalidation, which moves a session to this server.
-type ask struct {
+// leaderQuery is a request from a local connection that the leader resolves without a transaction:
+// either a barrier (sync) or a revalidation, which moves a session to this server.
+type leaderQuery struct {
 	Ticket
 	id           uint64
 	revalidation *zab.Revalidation // nil for a barrier
@@ -30,96 +30,96 @@ type Answer struct {
 
 // Sync requests a barrier. A quorum confirms the leader at some point after this call, and the
 // barrier completes once this server has applied everything that was committed by then (R28).
-func (p *Replica) Sync(t Ticket, out *Actions) { p.ask(ask{Ticket: t}, out) }
+func (p *Replica) Sync(t Ticket, out *Actions) { p.startQuery(leaderQuery{Ticket: t}, out) }
 
 // Revalidate asks the leader to move a session to this server (R27).
 func (p *Replica) Revalidate(t Ticket, r zab.Revalidation, out *Actions) {
-	p.resume(t, r.Session)
-	p.ask(ask{Ticket: t, revalidation: &r}, out)
+	p.beginResumption(t, r.Session)
+	p.startQuery(leaderQuery{Ticket: t, revalidation: &r}, out)
 }
 
-func (p *Replica) ask(a ask, out *Actions) {
+func (p *Replica) startQuery(a leaderQuery, out *Actions) {
 	p.requests.lastN++ // all IDs of this process come from one sequence
 	a.id = p.requests.lastN
 	if a.revalidation != nil {
 		a.revalidation.ID = zab.RequestID{Boot: p.cfg.Boot, N: a.id}
 	}
-	p.asks = append(p.asks, a)
+	p.queries = append(p.queries, a)
 	if p.serving {
 		p.forward(out) // writes that precede a barrier are proposed before it
-		p.pose(&p.asks[len(p.asks)-1], out)
+		p.sendQuery(&p.queries[len(p.queries)-1], out)
 	}
 	p.advance(out)
 }
 
-// pose sends an ask to the leader, or resolves it here if it concerns a local session.
-func (p *Replica) pose(a *ask, out *Actions) {
+// sendQuery sends a query to the leader, or resolves it here if it concerns a local session.
+func (p *Replica) sendQuery(a *leaderQuery, out *Actions) {
 	switch {
 	case a.revalidation == nil:
 		p.zab.Barrier(a.id, &out.Actions)
 	case p.resumeLocally(a.revalidation):
 		a.confirmed = true
 	case p.Leads():
-		p.question(0, *a.revalidation, out)
+		p.queueRevalidation(0, *a.revalidation, out)
 	default:
 		p.zab.ToLeader(&zab.Message{Kind: zab.Revalidate, Revalidation: *a.revalidation}, &out.Actions)
 	}
 }
 
-// askAgain resends the asks that the previous leader did not resolve. Confirmed ones stay
+// resendQueries resends the queries that the previous leader did not resolve. Confirmed ones stay
 // confirmed: the zxid that they wait for is committed, so every later history contains it.
-func (p *Replica) askAgain(out *Actions) {
-	for i := range p.asks {
-		if !p.asks[i].confirmed {
-			p.pose(&p.asks[i], out)
+func (p *Replica) resendQueries(out *Actions) {
+	for i := range p.queries {
+		if !p.queries[i].confirmed {
+			p.sendQuery(&p.queries[i], out)
 		}
 	}
 }
 
-func (p *Replica) confirmed(b zab.BarrierDone, out *Actions) {
-	if a := p.asked(b.ID); a != nil {
+func (p *Replica) handleBarrierDone(b zab.BarrierDone, out *Actions) {
+	if a := p.findQuery(b.ID); a != nil {
 		a.confirmed, a.at = true, b.Zxid
 	} else {
 		p.grantLease(b.ID, out)
 	}
 }
 
-// asked finds a pending ask by ID. The asks are sorted by ID.
-func (p *Replica) asked(id uint64) *ask {
-	i, ok := slices.BinarySearchFunc(p.asks, id, func(a ask, id uint64) int { return cmp.Compare(a.id, id) })
+// findQuery finds a pending query by ID. The queries are sorted by ID.
+func (p *Replica) findQuery(id uint64) *leaderQuery {
+	i, ok := slices.BinarySearchFunc(p.queries, id, func(a leaderQuery, id uint64) int { return cmp.Compare(a.id, id) })
 	if !ok {
 		return nil
 	}
-	return &p.asks[i]
+	return &p.queries[i]
 }
 
-func (p *Replica) revalidated(m *zab.Message) {
-	if a := p.asked(m.Revalidation.ID.N); a != nil && a.revalidation != nil {
+func (p *Replica) handleRevalidateReply(m *zab.Message) {
+	if a := p.findQuery(m.Revalidation.ID.N); a != nil && a.revalidation != nil {
 		a.confirmed, a.at = true, m.Zxid
 		a.revalidation.Valid = m.Revalidation.Valid
 	}
 }
 
-// answerAsks completes the confirmed asks whose zxid has been applied, and reports whether there
-// were any.
-func (p *Replica) answerAsks(out *Actions) bool {
+// completeQueries completes the confirmed queries whose zxid has been applied, and reports whether
+// there were any.
+func (p *Replica) completeQueries(out *Actions) bool {
 	applied := p.tree.Applied()
-	kept := p.asks[:0]
-	for _, a := range p.asks {
-		if a.confirmed && a.at <= applied && !p.barUndecided(&a) {
-			barred := p.bar(&a, out)
-			if !barred {
+	kept := p.queries[:0]
+	for _, a := range p.queries {
+		if a.confirmed && a.at <= applied && !p.fenceUndecided(&a) {
+			fenced := p.fenceLocalSession(&a, out)
+			if !fenced {
 				out.Answers = append(out.Answers, Answer{Ticket: a.Ticket, Revalidation: a.revalidation})
 			}
 			if a.revalidation != nil {
-				p.resumed(a.Ticket, a.revalidation.Session, barred || a.revalidation.Valid, out)
+				p.finishResumption(a.Ticket, a.revalidation.Session, fenced || a.revalidation.Valid, out)
 			}
 		} else {
 			kept = append(kept, a)
 		}
 	}
-	found := len(kept) < len(p.asks)
-	clear(p.asks[len(kept):])
-	p.asks = kept
+	found := len(kept) < len(p.queries)
+	clear(p.queries[len(kept):])
+	p.queries = kept
 	return found
 }

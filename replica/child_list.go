@@ -18,14 +18,15 @@ type ViewTable interface {
 // a millisecond.
 const DefaultListMost = 10_000
 
-// list stands for the names in a getChildren reply that is too long to encode under the tree lock,
-// where it would block all writes and, behind them, all reads. The reply leaves a gap in Conn.Out,
-// which the goroutine that writes to the socket fills from a copy-on-write view of the tree at the
-// reply's zxid. Later output is appended after the reply, so the order is preserved (R29).
+// deferredList stands for the names in a getChildren reply that is too long to encode under the
+// tree lock, where it would block all writes and, behind them, all reads. The reply leaves a gap in
+// Conn.Out, which the goroutine that writes to the socket fills from a copy-on-write view of the
+// tree at the reply's zxid. Later output is appended after the reply, so the order is preserved
+// (R29).
 //
 // The alternative, encoding between writes and restarting whenever the children change, would never
 // finish on a busy znode.
-type list struct {
+type deferredList struct {
 	frame int // offset of the frame in Out
 	at    int // offset of the gap in Out
 	count int
@@ -33,8 +34,8 @@ type list struct {
 	node  tree.NodeID
 }
 
-// listBytes is the estimated size of one name in a reply.
-const listBytes = 16
+// childNameBytes is the estimated size of one name in a reply.
+const childNameBytes = 16
 
 // appendList appends the names of n's children, or leaves a gap for them if there are many.
 func (p *Replica) appendList(c *Conn, n tree.NodeID) {
@@ -44,14 +45,14 @@ func (p *Replica) appendList(c *Conn, n tree.NodeID) {
 		return
 	}
 	c.Out = jute.AppendInt(c.Out, int32(count))
-	c.lists = append(c.lists, list{frame: c.frame, at: len(c.Out), count: count, view: p.views.Take(p.tree), node: n})
+	c.lists = append(c.lists, deferredList{frame: c.frame, at: len(c.Out), count: count, view: p.views.Take(p.tree), node: n})
 }
 
 // Unread returns the number of bytes waiting in Out, including an estimate for long lists.
 func (c *Conn) Unread() int {
 	n := len(c.Out)
 	for i := range c.lists {
-		n += c.lists[i].count * listBytes
+		n += c.lists[i].count * childNameBytes
 	}
 	return n
 }
@@ -62,7 +63,7 @@ type Outgoing struct {
 	views ViewTable
 	out   []byte
 	from  int // out[:from] has been returned
-	lists []list
+	lists []deferredList
 	more  bool // paused reads can resume once the client has read this
 }
 
@@ -102,7 +103,7 @@ func (o *Outgoing) Next() []byte {
 		o.views.Drop(l.view)
 		return o.Next()
 	}
-	part := make([]byte, 0, l.at-o.from+l.count*listBytes)
+	part := make([]byte, 0, l.at-o.from+l.count*childNameBytes)
 	part = append(part, o.out[o.from:l.at]...)
 	start := len(part)
 	l.view.EachChild(l.node, func(name []byte) { part = jute.AppendBuffer(part, name) })
