@@ -11,7 +11,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"quoll/internal/edn"
-	"quoll/internal/verdict"
+	"quoll/jepsen/verdict"
 )
 
 const checkName = "LINEARIZABLE"

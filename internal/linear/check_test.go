@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll/internal/linear"
-	"quoll/internal/verdict"
+	"quoll/jepsen/verdict"
 )
 
 func check(t *testing.T, model, text string) *verdict.Report {

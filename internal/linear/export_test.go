@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll/internal/linear"
-	"quoll/internal/verdict"
 	"quoll/jepsen/history"
 	"quoll/jepsen/sim"
+	"quoll/jepsen/verdict"
 	"quoll/transport/wire"
 )
 

@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll"
-	"quoll/internal/verdict"
 	"quoll/jepsen/campaign"
+	"quoll/jepsen/verdict"
 	"quoll/jepsen/workload"
 	"quoll/transport/jute"
 	"quoll/transport/wire"

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"quoll/internal/verdict"
 	"quoll/jepsen/check"
+	"quoll/jepsen/verdict"
 )
 
 // protocolName is the check for replies that the protocol does not allow.

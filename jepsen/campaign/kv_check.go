@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"quoll/internal/linear"
-	"quoll/internal/verdict"
 	"quoll/jepsen/check"
 	"quoll/jepsen/history"
+	"quoll/jepsen/verdict"
 	"quoll/transport/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/internal/verdict"
+	"quoll/jepsen/verdict"
 )
 
 // store is a Client for a map, with an optional defect.

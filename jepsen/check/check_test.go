@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quoll/internal/verdict"
 	"quoll/jepsen/check"
 	"quoll/jepsen/history"
+	"quoll/jepsen/verdict"
 )
 
 // example is a history and the checks that it must fail, sorted; none for a good one.

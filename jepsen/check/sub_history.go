@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"quoll/internal/verdict"
 	"quoll/jepsen/history"
+	"quoll/jepsen/verdict"
 	"quoll/transport/wire"
 )
 

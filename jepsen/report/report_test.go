@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/internal/verdict"
 	"quoll/jepsen/report"
+	"quoll/jepsen/verdict"
 )
 
 func sample() *report.Run {

@@ -10,7 +10,7 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/internal/linear"
-	"quoll/internal/verdict"
+	"quoll/jepsen/verdict"
 )
 
 type checkCmd struct {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"quoll/cmd/internal/cli"
-	"quoll/internal/verdict"
+	"quoll/jepsen/verdict"
 )
 
 // exitWith ends a command that checks histories. Without an error, the verdict determines the exit

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll/cmd/internal/clitest"
-	"quoll/internal/verdict"
+	"quoll/jepsen/verdict"
 	"quoll/jepsen/workload"
 )
 

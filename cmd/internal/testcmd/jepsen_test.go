@@ -16,10 +16,10 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
-	"quoll/internal/verdict"
 	"quoll/jepsen/campaign"
 	"quoll/jepsen/check"
 	"quoll/jepsen/history"
+	"quoll/jepsen/verdict"
 )
 
 // What cannot be asked for is refused before anything is started.

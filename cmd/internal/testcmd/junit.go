@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"quoll/cmd/internal/cli"
-	"quoll/internal/verdict"
+	"quoll/jepsen/verdict"
 )
 
 // errUnfinished is what a --junit file says until its command ends.
