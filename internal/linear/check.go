@@ -84,7 +84,7 @@ func (h *History) evidence() (n int, doubts []string) {
 	for _, ops := range h.keys {
 		firstChange := never
 		for _, o := range ops {
-			if o.completed() && !o.action.returnsValue() {
+			if o.completed() && !o.action.returnsValue() && !o.action.pure() {
 				firstChange, changed = min(firstChange, o.start), true
 			}
 		}
@@ -141,6 +141,8 @@ func (o *operation) String() string {
 	switch {
 	case o.action == swap:
 		return o.name + " " + abbreviate(o.expected) + " to " + abbreviate(o.value)
+	case o.action == mismatch:
+		return o.name + " " + abbreviate(o.expected) + " to " + abbreviate(o.value) + " → refused"
 	case o.action.takesValue():
 		return o.name + " " + abbreviate(o.value)
 	case !o.action.returnsValue() || !o.completed():

@@ -175,6 +175,19 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
+func TestRefusedSwap(t *testing.T) {
+	const history = `{:process 0 :type :invoke :f :write :value 1} {:process 0 :type :ok :f :write}
+{:process 0 :type :invoke :f :cas :value [%d 3]} {:process 0 :type :fail :f :cas :observed %s}`
+	for text, want := range map[string]verdict.Verdict{
+		fmt.Sprintf(history, 1, "nil"):       verdict.Inconclusive,
+		fmt.Sprintf(history, 1, ":mismatch"): verdict.Invalid,
+		fmt.Sprintf(history, 2, ":mismatch"): verdict.Valid,
+		fmt.Sprintf(history, 2, ":absent"):   verdict.Invalid,
+	} {
+		require.Equal(t, want, check(t, "cas-register", text).Verdict, text)
+	}
+}
+
 func TestInitialValueAndTimeout(t *testing.T) {
 	h, err := linear.Read("h", strings.NewReader(sequential("read nil 0", "write 1 1", "read nil 1")), "register")
 	require.NoError(t, err)

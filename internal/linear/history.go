@@ -52,6 +52,7 @@ type call struct {
 	key                string
 	argument, result   *edn.Value // nil if the entry has no value
 	invoked, completes int        // offsets
+	observed           string
 	failed             bool
 	time, notBefore    float64 // its invocation's :time, and pairing.latest at that point
 }
@@ -123,6 +124,9 @@ func (p *pairing) add(entry edn.Value, at int) error {
 		return edn.Errorf(at, "process %.40s completes %.40q, which it has not invoked", process, name)
 	default:
 		delete(p.open, process)
+		if v, _ := entry.Get("observed"); kind == "fail" && c.action == swap && (v.Text == "mismatch" || v.Text == "absent") {
+			kind, c.observed = "ok", v.Text
+		}
 		if c.failed = kind == "fail"; kind == "ok" {
 			c.end, c.result, c.completes = p.position, value, at
 			return p.checkOrder(c, entry)
@@ -221,7 +225,12 @@ func (c *call) decode(value *edn.Value, tuples bool, m *model) ([]operation, err
 	switch list := v.Kind == edn.Vector || v.Kind == edn.Set || v.Kind == edn.Nil; {
 	case o.action == swap && !v.IsPair():
 		return nil, errors.New("expected the value [old new]")
+	case c.observed == "absent":
+		o.action, o.value = read, "nil"
 	case o.action == swap:
+		if c.observed != "" {
+			o.action = mismatch
+		}
 		o.expected, o.value = m.canonical(v.Items[0]), m.canonical(v.Items[1])
 	case o.action == extend && v.Kind != edn.String:
 		return nil, errors.New("expected a string")

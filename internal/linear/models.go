@@ -15,8 +15,9 @@ const (
 	read action = iota
 	write
 	swap
-	extend // append to a string
-	erase  // becomes a write of nil
+	mismatch // a compare-and-set that found another value
+	extend   // append to a string
+	erase    // becomes a write of nil
 	acquire
 	release
 	add
@@ -28,16 +29,18 @@ const (
 )
 
 // pure reports whether the action never changes the state.
-func (a action) pure() bool { return a == read || a == enumerate }
+func (a action) pure() bool { return a == read || a == enumerate || a == mismatch }
 
-func (a action) returnsValue() bool { return a.pure() || a == dequeue || a == drain }
+func (a action) returnsValue() bool { return a == read || a == enumerate || a == dequeue || a == drain }
 
 func (a action) takesValue() bool {
 	return !a.returnsValue() && a != erase && a != acquire && a != release
 }
 
 // observes reports whether the action's outcome depends on the state, which makes it evidence.
-func (a action) observes() bool { return a.returnsValue() || a == swap || a == acquire }
+func (a action) observes() bool {
+	return a.returnsValue() || a == swap || a == mismatch || a == acquire
+}
 
 // model is a sequential data type.
 type model struct {
@@ -96,6 +99,8 @@ func register(_ []operation, initial string) (string, transition) {
 		switch {
 		case o.action == read:
 			return state, state == o.value
+		case o.action == mismatch:
+			return state, state != o.expected
 		case o.action == swap && state != o.expected:
 			return state, !o.completed()
 		case o.action != extend || state == "nil":

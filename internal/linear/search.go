@@ -67,6 +67,8 @@ func (s search) sees(n, o *operation) bool {
 	case enumerate:
 		_, found := slices.BinarySearch(n.elements, o.value)
 		return found == (o.action == add)
+	case mismatch:
+		return true
 	case swap:
 		wanted = n.expected
 	case read, dequeue:
