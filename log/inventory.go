@@ -65,11 +65,11 @@ func (l *Log) takeInventory(dir string) (*inventory, error) {
 				return nil, err
 			}
 		case zookeeperDir:
-			theirs, err := l.holdsZooKeeper(at)
+			zookeeper, err := l.holdsZooKeeper(at)
 			if err != nil {
 				return nil, err
 			}
-			if theirs {
+			if zookeeper {
 				inv.zookeeper = at
 			}
 		}

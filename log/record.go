@@ -51,25 +51,25 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // record is a decoded record. Its data points into the scanner's buffer.
 type record struct {
-	kind   uint8
-	value  uint64
-	data   []byte
-	offset int64  // position in the segment
-	before uint32 // CRC of the previous record
+	kind    uint8
+	value   uint64
+	data    []byte
+	offset  int64  // position in the segment
+	prevCRC uint32 // CRC of the previous record
 }
 
 func (r *record) zxid() zab.Zxid   { return zab.Zxid(r.value) }
 func (r *record) epoch() zab.Epoch { return zab.Epoch(r.value) }
 
 // appendRecord appends the encoding of r to b and also returns its CRC.
-func appendRecord(b []byte, before uint32, r *record) ([]byte, uint32) {
+func appendRecord(b []byte, prevCRC uint32, r *record) ([]byte, uint32) {
 	at := len(b)
 	b = append(b, 0, 0, 0, 0)
 	b = binary.LittleEndian.AppendUint32(b, uint32(bodyBytes+len(r.data)))
 	b = append(b, r.kind)
 	b = binary.LittleEndian.AppendUint64(b, r.value)
 	b = append(b, r.data...)
-	crc := crc32.Update(before, castagnoli, b[at+crcBytes:])
+	crc := crc32.Update(prevCRC, castagnoli, b[at+crcBytes:])
 	binary.LittleEndian.PutUint32(b[at:], crc)
 	return b, crc
 }
@@ -91,21 +91,21 @@ func recordOf(r *zab.Record) record {
 // markSeed returns the CRC seed for the marks of a segment. It differs between segments.
 func markSeed(sequence uint64) uint32 { return uint32(sequence) ^ uint32(sequence>>32) ^ markMagic }
 
-// appendMark appends the mark for the given segment and offset. before is the previous record's
+// appendMark appends the mark for the given segment and offset. prevCRC is the previous record's
 // CRC.
-func appendMark(b []byte, sequence uint64, offset int64, synced bool, before uint32) ([]byte, uint32) {
+func appendMark(b []byte, sequence uint64, offset int64, synced bool, prevCRC uint32) ([]byte, uint32) {
 	value := uint64(offset)
 	if synced {
 		value |= markIsSynced
 	}
 	var data [4]byte
-	binary.LittleEndian.PutUint32(data[:], before)
+	binary.LittleEndian.PutUint32(data[:], prevCRC)
 	return appendRecord(b, markSeed(sequence), &record{kind: kindMark, value: value, data: data[:]})
 }
 
 // parseMark decodes the mark at the start of b. ok is false unless it is a valid mark for this
 // segment and offset.
-func parseMark(b []byte, sequence uint64, offset int64) (before, crc uint32, synced, ok bool) {
+func parseMark(b []byte, sequence uint64, offset int64) (prevCRC, crc uint32, synced, ok bool) {
 	if len(b) < markBytes || b[frameBytes] != kindMark {
 		return 0, 0, false, false
 	}

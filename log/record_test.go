@@ -36,20 +36,20 @@ func TestFormatIsPinned(t *testing.T) {
 }
 
 func TestHeaderRoundTrip(t *testing.T) {
-	aside := newBranch(zab.MakeZxid(4, 9))
-	aside.add(zab.MakeZxid(4, 10), recordPlace{})
-	h := header{server: 5, sequence: 77, chain: 3, previous: 4096, fold: fold{
-		accepted: 6, current: 4, silent: true, snapshot: 99, branch: newBranch(zab.MakeZxid(1, 3)), installing: &aside,
+	quarantineDir := newBranch(zab.MakeZxid(4, 9))
+	quarantineDir.add(zab.MakeZxid(4, 10), recordLocation{})
+	h := header{server: 5, sequence: 77, chain: 3, prevEnd: 4096, state: replayState{
+		accepted: 6, current: 4, silent: true, snapshot: 99, branch: newBranch(zab.MakeZxid(1, 3)), installing: &quarantineDir,
 	}}
 	for _, z := range []zab.Zxid{zab.MakeZxid(1, 4), zab.MakeZxid(2, 1), zab.MakeZxid(3, 1)} {
-		h.fold.branch.add(z, recordPlace{})
+		h.state.branch.add(z, recordLocation{})
 	}
 	for _, server := range []zab.ServerID{zab.ServerZero, 255, 256, 1001, zab.MaxServerNumber, 5} {
 		h.server = server
 		got, err := decodeHeader(h.encode())
 		require.NoError(t, err)
 		require.Equal(t, server, got.server)
-		require.Equal(t, h.fold.branch.history.Ends(), got.fold.branch.history.Ends())
+		require.Equal(t, h.state.branch.history.Ends(), got.state.branch.history.Ends())
 	}
 	b := h.encode()
 	require.Equal(t, []byte{segmentVersion, 0, 5}, b[16:19], "as every program reads it")
@@ -57,9 +57,9 @@ func TestHeaderRoundTrip(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, len(b), got.size)
 	require.Equal(t, b, got.encode())
-	require.True(t, got.fold.silent)
-	require.Equal(t, h.fold.branch.history.Ends(), got.fold.branch.history.Ends())
-	require.Equal(t, aside.history.Ends(), got.fold.installing.history.Ends())
+	require.True(t, got.state.silent)
+	require.Equal(t, h.state.branch.history.Ends(), got.state.branch.history.Ends())
+	require.Equal(t, quarantineDir.history.Ends(), got.state.installing.history.Ends())
 	for i := range b { // any flipped bit
 		b[i] ^= 0x10
 		_, err = decodeHeader(b)
@@ -67,14 +67,14 @@ func TestHeaderRoundTrip(t *testing.T) {
 		b[i] ^= 0x10
 	}
 	for range 2 * headerEpochs { // more epochs than a header lists
-		h.fold.branch.add(zab.MakeZxid(h.fold.branch.history.Last().Epoch()+1, 1), recordPlace{})
+		h.state.branch.add(zab.MakeZxid(h.state.branch.history.Last().Epoch()+1, 1), recordLocation{})
 	}
 	b = h.encode()
 	require.LessOrEqual(t, len(b), maxHeader)
 	got, err = decodeHeader(b)
 	require.NoError(t, err)
-	require.Equal(t, h.fold.branch.history.Last(), got.fold.branch.history.Last())
-	require.Len(t, got.fold.branch.history.Ends(), headerEpochs)
+	require.Equal(t, h.state.branch.history.Last(), got.state.branch.history.Last())
+	require.Len(t, got.state.branch.history.Ends(), headerEpochs)
 }
 
 // FuzzScanner: no input makes the scanner panic, read past the end, or give a record that does not
@@ -98,16 +98,16 @@ func FuzzScanner(f *testing.F) {
 		for {
 			err := sc.next(&r)
 			if err != nil {
-				require.True(t, errors.Is(err, errEnd) || errors.As(err, new(damage)), "%v", err)
+				require.True(t, errors.Is(err, errEnd) || errors.As(err, new(corruptionError)), "%v", err)
 				break
 			}
-			again, crc := appendRecord(nil, r.before, &r)
+			again, crc := appendRecord(nil, r.prevCRC, &r)
 			require.Equal(t, b[r.offset:][:len(again)], again)
 			require.Equal(t, crc, sc.chain)
 			require.LessOrEqual(t, sc.offset(), int64(len(b)))
 		}
 		require.LessOrEqual(t, len(sc.buf), max(len(b), sectorBytes))
-		_, err := survey(bytes.NewReader(b), 1, sc.offset(), int64(len(b)))
+		_, err := scanTrailingData(bytes.NewReader(b), 1, sc.offset(), int64(len(b)))
 		require.NoError(t, err)
 	})
 }

@@ -70,7 +70,7 @@ func (l *Log) publish(z zab.Zxid, temporary string, received bool) error {
 	defer l.namesMu.Unlock()
 	if err := l.fs.Rename(temporary, path.Join(l.opts.SnapDir, snapshotName(z))); err != nil {
 		_ = l.fs.Remove(temporary)
-		return optionalError("rename", temporary, err)
+		return nonfatalError("rename", temporary, err)
 	}
 	if err := l.fs.SyncDir(l.opts.SnapDir); err != nil {
 		return l.fail("sync", l.opts.SnapDir, err)
@@ -161,7 +161,7 @@ func checkFile(r io.Reader, z zab.Zxid, size int64) error {
 	if _, err := io.ReadFull(r, b[:]); err != nil {
 		return err
 	}
-	if err := checkHead(b[:], z); err != nil {
+	if err := checkSnapshotHeader(b[:], z); err != nil {
 		return err
 	}
 	crc := crc32.Checksum(b[:], castagnoli)

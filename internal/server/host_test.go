@@ -14,10 +14,10 @@ func TestChunk(t *testing.T) {
 	for i := range small {
 		small[i].Data = make([]byte, 200)
 	}
-	require.Equal(t, applyBytes/200, chunk(small))
-	require.Equal(t, 3, chunk(small[:3]))
+	require.Equal(t, applyBytes/200, applyBatchLen(small))
+	require.Equal(t, 3, applyBatchLen(small[:3]))
 	large := []zab.Txn{{Data: make([]byte, 1<<20)}, {Data: make([]byte, 10)}}
-	require.Equal(t, 1, chunk(large))
-	require.Equal(t, 1, chunk(large[1:]))
-	require.Equal(t, 2, chunk([]zab.Txn{large[1], large[1], large[0]}))
+	require.Equal(t, 1, applyBatchLen(large))
+	require.Equal(t, 1, applyBatchLen(large[1:]))
+	require.Equal(t, 2, applyBatchLen([]zab.Txn{large[1], large[1], large[0]}))
 }

@@ -13,7 +13,7 @@ import (
 // Transactions from a link wait while the disk is behind; other messages do not.
 func TestTxnsWaitForTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &Server{turns: newTurns(), ctx: t.Context()}
+		s := &Server{turns: newTurnScheduler(), ctx: t.Context()}
 		s.store = storage.New(nil, storage.Options{Config: &s.cfg})
 		h := linkHandler{s}
 		txns := func() []*zab.Message {

@@ -19,7 +19,7 @@ func (s *Server) readTree(read func(*tree.Tree)) {
 
 func (s *Server) requestSnapshot(ctx context.Context) (zab.Zxid, error) {
 	reply := make(chan *storage.Snapshot, 1)
-	s.post(event{wantsSnapshot: reply})
+	s.post(event{snapshotReply: reply})
 	select {
 	case done := <-reply:
 		return done.Zxid, done.Err
@@ -32,7 +32,7 @@ func (s *Server) requestSnapshot(ctx context.Context) (zab.Zxid, error) {
 
 func (s *Server) requestExpiries() map[zab.SessionID]time.Time {
 	reply := make(chan map[zab.SessionID]time.Time, 1)
-	s.post(event{expiries: reply})
+	s.post(event{expiriesReply: reply})
 	select {
 	case all := <-reply:
 		return all

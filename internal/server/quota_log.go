@@ -8,13 +8,13 @@ import (
 )
 
 const (
-	quotaPeriod = time.Minute
-	quotaLines  = 10  // per period
-	quotaPath   = 200 // longer paths are truncated
+	quotaPeriod   = time.Minute
+	maxQuotaLines = 10  // per period
+	maxQuotaPath  = 200 // longer paths are truncated
 )
 
 // quotaLog warns about writes that exceed a quota. There may be thousands per second, so it logs
-// one line per limit and period, and at most quotaLines in total.
+// one line per limit and period, and at most maxQuotaLines in total.
 type quotaLog struct {
 	logger *slog.Logger
 	since  time.Time
@@ -31,11 +31,11 @@ func (l *quotaLog) log(now time.Time, warnings []tree.QuotaWarning) {
 	for i := range warnings {
 		w := &warnings[i]
 		about := quotaLimit{w.Path, w.Limit}
-		if l.logged[about] || len(l.logged) == quotaLines {
+		if l.logged[about] || len(l.logged) == maxQuotaLines {
 			continue
 		}
 		l.logged[about] = true
-		path := w.Path[:min(len(w.Path), quotaPath)]
+		path := w.Path[:min(len(w.Path), maxQuotaPath)]
 		if w.Limit == "" {
 			l.logger.Warn("malformed quota limits are ignored: use the format "+
 				"count=-1,bytes=-1=;byteHardLimit=1000000;countHardLimit=100", "path", path)

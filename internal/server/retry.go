@@ -27,7 +27,7 @@ const staleNameAttempts = 120
 func (s *Server) retry(host string, open func() error) error {
 	for attempt := 1; ; attempt++ {
 		err := open()
-		if err == nil || !retries(s.cfg.BindAttempts, host, err, attempt) {
+		if err == nil || !shouldRetry(s.cfg.BindAttempts, host, err, attempt) {
 			return err
 		}
 		if bits.OnesCount(uint(attempt)) == 1 { // logs with exponential backoff
@@ -41,8 +41,8 @@ func (s *Server) retry(host string, open func() error) error {
 	}
 }
 
-// retries reports whether to try again after err. attempts is Config.BindAttempts.
-func retries(attempts int, host string, err error, attempt int) bool {
+// shouldRetry reports whether to try again after err. attempts is Config.BindAttempts.
+func shouldRetry(attempts int, host string, err error, attempt int) bool {
 	_, isName := errors.AsType[*net.DNSError](err)
 	switch {
 	case isName:

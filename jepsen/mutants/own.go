@@ -144,8 +144,8 @@ var own = []Mutant{
 		Faults: []string{"directories"},
 		Tests:  "./log",
 		Edits: []Edit{{
-			File: "log/takeover.go",
-			Old:  `	silent := r.mustLearn() && !l.opts.Alone && !r.hasInitialize()`,
+			File: "log/adopt.go",
+			Old:  `	silent := r.mustSync() && !l.opts.Alone && !r.hasInitialize()`,
 			New:  `	silent := false`,
 		}},
 	},
@@ -157,7 +157,7 @@ var own = []Mutant{
 		Faults: []string{"directories"},
 		Tests:  "./log",
 		Edits: []Edit{{
-			File: "log/takeover.go",
+			File: "log/adopt.go",
 			Old:  `	case exchanged, r.fromSnapDir.missed(first):`,
 			New:  `	case exchanged && false:`,
 		}},
@@ -252,8 +252,8 @@ var own = []Mutant{
 		Tests:  "./log",
 		Edits: []Edit{{
 			File: "log/recovery.go",
-			Old:  `		f.proof = ev.synced ||`,
-			New:  `		f.proof = ev.synced && f.header != headerGood ||`,
+			Old:  `		f.wasDurable = ev.synced ||`,
+			New:  `		f.wasDurable = ev.synced && f.header != headerGood ||`,
 		}},
 	},
 	{
@@ -263,7 +263,7 @@ var own = []Mutant{
 		Expect: []string{"I-RECOVER"},
 		Tests:  "./log",
 		Edits: []Edit{{
-			File: "log/takeover.go",
+			File: "log/adopt.go",
 			Old:  `	case r.fromLogDir.missed(first):`,
 			New:  `	case false:`,
 		}},

@@ -2,19 +2,19 @@ package mutants
 
 // gapsInLog makes the log take a txn that leaves a gap within an epoch, and read it back.
 var gapsInLog = []Edit{{
-	File: "log/fold.go",
+	File: "log/replay.go",
 	Old:  `return f.installing == nil && f.branch.history.Last().Precedes(r.zxid())`,
 	New:  `return f.installing == nil && follows(f.branch.history.Last(), r.zxid())`,
 }, {
-	File: "log/fold.go",
+	File: "log/replay.go",
 	Old:  `return f.installing != nil && f.installing.history.Last().Precedes(r.zxid())`,
 	New:  `return f.installing != nil && follows(f.installing.history.Last(), r.zxid())`,
 }, {
-	File: "log/fold.go",
-	Old:  `return !f.newest().history.Last().Precedes(r.zxid()) },`,
-	New:  `return !follows(f.newest().history.Last(), r.zxid()) },`,
+	File: "log/replay.go",
+	Old:  `return !f.activeBranch().history.Last().Precedes(r.zxid()) },`,
+	New:  `return !follows(f.activeBranch().history.Last(), r.zxid()) },`,
 }, {
-	File: "log/fold.go",
+	File: "log/replay.go",
 	New: `// follows reports whether next is any later zxid of the epoch, or the first of a later one.
 func follows(last, next zab.Zxid) bool {
 	return last.Precedes(next) || last.Epoch() == next.Epoch() && last < next
@@ -138,13 +138,13 @@ var storage = []Mutant{
 		Expect:  []string{"I-RECOVER", "I-CHAIN", "I-MATCH", "I-DUR", "panic"},
 		Faults:  []string{"rot", "kill"},
 		Edits: append([]Edit{{
-			File: "log/verdict.go",
-			Old:  `f.damaged && f.newest && !f.proof },`,
-			New:  `f.damaged && !f.proof },`,
+			File: "log/recovery_rules.go",
+			Old:  `f.corrupt && f.newest && !f.wasDurable },`,
+			New:  `f.corrupt && !f.wasDurable },`,
 		}, {
-			File: "log/verdict.go",
-			Old:  `f.damaged && (!f.newest || f.proof) },`,
-			New:  `f.damaged && f.proof },`,
+			File: "log/recovery_rules.go",
+			Old:  `f.corrupt && (!f.newest || f.wasDurable)`,
+			New:  `f.corrupt && f.wasDurable`,
 		}, {
 			File: "log/recovery.go",
 			Old:  `	if f.header == headerGood && !r.continues(t.header) {`,
@@ -161,13 +161,13 @@ var storage = []Mutant{
 		Expect: []string{"I-RECOVER", "I-DUR", "I-LC"},
 		Faults: []string{"rot", "kill"},
 		Edits: []Edit{{
-			File: "log/verdict.go",
-			Old:  `f.damaged && f.newest && !f.proof },`,
-			New:  `f.damaged && f.newest },`,
+			File: "log/recovery_rules.go",
+			Old:  `f.corrupt && f.newest && !f.wasDurable },`,
+			New:  `f.corrupt && f.newest },`,
 		}, {
-			File: "log/verdict.go",
-			Old:  `f.damaged && (!f.newest || f.proof) },`,
-			New:  `f.damaged && !f.newest },`,
+			File: "log/recovery_rules.go",
+			Old:  `f.corrupt && (!f.newest || f.wasDurable)`,
+			New:  `f.corrupt && !f.newest`,
 		}},
 	},
 	{
@@ -178,8 +178,8 @@ var storage = []Mutant{
 		Faults: []string{"wipe", "power"},
 		Tests:  "./log",
 		Edits: []Edit{{
-			File: "log/takeover.go",
-			Old:  `		silent:     !r.hasInitialize() && (r.mustLearn() || !l.opts.Autocreate),`,
+			File: "log/adopt.go",
+			Old:  `		silent:     !r.hasInitialize() && (r.mustSync() || !l.opts.Autocreate),`,
 			New:  `		silent: false,`,
 		}},
 	},

@@ -29,7 +29,7 @@ func Found(opts Options, z zab.Zxid, write func(io.Writer) error, check func(io.
 	if err := l.lockDir(opts.Dir); err != nil {
 		return err
 	}
-	if err := l.vacate(z); err != nil {
+	if err := l.ensureUnused(z); err != nil {
 		return err
 	}
 	if err := l.CreateSnapshot(z, write); err != nil {
@@ -41,9 +41,9 @@ func Found(opts Options, z zab.Zxid, write func(io.Writer) error, check func(io.
 	return replaceFile(l.fs, opts.Dir, initializeName, nil)
 }
 
-// vacate rejects a directory that a server has used, and removes the leftovers of an earlier
+// ensureUnused rejects a directory that a server has used, and removes the leftovers of an earlier
 // attempt to initialize it at z.
-func (l *Log) vacate(z zab.Zxid) error {
+func (l *Log) ensureUnused(z zab.Zxid) error {
 	dir := l.opts.Dir
 	inv, err := l.takeInventory(dir)
 	if err != nil {

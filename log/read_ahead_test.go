@@ -16,7 +16,7 @@ import (
 // What is read ahead is what was there, up to the same end or error, whatever sizes it is read in.
 func TestReadAheadReadsTheSame(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		size := rapid.SampledFrom([]int{0, 1, aheadAtFirst - 1, aheadAtFirst, aheadAtFirst + 1, aheadBytes, 3 * aheadBytes, 7*aheadBytes + 12345}).Draw(t, "bytes")
+		size := rapid.SampledFrom([]int{0, 1, firstReadBytes - 1, firstReadBytes, firstReadBytes + 1, readAheadBytes, 3 * readAheadBytes, 7*readAheadBytes + 12345}).Draw(t, "bytes")
 		data := make([]byte, size)
 		for i := range data {
 			data[i] = byte(i * 7 >> 3)
