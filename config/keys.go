@@ -294,6 +294,11 @@ var keyGroups = []struct {
 			set: keyFlag(func(c *Config) *bool { return &c.ExtendedTypes }, true),
 		},
 		{
+			name: "quoll.keeperExtensions", kind: kindBoolean, def: "`false`", jvm: true,
+			doc: "Enables [ClickHouse Keeper's extensions](COMPATIBILITY.md#clickhouse). Set it on all servers.",
+			set: keyFlag(func(c *Config) *bool { return &c.KeeperExtensions }, true),
+		},
+		{
 			name: "znode.container.checkIntervalMs", kind: kindMilliseconds, def: "`60000`", jvm: true, instead: theDefault,
 			doc: "Interval between scans for empty containers and expired TTL znodes.",
 			set: keyMillis(func(c *Config) *time.Duration { return &c.ContainerCheckInterval }, positive),

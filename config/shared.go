@@ -15,6 +15,9 @@ func (c *Config) SharedHash() uint32 {
 	if c.NoFastFailover {
 		later = append(later, "no fast failover"...)
 	}
+	if c.KeeperExtensions {
+		later = append(later, "Keeper extensions"...)
+	}
 	return crc32.ChecksumIEEE(fmt.Appendf(later, "%#v", []any{
 		c.TickTime, c.InitLimit, c.SyncLimit, c.MinSessionTimeout, c.MaxSessionTimeout, c.MaxBuffer, c.ExtendedTypes, c.EnforceQuota,
 		c.ReconfigEnabled, c.SkipACL, c.DigestAlg, c.DigestDisabled, c.RequireAuth,

@@ -48,6 +48,9 @@ func (p *Replica) Apply(txn zab.Txn, sink Sink) {
 			n, _ := p.tree.Lookup(r.Path)
 			_, r.Stat = p.clientView(r.Path, n)
 		}
+		if p.cfg.KeeperExtensions && wire.Op(req.Op) != wire.OpReconfig {
+			r.Collapse(wire.Op(req.Op), req.Body)
+		}
 		p.setReconfigResult(&req)
 		sink.Reply(req.Ticket, r)
 	}

@@ -9,7 +9,7 @@ import (
 // appendResult appends the reply body for a successful write.
 func appendResult(b []byte, r *tree.Result) []byte {
 	switch r.Op {
-	case wire.OpCreate:
+	case wire.OpCreate, wire.OpCreateIfNotExists:
 		return jute.AppendBuffer(b, r.Path)
 	case wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL:
 		return r.Stat.Append(jute.AppendBuffer(b, r.Path))

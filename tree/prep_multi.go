@@ -14,23 +14,26 @@ func (p *Pending) appendMulti(body, b []byte) ([]byte, wire.Code) {
 		return b, wire.MarshallingError
 	}
 	start := len(b)
-	b = jute.AppendInt(b, int32(len(p.ops)))
+	b = jute.AppendInt(b, 0)
+	logged := 0
 	grower := 0 // the op after which the net growth stays positive
 	for i := range p.ops {
 		if p.current.growth <= 0 {
 			grower = i
 		}
-		b = jute.AppendInt(b, int32(p.ops[i].Op))
+		var n int
 		var code wire.Code
-		if b, code = p.appendChange(&p.ops[i], b); code != wire.OK {
+		if b, n, code = p.appendOps(&p.ops[i], b); code != wire.OK {
 			p.rollback()
 			return appendFailedMulti(b[:start], len(p.ops), i, code), wire.OK
 		}
+		logged += n
 	}
 	if code := p.checkBudget(); code != wire.OK {
 		p.rollback()
 		return appendFailedMulti(b[:start], len(p.ops), grower, code), wire.OK
 	}
+	jute.AppendInt(b[:start], int32(logged))
 	return b, wire.OK
 }
 
@@ -38,7 +41,7 @@ func (p *Pending) appendMulti(body, b []byte) ([]byte, wire.Code) {
 // may not be there, a null path, or flags that no create of its kind has are a fault of the whole.
 func (p *Pending) decodeMulti(body []byte) bool {
 	d := jute.NewDecoder(body)
-	ops := wire.NewMultiReader(&d, wire.OpMulti)
+	ops := wire.NewMultiReader(&d, wire.OpMulti).WithExtensions(p.extended)
 	var q request
 	for ops.Next(&q) {
 		if q.Path == nil || q.Op != wire.OpCreateTTL && (!q.Flags.Valid() || q.Flags.TTL()) {

@@ -39,6 +39,8 @@ func decodeRequest(op wire.Op, body []byte) (request, error) {
 		var r wire.PathRequest
 		r.Decode(&d)
 		q.Path = r.Path
+	case wire.OpCreateIfNotExists, wire.OpRemoveRecursive:
+		q.DecodeExtension(&d, wire.OpMulti)
 	default:
 		d.Fail(wire.Unimplemented)
 	}
@@ -53,7 +55,7 @@ func CreatesEphemeral(op wire.Op, body []byte) bool {
 		return err == nil && ofSession(&q)
 	}
 	d := jute.NewDecoder(body)
-	ops := wire.NewMultiReader(&d, op)
+	ops := wire.NewMultiReader(&d, op).WithExtensions(true)
 	for q := (request{}); ops.Next(&q); {
 		if ofSession(&q) {
 			return true
@@ -63,6 +65,6 @@ func CreatesEphemeral(op wire.Op, body []byte) bool {
 }
 
 func ofSession(q *request) bool {
-	create := q.Op == wire.OpCreate || q.Op == wire.OpCreate2
+	create := q.Op.Standard() == wire.OpCreate || q.Op == wire.OpCreate2
 	return create && (q.Flags == wire.Ephemeral || q.Flags == wire.EphemeralSequential)
 }

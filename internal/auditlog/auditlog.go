@@ -126,6 +126,13 @@ func (l *Log) write(q *request, r *tree.Result) {
 	}
 	for i := range q.changes {
 		e := &q.changes[i]
+		if i < len(r.Ops) && r.Ops[i].Op.IsExtension() { // one line for each znode, if any
+			for _, c := range r.Ops[i].Changes {
+				e.Path, e.Result = string(c.Path), audit.Success
+				l.out.Add(e)
+			}
+			continue
+		}
 		path := r.Path
 		if q.op == wire.OpMulti && i < len(r.Ops) {
 			path = r.Ops[i].Path

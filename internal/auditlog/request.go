@@ -29,7 +29,7 @@ func requestedChanges(who audit.Event, op wire.Op, body []byte) []audit.Event {
 	d := jute.NewDecoder(body)
 	if op == wire.OpMulti {
 		all := []audit.Event{}
-		operations := wire.NewMultiReader(&d, op)
+		operations := wire.NewMultiReader(&d, op).WithExtensions(true)
 		for o := (wire.MultiOp{}); operations.Next(&o); {
 			e := who
 			e.Operation, e.Path = o.Op.Info().Audit, string(o.Path)

@@ -172,7 +172,7 @@ func (r *requestTimes) answered(seq uint64) (came time.Time, ok bool) {
 // count counts a request that the Replica has handled. reply is its immediate response, if any. The
 // caller holds c.mu.
 func (c *conn) count(b *metrics.Batch, frame, reply []byte, now time.Time) {
-	op := replica.OpOf(frame)
+	op := replica.OpOf(frame).Standard()
 	switch {
 	case c.Joining():
 		c.m.metrics.ConnectRequests.Add(1)

@@ -12,13 +12,15 @@ type MultiOp struct {
 	TTLMs   int64      // createTTL
 	Version int32      // delete, setData, check
 	Watch   bool       // getData, getChildren; ignored by servers
+	Filter  ListFilter // filteredList
+	Limit   uint32     // removeRecursive: the most znodes to delete
 }
 
 // Append appends the operation and its header. Terminate the list with MultiEnd.
 func (o *MultiOp) Append(b []byte) []byte {
 	b = MultiHeader{Op: o.Op, Code: -1}.Append(b)
 	switch o.Op {
-	case OpCreate, OpCreate2, OpCreateContainer:
+	case OpCreate, OpCreate2, OpCreateContainer, OpCreateIfNotExists:
 		r := CreateRequest{Path: o.Path, Data: o.Data, ACL: o.ACL, Flags: o.Flags}
 		return r.Append(b)
 	case OpCreateTTL:
@@ -30,7 +32,11 @@ func (o *MultiOp) Append(b []byte) []byte {
 	case OpSetData:
 		r := SetDataRequest{Path: o.Path, Data: o.Data, Version: o.Version}
 		return r.Append(b)
-	case OpGetData, OpGetChildren:
+	case OpRemoveRecursive:
+		return jute.AppendInt(jute.AppendBuffer(b, o.Path), int32(o.Limit))
+	case OpFilteredList:
+		return append(jute.AppendBool(jute.AppendBuffer(b, o.Path), o.Watch), byte(o.Filter))
+	case OpGetData, OpGetChildren, OpGetChildren2, OpExists:
 		r := PathWatchRequest{Path: o.Path, Watch: o.Watch}
 		return r.Append(b)
 	default: // a bug of the caller: no such operation may be in a multi, and a server says so
@@ -69,8 +75,9 @@ func (o *MultiOp) decode(d *jute.Decoder, kind Op) {
 // MultiReader decodes the operations of a multi one at a time, so that a server need not hold them
 // all. A malformed operation fails the Decoder, and thus the whole multi.
 type MultiReader struct {
-	d    *jute.Decoder
-	kind Op
+	d        *jute.Decoder
+	kind     Op
+	extended bool
 }
 
 // NewMultiReader returns a reader for d, which must be positioned after the RequestHeader. kind is
@@ -86,7 +93,9 @@ func (r *MultiReader) Next(o *MultiOp) bool {
 		return false
 	}
 	*o = MultiOp{Op: h.Op}
-	o.decode(r.d, r.kind)
+	if !r.extended || !o.DecodeExtension(r.d, r.kind) {
+		o.decode(r.d, r.kind)
+	}
 	return r.d.Err() == nil
 }
 
@@ -107,8 +116,8 @@ func (r *MultiResult) Append(b []byte) []byte {
 	switch r.Op {
 	case OpError:
 		return AppendMultiError(b, r.Code)
-	case OpCreate:
-		return jute.AppendBuffer(MultiHeader{Op: OpCreate}.Append(b), r.Path)
+	case OpCreate, OpCreateIfNotExists:
+		return jute.AppendBuffer(MultiHeader{Op: r.Op}.Append(b), r.Path)
 	case OpCreate2, OpCreateContainer, OpCreateTTL:
 		b = jute.AppendBuffer(MultiHeader{Op: OpCreate2}.Append(b), r.Path)
 		return r.Stat.Append(b)

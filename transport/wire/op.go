@@ -1,6 +1,9 @@
 package wire
 
-import "strconv"
+import (
+	"cmp"
+	"strconv"
+)
 
 // Op is the type of a client request.
 type Op int32
@@ -108,7 +111,7 @@ var unknownOp OpInfo
 // info returns the row of o, which is empty if there is no such operation.
 func (o Op) info() *OpInfo {
 	if o != Op(int8(o)) {
-		return &unknownOp
+		return cmp.Or(keeperOps[o], &unknownOp)
 	}
 	return &ops[uint8(o)]
 }
