@@ -30,7 +30,7 @@ type Sink interface {
 func (p *Replica) Apply(txn zab.Txn, sink Sink) {
 	r := &p.result
 	req, own := p.popRequest(txn)
-	if own && len(p.queries) > 0 {
+	if own && !req.logsMove && len(p.queries) > 0 {
 		sink.Before(req.Ticket)
 	}
 	p.tree.Apply(txn, r)
@@ -40,7 +40,7 @@ func (p *Replica) Apply(txn zab.Txn, sink Sink) {
 	for i := range r.Changes {
 		p.triggerWatches(&r.Changes[i], r.Zxid, sink)
 	}
-	if own {
+	if own && (!req.logsMove || r.Code == wire.SessionMoved) {
 		if r.Code == wire.SessionMoved {
 			p.requests.abandonMoved(req.Conn)
 		}

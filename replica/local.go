@@ -124,6 +124,9 @@ func (p *Replica) writeLocally(t Ticket, r *zab.Request, s *localSession, out *A
 func (p *Replica) createSessionWithID(t Ticket, id zab.SessionID, xid zab.Xid, timeoutMs int32, password []byte) {
 	body := jute.AppendBuffer(jute.AppendInt(nil, timeoutMs), password)
 	p.requests.push(p.cfg.Boot, t, zab.Request{Session: id, Xid: xid, Op: int32(wire.OpCreateSession), Body: body})
+	if r := p.resumptions.sessions[id]; r != nil {
+		r.request = p.requests.lastN
+	}
 }
 
 // recordUpgradeOwner records the owner of a formerly local session as soon as the leader proposes

@@ -14,6 +14,8 @@ type leaderQuery struct {
 	Ticket
 	id           uint64
 	revalidation *zab.Revalidation // nil for a barrier
+	after        uint64            // a barrier also waits for this request, which logs a move
+	sent         bool              // to the current leader
 	confirmed    bool
 	at           zab.Zxid // once confirmed, respond when this zxid is applied
 }
@@ -30,11 +32,13 @@ type Answer struct {
 
 // Sync requests a barrier. A quorum confirms the leader at some point after this call, and the
 // barrier completes once this server has applied everything that was committed by then (R28).
-func (p *Replica) Sync(t Ticket, out *Actions) { p.startQuery(leaderQuery{Ticket: t}, out) }
+func (p *Replica) Sync(t Ticket, out *Actions) {
+	p.startQuery(leaderQuery{Ticket: t, after: p.resumptions.lastMove}, out)
+}
 
 // Revalidate asks the leader to move a session to this server (R27).
 func (p *Replica) Revalidate(t Ticket, r zab.Revalidation, out *Actions) {
-	p.beginResumption(t, r.Session)
+	p.beginResumption(r.Session)
 	p.startQuery(leaderQuery{Ticket: t, revalidation: &r}, out)
 }
 
@@ -59,18 +63,21 @@ func (p *Replica) sendQuery(a *leaderQuery, out *Actions) {
 		p.zab.Barrier(a.id, &out.Actions)
 	case p.resumeLocally(a.revalidation):
 		a.confirmed = true
+	case !p.requests.sentThrough(a.id): // it must not overtake a write from an older connection
+		return
 	case p.Leads():
 		p.queueRevalidation(0, *a.revalidation, out)
 	default:
 		p.zab.ToLeader(&zab.Message{Kind: zab.Revalidate, Revalidation: *a.revalidation}, &out.Actions)
 	}
+	a.sent = true
 }
 
-// resendQueries resends the queries that the previous leader did not resolve. Confirmed ones stay
-// confirmed: the zxid that they wait for is committed, so every later history contains it.
-func (p *Replica) resendQueries(out *Actions) {
+// sendQueries sends the queries that the current leader has not received. Confirmed ones outlive
+// their leader: the zxid that they wait for is committed, so every later history contains it.
+func (p *Replica) sendQueries(out *Actions) {
 	for i := range p.queries {
-		if !p.queries[i].confirmed {
+		if !p.queries[i].confirmed && !p.queries[i].sent {
 			p.sendQuery(&p.queries[i], out)
 		}
 	}
@@ -106,13 +113,13 @@ func (p *Replica) completeQueries(out *Actions) bool {
 	applied := p.tree.Applied()
 	kept := p.queries[:0]
 	for _, a := range p.queries {
-		if a.confirmed && a.at <= applied && !p.fenceUndecided(&a) {
+		if a.confirmed && a.at <= applied && p.requests.completed(a.after) && !p.fenceUndecided(&a) {
 			fenced := p.fenceLocalSession(&a, out)
 			if !fenced {
 				out.Answers = append(out.Answers, Answer{Ticket: a.Ticket, Revalidation: a.revalidation})
 			}
 			if a.revalidation != nil {
-				p.finishResumption(a.Ticket, a.revalidation.Session, fenced || a.revalidation.Valid, out)
+				p.finishResumption(a.Ticket, a.revalidation, fenced, out)
 			}
 		} else {
 			kept = append(kept, a)

@@ -6,111 +6,109 @@ import (
 	"quoll/zab"
 )
 
-// A client that resumes its session may have left an older connection to this server with
-// unprocessed requests. In between, it may have connected to another server and written there. The
-// leader cannot tell two connections to one server apart, so once it moves the session back here,
-// this server must ensure that no request from the older connection takes effect. Such requests are
-// held until the leader responds, and are then rejected.
+// A client that resumes its session may have left requests on older connections, in the network or
+// in a server's queue. None may take effect once a sync on the new connection has returned (R27).
+//
+// The leader rejects those from other servers, and later leaders learn of the move from the log
+// (logMove). It cannot tell two connections to one server apart, so this server fences its own: a
+// request is either ordered before the revalidation, or held until the verdict and then rejected.
 
-// resumption tracks a session that a new connection is trying to resume.
+// resumption tracks a session that clients have resumed, or are resuming, on this server.
 type resumption struct {
-	conn    session.ConnID // the last connection to ask, not necessarily the last one accepted
-	pending bool           // the leader has not responded to that connection yet
-	held    []request      // requests from other connections, in order
+	owner   session.ConnID // the only connection that may write; 0 until a handshake succeeds
+	pending int            // handshakes that await the leader's verdict
+	held    []request      // requests that arrived meanwhile, in order
+	request uint64         // until this request completes, the session may be alive but not in the tree
 }
 
-// resumptions holds the resumptions that are in progress or were decided recently. Decided ones are
-// kept for a while, because the host may still submit requests that it has already read from an
-// older connection.
+// resumptions holds a resumption for as long as its session lives, because a handshake that its
+// client has abandoned does not make the host close the older connection.
 type resumptions struct {
 	sessions map[zab.SessionID]*resumption
-	decided  []decidedResumption // oldest first
+	checks   []resumptionCheck // one for each session, earliest first
+	lastMove uint64            // request number of the latest logMove
 }
 
-type decidedResumption struct {
-	id    zab.SessionID
-	conn  session.ConnID
-	until int64
+// resumptionCheck is the tick at which to check whether a session has ended.
+type resumptionCheck struct {
+	id zab.SessionID
+	at int64
 }
 
-// beginResumption records that connection t.Conn is resuming a session, and holds back the unsent
-// requests from the session's other connections.
-func (p *Replica) beginResumption(t Ticket, id zab.SessionID) {
-	if p.resumptions.sessions == nil {
-		p.resumptions.sessions = map[zab.SessionID]*resumption{}
+// beginResumption records that a connection asks to resume a session.
+func (p *Replica) beginResumption(id zab.SessionID) {
+	rs := &p.resumptions
+	if rs.sessions == nil {
+		rs.sessions = map[zab.SessionID]*resumption{}
 	}
-	r := p.resumptions.sessions[id]
-	if r == nil {
-		r = &resumption{}
-		p.resumptions.sessions[id] = r
+	if rs.sessions[id] == nil {
+		rs.sessions[id] = &resumption{}
+		rs.checks = append(rs.checks, resumptionCheck{id, p.now + int64(p.cfg.GraceTicks)})
 	}
-	r.conn, r.pending = t.Conn, true
-	if q := &p.requests; q.sent < len(q.queue) {
-		q.removeUnsent(func(old *request) bool {
-			older := old.Session == id && old.Conn != t.Conn
-			if older {
-				r.held = append(r.held, *old)
-			}
-			return older
-		})
-	}
+	rs.sessions[id].pending++
 }
 
-// interceptSuperseded holds back or rejects a request if another connection has since asked for its
-// session. It reports whether it did either.
+// interceptSuperseded rejects a request if a newer connection has its session, and holds it back
+// while one is asking for it. It reports whether it did either.
 func (p *Replica) interceptSuperseded(t Ticket, req *zab.Request, out *Actions) bool {
-	r := p.resumptions.sessions[req.Session]
-	if r == nil || t.Conn == r.conn {
-		return false
-	}
-	if r.pending {
-		r.held = append(r.held, request{Ticket: t, Request: *req})
-	} else {
+	switch r := p.resumptions.sessions[req.Session]; {
+	case r != nil && r.owner != 0 && r.owner != t.Conn:
 		out.Answers = append(out.Answers, Answer{Ticket: t, Xid: req.Xid, Code: wire.SessionMoved})
+	case r != nil && r.pending > 0:
+		r.held = append(r.held, request{Ticket: t, Request: *req})
+	default:
+		return false
 	}
 	return true
 }
 
-// finishResumption handles the leader's verdict on a resumption. If over is true, requests from
-// older connections must no longer take effect.
-func (p *Replica) finishResumption(t Ticket, id zab.SessionID, superseded bool, out *Actions) {
-	r := p.resumptions.sessions[id]
-	if r == nil {
+// finishResumption handles the verdict on a handshake. fenced means that it has ended a local session.
+func (p *Replica) finishResumption(t Ticket, v *zab.Revalidation, fenced bool, out *Actions) {
+	r := p.resumptions.sessions[v.Session]
+	if r == nil { // a new local session
 		return
+	}
+	r.pending--
+	if v.Valid || fenced {
+		r.owner = t.Conn
+	}
+	if v.Valid && p.locals.byID[v.Session] == nil && !p.cfg.Standalone {
+		p.logMove(t.Conn, v.Session)
+		r.request = p.requests.lastN
 	}
 	held := r.held
 	r.held = nil
 	for i := range held {
-		switch q := &held[i]; {
-		case superseded && q.Conn != t.Conn:
-			out.Answers = append(out.Answers, Answer{Ticket: q.Ticket, Xid: q.Xid, Code: wire.SessionMoved})
-		case t.Conn != r.conn: // yet another connection has asked since
-			r.held = append(r.held, *q)
-		default:
+		if q := &held[i]; !p.interceptSuperseded(q.Ticket, &q.Request, out) {
 			p.enqueue(q.Ticket, &q.Request, out)
 		}
 	}
-	if t.Conn != r.conn {
-		return
-	}
-	if r.pending = false; !superseded {
-		delete(p.resumptions.sessions, id)
-		return
-	}
-	p.resumptions.decided = append(p.resumptions.decided, decidedResumption{id, t.Conn, p.now + int64(p.cfg.GraceTicks)})
 }
 
-// expireResumptions runs on every tick and removes the decided resumptions whose grace period has
-// passed.
+// logMove makes a session's move to this server durable, with a write that changes no znode. The
+// tree records which server sent a session's last write, and a new leader takes that one for the
+// owner. A sync waits for this write; the handshake does not, so that slow disks cost no sessions.
+func (p *Replica) logMove(c session.ConnID, id zab.SessionID) {
+	q := &p.requests
+	q.push(p.cfg.Boot, Ticket{Conn: c}, zab.Request{Session: id, Op: int32(wire.OpMulti), Body: emptyMulti})
+	q.queue[len(q.queue)-1].logsMove, p.resumptions.lastMove = true, q.lastN
+}
+
+// expireResumptions runs on every tick and removes the resumptions of sessions that have ended.
 func (p *Replica) expireResumptions() {
-	d := p.resumptions.decided
-	for len(d) > 0 && d[0].until <= p.now {
-		if r := p.resumptions.sessions[d[0].id]; r != nil && r.conn == d[0].conn && !r.pending {
-			delete(p.resumptions.sessions, d[0].id)
+	rs := &p.resumptions
+	for len(rs.checks) > 0 && rs.checks[0].at < p.now {
+		id := rs.checks[0].id
+		rs.checks = rs.checks[1:]
+		r := rs.sessions[id]
+		_, replicated := p.tree.Session(id)
+		if replicated || p.locals.byID[id] != nil || r.pending > 0 || !p.requests.completed(r.request) {
+			rs.checks = append(rs.checks, resumptionCheck{id, p.now + int64(p.cfg.GraceTicks)})
+		} else {
+			delete(rs.sessions, id)
 		}
-		d = d[1:]
 	}
-	if p.resumptions.decided = d; len(d) == 0 {
-		p.resumptions.decided = nil
+	if len(rs.checks) == 0 {
+		rs.checks = nil
 	}
 }

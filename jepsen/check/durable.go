@@ -99,6 +99,7 @@ func (s *analysis) once() []Violation {
 				r.add(s.h.End, nil, fmt.Sprintf(
 					"%s is session number %d, but only %d were requested", name, opened, dialed))
 			}
+		case c.Xid == 0 && c.Op.Kind == wire.OpMulti && len(c.Op.Ops) == 0: // a server's own; it changes no znode
 		case c.Xid == 0:
 			if c.Op.Kind != wire.OpCloseSession && c.Op.Kind != wire.OpDeleteContainer && c.Op.Path != configPath {
 				r.add(s.h.End, nil, name+" matches no client request")

@@ -10,41 +10,46 @@ import (
 	"quoll/zab"
 )
 
-// checkMoved checks that a session belongs to its newest connection. After a write on the new connection took effect, no
-// write on the old one may (R27): the client may have given that write up and acted on it. If the handshakes of two
-// connections overlap, it is not known which one is newer. closeSession is not checked, because it works on every
-// connection, as in ZooKeeper.
+// checkMoved checks that a session belongs to its newest connection. Once a write has taken effect
+// or a sync has returned on a newer connection, no write on an older one may take effect (R27): the
+// client may have given that write up and acted on it. If the handshakes of two connections overlap,
+// it is not known which one is newer.
 func (s *analysis) checkMoved(r *report) {
-	type write struct {
+	type use struct {
 		op   int
 		zxid int64
+		sync int // 1 for a sync, which follows the write with its zxid
 	}
-	writes := map[zab.SessionID][]write{}
+	uses := map[zab.SessionID][]use{}
 	for i := range s.h.Ops {
-		if o := &s.h.Ops[i]; o.Op.IsWrite() && o.Op.Kind != wire.OpCloseSession && o.Session != 0 && s.tookEffect(i) {
-			writes[o.Session] = append(writes[o.Session], write{i, s.zxid(i)})
+		switch o := &s.h.Ops[i]; {
+		case o.Session == 0:
+		case o.Op.Kind == wire.OpCloseSession && !s.complete: // ZooKeeper accepts it on any connection
+		case o.Op.IsWrite() && s.tookEffect(i):
+			uses[o.Session] = append(uses[o.Session], use{i, s.zxid(i), 0})
+		case o.Op.Kind == wire.OpSync && s.state(o) && o.Result.Code == wire.OK && !s.limits.SyncByReads:
+			uses[o.Session] = append(uses[o.Session], use{i, o.Zxid, 1})
 		}
 	}
 	for i := range s.h.Ops { // sessions in the order of their first op, so that reports are equal
 		session := s.h.Ops[i].Session
-		list := writes[session]
-		delete(writes, session)
-		slices.SortFunc(list, func(a, b write) int { return cmp.Compare(a.zxid, b.zxid) })
-		newest := -1
-		for _, w := range list {
-			if newest < 0 {
-				newest = w.op
-				continue
-			}
-			old, now := s.conn(w.op), s.conn(newest)
-			if !old.Joined.IsZero() && old.Joined.Before(now.Dialed) {
-				r.add(s.h.Ops[w.op].Call, []int{newest, w.op}, fmt.Sprintf(
+		list := uses[session]
+		if len(list) == 0 {
+			continue
+		}
+		delete(uses, session)
+		slices.SortFunc(list, func(a, b use) int { return cmp.Or(cmp.Compare(a.zxid, b.zxid), a.sync-b.sync) })
+		newest := list[0]
+		for _, u := range list[1:] {
+			old, now := s.conn(u.op), s.conn(newest.op)
+			if u.sync == 0 && !old.Joined.IsZero() && old.Joined.Before(now.Dialed) {
+				r.add(s.h.Ops[u.op].Call, []int{newest.op, u.op}, fmt.Sprintf(
 					"%s took effect with zxid %s on a connection that its session had left: %s "+
 						"had already taken effect with %s on the next connection",
-					s.op(w.op), hex(w.zxid), s.op(newest), hex(s.zxid(newest))))
+					s.op(u.op), hex(u.zxid), s.op(newest.op), hex(newest.zxid)))
 			}
 			if now.Dialed.Before(old.Dialed) {
-				newest = w.op
+				newest = u
 			}
 		}
 	}
@@ -52,19 +57,20 @@ func (s *analysis) checkMoved(r *report) {
 
 func (s *analysis) conn(op int) *history.Conn { return &s.h.Conns[s.h.Ops[op].Conn] }
 
-// tookEffect reports whether a write has certainly changed something. For a multi only the results in its answer say
-// that.
+// tookEffect reports whether a write has certainly changed something.
 func (s *analysis) tookEffect(op int) bool {
 	o := &s.h.Ops[op]
 	if s.zxid(op) == 0 {
 		return false
 	}
-	if acknowledged(o) {
-		return o.Result.Code == wire.OK && !slices.ContainsFunc(o.Result.Results, func(r history.Result) bool { return r.Kind == wire.OpError })
+	if o.Op.Kind == wire.OpCloseSession { // it also succeeds if the session has already ended
+		end, ok := s.closed[o.Session]
+		return ok && int64(s.h.Commits[end].Zxid) == s.zxid(op)
 	}
-	if o.Op.Kind == wire.OpMulti {
-		return false
+	res := &o.Result
+	if !acknowledged(o) {
+		res = &s.results[s.commits[request{o.Session, o.Xid}][0]]
 	}
-	at := s.commits[request{o.Session, o.Xid}]
-	return s.h.Commits[at[0]].Code == wire.OK
+	failed := func(r history.Result) bool { return r.Kind == wire.OpError }
+	return res.Code == wire.OK && !slices.ContainsFunc(res.Results, failed)
 }

@@ -395,4 +395,14 @@ var own = []Mutant{
 		Edits:  []Edit{{File: "replica/membership.go", Old: "next.Name, next.Old = l.Name, l", New: "next.Name, next.Old = l.Name, next"}},
 		Expect: []string{"I-JOINT"},
 	},
+	{
+		ID: "M131", Title: "a session's move is not logged, so a new leader forgets it", Rules: "R27",
+		Edits:  []Edit{{File: "replica/resume.go", Old: "p.logMove(t.Conn, v.Session)", New: ""}},
+		Expect: []string{"C-FIFO", "L-OPS"}, Faults: []string{"late-writes"},
+	},
+	{
+		ID: "M132", Title: "a server forgets which of its connections has resumed a session", Rules: "R27",
+		Edits:  []Edit{{File: "replica/resume.go", Old: "if replicated || ", New: "if replicated && r == nil || "}},
+		Expect: []string{"C-FIFO"}, Faults: []string{"late-writes"}, Tests: "./replica",
+	},
 }

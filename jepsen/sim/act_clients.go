@@ -54,6 +54,29 @@ func clientFarewell(n *nemesis, a *Act, _ *server) {
 	}
 }
 
+// clientStall delays a client's write in the network for ForUs. The client abandons the connection,
+// resumes its session and syncs. If Other is 1, the write is a closeSession. If it is 2, the client
+// first tries the same server again, and that handshake is delayed for half as long.
+func clientStall(n *nemesis, a *Act, _ *server) {
+	w := n.w
+	c := w.clients[int(a.N)%len(w.clients)]
+	if !c.joined || c.closing() {
+		return
+	}
+	op := history.Op{Kind: wire.OpCreate, Path: "/late-", Mode: wire.PersistentSequential, ACL: wire.OpenACL}
+	if a.Other == 1 {
+		op = history.Op{Kind: wire.OpCloseSession}
+	}
+	old := c.conn
+	old.inAt, c.quietUntilUs = max(old.inAt, w.now+a.ForUs), w.now+a.ForUs*5/4
+	c.askExtra(op)
+	c.hangUp()
+	if a.Other == 2 && old.alive() {
+		c.connect(old.s, w.now+a.ForUs/2)
+		c.hangUp()
+	}
+}
+
 // greedBytes is the most data of a znode that greedy clients read.
 const greedBytes = 3000
 

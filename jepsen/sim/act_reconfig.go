@@ -7,14 +7,13 @@ import (
 
 	"quoll/membership"
 	"quoll/replica"
-	"quoll/session"
 	"quoll/transport/wire"
 	"quoll/tree"
 	"quoll/zab"
 )
 
-// operator is the connection of an operator who asks for changes and does not wait for answers.
-const operator session.ConnID = 1 << 60
+// operatorSeq marks the tickets of an operator, who borrows a client's connection and reads no responses.
+const operatorSeq = 1 << 60
 
 // reconfig has an operator ask a server for another membership, whatever else happens to it then (N33). The lists in the configurations stay as
 // they are. N has a bit for each new member, and Other for each one that gets the other role than it had at first.
@@ -59,12 +58,13 @@ func transferLead(_ *nemesis, a *Act, s *server) {
 func (s *server) askReconfig(members string) {
 	r := zab.Request{Op: int32(wire.OpReconfig), Auth: []zab.AuthID{{Scheme: zab.SchemeSuper}}}
 	r.Body = (&wire.ReconfigRequest{NewMembers: []byte(members), ConfigID: -1}).Append(nil)
+	t := replica.Ticket{Seq: operatorSeq}
 	for _, c := range s.w.clients {
 		if c.joined && c.conn.s == s {
-			r.Session = c.session
+			r.Session, t.Conn = c.session, c.conn.ID
 		}
 	}
-	s.writes = append(s.writes, replica.Handled{Step: replica.StepSubmit, Ticket: replica.Ticket{Conn: operator}, Request: r})
+	s.writes = append(s.writes, replica.Handled{Step: replica.StepSubmit, Ticket: t, Request: r})
 	s.wake()
 }
 

@@ -58,6 +58,8 @@ type client struct {
 	extra    map[int]bool // operations that a nemesis sent in its name
 	last     bool         // the workload is over: what is asked now is for liveness
 	partners []zab.ServerID
+
+	quietUntilUs int64 // until then it only syncs, once on each new connection (clientStall)
 }
 
 func (w *World) startClients() {
@@ -87,12 +89,17 @@ func (c *client) dial() {
 		c.redial()
 		return
 	}
+	c.connect(s, 0)
+}
+
+// connect sends a handshake that reaches s at notBeforeUs or later.
+func (c *client) connect(s *server, notBeforeUs int64) {
 	c.wish()
 	number := c.w.record.Dial(history.Conn{
 		Client: c.id, Server: s.id, Asked: c.session, SeenZxid: c.seen, TimeoutMs: c.askedMs, Patient: c.library != java,
 	})
 	c.conn, c.joined, c.receivedUs, c.sentUs = s.accept(c, number), false, c.w.now, c.w.now
-	c.pinged = false
+	c.pinged, c.conn.inAt = false, notBeforeUs
 	r := wire.ConnectRequest{LastZxidSeen: c.seen, TimeoutMs: c.askedMs, SessionID: c.session, Password: c.password, HasReadOnly: true}
 	if r.Password == nil {
 		r.Password = make([]byte, wire.PasswordSize)
@@ -210,6 +217,9 @@ func (c *client) welcome(body []byte) {
 		c.w.cover.Add("watches set again")
 		c.ask(c.watches.Again(c.seen))
 	}
+	if c.w.now < c.quietUntilUs {
+		c.askExtra(history.Op{Kind: wire.OpSync, Path: "/"})
+	}
 	c.planNext()
 }
 
@@ -240,7 +250,7 @@ func (c *client) planNext() {
 		return
 	}
 	c.next = &op
-	c.w.after(pause*c.w.plan.PauseFactor/100, func() {
+	c.w.after(max(pause*c.w.plan.PauseFactor/100, c.quietUntilUs-c.w.now), func() {
 		if c.next == &op {
 			c.next = nil
 			c.ask(op)

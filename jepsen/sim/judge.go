@@ -83,6 +83,7 @@ func Committed(z zab.Zxid, data []byte, asked func(zab.SessionID, zab.Xid) *hist
 		return c, fmt.Errorf("session %x never sent request %d", h.Session, h.Xid)
 	case h.Op == wire.OpReconfig: // refused: it has changed nothing
 		c.Op.Path = "/zookeeper/config"
+	case h.Op == wire.OpMulti && (c.Code != wire.OK || d.Int() == 0): // empty: a session's move, or a transfer
 	case c.Code != wire.OK:
 	case h.Op == wire.OpCreateSession:
 		c.Op.TimeoutMs = d.Int()
@@ -90,8 +91,6 @@ func Committed(z zab.Zxid, data []byte, asked func(zab.SessionID, zab.Xid) *hist
 	case h.Op == wire.OpDeleteContainer:
 		c.Op.Path = string(d.Buffer())
 	case h.Op == wire.OpCloseSession: // its session is in the header
-	case h.Op == wire.OpMulti && d.Int() == 0: // empty: it answers an operator who asked for a transfer
-		c.Op.Path = "/zookeeper/config"
 	case h.Op == wire.OpSetData && h.Session == 0: // the leader's: who the ensemble consists of
 		c.Op.Path, c.Op.Data, c.Op.Version = string(d.Buffer()), slices.Clone(d.Buffer()), d.Int()
 	default:

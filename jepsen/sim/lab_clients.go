@@ -139,6 +139,8 @@ func (c *camera) describeEntry(data []byte) string {
 		return "expire " + c.owner(h.Session)
 	case h.Op == wire.OpCloseSession:
 		return "close " + c.owner(h.Session)
+	case h.Op == wire.OpMulti && h.Xid == 0 && len(parts) == 0:
+		return "no-op " + c.owner(h.Session)
 	}
 	return strings.Join(parts[:min(len(parts), 3)], "; ")
 }

@@ -276,8 +276,8 @@ func (w *World) clientsIdle() bool {
 }
 
 // sessionsWork: every session that is alive can write where its client is connected now, wherever it
-// was before. One disconnection is a server's right: the leader may not know yet where a session
-// lives that has only read since it moved (R27). Another one is each new leader's.
+// was before. It may be disconnected once by each new leader, and once if a handshake that its client
+// abandoned may have moved it (R27).
 func (w *World) sessionsWork() bool {
 	for _, c := range w.clients {
 		c.last = true
@@ -300,7 +300,7 @@ func (w *World) sessionsWork() bool {
 			if code := w.record.Ops[n].Result.Code; w.record.Ops[n].Known() && (code == wire.OK || code == wire.NoAuth) {
 				break
 			}
-			if rightly, _ := w.endedSince(epoch); try >= 2+rightly {
+			if rightly, _ := w.endedSince(epoch); try > rightly+1 || try > rightly && !c.abandonedHandshake() {
 				w.fail("L-OPS", 0,
 					"a write of session %x keeps failing on a server in the healed core\n%s",
 					c.session, w.state())
@@ -308,6 +308,11 @@ func (w *World) sessionsWork() bool {
 		}
 	}
 	return w.broken == nil
+}
+
+// abandonedHandshake reports whether an attempt to resume the session has had no response.
+func (c *client) abandonedHandshake() bool {
+	return slices.ContainsFunc(c.w.record.Conns, func(h history.Conn) bool { return h.Asked == c.session && h.Joined.IsZero() })
 }
 
 // sessionsEnd checks that sessions whose clients are silent expire, each when its own time-out is over, and that the others do not (L-SESS).
