@@ -21,7 +21,7 @@ func spread(n int) (*session.Watches, []string) {
 // BenchmarkTrigger measures an event and the registration of its watch anew, which must not
 // depend on how many other watches there are but for the misses of the cache.
 func BenchmarkTrigger(b *testing.B) {
-	for _, n := range []int{1, 1_000, 1_000_000} {
+	for _, n := range sizes() {
 		b.Run(fmt.Sprintf("watches=%d", n), func(b *testing.B) {
 			w, paths := spread(n)
 			path := make([]byte, 0, 100)
@@ -101,4 +101,12 @@ func BenchmarkMemory(b *testing.B) {
 			return w
 		})
 	})
+}
+
+// sizes returns the scales at which an operation must take the same steps.
+func sizes() []int {
+	if testing.Short() {
+		return []int{10, 1000, 1_000_000}
+	}
+	return []int{10, 1000, 1_000_000, 10_000_000}
 }

@@ -32,7 +32,7 @@ func (s *server) txn(o op) []byte {
 }
 
 func BenchmarkApplySetData(b *testing.B) {
-	for _, n := range []int{10, 1_000_000} {
+	for _, n := range sizes() {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			s := benchServer(n)
 			var txns [][]byte
@@ -54,7 +54,7 @@ func BenchmarkApplySetData(b *testing.B) {
 }
 
 func BenchmarkApplyCreateDelete(b *testing.B) {
-	for _, n := range []int{10, 1_000_000} {
+	for _, n := range sizes() {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			s := benchServer(n)
 			var txns [][]byte
@@ -77,7 +77,7 @@ func BenchmarkApplyCreateDelete(b *testing.B) {
 }
 
 func BenchmarkLookup(b *testing.B) {
-	for _, n := range []int{10, 1_000_000} {
+	for _, n := range sizes() {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			s := benchServer(n)
 			var paths [][]byte
@@ -128,9 +128,13 @@ func BenchmarkPrepare(b *testing.B) {
 }
 
 func BenchmarkFreeze(b *testing.B) {
-	s := benchServer(benchNodes)
-	for b.Loop() {
-		s.Freeze().Release()
+	for _, n := range sizes() {
+		b.Run(fmt.Sprint(n), func(b *testing.B) {
+			s := benchServer(n)
+			for b.Loop() {
+				s.Freeze().Release()
+			}
+		})
 	}
 }
 
@@ -165,4 +169,12 @@ func BenchmarkRestore(b *testing.B) {
 		_, err := tree.Restore(tree.Options{Go: func(f func()) { go f() }}, bytes.NewReader(file.Bytes()))
 		require.NoError(b, err)
 	}
+}
+
+// sizes returns the scales at which an operation must take the same steps.
+func sizes() []int {
+	if testing.Short() {
+		return []int{10, 1000, 1_000_000}
+	}
+	return []int{10, 1000, 1_000_000, 10_000_000}
 }

@@ -3,15 +3,26 @@ package tree
 import (
 	"bytes"
 
-	"quoll/internal/footprint"
 	"quoll/transport/wire"
+	"quoll/tree/slab"
 	"quoll/zab"
 )
+
+// znodeOverhead is the memory of a znode without its name and data: the record, the index entry and
+// an average share of the fields that only some znodes have.
+const znodeOverhead = 100
+
+// ZnodeFootprint returns what a znode whose name and data have these lengths adds to Footprint.
+func ZnodeFootprint(name, data int) int64 { return znodeOverhead + slab.Cost(name+data) }
+
+// ACLFootprint returns what a distinct ACL of this encoded size adds to Footprint. The tree holds it
+// both encoded and decoded, and an entry of 12 bytes or more decodes to 40 plus its strings.
+func ACLFootprint(encoded int) int64 { return 100 + 4*int64(encoded) }
 
 // Footprint estimates the memory that the znodes and their ACLs occupy. It depends only on the
 // tree's contents, so all servers agree on it, and a delete lowers it immediately.
 func (t *Tree) Footprint() int64 {
-	return int64(t.count)*footprint.Overhead + t.arena.Held() + t.acls.bytes
+	return int64(t.count)*znodeOverhead + t.arena.Held() + t.acls.bytes
 }
 
 // budget is the overlay's state for rejecting growth. It is idle while limit is 0.
@@ -48,7 +59,7 @@ func (p *Pending) resize(path []byte, from, to int) {
 		if size < 0 {
 			return 0
 		}
-		return footprint.Znode(len(name), size)
+		return ZnodeFootprint(len(name), size)
 	}
 	more := cost(to) - cost(from)
 	p.current.growth += more
@@ -60,7 +71,7 @@ func (p *Pending) resize(path []byte, from, to int) {
 // useACL notes that the transaction being prepared stores an encoded ACL.
 func (p *Pending) useACL(raw []byte) {
 	if p.budget.limit != 0 && p.tree.acls.byRaw[string(raw)] == 0 {
-		p.current.growth += footprint.ACL(len(raw))
+		p.current.growth += ACLFootprint(len(raw))
 	}
 }
 

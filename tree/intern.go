@@ -1,7 +1,6 @@
 package tree
 
 import (
-	"quoll/internal/footprint"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
 	"quoll/tree/slab"
@@ -60,7 +59,7 @@ func (s *aclStore) add(raw string) aclID {
 	}
 	*s.entries.Edit(uint32(id)) = entry
 	s.byRaw[raw] = id
-	s.bytes += footprint.ACL(len(raw))
+	s.bytes += ACLFootprint(len(raw))
 	if namesHost(entry.acls) {
 		s.hosts++
 	}
@@ -77,7 +76,7 @@ func (s *aclStore) release(id aclID) {
 		s.hosts--
 	}
 	delete(s.byRaw, entry.raw)
-	s.bytes -= footprint.ACL(len(entry.raw))
+	s.bytes -= ACLFootprint(len(entry.raw))
 	*entry = aclEntry{}
 	s.free = append(s.free, id)
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/internal/indexer"
 	"quoll/transport/wire"
 	"quoll/tree/slab"
 )
@@ -78,7 +77,7 @@ func TestRestoreRefusesImpossibleTrees(t *testing.T) {
 // A large tree is indexed on a goroutine of its own. The result is the same tree, and the same damage is refused.
 func TestRestoreOnTwoGoroutines(t *testing.T) {
 	beside := Options{Go: func(f func()) { go f() }}
-	const n = 10*indexer.BatchSize + 100
+	const n = 10*slab.IndexerBatch + 100
 	grow := func(tr *Tree) {
 		acl := tr.acls.intern(wire.AppendACLs(nil, wire.OpenACL))
 		for i := range n {

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync"
 
-	"quoll/internal/indexer"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
 	"quoll/tree/slab"
@@ -46,7 +45,7 @@ type store struct {
 	count int
 
 	index   slab.Index
-	indexer indexer.Indexer // must be flushed after add, before index is used
+	indexer slab.Indexer // must be flushed after add, before index is used
 
 	sorting sync.Mutex    // walks may be concurrent
 	order   *siblingOrder // nil: not computed; see sorted
@@ -55,7 +54,7 @@ type store struct {
 func newStore() *store {
 	s := &store{gen: slab.NewGeneration(), seed: rand.Uint64()}
 	s.nodes, s.arena, s.index = slab.NewTable[node](&s.gen), slab.NewArena(&s.gen), slab.NewIndex()
-	s.indexer = indexer.Indexer{Index: &s.index, Go: func(f func()) { go f() }}
+	s.indexer = slab.Indexer{Index: &s.index, Go: func(f func()) { go f() }}
 	return s
 }
 

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"quoll/internal/indexer"
 	"quoll/transport/jute"
+	"quoll/tree/slab"
 )
 
 // snapshotOf returns a snapshot with these paths, in this order.
@@ -31,9 +31,9 @@ func snapshotOf(paths []string) *bytes.Reader {
 // is looked up meanwhile too, and a duplicate must be noticed wherever it is.
 func TestLargeSnapshotIsIndexed(t *testing.T) {
 	paths := []string{""}
-	for i := range 6 * indexer.BatchSize {
+	for i := range 6 * slab.IndexerBatch {
 		paths = append(paths, fmt.Sprint("/n", i))
-		if i == 3*indexer.BatchSize+7 {
+		if i == 3*slab.IndexerBatch+7 {
 			paths = append(paths, fmt.Sprintf("/n%d/late", i-1)) // not in preorder
 		}
 	}
@@ -43,7 +43,7 @@ func TestLargeSnapshotIsIndexed(t *testing.T) {
 	for _, path := range paths {
 		require.Equal(t, path, string(tree.pathOf(tree.lookup([]byte(path)))))
 	}
-	for _, at := range []int{2, 2 * indexer.BatchSize, len(paths)} {
+	for _, at := range []int{2, 2 * slab.IndexerBatch, len(paths)} {
 		_, err = ReadSnapshot("snapshot.1", snapshotOf(slices.Insert(slices.Clone(paths), at, "/n0")))
 		require.ErrorIs(t, err, ErrDamaged)
 		require.ErrorContains(t, err, `"/n0" occurs twice`)

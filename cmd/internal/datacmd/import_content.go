@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"quoll/cmd/internal/cli"
-	"quoll/internal/footprint"
 	"quoll/tree"
 	"quoll/zab"
 	"quoll/zkdata"
@@ -45,7 +44,7 @@ func (r *importReport) count(t *zkdata.Tree) {
 			r.members = len(z.Data) > 0
 		}
 		_, name := tree.Split(z.Path)
-		r.MemoryBytes += footprint.Znode(len(name), len(z.Data))
+		r.MemoryBytes += tree.ZnodeFootprint(len(name), len(z.Data))
 		if string(name) == "zookeeper_limits" {
 			r.Quotas++
 		}
@@ -56,7 +55,7 @@ func (r *importReport) count(t *zkdata.Tree) {
 		}
 	}
 	for raw, n := range locked {
-		r.MemoryBytes += footprint.ACL(len(raw))
+		r.MemoryBytes += tree.ACLFootprint(len(raw))
 		seen := []string{zab.SchemeWorld, zab.SchemeDigest, zab.SchemeIP, zab.SchemeHost, zab.SchemeSuper} // these need no setup
 		for _, entry := range zkdata.DecodeACL([]byte(raw)) {
 			if !slices.Contains(seen, entry.Scheme) {

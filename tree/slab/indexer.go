@@ -1,21 +1,19 @@
-// Package indexer fills a slab.Index while a snapshot is read. Reading and indexing both take long
-// and share no data, so a large index is filled on a goroutine of its own. Its entries are spread
-// over memory, so many are inserted at a time: the processor fetches them all in the time of one.
-package indexer
-
-import "quoll/tree/slab"
+package slab
 
 const (
-	// BatchSize is how many IDs the goroutine gets at once, enough that handing them over costs
+	// IndexerBatch is how many IDs the goroutine gets at once, enough that handing them over costs
 	// little. Fewer are indexed without the goroutine.
-	BatchSize = 2048
-	batches   = 4  // under way
-	warm      = 64 // fetched at once
+	IndexerBatch = 2048
+	batches      = 4  // in flight
+	warm         = 64 // fetched at once
 )
 
-// Indexer owns Index from the first Add until Flush returns. Flush must be called.
+// Indexer fills an Index while a snapshot is read. Reading and indexing share no data, so a large
+// index is filled on a goroutine of its own, in batches whose cache misses overlap.
+//
+// It owns Index from the first Add until Flush returns. Flush must be called.
 type Indexer struct {
-	Index *slab.Index
+	Index *Index
 	Go    func(func()) // starts a goroutine; nil means to use none
 
 	batch *batch
@@ -28,8 +26,8 @@ type Indexer struct {
 
 type batch struct {
 	n      int
-	ids    [BatchSize]uint32
-	hashes [BatchSize]uint32
+	ids    [IndexerBatch]uint32
+	hashes [IndexerBatch]uint32
 }
 
 // Collision is two IDs with the same hash. Only the caller can tell whether their keys are equal.
@@ -42,7 +40,7 @@ func (x *Indexer) Add(id, hash uint32) {
 	}
 	b := x.batch
 	b.ids[b.n], b.hashes[b.n] = id, hash
-	if b.n++; b.n < BatchSize {
+	if b.n++; b.n < IndexerBatch {
 		return
 	}
 	if x.Go == nil {

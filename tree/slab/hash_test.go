@@ -1,4 +1,4 @@
-package mix
+package slab
 
 import (
 	"bytes"
@@ -18,7 +18,7 @@ func TestCopyCopiesAndHashes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		seed, src := rapid.Uint64().Draw(t, "seed"), input.Draw(t, "src")
 		dst := bytes.Repeat([]byte("x"), len(src)+1)
-		require.Equal(t, Hash(seed, src), Copy(seed, dst, src))
+		require.Equal(t, Hash(seed, src), CopyAndHash(seed, dst, src))
 		require.Equal(t, string(src)+"x", string(dst))
 	})
 }
