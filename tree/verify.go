@@ -3,6 +3,7 @@ package tree
 import (
 	"fmt"
 	"maps"
+	"math"
 
 	"quoll/tree/slab"
 )
@@ -61,7 +62,7 @@ func (v *verifier) walk() error {
 		if err := v.checkNode(f, n); err != nil {
 			return fmt.Errorf("znode %q: %w", t.AppendPath(f.id, nil), err)
 		}
-		children := int32(0)
+		children, names := int32(0), uint32(0)
 		k := t.extra(n)
 		prev := NodeID(0) // of the first: the last
 		for id := k.firstChild(); id != 0; id = t.at(id).next {
@@ -75,7 +76,11 @@ func (v *verifier) walk() error {
 			name := t.name(child)
 			stack = append(stack, frame{id: id, path: slab.Hash(f.path, name), pathLen: f.pathLen + 1 + len(name)})
 			children++
+			names += child.nameLen
 			prev = id
+		}
+		if names != k.names && k.names != math.MaxUint32 {
+			return fmt.Errorf("znode %q: %d bytes of child names, %d counted", t.AppendPath(f.id, nil), names, k.names)
 		}
 		if children != k.numChildren() {
 			return fmt.Errorf("znode %q: %d children on its list, %d counted", t.AppendPath(f.id, nil), children, k.numChildren())
@@ -155,15 +160,9 @@ func (v *verifier) checkSessions() error {
 
 func (v *verifier) checkTotals() error {
 	t := v.tree
-	ephemerals, free, freeExtras, special, lists := 0, 0, 0, 0, 0
+	ephemerals, special, lists := 0, 0, 0
 	for _, c := range v.owned {
 		ephemerals += int(c.ephemerals)
-	}
-	for id := t.free; id != 0; id = t.at(id).next {
-		free++
-	}
-	for slot := t.freeExtras; slot != 0; slot = uint32(t.extras.At(slot).first) {
-		freeExtras++
 	}
 	for _, word := range t.reapable.words {
 		for ; word != 0; word &= word - 1 {
@@ -187,8 +186,8 @@ func (v *verifier) checkTotals() error {
 		{"znodes", uint64(v.count), uint64(t.count)},
 		{"bytes", uint64(v.dataSize), uint64(t.dataSize)},
 		{"ephemerals", uint64(ephemerals), uint64(t.ephemerals)},
-		{"slots", uint64(v.count + free), uint64(t.nodes.Len() - 1)},
-		{"slots of extras", uint64(v.extras + freeExtras), uint64(t.extras.Len() - 1)},
+		{"slots", uint64(v.count), uint64(t.nodes.Used())},
+		{"slots of extras", uint64(v.extras), uint64(t.extras.Used())},
 		{"indexed znodes", uint64(v.count - 1), uint64(t.index.Len())},
 		{"blocks", uint64(v.blocks), uint64(t.arena.Used())},
 		{"containers and TTL znodes", uint64(v.special), uint64(special)},

@@ -3,6 +3,7 @@ package slab
 const (
 	bucketIDs  = 7
 	bucketLoad = 5 // ids for each bucket, beyond which one is added
+	mergeLoad  = 2 // and below which one is removed
 
 	indexBits    = 7
 	indexBuckets = 1 << indexBits // of a chunk
@@ -20,7 +21,6 @@ const (
 type Index struct {
 	main    buckets
 	spilled buckets // 1, 2, ...: ids whose own bucket is full
-	spare   uint32  // list of the free buckets of spilled
 	count   uint32  // of ids
 
 	mask   uint32  // the largest 2^k - 1 below main.n: those from 0 to main.n-2^k-1 are split
@@ -37,7 +37,7 @@ type bucket struct {
 	hashes [bucketIDs]uint32
 	ids    [bucketIDs]uint32
 	count  uint32
-	spill  uint32 // 0: none; in a free one: the next free one
+	spill  uint32 // 0: none
 }
 
 type entry struct{ hash, id uint32 }
@@ -61,6 +61,21 @@ func (b *buckets) extend() uint32 {
 	}
 	b.n++
 	return i
+}
+
+// shrink removes the last bucket. It keeps one spare chunk.
+func (b *buckets) shrink() {
+	b.n--
+	*b.at(b.n) = bucket{}
+	if last := len(b.chunks) - 1; last > int(b.n>>indexBits)+1 {
+		b.chunks[last] = nil
+		b.chunks = b.chunks[:last]
+	}
+}
+
+// Size returns the memory of the index.
+func (x *Index) Size() int64 {
+	return int64(len(x.main.chunks)+len(x.spilled.chunks)) * indexBuckets * 64
 }
 
 // NewIndex returns an empty Index.
@@ -137,25 +152,27 @@ func (x *Index) push(e entry) {
 		b = x.spilled.at(b.spill)
 	}
 	if b.count == bucketIDs {
-		b.spill = x.takeSpare()
+		if x.spilled.n == 0 {
+			x.spilled.extend() // 0 is none
+		}
+		b.spill = x.spilled.extend()
 		b = x.spilled.at(b.spill)
 	}
 	b.hashes[b.count], b.ids[b.count] = e.hash, e.id
 	b.count++
 }
 
-// takeSpare returns an empty bucket to spill into.
-func (x *Index) takeSpare() uint32 {
-	i := x.spare
-	if i == 0 {
-		if x.spilled.n == 0 {
-			x.spilled.extend() // 0 is none
+// release frees a spill bucket that is in no chain. The last one takes its place.
+func (x *Index) release(i uint32) {
+	if last := x.spilled.n - 1; i != last {
+		moved := x.spilled.at(last)
+		b := x.main.at(x.place(moved.hashes[0]))
+		for b.spill != last {
+			b = x.spilled.at(b.spill)
 		}
-		return x.spilled.extend()
+		b.spill, *x.spilled.at(i) = i, *moved
 	}
-	b := x.spilled.at(i)
-	x.spare, b.spill = b.spill, 0
-	return i
+	x.spilled.shrink()
 }
 
 // Remove deletes id, which must be stored under hash. The last ID in the chain takes its slot.
@@ -177,10 +194,13 @@ func (x *Index) Remove(id uint32, hash uint32) {
 	last.count--
 	from.hashes[slot], from.ids[slot] = last.hashes[last.count], last.ids[last.count]
 	if last.count == 0 && before != nil {
-		last.spill, x.spare = x.spare, before.spill
+		emptied := before.spill
 		before.spill = 0
+		x.release(emptied)
 	}
-	x.count--
+	if x.count--; x.main.n > indexBuckets && x.count < mergeLoad*x.main.n {
+		x.merge()
+	}
 }
 
 // split adds a bucket and moves ids to it from the bucket that it splits.
@@ -188,25 +208,35 @@ func (x *Index) split() {
 	if x.main.n > 2*x.mask+1 {
 		x.mask = 2*x.mask + 1
 	}
-	from := x.main.n & x.mask
+	x.evacuate(x.main.at(x.main.n & x.mask))
 	x.main.extend()
-	x.moving = x.moving[:0]
-	b := x.main.at(from)
-	for emptied := uint32(0); ; {
+	for _, e := range x.moving {
+		x.push(e)
+	}
+}
+
+// merge undoes the last split.
+func (x *Index) merge() {
+	x.evacuate(x.main.at(x.main.n - 1))
+	if x.main.shrink(); x.main.n <= x.mask {
+		x.mask /= 2
+	}
+	for _, e := range x.moving {
+		x.push(e)
+	}
+}
+
+// evacuate empties the chain of b into x.moving.
+func (x *Index) evacuate(b *bucket) {
+	for x.moving = x.moving[:0]; ; {
 		for i := range b.count {
 			x.moving = append(x.moving, entry{hash: b.hashes[i], id: b.ids[i]})
 		}
 		next := b.spill
-		b.count, b.spill = 0, 0
-		if emptied != 0 {
-			b.spill, x.spare = x.spare, emptied
+		if b.count = 0; next == 0 {
+			return
 		}
-		if next == 0 {
-			break
-		}
-		emptied, b = next, x.spilled.at(next)
-	}
-	for _, e := range x.moving {
-		x.push(e)
+		*b = *x.spilled.at(next)
+		x.release(next)
 	}
 }

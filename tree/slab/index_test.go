@@ -44,8 +44,8 @@ func TestIndexAgainstMap(t *testing.T) {
 	})
 }
 
-// content returns the hashes of the ids, from where they belong, and checks that every bucket is in one chain or
-// spare, and that only the last of a chain has free slots.
+// content returns the hashes of the ids, from where they belong, and checks that every bucket is in one chain,
+// and that only the last of a chain has free slots.
 func (x *Index) content(t require.TestingT) map[uint32]uint32 {
 	hashes, spills := map[uint32]uint32{}, 0
 	for i := range x.main.n {
@@ -64,10 +64,6 @@ func (x *Index) content(t require.TestingT) map[uint32]uint32 {
 				require.Fail(t, "a bucket spills that has room, or into one that is empty")
 			}
 		}
-	}
-	for i := x.spare; i != 0; i = x.spilled.at(i).spill {
-		require.Zero(t, x.spilled.at(i).count)
-		spills++
 	}
 	require.Equal(t, int(max(x.spilled.n, 1))-1, spills)
 	return hashes
