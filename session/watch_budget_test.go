@@ -2,6 +2,7 @@ package session
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"runtime"
 	"runtime/metrics"
 	"testing"
@@ -15,11 +16,11 @@ import (
 // Freed blocks are poisoned in every test of this package.
 func init() { slab.PoisonFreed = true }
 
-// A chunk of each fills an allocation class of the runtime: 4096 and 6144 bytes.
+// Size depends on these.
 func TestWatchSizes(t *testing.T) {
-	require.Equal(t, uintptr(16), unsafe.Sizeof(watchedPath{}))
+	require.Equal(t, uintptr(20), unsafe.Sizeof(watchedPath{}))
 	require.Equal(t, uintptr(16), unsafe.Sizeof(watchingConn{}))
-	require.Equal(t, uintptr(24), unsafe.Sizeof(watch{}))
+	require.Equal(t, uintptr(32), unsafe.Sizeof(watch{}))
 }
 
 // heap returns the live bytes of the heap and those that the collector looks at.
@@ -40,9 +41,9 @@ func TestWatchesAreNotScanned(t *testing.T) {
 		path   func(i int) string
 		conn   func(i int) ConnID
 	}{
-		"each on its own path":          {104, func(i int) string { return fmt.Sprintf("/locks/lock-%010d", i) }, func(i int) ConnID { return ConnID(i / 1000) }},
-		"each of its own connection":    {72, func(int) string { return "/config" }, func(i int) ConnID { return ConnID(i) }},
-		"a thousand of each, all pairs": {42, func(i int) string { return fmt.Sprintf("/config/%d", i%1000) }, func(i int) ConnID { return ConnID(i / 1000) }},
+		"each on its own path":          {117, func(i int) string { return fmt.Sprintf("/locks/lock-%010d", i) }, func(i int) ConnID { return ConnID(i / 1000) }},
+		"each of its own connection":    {36, func(int) string { return "/config" }, func(i int) ConnID { return ConnID(i) }},
+		"a thousand of each, all pairs": {4, func(i int) string { return fmt.Sprintf("/config/%d", i%1000) }, func(i int) ConnID { return ConnID(i / 1000) }},
 	} {
 		live, scanned := heap()
 		w := NewWatches(0)
@@ -52,7 +53,8 @@ func TestWatchesAreNotScanned(t *testing.T) {
 		liveAfter, scannedAfter := heap()
 		require.LessOrEqual(t, (liveAfter-live)/n, c.budget, what)
 		require.Less(t, (scannedAfter-scanned)/n, int64(2), "the collector scans watches: %s", what)
-		require.Equal(t, n, int(w.byPair.Len()))
+		require.Equal(t, n, w.dataWatches)
+		require.InEpsilon(t, liveAfter-live, w.Size()+30*int64(w.dataConns), 0.15, what)
 	}
 }
 
@@ -97,11 +99,51 @@ func TestManyWatchesAreNotSearched(t *testing.T) {
 	for slot := uint32(1); slot < w.watches.Len(); slot++ {
 		x := w.watches.At(slot)
 		chain := 1
-		for found := w.byPair.Search(w.hashWatch(x.path, x.conn())); found.Next() != slot; {
+		for found := w.byPair.Search(w.hashWatch(x.path, x.group)); found.Next() != slot; {
 			chain++
 		}
 		longest, steps = max(longest, chain), steps+chain
 	}
 	require.Less(t, longest, 4)
-	require.Less(t, 100*steps, 101*2*n)
+	require.Less(t, 100*steps, 101*int(w.byPair.Len()))
+}
+
+// A connection's watches go in bounded steps, whatever its neighbors do in between.
+func TestRemovalInSteps(t *testing.T) {
+	const conns, paths = 40, 3000
+	w, r := NewWatches(1), rand.New(rand.NewPCG(1, 2))
+	path := func() string { return fmt.Sprint("/", r.IntN(paths)) }
+	for range conns * paths {
+		w.Add(ConnID(r.IntN(conns)), path(), Data)
+	}
+	for c := range ConnID(conns) {
+		for cursor, more := uint32(0), true; more; {
+			own, all := w.Count(c), w.dataWatches
+			cursor, more = w.RemoveSome(c, cursor)
+			require.LessOrEqual(t, own-w.Count(c), removalStep)
+			require.Equal(t, own-w.Count(c), all-w.dataWatches)
+			if more && cursor != 0 && r.IntN(4) == 0 { // frees the record at the cursor
+				p := w.paths.At(w.watches.At(cursor).path)
+				w.Trigger(NodeDeleted, w.text.Bytes(p.text, int(p.size)), func(ConnID) {})
+			}
+			for range 50 {
+				w.Add(c+1+ConnID(r.IntN(conns-int(c))), path(), Data)
+			}
+		}
+	}
+	w.RemoveConn(conns)
+	require.Zero(t, w.byPair.Len()+w.byPath.Len()+w.byConn.Len())
+}
+
+func TestDescendantsVisitOnlyRecursiveWatchers(t *testing.T) {
+	w := NewWatches(1)
+	for c := range ConnID(1000) {
+		w.Add(c, "/a", Child)
+	}
+	w.Add(500, "/a", PersistentRecursive)
+	first := &w.paths.At(w.findPath([]byte("/a"))).first[recursiveList]
+	require.NotZero(t, *first)
+	require.Zero(t, w.watches.At(*first).links[ofPath].next)
+	w.Remove(500, "/a", WatcherPersistentRecursive)
+	require.Zero(t, *first)
 }

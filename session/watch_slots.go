@@ -56,8 +56,8 @@ func (w *Watches) newConn(c ConnID) uint32 {
 	slot := w.freeConn
 	if slot != 0 {
 		w.freeConn = w.conns.At(slot).inData
-	} else if slot = w.conns.Extend(); slot >= 1<<(32-modeBits) {
-		panic("session: too many connections with watches")
+	} else if slot = w.conns.Extend(); int(slot/groupSize) == len(w.groups) {
+		w.groups = append(w.groups, 0)
 	}
 	*w.conns.Edit(slot) = watchingConn{id: c}
 	w.byConn.Insert(slot, w.hashConn(c))
@@ -71,77 +71,72 @@ func (w *Watches) dropConn(slot uint32) {
 	w.freeConn = slot
 }
 
-// hashWatch is the hash of a connection's watch on a path. It is found by this hash, because both lists may be
+// hashWatch is the hash of a group's record for a path. It is found by this hash, because both lists may be
 // too long to search.
-func (w *Watches) hashWatch(path, conn uint32) uint32 {
-	return uint32(slab.Fold(w.seed, uint64(path)<<32|uint64(conn)))
+func (w *Watches) hashWatch(path, group uint32) uint32 {
+	return uint32(slab.Fold(w.seed, uint64(path)<<32|uint64(group)))
 }
 
 func (w *Watches) findWatch(path, conn uint32) uint32 {
 	if path == 0 || conn == 0 {
 		return 0
 	}
-	for found := w.byPair.Search(w.hashWatch(path, conn)); ; {
+	for found := w.byPair.Search(w.hashWatch(path, conn/groupSize)); ; {
 		id := found.Next()
 		if id == 0 {
 			return 0
 		}
-		if x := w.watches.At(id); x.path == path && x.conn() == conn {
+		if x := w.watches.At(id); x.path == path && x.group == conn/groupSize {
 			return id
 		}
 	}
 }
 
-// newWatch puts a watch without modes at the head of both of its lists.
+// newWatch puts an empty record at the head of both of its lists.
 func (w *Watches) newWatch(path, conn uint32) uint32 {
-	id := w.freeWatch
+	id, group := w.freeWatch, conn/groupSize
 	if id != 0 {
-		w.freeWatch = w.watches.At(id).nextOfPath
+		w.freeWatch = w.watches.At(id).group
 	} else {
 		id = w.watches.Extend()
 	}
-	p, c := w.paths.Edit(path), w.conns.Edit(conn)
-	*w.watches.Edit(id) = watch{path: path, connModes: conn << modeBits, nextOfPath: p.first, nextOfConn: c.first}
-	if p.first != 0 {
-		w.watches.Edit(p.first).prevOfPath = id
-	}
-	if c.first != 0 {
-		w.watches.Edit(c.first).prevOfConn = id
-	}
-	p.first, c.first = id, id
-	w.charge(conn, watchCost(int(p.size)))
-	w.byPair.Insert(id, w.hashWatch(path, conn))
+	*w.watches.Edit(id) = watch{path: path, group: group}
+	w.link(&w.paths.Edit(path).first[plainList], id, ofPath)
+	w.link(&w.groups[group], id, ofGroup)
+	w.byPair.Insert(id, w.hashWatch(path, group))
 	return id
 }
 
-// dropWatch removes a watch from both lists, and its path and its connection if they have no other watch.
+// dropWatch frees an empty record, and its path if that has no other.
 func (w *Watches) dropWatch(id uint32) {
-	x := *w.watches.At(id)
-	p, c := w.paths.Edit(x.path), w.conns.Edit(x.conn())
-	w.charge(x.conn(), -watchCost(int(p.size)))
-	if x.prevOfPath != 0 {
-		w.watches.Edit(x.prevOfPath).nextOfPath = x.nextOfPath
-	} else {
-		p.first = x.nextOfPath
-	}
-	if x.nextOfPath != 0 {
-		w.watches.Edit(x.nextOfPath).prevOfPath = x.prevOfPath
-	}
-	if x.prevOfConn != 0 {
-		w.watches.Edit(x.prevOfConn).nextOfConn = x.nextOfConn
-	} else {
-		c.first = x.nextOfConn
-	}
-	if x.nextOfConn != 0 {
-		w.watches.Edit(x.nextOfConn).prevOfConn = x.prevOfConn
-	}
-	w.byPair.Remove(id, w.hashWatch(x.path, x.conn()))
-	*w.watches.Edit(id) = watch{nextOfPath: w.freeWatch}
-	w.freeWatch = id
-	if p.first == 0 {
+	x := w.watches.Edit(id)
+	p := w.paths.Edit(x.path)
+	w.unlink(&p.first[plainList], id, ofPath)
+	w.unlink(&w.groups[x.group], id, ofGroup)
+	w.byPair.Remove(id, w.hashWatch(x.path, x.group))
+	if p.first == [2]uint32{} {
 		w.dropPath(x.path)
 	}
-	if c.first == 0 && c.inData&hasWatched == 0 {
-		w.dropConn(x.conn())
+	*x, w.freeWatch = watch{group: w.freeWatch}, id
+}
+
+// link puts a record at the head of a list. kind is ofPath or ofGroup.
+func (w *Watches) link(first *uint32, id uint32, kind int) {
+	l := &w.watches.Edit(id).links[kind]
+	if l.next, l.prev = *first, 0; l.next != 0 {
+		w.watches.Edit(l.next).links[kind].prev = id
+	}
+	*first = id
+}
+
+func (w *Watches) unlink(first *uint32, id uint32, kind int) {
+	l := w.watches.At(id).links[kind]
+	if l.prev != 0 {
+		w.watches.Edit(l.prev).links[kind].next = l.next
+	} else {
+		*first = l.next
+	}
+	if l.next != 0 {
+		w.watches.Edit(l.next).links[kind].prev = l.prev
 	}
 }
