@@ -71,7 +71,8 @@ func listing(t *testing.T, name, logDir string) string {
 
 // Whatever a release has written can be read, restored and served in full.
 func TestReleasedData(t *testing.T) {
-	for release, tools := range map[string][]string{"69987b1": nil, "b73db5d": {"backup", "archive", "restored"}} {
+	all := []string{"backup", "archive", "restored"}
+	for release, tools := range map[string][]string{"69987b1": nil, "b73db5d": all, "77694b8": all} {
 		t.Run(release, func(t *testing.T) {
 			top := unpack(t, release)
 			at := func(name string) string { return filepath.Join(top, name) }
@@ -95,5 +96,13 @@ func TestReleasedData(t *testing.T) {
 			require.Equal(t, "secret", must(t, "inspect", at("archive"), "--at", "0x10000000012", "--path", "/acl", "--data"))
 			require.Empty(t, clitest.Invoke(t, "", "archive", "--once", at("data"), at("archive")).Err, "the run is continued")
 		})
+	}
+}
+
+// A directory that 77694b8 has recovered is readable, and so is its quarantine.
+func TestReleasedRecovery(t *testing.T) {
+	top := unpack(t, "77694b8")
+	for _, dir := range []string{"recovered", "recovered/quarantine"} {
+		require.Equal(t, clitest.ReadFile(t, top, "member.tree"), listing(t, filepath.Join(top, dir), ""), dir)
 	}
 }
