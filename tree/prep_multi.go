@@ -7,8 +7,9 @@ import (
 
 // appendMulti prepares a multi: all of its ops or none. Each op sees what the earlier ones did, in
 // the overlay; the first that fails takes all of it back and the txn carries a code for each op.
-// Only a body that is no legal multi fails as a whole.
-func (p *Pending) appendMulti(body, b []byte) ([]byte, wire.Code) {
+// It fails as a whole if the body is malformed, or as soon as b grows beyond limit: auth entries
+// can expand a request a thousandfold.
+func (p *Pending) appendMulti(body, b []byte, limit int) ([]byte, wire.Code) {
 	defer p.forgetOps()
 	if !p.decodeMulti(body) {
 		return b, wire.MarshallingError
@@ -28,6 +29,9 @@ func (p *Pending) appendMulti(body, b []byte) ([]byte, wire.Code) {
 			return appendFailedMulti(b[:start], len(p.ops), i, code), wire.OK
 		}
 		logged += n
+		if len(b) > limit {
+			return b, wire.SystemError
+		}
 	}
 	if code := p.checkBudget(); code != wire.OK {
 		p.rollback()

@@ -184,7 +184,14 @@ func (w *world) submitMulti(ops []op) {
 	req := zab.Request{ID: id, Session: session, Op: int32(wire.OpMulti), Body: multiBody(ops), Auth: auth}
 	// What is too large is known from the bytes alone; the model has none.
 	large := tree.Options{ExtendedTypes: w.options.ExtendedTypes}
-	if want.code == wire.OK && want.changes != nil && multiBytes(large, w, &req) > w.options.MaxTxnBytes {
+	built := req // the ops before the first that fails
+	for i, result := range want.ops {
+		if result.Code != wire.OK {
+			built.Body = multiBody(ops[:i])
+			break
+		}
+	}
+	if want.code == wire.OK && multiBytes(large, w, &built) > w.options.MaxTxnBytes {
 		want = outcome{code: wire.SystemError}
 		w.model.nodes = before
 	}
