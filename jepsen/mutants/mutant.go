@@ -47,6 +47,9 @@ type Mutant struct {
 	// They run last.
 	Tests string
 
+	// Run selects among those tests, as go test -run does. Set it if the package is slow.
+	Run string
+
 	// Exempt is the reason why it may survive. If empty, it must be caught.
 	Exempt string
 }

@@ -48,7 +48,7 @@ func TestTable(t *testing.T) {
 		ids[m.ID] = true
 		require.NotEmpty(t, m.Title, m.ID)
 		require.NotEmpty(t, m.Rules, m.ID)
-		require.True(t, m.Exempt != "" || len(m.Expect) > 0, m.ID)
+		require.True(t, m.Exempt != "" || len(m.Expect) > 0 || m.Tests != "", m.ID)
 		require.False(t, m.Mandatory() && m.Exempt != "", "%s must be found", m.ID)
 		for rule := range strings.FieldsSeq(m.Rules) {
 			n, err := strconv.Atoi(strings.TrimPrefix(rule, "R"))

@@ -109,6 +109,7 @@ var own = []Mutant{
 		Expect: []string{"panic"},
 		Faults: []string{"slow-readers"},
 		Tests:  "./internal/integration",
+		Run:    "RepliesKeep|ReadLate|AnswersAreBounded",
 		Edits: []Edit{{
 			File: "replica/conn.go",
 			Old:  `n > c.outLimit() && !c.pipe.Open() {`,
@@ -169,6 +170,7 @@ var own = []Mutant{
 		Expect: []string{"I-BUDGET"},
 		Faults: []string{"slow-readers"},
 		Tests:  "./internal/integration",
+		Run:    "ReadLate|AnswersAreBounded",
 		Edits: []Edit{{
 			File: "replica/conn.go",
 			Old: `n > c.outLimit() && !c.pipe.Open() {
@@ -214,6 +216,7 @@ var own = []Mutant{
 		Rules:  "R25",
 		Expect: []string{"C-EPHLIFE"},
 		Tests:  "./internal/integration",
+		Run:    "SessionOutlives",
 		Edits: []Edit{{
 			File: "internal/clients/table.go",
 			Old:  `	if heard {`,
@@ -371,6 +374,7 @@ var own = []Mutant{
 		Expect: []string{"REFINE", "I-COMMITQ", "L-JOIN"},
 		Faults: []string{"roles", "dead-branch"},
 		Tests:  "./jepsen/sim",
+		Run:    "TestScenarios/change",
 		Edits: []Edit{{
 			File: "zab/membership.go",
 			Old:  `for n > 1 && (*ms)[n-1].Since > p {`,
@@ -384,6 +388,7 @@ var own = []Mutant{
 		Expect: []string{"L-JOIN"},
 		Faults: []string{"roles", "restarts"},
 		Tests:  "./jepsen/sim",
+		Run:    "TestPlansThatFailed/voter",
 		Edits: []Edit{{
 			File: "zab/membership.go",
 			Old:  `p.askedToVote = asked }`,
@@ -404,5 +409,22 @@ var own = []Mutant{
 		ID: "M132", Title: "a server forgets which of its connections has resumed a session", Rules: "R27",
 		Edits:  []Edit{{File: "replica/resume.go", Old: "if replicated || ", New: "if replicated && r == nil || "}},
 		Expect: []string{"C-FIFO"}, Faults: []string{"late-writes"}, Tests: "./replica",
+	},
+	{
+		ID: "M133", Title: "an idle log proves only its first block durable", Rules: "R19", Tests: "./log", Run: "AgedLog",
+		Edits: []Edit{{File: "log/writer.go", Old: "l.markWritten = false"}},
+	},
+	{
+		ID: "M134", Title: "restored data is kept without proof that it is the leader's", Rules: "R32", Tests: "./zab", Run: "Fingerprint",
+		Edits: []Edit{{File: "zab/identity.go", Old: "own == 0) && !p.holdsToken()", New: "own == 0)"}},
+	},
+	{
+		ID: "M135", Title: "a client that waits for a response counts as idle", Rules: "R25", Tests: "./replica",
+		Edits: []Edit{{File: "replica/lease.go", Old: "c.Open() && c.Idle()", New: "c.Open()"}},
+	},
+	{
+		ID: "M136", Title: "a leader that gives up a transfer keeps holding requests", Rules: "R24",
+		Tests: "./jepsen/sim", Run: "InterruptedTransfer",
+		Edits: []Edit{{File: "replica/transfer.go", Old: "in time\")\n\t\t*t = transfer{}", New: "in time\")\n\t\tt.to = 0"}},
 	},
 }

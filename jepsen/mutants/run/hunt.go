@@ -43,7 +43,9 @@ func (h *hunt) known(ctx context.Context) (verdicts []verdict, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if !h.bare {
+	if h.tests {
+		chosen = slices.DeleteFunc(chosen, func(m mutants.Mutant) bool { return m.Tests == "" })
+	} else if !h.bare {
 		if err = h.original(ctx); err != nil {
 			return nil, err
 		}
@@ -86,18 +88,8 @@ func (h *hunt) one(ctx context.Context, m *mutants.Mutant) (v verdict, err error
 	if err != nil {
 		return v, err
 	}
-	binary := filepath.Join(h.dir, m.ID, "quoll")
-	if err = h.build(ctx, binary, overlay); err != nil {
-		return v, err
-	}
-	v.builds = time.Since(begin)
-	begin = time.Now()
-	if v.found, err = h.simulate(ctx, binary, nil); err != nil {
-		return v, err
-	}
-	if v.found.Check == "" && len(m.Faults) > 0 {
-		v.how = "forced"
-		if v.found, err = h.simulate(ctx, binary, m.Faults); err != nil {
+	if !h.tests {
+		if err = h.trySeeds(ctx, &v, overlay); err != nil {
 			return v, err
 		}
 	}
@@ -106,10 +98,24 @@ func (h *hunt) one(ctx context.Context, m *mutants.Mutant) (v verdict, err error
 			return v, err
 		}
 	}
-	v.took = time.Since(begin)
+	v.took = time.Since(begin) - v.builds
 	fmt.Fprintf(h.progress, "%-5s %s; seeds: %s (%.0f s, built in %.0f s)  %s\n", m.ID, v.caught(), v.tries(),
 		v.took.Seconds(), v.builds.Seconds(), brief(v.found.Text))
 	return v, nil
+}
+
+// trySeeds builds a mutant and runs the simulator on it.
+func (h *hunt) trySeeds(ctx context.Context, v *verdict, overlay string) (err error) {
+	begin, binary := time.Now(), filepath.Join(h.dir, v.ID, "quoll")
+	if err = h.build(ctx, binary, overlay); err != nil {
+		return err
+	}
+	v.builds = time.Since(begin)
+	if v.found, err = h.simulate(ctx, binary, nil); err == nil && v.found.Check == "" && len(v.Faults) > 0 {
+		v.how = "forced"
+		v.found, err = h.simulate(ctx, binary, v.Faults)
+	}
+	return err
 }
 
 // build makes the program, with files replaced if there is an overlay.
@@ -190,7 +196,9 @@ const testsEnd = 15 * time.Minute
 
 // test asks the tests of a package.
 func (h *hunt) test(ctx context.Context, v *verdict, overlay, tests string) error {
-	command := []string{"test", "-vet=off", "-count=1", "-overlay", overlay, "-timeout", testsEnd.String()}
+	command := []string{
+		"test", "-vet=off", "-count=1", "-failfast", "-run", v.Run, "-overlay", overlay, "-timeout", testsEnd.String(),
+	}
 	if prefix := bounds(); prefix != nil {
 		command = append(command, "-exec", strings.Join(prefix, " "))
 	}

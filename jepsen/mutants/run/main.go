@@ -37,6 +37,7 @@ type options struct {
 	only     string
 	keep     string
 	bare     bool
+	tests    bool
 	markdown bool
 
 	draw     int
@@ -111,6 +112,7 @@ func parse(args []string, usage io.Writer) (o options, err error) {
 	f.StringVar(&o.keep, "keep", "", "keep the mutated files and programs in this `directory`")
 	f.BoolVar(&o.markdown, "markdown", false, "print the results as a Markdown table")
 	f.BoolVar(&o.bare, "bare", false, "skip the initial run of the unmodified program")
+	f.BoolVar(&o.tests, "tests", false, "try only the mutants that name a package, and only with its tests, which must pass unmodified")
 	f.IntVar(&o.draw, "draw", 0, "generate this `number` of random mutants instead of using the hand-written ones")
 	f.Uint64Var(&o.seed, "seed", 0, "the `seed` of the first random mutant; 0 picks one")
 	f.StringVar(&o.packages, "packages", "", "mutate only these `packages`, such as zab,log")
