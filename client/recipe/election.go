@@ -5,7 +5,6 @@ import (
 	"errors"
 	"iter"
 	"math"
-	"path"
 
 	"quoll/client"
 )
@@ -27,40 +26,54 @@ func NewElection(c *client.Client, path string, opts ...Option) *Election {
 
 // Campaign waits until this candidate leads. Release the lease to resign. ctx bounds only the wait.
 func (e *Election) Campaign(ctx context.Context, id string) (*Lease, error) {
+	return e.campaign(ctx, id, false)
+}
+
+// TryCampaign is like Campaign, but fails with ErrLocked instead of waiting for other candidates.
+func (e *Election) TryCampaign(ctx context.Context, id string) (*Lease, error) {
+	return e.campaign(ctx, id, true)
+}
+
+func (e *Election) campaign(ctx context.Context, id string, try bool) (*Lease, error) {
 	candidate := e.base
 	candidate.data = []byte(id)
-	return candidate.acquire(ctx, curatorLatch, false)
+	return candidate.acquire(ctx, curatorLatch, try)
 }
 
 // Leader returns the current leader, or ErrNoLeader. The result can be out of date at any time:
 // only a lease entitles its holder to act as the leader.
 func (e *Election) Leader(ctx context.Context) (Leader, error) {
 	for {
-		names, err := e.base.client.Children(ctx, e.base.path)
-		if ignore(err, client.ErrNoNode) != nil {
+		candidates, err := e.base.load(ctx, childNames)
+		if err != nil {
 			return Leader{}, err
 		}
-		first, lowest := "", int64(math.MaxInt64)
-		for _, name := range names {
-			if r, sequence := parseContender(name); r != nil && sequence >= 0 && sequence < lowest {
-				first, lowest = name, sequence
-			}
-		}
-		if first == "" {
-			return Leader{}, ErrNoLeader
-		}
-		id, stat, err := e.base.client.Get(ctx, path.Join(e.base.path, first))
-		if !errors.Is(err, client.ErrNoNode) {
-			return Leader{string(id), int64(stat.Czxid)}, err
+		if leader, err := e.first(ctx, candidates); !errors.Is(err, client.ErrNoNode) {
+			return leader, err
 		}
 	}
+}
+
+// first reads the earliest candidate. If it still exists, it is the leader.
+func (e *Election) first(ctx context.Context, candidates map[string]Znode) (Leader, error) {
+	first, lowest := "", int64(math.MaxInt64)
+	for p := range candidates {
+		if r, sequence := parseContender(p); r != nil && sequence >= 0 && sequence < lowest {
+			first, lowest = p, sequence
+		}
+	}
+	if first == "" {
+		return Leader{}, ErrNoLeader
+	}
+	id, stat, err := e.base.client.Get(ctx, first)
+	return Leader{string(id), int64(stat.Czxid)}, err
 }
 
 // Observe yields the current leader and then each change, with the zero Leader while there is none.
 // It may skip short-lived leaders. It ends by yielding an error, at the latest when ctx is done.
 func (e *Election) Observe(ctx context.Context) iter.Seq2[Leader, error] {
-	return observe(ctx, &e.base, func() (Leader, error) {
-		leader, err := e.Leader(ctx)
+	return observe(ctx, &e.base, childNames, func(candidates map[string]Znode) (Leader, error) {
+		leader, err := e.first(ctx, candidates)
 		return leader, ignore(err, ErrNoLeader)
 	})
 }

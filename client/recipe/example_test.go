@@ -118,6 +118,15 @@ func ExampleMutex() {
 	// Output: working: true
 }
 
+func ExampleMutex_Run() {
+	example(func(ctx context.Context, c *client.Client) error {
+		return recipe.NewMutex(c, "/locks/report").Run(ctx, func(ctx context.Context, token int64) error {
+			return work(ctx, token) // ctx ends if the lock is lost
+		})
+	})
+	// Output: working: true
+}
+
 func ExampleRWMutex() {
 	example(func(ctx context.Context, c *client.Client) error {
 		index := recipe.NewRWMutex(c, "/locks/index")
@@ -135,12 +144,7 @@ func ExampleRWMutex() {
 
 func ExampleSemaphore() {
 	example(func(ctx context.Context, c *client.Client) error {
-		lease, err := recipe.NewSemaphore(c, "/slots/backup", 3).Acquire(ctx)
-		if err != nil {
-			return err
-		}
-		defer lease.Release(ctx)
-		return work(lease.Context(), lease.Token())
+		return recipe.NewSemaphore(c, "/slots/backup", 3).Run(ctx, work)
 	})
 	// Output: working: true
 }
@@ -149,12 +153,7 @@ func ExampleElection() {
 	example(func(ctx context.Context, c *client.Client) error {
 		election := recipe.NewElection(c, "/scheduler")
 		for {
-			lease, err := election.Campaign(ctx, "host-1:8080")
-			if err != nil {
-				return err
-			}
-			err = work(lease.Context(), lease.Token())
-			if !errors.Is(lease.Release(ctx), recipe.ErrLost) {
+			if err := election.Run(ctx, "host-1:8080", work); !errors.Is(err, recipe.ErrLost) {
 				return err // finished; after a loss, campaign again
 			}
 		}
@@ -238,7 +237,7 @@ func TestDocumentedExamples(t *testing.T) {
 	}
 	code := read("example_test.go") + read("session_test.go")
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../docs/CLIENT.md"), -1)
-	lock := regexp.MustCompile("(?s)```go\n(lease, .*?)```").FindStringSubmatch(read("../../README.md"))
+	lock := regexp.MustCompile("(?s)```go\n(return recipe.*?)```").FindStringSubmatch(read("../../README.md"))
 	require.NotEmpty(t, blocks)
 	require.NotNil(t, lock)
 	for _, block := range append(blocks, lock) {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"quoll/client/internal/conn"
 )
 
 // Lease is a held lock, semaphore slot or leadership. Always release it, even after it was lost:
@@ -51,9 +53,14 @@ func (l *Lease) Path() string { return l.path }
 // paused, and it learns of a deleted znode only afterwards: Token covers those cases.
 func (l *Lease) Context() context.Context { return l.ctx }
 
+// Deadline returns the time at which the lease is lost unless a server responds first. Every response
+// postpones it. It is for a watchdog outside this process, and means nothing once Context is done.
+func (l *Lease) Deadline() time.Time { return l.node.session.Deadline() }
+
 // Release cancels the lease's context and deletes its znode. It returns an error that wraps ErrLost
 // if the lease had ended earlier. If ctx is done first, the deletion continues in the background.
-// Calling Release again returns the same result.
+// If ctx is already canceled, as during a shutdown, Release still waits for up to 2 s, but not beyond
+// ctx's deadline. Calling Release again returns the same result.
 func (l *Lease) Release(ctx context.Context) error {
 	l.release.Do(func() {
 		l.monitor.Stop()
@@ -70,6 +77,8 @@ func (l *Lease) Release(ctx context.Context) error {
 			}
 		}()
 	})
+	ctx, cancel := conn.Cleanup(ctx)
+	defer cancel()
 	select {
 	case <-l.released:
 		return l.err

@@ -62,7 +62,7 @@ func (n *node) create(ctx context.Context, listed *[]string) error {
 			if !errors.Is(err, wire.NoNode) {
 				return err
 			}
-			if err = s.Ensure(ctx, n.path, n.parentMode()); err != nil {
+			if err = s.Ensure(ctx, n.path, n.containers); err != nil {
 				return err
 			}
 		}
@@ -140,8 +140,8 @@ func (n *node) abandon() {
 
 // awaitChange waits until the znode at p may have changed, unless it does not exist.
 func awaitChange(ctx context.Context, s *conn.Session, p string) error {
-	return s.Await(ctx, p, func() (bool, error) {
-		_, _, err := s.WatchData(ctx, p) // unlike exists, it leaves no watch on a missing znode
+	return s.Await(ctx, func(w *conn.Waiter) (bool, error) {
+		_, err := w.Stat(ctx, p)
 		return err == nil, ignore(err, wire.NoNode)
 	})
 }
@@ -150,8 +150,8 @@ func awaitChange(ctx context.Context, s *conn.Session, p string) error {
 func awaitDeletion(ctx context.Context, s *conn.Session, p string, czxid int64) error {
 	return s.Retry(ctx, func() error {
 		for present := true; present; {
-			err := s.Await(ctx, p, func() (bool, error) {
-				_, stat, err := s.WatchData(ctx, p)
+			err := s.Await(ctx, func(w *conn.Waiter) (bool, error) {
+				stat, err := w.Stat(ctx, p)
 				present = err == nil && int64(stat.Czxid) == czxid
 				return present, ignore(err, wire.NoNode)
 			})

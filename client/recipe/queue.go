@@ -93,7 +93,11 @@ func (b *base) blocker(names []string, own string) (blocker string, err error) {
 
 // acquire queues in the given role. With try, it fails with ErrLocked instead of waiting.
 func (b *base) acquire(ctx context.Context, r *role, try bool) (*Lease, error) {
-	return b.contend(ctx, func(s *conn.Session) (*Lease, error) { return b.queue(ctx, s, r, try) })
+	wait := awaitChange
+	if try {
+		wait = func(context.Context, *conn.Session, string) error { return ErrLocked }
+	}
+	return b.contend(ctx, func(s *conn.Session) (*Lease, error) { return b.queue(ctx, s, r, wait) })
 }
 
 // contend repeats attempt for as long as it loses its place with its znode or its session.
@@ -113,18 +117,18 @@ func (b *base) contend(ctx context.Context, attempt func(*conn.Session) (*Lease,
 	}
 }
 
+// waitFunc waits until the contender at the path blocker may have left, or gives up with an error.
+type waitFunc func(ctx context.Context, s *conn.Session, blocker string) error
+
 // queue makes one attempt to acquire, within one session.
-func (b *base) queue(ctx context.Context, s *conn.Session, r *role, try bool) (*Lease, error) {
+func (b *base) queue(ctx context.Context, s *conn.Session, r *role, wait waitFunc) (*Lease, error) {
 	n := &node{base: b, session: s, prefix: b.uniquePrefix() + b.as(r).marker, mode: wire.EphemeralSequential}
 	return n.hold(ctx, func(names []string) (admitted bool, err error) {
 		blocker, err := b.blocker(names, n.name)
-		switch {
-		case err != nil || blocker == "":
+		if err != nil || blocker == "" {
 			return err == nil, err
-		case try:
-			return false, ErrLocked
 		}
-		return false, awaitChange(ctx, s, path.Join(b.path, blocker))
+		return false, wait(ctx, s, path.Join(b.path, blocker))
 	})
 }
 

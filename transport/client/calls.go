@@ -99,7 +99,7 @@ func (c *Client) createRequest(path string, data []byte, acl []wire.ACL, mode wi
 
 // Delete deletes a znode if its version matches, or unconditionally with wire.AnyVersion.
 func (c *Client) Delete(ctx context.Context, path string, version int32) error {
-	r := wire.PathVersionRequest{Path: c.deletePath(path), Version: version}
+	r := wire.PathVersionRequest{Path: c.deletePath(path, false), Version: version}
 	_, err := c.call(ctx, wire.OpDelete, path, r.Append)
 	return err
 }

@@ -90,14 +90,18 @@ func (o *Options) ordered(list []string) []string {
 // connect tries each address of the next server. It returns the error of the first one, unless a
 // later one reached a server.
 func (c *Client) connect(ctx context.Context) error {
-	server := c.opts.Servers[c.next]
-	c.next = (c.next + 1) % len(c.opts.Servers)
+	servers := c.servers()
+	server := servers[c.next%len(servers)]
+	c.next = c.next%len(servers) + 1
 	addrs, hosts, err := c.opts.addresses(ctx, server)
 	if err != nil {
 		return fmt.Errorf("connect to %s: %w", server, err)
 	}
+	if i := slices.Index(addrs, c.addr); i >= 0 && c.opts.FastFailover { // it has just failed, so try it last
+		addrs = slices.Concat(addrs[:i], addrs[i+1:], addrs[i:i+1])
+	}
 	for _, addr := range addrs {
-		failure := c.attempt(ctx, server, addr, c.opts.ConnectTimeout/time.Duration(hosts))
+		failure := c.attempt(ctx, server, addr, c.attemptTimeout(hosts))
 		if failure == nil || errors.Is(failure, ErrSessionExpired) {
 			return failure
 		}
@@ -111,8 +115,8 @@ func (c *Client) connect(ctx context.Context) error {
 // pause waits between two rounds of attempts. It returns false if ctx is done first.
 func (c *Client) pause(ctx context.Context) bool {
 	d := c.opts.RetryPause
-	if c.opts.MaxRetryPause > 0 {
-		c.backoff = min(max(2*c.backoff, d), c.opts.MaxRetryPause)
+	if limit := c.timing().Pause; limit > 0 {
+		c.backoff = min(max(2*c.backoff, d), limit)
 		d = c.backoff - rand.N(c.backoff/2+1)
 	}
 	select {

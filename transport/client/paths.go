@@ -76,7 +76,7 @@ func (c *Client) fullPathOps(ops []wire.MultiOp) []wire.MultiOp {
 	ops = slices.Clone(ops)
 	for i := range ops {
 		if path := string(ops[i].Path); ops[i].Op == wire.OpDelete {
-			ops[i].Path = c.deletePath(path)
+			ops[i].Path = c.deletePath(path, true)
 		} else {
 			ops[i].Path = c.createPath(path, ops[i].Flags)
 		}
@@ -85,8 +85,8 @@ func (c *Client) fullPathOps(ops []wire.MultiOp) []wire.MultiOp {
 }
 
 // deletePath is fullPath for a delete. A client must not delete its root, so "/" stays as it is and the server refuses it.
-func (c *Client) deletePath(path string) []byte {
-	if path == "/" {
+func (c *Client) deletePath(path string, multi bool) []byte {
+	if path == "/" && (!multi || !c.opts.MultiDeletesRoot) {
 		return []byte(path)
 	}
 	return c.fullPath(path)

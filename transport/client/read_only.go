@@ -23,11 +23,11 @@ func (c *Client) leaveReader(conn net.Conn, stop <-chan struct{}) {
 			return
 		case <-time.After(pause):
 		}
-		if c.hasLeader(c.opts.Servers[c.next]) {
+		if servers := c.servers(); c.hasLeader(servers[c.next%len(servers)]) {
 			conn.Close()
 			return
 		}
-		c.next = (c.next + 1) % len(c.opts.Servers)
+		c.next++
 	}
 }
 

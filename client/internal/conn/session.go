@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"time"
 
 	transport "quoll/transport/client"
@@ -24,7 +25,7 @@ type Session struct {
 
 	// Conn.mu guards the rest.
 	mayLag  bool // its server may be behind what an earlier session has seen
-	waiters map[string]map[chan struct{}]struct{}
+	waiters map[string]map[*Waiter]struct{}
 	safe    context.Context
 	unsafe  context.CancelCauseFunc
 	timer   *time.Timer // calls checkDeadline
@@ -45,15 +46,17 @@ func (s *Session) Safe() context.Context {
 	return s.safe
 }
 
+// Deadline returns the time at which the session's leases end unless a server responds.
+func (s *Session) Deadline() time.Time {
+	return s.LastContact().Add(transport.TimingFor(s.Timeout()).Lease)
+}
+
 // checkDeadline cancels safe if it is due, and otherwise checks again then. It requires mu.
-//
-// A Quoll server that is cut off from its leader responds until two thirds of the timeout before
-// the earliest expiry (see session.Lease). Three fifths leave a margin for a late timer.
 func (s *Session) checkDeadline() {
 	if s.safe == nil || s.safe.Err() != nil {
 		return
 	}
-	switch left := time.Until(s.LastContact().Add(s.Timeout() * 3 / 5)); {
+	switch left := time.Until(s.Deadline()); {
 	case s.Ended():
 		s.unsafe(fmt.Errorf("%w: %w", ErrLost, context.Cause(s.ctx)))
 	case left <= 0:
@@ -113,74 +116,53 @@ func (s *Session) Retry(ctx context.Context, f func() error) error {
 	}
 }
 
-// Await calls check, which reads path with a watch and reports whether to wait. If so, Await returns
-// when the watch fires or the connection breaks. Either way the caller must read again.
-func (s *Session) Await(ctx context.Context, path string, check func() (wait bool, err error)) error {
-	fired := make(chan struct{})
-	s.conn.mu.Lock()
-	if s.waiters[path] == nil {
-		s.waiters[path] = map[chan struct{}]struct{}{}
+// start sends a request about p, and may be called with mu held. The returned function waits until
+// decode has processed the result.
+func (s *Session) start(op wire.Op, p string, encode func([]byte) []byte, decode func(*jute.Decoder)) func(context.Context) error {
+	done := make(chan transport.Reply, 1)
+	s.Do(op, encode, func(r transport.Reply) {
+		r.Body = slices.Clone(r.Body)
+		done <- r
+	})
+	if op == wire.OpCreate2 {
+		op = wire.OpCreate // in errors
 	}
-	s.waiters[path][fired] = struct{}{}
-	s.conn.mu.Unlock()
-	defer func() {
-		s.conn.mu.Lock()
-		defer s.conn.mu.Unlock()
-		if delete(s.waiters[path], fired); len(s.waiters[path]) == 0 {
-			delete(s.waiters, path)
+	return func(ctx context.Context) error {
+		select {
+		case r := <-done:
+			if r.Code != wire.OK {
+				return &transport.Error{Op: op, Path: p, Code: r.Code}
+			} else if r.Err != nil {
+				return r.Err
+			}
+			d := jute.NewDecoder(r.Body)
+			decode(&d)
+			return d.Err()
+		case <-ctx.Done():
+			return context.Cause(ctx)
 		}
-	}()
-	if wait, err := check(); err != nil || !wait {
-		return err
 	}
-	select {
-	case <-fired:
-		return nil
-	case <-s.ctx.Done():
-		return context.Cause(s.ctx)
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
-
-// wake ends the Await calls for path. It requires mu.
-func (s *Session) wake(path string) {
-	for fired := range s.waiters[path] {
-		close(fired)
-	}
-	delete(s.waiters, path)
 }
 
 // StartCreate sends a create without waiting, so that the next request shares its round trip. The
 // returned function waits for the new znode's name and Stat.
 func (s *Session) StartCreate(p string, data []byte, mode wire.CreateMode) func(context.Context) (string, wire.Stat, error) {
 	var result wire.PathStatResponse
-	var name string
-	done := make(chan error, 1)
 	r := wire.CreateRequest{Path: s.fullPath(p), Data: data, ACL: s.conn.ACL(), Flags: mode}
-	s.Do(wire.OpCreate2, r.Append, func(r transport.Reply) {
-		err := r.Err
-		if r.Code != wire.OK {
-			err = &transport.Error{Op: wire.OpCreate, Path: p, Code: r.Code}
-		} else if err == nil {
-			d := jute.NewDecoder(r.Body)
-			result.Decode(&d)
-			name, err = path.Base(string(result.Path)), d.Err()
-		}
-		done <- err
-	})
+	wait := s.start(wire.OpCreate2, p, r.Append, result.Decode)
 	return func(ctx context.Context) (string, wire.Stat, error) {
-		select {
-		case err := <-done:
-			return name, result.Stat, err
-		case <-ctx.Done():
-			return "", wire.Stat{}, context.Cause(ctx)
-		}
+		err := wait(ctx)
+		return path.Base(string(result.Path)), result.Stat, err
 	}
 }
 
-// Ensure creates a znode and its ancestors, unless they exist. It is idempotent.
-func (s *Session) Ensure(ctx context.Context, p string, mode wire.CreateMode) error {
+// Ensure creates a znode and its ancestors, unless they exist. The given number of them, counted from
+// p upwards, are containers, and the others persistent. It is idempotent.
+func (s *Session) Ensure(ctx context.Context, p string, containers int) error {
+	mode := wire.Persistent
+	if containers > 0 {
+		mode = wire.Container
+	}
 	for p != "/" {
 		_, err := s.Create(ctx, p, nil, s.conn.ACL(), mode)
 		if errors.Is(err, wire.NodeExists) {
@@ -189,7 +171,7 @@ func (s *Session) Ensure(ctx context.Context, p string, mode wire.CreateMode) er
 		if !errors.Is(err, wire.NoNode) {
 			return err
 		}
-		if err = s.Ensure(ctx, path.Dir(p), mode); err != nil {
+		if err = s.Ensure(ctx, path.Dir(p), containers-1); err != nil {
 			return err
 		}
 	}

@@ -1,10 +1,12 @@
 package conn
 
 import (
+	"cmp"
 	"context"
 	"path"
 
 	transport "quoll/transport/client"
+	"quoll/transport/jute"
 	"quoll/transport/wire"
 )
 
@@ -12,6 +14,27 @@ import (
 type watch struct {
 	recursive bool
 	deliver   func(t wire.EventType, path string) // must not block; wire.EventNone means resync
+}
+
+// watched is a path with subscribers. Conn.mu guards it, and orders the requests that set its watches.
+//
+// Before ZooKeeper 3.9, a connection has one watch per path, of the kind that it set last
+// (ZOOKEEPER-4466). So a weaker kind never follows a stronger one: a recursive watch is always set
+// directly after a plain persistent one, and a watched path gets no one-shot watch.
+type watched struct {
+	subscribers map[*watch]struct{}
+	recursive   bool // a recursive watch has been requested on this connection
+}
+
+// modes returns the watches to request, in order, for a subscriber.
+func (e *watched) modes(w *watch) (modes []int32) {
+	if !e.recursive {
+		modes = append(modes, wire.AddWatchPersistent)
+	}
+	if e.recursive = e.recursive || w.recursive; e.recursive {
+		modes = append(modes, wire.AddWatchPersistentRecursive)
+	}
+	return modes
 }
 
 // Watch sets a persistent watch and calls deliver for its events, with wire.EventNone whenever
@@ -22,13 +45,7 @@ func (c *Conn) Watch(ctx context.Context, p string, recursive bool, deliver func
 		return err
 	}
 	w := &watch{recursive, deliver}
-	c.mu.Lock()
-	if c.watches[p] == nil {
-		c.watches[p] = map[*watch]struct{}{}
-	}
-	c.watches[p][w] = struct{}{}
-	c.mu.Unlock()
-	if err := c.Retry(ctx, func(s *Session) error { return s.AddWatch(ctx, p, w.mode()) }); err != nil {
+	if err := c.Retry(ctx, func(s *Session) error { return c.subscribe(ctx, s, p, w) }); err != nil {
 		c.unwatch(p, w)
 		return err
 	}
@@ -42,18 +59,38 @@ func (c *Conn) Watch(ctx context.Context, p string, recursive bool, deliver func
 	return nil
 }
 
-func (w *watch) mode() int32 {
-	if w.recursive {
-		return wire.AddWatchPersistentRecursive
+// subscribe adds a subscriber, and waits until the server has set its watch. It is idempotent.
+func (c *Conn) subscribe(ctx context.Context, s *Session, p string, w *watch) (err error) {
+	c.mu.Lock()
+	if s != c.session { // the new session has restored its watches without this one
+		c.mu.Unlock()
+		return transport.ErrSessionExpired
 	}
-	return wire.AddWatchPersistent
+	if c.watches[p] == nil {
+		c.watches[p] = &watched{subscribers: map[*watch]struct{}{}}
+	}
+	c.watches[p].subscribers[w] = struct{}{}
+	var waits []func(context.Context) error
+	for _, mode := range c.watches[p].modes(w) {
+		r := wire.AddWatchRequest{Path: s.fullPath(p), Mode: mode}
+		waits = append(waits, s.start(wire.OpAddWatch, p, r.Append, func(*jute.Decoder) {}))
+	}
+	c.mu.Unlock()
+	for _, wait := range waits {
+		err = cmp.Or(err, wait(ctx))
+	}
+	return err
 }
 
 // unwatch removes a subscriber, and the server's watch with the last one.
 func (c *Conn) unwatch(p string, w *watch) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if delete(c.watches[p], w); len(c.watches[p]) > 0 {
+	e := c.watches[p]
+	if e == nil {
+		return
+	}
+	if delete(e.subscribers, w); len(e.subscribers) > 0 {
 		return
 	}
 	delete(c.watches, p)
@@ -61,33 +98,53 @@ func (c *Conn) unwatch(p string, w *watch) {
 	// with it, so their waiters must set them again.
 	s := c.session
 	r := wire.WatcherRequest{Path: s.fullPath(p), Type: wire.WatcherAny}
-	s.send(wire.OpRemoveWatches, r.Append, func(transport.Reply) {})
+	if !c.cfg.Transport.FollowConfig || string(r.Path) != transport.ConfigPath {
+		s.send(wire.OpRemoveWatches, r.Append, func(transport.Reply) {})
+	}
 	s.wake(p)
 }
 
 // restoreWatches sets the watches on a new connection. Each has its own request, so no number of
 // them exceeds the server's limit on a request's size. It requires mu.
 func (c *Conn) restoreWatches(s *Session) {
-	for p, watches := range c.watches {
-		for w := range watches {
-			r := wire.AddWatchRequest{Path: s.fullPath(p), Mode: w.mode()}
-			s.send(wire.OpAddWatch, r.Append, func(r transport.Reply) {
-				if r.Code != wire.OK { // throttled, for example
-					go s.Disconnect()
-				} else if _, subscribed := c.watches[p][w]; subscribed {
-					w.deliver(wire.EventNone, p)
-				}
-			})
+	for p, e := range c.watches {
+		e.recursive = false
+		for w := range e.subscribers {
+			modes := e.modes(w)
+			for i, mode := range modes {
+				r := wire.AddWatchRequest{Path: s.fullPath(p), Mode: mode}
+				s.send(wire.OpAddWatch, r.Append, func(r transport.Reply) {
+					if r.Code != wire.OK { // throttled, for example
+						go s.Disconnect()
+					} else if _, subscribed := e.subscribers[w]; subscribed && i == len(modes)-1 {
+						w.deliver(wire.EventNone, p)
+					}
+				})
+			}
 		}
 	}
 }
 
-// dispatch passes an event to the subscribers of its znode and of its ancestors. It requires mu.
-func (c *Conn) dispatch(t wire.EventType, changed string) {
+// inferChildrenChanged supplies the events of a plain watch that a recursive one has replaced. The
+// servers that replace watches are those whose events have no zxid. It requires mu.
+func (c *Conn) inferChildrenChanged(s *Session, e transport.Event) {
+	if e.Zxid < 0 && e.Path != "/" && (e.Type == wire.EventNodeCreated || e.Type == wire.EventNodeDeleted) {
+		if parent := c.watches[path.Dir(e.Path)]; parent != nil && parent.recursive {
+			c.dispatch(s, wire.EventNodeChildrenChanged, path.Dir(e.Path))
+		}
+	}
+}
+
+// dispatch passes an event to the waiters and subscribers of its znode, and to the subscribers of
+// its ancestors. It requires mu.
+func (c *Conn) dispatch(s *Session, t wire.EventType, changed string) {
+	s.wake(changed)
 	for p := changed; len(c.watches) > 0; p = path.Dir(p) {
-		for w := range c.watches[p] {
-			if w.recursive && t != wire.EventNodeChildrenChanged || !w.recursive && p == changed {
-				w.deliver(t, changed)
+		if e := c.watches[p]; e != nil {
+			for w := range e.subscribers {
+				if w.recursive && t != wire.EventNodeChildrenChanged || !w.recursive && p == changed {
+					w.deliver(t, changed)
+				}
 			}
 		}
 		if len(p) <= 1 {
