@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"quoll/jepsen/history"
+	"quoll/jepsen/nemesis"
 	"quoll/jepsen/workload"
 	"quoll/jepsen/workload/recipes"
 	"quoll/transport/wire"
@@ -62,9 +64,29 @@ func (r recipeRun) close(ctx context.Context) {
 	}
 }
 
-func (r recipeRun) leases() []history.Lease {
+func (r recipeRun) leases(b *execution) []history.Lease {
 	if r.run == nil {
 		return nil
 	}
-	return r.run.Leases()
+	return append(r.run.Leases(), r.run.Stalls(func(from, to time.Time) bool {
+		return b.Target.Name == "quoll" && b.Servers >= 3 && len(b.lost) == 0 && singleFailure(b.res.Faults, from, to)
+	})...)
+}
+
+// singleFailure reports whether at most one server was killed, frozen or cut off during a period, and
+// nothing else was wrong. Other kinds of fault may weaken the ensemble for the rest of the run.
+func singleFailure(faults []nemesis.Fault, from, to time.Time) bool {
+	overlapping := 0
+	for _, f := range faults {
+		single := slices.Contains([]string{"kill", "kill-leader", "pause", "pause-leader", "isolate-leader", "clients"}, f.Kind)
+		transient := single || slices.Contains([]string{"kill-all", "rolling", "halves", "ring", "bridge", "one-way"}, f.Kind)
+		switch over := !f.To.IsZero() && f.To.Before(from); {
+		case f.From.After(to), over && transient && f.Err == "":
+		case single:
+			overlapping += max(1, len(f.Servers))
+		default:
+			return false
+		}
+	}
+	return overlapping <= 1
 }

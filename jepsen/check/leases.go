@@ -28,6 +28,10 @@ func (s *analysis) leases(r *report) {
 	for i, l := range all {
 		r.judged()
 		at := history.Moment{At: l.From, Seq: s.h.End.Seq}
+		if l.Stall != "" {
+			r.add(at, nil, "the "+l.Recipe+" did not make progress: "+l.Stall)
+			continue
+		}
 		if l.Failure != "" {
 			r.add(at, nil, fmt.Sprintf("client %d could not acquire the %s after the faults were healed: %s", l.Client, l.Recipe, l.Failure))
 			continue

@@ -29,6 +29,7 @@ func TestLeases(t *testing.T) {
 		"two of two":      {2, []L{{Token: 1, From: 1, Until: 9}, {Token: 2, From: 2, Until: 3}, {Token: 3, From: 4, Until: 5}}, "", false},
 		"three of two":    {2, []L{{Token: 1, From: 1, Until: 9}, {Token: 2, From: 2, Until: 5}, {Token: 3, From: 4, Until: 5}}, "limit of 2", false},
 		"other recipe":    {1, []L{{Token: 1, From: 1, Until: 3}, {Recipe: "x", Token: 1, From: 2, Until: 4}}, "", false},
+		"stalled":         {1, []L{{From: 1, Stall: "lost"}}, "did not make progress", false},
 		"stuck":           {1, []L{{From: 1, Failure: "timeout"}}, "could not acquire", false},
 	} {
 		for i := range c.leases {

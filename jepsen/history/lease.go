@@ -11,4 +11,7 @@ type Lease struct {
 	From, Until int64
 	Lost        bool   // the release did not confirm that the lease had lasted
 	Failure     string // if not empty, why it could not be acquired after all faults were healed
+
+	// Stall, if not empty, makes this the record of a failure to make progress between From and Until.
+	Stall string `json:",omitempty"`
 }

@@ -2,6 +2,7 @@ package recipes
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"net"
 	"sync"
@@ -13,8 +14,11 @@ import (
 
 // line is a client's link to the servers, which it can break.
 type line struct {
+	latency  time.Duration // added to each write
+	requests atomic.Int64  // written so far, not counting pings
+
 	mu    sync.Mutex
-	conn  net.Conn  // the latest connection
+	conn  *lineConn // the latest connection
 	until time.Time // of the current cut
 }
 
@@ -38,21 +42,27 @@ func (l *line) hangUp() {
 	l.conn.Close()
 }
 
-// dialer wraps dial, which may be nil for TCP.
-func (l *line) dialer(dial transport.DialFunc) transport.DialFunc {
-	plain := transport.Options{Dial: dial}
+// mute makes the current server fall silent, by dropping what the client sends to it.
+func (l *line) mute() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.conn.dead.Store(true)
+}
+
+// dialer returns a function that connects as opts say, including TLS.
+func (l *line) dialer(opts transport.Options) transport.DialFunc {
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		if l.isCut() {
 			return nil, errors.New("the client is cut off")
 		}
-		conn, err := plain.Connect(ctx, addr)
+		conn, err := opts.Connect(ctx, addr)
 		if err != nil {
 			return nil, err
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.conn = conn
-		return &lineConn{Conn: conn, line: l}, nil
+		l.conn = &lineConn{Conn: conn, line: l}
+		return l.conn, nil
 	}
 }
 
@@ -68,5 +78,13 @@ func (c *lineConn) Write(b []byte) (int, error) {
 		c.dead.Store(true)
 		return len(b), nil
 	}
+	const header = 12                     // length, xid and opcode, which is all of a ping
+	for rest := b; len(rest) >= header; { // the client writes whole frames
+		size := 4 + int(binary.BigEndian.Uint32(rest))
+		if rest = rest[min(size, len(rest)):]; size > header {
+			c.line.requests.Add(1)
+		}
+	}
+	time.Sleep(c.line.latency)
 	return c.Conn.Write(b)
 }

@@ -4,7 +4,7 @@
 // Besides the faults of the run, the clients cause their own: they cancel waits at random moments,
 // break their connections, and cut themselves off while they hold a lease until their session
 // expires. Unlike the generators of package workload they need real time and real connections, so
-// the simulator cannot run them.
+// the simulator cannot run them. progress.go checks that the recipes also make progress.
 package recipes
 
 import (
@@ -35,10 +35,12 @@ type Run struct {
 	Options
 	began   time.Time
 	clients []*contender
+	steady  []*contender // one per server; see keep
 	wg      sync.WaitGroup
 
 	mu     sync.Mutex
 	leases []history.Lease
+	stalls []history.Lease // that faults may explain
 }
 
 // contender is a client. It contends for all recipes at once.
@@ -50,42 +52,58 @@ type contender struct {
 
 // kind is a recipe and how to acquire it.
 type kind struct {
-	name    string
-	limit   int
-	shared  bool
-	acquire func(context.Context) (*recipe.Lease, error)
+	name         string
+	limit        int
+	shared       bool
+	acquire, try func(context.Context) (*recipe.Lease, error)
 }
 
 func (r *Run) kinds(c *client.Client) []kind {
 	const limit = 2
 	rw, election := recipe.NewRWMutex(c, r.Root+"/rwmutex"), recipe.NewElection(c, r.Root+"/election")
+	mutex, semaphore := recipe.NewMutex(c, r.Root+"/mutex"), recipe.NewSemaphore(c, r.Root+"/semaphore", limit)
+	campaign := func(ctx context.Context) (*recipe.Lease, error) { return election.Campaign(ctx, "candidate") }
+	tryCampaign := func(ctx context.Context) (*recipe.Lease, error) { return election.TryCampaign(ctx, "candidate") }
 	return []kind{
-		{"mutex", 1, false, recipe.NewMutex(c, r.Root+"/mutex").Lock},
-		{"rwmutex", 1, false, rw.Lock},
-		{"rwmutex", 1, true, rw.RLock},
-		{"semaphore", limit, false, recipe.NewSemaphore(c, r.Root+"/semaphore", limit).Acquire},
-		{"election", 1, false, func(ctx context.Context) (*recipe.Lease, error) { return election.Campaign(ctx, "candidate") }},
+		{"mutex", 1, false, mutex.Lock, mutex.TryLock},
+		{"rwmutex", 1, false, rw.Lock, rw.TryLock},
+		{"rwmutex", 1, true, rw.RLock, rw.TryRLock},
+		{"semaphore", limit, false, semaphore.Acquire, semaphore.TryAcquire},
+		{"election", 1, false, campaign, tryCampaign},
 	}
+}
+
+// connect returns a client that starts at the server with its number.
+func (r *Run) connect(ctx context.Context, id int, timeout, latency time.Duration) (c *contender, err error) {
+	c = &contender{id: id, line: line{latency: latency}}
+	opts, first := r.Client, id%len(r.Client.Servers)
+	opts.Servers, opts.Shuffle = slices.Concat(opts.Servers[first:], opts.Servers[:first]), false
+	opts.Dial, opts.TLS, opts.TLSConfig, opts.SessionTimeout = c.dialer(r.Client), nil, nil, timeout
+	c.Client, err = client.Connect(ctx, opts.Servers[0], client.WithTransport(func(t *transport.Options) { *t = opts }),
+		client.WithLogger(slog.New(slog.DiscardHandler)))
+	return c, err
 }
 
 // Start connects the clients, which contend until For has elapsed or ctx ends. The caller must call
 // Close.
 func Start(ctx context.Context, o Options) (*Run, error) {
 	r := &Run{Options: o}
-	for id := range o.Clients {
-		c := &contender{id: id}
-		opts := o.Client
-		opts.Dial, opts.Shuffle = c.dialer(opts.Dial), true
-		var err error
-		c.Client, err = client.Connect(ctx, opts.Servers[0], client.WithTransport(func(t *transport.Options) { *t = opts }),
-			client.WithLogger(slog.New(slog.DiscardHandler)))
+	for id := range o.Clients + len(o.Client.Servers) {
+		group, timeout := &r.clients, o.Client.SessionTimeout
+		if id >= o.Clients {
+			group, timeout = &r.steady, defaultTimeout
+		}
+		c, err := r.connect(ctx, id, timeout, 0)
 		if err != nil {
 			r.Close(ctx)
 			return nil, err
 		}
-		r.clients = append(r.clients, c)
+		*group = append(*group, c)
 	}
 	r.began = time.Now()
+	for _, c := range r.steady {
+		r.wg.Go(func() { r.keep(ctx, c) })
+	}
 	for _, c := range r.clients {
 		for i, k := range r.kinds(c.Client) {
 			r.wg.Go(func() {
@@ -104,7 +122,7 @@ func Start(ctx context.Context, o Options) (*Run, error) {
 func (r *Run) contend(ctx context.Context, c *contender, k kind, rnd *rand.Rand) {
 	upTo := func(d time.Duration) time.Duration { return time.Duration(rnd.Int64N(int64(d))) }
 	time.Sleep(upTo(100 * time.Millisecond))
-	waiting := ctx
+	waiting, acquire := ctx, k.acquire
 	switch rnd.IntN(50) {
 	case 0:
 		defer time.AfterFunc(upTo(2*time.Millisecond), c.hangUp).Stop() // most likely with a request in flight
@@ -112,8 +130,10 @@ func (r *Run) contend(ctx context.Context, c *contender, k kind, rnd *rand.Rand)
 		var cancel context.CancelFunc
 		waiting, cancel = context.WithTimeout(ctx, upTo(5*time.Millisecond))
 		defer cancel()
+	case 6, 7, 8, 9, 10:
+		acquire = func(ctx context.Context) (*recipe.Lease, error) { return r.try(ctx, c, k) }
 	}
-	lease, err := k.acquire(waiting)
+	lease, err := acquire(waiting)
 	if err != nil {
 		return
 	}
@@ -160,7 +180,7 @@ func (r *Run) record(l history.Lease) {
 
 // Drain waits for the clients to finish, and then has each acquire every recipe once more. Call it
 // when the faults are healed. The sessions are still open, so a leaked znode blocks the recipe,
-// which is recorded as a failure when ctx ends.
+// which is recorded as a failure when ctx ends. Finally it runs the probes for progress.
 func (r *Run) Drain(ctx context.Context) {
 	r.wg.Wait()
 	for _, c := range r.clients {
@@ -176,6 +196,7 @@ func (r *Run) Drain(ctx context.Context) {
 			r.hold(ctx, c, k, lease, 0)
 		}
 	}
+	r.probe(ctx)
 }
 
 // Leases returns the leases that have ended so far.
@@ -190,7 +211,7 @@ func (r *Run) Close(ctx context.Context) {
 	r.wg.Wait()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.Client.SessionTimeout)
 	defer cancel()
-	for _, c := range r.clients {
+	for _, c := range slices.Concat(r.clients, r.steady) {
 		_ = c.Close(ctx) // otherwise the session expires
 	}
 }

@@ -75,3 +75,12 @@ func TestALeakedZnodeIsFound(t *testing.T) {
 	require.Len(t, found, 1)
 	require.Contains(t, found[0].Text, "could not acquire the mutex")
 }
+
+func TestALostLeaseIsFound(t *testing.T) {
+	r, _, vandal := start(t)
+	require.Eventually(t, func() bool {
+		vandal.DeleteAll(t.Context(), "/r/steady-5")
+		return len(r.Stalls(func(from, to time.Time) bool { return from.Before(to) })) > 0
+	}, 2*time.Minute, 100*time.Millisecond)
+	require.Empty(t, r.Stalls(func(time.Time, time.Time) bool { return false }))
+}
