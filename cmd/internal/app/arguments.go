@@ -75,3 +75,17 @@ func usage(parsed *kong.Context, args []string, err error) string {
 	}
 	return "quoll " + name + " --help"
 }
+
+// wantsJSON reports whether a command line asks for JSON output. parsed is nil if it is invalid.
+func wantsJSON(parsed *kong.Context, args []string) bool {
+	if parsed != nil {
+		return slices.ContainsFunc(parsed.Flags(), func(f *kong.Flag) bool {
+			value := f.Target.Interface()
+			return f.Name == "json" && (value == true || value == "-") || f.Name == "output" && value == "json"
+		})
+	}
+	flags, _, _ := strings.Cut(" "+strings.Join(args, " ")+" ", " -- ")
+	return slices.ContainsFunc([]string{"--json", "-o json", "-ojson", "--output json", "--output=json"}, func(spelling string) bool {
+		return strings.Contains(flags+" ", " "+spelling+" ")
+	})
+}

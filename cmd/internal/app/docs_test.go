@@ -31,7 +31,7 @@ func documented(t *testing.T, page string) (lines []string) {
 func words(line string) (all []string) {
 	for _, m := range regexp.MustCompile(`#.*|'([^']*)'|[^\s'#]+`).FindAllStringSubmatch(line, -1) {
 		switch m[0][0] {
-		case '#', '|', '>':
+		case '#', '|', '>', '<':
 			return all
 		case '\'':
 			all = append(all, m[1])

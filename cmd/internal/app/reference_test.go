@@ -113,7 +113,10 @@ func flagRows(command *kong.Node) (rows []string) {
 		if f.Hidden || f.Name == "help" {
 			continue
 		}
-		name := "--" + strings.Join(append([]string{f.Name}, f.Aliases...), ", --")
+		name := "--" + f.Name
+		for _, alias := range f.Aliases {
+			name += ", " + "--"[:min(len(alias), 2)] + alias
+		}
 		if f.Short != 0 {
 			name = fmt.Sprintf("-%c, %s", f.Short, name)
 		}

@@ -27,7 +27,8 @@ type Console struct {
 	// It is nil except in tests.
 	Network transport.Network
 
-	Command string // name of the running command
+	Command    string // name of the running command
+	JSONErrors bool   // the command was asked for JSON, so Report prints that too
 }
 
 // Dialer returns the value for client.Options.Dial.

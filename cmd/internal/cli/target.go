@@ -23,6 +23,9 @@ type OutputFlags struct {
 	JSON   bool   `name:"json" help:"Same as --output json."`
 }
 
+// WantsJSON reports whether either flag selects JSON.
+func (f *OutputFlags) WantsJSON() bool { return f.JSON || f.Output == "json" }
+
 // AfterApply is called by the command line's parser.
 func (f *OutputFlags) AfterApply() error {
 	if f.JSON {

@@ -158,6 +158,7 @@ type change struct {
 	Bytes   int    `json:"bytes"`
 	Version int32  `json:"version"`
 	Error   string `json:"error,omitempty"`
+	Code    string `json:"code,omitempty"`
 }
 
 // txns lists the txns of a subtree or a session.
@@ -174,7 +175,7 @@ func (i *inspectCmd) txns(c *cli.Console, s datadir.Source) error {
 				Path: op.Path, Bytes: op.Bytes, Version: op.Count,
 			}
 			if op.Code != 0 {
-				r.Error = op.Code.Error()
+				r.Error, r.Code = op.Code.Error(), op.Code.Name()
 			}
 			if i.JSON {
 				out.json(r)

@@ -43,6 +43,22 @@ const (
 	SettingsDiffer
 )
 
+// Code returns the name of a kind of problem in JSON output. Scripts rely on it.
+func (i Illness) Code() string { return codes[i] }
+
+var codes = map[Illness]string{
+	NoQuorum: "NoQuorum", Apart: "SplitEnsemble", NotReached: "Unreachable", StandsStill: "Unresponsive",
+	CutOff: "NotServing", CertificateEnded: "CertificateExpired", NoRoom: "DiskSpace", BudgetFull: "BudgetFull",
+	SmallMemory: "SmallMemory", SlowDisk: "SlowDisk", ManyElections: "ManyElections", Lag: "Lag",
+	FollowerMissing: "FollowerMissing", ChangeWaits: "ReconfigPending", SlowWrites: "SlowWrites",
+	FewFiles: "FileDescriptors", SnapshotsFail: "SnapshotsFail", OldSnapshot: "OldSnapshot",
+	ClientsRefused: "ClientsRefused", LargeRequests: "LargeRequests", CertificateEnds: "CertificateExpiring",
+	CertificateBroken: "CertificateBroken", ClockOff: "ClockSkew", ZxidsRunOut: "ZxidsRunOut",
+	ManyChildren: "ManyChildren", ManyWatches: "ManyWatches", LoginsFail: "LoginsFail",
+	HandshakesFail: "HandshakesFail", GuessablePasswords: "GuessablePasswords", VersionsDiffer: "VersionsDiffer",
+	SettingsDiffer: "SettingsDiffer",
+}
+
 // Finding is one problem.
 type Finding struct {
 	Illness Illness

@@ -15,6 +15,7 @@ type healthCmd struct {
 	Server  string        `arg:"" optional:"" default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"Server to query, as HOST:PORT."`
 	At      string        `name:"server" placeholder:"HOST:PORT" help:"Same as the argument."`
 	Config  string        `type:"path" placeholder:"ZOO.CFG" help:"Query the local server on the client port that this file sets. If that requires TLS, the server's own certificate is the default."`
+	cli.OutputFlags
 	cli.TLSFlags
 }
 
@@ -32,6 +33,9 @@ func (h *healthCmd) Run(c *cli.Console) error {
 	if err != nil {
 		return err
 	}
+	if h.WantsJSON() {
+		return c.JSON(map[string]string{"mode": mode})
+	}
 	return c.Printf("%s\n", mode)
 }
 
@@ -46,5 +50,5 @@ func (h *healthCmd) mode(c *cli.Console) (string, error) {
 		return mode, nil
 	}
 	server, _ := question.server()
-	return "", fmt.Errorf("%s is not serving clients: %s", server, strings.TrimSpace(answer))
+	return "", cli.WithCode("NotServing", fmt.Errorf("%s is not serving clients: %s", server, strings.TrimSpace(answer)))
 }

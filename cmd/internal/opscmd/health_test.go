@@ -1,6 +1,7 @@
 package opscmd
 
 import (
+	"encoding/json"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,4 +26,18 @@ func TestHealth(t *testing.T) {
 	})
 	require.Equal(t, cli.ExitFailure, clitest.Invoke(t, "", "health", idle).Code, "it is gone")
 	require.Equal(t, cli.ExitUsage, clitest.Invoke(t, "", "health", "a:1,b:1").Code)
+}
+
+func TestJSONOutput(t *testing.T) {
+	t.Parallel()
+	server, idle := clitest.StartServer(t), wordServer(t, "This ZooKeeper instance is not currently serving requests\n")
+	require.JSONEq(t, `{"mode": "standalone"}`, clitest.Invoke(t, "", "health", "--json", server).Out)
+	require.Contains(t, clitest.Invoke(t, "", "health", "--json", idle).Err, `"code":"NotServing"}`)
+	for _, command := range []string{"status", "doctor"} {
+		r := clitest.Invoke(t, "", command, "--json", "--timeout=1s", idle)
+		require.Equal(t, cli.ExitFailure, r.Code)
+		require.True(t, json.Valid([]byte(r.Out)), r.Out)
+		require.Regexp(t, `"code": "(NotServing|NoQuorum)"`, r.Out)
+	}
+	require.Contains(t, clitest.Invoke(t, "", "status", "-o", "json", server).Out, `"mode": "standalone"`)
 }

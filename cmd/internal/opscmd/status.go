@@ -14,7 +14,13 @@ import (
 
 // statusCmd shows several servers side by side. It needs no whitelist, and also works
 // with Apache ZooKeeper.
-type statusCmd struct{ severalServers }
+type statusCmd struct {
+	severalServers
+	cli.OutputFlags
+}
+
+// AfterApply is called by the command line's parser.
+func (s *statusCmd) AfterApply() error { return s.severalServers.AfterApply() }
 
 // serverStatus is one server's reply to srvr.
 type serverStatus struct {
@@ -32,6 +38,9 @@ func (s *statusCmd) Run(c *cli.Console) error {
 	if err != nil {
 		return err
 	}
+	if s.WantsJSON() {
+		return statusJSON(c, &t, all)
+	}
 	defer t.report(c)
 	return showStatus(c, &t, all)
 }
@@ -40,13 +49,32 @@ func (s *statusCmd) Run(c *cli.Console) error {
 func (s *severalServers) status(c *cli.Console, server string) serverStatus {
 	answer, err := s.ask(c, server, "srvr")
 	if err != nil {
-		return serverStatus{err: errors.New(unheard(doctor.Server{}, err, s.Timeout).Why)}
+		return serverStatus{err: cli.ExplainAs(unheard(doctor.Server{}, err, s.Timeout).Why, err)}
 	}
 	status := serverStatus{Srvr: fourletter.ReadSrvr(answer)}
 	if status.Mode == "" {
-		status.err = errors.New(strings.ReplaceAll(strings.TrimSpace(answer), "\n", ". "))
+		status.err = cli.WithCode("NotServing", errors.New(strings.ReplaceAll(strings.TrimSpace(answer), "\n", ". ")))
 	}
 	return status
+}
+
+func statusJSON(c *cli.Console, t *targets, all []serverStatus) error {
+	servers, serving := make([]map[string]any, len(all)), 0
+	for i, s := range all {
+		if f := cli.NewFailure(s.err); s.err != nil {
+			servers[i] = map[string]any{"server": t.servers[i], "serving": false, "error": f.Message, "code": f.Code}
+			continue
+		}
+		serving++
+		servers[i] = map[string]any{
+			"server": t.servers[i], "serving": true, "mode": s.Mode, "zxid": cli.Hex(s.Zxid), "version": s.Version,
+			"clients": s.Connections, "waiting": s.Outstanding, "znodes": s.Znodes, "avgLatencyMs": s.Average, "maxLatencyMs": s.Longest,
+		}
+	}
+	if err := c.JSON(map[string]any{"servers": servers, "notes": append([]string{}, t.missing...)}); err != nil {
+		return err
+	}
+	return t.outcome(c, serving)
 }
 
 func showStatus(c *cli.Console, t *targets, all []serverStatus) error {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"syscall"
 
 	"github.com/alecthomas/kong"
 
@@ -47,12 +48,14 @@ func validate(parsed *kong.Context, path cli.ZnodePath, argv Argv) error {
 
 // session runs f with a client. It first checks that argv can be run, so that a typo does not wait
 // in a queue.
-func session(c *cli.Console, t *cli.Target, argv Argv, f func(*client.Client) error) error {
+func session(c *cli.Console, t *cli.Target, argv Argv, f func(*client.Client) error) (err error) {
 	if len(argv) > 0 {
-		if code, err := supervise.Check(argv[0]); err != nil {
-			return fail(c, code, err)
+		if code, failure := supervise.Check(argv[0]); failure != nil {
+			return fail(c, code, cli.WithCode("CannotRun", failure))
 		}
 	}
+	finish := supervise.CatchCtrlC()
+	defer func() { finish(errors.Is(err, context.Canceled) || errors.Is(err, cli.ExitCode(128+syscall.SIGINT))) }()
 	opts, err := t.Options()
 	if err != nil {
 		return err
@@ -60,7 +63,7 @@ func session(c *cli.Console, t *cli.Target, argv Argv, f func(*client.Client) er
 	if opts.TLS, err = t.Credentials(); err != nil {
 		return err
 	}
-	opts.Dial = c.Dialer()
+	opts.Dial, opts.MaxRetryPause = c.Dialer(), 0 // the granted timeout determines the pause
 	ctx, cancel := context.WithTimeout(c.Ctx, t.Timeout)
 	defer cancel()
 	s, err := client.Connect(ctx, opts.Servers[0], client.WithTransport(func(o *transport.Options) { *o = opts }),
@@ -94,6 +97,6 @@ func run(ctx context.Context, c *cli.Console, cmd supervise.Command) error {
 
 // fail prints err and ends the command with an exit code.
 func fail(c *cli.Console, code int, err error) error {
-	fmt.Fprintln(c.Err, "quoll:", cli.Plain(err))
+	c.Report("quoll: ", err)
 	return cli.ExitCode(code)
 }

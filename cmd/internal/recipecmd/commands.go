@@ -7,4 +7,5 @@ type Commands struct {
 	Lock     lockCmd     `cmd:"" help:"Run a command while holding a lock."`
 	Elect    electCmd    `cmd:"" help:"Run a command while leading an election, or print the leader."`
 	Register registerCmd `cmd:"" help:"Run a command as a member of a group."`
+	Holders  holdersCmd  `cmd:"" help:"List who holds a lock or leads an election, and who waits."`
 }

@@ -249,3 +249,27 @@ func TestBadCommandLines(t *testing.T) {
 		require.Contains(t, got.Err, want.text, line)
 	}
 }
+
+func TestGraceIsComparedWithTheGrantedTimeout(t *testing.T) {
+	p := newRig(t).start("lock /a --grace=10h --timeout=150h", "true")
+	p.ends(0)
+	require.Contains(t, p.stderr(), "maxSessionTimeout")
+}
+
+func TestScriptWithoutInterpreter(t *testing.T) {
+	script := t.TempDir() + "/job" // written before the parallel tests fork, which would keep it busy
+	require.NoError(t, os.WriteFile(script, []byte("echo $1; exit 3"), 0o700))
+	require.Equal(t, "word\n", newRig(t).start("lock /a -- "+script+" word", "").ends(3))
+}
+
+func TestHoldersAndElectWait(t *testing.T) {
+	r := newRig(t)
+	require.Equal(t, "[]\n", r.start("holders /a --json", "").ends(0))
+	r.start("elect /a --wait 0 --name ann", "").line()
+	r.start("elect /a --name bob", "")
+	r.await("/a", 2)
+	require.Regexp(t, `\nholding +false +ann .*\nwaiting +false +bob .*\n$`, r.start("holders /a", "").ends(0))
+	late := r.start("elect /a --wait 10ms --json", "true")
+	late.ends(124)
+	require.Contains(t, late.stderr(), `"code":"Locked"`)
+}

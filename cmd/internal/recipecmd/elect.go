@@ -1,6 +1,7 @@
 package recipecmd
 
 import (
+	"context"
 	"errors"
 
 	"github.com/alecthomas/kong"
@@ -21,6 +22,9 @@ func (e *electCmd) Validate(parsed *kong.Context) error {
 	if e.Observe && len(e.Command) > 0 {
 		return errors.New("--observe does not run a command")
 	}
+	if e.Observe && e.Wait != nil {
+		return errors.New("--observe and --wait cannot be combined")
+	}
 	return e.Holder.Validate(parsed)
 }
 
@@ -31,11 +35,13 @@ func (e *electCmd) Run(c *cli.Console) error {
 		if e.Observe {
 			return e.observe(c, election)
 		}
-		lease, err := election.Campaign(c.Ctx, e.name())
+		lease, err := e.acquire(c,
+			func(ctx context.Context) (*recipe.Lease, error) { return election.Campaign(ctx, e.name()) },
+			func(ctx context.Context) (*recipe.Lease, error) { return election.TryCampaign(ctx, e.name()) })
 		if err != nil {
 			return err
 		}
-		return e.hold(c, lease)
+		return e.hold(c, s, lease)
 	})
 }
 

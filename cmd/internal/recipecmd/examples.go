@@ -19,3 +19,6 @@ quoll elect /scheduler --observe`
 func (*registerCmd) Examples() string {
 	return `quoll register /services/web host1 --data 10.0.0.1:8080 -- ./web`
 }
+
+// Examples implements cli.Command.
+func (*holdersCmd) Examples() string { return `quoll holders /locks/migrate` }

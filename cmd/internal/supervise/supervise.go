@@ -2,7 +2,8 @@
 //
 // A process that is killed cannot clean up, so the command's parent is a supervisor: a second copy
 // of this executable, in a process group of its own, that reads orders from a pipe. If the pipe
-// closes, the supervisor kills the command and its descendants.
+// closes, the supervisor kills the command and its descendants. A process that is stopped cannot give
+// orders either, so the supervisor also keeps the command's deadline.
 //
 // On Linux the supervisor is a subreaper and finds every descendant, including daemons. Elsewhere
 // it signals the command's process group, or only the command if that shares the caller's terminal.
@@ -38,7 +39,14 @@ type Command struct {
 	In       io.Reader
 	Out, Err io.Writer
 	Grace    time.Duration // between SIGTERM and SIGKILL
+
+	// Deadline, if not nil, returns the time at which to terminate the command. Run keeps asking for a
+	// later one. The supervisor enforces the last that it has received, even if this process is stopped.
+	Deadline func() time.Time
 }
+
+// ErrDeadline means that the command was terminated, or not started, because of its Deadline.
+var ErrDeadline = errors.New("the command's deadline was not renewed in time")
 
 // Check returns an error and an exit code if program cannot be run.
 func Check(program string) (code int, err error) {

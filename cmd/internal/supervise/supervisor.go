@@ -3,11 +3,12 @@
 package supervise
 
 import (
+	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
-	"strconv"
 	"syscall"
 	"time"
 )
@@ -16,10 +17,11 @@ import (
 // killing the program by name leaves the supervisor to clean up.
 const supervisorName = "(supervisor)"
 
-// An order is one byte: the number of a signal for the command, or one of these.
+// An order is an int64: a new deadline on the monotonic clock, the negated number of a signal for the
+// command, or one of these. The only report is one byte, which says that the deadline has passed.
 const (
-	orderTerminate   = 0xff // stop the command and its descendants
-	orderInterrupted = 0xfe // the command has received a signal to stop from elsewhere
+	orderTerminate   = -0xff // stop the command and its descendants
+	orderInterrupted = -0xfe // the command has received a signal to stop from elsewhere
 )
 
 const (
@@ -32,19 +34,23 @@ const (
 // Any executable that links this package, test binaries included, can act as the supervisor.
 // Initialization also runs on the main thread, which the parent-death signal is tied to.
 func init() {
-	if len(os.Args) < 5 || os.Args[0] != supervisorName {
+	if len(os.Args) < 3 || os.Args[0] != supervisorName {
 		return
 	}
-	fd, err1 := strconv.Atoi(os.Args[1])
-	group, err2 := strconv.Atoi(os.Args[2])
-	grace, err3 := time.ParseDuration(os.Args[3])
-	s := &supervisor{grace: grace, orders: make(chan byte), exited: make(chan int, 1), childless: make(chan struct{})}
-	err := errors.Join(err1, err2, err3)
+	s := &supervisor{orders: make(chan int64), exited: make(chan int, 1), childless: make(chan struct{})}
+	var fd, group int
+	var deadline int64
+	_, err := fmt.Sscan(os.Args[1], &fd, &s.reports, &group, &s.grace, &deadline)
+	if err == nil && deadline <= monotonic() {
+		s.reportExpiry()
+		os.Exit(ExitCannotRun)
+	}
 	if err == nil {
-		err = s.start(fd, group, os.Args[4:])
+		s.expiry = time.NewTimer(time.Duration(deadline - monotonic()))
+		err = s.start(fd, group, os.Args[2:])
 	}
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "quoll: cannot run %q: %v\n", os.Args[4], err)
+		fmt.Fprintf(os.Stderr, "quoll: cannot run %q: %v\n", os.Args[2], err)
 		os.Exit(ExitCannotRun)
 	}
 	os.Exit(s.run())
@@ -55,7 +61,9 @@ type supervisor struct {
 	grace     time.Duration
 	pid       int           // of the command
 	ownGroup  bool          // the command leads a process group
-	orders    chan byte     // closed when the caller has died
+	reports   int           // the pipe to the caller
+	expiry    *time.Timer   // fires at the deadline
+	orders    chan int64    // closed when the caller has died
 	exited    chan int      // receives the command's exit code
 	childless chan struct{} // closed when all children have been reaped
 }
@@ -63,13 +71,19 @@ type supervisor struct {
 func (s *supervisor) start(fd, group int, args []string) error {
 	Signals() // catch and drop them: only the caller decides when to stop
 	syscall.CloseOnExec(fd)
+	syscall.CloseOnExec(s.reports)
 	path, err := exec.LookPath(args[0])
 	if err != nil {
 		return err
 	}
 	attr := &syscall.SysProcAttr{Setpgid: true, Pgid: group}
 	adoptOrphans(attr)
-	if s.pid, err = syscall.ForkExec(path, args, &syscall.ProcAttr{Env: os.Environ(), Files: []uintptr{0, 1, 2}, Sys: attr}); err != nil {
+	process := &syscall.ProcAttr{Env: os.Environ(), Files: []uintptr{0, 1, 2}, Sys: attr}
+	if s.pid, err = syscall.ForkExec(path, args, process); errors.Is(err, syscall.ENOEXEC) {
+		// A script without #!, which execvp(3) also passes to the shell.
+		s.pid, err = syscall.ForkExec("/bin/sh", append([]string{"sh", "--", path}, args[1:]...), process)
+	}
+	if err != nil {
 		return err
 	}
 	s.ownGroup = group == 0
@@ -77,14 +91,18 @@ func (s *supervisor) start(fd, group int, args []string) error {
 	go func() {
 		defer close(s.orders)
 		pipe := os.NewFile(uintptr(fd), "orders")
-		for order := make([]byte, 1); ; s.orders <- order[0] {
-			if n, _ := pipe.Read(order); n == 0 {
-				return
+		for order := int64(0); binary.Read(pipe, binary.BigEndian, &order) == nil; {
+			if order > 0 {
+				s.expiry.Reset(time.Duration(order - monotonic()))
+			} else {
+				s.orders <- order
 			}
 		}
 	}()
 	return nil
 }
+
+func (s *supervisor) reportExpiry() { _, _ = syscall.Write(s.reports, []byte{0}) }
 
 // reap waits for the command and for adopted orphans.
 func (s *supervisor) reap() {
@@ -112,12 +130,16 @@ func (s *supervisor) run() int {
 				s.terminate(max(s.grace, leftoverGrace))
 			}
 			return code
+		case <-s.expiry.C:
+			s.reportExpiry()
+			s.terminate(s.grace)
+			return <-s.exited
 		case order, ok := <-s.orders:
 			if !ok || order == orderTerminate {
 				s.terminate(s.grace)
 				return <-s.exited
 			}
-			sig := syscall.Signal(order)
+			sig := syscall.Signal(-order)
 			stopping = stopping || order == orderInterrupted || sig == syscall.SIGTERM || sig == syscall.SIGINT || sig == syscall.SIGQUIT
 			if order != orderInterrupted {
 				_ = syscall.Kill(s.pid, sig) // it may just have exited
@@ -126,12 +148,14 @@ func (s *supervisor) run() int {
 	}
 }
 
-// terminate returns when the command and its descendants are gone. orderTerminate can shorten the
-// grace period, and the caller's death ends it.
+// terminate returns when the command and its descendants are gone. orderTerminate and the deadline can
+// shorten the grace period, and the caller's death ends it.
 func (s *supervisor) terminate(grace time.Duration) {
+	deadline := time.After(grace)
+	var hurried <-chan time.Time
 	s.signalAll(syscall.SIGTERM)
 	s.signalAll(syscall.SIGCONT) // a stopped process cannot handle SIGTERM
-	sig, orders, deadline := syscall.Signal(0), s.orders, time.After(grace)
+	sig, orders := syscall.Signal(0), s.orders
 	for poll := time.Tick(pollInterval); ; {
 		if !s.signalAll(sig) {
 			select {
@@ -145,8 +169,13 @@ func (s *supervisor) terminate(grace time.Duration) {
 			if !ok {
 				sig, orders = syscall.SIGKILL, nil
 			} else if order == orderTerminate {
-				deadline = time.After(s.grace)
+				hurried = cmp.Or(hurried, time.After(s.grace))
 			}
+		case <-s.expiry.C:
+			s.reportExpiry()
+			hurried = cmp.Or(hurried, time.After(s.grace))
+		case <-hurried:
+			sig = syscall.SIGKILL
 		case <-deadline:
 			sig = syscall.SIGKILL
 		case <-poll:

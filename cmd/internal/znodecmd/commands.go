@@ -12,6 +12,7 @@ type Commands struct {
 	Create     oneShot[createCmd]     `cmd:"" help:"Create a znode and print its path."`
 	Delete     oneShot[deleteCmd]     `cmd:"" help:"Delete a znode."`
 	DeleteAll  oneShot[deleteAllCmd]  `cmd:"" name:"deleteall" aliases:"rmr" hidden:"" help:"Delete a znode and its descendants. Same as delete --recursive."`
+	Txn        txnCmd                 `cmd:"" help:"Apply the create, set, delete and check lines on standard input atomically."`
 	Stat       oneShot[statCmd]       `cmd:"" help:"Print the metadata of a znode."`
 	GetACL     oneShot[getACLCmd]     `cmd:"" name:"getAcl" aliases:"getacl,get-acl" help:"Print the ACL of a znode."`
 	SetACL     oneShot[setACLCmd]     `cmd:"" name:"setAcl" aliases:"setacl,set-acl" help:"Replace the ACL of a znode."`

@@ -1,36 +1,43 @@
 package znodecmd
 
 import (
+	"bufio"
+	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"unicode/utf8"
 
+	"github.com/nyaosorg/go-readline-ny"
+	"github.com/nyaosorg/go-readline-ny/keys"
 	"golang.org/x/term"
 
 	"quoll/cmd/internal/cli"
 )
 
-const (
-	keyInterrupt = 0x03 // Ctrl-C, which term.Terminal takes for the end of input
-	keyDiscard   = 0x07 // what term.Terminal gets in its place
-
-	// maxTyped is the length at which term.Terminal silently drops further characters.
-	maxTyped = 4096
-)
+// maxTyped bounds the characters of a line. The editor redraws it for each, and counts columns in 16 bits.
+const maxTyped = 4096
 
 // editor is a lineSource with editing, history and completion. It keeps the terminal in raw mode,
 // so Ctrl-C is a key that interrupts the running verb, and not a signal that ends the shell.
 type editor struct {
-	*term.Terminal
+	line    readline.Editor
+	history *history
 	session *session
 	screen  *os.File
-	keys    chan byte
+	keys    chan string
 	running atomic.Pointer[context.CancelFunc] // nil at the prompt
-	prompt  string
 	close   func()
+
+	mu        sync.Mutex       // guards the screen and the rest; readLine holds it except while it waits for a key
+	buffer    *readline.Buffer // the line being edited, or nil
+	truncated bool             // it has lost characters beyond maxTyped
 }
 
 // openEditor takes over the session's terminal until close is called.
@@ -40,18 +47,27 @@ func openEditor(s *session) (*editor, error) {
 	if err != nil {
 		return nil, fmt.Errorf("set up the terminal: %w", err)
 	}
-	e := &editor{session: s, screen: screen, keys: make(chan byte, 1<<16)}
-	e.Terminal = term.NewTerminal(struct {
-		io.Reader
-		io.Writer
-	}{e, screen}, "")
+	e := &editor{session: s, screen: screen, keys: make(chan string, 1<<16)}
 	errs := s.Err
-	s.Out = cli.Screen{Terminal: e.Terminal}
+	s.Out = cli.Screen{Terminal: e}
 	if _, shared := errs.(cli.Screen); shared {
 		s.Err = s.Out
 	}
-	e.History, e.AutoCompleteCallback = openHistory(s.Err), e.key
+	e.history = openHistory(s.Err)
+	e.line = readline.Editor{
+		Tty: e, Writer: rawScreen{screen}, History: e.history,
+		OnAfterRender: func(b *readline.Buffer, _ int) { e.buffer = b },
+	}
+	e.line.BindKey(keys.CtrlI, readline.AnonymousCommand(e.complete))
+	e.line.BindKey(keys.CtrlC, readline.AnonymousCommand(func(ctx context.Context, b *readline.Buffer) readline.Result {
+		readline.CmdEndOfLine.Call(ctx, b)
+		fmt.Fprint(b.Out, "^C")
+		return readline.INTR
+	}))
+	readline.EnableSurrogatePair(true) // show emoji rather than their code points
+	fmt.Fprint(screen, pasteOn)
 	e.close = func() {
+		fmt.Fprint(screen, pasteOff)
 		_ = term.Restore(int(keyboard.Fd()), before) // fails only if the terminal is gone
 		s.Out, s.Err = screen, errs
 	}
@@ -61,21 +77,16 @@ func openEditor(s *session) (*editor, error) {
 
 func (e *editor) readKeys(keyboard io.Reader) {
 	defer close(e.keys)
-	for buffer := make([]byte, 1024); ; {
-		n, err := keyboard.Read(buffer)
-		for _, key := range buffer[:n] {
-			switch cancel := e.running.Load(); {
-			case key != keyInterrupt:
-				e.keys <- key
-			case cancel == nil:
-				e.keys <- keyDiscard
-			default:
-				e.discardTypeahead()
-				(*cancel)()
-			}
-		}
+	for in := (keyReader{in: bufio.NewReader(keyboard)}); ; {
+		key, err := in.next()
 		if err != nil {
 			return
+		}
+		if cancel := e.running.Load(); key == keys.CtrlC && cancel != nil {
+			e.discardTypeahead()
+			(*cancel)()
+		} else {
+			e.keys <- key
 		}
 	}
 }
@@ -91,13 +102,59 @@ func (e *editor) discardTypeahead() {
 	}
 }
 
-// Read gives term.Terminal one byte at a time, so that it holds back no typeahead.
-func (e *editor) Read(p []byte) (int, error) {
-	key, ok := <-e.keys
-	if !ok {
-		return 0, io.EOF
+// GetKey implements the editor's Tty. It skips unbound control keys, which would be inserted.
+func (e *editor) GetKey() (string, error) {
+	for {
+		e.mu.Unlock()
+		key, ok := <-e.keys
+		e.mu.Lock()
+		_, unbound := e.line.LookupCommand(key).(readline.SelfInserter)
+		e.truncated = e.truncated && len(e.buffer.Buffer) > 0
+		switch {
+		case !ok:
+			return "", io.EOF
+		case unbound && key[0] < ' ' && !strings.HasPrefix(key, literal):
+		case (unbound || key == keys.CtrlY) && len(e.buffer.Buffer) >= maxTyped:
+			e.truncated = true
+		default:
+			return key, nil
+		}
 	}
-	return copy(p, []byte{key}), nil
+}
+
+// Size implements the editor's Tty.
+func (e *editor) Size() (width, height int, err error) {
+	width, height, _ = term.GetSize(int(e.screen.Fd())) // GetKey reports a terminal that is gone
+	return cmp.Or(width, 80), height, nil
+}
+
+// IsOpen implements the editor's Tty. The terminal stays open between lines.
+func (*editor) IsOpen() bool { return true }
+
+// Open implements the editor's Tty.
+func (*editor) Open(func(width, height int)) error { return nil }
+
+// Close implements the editor's Tty.
+func (*editor) Close() error { return nil }
+
+// Write prints output, above the line being edited if there is one.
+func (e *editor) Write(text []byte) (int, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.buffer == nil {
+		return rawScreen{e.screen}.Write(text)
+	}
+	fmt.Fprintf(e.line.Out, "\r\x1b[K%s", text)
+	e.buffer.RepaintAll()
+	return len(text), e.line.Out.Flush()
+}
+
+// rawScreen writes lines to a terminal in raw mode.
+type rawScreen struct{ io.Writer }
+
+func (r rawScreen) Write(text []byte) (int, error) {
+	_, err := r.Writer.Write(bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n")))
+	return len(text), err
 }
 
 func (e *editor) interruptible(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -110,35 +167,47 @@ func (e *editor) interruptible(ctx context.Context) (context.Context, context.Ca
 }
 
 func (e *editor) readLine(prompt string) (string, error) {
-	if width, height, err := term.GetSize(int(e.screen.Fd())); err == nil && width > 0 {
-		_ = e.SetSize(width, height) // ReadLine reports a terminal that is gone
+	const minRoom = 20 // columns for the text, which scrolls sideways
+	if width, _, _ := e.Size(); int(readline.GetStringWidth(prompt))+minRoom > width {
+		prompt += "\n"
 	}
-	e.prompt = prompt
-	e.SetPrompt(prompt)
-	line, err := e.ReadLine()
+	e.mu.Lock()
+	e.line.PromptWriter = func(w io.Writer) (int, error) { return io.WriteString(w, prompt) }
+	line, err := e.line.ReadLine(context.Background())
+	tooLong := e.truncated || utf8.RuneCountInString(line) >= maxTyped
+	e.buffer = nil
+	e.mu.Unlock()
 	switch {
+	case errors.Is(err, readline.CtrlC):
+		return "", nil
 	case err != nil:
-		fmt.Fprint(e.screen, "\r\n")
-	case utf8.RuneCountInString(line) >= maxTyped:
+		return "", err
+	case tooLong:
 		fmt.Fprintf(e, "not run: a typed line must be shorter than %d characters; pipe longer ones to standard input\n", maxTyped)
 		return "", nil
 	}
-	return line, err
+	e.history.Add(line)
+	return line, nil
 }
 
-// key handles the keys that term.Terminal does not know.
-func (e *editor) key(line string, cursor int, key rune) (newLine string, newCursor int, handled bool) {
-	switch key {
-	case keyDiscard:
-		fmt.Fprintln(e.session.Out, e.prompt+line+"^C")
-		return "", 0, true
-	case '\t':
-		newLine, newCursor, choices := e.session.complete(line, cursor)
-		if choices != "" {
-			fmt.Fprintf(e.session.Out, "%s%s\n%s\n", e.prompt, line, choices)
+// complete handles the Tab key. In quoted data it inserts a tab, since not every terminal marks a paste.
+func (e *editor) complete(_ context.Context, b *readline.Buffer) readline.Result {
+	before := b.SubString(0, b.Cursor)
+	if words, _, open := shellWords(before); open != 0 && !strings.HasPrefix(words[len(words)-1], "/") {
+		if len(b.Buffer) < maxTyped {
+			b.InsertAndRepaint("\t")
 		}
-		return newLine, newCursor, true
-	default:
-		return "", 0, false
+		return readline.CONTINUE
 	}
+	line, cursor, choices := e.session.complete(b.String(), len(before))
+	if choices != "" {
+		fmt.Fprintf(b.Out, "\n%s\n", choices)
+		b.RepaintAll()
+		return readline.CONTINUE
+	}
+	b.Cursor = len(b.Buffer)
+	b.ReplaceAndRepaint(0, line)
+	b.Cursor = readline.MojiCountInString(line[:cursor])
+	b.RepaintAfterPrompt()
+	return readline.CONTINUE
 }

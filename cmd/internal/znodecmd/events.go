@@ -144,7 +144,7 @@ func (s *session) zkEvent(state, kind, path string, zxid int64) {
 
 // followCmd is the watch command of a shell, which does not wait.
 type followCmd struct {
-	Recursive bool          `short:"R" help:"Also watch all descendants."`
+	Recursive bool          `short:"R" aliases:"r" help:"Also watch all descendants."`
 	Path      cli.ZnodePath `arg:"" help:"Path of the znode, which need not exist yet."`
 }
 
@@ -179,7 +179,7 @@ type removeWatchesCmd struct {
 	Children   bool          `short:"c" xor:"type" help:"Only the child watch."`
 	Data       bool          `short:"d" xor:"type" help:"Only the data watch."`
 	Persistent bool          `short:"p" xor:"type" help:"Only the persistent watch."`
-	Recursive  bool          `short:"r" xor:"type" help:"Only the recursive watch."`
+	Recursive  bool          `short:"r" aliases:"R" xor:"type" help:"Only the recursive watch."`
 	Any        bool          `short:"a" xor:"type" help:"All watches, which is the default."`
 	Local      bool          `short:"l" help:"Succeed even if no server can be reached."`
 	Path       cli.ZnodePath `arg:"" help:"Path of the znode."`

@@ -15,6 +15,8 @@ quoll get -o json /app/config`
 // Examples implements cli.Command.
 func (*setCmd) Examples() string {
 	return `quoll set /app/config enabled
+# Create the znode and its ancestors if necessary.
+quoll set -p /app/flags/beta on
 # Read the data from standard input, and fail unless the version is 3.
 quoll set -v 3 /app/config -`
 }
@@ -101,3 +103,9 @@ func (*configCmd) Examples() string { return `quoll config -c` }
 
 // Examples implements cli.Command.
 func (*reconfigCmd) Examples() string { return `quoll reconfig --remove 4 --auth digest:super:secret` }
+
+// Examples implements cli.Command.
+func (*txnCmd) Examples() string {
+	return `# Lines use the shell's syntax, such as "check -v 3 /app" and "set /app/mode fast".
+quoll txn < changes.txt`
+}

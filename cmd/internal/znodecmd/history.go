@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"quoll/cmd/internal/cli"
 )
@@ -15,7 +16,7 @@ import (
 // maxHistory is how many lines remain when the history file is trimmed, at twice as many.
 const maxHistory = 1000
 
-// history implements term.History and appends to the history file.
+// history implements readline.IHistory and appends to the history file.
 type history struct {
 	lines    []string // oldest first
 	file     string   // empty if nothing is saved
@@ -33,7 +34,8 @@ func openHistory(warnings io.Writer) *history {
 		h.check(err)
 	}
 	for line := range strings.Lines(string(text)) {
-		if line = strings.TrimRight(line, "\r\n"); cli.Printable(line) == line {
+		line = strings.TrimRight(line, "\r\n")
+		if text := strings.ReplaceAll(line, "\t", " "); cli.Printable(text) == text && utf8.RuneCountInString(line) < maxTyped {
 			h.lines = append(h.lines, line)
 		}
 	}
@@ -53,7 +55,7 @@ func (h *history) check(err error) {
 }
 
 // credentials matches addauth, --auth, and a digest or a SASL password in an argument.
-var credentials = regexp.MustCompile(`(?i)addauth|-auth|digest[: ]|sasl:[^,: ]*:[^, ]*[^cdrwa, ]`)
+var credentials = regexp.MustCompile(`(?i)addauth|-auth|digest[:\s]|sasl:[^,: ]*:[^, ]*[^cdrwa, ]`)
 
 // saveable reports whether a line may go into the file. A line that starts with no verb may be a
 // mistyped addauth or a pasted password, and one that starts with a space is private by request.
@@ -63,9 +65,9 @@ func saveable(line string) bool {
 	return known && !credentials.MatchString(line)
 }
 
-// Add implements term.History.
+// Add records a line.
 func (h *history) Add(line string) {
-	if strings.TrimSpace(line) == "" || len(h.lines) > 0 && line == h.At(0) {
+	if strings.TrimSpace(line) == "" || len(h.lines) > 0 && line == h.At(h.Len()-1) {
 		return
 	}
 	h.lines = append(h.lines, line)
@@ -80,8 +82,8 @@ func (h *history) Add(line string) {
 	h.check(err)
 }
 
-// Len implements term.History.
+// Len implements readline.IHistory.
 func (h *history) Len() int { return len(h.lines) }
 
-// At implements term.History.
-func (h *history) At(i int) string { return h.lines[len(h.lines)-1-i] }
+// At implements readline.IHistory.
+func (h *history) At(i int) string { return h.lines[i] }

@@ -17,7 +17,7 @@ import (
 
 // lsCmd lists children.
 type lsCmd struct {
-	Recursive bool `short:"R" help:"List the whole subtree, with full paths."`
+	Recursive bool `short:"R" aliases:"r" help:"List the whole subtree, with full paths."`
 	Stat      bool `short:"s" help:"Also print the znode's metadata."`
 	watchFlag
 	Path cli.ZnodePath `arg:"" default:"/" help:"Path of the znode."`

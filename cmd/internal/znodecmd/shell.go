@@ -37,13 +37,19 @@ func (cmd *shellCmd) Run(c *cli.Console) error {
 		switch {
 		case err == nil:
 		case typed:
-			fmt.Fprintln(s.Err, cli.Plain(err))
+			s.Report("", err)
 		default:
-			return fmt.Errorf("line %d: %s", number, cli.Plain(err))
+			c.JSONErrors = s.JSONErrors
+			return atLine(number, err)
 		}
 		return nil
 	})
 	return errors.Join(err, s.close())
+}
+
+// atLine adds the number of a line of input to an error.
+func atLine(number int, err error) error {
+	return cli.ExplainAs(fmt.Sprintf("line %d: %s", number, cli.Plain(err)), err)
 }
 
 // shellState is the part of a session that only the shells use.
@@ -114,7 +120,7 @@ func (s *session) await(in lineSource, prompt string) (string, error) {
 
 // runLine runs a line in the session's syntax. In Quoll's, it returns an explained error.
 func (s *session) runLine(ctx context.Context, line string) error {
-	if s.zk {
+	if s.JSONErrors = s.target.WantsJSON(); s.zk {
 		return s.runZK(ctx, zkWords(line))
 	}
 	words, _, open := shellWords(line)
@@ -136,10 +142,11 @@ func (s *session) runLine(ctx context.Context, line string) error {
 	if _, err := parser.Parse(words[1:]); err != nil {
 		return fmt.Errorf("%w; see help %s", err, e.Name)
 	}
-	s.Command, s.json = e.Name, output.JSON || output.Output == "json" || s.target.Output == "json"
+	s.Command, s.json = e.Name, output.WantsJSON() || s.target.WantsJSON()
+	s.JSONErrors = s.json
 	err := s.execute(ctx, v)
 	if errors.Is(err, context.Canceled) {
-		return errors.New("interrupted; a write may still take effect")
+		return cli.ExplainAs("interrupted; a write may still take effect", err)
 	}
 	return s.Explain(&s.target, err)
 }

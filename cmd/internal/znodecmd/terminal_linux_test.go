@@ -84,16 +84,16 @@ func TestShellOnATerminal(t *testing.T) {
 
 	u := onTerminal(t, "shell")
 	u.expect("", prompt)
-	u.expect("getAl\t/app\t\r", "getAllChildrenNumber /apple", "\r\n0\r\n", prompt)
+	u.expect("getAl\t/app\t\r", "getAllChildrenNumber /apple", "\r\n", "0\r\n", prompt)
 	u.expect("get /a\t\t", "apple  apricot\r\n")
 	u.expect("r\t\t\t\r", "deep\r\n", prompt)
-	u.expect("delete /apple\x03", "delete /apple^C\r\n")
+	u.expect("delete /apple\x03", "delete /apple", "^C")
 	u.expect("get /none\r", "no such znode\r\n", prompt)
 	u.expect("addauth digest ann:sesame\rwhoami\r", "digest:ann\r\n", prompt)
 	u.expect("get -w /apple\r", "red\r\n", prompt)
 	u.expect("cou", "cou")
 	s.Must("set /apple green")
-	u.expect("", "NodeDataChanged /apple\r\n", prompt+"cou")
+	u.expect("", "NodeDataChanged /apple\r\n", prompt, "cou")
 	u.expect("\x15 set /apple "+strings.Repeat("x", maxTyped)+"\r", "not run", prompt)
 	u.end("\x04")
 	require.Equal(t, "getAllChildrenNumber /apple\nget '/apricot/a b/c'\nget /none\nwhoami\nget -w /apple\n", clitest.ReadFile(t, "", file))
@@ -102,6 +102,24 @@ func TestShellOnATerminal(t *testing.T) {
 	u.expect("", "JLine support is enabled", "[zk: "+s.Server+"(CONNECTED) 0] ")
 	u.expect("\x1b[A\r", "green\r\n", "(CONNECTED) 1] ")
 	u.end("quit\r")
+}
+
+func TestLineEditing(t *testing.T) {
+	t.Setenv("QUOLL_HISTORY", "")
+	t.Setenv("QUOLL_SERVER", startStandalone(t))
+	u := onTerminal(t, "shell")
+	u.expect("", "> ")
+	for _, c := range [][2]string{
+		{"set -c /a 한글값\x7f\x7fX", "한X"},
+		{pasteStart + "set /a\t'/x\ty'" + pasteEnd, "/x\ty"},
+		{"set /a 'x\ty'\x1b[15~", "x\ty"},
+		{"\x12한\r", "한X"}, // Ctrl-R
+	} {
+		u.expect(c[0]+"\rstat /a\r", "numChildren")
+		require.Equal(t, c[1], clitest.Invoke(t, "", "get", "/a").Out)
+	}
+	require.Contains(t, u.screen, "/a 한X\x1b[0K", "the rest of the line is erased")
+	u.end("\x04")
 }
 
 // Ctrl-C interrupts the running verb, not the shell.

@@ -86,7 +86,7 @@ func follow(t *cli.Target, c *cli.Console, s *client.Client, q *eventQueue, stat
 // watchCmd prints every change to a znode.
 type watchCmd struct {
 	cli.Target
-	Recursive bool           `short:"R" help:"Also watch all descendants."`
+	Recursive bool           `short:"R" aliases:"r" help:"Also watch all descendants."`
 	Path      cli.ZnodePath  `arg:"" help:"Path of the znode, which need not exist yet."`
 	Command   recipecmd.Argv `arg:"" optional:"" passthrough:"partial" help:"Command to run at the start and after each change, after --. It reads the znode's data from standard input."`
 }

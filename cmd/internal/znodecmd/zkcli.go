@@ -42,7 +42,7 @@ func (cmd *zkcliCmd) target() cli.Target {
 // Run performs the command. Its exit code is that of the last verb.
 func (cmd *zkcliCmd) Run(c *cli.Console) error {
 	if slices.Contains(cmd.Command, "--json") {
-		cmd.Output = "json"
+		cmd.Output, c.JSONErrors = "json", true
 	}
 	s := newSession(c, cmd.target())
 	s.zk, s.readOnly = true, cmd.ReadOnly
@@ -77,13 +77,13 @@ func (cmd *zkcliCmd) session(s *session) error {
 		return errors.Join(s.runZK(s.Ctx, cmd.Command), s.deliver())
 	}
 	if err := s.connect(s.Ctx); err != nil { // each verb tries again
-		fmt.Fprintln(s.Err, cli.Plain(err))
+		s.Report("", err)
 	}
 	typed := isTerminal(s.In)
 	return s.readLines(s.zkPrompt, func(ctx context.Context, _ int, line string) error {
 		err := s.runLine(ctx, line)
 		if err != nil && typed {
-			fmt.Fprintln(s.Err, cli.Plain(err))
+			s.Report("", err)
 			return nil
 		}
 		return err
@@ -142,10 +142,10 @@ func (s *session) runZK(ctx context.Context, words []string) error {
 	case failure.fatal || s.Ctx.Err() != nil:
 		s.exitCode = 1
 		return err
+	case s.JSONErrors:
+		s.Report("", cli.ExplainAs(failure.text+failure.out, err))
 	case failure.out == "":
 		fmt.Fprintln(s.Err, failure.text)
-	case s.target.Output == "json":
-		fmt.Fprintln(s.Err, failure.out)
 	default:
 		return s.Printf("%s\n", failure.out)
 	}
