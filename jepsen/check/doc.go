@@ -9,7 +9,8 @@
 //
 // C-LINW first tries the order of the zxids (witness.go), then looks for operations that contradict
 // each other (refute.go). Only if both fail does Porcupine search (search.go). All three use the
-// specification in znode.go, in which a znode's czxid and mzxid are part of its state.
+// specification in znode.go, in which a znode's czxid and mzxid are part of its state. The
+// order of the zxids counts only once linearization.go has replayed it.
 //
 // A history recorded from real processes has no committed sequence and is checked against the
 // clients' observations. Acknowledged writes have zxids, so they form a sequence with gaps. A gap

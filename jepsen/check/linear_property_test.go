@@ -152,12 +152,37 @@ func TestFastPathAgreesWithPorcupine(t *testing.T) {
 			require.False(t, witnessed && want != porcupine.Ok, "seed %d: a witness for an illegal history", seed)
 			require.False(t, proof != nil && want != porcupine.Illegal, "seed %d: a legal history is refuted by %v", seed, indices(proof))
 			require.LessOrEqual(t, len(proof), 3)
+			require.True(t, witnessed || p.witness() == nil, "seed %d: a witness that is not a linearization", seed)
+			if seed%10 == 0 {
+				require.Equal(t, want == porcupine.Ok, p.verify(p.searchOrder(time.Now().Add(time.Minute))), "seed %d", seed)
+			}
 			count[fmt.Sprint(want, " ", witnessed || proof != nil)]++
 		}
 	}
 	t.Log(count)
 	require.Greater(t, count["Ok true"], 50*count["Ok false"])
 	require.Greater(t, count["Illegal true"], max(*crossChecks/10, 10*count["Illegal false"]))
+}
+
+// One client without timeouts has exactly one linearization.
+func TestVerifyRejectsWrongOrders(t *testing.T) {
+	g := registerRun{clients: 1, paths: 1}
+	h := g.record(1, 30)
+	p := newAnalysis(h, strict).parts()[0]
+	p.ops = p.known()
+	orders, err := Linearization(h, strict)
+	require.NoError(t, err)
+	require.Equal(t, map[string][]int{p.path: indices(p.ops)}, orders)
+	for i, o := range p.ops[1:] {
+		rest := slices.Delete(slices.Clone(p.ops), i+1, i+2)
+		require.False(t, p.verify(rest), "missing")
+		require.False(t, p.verify(slices.Insert(rest, i, o)), "too early")
+		require.False(t, p.verify(slices.Insert(slices.Clone(p.ops), i+1, o)), "twice")
+	}
+	p.ops[slices.IndexFunc(p.ops, (*access).showsData)].Result.Stat.Version++
+	require.False(t, p.verify(p.ops), "wrong result")
+	_, err = Linearization(h, strict)
+	require.Error(t, err)
 }
 
 // What Porcupine rejects is reduced to results that are contradictory, and all needed for that.

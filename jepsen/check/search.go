@@ -47,6 +47,12 @@ func search(ops []*access, deadline time.Time) porcupine.CheckResult {
 		}
 		return porcupine.Unknown
 	}
+	left := max(time.Until(deadline), time.Millisecond) // 0 would be no limit
+	return porcupine.CheckOperationsTimeout(znodeModel, searchInput(ops), left)
+}
+
+// searchInput returns the end of the history, followed by ops.
+func searchInput(ops []*access) []porcupine.Operation {
 	all := []porcupine.Operation{{Input: &access{end: true}, Call: math.MaxInt64 - 2, Return: math.MaxInt64 - 1}}
 	var nth [numAlike]int
 	for _, o := range ops {
@@ -57,8 +63,7 @@ func search(ops []*access, deadline time.Time) porcupine.CheckResult {
 		}
 		all = append(all, porcupine.Operation{Input: &in, Call: in.call, Return: in.ret})
 	}
-	left := max(time.Until(deadline), time.Millisecond) // 0 would be no limit
-	return porcupine.CheckOperationsTimeout(znodeModel, all, left)
+	return all
 }
 
 // forget returns a history without the results that keep rejects. A write that may have succeeded
