@@ -15,6 +15,12 @@ const MaxDepth = 64
 type Reader struct {
 	Text   string
 	Offset int
+	// JSON selects JSON's tokens. The Reader does not check where commas and colons are.
+	JSON bool
+	// Field, if set, receives the entries of each outermost map while it is parsed.
+	Field func(key, value Value)
+
+	nested bool
 }
 
 // More skips white space, commas and comments, and reports whether anything follows.
@@ -25,7 +31,7 @@ func (r *Reader) More() bool {
 			comment = false
 		case c == ';':
 			comment = true
-		case !comment && c != ' ' && c != '\t' && c != ',':
+		case !comment && c != ' ' && c != '\t' && c != ',' && (c != ':' || !r.JSON):
 			return true
 		}
 	}
@@ -48,7 +54,7 @@ func (r *Reader) Each(f func(v Value, offset int) error) error {
 	return err
 }
 
-var closers = map[byte]byte{'[': ']', '(': ')', '{': '}'}
+var closers = [256]byte{'[': ']', '(': ')', '{': '}'}
 
 // elements reads from an opening bracket up to closer, or to the end of the text if closer is 0.
 func (r *Reader) elements(closer byte, depth int, f func(Value, int) error) error {
@@ -70,7 +76,7 @@ func (r *Reader) elements(closer byte, depth int, f func(Value, int) error) erro
 			return nil
 		}
 		at := r.Offset
-		v, err := r.value(depth)
+		v, err := r.next(depth)
 		if err == nil {
 			err = f(v, at)
 		}
@@ -82,7 +88,7 @@ func (r *Reader) elements(closer byte, depth int, f func(Value, int) error) erro
 
 // discard skips to the next token that #_ does not comment out.
 func (r *Reader) discard(depth int) error {
-	for r.More() && strings.HasPrefix(r.Text[r.Offset:], "#_") {
+	for r.More() && strings.HasPrefix(r.Text[r.Offset:], "#_") && depth <= MaxDepth {
 		r.Offset += 2
 		if _, err := r.value(depth + 1); err != nil {
 			return err
@@ -92,13 +98,17 @@ func (r *Reader) discard(depth int) error {
 }
 
 func (r *Reader) value(depth int) (Value, error) {
-	if depth > MaxDepth {
-		return Value{}, Errorf(r.Offset, "values are nested more than %d deep", MaxDepth)
-	}
 	if err := r.discard(depth); err != nil {
 		return Value{}, err
 	}
+	return r.next(depth)
+}
+
+// next reads the value that starts at Offset.
+func (r *Reader) next(depth int) (Value, error) {
 	switch rest := r.Text[r.Offset:]; {
+	case depth > MaxDepth:
+		return Value{}, Errorf(r.Offset, "values are nested more than %d deep", MaxDepth)
 	case rest == "":
 		return Value{}, Errorf(r.Offset, "a value is missing; the input may be truncated")
 	case rest[0] == '[' || rest[0] == '(':
@@ -121,27 +131,57 @@ func (r *Reader) value(depth int) (Value, error) {
 }
 
 func (r *Reader) collection(kind Kind, depth int) (Value, error) {
-	v, start := Value{Kind: kind}, r.Offset
+	v, start := Value{Kind: kind, json: r.JSON}, r.Offset
+	key, nested := Value{}, r.nested
+	r.nested = true
 	err := r.elements(closers[r.Text[start]], depth+1, func(item Value, _ int) error {
-		v.Items = append(v.Items, item)
+		if v.Len++; v.Len%2 == 0 && kind == Map && !nested && r.Field != nil {
+			r.Field(key, item)
+		}
+		key = item
 		return nil
 	})
-	if err == nil && kind == Map && len(v.Items)%2 != 0 {
+	v.Text, r.nested = r.Text[start:r.Offset], nested
+	if err == nil && kind == Map && v.Len%2 != 0 {
 		err = Errorf(start, "this map has a key without a value")
 	}
 	return v, err
 }
 
-// token reads one character, and then up to the next delimiter.
-func (r *Reader) token() string {
-	start := r.Offset
-	if r.Offset++; r.Text[start] == '\\' && r.Offset < len(r.Text) {
-		r.Offset++ // a character literal may be a delimiter
+// Classes of characters.
+const (
+	delimiter = 1 << iota
+	control
+	nonDigit
+)
+
+var classes = func() (all [256]uint8) {
+	for c := range all {
+		switch {
+		case strings.IndexByte(" \t\r\n,;\"[](){}", byte(c)) >= 0:
+			all[c] = delimiter
+		case c < '0' || c > '9':
+			all[c] = nonDigit
+		}
+		if c < ' ' {
+			all[c] |= control
+		}
 	}
-	for r.Offset < len(r.Text) && strings.IndexByte(" \t\r\n,;\"[](){}", r.Text[r.Offset]) < 0 {
-		r.Offset++
+	return all
+}()
+
+// token reads one character, and then up to the next delimiter. It also returns their classes.
+func (r *Reader) token() (text string, seen uint8) {
+	text = r.Text[r.Offset:]
+	n, seen := 1, classes[text[0]]
+	if text[0] == '\\' && len(text) > 1 {
+		n, seen = 2, seen|classes[text[1]] // a character literal may be a delimiter
 	}
-	return r.Text[start:r.Offset]
+	for ; n < len(text) && classes[text[n]]&delimiter == 0; n++ {
+		seen |= classes[text[n]]
+	}
+	r.Offset += n
+	return text[:n], seen
 }
 
 // number also matches the ratios and hexadecimal addresses that Clojure prints.
@@ -149,15 +189,20 @@ var number = regexp.MustCompile(`^[-+]?(\d+(\.\d*)?([eE][-+]?\d+)?[NM]?|\d+/\d+|
 
 func (r *Reader) atom() (Value, error) {
 	start := r.Offset
-	text := r.token()
-	digits := strings.TrimLeft(text, "+-")
+	text, seen := r.token()
 	switch {
-	case text == "nil":
+	case seen == 0:
+		return Value{Kind: Atom, Text: text}, nil
+	case text == "nil" || r.JSON && text == "null":
 		return Value{}, nil
-	case text == ":" || text == `\` || strings.ContainsFunc(text, func(c rune) bool { return c < ' ' }):
+	case r.JSON: // it has one type of number
+		return Value{Kind: Atom, Text: strings.TrimSuffix(text, ".0")}, nil
+	case text == ":" || text == `\` || seen&control != 0:
 		return Value{}, Errorf(start, "invalid token %.40q", text)
 	case text[0] == ':':
 		return Value{Kind: Keyword, Text: text[1:]}, nil
+	}
+	switch digits := strings.TrimLeft(text, "+-"); {
 	case digits == "" || digits[0] < '0' || digits[0] > '9':
 		return Value{Kind: Atom, Text: text}, nil
 	case !number.MatchString(text):
@@ -167,10 +212,16 @@ func (r *Reader) atom() (Value, error) {
 	}
 }
 
-var escapes = map[byte]byte{'"': '"', '\\': '\\', 'n': '\n', 'r': '\r', 't': '\t', 'b': '\b', 'f': '\f'}
+var escapes = [256]byte{'/': '/', '"': '"', '\\': '\\', 'n': '\n', 'r': '\r', 't': '\t', 'b': '\b', 'f': '\f'}
 
 func (r *Reader) quoted() (Value, error) {
 	start := r.Offset
+	for i := start + 1; i < len(r.Text) && r.Text[i] != '\\'; i++ {
+		if r.Text[i] == '"' {
+			r.Offset = i + 1
+			return Value{Kind: String, Text: r.Text[start+1 : i]}, nil
+		}
+	}
 	var text []byte
 	for r.Offset++; r.Offset < len(r.Text); r.Offset++ {
 		rest := r.Text[r.Offset:]

@@ -26,25 +26,35 @@ const (
 	Map
 )
 
-// Value is one element. The zero Value is nil.
+// Value is one element. The zero Value is nil. A collection refers to its source and is parsed again
+// on demand, so it takes no memory of its own.
 type Value struct {
-	Kind  Kind
-	Text  string  // of an Atom; of a String, without quotes; of a Keyword, without the colon
-	Items []Value // of a Vector or Set; of a Map, keys and values in turn
+	Kind Kind
+	json bool
+	Len  int32  // the number of items
+	Text string // of a String, without quotes; of a Keyword, without the colon; of a collection, its source
 }
 
-// Get returns the value of a map under the keyword or string name.
-func (v Value) Get(name string) (Value, bool) {
-	for i := 0; v.Kind == Map && i < len(v.Items); i += 2 {
-		if k := v.Items[i]; k.Text == name && k.Kind != Atom {
-			return v.Items[i+1], true
+// Items yields the elements of a Vector or Set, or the keys and values of a Map in turn.
+func (v Value) Items(yield func(Value) bool) {
+	r := Reader{Text: v.Text, Offset: 1, JSON: v.json}
+	for range v.Len {
+		if item, _ := r.value(1); !yield(item) { // the source was parsed before
+			return
 		}
 	}
-	return Value{}, false
 }
 
 // IsPair reports whether v is a vector of two elements.
-func (v Value) IsPair() bool { return v.Kind == Vector && len(v.Items) == 2 }
+func (v Value) IsPair() bool { return v.Kind == Vector && v.Len == 2 }
+
+// Pair returns the elements of a pair.
+func (v Value) Pair() (first, second Value) {
+	for item := range v.Items {
+		first, second = second, item
+	}
+	return first, second
+}
 
 // quote returns text as a string literal on one line.
 func quote(text string) string {
@@ -74,12 +84,19 @@ func (v Value) String() string {
 	case Keyword:
 		return ":" + v.Text
 	case Vector:
-		return "[" + strings.Join(v.Strings(), " ") + "]"
+		b := append(make([]byte, 0, len(v.Text)), '[')
+		for item := range v.Items {
+			if len(b) > 1 {
+				b = append(b, ' ')
+			}
+			b = append(b, item.String()...)
+		}
+		return string(append(b, ']'))
 	case Set:
-		return "#{" + strings.Join(slices.Sorted(slices.Values(v.Strings())), " ") + "}"
+		return "#{" + strings.Join(slices.Sorted(slices.Values(v.strings())), " ") + "}"
 	default:
 		var entries []string
-		for pair := range slices.Chunk(v.Strings(), 2) {
+		for pair := range slices.Chunk(v.strings(), 2) {
 			entries = append(entries, strings.Join(pair, " "))
 		}
 		slices.Sort(entries)
@@ -87,11 +104,11 @@ func (v Value) String() string {
 	}
 }
 
-// Strings returns the canonical forms of v's items.
-func (v Value) Strings() []string {
-	all := make([]string, len(v.Items))
-	for i, item := range v.Items {
-		all[i] = item.String()
+// strings returns the canonical forms of v's items.
+func (v Value) strings() []string {
+	all := make([]string, 0, v.Len)
+	for item := range v.Items {
+		all = append(all, item.String())
 	}
 	return all
 }

@@ -4,11 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
+	"runtime"
 	"slices"
-	"strings"
-
-	"github.com/anishathalye/porcupine"
+	"sync"
+	"sync/atomic"
 
 	"quoll/internal/edn"
 	"quoll/jepsen/verdict"
@@ -16,9 +15,12 @@ import (
 
 const checkName = "LINEARIZABLE"
 
-// budgets are the limits of successive rounds, so that one hard key cannot hide a violation that is
+// The search budget grows from round to round, so that one hard key cannot hide a violation that is
 // easy to find in another.
-var budgets = []int{8 << 20, 128 << 20, 2 << 30}
+const (
+	firstBudget = 8 << 20
+	lastBudget  = 2<<30 - 1
+)
 
 // Check decides whether the history is linearizable. Registers and keys start with the value
 // initial, given in EDN or empty for nil. What is undecided when ctx ends stays so.
@@ -32,34 +34,103 @@ func (h *History) Check(ctx context.Context, initial string) (*verdict.Report, e
 		Means: "Every operation takes effect on the " + h.model.noun + " at one instant between its invocation and its completion.",
 	}
 	r := &verdict.Report{Title: fmt.Sprintf("%s: %d operations", h.name, h.calls), Unit: "entry"}
-	open := slices.Sorted(maps.Keys(h.keys))
-	for _, budget := range budgets {
-		s := search{ctx: ctx, model: h.model, initial: start, budget: budget}
-		open = slices.DeleteFunc(open, func(key string) bool {
-			if r.Violations != nil {
-				return true
-			}
-			result := s.run(h.keys[key])
-			if result == porcupine.Illegal {
-				r.Violations = []verdict.Violation{explain(s, key, h.keys[key])}
-			}
-			return result != porcupine.Unknown
-		})
-	}
-	switch {
-	case r.Violations != nil:
-		c.Outcome = verdict.Violated
-	case len(open) > 0 && ctx.Err() != nil:
-		c.Outcome, c.Why = verdict.Undecided, "the search ran out of time"+onKey(open[0])+"; raise --search"
-	case len(open) > 0:
-		c.Outcome, c.Why = verdict.Undecided, "the search reached its memory limit"+onKey(open[0])+
-			"; record fewer concurrent or indeterminate operations per key"
-	}
 	var doubts []string
-	c.Evidence, doubts = h.evidence()
+	if h.memory < 0 {
+		r.Title, c.Why = h.name, outOfMemory
+	} else {
+		s := search{ctx: ctx, family: h.model.family, initial: h.symbols.id(start), budget: min(lastBudget, h.memory/2)}
+		if r.Violations, c.Why, err = h.decide(s); err != nil {
+			return nil, err
+		}
+		c.Evidence, doubts = h.evidence()
+	}
+	if r.Violations != nil {
+		c.Outcome = verdict.Violated
+	} else if c.Why != "" {
+		c.Outcome = verdict.Undecided
+	}
 	r.Checks = []verdict.Check{c}
 	r.Decide(doubts...)
 	return r, nil
+}
+
+const outOfMemory = "the history does not fit in memory; raise GOMEMLIMIT or the container's limit, or split it by key"
+
+// decide returns a violation, the reason why the history is undecided, or neither.
+func (h *History) decide(s search) (_ []verdict.Violation, undecided string, _ error) {
+	s.text, h.orders = h.symbols.text, nil
+	d := s.all(h.objects)
+	for _, a := range h.ambiguities {
+		if d.outcome == unknown {
+			break
+		}
+		objects, err := a.read()
+		if errors.Is(err, errMemory) {
+			return nil, outOfMemory, nil
+		}
+		s.text = h.symbols.text
+		if other := s.all(objects); other.outcome == unknown {
+			d = other
+		} else if err != nil || other.outcome != d.outcome {
+			return nil, "", a.err
+		}
+	}
+	switch {
+	case d.outcome == legal:
+		h.orders = d.orders
+		return nil, "", nil
+	case d.outcome == unknown && s.ctx.Err() != nil:
+		return nil, "the search ran out of time" + onKey(d.object.key) + "; raise --search", nil
+	case d.outcome == unknown:
+		return nil, "the search reached its memory limit" + onKey(d.object.key) +
+			"; record fewer concurrent or indeterminate operations per key", nil
+	case h.unknownWrite != nil:
+		return nil, "", h.unknownWrite
+	}
+	s.budget = d.budget
+	proof, culprit := s.shrink(d.object.ops)
+	if _, result := s.porcupine(proof); result == legal {
+		return nil, "two algorithms disagree" + onKey(d.object.key) + "; please report this history as a bug in Quoll", nil
+	}
+	return []verdict.Violation{h.explain(s, d.object, proof, culprit)}, "", nil
+}
+
+// decision is the result for all keys.
+type decision struct {
+	outcome outcome
+	orders  [][]int
+	object  *object // the first that is illegal, or else undecided
+	budget  int     // of the last round
+}
+
+// all checks objects in rounds, as many at a time as the budget allows.
+func (s search) all(objects []*object) decision {
+	results, orders, limit := make([]outcome, len(objects)), make([][]int, len(objects)), max(s.budget, 1<<16)
+	for s.budget = min(firstBudget, limit); ; s.budget = int(min(16*int64(s.budget), int64(limit))) {
+		var next atomic.Int64
+		var workers sync.WaitGroup
+		for range min(runtime.GOMAXPROCS(0), limit/s.budget) {
+			workers.Go(func() {
+				for i := int(next.Add(1)) - 1; i < len(objects); i = int(next.Add(1)) - 1 {
+					if results[i] != unknown {
+						continue
+					}
+					if orders[i], results[i] = s.run(objects[i].ops); results[i] == illegal {
+						next.Store(int64(len(objects)))
+					}
+				}
+			})
+		}
+		workers.Wait()
+		switch bad, open := slices.Index(results, illegal), slices.Index(results, unknown); {
+		case bad >= 0:
+			return decision{outcome: illegal, object: objects[bad], budget: s.budget}
+		case open < 0:
+			return decision{outcome: legal, orders: orders}
+		case s.budget == limit:
+			return decision{object: objects[open]}
+		}
+	}
 }
 
 func (m *model) parseInitial(text string) (string, error) {
@@ -81,84 +152,47 @@ func (m *model) parseInitial(text string) (string, error) {
 // would prove nothing.
 func (h *History) evidence() (n int, doubts []string) {
 	changed, exercised := false, false
-	for _, ops := range h.keys {
-		firstChange := never
+	for _, x := range h.objects {
+		ops, firstChange := x.ops, int32(never)
 		for _, o := range ops {
 			if o.completed() && !o.action.returnsValue() && !o.action.pure() {
 				firstChange, changed = min(firstChange, o.start), true
 			}
 		}
 		for _, o := range ops {
-			if o.completed() && o.action.observes() {
+			if o.completed() && o.called.observes() {
 				n++
 				exercised = exercised || o.start > firstChange
 			}
 		}
 	}
-	switch {
+	switch unread, added := h.unread(); {
 	case !changed:
 		doubts = []string{"no operation that changes the " + h.model.noun + " succeeded"}
 	case !exercised:
 		doubts = []string{"no successful operation observed the " + h.model.noun + " after a change"}
+	case 2*unread > added:
+		doubts = []string{fmt.Sprintf("%d of %d added elements were never read; end the test with a read", unread, added)}
 	}
 	return n, doubts
 }
 
-func onKey(key string) string {
-	if key == "" {
-		return ""
-	}
-	return " on key " + abbreviate(key)
-}
-
-// explain reduces a history that is not linearizable to a violation.
-func explain(s search, key string, ops []operation) verdict.Violation {
-	small := shrinker{search: s, ops: ops}
-	small.shrink()
-	v := verdict.Violation{Check: checkName, Text: "These operations" + onKey(key) + " cannot be linearized."}
-	for _, o := range small.ops {
-		shown := verdict.Operation{
-			Process: "process " + abbreviate(o.process), Text: o.String(), Start: float64(o.start),
-			Indeterminate: !o.completed(), Culprit: o.end == small.culprit,
-		}
-		if o.completed() {
-			shown.End = float64(o.end)
-		}
-		if shown.Culprit {
-			why := "no order of the operations shown allows that"
-			if len(small.ops) == 1 {
-				why = "no earlier operation accounts for that"
+// unread counts the acknowledged adds of a set, and those that no read has returned or followed.
+func (h *History) unread() (unread, added int) {
+	for _, x := range h.objects {
+		last := &operation{}
+		for i := range x.ops {
+			if x.ops[i].action == enumerate {
+				last = &x.ops[i]
 			}
-			v.Text = fmt.Sprintf("At entry %d, %s completed %s%s, but %s.", o.end, shown.Process, shown.Text, onKey(key), why)
 		}
-		v.History = append(v.History, shown)
+		for _, o := range x.ops {
+			if o.action == add && o.completed() {
+				if added++; o.end > last.start && !last.contains(o.value) {
+					unread++
+				}
+			}
+		}
 	}
-	return v
-}
-
-// String describes the operation and its result.
-func (o *operation) String() string {
-	switch {
-	case o.action == swap:
-		return o.name + " " + abbreviate(o.expected) + " to " + abbreviate(o.value)
-	case o.action == mismatch:
-		return o.name + " " + abbreviate(o.expected) + " to " + abbreviate(o.value) + " → refused"
-	case o.action.takesValue():
-		return o.name + " " + abbreviate(o.value)
-	case !o.action.returnsValue() || !o.completed():
-		return o.name
-	case o.action == enumerate:
-		return o.name + " → #{" + abbreviate(strings.Join(o.elements, " ")) + "} (other elements omitted)"
-	default:
-		return o.name + " → " + abbreviate(o.value)
-	}
-}
-
-// abbreviate keeps both ends of a long value.
-func abbreviate(text string) string {
-	const keep = 40
-	if r := []rune(text); len(r) > 2*keep {
-		return string(r[:keep]) + "…" + string(r[len(r)-keep:])
-	}
-	return text
+	return unread, added
 }

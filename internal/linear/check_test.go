@@ -99,6 +99,7 @@ func TestFormats(t *testing.T) {
 		require.Equal(t, []verdict.Operation{
 			{Process: "process 0", Text: "write 1", Start: 1, End: 2},
 			{Process: "process 0", Text: "write 2", Start: 3, End: 4},
+			{Process: "process 3", Text: "write 1 → failed", Start: 7, End: 8},
 			{Process: "process 1", Text: "read → 1", Start: 9, End: 10, Culprit: true},
 		}, r.Violations[0].History, name)
 	}

@@ -2,9 +2,12 @@
 // linearizability. It is the engine of "quoll check"; Quoll's own histories, whose zxids give the
 // order of writes, are checked by jepsen/check.
 //
-// Invariants: malformed input is an error, never a verdict; a search that runs out of time or memory
-// is undecided; the sub-history reported with a violation is not linearizable, and that implies
-// that the whole history is not either.
+// search.go chooses the algorithm for each key: register.go, sweep.go, set.go or queue.go, and
+// porcupine.go for what those leave undecided.
+//
+// Invariants: malformed or ambiguous input is an error, never a verdict; a search that runs out of
+// time or memory is undecided; a history is valid only if verify accepts a linearization of it; the
+// sub-history reported with a violation is not linearizable, and neither is the whole history.
 package linear
 
 import (
@@ -12,247 +15,157 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
-
-	"quoll/internal/edn"
 )
 
 // never is the end of an indeterminate operation.
-const never = math.MaxInt
+const never = math.MaxInt32
 
-// operation is an invocation together with its completion. Values are in canonical EDN.
+// id stands for a name, or for a value in canonical EDN.
+type id int32
+
+const (
+	null id = iota
+	held    // the value of a mutex that is not free
+)
+
+// symbols assigns ids.
+type symbols struct {
+	text []string
+	ids  map[string]id
+}
+
+func (s *symbols) id(text string) id {
+	n, known := s.ids[text]
+	if !known {
+		n = id(len(s.text))
+		s.ids[text], s.text = n, append(s.text, text)
+	}
+	return n
+}
+
+// operation is an invocation together with its completion.
 type operation struct {
-	process    string
-	name       string // :f, as the history spells it
-	action     action
-	start, end int // positions in the history, counted from 1
+	process, name id     // name is :f, as the history spells it
+	called        action // what the name means
+	action        action // what the algorithms see
+	start, end    int32  // positions in the history, counted from 1
 
-	value    string   // written, read, added, removed, enqueued or dequeued
-	expected string   // by a compare-and-set
-	elements []string // read from a set, sorted
+	value    id    // written, read, added, removed, enqueued or dequeued
+	expected id    // by a compare-and-set or a read
+	set      *[]id // read from a set, sorted
 }
 
 func (o *operation) completed() bool { return o.end != never }
 
-// History is a parsed history. Failed operations are omitted, because they had no effect.
-type History struct {
-	name  string
-	model *model
-	keys  map[string][]operation // in order of invocation; a history without keys has only ""
-	calls int
+func (o *operation) elements() []id {
+	if o.set == nil {
+		return nil
+	}
+	return *o.set
 }
 
-// call is an operation as the file gives it, before the model interprets its values.
-type call struct {
-	operation
-	key                string
-	argument, result   *edn.Value // nil if the entry has no value
-	invoked, completes int        // offsets
-	observed           string
-	failed             bool
-	time, notBefore    float64 // its invocation's :time, and pairing.latest at that point
+func (o *operation) contains(element id) bool {
+	_, found := slices.BinarySearch(o.elements(), element)
+	return found
+}
+
+// requires reports whether o needs a register to hold o.expected.
+func (o *operation) requires() bool { return o.action == read || o.action == swap }
+
+// stores reports whether o puts o.value into the object.
+func (o *operation) stores() bool {
+	return o.action == write || o.action == swap || o.action == extend || o.action == add || o.action == enqueue
+}
+
+// observed returns the values that o's result shows to have been stored.
+func (o *operation) observed() []id {
+	switch {
+	case !o.completed():
+		return nil
+	case o.requires():
+		return []id{o.expected}
+	case o.action == dequeue && o.value != null:
+		return []id{o.value}
+	default:
+		return o.elements()
+	}
+}
+
+// continuesDrain reports whether ops[i] must follow ops[i-1] because both are parts of one drain.
+func continuesDrain(ops []operation, i int) bool {
+	return i > 0 && i < len(ops) && ops[i].completed() && ops[i].start == ops[i-1].start
+}
+
+func byStart(a, b operation) int { return cmp.Compare(a.start, b.start) }
+
+// byEnd returns the indices of the completed operations, in order of completion.
+func byEnd(ops []operation) []int {
+	order := make([]int, 0, len(ops))
+	for i := range ops {
+		if ops[i].completed() {
+			order = append(order, i)
+		}
+	}
+	slices.SortFunc(order, func(a, b int) int { return int(ops[a].end - ops[b].end) })
+	return order
+}
+
+func has(ops []operation, a action) bool {
+	return slices.ContainsFunc(ops, func(o operation) bool { return o.action == a })
+}
+
+func without(ops []operation, drop func(operation) bool) []operation {
+	return slices.DeleteFunc(slices.Clone(ops), drop)
+}
+
+// object is the history of one key. A history without keys has only the key "".
+type object struct {
+	key    string
+	ops    []operation // in order of invocation
+	failed []operation // writes without effect, which appear only in proofs
+}
+
+// History is a parsed history.
+type History struct {
+	name    string
+	model   *model
+	symbols symbols
+	objects []*object // by key
+	calls   int
+	memory  int // bytes left for searches; negative if the history itself did not fit
+
+	ambiguities  []ambiguity
+	unknownWrite error   // an indeterminate write without a value, which might explain any violation
+	orders       [][]int // by object, once Check has found them all linearizable
 }
 
 // Read parses the history in r for a model. The name appears in errors and in the report.
 func Read(name string, r io.Reader, modelName string) (*History, error) {
+	return ReadWithin(name, r, modelName, math.MaxInt)
+}
+
+// ReadWithin is Read with a limit on the bytes of memory for reading and checking. A history that
+// needs more is inconclusive.
+func ReadWithin(name string, r io.Reader, modelName string, memory int) (*History, error) {
 	m := models[modelName]
 	if m == nil {
 		return nil, fmt.Errorf("unknown model %q; choose one of %s", modelName, strings.Join(Models(), ", "))
 	}
-	h := &History{name: name, model: m, keys: map[string][]operation{}}
-	p := pairing{model: m, open: map[string]*call{}, index: -1}
-	text, err := readText(r)
+	h := &History{name: name, model: m, symbols: symbols{ids: map[string]id{}}, memory: memory}
+	h.symbols.id("nil")
+	h.symbols.id("held")
+	text, err := readText(r, memory)
 	if err == nil {
-		err = eachEntry(text, p.add)
+		err = h.interpret(text)
 	}
-	if err == nil {
-		err = h.interpret(p.calls)
-	}
-	if err != nil {
+	switch {
+	case errors.Is(err, errMemory):
+		return &History{name: name, model: m, memory: -1}, nil
+	case err != nil:
 		return nil, locate(name, text, err)
 	}
 	return h, nil
-}
-
-// pairing matches completions with their invocations.
-type pairing struct {
-	model    *model
-	calls    []*call
-	open     map[string]*call // by process
-	position int
-	index    int     // the last :index
-	latest   float64 // the highest :time at which an operation that has succeeded was invoked
-}
-
-func (p *pairing) add(entry edn.Value, at int) error {
-	p.position++
-	process, kind, name, err := p.fields(entry)
-	if err != nil {
-		return edn.Errorf(at, "%v", err)
-	}
-	if process == "nemesis" {
-		return nil
-	}
-	var value *edn.Value
-	if v, ok := entry.Get("value"); ok {
-		value = &v
-	}
-	c := p.open[process]
-	switch {
-	case kind == "invoke" && c != nil:
-		return edn.Errorf(at, "process %.40s invokes %.40q before its %s has completed; an entry is missing", process, name, c.name)
-	case kind == "invoke":
-		a, ok := p.model.actions[name]
-		if !ok {
-			return edn.Errorf(at, "this model has no operation %.40q, only %s; check --model",
-				name, strings.Join(slices.Sorted(maps.Keys(p.model.actions)), ", "))
-		}
-		c = &call{operation: operation{process: process, name: name, action: a, start: p.position, end: never}, argument: value, invoked: at}
-		if key, keyed := entry.Get("key"); keyed {
-			c.key = key.String()
-		}
-		c.time, _ = timeOf(entry)
-		c.notBefore = p.latest
-		p.open[process], p.calls = c, append(p.calls, c)
-	case kind != "ok" && kind != "fail" && kind != "info":
-		return edn.Errorf(at, "unknown type %.40q; expected invoke, ok, fail or info", kind)
-	case c == nil || c.name != name:
-		return edn.Errorf(at, "process %.40s completes %.40q, which it has not invoked", process, name)
-	default:
-		delete(p.open, process)
-		if v, _ := entry.Get("observed"); kind == "fail" && c.action == swap && (v.Text == "mismatch" || v.Text == "absent") {
-			kind, c.observed = "ok", v.Text
-		}
-		if c.failed = kind == "fail"; kind == "ok" {
-			c.end, c.result, c.completes = p.position, value, at
-			return p.checkOrder(c, entry)
-		}
-	}
-	return nil
-}
-
-// checkOrder rejects an operation that is listed entirely after another but timed entirely before
-// it, as in logs that were concatenated rather than merged. A delay between reading the clock and
-// logging an entry cannot cause that.
-func (p *pairing) checkOrder(c *call, completion edn.Value) error {
-	if end, ok := timeOf(completion); ok && end < c.notBefore {
-		return edn.Errorf(c.completes, "by its time, this operation ended before an earlier one in the file began; "+
-			"sort the entries by time, or remove that field if it does not come from one clock")
-	}
-	p.latest = max(p.latest, c.time)
-	return nil
-}
-
-// timeOf returns an entry's :time, or 0 and false if that is not a number or is Jepsen's -1.
-func timeOf(entry edn.Value) (float64, bool) {
-	v, _ := entry.Get("time")
-	if t, err := strconv.ParseFloat(v.Text, 64); err == nil && t >= 0 {
-		return t, true
-	}
-	return 0, false
-}
-
-// fields returns the fields that every entry has.
-func (p *pairing) fields(entry edn.Value) (process, kind, name string, err error) {
-	if _, own := entry.Get("Workload"); own {
-		return "", "", "", errors.New("this is a record of quoll jepsen; check it with quoll jepsen --judge")
-	}
-	get := func(field string) string {
-		v, _ := entry.Get(field)
-		if v.Text == "" && err == nil && process != "nemesis" {
-			err = fmt.Errorf("this entry has no %s; each must be a map with process, type, f and value", field)
-		}
-		return strings.TrimPrefix(v.Text, ":")
-	}
-	process = get("process")
-	kind, name = get("type"), get("f")
-	v, _ := entry.Get("index")
-	if index, notNumber := strconv.Atoi(v.Text); notNumber == nil && index >= 0 {
-		if index <= p.index {
-			err = fmt.Errorf("index %d follows index %d; entries must be in the order in which they happened", index, p.index)
-		}
-		p.index = index
-	}
-	return process, kind, name, err
-}
-
-// interpret decodes the values of the calls and groups them by key.
-func (h *History) interpret(calls []*call) error {
-	h.calls = len(calls)
-	tuples := slices.ContainsFunc(calls, (*call).showsTuple)
-	for _, c := range calls {
-		if c.failed || c.action.pure() && !c.completed() {
-			continue
-		}
-		v, at := c.argument, c.invoked
-		if c.action.returnsValue() && c.completed() {
-			v, at = c.result, c.completes
-		}
-		ops, err := c.decode(v, tuples, h.model)
-		if err != nil {
-			return edn.Errorf(at, "%s: %v", c.name, err)
-		}
-		h.keys[c.key] = append(h.keys[c.key], ops...)
-	}
-	return nil
-}
-
-// showsTuple reports whether c's value can only be a [key value] tuple of jepsen.independent.
-func (c *call) showsTuple() bool {
-	if c.argument == nil || !c.argument.IsPair() || c.key != "" {
-		return false
-	}
-	key, inner := c.argument.Items[0], c.argument.Items[1]
-	return !c.action.takesValue() && inner.Kind == edn.Nil || c.action == swap && inner.IsPair() && !key.IsPair()
-}
-
-// decode turns a call into operations, given the value that matters for its action.
-func (c *call) decode(value *edn.Value, tuples bool, m *model) ([]operation, error) {
-	if value == nil && (c.action.takesValue() || c.action.returnsValue() && c.completed()) {
-		return nil, errors.New("this entry has no value")
-	}
-	v, o := *cmp.Or(value, &edn.Value{}), c.operation
-	if tuples {
-		if !v.IsPair() {
-			return nil, errors.New("expected [key value], as in the other operations")
-		}
-		c.key, v = v.Items[0].String(), v.Items[1]
-	}
-	switch list := v.Kind == edn.Vector || v.Kind == edn.Set || v.Kind == edn.Nil; {
-	case o.action == swap && !v.IsPair():
-		return nil, errors.New("expected the value [old new]")
-	case c.observed == "absent":
-		o.action, o.value = read, "nil"
-	case o.action == swap:
-		if c.observed != "" {
-			o.action = mismatch
-		}
-		o.expected, o.value = m.canonical(v.Items[0]), m.canonical(v.Items[1])
-	case o.action == extend && v.Kind != edn.String:
-		return nil, errors.New("expected a string")
-	case o.action == enqueue && v.Kind == edn.Nil:
-		return nil, errors.New("nil cannot be enqueued, because it stands for an empty queue")
-	case o.action == drain && !o.completed():
-		return nil, errors.New("an indeterminate drain cannot be checked; record its dequeues one by one")
-	case (o.action == enumerate || o.action == drain) && !list:
-		return nil, errors.New("expected a collection")
-	case o.action == enumerate:
-		o.elements = slices.Compact(slices.Sorted(slices.Values(v.Strings())))
-	case o.action == drain: // a series of dequeues, not one atomic step
-		var ops []operation
-		for _, element := range append(v.Strings(), "nil") {
-			o.action, o.value = dequeue, element
-			ops = append(ops, o)
-		}
-		return ops, nil
-	case o.action == erase:
-		o.action, o.value = write, "nil"
-	default:
-		o.value = m.canonical(v)
-	}
-	return []operation{o}, nil
 }

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
+	"runtime"
 	"strings"
 	"unicode/utf8"
 
@@ -16,10 +16,12 @@ import (
 )
 
 // maxBytes is the size limit of a history, after decompression.
-const maxBytes = 256 << 20
+const maxBytes = 1 << 30
+
+var errMemory = errors.New("the history does not fit in memory")
 
 // readText reads a history that may be gzipped, in UTF-8 or UTF-16.
-func readText(r io.Reader) (string, error) {
+func readText(r io.Reader, memory int) (string, error) {
 	in := bufio.NewReader(r)
 	r = in
 	if magic, _ := in.Peek(2); string(magic) == "\x1f\x8b" {
@@ -29,24 +31,76 @@ func readText(r io.Reader) (string, error) {
 		}
 		r = z
 	}
-	data, err := io.ReadAll(io.LimitReader(r, maxBytes+1))
-	switch {
-	case errors.Is(err, io.ErrUnexpectedEOF):
-		return "", errors.New("the gzip stream is truncated")
-	case err != nil:
-		return "", err
-	case len(data) > maxBytes:
-		return "", fmt.Errorf("the history is larger than %d MiB; split it by key", maxBytes>>20)
+	var chunks []string
+	for size, buffer := 0, make([]byte, 64<<10); ; {
+		n, err := r.Read(buffer)
+		chunks = append(chunks, string(buffer[:n]))
+		switch size += n; {
+		case size > maxBytes:
+			return "", fmt.Errorf("the history is larger than %d MiB; split it by key", maxBytes>>20)
+		case size > memory/3:
+			return "", errMemory
+		case errors.Is(err, io.EOF):
+			return normalize(strings.Join(chunks, ""), memory)
+		case errors.Is(err, io.ErrUnexpectedEOF):
+			return "", errors.New("the gzip stream is truncated")
+		case err != nil:
+			return "", err
+		}
 	}
-	text, err := properties.Text(data)
-	if err != nil {
-		return "", errors.New("the input is binary; expected EDN, JSON or a Jepsen log (of a Jepsen run, use history.edn)")
-	}
-	return strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n"), nil
 }
 
-// entryFunc receives each entry of a history as a map, with its offset.
-type entryFunc = func(entry edn.Value, offset int) error
+// normalize converts text to UTF-8 with Unix line ends.
+func normalize(text string, memory int) (_ string, err error) {
+	if strings.ContainsRune(text, 0) {
+		if len(text) > memory/8 {
+			return "", errMemory
+		}
+		if text, err = properties.Text([]byte(text)); err != nil {
+			return "", errors.New("the input is binary; expected EDN, JSON or a Jepsen log (of a Jepsen run, use history.edn)")
+		}
+	}
+	text = strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
+	if len(text) > 16<<20 {
+		runtime.GC() // or the copies above would count toward the next heap goal
+	}
+	return strings.TrimPrefix(text, "\ufeff"), nil
+}
+
+// entry is an invocation or a completion.
+type entry struct {
+	process, kind, f, value, key, time, index, observed edn.Value
+
+	hasValue, hasKey bool
+	isRecord         bool // the file is a record of quoll jepsen
+	offset           int
+}
+
+func (e *entry) set(field, v edn.Value) {
+	switch field.Text {
+	case "process":
+		e.process = v
+	case "type":
+		e.kind = v
+	case "f":
+		e.f = v
+	case "value":
+		e.value, e.hasValue = v, true
+	case "key":
+		e.key, e.hasKey = v, true
+	case "time":
+		e.time = v
+	case "index":
+		e.index = v
+	case "observed":
+		e.observed = v
+	case "Workload":
+		e.isRecord = true
+	}
+}
+
+// entryFunc receives each entry of a history. It must not keep the pointer.
+type entryFunc = func(*entry) error
 
 // eachEntry detects the format of text and parses it.
 func eachEntry(text string, f entryFunc) error {
@@ -63,8 +117,14 @@ func eachEntry(text string, f entryFunc) error {
 	case object && skip(`"`):
 		return eachJSON(text, f)
 	case object || skip("#") || sequence && (skip("])") || !r.More()):
-		r.Offset = 0
-		return r.Each(f)
+		var e entry
+		r.Offset, r.Field = 0, e.set
+		return r.Each(func(_ edn.Value, offset int) error {
+			e.offset = offset
+			err := f(&e)
+			e = entry{}
+			return err
+		})
 	default:
 		return eachLogLine(text, f)
 	}
@@ -78,15 +138,19 @@ func eachJSON(text string, f entryFunc) error {
 		at = len(text) - len(rest)
 		return found
 	}
-	array := skip("[")
+	var e entry
+	var source []byte
+	r, array := edn.Reader{Text: text, JSON: true, Field: e.set}, skip("[")
 	for skip(""); array || at < len(text); skip("") {
-		entry, size, err := jsonEntry(text, at)
-		if err == nil {
-			err = f(entry, at)
+		e, r.Offset = entry{offset: at}, at
+		_, err := r.Value()
+		if source = append(source[:0], text[at:r.Offset]...); err != nil || !json.Valid(source) {
+			return jsonError(text, at, err)
 		}
-		if at += size; err != nil {
+		if err = f(&e); err != nil {
 			return err
 		}
+		at = r.Offset
 		if array && !skip(",") {
 			if !skip("]") {
 				return edn.Errorf(at, "expected a comma or ]; the input may be truncated")
@@ -100,70 +164,73 @@ func eachJSON(text string, f entryFunc) error {
 	return nil
 }
 
-func jsonEntry(text string, at int) (entry edn.Value, size int, err error) {
-	d := json.NewDecoder(strings.NewReader(text[at:]))
-	d.UseNumber()
-	var decoded any
-	if err = d.Decode(&decoded); err != nil {
-		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-			return entry, 0, edn.Errorf(at+int(syntax.Offset)-1, "%v", err)
-		}
-		return entry, 0, edn.Errorf(at, "this entry is incomplete; the input may be truncated")
-	}
-	entry, ok := fromJSON(decoded, 0)
-	if !ok {
-		return entry, 0, edn.Errorf(at, "values are nested more than %d deep", edn.MaxDepth)
-	}
-	return entry, int(d.InputOffset()), nil
-}
-
-func fromJSON(decoded any, depth int) (v edn.Value, ok bool) {
-	var items []any
-	switch x := decoded.(type) {
-	case nil:
-	case string:
-		v = edn.Value{Kind: edn.String, Text: x}
-	case []any:
-		v.Kind, items = edn.Vector, x
-	case map[string]any:
-		v.Kind = edn.Map
-		for key, value := range x {
-			items = append(items, key, value)
-		}
+// jsonError describes the malformed entry at an offset, for which edn.Reader returned readErr.
+func jsonError(text string, at int, readErr error) error {
+	err := json.NewDecoder(strings.NewReader(text[at:])).Decode(new(json.RawMessage))
+	switch syntax, ok := errors.AsType[*json.SyntaxError](err); {
+	case ok:
+		return edn.Errorf(at+int(syntax.Offset)-1, "%v", err)
+	case err != nil:
+		return edn.Errorf(at, "this entry is incomplete; the input may be truncated")
+	case readErr != nil:
+		return edn.Errorf(at, "%v", readErr)
 	default:
-		v = edn.Value{Kind: edn.Atom, Text: strings.TrimSuffix(fmt.Sprint(x), ".0")} // JSON has one type of number
+		return edn.Errorf(at, "expected a JSON object")
 	}
-	for _, item := range items {
-		child, fits := fromJSON(item, depth+1)
-		if !fits {
-			return v, false
-		}
-		v.Items = append(v.Items, child)
-	}
-	return v, depth <= edn.MaxDepth
 }
 
-// logLine matches the start of an operation in jepsen.log or history.txt, up to its process.
-var logLine = regexp.MustCompile(`^(?:.*\bjepsen\.(?:util|print)(?::| -)?)?\s*(\d+)(?:\s+:|\s*$)`)
+// operationIn returns the part of a log line that is a client's operation, or "".
+func operationIn(line string) string {
+	for found := true; found; {
+		if line = strings.TrimLeft(line, " \t"); startsOperation(line) {
+			return line
+		}
+		rest, isUtil := "", false
+		if _, rest, isUtil = strings.Cut(line, "jepsen.util"); !isUtil {
+			_, rest, found = strings.Cut(line, "jepsen.print")
+		}
+		line = strings.TrimPrefix(strings.TrimPrefix(rest, ":"), " -")
+	}
+	return ""
+}
+
+// startsOperation reports whether text starts with a process and a type. After a number, anything
+// that may be a truncated operation counts.
+func startsOperation(text string) bool {
+	r := edn.Reader{Text: text}
+	if _, err := r.Value(); err != nil && r.Offset == 0 { // a name such as 10.0.0.1 is not valid EDN
+		return false
+	}
+	process, rest := text[:r.Offset], strings.TrimLeft(text[r.Offset:], " \t")
+	if !strings.ContainsFunc(process, func(c rune) bool { return c < '0' || c > '9' }) {
+		return rest == "" || rest[0] == ':'
+	}
+	kind, _ := r.Value()
+	f, _ := r.Value()
+	return kind.Kind == edn.Keyword && isType(kind.Text) && f.Kind == edn.Keyword && strings.Trim(process, `:"`) != "nemesis"
+}
+
+func isType(s string) bool { return s == "invoke" || s == "ok" || s == "fail" || s == "info" }
 
 // eachLogLine parses lines of the form "[prefix] process type f value [error]". Other lines, such as
 // the nemesis's and stack traces, are skipped.
-func eachLogLine(text string, f entryFunc) error {
-	start, found := 0, false
-	for line := range strings.Lines(text) {
-		m, at := logLine.FindStringSubmatchIndex(line), start
-		if start += len(line); m == nil {
+func eachLogLine(text string, f entryFunc) (err error) {
+	end, found, e := -1, false, entry{hasValue: true}
+	for line := range strings.SplitSeq(text, "\n") {
+		end += len(line) + 1
+		if e.offset = end - len(operationIn(line)); e.offset == end {
 			continue
 		}
-		r, entry := edn.Reader{Text: text[:at+len(strings.TrimSuffix(line, "\n"))], Offset: at + m[2]}, edn.Value{Kind: edn.Map}
-		for _, name := range []string{"process", "type", "f", "value"} {
-			v, err := r.Value()
-			if err != nil {
+		r := edn.Reader{Text: text[:end], Offset: e.offset}
+		if e.process, err = r.Value(); err != nil {
+			e.process = edn.Value{Kind: edn.Atom, Text: text[e.offset:r.Offset]}
+		}
+		for _, field := range []*edn.Value{&e.kind, &e.f, &e.value} {
+			if *field, err = r.Value(); err != nil {
 				return err
 			}
-			entry.Items = append(entry.Items, edn.Value{Kind: edn.Keyword, Text: name}, v)
 		}
-		if err := f(entry, at+m[2]); err != nil {
+		if err = f(&e); err != nil {
 			return err
 		}
 		found = true

@@ -1,170 +1,147 @@
 package linear
 
 import (
-	"cmp"
-	"fmt"
-	"maps"
+	"flag"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/anishathalye/porcupine"
 	"github.com/stretchr/testify/require"
-	"pgregory.net/rapid"
 
-	_ "quoll/internal/proptest"
+	"quoll/jepsen/verdict"
 )
 
-// reference is a plain implementation of every model.
-type reference struct {
-	value string
-	held  bool
-	items []string
+var histories = flag.Int("histories", 400, "random histories per workload")
+
+var mixes = []workload{
+	{model: "register", mix: "read write"},
+	{model: "cas-register", mix: "read write cas"},
+	{model: "cas-register", mix: "read write cas cas", observe: true},
+	{model: "kv", mix: "read read write append cas delete", observe: true},
+	{model: "kv", mix: "read write cas delete"},
+	{model: "mutex", mix: "acquire release"},
+	{model: "set", mix: "add read"},
+	{model: "set", mix: "add remove read"},
+	{model: "queue", mix: "enqueue dequeue"},
+	{model: "queue", mix: "enqueue enqueue enqueue dequeue drain"},
 }
 
-// apply executes o, fills in its result, and reports whether it succeeded.
-func (r *reference) apply(o *operation) bool {
-	was := *r
-	switch o.action {
-	case read:
-		o.value = cmp.Or(r.value, "nil")
-	case write:
-		r.value = o.value
-	case swap:
-		if cmp.Or(r.value, "nil") != o.expected {
-			return false
-		}
-		r.value = o.value
-	case extend:
-		r.value = `"` + strings.Trim(strings.TrimPrefix(r.value, "nil"), `"`) + o.value[1:]
-	case acquire, release:
-		r.held = o.action == acquire
-		return r.held != was.held
-	case add, enqueue:
-		r.items = append(slices.Clone(r.items), o.value)
-	case remove:
-		r.items = slices.DeleteFunc(slices.Clone(r.items), func(e string) bool { return e == o.value })
-	case enumerate:
-		o.elements = slices.Compact(slices.Sorted(slices.Values(r.items)))
-	default:
-		if o.value = "nil"; len(r.items) > 0 {
-			o.value, r.items = r.items[0], r.items[1:]
-		}
-	}
-	return true
+// vary returns a random variant of a workload.
+func (w workload) vary(seed, ops int) (workload, *rand.Rand) {
+	rnd := rand.New(rand.NewPCG(uint64(seed), 1))
+	w.ops, w.processes, w.values = ops, 1+rnd.IntN(5), []int{0, 0, 2, 3}[rnd.IntN(4)]
+	w.timeouts, w.faults = rnd.Float64()*0.4, rnd.Float64()*5/float64(ops)
+	return w, rnd
 }
 
-// bruteForce tries every order, and every choice of indeterminate operations.
-func bruteForce(r reference, ops []operation) bool {
-	if !slices.ContainsFunc(ops, func(o operation) bool { return o.completed() }) {
-		return true
+// load parses a history and returns its first key.
+func load(t testing.TB, model, text string) (*History, search, []operation) {
+	h, err := Read("h", strings.NewReader(text), model)
+	require.NoError(t, err)
+	s := search{ctx: t.Context(), family: h.model.family, text: h.symbols.text, budget: firstBudget}
+	if len(h.objects) == 0 {
+		return h, s, nil
 	}
-	for i, o := range ops {
-		next, got := r, o
-		if !slices.ContainsFunc(ops, func(p operation) bool { return p.end < o.start }) && next.apply(&got) &&
-			(!o.completed() || got.value == o.value && slices.Equal(got.elements, o.elements)) &&
-			bruteForce(next, slices.Delete(slices.Clone(ops), i, i+1)) {
-			return true
-		}
-	}
-	return false
+	return h, s, h.objects[0].ops
 }
 
-// generate runs n operations of four processes against the reference, which forgets or resurrects
-// its state at the given rate. One operation in lossy is indeterminate.
-func generate(rnd *rand.Rand, m *model, n, values, lossy int, faults float64) (ops []operation) {
-	actions := slices.DeleteFunc(slices.Sorted(maps.Values(m.actions)), func(a action) bool { return a == drain || a == erase })
-	value := func() string { return fmt.Sprintf(`"%d."`, rnd.IntN(values)) }
-	var r, old reference
-	var running [4]struct {
-		operation
-		applied, ok bool
-	}
-	for at := 1; n > 0; at++ {
-		switch p := &running[rnd.IntN(len(running))]; {
-		case p.start == 0:
-			p.operation, p.applied = operation{action: actions[rnd.IntN(len(actions))], start: at, end: never}, false
-			if p.action.takesValue() {
-				p.value, p.expected = value(), cmp.Or(r.value, value())
+func TestFileToVerdictAgreesWithBruteForce(t *testing.T) {
+	for _, mix := range mixes {
+		seen := map[bool]int{}
+		for seed := range *histories {
+			w, rnd := mix.vary(seed, 8)
+			f := formats[seed%len(formats)]
+			w.observe = w.observe && strings.Contains(f.entry, "{")
+			entries := w.generate(rnd)
+			var all []request
+			for i, q := range entries {
+				if q.start == i {
+					all = append(all, *q)
+				}
 			}
-			if m.emptyIsNil && p.action == write && rnd.IntN(4) == 0 {
-				p.value = "nil"
-			}
-		case rnd.IntN(lossy) == 0:
-			if p.action == dequeue {
-				p.value = ""
-			}
-			if !p.action.pure() {
-				ops = append(ops, p.operation)
-			}
-			p.start, n = 0, n-1
-		case !p.applied:
-			if rnd.Float64() < faults {
-				r, old = old, r
-			}
-			p.applied, p.ok = true, r.apply(&p.operation)
-		default:
-			if p.end = at; p.ok {
-				ops = append(ops, p.operation)
-			}
-			p.start, n = 0, n-1
-		}
-	}
-	for _, p := range running {
-		if p.start != 0 && p.applied && !p.action.pure() {
-			ops = append(ops, p.operation)
-		}
-	}
-	slices.SortFunc(ops, func(a, b operation) int { return a.start - b.start })
-	return ops
-}
-
-func drawHistory(t *rapid.T, size int, faults float64) (search, []operation) {
-	m := models[rapid.SampledFrom(Models()).Draw(t, "model")]
-	rnd := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
-	return search{t.Context(), m, "nil", 1 << 30}, generate(rnd, m, size, []int{2, 4, 1000}[rnd.IntN(3)], 12, faults)
-}
-
-func TestSearchAgreesWithBruteForce(t *testing.T) {
-	seen := map[bool]int{}
-	rapid.Check(t, func(t *rapid.T) {
-		for range 20 {
-			s, ops := drawHistory(t, 7, 0.4)
-			want := bruteForce(reference{}, ops)
+			text, want := w.render(entries, f), bruteForce(w.model, reference{}, all)
 			seen[want]++
-			require.Equal(t, want, s.run(ops) == porcupine.Ok, "%+v", ops)
-			if !want {
-				small := shrinker{search: s, ops: ops}
-				small.shrink()
-				require.False(t, bruteForce(reference{}, small.ops), "the sub-history proves nothing")
+			h, s, ops := load(t, w.model, text)
+			r, err := h.Check(t.Context(), "")
+			require.NoError(t, err, text)
+			require.NotEqual(t, verdict.Undecided, r.Checks[0].Outcome, text)
+			require.Equal(t, want, r.Verdict != verdict.Invalid, text)
+			order, result := s.porcupine(ops)
+			require.Equal(t, want, result == legal, text)
+			require.Equal(t, want, s.verify(ops, order), text)
+		}
+		require.Greater(t, min(seen[true], seen[false]), *histories/20, mix)
+	}
+}
+
+func TestDirectAlgorithmsAgreeWithPorcupine(t *testing.T) {
+	for _, mix := range mixes {
+		for seed := range *histories / 2 {
+			w, rnd := mix.vary(seed, 10+seed%16)
+			text := w.render(w.generate(rnd), formats[0])
+			_, s, ops := load(t, w.model, text)
+			switch order, result := s.direct(ops); result {
+			case legal:
+				require.True(t, s.verify(ops, order), text)
+			case illegal:
+				_, want := s.porcupine(ops)
+				require.NotEqual(t, legal, want, text)
+			case unknown:
+				require.True(t, has(ops, extend) || has(ops, remove) || s.family == queues && w.values > 0, text)
 			}
 		}
-	})
-	require.Greater(t, seen[false], seen[true]/20)
+	}
 }
 
 // No reduction turns a linearizable history into a violation.
 func TestShrinkingIsSound(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		for range 5 {
-			s, ops := drawHistory(t, 16, 0)
-			require.Equal(t, porcupine.Ok, s.run(ops))
-			small := shrinker{search: s, ops: ops}
-			small.shrink()
-			require.Equal(t, porcupine.Ok, s.run(small.ops), "%+v", small.ops)
+	for _, mix := range mixes {
+		for seed := range *histories / 10 {
+			w, rnd := mix.vary(seed, 14)
+			w.faults = 0
+			text := w.render(w.generate(rnd), formats[0])
+			if _, s, ops := load(t, w.model, text); len(byEnd(ops)) > 0 {
+				proof, _ := s.shrink(ops)
+				require.False(t, refuted(s.run(proof)), text)
+			}
 		}
-	})
+	}
+}
+
+func TestVerifyRejectsWrongOrders(t *testing.T) {
+	const twoWrites = "0 :invoke :write 1\n0 :ok :write 1\n0 :invoke :write 2\n1 :invoke :read nil\n0 :ok :write 2\n1 :ok :read 1"
+	_, s, ops := load(t, "register", twoWrites)
+	require.True(t, s.verify(ops, []int{0, 2, 1}))
+	for why, order := range map[string][]int{"result": {0, 1, 2}, "time": {1, 0, 2}, "missing": {0, 2}, "twice": {0, 2, 1, 1}} {
+		require.False(t, s.verify(ops, order), why)
+	}
+	_, s, ops = load(t, "queue", "0 :invoke :enqueue 1\n1 :invoke :drain nil\n1 :ok :drain [1]")
+	require.True(t, s.verify(ops, []int{0, 1, 2}))
+	require.False(t, s.verify(ops, []int{2, 0, 1}))
 }
 
 func TestLongHistoriesAreDecided(t *testing.T) {
-	for _, name := range Models() {
-		s, rnd := search{t.Context(), models[name], "nil", 1 << 30}, rand.New(rand.NewPCG(1, 2))
-		require.Equal(t, porcupine.Ok, s.run(generate(rnd, s.model, 1000, 1e6, 500, 0)), name)
-		ops := generate(rnd, s.model, 1000, 1e6, 500, 0.02)
-		require.Equal(t, porcupine.Illegal, s.run(ops), name)
-		require.LessOrEqual(t, len(explain(s, "", ops).History), 12, name)
-		s.budget = 1000
-		require.Equal(t, porcupine.Unknown, s.run(generate(rnd, s.model, 1000, 1e6, 500, 0)), name)
+	for _, w := range append(slices.Clone(mixes), workload{model: "cas-register", mix: "read write cas", values: 5}) {
+		w.ops, w.processes, w.timeouts = 2000, 10, 0.05
+		if strings.Contains(w.mix, "append") {
+			w.ops, w.processes, w.timeouts = 500, 4, 0.002
+		}
+		if w.model == "mutex" { // with more, a proof has to count acquires and releases from the start
+			w.processes = 3
+		}
+		for _, want := range []verdict.Verdict{verdict.Valid, verdict.Invalid} {
+			h, _, _ := load(t, w.model, w.render(w.generate(rand.New(rand.NewPCG(1, 2))), formats[0]))
+			r, err := h.Check(t.Context(), "")
+			require.NoError(t, err)
+			require.Equal(t, want, r.Verdict, w)
+			for _, v := range r.Violations {
+				// A queue's proof needs more skipped elements than indeterminate dequeues.
+				require.LessOrEqual(t, len(v.History), map[bool]int{false: 12, true: 20}[w.model == "queue"], "%v: %v", w, v)
+			}
+			if w.faults = 0.05; w.values > 0 || w.model == "mutex" {
+				w.timeouts = 0 // they would explain anything
+			}
+		}
 	}
 }

@@ -1,10 +1,10 @@
 package linear
 
 import (
+	"maps"
 	"slices"
 	"sort"
-
-	"github.com/anishathalye/porcupine"
+	"strings"
 )
 
 // shrinker reduces a history that is not linearizable to the operations that prove it. Every
@@ -12,36 +12,53 @@ import (
 // simply dropping a write would instead leave a read of a value that nobody wrote.
 type shrinker struct {
 	search
-	ops     []operation
-	culprit int // the position of the first completion that cannot be explained
+	ops    []operation
+	effort int // operations left to check
 }
 
-// try adopts a smaller history if it is still not linearizable.
+// shrink returns a proof, and the position of its first completion that cannot be explained.
+func (s search) shrink(ops []operation) (proof []operation, culprit int32) {
+	if s.family == registers && !has(ops, extend) {
+		if proof, culprit = s.stale(ops); proof != nil {
+			return proof, culprit
+		}
+	}
+	small := shrinker{search: s, ops: ops, effort: 50*len(ops) + 1<<20}
+	if len(ops) > 10_000 { // cheaper than bisecting the whole history
+		small.reduce()
+	}
+	small.truncate()
+	small.restart()
+	small.reduce()
+	culprit = small.truncate()
+	return small.ops, culprit
+}
+
+// try adopts a weaker history if it is still not linearizable.
 func (s *shrinker) try(ops []operation) bool {
-	if s.run(ops) != porcupine.Illegal {
+	s.effort -= len(ops)
+	if !slices.Equal(ops, s.ops) && !refuted(s.run(ops)) {
 		return false
 	}
 	s.ops = ops
 	return true
 }
 
-func (s *shrinker) shrink() {
-	whole := s.ops
-	for _, o := range whole {
-		if o.completed() {
-			s.culprit = max(s.culprit, o.end)
-		}
-	}
-	s.culprit = sort.Search(s.culprit, func(at int) bool { return s.try(prefix(whole, at)) })
-	s.model.shrink(s)
-	s.ops = s.settle(s.ops)
+// truncate cuts the history at the first completion that makes it illegal, and returns its position.
+func (s *shrinker) truncate() int32 {
+	whole, ends := s.ops, byEnd(s.ops)
+	n := sort.Search(len(ends), func(i int) bool { return s.try(prefix(whole, whole[ends[i]].end)) })
+	s.ops = s.dropUnseen(s.ops, func(o *operation) bool { return !o.completed() })
+	return whole[ends[min(n, len(ends)-1)]].end
 }
 
 // prefix returns the history as it was at a position: what had not completed is indeterminate.
-func prefix(ops []operation, at int) (cut []operation) {
+func prefix(ops []operation, at int32) (cut []operation) {
 	for _, o := range ops {
 		if o.end > at {
-			o.end = never
+			if o.end = never; o.action == dequeue {
+				o.value = null
+			}
 		}
 		if o.start <= at && (o.completed() || !o.action.pure()) {
 			cut = append(cut, o)
@@ -50,101 +67,218 @@ func prefix(ops []operation, at int) (cut []operation) {
 	return cut
 }
 
-// inChunks offers drop ever smaller runs of the candidates, the last ones first.
-func inChunks[T any](s *shrinker, candidates func() []T, drop func(chunk []T) []operation) {
-	for size := len(candidates()); size > 0; size /= 2 {
-		for _, chunk := range slices.Backward(slices.Collect(slices.Chunk(candidates(), size))) {
-			if s.ctx.Err() != nil {
-				return
-			}
-			s.try(drop(chunk))
-		}
+// restart begins a register's history at one of the last swaps, as a write. What overlaps that may
+// have come before it, and so becomes indeterminate. A mutex needs this, as all its operations observe.
+func (s *shrinker) restart() {
+	if has(s.ops, read) {
+		return
 	}
-}
-
-// dropOperations removes operations for which harmless holds, given those that remain.
-func (s *shrinker) dropOperations(harmless func(o *operation, ops []operation) bool) {
-	inChunks(s, func() []operation { return s.ops }, func(chunk []operation) []operation {
-		ops := slices.Clone(s.ops)
-		for i := len(ops) - 1; i >= 0 && s.ctx.Err() == nil; i-- {
-			if o := &ops[i]; o.start >= chunk[0].start && o.start <= chunk[len(chunk)-1].start && o.end != s.culprit && harmless(o, ops) {
-				ops = slices.Delete(ops, i, i+1)
-			}
-		}
-		return ops
-	})
-}
-
-// dropUnobserved removes reads, and the writes that no remaining operation can have seen before
-// they were overwritten. It keeps the last write of what the culprit saw, so that a stale read does
-// not look like a read of a value that nobody wrote.
-func (s *shrinker) dropUnobserved() {
-	source := 0
-	if i := slices.IndexFunc(s.ops, func(o operation) bool { return o.end == s.culprit }); i >= 0 {
-		for j, o := range s.ops {
-			if j != i && !o.action.pure() && s.sees(&s.ops[i], &o) {
-				source = o.start
-			}
-		}
-	}
-	for before := 0; before != len(s.ops); {
-		before = len(s.ops)
-		s.dropOperations(func(o *operation, ops []operation) bool {
-			if o.action.pure() || o.start == source {
-				return o.start != source
-			}
-			overwritten := never
-			for _, w := range ops {
-				if w.start > o.end && (w.action == write || w.action == swap) {
-					overwritten = min(overwritten, w.end)
-				}
-			}
-			return !slices.ContainsFunc(ops, func(n operation) bool {
-				return n.start != o.start && n.end > o.start && n.start < overwritten && s.sees(&n, o)
-			})
-		})
-	}
-}
-
-// dropElements removes reads, and all traces of single elements of a set or queue.
-func (s *shrinker) dropElements() {
-	dropReads := func() {
-		s.dropOperations(func(o *operation, _ []operation) bool {
-			return o.action.pure() || o.action == dequeue && o.completed() && o.value == "nil"
-		})
-	}
-	dropReads()
-	inChunks(s, func() []string { return elementsOf(s.ops) }, func(chunk []string) (ops []operation) {
-		dropped := func(e string) bool { _, found := slices.BinarySearch(chunk, e); return found }
-		for _, o := range s.ops {
-			o.elements = slices.DeleteFunc(slices.Clone(o.elements), dropped)
-			if o.action == dequeue && !o.completed() || !dropped(o.value) {
-				ops = append(ops, o)
-			}
-		}
-		return ops
-	})
-	dropReads()
-}
-
-// dropBeforeRelease restarts a mutex's history at the latest release that allows it, because the
-// mutex is free when that takes effect. Operations that overlap the release become indeterminate.
-func (s *shrinker) dropBeforeRelease() {
-	for _, r := range slices.Backward(s.ops) {
-		if r.action != release || !r.completed() || s.ctx.Err() != nil {
+	for _, first := range slices.Backward(s.ops[max(0, len(s.ops)-100):]) {
+		if first.action != swap || !first.completed() {
 			continue
 		}
-		var ops []operation
-		for _, o := range s.ops {
-			if o.end > r.start && o.start != r.start {
-				if o.start < r.end {
-					o.end = never
-				}
-				ops = append(ops, o)
+		ops := without(s.ops, func(o operation) bool { return o.end < first.start || o.start < first.end && o.action.pure() })
+		for i := range ops {
+			if o := &ops[i]; *o == first {
+				o.action = write
+			} else if o.start < first.end {
+				o.end = never
 			}
 		}
 		if s.try(ops) {
 			return
 		}
 	}
+}
+
+func (s *shrinker) reduce() {
+	for before := 0; before != len(s.ops); {
+		before = len(s.ops)
+		s.dropOperations(true)
+		if s.family == registers {
+			s.dropOperations(false)
+			continue
+		}
+		inChunks(s, func() []id { return elementsOf(s.ops) }, func(from, to id) []operation {
+			return project(s.ops, func(e id) bool { return e < from || e > to })
+		})
+	}
+}
+
+// inChunks offers drop ever smaller ranges of the candidates, the last ones first.
+func inChunks[T any](s *shrinker, candidates func() []T, drop func(from, to T) []operation) {
+	for size := len(candidates()); size > 0; size /= 2 {
+		for _, chunk := range slices.Backward(slices.Collect(slices.Chunk(candidates(), size))) {
+			if s.ctx.Err() != nil || s.effort < 0 {
+				return
+			}
+			s.try(drop(chunk[0], chunk[len(chunk)-1]))
+		}
+	}
+}
+
+// dropOperations removes reads, and writes that no remaining operation can have seen. If weaken is
+// set, it turns swaps into writes, which breaks the chain back to the initial value.
+func (s *shrinker) dropOperations(weaken bool) {
+	isRead := func(o *operation) bool {
+		return o.action.pure() || o.action == dequeue && o.completed() && o.value == null
+	}
+	inChunks(s, func() (starts []int32) {
+		for i := range s.ops {
+			if s.family == registers || isRead(&s.ops[i]) {
+				starts = append(starts, s.ops[i].start)
+			}
+		}
+		return starts
+	}, func(from, to int32) []operation {
+		chosen := func(o *operation) bool { return o.start >= from && o.start <= to }
+		ops := without(s.ops, func(o operation) bool { return chosen(&o) && isRead(&o) })
+		if s.family != registers {
+			return ops
+		}
+		for i := range ops {
+			if o := &ops[i]; weaken && chosen(o) && o.action == swap && o.completed() {
+				o.action = write
+			}
+		}
+		return s.dropUnseen(ops, chosen)
+	})
+}
+
+func (s search) dropUnseen(ops []operation, chosen func(*operation) bool) []operation {
+	unseen, rest := s.unseen(ops), make([]operation, 0, len(ops))
+	for i := range ops {
+		if !chosen(&ops[i]) || !unseen(i) {
+			rest = append(rest, ops[i])
+		}
+	}
+	return rest
+}
+
+// hasElement reports whether o.value is an element of a set or queue.
+func (o *operation) hasElement() bool {
+	return o.action.takesValue() || o.action == dequeue && o.value != null
+}
+
+// project removes all traces of the elements of a set or queue that keep rejects.
+func project(ops []operation, keep func(id) bool) []operation {
+	ops = without(ops, func(o operation) bool { return o.hasElement() && !keep(o.value) })
+	for i := range ops {
+		if o := &ops[i]; o.set != nil {
+			o.set = new(slices.DeleteFunc(slices.Clone(*o.set), func(e id) bool { return !keep(e) }))
+		}
+	}
+	return ops
+}
+
+// elementsOf returns the elements of a set or queue that occur in ops, sorted.
+func elementsOf(ops []operation) []id {
+	seen := observedIn(ops)
+	for i := range ops {
+		if ops[i].hasElement() {
+			seen[ops[i].value]++
+		}
+	}
+	return slices.Sorted(maps.Keys(seen))
+}
+
+// observedIn counts the observations of each value.
+func observedIn(ops []operation) map[id]int {
+	seen := map[id]int{}
+	for i := range ops {
+		for _, e := range ops[i].observed() {
+			seen[e]++
+		}
+	}
+	return seen
+}
+
+// unseen returns a test for operations that can be left out of any linearization, because no result
+// depends on them. For a set or queue, it applies only to indeterminate ones.
+func (s search) unseen(ops []operation) func(i int) bool {
+	if s.family == registers {
+		return s.unseenWrites(ops)
+	}
+	seen, unseen := observedIn(ops), make([]bool, len(ops))
+	stored, lost := map[id]int{}, 0 // lost elements are all that an indeterminate dequeue can take
+	for i := range ops {
+		if o := &ops[i]; o.stores() && !o.completed() && seen[o.value] == 0 {
+			unseen[i] = true
+		} else if o.stores() {
+			if stored[o.value]++; stored[o.value] > seen[o.value] {
+				lost++
+			}
+		}
+	}
+	for i := range ops {
+		if o := &ops[i]; o.action == dequeue && !o.completed() {
+			unseen[i], lost = lost <= 0, lost-1
+		} else if o.action == remove {
+			unseen[i] = !slices.ContainsFunc(ops, func(r operation) bool {
+				return o.completed() || r.action == enumerate && r.end > o.start && !r.contains(o.value)
+			})
+		}
+	}
+	return func(i int) bool { return unseen[i] }
+}
+
+// intervals holds the starts of operations in order, each with the latest end up to there.
+type intervals [][2]int32
+
+func (v intervals) with(o *operation) intervals {
+	if len(v) > 0 && v[len(v)-1][1] >= o.end {
+		return v
+	}
+	return append(v, [2]int32{o.start, o.end})
+}
+
+func (v intervals) overlap(from, to int32) bool {
+	n := sort.Search(len(v), func(i int) bool { return v[i][0] >= to })
+	return n > 0 && v[n-1][1] > from
+}
+
+// unseenWrites tests whether nothing can have observed a write before it was overwritten.
+func (s search) unseenWrites(ops []operation) func(i int) bool {
+	var mismatches, results intervals
+	observers, appends := map[id]intervals{}, has(ops, extend)
+	overwritten := slices.Repeat([]int32{never}, len(ops)+1) // the first end of a write from each index on
+	for i, o := range slices.Backward(ops) {
+		if overwritten[i] = overwritten[i+1]; o.action == write || o.action == swap {
+			overwritten[i] = min(overwritten[i], o.end)
+		}
+	}
+	for i := range ops {
+		o := &ops[i]
+		if o.requires() {
+			observers[o.expected] = observers[o.expected].with(o)
+		} else if o.action == mismatch {
+			mismatches = mismatches.with(o)
+		}
+		if o.requires() && o.completed() {
+			results = results.with(o)
+		}
+	}
+	return func(i int) bool {
+		o := &ops[i]
+		until := overwritten[sort.Search(len(ops), func(j int) bool { return ops[j].start > o.end })]
+		switch {
+		case !o.stores() || mismatches.overlap(o.start, until):
+			return false
+		case !results.overlap(o.start, until):
+			return true
+		case !appends:
+			return !observers[o.value].overlap(o.start, until)
+		}
+		for value, times := range observers {
+			if s.ctx.Err() != nil || times.overlap(o.start, until) && (o.value == null || s.isPart(o.value, value)) {
+				return false
+			}
+		}
+		return true
+	}
+}
+
+// isPart reports whether appends can have built a value from a part.
+func (s search) isPart(part, value id) bool {
+	return strings.Contains(s.text[value], strings.Trim(s.text[part], `"`))
 }

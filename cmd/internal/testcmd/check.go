@@ -21,6 +21,8 @@ type checkCmd struct {
 	JSON    bool          `name:"json" help:"Print each report as a line of JSON."`
 	HTML    string        `name:"html" type:"path" placeholder:"FILE" help:"Write the report, with a timeline of the violation, to this file. Takes one history."`
 	JUnit   string        `name:"junit" type:"path" placeholder:"FILE" help:"Write the reports to this file as JUnit XML."`
+
+	Linearization string `type:"path" placeholder:"FILE" help:"Write the verified order of a linearizable history to this file as JSON Lines. Takes one history."`
 }
 
 // Validate is called by the parser.
@@ -28,9 +30,12 @@ func (k *checkCmd) Validate() error {
 	if k.HTML != "" && len(k.Files) > 1 {
 		return errors.New("--html takes one history")
 	}
+	if k.Linearization != "" && len(k.Files) > 1 {
+		return errors.New("--linearization takes one history")
+	}
 	for _, name := range k.Files {
 		in, _ := os.Stat(name)
-		for _, report := range []string{k.HTML, k.JUnit} {
+		for _, report := range []string{k.HTML, k.JUnit, k.Linearization} {
 			if out, err := os.Stat(report); err == nil && os.SameFile(in, out) {
 				return fmt.Errorf("the report would overwrite the history %s", name)
 			}
@@ -88,7 +93,7 @@ func (k *checkCmd) check(c *cli.Console, name string) (*verdict.Report, error) {
 		defer func() { _ = f.Close() }()
 		in = f
 	}
-	h, err := linear.Read(name, in, k.Model)
+	h, err := linear.ReadWithin(name, in, k.Model, cli.MemoryBudget(verdict.Inconclusive.ExitCode()))
 	if err != nil {
 		return nil, err
 	}
@@ -97,6 +102,9 @@ func (k *checkCmd) check(c *cli.Console, name string) (*verdict.Report, error) {
 	r, err := h.Check(ctx, k.Initial)
 	if c.Ctx.Err() != nil {
 		return nil, c.Ctx.Err()
+	}
+	if err == nil && k.Linearization != "" {
+		err = write(k.Linearization, h, func(w io.Writer, h *linear.History) error { return h.WriteLinearization(w) })
 	}
 	return r, err
 }

@@ -37,3 +37,15 @@ func TestCheckContinuesAfterMalformedHistory(t *testing.T) {
 		require.Regexp(t, `<error message="[^"]*empty.edn:1:1: found no operations`, text)
 	}
 }
+
+func TestCheckWritesLinearization(t *testing.T) {
+	const history = "0 :invoke :read nil\n1 :invoke :write 1\n1 :ok :write 1\n0 :ok :read "
+	dir := t.TempDir()
+	args := []string{"check", "--model", "register", "--linearization", filepath.Join(dir, "order"), "-"}
+	clitest.Invoke(t, history+"1", args...)
+	require.Equal(t, `{"entry":2,"process":"1","text":"write 1"}
+{"entry":1,"process":"0","text":"read → 1"}
+`, clitest.ReadFile(t, dir, "order"))
+	require.Equal(t, 1, clitest.Invoke(t, history+"2", args...).Code)
+	require.Empty(t, clitest.ReadFile(t, dir, "order"))
+}

@@ -1,0 +1,167 @@
+package linear
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"quoll/jepsen/verdict"
+)
+
+// explain describes the proof that an object's history is not linearizable.
+func (h *History) explain(s search, x *object, proof []operation, culprit int32) verdict.Violation {
+	blamed := len(proof) - 1
+	for proof[blamed].end != culprit {
+		blamed--
+	}
+	last := proof[blamed]
+	v, why := verdict.Violation{Check: checkName}, "no order of the operations shown allows that"
+	source, failed := s.origin(x, proof, &last)
+	if source != nil {
+		proof = append(slices.Clone(proof), *source)
+		slices.SortStableFunc(proof, byStart)
+	}
+	switch {
+	case failed:
+		why = "the operation that would account for that failed"
+	case len(proof) == 1:
+		why = "no earlier operation accounts for that"
+	}
+	for _, o := range proof {
+		shown := verdict.Operation{
+			Process: "process " + abbreviate(s.text[o.process]), Text: h.describe(&o), Start: float64(o.start),
+			Indeterminate: !o.completed(), Culprit: o == last,
+		}
+		if o.completed() {
+			shown.End = float64(o.end)
+		}
+		if failed && o == *source {
+			shown.Text += " → failed"
+		} else if o.action == enumerate {
+			shown.Text += " (other elements omitted)"
+		}
+		if shown.Culprit {
+			v.Text = fmt.Sprintf("At entry %d, %s completed %s%s, but %s.", o.end, shown.Process, shown.Text, onKey(x.key), why)
+		}
+		v.History = append(v.History, shown)
+	}
+	v.Text += h.hints(s, x, proof)
+	return v
+}
+
+// origin returns the last write of what the culprit observed, if the proof lacks it. Without it, a
+// read of a failed or overwritten write would look like a read of a value that nobody wrote.
+func (s search) origin(x *object, proof []operation, culprit *operation) (source *operation, failed bool) {
+	observed := culprit.observed()
+	last := func(ops []operation) *operation {
+		for i := len(ops) - 1; i >= 0 && len(observed) > 0; i-- {
+			if o := &ops[i]; o.stores() && o.start < culprit.end && o.start != culprit.start &&
+				(slices.Contains(observed, o.value) || o.action == extend && s.isPart(o.value, observed[0])) {
+				return o
+			}
+		}
+		return nil
+	}
+	source = last(x.ops)
+	if f := last(x.failed); f != nil && (source == nil || f.action == extend || f.action != swap && f.start > source.start) {
+		return f, true
+	}
+	if last(proof) != nil {
+		return nil, false
+	}
+	return source, false
+}
+
+// hints names the other assumptions under which the whole history would be linearizable.
+func (h *History) hints(s search, x *object, proof []operation) (text string) {
+	if h.model.actions["write"] != write {
+		return ""
+	}
+	tried := map[id]bool{s.initial: true}
+	for _, o := range slices.Concat(proof, x.ops[:min(len(x.ops), 10)]) {
+		if other := s; o.requires() && !tried[o.expected] && len(tried) < 8 {
+			other.initial, tried[o.expected] = o.expected, true
+			if !refuted(other.run(x.ops)) && other.all(h.objects).outcome == legal {
+				text = " The history is linearizable with --initial '" + abbreviate(s.text[o.expected]) + "'."
+				break
+			}
+		}
+	}
+	readsNil := func(o operation) bool { return o.called == read && o.value == null }
+	if slices.ContainsFunc(proof, readsNil) {
+		var rest []*object
+		for _, y := range h.objects {
+			rest = append(rest, &object{ops: without(y.ops, readsNil)})
+		}
+		if s.all(rest).outcome == legal {
+			text += " Knossos would accept the history, because it lets a read of nil match any value."
+		}
+	}
+	return text
+}
+
+// WriteLinearization writes the order that Check verified as JSON Lines, key by key. It writes
+// nothing unless the history was linearizable.
+func (h *History) WriteLinearization(w io.Writer) error {
+	out := bufio.NewWriter(w)
+	lines := json.NewEncoder(out)
+	for n, order := range h.orders {
+		for _, i := range order {
+			o := &h.objects[n].ops[i]
+			if err := lines.Encode(struct {
+				Key           string `json:"key,omitempty"`
+				Entry         int32  `json:"entry"`
+				Process       string `json:"process"`
+				Text          string `json:"text"`
+				Indeterminate bool   `json:"indeterminate,omitempty"`
+			}{h.objects[n].key, o.start, h.symbols.text[o.process], h.describe(o), !o.completed()}); err != nil {
+				return err
+			}
+		}
+	}
+	return out.Flush()
+}
+
+// describe returns an operation and its result as text.
+func (h *History) describe(o *operation) string {
+	text := func(v id) string { return abbreviate(h.symbols.text[v]) }
+	switch name := text(o.name); {
+	case o.action == mismatch:
+		return name + " " + text(o.expected) + " to " + text(o.value) + " → mismatch"
+	case o.called == swap && o.action == read:
+		return name + " → absent"
+	case o.called == swap:
+		return name + " " + text(o.expected) + " to " + text(o.value)
+	case o.called.takesValue():
+		return name + " " + text(o.value)
+	case !o.called.returnsValue() || !o.completed():
+		return name
+	case o.called == enumerate:
+		var all []string
+		for _, e := range o.elements() {
+			all = append(all, h.symbols.text[e])
+		}
+		return name + " → #{" + abbreviate(strings.Join(all, " ")) + "}"
+	default:
+		return name + " → " + text(o.value)
+	}
+}
+
+func onKey(key string) string {
+	if key == "" {
+		return ""
+	}
+	return " on key " + abbreviate(key)
+}
+
+// abbreviate keeps both ends of a long value.
+func abbreviate(text string) string {
+	const keep = 40
+	if r := []rune(text); len(r) > 2*keep {
+		return string(r[:keep]) + "…" + string(r[len(r)-keep:])
+	}
+	return text
+}
