@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/internal/deep"
 	"quoll/zab"
 )
 
@@ -123,7 +124,7 @@ var tricky = []struct {
 	}},
 	{"a server that lost its disk votes again in the same epoch", "copy counted late", func(t *testing.T) *Env {
 		e, a, b, c := three(t)
-		wipe(e, c)
+		e.Wipe(c)
 		e.Start(c, true)
 		e.Follow(c, a)
 		e.Run()
@@ -153,11 +154,11 @@ var tricky = []struct {
 	{"a crash finds a snapshot half installed", "crash abandoned a snapshot", func(t *testing.T) *Env {
 		e, a, b, c := three(t)
 		e.Snapshot(a, true)
-		wipe(e, c)
+		e.Wipe(c)
 		e.Start(c, true)
 		e.Follow(c, a)
 		until(t, e, a, c, zab.NewLeader)
-		e.Crash(c, len(c.files.records))
+		e.Crash(c, len(c.records))
 		delete(e.hold, [2]zab.ServerID{a.ID, c.ID})
 		e.Start(c, true)
 		e.Follow(c, a)
@@ -170,12 +171,8 @@ var tricky = []struct {
 	}},
 }
 
-// wipe takes the disk of a server away.
-func wipe(e *Env, s *Server) {
-	e.Crash(s, 0)
-	e.checker.Wiped(&s.Subject)
-	s.files = files{snapshots: make(map[zab.Zxid][]zab.Txn)}
-}
+// recover returns the state in which a restart would find s.
+func (s *Server) recover() zab.State { return deep.Copy(&s.host.disk, nil).recover() }
 
 func TestCheckerAllows(t *testing.T) {
 	for _, good := range tricky {
@@ -197,10 +194,8 @@ func TestRecoverableAs(t *testing.T) {
 	e.Propose(a, "zz")
 	e.Run()
 	state := func(n int, change func(st *zab.State)) error {
-		other := &Server{Subject: Subject{ID: b.ID, Disk: NewDisk()}}
-		*other.Disk = *b.Disk
-		other.Disk.pending = append([]record(nil), b.Disk.pending...)
-		other.Disk.lose(n)
+		other := *b
+		other.host.crash(n - b.Disk.synced)
 		st := other.recover()
 		if change != nil {
 			change(&st)

@@ -15,8 +15,8 @@ var wrongMessages = []wrong{
 		b.Blocked = true
 		vote(e, a, b, c)
 		e.Run()
-		require.NotEmpty(t, b.held)
-		e.checker.Leaves(&b.Subject, b.held[0].env)
+		require.NotEmpty(t, b.host.held)
+		e.checker.Leaves(&b.Subject, b.host.held[0].env)
 		return e
 	}},
 	{"I-PROMISE", "a promise that does not wait for the disk", func(t *testing.T) *Env {
@@ -24,8 +24,8 @@ var wrongMessages = []wrong{
 		b.Blocked = true
 		vote(e, a, b, c)
 		e.Run()
-		require.NotEmpty(t, b.held)
-		sends(e, b, b.held[0].env.Msg)
+		require.NotEmpty(t, b.host.held)
+		sends(e, b, b.host.held[0].env.Msg)
 		return e
 	}},
 	{"I-PROMISE", "an epoch is announced before its leader has promised it to itself (ZOOKEEPER-1291)", func(t *testing.T) *Env {
@@ -33,8 +33,8 @@ var wrongMessages = []wrong{
 		a.Blocked = true
 		vote(e, a, b, c)
 		e.Run()
-		require.NotEmpty(t, a.held)
-		e.checker.Leaves(&a.Subject, a.held[0].env)
+		require.NotEmpty(t, a.host.held)
+		e.checker.Leaves(&a.Subject, a.host.held[0].env)
 		return e
 	}},
 	{"I-PROMISE", "a silent server votes (M37)", func(t *testing.T) *Env {
@@ -47,7 +47,7 @@ var wrongMessages = []wrong{
 	}},
 	{"I-PROMISE", "a server does not know that it has lost its disk (M37)", func(t *testing.T) *Env {
 		e, _, b, _ := three(t)
-		wipe(e, b)
+		e.Wipe(b)
 		e.Start(b, true)
 		other := New(Options{Voters: 3})
 		other.Start(other.servers[1], false)
@@ -66,8 +66,8 @@ var wrongMessages = []wrong{
 		b.Blocked = true
 		e.Propose(a, "z")
 		e.Run()
-		require.NotEmpty(t, b.held)
-		e.checker.Leaves(&b.Subject, b.held[0].env)
+		require.NotEmpty(t, b.host.held)
+		e.checker.Leaves(&b.Subject, b.host.held[0].env)
 		return e
 	}},
 	{"I-ACK", "a message that attests does not wait", func(t *testing.T) *Env {

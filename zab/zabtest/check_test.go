@@ -117,7 +117,7 @@ func until(t *testing.T, e *Env, from, to *Server, k zab.Kind) *zab.Message {
 		e.Run()
 		l, i := between(e, from, to)
 		if l.Next(i) == k {
-			return l.ends[i].inbox[0].msg
+			return &l.ends[i].inbox[0].msg
 		}
 		e.Deliver(l, i)
 	}

@@ -56,6 +56,8 @@ func Describe(m *zab.Message) string {
 		field("accepted=%d", m.Epoch)
 		if m.Observer {
 			field("observer")
+		} else if m.MaybeWiped {
+			field("recovering")
 		}
 	case zab.LeaderInfo, zab.NewLeader:
 		field("epoch=%d", m.Epoch)

@@ -14,16 +14,15 @@ type Link struct {
 type linkEnd struct {
 	server *Server
 	id     zab.LinkID
-	life   int
 	inbox  []inFlight
 	open   bool // this end has not closed, and was not told that the link broke
 	eof    bool // the other end has closed: after inbox there is nothing
 }
 
-// inFlight is a message on its way, with the file when it is a snapshot.
+// inFlight is a frame on its way.
 type inFlight struct {
-	msg  *zab.Message
-	file []zab.Txn
+	frame
+	sentIn int // see Env.commands
 }
 
 // find returns the link with an end of that number, and which end it is.
@@ -61,24 +60,23 @@ func (e *Env) removeClosedLinks() {
 
 // Connect completes the pending dial of s.
 func (e *Env) Connect(s *Server) bool {
-	if s.Peer == nil || s.dialing == 0 {
+	if s.Peer == nil || s.host.dialing == 0 {
 		return false
 	}
-	to := e.servers[s.dialing-1]
+	to := e.servers[s.host.dialing-1]
 	if to.Peer == nil || e.IsCut(s, to) {
 		return false
 	}
 	l := &Link{}
 	for i, end := range []*Server{s, to} {
 		e.lastLink++
-		l.ends[i] = linkEnd{server: end, id: e.lastLink, life: end.Life, open: true}
+		l.ends[i] = linkEnd{server: end, id: e.lastLink, open: true}
 	}
 	e.links = append(e.links, l)
-	s.dialing = 0
 	e.logf("%s connects to %s", Name(s.ID), Name(to.ID))
-	e.turn(s, func(p *zab.Peer, out *zab.Actions) { p.LinkUp(l.ends[0].id, to.ID, true, out) })
+	s.host.linkUp(s, l.ends[0].id, to.ID, true)
 	if l.ends[1].open {
-		e.turn(to, func(p *zab.Peer, out *zab.Actions) { p.LinkUp(l.ends[1].id, s.ID, false, out) })
+		to.host.linkUp(to, l.ends[1].id, s.ID, false)
 	}
 	return true
 }
@@ -106,23 +104,27 @@ func (e *Env) Deliver(l *Link, i int) bool {
 		p := end.inbox[0]
 		end.inbox = end.inbox[1:]
 		e.seen[p.msg.Kind.String()]++
-		e.logf("%s→%s %s", Name(from.ID), Name(s.ID), Describe(p.msg))
-		if p.file != nil {
-			s.files.snapshots[p.msg.Zxid] = p.file
+		e.sentIn = p.sentIn
+		if e.trace != nil {
+			e.logf("%s→%s %s", Name(from.ID), Name(s.ID), Describe(&p.msg))
 		}
-		e.turn(s, func(peer *zab.Peer, out *zab.Actions) {
-			e.checker.Heard(&s.Subject, end.id, p.msg)
-			peer.Receive(end.id, p.msg, out)
-		})
+		e.checker.Heard(&s.Subject, end.id, &p.msg)
+		s.host.receive(s, end.id, p.frame)
 	case end.eof:
-		end.open = false
-		e.removeClosedLinks()
-		e.logf("%s loses the link to %s", Name(s.ID), Name(from.ID))
-		e.turn(s, func(peer *zab.Peer, out *zab.Actions) { peer.LinkDown(end.id, out) })
+		e.hangUp(l, i)
 	default:
 		return false
 	}
 	return true
+}
+
+// hangUp makes end i lose a link, with the messages that it has not received. The other end notices
+// only after it has received its own.
+func (e *Env) hangUp(l *Link, i int) {
+	s := l.ends[i].server
+	e.closeEnd(l, i)
+	e.logf("%s loses the link to %s", Name(s.ID), Name(l.ends[1-i].server.ID))
+	s.host.linkDown(s, l.ends[i].id)
 }
 
 // Pending reports whether Deliver has something for end i of a link.

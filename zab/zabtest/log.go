@@ -163,6 +163,7 @@ func (c *Checker) enterEpoch(s *server, r *record) {
 	if s.acked.Epoch() != r.Epoch {
 		s.acked = 0
 	}
+	c.recount = c.recount || s.recovering()
 	s.mustHold, s.wiped, s.copied = c.before(r.Epoch), false, false
 	c.checkMustHold(s)
 	if r.counts {

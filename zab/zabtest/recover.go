@@ -185,7 +185,8 @@ func (c *Checker) compareState(f *fold, st *zab.State) *Broken {
 	return nil
 }
 
-// Wiped is called when s, which must be down, has lost its disk and with it its promises and acks.
+// Wiped is called when s, which must be down, has lost its disk. Its acks still count towards
+// commits, because a leader cannot know of the loss.
 func (c *Checker) Wiped(s *Subject) {
 	sv := c.byID[s.ID]
 	c.Stopped(s)
@@ -194,18 +195,36 @@ func (c *Checker) Wiped(s *Subject) {
 	sv.promised, sv.acked = 0, 0
 	sv.silent, sv.wiped, c.recount = true, true, true
 	sv.durableStates.reset(durableState{})
-	for _, e := range c.epochs {
-		e.adopters.Remove(s.ID)
-	}
-	for _, t := range c.txns {
-		if t != genesis && !t.committed {
-			t.holders.Remove(s.ID)
+}
+
+// recovering reports whether s has lost its disk and has not entered an epoch since.
+func (s *server) recovering() bool { return s.wiped || s.copied }
+
+// ToleratesLoss reports whether the guarantee covers losing these disks now: the remaining voters
+// are a quorum of the committed membership and of every one that may still be committed. A voter
+// counts as lost until its first sync or its recovery is complete.
+func (c *Checker) ToleratesLoss(lost ...*Subject) bool {
+	var intact zab.Set
+	for _, s := range c.servers {
+		if !s.recovering() && s.Disk.durable.current != 0 && !slices.Contains(lost, s.Subject) {
+			intact.Add(s.ID)
 		}
+	}
+	return c.quorum(c.end, intact) &&
+		!slices.ContainsFunc(c.changes, func(t *txn) bool { return t.has(c.end) && !c.quorum(t, intact) })
+}
+
+// grow is called when a standalone server restarts as one of these voters. Their quorums apply from
+// now on, and the new servers have yet to receive its data.
+func (c *Checker) grow(voters *zab.Ensemble) {
+	c.end.members = voters
+	for _, s := range c.servers {
+		s.wiped = s.Disk.durable.current == 0
 	}
 }
 
-// Expendable reports whether the protocol remains safe if the disk of s is lost. Zab relies on
-// three things on a voter's disk:
+// Expendable reports whether the protocol remains safe if s loses data without noticing, which
+// the guarantee does not cover. Zab relies on three things on a voter's disk:
 //
 //   - Committed transactions. A quorum of the other servers must hold all of them.
 //   - Its acks, which a leader may still count. Every transaction that it acked must be committed,

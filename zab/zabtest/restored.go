@@ -13,6 +13,16 @@ func (c *Checker) Restored(s *Subject, st *zab.State) {
 	}
 	c.Wiped(s)
 	sv := c.byID[s.ID]
+	if !st.Silent { // it will not recover its copies
+		for _, e := range c.epochs {
+			e.adopters.Remove(s.ID)
+		}
+		for _, t := range c.txns {
+			if !t.committed {
+				t.holders.Remove(s.ID)
+			}
+		}
+	}
 	f := fold{accepted: st.AcceptedEpoch, current: st.CurrentEpoch, history: history{base: horizon, last: last}}
 	*s.Disk = *diskWith(f)
 	s.Disk.foreign = true

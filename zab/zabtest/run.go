@@ -36,7 +36,7 @@ func (e *Env) round() bool {
 	}
 	for _, s := range e.servers {
 		if !s.Blocked {
-			some = e.Sync(s, len(s.files.records)) || some
+			some = e.Sync(s, len(s.records)) || some
 		}
 		some = e.Report(s) || some
 	}
@@ -52,7 +52,7 @@ func (e *Env) Elect() {
 		var looking zab.Set
 		for _, s := range e.servers {
 			if s.Peer != nil && s.Peer.Role() == zab.Looking {
-				leader = better(e.ensemble, leader, s)
+				leader = better(leader, s)
 			}
 		}
 		for _, s := range e.servers {
@@ -60,7 +60,7 @@ func (e *Env) Elect() {
 				looking.Add(s.ID)
 			}
 		}
-		if !e.ensemble.Quorum(looking) {
+		if leader == nil || !leader.Peer.Ensemble().Quorum(looking) {
 			return
 		}
 		e.Lead(leader)
@@ -83,7 +83,7 @@ func (e *Env) reachableLeader() *Server {
 				near.Add(s.ID)
 			}
 		}
-		if e.ensemble.Quorum(near) {
+		if l.Peer.Ensemble().Quorum(near) {
 			return l
 		}
 	}
@@ -91,8 +91,8 @@ func (e *Env) reachableLeader() *Server {
 }
 
 // better returns the one of two Looking servers with the higher vote; a may be nil.
-func better(ensemble *zab.Ensemble, a, b *Server) *Server {
-	if b.Peer.Silent() || !ensemble.Electable(b.ID) {
+func better(a, b *Server) *Server {
+	if !b.Peer.MayLead() {
 		return a
 	}
 	if a == nil {
@@ -123,7 +123,7 @@ func (e *Env) Converge() error {
 			e.Start(s, false)
 		}
 	}
-	for range 8 * (e.opts.Init + e.opts.Sync) {
+	for range 8 * (e.setup.Init + e.setup.Sync) {
 		e.Run()
 		if e.Err() != nil {
 			return e.Err()

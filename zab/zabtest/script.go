@@ -14,7 +14,10 @@ import (
 // Script runs the commands of a trace file. Servers are written as letters, and zxids as
 // epoch:counter.
 //
-//	ensemble voters=3 [observers= init= sync= ping= maxcounter= window=]
+//	ensemble voters=3 [observers= init= sync= ping= maxcounter= window= election= commit=]
+//	ensemble voters=4 list=ABC  as real servers run: see Options.List
+//	list A D voters=ABD     edit these servers' lists for their next start; also voters=standalone
+//	reconfig A voters=ABD   the leader begins a membership change
 //	start A B [silent]      start processes; silent: after losing the disk
 //	establish A B C         start what is down; all leave their roles, A leads, the others follow
 //	lead A / follow B A     set an election result, right or wrong; ends the previous role
@@ -22,13 +25,18 @@ import (
 //	connect B               B's pending dial succeeds
 //	deliver A B [n=2]       the next messages from A arrive at B
 //	sync A [n=1]            the disk syncs everything, or the next n records
+//	fsync instant           from now on, disks sync within each turn; fsync manual undoes that
 //	propose A x y           in one turn
 //	barrier A id=1
 //	tick [A] [n=5] [run]    run: perform all pending events between ticks
+//	tick A idle             a tick in which no timeout expires
 //	snapshot A [purge]
 //	hold A B / release A B  during run, what A sends does not arrive at B
 //	block A / unblock A     the disk stops syncing during run
 //	crash A B [kill]        power failure, losing unsynced data; kill: the page cache survives
+//	crash A keep=2          two unsynced records survive
+//	wipe A                  crash, and replace the disk with an empty one
+//	hangup A B              A loses its link to B; what A has sent still arrives
 //	break A B               the link breaks; cut A B: also prevents new links until heal A B
 //	abdicate A
 //	forge A B kind=Commit [zxid= epoch=]  inject an invalid message from A to B
@@ -62,6 +70,11 @@ var commands = map[string]command{
 	"block":    each(func(_ *Env, s *Server) { s.Blocked = true }),
 	"unblock":  each(func(_ *Env, s *Server) { s.Blocked = false }),
 	"crash":    (*Script).crash,
+	"wipe":     each((*Env).Wipe),
+	"hangup":   (*Script).hangUp,
+	"list":     (*Script).list,
+	"reconfig": (*Script).reconfig,
+	"fsync":    (*Script).fsync,
 	"break":    (*Script).breakLink,
 	"cut":      func(s *Script, _ *datadriven.TestData, on []*Server) error { s.env.Cut(on[0], on[1]); return nil },
 	"heal":     func(s *Script, _ *datadriven.TestData, on []*Server) error { s.env.Heal(on[0], on[1]); return nil },
@@ -93,12 +106,7 @@ func each(do func(*Env, *Server)) command {
 // Handle runs one command and returns its events, one per line.
 func (s *Script) Handle(d *datadriven.TestData) (string, error) {
 	if d.Cmd == "ensemble" {
-		s.env = New(Options{
-			Voters: number(d, "voters", 3), Observers: number(d, "observers", 0),
-			Init: number(d, "init", 0), Sync: number(d, "sync", 0), Ping: number(d, "ping", 0),
-			MaxCounter: uint64(number(d, "maxcounter", 0)), WindowBytes: number(d, "window", 0),
-		})
-		return "", nil
+		return "", s.ensemble(d)
 	}
 	do, ok := commands[d.Cmd]
 	if !ok || s.env == nil {
@@ -109,12 +117,8 @@ func (s *Script) Handle(d *datadriven.TestData) (string, error) {
 	if d.HasArg("quiet") {
 		s.env.trace = nil
 	}
-	var on []*Server
-	for _, arg := range d.CmdArgs {
-		if len(arg.Key) == 1 && len(arg.Vals) == 0 && arg.Key[0] >= 'A' && int(arg.Key[0]-'A') < len(s.env.servers) {
-			on = append(on, s.env.servers[arg.Key[0]-'A'])
-		}
-	}
+	on := s.servers(d)
+	s.env.commands++
 	if err := do(s, d, on); err != nil {
 		return "", err
 	}
@@ -122,6 +126,76 @@ func (s *Script) Handle(d *datadriven.TestData) (string, error) {
 		return b.String(), err
 	}
 	return b.String(), nil
+}
+
+// servers returns the servers that a command names.
+func (s *Script) servers(d *datadriven.TestData) (on []*Server) {
+	for _, arg := range d.CmdArgs {
+		if len(arg.Key) == 1 && len(arg.Vals) == 0 && arg.Key[0] >= 'A' && int(arg.Key[0]-'A') < len(s.env.servers) {
+			on = append(on, s.env.servers[arg.Key[0]-'A'])
+		}
+	}
+	return on
+}
+
+func (s *Script) ensemble(d *datadriven.TestData) error {
+	o := Options{
+		Voters: number(d, "voters", 3), Observers: number(d, "observers", 0), List: value(d, "list"),
+		Init: number(d, "init", 0), Sync: number(d, "sync", 0), Ping: number(d, "ping", 0),
+		MaxCounter: uint64(number(d, "maxcounter", 0)), WindowBytes: number(d, "window", 0),
+	}
+	if d.HasArg("election") || d.HasArg("commit") {
+		o.ElectionQuorum, o.CommitQuorum = number(d, "election", o.Voters/2+1), number(d, "commit", o.Voters/2+1)
+		if min(o.ElectionQuorum, o.CommitQuorum) < 1 || max(o.ElectionQuorum, o.CommitQuorum) > o.Voters {
+			return fmt.Errorf("quorum sizes must be between 1 and %d", o.Voters)
+		}
+	}
+	if err := (&setup{Options: o}).checkVoters(o.List); err != nil && d.HasArg("list") {
+		return err
+	}
+	s.env = New(o)
+	return nil
+}
+
+func (s *Script) list(d *datadriven.TestData, on []*Server) error {
+	list := value(d, "voters")
+	for _, server := range on {
+		voters := strings.Trim(votersOf(server.ID, list), "()")
+		if err := s.env.setup.checkVoters(voters); err != nil {
+			return err
+		}
+		if !s.env.setup.ensemble(voters).IsMember(server.ID) {
+			return fmt.Errorf("the list of %s must include that server", Name(server.ID))
+		}
+		server.host.list = list
+	}
+	return nil
+}
+
+func (s *Script) reconfig(d *datadriven.TestData, on []*Server) error {
+	voters := value(d, "voters")
+	if err := s.env.setup.checkVoters(voters); err != nil {
+		return err
+	}
+	if !s.env.Reconfigure(on[0], voters) {
+		return fmt.Errorf("%s must lead, with a quorum of %s in sync and no change in progress", Name(on[0].ID), voters)
+	}
+	return nil
+}
+
+func (s *Script) fsync(d *datadriven.TestData, _ []*Server) error {
+	if s.env.setup.instantSync = d.HasArg("instant"); s.env.setup.instantSync {
+		return s.sync(d, s.env.servers)
+	}
+	return nil
+}
+
+func (s *Script) hangUp(_ *datadriven.TestData, on []*Server) error {
+	l, i, err := s.link(on[1], on[0])
+	if err == nil {
+		s.env.hangUp(l, i)
+	}
+	return err
 }
 
 func number(d *datadriven.TestData, key string, otherwise int) int {
@@ -232,7 +306,11 @@ func (s *Script) tick(d *datadriven.TestData, on []*Server) error {
 	}
 	for range number(d, "n", 1) {
 		for _, server := range on {
-			if server.Peer != nil {
+			switch {
+			case server.Peer == nil:
+			case d.HasArg("idle"):
+				server.host.idleTick(server)
+			default:
 				s.env.Tick(server)
 			}
 		}
@@ -252,9 +330,9 @@ func (s *Script) snapshot(d *datadriven.TestData, on []*Server) error {
 
 func (s *Script) crash(d *datadriven.TestData, on []*Server) error {
 	for _, server := range on {
-		keep := 0
+		keep := server.Disk.synced + number(d, "keep", 0)
 		if d.HasArg("kill") {
-			keep = len(server.files.records)
+			keep = len(server.records)
 		}
 		s.env.Crash(server, keep)
 	}
@@ -290,7 +368,7 @@ func (s *Script) forge(d *datadriven.TestData, on []*Server) error {
 		m.Commit = m.Zxid
 		m.Txns = []zab.Txn{{Zxid: m.Zxid, Data: []byte("forged")}}
 	}
-	l.ends[i].inbox = append(l.ends[i].inbox, inFlight{msg: m})
+	l.ends[i].inbox = append(l.ends[i].inbox, inFlight{frame: frame{msg: *m}})
 	s.env.checker.Forged = true
 	return nil
 }
@@ -323,7 +401,7 @@ func (s *Script) show(*datadriven.TestData, []*Server) error {
 
 func (s *Script) log(_ *datadriven.TestData, on []*Server) error {
 	for _, server := range on {
-		for i, r := range server.files.records {
+		for i, r := range server.records {
 			mark := ""
 			if i >= server.Disk.synced {
 				mark = "  (not synced)"
@@ -345,7 +423,7 @@ func (s *Script) converge(*datadriven.TestData, []*Server) error {
 	}
 	server := s.env.servers[0]
 	s.env.logf("all agree in epoch %d, led by %s: %s", server.Peer.Epoch(), Name(server.Peer.Leader()),
-		describeTree(server.tree))
+		describeTree(server.host.tree))
 	return nil
 }
 

@@ -15,6 +15,7 @@ type Commands struct {
 	Null    nullCmd    `cmd:"" hidden:"" help:"Run a server that replies at once without doing any work, to measure the load generator. It exits at the end of its standard input."`
 	Idle    idleCmd    `cmd:"" hidden:"" help:"Hold idle sessions open."`
 	Sim     simCmd     `cmd:"" help:"Run simulated ensembles with injected faults and check their guarantees."`
+	Explore exploreCmd `cmd:"" help:"Search every interleaving of the protocol within bounds."`
 	Lab     labCmd     `cmd:"" help:"Serve the lab, where you can learn and break the protocol in a browser."`
 	Jepsen  jepsenCmd  `cmd:"" help:"Run real servers under load and faults, and check the clients' history."`
 	Check   checkCmd   `cmd:"" help:"Check a history recorded by another tool for linearizability."`

@@ -32,6 +32,15 @@ quoll sim docs/studies/leader.scenario --sweep leader=A,C,E`
 }
 
 // Examples implements cli.Command.
+func (*exploreCmd) Examples() string {
+	return `quoll explore
+# Raise the bounds of one profile.
+quoll explore recovery --set elections=2,crashes=2 --memory 16GiB
+# Search on from the end of a script.
+quoll explore my.trace --set elections=1,writes=1,lost-disks=1`
+}
+
+// Examples implements cli.Command.
 func (*jepsenCmd) Examples() string {
 	return `quoll jepsen --workload append,bank --nemesis all --for 2m
 # Test a server of your own, with results for CI.

@@ -1,0 +1,207 @@
+package explore
+
+import (
+	"embed"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"quoll/properties"
+	"quoll/zab/zabtest"
+)
+
+// Profile is a starting state and the bounds of a search from it. Its text is a .trace script with
+// an optional line such as "explore elections=2 writes=1".
+type Profile struct {
+	Name  string
+	Title string // the first line of the opening comment
+	zabtest.Bounds
+
+	Outcomes bool // check only what clients can observe, without the Checker
+	Quick    bool // it runs by default
+	Unsafe   bool // the expected verdict is Violation
+
+	script []line
+}
+
+type line struct {
+	number int
+	text   string
+}
+
+//go:embed profiles/*.trace
+var builtIn embed.FS
+
+// Profiles returns the built-in profiles.
+func Profiles() (all []*Profile) {
+	files, _ := builtIn.ReadDir("profiles")
+	for _, f := range files {
+		text, _ := builtIn.ReadFile("profiles/" + f.Name())
+		p, err := Parse(strings.TrimSuffix(f.Name(), ".trace"), text)
+		if err != nil {
+			panic(err)
+		}
+		all = append(all, p)
+	}
+	slices.SortFunc(all, func(a, b *Profile) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
+
+// Parse reads a script. It skips transcripts, which run from a line "----" to the next blank line.
+func Parse(name string, data []byte) (*Profile, error) {
+	text, err := properties.Text(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	p, transcript := &Profile{Name: name}, false
+	for i, raw := range properties.Lines(text) {
+		command, comment, _ := strings.Cut(raw, "#")
+		words := strings.Fields(command)
+		transcript = strings.TrimSpace(raw) != "" && (transcript || slices.Equal(words, []string{"----"}))
+		switch {
+		case len(words) == 0 && i == 0:
+			p.Title = strings.TrimSpace(comment)
+		case len(words) == 0:
+		case words[0] == "explore":
+			if err = p.Set(words[1:]); err != nil {
+				return nil, fmt.Errorf("%s:%d: %w", name, i+1, err)
+			}
+		case !transcript:
+			p.script = append(p.script, line{i + 1, strings.Join(words, " ")})
+		case zabtest.IsCommand(words[0]):
+			return nil, fmt.Errorf("%s:%d: this command is inside a transcript: add a blank line before it", name, i+1)
+		}
+	}
+	if len(p.script) == 0 {
+		return nil, fmt.Errorf("%s has no commands: begin with a line such as `ensemble voters=3 list=ABC`", name)
+	}
+	return p, nil
+}
+
+type setting struct {
+	key   string
+	value any
+}
+
+func (p *Profile) settings() []setting {
+	return []setting{
+		{"elections", &p.Elections},
+		{"writes", &p.Writes},
+		{"crashes", &p.Crashes},
+		{"timeouts", &p.Timeouts},
+		{"lost-disks", &p.LostDisks},
+		{"snapshots", &p.Snapshots},
+		{"syncs", &p.Syncs},
+		{"reconfig", &p.Reconfig},
+		{"silent", &p.Silent},
+		{"early", &p.Early},
+		{"outcomes", &p.Outcomes},
+		{"quick", &p.Quick},
+		{"unsafe", &p.Unsafe},
+	}
+}
+
+// Set changes bounds, each given as "writes=2" or "silent".
+func (p *Profile) Set(words []string) (err error) {
+	var keys []string
+	for _, s := range p.settings() {
+		keys = append(keys, s.key)
+	}
+	for _, word := range words {
+		key, text, hasValue := strings.Cut(word, "=")
+		i := slices.Index(keys, key)
+		if i < 0 {
+			return fmt.Errorf("unknown bound %q; the bounds are %s", key, strings.Join(keys, ", "))
+		}
+		switch v := p.settings()[i].value.(type) {
+		case *int:
+			if *v, err = strconv.Atoi(text); err != nil || *v < 0 || *v > zabtest.MaxBound {
+				return fmt.Errorf("%s needs a number from 0 to %d, not %q", key, zabtest.MaxBound, text)
+			}
+		case *string:
+			*v = text
+		case *bool:
+			if *v = !hasValue || text == "true"; !*v && text != "false" {
+				return fmt.Errorf("%s is true or false, not %q", key, text)
+			}
+		}
+	}
+	return nil
+}
+
+// interpreter executes a script: a zabtest.Script or an electionSpace.
+type interpreter interface {
+	Run(line string) (zabtest.Step, error)
+}
+
+func (p *Profile) isElection() bool { return strings.Fields(p.script[0].text)[0] == "election" }
+
+func (p *Profile) interpreter() interpreter {
+	if p.isElection() {
+		return new(electionSpace)
+	}
+	return new(zabtest.Script)
+}
+
+// start runs the script and returns the states that follow.
+func (p *Profile) start() (sp space, err error) {
+	in := p.interpreter()
+	for _, l := range p.script {
+		if _, err = in.Run(l.text); err != nil {
+			return nil, fmt.Errorf("%s:%d: %w", p.Name, l.number, err)
+		}
+	}
+	switch in := in.(type) {
+	case *electionSpace:
+		sp, err = in, in.bound(p.Bounds)
+	case *zabtest.Script:
+		sp, err = zabtest.NewSpace(in, p.Bounds)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", p.Name, err)
+	}
+	return sp, nil
+}
+
+// followedBy returns the script and then some commands.
+func (p *Profile) followedBy(commands []string) []string {
+	var all []string
+	for _, l := range p.script {
+		all = append(all, l.text)
+	}
+	return append(all, commands...)
+}
+
+// check runs some commands after the script, on Peers that were never copied or normalized.
+func (p *Profile) check(commands []string) error {
+	in := p.interpreter()
+	for _, command := range p.followedBy(commands) {
+		if _, err := in.Run(command + " quiet"); err != nil {
+			return fmt.Errorf("%s: %w", command, err)
+		}
+	}
+	return nil
+}
+
+// counterexample records the run that violates broken. If that is nil, the script itself violates
+// an invariant.
+func (p *Profile) counterexample(commands []string, broken *zabtest.Broken) *Counterexample {
+	c, in := &Counterexample{Broken: broken}, p.interpreter()
+	if broken != nil {
+		c.Setup = len(p.script)
+	}
+	for _, command := range p.followedBy(commands) {
+		step, err := in.Run(command)
+		step.Events = slices.DeleteFunc(step.Events, func(e string) bool { return strings.HasPrefix(e, "BROKEN") })
+		c.Steps = append(c.Steps, step)
+		if c.First == nil && errors.As(err, &c.First) {
+			c.FirstStep = len(c.Steps) - c.Setup
+		}
+	}
+	if broken == nil {
+		c.Broken = c.First
+	}
+	return c
+}
