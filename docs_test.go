@@ -80,8 +80,8 @@ func TestCitations(t *testing.T) {
 		}
 	}
 
-	require.Equal(t, []string{"protocol 12.6", "zab.md 1.8", "// deep down (3.3, 4.1)", "zab.md", "R33", "N99"},
-		c.faults("// (R32, protocol 12.6) as in docs/PROTOCOL.md, zab.md 1.8 (R33, N4)\n// N99\n// deep down (3.3, 4.1)."))
+	require.Equal(t, []string{"protocol 12.6", "zab.md 1.8", "// deep down (3.3, 4.1)", "zab.md", "R99", "N99"},
+		c.faults("// (R32, protocol 12.6) as in docs/PROTOCOL.md, zab.md 1.8 (R99, N4)\n// N99\n// deep down (3.3, 4.1)."))
 }
 
 // pages returns README and the pages of docs by name.

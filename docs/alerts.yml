@@ -17,6 +17,11 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations: {summary: '{{ $labels.instance }}: The disk is much slower than the other voters'' disks, so clients are not served. Check the disk of the transaction log.'}
+      - alert: QuollHistoryConflict
+        expr: 'quoll_history_conflict == 1'
+        for: 0s
+        labels: {severity: critical}
+        annotations: {summary: '{{ $labels.instance }}: The ensemble has lost committed writes that this server holds. Back it up before you restart it.'}
       - alert: QuollManyElections
         expr: 'increase(election_time_count[1h]) > 3'
         for: 0s

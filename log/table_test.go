@@ -37,10 +37,10 @@ func TestVerdicts(t *testing.T) {
 	whole := segmentCondition{header: headerGood}
 	require.Equal(t, "intact", whole.rule().name)
 	for name, f := range map[string]segmentCondition{
-		"torn tail":                  {header: headerGood, corrupt: true, newest: true},
+		"torn tail":                     {header: headerGood, corrupt: true, newest: true},
 		"corruption of durable records": {header: headerGood, corrupt: true, newest: true, wasDurable: true},
-		"segment never begun":        {header: headerMissing, newest: true},
-		"lost header":                {header: headerMissing, newest: true, needed: true},
+		"segment never begun":           {header: headerMissing, newest: true},
+		"lost header":                   {header: headerMissing, newest: true, needed: true},
 	} {
 		require.Equal(t, name, f.rule().name)
 	}

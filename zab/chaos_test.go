@@ -25,15 +25,16 @@ type chaos struct {
 }
 
 // TestChaos is the test to trust: safety under any order of deliveries, syncs, crashes, power
-// cuts, broken links and wrong elections (R24), then convergence once the faults end.
+// cuts, lost disks, broken links and wrong elections (R24), then convergence once the faults end.
 func TestChaos(t *testing.T) {
 	seen := make(map[string]int)
 	for name, ensembles := range map[string][]zabtest.Options{
-		"majority":  {{Voters: 3}, {Voters: 3}, {Voters: 4}, {Voters: 5}},
-		"few":       {{Voters: 1}, {Voters: 2}, {Voters: 3}},
-		"observers": {{Voters: 1, Observers: 1}, {Voters: 3, Observers: 1}, {Voters: 3, Observers: 2}},
+		"majority":  {{Voters: 3, List: "ABC"}, {Voters: 3, List: "ABC"}, {Voters: 4, List: "ABCD"}, {Voters: 5, List: "ABCDE"}},
+		"few":       {{Voters: 1, List: "A"}, {Voters: 2, List: "AB"}, {Voters: 3, List: "ABC"}},
+		"observers": {{Voters: 1, Observers: 1, List: "A"}, {Voters: 3, Observers: 2, List: "ABC"}},
+		"fixed":     {{Voters: 3}, {Voters: 3, Observers: 1}, {Voters: 5}},
 		"groups": {{
-			Voters: 5, Groups: map[int][]zab.ServerID{1: {1, 2}, 2: {3}, 3: {4, 5}},
+			Voters: 5, List: "ABCDE", Groups: map[int][]zab.ServerID{1: {1, 2}, 2: {3}, 3: {4, 5}},
 			Weights: map[zab.ServerID]int{1: 2, 5: 0},
 		}},
 	} {
@@ -45,7 +46,7 @@ func TestChaos(t *testing.T) {
 	// A random test that does not get somewhere tests nothing there.
 	for _, what := range []string{
 		"Diff", "Trunc", "Snap", "installed", "refused AckEpoch",
-		"counter exhausted", "barrier answered", "Inform", "Commit", "delivered",
+		"counter exhausted", "barrier answered", "Inform", "Commit", "delivered", "disk lost",
 	} {
 		require.Positive(t, seen[what], what)
 	}
@@ -108,6 +109,7 @@ var events = [...]struct {
 	{5, false, func(c *chaos) { c.env.Run() }},
 	{3, false, (*chaos).tick},
 	{3, false, (*chaos).crash},
+	{2, false, (*chaos).wipe},
 	{4, true, (*chaos).restart},
 	{2, false, (*chaos).links},
 	{2, false, (*chaos).isolate},
@@ -262,7 +264,7 @@ func (c *chaos) oracle() {
 	s, leader := c.server(), c.server()
 	switch {
 	case s.Peer == nil || s.Peer.Role() != zab.Looking:
-	case s == leader && c.env.Ensemble().Electable(s.ID):
+	case s == leader && s.Peer.MayLead():
 		c.env.Lead(s)
 	case s != leader && c.env.Ensemble().IsVoter(leader.ID):
 		c.env.Follow(s, leader)
@@ -319,6 +321,13 @@ func (c *chaos) crash() {
 	s := c.server()
 	from, to := s.Unsynced()
 	c.env.Crash(s, from+c.pick("kept", to-from+1))
+}
+
+// wipe loses a disk at any moment that the guarantee covers.
+func (c *chaos) wipe() {
+	if s := c.server(); c.env.ToleratesLoss(s) {
+		c.env.Wipe(s)
+	}
 }
 
 func (c *chaos) restart() {

@@ -46,6 +46,9 @@ type Tracker struct {
 	warned     warnings
 }
 
+// redialMs is the time within which the members of an ensemble dial a server that has come back.
+const redialMs = 1500
+
 // New reads the notes of the previous start and completes the replica's configuration.
 func New(o Options, core *replica.Config) *Tracker {
 	cfg := o.Config
@@ -62,6 +65,9 @@ func New(o Options, core *replica.Config) *Tracker {
 	core.Copy = t.notes.Copy
 	core.Founders, core.WishSince, core.EditSince = t.notes.Founders, t.notes.WishSince, t.notes.EditSince
 	core.FoundTicks = 2 * int(max(1, cfg.TickTime.Milliseconds()/core.TickMs))
+	if !cfg.Standalone() {
+		core.ListenTicks = int(redialMs / core.TickMs)
+	}
 	if t.mustJoin {
 		core.FoundTicks = math.MaxInt32
 	}

@@ -13,10 +13,14 @@ import (
 // why, and the shortest interval between two such messages.
 const quietTicks = 3
 
+const conflictAdvice = "stop this server and save its data with `quoll backup zoo.cfg FILE` before you restart it; " +
+	"then restore that backup on all servers, or give up these writes by emptying dataDir (except myid) and dataLogDir"
+
 // warnings remembers what was logged, so that each condition is logged once.
 type warnings struct {
 	converted zab.Zxid // see Options
 
+	conflict  bool
 	awaits    string
 	refused   replica.RefusedChange
 	unlisted  zab.ServerID // the last leader that a copy did not dial
@@ -35,6 +39,14 @@ func (w *warnings) update(r *replica.Replica, logger *slog.Logger, tick time.Dur
 		if w.refused = refused; refused.N > 0 {
 			logger.Warn("a client's membership change or leadership transfer was refused; nothing has changed", "why", refused.Why)
 		}
+	}
+	if why := r.Zab().Conflict(); why != "" {
+		if !w.conflict {
+			logger.Error("the ensemble has lost committed writes that this server holds; it keeps its files and stays out",
+				"why", why, "advice", conflictAdvice)
+		}
+		w.conflict = true
+		return
 	}
 	if r.Serving() {
 		w.obstacles, w.checkAt = "", time.Time{}

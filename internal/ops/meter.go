@@ -109,6 +109,7 @@ const otherCause = "other"
 var causes = map[zab.Cause]string{
 	zab.QuorumLost: "quorum_lost", zab.NoQuorumInTime: "no_quorum_in_time", zab.DiskHangs: "disk_hangs", zab.CounterUsedUp: "counter_used_up",
 	zab.Abandoned: "abandoned", zab.LockedOut: "locked_out", zab.LeaderGone: "leader_gone", zab.LeaderSilent: "leader_silent", zab.LeaderRefused: "leader_refused",
+	zab.Stalled:  "stalled",
 	zab.DiskFull: "disk_full", zab.Removed: "removed", zab.MayVote: "may_vote", zab.OtherHistory: "other_history", zab.Asked: "asked",
 }
 

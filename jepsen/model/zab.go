@@ -66,10 +66,11 @@ type server struct {
 	leads     zab.Epoch // of this life; 0: none
 	delivered *txn      // last one that its tree shows
 
-	copied    bool      // its history is that of another server, whose epoch it has to adopt itself
-	lostDisk  bool      // its disk was lost
-	mustHold  *txn      // what it must hold again before it counts,
-	mustAdopt zab.Epoch // and the epoch that it must have adopted, or a later one
+	copied     bool      // its history is that of another server, whose epoch it has to adopt itself
+	recovering bool      // it may receive proposals of an epoch before it adopts that epoch (R33)
+	lostDisk   bool      // its disk was lost
+	mustHold   *txn      // what it must hold again before it counts,
+	mustAdopt  zab.Epoch // and the epoch that it must have adopted, or a later one
 }
 
 // epoch is what there is to know about one.
@@ -152,7 +153,7 @@ func (m *Zab) Durable(id zab.ServerID, r zab.Record) error {
 		if t == nil || t.before == nil || !bytes.Equal(t.Data, r.Data) {
 			return m.refuse(s, logged, "log %v", r.Zxid)
 		}
-		if s.aside == nil && r.Zxid.Epoch() == s.accepted {
+		if s.aside == nil && r.Zxid.Epoch() == s.accepted && (s.current == s.accepted || !s.recovering) {
 			return m.accept(s, t)
 		}
 		return m.sync(s, t)
@@ -221,11 +222,28 @@ func (m *Zab) Leads(id zab.ServerID, e zab.Epoch, last zab.Zxid) error {
 	case m.fails(leadHistory, s.history.last().Zxid == last):
 		return refuse(leadHistory)
 	}
+	m.bindLostVoters(s, e, older)
 	ep.led++
 	ep.leader, ep.initial, ep.tip = id, s.history, s.history.last()
 	ep.initial.tail = slices.Clone(ep.initial.tail)
 	s.leads = e
 	return nil
+}
+
+// bindLostVoters handles a leader that needs the promises of lost disks. Their servers must not
+// recover in an earlier epoch (R34).
+func (m *Zab) bindLostVoters(leader *server, e zab.Epoch, promised zab.Set) {
+	intact := promised
+	for id, s := range m.servers {
+		if s.lostDisk {
+			intact.Remove(id)
+		}
+	}
+	for id, s := range m.servers {
+		if s.lostDisk && promised.Has(id) && !zabtest.Elects(leader.history.last().members, intact) {
+			s.mustAdopt = max(s.mustAdopt, e)
+		}
+	}
 }
 
 // target returns the epoch that s is synchronized into, which must be led and not adopted. While a
@@ -253,7 +271,7 @@ func (m *Zab) sync(s *server, t *txn) error {
 		h = s.aside
 	}
 	switch {
-	case m.fails(syncTxn, ep.initial.has(t)):
+	case m.fails(syncTxn, ep.initial.has(t) || s.recovering && t.Zxid.Epoch() == s.accepted):
 		return m.refuse(s, syncTxn, "sync(%v), epoch %d", t.Zxid, s.accepted)
 	case t.before != h.last():
 		return m.refuse(s, chained, "sync(%v)", t.Zxid)
@@ -329,7 +347,7 @@ func (m *Zab) adopt(s *server, e zab.Epoch) error {
 		return refuse(adoptNew)
 	case m.fails(adoptComplete, h.has(end)):
 		return m.refuse(s, adoptComplete, "adopt(%d) with I[%d] up to %v", e, e, end.Zxid)
-	case m.fails(adoptExact, ep.initial.has(h.last()) || s.aside != nil):
+	case m.fails(adoptExact, ep.initial.has(h.last()) || s.aside != nil || s.recovering && h.last().Zxid.Epoch() == e):
 		return m.refuse(s, adoptExact, "adopt(%d) with I[%d] up to %v", e, e, end.Zxid)
 	case m.fails(adoptKeeps, s.current < e || h.has(s.history.last())):
 		return refuse(adoptKeeps)
@@ -337,7 +355,7 @@ func (m *Zab) adopt(s *server, e zab.Epoch) error {
 	if s.aside != nil {
 		s.history, s.aside = *s.aside, nil
 	}
-	s.current = e
+	s.current, s.recovering = e, false
 	return m.counted(s)
 }
 
@@ -383,13 +401,18 @@ func (m *Zab) accept(s *server, t *txn) error {
 
 // counted counts what s holds under its current epoch: the adoption of that, and its proposals.
 func (m *Zab) counted(s *server) error {
-	if s.lostDisk && s.current >= s.mustAdopt && s.history.has(s.mustHold) {
+	ep := m.epoch(s.current)
+	if s.lostDisk && s.current >= s.mustAdopt && s.history.has(s.mustHold) && s.history.last().place >= ep.accepted[s.id] {
 		s.lostDisk, s.mustHold, s.mustAdopt = false, nil, 0
+		for e, later := range m.epochs {
+			if e > s.current {
+				delete(later.promised, s.id) // the promises of its former disk are void
+			}
+		}
 	}
 	if !s.counts() {
 		return nil
 	}
-	ep := m.epoch(s.current)
 	if !ep.adopted.Has(s.id) {
 		ep.adopted.Add(s.id)
 		quorum := zabtest.Quorum(ep.initial.last().members, ep.adopted)
@@ -520,29 +543,29 @@ func (m *Zab) Restarts(id zab.ServerID) {
 	s.leads, s.aside, s.delivered = 0, nil, m.txns[0]
 }
 
-// Wiped reports that a server has lost its disk. Neither the paper nor the protocol allows for
-// that, so the model treats the server as if it had never sent anything. It refuses any step that
-// relies on an earlier message still in flight, because whatever depends on that message may be
-// lost. The exception is a promise that every other voter has matched or exceeded: its recipient
-// may still count it, since no voter remains that the wiped server could help in an earlier epoch.
+// Recovers reports that a server cannot rule out having lost a disk. Until it adopts an epoch, its
+// synchronization includes the proposals of that epoch.
+func (m *Zab) Recovers(id zab.ServerID) { m.servers[id].recovering = true }
+
+// Wiped reports that a server has lost its disk, which the paper does not allow for. What it has
+// promised and accepted still counts, because no other server can know of the loss.
 //
-// The server counts again once it holds every commit that needed its copy and has adopted an epoch
-// no lower than any whose leader relied on its promises; otherwise it could help commit something
-// that this leader never learns of. A promise that has not been used, and no longer can be, does
-// not bind it.
+// The server counts again once it holds what it had accepted, unless a later epoch has dropped
+// that, and has adopted an epoch no lower than any that was led with its promise.
 func (m *Zab) Wiped(id zab.ServerID) {
-	vowed := max(m.forget(id), m.servers[id].mustAdopt)
-	m.servers[id] = m.blank(id)
-	s := m.servers[id]
-	s.lostDisk, s.mustHold, s.mustAdopt = true, m.txns[0], vowed
-	var others zab.Set
-	for _, voter := range m.ensemble.Voters() {
-		if o := m.servers[voter]; o.counts() && o.history.has(m.canon.last()) {
-			others.Add(voter)
-		}
+	old, s := m.servers[id], m.blank(id)
+	m.servers[id] = s
+	s.lostDisk, s.recovering, s.mustHold, s.mustAdopt = true, true, old.history.last(), old.mustAdopt
+	for !m.canon.has(s.mustHold) {
+		s.mustHold = s.mustHold.before
 	}
-	if !zabtest.Quorum(m.canon.last().members, others) {
-		s.mustHold = m.canon.last()
+	if old.lostDisk && old.mustHold.place > s.mustHold.place {
+		s.mustHold = old.mustHold
+	}
+	for e, ep := range m.epochs {
+		if _, promised := ep.promised[id]; promised && ep.leader != 0 && !old.lostDisk || ep.adopted.Has(id) {
+			s.mustAdopt = max(s.mustAdopt, e)
+		}
 	}
 }
 
@@ -566,9 +589,8 @@ func (m *Zab) Copied(id zab.ServerID, accepted, current zab.Epoch, last zab.Zxid
 	s.accepted, s.current, s.history, s.copied = accepted, current, m.prefix(m.txns[last]), true
 }
 
-// forget takes back what a server has said, whose words count no more. It returns the latest epoch that it has
-// promised to somebody who leads it, or whom its promise still helps to.
-func (m *Zab) forget(id zab.ServerID) (vowed zab.Epoch) {
+// forget withdraws the acks of a server, and the promises that another voter has not matched.
+func (m *Zab) forget(id zab.ServerID) {
 	least := ^zab.Epoch(0) // that all other voters have promised
 	for _, voter := range m.ensemble.Voters() {
 		if voter != id {
@@ -576,14 +598,10 @@ func (m *Zab) forget(id zab.ServerID) (vowed zab.Epoch) {
 		}
 	}
 	for e, ep := range m.epochs {
-		if _, promised := ep.promised[id]; promised && (ep.leader != 0 || e <= least) {
-			vowed = max(vowed, e)
-		}
 		if e > least {
 			delete(ep.promised, id)
 		}
 		delete(ep.accepted, id)
 		ep.adopted.Remove(id)
 	}
-	return vowed
 }

@@ -10,10 +10,10 @@ var broadcast = []Mutant{
 		Expect:  []string{"I-ACK", "I-DUR", "C-DUR"},
 		Edits: []Edit{{
 			File: "zab/learner.go",
-			Old: `	if ls.gotNewLeader && p.role == Following {
+			Old: `	if ls.gotNewLeader && !ls.catchingUp && p.role == Following {
 		out.ack(link, p.history.Last())
 	}`,
-			New: `	if ls.gotNewLeader && p.role == Following {
+			New: `	if ls.gotNewLeader && !ls.catchingUp && p.role == Following {
 		if p.durable >= ls.newLeaderRecord {
 			out.send(link, &Message{Kind: Ack, Zxid: p.history.Last()})
 		} else {

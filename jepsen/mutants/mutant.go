@@ -50,13 +50,16 @@ type Mutant struct {
 	// Run selects among those tests, as go test -run does. Set it if the package is slow.
 	Run string
 
+	// Profile is a profile of `quoll explore` that catches it.
+	Profile string
+
 	// Exempt is the reason why it may survive. If empty, it must be caught.
 	Exempt string
 }
 
 // All returns every mutant, ordered by ID.
 func All() []Mutant {
-	all := slices.Concat(broadcast, synchronization, roles, elections, storage, trees, clients, own)
+	all := slices.Concat(broadcast, synchronization, roles, elections, storage, trees, clients, rejoin, own)
 	slices.SortFunc(all, func(a, b Mutant) int {
 		return cmp.Or(cmp.Compare(a.Number(), b.Number()), strings.Compare(a.ID, b.ID))
 	})

@@ -48,12 +48,15 @@ func TestTable(t *testing.T) {
 		ids[m.ID] = true
 		require.NotEmpty(t, m.Title, m.ID)
 		require.NotEmpty(t, m.Rules, m.ID)
-		require.True(t, m.Exempt != "" || len(m.Expect) > 0 || m.Tests != "", m.ID)
+		require.True(t, m.Exempt != "" || len(m.Expect) > 0 || m.Tests != "" || m.Profile != "", m.ID)
 		require.False(t, m.Mandatory() && m.Exempt != "", "%s must be found", m.ID)
 		for rule := range strings.FieldsSeq(m.Rules) {
 			n, err := strconv.Atoi(strings.TrimPrefix(rule, "R"))
 			require.NoError(t, err, m.ID)
-			require.True(t, n >= 1 && n <= 32, "%s: there is no rule %s", m.ID, rule)
+			require.True(t, n >= 1 && n <= 34, "%s: there is no rule %s", m.ID, rule)
+		}
+		if m.Profile != "" {
+			require.FileExists(t, filepath.Join(root, "internal/explore/profiles", m.Profile+".trace"), m.ID)
 		}
 		if m.Tests != "" {
 			require.DirExists(t, filepath.Join(root, m.Tests), m.ID)

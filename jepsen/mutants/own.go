@@ -190,13 +190,9 @@ var own = []Mutant{
 		Faults: []string{"directories", "power", "kill", "restarts", "oracle", "votes"},
 		Tests:  "./zab",
 		Edits: []Edit{{
-			File: "zab/leader.go",
-			Old: `		if !heard.Has(id) {
-			return
-		}`,
-			New: `		if !heard.Has(id) {
-			break
-		}`,
+			File: "zab/promises.go",
+			Old:  `		return p.allVoters(s)`,
+			New:  `		return p.Ensemble().Elects(s)`,
 		}},
 	},
 	{

@@ -48,7 +48,7 @@ var synchronization = []Mutant{
 		Faults:  []string{"power", "restarts"},
 		Edits: []Edit{{
 			File: "zab/learner.go",
-			Old: `	} else if p.currentEpoch != p.epoch || p.silent && !p.entered {
+			Old: `	} else if p.currentEpoch != p.epoch || p.firstSync() {
 		p.persistCurrentEpoch(p.epoch, 0, out)
 	}
 `,
@@ -134,8 +134,8 @@ var synchronization = []Mutant{
 		Faults:  []string{"oracle", "links"},
 		Edits: []Edit{{
 			File: "zab/leader.go",
-			Old:  `	ln.newPromise = !m.NoCount`,
-			New:  `	ln.newPromise = true`,
+			Old:  `	if !m.NoCount && p.promiseCounts(ln) {`,
+			New:  `	if p.promiseCounts(ln) {`,
 		}},
 	},
 	{
@@ -229,14 +229,14 @@ var synchronization = []Mutant{
 		}, {
 			File: "zab/leader.go",
 			Old: `	if p.phase != Discovery {
-		p.startSync(ln, out)`,
+		p.trySync(ln, out)`,
 			New: `	if p.phase != Discovery {
 		l := p.asLeader
 		if ln.votes && m.Epoch < p.epoch && (m.Epoch > l.was || m.Epoch == l.was && m.Zxid > l.initial) {
 			p.reject(ln, m.Kind, "more recent than the initial history", out)
 			return
 		}
-		p.startSync(ln, out)`,
+		p.trySync(ln, out)`,
 		}},
 	},
 }

@@ -25,7 +25,7 @@ func (s *server) logDir() string {
 // newDisk gives a server an empty disk without telling it that it had another one: it starts as new servers do, which
 // vote only where there is nothing yet that they could have forgotten.
 func newDisk(n *nemesis, _ *Act, s *server) {
-	n.damageDisk(s, func() {
+	n.damageDisk(s, n.w.canLose, func() {
 		if !slices.ContainsFunc(s.config.list.Servers, func(o membership.Server) bool {
 			return !o.Observer && o.ID != s.id && n.w.server(o.ID).adopted()
 		}) {
@@ -33,6 +33,7 @@ func newDisk(n *nemesis, _ *Act, s *server) {
 		}
 		s.mem, s.neverUsed, s.config.mustJoin = vfs.NewMem(), true, true
 		s.forget()
+		n.interruptRecovery(s)
 		n.w.cover.Add("server begins from nothing")
 	})
 }
@@ -45,7 +46,7 @@ func otherDisk(n *nemesis, a *Act, s *server) {
 	}
 	image := from.mem.PowerLoss(n.w.rnd.Uint64()) // a copy that was made while the server ran
 	n.later(a.ForUs, func() {
-		n.damageDisk(s, func() {
+		n.damageDisk(s, n.w.canLose, func() {
 			l, rec, err := log.Open(s.logOptions(image.Kill()))
 			switch {
 			case errors.Is(err, log.ErrOtherServer):
@@ -74,7 +75,7 @@ func oldLog(n *nemesis, a *Act, s *server) {
 	records, _ := s.subject.Disk.Len()
 	counted := records+1 >= s.noted // an installation since the start has begun the count anew
 	n.later(a.ForUs, func() {
-		n.damageDisk(s, func() {
+		n.damageDisk(s, n.w.canLose, func() {
 			image := s.mem.Kill()
 			exchange(older, image, s.logDir())
 			l, rec, err := log.Open(s.logOptions(image.Kill()))

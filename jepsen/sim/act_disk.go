@@ -16,7 +16,7 @@ import (
 // rot flips bits of a file while the process is away (N18): in a snapshot, or in a segment of the log
 // that is not the last.
 func rot(n *nemesis, a *Act, s *server) {
-	n.damageDisk(s, func() {
+	n.damageDisk(s, n.w.canLose, func() {
 		if name := s.older(a.N); name != "" {
 			s.damage(name, flip)
 		}
@@ -27,7 +27,7 @@ func rot(n *nemesis, a *Act, s *server) {
 // last block does cannot be told from a torn tail: then the server has forgotten what it acknowledged
 // and does not know it, which is what an older disk amounts to.
 func damage(n *nemesis, a *Act, s *server) {
-	n.damageDisk(s, func() {
+	n.damageDisk(s, n.w.canRollBack, func() {
 		before, neverUsed := s.mem.Kill(), s.neverUsed
 		name := s.older(a.N)
 		if a.Other < 2 || name == "" {
@@ -68,7 +68,7 @@ func oldDisk(n *nemesis, a *Act, s *server) {
 	}
 	image := s.mem.PowerLoss(n.w.rnd.Uint64()) // a copy that was made while the server ran
 	n.later(a.ForUs, func() {
-		n.damageDisk(s, func() {
+		n.damageDisk(s, n.w.canRollBack, func() {
 			l, rec, err := log.Open(s.logOptions(image.Kill()))
 			if err != nil {
 				return

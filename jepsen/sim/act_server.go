@@ -2,9 +2,11 @@ package sim
 
 import (
 	"slices"
+	"strings"
 
 	"quoll/log/vfs"
 	"quoll/zab"
+	"quoll/zab/zabtest"
 )
 
 // Acts on machines, disks and processes.
@@ -96,64 +98,78 @@ func takeSnapshot(_ *nemesis, _ *Act, s *server) {
 	}
 }
 
-// wipe empties the disk of a server (N23), as soon as the ensemble survives that: the others serve without it,
-// and all that it ever acknowledged is committed and on a quorum of the others' disks. Without this
-// budget committed data would be lost, which no protocol survives.
+// wipe empties the disk of a server (N23).
 func wipe(n *nemesis, _ *Act, s *server) {
-	n.damageDisk(s, func() {
+	n.damageDisk(s, n.w.canLose, func() {
 		n.w.cover.Add("disk wiped")
 		s.mem = vfs.NewMem()
 		s.neverUsed = false
 		s.forget()
+		n.interruptRecovery(s)
 	})
 }
 
-// damageDisk stops a server, calls harm on its disk when that is within the budget, and lets the server
-// start again.
-func (n *nemesis) damageDisk(s *server, harm func()) {
-	s.faults.keepDown++
-	s.crash(false)
-	n.awaitBudget(s, 40, func(within bool) {
-		if within {
-			harm()
-		}
-		s.faults.keepDown--
-		s.restart()
-	})
-}
-
-// awaitBudget calls do when the ensemble survives that s forgets everything, or, after some tries,
-// when it cannot.
-func (n *nemesis) awaitBudget(s *server, tries int, do func(within bool)) {
-	switch {
-	case n.w.canLose(s):
-		do(true)
-	case tries == 0 || n.w.faultsOver:
-		do(false)
-	default:
-		n.later(50_000, func() { n.awaitBudget(s, tries-1, do) })
+// interruptRecovery may crash the next process of s at about the time of its first sync.
+func (n *nemesis) interruptRecovery(s *server) {
+	if !n.w.faultsOver && n.w.chance(500) {
+		s.faults.crashIn, s.faults.crashPower = int(n.w.between(10, 60)), n.w.chance(500)
 	}
 }
 
-// canLose reports whether the ensemble can lose what s knows: a quorum serves without it, no other voter
-// has lost its memory, and the budget of the Checker allows it.
+// damageDisk stops a server, corrupts its disk as soon as the fault budget allows, and restarts it.
+// It gives up after two seconds.
+func (n *nemesis) damageDisk(s *server, allowed func(*server) bool, corrupt func()) {
+	s.faults.keepDown++
+	s.crash(false)
+	var try func(left int)
+	try = func(left int) {
+		if !s.up && allowed(s) {
+			corrupt()
+		} else if left > 0 && !n.w.faultsOver {
+			n.later(50_000, func() { try(left - 1) })
+			return
+		}
+		s.faults.keepDown--
+		s.restart()
+	}
+	try(40)
+}
+
+// canLose reports whether the guarantee covers losing the disk of s now: the voters that keep
+// theirs are a quorum of every membership in force.
 func (w *World) canLose(s *server) bool {
+	lost := []*zabtest.Subject{s.subject}
+	for _, o := range w.servers {
+		if o.lostDisk() {
+			lost = append(lost, o.subject)
+		}
+		// A leader that still has a link to s could yet put a membership in force that needs it.
+		if o.restored || o.up && o.peer.Zab().Linked().Has(s.id) && w.plan.changesMembership() {
+			return false
+		}
+	}
+	return w.checker.ToleratesLoss(lost...)
+}
+
+func (p *Plan) changesMembership() bool {
+	return slices.ContainsFunc(p.Acts, func(a Act) bool { return a.Do == "reconfig" || strings.Contains(a.Do, "list") })
+}
+
+// canRollBack reports whether s may lose data without noticing. The guarantee does not cover that,
+// so the ensemble must not depend on s in any way.
+func (w *World) canRollBack(s *server) bool {
 	l := w.leader()
-	if l == nil || l == s || s.up || !w.checker.Expendable(s.subject) {
+	if l == nil || l.peer.Zab().Linked().Has(s.id) || !w.checker.Expendable(s.subject) {
 		return false
 	}
 	var rest zab.Set
 	for _, o := range w.servers {
 		switch {
-		case o == s:
-		case w.ensemble.IsVoter(o.id) && o.lostDisk():
-			return false // one at a time
+		case w.ensemble.IsVoter(o.id) && o.lostDisk() && (o != s || s.wiped):
+			return false
 		case o.up && o.peer.Serving() && o.peer.Zab().Epoch() == l.peer.Zab().Epoch():
 			rest.Add(o.id)
 		}
-	}
-	if slices.ContainsFunc(l.peer.Zab().Learners(), func(o zab.LearnerStatus) bool { return o.Server == s.id }) {
-		return false // the leader has not noticed yet. It may begin a change to members that are no quorum without s, and cannot go back
 	}
 	return w.members().Quorum(rest) && l.peer.Zab().Ensemble().Quorum(rest)
 }

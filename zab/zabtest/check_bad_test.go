@@ -104,8 +104,11 @@ var wrongLogs = []wrong{
 		return e
 	}},
 	{"I-DUR", "a quorum loses its disks", func(t *testing.T) *Env {
-		e, _, b, c := three(t)
-		for _, s := range []*Server{b, c} {
+		e, a, b, c := three(t)
+		c.Blocked = true
+		e.Propose(a, "only on A and B")
+		e.Run()
+		for _, s := range []*Server{a, b} {
 			e.Crash(s, 0)
 			e.checker.Wiped(&s.Subject)
 			e.checker.Step(&s.Subject)

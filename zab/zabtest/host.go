@@ -65,7 +65,13 @@ func (h *host) start(silent bool) zab.State {
 	if m := h.setup.lastMembership(h.tree); m != nil {
 		st.Membership = m.Text
 	}
-	h.peer = zab.New(h.setup.config(h.id, h.list), st)
+	cfg := h.setup.config(h.id, h.list)
+	// Only a standalone server's data needs the note. Omitting it elsewhere saves the search
+	// states.
+	if m := h.setup.lastMembership(slices.Concat(h.tree, st.Tail)); m != nil && m.Alone {
+		cfg.HadPeers = h.disk.hadPeers
+	}
+	h.peer, h.disk.hadPeers = zab.New(cfg, st), len(cfg.Ensemble.Voters()) > 1
 	return st
 }
 

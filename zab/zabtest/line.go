@@ -119,7 +119,6 @@ func validateServers(command, pattern string, on []*Server) error {
 		return fmt.Errorf("%s names %d servers but needs %d", command, len(on), len(pattern))
 	}
 	for i, s := range on {
-		leads := command == "lead" || command == "establish" && i == 0
 		switch {
 		case slices.Index(on, s) != i:
 			return fmt.Errorf("%s is named twice", Name(s.ID))
@@ -127,8 +126,8 @@ func validateServers(command, pattern string, on []*Server) error {
 			return fmt.Errorf("%[1]s is down: add `start %[1]s` first", Name(s.ID))
 		case s.Peer != nil && command == "start":
 			return fmt.Errorf("%s is already running", Name(s.ID))
-		case s.Peer != nil && leads && !s.Peer.MayLead():
-			return fmt.Errorf("%s may not lead: it is recovering, or is not a voter", Name(s.ID))
+		case command == "lead" && !s.Peer.MayLead():
+			return errMayNotLead(s)
 		}
 	}
 	return nil
@@ -138,4 +137,8 @@ func validateServers(command, pattern string, on []*Server) error {
 func IsCommand(word string) bool {
 	_, ok := syntax[word]
 	return ok
+}
+
+func errMayNotLead(s *Server) error {
+	return fmt.Errorf("%s may not lead: it is recovering, or is not a voter", Name(s.ID))
 }

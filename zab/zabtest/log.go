@@ -44,7 +44,7 @@ func (c *Checker) appendRecord(s *server, r *zab.Record, counts bool) {
 			c.seen[truncated]++
 		}
 	case zab.RecordCurrentEpoch:
-		if f.aside.last == nil {
+		if s.firstSync = false; f.aside.last == nil {
 			break
 		}
 		old := min(f.history.last.lastCommitted().depth, c.before(f.accepted+1))
@@ -73,7 +73,7 @@ func (c *Checker) findLogged(s *server, f *fold, x zab.Txn) *txn {
 		c.failf(s, "I-MATCH", "logs %s after %s, but it was proposed after %s", Z(x.Zxid), Z(last.Zxid), Z(t.parent.Zxid))
 	case t.sum != chainHash(last.sum, x):
 		c.failf(s, "I-MATCH", "logs %q at %s, but the proposal was %q", x.Data, Z(x.Zxid), t.Data)
-	case x.Zxid.Epoch() >= f.accepted && x.Zxid.Epoch() != f.current:
+	case x.Zxid.Epoch() >= f.accepted && x.Zxid.Epoch() != f.current && (!s.firstSync || x.Zxid.Epoch() > f.accepted):
 		c.failf(s, "I-EPOCH", "logs %s from an epoch that it has not entered (R13): accepted epoch %d, current epoch %d",
 			Z(x.Zxid), f.accepted, f.current)
 		return t
@@ -163,7 +163,10 @@ func (c *Checker) enterEpoch(s *server, r *record) {
 	if s.acked.Epoch() != r.Epoch {
 		s.acked = 0
 	}
-	c.recount = c.recount || s.recovering()
+	if s.recovering() && s.cover < s.mustRegain {
+		c.failf(s, "I-ACK", "ends its recovery without %s, which its lost disk held", Z(c.canon[s.cover]))
+	}
+	c.recount, s.mustRegain = c.recount || s.recovering(), 0
 	s.mustHold, s.wiped, s.copied = c.before(r.Epoch), false, false
 	c.checkMustHold(s)
 	if r.counts {

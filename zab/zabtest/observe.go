@@ -38,6 +38,9 @@ func divergence(p *zab.Peer, out *zab.Actions) string {
 	if out.OtherHistory != "" {
 		return "quarantines its data: " + out.OtherHistory
 	}
+	if why := p.Conflict(); why != "" {
+		return "finds that its leader lacks a committed transaction: " + why
+	}
 	return ""
 }
 

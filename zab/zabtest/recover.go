@@ -44,7 +44,7 @@ func (c *Checker) Recovered(s *Subject, st *zab.State) {
 		c.sync(sv, n+1)
 		d.lastWrite = last
 	}
-	d.started = d.synced
+	d.started, sv.firstSync = d.synced, st.Silent || st.MaybeWiped
 	if sv.silent != st.Silent {
 		sv.silent, c.recount = st.Silent, true
 	}
@@ -191,6 +191,7 @@ func (c *Checker) Wiped(s *Subject) {
 	sv := c.byID[s.ID]
 	c.Stopped(s)
 	*s.Disk = *NewDisk()
+	sv.mustRegain = max(sv.mustRegain, sv.cover)
 	sv.cover, sv.mustHold, sv.applied = 0, 0, 0
 	sv.promised, sv.acked = 0, 0
 	sv.silent, sv.wiped, c.recount = true, true, true

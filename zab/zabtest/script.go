@@ -131,6 +131,9 @@ func (s *Script) Handle(d *datadriven.TestData) (string, error) {
 // servers returns the servers that a command names.
 func (s *Script) servers(d *datadriven.TestData) (on []*Server) {
 	for _, arg := range d.CmdArgs {
+		if d.Cmd == "propose" && len(on) > 0 {
+			break // the rest is data
+		}
 		if len(arg.Key) == 1 && len(arg.Vals) == 0 && arg.Key[0] >= 'A' && int(arg.Key[0]-'A') < len(s.env.servers) {
 			on = append(on, s.env.servers[arg.Key[0]-'A'])
 		}
@@ -229,6 +232,9 @@ func (s *Script) establish(_ *datadriven.TestData, on []*Server) error {
 	s.env.Run() // links that broke are noticed
 	for _, server := range on {
 		s.env.Abdicate(server)
+	}
+	if !on[0].Peer.MayLead() {
+		return errMayNotLead(on[0])
 	}
 	s.env.Lead(on[0])
 	var names strings.Builder

@@ -1,6 +1,11 @@
 package zabtest
 
-import "quoll/zab"
+import (
+	"cmp"
+	"slices"
+
+	"quoll/zab"
+)
 
 // input is what an event does to one host.
 type input struct {
@@ -50,6 +55,9 @@ func (sp *Space) internHost(h *host) uint32 {
 	for i := range h.held {
 		h.held[i].records -= h.synced
 	}
+	slices.SortStableFunc(h.held, func(a, b heldEnvelope) int {
+		return cmp.Or(cmp.Compare(a.records, b.records), cmp.Compare(a.env.Link, b.env.Link))
+	})
 	h.synced, h.reported, h.out = 0, 0, zab.Actions{}
 	n := sp.hosts.Intern(h)
 	if int(n) == len(sp.summaries) {

@@ -14,6 +14,7 @@ type store struct {
 	unsynced  []zab.Record
 	snapshots []snapshotFile // by zxid
 	horizon   zab.Zxid       // the log is purged up to here
+	hadPeers  bool           // see zab.Config
 }
 
 // logState is the result of replaying a log.

@@ -45,6 +45,8 @@ func (h *hunt) known(ctx context.Context) (verdicts []verdict, err error) {
 	}
 	if h.tests {
 		chosen = slices.DeleteFunc(chosen, func(m mutants.Mutant) bool { return m.Tests == "" })
+	} else if h.explore {
+		chosen = slices.DeleteFunc(chosen, func(m mutants.Mutant) bool { return m.Profile == "" })
 	} else if !h.bare {
 		if err = h.original(ctx); err != nil {
 			return nil, err
@@ -88,12 +90,17 @@ func (h *hunt) one(ctx context.Context, m *mutants.Mutant) (v verdict, err error
 	if err != nil {
 		return v, err
 	}
-	if !h.tests {
+	if searched := h.explore || len(m.Expect) == 0 && m.Tests == ""; searched && m.Profile != "" {
+		v.Run = "TestProfiles/^" + m.Profile + "$"
+		if err = h.test(ctx, &v, overlay, "./internal/explore", "-all"); err != nil {
+			return v, err
+		}
+	} else if !h.tests {
 		if err = h.trySeeds(ctx, &v, overlay); err != nil {
 			return v, err
 		}
 	}
-	if v.found.Check == "" && m.Tests != "" {
+	if v.found.Check == "" && m.Tests != "" && !h.explore {
 		if err = h.test(ctx, &v, overlay, v.Tests); err != nil {
 			return v, err
 		}
@@ -195,14 +202,14 @@ var failedTest = regexp.MustCompile(`(?m)^\s*--- FAIL: (\S+)`)
 const testsEnd = 15 * time.Minute
 
 // test asks the tests of a package.
-func (h *hunt) test(ctx context.Context, v *verdict, overlay, tests string) error {
+func (h *hunt) test(ctx context.Context, v *verdict, overlay, tests string, flags ...string) error {
 	command := []string{
 		"test", "-vet=off", "-count=1", "-failfast", "-run", v.Run, "-overlay", overlay, "-timeout", testsEnd.String(),
 	}
 	if prefix := bounds(); prefix != nil {
 		command = append(command, "-exec", strings.Join(prefix, " "))
 	}
-	test := exec.CommandContext(ctx, "go", append(command, tests)...)
+	test := exec.CommandContext(ctx, "go", slices.Concat(command, []string{tests}, flags)...)
 	test.Dir = h.root
 	out, err := test.CombinedOutput()
 	switch found := failedTest.FindSubmatch(out); {

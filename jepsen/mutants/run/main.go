@@ -38,6 +38,7 @@ type options struct {
 	keep     string
 	bare     bool
 	tests    bool
+	explore  bool
 	markdown bool
 
 	draw     int
@@ -113,6 +114,7 @@ func parse(args []string, usage io.Writer) (o options, err error) {
 	f.BoolVar(&o.markdown, "markdown", false, "print the results as a Markdown table")
 	f.BoolVar(&o.bare, "bare", false, "skip the initial run of the unmodified program")
 	f.BoolVar(&o.tests, "tests", false, "try only the mutants that name a package, and only with its tests, which must pass unmodified")
+	f.BoolVar(&o.explore, "explore", false, "try only the mutants that name a profile of quoll explore, and only with that")
 	f.IntVar(&o.draw, "draw", 0, "generate this `number` of random mutants instead of using the hand-written ones")
 	f.Uint64Var(&o.seed, "seed", 0, "the `seed` of the first random mutant; 0 picks one")
 	f.StringVar(&o.packages, "packages", "", "mutate only these `packages`, such as zab,log")
