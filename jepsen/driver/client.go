@@ -327,8 +327,7 @@ func (c *client) ask(op history.Op, due time.Time) {
 		}
 	}
 	c.r.mu.Unlock()
-	whole := root(c.r.opts.Root).toServer(&op)
-	c.write(wire.AppendRequest(nil, xid, op.Kind, func(b []byte) []byte { return history.AppendBody(b, whole) }))
+	c.write(c.r.encode(xid, &op))
 }
 
 // write sends a frame. An error shows where the answer should come.

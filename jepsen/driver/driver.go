@@ -11,6 +11,7 @@ import (
 
 	"quoll/jepsen/history"
 	"quoll/jepsen/workload"
+	"quoll/transport/wire"
 )
 
 // Options configures the clients.
@@ -39,6 +40,8 @@ type Options struct {
 	Authenticate func(conn net.Conn, address string) error
 	// Varied makes each connection request a different timeout, from half to twice Session.
 	Varied bool
+	// Omit lists the optional operations that the servers lack; see Probe.
+	Omit []wire.Op
 }
 
 // Fault is a reply that the protocol does not allow. It is a violation in itself.
@@ -90,9 +93,7 @@ const (
 	defaultSession  = 6 * time.Second
 )
 
-// Start starts the clients, which run until opts.For has elapsed or ctx is done. Call Wait to
-// finish the run.
-func Start(ctx context.Context, opts Options) (*Run, error) {
+func newRun(opts Options) *Run {
 	if opts.Pipeline == 0 {
 		opts.Pipeline = defaultPipeline
 	}
@@ -102,13 +103,21 @@ func Start(ctx context.Context, opts Options) (*Run, error) {
 	if opts.Session == 0 {
 		opts.Session = defaultSession
 	}
+	r := &Run{opts: opts, began: time.Now(), due: map[int]int64{}}
+	r.record.Now = func() int64 { return time.Since(r.began).Microseconds() }
+	return r
+}
+
+// Start starts the clients, which run until opts.For has elapsed or ctx is done. Call Wait to
+// finish the run.
+func Start(ctx context.Context, opts Options) (*Run, error) {
 	if len(opts.Servers) == 0 || opts.Clients < 1 || opts.For <= 0 || opts.Absent > opts.Clients {
 		return nil, errors.New("driver: servers, clients and a duration are required")
 	}
-	r := &Run{opts: opts, began: time.Now(), due: map[int]int64{}}
-	r.record.Now = func() int64 { return time.Since(r.began).Microseconds() }
+	r := newRun(opts)
 	const endless = 1 << 40 // operations: the time ends a run
 	gens := workload.Sized(opts.Workload, opts.Clients, endless, rand.New(rand.NewPCG(opts.Seed, 7)))
+	workload.Omit(gens, opts.Omit)
 	for i, g := range gens {
 		c := newClient(r, i, g)
 		c.absent.wanted = i >= opts.Clients-opts.Absent

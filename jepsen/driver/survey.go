@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"quoll/jepsen/history"
@@ -48,6 +49,26 @@ func (r *Run) Survey(ctx context.Context, timeout time.Duration) error {
 	return errors.Join(failed...)
 }
 
+// FinalWrite creates a znode through every server, which shows that each has recovered. Call it
+// before Survey. The error lists the servers that did not succeed within timeout.
+func (r *Run) FinalWrite(ctx context.Context, timeout time.Duration) error {
+	failed := make([]error, len(r.opts.Servers))
+	var all sync.WaitGroup
+	for i := range failed {
+		all.Go(func() {
+			err := r.retrySurvey(ctx, i, timeout, func(a *surveyClient) error {
+				path := fmt.Sprintf("/final%d", a.number)
+				return a.do(history.Op{Kind: wire.OpCreate, Path: path, Data: []byte(path), ACL: wire.OpenACL})
+			})
+			if err != nil {
+				failed[i] = fmt.Errorf("final write through server %d: %w", i+1, err)
+			}
+		})
+	}
+	all.Wait()
+	return errors.Join(failed...)
+}
+
 // written returns the znodes that an operation may have made, as far as their names are known.
 func written(o *history.Operation) []string {
 	switch o.Op.Kind {
@@ -83,6 +104,9 @@ const (
 	surveyPause   = 200 * time.Millisecond
 )
 
+// errAbandon ends a survey successfully without a further request.
+var errAbandon = errors.New("session abandoned")
+
 // retrySurvey repeats survey until it succeeds or the timeout is over: a leader may change at any time, whatever was
 // done to it.
 func (r *Run) retrySurvey(ctx context.Context, server int, timeout time.Duration, look func(a *surveyClient) error) error {
@@ -90,7 +114,7 @@ func (r *Run) retrySurvey(ctx context.Context, server int, timeout time.Duration
 	defer cancel()
 	for {
 		err := r.survey(ctx, server, timeout, look)
-		if err == nil {
+		if err == nil || errors.Is(err, errAbandon) {
 			return nil
 		}
 		select {
@@ -177,6 +201,9 @@ func (a *surveyClient) compare(paths []string, parents map[string]bool) error {
 	if err := a.each(wire.OpGetChildren2, slices.Sorted(maps.Keys(parents)), ignore); err != nil {
 		return err
 	}
+	if slices.Contains(a.r.opts.Omit, wire.OpGetACL) {
+		return nil
+	}
 	return a.each(wire.OpGetACL, paths, ignore)
 }
 
@@ -234,8 +261,7 @@ func (a *surveyClient) call(op history.Op) (n int, frame []byte) {
 		Client: a.id, Conn: a.number, Session: a.session, Server: a.r.record.Conns[a.number].Server, Xid: a.xid, Op: op,
 	})
 	a.r.mu.Unlock()
-	whole := root(a.r.opts.Root).toServer(&op)
-	return n, wire.AppendRequest(nil, a.xid, op.Kind, func(b []byte) []byte { return history.AppendBody(b, whole) })
+	return n, a.r.encode(a.xid, &op)
 }
 
 func (a *surveyClient) send(frames []byte) error {

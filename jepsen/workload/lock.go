@@ -89,6 +89,9 @@ func (g *lock) next(r *rand.Rand) history.Op {
 	g.asked = true
 	switch g.step {
 	case lockFind:
+		if g.omits(wire.OpGetEphemerals) { // the end of the session removes whatever it owns
+			return history.Op{Kind: wire.OpCloseSession}
+		}
 		return read(wire.OpGetEphemerals, g.line+"/"+candidate)
 	case lockReadCzxid:
 		return read(wire.OpGetData, g.mine)
@@ -101,7 +104,7 @@ func (g *lock) next(r *rand.Rand) history.Op {
 		return read(wire.OpGetData, g.path)
 	case lockWrite:
 		op := setData(g.path, fmt.Appendf(nil, "%d %s", g.token(), g.value()), g.fence)
-		if g.checks > 0 && chance(r, g.checks) {
+		if g.checks > 0 && chance(r, g.checks) && !g.omits(wire.OpMulti) {
 			return history.Op{Kind: wire.OpMulti, Ops: []history.Op{{Kind: wire.OpCheck, Path: g.mine, Version: -1}, op}}
 		}
 		return op
@@ -159,7 +162,10 @@ func (g *lock) done(op *history.Op, res *history.Result) {
 			g.gotCzxid(res)
 		}
 	case wire.OpDelete: // a create that was given up for lost may have come through since
-		g.step, g.mine = lockFind, ""
+		if g.step, g.mine = lockFind, ""; g.omits(wire.OpGetEphemerals) { // then no session outlives such a create
+			g.step = lockEnter
+		}
+	case wire.OpCloseSession:
 	default:
 		g.wroteFence(op, res)
 	}

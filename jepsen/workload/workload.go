@@ -123,7 +123,8 @@ type agent struct {
 	pauseDivisor int64 // divides the pauses
 	made         int   // values made
 	setup        []history.Op
-	setupSent    int // how many of setup were sent
+	omitted      []wire.Op // see Omit
+	setupSent    int       // how many of setup were sent
 }
 
 // Next implements Client.
@@ -136,7 +137,9 @@ func (a *agent) Next(r *rand.Rand) (op history.Op, pauseUs int64, ok bool) {
 		return history.Op{}, 0, false
 	default:
 		a.left--
-		op = a.next(r)
+		for op = a.next(r); a.unsupported(op); {
+			op = a.next(r)
+		}
 	}
 	return op, a.pause(r), true
 }
