@@ -118,7 +118,9 @@ func removeEnd(a *attack, name string) error {
 	return overwrite(name, b[:max(0, end-cut)])
 }
 
-func overwrite(name string, b []byte) error { return os.WriteFile(name, b, 0o600) }
+func overwrite(name string, b []byte) error {
+	return errors.Join(os.WriteFile(name, b, 0o600), persist(name))
+}
 
 // keptFiles are the files that a wipe leaves: without them the server could not start in its directory.
 var keptFiles = []string{"myid", filler}
@@ -134,11 +136,14 @@ func wipe(a *attack) (func() error, error) {
 // empty removes what a server that is away has on its disk.
 func (n *Nemesis) empty(server int) error {
 	dir := n.target.DataDir(server)
+	if info, err := os.Lstat(dir); err != nil || !info.IsDir() { // a link could lead anywhere
+		return fmt.Errorf("%s is no longer the directory that the run created", dir)
+	}
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
 		if !slices.Contains(keptFiles, e.Name()) {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, e.Name())))
 		}
 	}
-	return err
+	return errors.Join(err, persist(dir))
 }

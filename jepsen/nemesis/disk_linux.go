@@ -1,6 +1,10 @@
 package nemesis
 
-import "golang.org/x/sys/unix"
+import (
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+)
 
 // smallBytes is what a file system may have to be filled without harm to others.
 const smallBytes = 1 << 30
@@ -8,8 +12,9 @@ const smallBytes = 1 << 30
 // small reports whether a directory is on a tmpfs that it need not share.
 func small(dir string) bool {
 	var s unix.Statfs_t
-	if unix.Statfs(dir, &s) != nil {
+	var own, parent unix.Stat_t
+	if unix.Statfs(dir, &s) != nil || unix.Lstat(dir, &own) != nil || unix.Stat(filepath.Dir(dir), &parent) != nil {
 		return false
 	}
-	return s.Type == unix.TMPFS_MAGIC && s.Blocks*uint64(s.Bsize) < smallBytes
+	return own.Dev != parent.Dev && s.Type == unix.TMPFS_MAGIC && s.Blocks*uint64(s.Bsize) < smallBytes
 }
