@@ -1,6 +1,7 @@
 package campaign_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -29,6 +30,10 @@ import (
 func TestMain(m *testing.M) {
 	if len(os.Args) == 5 && os.Args[1] == "serve" {
 		log.Fatal(serveBroken(os.Args[2], os.Args[3], os.Args[4]))
+	}
+	if len(os.Args) == 4 && os.Args[1] == "node" {
+		serveNode(os.Args[2], os.Args[3])
+		return
 	}
 	os.Exit(m.Run())
 }
@@ -105,6 +110,11 @@ func (b *broken) request(frame []byte, asked map[int32][]byte) []byte {
 	case b.defect == "never-answers":
 		return nil
 	case h.Xid < 0:
+	case b.defect == "old" && h.Op > wire.OpMulti && h.Op != wire.OpSetWatches: // like ZooKeeper 3.4
+		asked[int32(h.Xid)] = []byte("unimplemented")
+		return instead(wire.OpSync, []byte("/"))
+	case b.defect == "stops-writing" && h.Op == wire.OpCreate && bytes.Contains(frame, []byte("/final")):
+		return nil
 	case b.defect == "errors-only":
 		return instead(wire.OpSync, []byte("/"))
 	case b.defect == "stale-cache" && slices.Contains([]wire.Op{wire.OpGetData, wire.OpExists, wire.OpGetChildren, wire.OpGetChildren2, wire.OpMultiRead}, h.Op):
@@ -133,6 +143,8 @@ func (b *broken) reply(frame []byte, asked map[int32][]byte) []byte {
 		return nil
 	case h.Xid >= 0 && b.defect == "errors-only":
 		h.Code, body = wire.SystemError, nil
+	case request == "unimplemented":
+		h.Code, body = wire.Unimplemented, nil
 	case request == "applied":
 		b.multis = body
 	case request == "dropped":
@@ -195,6 +207,7 @@ func TestBrokenServers(t *testing.T) {
 		want      verdict.Verdict // "": anything but valid
 	}{
 		{"never-answers", workload.Names(), ""},
+		{"stops-writing", []string{"register"}, verdict.Invalid},
 		{"errors-only", workload.Names(), ""},
 		{"drops-events", []string{"watch", "mixed", "lock", "election", "queue", "ephemeral", workload.Recipes}, verdict.Invalid},
 		{"drops-some-events", []string{"watch"}, verdict.Invalid},
@@ -210,7 +223,7 @@ func TestBrokenServers(t *testing.T) {
 						if res, err := run(t, o); err == nil {
 							require.NotEqual(t, verdict.Valid, res.Verdict)
 						} else {
-							require.Equal(t, workload.Recipes, name, "only its setup needs a working server: %v", err)
+							require.True(t, name == workload.Recipes || row.defect == "never-answers", "setup failed: %v", err)
 						}
 						return
 					}

@@ -167,7 +167,7 @@ func TestElectionIsJudged(t *testing.T) {
 // A matrix has every workload, and as many runs as there is time for.
 func TestMatrix(t *testing.T) {
 	base := campaign.Options{Servers: 3, Rate: 100}
-	require.Len(t, campaign.Matrix(campaign.Quick, base, 1, time.Hour), 7)
+	require.Len(t, campaign.Matrix(campaign.Quick, base, 1, time.Hour), 8)
 	all := campaign.Matrix(campaign.Full, base, 1, time.Hour)
 	seen := map[string]bool{}
 	total := time.Duration(0)

@@ -10,6 +10,11 @@ import (
 // holdName is the check that Quoll passes and ZooKeeper does not.
 const holdName = "C-HOLD"
 
+// defaultChecks returns the checks for a target that does not list its guarantees.
+func defaultChecks() []string {
+	return slices.DeleteFunc(CheckNames(), func(name string) bool { return name == holdName })
+}
+
 // Means returns the guarantee that a check verifies, in one sentence.
 func Means(name string) string { return means[name] }
 

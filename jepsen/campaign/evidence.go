@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quoll/jepsen/history"
+	"quoll/jepsen/nemesis"
 	"quoll/transport/wire"
 )
 
@@ -74,6 +75,26 @@ func (r *Record) shortfall() []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("too few successful operations (%s; the workload needs %d of each)", strings.Join(short, ", "), minSuccesses)}
+}
+
+// stalled returns the reason, if any, why the workload's successes say nothing about the faults: too
+// few of them follow the first recovery. The final write and the survey cover the last one.
+func (r *Result) stalled() []string {
+	i := slices.IndexFunc(r.Faults, func(f nemesis.Fault) bool { return !f.Failed && f.Unconfirmed == "" })
+	if i < 0 {
+		return nil
+	}
+	healed, count := r.Faults[i].To.Sub(r.Outcome.Began).Microseconds(), map[string]int{}
+	for j := range r.Outcome.History.Ops {
+		if o := &r.Outcome.History.Ops[j]; o.Client < r.Options.Clients && o.Call.At >= healed && succeeded(o) {
+			tally(&o.Op, count)
+		}
+	}
+	if min(count[writes], count[reads]) >= minSuccesses {
+		return nil
+	}
+	return []string{fmt.Sprintf("too few successful operations after the first fault healed (%d writes, %d reads; "+
+		"the run needs %d of each)", count[writes], count[reads], minSuccesses)}
 }
 
 // succeeded reports whether an operation, and every part of it, returned without an error.

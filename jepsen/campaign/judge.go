@@ -7,6 +7,7 @@ import (
 
 	"quoll/jepsen/check"
 	"quoll/jepsen/verdict"
+	"quoll/transport/wire"
 )
 
 // protocolName is the check for replies that the protocol does not allow.
@@ -43,6 +44,11 @@ func (r *Record) violations(search time.Duration) (all []check.Violation, eviden
 	return slices.DeleteFunc(all, func(v check.Violation) bool { return r.excluded(v.Check) != "" }), evidence
 }
 
+// writesOnly reports whether the checks must not rely on sync, which in ZooKeeper is no barrier.
+func (r *Record) writesOnly() bool {
+	return r.Target == "zookeeper" && r.excluded("C-SYNC") != "" && !r.Strict
+}
+
 func (r *Record) znodeViolations(search time.Duration) (all []check.Violation, evidence map[string]int) {
 	limits := check.DefaultLimits
 	limits.Moves, limits.Search, limits.Strict, limits.Checks = false, search, r.Strict, r.Checks
@@ -54,7 +60,17 @@ func (r *Record) znodeViolations(search time.Duration) (all []check.Violation, e
 	if own {
 		limits.Answered = 666 // a server that is cut off answers for a third of the timeout
 	}
-	all = check.AllWithin(r.History, limits)
+	h := r.History
+	if r.writesOnly() {
+		h = new(*h)
+		h.Ops = slices.Clone(h.Ops)
+		for i := range h.Ops {
+			if op := &h.Ops[i].Op; op.Kind == wire.OpSync {
+				op.Kind = wire.OpPing
+			}
+		}
+	}
+	all = check.AllWithin(h, limits)
 	for _, f := range r.Faults {
 		all = append(all, check.Violation{Check: protocolName, Text: f.Text, At: f.At})
 	}
@@ -76,6 +92,8 @@ func (r *Record) Judge(search time.Duration) (verdicts []Verdict, violations []c
 			v.Outcome = NotExercised
 		case name == serveName:
 			v.Why = strings.Join(r.Excused, "; ")
+		case name == linearName && r.writesOnly():
+			v.Why = "checked for writes only, because ZooKeeper's sync is not a barrier"
 		case name == "C-SYNC" && r.Target == "quoll":
 			v.Why = "checked against the zxid in each sync's reply, which Quoll guarantees"
 		case slices.Contains(byClients, name):

@@ -21,11 +21,12 @@ const linearName = "C-LINW"
 
 // kvEntry is an invocation or a completion in the format of package linear.
 type kvEntry struct {
-	Process int    `json:"process"` // the operation's index in History.Ops
-	Type    string `json:"type"`
-	F       string `json:"f"`
-	Key     string `json:"key"`
-	Value   any    `json:"value"`
+	Process  int    `json:"process"` // the operation's index in History.Ops
+	Type     string `json:"type"`
+	F        string `json:"f"`
+	Key      string `json:"key"`
+	Value    any    `json:"value"`
+	Observed string `json:"observed,omitempty"` // by a refused cas
 
 	seq int64
 }
@@ -36,13 +37,18 @@ func kvEntries(h *history.History) (all []kvEntry) {
 		o := &h.Ops[i]
 		e := kvEntry{Process: i, Type: "invoke", F: "write", Key: o.Op.Path, Value: string(o.Op.Data), seq: o.Call.Seq}
 		switch {
-		case o.Op.Kind == wire.OpGetData:
+		case o.Op.Kind == wire.OpGetData, o.Result.Code == wire.NoNode: // a cas that found no key has read ""
 			e.F, e.Value = "read", string(o.Result.Data)
 		case len(o.Op.Ops) > 0:
 			e.F, e.Value = "cas", []string{string(o.Op.Ops[0].Data), string(o.Op.Data)}
 		}
 		if all = append(all, e); o.Known() {
-			if e.Type, e.seq = "ok", o.Return.Seq; o.Result.Code != wire.OK {
+			switch e.seq = o.Return.Seq; o.Result.Code {
+			case wire.OK, wire.NoNode:
+				e.Type = "ok"
+			case wire.BadVersion:
+				e.Type, e.Observed = "fail", "mismatch"
+			default:
 				e.Type = "fail"
 			}
 			all = append(all, e)
@@ -91,21 +97,30 @@ func checkKV(h *history.History, search time.Duration) (found []check.Violation,
 func explainKV(h *history.History, culprit *history.Operation) string {
 	why := "no order of the operations on that key allows it"
 	if culprit.Op.Kind == wire.OpGetData && (len(culprit.Result.Data) == 0 || slices.ContainsFunc(h.Ops, func(w history.Operation) bool {
-		return w.Op.Path == culprit.Op.Path && bytes.Equal(w.Op.Data, culprit.Result.Data) && (w.Op.Ops == nil || succeeded(&w))
+		return w.Op.Path == culprit.Op.Path && bytes.Equal(w.Op.Data, culprit.Result.Data) && (w.Op.Ops == nil && !w.Known() || succeeded(&w))
 	})) {
-		why = "that value was stale"
+		if why = "that value was stale"; len(culprit.Result.Data) == 0 {
+			why = "the key had been written: the read was stale, or the write was lost"
+		}
 	}
 	return fmt.Sprintf("at %.6f s, %s, but %s", float64(culprit.Return.At)/1e6, describeKV(culprit), why)
 }
 
 func describeKV(o *history.Operation) string {
-	switch {
+	what := fmt.Sprintf("wrote %q to", o.Op.Data)
+	switch code := o.Result.Code; {
+	case code == wire.NoNode, o.Op.Kind == wire.OpGetData && len(o.Result.Data) == 0:
+		what = "found no value in"
 	case o.Op.Kind == wire.OpGetData:
-		return fmt.Sprintf("server %d read %.60q from %s", o.Server, o.Result.Data, o.Op.Path)
+		what = fmt.Sprintf("read %.60q from", o.Result.Data)
+	case code == wire.BadVersion && len(o.Op.Ops) > 0:
+		what = fmt.Sprintf("refused a swap because it did not find %.60q in", o.Op.Ops[0].Data)
+	case code != wire.OK:
+		what = fmt.Sprintf("reported a definite failure to write %q to", o.Op.Data)
 	case len(o.Op.Ops) > 0:
-		return fmt.Sprintf("server %d swapped %.60q for %q in %s", o.Server, o.Op.Ops[0].Data, o.Op.Data, o.Op.Path)
+		what = fmt.Sprintf("swapped %.60q for %q in", o.Op.Ops[0].Data, o.Op.Data)
 	}
-	return fmt.Sprintf("server %d wrote %q to %s", o.Server, o.Op.Data, o.Op.Path)
+	return fmt.Sprintf("server %d %s key %s", o.Server, what, o.Op.Path)
 }
 
 // kvSubHistory returns the operations that prove a violation.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/jepsen/nemesis"
 	"quoll/jepsen/verdict"
 )
 
@@ -48,6 +49,10 @@ func (s *store) apply(ctx context.Context, key, old, value string) (found string
 			s.cache[key] = found
 		}
 		return s.cache[key], nil
+	case old != "" && now && s.defect == "refuses swaps":
+		return "", nil
+	case value != "" && s.calls > 400 && s.defect == "stops writing":
+		return "", errors.New("no")
 	case value == "" || now && s.defect == "drops writes":
 	case old == "" || old == found:
 		s.data[key] = value
@@ -78,15 +83,19 @@ func (s *store) Close() error { return nil }
 
 func TestBrokenStores(t *testing.T) {
 	for defect, want := range map[string]verdict.Verdict{
-		"none": verdict.Valid, "loses messages": verdict.Valid, "cannot swap": verdict.Inconclusive,
+		"none": verdict.Valid, "loses messages": verdict.Valid, "cannot swap": "",
 		"drops writes": verdict.Invalid, "stale cache": verdict.Invalid, "swaps blindly": verdict.Invalid,
-		"never answers": verdict.Invalid, "errors only": verdict.Invalid,
+		"never answers": "", "errors only": "", "refuses swaps": verdict.Invalid, "stops writing": verdict.Invalid,
 	} {
 		t.Run(defect, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, target := &store{defect: defect, data: map[string]string{}, cache: map[string]string{}}, Running([]string{"a", "b"})
 				target.Connect = func(context.Context, string) (Client, error) { return s, nil }
 				res, err := Run(t.Context(), Options{Target: target, Clients: 4, Rate: 1000, For: time.Second}, nil)
+				if want == "" {
+					require.Regexp(t, "the workload needs (write|cas)", err)
+					return
+				}
 				require.NoError(t, err)
 				require.Equal(t, want, res.Verdict, res.Reason)
 
@@ -97,10 +106,33 @@ func TestBrokenStores(t *testing.T) {
 				run := again.Report(time.Minute)
 				require.Equal(t, want, run.Verdict)
 				if defect == "stale cache" {
-					require.Contains(t, run.Violations[0].Text, "that value was stale")
+					require.Contains(t, run.Violations[0].Text, "was stale")
 					require.NotEmpty(t, run.Violations[0].History)
 				}
 			})
 		})
 	}
+}
+
+// replica is a Client that only reads.
+type replica struct{ Client }
+
+func (replica) Write(context.Context, string, string) error { return errors.ErrUnsupported }
+
+func TestEvidenceOfRecovery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, target := &store{data: map[string]string{}}, Running([]string{"primary", "replica"})
+		target.Connect = func(_ context.Context, address string) (Client, error) {
+			return map[string]Client{"primary": s, "replica": replica{s}}[address], nil
+		}
+		res, err := Run(t.Context(), Options{Target: target, Clients: 4, Rate: 1000, For: time.Second}, nil)
+		require.NoError(t, err)
+		require.Equal(t, verdict.Valid, res.Verdict, res.Reason)
+		require.Contains(t, res.Notes()[0], "1 of 2 servers accepted writes and 2 accepted reads")
+		require.Contains(t, res.Notes()[1], "not tested against power loss")
+		res.Faults = []nemesis.Fault{{To: res.Began.Add(time.Second / 2)}}
+		require.Empty(t, res.stalled())
+		res.Faults[0].To = res.Began.Add(time.Second)
+		require.NotEmpty(t, res.stalled())
+	})
 }

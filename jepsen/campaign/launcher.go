@@ -20,6 +20,7 @@ import (
 
 	"quoll/internal/platform"
 	"quoll/jepsen/cluster"
+	"quoll/jepsen/internal/disk"
 )
 
 // variables are what the templates of a target file can use.
@@ -41,13 +42,18 @@ func (v *variables) expand(t *template.Template) (string, error) {
 
 var shellWord = regexp.MustCompile(`^[\w./-]*$`)
 
+func shellQuote(word string) string {
+	if shellWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
 // script expands a shell command. Paths are quoted, so that they may contain any character.
 func (v *variables) script(t *template.Template) (string, error) {
 	q := *v
 	for _, path := range []*string{&q.Dir, &q.DataDir, &q.Binary, &q.TargetDir, &q.KeyStore, &q.TrustStore} {
-		if !shellWord.MatchString(*path) {
-			*path = "'" + strings.ReplaceAll(*path, "'", `'\''`) + "'"
-		}
+		*path = shellQuote(*path)
 	}
 	return q.expand(t)
 }
@@ -82,10 +88,13 @@ type launcher struct {
 	def       *definition
 	snapCount int
 	started   map[int]bool // by server ID
+	disks     []*disk.Disk
+	serves    func(context.Context, *variables) error // the default readiness probe
 }
 
 func newLauncher(t *Target, seed uint64) *launcher {
 	l := &launcher{target: t, def: t.definition(), started: map[int]bool{}}
+	l.serves = func(ctx context.Context, v *variables) error { return t.serves(ctx, v.clientAddress()) }
 	if !slices.ContainsFunc(t.Extra, func(line string) bool { return strings.HasPrefix(line, "snapCount=") }) {
 		l.snapCount = snapCount(seed)
 	}
@@ -102,11 +111,13 @@ const zooCfg = "zoo.cfg"
 func (l *launcher) Prepare(n *cluster.Node) ([]string, error) {
 	v, first := l.variables(n), !l.started[n.ID]
 	l.started[n.ID] = true
+	changed := first
 	for name, t := range l.def.files {
 		path := filepath.Join(n.Dir, name)
 		if _, err := os.Stat(path); !first && !errors.Is(err, fs.ErrNotExist) {
 			continue // servers may rewrite their configuration
 		}
+		changed = true
 		text, err := v.expand(t)
 		if name == zooCfg && len(l.target.Extra) > 0 {
 			text += "\n" + strings.Join(l.target.Extra, "\n") + "\n"
@@ -125,6 +136,11 @@ func (l *launcher) Prepare(n *cluster.Node) ([]string, error) {
 			return nil, fmt.Errorf("init: %w", err)
 		}
 	}
+	if changed && l.disks != nil && n.ID <= len(l.disks) { // a power loss must not undo the installation
+		if err := l.disks[n.ID-1].Sync(); err != nil {
+			return nil, err
+		}
+	}
 	if l.target.Command != nil {
 		return l.target.Command(filepath.Join(n.Dir, zooCfg)), nil
 	}
@@ -137,7 +153,7 @@ func (l *launcher) Ready(ctx context.Context, n *cluster.Node) (err error) {
 	if v := l.variables(n); l.def.ready != nil {
 		err = l.def.ready.run(ctx, v)
 	} else {
-		err = l.target.serves(ctx, v.clientAddress())
+		err = l.serves(ctx, v)
 	}
 	if err != nil {
 		return fmt.Errorf("readiness probe: %w", err)

@@ -26,6 +26,7 @@ var quick = []struct {
 	{"watch", []string{"kill-leader", "pause", "bridge"}, 0},
 	{"registers", []string{Members, "kill", "pause", "halves"}, 5},
 	{workload.Recipes, []string{"kill-leader", "pause", "halves"}, 0},
+	{"set", []string{Durability}, 0},
 }
 
 const (

@@ -50,6 +50,14 @@ func (b *execution) serveViolations() (all []check.Violation) {
 	return all
 }
 
+// logTail returns the end of a server's log as the last part of a message.
+func (b *execution) logTail(server int) string {
+	if b.cluster == nil {
+		return ""
+	}
+	return "; its log ends:\n" + b.cluster.Log(server)
+}
+
 // size is the number of servers that were started here.
 func (b *execution) size() int {
 	if b.cluster == nil {

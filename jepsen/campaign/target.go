@@ -1,8 +1,10 @@
 package campaign
 
 import (
+	"cmp"
 	"context"
 	_ "embed" // for the built-in targets
+	"fmt"
 	"net"
 	"path/filepath"
 	"strings"
@@ -60,7 +62,7 @@ func builtIn(file []byte, binary string) Target {
 }
 
 // definition returns how to run the target and what it claims. A target that was not made from a
-// file is treated like ZooKeeper, unless it is named quoll.
+// file runs like ZooKeeper and has the default claims, unless it is named quoll.
 func (t *Target) definition() *definition {
 	switch {
 	case t.def != nil:
@@ -68,8 +70,13 @@ func (t *Target) definition() *definition {
 	case t.Name == "quoll":
 		return Quoll("").def
 	}
-	return ZooKeeper("").def
+	d := ZooKeeper("").def
+	d.checks, d.survivesDiskLoss = defaultChecks(), nil
+	return d
 }
+
+// Servers returns the target's usual ensemble size.
+func (t *Target) Servers() int { return cmp.Or(t.definition().servers, 3) }
 
 // SupportsLinkTLS reports whether Options.LinkTLS can be used with the target.
 func (t *Target) SupportsLinkTLS() bool { return t.Addresses == nil && t.definition().linkTLS }
@@ -91,19 +98,38 @@ func (t *Target) serves(ctx context.Context, address string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	if t.Connect != nil {
-		c, err := t.Connect(ctx, address)
-		if err == nil {
-			_, err = c.Read(ctx, "quoll-probe")
-			_ = c.Close() // only read
-		}
-		return err
+		return t.try(ctx, address, func(ctx context.Context, c Client) error {
+			_, err := c.Read(ctx, t.probeKey())
+			return err
+		})
 	}
 	s, err := t.session(ctx, address)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w; a server that does not speak ZooKeeper's protocol needs a client command", err)
 	}
 	_ = s.Close(ctx) // otherwise the session expires
 	return nil
+}
+
+type kvOp func(context.Context, Client) error
+
+// try performs one unrecorded operation with a new Client.
+func (t *Target) try(ctx context.Context, address string, op kvOp) error {
+	ctx, cancel := context.WithTimeout(ctx, kvTimeout)
+	defer cancel()
+	c, err := t.Connect(ctx, address)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }() // the outcome is known by then
+	return op(ctx, c)
+}
+
+func (t *Target) probeKey() string {
+	if t.speaksJSON() {
+		return "0"
+	}
+	return "quoll-probe"
 }
 
 // dial connects a recorded client.

@@ -25,7 +25,7 @@ func TestTargetFileErrors(t *testing.T) {
 		"# nothing\n":         "the file is empty",
 		"- start":             "line 1: expected entries of the form KEY: VALUE",
 		"name: x":             "the key start is missing",
-		"start: x\nlaunch: y": `line 2: "launch": unknown key; valid keys are binary, files,`,
+		"start: x\nlaunch: y": `line 2: "launch": unknown key; valid keys are binary, client, files,`,
 		"start: x\nready:\n  send: a\n  expct: b":       `line 4: "expct": unknown key; valid keys are command, expect,`,
 		"a: 1\nstart: x\nb: 2":                          `line 3: "b": unknown key`,
 		"start: x\nstart: y":                            `line 2: "start": duplicate key`,

@@ -49,6 +49,9 @@ type Options struct {
 	Prefix func(server int) []string
 	// Launcher, if not nil, replaces Command and all the options that affect zoo.cfg.
 	Launcher Launcher
+	// Pipes, if not nil, is called at each start and returns the server's standard input and output,
+	// which the Cluster closes. Only standard error then goes to the log.
+	Pipes func(server int) (stdin, stdout *os.File, err error)
 }
 
 // Quoll returns the Command that runs a quoll binary with the given quoll serve flags.
@@ -322,6 +325,14 @@ func (c *Cluster) Restart(i int) error {
 	p := &process{cmd: exec.Command(args[0], args[1:]...), group: c.opts.Launcher != nil, exited: make(chan struct{})}
 	p.cmd.SysProcAttr = platform.ProcessGroup(p.group)
 	p.cmd.Stdout, p.cmd.Stderr, p.cmd.Dir = log, log, s.dir
+	if c.opts.Pipes != nil {
+		in, out, err := c.opts.Pipes(i)
+		if err != nil {
+			return fmt.Errorf("cluster: server %d: %w", i+1, err)
+		}
+		defer func() { _, _ = in.Close(), out.Close() }() // like the log
+		p.cmd.Stdin, p.cmd.Stdout = in, out
+	}
 	if err := start(p.cmd); err != nil {
 		return fmt.Errorf("cluster: start %s: %w", args[0], err)
 	}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"syscall"
@@ -12,6 +13,12 @@ import (
 )
 
 // A Launcher's server is a process group, because start scripts often do not exec the server.
+
+// StartGroup starts a command in its own process group. On Linux, it does not outlive this process.
+func StartGroup(cmd *exec.Cmd) error {
+	cmd.SysProcAttr = platform.ProcessGroup(true)
+	return start(cmd)
+}
 
 // signal sends sig to the server. An error means that it has just exited.
 func (p *process) signal(sig syscall.Signal) {

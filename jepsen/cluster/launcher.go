@@ -37,6 +37,15 @@ type Node struct {
 	KeyStore, TrustStore string // PEM files for Options.LinkTLS; empty without it
 }
 
+// ClientView returns the Node of server i with the Host and ClientPort at which clients reach it.
+func (c *Cluster) ClientView(i int) *Node {
+	n := c.servers[i].node
+	host, port, _ := net.SplitHostPort(c.servers[i].client) // describe has parsed the like
+	n.Host = host
+	n.ClientPort, _ = strconv.Atoi(port)
+	return &n
+}
+
 // describe sets up the Node of server i and creates its directories.
 func (c *Cluster) describe(i int) error {
 	n := &c.servers[i].node

@@ -23,7 +23,7 @@ type Defect struct {
 }
 
 // lazyDisk keeps unsynced writes in the process's memory, so that killing the process has the
-// effect of a power loss.
+// effect of a power loss. It also slows down fsync, which the harness's own disks finish at once.
 var lazyDisk = []mutants.Edit{{
 	File: "log/vfs/os.go",
 	Old: `type osFile struct{ *os.File }
@@ -116,8 +116,8 @@ var broken = []Defect{
 		Workload: "registers", Nemesis: []string{"pause", "slow-net"}, Strict: true,
 	},
 	{
-		Name: "no-fsync", What: "forceSync=no, and every kill is a power loss", Edits: lazyDisk, Config: []string{"forceSync=no"},
-		Workload: "set", Nemesis: []string{"kill-all"},
+		Name: "no-fsync", What: "forceSync=no", Config: []string{"forceSync=no"},
+		Workload: "set", Nemesis: []string{"power-loss-all"},
 	},
 	{
 		Name: "no-versions", What: "setData ignores the version", Edits: []mutants.Edit{{
@@ -154,6 +154,7 @@ var broken = []Defect{
 }
 
 var honest = []Defect{
+	{Name: "honest-disks", What: "nothing", Workload: "set", Nemesis: []string{"durability"}, Honest: true},
 	{Name: "honest", What: "nothing", Workload: "registers", Nemesis: []string{"kill", "isolate-leader", "pause"}, Honest: true},
 	{
 		Name: "honest-power", What: "nothing: every kill is a power loss, and fsync is on", Edits: lazyDisk,

@@ -45,6 +45,8 @@ func (*jepsenCmd) Examples() string {
 	return `quoll jepsen --workload append,bank --nemesis all --for 2m
 # Test a server of your own, with results for CI.
 quoll jepsen --target-file myserver.yaml --junit junit.xml
+# Test a node that was written for Maelstrom.
+quoll jepsen --maelstrom ./raft.py
 # Test an ensemble that is already running.
 quoll jepsen --target zoo1:2181,zoo2:2181,zoo3:2181`
 }

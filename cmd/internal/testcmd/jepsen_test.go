@@ -28,12 +28,14 @@ func TestJepsenRefuses(t *testing.T) {
 		"--target a:1,b:2 --nemesis kill":       "--nemesis kill: cannot inject faults into running servers",
 		"--target a:1 --nemesis none --break x": "--break and --heal must be used together",
 		"--break x --heal y":                    "apply only to running servers",
-		"--matrix quick --for 1m":               "--matrix quick: the runs take 2m55s, but --for is 1m0s",
+		"--matrix quick --for 1m":               "--matrix quick: the runs take 3m20s, but --for is 1m0s",
 		"--workload nothing":                    "--workload nothing: must be one of append",
-		"--nemesis earthquake":                  "--nemesis earthquake: must be all, few, members, default, none or a list of kill",
+		"--nemesis earthquake":                  "--nemesis earthquake: must be all, few, members, durability, default, none or a list of kill",
 		"--target zookeeper":                    "requires --zookeeper DIR",
 		"--checks C-NONE":                       `--checks: unknown check "C-NONE"; valid checks are all, C-LINW`,
 		"--target-file f --target a:1":          "--target-file cannot be combined",
+		"--maelstrom x --workload bank":         "lin-kv is the workload for --maelstrom",
+		"--maelstrom x --target-file f":         "--maelstrom cannot be combined",
 		"--clients 0":                           "must be positive",
 	} {
 		code, _, errs := clitest.Do(t, append([]string{"jepsen"}, strings.Fields(args)...)...)
@@ -67,7 +69,7 @@ func TestMatrixCutShort(t *testing.T) {
 	}
 	made, code, errs := runMatrix(t, campaign.Quick, time.Hour, two)
 	require.Equal(t, []int{2, 3}, []int{made, code})
-	require.Contains(t, errs, "only 2 of 7 runs fit into 1h0m0s: increase --for\ninconclusive: 2 runs")
+	require.Contains(t, errs, "only 2 of 8 runs fit into 1h0m0s: increase --for\ninconclusive: 2 runs")
 	require.Contains(t, errs, "skipped for lack of time: bank lock watch registers")
 
 	made, code, errs = runMatrix(t, campaign.Full, time.Hour, two)
@@ -83,7 +85,7 @@ func TestMatrixCutShort(t *testing.T) {
 
 // Across runs, invalid outranks a setup error, which outranks inconclusive.
 func TestJepsenExitCodes(t *testing.T) {
-	for script, want := range map[string]int{"vvvvvvv": 0, "v?vvvvv": 3, "?x?vvvv": 1, "?!": 2, "x!": 1} {
+	for script, want := range map[string]int{"vvvvvvvv": 0, "v?vvvvvv": 3, "?x?vvvvv": 1, "?!": 2, "x!": 1} {
 		made, code, errs := runMatrix(t, campaign.Quick, time.Hour, func(n int, _ []campaign.Options) (verdict.Verdict, error) {
 			if script[n-1] == '!' {
 				return "", errors.New("harness")

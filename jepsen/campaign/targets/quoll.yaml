@@ -38,6 +38,7 @@ start_timeout: 90s
 ready: {send: srvr, expect: "Mode: "}
 leader: {send: srvr, expect: "Mode: (leader|standalone)"}
 guarantees: [all]
+survives_disk_loss: true
 reconfig: true
 log_files: log.*
 snapshot_files: snapshot.*

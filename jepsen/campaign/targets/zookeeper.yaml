@@ -3,8 +3,10 @@ name: zookeeper
 binary: ../../../build/zookeeper # the jars, from `make build/zookeeper`
 # Only a first start may create an empty database. A wiped server must sync before it votes.
 init: touch data/initialize
+# The first snapshot is never synced. Without trust.empty, a server that has lost it refuses to start.
 start: >-
   exec java -Xmx2g -cp {{.Binary}}/'*'
+  -Dzookeeper.snapshot.trust.empty=true
   -Dorg.slf4j.simpleLogger.showDateTime=true
   "-Dorg.slf4j.simpleLogger.dateTimeFormat=yyyy-MM-dd'T'HH:mm:ss.SSS"
   org.apache.zookeeper.server.quorum.QuorumPeerMain {{.Dir}}/zoo.cfg
@@ -16,7 +18,6 @@ files:
     syncLimit=5
     dataDir={{.DataDir}}
     db.autocreate=false
-    zookeeper.snapshot.trust.empty=false
     clientPortAddress={{.Host}}
     clientPort={{.ClientPort}}
     maxClientCnxns=0
@@ -39,8 +40,9 @@ files:
 start_timeout: 90s
 ready: {send: srvr, expect: "Mode: "}
 leader: {send: srvr, expect: "Mode: (leader|standalone)"}
-# A partitioned server keeps its clients until syncLimit has passed.
-guarantees: [all, -C-HOLD]
+# For version 3.9. docs/HARNESS.md explains the exceptions.
+guarantees: [all, -C-HOLD, -C-SYNC, -C-EPHLIFE]
+survives_disk_loss: false
 # ZooKeeper keeps the membership next to zoo.cfg, where it would survive a wipe.
 reconfig: false
 log_files: log.*

@@ -25,6 +25,7 @@ import (
 	"quoll/jepsen/check"
 	"quoll/jepsen/defects"
 	"quoll/jepsen/mutants"
+	"quoll/jepsen/nemesis"
 )
 
 // The exit codes.
@@ -143,7 +144,7 @@ func test(ctx context.Context, d *defects.Defect, o *options, root, dir string) 
 		case err != nil && ctx.Err() != nil:
 			f.err = err
 			return f
-		case err != nil && d.Honest:
+		case err != nil && d.Honest, errors.As(err, new(*nemesis.UnavailableError)):
 			f.err = err
 			return f
 		case err != nil: // a server that never starts counts as caught

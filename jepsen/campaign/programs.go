@@ -1,0 +1,79 @@
+package campaign
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"quoll/jepsen/cluster"
+	"quoll/jepsen/internal/maelstrom"
+	"quoll/jepsen/network"
+)
+
+// Maelstrom returns the target for a node of Maelstrom's lin-kv workload. command is a path or a
+// shell command. Each node runs in its own data directory, so the words of command that name
+// existing files are made absolute.
+func Maelstrom(command string) Target {
+	script := absolute(command)
+	if script == command {
+		script = commandWord.ReplaceAllStringFunc(command, absolute)
+	}
+	d := &definition{name: "maelstrom", nodes: true, startTimeout: defaultStartTimeout, checks: []string{linearName, serveName}}
+	return Target{Name: d.name, def: d, Command: func(string) []string { return []string{"sh", "-c", "cd data && exec " + script} }}
+}
+
+var commandWord = regexp.MustCompile(`'[^']*'|"[^"]*"|\S+`)
+
+// absolute returns the quoted absolute path if word names a file, and otherwise word. A directory
+// needs a slash, because one may well be called node or python.
+func absolute(word string) string {
+	path, _ := filepath.Abs(strings.Trim(word, `'"`))
+	if info, err := os.Stat(path); err != nil || info.IsDir() && word != "." && !strings.Contains(word, "/") {
+		return word
+	}
+	return shellQuote(path)
+}
+
+// KeyValue reports whether the target is a key-value store, for which Options.Workload is ignored.
+func (t *Target) KeyValue() bool { return t.Connect != nil || t.speaksJSON() }
+
+// speaksJSON reports whether the clients send Maelstrom's messages.
+func (t *Target) speaksJSON() bool { return t.def != nil && (t.def.nodes || t.def.client != nil) }
+
+// programs connects clients to the programs that speak Maelstrom's protocol.
+type programs interface {
+	Connect(ctx context.Context, server int) (*maelstrom.Client, error)
+	Close()
+}
+
+// attachPrograms sets up the nodes or the client command, if the target has either.
+func (b *execution) attachPrograms(opts *cluster.Options, l *launcher) {
+	if messages, ok := b.network.(*network.Messages); ok {
+		router := maelstrom.NewRouter(b.Servers, messages, b.Seed, b.abort)
+		b.programs, opts.Pipes = router, router.Pipes
+	} else if b.def.client != nil && b.Target.Connect == nil {
+		b.programs = maelstrom.NewCommands(b.Servers, func(server int) (*exec.Cmd, error) {
+			v := l.variables(b.cluster.ClientView(server))
+			script, err := v.script(b.def.client)
+			cmd := exec.Command("sh", "-c", script)
+			cmd.Dir = v.Dir
+			return cmd, err
+		}, b.abort)
+	} else {
+		return
+	}
+	b.Target.Connect = func(ctx context.Context, address string) (Client, error) {
+		return b.programs.Connect(ctx, slices.Index(b.cluster.Servers(), address))
+	}
+	l.serves = func(ctx context.Context, v *variables) error {
+		err := b.Target.serves(ctx, b.cluster.Servers()[v.ID-1])
+		if b.def.nodes && maelstrom.Code(err) >= 0 {
+			return nil // a node that is not the leader may refuse everything
+		}
+		return err
+	}
+}

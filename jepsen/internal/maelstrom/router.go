@@ -1,0 +1,110 @@
+package maelstrom
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strconv"
+	"sync"
+	"time"
+
+	"quoll/jepsen/network"
+)
+
+// Router carries the messages of nodes, which are numbered from 0. Faults apply between the sending
+// process and the receiver, whatever src says, because nodes forward requests under the client's
+// name. Clients and services are always reachable.
+type Router struct {
+	network *network.Messages
+	fail    func(error)
+	index   map[string]int // by node ID
+
+	mu       sync.Mutex
+	nodes    []*program
+	clients  map[string]*Client // nil once closed
+	services map[string]service
+	routed   int64
+}
+
+// NewRouter returns a Router that calls fail if a node breaks the protocol.
+func NewRouter(nodes int, faults *network.Messages, seed uint64, fail func(error)) *Router {
+	r := &Router{
+		network: faults, fail: fail, index: map[string]int{}, clients: map[string]*Client{}, services: newServices(seed),
+	}
+	for i := range nodes {
+		r.nodes, r.index[nodeID(i)] = append(r.nodes, newProgram()), i
+	}
+	return r
+}
+
+// Pipes returns the standard input and output for the next process of a node, which receives init
+// first. The caller closes them.
+func (r *Router) Pipes(node int) (stdin, stdout *os.File, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if p := r.nodes[node]; p.stdin != nil { // only the first process gets what was sent before its start
+		p.close()
+		r.nodes[node] = newProgram()
+	}
+	return r.nodes[node].open(initMessage(node, len(r.nodes)),
+		func(m *message) error { return r.route(node, m) },
+		func(err error) { r.fail(fmt.Errorf("node %s %w", nodeID(node), err)) })
+}
+
+func (r *Router) route(from int, m *message) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if s := r.services[m.Dest]; s != nil {
+		from, m = network.Clients, s.respond(m)
+	}
+	r.routed++
+	m.ID = r.routed
+	if to, ok := r.index[m.Dest]; ok {
+		p := r.nodes[to]
+		if lost, delay := r.network.Fate(from, to); delay > 0 {
+			time.AfterFunc(delay, func() { p.send(m) })
+		} else if !lost {
+			p.send(m)
+		}
+		return nil
+	}
+	c, ok := r.clients[m.Dest]
+	if !ok {
+		return fmt.Errorf("%.40q is not a node, a client, lin-kv, seq-kv, lww-kv or lin-tso", m.Dest)
+	}
+	body, err := parseReply(m)
+	if err != nil || c == nil {
+		return err
+	}
+	return c.receive(body)
+}
+
+// Connect returns a new client of a node, once that has replied to init.
+func (r *Router) Connect(ctx context.Context, node int) (*Client, error) {
+	r.mu.Lock()
+	p := r.nodes[node]
+	r.mu.Unlock()
+	if err := p.await(ctx); err != nil {
+		return nil, fmt.Errorf("%w; %s", err, p.output())
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	c := &Client{id: "c" + strconv.Itoa(len(r.clients)+1), node: nodeID(node), output: p.output}
+	c.send = func(m *message) { _ = r.route(network.Clients, m) } // the node exists
+	c.release = func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.clients[c.id] = nil
+	}
+	r.clients[c.id] = c
+	return c, nil
+}
+
+// Close closes the pipes.
+func (r *Router) Close() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, p := range r.nodes {
+		p.close()
+	}
+}

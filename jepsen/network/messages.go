@@ -1,0 +1,28 @@
+package network
+
+import "time"
+
+// Messages is the network of servers that have no sockets. Whoever carries their messages asks Fate
+// about each one.
+type Messages struct{ *ways }
+
+// NewMessages returns a network for the given number of servers.
+func NewMessages(servers int) *Messages { return &Messages{newWays(servers)} }
+
+// Fate decides whether a message is lost, and by how much it is delayed.
+func (m *Messages) Fate(from, to int) (lost bool, delay time.Duration) { return m.drawFate(from, to) }
+
+// Kind implements Network.
+func (*Messages) Kind() string { return "messages on standard input and output" }
+
+// Host implements Network.
+func (*Messages) Host(int) string { return "127.0.0.1" }
+
+// Within implements Network.
+func (*Messages) Within(_ int, command []string) []string { return command }
+
+// Via implements Network.
+func (*Messages) Via(_, _ int, address string) (string, error) { return address, nil }
+
+// Close implements Network.
+func (*Messages) Close() error { return nil }
