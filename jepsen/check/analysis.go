@@ -16,19 +16,19 @@ type analysis struct {
 	h      *history.History
 	limits Limits
 
-	conns   [][]int // ops by connection, in the order of asking
+	conns   [][]int // ops by connection, in request order
 	events  [][]int // by connection
-	pings   [][]int // answers to pings, by connection
+	pings   [][]int // responses to pings, by connection
 	asked   map[request][]int
 	commits map[request][]int
 	closed  map[zab.SessionID]int // the first commit that closes a session
 
-	returned  []int                    // by byReturn
-	replies   []seen                   // by allAnswers
-	part      *partial                 // by partly
-	proven    []Violation              // by alone
-	ended     map[zab.SessionID]ending // by endings
-	bySession map[zab.SessionID][]int  // by connsOf
+	returned  []int                    // cached by byReturn
+	replies   []seen                   // cached by allResponses
+	part      *partial                 // cached by partly
+	proven    []Violation              // cached by checkByClients
+	ended     map[zab.SessionID]ending // cached by endings
+	bySession map[zab.SessionID][]int  // cached by connsOf
 
 	complete bool        // there is a committed sequence, and its zxids ascend
 	faults   []Violation // of C-ONCE, if they do not ascend
@@ -39,8 +39,7 @@ type analysis struct {
 	paths    map[string][]pathChange // creates and deletes of a path
 }
 
-// request names what a client asked for. Clients number their requests over all connections of a
-// session.
+// request identifies a client's request. Xids are unique across the connections of a session.
 type request struct {
 	session zab.SessionID
 	xid     zab.Xid
@@ -52,7 +51,7 @@ type pathChange struct {
 	created bool
 }
 
-// caughtUp is what setWatches must do with one of its paths: make up the event that the client missed, or watch.
+// caughtUp is what setWatches must do for one path: replay a missed event, or register the watch.
 type caughtUp struct {
 	path  string
 	mode  watchMode
@@ -118,7 +117,7 @@ func (s *analysis) replay() {
 	}
 	slices.SortStableFunc(reads, func(a, b int) int { return cmp.Compare(s.h.Ops[a].Zxid, s.h.Ops[b].Zxid) })
 	t := model.New()
-	answer := func(before int64) {
+	expectReads := func(before int64) {
 		for len(reads) > 0 && s.h.Ops[reads[0]].Zxid < before {
 			s.expect(t, reads[0])
 			reads = reads[1:]
@@ -126,7 +125,7 @@ func (s *analysis) replay() {
 	}
 	for i := range s.h.Commits {
 		c := &s.h.Commits[i]
-		answer(int64(c.Zxid))
+		expectReads(int64(c.Zxid))
 		res, changes := t.Apply(c)
 		s.results, s.changes = append(s.results, res), append(s.changes, changes)
 		for _, one := range changes {
@@ -140,10 +139,10 @@ func (s *analysis) replay() {
 			s.closed[c.Session] = i
 		}
 	}
-	answer(1<<63 - 1)
+	expectReads(1<<63 - 1)
 }
 
-// expect stores the right answer to a read.
+// expect records the expected response to a read.
 func (s *analysis) expect(t *model.Tree, op int) {
 	o := &s.h.Ops[op]
 	switch o.Op.Kind {
@@ -170,13 +169,13 @@ func (s *analysis) pos(zxid int64) (int, bool) {
 	return i - 1, zxid == 0
 }
 
-// acknowledged reports whether o is a write whose answer is the outcome of its txn. A server that cannot propose a
-// write answers SystemError or MarshallingError.
+// acknowledged reports whether o is a write whose response is the outcome of its txn. A server that cannot propose a
+// write responses SystemError or MarshallingError.
 func acknowledged(o *history.Operation) bool {
 	return o.Known() && o.Op.IsWrite() && o.Zxid > 0 && o.Result.Code != wire.SystemError
 }
 
-// zxid returns the zxid of a write, known from its answer or from the committed sequence; 0 when
+// zxid returns the zxid of a write, known from its response or from the committed sequence; 0 when
 // it is neither.
 func (s *analysis) zxid(op int) int64 {
 	o := &s.h.Ops[op]

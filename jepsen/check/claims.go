@@ -11,7 +11,7 @@ import (
 	"quoll/zab"
 )
 
-// claim is what an answer proves about a path at a zxid.
+// claim is what a response proves about a path at a zxid.
 type claim struct {
 	zxid   int64
 	turn   int // among those of one zxid: the parts of a multi in their order, reads last
@@ -19,12 +19,12 @@ type claim struct {
 	how    source
 	exists bool
 
-	// If it exists: its stat and data, as far as the answer has them.
-	czxid, mzxid int64         // 0: not told
-	version      int32         // -1: not told
-	owner        zab.SessionID // told with czxid
+	// If it exists: its stat and data, as far as the response has them.
+	czxid, mzxid int64         // 0: unknown
+	version      int32         // -1: unknown
+	owner        zab.SessionID // valid if czxid is known
 	data         []byte        // valid if hasData
-	hasData      bool          // the data are
+	hasData      bool
 }
 
 // source says how a claim is known.
@@ -32,8 +32,8 @@ type source uint8
 
 const (
 	claimRead   source = iota // a read returned it
-	claimBefore               // a write could only end as it did where it was so
-	claimAfter                // a write made it so
+	claimBefore               // a write's result implies it as the prior state
+	claimAfter                // a write produced it
 )
 
 // isReserved reports whether a path exists from the start, or is made by the servers.
@@ -41,7 +41,7 @@ func isReserved(path string) bool {
 	return path == "" || path == "/" || path == "/zookeeper" || strings.HasPrefix(path, "/zookeeper/")
 }
 
-// told takes what a stat says.
+// setStat copies the fields of a stat into the claim.
 func (c *claim) stat(s *wire.Stat) {
 	c.czxid, c.mzxid, c.version, c.owner = int64(s.Czxid), int64(s.Mzxid), s.Version, s.EphemeralOwner
 }
@@ -187,7 +187,7 @@ func failedWrite(op int, o *history.Operation, add func(c *claim, path string)) 
 	add(&c, path)
 }
 
-// listed are the lists of the children of one znode that were read, by zxid.
+// listed holds the child lists that reads of one znode returned, ordered by zxid.
 type listed struct {
 	at    []list
 	turns map[string][]int // by name: where in at it appears, and where it is gone again
@@ -287,7 +287,7 @@ func (l *listed) around(name, path string, all map[string][]claim) {
 		if i < 0 || i >= len(l.at) {
 			continue
 		}
-		n, found := slices.BinarySearch(turns, i) // an even number of turns: it is away
+		n, found := slices.BinarySearch(turns, i) // an even number of turns: it is absent
 		if found {
 			n++
 		}

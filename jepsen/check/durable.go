@@ -9,7 +9,7 @@ import (
 	"quoll/transport/wire"
 )
 
-// durable looks every acknowledged write up by the zxid in its answer.
+// durable looks every acknowledged write up by the zxid in its response.
 func (s *analysis) durable() []Violation {
 	r := s.report("C-DUR")
 	if !s.complete {
@@ -21,7 +21,7 @@ func (s *analysis) durable() []Violation {
 			s.checkRefused(r, i)
 			continue
 		}
-		r.judged()
+		r.examined()
 		at, ok := s.pos(o.Zxid)
 		if !ok || at < 0 {
 			r.add(o.Return, []int{i}, fmt.Sprintf("%s was acknowledged at %s with zxid %s, which is not in the committed sequence",
@@ -70,10 +70,10 @@ func (s *analysis) outcomes(r *report) {
 			continue
 		}
 		if asked := s.asked[request{c.Session, c.Xid}]; len(asked) == 1 && acknowledged(&s.h.Ops[asked[0]]) {
-			continue // its answer was checked
+			continue // its response was checked
 		}
 		r.add(s.h.End, nil, fmt.Sprintf("zxid %v, %s by %s, ended with %s instead of %s",
-			c.Zxid, asks(&c.Op), session(c.Session), c.Code.Name(), s.results[i].Code.Name()))
+			c.Zxid, requestText(&c.Op), session(c.Session), c.Code.Name(), s.results[i].Code.Name()))
 	}
 }
 
@@ -91,7 +91,7 @@ func (s *analysis) once() []Violation {
 	}
 	for i := range s.h.Commits {
 		c := &s.h.Commits[i]
-		name := fmt.Sprintf("zxid %v, %s by %s,", c.Zxid, asks(&c.Op), session(c.Session))
+		name := fmt.Sprintf("zxid %v, %s by %s,", c.Zxid, requestText(&c.Op), session(c.Session))
 		switch {
 		case c.Op.Kind == wire.OpCreateSession && c.Xid != 0:
 		case c.Op.Kind == wire.OpCreateSession:
@@ -105,7 +105,7 @@ func (s *analysis) once() []Violation {
 				r.add(s.h.End, nil, name+" matches no client request")
 			}
 		default:
-			r.judged()
+			r.examined()
 			s.onceEach(r, i, name)
 		}
 	}
@@ -129,7 +129,7 @@ func (s *analysis) onceEach(r *report, commit int, name string) {
 	}
 }
 
-// sameRequest compares what the wire carries of two writes.
+// sameRequest reports whether two writes are equal in the fields that the protocol transmits.
 func sameRequest(a, b *history.Op) bool {
 	if a.Kind != b.Kind {
 		return false
@@ -155,7 +155,7 @@ func sameData(a, b *history.Op) bool {
 	return bytes.Equal(a.Data, b.Data) && (a.Data == nil) == (b.Data == nil)
 }
 
-// configPath shows a part of its data, the list of servers as clients know it.
+// configPath is the znode that exposes the membership to clients.
 const configPath = "/zookeeper/config"
 
 // reads compares every read with the model. C-EPHLIFE checks ephemerals that a read shows after their session's end.
@@ -177,7 +177,7 @@ func (s *analysis) reads() []Violation {
 		if !ok || s.outlived(o) != 0 {
 			continue
 		}
-		r.judged()
+		r.examined()
 		if text := difference(o.Op.Kind, &o.Result, &want); text != "" {
 			r.add(o.Return, []int{i}, fmt.Sprintf(
 				"%s returned %s at %s, from a server that claims to have applied %s%s",
@@ -187,7 +187,7 @@ func (s *analysis) reads() []Violation {
 	return r.list
 }
 
-// missed names the write that a read should have seen, if its client was told of one.
+// missed describes the acknowledged write that a read should have seen, if there is one.
 func (s *analysis) missed(o *history.Operation, want *history.Result) string {
 	at, ok := s.pos(int64(want.Stat.Mzxid))
 	if want.Code != wire.OK || !ok || at < 0 || o.Result.Stat.Mzxid == want.Stat.Mzxid {
@@ -209,7 +209,7 @@ func (s *analysis) multis() []Violation {
 		if o.Op.Kind != wire.OpMulti || !acknowledged(o) || o.Result.Code != wire.OK {
 			continue
 		}
-		r.judged()
+		r.examined()
 		if text := partlyDone(o); text != "" {
 			r.add(o.Return, []int{i}, fmt.Sprintf("%s: %s", s.op(i), text))
 		}
@@ -220,8 +220,8 @@ func (s *analysis) multis() []Violation {
 	return r.list
 }
 
-// partlyDone says what shows that a multi was not all or nothing. Of one that failed every result
-// is an error: none before the op that failed, its own, and RuntimeInconsistency behind.
+// partlyDone describes the evidence that a multi was not atomic. A failed multi has only error
+// results: OK before the failing operation, then its code, then RuntimeInconsistency.
 func partlyDone(o *history.Operation) string {
 	res := o.Result.Results
 	if len(res) != len(o.Op.Ops) {

@@ -21,12 +21,12 @@ func (e *eventChecker) findPhantoms() {
 		if wakes(x.Type) == 0 || isReserved(x.Path) && x.Path != "/" {
 			continue
 		}
-		e.phantom.judged()
+		e.phantom.examined()
 		why := ""
 		if e.withoutZxid {
 			why = e.useWatch(x, left)
 		} else if x.Zxid <= 0 {
-			why = e.checkMadeUp(x)
+			why = e.checkReplayed(x)
 		} else if why = e.useWatch(x, left); why == "" {
 			h := knownChange{zxid: x.Zxid, kind: x.Type, path: x.Path}
 			told[h]++
@@ -101,8 +101,8 @@ func (p *partial) checkCause(x *history.Event, nth int) string {
 	return ""
 }
 
-// mayHaveBeen reports whether a write without an outcome, the end of a session or a reaper may have made a
-// change by zxid.
+// mayHaveBeen reports whether an indeterminate write, the end of a session or a reaper may have
+// caused a change up to zxid.
 func (p *partial) mayHaveBeen(kind wire.EventType, path string, zxid int64) bool {
 	some := func(list []open, is func(kind wire.Op) bool) bool {
 		return slices.ContainsFunc(list, func(w open) bool { return w.floor < zxid && is(w.ask.Kind) })
@@ -121,11 +121,11 @@ func (p *partial) mayHaveBeen(kind wire.EventType, path string, zxid int64) bool
 	}
 }
 
-// checkMadeUp says why no setWatches can have made up an event, "" if one can.
-func (e *eventChecker) checkMadeUp(x *history.Event) string {
+// checkReplayed says why no setWatches can have replayed an event, "" if one can.
+func (e *eventChecker) checkReplayed(x *history.Event) string {
 	outside := false
-	for i := range e.madeUpEvents {
-		m := &e.madeUpEvents[i]
+	for i := range e.replayedEvents {
+		m := &e.replayedEvents[i]
 		o := &e.s.h.Ops[m.op]
 		if m.used || m.path != x.Path || !slices.Contains(m.kinds, x.Type) {
 			continue
@@ -153,8 +153,8 @@ func (e *eventChecker) mayBeWithheld(setWatches *history.Operation, path string)
 	return e.p.restricted.has(path) && !slices.Equal(setWatches.Auth, e.s.h.Ops[ops[len(ops)-1]].Auth)
 }
 
-// missedAny reports whether a client that sets its watches again may have missed a change that did not
-// make the znode go or come.
+// missedAny reports whether a client that restores its watches may have missed a change other than
+// a create or delete.
 func (p *partial) missedAny(x *history.Event, o *history.Operation) bool {
 	end := int64(math.MaxInt64)
 	if o.Known() && o.Zxid >= 0 {

@@ -31,7 +31,7 @@ type knownChange struct {
 }
 
 // eventChecker checks the events of one connection without the committed sequence. Each event needs a watch and a
-// possible change. And after a watch was set, the event of a known change must come before an answer that reflects the
+// possible change. And after a watch was set, the event of a known change must come before a response that reflects the
 // change.
 type eventChecker struct {
 	s                *analysis
@@ -39,16 +39,16 @@ type eventChecker struct {
 	conn             int
 	watches          []watched
 	events           map[string][]int // by path, in the order of zxids
-	staying          []int            // indices in watches of those that stay when they fire
+	persistent       []int            // indices in watches of the persistent ones
 	withoutZxid      bool             // events have no zxid of their change
-	madeUpEvents     []madeUpEvent    // events that a setWatches may make up
+	replayedEvents   []replayedEvent  // events that a setWatches may replay
 	answers          []seen           // and events
-	highest          []int64          // by index in answers: the highest zxid from there on
+	highest          []int64          // by index in responses: the highest zxid from there on
 	phantom, missing *report
 }
 
-// madeUpEvent is an event that a setWatches may make up.
-type madeUpEvent struct {
+// replayedEvent is an event that a setWatches may replay.
+type replayedEvent struct {
 	op    int
 	path  string
 	kinds []wire.EventType
@@ -141,33 +141,33 @@ func (e *eventChecker) addWatches(i int) {
 	}
 }
 
-// addWatch adds a watch, unless there is one of the same kind that stays.
+// addWatch adds a watch, unless a persistent one of the same kind exists.
 func (e *eventChecker) addWatch(w watched) {
 	if w.mode&oneShot == 0 {
-		at := slices.IndexFunc(e.staying, func(i int) bool {
+		at := slices.IndexFunc(e.persistent, func(i int) bool {
 			old := &e.watches[i]
 			return old.path == w.path && old.mode == w.mode && old.sure == w.sure && old.since <= w.since
 		})
 		if at >= 0 {
 			return
 		}
-		e.staying = append(e.staying, len(e.watches))
+		e.persistent = append(e.persistent, len(e.watches))
 	}
 	e.watches = append(e.watches, w)
 }
 
-// addSetWatches adds the watches that a setWatches may have registered, and the events that it may have made up
+// addSetWatches adds the watches that a setWatches may have registered, and the events that it may have replayed
 // instead.
 func (e *eventChecker) addSetWatches(i int, o *history.Operation) {
 	add := func(paths []string, mode watchMode, kinds ...wire.EventType) {
 		for _, path := range paths {
 			w := watched{op: i, path: path, mode: mode, since: noZxid}
 			if o.Known() && o.Result.Code == wire.OK && o.Zxid >= 0 {
-				w.since, w.sure = o.Zxid, !e.madeUp(path)
+				w.since, w.sure = o.Zxid, !e.replayed(path)
 			}
 			e.addWatch(w)
 			if len(kinds) > 0 {
-				e.madeUpEvents = append(e.madeUpEvents, madeUpEvent{op: i, path: path, kinds: kinds})
+				e.replayedEvents = append(e.replayedEvents, replayedEvent{op: i, path: path, kinds: kinds})
 			}
 		}
 	}
@@ -179,8 +179,8 @@ func (e *eventChecker) addSetWatches(i int, o *history.Operation) {
 	add(re.Recurs, watchesBelow)
 }
 
-// madeUp reports whether a setWatches of the connection made up an event of a path.
-func (e *eventChecker) madeUp(path string) bool {
+// replayed reports whether a setWatches of the connection replayed an event of a path.
+func (e *eventChecker) replayed(path string) bool {
 	list := e.events[path]
 	return len(list) > 0 && e.s.h.Events[list[0]].Zxid <= 0
 }
@@ -242,7 +242,7 @@ func (e *eventChecker) findMissing() {
 			if !w.wakes(h.kind, h.path) {
 				continue
 			}
-			e.missing.judged()
+			e.missing.examined()
 			from := h.zxid - 1
 			if w.mode&oneShot != 0 {
 				from = w.since
@@ -259,7 +259,7 @@ func (e *eventChecker) findMissing() {
 	}
 }
 
-// shownSince returns the highest zxid that the connection has seen after an answer.
+// shownSince returns the highest zxid that the connection has seen after a response.
 func (e *eventChecker) shownSince(op int) int64 {
 	at := e.s.h.Ops[op].Return
 	i, _ := slices.BinarySearchFunc(e.answers, at.Seq, func(x seen, seq int64) int { return cmp.Compare(x.at.Seq, seq) })
@@ -306,13 +306,13 @@ func (e *eventChecker) reportMissing(watch int, h *knownChange) {
 		h.kind, h.path, hex(h.zxid), e.s.op(h.op), e.s.op(watch), e.s.item(x), hex(x.zxid)))
 }
 
-// checkCatchUp checks that setWatches made up the events of the changes that its client has not seen.
+// checkCatchUp checks that setWatches replayed the events of the changes that its client has not seen.
 func (e *eventChecker) checkCatchUp(w *watched, list []knownChange) {
 	o := &e.s.h.Ops[w.op]
 	if e.withoutZxid || o.Op.Rewatch == nil || w.mode&oneShot == 0 || e.p.restricted.has(w.path) || slices.Contains(o.Op.Rewatch.Exist, w.path) {
 		return
 	}
-	e.missing.judged()
+	e.missing.examined()
 	for _, h := range after(list, max(o.Op.Rewatch.SinceZxid, 0)) {
 		if h.zxid > w.since {
 			return

@@ -9,12 +9,12 @@ import (
 	"quoll/zab"
 )
 
-// ending is how the end of a session is known without the committed sequence: its client got the answer to
+// ending is how the end of a session is known without the committed sequence: its client got the response to
 // closeSession, or learned that the session has expired.
 type ending struct {
-	zxid   int64          // it was closed with this one, or a lower one
-	toldAt history.Moment // when the client learned it; zero: zxid is that of its closeSession
-	by     int            // the op that came after told
+	zxid      int64          // it was closed with this one, or a lower one
+	learnedAt history.Moment // when the client learned it; zero: zxid is that of its closeSession
+	by        int            // the op that followed learnedAt
 }
 
 // endings returns the sessions whose clients know that they have ended. When a client learns it, the session is closed
@@ -57,15 +57,15 @@ func (s *analysis) endings() map[zab.SessionID]ending {
 	return s.ended
 }
 
-// whyOver says how the end of a session is known.
+// whyOver describes the evidence that a session has ended.
 func (s *analysis) whyOver(id zab.SessionID) string {
 	e := s.endings()[id]
-	if e.toldAt.IsZero() {
+	if e.learnedAt.IsZero() {
 		return "the session was closed with " + hex(s.end(id))
 	}
 	return fmt.Sprintf("its client learned at %s that the session had expired, and %s, which was "+
 		"invoked later, was answered with %s",
-		seconds(e.toldAt), s.op(e.by), hex(e.zxid))
+		seconds(e.learnedAt), s.op(e.by), hex(e.zxid))
 }
 
 // checkAfterEnd checks that requests of a session after its end fail.
@@ -73,7 +73,7 @@ func (s *analysis) checkAfterEnd(r *report) {
 	for _, e := range s.byClients().effects {
 		o := &s.h.Ops[e.op]
 		end, over := s.endings()[o.Session]
-		if !over || o.Op.Kind == wire.OpCloseSession || e.zxid < end.zxid || e.zxid == end.zxid && end.toldAt.IsZero() {
+		if !over || o.Op.Kind == wire.OpCloseSession || e.zxid < end.zxid || e.zxid == end.zxid && end.learnedAt.IsZero() {
 			continue
 		}
 		at := o.Return
@@ -105,7 +105,7 @@ func (s *analysis) checkExpiredEarly(r *report) {
 		done[c.Asked] = true
 		last, touched := s.lastTouch(c.Asked, c.Joined, 0)
 		if touched {
-			r.judged()
+			r.examined()
 		}
 		if touched && c.Joined.At < last.until(s.limits.Rate) {
 			r.add(c.Joined, nil, fmt.Sprintf("client %d learned at %s that %s with a timeout of "+

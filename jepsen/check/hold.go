@@ -22,13 +22,13 @@ func (s *analysis) holds() []Violation {
 	for _, id := range order {
 		end := ends[id]
 		for _, i := range s.connsOf()[id] {
-			r.judged()
+			r.examined()
 			c := &s.h.Conns[i]
-			if c.Joined.IsZero() || !c.Joined.Before(end.at) || !c.Closed.IsZero() && c.Closed.Before(end.at) || c.Patient || c.Late || s.asksForEnd(i, end.at) {
+			if c.Joined.IsZero() || !c.Joined.Before(end.at) || !c.Closed.IsZero() && c.Closed.Before(end.at) || c.Patient || c.Late || s.requestsClose(i, end.at) {
 				continue
 			}
-			if first, again := s.firstAgain(id, end.zxid, end.at); again && first < c.TimeoutMs {
-				continue // its client counts on more than a new leader knows of
+			if first, again := s.revertedTimeout(id, end.zxid, end.at); again && first < c.TimeoutMs {
+				continue // its client relies on a timeout that a new leader does not know
 			}
 			r.add(end.at, end.ops, fmt.Sprintf("client %d still considered itself connected to "+
 				"server %d with %s after others saw that session end: %s",
@@ -38,8 +38,8 @@ func (s *analysis) holds() []Violation {
 	return r.list
 }
 
-// asksForEnd reports whether the client has sent closeSession on a connection before a moment.
-func (s *analysis) asksForEnd(conn int, before history.Moment) bool {
+// requestsClose reports whether the client has sent closeSession on a connection before a moment.
+func (s *analysis) requestsClose(conn int, before history.Moment) bool {
 	return slices.ContainsFunc(s.conns[conn], func(i int) bool {
 		o := &s.h.Ops[i]
 		return o.Op.Kind == wire.OpCloseSession && o.Call.Before(before)

@@ -26,7 +26,7 @@ func (s *analysis) leases(r *report) {
 	}
 	var open []history.Lease
 	for i, l := range all {
-		r.judged()
+		r.examined()
 		at := history.Moment{At: l.From, Seq: s.h.End.Seq}
 		if l.Stall != "" {
 			r.add(at, nil, "the "+l.Recipe+" did not make progress: "+l.Stall)

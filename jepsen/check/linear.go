@@ -191,7 +191,7 @@ func (s *analysis) missedText(write, read int) string {
 		s.op(read), older, newer, seconds(w.Return), s.op(write))
 }
 
-// outcome describes the parts of an answer that the specification uses.
+// outcome describes the parts of a response that the specification uses.
 func outcome(o *history.Operation) string {
 	switch {
 	case o.Result.Code != wire.OK:
@@ -216,9 +216,9 @@ func (s *analysis) parts() (parts []*part) {
 		switch code := o.Result.Code; {
 		case shared.has(o.Op.Path):
 			continue
-		case judged(o) && (!o.Known() || code == connectionLoss || code == operationTimeout):
+		case isSimpleWrite(o) && (!o.Known() || code == connectionLoss || code == operationTimeout):
 			a.open, a.ret = true, math.MaxInt64
-		case judged(o):
+		case isSimpleWrite(o):
 		case s.limits.Strict && o.Known() && (o.Op.Kind == wire.OpGetData || o.Op.Kind == wire.OpExists):
 		case synced[i] != 0:
 			a.call = synced[i]
@@ -244,8 +244,8 @@ const (
 	operationTimeout wire.Code = -7
 )
 
-// judged reports whether o is a write of one znode that only other writes can delete.
-func judged(o *history.Operation) bool {
+// isSimpleWrite reports whether o writes one znode that only other writes can delete.
+func isSimpleWrite(o *history.Operation) bool {
 	switch o.Op.Kind {
 	case wire.OpCreate, wire.OpCreate2:
 		return !o.Op.Mode.Sequential()
@@ -256,7 +256,7 @@ func judged(o *history.Operation) bool {
 	}
 }
 
-// sharedPaths are those that something else than their own writes may change.
+// sharedPaths are the paths that multis, session ends or reapers may change.
 type sharedPaths struct {
 	paths    map[string]bool
 	prefixes map[string]bool // of sequential names: which ones were given out need not be known

@@ -28,7 +28,7 @@ func (s *analysis) zxidOrder() []Violation {
 		if highest < 0 {
 			continue
 		}
-		r.judged()
+		r.examined()
 		if s.h.Ops[highest].Zxid >= z {
 			first := &s.h.Ops[highest]
 			r.add(o.Call, []int{highest, i}, fmt.Sprintf("%s got zxid %s, but %s had returned with %s at %s",
@@ -43,22 +43,22 @@ func (s *analysis) zxidOrder() []Violation {
 func (s *analysis) fifo() []Violation {
 	r := s.report("C-FIFO")
 	for _, ops := range s.conns {
-		s.answersInOrder(r, ops)
+		s.responsesInOrder(r, ops)
 		s.writesInOrder(r, ops)
 	}
 	s.checkMoved(r)
 	return r.list
 }
 
-func (s *analysis) answersInOrder(r *report, ops []int) {
+func (s *analysis) responsesInOrder(r *report, ops []int) {
 	open, last := -1, -1
 	for _, i := range ops {
 		o := &s.h.Ops[i]
 		if o.Known() && i != ops[0] {
-			r.judged()
+			r.examined()
 		}
 		switch {
-		case o.Op.Kind == wire.OpAuth: // its answer may overtake others
+		case o.Op.Kind == wire.OpAuth: // its response may overtake others
 		case !o.Known():
 			open = i
 		case open >= 0:
@@ -76,7 +76,7 @@ func (s *analysis) answersInOrder(r *report, ops []int) {
 }
 
 // writesInOrder checks that the writes of a connection took effect in the order in which they were sent, and that none
-// was left out before another one, whether or not the client got the answers.
+// was left out before another one, whether or not the client got the responses.
 func (s *analysis) writesInOrder(r *report, ops []int) {
 	highest, lost := -1, -1
 	for _, i := range ops {
@@ -108,14 +108,14 @@ func (s *analysis) returnedBefore(op int, m history.Moment) bool {
 	return s.h.Ops[op].Known() && s.h.Ops[op].Return.Before(m)
 }
 
-// readYourWrites compares each answer that is not a write's with the acknowledged writes of its
+// readYourWrites compares each response that is not a write's with the acknowledged writes of its
 // session: those sent before it on its connection, and those returned before it was called.
 func (s *analysis) readYourWrites() []Violation {
 	r := s.report("C-RYW")
 	judge := func(i, write int) {
 		o := &s.h.Ops[i]
 		if write >= 0 {
-			r.judged()
+			r.examined()
 		}
 		if write >= 0 && s.h.Ops[write].Zxid > o.Zxid {
 			w := &s.h.Ops[write]
@@ -158,18 +158,18 @@ func found[K comparable](m map[K]int, k K) int {
 	return -1
 }
 
-// state reports whether the zxid in the header of an answer says which state the answer reflects. For a write it is the
+// state reports whether the zxid in the header of a response says which state the response reflects. For a write it is the
 // zxid of its own txn.
 func (s *analysis) state(o *history.Operation) bool {
 	return o.Known() && o.Zxid >= 0 && !o.Op.IsWrite() && o.Op.Kind != wire.OpAuth && o.Result.Code != wire.Unimplemented
 }
 
-// seen is something that a client received: an answer, an event, or the answer to a ping.
+// seen is something that a client received: a response, an event, or the response to a ping.
 type seen struct {
 	at    history.Moment
 	zxid  int64
 	conn  int
-	op    int // -1: no answer to an operation
+	op    int // -1: no response to an operation
 	event int // -1: no event
 }
 
@@ -200,7 +200,7 @@ func (s *analysis) event(i int) string {
 
 // stream returns what came over a connection, in order.
 func (s *analysis) stream(conn int) []seen {
-	all := s.answers(conn)
+	all := s.responses(conn)
 	for _, i := range s.events[conn] {
 		if e := &s.h.Events[i]; e.Zxid > 0 {
 			all = append(all, seen{at: e.At, zxid: e.Zxid, conn: conn, op: -1, event: i})
@@ -209,8 +209,8 @@ func (s *analysis) stream(conn int) []seen {
 	return inOrder(all)
 }
 
-// answers returns the answers that came over a connection, those to pings included.
-func (s *analysis) answers(conn int) []seen {
+// responses returns the responses that came over a connection, those to pings included.
+func (s *analysis) responses(conn int) []seen {
 	var all []seen
 	for _, i := range s.conns[conn] {
 		if o := &s.h.Ops[i]; s.state(o) || acknowledged(o) {
@@ -224,12 +224,12 @@ func (s *analysis) answers(conn int) []seen {
 	return all
 }
 
-// allAnswers returns the answers that came over all connections, in order.
-func (s *analysis) allAnswers() []seen {
+// allResponses returns the responses that came over all connections, in order.
+func (s *analysis) allResponses() []seen {
 	if s.replies == nil {
 		s.replies = make([]seen, 0, len(s.h.Ops)+len(s.h.Heards))
 		for conn := range s.conns {
-			s.replies = append(s.replies, s.answers(conn)...)
+			s.replies = append(s.replies, s.responses(conn)...)
 		}
 		inOrder(s.replies)
 	}
@@ -258,7 +258,7 @@ func (s *analysis) monotonic() []Violation {
 				bound = &events
 			}
 			if bound.zxid > 0 {
-				r.judged()
+				r.examined()
 			}
 			if x.zxid < bound.zxid {
 				r.add(x.at, append(bound.by.ops(), x.ops()...),
@@ -274,10 +274,10 @@ func (s *analysis) monotonic() []Violation {
 
 func (s *analysis) isWrite(x *seen) bool { return x.op >= 0 && s.h.Ops[x.op].Op.IsWrite() }
 
-// limit is a zxid that what comes later must not be below.
+// limit is a lower bound on the zxids of later responses.
 type limit struct {
 	zxid int64
-	by   seen // where the session saw it; without a moment: its client said so
+	by   seen // where the session saw it; without a moment, it is from the handshake
 }
 
 func (s *analysis) why(l *limit) string {
@@ -290,7 +290,7 @@ func (s *analysis) why(l *limit) string {
 // floors returns a function that finds the limit with which a connection begins. Call it for connections in the order
 // in which they were dialed.
 func (s *analysis) floors() func(c *history.Conn) limit {
-	answers, highest := s.allAnswers(), map[zab.SessionID]seen{}
+	answers, highest := s.allResponses(), map[zab.SessionID]seen{}
 	return func(c *history.Conn) limit {
 		for ; len(answers) > 0 && answers[0].at.Before(c.Dialed); answers = answers[1:] {
 			x := answers[0]
@@ -322,7 +322,7 @@ func (s *analysis) watchOrder() []Violation {
 		var answer, event seen
 		for _, x := range s.stream(conn) {
 			if x.isEvent() {
-				r.judged()
+				r.examined()
 			}
 			switch {
 			case !x.isEvent() && x.zxid < event.zxid:

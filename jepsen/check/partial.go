@@ -16,12 +16,12 @@ import (
 // writes, and for each other write the lowest zxid that it can have.
 type partial struct {
 	s             *analysis
-	provenEffects map[int]version   // by op: writes without an answer that took effect, and the version that proves it
+	provenEffects map[int]version   // by op: indeterminate writes that took effect, and the version that proves it
 	acked         map[int64]int     // zxid to op: the only thing that happened there
 	writersOf     map[content][]int // writes of any outcome, by what they would leave where
 	unclear       map[int]bool      // by op: the write is acknowledged, but its result is not known
 	effects       []effect          // of all writes that certainly took effect
-	floors        []int64           // by op: the lowest possible zxid of a write without an answer
+	floors        []int64           // by op: the lowest possible zxid of an indeterminate write
 	open          map[string][]open
 	openData      map[content][]open // open creates and sets, by what they would leave where
 	named         map[string][]open  // sequential creates, by the part of the path before the number
@@ -33,13 +33,13 @@ type partial struct {
 	owned         sharedNames              // made as ephemerals
 	restricted    sharedNames              // paths whose ACL may forbid some clients to read them
 	duplicates    []Violation              // requests that took effect twice
-	judged        map[string]bool          // paths in again
-	changes       map[string][]knownChange // by happened
-	all           []knownChange            // by happened
+	duplicated    map[string]bool          // paths in duplicates
+	changes       map[string][]knownChange // cached by knownChanges
+	all           []knownChange            // cached by knownChanges
 	volatile      map[string]bool          // znodes whose children may be deleted without a request
 }
 
-// open is a write without an answer, or one part of it. It may have taken effect at any zxid above the floor, or never.
+// open is an indeterminate write, or one part of it. It may have taken effect at any zxid above the floor, or never.
 // The floor is the highest zxid that any client had seen when the write was sent.
 type open struct {
 	op    int
@@ -101,7 +101,7 @@ func prefixOf(path string) string {
 	const digits = 10
 	at := len(path) - digits
 	if at < 1 || strings.ContainsFunc(path[at:], func(r rune) bool { return r < '0' || r > '9' }) {
-		return "-" // no path begins so
+		return "-" // matches no path
 	}
 	return path[:at]
 }
@@ -111,7 +111,7 @@ func (s *analysis) byClients() *partial {
 		s.part = &partial{
 			s: s, lost: map[string]lost{}, provenEffects: map[int]version{}, writersOf: map[content][]int{}, acked: map[int64]int{}, unclear: map[int]bool{}, open: map[string][]open{}, named: map[string][]open{},
 			below: map[string][]open{}, lastAlive: map[zab.SessionID]int64{}, mayRestart: s.mayRestart(), reaped: newNames(), owned: newNames(),
-			restricted: newNames(), judged: map[string]bool{}, openData: map[content][]open{}, volatile: map[string]bool{},
+			restricted: newNames(), duplicated: map[string]bool{}, openData: map[content][]open{}, volatile: map[string]bool{},
 		}
 		s.part.collect()
 	}
@@ -156,7 +156,7 @@ func (p *partial) collect() {
 	}
 }
 
-// determined reports whether an answer says everything that a write did, and its zxid.
+// determined reports whether a response reveals a write's full effect and its zxid.
 func determined(o *history.Operation) bool {
 	if !acknowledged(o) {
 		return false
@@ -167,7 +167,7 @@ func determined(o *history.Operation) bool {
 	case wire.BadArguments, wire.NoNode, wire.NoAuth, wire.BadVersion, wire.NoChildrenForEphemerals, wire.NodeExists, wire.NotEmpty,
 		wire.SessionExpired, wire.InvalidACL, wire.SessionMoved:
 		return true
-	default: // whatever it means
+	default: // an unknown code
 		return false
 	}
 }
@@ -231,7 +231,7 @@ func (p *partial) noteOpen(w open) {
 // higher one.
 func (s *analysis) floorsOfWrites() []int64 {
 	floors, highest := make([]int64, len(s.h.Ops)), int64(0)
-	answers := s.allAnswers()
+	answers := s.allResponses()
 	for i := range s.h.Ops {
 		for ; len(answers) > 0 && answers[0].at.Before(s.h.Ops[i].Call); answers = answers[1:] {
 			highest = max(highest, answers[0].zxid)
@@ -241,7 +241,7 @@ func (s *analysis) floorsOfWrites() []int64 {
 	return floors
 }
 
-// content is data at a path, or behind the prefix of a sequential one.
+// content is data at a path, or at any sequential path with this prefix.
 type content struct{ path, data string }
 
 // version is a state of a znode's data, by the zxid that made it.
@@ -251,7 +251,7 @@ type version struct {
 	data string
 }
 
-// infer finds writes without an answer that certainly took effect, because no other write can have made the state that a
+// infer finds indeterminate writes that certainly took effect, because no other write can have made the state that a
 // read shows. The parts of a multi took effect together.
 func (p *partial) infer() {
 	took := p.provenEffects
@@ -276,7 +276,7 @@ func (p *partial) infer() {
 				took[op] = v
 			case old.zxid != v.zxid:
 				p.duplicates = append(p.duplicates, p.twice(op, i, old, v))
-				p.judged[v.path] = true
+				p.duplicated[v.path] = true
 			}
 		})
 	}
@@ -329,7 +329,7 @@ func (p *partial) unnumbered(op int) bool {
 	return o.Op.Kind == wire.OpMulti && !determined(o) && slices.ContainsFunc(o.Op.Ops, func(part history.Op) bool { return part.Mode.Sequential() })
 }
 
-// made returns the write that took effect with a zxid, if all that it did is known.
+// made returns the write at a zxid, if its full effect is known.
 func (p *partial) made(zxid int64) (op int, known bool) {
 	op, known = p.acked[zxid]
 	return op, known && !p.unnumbered(op)

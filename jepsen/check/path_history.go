@@ -12,7 +12,7 @@ import (
 )
 
 // pathHistory checks the claims about one path, one after the other. A change between two claims needs a cause. An
-// acknowledged write is a claim itself, so the cause is a write without an answer, the end of a session or a reaper.
+// acknowledged write is a claim itself, so the cause is an indeterminate write, the end of a session or a reaper.
 type pathHistory struct {
 	p      *partial
 	path   string
@@ -27,7 +27,7 @@ type pathHistory struct {
 	wasDeleted bool   // it has existed and was deleted
 	made       *claim // the acknowledged write whose state is visible
 
-	creates, deletes, sets int // writes without an answer that must have taken effect
+	creates, deletes, sets int // indeterminate writes that must have taken effect
 }
 
 // fault is a claim that no order of writes explains.
@@ -45,7 +45,7 @@ func (s *analysis) checkByClients(check string) []Violation {
 		s.proven = slices.Clone(p.duplicates)
 		claims := p.claims()
 		for _, path := range slices.Sorted(maps.Keys(claims)) {
-			if v := p.judge(path, claims[path]); v != nil && !p.judged[path] {
+			if v := p.checkPath(path, claims[path]); v != nil && !p.duplicated[path] {
 				s.proven = append(s.proven, *v)
 			}
 		}
@@ -62,7 +62,7 @@ func (s *analysis) checkByClients(check string) []Violation {
 	return r.list
 }
 
-func (p *partial) judge(path string, claims []claim) *Violation {
+func (p *partial) checkPath(path string, claims []claim) *Violation {
 	l := pathHistory{p: p, path: path, claims: claims, by: &claim{op: -1}}
 	for i := range claims {
 		c := &claims[i]
@@ -72,7 +72,7 @@ func (p *partial) judge(path string, claims []claim) *Violation {
 			continue
 		}
 		if f.check == "" {
-			f.check = l.promise(i, f)
+			f.check = l.guarantee(i, f)
 		}
 		o := &p.s.h.Ops[c.op]
 		if f.ops == nil {
@@ -134,7 +134,7 @@ func (l *pathHistory) next(c *claim) *fault {
 	return f
 }
 
-// addNeeded counts the writes without an answer that must have taken effect. Each write can explain one change.
+// addNeeded counts the indeterminate writes that must have taken effect. Each write can explain one change.
 func (l *pathHistory) addNeeded(c *claim) {
 	another := l.exists && c.exists && l.detail != nil && l.detail.czxid != 0 && c.czxid != 0 && l.detail.czxid != c.czxid
 	if c.how == claimAfter {
@@ -148,7 +148,7 @@ func (l *pathHistory) addNeeded(c *claim) {
 	}
 }
 
-// ownZxid checks that the stat in the answer to a write has the zxid of the write.
+// ownZxid checks that the stat in the response to a write has the zxid of the write.
 func (p *partial) ownZxid(c *claim) *fault {
 	o := &p.s.h.Ops[c.op]
 	if o.Op.Kind != wire.OpSetData || !o.Known() || o.Result.Stat.Mzxid == 0 || int64(o.Result.Stat.Mzxid) == c.zxid {
@@ -393,9 +393,10 @@ func acknowledgedAt(o *history.Operation) string {
 	return " and was acknowledged at " + seconds(o.Return)
 }
 
-// promise returns the name of the broken promise. If no later read shows a write, the write is lost. If a later one
-// does, a reader has missed it. If one read shows only a part of a multi, the multi was not atomic.
-func (l *pathHistory) promise(at int, f *fault) string {
+// guarantee names the violated guarantee. If no later read shows a write, the write is lost. If a
+// later one does, a reader missed it. If a read shows only part of a multi, the multi was not
+// atomic.
+func (l *pathHistory) guarantee(at int, f *fault) string {
 	c := &l.claims[at]
 	if c.how != claimRead {
 		return "C-DUR"
@@ -408,7 +409,7 @@ func (l *pathHistory) promise(at int, f *fault) string {
 		f.text += ", and it shows another part of the same multi"
 		return "C-MULTI"
 	}
-	if !l.made.exists { // what was deleted is there
+	if !l.made.exists { // a deleted znode is visible
 		return "C-READ"
 	}
 	for i := range l.claims[at:] {

@@ -61,7 +61,7 @@ func Picture(w io.Writer, h *history.History, l Limits, ops []int, most int, not
 		shown = shown[:min(len(shown), most)]
 		last = shown[len(shown)-1].Call
 	}
-	// What has no answer may never have happened: behind the end it is of no account.
+	// Indeterminate operations that never took effect are placed after the end.
 	shown = append(shown, porcupine.Operation{Input: &access{end: true}, Call: h.End.Seq, Return: h.End.Seq + 1})
 	model := znodeModel
 	model.DescribeOperation = func(input, _ any) string {
@@ -70,9 +70,9 @@ func Picture(w io.Writer, h *history.History, l Limits, ops []int, most int, not
 			return "the end"
 		}
 		if !in.Known() {
-			return asks(&in.Op) + ": no reply"
+			return requestText(&in.Op) + ": no reply"
 		}
-		return fmt.Sprintf("%s: %s at %s", asks(&in.Op), outcome(in.Operation), hex(in.Zxid))
+		return fmt.Sprintf("%s: %s at %s", requestText(&in.Op), outcome(in.Operation), hex(in.Zxid))
 	}
 	const patience = 10 * time.Second
 	_, info := porcupine.CheckOperationsVerbose(model, shown, patience)
@@ -100,7 +100,7 @@ func moment(h *history.History, us int64) int64 {
 func Describe(h *history.History, i int) string {
 	o := &h.Ops[i]
 	text := fmt.Sprintf("client %d, %s on server %d: %s, invoked at %s",
-		o.Client, session(o.Session), o.Server, asks(&o.Op), seconds(o.Call))
+		o.Client, session(o.Session), o.Server, requestText(&o.Op), seconds(o.Call))
 	if !o.Known() {
 		return text + ", never answered"
 	}

@@ -61,7 +61,7 @@ func (s *analysis) sequences() []Violation {
 			k.life = s.incarnation(parent, at)
 		}
 		if before, some := last[k]; some {
-			r.judged()
+			r.examined()
 			if _, n, _ := issued(before); n >= number {
 				r.add(s.h.Ops[e.op].Return, []int{before.op, e.op}, fmt.Sprintf(
 					"%s was assigned %q with zxid %s, after %s was assigned %q with %s",
@@ -88,10 +88,9 @@ func issued(e effect) (parent string, number int, ok bool) {
 	return e.ask.Path[:max(0, strings.LastIndexByte(e.ask.Path, '/'))], number, ok && err == nil
 }
 
-// mayRestart returns a function that reports whether a znode may have been deleted and made again, so
-// that its counter started over, at a time that nobody knows: without the committed sequence
-// that is any which somebody tried to delete or which a reaper may, with it one that a multi
-// deletes.
+// mayRestart returns a test for znodes that may have been re-created at an unknown time, which
+// resets their sequence counter. With the committed sequence, these are the ones that a multi
+// deletes. Without it, they are all that a client or a reaper may have deleted.
 func (s *analysis) mayRestart() func(path string) bool {
 	paths := map[string]bool{}
 	note := func(op *history.Op, res *history.Result) {
@@ -113,7 +112,7 @@ func (s *analysis) mayRestart() func(path string) bool {
 			note(&o.Op.Ops[j], &part)
 		}
 	}
-	delete(paths, "") // of what has no path in its result; the root does not die
+	delete(paths, "") // from results without a path; the root is never deleted
 	return func(path string) bool { return paths[path] }
 }
 
@@ -146,7 +145,7 @@ func (s *analysis) locks() []Violation {
 		}
 		c := condition{e.ask.Path, e.res.Stat.Czxid, deletes[e.ask.Path], e.ask.Version}
 		if e.ask.Version != wire.AnyVersion || strings.HasSuffix(e.ask.Path, fenceName) {
-			r.judged()
+			r.examined()
 		}
 		if other, again := passed[c]; again && e.ask.Version != wire.AnyVersion {
 			r.add(s.h.Ops[e.op].Return, []int{other, e.op}, fmt.Sprintf("%s succeeded at %s, but so had %s at %s",

@@ -23,12 +23,12 @@ func (s *analysis) sessions() []Violation {
 	return r.list
 }
 
-// handshakes checks the answers to the handshakes of connections.
+// handshakes checks the responses to the handshakes of connections.
 func (s *analysis) handshakes(r *report) {
 	refused, first := map[zab.SessionID]history.Moment{}, map[zab.SessionID]history.Moment{}
 	for _, i := range s.byJoin() {
 		c := &s.h.Conns[i]
-		r.judged()
+		r.examined()
 		since, dead := refused[c.Asked]
 		switch {
 		case c.Expired && c.Asked != 0:
@@ -59,7 +59,7 @@ func (s *analysis) handshakes(r *report) {
 	}
 }
 
-// byJoin returns the connections that got an answer, in the order of these.
+// byJoin returns the connections whose handshake completed, in order of completion.
 func (s *analysis) byJoin() []int {
 	var conns []int
 	for i := range s.h.Conns {
@@ -104,13 +104,13 @@ func (s *analysis) checkStaysClosed(r *report) {
 			continue
 		}
 		text := fmt.Sprintf("%s took effect with zxid %v, but %s was closed with %v",
-			asks(&c.Op), c.Zxid, session(c.Session), s.h.Commits[end].Zxid)
+			requestText(&c.Op), c.Zxid, session(c.Session), s.h.Commits[end].Zxid)
 		r.add(s.h.End, s.asked[request{c.Session, c.Xid}], text)
 	}
 }
 
-// changed reports whether the servers may have changed something for a commit that they say is
-// well. closeSession may come twice; a multi may say how it failed in its results.
+// changed reports whether a commit with the code OK may have changed the tree. closeSession may be
+// repeated, and a multi may report its failure only in its results.
 func (s *analysis) changed(commit int) bool {
 	switch c := &s.h.Commits[commit]; c.Op.Kind {
 	case wire.OpCloseSession, wire.OpCreateSession:
@@ -124,7 +124,7 @@ func (s *analysis) changed(commit int) bool {
 	}
 }
 
-// end returns the zxid that closes a session, from the committed sequence or from the answer to the
+// end returns the zxid that closes a session, from the committed sequence or from the response to the
 // client that asked for it; 0 when it is not known.
 func (s *analysis) end(id zab.SessionID) int64 {
 	if at, ok := s.closed[id]; ok {
@@ -186,7 +186,7 @@ type touch struct {
 }
 
 // expiries checks that a session expires only when its timeout has passed since the leader last heard of it. The time of
-// the commit is not known, but it is not later than the first answer or event that reflects it.
+// the commit is not known, but it is not later than the first response or event that reflects it.
 func (s *analysis) expiries(r *report) {
 	shown := s.firstShown()
 	for id, at := range s.closedInOrder() {
@@ -205,7 +205,7 @@ func (s *analysis) expiries(r *report) {
 		if !touched {
 			continue
 		}
-		r.judged()
+		r.examined()
 		if latest.At < last.until(s.limits.Rate) {
 			r.add(latest, nil, fmt.Sprintf("%s with a timeout of %d ms had expired by %s (zxid "+
 				"%v), but had %s no earlier than %s",
@@ -232,7 +232,7 @@ func (s *analysis) firstShown() func(zxid int64) (history.Moment, bool) {
 		at   history.Moment
 	}
 	var all []shown
-	for _, x := range s.allAnswers() {
+	for _, x := range s.allResponses() {
 		all = append(all, shown{x.zxid, x.at})
 	}
 	for i := range s.h.Events {
@@ -269,7 +269,7 @@ func (s *analysis) lastTouch(id zab.SessionID, before history.Moment, end int64)
 			continue
 		}
 		timeout = c.TimeoutMs
-		if c.Asked == 0 || s.limits.Moves { // a new session is a txn; a move a leader that is deposed may grant
+		if c.Asked == 0 || s.limits.Moves { // a new session is a txn; a deposed leader may grant a move
 			better(touch{c.Dialed.At, timeout, "opened a connection"})
 		}
 		for _, op := range s.conns[i] {
@@ -284,7 +284,7 @@ func (s *analysis) lastTouch(id zab.SessionID, before history.Moment, end int64)
 				better(touch{o.Call.At - s.limits.TouchUs, timeout, "sent a request that was answered"})
 			}
 		}
-		if at := s.lastAnswer(i, s.wishedEnd(i, before)); s.limits.Answered > 0 && at != 0 && !c.Late {
+		if at := s.lastResponse(i, s.closeRequestedAt(i, before)); s.limits.Answered > 0 && at != 0 && !c.Late {
 			better(touch{at - int64(timeout)*(1000-s.limits.Answered), timeout, "received a reply"})
 		}
 	}
@@ -292,9 +292,9 @@ func (s *analysis) lastTouch(id zab.SessionID, before history.Moment, end int64)
 	return last, ok
 }
 
-// wishedEnd returns when the client sent closeSession on a connection, or before if it did not until then. What is answered later no
-// longer makes it count on its session, even if the server could not close it.
-func (s *analysis) wishedEnd(conn int, before history.Moment) history.Moment {
+// closeRequestedAt returns when the client sent closeSession on a connection, capped at before.
+// From then on the client no longer relies on its session, even if the close fails.
+func (s *analysis) closeRequestedAt(conn int, before history.Moment) history.Moment {
 	for _, i := range s.conns[conn] {
 		if o := &s.h.Ops[i]; o.Op.Kind == wire.OpCloseSession && o.Call.Before(before) {
 			before = o.Call
@@ -303,11 +303,11 @@ func (s *analysis) wishedEnd(conn int, before history.Moment) history.Moment {
 	return before
 }
 
-// shortest returns the shortest timeout that a session may have had between a touch and a moment: a client that comes back
-// may have asked for another one, also where it did not hear the answer.
+// shortest returns the shortest timeout that a session may have had between a touch and a moment.
+// A reconnecting client may have negotiated another, even if it never received the response.
 func (s *analysis) shortest(id zab.SessionID, last touch, before history.Moment, end int64) int32 {
 	least := last.timeoutMs
-	if first, again := s.firstAgain(id, end, before); again {
+	if first, again := s.revertedTimeout(id, end, before); again {
 		least = min(least, first)
 	}
 	for i := range s.h.Conns {
@@ -320,9 +320,9 @@ func (s *analysis) shortest(id zab.SessionID, last touch, before history.Moment,
 	return least
 }
 
-// lastAnswer returns when a client had its last answer over a connection before a moment, in µs; 0: there was none.
-func (s *analysis) lastAnswer(conn int, before history.Moment) (at int64) {
-	for _, x := range s.answers(conn) {
+// lastResponse returns when a client had its last response over a connection before a moment, in µs; 0: there was none.
+func (s *analysis) lastResponse(conn int, before history.Moment) (at int64) {
+	for _, x := range s.responses(conn) {
 		if x.at.Before(before) {
 			at = max(at, x.at.At)
 		}

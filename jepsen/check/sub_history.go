@@ -75,7 +75,7 @@ func handshake(c *history.Conn) string {
 
 // exchange describes a request and its reply.
 func exchange(o *history.Operation) string {
-	text := asks(&o.Op)
+	text := requestText(&o.Op)
 	if o.Op.Kind == wire.OpSetData || isCreate(o.Op.Kind) {
 		text += " data " + data(o.Op.Data)
 	}

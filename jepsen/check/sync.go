@@ -23,7 +23,7 @@ func (s *analysis) sync() []Violation {
 // syncZxids compares each sync with the highest zxid that any client had seen when it was called.
 // C-MONO checks that reads after the sync are not older.
 func (s *analysis) syncZxids(r *report) {
-	answers, highest := s.allAnswers(), seen{}
+	answers, highest := s.allResponses(), seen{}
 	for i := range s.h.Ops {
 		o := &s.h.Ops[i]
 		if o.Op.Kind != wire.OpSync || !s.state(o) || o.Result.Code != wire.OK {
@@ -34,7 +34,7 @@ func (s *analysis) syncZxids(r *report) {
 				highest = answers[0]
 			}
 		}
-		r.judged()
+		r.examined()
 		if highest.zxid > o.Zxid {
 			r.add(o.Return, append(highest.ops(), i), fmt.Sprintf("%s was answered with zxid %s, although %s had returned with %s at %s",
 				s.op(i), hex(o.Zxid), s.item(&highest), hex(highest.zxid), seconds(highest.at)))
@@ -83,7 +83,7 @@ func (s *analysis) readsAfterSync(r *report) {
 		examine := func(ask *history.Op, res *history.Result) {
 			e, stale, compared := told.missedBy(ask, res, o.Zxid)
 			if compared {
-				r.judged()
+				r.examined()
 			}
 			if stale != "" {
 				r.add(o.Return, []int{e.op, x.sync, x.read}, fmt.Sprintf(

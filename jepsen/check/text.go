@@ -12,7 +12,7 @@ import (
 	"quoll/zab"
 )
 
-// seconds prints a moment as people read it.
+// seconds formats a moment in seconds.
 func seconds(m history.Moment) string {
 	return strconv.FormatFloat(float64(m.At)/1e6, 'f', 6, 64) + " s"
 }
@@ -26,8 +26,8 @@ func hex(zxid int64) string {
 
 func session(id zab.SessionID) string { return fmt.Sprintf("session %#x", int64(id)) }
 
-// asks says what was asked, as `setData "/a" version 3`.
-func asks(op *history.Op) string {
+// requestText describes a request, as in `setData "/a" version 3`.
+func requestText(op *history.Op) string {
 	text := op.Kind.String()
 	if op.Path != "" {
 		text += " " + strconv.Quote(op.Path)
@@ -40,7 +40,7 @@ func asks(op *history.Op) string {
 	case wire.OpMulti, wire.OpMultiRead:
 		var parts []string
 		for i := range op.Ops {
-			parts = append(parts, asks(&op.Ops[i]))
+			parts = append(parts, requestText(&op.Ops[i]))
 		}
 		text += " of [" + strings.Join(parts, ", ") + "]"
 	default:
@@ -48,14 +48,13 @@ func asks(op *history.Op) string {
 	return text
 }
 
-// op says which operation it is: what, when, whose.
+// op describes an operation by its request, time and client.
 func (s *analysis) op(i int) string {
 	o := &s.h.Ops[i]
-	return fmt.Sprintf("%s at %s by %s", asks(&o.Op), seconds(o.Call), session(o.Session))
+	return fmt.Sprintf("%s at %s by %s", requestText(&o.Op), seconds(o.Call), session(o.Session))
 }
 
-// difference says how an answer differs from what it should be, from the answer's side; nothing
-// when it does not.
+// difference describes how a response differs from the expected one, or returns "".
 func difference(kind wire.Op, got, want *history.Result) string {
 	if got.Code != want.Code {
 		return fmt.Sprintf("%s instead of %s", got.Code.Name(), want.Code.Name())
@@ -137,7 +136,7 @@ func unequalStat(got, want *wire.Stat) string {
 	return strings.Join(parts, ", ")
 }
 
-// unequalNames compares lists whose order says nothing.
+// unequalNames compares two lists, ignoring their order.
 func unequalNames(got, want []string) string {
 	got, want = slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))
 	if slices.Equal(got, want) {

@@ -5,16 +5,16 @@ import (
 	"quoll/zab"
 )
 
-// firstAgain returns the timeout with which a session was opened, if it may have counted again when the session ended: one that a client gets
-// when it comes back is known to its server and to the leader, and not in the log. So a new leader knows only the
-// first. end is the zxid of the end, 0 if that is not known.
-func (s *analysis) firstAgain(id zab.SessionID, end int64, before history.Moment) (timeoutMs int32, ok bool) {
+// revertedTimeout returns a session's original timeout, if it may have applied again when the
+// session ended. A timeout negotiated on reconnection is not logged, so a new leader knows only
+// the original. end is the zxid of the end, or 0 if that is unknown.
+func (s *analysis) revertedTimeout(id zab.SessionID, end int64, before history.Moment) (timeoutMs int32, ok bool) {
 	seen := int64(0)
 	for _, i := range s.connsOf()[id] {
 		if c := &s.h.Conns[i]; c.Asked == 0 {
 			timeoutMs = c.TimeoutMs
 		}
-		for _, x := range s.answers(i) {
+		for _, x := range s.responses(i) {
 			if x.at.Before(before) {
 				seen = max(seen, x.zxid)
 			}

@@ -39,7 +39,7 @@ func wakes(e wire.EventType) watchMode {
 
 // expectedEvent is an event that a connection must get.
 type expectedEvent struct {
-	zxid     int64 // -1: made up by the setWatches op
+	zxid     int64 // -1: replayed by the setWatches op
 	kind     wire.EventType
 	path     string
 	op       int  // of a setWatches; else -1
@@ -62,8 +62,8 @@ type watchReplay struct {
 	late    []expectedEvent // withheld events that may follow a later authentication
 }
 
-// play returns the events that a connection must get, in order, up to the last zxid that it has seen. Each answer has a
-// zxid: events of changes up to it come before the answer, and a watch that the answer sets fires for later changes.
+// play returns the events that a connection must get, in order, up to the last zxid that it has seen. Each response has a
+// zxid: events of changes up to it come before the response, and a watch that the response sets fires for later changes.
 func (s *analysis) play(conn int) *watchReplay {
 	w := &watchReplay{s: s, watches: map[string]watchMode{}}
 	for n, i := range s.conns[conn] {
@@ -77,7 +77,7 @@ func (s *analysis) play(conn int) *watchReplay {
 			continue
 		}
 		w.upTo(o.Zxid)
-		w.answer(i, o)
+		w.register(i, o)
 	}
 	for _, i := range s.events[conn] {
 		w.upTo(s.h.Events[i].Zxid)
@@ -147,8 +147,8 @@ func (w *watchReplay) set(path string, m watchMode) {
 	}
 }
 
-// answer registers the watches that an answered operation sets.
-func (w *watchReplay) answer(i int, o *history.Operation) {
+// register adds the watches that an answered operation sets.
+func (w *watchReplay) register(i int, o *history.Operation) {
 	ok := o.Result.Code == wire.OK
 	add := func(m watchMode) { w.set(o.Op.Path, w.watches[o.Op.Path]|m) }
 	switch kind := o.Op.Kind; {
@@ -260,7 +260,7 @@ func (s *analysis) watchDelivery() []Violation {
 }
 
 // matchEvents compares the events of every connection with the expected ones. Unexpected events go to phantom, expected
-// ones that did not come to missing. Events after the last answer may be missing, because the connection may have ended
+// ones that did not come to missing. Events after the last response may be missing, because the connection may have ended
 // earlier for the server.
 func (s *analysis) matchEvents(phantom, missing *report) {
 	if !s.complete {
@@ -291,8 +291,8 @@ func (s *analysis) leavesWatches(conn int) bool {
 	})
 }
 
-// unansweredRewatch returns the events that a setWatches without an answer may have made up. They come before its
-// answer, so they may have arrived although the answer did not.
+// unansweredRewatch returns the events that a setWatches without a response may have replayed. They come before its
+// response, so they may have arrived although the response did not.
 func (s *analysis) unansweredRewatch(conn int) []expectedEvent {
 	var all []expectedEvent
 	for _, i := range s.conns[conn] {
@@ -329,7 +329,7 @@ func dueKey(zxid int64, kind wire.EventType, path string) string {
 }
 
 func (m *matcher) event(i int) {
-	m.phantom.judged()
+	m.phantom.examined()
 	e := &m.s.h.Events[i]
 	key := dueKey(e.Zxid, e.Type, e.Path)
 	for _, d := range m.at[key] {
@@ -360,7 +360,7 @@ func (m *matcher) event(i int) {
 	m.phantom.add(e.At, nil, fmt.Sprintf("%s for change %s: %s", m.s.event(i), hex(e.Zxid), why))
 }
 
-// inPlace checks that events made up by setWatches come before its answer.
+// inPlace checks that events replayed by setWatches come before its response.
 func (m *matcher) inPlace(i int, d *expectedEvent) {
 	if d.op < 0 || m.phantom == nil {
 		return
@@ -383,7 +383,7 @@ func (m *matcher) skip(d int) {
 	}
 }
 
-// rest reports the expected events that had to come before the last answer and did not.
+// rest reports the expected events that had to come before the last response and did not.
 func (m *matcher) rest(conn int) {
 	if m.missing == nil {
 		return
@@ -395,7 +395,7 @@ func (m *matcher) rest(conn int) {
 		}
 	}
 	for range m.due {
-		m.missing.judged()
+		m.missing.examined()
 	}
 	for i := m.next; i < len(m.due) && !last.at.IsZero(); i++ {
 		if one := &m.due[i]; !one.optional && one.zxid <= last.zxid {
@@ -406,7 +406,7 @@ func (m *matcher) rest(conn int) {
 	}
 }
 
-// happened reports whether an event tells of a true change.
+// happened reports whether an event corresponds to a committed change.
 func (s *analysis) happened(e *history.Event) bool {
 	at, ok := s.pos(e.Zxid)
 	if !ok || at < 0 {

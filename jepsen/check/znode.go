@@ -77,22 +77,22 @@ func (s *stamp) observe(zxid int64) bool {
 	return ok
 }
 
-// znode is the state of one path, with what keeps a search short.
+// znode is the state of one path, plus the fields that prune the search.
 type znode struct {
 	exists       bool
 	data         string
 	version      int32
 	czxid, mzxid stamp
 
-	// over: the end has come. Operations that never took effect are placed after it. Before it, an operation without
-	// an answer is placed only where it changes something, so that the search has fewer orders to try.
+	// over is set after the end of the history, where operations that never took effect are placed.
+	// Before it, an indeterminate operation is placed only where it changes the state.
 	over bool
-	// used counts the operations without an answer that took effect, by likeness. Like operations can be exchanged, so
+	// used counts the indeterminate operations that took effect, by likeness. Like operations can be exchanged, so
 	// the ones called first are used first.
 	used [numAlike]int
 }
 
-// likeness groups operations without an answer that cannot be distinguished by their effect.
+// likeness groups indeterminate operations that cannot be distinguished by their effect.
 type likeness uint8
 
 const (
@@ -135,13 +135,13 @@ var znodeModel = porcupine.Model{
 	Equal: func(a, b any) bool { return a == b },
 }
 
-// step applies an operation where it is put.
+// step applies an operation, and reports whether its result is possible in state n.
 func step(n znode, o *access) (bool, znode) {
 	switch {
 	case o.end:
 		n.over = true
 		return true, n
-	case n.over: // what has an answer is behind us
+	case n.over: // only indeterminate operations remain
 		return true, n
 	case o.open:
 		return openStep(n, o)
@@ -171,7 +171,7 @@ func openStep(n znode, o *access) (bool, znode) {
 	return true, next
 }
 
-// write returns the outcome of a write and the state behind it.
+// write returns the outcome of a write and the resulting state.
 func (n znode) write(o *access) (wire.Code, znode) {
 	next := n
 	next.mzxid.exact = false
@@ -211,7 +211,7 @@ func (n znode) allows(o *history.Operation) bool {
 	}
 }
 
-// shows reports whether a read can have the answer that it had.
+// shows reports whether a read's result is possible in this state.
 func (n znode) shows(o *access) bool {
 	switch o.Result.Code {
 	case wire.OK:
