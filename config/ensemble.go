@@ -119,10 +119,7 @@ func (c *Config) Membership() *membership.List {
 	}
 	l := &membership.List{Groups: c.Groups, Weights: c.Weights}
 	for i := range c.Servers {
-		s := &c.Servers[i]
-		l.Servers = append(l.Servers, membership.Server{
-			ID: s.ID, Observer: s.Observer, Address: s.LinkAddress() + ":" + strconv.Itoa(s.ElectionPort), Client: s.ClientAddress,
-		})
+		l.Servers = append(l.Servers, membership.Line(c.Servers[i]).Server())
 	}
 	l.Sort()
 	return l

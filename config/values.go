@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quoll/internal/memory"
+	"quoll/membership"
 	"quoll/properties"
 	"quoll/transport/admin"
 	"quoll/transport/backup"
@@ -175,7 +176,7 @@ func setClientPort(z *zooCfg, value string) (err error) {
 	if value == "0" {
 		return nil
 	}
-	z.clientPort, err = parsePort(value)
+	z.clientPort, err = membership.ParsePort(value)
 	z.hasPort = true
 	return err
 }
@@ -207,13 +208,13 @@ func setSecurePort(z *zooCfg, value string) (err error) {
 	if value == "0" {
 		return nil
 	}
-	z.securePort, err = parsePort(value)
+	z.securePort, err = membership.ParsePort(value)
 	return err
 }
 
 func setPeerType(z *zooCfg, value string) (err error) {
 	z.hasPeerType = true
-	z.observer, err = parseRole(value)
+	z.observer, err = membership.ParseRole(value)
 	return err
 }
 

@@ -6,7 +6,6 @@ import (
 	"iter"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 
 	"quoll/zab"
@@ -116,7 +115,7 @@ func (l *List) join(number, spec string) error {
 	if err := parseID(number, &id); err != nil {
 		return fmt.Errorf("%q is not a valid server ID", number)
 	}
-	s, err := parseSpec(spec)
+	s, err := ParseJoining(spec)
 	if err != nil {
 		return err
 	}
@@ -125,53 +124,33 @@ func (l *List) join(number, spec string) error {
 	return nil
 }
 
-// specForm is the syntax of a server.N value.
-const specForm = "host:quorumPort:electionPort[:participant|:observer][;[clientHost:]clientPort]"
-
-// parseSpec parses a server.N value as an operator writes it.
-func parseSpec(text string) (s Server, err error) {
-	text, s.Client, _ = strings.Cut(strings.TrimSpace(text), ";")
-	if s.Client = strings.TrimSpace(s.Client); s.Client != "" {
-		host, port := "0.0.0.0", s.Client
-		if i := strings.LastIndexByte(port, ':'); i >= 0 {
-			host, port = port[:i], port[i+1:]
-		}
-		if !isHost(host) || !isPort(port) {
-			return s, fmt.Errorf("client address %q is not [host:]port", s.Client)
-		}
-		s.Client = host + ":" + port
+// ParseJoining parses the value of a server line in a reconfig request. Beyond ParseLine, it
+// rejects what a List cannot store.
+func ParseJoining(value string) (Server, error) {
+	line, _, err := ParseLine(value)
+	s := line.Server()
+	switch {
+	case err != nil:
+	case strings.Contains(value, "|"):
+		err = errors.New("several addresses for one server are not supported: give only one")
+	case line.SecureClientAddress != "":
+		err = errors.New("reconfig does not support a TLS client port: set secureClientPort in that server's zoo.cfg")
+	case !hasHost(joinHostPort(line.Host, line.LinkPort)), s.Client != "" && !hasHost(s.Client):
+		err = fmt.Errorf("%q has an invalid host: write %s", value, specForm)
+	case line.LinkPort == line.ElectionPort:
+		err = fmt.Errorf("%q uses the same port for quorum and election traffic", value)
 	}
-	fields := strings.Split(text, ":")
-	switch last := fields[len(fields)-1]; {
-	case strings.EqualFold(last, "observer"):
-		s.Observer = true
-		fallthrough
-	case strings.EqualFold(last, "participant"):
-		fields = fields[:len(fields)-1]
-	}
-	n := len(fields) - 2
-	if n < 1 || !isPort(fields[n]) || !isPort(fields[n+1]) || !isHost(strings.Join(fields[:n], ":")) {
-		return s, fmt.Errorf("%q is not %s", text, specForm)
-	}
-	if fields[n] == fields[n+1] {
-		return s, fmt.Errorf("%q uses the same port for quorum and election traffic", text)
-	}
-	s.Address = strings.Join(fields, ":")
-	return s, nil
+	return s, err
 }
 
-// isHost reports whether text is a host name or an IP address. IPv6 addresses must be in brackets.
-func isHost(text string) bool {
+// hasHost reports whether host:port starts with a host name or an IP address.
+func hasHost(address string) bool {
+	text := address[:strings.LastIndexByte(address, ':')]
 	if inside, ok := strings.CutPrefix(text, "["); ok {
 		a, err := netip.ParseAddr(strings.TrimSuffix(inside, "]"))
 		return err == nil && a.Is6() && strings.HasSuffix(text, "]")
 	}
 	return text != "" && !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r == 0x7f || strings.ContainsRune(`:;|,=#[]%/\"`, r) })
-}
-
-func isPort(text string) bool {
-	n, err := strconv.ParseUint(text, 10, 16)
-	return err == nil && n > 0 && strconv.FormatUint(n, 10) == text
 }
 
 func isLoopback(address string) bool {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quoll/membership"
 	"quoll/properties"
 )
 
@@ -19,8 +20,8 @@ func VotersOf(keys map[string]string) string {
 		if n, err := strconv.ParseUint(number, 10, 64); err == nil {
 			key = kind + "." + strconv.FormatUint(n, 10)
 		}
-		switch addresses, _, _ := strings.Cut(strings.ToLower(value), ";"); {
-		case kind == "server" && !strings.HasSuffix(strings.TrimRight(addresses, ": \t"), ":observer"):
+		switch {
+		case kind == "server" && !membership.IsObserver(value):
 			parts = append(parts, key)
 		case kind == "group":
 			members := strings.FieldsFunc(value, func(r rune) bool { return r == ':' || r == ' ' })

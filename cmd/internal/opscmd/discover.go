@@ -13,6 +13,7 @@ import (
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/doctor"
 	"quoll/config"
+	"quoll/membership"
 	"quoll/transport/client"
 	"quoll/transport/fourletter"
 )
@@ -76,12 +77,15 @@ func parseMembers(text string) (*members, error) {
 		if version, ok := strings.CutPrefix(line, "version="); ok {
 			all.version, _ = strconv.ParseInt(version, 16, 64)
 		}
-		if strings.HasPrefix(line, "server.") {
-			m, err := parseMember(printable(line), "")
+		if rest, ok := strings.CutPrefix(printable(line), "server."); ok {
+			number, value, _ := strings.Cut(rest, "=")
+			address, clients, _ := strings.Cut(value, ";") // an embedded server may publish :2181
+			spec, err := membership.ParseAddress(address)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", cli.ConfigPath, err)
 			}
-			all.list = append(all.list, m)
+			spec.ClientAddress = clients
+			all.list = append(all.list, memberOf(number, spec.Server()))
 		}
 	}
 	if len(all.list) == 0 {
@@ -168,7 +172,7 @@ func (k *contact) endpoint(m *member) (host, port string) {
 		host, port = "", m.Clients
 	}
 	if host == "" || net.ParseIP(host).IsUnspecified() {
-		spec, _ := config.ParseServerAddress(m.Address) // validated by parseMember
+		spec, _ := config.ParseServerAddress(m.Address) // validated by parseMembers
 		host = spec.Host
 	}
 	switch given, _, _ := net.SplitHostPort(k.address); {

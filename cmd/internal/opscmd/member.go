@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"quoll/cmd/internal/cli"
-	"quoll/config"
+	"quoll/membership"
 	"quoll/transport/client"
 	"quoll/transport/wire"
 )
@@ -89,17 +89,17 @@ func parseMember(text, clientPort string) (member, error) {
 	if _, err := strconv.ParseUint(number, 10, 63); !ok || err != nil {
 		return member{}, fmt.Errorf("%q: expected N=HOST:PORT:PORT, as in 4=zoo4:2888:3888", text)
 	}
-	address, clients, _ := strings.Cut(value, ";")
-	spec, err := config.ParseServerAddress(address)
-	if err != nil {
-		return member{}, err
-	}
-	m := member{Number: number, Role: voter, Address: spec.LinkAddress() + ":" + strconv.Itoa(spec.ElectionPort), Clients: clients}
-	if spec.Observer {
+	s, err := membership.ParseJoining(value)
+	s.Client = cmp.Or(s.Client, clientPort)
+	return memberOf(number, s), err
+}
+
+func memberOf(number string, s membership.Server) member {
+	m := member{Number: number, Role: voter, Address: s.Address, Clients: s.Client}
+	if s.Observer {
 		m.Role = observer
 	}
-	m.Clients = cmp.Or(m.Clients, clientPort)
-	return m, nil
+	return m
 }
 
 // line returns the server.N line.
