@@ -7,10 +7,9 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"strconv"
-	"strings"
 
 	"quoll/config"
+	"quoll/internal/datafiles"
 	"quoll/internal/startup"
 	"quoll/log"
 	"quoll/log/vfs"
@@ -147,12 +146,12 @@ func (r *Report) goOn(z zab.Zxid) {
 // numberIn returns the ID in the myid file or, failing that, the ID of the server that wrote the
 // log.
 func numberIn(opts log.Options) zab.ServerID {
-	var b [64]byte
-	if f, err := opts.FS.Open(path.Join(opts.SnapDir, "myid")); err == nil {
+	var b [4096]byte
+	if f, err := opts.FS.Open(path.Join(opts.SnapDir, datafiles.MyID)); err == nil {
 		n, _ := f.ReadAt(b[:], 0) // an unreadable file fails to parse below
 		_ = f.Close()
-		if number, err := strconv.ParseUint(strings.TrimSpace(string(b[:n])), 10, 63); err == nil {
-			return zab.MakeServerID(number)
+		if id, err := datafiles.ParseMyID(b[:n]); err == nil {
+			return id
 		}
 	}
 	return owner(opts)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 
+	"quoll/internal/datafiles"
 	"quoll/zab"
 )
 
@@ -26,7 +27,7 @@ type inventory struct {
 }
 
 // abandonedName is the file that startup.Abandon leaves in the data directory.
-const abandonedName = "putaside"
+const abandonedName = datafiles.PutAside
 
 // zookeeperDir is the subdirectory of dataDir and dataLogDir in which ZooKeeper keeps its files.
 const zookeeperDir = "version-2"

@@ -10,7 +10,6 @@
 package layout
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -19,21 +18,16 @@ import (
 	"path"
 	"slices"
 
+	"quoll/internal/datafiles"
 	"quoll/log"
 	"quoll/log/vfs"
 )
-
-// directoriesName is the file in which a server records the paths of its two directories.
-const directoriesName = "directories"
 
 // ErrLogElsewhere reports that a data directory has a separate log directory that cannot be found.
 var ErrLogElsewhere = errors.New("cannot find the log directory")
 
 // recorded is the part of the directories file that matters here.
-type recorded struct {
-	Snapshots string `json:"snapshots"`
-	Log       string `json:"log"`
-}
+type recorded struct{ Snapshots, Log string }
 
 // Resolve returns the data directory and the log directory of the server that last used dir, which
 // may be either of the two. A directory that no server has used serves as both.
@@ -64,12 +58,12 @@ func Resolve(disk vfs.FS, dir string) (dataDir, logDir string, err error) {
 // readRecorded returns the zero value if the file is missing or malformed: a server starts
 // without it, too.
 func readRecorded(disk vfs.FS, dir string) (recorded, error) {
-	var r recorded
-	text, err := readSmall(disk, path.Join(dir, directoriesName))
-	if err != nil || json.Unmarshal(text, &r) != nil || r.Log == "" || r.Snapshots == "" {
+	text, err := readSmall(disk, path.Join(dir, datafiles.Directories))
+	r := datafiles.ParsePairing(text)
+	if err != nil || r == nil || r.Snapshots == "" {
 		return recorded{}, err
 	}
-	return r, nil
+	return recorded{r.Snapshots, r.Log}, nil
 }
 
 // readSmall returns the contents of a file of a few lines, or nil if it does not exist.
@@ -92,7 +86,7 @@ func HasLog(disk vfs.FS, dir string) bool {
 
 // InUse reports whether a server has used dir, or a restore has prepared it for one.
 func InUse(disk vfs.FS, dir string) bool {
-	return HasLog(disk, dir) || has(disk, dir, directoriesName, log.InitializeName)
+	return HasLog(disk, dir) || has(disk, dir, datafiles.Directories, log.InitializeName)
 }
 
 // has reports whether dir holds a file with any of the names.

@@ -7,13 +7,14 @@ import (
 	"path"
 	"time"
 
+	"quoll/internal/datafiles"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/zab"
 )
 
 // checkedName is the file in a run that holds its Reach.
-const checkedName = "checked"
+const checkedName = datafiles.Checked
 
 // reachFormat is the content of that file: Until, Segment and End.
 const reachFormat = "%s\n%s %d\n"
@@ -61,7 +62,7 @@ func readReach(disk vfs.FS, run string) (r Reach, err error) {
 
 // IsRun reports whether dir is a run of an archive, or a renamed copy of one.
 func IsRun(disk vfs.FS, dir string) bool {
-	return (runNumber(path.Base(dir)) > 0 || has(disk, dir, checkedName)) && !has(disk, dir, directoriesName, log.LockName)
+	return (runNumber(path.Base(dir)) > 0 || has(disk, dir, checkedName)) && !has(disk, dir, datafiles.Directories, log.LockName)
 }
 
 // Checked returns the time up to which a run is known to be complete, or the zero time. If the run

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"quoll/internal/datafiles"
 	"quoll/log"
 )
 
@@ -32,7 +33,7 @@ func (h *Host) CheckAccess(u *user.User) error {
 		}
 		if err := AsUser(u, func() error {
 			return cmp.Or(access(at, unix.R_OK|unix.W_OK|unix.X_OK), access(path.Join(dir, log.LockName), unix.R_OK|unix.W_OK),
-				access(path.Join(dir, "myid"), unix.R_OK))
+				access(path.Join(dir, datafiles.MyID), unix.R_OK))
 		}); err != nil {
 			return fmt.Errorf("%s cannot use %s: %w; correct the owner or the permissions", who, dir, err)
 		}

@@ -8,13 +8,11 @@ import (
 	"os"
 	"path"
 	"slices"
-	"strconv"
-	"strings"
 
+	"quoll/internal/datafiles"
 	"quoll/internal/source"
 	"quoll/internal/startup"
 	"quoll/log"
-	"quoll/properties"
 	"quoll/restore"
 	"quoll/tree"
 	"quoll/zab"
@@ -80,7 +78,7 @@ func (h *Host) checkDestination(m *startup.Migration) error {
 	if err := cmp.Or(h.CheckSeal(), h.CheckAccess(nil)); err != nil {
 		return err
 	}
-	if text, err := os.ReadFile(path.Join(h.DataDir, "myid")); err == nil && h.MyID != "" && ParseID(text) != h.MyID {
+	if text, err := os.ReadFile(path.Join(h.DataDir, datafiles.MyID)); err == nil && h.MyID != "" && ParseID(text) != h.MyID {
 		return fmt.Errorf("%s/myid has %.20q, but ZooKeeper on this host is server %s: Quoll must use the same ID", h.DataDir, text, h.MyID)
 	}
 	holds, err := startup.HoldsData(h.options())
@@ -92,13 +90,11 @@ func (h *Host) checkDestination(m *startup.Migration) error {
 
 // ParseID returns the number in a myid file without leading zeros, or "" if there is none.
 func ParseID(text []byte) string {
-	decoded, _ := properties.Text(text) // nothing, if it is no text
-	first, _, _ := strings.Cut(decoded, "\n")
-	n, err := strconv.ParseUint(strings.TrimSpace(first), 10, 63)
+	id, err := datafiles.ParseMyID(text)
 	if err != nil {
 		return ""
 	}
-	return strconv.FormatUint(n, 10)
+	return id.String()
 }
 
 // read decides between Undone and Converted, and loads the tree for the latter.
@@ -236,8 +232,8 @@ func (a *Arrival) prepare(ctx context.Context, content *tree.Content) (c *startu
 			err = log.Mark(h.Disk, h.DataDir, log.SilentName)
 		}
 	}
-	if myid := path.Join(h.DataDir, "myid"); err == nil && h.MyID != "" && isAbsent(myid) {
-		err = log.ReplaceFile(h.Disk, h.DataDir, "myid", []byte(h.MyID+"\n"))
+	if myid := path.Join(h.DataDir, datafiles.MyID); err == nil && h.MyID != "" && isAbsent(myid) {
+		err = log.ReplaceFile(h.Disk, h.DataDir, datafiles.MyID, []byte(h.MyID+"\n"))
 	}
 	if err == nil {
 		err = log.ReplaceFile(h.Disk, h.DataDir, startup.PasswordsName, []byte("removed by quoll migrate finish\n"))

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"quoll/datadir"
+	"quoll/internal/datafiles"
 	"quoll/internal/layout"
 	"quoll/log"
 	"quoll/log/vfs"
@@ -109,7 +110,7 @@ func (l *Location) checkPurpose() error {
 	if c, err := readConfig(filepath.Join(l.Dir, "zoo.cfg")); err == nil && !layout.Same(disk, c.DataDir, l.Dir) {
 		return fmt.Errorf("%s holds a zoo.cfg whose dataDir is %s: name %s, or a data directory", l.Dir, c.DataDir, c.Path)
 	}
-	if snapshots, _ := log.SnapshotFiles(disk, l.Dir); len(snapshots) > 0 && !exists(filepath.Join(l.Dir, "myid")) {
+	if snapshots, _ := log.SnapshotFiles(disk, l.Dir); len(snapshots) > 0 && !exists(filepath.Join(l.Dir, datafiles.MyID)) {
 		return fmt.Errorf("%s holds backups and no other files of a server: %s; if it is a dataDir, name its zoo.cfg", l.Dir, order)
 	}
 	return nil
@@ -120,7 +121,7 @@ func (l *Location) checkPurpose() error {
 func CheckArchive(dir string) error {
 	disk := vfs.OS()
 	runs, _ := layout.Runs(disk, dir)
-	marked := exists(filepath.Join(dir, "myid")) || exists(filepath.Join(dir, "version-2")) || exists(filepath.Join(dir, log.LockName))
+	marked := exists(filepath.Join(dir, datafiles.MyID)) || exists(filepath.Join(dir, "version-2")) || exists(filepath.Join(dir, log.LockName))
 	if layout.InUse(disk, dir) || marked && len(runs) == 0 {
 		return fmt.Errorf("%s is a data directory: the archive needs a directory of its own", dir)
 	}

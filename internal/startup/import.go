@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quoll/internal/datafiles"
 	"quoll/internal/lineage"
 	"quoll/log"
 	"quoll/log/vfs"
@@ -21,7 +22,7 @@ import (
 )
 
 // importName, in the data directory, holds the Import that the data came from, as JSON.
-const importName = "imported"
+const importName = datafiles.Imported
 
 // Import describes one host's copy of a ZooKeeper history. Hosts with the same Voters get the same
 // token, so each host of an ensemble can convert its own files.

@@ -15,6 +15,7 @@ import (
 
 	"quoll/config"
 	"quoll/internal/atomicfile"
+	"quoll/internal/datafiles"
 	"quoll/internal/lineage"
 	"quoll/log"
 	"quoll/tree"
@@ -220,7 +221,7 @@ func rollForward(o log.Options, file string, epoch zab.Epoch, z zab.Zxid) (moved
 		}
 		moved = append(moved, to)
 	}
-	err = remove(o, append(ensembleNotes(), anewName, log.SilentName, log.InitializeName, log.MendingName, "directories")...)
+	err = remove(o, datafiles.OfHistory()...)
 	if err == nil {
 		err = log.ReplaceFile(o.FS, o.SnapDir, log.InitializeName, fmt.Appendf(nil, minEpochFormat, epoch))
 	}

@@ -10,16 +10,17 @@ import (
 	"path"
 	"sync/atomic"
 
+	"quoll/internal/datafiles"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/zab"
 )
 
 const (
-	migrationName = "migration" // in the data directory; see Migration
+	migrationName = datafiles.Migration // in the data directory; see Migration
 	// PasswordsName is the file in the data directory that gives new sessions the passwords that
 	// ZooKeeper would derive, so that they survive a move back.
-	PasswordsName = "derivedpasswords"
+	PasswordsName = datafiles.DerivedPasswords
 )
 
 // Migration records which system may run on a host that package migrate has moved. Writing it is

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quoll/internal/datafiles"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/membership"
@@ -14,10 +15,10 @@ import (
 )
 
 const (
-	notesName = "serverlist" // in the data directory; see Notes
+	notesName = datafiles.ServerList // in the data directory; see Notes
 	// joinName, in the data directory, says that another voter may hold data that this server
 	// lacks, so that it must hear all of them before it starts a history.
-	joinName = "putaside"
+	joinName = datafiles.PutAside
 )
 
 // Notes is what a server remembers between starts about the server list in its configuration and

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path"
 
+	"quoll/internal/datafiles"
 	"quoll/internal/lineage"
 	"quoll/log"
 	"quoll/tree"
@@ -37,8 +38,8 @@ func leftOverLog(o log.Options, minEpoch zab.Epoch) error {
 		return nil
 	}
 	// A start from the seed writes this file to both directories before it logs any txn.
-	_, ours := o.FS.Stat(path.Join(o.SnapDir, "directories"))
-	_, theirs := o.FS.Stat(path.Join(o.Dir, "directories"))
+	_, ours := o.FS.Stat(path.Join(o.SnapDir, datafiles.Directories))
+	_, theirs := o.FS.Stat(path.Join(o.Dir, datafiles.Directories))
 	segments, _ := log.Segments(o.FS, o.Dir) // an unreadable directory fails when the log is opened
 	if ours == nil || len(segments) == 0 {
 		return nil
@@ -66,7 +67,7 @@ func misplacedSnapshots(o log.Options, names listing) error {
 	}
 	own, _ := log.SnapshotFiles(o.FS, o.SnapDir)
 	restored := readMinEpoch(o.FS, path.Join(o.Dir, log.InitializeName)) != 0
-	if !restored && (len(own) > 0 || names.has("directories") || names.has(log.SilentName) || names.has(joinName)) {
+	if !restored && (len(own) > 0 || names.has(datafiles.Directories) || names.has(log.SilentName) || names.has(joinName)) {
 		return nil
 	}
 	return fmt.Errorf("%s is in dataLogDir, where it would be ignored, instead of dataDir %s: "+

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"quoll/internal/datafiles"
 	"quoll/internal/flow"
 	"quoll/log/vfs"
 	"quoll/zab"
@@ -27,7 +28,7 @@ import (
 // truncated, replaced or restored: it counts only while the log holds that exact transaction, whose
 // bytes include its time and the random ID of the process that requested it.
 const (
-	commitFile = "committed"
+	commitFile = datafiles.Committed
 	// commitDelay batches updates and leaves the other half of a second for the write.
 	commitDelay = 500 * time.Millisecond
 	zxidDigits  = 16

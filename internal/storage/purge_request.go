@@ -7,13 +7,14 @@ import (
 
 	"quoll/config"
 	"quoll/internal/atomicfile"
+	"quoll/internal/datafiles"
 	"quoll/log"
 	"quoll/log/vfs"
 )
 
 // purgeName is the file in the data directory that requests one purge. It holds the number of
 // snapshots to keep.
-const purgeName = "purge"
+const purgeName = datafiles.Purge
 
 // RequestPurge asks the server that runs on dataDir to purge after its next snapshot. No other
 // process can do that for it: the server reads old segments for learners, and keeps them open.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/datafiles"
 	"quoll/internal/layout"
 	"quoll/internal/source"
 	"quoll/internal/startup"
@@ -136,7 +137,7 @@ func (i *importCmd) write(c *cli.Console, to source.Location, origin *startup.Im
 
 // copyMyID copies ZooKeeper's myid file, unless the destination has one.
 func copyMyID(snapDir, dir string, r *importReport) error {
-	const name = "myid"
+	const name = datafiles.MyID
 	if _, err := os.Stat(path.Join(dir, name)); snapDir == "" || !errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -18,6 +18,7 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/config"
+	"quoll/internal/datafiles"
 	"quoll/internal/migrate"
 	"quoll/internal/source"
 	"quoll/internal/startup"
@@ -64,7 +65,7 @@ func openHost(zooCfg, quoll string) (*movingHost, error) {
 			h.servers[migrate.ParseID([]byte(id))], _, _ = config.ParseServerLine(value)
 		}
 	}
-	myid := filepath.Join(from.Dir, "myid")
+	myid := filepath.Join(from.Dir, datafiles.MyID)
 	text, err := os.ReadFile(myid)
 	h.MyID = migrate.ParseID(text)
 	if _, listed := h.servers[h.MyID]; !listed && len(h.servers) > 1 {

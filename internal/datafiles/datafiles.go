@@ -1,0 +1,132 @@
+// Package datafiles names the small files beside a server's log and snapshots, and parses those
+// that several packages read. docs/FORMATS.md describes them.
+package datafiles
+
+import (
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"quoll/properties"
+	"quoll/zab"
+)
+
+// The file names. Earlier releases read these files, so none may change.
+const (
+	ServerList       = "serverlist"
+	PutAside         = "putaside"
+	LastServers      = "lastservers"
+	NewEnsemble      = "newensemble"
+	Silent           = "silent"
+	Initialize       = "initialize"
+	Mending          = "mending"
+	Directories      = "directories"
+	MyID             = "myid"
+	Lock             = "LOCK"
+	Committed        = "committed"
+	Imported         = "imported"
+	Migration        = "migration"
+	DerivedPasswords = "derivedpasswords"
+	Purge            = "purge"
+	Checked          = "checked"
+)
+
+// Dir says which directories may hold a file.
+type Dir string
+
+// The directories, as the manual names them.
+const (
+	Data    Dir = "data"
+	Both    Dir = "data, log"
+	Archive Dir = "archive"
+)
+
+// Table has one row per file, in the order in which a new history removes them.
+var Table = []struct {
+	Name      string
+	Dir       Dir
+	OfHistory bool // a new history removes it
+}{
+	{ServerList, Data, true},
+	{PutAside, Data, true},
+	{LastServers, Data, true},
+	{NewEnsemble, Data, true},
+	{Silent, Both, true},
+	{Initialize, Both, true},
+	{Mending, Data, true},
+	{Directories, Both, true},
+	{MyID, Data, false},
+	{Lock, Both, false},
+	{Committed, Data, false},
+	{Imported, Data, false},
+	{Migration, Data, false},
+	{DerivedPasswords, Data, false},
+	{Purge, Data, false},
+	{Checked, Archive, false},
+}
+
+// OfHistory returns the names of the files that a new history removes.
+func OfHistory() (names []string) {
+	for _, f := range Table {
+		if f.OfHistory {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
+// ParseMyID parses the first line of the file MyID.
+func ParseMyID(text []byte) (zab.ServerID, error) {
+	decoded, err := properties.Text(text)
+	if err != nil {
+		return 0, err
+	}
+	return ParseServerID(strings.TrimSpace(properties.Lines(decoded)[0]))
+}
+
+// ParseServerID parses a decimal server ID, in the range that ZooKeeper accepts.
+func ParseServerID(text string) (zab.ServerID, error) {
+	n, err := strconv.ParseUint(strings.TrimSpace(text), 10, 63)
+	if err != nil {
+		return 0, fmt.Errorf("%q is not a server ID: expected 0..%d", text, uint64(zab.MaxServerNumber))
+	}
+	return zab.MakeServerID(n), nil
+}
+
+// Pairing is the content of Directories. A server's snapshots and log belong together, so each
+// directory records where the other is and how far the log was durable. If the log is missing,
+// different or shorter than that, the server was given the wrong directory or has lost one.
+//
+// The file may be missing: earlier releases did not write it, and operators may move only some of
+// the files.
+type Pairing struct {
+	Snapshots string `json:"snapshots"`
+	Log       string `json:"log"`
+	// ID identifies the log. The position is not enough: a server's logs from before and after a
+	// disk loss may pass through the same position, or the segment that holds it may have been
+	// purged.
+	ID uint64 `json:"id,omitempty"`
+	// Alone means that no other server has ever voted together with this log's writer, so none
+	// relies on its promises.
+	Alone bool `json:"alone,omitempty"`
+	Position
+}
+
+// Position is the end of a durable record or the start of a segment. The log must always contain
+// it.
+type Position struct {
+	Segment uint64 `json:"segment"`
+	Offset  int64  `json:"offset"`
+	Chain   uint32 `json:"chain"` // CRC of the record
+}
+
+// ParsePairing parses the file Directories. It returns nil if the text is malformed, since a server
+// can start without the file.
+func ParsePairing(text []byte) *Pairing {
+	p := new(Pairing)
+	if json.Unmarshal(text, p) != nil || p.Log == "" {
+		return nil
+	}
+	return p
+}
