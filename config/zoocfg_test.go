@@ -39,6 +39,11 @@ func read(t *testing.T, f files, defines ...string) (cfg config.Config, warnings
 		require.Equal(t, config.Config{}, cfg, "no Config beside an error")
 		return cfg, warnings, shortError(short(err.Error()))
 	}
+	for need := range config.NeedNewEnsemble { // tools accept whatever a server does
+		p, err := config.ReadFor(filepath.Join(dir, "zoo.cfg"), defines, need)
+		require.NoError(t, err)
+		require.Equal(t, cfg, p.Config)
+	}
 	cfg.DataDir, cfg.DataLogDir = short(cfg.DataDir), short(cfg.DataLogDir)
 	return cfg, warnings, nil
 }

@@ -8,11 +8,11 @@ import (
 	"path/filepath"
 	"strings"
 
+	"quoll/config"
 	"quoll/properties"
 )
 
-// Config is a zoo.cfg as the data tools read it. Unlike a server they do not validate it: the file
-// may be ZooKeeper's, and myid or the key stores may be missing on a host that is being restored.
+// Config is a zoo.cfg as the data tools read it; see config.NeedDirectories.
 type Config struct {
 	Path       string
 	DataDir    string
@@ -27,8 +27,11 @@ const maxConfig = 1 << 20
 var errNoConfig = errors.New("not a directory, nor a zoo.cfg that sets dataDir")
 
 func readConfig(name string) (*Config, error) {
-	keys, err := ReadProperties(name)
-	c := &Config{Path: name, DataDir: keys["dataDir"], DataLogDir: keys["dataLogDir"], Keys: keys}
+	if info, err := os.Stat(name); err == nil && info.Size() > maxConfig {
+		return nil, fmt.Errorf("%s: %w", name, errNoConfig)
+	}
+	p, err := config.ReadFor(name, nil, config.NeedDirectories) // no property sets a directory
+	c := &Config{Path: name, DataDir: p.Keys["dataDir"], DataLogDir: p.Keys["dataLogDir"], Keys: p.Keys}
 	if _, unreadable := errors.AsType[*os.PathError](err); c.DataDir == "" && !unreadable {
 		return nil, fmt.Errorf("%s: %w", name, errNoConfig)
 	}

@@ -21,6 +21,7 @@ type archiveCmd struct {
 	Once   bool          `help:"Copy what is new and exit."`
 	Dir    string        `arg:"" type:"path" name:"dir" help:"The zoo.cfg or data directory of a server, which may be running."`
 	To     string        `arg:"" type:"path" name:"to" help:"The archive directory."`
+	cli.Properties
 }
 
 // Validate is called by the command-line parser.

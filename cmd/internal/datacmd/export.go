@@ -27,6 +27,7 @@ type exportCmd struct {
 	LogDir string `type:"path" placeholder:"DIR" help:"The source's dataLogDir, if it cannot be found automatically."`
 	zkexport.Target
 	JSON bool `name:"json" help:"Print the report as JSON."`
+	cli.Properties
 }
 
 // exportReport describes a finished export.

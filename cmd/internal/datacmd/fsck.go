@@ -19,6 +19,7 @@ type fsckCmd struct {
 	Repair bool   `help:"Perform the proposed repair. Replaced files are moved to the quarantine directory."`
 	JSON   bool   `name:"json" help:"Print JSON."`
 	Dir    string `arg:"" type:"path" name:"dir" help:"The data directory, or the zoo.cfg that names it."`
+	cli.Properties
 }
 
 // Validate is called by the command line's parser.
@@ -73,10 +74,19 @@ func (f *fsckCmd) subject(c *cli.Console) (datadir.Case, error) {
 		return subject, err
 	}
 	reportOrigin(c, at)
-	cfg, _, err := config.Read(f.Dir, nil)
-	cfg.SetDefaults()
+	cfg, err := readConfig(c, f.Dir, f.Define, config.NeedStartup)
 	subject.Config = &cfg
 	return subject, err
+}
+
+// readConfig returns a configuration with its defaults, and prints the errors that need tolerates.
+func readConfig(c *cli.Console, name string, defines []string, need config.Need) (config.Config, error) {
+	p, err := config.ReadFor(name, defines, need)
+	for _, w := range p.Warnings {
+		fmt.Fprintln(c.Err, "warning:", cli.Plain((*config.Error)(&w)))
+	}
+	p.SetDefaults()
+	return p.Config, err
 }
 
 func (f *fsckCmd) check(c *cli.Console, subject datadir.Case) error {
@@ -113,7 +123,7 @@ func (f *fsckCmd) finding(r *datadir.Report) finding {
 			way.Command = f.again()
 		}
 		if info, err := os.Stat(f.Dir); err == nil && !info.IsDir() {
-			way.Command = strings.Replace(way.Command, "recover zoo.cfg", "recover "+datadir.Quoted(f.Dir), 1)
+			way.Command = strings.Replace(way.Command, "recover zoo.cfg", "recover "+f.operands(), 1)
 		}
 		found.Remedies = append(found.Remedies, remedyText(way))
 	}
@@ -129,7 +139,16 @@ func (f *fsckCmd) again() string {
 	if f.LogDir != "" {
 		command += " --log-dir " + datadir.Quoted(f.LogDir)
 	}
-	return command + " " + datadir.Quoted(f.Dir)
+	return command + " " + f.operands()
+}
+
+// operands names the server in a suggested command.
+func (f *fsckCmd) operands() string {
+	var words []string
+	for _, define := range f.Define {
+		words = append(words, datadir.Quoted("-D"+define))
+	}
+	return strings.Join(append(words, datadir.Quoted(f.Dir)), " ")
 }
 
 func (f *fsckCmd) print(c *cli.Console, r *datadir.Report, found *finding) error {

@@ -31,6 +31,7 @@ type importCmd struct {
 	DryRun       bool   `help:"Read and check everything, but write nothing."`
 	Force        bool   `help:"Continue although txns are missing or the tree does not match ZooKeeper's digest. This can lose data."`
 	JSON         bool   `name:"json" help:"Print the report as JSON."`
+	cli.Properties
 }
 
 // Validate is called by the command-line parser.

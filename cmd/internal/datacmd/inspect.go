@@ -23,6 +23,7 @@ type inspectCmd struct {
 	Top     int          `default:"10" help:"How many of the largest subtrees and families to list."`
 	JSON    bool         `name:"json" help:"Print JSON: one document, or one line per txn or znode."`
 	File    string       `arg:"" type:"path" name:"file" help:"A zoo.cfg, data directory, archive, log segment, snapshot or backup, of Quoll or ZooKeeper; - reads standard input. The server may be running."`
+	cli.Properties
 }
 
 // bareMoment is a moment whose zxid may lack the 0x.

@@ -22,6 +22,7 @@ import (
 type purgeCmd struct {
 	Keep int    `short:"n" default:"3" placeholder:"N" help:"Number of snapshots to keep, along with the log after the oldest of them. At least 3."`
 	Dir  string `arg:"" type:"path" name:"dir" help:"The data directory, or the zoo.cfg that names it."`
+	cli.Properties
 }
 
 // Validate is called by the command line's parser.

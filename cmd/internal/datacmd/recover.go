@@ -26,6 +26,7 @@ type recoverCmd struct {
 	DryRun bool   `help:"Print the plan and change nothing. The server may be running."`
 	JSON   bool   `name:"json" help:"Print the plan as JSON."`
 	Config string `arg:"" type:"path" name:"zoo.cfg" help:"The server's configuration, which already lists the servers of the new ensemble."`
+	cli.Properties
 }
 
 // Examples implements cli.Command.
@@ -60,11 +61,10 @@ type recoveryPlan struct {
 // Run performs the command.
 func (r *recoverCmd) Run(c *cli.Console) error {
 	cli.ManageMemory(slog.New(slog.DiscardHandler))
-	cfg, _, err := config.ReadAsWritten(r.Config, nil)
+	cfg, err := readConfig(c, r.Config, r.Define, config.NeedNewEnsemble)
 	if err != nil {
 		return err
 	}
-	cfg.SetDefaults()
 	o, err := startup.OptionsOf(&cfg)
 	if err != nil {
 		return err

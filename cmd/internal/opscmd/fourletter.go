@@ -22,6 +22,7 @@ type fourLetterCmd struct {
 	At      string        `name:"server" placeholder:"HOST:PORT" help:"Same as the argument."`
 	Config  string        `type:"path" placeholder:"ZOO.CFG" help:"Query the local server on the client port that this file sets. If that requires TLS, the server's own certificate is the default."`
 	cli.TLSFlags
+	cli.Properties
 }
 
 // server returns the address of the server to query.
@@ -69,7 +70,7 @@ func (f *fourLetterCmd) target() (server string, credentials *secure.Credentials
 		}
 		return server, credentials, err
 	}
-	local, err := readLocal(f.Config, f.JVM)
+	local, err := readLocal(f.Config, append(f.JVM.Defines(), f.Define...))
 	if err != nil {
 		return "", nil, err
 	}

@@ -17,11 +17,12 @@ type healthCmd struct {
 	Config  string        `type:"path" placeholder:"ZOO.CFG" help:"Query the local server on the client port that this file sets. If that requires TLS, the server's own certificate is the default."`
 	cli.OutputFlags
 	cli.TLSFlags
+	cli.Properties
 }
 
 // question is srvr, which every server answers regardless of its whitelist.
 func (h *healthCmd) question() *fourLetterCmd {
-	return &fourLetterCmd{Timeout: h.Timeout, Word: "srvr", Server: h.Server, At: h.At, Config: h.Config, TLSFlags: h.TLSFlags}
+	return &fourLetterCmd{Timeout: h.Timeout, Word: "srvr", Server: h.Server, At: h.At, Config: h.Config, TLSFlags: h.TLSFlags, Properties: h.Properties}
 }
 
 // Validate is called by the command line's parser.

@@ -2,16 +2,13 @@ package opscmd
 
 import (
 	"cmp"
-	"fmt"
 	"log/slog"
 	"net"
-	"strings"
 	"time"
 
 	"quoll/cmd/internal/cli"
 	"quoll/config"
 	"quoll/internal/auth"
-	"quoll/internal/source"
 	"quoll/metrics"
 	"quoll/secure"
 )
@@ -25,14 +22,10 @@ type localServer struct {
 
 // readLocal tolerates errors in a file that sets clientPort, so that a probe does not fail because
 // of an edit that the running server has not read, or because its user may not read myid.
-func readLocal(zooCfg string, flags cli.JVMFlags) (*localServer, error) {
-	cfg, _, err := config.Read(zooCfg, flags.Defines())
+func readLocal(zooCfg string, defines []string) (*localServer, error) {
+	cfg, err := config.ReadFor(zooCfg, defines, config.NeedClientAddress)
 	if err != nil {
-		keys, _ := source.ReadProperties(zooCfg) // err has the reason
-		if keys["clientPort"] == "" {
-			return nil, err
-		}
-		cfg.ClientAddress = net.JoinHostPort(strings.Trim(keys["clientPortAddress"], "[] "), strings.TrimSpace(keys["clientPort"]))
+		return nil, err
 	}
 	cfg.SetDefaults()
 	s := &localServer{own: cfg.ClientTLS, tls: cfg.ClientAddress == ""}
@@ -61,12 +54,13 @@ type zkServerCmd struct {
 	Query  string `arg:"" enum:"status,data-dir,check" help:"What to print or check."`
 	Config string `arg:"" type:"path" name:"zoo.cfg" help:"The server's configuration."`
 	cli.TLSFlags
+	cli.Properties
 }
 
 // checkConfig fails if a server would not start because of its zoo.cfg, or the certificates, JAAS
 // file and keytabs that it names. It changes nothing, so it is safe beside a running server.
-func checkConfig(zooCfg string, flags cli.JVMFlags) error {
-	cfg, _, err := config.Read(zooCfg, flags.Defines())
+func checkConfig(zooCfg string, defines []string) error {
+	cfg, _, err := config.Read(zooCfg, defines)
 	if err != nil {
 		return err
 	}
@@ -83,24 +77,25 @@ const statusTimeout = 5 * time.Second
 
 // Run performs the command. Health checks search the output of status for ZooKeeper's phrases.
 func (z *zkServerCmd) Run(c *cli.Console) error {
+	defines := append(z.JVM.Defines(), z.Define...)
 	if z.Query == "check" {
-		return checkConfig(z.Config, z.JVM)
+		return checkConfig(z.Config, defines)
 	}
 	if z.Query == "data-dir" {
-		keys, err := source.ReadProperties(z.Config)
-		if keys["dataDir"] == "" {
-			return cmp.Or(err, fmt.Errorf("%s does not set dataDir", z.Config))
+		cfg, err := config.ReadFor(z.Config, defines, config.NeedDirectories)
+		if cfg.DataDir == "" { // stop must find the PID file despite any other error
+			return err
 		}
-		return c.Printf("%s\n", strings.TrimSpace(keys["dataDir"]))
+		return c.Printf("%s\n", cfg.DataDir)
 	}
-	s, err := readLocal(z.Config, z.JVM)
+	s, err := readLocal(z.Config, defines)
 	if err != nil {
 		return err
 	}
 	if err = c.Printf("Client port found: %s. Client address: %s. Client SSL: %t.\n", s.port, s.host, s.tls); err != nil {
 		return err
 	}
-	health := healthCmd{Timeout: statusTimeout, Config: z.Config, TLSFlags: z.TLSFlags}
+	health := healthCmd{Timeout: statusTimeout, Config: z.Config, TLSFlags: z.TLSFlags, Properties: z.Properties}
 	mode, err := health.mode(c)
 	if err != nil {
 		return cmp.Or(c.Printf("Error contacting service. It is probably not running.\n"), err)

@@ -1,0 +1,84 @@
+package config
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"quoll/internal/memory"
+)
+
+// Need is the part of a configuration that a tool depends on.
+type Need int
+
+// The needs of the tools.
+const (
+	// NeedDirectories is dataDir and dataLogDir as written. The file may be ZooKeeper's, and myid
+	// may be missing on a host that is being restored.
+	NeedDirectories Need = iota
+	// NeedClientAddress is a client port, with the TLS settings if there is no plaintext port.
+	NeedClientAddress
+	// NeedStartup is what decides how a server opens its data: the directories, the members, myid
+	// and the settings of the log.
+	NeedStartup
+	// NeedNewEnsemble is NeedStartup with the server list as written; see ReadAsWritten.
+	NeedNewEnsemble
+)
+
+// Partial is a configuration of which only the needed part is known to be valid.
+type Partial struct {
+	Config
+	Keys     map[string]string // the settings of zoo.cfg itself, as written
+	Warnings []Warning         // the errors in the other parts
+}
+
+// ReadFor is Read for a tool. It fails only for errors in what the tool needs, so that a mistake
+// elsewhere does not prevent a repair or fail a probe.
+func ReadFor(path string, defines []string, need Need) (p Partial, err error) {
+	readFile := memory.ReadFile
+	if need == NeedNewEnsemble {
+		readFile = withoutLastServers
+	}
+	z, err := load(path, defines, readFile)
+	if err != nil {
+		return p, err
+	}
+	p.Config, p.Keys = z.cfg, z.written
+	var fatal []error
+	for i, fault := range z.faults {
+		if e, ok := errors.AsType[*Error](fault); ok && !z.affects(e, i < z.syntaxErrors, need) {
+			p.Warnings = append(p.Warnings, Warning(*e))
+		} else {
+			fatal = append(fatal, fault)
+		}
+	}
+	return p, errors.Join(fatal...)
+}
+
+var startupKeys = strings.Fields("dataDir dataLogDir dynamicConfigFile standaloneEnabled reconfigEnabled db.autocreate preAllocSize")
+
+// affects reports whether an error may concern what a tool needs. An error without a key is about
+// myid, the membership as a whole, or an unreadable line.
+func (z *zooCfg) affects(e *Error, syntax bool, need Need) bool {
+	key := strings.TrimPrefix(e.Key, "zookeeper.")
+	startup := key == "" || isServerKey(key) || slices.Contains(startupKeys, key)
+	switch need {
+	case NeedDirectories: // import takes the voters from Keys
+		return syntax && startup || key == "dataDir" && z.cfg.DataDir == ""
+	case NeedClientAddress:
+		tls := strings.HasPrefix(key, "ssl.") && !strings.HasPrefix(key, "ssl.quorum.")
+		return z.cfg.ClientAddress == "" && (z.cfg.SecureClientAddress == "" || tls)
+	default:
+		return startup || e.File == z.written["dynamicConfigFile"]
+	}
+}
+
+// withoutLastServers reads any file but LastServersName.
+func withoutLastServers(name string) ([]byte, error) {
+	if filepath.Base(name) == LastServersName {
+		return nil, os.ErrNotExist
+	}
+	return memory.ReadFile(name)
+}
