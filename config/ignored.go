@@ -33,7 +33,7 @@ var ignoredKeys = []ignoredKey{
 	{"fips-mode", "false", "ignored: for FIPS mode, start the server with GODEBUG=fips140=on"},
 
 	{"quorum.cnxn.threads.size", "20", ownWay},
-	{"authProvider.*", "", "ignored: there is no JVM to load a custom class"},
+	{"authProvider.*", "", "ignored: there is no JVM to load a custom class, so ACL entries of its scheme match no client"},
 	{"sasl.*", "", "ignored: this is a client setting"},
 	{"requireClientAuthScheme", "", "ignored, as in ZooKeeper: set enforce.auth.enabled=true and enforce.auth.schemes"},
 	{"kerberos.canonicalizeHostNames", "false", "ignored: use the host names of the servers' principals in the server.N lines"},
@@ -59,7 +59,7 @@ var ignoredKeys = []ignoredKey{
 	{"digest.enabled", "true", always},
 	{"closeSessionTxn.enabled", "true", always},
 	{"serializeLastProcessedZxid.enabled", "true", always},
-	{"datadir.autocreate", "true", "ignored: missing directories are always created"},
+	{"snapshot.trust.empty", "false", "ignored: a log is never served without the snapshot that it continues"},
 	{"snapshot.*", "", ownWay},
 	{"enableEagerACLCheck", "false", ownWay},
 

@@ -83,6 +83,12 @@ var keyGroups = []struct {
 			set: keyDirectory("dataLogDir", func(c *Config) *string { return &c.DataLogDir }),
 		},
 		{
+			name: "datadir.autocreate", kind: kindBoolean, def: "`true`", instead: asFalse,
+			doc: "If false, the server refuses to start unless `dataDir` and `dataLogDir` each hold data or, as in ZooKeeper, " +
+				"a directory `version-2`. This catches a missing mount. `ZOO_DATADIR_AUTOCREATE_DISABLE=1` does the same.",
+			set: keyFlag(func(c *Config) *bool { return &c.RequireDirectories }, false),
+		},
+		{
 			name: "db.autocreate", kind: kindBoolean, def: "`true`", instead: asFalse,
 			doc: "If false, a server with an empty data directory does not bootstrap a new tree " +
 				"unless the directory contains a file named `initialize`. This keeps a lost disk " +

@@ -24,6 +24,7 @@ var environment = []struct{ name, help string }{
 	{"QUOLL_CLIENT_CONFIGURATION", "Default for the client flag --client-configuration."},
 	{"QUOLL_HISTORY", "History file of shell and zkcli; empty for none. Default: ~/.quoll_history."},
 	{"USER", "User name for the audit log, if the operating system does not report one."},
+	{"ZOO_DATADIR_AUTOCREATE_DISABLE", "If it is not empty, serve acts as with datadir.autocreate=false."},
 }
 
 // manualCmd prints the man page in man(7) format, from the same descriptions as --help.

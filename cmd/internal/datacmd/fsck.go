@@ -1,6 +1,7 @@
 package datacmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"quoll/config"
 	"quoll/datadir"
 	"quoll/internal/source"
+	"quoll/internal/startup"
 )
 
 // fsckCmd checks and repairs the data directory of a stopped server.
@@ -76,7 +78,8 @@ func (f *fsckCmd) subject(c *cli.Console) (datadir.Case, error) {
 	reportOrigin(c, at)
 	cfg, err := readConfig(c, f.Dir, f.Define, config.NeedStartup)
 	subject.Config = &cfg
-	return subject, err
+	cfg.DataLogDir = at.LogDir
+	return subject, cmp.Or(err, startup.CheckDirectories(&cfg))
 }
 
 // readConfig returns a configuration with its defaults, and prints the errors that need tolerates.
