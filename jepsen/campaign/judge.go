@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quoll/jepsen/check"
+	"quoll/jepsen/history"
 	"quoll/jepsen/verdict"
 	"quoll/transport/wire"
 )
@@ -49,6 +50,21 @@ func (r *Record) writesOnly() bool {
 	return r.Target == "zookeeper" && r.excluded("C-SYNC") != "" && !r.Strict
 }
 
+// checkedHistory returns the history without the syncs that the checks must not rely on.
+func (r *Record) checkedHistory() *history.History {
+	h := r.History
+	if r.writesOnly() {
+		h = new(*h)
+		h.Ops = slices.Clone(h.Ops)
+		for i := range h.Ops {
+			if op := &h.Ops[i].Op; op.Kind == wire.OpSync {
+				op.Kind = wire.OpPing
+			}
+		}
+	}
+	return h
+}
+
 func (r *Record) znodeViolations(search time.Duration) (all []check.Violation, evidence map[string]int) {
 	limits := check.DefaultLimits
 	limits.Moves, limits.Search, limits.Strict, limits.Checks = false, search, r.Strict, r.Checks
@@ -60,17 +76,7 @@ func (r *Record) znodeViolations(search time.Duration) (all []check.Violation, e
 	if own {
 		limits.Answered = 666 // a server that is cut off answers for a third of the timeout
 	}
-	h := r.History
-	if r.writesOnly() {
-		h = new(*h)
-		h.Ops = slices.Clone(h.Ops)
-		for i := range h.Ops {
-			if op := &h.Ops[i].Op; op.Kind == wire.OpSync {
-				op.Kind = wire.OpPing
-			}
-		}
-	}
-	all = check.AllWithin(h, limits)
+	all = check.AllWithin(r.checkedHistory(), limits)
 	for _, f := range r.Faults {
 		all = append(all, check.Violation{Check: protocolName, Text: f.Text, At: f.At})
 	}

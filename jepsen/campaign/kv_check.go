@@ -58,6 +58,16 @@ func kvEntries(h *history.History) (all []kvEntry) {
 	return all
 }
 
+func linearizeKV(ctx context.Context, entries []kvEntry) (*linear.History, *verdict.Report, error) {
+	text, _ := json.Marshal(entries) // only strings and numbers
+	var r *verdict.Report
+	parsed, err := linear.Read("history", bytes.NewReader(text), "cas-register")
+	if err == nil {
+		r, err = parsed.Check(ctx, `""`)
+	}
+	return parsed, r, err
+}
+
 // checkKV is C-LINW for the history of a kvRun. It also returns how many operations it examined.
 func checkKV(h *history.History, search time.Duration) (found []check.Violation, examined int) {
 	ctx, cancel := context.WithTimeout(context.Background(), search)
@@ -66,12 +76,7 @@ func checkKV(h *history.History, search time.Duration) (found []check.Violation,
 		return []check.Violation{{Check: linearName, At: h.End, Undecided: true, Text: why}}
 	}
 	entries := kvEntries(h)
-	text, _ := json.Marshal(entries) // only strings and numbers
-	var r *verdict.Report
-	parsed, err := linear.Read("history", bytes.NewReader(text), "cas-register")
-	if err == nil {
-		r, err = parsed.Check(ctx, `""`)
-	}
+	_, r, err := linearizeKV(ctx, entries)
 	if err != nil {
 		return undecided(err.Error()), 0
 	}

@@ -105,7 +105,12 @@ func TestBrokenStores(t *testing.T) {
 				require.NoError(t, err)
 				run := again.Report(time.Minute)
 				require.Equal(t, want, run.Verdict)
+				if defect == "none" {
+					require.NoError(t, again.WriteLinearization(&b, time.Minute))
+					require.Contains(t, b.String(), "→ mismatch")
+				}
 				if defect == "stale cache" {
+					require.ErrorContains(t, again.WriteLinearization(&b, time.Minute), "violated")
 					require.Contains(t, run.Violations[0].Text, "was stale")
 					require.NotEmpty(t, run.Violations[0].History)
 				}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	"quoll/cmd/internal/cli"
 	"quoll/internal/linear"
@@ -12,7 +13,7 @@ import (
 
 type ednCmd struct {
 	File string `arg:"" type:"path" help:"The history.json.gz of a run of quoll jepsen."`
-	For  string `default:"knossos" enum:"knossos,elle" help:"knossos: one compare-and-set register per znode. elle: the append workload as list-append transactions."`
+	For  string `default:"knossos" enum:"knossos,elle,linearization" help:"knossos: one compare-and-set register per znode. elle: the append workload as list-append transactions. linearization: the order that C-LINW verified, as JSON Lines."`
 	Path string `placeholder:"PATH" help:"For Knossos, export only this znode, with plain values instead of [key value] tuples."`
 }
 
@@ -30,6 +31,8 @@ func (e *ednCmd) Run(c *cli.Console) error {
 		n, err = linear.WriteKnossos(c.Out, record.History, e.Path)
 	case e.Path != "":
 		err = errors.New("--path applies only to --for knossos")
+	case e.For == "linearization":
+		return record.WriteLinearization(c.Out, time.Minute)
 	case record.Workload != "append":
 		err = fmt.Errorf("this is a history of the %q workload; Elle needs one of quoll jepsen --workload append", record.Workload)
 	default:
