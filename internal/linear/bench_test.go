@@ -3,6 +3,7 @@ package linear
 import (
 	"cmp"
 	"flag"
+	"hash/maphash"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -69,9 +70,10 @@ func BenchmarkPorcupine(b *testing.B) {
 				ops[i] = porcupine.Operation{Input: &x.ops[i], Call: int64(o.start), Return: int64(o.end)}
 			}
 			initial, apply := search{family: h.model.family, text: h.symbols.text}.machine(x.ops)
-			left := int64(4 << 30)
+			left, seed := int64(4<<30), maphash.MakeSeed()
 			result := porcupine.CheckOperationsTimeout(porcupine.Model{
 				Init: func() any { return initial },
+				Hash: func(state any) uint64 { return maphash.String(seed, state.(string)) },
 				Equal: func(x, y any) bool {
 					if x == y { // a known state takes no memory
 						left += int64(100 + len(x.(string)) + len(ops)/8)

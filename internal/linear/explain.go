@@ -24,7 +24,9 @@ func (h *History) explain(s search, x *object, proof []operation, culprit int32)
 		proof = append(slices.Clone(proof), *source)
 		slices.SortStableFunc(proof, byStart)
 	}
-	switch {
+	switch tail, count := imbalance(x.ops, &last); {
+	case len(proof) > len(tail) && tail != nil:
+		proof, why = tail, count
 	case failed:
 		why = "the operation that would account for that failed"
 	case len(proof) == 1:
@@ -50,6 +52,30 @@ func (h *History) explain(s search, x *object, proof []operation, culprit int32)
 	}
 	v.Text += h.hints(s, x, proof)
 	return v
+}
+
+// imbalance explains a mutex's violation by counting, if it can: acquires and releases alternate.
+// The proof omits equally many early ones of each kind.
+func imbalance(ops []operation, culprit *operation) (proof []operation, why string) {
+	if culprit.called != acquire && culprit.called != release {
+		return nil, ""
+	}
+	ops = prefix(ops, culprit.end)
+	same := without(ops, func(o operation) bool { return o.called != culprit.called || !o.completed() })
+	others := without(ops, func(o operation) bool { return o.called == culprit.called })
+	lead, names := 1, [2]string{"acquires", "releases"}
+	if culprit.called == release {
+		lead, names = 0, [2]string{"releases", "acquires"}
+	}
+	if len(same) <= len(others)+lead {
+		return nil, ""
+	}
+	slices.SortFunc(same, func(a, b operation) int { return int(a.end - b.end) })
+	omitted := max(0, len(others)-3)
+	proof = slices.Concat(same[omitted:], others[omitted:])
+	slices.SortFunc(proof, byStart)
+	return proof, fmt.Sprintf("that makes %d %s against at most %d %s; the first %d of each are omitted",
+		len(same), names[0], len(others), names[1], omitted)
 }
 
 // origin returns the last write of what the culprit observed, if the proof lacks it. Without it, a

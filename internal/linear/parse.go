@@ -293,6 +293,7 @@ func (p *parser) decode(o *operation, v edn.Value) error {
 		o.expected, o.value = p.id(expected), p.id(value)
 	case a == enumerate:
 		elements := make([]id, 0, v.Len)
+		p.h.symbols.text = slices.Grow(p.h.symbols.text, int(v.Len))
 		for element := range v.Items {
 			elements = append(elements, p.id(element))
 		}

@@ -127,9 +127,6 @@ func TestLongHistoriesAreDecided(t *testing.T) {
 		if strings.Contains(w.mix, "append") {
 			w.ops, w.processes, w.timeouts = 500, 4, 0.002
 		}
-		if w.model == "mutex" { // with more, a proof has to count acquires and releases from the start
-			w.processes = 3
-		}
 		for _, want := range []verdict.Verdict{verdict.Valid, verdict.Invalid} {
 			h, _, _ := load(t, w.model, w.render(w.generate(rand.New(rand.NewPCG(1, 2))), formats[0]))
 			r, err := h.Check(t.Context(), "")
@@ -143,5 +140,16 @@ func TestLongHistoriesAreDecided(t *testing.T) {
 				w.timeouts = 0 // they would explain anything
 			}
 		}
+	}
+}
+
+// Each read needs an indeterminate operation of its own, which no local check can tell.
+func TestIndeterminateOperationsAreCounted(t *testing.T) {
+	const timeouts = "0 :invoke :write 1\n0 :info :write 1\n0 :invoke :cas [2 1]\n0 :info :cas [2 1]\n"
+	const round = "0 :invoke :write 2\n0 :ok :write 2\n0 :invoke :read nil\n0 :ok :read 1\n"
+	for rounds, want := range map[int]outcome{100: legal, 101: illegal} {
+		_, s, ops := load(t, "cas-register", strings.Repeat(timeouts, 50)+strings.Repeat(round, rounds))
+		_, got := s.direct(ops)
+		require.Equal(t, want, got)
 	}
 }

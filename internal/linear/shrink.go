@@ -28,7 +28,6 @@ func (s search) shrink(ops []operation) (proof []operation, culprit int32) {
 		small.reduce()
 	}
 	small.truncate()
-	small.restart()
 	small.reduce()
 	culprit = small.truncate()
 	return small.ops, culprit
@@ -65,30 +64,6 @@ func prefix(ops []operation, at int32) (cut []operation) {
 		}
 	}
 	return cut
-}
-
-// restart begins a register's history at one of the last swaps, as a write. What overlaps that may
-// have come before it, and so becomes indeterminate. A mutex needs this, as all its operations observe.
-func (s *shrinker) restart() {
-	if has(s.ops, read) {
-		return
-	}
-	for _, first := range slices.Backward(s.ops[max(0, len(s.ops)-100):]) {
-		if first.action != swap || !first.completed() {
-			continue
-		}
-		ops := without(s.ops, func(o operation) bool { return o.end < first.start || o.start < first.end && o.action.pure() })
-		for i := range ops {
-			if o := &ops[i]; *o == first {
-				o.action = write
-			} else if o.start < first.end {
-				o.end = never
-			}
-		}
-		if s.try(ops) {
-			return
-		}
-	}
 }
 
 func (s *shrinker) reduce() {
