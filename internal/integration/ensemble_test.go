@@ -108,8 +108,7 @@ func (e *ensemble) awaitServing() {
 	}
 }
 
-// settle waits until all servers count. One that has come with an empty disk after the others connects to the leader again, at the first tick
-// after it is synced. That costs a client the handshake that it has begun.
+// settle waits until all servers serve the same tree, and have nothing in flight.
 func (e *ensemble) settle() {
 	e.t.Helper()
 	e.awaitServing()

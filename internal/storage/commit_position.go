@@ -22,7 +22,8 @@ import (
 
 // The log has no commit records, so after a restart only a leader can say which of its transactions
 // are committed. Read-only mode has no leader to ask. It relies on the file "committed", which names
-// the last applied transaction by its zxid and a hash of its bytes.
+// the last applied transaction by its zxid and a hash of its bytes. It also lets a restarted server
+// notice a leader that has lost that transaction.
 //
 // The file is only a hint. It is overwritten in place and nothing removes it when the log is
 // truncated, replaced or restored: it counts only while the log holds that exact transaction, whose

@@ -119,7 +119,7 @@ func (s *Script) Handle(d *datadriven.TestData) (string, error) {
 	}
 	on := s.servers(d)
 	s.env.commands++
-	if err := do(s, d, on); err != nil {
+	if err := do(s, d, on); err != nil && s.env.Err() == nil {
 		return "", err
 	}
 	if err := s.env.Err(); err != nil {
