@@ -8,6 +8,7 @@ var broadcast = []Mutant{
 		Rules:   "R1 R4",
 		Adapted: "The ack goes into Send instead of AfterSync, once NEWLEADER's ack is out, so that the order on the link stays right.",
 		Expect:  []string{"I-ACK", "I-DUR", "C-DUR"},
+		Profile: "discovery",
 		Edits: []Edit{{
 			File: "zab/learner.go",
 			Old: `	if ls.gotNewLeader && !ls.catchingUp && p.role == Following {
@@ -23,10 +24,11 @@ var broadcast = []Mutant{
 		}},
 	},
 	{
-		ID:     "M2",
-		Title:  "the leader counts itself before its own fsync",
-		Rules:  "R4 R14",
-		Expect: []string{"I-COMMITQ", "I-ACK", "I-DUR", "I-APPLY", "REFINE"},
+		ID:      "M2",
+		Title:   "the leader counts itself before its own fsync",
+		Rules:   "R4 R14",
+		Expect:  []string{"I-COMMITQ", "I-ACK", "I-DUR", "I-APPLY", "REFINE"},
+		Profile: "discovery",
 		Edits: []Edit{{
 			File: "zab/leader_broadcast.go",
 			Old: `	p.outstanding.n++
@@ -42,6 +44,7 @@ var broadcast = []Mutant{
 		Rules:   "R14",
 		Adapted: "Only where acks are tallied. Ensemble.Quorum is unchanged, because the checks use it too.",
 		Expect:  []string{"I-COMMITQ", "I-LC", "I-DUR", "REFINE"},
+		Profile: "observer",
 		Edits: []Edit{{
 			File: "zab/tally.go",
 			Old:  `		if t.ensemble.Quorum(s) {`,
@@ -49,11 +52,12 @@ var broadcast = []Mutant{
 		}},
 	},
 	{
-		ID:     "M3b",
-		Title:  "observers count when an epoch is established",
-		Rules:  "R14",
-		Expect: []string{"I-COMMITQ", "I-PROPEST", "I-LC", "REFINE"},
-		Faults: []string{"partition"},
+		ID:      "M3b",
+		Title:   "observers count when an epoch is established",
+		Rules:   "R14",
+		Expect:  []string{"I-COMMITQ", "I-PROPEST", "I-LC", "REFINE"},
+		Faults:  []string{"partition"},
+		Profile: "observer",
 		Edits: []Edit{{
 			File: "zab/leader_sync.go",
 			Old: `	if ln.counts {
@@ -69,10 +73,11 @@ var broadcast = []Mutant{
 		}},
 	},
 	{
-		ID:     "M3c",
-		Title:  "a learner counts as synced once its stream has been sent",
-		Rules:  "R14",
-		Expect: []string{"I-COMMITQ", "I-PROPEST", "I-LC", "REFINE"},
+		ID:      "M3c",
+		Title:   "a learner counts as synced once its stream has been sent",
+		Rules:   "R14",
+		Expect:  []string{"I-COMMITQ", "I-PROPEST", "I-LC", "REFINE"},
+		Profile: "bootstrap",
 		Edits: []Edit{{
 			File: "zab/leader_sync.go",
 			Old: `	ln.stage, ln.sync = subscribed, plan.label
@@ -92,6 +97,7 @@ var broadcast = []Mutant{
 		Adapted: "Links never lose a message in mid-stream, so the leader also creates the gap, where its stream switches from the log to memory (ZOOKEEPER-2418). The history, the log and its reader then accept it.",
 		Expect:  []string{"I-CHAIN", "I-MATCH", "I-CONN", "REFINE", "panic"},
 		Faults:  []string{"restarts", "power"},
+		Profile: "snap",
 		Edits: append([]Edit{{
 			File: "zab/leader_sync.go",
 			Old: `		from = base
@@ -112,6 +118,7 @@ var broadcast = []Mutant{
 		Rules:   "R16",
 		Adapted: "The server's own assertion of R16 is removed too, so that the simulator has to catch it.",
 		Expect:  []string{"I-APPLY", "C-DUR", "REFINE"},
+		Profile: "discovery",
 		Edits: []Edit{{
 			File: "zab/peer.go",
 			Old:  `	to := min(p.committed, p.lastDurable)`,
@@ -131,6 +138,7 @@ var broadcast = []Mutant{
 		Adapted: "Counters are 40 bits wide and are limited by configuration, so the carry is made at that limit. The leader's own check, and the checks of epochs on both sides of a link, let it pass, as comparisons of whole zxids would.",
 		Expect:  []string{"I-UNIQ", "I-PROPEST", "REFINE"},
 		Faults:  []string{"counter"},
+		Profile: "observer",
 		Edits: []Edit{{
 			File: "zab/status.go",
 			Old: `	counter := uint64(1)

@@ -52,12 +52,13 @@ func (e *Election) word(leader zab.ServerID) Notification {
 		}},
 	},
 	{
-		ID:     "M25",
-		Title:  "votes of earlier rounds count",
-		Rules:  "R24",
-		Expect: []string{"L-LEADER", "L-NOLIVELOCK", "L-OPS"},
-		Faults: []string{"votes", "restarts", "leader"},
-		Tests:  "./election",
+		ID:      "M25",
+		Title:   "votes of earlier rounds count",
+		Rules:   "R24",
+		Expect:  []string{"L-LEADER", "L-NOLIVELOCK", "L-OPS"},
+		Faults:  []string{"votes", "restarts", "leader"},
+		Tests:   "./election",
+		Profile: "election",
 		Edits: []Edit{{
 			File: "election/quorum.go",
 			Old: `	if n.Round != e.round {

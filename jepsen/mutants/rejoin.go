@@ -6,7 +6,7 @@ var rejoin = []Mutant{
 		ID:      "M137",
 		Title:   "a partly synced server leads under the membership that it has received so far",
 		Rules:   "R33",
-		Profile: "growth",
+		Profile: "grown",
 		Edits: []Edit{{
 			File: "zab/rejoin.go",
 			Old:  `return p.currentEpoch <= origin.Epoch() && p.history.Last() > origin && p.firstSync()`,
@@ -63,7 +63,7 @@ var rejoin = []Mutant{
 		ID:      "M142",
 		Title:   "a partly synced server counts as if it had recovered",
 		Rules:   "R33",
-		Profile: "one-disk",
+		Profile: "grown",
 		Edits: []Edit{{
 			File: "zab/peer.go",
 			Old:  `		recovery:        recoveryOf(&cfg, &s),`,

@@ -9,6 +9,7 @@ var roles = []Mutant{
 		Adapted: "The tree holds nothing but committed txns, so its reads are stale at worst. What breaks is that requests go to a leader that does not serve yet, and that those which are in the initial history are sent again.",
 		Expect:  []string{"panic", "I-CONN", "L-OPS", "C-FIFO", "C-READ", "C-MONO", "C-ONCE", "T7"},
 		Faults:  []string{"leader", "links"},
+		Profile: "discovery",
 		Edits: []Edit{{
 			File: "zab/learner.go",
 			Old:  `	if p.phase != Synchronization || !ls.upToDate || p.durable < ls.newLeaderRecord {`,
@@ -54,6 +55,7 @@ var roles = []Mutant{
 		Adapted: "There is one goroutine and one ordered queue. The mutant sends NEWLEADER's ack when the loop learns that its records are durable, but proposal acks directly after the fsync.",
 		Expect:  []string{"I-CONN"},
 		Faults:  []string{"starve", "links"},
+		Profile: "discovery",
 		Edits: []Edit{{
 			File: "zab/learner.go",
 			Old: `type learnerState struct {
@@ -87,11 +89,12 @@ func (p *Peer) ackNewLeader(out *Actions) {
 		}},
 	},
 	{
-		ID:     "M17a",
-		Title:  "a half-installed snapshot outlives the role",
-		Rules:  "R6 R10",
-		Expect: []string{"panic", "T3", "I-RECOVER", "I-ZXIDREAL", "I-CHAIN", "I-MATCH"},
-		Faults: []string{"snapshot", "links", "restarts"},
+		ID:      "M17a",
+		Title:   "a half-installed snapshot outlives the role",
+		Rules:   "R6 R10",
+		Expect:  []string{"panic", "T3", "I-RECOVER", "I-ZXIDREAL", "I-CHAIN", "I-MATCH"},
+		Faults:  []string{"snapshot", "links", "restarts"},
+		Profile: "snap",
 		Edits: []Edit{{
 			File: "zab/role.go",
 			Old: `		if ls.install != nil {

@@ -9,6 +9,7 @@ var synchronization = []Mutant{
 		Adapted: "Membership becomes a range test (ZOOKEEPER-1154).",
 		Expect:  []string{"I-MATCH", "I-PS", "I-CHAIN", "REFINE"},
 		Faults:  []string{"dead-branch", "partition", "power"},
+		Profile: "discovery",
 		Edits: []Edit{{
 			File: "zab/sync.go",
 			Old:  `	facts := syncFacts{member: h.Contains(last)}`,
@@ -16,10 +17,11 @@ var synchronization = []Mutant{
 		}},
 	},
 	{
-		ID:     "M6a",
-		Title:  "a follower promises an epoch before the promise is durable",
-		Rules:  "R3",
-		Expect: []string{"I-PROMISE", "I-ZXIDREAL", "I-LEAD2", "REFINE"},
+		ID:      "M6a",
+		Title:   "a follower promises an epoch before the promise is durable",
+		Rules:   "R3",
+		Expect:  []string{"I-PROMISE", "I-ZXIDREAL", "I-LEAD2", "REFINE"},
+		Profile: "discovery",
 		Edits: []Edit{{
 			File: "zab/learner.go",
 			Old: `	out.afterSync(link, &Message{
@@ -29,10 +31,11 @@ var synchronization = []Mutant{
 		}},
 	},
 	{
-		ID:     "M6b",
-		Title:  "a leader announces its epoch before its own promise is durable",
-		Rules:  "R3",
-		Expect: []string{"I-PROMISE", "I-LEAD2"},
+		ID:      "M6b",
+		Title:   "a leader announces its epoch before its own promise is durable",
+		Rules:   "R3",
+		Expect:  []string{"I-PROMISE", "I-LEAD2"},
+		Profile: "discovery",
 		Edits: []Edit{{
 			File: "zab/leader.go",
 			Old:  `	out.afterSync(ln.link, &Message{Kind: LeaderInfo, Epoch: p.epoch, Ensemble: p.announcedName()})`,
@@ -46,6 +49,7 @@ var synchronization = []Mutant{
 		Adapted: "The epoch is recorded at UPTODATE (ZOOKEEPER-1282). With a snapshot it stays where it is, since the same record switches the generation.",
 		Expect:  []string{"I-ACKNL", "I-COMMITQ", "I-LC", "REFINE"},
 		Faults:  []string{"power", "restarts"},
+		Profile: "discovery",
 		Edits: []Edit{{
 			File: "zab/learner.go",
 			Old: `	} else if p.currentEpoch != p.epoch || p.firstSync() {
@@ -72,6 +76,7 @@ var synchronization = []Mutant{
 		Adapted: "Recorded at DIFF, before the txns that come with it (ZOOKEEPER-4643).",
 		Expect:  []string{"I-CEHIST", "I-LC", "REFINE"},
 		Faults:  []string{"crash-point", "restarts"},
+		Profile: "two-voters",
 		Edits: []Edit{{
 			File: "zab/learner.go",
 			Old: `	p.asLearner.end = m.Zxid
@@ -84,10 +89,11 @@ var synchronization = []Mutant{
 		}},
 	},
 	{
-		ID:     "M15b",
-		Title:  "ACKEPOCH carries the last applied zxid instead of the last accepted",
-		Rules:  "R5",
-		Expect: []string{"I-ZXIDREAL", "I-CONN", "I-LC", "REFINE"},
+		ID:      "M15b",
+		Title:   "ACKEPOCH carries the last applied zxid instead of the last accepted",
+		Rules:   "R5",
+		Expect:  []string{"I-ZXIDREAL", "I-CONN", "I-LC", "REFINE"},
+		Profile: "discovery",
 		Edits: []Edit{{
 			File: "zab/learner.go",
 			Old:  `		Kind: AckEpoch, Epoch: p.currentEpoch, Zxid: p.history.Last(), NoCount: noCount,`,
@@ -101,6 +107,7 @@ var synchronization = []Mutant{
 		Expect:  []string{"I-LC", "I-TRUNC", "I-DUR", "REFINE", "panic"},
 		Faults:  []string{"oracle"},
 		Adapted: "It shows only after a wrong election, so it needs the adversarial election.",
+		Profile: "broadcast",
 		Edits: []Edit{{
 			File: "zab/leader.go",
 			Old:  `	moreRecent := m.Epoch > p.currentEpoch || m.Epoch == p.currentEpoch && m.Zxid > p.history.Last()`,
@@ -114,6 +121,7 @@ var synchronization = []Mutant{
 		Adapted: "ACKEPOCH's do-not-count flag would make this harmless, so it is removed too.",
 		Expect:  []string{"I-LEAD2", "I-LEAD1", "I-UNIQ", "REFINE"},
 		Faults:  []string{"oracle", "leader"},
+		Profile: "lost-disk",
 		Edits: []Edit{{
 			File: "zab/leader.go",
 			Old:  `	p.epoch = l.highest + 1`,
@@ -132,6 +140,7 @@ var synchronization = []Mutant{
 		Adapted: "The other half of M27a: two leaders choose the same epoch, and one voter moves from one to the other.",
 		Expect:  []string{"I-LEAD2", "I-LEAD1", "I-UNIQ", "REFINE"},
 		Faults:  []string{"oracle", "links"},
+		Profile: "lost-disk",
 		Edits: []Edit{{
 			File: "zab/leader.go",
 			Old:  `	if !m.NoCount && p.promiseCounts(ln) {`,
@@ -145,6 +154,7 @@ var synchronization = []Mutant{
 		Adapted: "The leader sends NEWLEADER after everything up to the cut, as ZooKeeper does, and the learner accepts that.",
 		Expect:  []string{"REFINE", "I-EPOCH", "I-CEHIST", "I-COMMITQ", "I-CONN"},
 		Faults:  []string{"power", "restarts"},
+		Profile: "discovery",
 		Edits: []Edit{{
 			File: "zab/leader_sync.go",
 			Old:  `	ln.delimiter = max(plan.start, l.initial)`,
@@ -162,6 +172,7 @@ var synchronization = []Mutant{
 		Adapted: "The leader's stream carries commits, as ZooKeeper's does, and the learner obeys them before NEWLEADER. That the tree keeps them on failure is the design: it is committed only.",
 		Expect:  []string{"I-CONN", "I-APPLY", "I-COMMITQ", "I-PREFIX", "REFINE"},
 		Faults:  []string{"leader", "dead-branch"},
+		Profile: "discovery",
 		Edits: []Edit{{
 			File: "zab/leader_sync.go",
 			Old:  `		out.send(ln.link, &Message{Kind: Proposal, Txns: txns})`,
@@ -191,6 +202,7 @@ var synchronization = []Mutant{
 		Adapted: "The generation is switched under the old current epoch, by the same record that NEWLEADER would write.",
 		Expect:  []string{"I-DUR", "I-ACK", "I-CEHIST", "I-TRUNC", "T3", "REFINE", "panic"},
 		Faults:  []string{"snapshot", "restarts", "leader"},
+		Profile: "snap-lost-disk",
 		Edits: []Edit{{
 			File: "zab/learner.go",
 			Old: `	p.asLearner.install = &generation{

@@ -123,8 +123,13 @@ func (e *Env) fail(s *Server, name, format string, args ...any) {
 func (e *Env) step(servers ...*Server) {
 	for _, s := range servers {
 		e.checker.Step(&s.Subject)
-		if n := len(s.host.tree); s.Peer != nil && n > 0 && s.host.tree[n-1].Zxid != s.Peer.Delivered() {
-			e.fail(s, "I-TREE", "has a tree at %s, but has delivered up to %s", Z(s.host.tree[n-1].Zxid), Z(s.Peer.Delivered()))
+		p, tree := s.Peer, s.host.tree
+		switch n := len(tree); {
+		case p == nil:
+		case n > 0 && tree[n-1].Zxid != p.Delivered():
+			e.fail(s, "I-TREE", "has a tree at %s, but has delivered up to %s", Z(tree[n-1].Zxid), Z(p.Delivered()))
+		case !p.Founding() && !p.Recovering() && !p.Membership().Alone && p.Ensemble() != e.checker.Holds(&s.Subject):
+			e.fail(s, "I-JOINT", "acts on a membership that is not the last one in its log")
 		}
 	}
 	if err := e.Err(); err != nil {
