@@ -22,6 +22,11 @@ groups:
         for: 0s
         labels: {severity: critical}
         annotations: {summary: '{{ $labels.instance }}: The ensemble has lost committed writes that this server holds. Back it up before you restart it.'}
+      - alert: QuollTreesDiffer
+        expr: 'increase(digest_mismatches_count[5m]) > 0'
+        for: 0s
+        labels: {severity: critical}
+        annotations: {summary: '{{ $labels.instance }}: Servers have different trees at the same zxid. Run quoll doctor.'}
       - alert: QuollManyElections
         expr: 'increase(election_time_count[1h]) > 3'
         for: 0s

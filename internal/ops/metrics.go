@@ -54,7 +54,7 @@ func (s *Service) Metrics() []metrics.Metric {
 		metrics.NewGauge("quoll_client_bytes", "Memory held by queued requests and unread responses.", s.clients.Stats().Memory),
 		metrics.NewGauge("quoll_last_snapshot_seconds", "When the last snapshot was written, in Unix seconds; 0 if none since startup.", written))
 	all = append(append(all, s.shared()...), s.quotaMetrics()...)
-	all = append(all, s.memoryMetrics()...)
+	all = append(append(all, s.memoryMetrics()...), digestMetrics(r)...)
 	if s.clients.DerivesPasswords() {
 		all = append(all, metrics.NewGauge("quoll_derived_passwords", "1 until quoll migrate finish: session passwords are guessable.", int64(1)))
 	}
@@ -65,6 +65,17 @@ func (s *Service) Metrics() []metrics.Metric {
 		all = append(all, s.learnerMetrics(r)...)
 	}
 	return all
+}
+
+func digestMetrics(r *Role) []metrics.Metric {
+	diverged := metrics.NewLabelled("quoll_diverged", "On the leader, 1 for a server whose tree differs.", "server")
+	for _, id := range r.Diverged {
+		diverged.Set(id.String(), 1)
+	}
+	return []metrics.Metric{
+		metrics.NewCounter("digest_mismatches_count", "Times that a learner's tree differed from this leader's.", r.Mismatches),
+		diverged,
+	}
 }
 
 // quotaMetrics sums the quotas below each top-level znode. As in ZooKeeper, a missing limit adds -1.

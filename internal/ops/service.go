@@ -26,9 +26,11 @@ import (
 // Role is the replication state that the event loop publishes. A published Role is immutable.
 type Role struct {
 	Serving     bool
-	Conflict    bool      // see zab.Peer.Conflict
-	DiskBehind  bool      // it turns clients away although it is Serving; see replica.DiskBehind
-	Since       time.Time // when serving began
+	Diverged    []zab.ServerID // see replica.Diverged
+	Mismatches  int64          // see replica.DigestMismatches
+	Conflict    bool           // see zab.Peer.Conflict
+	DiskBehind  bool           // it turns clients away although it is Serving; see replica.DiskBehind
+	Since       time.Time      // when serving began
 	State       zab.Role
 	Phase       zab.Phase
 	Sync        string    // how this server is being synchronized

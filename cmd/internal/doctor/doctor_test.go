@@ -95,6 +95,9 @@ var illnesses = []struct {
 			lost(&s[i], Idle, "")
 		}
 	}, []string{"s1, s2, s3: no leader, although 3 of 3 servers respond"}},
+	{"a tree differs", Diverged, func(s []Server) { s[0].Numbers["3_diverged"] = 1 }, []string{
+		"s1: the tree of server 3 differs from the others'",
+	}},
 	{"a membership change lacks a quorum", ChangeWaits, func(s []Server) { s[0].PendingChange = "restart servers [2 3]" }, []string{
 		"s1: a membership change is waiting: restart servers [2 3]",
 	}},

@@ -19,6 +19,7 @@ const (
 	NoRoom
 	BudgetFull
 	SmallMemory
+	Diverged
 	SlowDisk
 	ManyElections
 	Lag
@@ -50,7 +51,7 @@ var codes = map[Illness]string{
 	NoQuorum: "NoQuorum", Apart: "SplitEnsemble", NotReached: "Unreachable", StandsStill: "Unresponsive",
 	CutOff: "NotServing", CertificateEnded: "CertificateExpired", NoRoom: "DiskSpace", BudgetFull: "BudgetFull",
 	SmallMemory: "SmallMemory", SlowDisk: "SlowDisk", ManyElections: "ManyElections", Lag: "Lag",
-	FollowerMissing: "FollowerMissing", ChangeWaits: "ReconfigPending", SlowWrites: "SlowWrites",
+	FollowerMissing: "FollowerMissing", ChangeWaits: "ReconfigPending", SlowWrites: "SlowWrites", Diverged: "Diverged",
 	FewFiles: "FileDescriptors", SnapshotsFail: "SnapshotsFail", OldSnapshot: "OldSnapshot",
 	ClientsRefused: "ClientsRefused", LargeRequests: "LargeRequests", CertificateEnds: "CertificateExpiring",
 	CertificateBroken: "CertificateBroken", ClockOff: "ClockSkew", ZxidsRunOut: "ZxidsRunOut",
@@ -128,7 +129,7 @@ func judge(servers []Server) (all []Finding) {
 	}
 	for i := range members {
 		s := &members[i]
-		for _, examine := range []func(*Server) []Finding{pendingChange, disk, room, memoryLimit, snapshots, certificates, files, writes, clients, watches, zxids, passwords} {
+		for _, examine := range []func(*Server) []Finding{diverged, pendingChange, disk, room, memoryLimit, snapshots, certificates, files, writes, clients, watches, zxids, passwords} {
 			for _, f := range examine(s) {
 				f.Server = s.Name
 				all = append(all, f)

@@ -1,0 +1,21 @@
+package doctor
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// diverged finds a leader whose comparison of tree digests has failed.
+func diverged(s *Server) []Finding {
+	ids := slices.Sorted(maps.Keys(maps.Collect(s.Numbers.Labelled("diverged"))))
+	if len(ids) == 0 {
+		return nil
+	}
+	return []Finding{{
+		Illness: Diverged, Fact: "the tree of server " + strings.Join(ids, " and ") + " differs from the others'",
+		Meaning: "Clients read different data at the same zxid. Faulty memory or a bug can cause this.",
+		Remedy: "back up every server. If a single server is named, replace its disk as in docs/OPERATE.md, " +
+			"so that it syncs from the others. Otherwise compare the backups first.",
+	}}
+}
