@@ -331,6 +331,16 @@ var keyGroups = []struct {
 				"`GB` is decimal; `G` and `GiB` are binary. The leader's setting applies. Specific to Quoll.",
 			set: setDataBudget,
 		},
+		{
+			name: "multiRead.maxOps", kind: kindInteger, def: "`0`", instead: theDefault,
+			doc: "A `multiRead` with more operations fails with `BadArguments`. 0 means no limit.",
+			set: keyCount(func(c *Config) *int { return &c.MultiReadMaxOps }, unsetBelowZero),
+		},
+		{
+			name: "multiRead.maxResponseBytes", kind: kindInteger, def: "`0`", instead: theDefault,
+			doc: "The same for the data and names that it returns. 0 leaves only [the server's limit](LIMITS.md#data).",
+			set: keyCount(func(c *Config) *int { return &c.MultiReadMaxResponseBytes }, unsetBelowZero),
+		},
 	}},
 	{title: "TLS", keys: []keyRule{
 		{

@@ -3,6 +3,7 @@ package replica_test
 import (
 	"fmt"
 	"runtime"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,6 +11,7 @@ import (
 	"quoll/replica"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
+	"quoll/transport/wire/wiretest"
 	"quoll/zab"
 )
 
@@ -173,4 +175,49 @@ func liveHeap() int64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapAlloc)
+}
+
+func TestBudgetIgnoresAnUndersizedMinority(t *testing.T) {
+	const tiny = 100 // less than an empty tree
+	for capacities, want := range map[[3]int64]int64{
+		{tiny, 9000, 7000}: 7000, {9000, 7000, tiny}: 7000, {0, tiny, 0}: 0, {tiny, tiny, 9000}: tiny, {9000, tiny, tiny}: tiny,
+	} {
+		w := newAllocWorld(t, 3, func(c *replica.Config) { c.Memory.Capacity = capacities[c.ID-1] })
+		w.renew()
+		leader, s := w.leader()
+		require.Equal(t, want, s.peer.Budget().Bytes, capacities)
+		code := w.call(s, w.client(s, 1), wire.OpCreate, wiretest.Create("/lock", "", wire.Ephemeral)(nil))
+		if require.Equal(t, want == tiny, code == wire.QuotaExceeded); want != tiny {
+			require.Equal(t, []zab.ServerID{zab.ServerID(slices.Index(capacities[:], tiny) + 1)}, leader.peer.IgnoredVoters())
+		}
+	}
+}
+
+func TestFullTreeKeepsItsBudget(t *testing.T) {
+	w := newAllocWorld(t, 3, func(c *replica.Config) { c.Memory.Capacity = 5000 * int64(c.ID) })
+	w.renew()
+	s, _ := w.leader()
+	c := w.client(s, 1)
+	for i := 0; w.call(s, c, wire.OpCreate, wiretest.Create(fmt.Sprint("/zookeeper/quota/", i), "", 0)(nil)) == wire.OK; i++ {
+		require.Less(t, i, 100)
+		w.renew()
+	}
+	require.Greater(t, s.peer.Tree().Footprint(), int64(5000))
+	require.EqualValues(t, 5000, s.peer.Budget().Bytes)
+}
+
+func TestMultiReadLimits(t *testing.T) {
+	w := newAllocWorld(t, 3, func(c *replica.Config) { c.Memory.MultiReadOps, c.Memory.MultiReadBytes = 10, 26 })
+	s, _ := w.leader()
+	c := w.client(s, 1)
+	w.call(s, c, wire.OpSetData, wiretest.SetData("/", "12345", -1)(nil))
+	for most, o := range map[int]wire.MultiOp{
+		10: {Op: wire.OpGetData, Path: []byte("/missing")},
+		5:  {Op: wire.OpGetData, Path: []byte("/")},
+		2:  {Op: wire.OpGetChildren, Path: []byte("/")}, // "zookeeper" and its length
+	} {
+		ops := slices.Repeat([]wire.MultiOp{o}, most+1)
+		require.Equal(t, wire.OK, w.call(s, c, wire.OpMultiRead, wiretest.Multi(ops[1:]...)(nil)))
+		require.Equal(t, wire.BadArguments, w.call(s, c, wire.OpMultiRead, wiretest.Multi(ops...)(nil)))
+	}
 }

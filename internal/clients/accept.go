@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"time"
 
+	"quoll/internal/memory"
 	"quoll/replica"
 	"quoll/zab"
 )
@@ -47,6 +48,9 @@ func (m *Manager) serve(c *conn) {
 		c.close()
 	default:
 	}
+	c.mu.Lock()
+	c.updateUsage()
+	c.mu.Unlock()
 	m.wg.Go(c.read)
 }
 
@@ -62,15 +66,25 @@ func (m *Manager) Connect(remote netip.AddrPort, ids []zab.AuthID) net.Conn {
 	return near
 }
 
+// wordConnections may exceed the share of connections, so that health checks still work.
+const wordConnections = 64
+
 // admit adds a connection to the table if the limits allow it. When only reserved file descriptors
-// are left, the connection may send a four-letter word but no request.
+// or memory are left, the connection may send a four-letter word but no request.
 func (m *Manager) admit(c *conn) *replica.Refusal {
 	timeout := m.limits.HandshakeTimeout
 	if left := m.files.left(c.sock.fd()); left <= 0 {
 		if left <= -wordFiles {
 			return &refusedFiles
 		}
-		c.wordsOnly, timeout = true, wordTimeout
+		c.wordsOnly, timeout = &refusedFiles, wordTimeout
+	}
+	if !m.account.Admits(memory.Connections, memory.ConnectionBytes) {
+		r := refusedMemory.With("%s", memory.Connections)
+		if m.account.Shortage(memory.Connections) > wordConnections*memory.ConnectionBytes {
+			return &r
+		}
+		c.wordsOnly, timeout = &r, wordTimeout
 	}
 	if refusal := m.table.add(c, &m.limits); refusal != nil {
 		return refusal
@@ -83,6 +97,7 @@ func (m *Manager) newConn(nc net.Conn) *conn {
 	now := time.Now()
 	c := &conn{m: m, since: now, changed: make(chan struct{}, 1), closed: make(chan struct{})}
 	c.sock.init(nc)
+	c.sock.account, c.Account, c.usage.base = m.account, (*connAccount)(c), memory.ConnectionBytes
 	if addr, err := netip.ParseAddrPort(nc.RemoteAddr().String()); err == nil {
 		c.remote = netip.AddrPortFrom(addr.Addr().Unmap().WithZone(""), addr.Port())
 		c.Auth = []zab.AuthID{{Scheme: zab.SchemeIP, ID: c.remote.Addr().String()}}

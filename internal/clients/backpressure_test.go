@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/internal/memory"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
 )
@@ -45,7 +46,7 @@ func TestSlowReaderGetsTheRightBytes(t *testing.T) {
 		c.write(requests...)
 		next := func() *jute.Decoder {
 			other.call(other.set("/", "busy"))
-			require.Less(r, r.m.Stats().Memory, int64(2*connOutBytes))
+			require.Less(r, r.m.Stats().Memory-r.m.cache.idle, int64(2*connOutBytes))
 			got, body := c.response()
 			require.Equal(r, xid, got)
 			xid++
@@ -69,7 +70,7 @@ func TestSlowReaderGetsTheRightBytes(t *testing.T) {
 func TestRecycledBuffersKeepTheStreamIntact(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		shared := NewShared(1)
-		m := newManager(newReplica(t, shared), shared, Ports{})
+		m := newManager(newReplica(t, shared), shared, Ports{}, 0)
 		reader, nc := net.Pipe()
 		defer reader.Close()
 		c, random := m.newConn(nc), rand.New(rand.NewPCG(1, 2))
@@ -107,7 +108,7 @@ func TestSharedWriterNeverWaitsForAClient(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, nc.(*net.TCPConn).SetWriteBuffer(64<<10))
 	shared := NewShared(1)
-	m := newManager(newReplica(t, shared), shared, Ports{})
+	m := newManager(newReplica(t, shared), shared, Ports{}, smallLimit)
 	c := m.newConn(nc)
 
 	var sent []byte
@@ -126,18 +127,18 @@ func TestSharedWriterNeverWaitsForAClient(t *testing.T) {
 }
 
 func TestClientThatIgnoresItsEventsIsDisconnected(t *testing.T) {
-	inRig(t, func(r *rig) {
+	inLimitedRig(t, smallLimit, func(r *rig) {
 		watcher, c := r.connect(), r.connect()
 		path := "/" + strings.Repeat("x", 50_000)
 		c.call(c.create(path, nil))
 		watcher.call(watcher.request(wire.OpAddWatch, (&wire.AddWatchRequest{Path: []byte(path)}).Append))
-		r.m.memory.Add(MemoryBytes + 1) // reduces the limit to eventShare
+		share := int(r.m.account.Share(memory.Events))
 		writes := 0
 		for ; watcher.connected(); writes++ {
-			require.Less(r, writes*len(path), 3*eventShare)
+			require.Less(r, writes*len(path), share+1<<20)
 			c.call(c.set(path, ""))
 		}
-		require.Greater(r, writes*len(path), eventShare)
+		require.Greater(r, writes*len(path), share/2)
 		require.Zero(r, r.m.Stats().Watches)
 	})
 }
@@ -158,6 +159,7 @@ func TestClosedConnectionReturnsItsMemory(t *testing.T) {
 		require.Positive(r, r.m.Stats().Memory)
 		c.Close()
 		r.settle()
+		r.run(3 * idleTime) // for the cache
 		require.Zero(r, r.m.Stats().Memory)
 		require.Zero(r, r.m.writable.Used())
 	})

@@ -59,15 +59,6 @@ func TestTimeouts(t *testing.T) {
 	}
 }
 
-// Each connection's limit shrinks when all connections together use too much memory.
-func TestShareOfAConnection(t *testing.T) {
-	var m Manager
-	m.memory.Store(MemoryBytes)
-	require.Equal(t, connPipeBytes, m.share(connPipeBytes, pipeShare))
-	m.memory.Add(1)
-	require.Equal(t, pipeShare, m.share(connPipeBytes, pipeShare))
-}
-
 // A request is timed once, from its own arrival, unless a later request completed first.
 func TestRequestTimes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {

@@ -2,7 +2,8 @@
 // requests, answers reads, hands writes to the event loop in batches, and writes responses and
 // watch events. The protocol itself is implemented by replica.Replica.
 //
-// Locks are taken in this order: the tree lock, the connection table, a connection, the watches.
+// Locks are taken in this order: Watches.bulk, the tree lock, the connection table, a connection,
+// the watches or the cache. Apply holds the watches first, which is safe under the tree's write lock.
 //
 // Invariants of sessions:
 //   - A session has at most one live connection. A successful handshake closes the previous one,

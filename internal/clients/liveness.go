@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"quoll/internal/memory"
 	"quoll/replica"
 	"quoll/session"
 	"quoll/zab"
@@ -17,8 +18,13 @@ const KeepTime = time.Second
 // are idle or no longer covered by the lease. The loop calls it after each tick of the Replica.
 func (m *Manager) Tick(now time.Time, act *replica.Actions) {
 	m.refusals.tick(now)
+	m.reclaim(now)
+	clear(m.table.watchers[:])
 	if m.reportIn--; m.reportIn <= 0 {
 		m.reportIn = m.limits.ReportTicks
+		if m.account.Used(memory.Events) > 0 {
+			m.trimEvents()
+		}
 		switch {
 		case m.replica.Serving():
 			m.replica.Report(m.table.collectActive(m.replica, false), m.clock(), act)
@@ -124,7 +130,7 @@ func (t *table) collectActive(p *replica.Replica, all bool) []zab.SessionID {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, c := range t.conns {
-		heard := c.active.Swap(false) || c.blocked.Load() || all
+		heard := c.active.Swap(false) || c.blocked.Load() > 0 || all
 		c.mu.Lock()
 		open := c.Open() && !c.ReadOnly
 		silent := open && p.Silent(&c.Conn, heard)

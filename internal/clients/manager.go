@@ -83,13 +83,18 @@ type Manager struct {
 	diskBehind    atomic.Bool  // see replica.DiskBehind
 	reportIn      int          // ticks until the next report; used by the loop
 
-	batches   chan *Batch  // to the loop
-	submitted func()       // Options.Submitted
-	spare     chan *Batch  // back from the loop, for reuse
-	writable  flow.Budget  // writes in flight, up to RequestBytes
-	openCost  int          // the part of writable that the Replica holds; used by the loop
-	memory    atomic.Int64 // held by all connections; see conn.updateUsage
-	outbox    outbox       // from the loop to the writers
+	batches   chan *Batch // to the loop
+	submitted func()      // Options.Submitted
+	spare     chan *Batch // back from the loop, for reuse
+	writable  flow.Budget // writes in flight, up to RequestBytes
+	openCost  int         // the part of writable that the Replica holds; used by the loop
+	outbox    outbox      // from the loop to the writers
+
+	account   *memory.Account
+	cache     cache
+	events    eventLog
+	sessions  int       // bytes charged for them; used by the loop
+	reclaimed time.Time // when the loop last reclaimed memory
 
 	stopped <-chan struct{}
 	wg      sync.WaitGroup
@@ -103,6 +108,9 @@ func New(o Options) *Manager {
 		lookups: make(chan struct{}, nameLookups), refusals: refusals{logger: o.Logger, metrics: o.Metrics}, started: time.Now(),
 		batches: make(chan *Batch, queuedBatches), submitted: o.Submitted, spare: make(chan *Batch, spareBatches),
 	}
+	m.account = memory.NewAccount(o.Limits.Memory, o.Limits.MaxBuffer)
+	m.cache.account, m.cache.entries = m.account, map[replica.Version]*cacheEntry{}
+	m.watches.account = m.account
 	m.table.init()
 	m.files.init(o.Limits.Servers)
 	m.gate.Init()

@@ -42,7 +42,7 @@ func (c *conn) reader() bool {
 func (m *Manager) closeIdleReaders() {
 	for _, c := range m.table.all() {
 		c.mu.Lock()
-		silent := c.ReadOnly && m.replica.Silent(&c.Conn, c.active.Swap(false) || c.blocked.Load())
+		silent := c.ReadOnly && m.replica.Silent(&c.Conn, c.active.Swap(false) || c.blocked.Load() > 0)
 		c.mu.Unlock()
 		if silent {
 			c.reject(refusedIdleSession)

@@ -31,6 +31,8 @@ var (
 	refusedSlowDisk     = replica.Refusal{Why: "this server's disk is behind the quorum's; the client can try another server", Ordinary: true}
 	refusedEvents       = replica.Refusal{Why: "the client does not keep up with its watch events"}
 	refusedNotReading   = replica.Refusal{Why: "the client does not read its responses"}
+	refusedStalled      = replica.Refusal{Why: "the client has stopped reading or sending, and others are waiting for the memory that it holds"}
+	refusedMemory       = replica.Refusal{Why: "the server has no memory for this client: raise the memory limit, or spread the clients over more servers"}
 	refusedExpired      = replica.Refusal{Why: "the session has ended", Ordinary: true}
 	refusedBySystem     = replica.Refusal{Why: "failed to accept the connection"}
 	refusedInstall      = replica.Refusal{Why: "the server is installing a snapshot from the leader, so watches must be set again", Ordinary: true}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/internal/memory"
 	"quoll/metrics"
 	"quoll/replica"
 	"quoll/transport/jute"
@@ -42,13 +44,17 @@ type rig struct {
 	logged, durable uint64 // records
 }
 
-func inRig(t *testing.T, test func(r *rig)) {
+const smallLimit = 128 << 20
+
+func inRig(t *testing.T, test func(r *rig)) { inLimitedRig(t, 0, test) }
+
+func inLimitedRig(t *testing.T, limit memory.Limit, test func(r *rig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{T: t, shared: NewShared(1), network: memnet.New(), sockets: make(chan *hookedConn, 1)}
 		r.replica = newReplica(t, r.shared)
 		l, err := r.network.Host("127.0.0.1").Listen("127.0.0.1:2181")
 		require.NoError(t, err)
-		r.m = newManager(r.replica, r.shared, Ports{Plain: hookedListener{l, r.sockets}})
+		r.m = newManager(r.replica, r.shared, Ports{Plain: hookedListener{l, r.sockets}}, limit)
 		ctx, cancel := context.WithCancel(t.Context())
 		r.m.Start(ctx, nil)
 		defer func() {
@@ -69,18 +75,23 @@ func newReplica(t *testing.T, shared *Shared) *replica.Replica {
 	return replica.New(replica.Config{
 		ID: 1, Ensemble: ensemble, Boot: 1, TickMs: tick.Milliseconds(), BucketTicks: 1, InitTicks: 100, SyncTicks: 100, PingTicks: 5,
 		GraceTicks: 10, FinalizeTicks: 2, ResendTicks: 2, MaxResendTicks: 20, MinSessionMs: 1000, MaxSessionMs: 60_000, ListMost: 10,
+		Memory: replica.Memory{WatchBytes: 1 << 30},
 	}, zab.State{}, tree.New(tree.Options{}), &shared.Watches, &shared.Views)
 }
 
-func newManager(p *replica.Replica, shared *Shared, ports Ports) *Manager {
+func newManager(p *replica.Replica, shared *Shared, ports Ports, limit memory.Limit) *Manager {
 	set, times := &metrics.Set{Clock: time.Now}, new(metrics.WriteTimes)
 	times.Init(set)
 	return New(Options{
-		Submitted: func() {},
-		Limits:    Limits{MaxBuffer: 1 << 20, MaxClientCnxns: 3, HandshakeTimeout: time.Second, Grace: time.Second, MinSessionMs: 1000, ReportTicks: 5},
-		Ports:     ports, Replica: p, Shared: shared, Metrics: set, WriteTimes: times, Logger: slog.New(slog.DiscardHandler),
+		Submitted: func() {}, Auth: noSASL{},
+		Limits: Limits{MaxBuffer: 1 << 20, MaxClientCnxns: 3, HandshakeTimeout: time.Second, Grace: time.Second, MinSessionMs: 1000, ReportTicks: 5, Memory: limit},
+		Ports:  ports, Replica: p, Shared: shared, Metrics: set, WriteTimes: times, Logger: slog.New(slog.DiscardHandler),
 	})
 }
+
+type noSASL struct{ Authenticator }
+
+func (noSASL) NewLogin(netip.AddrPort) replica.Login { return nil }
 
 // settle runs turns until nothing more happens. No time passes.
 func (r *rig) settle() {

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"quoll/internal/memory"
 	"quoll/session"
 	"quoll/transport/wire"
 	"quoll/tree"
@@ -25,24 +26,49 @@ func NewShared(seed uint64) *Shared {
 
 // Watches is a session.Watches behind a mutex, because connections add watches concurrently.
 type Watches struct {
-	mu    sync.Mutex
-	table *session.Watches
+	mu      sync.Mutex
+	table   *session.Watches
+	account *memory.Account
+
+	// The loop must wait for every goroutine that holds the tree's read lock, including those queued
+	// for mu. Long work therefore queues for bulk before it takes the tree lock, and so does any read
+	// while more than maxAdders are adding watches. Client load then cannot silence the heartbeats.
+	bulk   sync.Mutex
+	adding atomic.Int32
 
 	rejected     atomic.Int64  // by AddWithin, since the last Manager.RejectedWatches
 	lastRejected atomic.Uint64 // the session.ConnID of the last of them
 }
 
+const maxAdders = 16
+
+// unlock charges the table's size and releases mu.
+func (w *Watches) unlock() {
+	if n := w.table.Size(); n != w.account.Used(memory.Watches) {
+		w.account.Set(memory.Watches, n)
+	}
+	w.mu.Unlock()
+}
+
 // Add sets a watch.
 func (w *Watches) Add(c session.ConnID, path string, m session.Mode) {
+	w.adding.Add(1)
+	defer w.adding.Add(-1)
 	w.mu.Lock()
-	defer w.mu.Unlock()
+	defer w.unlock()
 	w.table.Add(c, path, m)
 }
 
-// AddWithin sets a watch and reports true, unless c's watches would exceed limit bytes.
+// AddWithin sets a watch and reports true, unless c's watches would exceed limit bytes or the
+// server has no memory for it.
 func (w *Watches) AddWithin(c session.ConnID, path string, m session.Mode, limit int64) bool {
+	w.adding.Add(1)
+	defer w.adding.Add(-1)
 	w.mu.Lock()
-	defer w.mu.Unlock()
+	defer w.unlock()
+	if !w.account.Admits(memory.Watches, int64(len(path))) {
+		limit = 0 // allows only the paths that c already watches
+	}
 	added := w.table.AddWithin(c, path, m, limit)
 	if !added {
 		w.lastRejected.Store(uint64(c))
@@ -61,21 +87,24 @@ func (w *Watches) Has(c session.ConnID, path string, t session.WatcherType) bool
 // Remove removes a watch and reports whether it existed.
 func (w *Watches) Remove(c session.ConnID, path string, t session.WatcherType) bool {
 	w.mu.Lock()
-	defer w.mu.Unlock()
+	defer w.unlock()
 	return w.table.Remove(c, path, t)
 }
 
-// RemoveConn removes all watches of c.
-func (w *Watches) RemoveConn(c session.ConnID) {
+// RemoveConn does nothing, because the caller holds the tree lock. Manager.removeClient removes the
+// watches afterwards, in steps.
+func (w *Watches) RemoveConn(session.ConnID) {}
+
+func (w *Watches) removeSome(c session.ConnID, cursor uint32) (next uint32, more bool) {
 	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.table.RemoveConn(c)
+	defer w.unlock()
+	return w.table.RemoveSome(c, cursor)
 }
 
 // Trigger calls emit for each connection whose watch the event fires.
 func (w *Watches) Trigger(e wire.EventType, path []byte, emit func(session.ConnID)) {
 	w.mu.Lock()
-	defer w.mu.Unlock()
+	defer w.unlock()
 	w.table.Trigger(e, path, emit)
 }
 

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"quoll/internal/memory"
 	"quoll/internal/platform"
 )
 
@@ -15,7 +16,7 @@ const (
 	readBuffer   = 16 << 10         // initial size of a read buffer
 	keptBuffer   = 64 << 10         // larger buffers are not reused
 	writeTimeout = 30 * time.Second // a client that reads nothing for this long is disconnected
-	writePiece   = 128 << 10        // the client must read this much within writeTimeout
+	writePiece   = 32 << 10         // the unit of progress if the socket has no non-blocking writes
 )
 
 // socket is a client's network connection, designed for tens of thousands of idle clients: it holds
@@ -30,6 +31,11 @@ type socket struct {
 	out      []byte // what tryWriteRaw has yet to write
 	writeErr error
 	tls      *tlsSocket // nil without TLS, or if Conn itself is the TLS connection
+
+	account    *memory.Account // may be nil
+	unsent     int             // the limit on unsent bytes that the kernel knows; 0 if none
+	await      bool            // writable waits until the kernel accepts something
+	writeStall stall
 
 	// The methods readable and writable. Creating a method value allocates, so it is done once.
 	onReadable, onWritable func(fd uintptr) bool
@@ -82,11 +88,13 @@ func (k *socket) readable(fd uintptr) bool {
 
 // fill calls read once, with the free part of the buffer.
 func (k *socket) fill(read func([]byte) (int, error)) error {
-	if k.in == nil {
+	if k.in == nil && k.account != nil && k.account.Tight(memory.Requests) {
+		k.in = new(make([]byte, 0, smallBytes/2))
+	} else if k.in == nil {
 		k.in = readBuffers.Get().(*[]byte)
 	}
 	b := *k.in
-	if len(b) == cap(b) { // grows only when full, so announcing a large request allocates nothing
+	if len(b) == cap(b) { // a backup request; conn.growInput makes room for others
 		b = append(make([]byte, 0, max(2*cap(b), keptBuffer)), b...)
 	}
 	n, err := read(b[len(b):cap(b)])
@@ -108,9 +116,7 @@ func (k *socket) keep(rest []byte) {
 	if len(rest) > 0 {
 		return
 	}
-	if cap(b) <= keptBuffer {
-		readBuffers.Put(k.in)
-	}
+	releaseBuffer(k.in)
 	k.in = nil
 }
 
@@ -135,16 +141,25 @@ func (k *socket) tryWriteRaw(b []byte) (rest []byte, err error) {
 	return rest, err
 }
 
-// writable writes until the kernel accepts no more. It always returns true, so the runtime never
-// waits.
+// writable writes until the kernel accepts no more. If it returns false, the runtime calls it again
+// when the kernel does.
 func (k *socket) writable(fd uintptr) bool {
+	if k.account != nil {
+		if n := k.account.SocketBytes(); n != k.unsent {
+			k.unsent = n
+			platform.LimitUnsent(fd, n/2)
+		}
+	}
 	for len(k.out) > 0 {
-		n, err := platform.TrySend(fd, k.out)
-		switch {
+		send, b := platform.TrySend, k.out
+		if k.unsent > 0 && len(b) > 1<<10 {
+			send, b = platform.TrySendRecord, b[:min(len(b), k.unsent)]
+		}
+		switch n, err := send(fd, b); {
 		case err == nil:
-			k.out = k.out[n:]
+			k.out, k.await = k.out[n:], false
 		case errors.Is(err, syscall.EAGAIN):
-			return true
+			return !k.await
 		default:
 			k.writeErr = err
 			return true
@@ -165,13 +180,25 @@ func (k *socket) write(b []byte, r progressListener) error {
 	if err != nil || len(b) == 0 {
 		return err
 	}
+	return k.writeSlowly(b, r)
+}
+
+// writeSlowly writes b, without encrypting it, to a client that has fallen behind.
+func (k *socket) writeSlowly(b []byte, r progressListener) (err error) {
+	defer k.writeStall.Store(0)
 	for len(b) > 0 {
-		n := min(len(b), writePiece)
+		k.writeStall.Store(1)
 		k.SetWriteDeadline(time.Now().Add(writeTimeout))
-		if _, err := k.Write(b[:n]); err != nil {
+		if k.await = k.raw != nil; k.await {
+			b, err = k.tryWriteRaw(b)
+		} else {
+			var n int
+			n, err = k.Write(b[:min(len(b), writePiece)])
+			b = b[n:]
+		}
+		if err != nil {
 			return err
 		}
-		b = b[n:]
 		r.noteProgress()
 	}
 	return k.SetWriteDeadline(time.Time{}) // otherwise every later tryWrite would fail

@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -94,9 +95,9 @@ func (c *tlsTransport) returnOutput(out *[]byte, rest []byte) {
 	c.out = out
 }
 
-// releaseBuffer returns a buffer to readBuffers, unless it has grown too large.
+// releaseBuffer returns a buffer to readBuffers, if it has a usual size.
 func releaseBuffer(b *[]byte) {
-	if b != nil && cap(*b) <= keptBuffer {
+	if b != nil && cap(*b) >= readBuffer && cap(*b) <= keptBuffer {
 		*b = (*b)[:0]
 		readBuffers.Put(b)
 	}
@@ -134,7 +135,7 @@ func (k *socket) receiveTLS() error {
 	s := k.tls
 	for {
 		err := k.fill(s.Read)
-		for err == nil && len(*k.in) < readBuffer { // most clients send each request in its own TLS record
+		for err == nil && len(*k.in) < min(readBuffer, cap(*k.in)) { // most clients send each request in its own TLS record
 			if k.fill(s.Read) != nil {
 				return nil // the next call returns the error
 			}
@@ -177,7 +178,7 @@ func (k *socket) tryWriteTLS(b []byte) (rest []byte, err error) {
 		if len(b) == 0 {
 			return nil, nil
 		}
-		n := min(len(b), tlsPiece)
+		n := min(len(b), tlsPiece, cmp.Or(k.unsent, tlsPiece))
 		if _, err = s.Write(b[:n]); err != nil {
 			return b, err
 		}
@@ -193,17 +194,10 @@ func (k *socket) writeTLS(b []byte, r progressListener) error {
 			return err
 		}
 		out := k.tls.transport.takeOutput()
-		for rest := *out; len(rest) > 0; {
-			n := min(len(rest), writePiece)
-			k.SetWriteDeadline(time.Now().Add(writeTimeout))
-			if _, err := k.Write(rest[:n]); err != nil {
-				return err
-			}
-			rest = rest[n:]
-			r.noteProgress()
+		if err = k.writeSlowly(*out, r); err != nil {
+			return err
 		}
 		releaseBuffer(out)
-		k.SetWriteDeadline(time.Time{}) // otherwise every later tryWriteRaw would fail
 	}
 }
 

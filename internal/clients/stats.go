@@ -149,6 +149,9 @@ func (r *requestTimes) bytes() int {
 	return int(r.total - r.times[r.head].before)
 }
 
+// size returns the memory of r.
+func (r *requestTimes) size() int { return 32 * cap(r.times) }
+
 // open returns when the oldest request in flight arrived, and how many there are.
 func (r *requestTimes) open() (first time.Time, n int) {
 	if n = len(r.times) - r.head; n > 0 {
@@ -200,7 +203,7 @@ func bytesRead(op wire.Op, path, reply []byte) int {
 	if len(reply) >= bodyAt+4 && op != wire.OpExists {
 		n = int(int32(binary.BigEndian.Uint32(reply[bodyAt:]))) // bytes of data, or children
 		if op != wire.OpGetData {
-			n = len(reply) - bodyAt - 4 - 4*n
+			n = wire.LengthSize + int(binary.BigEndian.Uint32(reply)) - bodyAt - 4 - 4*n
 		}
 		if op == wire.OpGetChildren2 {
 			n -= statBytes

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"time"
 
+	"quoll/internal/memory"
 	"quoll/session"
 	"quoll/transport/admin"
 	"quoll/transport/wire"
@@ -26,7 +27,8 @@ type Stats struct {
 func (m *Manager) Stats() Stats {
 	return Stats{
 		Connections: m.table.count(), Watches: m.watches.total(), Received: m.stats.received.Load(), Sent: m.stats.sent.Load(),
-		Rejected: m.stats.rejected.Load(), AuthFailed: m.stats.authFailed.Load(), Latency: m.latency(), Memory: m.memory.Load(),
+		Rejected: m.stats.rejected.Load(), AuthFailed: m.stats.authFailed.Load(), Latency: m.latency(),
+		Memory: m.account.Used(memory.Requests) + m.account.Used(memory.Responses) + m.account.Used(memory.Events),
 	}
 }
 
@@ -70,7 +72,9 @@ func (m *Manager) Watches() []admin.Watch {
 	defer m.watches.mu.Unlock()
 	var all []admin.Watch
 	for path, id := range m.watches.table.ByPath() {
-		all = append(all, admin.Watch{Path: path, Session: uint64(sessions[id])})
+		if owner, ok := sessions[id]; ok { // otherwise its watches are being removed
+			all = append(all, admin.Watch{Path: path, Session: uint64(owner)})
+		}
 	}
 	return all
 }
@@ -87,6 +91,15 @@ func (m *Manager) Watchers() (sessions []uint64) {
 	return sessions
 }
 
+// WatchTotals counts the Watchers, and the paths and watches that Watches would list.
+func (m *Manager) WatchTotals() (sessions, paths, watches int) {
+	sessions = len(m.Watchers())
+	m.watches.mu.Lock()
+	defer m.watches.mu.Unlock()
+	_, paths, watches = m.watches.table.Totals()
+	return sessions, paths, watches
+}
+
 // TopWatcher returns the client with the most watches, and their number.
 func (m *Manager) TopWatcher() (remote netip.AddrPort, watches int) {
 	for _, c := range m.table.all() {
@@ -97,7 +110,7 @@ func (m *Manager) TopWatcher() (remote netip.AddrPort, watches int) {
 	return remote, watches
 }
 
-// RejectedWatches returns how many watches have exceeded their connection's limit since the last
+// RejectedWatches returns how many watches have exceeded a limit since the last
 // call, and the client that requested the last one. The address is invalid if it has disconnected.
 func (m *Manager) RejectedWatches() (n int64, client netip.AddrPort) {
 	if n = m.watches.rejected.Swap(0); n > 0 {

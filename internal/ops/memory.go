@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -26,6 +27,8 @@ type MemoryMeter struct {
 	budget                          atomic.Int64
 	short                           atomic.Int64 // 1 if the budget is too large for this server
 	writesRejected, watchesRejected atomic.Int64
+	setter                          atomic.Int64 // the server whose limit sets the budget, or 0
+	ignored                         atomic.Pointer[[]zab.ServerID]
 
 	// Used only by the event loop.
 	logged  struct{ writes, watches int64 } // the counters at their last warning
@@ -36,6 +39,7 @@ type MemoryMeter struct {
 // Init prepares m for a server with this configuration.
 func (m *MemoryMeter) Init(c *config.Config, logger *slog.Logger) {
 	m.limit, m.configured, m.logger = memory.Limit(c.MemoryLimit), c.DataBudget, logger
+	m.ignored.Store(new([]zab.ServerID))
 }
 
 // CountRejectedWatches records n more rejected watches and, if its address is valid, the client
@@ -52,6 +56,23 @@ func (m *MemoryMeter) Tick(now time.Time, p *replica.Replica) {
 	m.writesRejected.Add(p.OverBudget())
 	if p.Assured() {
 		m.observe(now, p.Budget(), p.Tree().Footprint(), p.Zab().Role() == zab.Observing)
+		m.observeVoters(p.Budget(), p.IgnoredVoters())
+	}
+}
+
+// observeVoters publishes whose memory limits the budget follows and ignores.
+func (m *MemoryMeter) observeVoters(b replica.DataBudget, ignored []zab.ServerID) {
+	if b.Bytes != b.Capacity {
+		b.Smallest = 0
+	}
+	m.setter.Store(int64(b.Smallest))
+	if slices.Equal(*m.ignored.Load(), ignored) {
+		return
+	}
+	m.ignored.Store(new(ignored))
+	for _, id := range ignored {
+		m.logger.Warn("a voter's memory limit is too small for the existing data, so the data budget ignores it and it can run out of memory: "+
+			"raise its limit", "voter", id, "budget", memory.Size(b.Bytes), "smallest", b.Smallest)
 	}
 }
 
@@ -82,7 +103,7 @@ func (m *MemoryMeter) observe(now time.Time, b replica.DataBudget, used int64, o
 		m.logger.Warn("the data is near or above its budget"+remedy, "used", memory.Size(used), "budget", memory.Size(b.Bytes))
 	}
 	if n := m.watchesRejected.Load(); n > m.logged.watches && due(&m.quiet.watches) {
-		m.logger.Warn("a client has too many watches, so further ones fail with QuotaExceeded: "+
+		m.logger.Warn("a client has too many watches, alone or with all others, so further ones fail with QuotaExceeded: "+
 			"use a persistent recursive watch instead, or raise the memory limit or quoll.dataBudget",
 			"client", cmp.Or(m.watcher, "disconnected"),
 			"limit", memory.Size(m.limit.Watches(m.configured)), "rejected", n-m.logged.watches)
@@ -118,7 +139,20 @@ func (s *Service) memoryMetrics() []metrics.Metric {
 	var used int64
 	s.loop.ReadTree(func(t *tree.Tree) { used = t.Footprint() })
 	m := &s.meter.Memory
+	uses := metrics.NewLabelled("quoll_memory_used_bytes", "Memory charged to the server's account, by use.", "use")
+	for u := range memory.Uses {
+		uses.Set(u.String(), float64(s.clients.Account().Used(u)))
+	}
+	voters := metrics.NewLabelled("quoll_data_budget_voter",
+		"1 for the voter whose memory limit sets the data budget; on the leader, 0 for one whose limit is ignored.", "server")
+	if id := zab.ServerID(m.setter.Load()); id != 0 {
+		voters.Set(id.String(), 1)
+	}
+	for _, id := range *m.ignored.Load() {
+		voters.Set(id.String(), 0)
+	}
 	return []metrics.Metric{
+		uses, voters,
 		metrics.NewGauge("quoll_data_bytes", "Estimated memory of the znodes, which counts against the data budget.", used),
 		metrics.NewGauge("quoll_data_budget_bytes", "The data budget that the leader enforces; 0 if there is none.", m.budget.Load()),
 		metrics.NewGauge("quoll_memory_limit_bytes", "This server's memory limit; 0 if there is none.", int64(m.limit)),

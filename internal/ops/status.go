@@ -262,6 +262,9 @@ func (s *Service) Connections() []admin.Connection { return s.clients.Connection
 // Watches implements admin.Source.
 func (s *Service) Watches() []admin.Watch { return s.clients.Watches() }
 
+// WatchTotals returns what wchs reports.
+func (s *Service) WatchTotals() (sessions, paths, watches int) { return s.clients.WatchTotals() }
+
 // Watchers implements admin.WatcherLister.
 func (s *Service) Watchers() []uint64 { return s.clients.Watchers() }
 

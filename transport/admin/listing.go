@@ -62,6 +62,9 @@ func (w *Words) watchesBySession() map[uint64][]string {
 }
 
 func (w *Words) watchTotals() (sessions, paths, watches int) {
+	if c, ok := w.source.(interface{ WatchTotals() (int, int, int) }); ok { // avoids listing millions of watches
+		return c.WatchTotals()
+	}
 	all, distinct := w.watchesBySession(), map[string]struct{}{}
 	for _, watched := range all {
 		watches += len(watched)

@@ -204,6 +204,9 @@ var illnesses = []struct {
 		set(&s[1], "memory_too_small", 1)
 		set(&s[1], "memory_limit_bytes", 100<<20)
 	}, []string{"s2: its memory limit is 100 MiB, but the ensemble has no data budget"}},
+	{"an ignored voter", SmallMemory, func(s []Server) { set(&s[0], "2_data_budget_voter", 0, "3_data_budget_voter", 1) }, []string{
+		"s1: the data budget ignores the memory limit of server.2; server.3 sets the budget",
+	}},
 	{"rejected watches", ManyWatches, func(s []Server) { set(&s[1], "watches_rejected_last_hour", 3) }, []string{
 		"s2: 3 requests to set a watch failed in the last hour",
 	}},
@@ -373,4 +376,11 @@ func TestRecoveryIsTheLastResort(t *testing.T) {
 		}
 	}
 	require.GreaterOrEqual(t, suggested, 4)
+}
+
+func TestMemoryUse(t *testing.T) {
+	s := &ensemble(1)[0]
+	require.Empty(t, MemoryUse(s))
+	set(s, "memory_limit_bytes", 256<<20, "tree_memory_used_bytes", 30<<20, "events_memory_used_bytes", 12<<20)
+	require.Equal(t, "uses 42 MiB of 256 MiB: tree 30 MiB, events 12 MiB", MemoryUse(s))
 }

@@ -3,6 +3,7 @@ package doctor
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"quoll/internal/memory"
 )
@@ -11,17 +12,18 @@ import (
 // enough.
 func budget(members []Server) []Finding {
 	var used, limit, rejected float64
+	var setter string
 	for i := range members {
 		n := members[i].Numbers
 		rejected += n["writes_over_budget_last_hour"]
 		if b := n["data_budget_bytes"]; b > 0 && (limit == 0 || members[i].Mode == "leader") {
-			used, limit = n["data_bytes"], b
+			used, limit, setter = n["data_bytes"], b, budgetSetter(&members[i])
 		}
 	}
 	if limit == 0 || used < memory.NearBudget*limit {
 		return nil
 	}
-	fact := fmt.Sprintf("the data takes %s, %.0f %% of its budget of %s", size(used), 100*used/limit, size(limit))
+	fact := fmt.Sprintf("the data takes %s, %.0f %% of its budget of %s", size(used), 100*used/limit, size(limit)) + setter
 	if rejected > 0 {
 		fact += "; " + plural(rejected, "write") + " failed in the last hour"
 	}
@@ -60,12 +62,58 @@ func memoryLimit(s *Server) (all []Finding) {
 			Remedy:  "raise its memory limit, or set quoll.dataBudget to a third of that limit on all servers.",
 		})
 	}
+	if ignored := budgetVoters(s, 0); ignored != "" {
+		all = append(all, Finding{
+			Illness: SmallMemory, Fact: "the data budget ignores the memory limit of " + ignored + budgetSetter(s),
+			Meaning: "That limit was too small for the data when the server joined. Writes continue, but it can run out of memory.",
+			Remedy:  "raise that limit to at least " + memory.SizeUp(int64(memory.LimitFor(int64(n["data_bytes"])))) + ".",
+		})
+	}
 	if rejected := n["watches_rejected_last_hour"]; rejected > 0 {
 		all = append(all, Finding{
 			Illness: ManyWatches, Fact: plural(rejected, "request") + " to set a watch failed in the last hour",
-			Meaning: "The watches of one connection may use a quarter of the data budget. Further ones fail with QuotaExceeded.",
-			Remedy:  "use one persistent recursive watch (addWatch) on the parent instead of one watch per znode, or raise the memory limit.",
+			Meaning: "The watches of one connection may use a quarter of the data budget, and all watches a sixth of the memory limit. " +
+				"Further ones fail with QuotaExceeded.",
+			Remedy: "use one persistent recursive watch (addWatch) on the parent instead of one watch per znode, or raise the memory limit.",
 		})
 	}
 	return all
+}
+
+// budgetVoters names the voters whose limit sets the budget (state 1) or is ignored (state 0).
+func budgetVoters(s *Server, state float64) string {
+	var all []string
+	for id, n := range s.Numbers.Labelled("data_budget_voter") {
+		if n == state {
+			all = append(all, "server."+id)
+		}
+	}
+	slices.Sort(all)
+	return strings.Join(all, ", ")
+}
+
+func budgetSetter(s *Server) string {
+	if id := budgetVoters(s, 1); id != "" {
+		return "; " + id + " sets the budget"
+	}
+	return ""
+}
+
+// MemoryUse breaks a server's memory down by use. It returns "" if the server has no memory limit
+// and uses little, or does not report this.
+func MemoryUse(s *Server) string {
+	var uses []string
+	var total float64
+	for u := range memory.Uses {
+		if n := s.Numbers[u.String()+"_memory_used_bytes"]; n > 0 {
+			uses, total = append(uses, u.String()+" "+size(n)), total+n
+		}
+	}
+	switch limit := s.Numbers["memory_limit_bytes"]; {
+	case total > 0 && limit > 0:
+		return fmt.Sprintf("uses %s of %s: %s%s", size(total), size(limit), strings.Join(uses, ", "), budgetSetter(s))
+	case total > 64<<20:
+		return fmt.Sprintf("uses %s: %s", size(total), strings.Join(uses, ", "))
+	}
+	return ""
 }
