@@ -52,6 +52,10 @@ func (c *comparison) stages() []stage {
 			name: "large", rows: []string{"values", "multis", "watches", "expiry", "ephemerals", "list-tenth", "list"},
 			first: c.warmUp, steps: []func() error{c.large},
 		},
+		{
+			name: "herd", rows: []string{"herd-data", "herd-data-rss", "herd-list", "herd-list-rss", "burst", "burst-wait", "watch-storm"},
+			steps: []func() error{c.herds},
+		},
 		{name: "migrate", rows: []string{"gap-migrate-tenth", "gap-migrate"}, own: true, steps: []func() error{c.migrations}},
 	}
 	if c.LockLoad != "" {
