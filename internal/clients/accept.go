@@ -97,7 +97,8 @@ func (m *Manager) newConn(nc net.Conn) *conn {
 	now := time.Now()
 	c := &conn{m: m, since: now, changed: make(chan struct{}, 1), closed: make(chan struct{})}
 	c.sock.init(nc)
-	c.sock.account, c.Account, c.usage.base = m.account, (*connAccount)(c), memory.ConnectionBytes
+	c.sock.account, c.sock.senders = m.account, m.senders
+	c.Account, c.usage.base = (*connAccount)(c), memory.ConnectionBytes
 	if addr, err := netip.ParseAddrPort(nc.RemoteAddr().String()); err == nil {
 		c.remote = netip.AddrPortFrom(addr.Addr().Unmap().WithZone(""), addr.Port())
 		c.Auth = []zab.AuthID{{Scheme: zab.SchemeIP, ID: c.remote.Addr().String()}}

@@ -73,6 +73,7 @@ type Manager struct {
 	table    table
 	files    files
 	lookups  chan struct{} // a semaphore for reverse DNS lookups
+	senders  chan struct{} // a semaphore for large writes
 	refusals refusals
 	stats    stats
 
@@ -111,6 +112,7 @@ func New(o Options) *Manager {
 	m.account = memory.NewAccount(o.Limits.Memory, o.Limits.MaxBuffer)
 	m.cache.account, m.cache.entries = m.account, map[replica.Version]*cacheEntry{}
 	m.watches.account = m.account
+	m.senders = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
 	m.table.init()
 	m.files.init(o.Limits.Servers)
 	m.gate.Init()

@@ -16,7 +16,7 @@ const (
 	readBuffer   = 16 << 10         // initial size of a read buffer
 	keptBuffer   = 64 << 10         // larger buffers are not reused
 	writeTimeout = 30 * time.Second // a client that reads nothing for this long is disconnected
-	writePiece   = 32 << 10         // the unit of progress if the socket has no non-blocking writes
+	writePiece   = 32 << 10         // the most that one blocking write sends
 )
 
 // socket is a client's network connection, designed for tens of thousands of idle clients: it holds
@@ -33,6 +33,7 @@ type socket struct {
 	tls      *tlsSocket // nil without TLS, or if Conn itself is the TLS connection
 
 	account    *memory.Account // may be nil
+	senders    chan struct{}   // see inTurn; may be nil
 	unsent     int             // the limit on unsent bytes that the kernel knows; 0 if none
 	await      bool            // writable waits until the kernel accepts something
 	writeStall stall
@@ -176,25 +177,38 @@ func (k *socket) write(b []byte, r progressListener) error {
 	if k.tls != nil {
 		return k.writeTLS(b, r)
 	}
-	b, err := k.tryWrite(b)
+	b, err := k.inTurn(b, k.tryWrite)
 	if err != nil || len(b) == 0 {
 		return err
 	}
 	return k.writeSlowly(b, r)
 }
 
+// inTurn calls a non-blocking write. Large ones share half of the processors. Otherwise a herd of
+// readers would fill the scheduler's queue, and heartbeats and small requests would wait behind it.
+func (k *socket) inTurn(b []byte, try func([]byte) ([]byte, error)) ([]byte, error) {
+	if len(b) > 2*keptBuffer && k.senders != nil {
+		k.senders <- struct{}{}
+		defer func() { <-k.senders }()
+	}
+	return try(b)
+}
+
 // writeSlowly writes b, without encrypting it, to a client that has fallen behind.
 func (k *socket) writeSlowly(b []byte, r progressListener) (err error) {
-	defer k.writeStall.Store(0)
 	for len(b) > 0 {
 		k.writeStall.Store(1)
 		k.SetWriteDeadline(time.Now().Add(writeTimeout))
+		n := min(len(b), writePiece)
+		var rest []byte
 		if k.await = k.raw != nil; k.await {
-			b, err = k.tryWriteRaw(b)
+			rest, err = k.tryWriteRaw(b[:n])
 		} else {
-			var n int
-			n, err = k.Write(b[:min(len(b), writePiece)])
-			b = b[n:]
+			_, err = k.Write(b[:n])
+		}
+		k.writeStall.Store(0)
+		if b = b[n-len(rest):]; err == nil && len(rest) == 0 && k.raw != nil {
+			b, err = k.inTurn(b, k.tryWriteRaw)
 		}
 		if err != nil {
 			return err

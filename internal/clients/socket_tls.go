@@ -190,7 +190,7 @@ func (k *socket) tryWriteTLS(b []byte) (rest []byte, err error) {
 func (k *socket) writeTLS(b []byte, r progressListener) error {
 	for {
 		var err error
-		if b, err = k.tryWriteTLS(b); err != nil || len(b) == 0 {
+		if b, err = k.inTurn(b, k.tryWriteTLS); err != nil || len(b) == 0 {
 			return err
 		}
 		out := k.tls.transport.takeOutput()

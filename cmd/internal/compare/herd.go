@@ -25,19 +25,24 @@ const herdTimeout = 2 * time.Minute
 
 // dialHerd opens n sessions. The caller must close the herd even if that fails.
 func dialHerd(server string, n int) (h herd, err error) {
-	for range n {
-		c, failed := net.DialTimeout("tcp", server, largeTimeout)
-		if failed != nil {
-			return h, failed
+	hello := wire.ConnectRequest{TimeoutMs: int32(herdTimeout.Milliseconds()), Password: make([]byte, wire.PasswordSize)}
+	frame := wire.EndFrame(hello.Append(wire.BeginFrame(nil)), 0)
+	for err == nil && len(h) < n {
+		first := len(h)
+		for range min(n-first, 40) { // fits in ZooKeeper's listen backlog
+			c, failed := net.DialTimeout("tcp", server, largeTimeout)
+			if failed != nil {
+				return h, failed
+			}
+			c.SetDeadline(time.Now().Add(herdTimeout))
+			h = append(h, c)
 		}
-		h = append(h, c)
-		c.SetDeadline(time.Now().Add(herdTimeout))
-		hello := wire.ConnectRequest{TimeoutMs: int32(herdTimeout.Milliseconds()), Password: make([]byte, wire.PasswordSize)}
-		if _, err = exchange(c, wire.EndFrame(hello.Append(wire.BeginFrame(nil)), 0)); err != nil {
-			return h, err
-		}
+		err = h[first:].each(func(c net.Conn) error {
+			_, failed := exchange(c, frame)
+			return failed
+		})
 	}
-	return h, nil
+	return h, err
 }
 
 func (h herd) close() {
