@@ -21,6 +21,8 @@ type Options struct {
 	Ports  *Ports // nil if clients may not change ports
 	// TookOver is true if the log was last written by another server.
 	TookOver bool
+	// Empty is true if the server starts without a history.
+	Empty bool
 	// Converted is the zxid of the data if a migration has just converted it, and otherwise 0.
 	Converted zab.Zxid
 	// SetPeers replaces the servers to dial.
@@ -60,7 +62,10 @@ func New(o Options, core *replica.Config) *Tracker {
 		t.toSave = newListWriter(cfg.SaveServers, "the configuration")
 	}
 	core.Servers = cfg.Membership()
-	noteList(&t.notes, core.Servers, core.Ensemble, cfg.Written)
+	// Another member's notes say no more about this server's file than an empty disk does.
+	firstSeen := o.Empty && t.notes.Founders == nil || o.TookOver && t.notes.Peers
+	noteList(&t.notes, core.Servers, core.Ensemble, cfg.Written, firstSeen)
+	core.UneditedVoters, core.UneditedList = t.notes.UneditedVoters, t.notes.UneditedList
 	t.notes.Copy = t.notes.Copy || o.TookOver || cfg.DataIsCopy()
 	core.Copy = t.notes.Copy
 	core.Founders, core.WishSince, core.EditSince = t.notes.Founders, t.notes.WishSince, t.notes.EditSince
@@ -75,7 +80,8 @@ func New(o Options, core *replica.Config) *Tracker {
 }
 
 // noteList records which parts of the configured list were edited since the previous start.
-func noteList(n *startup.Notes, list *membership.List, voters *zab.Ensemble, written config.Written) {
+// firstSeen means that this server has no record of one.
+func noteList(n *startup.Notes, list *membership.List, voters *zab.Ensemble, written config.Written, firstSeen bool) {
 	h := fnv.New64a()
 	h.Write(list.Append(nil))
 	if n.List != h.Sum64() {
@@ -88,10 +94,10 @@ func noteList(n *startup.Notes, list *membership.List, voters *zab.Ensemble, wri
 	}
 	// The version makes an edit of a written list new even if it restores the operator's last list.
 	if digest := voters.VotersDigest() ^ uint64(written.Version); n.Voters != digest {
-		n.Voters, n.WishSince = digest, 0
+		n.Voters, n.WishSince, n.UneditedVoters = digest, 0, firstSeen
 	}
 	if digest := n.List ^ uint64(written.Version); n.Edited != digest {
-		n.Edited, n.EditSince = digest, 0
+		n.Edited, n.EditSince, n.UneditedList = digest, 0, firstSeen
 	}
 }
 

@@ -30,7 +30,7 @@ func TestOnlyAnEditedListIsDesired(t *testing.T) {
 	starts := func(cfg *config.Config) [2]bool {
 		voters, err := cfg.Ensemble()
 		require.NoError(t, err)
-		noteList(&notes, cfg.Membership(), voters, cfg.Written)
+		noteList(&notes, cfg.Membership(), voters, cfg.Written, notes.List == 0)
 		edited := [2]bool{notes.WishSince == 0, notes.EditSince == 0}
 		if notes.WishSince != replica.NoWish {
 			notes.WishSince, notes.EditSince = 5, 5
@@ -40,6 +40,7 @@ func TestOnlyAnEditedListIsDesired(t *testing.T) {
 	require.Equal(t, [2]bool{true, true}, starts(configOf("a", 1, 2, 3)))
 	require.Equal(t, [2]bool{false, false}, starts(configOf("a", 1, 2, 3)), "a restart")
 	require.Equal(t, [2]bool{false, true}, starts(configOf("b", 1, 2, 3)), "new addresses do not renew stale voters")
+	require.Equal(t, [2]bool{true, false}, [2]bool{notes.UneditedVoters, notes.UneditedList}, "nor consent to them")
 
 	written := configOf("b", 1, 2, 3, 4)
 	written.Written.Version = 9
@@ -49,6 +50,7 @@ func TestOnlyAnEditedListIsDesired(t *testing.T) {
 	edited := configOf("b", 1, 2, 3)
 	edited.Written = config.Written{Version: 9, Changed: true}
 	require.Equal(t, [2]bool{true, true}, starts(edited), "the operator edits the server's file")
+	require.False(t, notes.UneditedVoters)
 }
 
 func TestCopyBelongs(t *testing.T) {

@@ -32,6 +32,8 @@ type Notes struct {
 	Edited    uint64   // digest of the last list that an operator has written
 	EditSince zab.Zxid // see replica.Config
 
+	UneditedVoters, UneditedList bool // see replica.Config
+
 	List uint64 // digest of the whole list that was read last, whoever wrote it
 	// Then is the membership at the time when the list was read, or nil if not known yet. It tells
 	// whether a configured address is newer than one that a client has set since.
@@ -46,8 +48,9 @@ const thenPrefix = "\n#then."
 
 // Text returns the content of the file. Released servers skip the comment lines before "#config".
 func (n *Notes) Text() string {
-	text := fmt.Sprintf("read=%x\nsince=%x\n%s\n#edited=%x\n#edit=%x\n#peers=%t\n#copy=%t\n#config=%x",
-		n.Voters, uint64(n.WishSince), n.Founders.Append(nil), n.Edited, uint64(n.EditSince), n.Peers, n.Copy, n.List)
+	text := fmt.Sprintf("read=%x\nsince=%x\n%s\n#edited=%x\n#edit=%x\n#peers=%t\n#copy=%t",
+		n.Voters, uint64(n.WishSince), n.Founders.Append(nil), n.Edited, uint64(n.EditSince), n.Peers, n.Copy)
+	text += fmt.Sprintf("\n#uneditedvoters=%t\n#uneditedlist=%t\n#config=%x", n.UneditedVoters, n.UneditedList, n.List)
 	if n.Then != nil {
 		text += thenPrefix + strings.ReplaceAll(string(n.Then.Append(nil)), "\n", thenPrefix)
 	}
@@ -82,6 +85,7 @@ func parseNotes(text string) (n Notes) {
 	}
 	n.List, _ = strconv.ParseUint(value("config"), 16, 64)
 	n.Peers, n.Copy = value("peers") == "true", value("copy") == "true"
+	n.UneditedVoters, n.UneditedList = value("uneditedvoters") == "true", value("uneditedlist") == "true"
 	if _, then, ok := strings.Cut(rest, thenPrefix); ok {
 		n.Then, _ = membership.Parse([]byte(strings.ReplaceAll(then, thenPrefix, "\n")))
 	}

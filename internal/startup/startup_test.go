@@ -230,6 +230,7 @@ func TestRecoverySeeds(t *testing.T) {
 
 func FuzzNotes(f *testing.F) {
 	want := Notes{Voters: 1, WishSince: 2, Founders: three, Edited: 3, EditSince: 4, List: 5, Then: three, Peers: true, Copy: true}
+	want.UneditedVoters, want.UneditedList = true, true
 	require.Equal(f, want, parseNotes(want.Text()))
 	released := "read=1\nsince=2\nserver.1=a:1:2:participant\nversion=0\n#ensemble=0\n#config=5" +
 		"\n#then.server.1=a:1:2:participant\n#then.version=9\n#then.#ensemble=7"

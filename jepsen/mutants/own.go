@@ -328,6 +328,8 @@ var own = []Mutant{
 			Old: `		p.votersEditedAt = max(m.Since, beforeBootstrap)
 		p.awaitsBootstrap = m.Since == 0`,
 			New: `		p.votersEditedAt = m.Since`,
+		}, {
+			File: "replica/desired_membership.go", Old: "if !o.unedited {", New: "if o != nil {",
 		}},
 	},
 	{
@@ -428,5 +430,11 @@ var own = []Mutant{
 		ID: "M136", Title: "a leader that gives up a transfer keeps holding requests", Rules: "R24",
 		Tests: "./jepsen/sim", Run: "InterruptedTransfer",
 		Edits: []Edit{{File: "replica/transfer.go", Old: "in time\")\n\t\t*t = transfer{}", New: "in time\")\n\t\tt.to = 0"}},
+	},
+	{
+		ID: "M143", Title: "a list first seen on an empty disk counts as a voter's consent", Rules: "R12",
+		Edits:  []Edit{{File: "replica/desired_membership.go", Old: "if !o.unedited {", New: "if o != nil {"}},
+		Expect: []string{"I-WISH"}, Faults: []string{"reconfig", "wipe", "directories"},
+		Tests: "./cmd/internal/operator", Run: "ReplacedDisks",
 	},
 }

@@ -88,8 +88,8 @@ func (w *World) checkMembers(txn zab.Txn) {
 		return
 	}
 	before := w.membership
-	w.membership = changed{zxid: txn.Zxid, name: l.Name, voters: e.VotersDigest(), asked: before.asked || l.Request != zab.RequestID{}}
-	if !before.asked || l.Request != (zab.RequestID{}) || before.voters == w.membership.voters {
+	w.membership = changed{zxid: txn.Zxid, name: l.Name, voters: e.VotersDigest()}
+	if before.zxid == 0 || l.Request != (zab.RequestID{}) || before.voters == w.membership.voters {
 		return
 	}
 	w.judged["I-WISH"]++
@@ -126,7 +126,7 @@ func (w *World) checkJoint(z zab.Zxid, l *membership.List) {
 	}
 	if !old.Quorum(configured) {
 		w.fail("I-WISH", 0, "%v changes the voters from %v to %v, but no quorum of the old voters "+
-			"was ever configured with them", z, old.Voters(), e.Voters())
+			"has edited its list to name them", z, old.Voters(), e.Voters())
 	}
 }
 
@@ -135,5 +135,4 @@ type changed struct {
 	zxid   zab.Zxid
 	name   uint64 // of the ensemble
 	voters uint64 // digest
-	asked  bool   // an operator has asked for a change by now
 }

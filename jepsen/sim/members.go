@@ -42,15 +42,16 @@ func membersIn(data []byte) *zab.Ensemble {
 
 // configured is what a machine keeps about the list of its configuration, beside the data.
 type configured struct {
-	list     *membership.List
-	before   *membership.List // that was read last
-	digest   uint64           // of that
-	served   bool             // the machine has served with the list
-	since    zab.Zxid         // the membership that it was to replace; 0: not known yet
-	edit     zab.Zxid         // the same for the whole list
-	text     string           // of the list
-	everRead []uint64         // digests of the voters of every list that the machine has started with
-	mustJoin bool             // it was new when it got the list, and the ensemble was not
+	list                         *membership.List
+	before                       *membership.List // that was read last
+	digest                       uint64           // of that
+	served                       bool             // the machine has served with the list
+	since                        zab.Zxid         // the membership that it was to replace; 0: not known yet
+	edit                         zab.Zxid         // the same for the whole list
+	text                         string           // of the list
+	everRead                     []uint64         // digests of the voters of every list that an edit has given the machine
+	uneditedVoters, uneditedList bool             // as in replica.Config
+	mustJoin                     bool             // it was new when it got the list, and the ensemble was not
 }
 
 // read tells what a process that starts now must know of the list.
@@ -59,14 +60,17 @@ func (c *configured) read(p *replica.Config) {
 	if err != nil {
 		panic(err)
 	}
+	firstSeen := c.text == ""
 	if d := e.VotersDigest(); d != c.digest {
-		c.digest, c.since, c.served = d, 0, false
-		c.everRead = append(c.everRead, d)
+		c.digest, c.since, c.served, c.uneditedVoters = d, 0, false, firstSeen
+		if !firstSeen {
+			c.everRead = append(c.everRead, d)
+		}
 	}
 	if text := string(c.list.Append(nil)); text != c.text {
-		c.text, c.edit = text, 0
+		c.text, c.edit, c.uneditedList = text, 0, firstSeen
 	}
-	p.EditSince = c.edit
+	p.EditSince, p.UneditedVoters, p.UneditedList = c.edit, c.uneditedVoters, c.uneditedList
 	p.Ensemble, p.Servers, p.Founders, p.WishSince = e, c.list, c.before, c.since
 }
 

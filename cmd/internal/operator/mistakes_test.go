@@ -1,6 +1,9 @@
 package operator
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 // mistakes are minimal forms of what the careless operator has found. Each starts with zoo1 to zoo3
 // running, and they must all serve with every write afterwards.
@@ -50,4 +53,36 @@ func TestMistakes(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Replacing disks one at a time does not revive a stale zoo.cfg, not even after restarts. Such a
+// list does count towards its own quorum once enough voters have edited theirs.
+func TestReplacedDisksDoNotConsent(t *testing.T) {
+	t.Parallel()
+	inLab(t, func(l *lab) {
+		const five = "zoo1 to zoo5"
+		s := &site{lab: l}
+		s.running(five, "")
+		restart := func(hosts, list string) {
+			var lines []string
+			for _, h := range s.named(list) {
+				lines = append(lines, h.serverLine())
+			}
+			for _, h := range s.named(hosts) {
+				h.edit(lines...)
+				h.writeID()
+				s.systemctl(h, []string{"restart", "quoll"})
+			}
+			time.Sleep(time.Second) // for a change to begin
+		}
+		for _, h := range s.named(three) {
+			s.destroy(h.name)
+			restart(h.name, three)
+		}
+		restart(three, three)
+		s.expect(five)
+		restart("zoo3", five)
+		restart("zoo3 to zoo5", three)
+		s.expect(three)
+	})
 }
