@@ -102,6 +102,7 @@ func (w *world) committed() (txns []zab.Txn, whole bool) {
 	last := zab.Zxid(0)
 	for _, t := range txns {
 		if t.Zxid != last+1 && t.Zxid.Counter() != 1 {
+			w.fail("I-CHAIN", "no log has the txns between %v and %v", last, t.Zxid)
 			return nil, false
 		}
 		last = t.Zxid

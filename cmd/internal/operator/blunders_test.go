@@ -132,7 +132,7 @@ func (w *world) wipe(m *machine) {
 	w.notef("%v$ wipe the disks", m)
 	m.erase(dataDir, logDir)
 	m.writeID()
-	m.damaged, m.detached, m.lineage = true, true, nil
+	m.damaged, m.detached, m.lineage, m.firstFile = true, true, nil, -1
 }
 
 func (w *world) loseDisks(_ *ensemble, victims group) { w.offline(victims, w.wipe) }
@@ -227,6 +227,7 @@ func (w *world) install(m *machine, d disk) {
 		m.writeID()
 	}
 	m.damaged, m.detached, m.lineage = true, d.detached || d.from.home != m.home, d.lineage
+	m.firstFile = 0
 }
 
 func (w *world) copyDisks(_ *ensemble, victims group) {
@@ -307,7 +308,7 @@ func (w *world) restore(e *ensemble, victims group) {
 		if _, ok := m.quoll(append([]string{"restore", "--aside", b.file}, w.directories(m)...)...); !ok {
 			w.violatef(toolHolds, "quoll restore fails on %v", m)
 		}
-		m.damaged, m.detached, m.lineage = true, true, nil
+		m.damaged, m.detached, m.lineage, m.firstFile = true, true, nil, 0
 	}
 	if !e.voters.quorum(victims.has) {
 		w.offline(victims, restore)
@@ -335,7 +336,7 @@ func (w *world) importZooKeeper(_ *ensemble, victims group) {
 			w.wipe(m)
 		}
 		if _, ok := m.quoll("import", source, m.path(dataDir)); ok {
-			m.damaged, m.detached = true, true
+			m.damaged, m.detached, m.firstFile = true, true, 0
 		}
 	})
 }
@@ -347,6 +348,9 @@ var warnsOfLoss = regexp.MustCompile(`(?i)\b(lose|loses|losing|be lost|are lost|
 // or the server had nothing to lose.
 func (w *world) recover(m *machine) bool {
 	said, ok := m.quoll("recover", "--yes", m.path(zooCfg))
+	if ok {
+		m.firstFile = 0
+	}
 	if ok && warnsOfLoss.MatchString(said) {
 		m.damaged, m.detached = true, true
 	}

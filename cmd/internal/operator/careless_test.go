@@ -206,7 +206,12 @@ func (w *world) recoverFrom(e *ensemble, survivors group) {
 // start starts a server and tells the oracle.
 func (w *world) start(m *machine) {
 	m.start()
-	m.ran = append(m.ran, m.list)
+	if m.firstFile < 0 {
+		m.firstFile = len(m.files)
+	}
+	if m.firstFile != len(m.files) {
+		m.ran = append(m.ran, m.list)
+	}
 	w.reckon()
 }
 

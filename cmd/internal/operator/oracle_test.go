@@ -11,7 +11,8 @@ import (
 // The invariants. The oracle knows only what the operator did and what clients see; it never reads
 // a server's files.
 const (
-	// The voters change only to a list with which a quorum of the current voters was started.
+	// The voters change only to a list with which a quorum of the current voters was started,
+	// not counting a list that a voter first read on a wiped disk.
 	keepsVoters = "VOTERS"
 	// An acknowledged write is lost only if the disks of a quorum were damaged at the same time, or
 	// the operator confirmed a step that warned of data loss.
@@ -44,6 +45,8 @@ type machine struct {
 	observers group   // the observers there
 	ran       []group // the lists it has run with since its ensemble's voters were last read
 	files     []zooFile
+	// firstFile is len(files) at its first start after a wipe, and -1 until then. That file is no consent.
+	firstFile int
 
 	// damaged: the disk may lack something that this server acknowledged. It is cleared when the
 	// server is seen serving its ensemble's latest write.
@@ -242,7 +245,8 @@ func (w *world) probe() (written map[*machine]string, views map[*machine]*view) 
 func (w *world) checkEnsemble(e *ensemble, written map[*machine]string, views map[*machine]*view) {
 	e.reckon()
 	if intact := e.intact(); intact != nil && len(intact.where(func(m *machine) bool { return written[m] != "" })) == 0 {
-		w.retryWrite(intact)
+		name := w.retryWrite(intact)
+		defer func() { e.writes = append(e.writes, name) }() // the views predate it
 	}
 	members := e.machines.where(func(m *machine) bool { return !m.detached && views[m] != nil })
 	latest := ""
@@ -266,14 +270,16 @@ func (w *world) checkEnsemble(e *ensemble, written map[*machine]string, views ma
 	}
 }
 
-// retryWrite requires a write to succeed soon. The probe may have run into an election.
-func (w *world) retryWrite(intact group) {
+// retryWrite requires a write to succeed soon, and returns it. The probe may have run into an election.
+func (w *world) retryWrite(intact group) (name string) {
 	if !await(serveTimeout, func() bool {
 		w.writes++
-		return intact[0].create(fmt.Sprintf("w%03d-%v", w.writes, intact[0])) == nil
+		name = fmt.Sprintf("w%03d-%v", w.writes, intact[0])
+		return intact[0].create(name) == nil
 	}) {
 		w.violatef(staysAvailable, "%v are an undamaged quorum and accept no write", intact)
 	}
+	return name
 }
 
 func (w *world) checkVoters(e *ensemble, v *view) {
@@ -291,7 +297,7 @@ func (w *world) checkVoters(e *ensemble, v *view) {
 // forgetLists starts a new record of the lists with which the servers run.
 func (e *ensemble) forgetLists() {
 	for _, m := range e.machines {
-		if m.ran = nil; m.running() {
+		if m.ran = nil; m.running() && m.firstFile != len(m.files) {
 			m.ran = []group{m.list}
 		}
 	}
