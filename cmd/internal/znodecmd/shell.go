@@ -128,11 +128,11 @@ func (s *session) runLine(ctx context.Context, line string) error {
 		return nil
 	}
 	if open != 0 {
-		return fmt.Errorf("missing the closing %c", open)
+		return cli.WithCode("Usage", fmt.Errorf("missing the closing %c", open))
 	}
 	e, ok := findVerb(words[0])
 	if !ok {
-		return fmt.Errorf("unknown command %q; help lists the commands", words[0])
+		return cli.WithCode("Usage", fmt.Errorf("unknown command %q; help lists the commands", words[0]))
 	}
 	if len(words) == 2 && (words[1] == "--help" || words[1] == "-h") {
 		return (&helpCmd{Verb: e.Name}).run(ctx, s)
@@ -140,7 +140,7 @@ func (s *session) runLine(ctx context.Context, line string) error {
 	var output cli.OutputFlags
 	v, parser := e.parser(&output)
 	if _, err := parser.Parse(words[1:]); err != nil {
-		return fmt.Errorf("%w; see help %s", err, e.Name)
+		return cli.WithCode("Usage", fmt.Errorf("%w; see help %s", err, e.Name))
 	}
 	s.Command, s.json = e.Name, output.WantsJSON() || s.target.WantsJSON()
 	s.JSONErrors = s.json

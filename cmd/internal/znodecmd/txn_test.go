@@ -33,6 +33,9 @@ func TestWritesForScripts(t *testing.T) {
 		{line: "zkcli --json ls -r /a", code: "Failed"},
 		{line: "shell", in: "get --json /none", code: "NoNode"},
 		{line: "delete -r / --json --server " + server + "/a", code: "Failed"},
+		{line: "zkcli --json -server " + server + "/a deleteall / -b 0", code: "BadArguments"},
+		{line: "ls -r /a", out: "/a\n"},
+		{line: "txn", in: "create /a/b\nset -v 0 /a/b 1\nset /a/b 2", out: "/a/b\n"},
 		{line: "zkcli --json -server " + server + "/a deleteall /"},
 		{line: "zkcli get --json /a", code: "NoNode"},
 	} {
