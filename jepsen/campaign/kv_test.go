@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,6 +19,7 @@ import (
 // store is a Client for a map, with an optional defect.
 type store struct {
 	defect string
+	slow   atomic.Int64
 
 	mu          sync.Mutex
 	calls       int
@@ -32,6 +34,11 @@ func (s *store) apply(ctx context.Context, key, old, value string) (found string
 		return "", ctx.Err()
 	case "errors only":
 		return "", errors.New("no")
+	}
+	if s.defect == "slows down" && s.slow.Add(1) > 400 {
+		if time.Sleep(2 * time.Second); ctx.Err() != nil {
+			return "", ctx.Err()
+		}
 	}
 	time.Sleep(3 * time.Millisecond) // of the fake clock, so that operations overlap
 	s.mu.Lock()
@@ -83,7 +90,7 @@ func (s *store) Close() error { return nil }
 
 func TestBrokenStores(t *testing.T) {
 	for defect, want := range map[string]verdict.Verdict{
-		"none": verdict.Valid, "loses messages": verdict.Valid, "cannot swap": "",
+		"none": verdict.Valid, "slows down": verdict.Valid, "loses messages": verdict.Valid, "cannot swap": "",
 		"drops writes": verdict.Invalid, "stale cache": verdict.Invalid, "swaps blindly": verdict.Invalid,
 		"never answers": "", "errors only": "", "refuses swaps": verdict.Invalid, "stops writing": verdict.Invalid,
 	} {

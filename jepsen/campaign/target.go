@@ -95,14 +95,14 @@ func (t *Target) session(ctx context.Context, servers ...string) (*client.Client
 
 // serves is the default readiness probe: a client can open a session, or read a key.
 func (t *Target) serves(ctx context.Context, address string) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
 	if t.Connect != nil {
 		return t.try(ctx, address, func(ctx context.Context, c Client) error {
 			_, err := c.Read(ctx, t.probeKey())
 			return err
 		})
 	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
 	s, err := t.session(ctx, address)
 	if err != nil {
 		return fmt.Errorf("%w; a server that does not speak ZooKeeper's protocol needs a client command", err)
@@ -115,7 +115,7 @@ type kvOp func(context.Context, Client) error
 
 // try performs one unrecorded operation with a new Client.
 func (t *Target) try(ctx context.Context, address string, op kvOp) error {
-	ctx, cancel := context.WithTimeout(ctx, kvTimeout)
+	ctx, cancel := context.WithTimeout(ctx, kvProbeTimeout)
 	defer cancel()
 	c, err := t.Connect(ctx, address)
 	if err != nil {
