@@ -22,6 +22,7 @@ var own = []Mutant{
 		Rules:  "R29",
 		Expect: []string{"C-WATCH1", "C-WATCH2", "C-WATCH3"},
 		Tests:  "./replica",
+		Run:    "NoReadAfterTheEndOfTheSession",
 		Edits: []Edit{{
 			File: "replica/conn.go",
 			Old:  `	if c.Close {`,
@@ -34,6 +35,7 @@ var own = []Mutant{
 		Rules:  "R25",
 		Expect: []string{"C-EPHLIFE", "C-SESS", "L-SESS"},
 		Tests:  "./replica",
+		Run:    "WriteIsASignOfLife",
 		Edits: []Edit{{
 			File: "replica/requests.go",
 			Old:  `	case r.ID.Boot != 0:`,
@@ -57,6 +59,7 @@ var own = []Mutant{
 		Rules:  "R25",
 		Expect: []string{"C-SESS"},
 		Tests:  "./replica",
+		Run:    "SessionIsNotOverBeforeItsEndIsCommitted",
 		Edits: []Edit{{
 			File: "replica/leader.go",
 			Old:  `; exists && !p.lead.pending.Alive(q.Session) {`,
@@ -83,6 +86,7 @@ var own = []Mutant{
 		Expect: []string{"C-FIFO"},
 		Faults: []string{"farewells"},
 		Tests:  "./replica",
+		Run:    "LastWords",
 		Edits: []Edit{{
 			File: "replica/requests.go",
 			Old: `		if wire.Op(r.Op) == wire.OpCloseSession {
@@ -108,8 +112,8 @@ var own = []Mutant{
 		Rules:  "R29",
 		Expect: []string{"panic"},
 		Faults: []string{"slow-readers"},
-		Tests:  "./internal/integration",
-		Run:    "RepliesKeep|ReadLate|AnswersAreBounded",
+		Tests:  "./replica",
+		Run:    "ReadsBehindWrites",
 		Edits: []Edit{{
 			File: "replica/conn.go",
 			Old:  `n > c.outLimit() && !c.pipe.Open() {`,
@@ -157,6 +161,7 @@ var own = []Mutant{
 		Expect: []string{"I-RECOVER"},
 		Faults: []string{"directories"},
 		Tests:  "./log",
+		Run:    "LogDirectoryExchanged",
 		Edits: []Edit{{
 			File: "log/adopt.go",
 			Old:  `	case exchanged, r.fromSnapDir.missed(first):`,
@@ -170,7 +175,7 @@ var own = []Mutant{
 		Expect: []string{"I-BUDGET"},
 		Faults: []string{"slow-readers"},
 		Tests:  "./internal/integration",
-		Run:    "ReadLate|AnswersAreBounded",
+		Run:    "ClientsThatReadLate",
 		Edits: []Edit{{
 			File: "replica/conn.go",
 			Old: `n > c.outLimit() && !c.pipe.Open() {
@@ -213,7 +218,7 @@ var own = []Mutant{
 		Rules:  "R25",
 		Expect: []string{"C-EPHLIFE"},
 		Tests:  "./internal/integration",
-		Run:    "SessionOutlives",
+		Run:    "SessionOutlivesTheLastAnswer",
 		Edits: []Edit{{
 			File: "internal/clients/table.go",
 			Old:  `	if heard {`,
@@ -252,6 +257,7 @@ var own = []Mutant{
 		Rules:  "R19",
 		Expect: []string{"I-RECOVER"},
 		Tests:  "./log",
+		Run:    "AcknowledgedRecordsAreNeverTruncated",
 		Edits: []Edit{{
 			File: "log/recovery.go",
 			Old:  `		f.wasDurable = ev.synced ||`,
@@ -264,6 +270,7 @@ var own = []Mutant{
 		Rules:  "R19",
 		Expect: []string{"I-RECOVER"},
 		Tests:  "./log",
+		Run:    "LostEnd",
 		Edits: []Edit{{
 			File: "log/adopt.go",
 			Old:  `	case r.fromLogDir.missed(first):`,
@@ -276,6 +283,7 @@ var own = []Mutant{
 		Rules:  "R17",
 		Expect: []string{"I-RECOVER"},
 		Tests:  "./log",
+		Run:    "AgedLogProtectsItsLastBlock",
 		Edits: []Edit{{
 			File: "log/recovery.go",
 			Old:  `	for _, z := range slices.Backward(candidates) {`,
@@ -392,7 +400,7 @@ var own = []Mutant{
 		Expect: []string{"L-JOIN"},
 		Faults: []string{"roles", "restarts"},
 		Tests:  "./jepsen/sim",
-		Run:    "TestPlansThatFailed/voter",
+		Run:    "TestScenarios/2865",
 		Edits: []Edit{{
 			File: "zab/membership.go",
 			Old:  `p.askedToVote = asked }`,

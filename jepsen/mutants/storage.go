@@ -46,6 +46,7 @@ var storage = []Mutant{
 		Expect:  []string{"I-RECOVER", "I-SNAP", "I-TREE", "panic"},
 		Faults:  []string{"snapshot", "links", "crash-point", "restarts"},
 		Tests:   "./log",
+		Run:     "CrashPoints",
 		Edits: []Edit{{
 			File: "log/log.go",
 			Old:  `		return z < b.horizon || !b.history.Contains(z)`,
@@ -155,6 +156,7 @@ var storage = []Mutant{
 	},
 	{
 		Tests:  "./log",
+		Run:    "Verdicts",
 		ID:     "M22b",
 		Title:  "a bad checksum is treated as the end of the log",
 		Rules:  "R19",
