@@ -222,6 +222,7 @@ func (a *Archive) append(disk vfs.FS, name string, from, to int64) error {
 		err = a.FS.SyncDir(a.run)
 	}
 	if err != nil {
+		_ = file.Truncate(from) // or the next run would trust pages that a failed fsync left in the cache
 		return fmt.Errorf("copy %s to %s: %w", name, copied, err)
 	}
 	return nil

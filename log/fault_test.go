@@ -158,7 +158,8 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-// TestFullDiskAtBoot: a log that is there opens without any space.
+// TestFullDiskAtBoot: a log that is there opens without any space, unless its tail must be
+// rewritten and even that needs space, as on a copy-on-write file system.
 func TestFullDiskAtBoot(t *testing.T) {
 	d := small(t)
 	require.NoError(t, d.receive(zx(1, 90)))
@@ -166,7 +167,17 @@ func TestFullDiskAtBoot(t *testing.T) {
 	file, end := lastBlock(t, d)
 	flip(t, d.disk, file, 8*(end-400)) // a torn tail, too
 	full := true
-	c := d.after(d.disk.PowerLoss(3), vfs.FullWhile(func() bool { return full }))
+	copyOnWrite := vfs.FullWhile(func() bool { return full })
+	require.ErrorAs(t, d.after(d.disk.PowerLoss(3), copyOnWrite).open(), new(*log.FullError))
+	idle := small(t)
+	require.NoError(t, idle.log.Idle())
+	require.NoError(t, idle.after(idle.disk.Kill(), copyOnWrite).open())
+	c := d.after(d.disk.PowerLoss(3), func(op vfs.Op) vfs.Effect {
+		if op.Kind == vfs.OpWrite && op.Name == file && op.Offset+int64(op.Len) <= end {
+			return vfs.Effect{}
+		}
+		return copyOnWrite(op)
+	})
 	c.states = append(c.states, small(t).live())
 	require.NoError(t, c.open())
 	require.NotNil(t, c.rec.Torn)

@@ -10,7 +10,8 @@
 //   - File.Sync makes a file's contents and size durable, but not its name.
 //   - FS.SyncDir makes the names in one directory durable, but not the files' contents.
 //   - A synced sector of SectorSize bytes is unchanged until it is written again. An unsynced write
-//     may corrupt the sectors it touches, but no others.
+//     may corrupt the sectors whose data it changes, but no others.
+//   - After a failed File.Sync, the data is readable but must be written again to become durable.
 //   - Rename replaces its target atomically.
 //
 // The package imports no other Quoll package, reads no clock and starts no goroutine.

@@ -300,4 +300,16 @@ func (f *faultFile) Preallocate(size int64) error {
 	return f.f.do(OpPreallocate, f.name, func() error { return f.File.Preallocate(size) })
 }
 
-func (f *faultFile) Sync() error { return f.f.do(OpSync, f.name, f.File.Sync) }
+func (f *faultFile) Sync() error {
+	err := f.f.do(OpSync, f.name, f.File.Sync)
+	if err != nil && !errors.Is(err, ErrStopped) {
+		f.failSync()
+	}
+	return err
+}
+
+func (f *faultFile) failSync() {
+	if inner, ok := f.File.(interface{ failSync() }); ok {
+		inner.failSync()
+	}
+}

@@ -25,9 +25,9 @@ type Mem struct {
 // inode is a file, independent of its names.
 type inode struct {
 	data   image
-	synced image              // as of the last Sync
-	dirty  map[int64]struct{} // sectors written since
-	cut    int64              // smallest size since; noCut if it never shrank
+	synced image          // as of the last Sync
+	dirty  map[int64]bool // sectors written since; false after a failed Sync, which is not retried
+	cut    int64          // smallest size since; noCut if it never shrank
 }
 
 const noCut = math.MaxInt64
@@ -69,7 +69,7 @@ func NewMem() *Mem {
 }
 
 func newInode() *inode {
-	return &inode{data: newImage(), synced: newImage(), dirty: make(map[int64]struct{}), cut: noCut}
+	return &inode{data: newImage(), synced: newImage(), dirty: make(map[int64]bool), cut: noCut}
 }
 
 func pathError(op, name string, err error) error {

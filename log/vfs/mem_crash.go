@@ -46,7 +46,7 @@ func (m *Mem) Kill() *Mem {
 // fate of each unsynced change:
 //
 //   - a directory change is kept or undone (a rename as a whole);
-//   - a written sector is kept, reverted or garbled;
+//   - a written sector is kept, reverted or garbled, unless it repeats its durable data;
 //   - a change of file size is undone with probability 1/2.
 //
 // This is the disk model of FoundationDB's simulator (AsyncFileNonDurable), with sectors instead of
@@ -100,7 +100,7 @@ func (n *inode) powerLoss(rnd *rand.Rand) *inode {
 		switch {
 		case rnd.Float64() < keep:
 			n.data.read(sector[:], s*SectorSize)
-		case rnd.Float64() < spoil:
+		case rnd.Float64() < spoil && !n.rewritten(s):
 			for i := range sector {
 				sector[i] = byte(rnd.Uint32())
 			}
@@ -115,4 +115,13 @@ func (n *inode) powerLoss(rnd *rand.Rand) *inode {
 	after := newInode()
 	after.data, after.synced = left, left.clone()
 	return after
+}
+
+// rewritten reports whether sector s was written with the data that it already holds durably. Zeros
+// do not count, because they may be unallocated space.
+func (n *inode) rewritten(s int64) bool {
+	var now, before, zeros [SectorSize]byte
+	n.data.read(now[:], s*SectorSize)
+	n.synced.read(before[:], s*SectorSize)
+	return now == before && now != zeros && (s+1)*SectorSize <= n.cut
 }

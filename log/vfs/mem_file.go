@@ -49,7 +49,7 @@ func (f *memFile) WriteAt(b []byte, off int64) (int, error) {
 	}
 	f.node.data.write(b, off)
 	for s := off / SectorSize; s*SectorSize < off+int64(len(b)); s++ {
-		f.node.dirty[s] = struct{}{}
+		f.node.dirty[s] = true
 	}
 	return len(b), nil
 }
@@ -105,14 +105,26 @@ func (f *memFile) Close() error {
 // sync makes the content durable. Only pages that changed are looked at, so that its cost follows
 // what was written and not the size of the file.
 func (n *inode) sync() {
-	if n.cut < n.synced.size {
-		n.synced = n.data.clone()
-	} else {
-		for s := range n.dirty {
-			n.synced.copyPage(&n.data, s*SectorSize/pageSize)
+	n.synced.truncate(min(n.cut, n.synced.size))
+	for s, due := range n.dirty {
+		if !due {
+			continue
 		}
-		n.synced.size = n.data.size
+		const sectors = pageSize / SectorSize
+		n.synced.copyPage(&n.data, s/sectors)
+		for i := range int64(sectors) {
+			delete(n.dirty, s-s%sectors+i)
+		}
 	}
-	clear(n.dirty)
-	n.cut = noCut
+	n.synced.size, n.cut = n.data.size, noCut
+}
+
+// failSync marks the unsynced pages clean, as Linux does when their writeback fails. They remain
+// readable, but no Sync makes them durable until they are written again.
+func (f *memFile) failSync() {
+	f.m.mu.Lock()
+	defer f.m.mu.Unlock()
+	for s := range f.node.dirty {
+		f.node.dirty[s] = false
+	}
 }
