@@ -24,9 +24,15 @@ func TestToolsShareOneReader(t *testing.T) {
 		require.Contains(t, r.Err, "warning: "+cfg)
 		must(t, "recover", "--dry-run", cfg)
 		for _, args := range [][]string{
-			{"fsck", cfg}, {"inspect", cfg}, {"purge", cfg}, {"backup", cfg, out + "/backup"},
-			{"archive", "--once", cfg, out + "/archive"}, {"export", "--format=zookeeper", cfg, out + "/zk"}, {"import", "--dry-run", "--log-dir", out + "/zk", out + "/zk"},
-			{"recover", "--yes", cfg}, {"restore", "--aside", out + "/backup", cfg},
+			{"fsck", cfg},
+			{"inspect", cfg},
+			{"purge", cfg},
+			{"backup", cfg, out + "/backup"},
+			{"archive", "--once", cfg, out + "/archive"},
+			{"export", "--format=zookeeper", cfg, out + "/zk"},
+			{"import", "--dry-run", "--log-dir", out + "/zk", out + "/zk"},
+			{"recover", "--yes", cfg},
+			{"restore", "--aside", out + "/backup", cfg},
 		} {
 			must(t, append(args, define)...)
 		}
