@@ -211,8 +211,11 @@ func FuzzRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		for _, model := range linear.Models() {
 			if h, err := linear.Read("h", strings.NewReader(text), model); err == nil {
-				_, err = h.Check(t.Context(), "")
-				require.NoError(t, err)
+				if r, ambiguous := h.Check(t.Context(), ""); ambiguous != nil {
+					require.Regexp(t, "the verdict (may )?depend", ambiguous)
+				} else {
+					require.NotContains(t, r.Reason, "disagree")
+				}
 			}
 		}
 	})
