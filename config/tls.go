@@ -38,12 +38,21 @@ func (z *zooCfg) finishSecureClients() {
 // connections that they configure.
 func (z *zooCfg) finishTLS() {
 	linksHaveTLS := z.cfg.LinkTLS || z.cfg.MixedLinks
+	var forClients secure.Settings // ssl.server.trustStore.* of ZooKeeper 3.10, which has precedence
 	for _, s := range z.tls {
 		key, isLink := strings.CutPrefix(s.name, linkTLS)
 		settings, used, way := &z.cfg.LinkCertificates, linksHaveTLS, "sslQuorum=true"
 		if !isLink {
 			key = strings.TrimPrefix(s.name, "ssl.")
 			settings, used, way = &z.cfg.ClientTLS, z.clientsHaveTLS(), "secureClientPort or client.portUnification=true"
+		}
+		if rest, ok := strings.CutPrefix(key, "server.trustStore."); ok && !isLink {
+			if _, err := forClients.Set("trustStore."+rest, s.value); err == nil {
+				continue
+			}
+		} else if ok && rest == "location" && used && s.value != "" {
+			z.fail(s, "is not supported: use ssl.quorum.trustStore.location for both directions")
+			continue
 		}
 		forAdmin := isLink && !used && z.cfg.AdminHasTLS()
 		note, err := settings.Set(key, s.value)
@@ -62,6 +71,9 @@ func (z *zooCfg) finishTLS() {
 		case note != "":
 			z.warn(s, "%s", note)
 		}
+	}
+	if forClients.TrustStore.Location != "" {
+		z.cfg.ClientTLS.TrustStore = forClients.TrustStore
 	}
 	if z.clientsHaveTLS() {
 		z.checkTLS(z.cfg.ClientTLS)

@@ -115,6 +115,8 @@ func Check(t *tree.Tree, l Limits) (err error) {
 			err = fmt.Errorf("%q has %d bytes, but this server limits requests to %d: raise jute.maxbuffer on all servers", path, len(t.Data(id)), l.Request)
 		case tree.TTL(t.Owner(id)) > 0 && !l.TTL:
 			err = fmt.Errorf("%q is a TTL znode, which this server does not allow: set extendedTypesEnabled=true in zoo.cfg on all servers", path)
+		case tree.MalformedQuota(path, t.Data(id)):
+			err = fmt.Errorf("%q is a malformed quota, which servers no longer accept: restore offline, with quoll restore", path)
 		case !tree.ValidatePath(path):
 			err = fmt.Errorf("%q: not a valid znode path", path)
 		}

@@ -173,7 +173,7 @@ func (w *world) multi(*rapid.T) {
 // setQuota makes the znodes that a quota takes. What it counts is compared with a recount by Verify.
 func (w *world) setQuota(*rapid.T) {
 	of := "/zookeeper/quota" + rapid.SampledFrom([]string{"/a", "/b"}).Draw(w.t, "of")
-	w.submitMulti([]op{{op: wire.OpCreate, path: of, acl: wire.OpenACL}, {op: wire.OpCreate, path: of + "/zookeeper_limits", acl: wire.OpenACL}})
+	w.submitMulti([]op{{op: wire.OpCreate, path: of, acl: wire.OpenACL}, {op: wire.OpCreate, path: of + "/zookeeper_limits", data: []byte{}, acl: wire.OpenACL}})
 }
 
 func (w *world) submitMulti(ops []op) {

@@ -1,4 +1,4 @@
-// Package zkdata reads the data directories of Apache ZooKeeper 3.4 to 3.9: snapshots, transaction
+// Package zkdata reads the data directories of Apache ZooKeeper 3.4 to 3.10: snapshots, transaction
 // logs, and the tree that a server would serve if it started from them.
 //
 // Load does what ZooKeeper does at startup: it reads the newest intact snapshot and replays the

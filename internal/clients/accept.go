@@ -77,17 +77,20 @@ func (m *Manager) admit(c *conn) *replica.Refusal {
 		if left <= -wordFiles {
 			return &refusedFiles
 		}
-		c.wordsOnly, timeout = &refusedFiles, wordTimeout
+		c.wordsOnly = &refusedFiles
 	}
 	if !m.account.Admits(memory.Connections, memory.ConnectionBytes) {
 		r := refusedMemory.With("%s", memory.Connections)
 		if m.account.Shortage(memory.Connections) > wordConnections*memory.ConnectionBytes {
 			return &r
 		}
-		c.wordsOnly, timeout = &r, wordTimeout
+		c.wordsOnly = &r
 	}
 	if refusal := m.table.add(c, &m.limits); refusal != nil {
 		return refusal
+	}
+	if c.wordsOnly != nil {
+		timeout = wordTimeout
 	}
 	c.sock.SetReadDeadline(time.Now().Add(timeout))
 	return nil

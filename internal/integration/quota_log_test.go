@@ -81,7 +81,7 @@ func TestExceededQuotasAreLogged(t *testing.T) {
 		c := e.dial(client.Options{}, 0)
 		e.setQuota(c, "/soft", "count=2,bytes=3")
 		e.setQuota(c, "/hard", "countHardLimit=2;byteHardLimit=-1;count=1")
-		e.setQuota(c, "/wrong", "countHardLimit=two")
+		e.setQuota(c, "/wrong", "hardLimit=2")
 		require.Len(t, log.with("malformed quota limits"), 1)
 		write := func() {
 			for _, path := range []string{"/soft", "/hard", "/wrong"} {

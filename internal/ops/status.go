@@ -271,5 +271,8 @@ func (s *Service) Watchers() []uint64 { return s.clients.Watchers() }
 // Reset implements admin.Source.
 func (s *Service) Reset(what admin.ResetScope) { s.clients.Reset(what) }
 
+// Shed implements admin.Shedder.
+func (s *Service) Shed(percent int) int { return s.clients.Shed(percent) }
+
 // Word implements clients.Commands.
 func (s *Service) Word(w admin.Word, arg []byte) []byte { return s.words.Answer(w, arg) }

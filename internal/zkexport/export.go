@@ -1,4 +1,4 @@
-// Package zkexport writes a tree as a version-2 directory, from which Apache ZooKeeper 3.4 to 3.9
+// Package zkexport writes a tree as a version-2 directory, from which Apache ZooKeeper 3.4 to 3.10
 // starts. Package zkdata reads such directories, and describes the snapshot format.
 //
 // Invariants:
@@ -65,7 +65,7 @@ func Prepare(t *tree.Tree, to Target) (*Export, error) {
 			e.Expiring = append(e.Expiring, s.ID)
 		}
 	}
-	var containers, ttls, ignored, mapped, large paths
+	var containers, ttls, ignored, mapped, large, quotas paths
 	for z := range e.content.Znodes {
 		e.Znodes++
 		acl := e.intern(z.ACL)
@@ -73,6 +73,7 @@ func Prepare(t *tree.Tree, to Target) (*Export, error) {
 		ttls.addIf(to.deletesTTL(z.Owner), z.Path)
 		ignored.addIf(len(acl.ignored) > 0, z.Path)
 		mapped.addIf(acl.mapped, z.Path)
+		quotas.addIf(to.breaksOn(z), z.Path)
 		large.addIf(len(z.Data) > defaultMaxBuffer, z.Path)
 	}
 	var refusals []string
@@ -94,6 +95,9 @@ func Prepare(t *tree.Tree, to Target) (*Export, error) {
 	report(ignored, to.KeepACLs, "znodes with ACL entries for "+e.ignoredEntries(), "keep those entries, which grant nothing in ZooKeeper",
 		"the target lacks that scheme, so those clients would lose access; "+
 			"convert host entries with --host-acl HOST=ADDRESS, or accept the loss with --keep-acls")
+	report(quotas, false, "malformed quotas", "",
+		"ZooKeeper before 3.9.7 does not start, or fails every write below them; correct or delete them in Quoll, "+
+			"or name a --zookeeper-version from 3.9.7 on")
 	report(mapped, true, "znodes with host ACL entries", "now have ip entries instead", "")
 	report(large, true, "znodes of 1 MiB or more", "need a higher jute.maxbuffer in ZooKeeper too, or it will not start", "")
 	if len(refusals) > 0 {

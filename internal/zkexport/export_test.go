@@ -1,6 +1,7 @@
 package zkexport
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"math"
@@ -241,10 +242,31 @@ func TestWriteResumes(t *testing.T) {
 }
 
 func TestInvalidFlags(t *testing.T) {
-	for _, text := range []string{"", "3", "3.3.6", "3.10", "4.0", "3.9.x"} {
+	for _, text := range []string{"", "3", "3.3.6", "3.11", "4.0", "3.9.x"} {
 		require.Error(t, new(Version).UnmarshalText([]byte(text)), text)
 	}
 	for _, text := range []string{"", "a", "a=", "=10.0.0.1", "a=b", "a=::1", "a=10.0.0.0/33"} {
 		require.Error(t, new(HostRule).UnmarshalText([]byte(text)), text)
+	}
+}
+
+// Malformed quotas that an earlier release stored still load, but only a recent ZooKeeper gets them.
+func TestMalformedQuotas(t *testing.T) {
+	for dir, limits := range map[string]string{"/zookeeper/quota/app": "count=10k,bytes=-1", "/zookeeper/quota": "count=1"} {
+		h := newHistory()
+		h.create(h.sessions[0], dir, nil, wire.OpenACL, persistent)
+		create := wire.CreateRequest{Path: []byte(dir + "/zookeeper_LIMITS"), Data: []byte(limits), ACL: wire.OpenACL}
+		z := h.Applied() + 1
+		txn := h.pending.Prepare(&zab.Request{Session: h.sessions[0], Op: int32(wire.OpCreate), Body: create.Append(nil)}, z, 0, nil)
+		h.Apply(zab.Txn{Zxid: z, Data: bytes.Replace(txn, []byte("LIMITS"), []byte("limits"), 1)}, new(tree.Result))
+		for _, version := range []string{"", "3.8.4", "3.9.6", "3.9"} {
+			_, err := Prepare(h.Tree, target(t, version, Target{}))
+			require.ErrorContains(t, err, dir+"/zookeeper_limits")
+		}
+		for _, version := range []string{"3.9.7", "3.10", "3.10.0"} {
+			e, err := Prepare(h.Tree, target(t, version, Target{}))
+			require.NoError(t, err)
+			require.Equal(t, listing(h.Tree), listing(imported(t, e)))
+		}
 	}
 }

@@ -34,6 +34,14 @@ func (t *Target) deletesTTL(owner zab.SessionID) bool {
 	return tree.TTL(owner) != 0 && (!t.ExtendedTypes || t.Version.before(5, 4))
 }
 
+// breaksOn reports whether z is a quota with which the target may not start, or fails every write
+// below it. A release line does not promise the fix.
+func (t *Target) breaksOn(z *tree.Znode) bool {
+	v := t.Version
+	fixed := v.minor > 9 || v.minor == 9 && v.patch >= 7 && v.patch != math.MaxInt
+	return !fixed && tree.MalformedQuota(z.Path, z.Data) && strings.HasSuffix(string(z.Path), "/zookeeper_limits")
+}
+
 // convertACL never removes an entry without a replacement: an empty ACL grants everything.
 func (t *Target) convertACL(from []wire.ACL) (to list) {
 	for _, entry := range from {
@@ -58,15 +66,16 @@ func (t *Target) convertACL(from []wire.ACL) (to list) {
 // Version is a release of ZooKeeper 3. The zero value means that it is unknown.
 type Version struct{ minor, patch int }
 
-var versionPattern = regexp.MustCompile(`^3\.([4-9])(?:\.(\d{1,3}))?(?:-.*)?$`)
+var versionPattern = regexp.MustCompile(`^3\.([4-9]|10)(?:\.(\d{1,3}))?(?:-.*)?$`)
 
 // UnmarshalText parses a release such as 3.8.4. A release line such as 3.8 means its last release.
 func (v *Version) UnmarshalText(text []byte) error {
 	match := versionPattern.FindStringSubmatch(string(text))
 	if match == nil {
-		return fmt.Errorf("%q is not a ZooKeeper release from 3.4 to 3.9, such as 3.8.4", text)
+		return fmt.Errorf("%q is not a ZooKeeper release from 3.4 to 3.10, such as 3.8.4", text)
 	}
-	*v = Version{minor: int(match[1][0] - '0'), patch: math.MaxInt}
+	minor, _ := strconv.Atoi(match[1])
+	*v = Version{minor: minor, patch: math.MaxInt}
 	if patch, err := strconv.Atoi(match[2]); err == nil {
 		v.patch = patch
 	}

@@ -4,7 +4,7 @@
   <groupId>quoll</groupId>
   <artifactId>compat-curator</artifactId>
   <version>1</version>
-  <properties><curator>5.9.0</curator><zookeeper>3.9.6</zookeeper></properties>
+  <properties><curator>5.9.0</curator><zookeeper>3.9.7</zookeeper></properties>
   <dependencies>
     <dependency><groupId>org.apache.curator</groupId><artifactId>curator-recipes</artifactId><version>${curator}</version></dependency>
     <dependency>

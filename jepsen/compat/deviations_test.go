@@ -13,7 +13,7 @@ import (
 	"quoll/transport/wire"
 )
 
-// deviation is something that Quoll does otherwise than ZooKeeper 3.9.6, on purpose. The random
+// deviation is something that Quoll does otherwise than ZooKeeper 3.10.0, on purpose. The random
 // sequences keep off it, or do not see it, in the way that is told at the place.
 type deviation struct {
 	name   string
@@ -303,10 +303,16 @@ var deviations = []deviation{
 		"the usage of a quota without limits", "it is not counted; ZooKeeper counts once, when the znode for it is created",
 		func(v *visit) {
 			v.create(wire.OpCreate, "/zookeeper/quota/q", openList, 0)
-			v.create(wire.OpCreate, "/zookeeper/quota/q/zookeeper_stats", openList, 1)
+			v.create(wire.OpCreate, "/zookeeper/quota/q/zookeeper_limits", openList, 0) // malformed
+			v.do(wire.OpCreate, func(r *record) {
+				r.buffer("path", []byte("/zookeeper/quota/q/zookeeper_stats"))
+				r.buffer("data", []byte("count=7"))
+				r.acl(openList)
+				r.int("flags", 1)
+			})
 			v.usage("/q")
 		},
-		[2]string{`Ok, Ok, Ok "count=0,bytes=0"`, `Ok, Ok, Ok "x"`},
+		[2]string{`Ok, BadArguments, Ok, Ok "count=0,bytes=0"`, `Ok, BadArguments, Ok, Ok "count=7"`},
 	},
 	{
 		"quotas in each other", "the outer one always counts all that is in it, ZooKeeper only when it has started from a snapshot",
@@ -339,15 +345,6 @@ var deviations = []deviation{
 			})
 		},
 		[2]string{"QuotaExceeded, Ok Ok QuotaExceeded", "QuotaExceeded, Ok delete create"},
-	},
-	{
-		"limits of a quota that cannot be read", "are no limits, and a line in the log; ZooKeeper refuses every write there",
-		func(v *visit) {
-			v.setQuota("/wrong", "countHardLimit=two")
-			v.told = nil
-			v.create(wire.OpCreate, "/wrong", openList, 0)
-		},
-		[2]string{"MarshallingError", "Ok"},
 	},
 	{
 		"the data of /zookeeper/config", "they are the membership, which only the leader writes, with the version -1; ZooKeeper lets the super user write there",

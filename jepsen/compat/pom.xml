@@ -4,7 +4,7 @@
   <groupId>quoll</groupId>
   <artifactId>compat</artifactId>
   <version>1</version>
-  <properties><zookeeper>3.9.6</zookeeper></properties> <!-- another one: mvn -Dzookeeper=3.4.14 -->
+  <properties><zookeeper>3.10.0</zookeeper></properties> <!-- another one: mvn -Dzookeeper=3.4.14 -->
   <dependencies>
     <dependency><groupId>org.apache.zookeeper</groupId><artifactId>zookeeper</artifactId><version>${zookeeper}</version></dependency>
     <dependency><groupId>commons-cli</groupId><artifactId>commons-cli</artifactId><version>1.5.0</version></dependency>
@@ -14,4 +14,13 @@
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>2.0.13</version></dependency>
     <dependency><groupId>org.xerial.snappy</groupId><artifactId>snappy-java</artifactId><version>1.1.10.5</version></dependency>
   </dependencies>
+  <profiles>
+    <profile> <!-- TLS needs Netty, which only releases before 3.10 bring along. -->
+      <activation><property><name>!zookeeper</name></property></activation>
+      <dependencies>
+        <dependency><groupId>io.netty</groupId><artifactId>netty-handler</artifactId><version>4.1.138.Final</version></dependency>
+        <dependency><groupId>io.netty</groupId><artifactId>netty-transport-native-epoll</artifactId><version>4.1.138.Final</version></dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 </project>

@@ -2,6 +2,7 @@ package model
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -75,4 +76,31 @@ func limit(limits, name string) int64 {
 		}
 	}
 	return most
+}
+
+var (
+	quotaZnode = regexp.MustCompile(`^/zookeeper/quota(/.+)?/zookeeper_(limits|stats)$`)
+	quotaField = regexp.MustCompile(`^[^=]+=(?:([^=]+)|=+[^=])`) // a name, and a value unless more follows
+)
+
+// malformedQuota reports whether data may not be written to a znode of a quota.
+func malformedQuota(path string, data []byte) bool {
+	of := quotaZnode.FindStringSubmatch(path)
+	if of == nil {
+		return false
+	}
+	fields := strings.Split(strings.ReplaceAll(string(data), ";", ","), ",")
+	for _, field := range fields {
+		m := quotaField.FindStringSubmatch(field)
+		switch {
+		case field == "":
+		case m == nil || fields[0] == "":
+			return true
+		case m[1] != "":
+			if _, err := strconv.ParseInt(m[1], 10, 64); err != nil {
+				return true
+			}
+		}
+	}
+	return of[1] == "" || data == nil
 }

@@ -18,7 +18,7 @@ var limitTexts = [][]byte{
 	[]byte("count=-1,bytes=-1=;byteHardLimit=5;countHardLimit=-1"),
 	[]byte("count=1,bytes=1"),
 	[]byte("byteHardLimit=0"),
-	[]byte("countHardLimit=2;countHardLimit=many;byteHardLimit;=;;bytes=99999999999999999999,countHardLimit=+2"),
+	[]byte("countHardLimit=2;other=7;;bytes==x,countHardLimit=+2"),
 	[]byte("\x00,unlimited"),
 	nil,
 	[]byte("count=1,bytes=1=;byteHardLimit=9;countHardLimit=4"),

@@ -331,7 +331,7 @@ func TestParsers(t *testing.T) {
 	require.Regexp(t, cons, ask(leader(), admin.Cons))
 
 	envi := ask(leader(), admin.Envi)
-	require.Regexp(t, `(?m)\AEnvironment:\nzookeeper\.version=3\.9\.5-[^ ]+, built on .*$\n^host\.name=`, envi)
+	require.Regexp(t, `(?m)\AEnvironment:\nzookeeper\.version=3\.9\.7-[^ ]+, built on .*$\n^host\.name=`, envi)
 	require.Less(t, len(envi), 8192)
 }
 
@@ -348,5 +348,5 @@ func TestVersionForm(t *testing.T) {
 	require.Equal(t, "3.9.5-abcd, built on 01/02/2026 00:04 UTC", v.String())
 	v.Commit = "é"
 	require.Equal(t, "3.9.5-unknown, built on 01/02/2026 00:04 UTC", v.String())
-	require.Regexp(t, `^3\.9\.5-quoll[A-Za-z0-9.-]*, built on \d\d/\d\d/\d{4} \d\d:\d\d UTC$`, admin.CurrentVersion().String())
+	require.Regexp(t, `^3\.9\.7-quoll[A-Za-z0-9.-]*, built on \d\d/\d\d/\d{4} \d\d:\d\d UTC$`, admin.CurrentVersion().String())
 }

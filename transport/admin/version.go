@@ -8,7 +8,7 @@ import (
 
 // ProtocolVersion is the Apache ZooKeeper release that Quoll reports as its version, because
 // clients and scripts select features by it.
-const ProtocolVersion = "3.9.5"
+const ProtocolVersion = "3.9.7"
 
 // Version is the version that srvr, stat, mntr and envi report.
 type Version struct {

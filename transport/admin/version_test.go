@@ -8,14 +8,14 @@ import (
 )
 
 func TestVersionOf(t *testing.T) {
-	require.Equal(t, "3.9.5-quoll, built on 01/01/1970 00:00 UTC", versionOf(nil).String())
+	require.Equal(t, "3.9.7-quoll, built on 01/01/1970 00:00 UTC", versionOf(nil).String())
 	info := &debug.BuildInfo{Settings: []debug.BuildSetting{
 		{Key: "vcs.revision", Value: "94b5365"},
 		{Key: "vcs.time", Value: "2026-07-17T19:00:00Z"},
 	}}
-	require.Equal(t, "3.9.5-quoll-94b5365, built on 07/17/2026 19:00 UTC", versionOf(info).String())
+	require.Equal(t, "3.9.7-quoll-94b5365, built on 07/17/2026 19:00 UTC", versionOf(info).String())
 	info.Settings = append(info.Settings, debug.BuildSetting{Key: "vcs.modified", Value: "true"})
-	require.Equal(t, "3.9.5-quoll-94b5365-modified, built on 07/17/2026 19:00 UTC", versionOf(info).String())
+	require.Equal(t, "3.9.7-quoll-94b5365-modified, built on 07/17/2026 19:00 UTC", versionOf(info).String())
 }
 
 func TestDecimal(t *testing.T) {

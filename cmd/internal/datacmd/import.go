@@ -22,7 +22,7 @@ import (
 
 // importCmd converts ZooKeeper's data. It only reads the source.
 type importCmd struct {
-	Source string `arg:"" name:"zkdir" type:"path" help:"The zoo.cfg or dataDir of a stopped ZooKeeper 3.4 to 3.9, or one of its snapshot files; - reads a snapshot from standard input."`
+	Source string `arg:"" name:"zkdir" type:"path" help:"The zoo.cfg or dataDir of a stopped ZooKeeper 3.4 to 3.10, or one of its snapshot files; - reads a snapshot from standard input."`
 	Dir    string `arg:"" optional:"" type:"path" help:"Quoll's zoo.cfg or data directory. It may be ZooKeeper's own, whose files stay unchanged."`
 
 	LogDir       string `type:"path" placeholder:"DIR" help:"ZooKeeper's dataLogDir, if it has one and the source is not its zoo.cfg."`

@@ -83,8 +83,7 @@ func TestQuota(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(s.Must("listquota --json /a")), &report))
 	require.Equal(t, quota{"count": 5, "bytes": -1, "countHardLimit": -1, "byteHardLimit": -1}, report.Limits)
 
-	s.Must("set /zookeeper/quota/a/zookeeper_limits junk")
-	require.Contains(t, s.Run("listquota /a").Err, "malformed quota")
+	require.Equal(t, cli.ExitFailure, s.Run("set /zookeeper/quota/a/zookeeper_limits junk").Code)
 	s.Must("delquota /a")
 	for _, line := range []string{"listquota /a", "delquota /a", "setquota -n 0 /a", "setquota -n 1 /"} { // some exit with 0 in zkcli
 		require.Equal(t, cli.ExitFailure, s.Run(line).Code, line)
