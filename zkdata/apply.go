@@ -59,9 +59,9 @@ func (t *Tree) change(path []byte, f func(id uint32, n *node) error) error {
 	if id == 0 {
 		return nil
 	}
-	t.digest -= t.term(path, id)
+	t.account(-1, path, id)
 	err := f(id, t.at(id))
-	t.digest += t.term(path, id)
+	t.account(+1, path, id)
 	return err
 }
 
@@ -74,12 +74,12 @@ func (t *Tree) create(txn *Txn, op *Op) error {
 	acl := t.lists.add(op.ACL)
 	// The parent may have been written before the child came, and the child be there since it was created again.
 	if n := t.at(parent); op.Creates == -1 || op.Creates > n.creates {
-		t.digest -= t.term(above, parent)
+		t.account(-1, above, parent)
 		if n.creates++; op.Creates != -1 {
 			n.creates = op.Creates
 		}
 		n.pzxid = int64(txn.Zxid)
-		t.digest += t.term(above, parent)
+		t.account(+1, above, parent)
 	}
 	if id := t.child(parent, name); id != 0 {
 		if n := t.at(id); n.acl == 0 {
@@ -101,9 +101,9 @@ func (t *Tree) delete(path []byte, z Zxid) {
 		return
 	}
 	if n := t.at(parent); int64(z) > n.pzxid {
-		t.digest -= t.term(above, parent)
+		t.account(-1, above, parent)
 		n.pzxid = int64(z)
-		t.digest += t.term(above, parent)
+		t.account(+1, above, parent)
 	}
 	if id := t.child(parent, name); id != 0 {
 		t.detach(path, id)

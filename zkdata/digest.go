@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"encoding/binary"
 	"hash/crc32"
+	"slices"
+	"unicode"
+	"unicode/utf8"
 )
 
 // ZooKeeper's digest of a tree, version 2: the sum of one term for each znode, the CRC-32 of its path, its data and its
@@ -26,6 +29,34 @@ func (t *Tree) term(path []byte, id uint32) uint64 {
 	}
 	t.scratch = binary.BigEndian.AppendUint64(b, uint64(n.owner))
 	return uint64(crc32.ChecksumIEEE(t.scratch))
+}
+
+// ZooKeeper hashes a path in the JVM's default charset, which before Java 18 follows the locale. These
+// are the highest characters of ASCII and Latin-1; Java encodes any other as a question mark.
+var narrowCharsets = [...]rune{unicode.MaxASCII, unicode.MaxLatin1}
+
+// account adds the term of a znode to the digest, or with a sign of -1 removes it.
+func (t *Tree) account(sign int64, path []byte, id uint32) {
+	term := t.term(path, id)
+	t.digest += uint64(sign) * term
+	if utf8.RuneCount(path) == len(path) {
+		return
+	}
+	for i, highest := range narrowCharsets {
+		narrow := make([]byte, 0, len(path))
+		for _, r := range string(path) {
+			if r > highest {
+				r = '?'
+			}
+			narrow = append(narrow, byte(r))
+		}
+		t.skew[i] += uint64(sign) * (t.term(narrow, id) - term)
+	}
+}
+
+// hasDigest reports whether digest is that of the tree in one of the charsets.
+func (t *Tree) hasDigest(digest uint64) bool {
+	return digest == t.digest || slices.Contains(t.skew[:], digest-t.digest)
 }
 
 // Digest returns ZooKeeper's digest of the tree.

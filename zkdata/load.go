@@ -235,7 +235,7 @@ func (l *loader) compare(txn *Txn) {
 		l.judge(end.digest)
 	case txn.TreeDigest == 0:
 	case !end.written:
-		l.last = l.tree.digest == txn.TreeDigest
+		l.last = l.tree.hasDigest(txn.TreeDigest)
 		l.dated = txn.Zxid
 	case txn.Zxid > end.zxid:
 		l.judge(txn.TreeDigest)
@@ -246,7 +246,7 @@ func (l *loader) compare(txn *Txn) {
 // it that were not: a snapshot may hold half of the txn after the one that it says it ends with.
 func (l *loader) judge(digest uint64) {
 	switch {
-	case l.tree.digest == digest:
+	case l.tree.hasDigest(digest):
 		l.report.Digests++
 		l.report.Mismatch = 0
 	case l.report.Mismatch == 0:

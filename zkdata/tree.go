@@ -18,6 +18,7 @@ type Tree struct {
 	sessions map[int64]int32               // time-outs in ms
 	owned    map[int64]map[uint32]struct{} // ephemerals by session, also by those that are gone
 	digest   uint64                        // as ZooKeeper counts it, see digest.go
+	skew     [len(narrowCharsets)]uint64   // what each charset adds to digest
 	end      ending                        // of the snapshot that it comes from
 	scratch  []byte                        // for term
 	unsorted bool                          // see Unsorted
@@ -146,7 +147,7 @@ func (t *Tree) attachUnflushed(parent uint32, path, name, data []byte, n node) (
 	if err != nil {
 		return 0, err
 	}
-	t.digest += t.term(path, id)
+	t.account(+1, path, id)
 	if n.owner == 0 {
 		return id, nil
 	}
@@ -165,7 +166,7 @@ func (t *Tree) detach(path []byte, id uint32) {
 		below := append(append(slices.Clone(path), '/'), t.name(t.at(child))...)
 		t.detach(below, child)
 	}
-	t.digest -= t.term(path, id)
+	t.account(-1, path, id)
 	if owner := t.at(id).owner; owner != 0 {
 		delete(t.owned[owner], id)
 		if len(t.owned[owner]) == 0 {

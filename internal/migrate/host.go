@@ -30,6 +30,8 @@ type Host struct {
 	MyID string
 	// WithoutData lets a host whose data is missing or corrupt move without it.
 	WithoutData bool
+	// DryRun makes Out only report what it would do. Quoll may be running.
+	DryRun bool
 }
 
 // Outcome says how a host has moved.
@@ -37,10 +39,11 @@ type Outcome uint8
 
 // The outcomes.
 const (
-	Unchanged Outcome = iota // the move had already been committed
-	Converted                // the data was converted
-	Undone                   // the host returned to its sealed files
-	Emptied                  // the host moved without data
+	Unchanged  Outcome = iota // the move had already been committed
+	Converted                 // the data was converted
+	Undone                    // the host returned to its sealed files
+	Emptied                   // the host moved without data
+	NeverMoved                // there is nothing to move back
 )
 
 // ErrNoVote reports that a host's data is missing or corrupt, so that it can only move WithoutData.
@@ -138,11 +141,14 @@ func (h *Host) checkSpace(dir string, snapshot int64) error {
 }
 
 // Finish makes the server in dataDir give new sessions random passwords again. It may be running.
-func Finish(disk vfs.FS, dataDir string) error {
+func Finish(disk vfs.FS, dataDir, logDir string) error {
 	switch m, err := startup.ReadMigration(disk, dataDir); {
 	case err != nil:
 		return err
 	case m == nil:
+		if holds, failed := startup.HoldsData(log.Options{FS: disk, SnapDir: dataDir, Dir: logDir}); holds || failed != nil {
+			return failed // a new server, or a replaced disk, has had random passwords all along
+		}
 		return fmt.Errorf("%s has no migration to finish: name Quoll's zoo.cfg or dataDir, the second argument of `quoll migrate in`", dataDir)
 	case !m.Serves:
 		return fmt.Errorf("%s is sealed, because this host has moved back to ZooKeeper or its move is incomplete: run `quoll migrate in` first", dataDir)

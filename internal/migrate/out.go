@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"path"
 	"slices"
 	"strconv"
@@ -40,14 +41,17 @@ type Departure struct {
 // Out moves the host to ZooKeeper. After an error it can be repeated, and PlanIn and its Apply return
 // to Quoll.
 func (h *Host) Out(to zkexport.Target) (*Departure, error) {
+	if h.NeverMoved() {
+		return &Departure{Outcome: NeverMoved}, nil
+	}
 	m, err := h.Record()
 	if err = cmp.Or(err, h.CheckSeal(), h.checkReturn(m)); err != nil {
 		return nil, err
 	}
 	// Locking creates files that can never be removed safely, so a refusal must come before that.
-	if slices.ContainsFunc(h.directories(), lacksLock) && (m == nil || m.Serves) {
-		if err = h.rehearseOut(m, to); err != nil {
-			return nil, err
+	if h.DryRun || slices.ContainsFunc(h.directories(), lacksLock) {
+		if d, failed := h.rehearseOut(m, to); failed != nil || h.DryRun {
+			return d, failed
 		}
 	}
 	unlock, err := h.lock(m)
@@ -77,12 +81,30 @@ func (h *Host) Out(to zkexport.Target) (*Departure, error) {
 
 func lacksLock(dir string) bool { return isAbsent(path.Join(dir, log.LockName)) }
 
-// rehearseOut returns the error with which Out would refuse. It writes nothing, and needs no lock.
-func (h *Host) rehearseOut(m *startup.Migration, to zkexport.Target) error {
+// NeverMoved reports whether ZooKeeper can start from its own data, and Quoll has none.
+func (h *Host) NeverMoved() bool {
+	m, unreadable := h.Record()
+	holds, err := startup.HoldsData(h.options())
+	return m == nil && unreadable == nil && !holds && err == nil && !h.Sealed() && hasFiles(h.ZooKeeper[0])
+}
+
+// hasFiles reports whether dir has a version-2 that is neither sealed nor empty.
+func hasFiles(dir string) bool {
+	live := path.Join(dir, liveName)
+	names, err := os.ReadDir(live)
+	return !isSeal(live) && !isAbsent(live) && (err != nil || len(names) > 0)
+}
+
+// rehearseOut returns what Out would do. It writes nothing, and needs no lock.
+func (h *Host) rehearseOut(m *startup.Migration, to zkexport.Target) (*Departure, error) {
+	if m != nil && !m.Serves {
+		return &Departure{}, nil
+	}
 	overlay, dry := vfs.NewOverlay(h.Disk), *h
 	defer overlay.Close()
 	dry.Disk = OS{FS: overlay}
-	return (&Departure{host: &dry, record: m}).plan(to)
+	d := &Departure{host: &dry, record: m}
+	return d, d.plan(to)
 }
 
 // plan decides the outcome.
@@ -114,8 +136,7 @@ func (d *Departure) checkDestination() error {
 		return h.checkStillSealed()
 	}
 	for _, dir := range h.ZooKeeper {
-		live := path.Join(dir, liveName)
-		if !isSeal(live) && !isAbsent(live) {
+		if live := path.Join(dir, liveName); hasFiles(dir) {
 			return fmt.Errorf("%s exists and was not sealed by a migration to %s: if this host has not moved, there is nothing to undo; "+
 				"otherwise name the Quoll directory that it moved to. Only to replace ZooKeeper's data with Quoll's, "+
 				"stop ZooKeeper and move that directory away", live, h.DataDir)
@@ -127,7 +148,9 @@ func (d *Departure) checkDestination() error {
 // read decides between Undone and Converted, and prepares the export for the latter.
 func (d *Departure) read(to zkexport.Target) error {
 	h, m := d.host, d.record
-	if err := h.checkRecorded(m); err != nil {
+	// A replaced disk has no record, but counts once a leader has synced this server, as checked below.
+	synced := startup.SeveralVoters(h.Voters) && startup.Owner(h.options()) != 0
+	if err := h.checkRecorded(m); err != nil && !synced {
 		return err
 	}
 	if err := startup.CompleteInstall(h.options()); err != nil {
@@ -200,8 +223,13 @@ func (d *Departure) prepare() (*startup.Migration, error) {
 			return nil, err
 		}
 	}
-	if err := h.seal(next.Files); err != nil { // version-2 is sealed or absent, so this moves nothing
+	if err := h.seal(next.Files); err != nil { // version-2 is sealed, absent or empty
 		return nil, err
+	}
+	if h.MyID != "" && isAbsent(path.Join(h.ZooKeeper[0], "myid")) {
+		if err := log.ReplaceFile(h.Disk, h.ZooKeeper[0], "myid", []byte(h.MyID+"\n")); err != nil {
+			return nil, err
+		}
 	}
 	if d.Outcome == Undone {
 		if next.Files = d.record.Files; !d.Promised {

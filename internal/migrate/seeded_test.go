@@ -75,9 +75,6 @@ func (e *ensemble) play() {
 			e.quollEpoch(e.some(e.on(true)), true, e.rnd.IntN(3))
 		default:
 			n, direction, crashAt := e.nodes[e.rnd.IntN(len(e.nodes))], in != (e.rnd.IntN(5) == 0), max(0, e.rnd.IntN(200)-140)
-			if m, _ := n.Record(); m == nil && !direction {
-				continue
-			}
 			outcome, err := n.move(direction, crashAt)
 			e.t.Logf("host %d moves in=%t: outcome %d, %v", n.id, direction, outcome, err)
 			if !errors.Is(err, vfs.ErrStopped) && !errors.Is(err, migrate.ErrNoVote) {
@@ -97,9 +94,6 @@ func (e *ensemble) settle(in bool) {
 	}
 	for _, last := range []bool{false, true} {
 		for _, n := range e.nodes {
-			if m, _ := n.Record(); m == nil && !in {
-				continue
-			}
 			n.WithoutData = last
 			outcome, err := n.move(in, 0)
 			e.t.Logf("host %d settles in=%t: outcome %d, %v", n.id, in, outcome, err)

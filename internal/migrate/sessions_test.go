@@ -84,7 +84,7 @@ func TestPasswords(t *testing.T) {
 				for i, host := range []string{"host1", "host2", "host3"} {
 					for _, finished := range []bool{false, true} {
 						if finished {
-							require.NoError(t, migrate.Finish(noSync{vfs.OS()}, nodes[i].DataDir))
+							require.NoError(t, migrate.Finish(noSync{vfs.OS()}, nodes[i].DataDir, nodes[i].LogDir))
 						}
 						s := handshake(t, network, host, 0, make([]byte, wire.PasswordSize))
 						require.Equal(t, !finished, [16]byte(s.Password) == zkdata.Password(int64(s.SessionID)), host)

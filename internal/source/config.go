@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -78,13 +79,17 @@ func (c *Config) checkPaths() error {
 
 // Members returns the settings that hold the server, group and weight lines: those of the
 // dynamicConfigFile, if there is one. It fails while ZooKeeper is changing them.
-func (c *Config) Members() (map[string]string, error) {
-	if _, err := os.Stat(c.Path + ".dynamic.next"); err == nil {
-		return nil, fmt.Errorf("%s.dynamic.next shows that a reconfiguration is in progress, so the hosts may disagree on the voters: "+
-			"let ZooKeeper finish it, then stop ZooKeeper again", c.Path)
+func (c *Config) Members(votersOf func(map[string]string) string) (keys map[string]string, err error) {
+	if keys = c.Keys; keys["dynamicConfigFile"] != "" {
+		if keys, err = ReadProperties(keys["dynamicConfigFile"]); err != nil {
+			return nil, err
+		}
 	}
-	if name := c.Keys["dynamicConfigFile"]; name != "" {
-		return ReadProperties(name)
+	// ZooKeeper also leaves this file behind without a reconfig, with the voters that it already has.
+	next, err := ReadProperties(c.Path + ".dynamic.next")
+	if errors.Is(err, fs.ErrNotExist) || err == nil && len(next) > 0 && votersOf(next) == votersOf(keys) {
+		return keys, nil
 	}
-	return c.Keys, nil
+	return nil, errors.Join(err, fmt.Errorf("%s.dynamic.next shows that a reconfiguration is in progress, so the hosts may disagree on the voters: "+
+		"let ZooKeeper finish it, then stop ZooKeeper again", c.Path))
 }

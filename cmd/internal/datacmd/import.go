@@ -120,7 +120,7 @@ func zooKeeperVoters(cfg *source.Config, t *zkdata.Tree) (string, error) {
 	if cfg == nil {
 		return startup.VotersIn(source.Reconfigured(t)), nil
 	}
-	keys, err := cfg.Members()
+	keys, err := cfg.Members(startup.VotersOf)
 	return startup.VotersOf(keys), err
 }
 

@@ -31,6 +31,10 @@ func (r *importReport) count(t *zkdata.Tree) {
 	for z := range t.Znodes() {
 		r.Znodes++
 		r.DataBytes += int64(len(z.Data))
+		const setDataBytes = 20
+		if n := setDataBytes + len(z.Path) + len(z.Data); n > r.largestWrite {
+			r.largestWrite, r.largestPath = n, string(z.Path)
+		}
 		switch owner := z.Stat.Owner; {
 		case owner == 0:
 		case owner == zkdata.OwnerContainer:

@@ -49,6 +49,8 @@ type importReport struct {
 	strangeSessions   int
 	droppedEphemerals int
 	members           bool
+	largestPath       string
+	largestWrite      int // the size of a setData request for it
 	schemes           map[string]int
 }
 

@@ -27,12 +27,13 @@ type migrateCmd struct {
 	User        string       `placeholder:"NAME" help:"With check: the user that Quoll will run as, by default the one who runs this command."`
 	MemoryLimit *memoryLimit `placeholder:"SIZE" help:"With check: the memory limit that Quoll will have (GOMEMLIMIT, or 90% of its container's), or off. By default, that of this command."`
 	WithoutData bool         `help:"With in or out: if this host's data is missing or corrupt, move without it and sync from the leader. With out, use it only once ZooKeeper serves."`
+	DryRun      bool         `help:"With out: report what it would do or refuse, and change nothing. Quoll may be running."`
 	zkexport.Target
 }
 
 // Help is shown by the command-line parser.
 func (*migrateCmd) Help() string {
-	return "Run it on each host, in any order, while neither system runs there; only check and finish work on a running host. " +
+	return "Run it on each host, in any order, while neither system runs there; only check, finish and out --dry-run work on a running host. " +
 		"An interrupted move is completed by repeating it, and reverted by the opposite one. The flags that describe ZooKeeper apply to out."
 }
 
@@ -63,6 +64,8 @@ func (m *migrateCmd) Validate() error {
 		return errors.New("--user requires check")
 	case m.Action != "check" && m.MemoryLimit != nil:
 		return errors.New("--memory-limit requires check")
+	case m.Action != "out" && m.DryRun:
+		return errors.New("--dry-run requires out; check tests a move in")
 	case !moves && m.WithoutData:
 		return errors.New("--without-data requires in or out")
 	case m.Action != "out" && !reflect.ValueOf(m.Target).IsZero():
@@ -99,7 +102,7 @@ func (r *report) line(heading, format string, args ...any) {
 }
 
 func (m *migrateCmd) in(c *cli.Console) error {
-	h, err := openHost(m.From, m.To)
+	h, err := openHost(m.From, m.To, false)
 	if err != nil {
 		return err
 	}
@@ -143,7 +146,7 @@ func (m *migrateCmd) in(c *cli.Console) error {
 	}
 	warnOfBudget(c, h.quoll, used)
 	switch plan.Outcome {
-	case migrate.Unchanged:
+	case migrate.Unchanged, migrate.NeverMoved:
 		return c.Printf("This host has already moved to Quoll in %s.\n", h.DataDir)
 	case migrate.Converted:
 		r.line("written", "%s", h.DataDir)
@@ -166,14 +169,14 @@ func beginReport(from *source.ZooKeeper) *importReport {
 }
 
 func (m *migrateCmd) out(c *cli.Console) error {
-	if _, err := source.Locate(m.From, ""); err != nil {
-		return err
-	}
-	h, err := openHost(m.To, m.From)
+	h, err := openHost(m.To, m.From, true)
 	if err != nil {
 		return err
 	}
-	h.WithoutData = m.WithoutData
+	if _, err = source.Locate(m.From, ""); err != nil && !h.NeverMoved() {
+		return err
+	}
+	h.WithoutData, h.DryRun = m.WithoutData, m.DryRun
 	d, err := h.Out(m.Target)
 	if err != nil {
 		return err
@@ -181,6 +184,8 @@ func (m *migrateCmd) out(c *cli.Console) error {
 	var r report
 	live := path.Join(h.ZooKeeper[0], "version-2")
 	switch d.Outcome {
+	case migrate.NeverMoved:
+		return c.Printf("This host has never moved: ZooKeeper can start from %s.\n", live)
 	case migrate.Unchanged:
 		return c.Printf("This host has already moved to ZooKeeper in %s.\n", h.ZooKeeper[0])
 	case migrate.Converted:
@@ -201,6 +206,9 @@ func (m *migrateCmd) out(c *cli.Console) error {
 		r.line("written", "%s, without data: start this ZooKeeper only while the others serve", live)
 	}
 	r.line("sealed", "Quoll cannot start from %s; its files are kept", h.DataDir)
+	if m.DryRun {
+		return c.Printf("Dry run: nothing was changed. The move would report:\n%s", r.String())
+	}
 	return c.Printf("%sStart ZooKeeper now.\n", r.String())
 }
 
@@ -209,7 +217,7 @@ func (m *migrateCmd) finish(c *cli.Console) error {
 	if err != nil {
 		return err
 	}
-	if err = migrate.Finish(vfs.OS(), l.Dir); err != nil {
+	if err = migrate.Finish(vfs.OS(), l.Dir, l.LogDir); err != nil {
 		return err
 	}
 	return c.Printf("New sessions on this server get random passwords, and would expire in a move back to ZooKeeper.\n" +
@@ -229,7 +237,7 @@ func (h *movingHost) checkVoters(from *source.ZooKeeper) error {
 	if h.quoll == nil {
 		return nil
 	}
-	keys, err := h.quoll.Members()
+	keys, err := h.quoll.Members(startup.VotersOf)
 	if err != nil {
 		return err
 	}

@@ -45,7 +45,7 @@ func (l *checklist) verdict(err error, format string, args ...any) {
 
 // check tests everything that migrate in and the first start will need. It writes nothing.
 func (m *migrateCmd) check(c *cli.Console) error {
-	h, err := openHost(m.From, cmp.Or(m.To, m.From))
+	h, err := openHost(m.From, cmp.Or(m.To, m.From), false)
 	if err != nil {
 		return err
 	}
@@ -146,6 +146,7 @@ func (l *checklist) checkData(ctx context.Context, plan *migrate.Arrival, r *imp
 	}
 	if cfg != nil {
 		l.verdict(unusableSchemes(r.schemes, cfg), "Quoll can authenticate clients for every ACL scheme in use")
+		l.verdict(missingSettings(r, cfg), "Quoll's settings allow the size and kind of every znode")
 	}
 	l.verdict(plan.CheckSpace(), "there is enough disk space")
 	var shortest time.Duration
@@ -190,6 +191,21 @@ func (l *checklist) checkPause(pause, shortest time.Duration) {
 	default:
 		l.verdict(nil, "writes will pause for about %v; the shortest session timeout is %v", pause, shortest)
 	}
+}
+
+// missingSettings reports the znodes that clients could no longer write. ZooKeeper takes both settings
+// as JVM flags, so a copied zoo.cfg lacks them.
+func missingSettings(r *importReport, cfg *config.Config) (err error) {
+	const where = "for Quoll; if it is set with -D, pass that flag to this command too"
+	if r.largestWrite > cfg.MaxBuffer {
+		err = fmt.Errorf("writing %q takes %d bytes, but jute.maxbuffer is %d: set ZooKeeper's value %s",
+			r.largestPath, r.largestWrite, cfg.MaxBuffer, where)
+	}
+	if r.Expiring > 0 && !cfg.ExtendedTypes {
+		err = errors.Join(err, fmt.Errorf("the tree has %s, but clients could create no more: set extendedTypesEnabled=true %s",
+			count(r.Expiring, "TTL znode"), where))
+	}
+	return err
 }
 
 // unusableSchemes reports the ACL schemes, given with their numbers of znodes, that no client of a

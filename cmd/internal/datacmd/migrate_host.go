@@ -36,7 +36,8 @@ type movingHost struct {
 }
 
 // openHost reads the configuration. It does not validate ZooKeeper's, which Quoll may never run with.
-func openHost(zooCfg, quoll string) (*movingHost, error) {
+// On the way back, ZooKeeper's myid may have been lost with its disk.
+func openHost(zooCfg, quoll string, back bool) (*movingHost, error) {
 	from, err := source.Destination(zooCfg, "")
 	if err != nil {
 		return nil, err
@@ -47,7 +48,7 @@ func openHost(zooCfg, quoll string) (*movingHost, error) {
 	if err != nil {
 		return nil, err
 	}
-	members, err := from.Config.Members()
+	members, err := from.Config.Members(startup.VotersOf)
 	if err != nil {
 		return nil, err
 	}
@@ -67,6 +68,12 @@ func openHost(zooCfg, quoll string) (*movingHost, error) {
 	}
 	myid := filepath.Join(from.Dir, datafiles.MyID)
 	text, err := os.ReadFile(myid)
+	if back && errors.Is(err, os.ErrNotExist) {
+		myid = filepath.Join(h.DataDir, "myid")
+		if text, err = os.ReadFile(myid); errors.Is(err, os.ErrNotExist) {
+			return h, nil // such a host can only move without data
+		}
+	}
 	h.MyID = migrate.ParseID(text)
 	if _, listed := h.servers[h.MyID]; !listed && len(h.servers) > 1 {
 		return nil, fmt.Errorf("%s does not name a server of %s: %w", myid, zooCfg, cmp.Or(err, fmt.Errorf("it holds %.20q", text)))

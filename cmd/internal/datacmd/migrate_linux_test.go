@@ -41,7 +41,7 @@ func newMachines(t *testing.T, n int) (all []*machine) {
 	ports, release, err := cluster.TakePorts(3 * n)
 	require.NoError(t, err)
 	t.Cleanup(release)
-	lines := "tickTime=1000\ninitLimit=30\nsyncLimit=30\nmaxSessionTimeout=600000\npreAllocSize=64\nadmin.enableServer=false\n4lw.commands.whitelist=*\n"
+	lines := "extendedTypesEnabled=true\ntickTime=1000\ninitLimit=30\nsyncLimit=30\nmaxSessionTimeout=600000\npreAllocSize=64\nadmin.enableServer=false\n4lw.commands.whitelist=*\n"
 	for i := 0; i < n && n > 1; i++ {
 		lines += fmt.Sprintf("server.%d=127.0.0.1:%d:%d;127.0.0.1:%d\n", i+1, ports[3*i], ports[3*i+1], ports[3*i+2])
 	}
@@ -113,8 +113,11 @@ func newRunbook(t *testing.T) *runbook {
 		if strings.HasPrefix(line, "#") {
 			heading = strings.Trim(line, "# \n")
 		}
+		if strings.HasPrefix(line, "    quoll migrate in") || strings.HasPrefix(line, "    quoll migrate out") {
+			require.Contains(t, line, " &&", "no server may start after a refused move")
+		}
 		if m := command.FindStringSubmatch(line); m != nil {
-			b.sections[heading] = append(b.sections[heading], m[1]+strings.ReplaceAll(m[2], ",", "")+m[3])
+			b.sections[heading] = append(b.sections[heading], strings.TrimSuffix(m[1], " &&")+strings.ReplaceAll(m[2], ",", "")+m[3])
 			b.unused[heading] = true
 		}
 	}
@@ -246,7 +249,7 @@ func TestRunbookForKubernetes(t *testing.T) {
 
 func TestMigrateRefusesBadInput(t *testing.T) {
 	for message, harm := range map[string]func(m *machine){
-		"a reconfiguration is in progress": func(m *machine) { m.write("zk.cfg.dynamic.next", "") },
+		"a reconfiguration is in progress": func(m *machine) { m.write("zk.cfg.dynamic.next", m.lines+"server.4=a:1:2") },
 		"no usable data: txns are missing": func(m *machine) {
 			require.NoError(t, os.Remove(m.top+"/zk/version-2/snapshot.6.gz"))
 			require.NoError(t, os.Remove(m.top+"/zk/version-2/log.1"))
@@ -407,7 +410,6 @@ func TestMigrateCheckActsAsQuollsUser(t *testing.T) {
 func TestRefusedMoveBackLeavesNoLock(t *testing.T) {
 	m := newMachines(t, 3)[0]
 	m.write("quoll/myid", "1")
-	m.refuses("was not sealed by a migration", "out", m.quoll, m.zooKeeper)
 	must(t, "migrate", "in", m.zooKeeper, m.top+"/other")
 	m.refuses("has no record of it", "out", m.quoll, m.zooKeeper)
 }
@@ -447,6 +449,10 @@ func TestMigrateCheckFindsProblems(t *testing.T) {
 	m.write("bad.cfg", "dataDir="+m.top+"/quoll\n"+m.lines+"tickTime=soon\n")
 	m.refuses("FAILED      "+m.top+"/bad.cfg:", "check", m.zooKeeper, m.top+"/bad.cfg")
 	m.refuses("missing.conf", "check", m.zooKeeper, m.quoll, "-Djava.security.auth.login.config="+m.top+"/missing.conf")
+	m.refuses("but jute.maxbuffer is 32", "check", m.zooKeeper, m.quoll, "-Djute.maxbuffer=32")
+	require.ErrorContains(t, missingSettings(&importReport{Expiring: 1}, &config.Config{}), "extendedTypesEnabled")
+	m.write("zk.cfg.dynamic.next", m.lines+"version=100000000") // changes nothing
+	must(t, "migrate", "check", m.zooKeeper, m.quoll)
 
 	schemes := map[string]int{"sasl": 2, "x509": 1, "custom": 1}
 	require.Len(t, strings.Split(unusableSchemes(schemes, &config.Config{}).Error(), "\n"), 3)
