@@ -11,11 +11,12 @@ COPY . .
 RUN make build lab CGO_ENABLED=0
 
 FROM alpine:3.22
+# The directories are writable under any UID, which OpenShift and docker run --user may choose.
 # The links serve commands written for the official image, such as ./bin/zkServer.sh status.
 # hadolint ignore=DL3018
 RUN apk add --no-cache bash \
 	&& adduser -D -H -u 1000 quoll \
-	&& install -d -o quoll -g quoll /conf /data /datalog /logs \
+	&& install -d -m 1777 -o quoll -g quoll /conf /data /datalog /logs \
 	&& ln -s /usr/local/bin/zkServer.sh /usr/local/bin/zkCli.sh /usr/local/bin/zkCleanup.sh /bin/ \
 	&& ln -s /usr/local/bin/entrypoint /docker-entrypoint.sh
 COPY --from=build /src/bin/quoll /usr/local/bin/

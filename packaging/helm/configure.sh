@@ -12,7 +12,9 @@ fail() {
 
 	# Only the first majority of the voters may bootstrap an empty tree, and that takes all of them.
 	# So new servers can never outvote server 1, however many are added at once.
-	[ "$ID" -le $((VOTERS / 2 + 1)) ] || echo db.autocreate=false
+	if [ "$BOOTSTRAP" != true ] || [ "$ID" -gt $((VOTERS / 2 + 1)) ]; then
+		echo db.autocreate=false
+	fi
 
 	if [ -n "${SUPER_PASSWORD+set}" ]; then
 		[ -n "$SUPER_PASSWORD" ] || fail "the password in superuser.secretName is empty"

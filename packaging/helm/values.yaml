@@ -13,6 +13,12 @@ retiring: 0
 # Servers that serve clients without voting. Their IDs start at 101.
 observers: 0
 
+# Whether servers with empty volumes may start an empty tree. By default, true for helm install and
+# false for helm upgrade. With helm template or Argo CD, set it to false once the ensemble serves.
+bootstrap: null
+# OnDelete updates only the pods that you delete, for an upgrade that repairs a pod that is down.
+updateStrategy: RollingUpdate
+
 # Run the pods without their servers, for quoll restore, recover and fsck.
 maintenance: false
 
@@ -98,6 +104,7 @@ startupProbe: # a large tree takes a while to load
   timeoutSeconds: 11
   failureThreshold: 120
 
+# Any user works. On OpenShift, set runAsUser, runAsGroup and fsGroup to null.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 1000
@@ -112,6 +119,8 @@ securityContext:
 
 podAnnotations: {}
 podLabels: {}
+serviceAccountName: "" # an existing ServiceAccount; its token is not mounted
+affinity: {} # of the servers, in addition to spread
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""

@@ -24,6 +24,8 @@ const everything = "voters=5,retiring=2,observers=2,maxUnavailable=2,spread.node
 	"metrics.serviceMonitor.enabled=true,metrics.serviceMonitor.labels.release=prometheus,imagePullSecrets[0].name=pull," +
 	"initContainers[0].name=extra,extraEnv[0].name=GOGC,extraVolumes[0].name=jaas,extraVolumes[0].secret.secretName=jaas," +
 	"extraVolumeMounts[0].name=jaas,extraVolumeMounts[0].mountPath=/jaas,podLabels.team=a,podAnnotations.note=b," +
+	"serviceAccountName=quoll,affinity.podAntiAffinity.preferredDuringSchedulingIgnoredDuringExecution[0].weight=1," +
+	"affinity.podAntiAffinity.preferredDuringSchedulingIgnoredDuringExecution[0].podAffinityTerm.topologyKey=rack," +
 	"nodeSelector.disk=ssd,tolerations[0].operator=Exists,priorityClassName=high,fullnameOverride=a234567890123456789012345678901234567890123"
 
 func render(args ...string) (string, error) {
@@ -119,6 +121,12 @@ func TestChart(t *testing.T) {
 		m = checkManifests(t, text)
 	}
 
+	for _, set := range m.sets {
+		pod := set.Spec.Template.Spec
+		require.Equal(t, "quoll", pod.ServiceAccountName)
+		require.Len(t, pod.Affinity.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution, 2)
+	}
+
 	// Prometheus finds each server once, under the job name in the alerting rules.
 	monitor := m.monitors[0].Spec
 	for name, service := range m.services {
@@ -141,6 +149,26 @@ func TestConfigValues(t *testing.T) {
 	env := checkManifests(t, text).sets[0].Spec.Template.Spec.InitContainers[0].Env
 	require.Subset(t, strings.Split(env[len(env)-1].Value, "\n"),
 		[]string{"jute.maxbuffer=4194304", "skipACL=no", "audit.enable=true", "superUser=a: $$(ID) $$$$", "tickTime=2000"})
+}
+
+// Empty volumes start an empty tree only in a new installation, and a TLS client is never sent to 2181.
+func TestGeneratedConfiguration(t *testing.T) {
+	t.Parallel()
+	for flags, bootstraps := range map[string]bool{
+		"": true, "--set=bootstrap=false": false, "--is-upgrade --set=tls.client.secretName=a": false, "--is-upgrade --set=bootstrap=true": true,
+	} {
+		text, err := render(strings.Fields(flags)...)
+		require.NoError(t, err, text)
+		init := checkManifests(t, text).sets[0].Spec.Template.Spec.InitContainers[0]
+		cmd := exec.Command("sh", "-c", strings.NewReplacer("$$", "$", ">/conf/zoo.cfg", "", "/data/", t.TempDir()+"/").Replace(init.Command[2]))
+		for _, v := range append(init.Env, core.EnvVar{Name: "ID", Value: "1"}) {
+			cmd.Env = append(cmd.Env, v.Name+"="+v.Value)
+		}
+		config, err := cmd.Output()
+		require.NoError(t, err)
+		require.NotEqual(t, bootstraps, strings.Contains(string(config), "db.autocreate=false"), flags)
+		require.NotEqual(t, strings.Contains(flags, "tls"), strings.Contains(string(config), ";2181"), flags)
+	}
 }
 
 func TestMistakesAreRefused(t *testing.T) {

@@ -52,7 +52,7 @@ func enterSandbox() int {
 	must(err)
 	defer os.Remove(dir)
 	cmd := exec.Command("unshare", append([]string{"--net", "--mount", "--pid", "--kill-child", "--mount-proc"}, os.Args...)...)
-	cmd.Env = []string{"QUOLL_SANDBOX=" + dir, "HOME=" + dir, "KUBECONFIG=" + dir + "/kubeconfig"}
+	cmd.Env = []string{"QUOLL_SANDBOX=" + dir, "HOME=" + dir, "KUBECONFIG=" + dir + "/kubeconfig", "CLASSPATH=" + os.Getenv("CLASSPATH")}
 	for _, name := range []string{"PATH", "QUOLL", "QUOLL_RELEASED"} {
 		if os.Getenv(name) == "" {
 			log.Printf("%s is not set: run packaging/test/kubernetes", name)

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -55,7 +56,7 @@ func TestScaling(t *testing.T) {
 // Two new servers are a quorum of three, but must wait for the one that has the data.
 func TestSingleServer(t *testing.T) {
 	r := newRelease(t, "single")
-	r.install("voters=1,storage.logSize=1Gi")
+	r.install("voters=1,storage.logSize=1Gi,podSecurityContext.runAsUser=1000680000")
 	r.startLoad()
 	r.check("1")
 
@@ -100,7 +101,18 @@ func TestUpgradeAndRollback(t *testing.T) {
 	held.Store("upgrade/quoll-1", true)
 	await(t, func() error { return evict("quoll-1") })
 	require.ErrorContains(t, evict("quoll-2"), "disruption budget")
+
+	// An upgrade must not stop a second one either, but it can repair the first.
+	require.ErrorContains(t, r.tryUpgrade("image=quoll:new"), "quoll-1 is not ready")
+	healthy := r.pod("quoll-3").UID
+	require.NoError(t, r.tryUpgrade("image=quoll:new,updateStrategy=OnDelete"))
+	await(t, func() error { return call("DELETE", r.core+"/pods/quoll-1", nil, nil) })
+	r.awaitWrites()
+	require.Equal(t, healthy, r.pod("quoll-3").UID)
 	held.Delete("upgrade/quoll-1")
+	await(t, func() error { return r.tryUpgrade("updateStrategy=RollingUpdate") })
+	r.awaitRollout()
+	r.check("1 2 3")
 }
 
 func TestTLSBackupAndRestore(t *testing.T) {
@@ -132,6 +144,7 @@ func TestTLSBackupAndRestore(t *testing.T) {
 	r.stopLoad()
 	r.checkZnodes(acked)
 	r.backUp("tls")
+	r.checkCurator()
 	backups, err := filepath.Glob(dir + "snapshot.0*")
 	require.NoError(t, err)
 	_, err = r.pod("quoll-1").exec(nil, "quoll", "create", "/later")
@@ -151,6 +164,17 @@ func TestTLSBackupAndRestore(t *testing.T) {
 	require.ErrorContains(t, err, "no such znode")
 	_, err = net.Dial("tcp", r.pod("quoll-1").ip.String()+":2181")
 	require.ErrorContains(t, err, "refused")
+}
+
+// checkCurator verifies that the membership does not lead a Curator with TLS to the plaintext port.
+func (r *release) checkCurator() {
+	certs, address := filepath.Join(work, r.namespace+"-certs"), r.pod("quoll-1").ip.String()+":2281"
+	out, err := exec.Command("timeout", "300", "java", "-XX:TieredStopAtLevel=1", "-Dzookeeper.client.secure=true",
+		"-Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty", "-Dzookeeper.ssl.hostnameVerification=false",
+		"-Dzookeeper.ssl.keyStore.location="+certs+"/server.pem", "-Dzookeeper.ssl.trustStore.location="+certs+"/ca.pem",
+		"-Djdk.net.hosts.file=/etc/hosts", "Tracker.java", address).CombinedOutput()
+	require.NoError(r, err, "%s", out)
+	require.Contains(r, string(out), "connects to "+address+"\n")
 }
 
 // restartAll upgrades, and deletes all server pods instead of waiting for a rolling restart.

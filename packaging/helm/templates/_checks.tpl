@@ -39,7 +39,8 @@
 
 {{- $owned := dict
   `(server|group|weight)\..*|dynamicConfigFile|reconfigEnabled|standaloneEnabled|peerType` "the chart manages the membership: use voters and observers"
-  `dataDir|dataLogDir|db\.autocreate` "the chart manages the data directories: use storage"
+  `dataDir|dataLogDir` "the chart manages the data directories: use storage"
+  `db\.autocreate` "the chart decides which servers may start an empty tree: use bootstrap"
   `(secureC|c)lientPort(Address)?|quorumListenOnAllIPs|quoll\.clusterName` "the chart manages ports and names"
   `sslQuorum|portUnification|ssl\.clientAuth|ssl\.(quorum\.)?(key|trust)Store\.(keyL|l)ocation` "the chart manages certificates: use tls"
   `metricsProvider\.(className|httpPort)` "the chart manages the metrics port: use metrics" }}
@@ -91,6 +92,24 @@ cluster (helm template), and helm rollback renders nothing.
     {{- end }}
     {{- if and $distance (not $rolledOut) }}
       {{- fail (printf "some servers may not have reached tls.quorum.mode=%s: wait for kubectl rollout status statefulset/%s, or use helm rollback" $from .metadata.name) }}
+    {{- end }}
+
+    {{- /* A rollout starts at the highest ordinal, and ignores the health of the pods below it. */}}
+    {{- $set := .metadata.name }}
+    {{- $down := "" }}
+    {{- $overtaken := "" }}
+    {{- $ready := 0 }}
+    {{- range $i := until $voters }}
+      {{- $name := print $set "-" (add1 $i) }}
+      {{- $pod := lookup "v1" "Pod" $.Release.Namespace $name }}
+      {{- $up := false }}
+      {{- range dig "status" "conditions" list $pod }}
+        {{- $up = or $up (and (eq .type "Ready") (eq .status "True") (not $pod.metadata.deletionTimestamp)) }}
+      {{- end }}
+      {{- if $up }}{{ $ready = add1 $ready }}{{ $overtaken = $down }}{{ else }}{{ $down = $name }}{{ end }}
+    {{- end }}
+    {{- if and $overtaken (gt (mul 2 $ready) $voters) (ne $v.updateStrategy "OnDelete") }}
+      {{- fail (printf "%s is not ready, and a rollout would stop a second voter: wait for it; or, if this upgrade repairs it, add --set updateStrategy=OnDelete, delete that pod, and upgrade with updateStrategy=RollingUpdate once it is ready" $overtaken) }}
     {{- end }}
   {{- end }}
 {{- end }}

@@ -8,7 +8,8 @@ clientPort=2181
 standaloneEnabled=false
 quorumListenOnAllIPs=true
 quoll.clusterName={{ .Release.Namespace }}/{{ $name }}
-{{- $client := ternary ";2181" "" $tls.client.plaintext }}
+{{- /* Curator connects to the addresses in this list, and no port suits clients both with and without TLS. */}}
+{{- $client := ternary ";2181" "" (empty $tls.client.secretName) }}
 {{- range $i := until (int .Values.voters) }}
 server.{{ add1 $i }}={{ $name }}-{{ add1 $i }}.{{ include "quoll.domain" $ }}:2888:3888{{ $client }}
 {{- end }}

@@ -29,12 +29,16 @@ app.kubernetes.io/component: server
 {{ if .Values.tls.quorum.secretName }}{{ .Values.tls.quorum.mode | default "require" }}{{ else }}none{{ end }}
 {{- end }}
 
+{{- define "quoll.bootstrap" -}}
+{{ ternary .Values.bootstrap .Release.IsInstall (kindIs "bool" .Values.bootstrap) }}
+{{- end }}
+
 {{/* The part of a pod's spec that servers and backup jobs share. */}}
 {{- define "quoll.pod" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext: {{ toJson .Values.podSecurityContext }}
-{{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
+{{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" "serviceAccountName" }}
 {{- with get $.Values $key }}
 {{ $key }}: {{ toJson . }}
 {{- end }}
