@@ -2,26 +2,29 @@ package replica
 
 import "quoll/zab"
 
-// A feature is used only once every member has it. Learners report theirs with each lease request,
-// and the grant returns those of the ensemble.
+// features is a set of optional capabilities. One is used only once every member has it. Learners
+// report theirs with each lease request, and the grant returns those of the ensemble.
+type features uint8
+
 const (
-	featureKeeper uint32 = 1 << iota // Config.KeeperExtensions
+	featureKeeper   features = 1 << iota // Config.KeeperExtensions
+	featureTLSPorts                      // membership.Server.Secure
 )
 
 // featureState is a server's knowledge of the members' features. It outlives roles, so that an
 // election withdraws nothing merely because a member is down.
 type featureState struct {
-	common   uint32
-	reported map[zab.ServerID]uint32 // to this server, since it last followed a leader
+	common   features
+	reported map[zab.ServerID]features // to this server, since it last followed a leader
 }
 
 // featuresOf returns a server's features. One that has not reported is assumed not to have changed.
-func (p *Replica) featuresOf(id zab.ServerID) (f uint32) {
+func (p *Replica) featuresOf(id zab.ServerID) (f features) {
 	if id == p.cfg.ID {
 		if p.cfg.KeeperExtensions {
 			f |= featureKeeper
 		}
-		return f
+		return f | featureTLSPorts
 	}
 	if reported, ok := p.features.reported[id]; ok {
 		return reported
@@ -30,13 +33,14 @@ func (p *Replica) featuresOf(id zab.ServerID) (f uint32) {
 }
 
 // recordFeatures handles the features in a learner's lease request.
-func (p *Replica) recordFeatures(link zab.LinkID, f zab.Features) {
+func (p *Replica) recordFeatures(link zab.LinkID, text []byte) {
+	own, common := parseFeatures(capacityMark, text)
 	if p.features.reported == nil {
-		p.features.reported = map[zab.ServerID]uint32{}
+		p.features.reported = map[zab.ServerID]features{}
 	}
 	from, _ := p.zab.Learner(link)
-	p.features.reported[from] = f.Own
-	p.features.common |= f.Common // this leader may have started while a member was down
+	p.features.reported[from] = own
+	p.features.common |= common // this leader may have started while a member was down
 	p.deriveFeatures()
 }
 
@@ -49,7 +53,20 @@ func (p *Replica) deriveFeatures() {
 	p.features.common = common
 }
 
-// featureReport returns the features for a lease request or grant.
-func (p *Replica) featureReport() zab.Features {
-	return zab.Features{Own: p.featuresOf(p.cfg.ID), Common: p.features.common}
+// featuresAt is the offset of the features in the password field of a lease message. Earlier
+// releases ignore what follows the memory limits.
+const featuresAt = 1 + 3*8
+
+// withFeatures adds this server's features and the ensemble's to that field, which starts with mark.
+func (p *Replica) withFeatures(mark byte, text []byte) []byte {
+	b := []byte{mark, featuresAt: byte(p.featuresOf(p.cfg.ID)), byte(p.features.common)}
+	copy(b[:featuresAt], text)
+	return b
+}
+
+func parseFeatures(mark byte, text []byte) (own, common features) {
+	if len(text) < featuresAt+2 || text[0] != mark {
+		return 0, 0
+	}
+	return features(text[featuresAt]), features(text[featuresAt+1])
 }

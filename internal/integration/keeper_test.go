@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -78,4 +79,32 @@ func TestKeeperExtensions(t *testing.T) {
 		changes = append(changes, m[1]+m[2])
 	}
 	require.Equal(t, strings.Fields("create/a create/a/e create/a/p delete/a/p delete/a/e delete/a create/a delete/a"), changes)
+}
+
+func TestKeeperFlagsNeedEveryMember(t *testing.T) {
+	without := 4 // the observer
+	inEnsemble(t, 3, 1, func(c *quoll.Config) { c.KeeperExtensions = int(c.MyID) != without }, func(e *ensemble) {
+		announced := func(want wire.Code, servers ...int) {
+			time.Sleep(5 * time.Second) // virtual
+			for _, i := range servers {
+				a := e.session(i).call(1, wire.OpGetData, plain("/keeper/feature_flags"))
+				if require.Equal(t, want, a.Code); want == wire.OK {
+					require.Equal(t, "\xd8", pathOf(t, a.body[:5]))
+					e.session(i).does(1, wire.OpCreateIfNotExists, create("/a", "", 0))
+				}
+			}
+		}
+		announced(wire.NoNode, 0, 1, 2, 3)
+		e.session(3).refuses(wire.MarshallingError, 1, wire.OpMulti, multi(keeperOp(wire.OpRemoveRecursive, "/a")))
+		e.stop(3)
+		without = 0
+		e.start(3)
+		announced(wire.OK, 0, 1, 2, 3)
+		old := e.leader()
+		e.kill(old)
+		announced(wire.OK, e.otherLeader(old), 3)
+		without = old + 1
+		e.start(old)
+		announced(wire.NoNode, 0, 1, 2, 3)
+	})
 }

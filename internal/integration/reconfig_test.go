@@ -93,6 +93,9 @@ func TestRemovedObserverCanBecomeAVoter(t *testing.T) {
 		c := e.dial(client.Options{}, 0)
 		_, _, err := c.Reconfig(e.ctx, joining(line(1, "observer")))
 		require.NoError(t, err)
+		e.stop(1) // as a guest, it may have begun to follow
+		e.start(1)
+		e.awaitServing()
 		_, _, err = c.Reconfig(e.ctx, joining(line(1, "participant")))
 		require.ErrorIs(t, err, wire.NewConfigNoQuorum, "an observer cannot acknowledge its promotion")
 		time.Sleep(time.Second) // virtual
@@ -104,6 +107,38 @@ func TestRemovedObserverCanBecomeAVoter(t *testing.T) {
 		_, _, err = c.Reconfig(e.ctx, joining("server.3=s3:2888:3888:observer;127.0.0.1:2181", "server.4=s4:2888:3888:observer;127.0.0.1:2181"))
 		require.NoError(t, err)
 		e.converge()
+	})
+}
+
+// Canonical's charm starts the second server as an observer, and then names it as a voter.
+func TestGuestObserverCanBecomeTheSecondVoter(t *testing.T) {
+	inEnsemble(t, 1, 1, knowsUpTo, func(e *ensemble) {
+		time.Sleep(time.Second) // virtual
+		list, _, err := e.dial(client.Options{}, 0).Reconfig(e.ctx, joining(line(1, "participant")))
+		require.NoError(t, err)
+		require.Equal(t, 2, strings.Count(string(list), "participant"))
+		e.converge()
+	})
+}
+
+// Curator connects to the client addresses in the membership, so closed ports must be able to leave it.
+func TestListWithoutClientAddressesWithdrawsThem(t *testing.T) {
+	address := "0.0.0.0:2181"
+	adjust := func(cfg *quoll.Config) {
+		cfg.Servers = slices.Clone(cfg.Servers)
+		for i := range cfg.Servers {
+			cfg.Servers[i].ClientAddress = address
+		}
+	}
+	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
+		address = ""
+		for i := range e.servers {
+			e.stop(i)
+			e.start(i)
+			time.Sleep(5 * time.Second) // virtual
+			list, _ := dataOf(t, e.session(i).does(1, wire.OpGetData, plain("/zookeeper/config")))
+			require.Equal(t, i == 0, strings.Contains(list, "2181"), list)
+		}
 	})
 }
 
