@@ -149,7 +149,7 @@ func (d *Departure) checkDestination() error {
 func (d *Departure) read(to zkexport.Target) error {
 	h, m := d.host, d.record
 	// A replaced disk has no record, but counts once a leader has synced this server, as checked below.
-	synced := startup.SeveralVoters(h.Voters) && startup.Owner(h.options()) != 0
+	synced := startup.SeveralVoters(h.Voters) && !lacksLock(h.DataDir) && startup.Owner(h.options()) != 0
 	if err := h.checkRecorded(m); err != nil && !synced {
 		return err
 	}

@@ -50,7 +50,7 @@ func TestEveryVerb(t *testing.T) {
 	help := s.script(script)
 	require.Equal(t, len(verbs()), strings.Count(help, " --json "))
 	for name := range zkSyntax {
-		require.Contains(t, help, "\nUsage: "+name+" ")
+		require.Contains(t, help, "\nUsage: "+strings.Replace(name, "exit", "quit", 1)+" ")
 	}
 }
 
