@@ -88,7 +88,7 @@ func (l *List) parts(joining, leaving string) error {
 		key, value, _ := strings.Cut(entry, "=")
 		number := strings.TrimPrefix(strings.TrimSpace(key), "server.")
 		err := l.join(number, value)
-		if err == nil && l.Servers[len(l.Servers)-1].Client == "" {
+		if last := len(l.Servers) - 1; err == nil && l.Servers[last].Client+l.Servers[last].Secure == "" {
 			err = errors.New("missing client port after a semicolon")
 		}
 		if err != nil {
@@ -129,13 +129,13 @@ func (l *List) join(number, spec string) error {
 func ParseJoining(value string) (Server, error) {
 	line, _, err := ParseLine(value)
 	s := line.Server()
+	s.Secure = line.SecureClientAddress
 	switch {
 	case err != nil:
 	case strings.Contains(value, "|"):
 		err = errors.New("several addresses for one server are not supported: give only one")
-	case line.SecureClientAddress != "":
-		err = errors.New("reconfig does not support a TLS client port: set secureClientPort in that server's zoo.cfg")
-	case !hasHost(joinHostPort(line.Host, line.LinkPort)), s.Client != "" && !hasHost(s.Client):
+	case !hasHost(joinHostPort(line.Host, line.LinkPort)), s.Client != "" && !hasHost(s.Client),
+		s.Secure != "" && !hasHost(s.Secure):
 		err = fmt.Errorf("%q has an invalid host: write %s", value, specForm)
 	case line.LinkPort == line.ElectionPort:
 		err = fmt.Errorf("%q uses the same port for quorum and election traffic", value)
@@ -168,9 +168,7 @@ func (l *List) distinct() error {
 		link := strings.LastIndexByte(s.Address[:election], ':')
 		host := s.Address[:link]
 		addresses := []string{s.Address[:election], host + s.Address[election:]}
-		if !isLoopback(s.Client) {
-			addresses = append(addresses, s.Client)
-		}
+		addresses = append(addresses, slices.DeleteFunc([]string{s.Client, s.Secure}, isLoopback)...)
 		for _, a := range addresses {
 			if other, again := taken[a]; again && !strings.HasPrefix(a, "0.0.0.0:") && !strings.HasPrefix(a, "[::]:") {
 				return fmt.Errorf("servers %v and %v have the same address %s", other, s.ID, a)

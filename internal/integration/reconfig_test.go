@@ -142,6 +142,34 @@ func TestListWithoutClientAddressesWithdrawsThem(t *testing.T) {
 	})
 }
 
+func TestTLSPortChangesByReconfig(t *testing.T) {
+	settings := newKeys(t).settings("s1")
+	adjust := func(cfg *quoll.Config) {
+		cfg.ReconfigEnabled, cfg.SkipACL = true, true
+		cfg.SecureClientAddress, cfg.ClientTLS = host(int(cfg.MyID)-1)+":2281", settings
+	}
+	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
+		for i := range 3 {
+			e.stop(i)
+		}
+		e.start(0)
+		e.start(1)
+		time.Sleep(5 * time.Second) // virtual
+		c, change := e.dial(client.Options{}, 0), joining("1=s1:2888:3888;2181;2282")
+		_, _, err := c.Reconfig(e.ctx, change)
+		require.ErrorIs(t, err, wire.BadArguments, "server 3 may run an earlier release")
+		e.start(2)
+		time.Sleep(5 * time.Second)
+		list, _, err := c.Reconfig(e.ctx, change)
+		require.NoError(t, err)
+		require.NotContains(t, string(list), "2282")
+		e.converge()
+		conn, err := e.net.Host("probe").Dial(e.ctx, "s1:2282")
+		require.NoError(t, err)
+		conn.Close()
+	})
+}
+
 // trickle is a network on which a server reads only so many bytes at a time from those that it dials, which takes time. With a few bytes
 // each message of a leader is handled alone.
 type trickle struct {

@@ -112,6 +112,9 @@ func (t *Tracker) ownLine(l *membership.List) config.ServerSpec {
 		}
 	}
 	now, then := l.Server(own.ID), t.notes.Then.Server(own.ID)
+	if now != nil && then != nil && now.Secure != then.Secure && now.Secure != "" && cfg.SecureClientAddress != "" {
+		own.SecureClientAddress = withPort(cfg.SecureClientAddress, portIn(now.Secure))
+	}
 	if now == nil || then == nil || now.Client == then.Client || cfg.ClientAddress == "" {
 		return own
 	}

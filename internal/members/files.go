@@ -1,6 +1,7 @@
 package members
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -34,6 +35,7 @@ func (t *Tracker) dynamicList(l *membership.List) config.DynamicList {
 	for i := range servers {
 		member := l.Server(servers[i].ID)
 		servers[i].ClientAddress = member.Client
+		servers[i].SecureClientAddress = cmp.Or(member.Secure, servers[i].SecureClientAddress)
 		if member.ID == self {
 			servers[i] = t.ownLine(l)
 		}

@@ -133,6 +133,7 @@ func (p *Ports) open(cfg *config.Config, own config.ServerSpec, logger *slog.Log
 	link, election := cfg.ListenAddresses()
 	for configured, port := range map[string]string{
 		link: strconv.Itoa(own.LinkPort), election: strconv.Itoa(own.ElectionPort), cfg.ClientAddress: portIn(own.ClientAddress),
+		cfg.SecureClientAddress: portIn(own.SecureClientAddress),
 	} {
 		g := p.groups[configured]
 		if g == nil || port == "" {
