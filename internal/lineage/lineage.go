@@ -48,7 +48,7 @@ func IsToken(identity uint64) bool { return identity != 0 && Of(identity) == ide
 // New generates the identity of a history that starts from token. If token is 0 it starts from
 // empty disks, with a server list that all its first members have in common, or nil.
 func New(token uint64, list []byte, random uint64) uint64 {
-	low := uint64(max(uint32(random^random>>32)&^1, 2))
+	low := uint64(max(uint32(random^random>>32)&^1, 4))
 	switch {
 	case token != 0:
 		return token | low
@@ -58,6 +58,10 @@ func New(token uint64, list []byte, random uint64) uint64 {
 		return random | 1
 	}
 }
+
+// Intact returns what the holder of a token announces if it has lost no promise or ack. New never
+// generates it, and earlier releases take it for a failed bootstrap.
+func Intact(token uint64) uint64 { return token | 2 }
 
 // Siblings reports whether two identities were generated for the same bootstrap, which happens when
 // its first leader fails before the identity is committed.

@@ -83,7 +83,8 @@ func (h *Host) checkDestination(m *startup.Migration) error {
 	}
 	holds, err := startup.HoldsData(h.options())
 	if err == nil && holds && m == nil {
-		err = fmt.Errorf("%s already holds Quoll data that did not come from a migration: name another directory, or move that data away", h.DataDir)
+		err = fmt.Errorf("%s already holds Quoll data that did not come from a migration: name another directory, or move that data away; "+
+			"if that server has joined this ensemble, do so only while a quorum of the others serves", h.DataDir)
 	}
 	return err
 }
@@ -180,13 +181,14 @@ func (a *Arrival) Apply(ctx context.Context) error {
 			return err
 		}
 	}
+	first := a.record == nil && lacksLock(h.DataDir) && lacksLock(h.LogDir) || a.record != nil && a.record.First
 	unlock, err := h.lock(a.record)
 	if err != nil {
 		return err
 	}
 	defer unlock()
 	// Quoll's side is prepared behind its seal, so that ZooKeeper stays usable if that fails.
-	m := startup.Migration{Voters: h.Voters, From: h.ZooKeeper[0], Files: a.Kept}
+	m := startup.Migration{Voters: h.Voters, From: h.ZooKeeper[0], Files: a.Kept, First: first && a.Outcome != Emptied}
 	if a.Outcome == Undone {
 		m.Converted = a.record.Converted
 	}

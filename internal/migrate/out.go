@@ -232,7 +232,7 @@ func (d *Departure) prepare() (*startup.Migration, error) {
 		}
 	}
 	if d.Outcome == Undone {
-		if next.Files = d.record.Files; !d.Promised {
+		if next.Files, next.First = d.record.Files, d.record.First; !d.Promised {
 			return next, nil
 		}
 		epoch := strconv.AppendUint(nil, uint64(zkexport.Epoch(d.accepted)), 10)

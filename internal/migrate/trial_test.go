@@ -4,6 +4,7 @@ package migrate_test
 
 import (
 	"io"
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -34,4 +35,30 @@ func TestReadOnlyModeBeginsAfterJoining(t *testing.T) {
 			})
 		}
 	})
+}
+
+// Two hosts have moved and one of them dies. The third restores the quorum, even if it is behind or
+// ahead, unless a Quoll server has used its directory and may have acknowledged writes.
+func TestThirdHostCounts(t *testing.T) {
+	for _, c := range []struct {
+		txns uint64
+		used bool
+	}{{0, false}, {1, false}, {2, false}, {1, true}} {
+		synctest.Test(t, func(t *testing.T) {
+			e := newEnsemble(t, 0, 3)
+			for i, n := range e.nodes {
+				z := n.loadZooKeeper()
+				z.last += []uint64{1, 1, c.txns}[i]
+				n.saveZooKeeper(z)
+				if i == 2 && c.used {
+					require.NoError(t, os.MkdirAll(n.DataDir, 0o755))
+					require.NoError(t, os.WriteFile(n.DataDir+"/LOCK", nil, 0o644))
+				}
+				n.mustMove(true, migrate.Converted)
+			}
+			require.True(t, e.quollEpoch(e.nodes[:2], false, 2))
+			require.Equal(t, !c.used, e.quollEpoch(e.nodes[1:], false, 1), "%+v", c)
+			require.True(t, e.quollEpoch(e.nodes, false, 1))
+		})
+	}
 }

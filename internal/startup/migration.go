@@ -38,6 +38,8 @@ type Migration struct {
 	// Converted is what the last move wrote for the system that may run. It is nil unless that was
 	// a conversion of the other system's files, to which the host can therefore return.
 	Converted *Conversion `json:"converted,omitempty"`
+	// First is true if no Quoll server had joined a leader on this host before the last move.
+	First bool `json:"first,omitempty"`
 }
 
 // Conversion identifies converted data, in the numbers of the system that it was written for.
@@ -136,4 +138,11 @@ func (d *Data) JustMigrated(o log.Options) bool {
 	}
 	m, _ := ReadMigration(o.FS, o.SnapDir) // Open has checked it
 	return m != nil && m.Converted != nil && m.Converted.Zxid == st.Snapshot
+}
+
+// FirstConversion reports whether the newest snapshot is the conversion with which this host first
+// came to Quoll.
+func (d *Data) FirstConversion(o log.Options) bool {
+	m, _ := ReadMigration(o.FS, o.SnapDir)
+	return m != nil && m.First && m.Converted != nil && m.Converted.Zxid == d.Recovery.State.Snapshot
 }

@@ -66,6 +66,7 @@ func (h *host) start(silent bool) zab.State {
 		st.Membership = m.Text
 	}
 	cfg := h.setup.config(h.id, h.list)
+	h.migrate(&cfg, &st)
 	// Only a standalone server's data needs the note. Omitting it elsewhere saves the search
 	// states.
 	if m := h.setup.lastMembership(slices.Concat(h.tree, st.Tail)); m != nil && m.Alone {

@@ -29,6 +29,7 @@ var syntax = map[string]string{
 	"sync": "A... n#", "fsync": "instant manual", "block": "A...", "unblock": "A...", "snapshot": "a... purge",
 	"crash": "A... kill keep#", "wipe": "A...", "list": "A... voters=", "reconfig": "a voters=",
 	"propose": "a", "barrier": "a id#", "tick": "... n# run idle", "run": "", "show": "", "log": "A...", "converge": "",
+	"zookeeper": "", "convert": "a...",
 }
 
 // maxArgument bounds the numbers in a line, and with them its cost.

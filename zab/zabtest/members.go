@@ -139,8 +139,8 @@ func (h *host) advanceMembership(w surroundings) {
 	}
 	if p.Founding() {
 		name := m.Name
-		if name == 0 {
-			name = lineage.New(0, []byte(h.running), uint64(p.Epoch())<<8|uint64(h.id)<<4)
+		if name == 0 || lineage.IsToken(name) {
+			name = lineage.New(name, []byte(h.running), uint64(p.Epoch())<<8|uint64(h.id)<<4)
 		}
 		h.proposeMembership(w, votersOf(h.id, h.running), name)
 	} else if _, next := m.Ensemble.Change(); next != nil {

@@ -18,6 +18,7 @@ import (
 //	ensemble voters=4 list=ABC  as real servers run: see Options.List
 //	list A D voters=ABD     edit these servers' lists for their next start; also voters=standalone
 //	reconfig A voters=ABD   the leader begins a membership change
+//	zookeeper / convert A   all servers begin as ZooKeeper; stop A and move it to Quoll
 //	start A B [silent]      start processes; silent: after losing the disk
 //	establish A B C         start what is down; all leave their roles, A leads, the others follow
 //	lead A / follow B A     set an election result, right or wrong; ends the previous role
@@ -53,6 +54,8 @@ type command func(s *Script, d *datadriven.TestData, servers []*Server) error
 
 var commands = map[string]command{
 	"start":     (*Script).start,
+	"zookeeper": (*Script).zooKeeper,
+	"convert":   (*Script).convert,
 	"establish": (*Script).establish,
 	"lead": each(func(e *Env, s *Server) {
 		e.Abdicate(s)

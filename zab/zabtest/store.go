@@ -15,6 +15,7 @@ type store struct {
 	snapshots []snapshotFile // by zxid
 	horizon   zab.Zxid       // the log is purged up to here
 	hadPeers  bool           // see zab.Config
+	system    system
 }
 
 // logState is the result of replaying a log.
