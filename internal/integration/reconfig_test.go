@@ -143,7 +143,9 @@ func TestListWithoutClientAddressesWithdrawsThem(t *testing.T) {
 }
 
 func TestTLSPortChangesByReconfig(t *testing.T) {
-	settings := newKeys(t).settings("s1")
+	k := newKeys(t)
+	k.issue(t, "s1", "s1")
+	settings := k.settings("s1")
 	adjust := func(cfg *quoll.Config) {
 		cfg.ReconfigEnabled, cfg.SkipACL = true, true
 		cfg.SecureClientAddress, cfg.ClientTLS = host(int(cfg.MyID)-1)+":2281", settings

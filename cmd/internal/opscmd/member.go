@@ -76,6 +76,8 @@ type member struct {
 	PendingChange string `json:"pendingChange,omitempty"` // on the leader: what a change through zoo.cfg is waiting for
 
 	at string // where this command can query it; empty if that is unknown
+
+	secure string // the TLS address of a joining server
 }
 
 const (
@@ -90,12 +92,14 @@ func parseMember(text, clientPort string) (member, error) {
 		return member{}, fmt.Errorf("%q: expected N=HOST:PORT:PORT, as in 4=zoo4:2888:3888", text)
 	}
 	s, err := membership.ParseJoining(value)
-	s.Client = cmp.Or(s.Client, clientPort)
+	if s.Secure == "" {
+		s.Client = cmp.Or(s.Client, clientPort)
+	}
 	return memberOf(number, s), err
 }
 
 func memberOf(number string, s membership.Server) member {
-	m := member{Number: number, Role: voter, Address: s.Address, Clients: s.Client}
+	m := member{Number: number, Role: voter, Address: s.Address, Clients: s.Client, secure: s.Secure}
 	if s.Observer {
 		m.Role = observer
 	}
@@ -104,7 +108,7 @@ func memberOf(number string, s membership.Server) member {
 
 // line returns the server.N line.
 func (m *member) line() string {
-	return "server." + m.Number + "=" + m.Address + ":" + m.Role + ";" + m.Clients
+	return strings.TrimSuffix("server."+m.Number+"="+m.Address+":"+m.Role+";"+m.Clients+";"+m.secure, ";")
 }
 
 // load reads the membership through s. If that leaves members unlocated, it also asks the other
