@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"quoll/internal/lineage"
 	"quoll/zab"
 )
 
@@ -44,7 +45,8 @@ func (c *Checker) Recovered(s *Subject, st *zab.State) {
 		c.sync(sv, n+1)
 		d.lastWrite = last
 	}
-	d.started, sv.firstSync = d.synced, st.Silent || st.MaybeWiped
+	_, token := lineage.ParseOrigin(st.Membership)
+	d.started, sv.firstSync = d.synced, st.Silent || st.MaybeWiped || token && st.CurrentEpoch <= st.Snapshot.Epoch()
 	if sv.silent != st.Silent {
 		sv.silent, c.recount = st.Silent, true
 	}
