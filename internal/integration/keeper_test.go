@@ -63,6 +63,10 @@ func TestKeeperExtensions(t *testing.T) {
 				c.does(11, wire.OpMultiRead, multi(list, keeperOp(wire.OpExists, "/a"), keeperOp(wire.OpExists, "/a/p"))))
 		}
 
+		c.does(11, wire.OpGetData, plain("/keeper/feature_flags"))
+		require.Equal(t, wire.MultiEnd.Append(wire.MultiHeader{Op: wire.OpGetData, Code: wire.NoNode}.Append(nil)),
+			c.does(11, wire.OpMultiRead, multi(keeperOp(wire.OpGetData, "/none"))), "as ClickHouse needs it")
+
 		watcher.does(1, wire.OpExists, watched("/a/e"))
 		want := jute.AppendString(header(header(nil, wire.OpRemoveRecursive), wire.OpCreateIfNotExists), "/a")
 		require.Equal(t, wire.MultiEnd.Append(want),

@@ -1,6 +1,7 @@
 """keeper_map.py true|false: ClickHouse's client against the first of ZK_HOSTS, whose quoll.keeperExtensions has that value."""
 import os
 import socket
+import subprocess
 import sys
 import tempfile
 import time
@@ -23,6 +24,10 @@ def sql(text):
     return str(session.query(text, "CSV")).strip()
 
 
+def quoll(command):
+    return subprocess.getstatusoutput(f'"$QUOLL" {command} --server {host}:{port}')
+
+
 def check(name, got, ok):
     print(f"--- {'PASS' if ok(got) else 'FAIL'}: {name} (extensions: {extended}): {got}")
 
@@ -30,7 +35,7 @@ def check(name, got, ok):
 def await_flags():
     """A follower learns with its next lease that the last member has joined."""
     for _ in range(100):
-        if os.system(f'"$QUOLL" get /keeper/feature_flags --server {host}:{port} >/dev/null 2>&1') == 0:
+        if quoll("get /keeper/feature_flags >/dev/null")[0] == 0:
             return
         time.sleep(0.1)
 
@@ -53,8 +58,9 @@ with tempfile.TemporaryDirectory() as home:
     sql("ALTER TABLE d.big UPDATE v = 9 WHERE k = 2")
     sql("ALTER TABLE d.big DELETE WHERE k = 3")
     check("changes", sql("SELECT v FROM d.big WHERE k IN (1, 2, 3, 6000) ORDER BY k").split(), ["7", "9", "8"].__eq__)
-    check("lists", sql("SELECT count() FROM system.zookeeper WHERE path IN ('/maps', '/maps/small/data')"), "52".__eq__)
+    sql("TRUNCATE TABLE d.big")
+    check("truncate", sql("SELECT count() FROM d.big"), "0".__eq__)
     sql("DROP DATABASE d SYNC")
-    check("drop", sql("SELECT count() FROM system.zookeeper WHERE path = '/maps'"), "0".__eq__)
-    check("nothing stored", sql("SELECT count() FROM system.zookeeper WHERE path = '/' AND name = 'keeper'"), "0".__eq__)
+    check("drop", quoll("ls /maps"), (0, "").__eq__)
+    check("nothing stored", quoll("ls /")[1].split(), lambda names: "maps" in names and "keeper" not in names)
     session.close()
