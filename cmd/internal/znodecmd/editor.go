@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -24,6 +25,9 @@ import (
 // maxTyped bounds the characters of a line. The editor redraws it for each, and counts columns in 16 bits.
 const maxTyped = 4096
 
+// searchKeys are the control keys that the history search handles itself.
+var searchKeys = []string{keys.Enter, keys.Backspace, keys.CtrlH, keys.CtrlC, keys.CtrlG, keys.CtrlR, keys.CtrlS}
+
 // editor is a lineSource with editing, history and completion. It keeps the terminal in raw mode,
 // so Ctrl-C is a key that interrupts the running verb, and not a signal that ends the shell.
 type editor struct {
@@ -38,6 +42,8 @@ type editor struct {
 	mu        sync.Mutex       // guards the screen and the rest; readLine holds it except while it waits for a key
 	buffer    *readline.Buffer // the line being edited, or nil
 	truncated bool             // it has lost characters beyond maxTyped
+	searching bool             // in the history, after Ctrl-R
+	pending   string           // the key that ended the search and has yet to take effect
 }
 
 // openEditor takes over the session's terminal until close is called.
@@ -59,6 +65,11 @@ func openEditor(s *session) (*editor, error) {
 		OnAfterRender: func(b *readline.Buffer, _ int) { e.buffer = b },
 	}
 	e.line.BindKey(keys.CtrlI, readline.AnonymousCommand(e.complete))
+	e.line.BindKey(keys.CtrlR, readline.AnonymousCommand(func(ctx context.Context, b *readline.Buffer) readline.Result {
+		e.searching = true
+		defer func() { e.searching = false }()
+		return readline.CmdISearchBackward.Call(ctx, b)
+	}))
 	e.line.BindKey(keys.CtrlC, readline.AnonymousCommand(func(ctx context.Context, b *readline.Buffer) readline.Result {
 		readline.CmdEndOfLine.Call(ctx, b)
 		fmt.Fprint(b.Out, "^C")
@@ -104,6 +115,10 @@ func (e *editor) discardTypeahead() {
 
 // GetKey implements the editor's Tty. It skips unbound control keys, which would be inserted.
 func (e *editor) GetKey() (string, error) {
+	if key := e.pending; key != "" {
+		e.pending = ""
+		return key, nil
+	}
 	for {
 		e.mu.Unlock()
 		key, ok := <-e.keys
@@ -113,6 +128,11 @@ func (e *editor) GetKey() (string, error) {
 		switch {
 		case !ok:
 			return "", io.EOF
+		case e.searching && slices.Contains(searchKeys, key):
+			return key, nil
+		case e.searching && !unbound: // as in bash, an editing key takes the match and acts on it
+			e.pending = key
+			return keys.Enter, nil
 		case unbound && key[0] < ' ' && !strings.HasPrefix(key, literal):
 		case (unbound || key == keys.CtrlY) && len(e.buffer.Buffer) >= maxTyped:
 			e.truncated = true

@@ -113,7 +113,9 @@ func TestLineEditing(t *testing.T) {
 		{"set -c /a 한글값\x7f\x7fX", "한X"},
 		{pasteStart + "set /a\t'/x\ty'" + pasteEnd, "/x\ty"},
 		{"set /a 'x\ty'\x1b[15~", "x\ty"},
-		{"\x12한\r", "한X"}, // Ctrl-R
+		{"\x12한\r", "한X"},          // Ctrl-R
+		{"\x12/a 한\x1b[DY", "한YX"}, // Left takes the match
+		{"set /a b\x12한\ac", "bc"}, // Ctrl-G cancels the search
 	} {
 		u.expect(c[0]+"\rstat /a\r", "numChildren")
 		require.Equal(t, c[1], clitest.Invoke(t, "", "get", "/a").Out)
