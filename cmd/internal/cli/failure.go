@@ -62,11 +62,16 @@ func errorCode(err error) string {
 	}
 }
 
-// Report prints err to standard error: as text after prefix, or as one line of JSON.
+// Report prints err to standard error as text after prefix, and then calls ReportJSON.
 func (c *Console) Report(prefix string, err error) {
+	fmt.Fprintln(Inert(c.Err), prefix+Plain(err))
+	c.ReportJSON(err)
+}
+
+// ReportJSON repeats an error as a line of JSON, if the command was asked for JSON. It never
+// replaces the text, which scripts match.
+func (c *Console) ReportJSON(err error) {
 	if c.JSONErrors {
 		_ = (&Console{Out: c.Err}).JSONLine(NewFailure(err)) // there is nowhere else to report it
-	} else {
-		fmt.Fprintln(Inert(c.Err), prefix+Plain(err))
 	}
 }

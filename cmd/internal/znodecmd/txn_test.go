@@ -11,6 +11,19 @@ import (
 	"quoll/cmd/internal/clitest"
 )
 
+func TestJSONErrorsKeepTheirText(t *testing.T) {
+	t.Setenv("QUOLL_SERVER", startStandalone(t))
+	for line, text := range map[string]string{
+		"get --json /a":       "quoll: get /a: no such znode\n",
+		"get --json":          "quoll: expected \"<path>\"\nquoll: see quoll get --help\n",
+		"zkcli --json get /a": "Node does not exist: /a\n",
+	} {
+		r := clitest.Invoke(t, "", strings.Fields(line)...)
+		added, ok := strings.CutPrefix(r.Err, text)
+		require.True(t, ok && json.Valid([]byte(added)), r.Err)
+	}
+}
+
 func TestWritesForScripts(t *testing.T) {
 	server := startStandalone(t)
 	t.Setenv("QUOLL_SERVER", server)
@@ -28,6 +41,11 @@ func TestWritesForScripts(t *testing.T) {
 		{line: "get /a/d/e", out: "2"},
 		{line: "txn", in: "\ufeff# note\r\ncheck -v 1 /a/d/e\r\ndelete /a/d/e\r\ncreate /a/f\r\nset /a/f 'x y'", out: "/a/f\n"},
 		{line: "get /a/f", out: "x y"},
+		{line: "txn --json", in: `set /a/f {"a":"b"}`, code: "Usage"},
+		{line: "txn --json", in: `create '/a/g' "[{"a": 1}]"`, code: "Usage"},
+		{line: "txn", in: `set /a/f "[x]" -v 1` + "\n\ufeff" + `set /a/f "{\"a\": [\"b\"]}"`},
+		{line: "txn", in: `set /a/f '{"a": {"b":1}}'`},
+		{line: "get /a/f", out: `{"a": {"b":1}}`},
 		{line: "delete -R /a/b"},
 		{line: "ls -r /a", out: "/a\n/a/d\n/a/f\n"},
 		{line: "zkcli --json ls -r /a", code: "Failed"},
@@ -42,7 +60,8 @@ func TestWritesForScripts(t *testing.T) {
 		r := clitest.Invoke(t, step.in, strings.Fields(step.line)...)
 		var failure cli.Failure
 		if r.Code != 0 {
-			require.NoError(t, json.Unmarshal([]byte(r.Err), &failure), r.Err)
+			last := r.Err[strings.LastIndex(r.Err, "\n{")+1:]
+			require.NoError(t, json.Unmarshal([]byte(last), &failure), r.Err)
 		}
 		require.Equal(t, step.code, failure.Code, "%s: %s", step.line, r.Err)
 		require.Equal(t, step.out, r.Out, step.line)
