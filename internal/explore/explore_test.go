@@ -101,6 +101,8 @@ func TestInvalidScripts(t *testing.T) {
 		"":                                       "has no commands",
 		"start A":                                "test:1: a script must begin",
 		"ensemble":                               "no server is running",
+		"ensemble\nestablish A B\npropose B x":   "B does not lead",
+		"ensemble\nestablish A B\npropose D x":   `"D" is neither a server`,
 		"ensemble voters=x":                      "voters needs a number",
 		"ensemble list=ABD":                      "not a list of voters",
 		"ensemble voters=8\nstart A":             "at most 7",
@@ -132,4 +134,12 @@ func FuzzScript(f *testing.F) {
 			r.Counterexample.Diagram(io.Discard)
 		}
 	})
+}
+
+func TestAnOutdatedTranscriptIsNoticed(t *testing.T) {
+	for epoch, line := range map[string]int{"1": 0, "2": 2} {
+		p, err := Parse("t", []byte("ensemble\nestablish A B\n----\nA leads epoch "+epoch+", with it: B\n"))
+		require.NoError(t, err)
+		require.Equal(t, line, p.Deviation())
+	}
 }

@@ -29,6 +29,7 @@ type Profile struct {
 type line struct {
 	number int
 	text   string
+	events []string // its recorded transcript
 }
 
 //go:embed profiles/*.trace
@@ -49,7 +50,7 @@ func Profiles() (all []*Profile) {
 	return all
 }
 
-// Parse reads a script. It skips transcripts, which run from a line "----" to the next blank line.
+// Parse reads a script. A transcript runs from a line "----" to the next blank line.
 func Parse(name string, data []byte) (*Profile, error) {
 	text, err := properties.Text(data)
 	if err != nil {
@@ -69,9 +70,12 @@ func Parse(name string, data []byte) (*Profile, error) {
 				return nil, fmt.Errorf("%s:%d: %w", name, i+1, err)
 			}
 		case !transcript:
-			p.script = append(p.script, line{i + 1, strings.Join(words, " ")})
+			p.script = append(p.script, line{number: i + 1, text: strings.Join(words, " ")})
 		case zabtest.IsCommand(words[0]):
 			return nil, fmt.Errorf("%s:%d: this command is inside a transcript: add a blank line before it", name, i+1)
+		case words[0] != "----" && len(p.script) > 0:
+			last := &p.script[len(p.script)-1]
+			last.events = append(last.events, raw)
 		}
 	}
 	if len(p.script) == 0 {
@@ -109,7 +113,7 @@ func (p *Profile) Set(words []string) (err error) {
 	for _, s := range p.settings() {
 		keys = append(keys, s.key)
 	}
-	for _, word := range words {
+	for word := range strings.FieldsSeq(strings.ReplaceAll(strings.Join(words, " "), ",", " ")) {
 		key, text, hasValue := strings.Cut(word, "=")
 		i := slices.Index(keys, key)
 		if i < 0 {
@@ -163,6 +167,23 @@ func (p *Profile) start() (sp space, err error) {
 		return nil, fmt.Errorf("%s: %w", p.Name, err)
 	}
 	return sp, nil
+}
+
+// Deviation returns the first line of the script that does not do what its transcript records, or
+// 0.
+func (p *Profile) Deviation() int {
+	words := func(events []string) []string { return strings.Fields(strings.Join(events, " ")) }
+	in := p.interpreter()
+	for _, l := range p.script {
+		step, err := in.Run(l.text)
+		if err != nil {
+			break // Search reports it
+		}
+		if l.events != nil && !slices.Equal(words(l.events), words(step.Events)) {
+			return l.number
+		}
+	}
+	return 0
 }
 
 // followedBy returns the script and then some commands.

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/cockroachdb/datadriven"
+
+	"quoll/zab"
 )
 
 // Step is an executed script command.
@@ -90,11 +92,11 @@ func (s *Script) validate(d *datadriven.TestData) error {
 	if strings.Trim(keys[0], "Aa.") == "" {
 		servers, keys = keys[0], keys[1:]
 	}
-	for _, arg := range d.CmdArgs {
+	for i, arg := range d.CmdArgs {
 		text := strings.Join(arg.Vals, "")
 		switch flag := len(arg.Vals) == 0; {
 		case flag && servers != "" && len(arg.Key) == 1 && int(arg.Key[0]-'A') < len(s.env.servers):
-		case flag && (d.Cmd == "propose" || slices.Contains(keys, arg.Key)):
+		case flag && (d.Cmd == "propose" && i > 0 || slices.Contains(keys, arg.Key)):
 		case !flag && slices.Contains(keys, arg.Key+"="):
 		case slices.Contains(keys, arg.Key+"#"):
 			if n, err := strconv.Atoi(text); err != nil || n < 0 || n > maxArgument {
@@ -127,6 +129,8 @@ func validateServers(command, pattern string, on []*Server) error {
 			return fmt.Errorf("%[1]s is down: add `start %[1]s` first", Name(s.ID))
 		case s.Peer != nil && command == "start":
 			return fmt.Errorf("%s is already running", Name(s.ID))
+		case command == "propose" && s.Peer.Role() != zab.Leading:
+			return fmt.Errorf("%s does not lead, and only a leader proposes", Name(s.ID))
 		case command == "lead" && !s.Peer.MayLead():
 			return errMayNotLead(s)
 		}

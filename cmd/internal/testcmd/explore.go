@@ -108,6 +108,9 @@ func (k *exploreCmd) choose() (chosen []*explore.Profile, err error) {
 }
 
 func readProfile(name string) (*explore.Profile, error) {
+	if filepath.Ext(name) == ".scenario" {
+		return nil, fmt.Errorf("%s is a scenario, not a .trace script: run it with quoll sim", name)
+	}
 	text, err := memory.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s is neither a file nor a profile; `quoll explore --list` shows the profiles", name)
@@ -123,6 +126,9 @@ const progressInterval = 5 * time.Second
 func (k *exploreCmd) search(c *cli.Console, out io.Writer, p *explore.Profile) (*explore.Result, error) {
 	bounds, omitted := p.Scope()
 	fmt.Fprintf(out, "%s: %s\n  start:  %s\n  bounds: %s\n  omits:  %s\n", p.Name, p.Title, p.Start(), bounds, omitted)
+	if line := p.Deviation(); line != 0 {
+		fmt.Fprintf(out, "  Warning: line %d does not match its transcript; did another build record it?\n", line)
+	}
 	ctx, cancel := context.WithTimeoutCause(c.Ctx, k.For, errors.New("the time limit was reached"))
 	defer cancel()
 	size := func(r *explore.Result) string {
@@ -169,6 +175,6 @@ func (k *exploreCmd) report(out io.Writer, p *explore.Profile, run *explore.Coun
 	if err := errors.Join(os.MkdirAll(k.Out, 0o777), os.WriteFile(name, []byte(run.Script()), 0o666)); err != nil {
 		return fmt.Errorf("the script was not saved; choose another --out: %w", err)
 	}
-	fmt.Fprintf(out, "Replay it with: quoll explore %s\n", name)
+	fmt.Fprintf(out, "Replay it with the same build: quoll explore %s\n", name)
 	return nil
 }
