@@ -27,11 +27,11 @@ func documented(t *testing.T, page string) (lines []string) {
 	return lines
 }
 
-// words splits a command line as a shell does, up to a comment, a pipe or a redirection.
+// words splits a command line as a shell does, up to a comment, an operator or a redirection.
 func words(line string) (all []string) {
 	for _, m := range regexp.MustCompile(`#.*|'([^']*)'|[^\s'#]+`).FindAllStringSubmatch(line, -1) {
 		switch m[0][0] {
-		case '#', '|', '>', '<':
+		case '#', '|', '>', '<', '&':
 			return all
 		case '\'':
 			all = append(all, m[1])
