@@ -171,7 +171,7 @@ func (r *Report) starts(started opened, found *startup.Inspection) {
 	switch d := startup.Decide(found.Facts); {
 	case d.Action == startup.Quarantine:
 		r.Damaged = append(r.Damaged, found.Problem.Error())
-		effects = append(effects, "moves all files to quarantine/, as the server does when it starts; it then syncs from the leader before it votes. "+
+		effects = append(effects, "moves all files to quarantine/, as the server does once it has a leader; it then syncs from the leader before it votes. "+
 			"If no other server has this data any more, run quoll recover instead, which keeps what can be read and loses the rest")
 	case d.Action == startup.Rejoin && found.Problem != nil:
 		r.Damaged = append(r.Damaged, found.Problem.Error())

@@ -38,6 +38,7 @@ func mend(opts log.Options) (moved []string, err error) {
 		return nil, err
 	}
 	defer release()
+	opts = startup.WithEvent(opts, startup.CorruptLog)
 	if _, chosen := chosenTree(opts); !chosen {
 		if err = choose(opts); err != nil {
 			return nil, err
@@ -48,7 +49,7 @@ func mend(opts log.Options) (moved []string, err error) {
 	}
 	segments, err := log.Segments(opts.FS, opts.Dir)
 	for _, name := range segments {
-		to, aerr := log.Aside(opts.FS, opts.Dir, path.Base(name))
+		to, aerr := opts.Aside(opts.Dir, path.Base(name))
 		if aerr != nil {
 			return moved, aerr
 		}
@@ -76,7 +77,7 @@ func quarantineNewestCorrupt(opts log.Options) (moved []string, err error) {
 			break
 		}
 		var to string
-		if to, err = log.Aside(opts.FS, opts.SnapDir, path.Base(name)); err != nil {
+		if to, err = opts.Aside(opts.SnapDir, path.Base(name)); err != nil {
 			break
 		}
 		moved = append(moved, to)
@@ -156,7 +157,7 @@ func keep(opts log.Options, t *tree.Tree) error {
 	case err == nil && have.Digest() == t.Digest():
 		return nil
 	case !errors.Is(err, fs.ErrNotExist):
-		if _, err = log.Aside(opts.FS, opts.SnapDir, name); err != nil {
+		if _, err = opts.Aside(opts.SnapDir, name); err != nil {
 			return err
 		}
 	}

@@ -208,8 +208,9 @@ func TestForeignDiskAtAFullRestart(t *testing.T) {
 		for i := range e.servers {
 			e.start(i)
 		}
-		require.Equal(e.t, []int{0}, e.supervise(10*time.Second))
-		e.session(0).does(1, wire.OpGetData, plain("/ours"))
+		require.Empty(e.t, e.supervise(10*time.Second))
+		require.False(e.t, e.serves(0))
+		e.session(1).does(1, wire.OpGetData, plain("/ours"))
 	})
 }
 

@@ -2,7 +2,6 @@ package integration
 
 import (
 	"context"
-	"errors"
 	"io/fs"
 	"strings"
 	"syscall"
@@ -14,6 +13,7 @@ import (
 	"quoll"
 	"quoll/datadir"
 	"quoll/internal/server"
+	"quoll/internal/startup"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/transport/client"
@@ -148,7 +148,7 @@ func TestFirstServerOfAGrownEnsemble(t *testing.T) {
 	})
 }
 
-// A server that comes with the disk of another ensemble keeps those data in quarantine, and gets the right ones at its next start.
+// A server whose fellow voters have bootstrapped another history stays out until its data is given up.
 func TestDataOfAnotherEnsembleArePutAside(t *testing.T) {
 	var foreign *vfs.Mem
 	inEnsemble(t, 3, 0, withRestore, func(e *ensemble) {
@@ -168,9 +168,14 @@ func TestDataOfAnotherEnsembleArePutAside(t *testing.T) {
 		e.stop(0)
 		e.disks[0] = foreign
 		e.start(0)
-		e.await("the server to end", func() bool { return errors.Is(e.servers[0].Err(), quoll.ErrDataAside) })
+		time.Sleep(5 * time.Second)
+		require.NoError(t, e.servers[0].Err())
+		require.False(t, e.servers[0].Status().Serving)
 		e.stop(0)
-		require.Regexp(t, `log\..*snapshot\.`, files("/data/quarantine"))
+		require.NotContains(t, files("/data"), "quarantine")
+		_, err := startup.Abandon(log.Options{FS: foreign, Dir: "/data"})
+		require.NoError(t, err)
+		require.Regexp(t, `log\..*snapshot\.`, files("/data/quarantine/"+files("/data/quarantine")))
 		require.NotRegexp(t, `log\.|snapshot\.|serverlist`, files("/data"))
 		require.Contains(t, files("/data"), "putaside")
 		e.start(0)

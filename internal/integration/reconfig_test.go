@@ -404,6 +404,10 @@ func TestOldListFindsTheLeader(t *testing.T) {
 					change(leaving("1"))
 				case "empty":
 					e.disks[0] = vfs.NewMem()
+					e.start(0)
+					e.await("the sync", func() bool { return e.status(0).Zxid == e.status(3).Zxid })
+					require.False(e.t, e.serves(0), "its list names no voter, as if it had been split off")
+					return
 				}
 				e.start(0)
 				e.converge()

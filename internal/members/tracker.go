@@ -23,6 +23,8 @@ type Options struct {
 	TookOver bool
 	// Empty is true if the server starts without a history.
 	Empty bool
+	// Pending is nil unless the start has deferred its changes.
+	Pending *startup.Pending
 	// Converted is the zxid of the data if a migration has just converted it, and otherwise 0.
 	Converted zab.Zxid
 	// SetPeers replaces the servers to dial.
@@ -67,7 +69,10 @@ func New(o Options, core *replica.Config) *Tracker {
 	noteList(&t.notes, core.Servers, core.Ensemble, cfg.Written, firstSeen)
 	core.UneditedVoters, core.UneditedList = t.notes.UneditedVoters, t.notes.UneditedList
 	t.notes.Copy = t.notes.Copy || o.TookOver || cfg.DataIsCopy()
-	core.Copy = t.notes.Copy
+	core.Copy, core.Ignored = t.notes.Copy, t.notes.Ignored
+	if o.Pending != nil {
+		core.Former = o.Pending.Membership
+	}
 	core.Founders, core.WishSince, core.EditSince = t.notes.Founders, t.notes.WishSince, t.notes.EditSince
 	core.FoundTicks = 2 * int(max(1, cfg.TickTime.Milliseconds()/core.TickMs))
 	if !cfg.Standalone() {
@@ -111,6 +116,7 @@ func (t *Tracker) Attach(r *replica.Replica) error {
 // writeNotes writes the notes if they have changed.
 func (t *Tracker) writeNotes() error {
 	t.notes.Founders, t.notes.WishSince, t.notes.EditSince = t.replica.Founders(), t.replica.Wish(), t.replica.Edit()
+	t.notes.Ignored = t.replica.Ignored()
 	text := t.notes.Text()
 	if text == t.notesText {
 		return nil
@@ -130,12 +136,15 @@ func (t *Tracker) updateNotes() {
 	}
 }
 
+// Tick logs what keeps this server, or a peer of its leader, out of the ensemble.
+func (t *Tracker) Tick(now time.Time) { t.warned.tick(t.replica, t.Logger, t.Config.TickTime, now) }
+
 // AfterTurn reacts to what the replica's last turn has changed.
 func (t *Tracker) AfterTurn() {
 	r := t.replica
 	m := r.Zab().Membership()
-	t.warned.update(r, t.Logger, t.Config.TickTime, time.Now)
-	if t.notes.WishSince != r.Wish() || t.notes.EditSince != r.Edit() {
+	t.warned.update(r, t.Logger)
+	if t.notes.WishSince != r.Wish() || t.notes.EditSince != r.Edit() || len(t.notes.Ignored) != len(r.Ignored()) {
 		t.updateNotes()
 	}
 	if m.Since != t.adopted {
@@ -158,6 +167,7 @@ func (t *Tracker) adopt(m *zab.Membership) {
 	if t.notes.Then == nil {
 		t.notes.Then = l
 	}
+	t.notes.Then.Name = l.Name // the first membership may have been a failed bootstrap
 	t.notes.Copy, t.empty = t.notes.Copy || t.empty && fromClone(t.Config, l), false
 	t.notes.Peers = startup.HasPeers(l, t.Config.MyID)
 	t.updateNotes()

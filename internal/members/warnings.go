@@ -2,6 +2,7 @@ package members
 
 import (
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,23 +14,30 @@ import (
 // why, and the shortest interval between two such messages.
 const quietTicks = 3
 
-const conflictAdvice = "stop this server and save its data with `quoll backup zoo.cfg FILE` before you restart it; " +
-	"then restore that backup on all servers, or give up these writes by emptying dataDir (except myid) and dataLogDir"
+var conflictMessages = map[replica.Conflict]string{
+	replica.LostWrites: "the ensemble has lost committed writes that this server holds",
+	replica.Displaced:  "this server's fellow voters serve another history",
+	replica.Superseded: "this server's history is superseded",
+	replica.Unlisted:   "this server's zoo.cfg describes another ensemble than its data",
+}
 
 // warnings remembers what was logged, so that each condition is logged once.
 type warnings struct {
 	converted zab.Zxid // see Options
 
-	conflict  bool
-	awaits    string
-	refused   replica.RefusedChange
-	unlisted  zab.ServerID // the last leader that a copy did not dial
-	obstacles string
-	checkAt   time.Time // when to look at the obstacles next; zero while serving
+	conflict      replica.Conflict
+	foreign       []zab.ServerID // on a leader, the servers with another history at the last check
+	foreignAt     time.Time      // when to check next
+	foreignLogged bool
+	awaits        string
+	refused       replica.RefusedChange
+	unlisted      zab.ServerID // the last leader that a copy did not dial
+	obstacles     string
+	checkAt       time.Time // when to look at the obstacles next; zero while serving
 }
 
-// update logs what has changed. It reads the clock only while the server has no leader.
-func (w *warnings) update(r *replica.Replica, logger *slog.Logger, tick time.Duration, now func() time.Time) {
+// update logs what has changed.
+func (w *warnings) update(r *replica.Replica, logger *slog.Logger) {
 	if awaits := r.Awaits(); awaits != w.awaits {
 		if w.awaits = awaits; awaits != "" {
 			logger.Warn("some servers are configured with a different server list; the membership stays as it is for now", "waits_for", awaits)
@@ -40,19 +48,41 @@ func (w *warnings) update(r *replica.Replica, logger *slog.Logger, tick time.Dur
 			logger.Warn("a client's membership change or leadership transfer was refused; nothing has changed", "why", refused.Why)
 		}
 	}
-	if why := r.Zab().Conflict(); why != "" {
-		if !w.conflict {
-			logger.Error("the ensemble has lost committed writes that this server holds; it keeps its files and stays out",
-				"why", why, "advice", conflictAdvice)
+}
+
+// reportForeign logs the servers that have held another history at two checks in a row. One that
+// joins by itself is faster.
+func (w *warnings) reportForeign(r *replica.Replica, logger *slog.Logger) {
+	if _, foreign := r.Absent(); !slices.Equal(foreign, w.foreign) {
+		w.foreign, w.foreignLogged = foreign, false
+	} else if len(foreign) > 0 && !w.foreignLogged {
+		w.foreignLogged = true
+		logger.Error("some servers hold another history and stay out; this ensemble may lack their data",
+			"servers", foreign, "advice", "run `quoll doctor` with all servers")
+	}
+}
+
+// tick logs conflicts, and the conditions that matter only if they last.
+func (w *warnings) tick(r *replica.Replica, logger *slog.Logger, tick time.Duration, at time.Time) {
+	if conflict, why := r.Conflict(); conflict != replica.NoConflict {
+		if conflict != w.conflict {
+			logger.Error("this server keeps its files and stays out", "conflict", conflictMessages[conflict],
+				"why", why, "advice", conditions[conflict].Remedy())
 		}
-		w.conflict = true
-		return
+		if w.conflict = conflict; conflict != replica.Unlisted {
+			return
+		}
+	} else if r.Serving() {
+		w.conflict = conflict
+	}
+	if r.Serving() && r.Leads() && !at.Before(w.foreignAt) {
+		w.foreignAt = at.Add(tick)
+		w.reportForeign(r, logger)
 	}
 	if r.Serving() {
 		w.obstacles, w.checkAt = "", time.Time{}
 		return
 	}
-	at := now()
 	if at.Before(w.checkAt) {
 		return
 	}
@@ -75,7 +105,7 @@ func (w *warnings) advice(obstacles string, logged zab.Zxid, silent bool) string
 	}
 	advice := "start the missing servers, or correct the server lines, myid, dataDir or dataLogDir"
 	if strings.Contains(obstacles, "another history") {
-		advice += "; to join the other history instead, stop this server and move everything but myid out of dataDir and dataLogDir, " +
+		advice += "; to join the other history instead, stop this server and run `quoll rejoin zoo.cfg`, " +
 			"which loses the writes that only this server has"
 	}
 	if logged != 0 || silent {

@@ -17,6 +17,7 @@ import (
 	"quoll/replica"
 	"quoll/transport"
 	"quoll/transport/admin"
+	"quoll/transport/fourletter"
 	"quoll/transport/web"
 	"quoll/transport/wire"
 	"quoll/tree"
@@ -28,9 +29,9 @@ type Role struct {
 	Serving     bool
 	Diverged    []zab.ServerID // see replica.Diverged
 	Mismatches  int64          // see replica.DigestMismatches
-	Conflict    bool           // see zab.Peer.Conflict
-	DiskBehind  bool           // it turns clients away although it is Serving; see replica.DiskBehind
-	Since       time.Time      // when serving began
+	Diagnosis   fourletter.Diagnosis
+	DiskBehind  bool      // it turns clients away although it is Serving; see replica.DiskBehind
+	Since       time.Time // when serving began
 	State       zab.Role
 	Phase       zab.Phase
 	Sync        string    // how this server is being synchronized
@@ -114,6 +115,7 @@ type Service struct {
 var _ interface {
 	admin.Source
 	admin.Measurer
+	admin.Diagnoser
 	admin.Neighbour
 	admin.Meter
 	admin.Leveler

@@ -33,6 +33,10 @@ func Locate(name, logDir string) (Location, error) {
 	if name == Stdio {
 		return Location{}, errors.New("expected a data directory or a zoo.cfg, not -")
 	}
+	name, logDir, err := chooseEvent(name, logDir)
+	if err != nil {
+		return Location{}, err
+	}
 	info, err := os.Stat(name)
 	if err != nil {
 		return Location{}, err

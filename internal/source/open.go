@@ -95,10 +95,7 @@ func (o *opener) open(name string) (*Source, error) {
 		return o.stream("standard input", o.Stdin)
 	}
 	info, err := os.Stat(name)
-	if err != nil {
-		return nil, err
-	}
-	if info.IsDir() {
+	if err != nil || info.IsDir() { // Locate knows a name that is not on the disk
 		return o.directories(name)
 	}
 	if info.Mode().IsRegular() {

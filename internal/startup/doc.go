@@ -9,7 +9,7 @@
 //   - A server that has peers votes at once only with its own intact log, with an empty directory,
 //     or when the operator has created the initialize file.
 //   - Only a sole voter is refused for a lost or corrupt log. A server with peers rejoins as a
-//     non-voter.
+//     non-voter, and changes no file before a leader syncs it (see Pending).
 //   - No data file is deleted. Whatever is replaced is moved to the quarantine directory.
 //   - After a crash during Install, the directories hold the old data or the new data, never a mix.
 package startup

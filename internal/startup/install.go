@@ -122,7 +122,7 @@ func confirmStart(o log.Options) error {
 	return in.Refusal(o.SnapDir)
 }
 
-// dataFiles returns the paths of all segments and snapshots. Segments in the data directory are
+// dataFiles returns the paths of all snapshots and segments. Segments in the data directory are
 // included when the log directory is another one, because they would be mistaken for the log.
 func dataFiles(o log.Options) ([]string, error) {
 	var all []string
@@ -134,7 +134,7 @@ func dataFiles(o log.Options) ([]string, error) {
 		all = append(all, segments...)
 	}
 	snapshots, err := log.SnapshotFiles(o.FS, o.SnapDir)
-	return append(all, snapshots...), err
+	return append(snapshots, all...), err
 }
 
 // install is Install for a caller that holds the lock.
@@ -214,8 +214,9 @@ func rollForward(o log.Options, file string, epoch zab.Epoch, z zab.Zxid) (moved
 	if err != nil {
 		return nil, err
 	}
+	o = WithEvent(o, Replaced)
 	for _, name := range there {
-		to, failed := log.Aside(o.FS, path.Dir(name), path.Base(name))
+		to, failed := o.Aside(path.Dir(name), path.Base(name))
 		if failed != nil {
 			return moved, failed
 		}

@@ -41,6 +41,8 @@ type Notes struct {
 
 	Peers bool // the last membership had another voter; this outlives a corrupt log
 	Copy  bool // the directory was copied from another server, and has not joined an ensemble since
+
+	Ignored []uint64 // see replica.Config
 }
 
 // thenPrefix starts the lines of Notes.Then, which membership.Parse takes for comments.
@@ -50,6 +52,9 @@ const thenPrefix = "\n#then."
 func (n *Notes) Text() string {
 	text := fmt.Sprintf("read=%x\nsince=%x\n%s\n#edited=%x\n#edit=%x\n#peers=%t\n#copy=%t",
 		n.Voters, uint64(n.WishSince), n.Founders.Append(nil), n.Edited, uint64(n.EditSince), n.Peers, n.Copy)
+	if len(n.Ignored) > 0 {
+		text += "\n#ignored=" + strings.Trim(fmt.Sprintf("%x", n.Ignored), "[]")
+	}
 	text += fmt.Sprintf("\n#uneditedvoters=%t\n#uneditedlist=%t\n#config=%x", n.UneditedVoters, n.UneditedList, n.List)
 	if n.Then != nil {
 		text += thenPrefix + strings.ReplaceAll(string(n.Then.Append(nil)), "\n", thenPrefix)
@@ -85,6 +90,11 @@ func parseNotes(text string) (n Notes) {
 	}
 	n.List, _ = strconv.ParseUint(value("config"), 16, 64)
 	n.Peers, n.Copy = value("peers") == "true", value("copy") == "true"
+	for field := range strings.FieldsSeq(value("ignored")) {
+		if history, err := strconv.ParseUint(field, 16, 64); err == nil {
+			n.Ignored = append(n.Ignored, history)
+		}
+	}
 	n.UneditedVoters, n.UneditedList = value("uneditedvoters") == "true", value("uneditedlist") == "true"
 	if _, then, ok := strings.Cut(rest, thenPrefix); ok {
 		n.Then, _ = membership.Parse([]byte(strings.ReplaceAll(then, thenPrefix, "\n")))

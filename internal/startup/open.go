@@ -7,6 +7,7 @@ import (
 
 	"quoll/config"
 	"quoll/log"
+	"quoll/log/vfs"
 	"quoll/tree"
 )
 
@@ -16,6 +17,18 @@ type Data struct {
 	Recovery *log.Recovery
 	Tree     *tree.Tree // at Recovery.State.Snapshot; nil after OpenLog
 	Moved    []string   // the new paths of the files that Apply has quarantined
+	Pending  *Pending   // nil unless the start has deferred its changes
+}
+
+// Pending is a start with data that is missing, foreign or corrupt. The log is open on Disk, so no
+// file changes until the caller commits that, which it must do before it accepts a leader's data.
+// Nothing else needs to be durable: the server is silent, so no leader counts its promises.
+type Pending struct {
+	Disk *vfs.Deferred
+	Held        // before the start
+	Why  string // names no file
+	// Misplaced is true if the files look intact, so that the configuration or a mount may be wrong.
+	Misplaced bool
 }
 
 // Open inspects, decides and applies, and loads the tree. The caller closes the log.
@@ -31,7 +44,10 @@ func Open(ctx context.Context, o Options) (*Data, error) {
 		err = d.checkPeers(&o)
 	}
 	if err != nil {
-		return nil, errors.Join(err, d.Log.Close())
+		if err = errors.Join(err, d.Log.Close()); d.Pending != nil {
+			d.Pending.Disk.Close()
+		}
+		return nil, err
 	}
 	d.report(&o)
 	return d, nil
@@ -62,7 +78,25 @@ func OpenLog(ctx context.Context, o Options) (*Data, error) {
 	if err != nil {
 		return nil, err
 	}
+	if a := Decide(in.Facts).Action; o.Defer && in.Peers && in.Problem != nil && (a == Rejoin || a == Quarantine) {
+		return applyDeferred(ctx, o, in)
+	}
 	return Apply(ctx, o, in)
+}
+
+func applyDeferred(ctx context.Context, o Options, in *Inspection) (*Data, error) {
+	p := &Pending{Disk: vfs.NewDeferred(o.Log.FS), Held: survey(o.Log, false), Why: Decide(in.Facts).Why}
+	if p.Misplaced = in.Log != Corrupt; errors.Is(in.Problem, log.ErrSnapshotsGone) {
+		p.Misplaced, p.Why = true, "the snapshots are missing"
+	}
+	o.Log.FS = p.Disk
+	d, err := Apply(ctx, o, in)
+	if err != nil {
+		p.Disk.Close()
+		return nil, err
+	}
+	d.Pending = p
+	return d, nil
 }
 
 // Refusal returns the error of a start that is refused, or nil.
@@ -102,18 +136,19 @@ func Apply(ctx context.Context, o Options, in *Inspection) (*Data, error) {
 		}
 	case Quarantine:
 		if err = remove(opts, log.InitializeName); err == nil {
-			moved, err = log.Quarantine(opts)
+			moved, err = log.Quarantine(WithEvent(opts, CorruptLog))
 		}
 		if err != nil {
 			return nil, errors.Join(in.Problem, err)
 		}
 		opts.MinEpoch = 0
-		o.Logger.Error("the log is corrupt: its files are quarantined, and this server does not vote until a leader has synced it",
-			"why", in.Problem, "moved", moved)
+		o.Logger.Error("the log is corrupt or lacks its snapshots: this server does not vote until a leader has synced it, "+
+			"and only then are its files quarantined. If dataDir is wrong or not mounted, correct that and restart",
+			"why", in.Problem)
 	case NewHistory, FinishInstall:
 		return restart(ctx, o, in, decision)
 	}
-	l, found, err := log.Open(opts)
+	l, found, err := log.Open(WithEvent(opts, CorruptSnapshot))
 	if err != nil {
 		return nil, err
 	}
@@ -178,7 +213,7 @@ func (d *Data) report(o *Options) {
 	for _, path := range r.Quarantined {
 		logger.Error("corrupt snapshot quarantined; an older snapshot and the log replace it", "path", path)
 	}
-	if r.From != 0 {
+	if r.From != 0 && d.Pending == nil {
 		logger.Warn("took over the data of another server", "was", r.From, "server", o.Log.Server)
 	}
 	if r.Unused != 0 {
@@ -207,5 +242,5 @@ func Abandon(o log.Options) (moved []string, err error) {
 	if err = remove(o, log.InitializeName, log.MendingName, anewName, notesName, config.LastServersName); err != nil {
 		return nil, err
 	}
-	return log.PutAside(o)
+	return log.PutAside(WithEvent(o, Abandoned))
 }

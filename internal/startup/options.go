@@ -29,6 +29,8 @@ type Options struct {
 	Reconfig bool
 	// SoleVoter overrides all evidence of peers (fsck --voters 1).
 	SoleVoter bool
+	// Defer lets Open return a Pending start.
+	Defer bool
 
 	// Decided, if not nil, is called with each decision before it is applied.
 	Decided func(d Decision, problem error)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"iter"
 	"path"
+	"slices"
 
 	"quoll/internal/lineage"
 	"quoll/log"
@@ -139,13 +140,19 @@ func newHistory(ctx context.Context, o *Options, in *Inspection) ([]string, erro
 // including quarantined ones.
 func HighestEpoch(o log.Options) (highest zab.Epoch) {
 	o = withDefaults(o)
+	dirs := directories(o)
 	for _, dir := range directories(o) {
 		highest = max(highest, readMinEpoch(o.FS, path.Join(dir, log.InitializeName)))
-		for _, sub := range []string{dir, path.Join(dir, "quarantine")} {
-			names, _ := o.FS.List(sub)
-			for _, name := range names {
-				highest = max(highest, epochIn(o.FS, path.Join(sub, name)))
-			}
+		dirs = append(dirs, path.Join(dir, QuarantineName))
+	}
+	for _, e := range Events(o) {
+		dirs = append(dirs, e.SnapDir, e.Dir)
+	}
+	slices.Sort(dirs)
+	for _, dir := range slices.Compact(dirs) {
+		names, _ := o.FS.List(dir)
+		for _, name := range names {
+			highest = max(highest, epochIn(o.FS, path.Join(dir, name)))
 		}
 	}
 	return highest

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"math"
 	"strconv"
 	"strings"
@@ -30,9 +31,10 @@ type Words struct {
 }
 
 // NewWords returns a Words that enables the words in whitelist; "*" enables all. As in ZooKeeper,
-// srvr is always enabled, because `zkServer.sh status` and many probes depend on it.
+// srvr is always enabled, because `zkServer.sh status` and many probes depend on it. So is diag,
+// which takes its place during an outage.
 func NewWords(source Source, version Version, whitelist []string) *Words {
-	w := &Words{source: source, version: version.String(), host: hostProperties, allowed: map[Word]bool{TelnetClose: true, Srvr: true}}
+	w := &Words{source: source, version: version.String(), host: hostProperties, allowed: map[Word]bool{TelnetClose: true, Srvr: true, Diag: true}}
 	w.mask.Store(defaultTraceMask)
 	for _, name := range whitelist {
 		if name == "*" {
@@ -121,6 +123,13 @@ func decimal(x float64) string {
 const javaDate = "Mon Jan 02 15:04:05 UTC 2006"
 
 func (a *answer) ruok() { a.text("imok") }
+
+func (a *answer) diag() {
+	if d, ok := a.words.source.(Diagnoser); ok {
+		a.out, _ = json.Marshal(d.Diagnosis()) // it holds only numbers and strings
+		a.text("\n")
+	}
+}
 
 func (a *answer) isro() {
 	switch {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"quoll/metrics"
+	"quoll/transport/fourletter"
 )
 
 // Source is the server's side of this package. Its methods must be safe for concurrent use, and the
@@ -32,6 +33,11 @@ type Measurer interface {
 	DiskUsage() (data, log int64)
 	// OpenFiles returns the number of open file descriptors and their limit (mntr).
 	OpenFiles() (n, limit int64)
+}
+
+// Diagnoser is a Source that can explain why it has no quorum (diag).
+type Diagnoser interface {
+	Diagnosis() fourletter.Diagnosis
 }
 
 // WatcherLister is a Source that remembers sessions whose watches have all fired.

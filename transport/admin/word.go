@@ -10,6 +10,7 @@ const (
 	Conf        Word = "conf"
 	Cons        Word = "cons"
 	Crst        Word = "crst"
+	Diag        Word = "diag"
 	Dirs        Word = "dirs"
 	Dump        Word = "dump"
 	Envi        Word = "envi"
@@ -41,6 +42,7 @@ var wordRules = map[Word]wordRule{
 	Conf:        {write: (*answer).conf, disk: true},
 	Cons:        {write: (*answer).cons},
 	Crst:        {write: (*answer).crst},
+	Diag:        {write: (*answer).diag, always: true, bare: true},
 	Dirs:        {write: (*answer).dirs, disk: true},
 	Dump:        {write: (*answer).dump},
 	Envi:        {write: (*answer).envi, always: true, bare: true},

@@ -53,7 +53,7 @@ func TestBackupAndRestore(t *testing.T) {
 	require.Contains(t, r.Err, "--aside")
 	r = clitest.Invoke(t, "", "restore", dir, restored, "--aside")
 	require.Zero(t, r.Code, r.Err)
-	require.Contains(t, r.Err, "quarantined: "+filepath.Join(restored, "quarantine", "log.0000000001"))
+	require.Regexp(t, `quarantined: .*/quarantine/0001-\w+-replaced-\w+-0x\w+/log.0000000001`, r.Err)
 	require.Equal(t, []string{"later"}, once(t, restored, "get /app"))
 	r = clitest.Invoke(t, "", "restore", dir, restored, "--aside", "--to", between)
 	require.Zero(t, r.Code, r.Err)

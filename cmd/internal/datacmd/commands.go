@@ -12,4 +12,5 @@ type Commands struct {
 	Fsck    fsckCmd    `cmd:"" help:"Check whether a server can start from a data directory, and repair it."`
 	Purge   purgeCmd   `cmd:"" help:"Remove old snapshots and log segments, if the server is configured not to."`
 	Recover recoverCmd `cmd:"" help:"Start a new ensemble from the remaining data after a quorum is lost for good. Can lose writes."`
+	Rejoin  rejoinCmd  `cmd:"" help:"Quarantine a server's data, so that it joins the history of the others. Can lose writes."`
 }

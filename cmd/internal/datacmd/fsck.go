@@ -93,6 +93,7 @@ func readConfig(c *cli.Console, name string, defines []string, need config.Need)
 }
 
 func (f *fsckCmd) check(c *cli.Console, subject datadir.Case) error {
+	keepAsPrivateAsFiles(subject.Dir, subject.LogDir)
 	r, err := datadir.Check(subject)
 	if err != nil {
 		return err

@@ -59,7 +59,9 @@ func TestFsck(t *testing.T) {
 	require.Equal(t, 1, r.Code, r.Err)
 	var found finding
 	require.NoError(t, json.Unmarshal([]byte(r.Out), &found))
-	require.Equal(t, []string{filepath.Join(dir, "quarantine", "log.0000000001")}, found.Moved)
+	moved, _ := filepath.Glob(filepath.Join(dir, "quarantine", "0001-*-corrupt-*", "log.0000000001"))
+	require.Len(t, moved, 1)
+	require.Equal(t, moved, found.Moved)
 	require.Zero(t, clitest.Invoke(t, "", "fsck", dir).Code)
 	require.Equal(t, []string{"first\nsecond\nzookeeper\n"}, once(t, dir, "ls /"))
 }

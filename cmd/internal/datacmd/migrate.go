@@ -77,6 +77,7 @@ func (m *migrateCmd) Validate() error {
 // Run performs the command.
 func (m *migrateCmd) Run(c *cli.Console) (err error) {
 	cli.ManageMemory(slog.New(slog.DiscardHandler))
+	keepAsPrivateAs(m.From, "")
 	switch m.Action {
 	case "check":
 		return m.check(c)

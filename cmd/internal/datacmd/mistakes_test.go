@@ -111,12 +111,11 @@ func TestReadQuarantine(t *testing.T) {
 		require.Equal(t, "new", must(t, "inspect", second, "--path", "/app", "--data"))
 
 		h.run(t, "set /app newer")
-		gathered := t.TempDir()
-		for line := range strings.Lines(clitest.Invoke(t, "", "restore", first, h.cfg.DataDir, "--aside").Err) {
-			if name, ok := strings.CutPrefix(strings.TrimSpace(line), "quarantined: "); ok {
-				require.NoError(t, os.Link(name, filepath.Join(gathered, strings.TrimSuffix(filepath.Base(name), ".1"))))
-			}
+		must(t, "restore", first, h.cfg.DataDir, "--aside")
+		choices := strings.Split(clitest.Invoke(t, "", "inspect", filepath.Join(h.cfg.DataDir, "quarantine")).Err, "\n  ")
+		require.Len(t, choices, 3)
+		for i, want := range []string{"new", "newer"} {
+			require.Equal(t, want, must(t, "inspect", strings.Trim(choices[1+i], "'\n"), "--path", "/app", "--data"))
 		}
-		require.Equal(t, "newer", must(t, "inspect", gathered, "--path", "/app", "--data"))
 	}
 }

@@ -17,7 +17,6 @@ import (
 	"quoll/internal/startup"
 	"quoll/log"
 	"quoll/log/vfs"
-	"quoll/tree"
 )
 
 // recoverCmd starts a new history from the data of a stopped server, with the voters of its zoo.cfg.
@@ -25,6 +24,7 @@ type recoverCmd struct {
 	Yes    bool   `help:"Do not ask for confirmation."`
 	DryRun bool   `help:"Print the plan and change nothing. The server may be running."`
 	JSON   bool   `name:"json" help:"Print the plan as JSON."`
+	From   string `type:"path" placeholder:"DIR" help:"Recover from this directory in the quarantine. The plan lists the choices."`
 	Config string `arg:"" type:"path" name:"zoo.cfg" help:"The server's configuration, which already lists the servers of the new ensemble."`
 	cli.Properties
 }
@@ -47,6 +47,8 @@ type recoveryPlan struct {
 	OldServers []string `json:"old_servers,omitempty"`
 	NewServers []string `json:"new_servers,omitempty"`
 	Problem    string   `json:"problem,omitempty"`
+	From       string   `json:"from,omitempty"`   // the quarantine event that is used
+	Unused     []string `json:"unused,omitempty"` // the other events
 	Token      string   `json:"token,omitempty"`
 	FirstEpoch uint32   `json:"first_epoch,omitempty"`
 	Risks      []string `json:"risks"`
@@ -55,7 +57,7 @@ type recoveryPlan struct {
 	Moved      []string `json:"moved,omitempty"`
 
 	seed startup.Seed
-	tree *tree.Tree // nil if there is no data
+	remains
 }
 
 // Run performs the command.
@@ -79,7 +81,8 @@ func (r *recoverCmd) Run(c *cli.Console) error {
 			return err
 		}
 	}
-	plan, err := planRecovery(&cfg, o)
+	keepAsPrivateAsFiles(o.Log.SnapDir, o.Log.Dir)
+	plan, err := planRecovery(&cfg, o, r.From)
 	if err == nil {
 		err = r.confirm(c, plan)
 	}
@@ -110,6 +113,10 @@ func (r *recoverCmd) confirm(c *cli.Console, plan *recoveryPlan) error {
 	if !ask {
 		return nil
 	}
+	return askToContinue(c)
+}
+
+func askToContinue(c *cli.Console) error {
 	fmt.Fprint(c.Err, "\nType yes to continue: ")
 	answer := make(chan string, 1)
 	go func() {
@@ -128,7 +135,7 @@ func (r *recoverCmd) confirm(c *cli.Console, plan *recoveryPlan) error {
 }
 
 // planRecovery reads the data. It changes nothing.
-func planRecovery(cfg *config.Config, o startup.Options) (*recoveryPlan, error) {
+func planRecovery(cfg *config.Config, o startup.Options, from string) (*recoveryPlan, error) {
 	disk := vfs.NewOverlay(o.Log.FS)
 	defer disk.Close()
 	o.Log.FS = disk
@@ -156,21 +163,14 @@ func planRecovery(cfg *config.Config, o startup.Options) (*recoveryPlan, error) 
 	for _, s := range cfg.Servers {
 		p.NewServers = append(p.NewServers, fmt.Sprintf("server.%v=%v", s.ID, s))
 	}
-	store, err := datadir.Open(datadir.Place{FS: disk, Dir: o.Log.SnapDir, LogDir: o.Log.Dir})
-	if err == nil {
-		defer store.Close()
-		if store.Last() != 0 {
-			p.tree, err = store.Tree(store.Last())
-		}
-	}
-	if err != nil && !errors.Is(err, datadir.ErrNoData) && !errors.As(err, new(*log.CorruptError)) {
+	if err = p.choose(o.Log, from); err != nil {
 		return nil, err
 	}
 	if p.tree == nil {
 		p.explainJoin(o)
 		return p, nil
 	}
-	p.seed = startup.RecoverySeed(o.Log, p.tree, store.Recovery.State.CurrentEpoch, o.Voters)
+	p.seed = startup.RecoverySeed(o.Log, p.tree, p.epoch, o.Voters)
 	p.explainSeed(cfg, o)
 	return p, p.seed.Check()
 }
@@ -178,9 +178,6 @@ func planRecovery(cfg *config.Config, o startup.Options) (*recoveryPlan, error) 
 func (p *recoveryPlan) explainJoin(o startup.Options) {
 	p.Risks = []string{"This server contributes no data. If no server of the new list has any, the new ensemble starts with an empty tree."}
 	quarantine := path.Join(o.Log.SnapDir, "quarantine")
-	if names, _ := o.Log.FS.List(quarantine); len(names) > 0 {
-		p.Risks = append(p.Risks, "The files in "+quarantine+" are not used.")
-	}
 	p.Steps = []string{
 		"Move any remaining files to " + quarantine + ".",
 		"Let this server take the data of the recovered ensemble. Until it has, that ensemble starts only when all its voters are running.",
@@ -220,7 +217,11 @@ func (p *recoveryPlan) print(w io.Writer) {
 	if p.Problem != "" {
 		found = append(found, "problem: "+p.Problem)
 	}
+	if p.From != "" {
+		found = append(found, "in "+p.From)
+	}
 	section("Found", found...)
+	section("In quarantine and not used (see --from)", p.Unused...)
 	section("Old servers", p.OldServers...)
 	if section("New servers", p.NewServers...); len(p.NewServers) == 0 {
 		section("New servers", "this server, standalone")

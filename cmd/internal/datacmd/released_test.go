@@ -102,7 +102,7 @@ func TestReleasedData(t *testing.T) {
 // A directory that 77694b8 has recovered is readable, and so is its quarantine.
 func TestReleasedRecovery(t *testing.T) {
 	top := unpack(t, "77694b8")
-	for _, dir := range []string{"recovered", "recovered/quarantine"} {
+	for _, dir := range []string{"recovered", "recovered/quarantine", "recovered/quarantine/earlier"} {
 		require.Equal(t, clitest.ReadFile(t, top, "member.tree"), listing(t, filepath.Join(top, dir), ""), dir)
 	}
 }

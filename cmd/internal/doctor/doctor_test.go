@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
 	"pgregory.net/rapid"
 
 	_ "quoll/internal/proptest"
@@ -101,6 +100,10 @@ var illnesses = []struct {
 	{"a membership change lacks a quorum", ChangeWaits, func(s []Server) { s[0].PendingChange = "restart servers [2 3]" }, []string{
 		"s1: a membership change is waiting: restart servers [2 3]",
 	}},
+	{"one server stays out", Conflict, func(s []Server) {
+		lost(&s[1], Idle, "")
+		s[1].Diagnosis = &fourletter.Diagnosis{Condition: fourletter.LostWrites, Why: "proof"}
+	}, []string{"s2: keeps its files and stays out: proof"}},
 	{"one server is cut off", CutOff, func(s []Server) { lost(&s[1], Idle, ""); set(&s[0], "synced_followers", 1) }, []string{
 		"s2: is running but not serving clients: it cannot find the leader",
 	}},

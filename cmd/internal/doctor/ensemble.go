@@ -37,6 +37,7 @@ func voters(servers []Server) int {
 const (
 	outage = "No client can write. Waiting loses no data."
 
+	checkPorts = "check that the servers can reach each other on both ports of their server.N lines (usually 2888 and 3888), and that zoo.cfg has the same lines everywhere. Their logs show what fails."
 	// lastResort ends every remedy for a missing quorum. A server without a leader replies with
 	// ZooKeeper's fixed sentence, which monitors match, so only its log can name the voters.
 	lastResort = " Stalled disks also prevent a quorum (search the logs for \"has not finished\"). " +
@@ -48,7 +49,6 @@ const (
 func unavailable(servers []Server) (all []Finding) {
 	serving := with(servers, (*Server).serves)
 	votes := len(with(serving, func(s *Server) bool { return s.Mode != "observer" }))
-	idle := with(servers, func(s *Server) bool { return !s.serves() && s.State <= Idle && !s.DiskBehind })
 	n := voters(servers)
 	meaning := "No other server is serving clients either."
 	switch {
@@ -79,11 +79,23 @@ func unavailable(servers []Server) (all []Finding) {
 			}
 		}
 	}
+	return append(all, withoutLeader(servers, serving, meaning)...)
+}
+
+// withoutLeader finds the servers that respond but have no leader.
+func withoutLeader(servers, serving []Server, meaning string) (all []Finding) {
+	idle := with(servers, func(s *Server) bool { return !s.serves() && s.State <= Idle && !s.DiskBehind })
+	n := voters(servers)
+	if len(serving) == 0 && len(idle) > 0 && len(with(idle, diagnosed)) == len(idle) {
+		if f, ok := explainOutage(idle); ok {
+			return []Finding{f}
+		}
+	}
 	switch {
 	case len(idle) == 0:
 	case len(serving) > 0:
-		for i := range idle {
-			all = append(all, cutOff(&idle[i], serving, meaning))
+		for _, s := range with(idle, func(s *Server) bool { return !inConflict(s) }) {
+			all = append(all, cutOff(&s, serving, meaning))
 		}
 	case len(servers) == 1:
 		all = append(all, Finding{
@@ -98,7 +110,7 @@ func unavailable(servers []Server) (all []Finding) {
 	default:
 		all = append(all, Finding{
 			NoQuorum, names(idle), fmt.Sprintf("no leader, although %d of %d servers respond", len(idle), n), outage,
-			"check that the servers can reach each other on both ports of their server.N lines (usually 2888 and 3888), and that zoo.cfg has the same lines everywhere. Their logs show what fails." + lastResort,
+			checkPorts + lastResort,
 		})
 	}
 	return all
@@ -107,6 +119,12 @@ func unavailable(servers []Server) (all []Finding) {
 // cutOff describes a server that is running but has not joined the serving quorum.
 func cutOff(s *Server, serving []Server, meaning string) Finding {
 	for i := range serving {
+		if d := serving[i].Diagnosis; d != nil && diagnosed(s) && slices.Contains(s.Diagnosis.Foreign, d.ID) {
+			return Finding{
+				CutOff, s.Name, "is not serving clients: it holds another history than " + serving[i].Name, meaning,
+				"if its disks and zoo.cfg are the right ones, stop it, run quoll rejoin zoo.cfg and start it, which loses the writes that only it has.",
+			}
+		}
 		leader := serving[i].Numbers
 		if n := leader["learners"] - leader["synced_followers"] - leader["synced_non_voting_followers"] - leader["synced_observers"]; n > 0 {
 			return Finding{

@@ -10,7 +10,8 @@ type Illness uint8
 
 // The kinds of problem.
 const (
-	NoQuorum Illness = iota
+	Conflict Illness = iota
+	NoQuorum
 	Apart
 	NotReached
 	StandsStill
@@ -57,7 +58,7 @@ var codes = map[Illness]string{
 	CertificateBroken: "CertificateBroken", ClockOff: "ClockSkew", ZxidsRunOut: "ZxidsRunOut",
 	ManyChildren: "ManyChildren", ManyWatches: "ManyWatches", LoginsFail: "LoginsFail",
 	HandshakesFail: "HandshakesFail", GuessablePasswords: "GuessablePasswords", VersionsDiffer: "VersionsDiffer",
-	SettingsDiffer: "SettingsDiffer",
+	SettingsDiffer: "SettingsDiffer", Conflict: "HistoryConflict",
 }
 
 // Finding is one problem.
@@ -111,7 +112,7 @@ func lasts(f Finding, before []Server, earlier []Finding) bool {
 	switch f.Illness {
 	case NoQuorum: // the set of servers may have changed
 		return !slices.ContainsFunc(before, func(s Server) bool { return s.serves() })
-	case NotReached, StandsStill, CutOff: // a server that is not serving may move between these
+	case NotReached, StandsStill, CutOff, Conflict: // a server that is not serving may move between these
 		return slices.ContainsFunc(before, func(s Server) bool { return s.Name == f.Server && !s.serves() })
 	case Apart, ManyElections, ManyChildren, BudgetFull: // these are about all servers
 		return slices.ContainsFunc(earlier, func(e Finding) bool { return e.Illness == f.Illness })
@@ -122,7 +123,7 @@ func lasts(f Finding, before []Server, earlier []Finding) bool {
 
 // judge returns the findings of one sample.
 func judge(servers []Server) (all []Finding) {
-	all = append(unavailable(servers), missingFollowers(servers)...)
+	all = slices.Concat(conflicts(servers), unavailable(servers), missingFollowers(servers))
 	members := slices.DeleteFunc(slices.Clone(servers), func(s Server) bool { return !s.serves() })
 	for _, examine := range []func([]Server) []Finding{apart, elections, clocks, versions, settings, children, budget} {
 		all = append(all, examine(members)...)

@@ -25,6 +25,8 @@ type Server struct {
 
 	DiskBehind bool // it is Idle because its disk is behind the quorum's
 
+	Diagnosis *fourletter.Diagnosis // nil if it was not asked for, or the server does not know diag
+
 	// From srvr, if the server is serving.
 	Mode, Version string
 	Zxid          uint64

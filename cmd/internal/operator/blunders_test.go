@@ -147,18 +147,18 @@ func (w *world) segments(m *machine) []string {
 	return names
 }
 
-// loseLogs empties the log directory, or deletes the segments if there is only one directory.
-func (w *world) loseLogs(e *ensemble, victims group) {
-	w.offline(victims, func(m *machine) {
-		w.notef("%v$ delete the log", m)
-		for _, name := range w.segments(m) {
-			require.NoError(w.t, os.Remove(name))
-		}
-		if e.splitLog {
-			m.erase(logDir)
-		}
-		m.damaged = true
-	})
+func (w *world) loseLogs(_ *ensemble, victims group) { w.offline(victims, w.loseLog) }
+
+// loseLog empties the log directory, or deletes the segments if there is only one directory.
+func (w *world) loseLog(m *machine) {
+	w.notef("%v$ delete the log", m)
+	for _, name := range w.segments(m) {
+		require.NoError(w.t, os.Remove(name))
+	}
+	if m.home.splitLog {
+		m.erase(logDir)
+	}
+	m.damaged = true
 }
 
 var probeName = regexp.MustCompile(`w\d{3}-`)

@@ -20,6 +20,10 @@ var (
 
 // An operator makes random mistakes on two ensembles, and the invariants in oracle_test.go hold.
 func TestCarelessOperator(t *testing.T) {
+	forSeeds(t, func(l *lab, seed uint64) { newWorld(l, seed).run() })
+}
+
+func forSeeds(t *testing.T, run func(*lab, uint64)) {
 	first, last := seedRange(t, *seeds)
 	if testing.Short() {
 		last = min(last, first+2)
@@ -27,7 +31,7 @@ func TestCarelessOperator(t *testing.T) {
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
-			inLab(t, func(l *lab) { newWorld(l, seed).run() })
+			inLab(t, func(l *lab) { run(l, seed) })
 		})
 	}
 }
@@ -60,9 +64,13 @@ type world struct {
 	backups   []backup
 }
 
-func newWorld(l *lab, seed uint64) *world {
+func emptyWorld(l *lab, seed uint64) *world {
 	l.quickParser = true
-	w := &world{lab: l, seed: seed, rand: rand.New(rand.NewPCG(seed, 0))}
+	return &world{lab: l, seed: seed, rand: rand.New(rand.NewPCG(seed, 0))}
+}
+
+func newWorld(l *lab, seed uint64) *world {
+	w := emptyWorld(l, seed)
 	w.sharedIDs = w.oneIn(3)
 	splitLog, firstStagingID := w.oneIn(2), 11
 	if w.sharedIDs {

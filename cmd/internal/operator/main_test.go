@@ -19,6 +19,7 @@ import (
 	"quoll/cmd/internal/app"
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/datacmd"
+	"quoll/cmd/internal/opscmd"
 	"quoll/cmd/internal/servecmd"
 )
 
@@ -48,11 +49,12 @@ func runQuoll(ctx context.Context, h *host, args []string, out io.Writer) int {
 	return cli.ExitFailure
 }
 
-// command returns the grammar of one server or data command.
+// command returns the grammar of one command.
 func command(name string) any {
 	var groups struct {
 		Serve servecmd.Commands
 		Data  datacmd.Commands
+		Ops   opscmd.Commands
 	}
 	for _, group := range reflect.ValueOf(&groups).Elem().Fields() {
 		if c := group.FieldByNameFunc(func(field string) bool { return strings.EqualFold(field, name) }); c.IsValid() {

@@ -20,7 +20,7 @@ const (
 	// A quorum of voters that run with undamaged disks and the right list serves clients.
 	staysAvailable = "AVAILABLE"
 	// While that quorum serves, every voter started with the right list and myid rejoins unaided. One
-	// whose disk belongs to other voters may stay out instead, if it says why and its advice works.
+	// whose disk holds another history may stay out instead, if it says why and its advice works.
 	rejoins = "REJOIN"
 	// Servers that see each other's writes have the same tree.
 	replicasEqual = "EQUAL"
@@ -174,7 +174,7 @@ func (w *world) awaitIntact(e *ensemble) {
 	if intact == nil {
 		return
 	}
-	if !await(serveTimeout, intact.serving) {
+	if !await(serveTimeout, intact.serving) && (!w.undoRecovery(e, intact) || !await(serveTimeout, intact.serving)) {
 		w.checkLoops()
 		w.violatef(staysAvailable, "%v are an undamaged quorum of %v and do not all serve", intact, e.voters)
 	}
@@ -185,9 +185,7 @@ func (w *world) awaitIntact(e *ensemble) {
 		ok := rejoined()
 		if !ok && m.detached && m.staysOutOf(e) {
 			w.checkLoops()
-			m.stop()
-			w.wipe(m)
-			w.start(m)
+			w.rejoin(m)
 			ok = rejoined()
 		}
 		if !ok {
@@ -198,16 +196,44 @@ func (w *world) awaitIntact(e *ensemble) {
 	}
 }
 
+func (w *world) rejoin(m *machine) {
+	m.stop()
+	if _, ok := m.quoll("rejoin", "--yes", m.path(zooCfg)); !ok {
+		w.violatef(toolHolds, "quoll rejoin fails on %v", m)
+	}
+	m.damaged, m.detached, m.lineage = true, true, nil
+	w.start(m)
+}
+
+// undoRecovery chooses the history of the intact servers if they have started and found it
+// superseded, and reports whether they have.
+func (w *world) undoRecovery(e *ensemble, intact group) bool {
+	superseded := func(m *machine) bool { return strings.Contains(m.process.said(), "history is superseded") }
+	if !slices.ContainsFunc(intact, superseded) {
+		return false
+	}
+	recovered := e.voters.where(func(m *machine) bool { return m.detached })
+	w.stopServers(e, recovered)
+	for _, m := range recovered {
+		m.writeID()
+		w.configure(m, zooFile{voters: e.voters})
+		w.rejoin(m)
+	}
+	return true
+}
+
 var staysOut = regexp.MustCompile(`"no quorum" voters="\[([\d ]+)\]" why=.*hold another history.*to join the other history`)
 
-// staysOutOf reports whether m has said that its data has other voters than e, and how to join e.
+var inConflict = regexp.MustCompile(`fellow voters serve another history|zoo.cfg describes another ensemble`)
+
+// staysOutOf reports whether m has said that its data has another history than e, and how to join e.
 func (m *machine) staysOutOf(e *ensemble) bool {
 	var ids []string
 	for _, v := range e.voters {
 		ids = append(ids, fmt.Sprint(v.id))
 	}
 	said := staysOut.FindStringSubmatch(m.process.said())
-	return said != nil && said[1] != strings.Join(ids, " ")
+	return said != nil && said[1] != strings.Join(ids, " ") || inConflict.MatchString(m.process.said())
 }
 
 func (w *world) checkLoops() {

@@ -66,8 +66,9 @@ var procedures = map[string]procedure{
 		s.running(three, "zoo4 to zoo6")
 		s.destroy(three)
 	}},
-	"Clone an ensemble": {before: disksCloned, voters: "stage1 to stage3", after: productionIsUnaffected},
-	"Quotas":            {before: threeRunning, voters: three},
+	"Choose between two histories": {before: displace, voters: three},
+	"Clone an ensemble":            {before: disksCloned, voters: "stage1 to stage3", after: productionIsUnaffected},
+	"Quotas":                       {before: threeRunning, voters: three},
 }
 
 func logHasMoved(s *site, _ *view) {
@@ -103,7 +104,9 @@ func productionIsUnaffected(s *site, _ *view) {
 func TestProcedures(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/OPERATE.md")
 	require.NoError(t, err)
-	blocks := commandBlocks(t, string(page))
+	recovery, err := os.ReadFile("../../../docs/RECOVERY.md")
+	require.NoError(t, err)
+	blocks := commandBlocks(t, string(page)+string(recovery))
 	require.Equal(t, slices.Sorted(maps.Keys(procedures)), slices.Sorted(maps.Keys(blocks)), "each section with commands needs a procedure")
 	for heading, p := range procedures {
 		t.Run(heading, func(t *testing.T) {

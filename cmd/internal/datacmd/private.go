@@ -1,0 +1,62 @@
+package datacmd
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"quoll/internal/platform"
+	"quoll/internal/source"
+)
+
+// keepPrivate makes the files that this process creates readable by their owner only. A copy of a
+// tree holds data that ACLs protect, and session passwords.
+func keepPrivate() { platform.KeepFilesPrivate() }
+
+// keepAsPrivateAs calls keepPrivate unless every user can read the source. It is for copies that a
+// server, perhaps under another user, must be able to read.
+func keepAsPrivateAs(name, logDir string) {
+	names := []string{name}
+	if l, err := source.Locate(name, logDir); err == nil {
+		names = []string{l.Dir, l.LogDir}
+	}
+	for _, name := range names {
+		if !reachableByAll(name) {
+			keepPrivate()
+		}
+	}
+	keepAsPrivateAsFiles(names...)
+}
+
+// keepAsPrivateAsFiles looks only at the data files in or below each name. That is enough for a copy
+// that stays in their directory.
+func keepAsPrivateAsFiles(names ...string) {
+	for _, name := range names {
+		name, _ = filepath.EvalSymlinks(name)
+		_ = filepath.WalkDir(name, func(file string, _ fs.DirEntry, _ error) error {
+			kind, _, _ := strings.Cut(filepath.Base(file), ".")
+			switch info, err := os.Stat(file); {
+			case err != nil, info.IsDir() && file == name: // whoever reads the source reports the error
+			case info.IsDir() && (kind == "lost+found" || kind == "quarantine"):
+				return fs.SkipDir
+			case info.Mode()&0o004 == 0 && (info.IsDir() || file == name || kind == "log" || kind == "snapshot"):
+				keepPrivate()
+			}
+			return nil
+		})
+	}
+}
+
+// reachableByAll reports whether every user may enter all directories on the path to name.
+func reachableByAll(name string) bool {
+	name, _ = filepath.Abs(name)
+	name, err := filepath.EvalSymlinks(name)
+	for ; err == nil && name != filepath.Dir(name); name = filepath.Dir(name) {
+		var info fs.FileInfo
+		if info, err = os.Stat(name); err == nil && info.IsDir() && info.Mode()&0o001 == 0 {
+			return false
+		}
+	}
+	return err == nil
+}

@@ -1,0 +1,112 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"quoll/transport/fourletter"
+)
+
+// This file explains an outage from the servers' replies to diag.
+
+func diagnosed(s *Server) bool { return s.Diagnosis != nil }
+
+func inConflict(s *Server) bool { return diagnosed(s) && s.Diagnosis.Condition.Remedy() != "" }
+
+func having(servers []Server, c fourletter.Condition) []Server {
+	return with(servers, func(s *Server) bool { return s.Diagnosis.Condition == c })
+}
+
+// bestData names the server with the most recent data of each history. Zxids of different histories
+// cannot be compared.
+func bestData(servers []Server) (text string, histories int) {
+	holders := with(servers, func(s *Server) bool { return diagnosed(s) && s.Diagnosis.Zxid != 0 })
+	slices.SortStableFunc(holders, func(a, b Server) int {
+		x, y := a.Diagnosis, b.Diagnosis
+		return cmp.Or(cmp.Compare(x.History, y.History), cmp.Compare(y.Epoch, x.Epoch), cmp.Compare(y.Zxid, x.Zxid))
+	})
+	var best []string
+	for _, s := range slices.CompactFunc(holders, func(a, b Server) bool { return a.Diagnosis.History == b.Diagnosis.History }) {
+		best = append(best, fmt.Sprintf("%s (history %s, zxid %#x)", s.Name, cmp.Or(s.Diagnosis.History, "unknown"), s.Diagnosis.Zxid))
+		if s.Diagnosis.History != "" {
+			histories++
+		}
+	}
+	if best == nil {
+		return "No server that responds has any data.", 0
+	}
+	return "The most recent data is on " + strings.Join(best, " and ") + ".", histories
+}
+
+// conflicts finds the servers that keep their files and stay out.
+func conflicts(servers []Server) (all []Finding) {
+	best, _ := bestData(servers)
+	for _, s := range with(servers, inConflict) {
+		d := s.Diagnosis
+		all = append(all, Finding{Conflict, s.Name, "keeps its files and stays out: " + d.Why, best, d.Condition.Remedy() + "."})
+	}
+	return all
+}
+
+// explainOutage names the cause of a missing quorum. All of idle have replied to diag. It reports
+// false if their replies do not show it.
+func explainOutage(idle []Server) (f Finding, ok bool) {
+	const recoverAll = "stop all servers, run quoll recover zoo.cfg on each and start them; it can lose acknowledged writes."
+	best, histories := bestData(idle)
+	finding := func(about []Server, fact, remedy string) (Finding, bool) {
+		return Finding{NoQuorum, names(about), "no quorum: " + fact, outage + " " + best, remedy}, true
+	}
+	misplaced, full := having(idle, fourletter.Misplaced), having(idle, fourletter.DiskFull)
+	unsynced, conflicting := having(idle, fourletter.Unsynced), with(idle, inConflict)
+	cut := with(idle, func(s *Server) bool {
+		return slices.ContainsFunc(idle, func(other Server) bool { return slices.Contains(s.Diagnosis.Unreachable, other.Diagnosis.ID) })
+	})
+	missing := missingVoters(idle)
+	switch {
+	case len(conflicting) > 0:
+		return finding(conflicting, "these servers stay out", "resolve the conflict reported for them.")
+	case len(misplaced) > 0:
+		return finding(misplaced, "these servers may not vote: "+misplaced[0].Diagnosis.Why,
+			"correct myid, dataDir, dataLogDir or the mounts there, and restart them; no file has been changed. "+
+				"Only if the files are lost for good, start any missing voters, and failing that "+recoverAll)
+	case len(full) > 0:
+		return finding(full, "these servers may not vote: their disks are full", "free some space there; they resume by themselves.")
+	case len(cut) > 0:
+		return finding(cut, fmt.Sprintf("server %d cannot reach servers %v", cut[0].Diagnosis.ID, cut[0].Diagnosis.Unreachable), checkPorts)
+	case len(missing) > 0:
+		return finding(idle, fmt.Sprintf("the voters %v cannot be reached", missing),
+			"start the servers that do not respond. If they are running, pass them to doctor too."+lastResort)
+	case len(idle) < len(idle[0].Diagnosis.Voters), couldElect(idle):
+		return f, false
+	case histories > 1:
+		return finding(idle, "the servers hold different histories",
+			"choose one. Stop the servers that hold another, run quoll rejoin zoo.cfg on each and start them, which loses their writes.")
+	case len(unsynced) > 0 && histories > 0:
+		return finding(unsynced, "these servers may not vote: "+unsynced[0].Diagnosis.Why, "unless their disks can be brought back, "+recoverAll)
+	case len(unsynced) > 0:
+		return finding(unsynced, "no server has a history", "mount the disks or correct dataDir, and restart. "+
+			"If quoll recover --dry-run finds quarantined data, "+recoverAll+" If the data is lost, use quoll restore. "+
+			"A new ensemble needs the same server.N lines everywhere, and db.autocreate=true.")
+	}
+	return f, false
+}
+
+// missingVoters returns the voters that some server cannot reach.
+func missingVoters(idle []Server) (ids []uint64) {
+	for i := range idle {
+		ids = append(ids, idle[i].Diagnosis.Unreachable...)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// couldElect reports whether a majority of some history's voters may vote. Their data is then not
+// the problem, and must not be touched.
+func couldElect(idle []Server) bool {
+	return slices.ContainsFunc(idle, func(s Server) bool {
+		able := with(idle, func(o *Server) bool { return o.Diagnosis.MayVote && o.Diagnosis.History == s.Diagnosis.History })
+		return 2*len(able) > len(s.Diagnosis.Voters)
+	})
+}

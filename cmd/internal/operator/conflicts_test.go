@@ -1,0 +1,201 @@
+package operator
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+const (
+	stop         = "systemctl stop quoll"
+	start        = "systemctl start --no-block quoll"
+	rejoinYes    = "quoll rejoin --yes " + zooCfg
+	recoverYes   = "quoll recover --yes " + zooCfg
+	allAddresses = "zoo1:2181,zoo2:2181,zoo3:2181"
+)
+
+// on runs each line on all of the hosts before the next, and lets the servers settle.
+func (s *site) on(hosts string, lines ...string) {
+	for _, line := range lines {
+		s.follow([]string{"# On " + hosts, line})
+	}
+	time.Sleep(10 * time.Second)
+}
+
+func (s *site) list(hosts, voters string) {
+	var lines []string
+	for _, v := range s.named(voters) {
+		lines = append(lines, v.serverLine())
+	}
+	s.follow(append([]string{"# zoo.cfg on " + hosts}, lines...))
+}
+
+func (s *site) doctorSays(servers string, texts ...string) {
+	said, healthy := s.hosts[0].quoll("doctor", servers)
+	require.False(s.t, healthy)
+	for _, text := range texts {
+		require.Contains(s.t, said, text)
+	}
+}
+
+func (s *site) stayOut(hosts string) {
+	for _, h := range s.named(hosts) {
+		require.False(s.t, h.serving(), h.name)
+		require.Contains(s.t, h.process.said(), "keeps its files and stays out")
+		require.NoDirExists(s.t, h.path(dataDir+"/quarantine"))
+	}
+}
+
+// files returns the contents of the data directories.
+func (s *site) files() map[string]string {
+	all := map[string]string{}
+	names, _ := filepath.Glob(s.root + "/*" + dataDir + "/*")
+	for _, name := range names {
+		text, _ := os.ReadFile(name) // a directory counts by its name
+		all[name] = string(text)
+	}
+	return all
+}
+
+func (s *site) corruptLog(h *host) {
+	const segment = dataDir + "/log.0000000001"
+	last := s.acked[len(s.acked)-1]
+	h.write(segment, strings.Replace(h.read(segment), last, strings.ToUpper(last), 1))
+}
+
+// displace has zoo2 and zoo3 bootstrap without their volumes.
+func displace(s *site) {
+	threeRunning(s)
+	s.on(three, stop)
+	for _, h := range s.named("zoo2, zoo3") {
+		h.unmount(dataDir)
+	}
+	s.on("zoo2, zoo3", start)
+	s.on("zoo1", start)
+	s.stayOut("zoo1")
+}
+
+// recoverFirst recovers zoo1 alone, and then gives it the full list.
+func recoverFirst(s *site) {
+	s.list("zoo1", "zoo1")
+	s.on("zoo1", stop, recoverYes, start)
+	s.list("zoo1", three)
+	s.on("zoo1", stop, start)
+}
+
+func supersede(s *site) {
+	s.running(three, "", "standaloneEnabled=false")
+	s.on(three, stop)
+	recoverFirst(s)
+	s.on("zoo2, zoo3", start)
+	s.stayOut("zoo2, zoo3")
+}
+
+// After each of these, zoo1 to zoo3 serve with every write.
+var conflicts = map[string]func(*site){
+	"the volumes come back one at a time": func(s *site) {
+		displace(s)
+		s.doctorSays(allAddresses, "zoo1:2181: keeps its files", "began with empty disks")
+		require.Contains(s.t, s.hosts[1].process.said()+s.hosts[2].process.said(), "hold another history and stay out")
+		for _, h := range s.named("zoo2, zoo3") {
+			h.stop()
+			h.mount(dataDir)
+			s.on(h.name, start)
+		}
+	},
+	"empty servers do not evict a corrupt log": func(s *site) {
+		displace(s)
+		s.on("zoo1", stop)
+		s.corruptLog(s.hosts[0])
+		s.on("zoo1", start)
+		s.stayOut("zoo1")
+		s.on("zoo1", stop, rejoinYes, start)
+		s.acked = nil
+	},
+	"the recovered history is chosen": func(s *site) {
+		supersede(s)
+		s.write()
+		s.doctorSays(allAddresses, "zoo2:2181: keeps its files", "was recovered from")
+		s.on("zoo1", stop)
+		s.stayOut("zoo2, zoo3")
+		s.on("zoo1", start)
+		s.on("zoo2, zoo3", stop, rejoinYes, start)
+	},
+	"the superseded history is chosen": func(s *site) {
+		supersede(s)
+		s.on("zoo1", stop, rejoinYes, start)
+	},
+	"an ensemble that kept serving ignores a recovery": func(s *site) {
+		s.running(three, "", "standaloneEnabled=false")
+		s.list("zoo1", "zoo1")
+		s.on("zoo1", stop, recoverYes, start)
+		s.on("zoo2, zoo3", stop, start)
+		require.NoError(s.t, s.hosts[1].create("kept"))
+		s.acked = append(s.acked, "kept")
+		s.on("zoo1", stop)
+		said, ok := s.hosts[0].quoll("rejoin", "--yes", s.hosts[0].path(zooCfg))
+		require.False(s.t, ok)
+		require.Contains(s.t, said, "names no other voter")
+		s.list("zoo1", three)
+		s.on("zoo1", rejoinYes, start)
+	},
+	"observers split off": func(s *site) {
+		const second = "zoo4 to zoo6"
+		s.running(three, second)
+		s.list(second, second)
+		s.on(second, stop, start)
+		s.stayOut(second)
+		require.Error(s.t, s.hosts[3].create("drill"))
+		s.doctorSays("zoo4:2181,zoo5:2181,zoo6:2181", "names none of them", "quoll recover")
+		s.on(second, stop)
+	},
+	"the voters move to the observers' list": func(s *site) {
+		s.running("zoo4 to zoo6", three)
+		s.list("zoo1 to zoo6", three)
+		s.on(three, stop, start)
+		s.on("zoo4 to zoo6", "systemctl restart quoll")
+		s.on("zoo4 to zoo6", stop)
+	},
+	"a start without a leader changes no file": func(s *site) {
+		threeRunning(s)
+		s.on(three, stop)
+		s.corruptLog(s.hosts[0])
+		s.hosts[1].unmount(dataDir)
+		s.copyDir(s.hosts[1].path(dataDir), s.hosts[2].path(dataDir))
+		s.hosts[1].writeID()
+		before := s.files()
+		s.on("zoo1, zoo2", start)
+		s.doctorSays(allAddresses, "belongs to another server", "most recent data is on zoo2:2181", "correct myid")
+		s.on("zoo1, zoo2", stop)
+		require.Equal(s.t, before, s.files())
+		s.hosts[1].mount(dataDir)
+		s.on(three, start)
+		require.DirExists(s.t, s.hosts[0].path(dataDir+"/quarantine"))
+	},
+	"recover uses abandoned data only on request": func(s *site) {
+		threeRunning(s)
+		s.on(three, stop, rejoinYes)
+		h := s.hosts[0]
+		said, _ := h.quoll("recover", "--dry-run", h.path(zooCfg))
+		require.Regexp(s.t, `no readable data\n.*not used.*\n.*/0001-\w+-abandoned-\w{9,}-0x1\w+\n`, said)
+		s.on(three, recoverYes+" --from "+dataDir+"/quarantine", start)
+	},
+}
+
+func TestConflicts(t *testing.T) {
+	for name, story := range conflicts {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			inLab(t, func(l *lab) {
+				l.quickParser = true
+				s := &site{lab: l}
+				story(s)
+				s.expect(three)
+			})
+		})
+	}
+}

@@ -1,0 +1,58 @@
+package members
+
+import (
+	"strconv"
+
+	"quoll/replica"
+	"quoll/transport/fourletter"
+	"quoll/zab"
+)
+
+var conditions = map[replica.Conflict]fourletter.Condition{
+	replica.LostWrites: fourletter.LostWrites, replica.Displaced: fourletter.Displaced,
+	replica.Superseded: fourletter.Superseded, replica.Unlisted: fourletter.Unlisted,
+}
+
+// Diagnosis reports what this server holds, and what keeps it out of a quorum.
+func (t *Tracker) Diagnosis() fourletter.Diagnosis {
+	r, z := t.replica, t.replica.Zab()
+	unreachable, foreign := r.Absent()
+	d := fourletter.Diagnosis{
+		ID: t.Config.MyID.Number(), Epoch: uint32(z.CurrentEpoch()), Zxid: uint64(z.LastLogged()),
+		Voters: numbers(z.Ensemble().Voters()), Unreachable: numbers(unreachable), Foreign: numbers(foreign),
+	}
+	if history := r.History(); history != 0 {
+		d.History = strconv.FormatUint(history, 16)
+	}
+	pending := t.Pending != nil && !t.Pending.Disk.Committed()
+	if pending && d.Zxid == 0 {
+		d.Epoch, d.Zxid = uint32(t.Pending.Last.Epoch()), uint64(t.Pending.Last)
+	}
+	switch conflict, why := r.Conflict(); {
+	case conflict != replica.NoConflict:
+		d.Condition, d.Why = conditions[conflict], why
+	case pending && t.Pending.Misplaced:
+		d.Condition, d.Why = fourletter.Misplaced, t.Pending.Why
+	case pending:
+		d.Condition, d.Why = fourletter.Unsynced, t.Pending.Why
+	case r.OutOfSpace():
+		d.Condition, d.Why = fourletter.DiskFull, "its disk is full"
+	case !z.Ensemble().IsVoter(t.Config.MyID):
+		d.Condition, d.Why = fourletter.Observer, "it is not a voter"
+	case z.Recovering():
+		d.Condition, d.Why = fourletter.Unsynced, "it started without data of its own, and no leader has synced it"
+	case z.Membership().Origin != 0:
+		d.Condition, d.Why, d.MayVote = fourletter.Seeded, "its data was restored, imported or recovered", true
+	default:
+		d.MayVote = true
+	}
+	return d
+}
+
+func numbers(ids []zab.ServerID) []uint64 {
+	all := make([]uint64, len(ids))
+	for i, id := range ids {
+		all[i] = id.Number()
+	}
+	return all
+}

@@ -1,0 +1,61 @@
+package fourletter
+
+import "encoding/json"
+
+// Diagnosis is the reply to diag, as JSON: what a server holds, and what keeps it out of a quorum.
+type Diagnosis struct {
+	ID      uint64   `json:"id"`
+	History string   `json:"history"` // empty if the server has no data
+	Epoch   uint32   `json:"epoch"`
+	Zxid    uint64   `json:"zxid,string"` // the last one on its disk, committed or not
+	Voters  []uint64 `json:"voters"`
+	MayVote bool     `json:"may_vote"`
+
+	Condition   Condition `json:"condition,omitempty"`
+	Why         string    `json:"why,omitempty"`         // the condition in words
+	Unreachable []uint64  `json:"unreachable,omitempty"` // voters that it is not connected to
+	Foreign     []uint64  `json:"foreign,omitempty"`     // connected servers with another history
+}
+
+// Condition is what distinguishes a server from an ordinary voter.
+type Condition string
+
+// The conditions. The first four are conflicts, which only the operator can resolve.
+const (
+	LostWrites Condition = "lost_writes"
+	Displaced  Condition = "displaced"
+	Superseded Condition = "superseded"
+	Unlisted   Condition = "unlisted"
+	Misplaced  Condition = "misplaced" // its files are missing or belong to another server
+	Unsynced   Condition = "unsynced"  // its disk is empty or corrupt, or its first sync is incomplete
+	DiskFull   Condition = "disk_full"
+	Observer   Condition = "observer"
+	Seeded     Condition = "seeded" // its data was restored, imported or recovered, and has not served yet
+)
+
+// Remedy says how to resolve a conflict. It is empty for other conditions.
+func (c Condition) Remedy() string { return remedies[c] }
+
+const giveUp = "stop this server, run `quoll rejoin zoo.cfg` and start it, which loses the writes that only it has"
+
+var remedies = map[Condition]string{
+	LostWrites: "stop this server and save its data with `quoll backup zoo.cfg FILE` before you restart it; " +
+		"then restore that backup on all servers, or run `quoll rejoin zoo.cfg` here, which loses those writes",
+	Displaced: "if servers started without their data, mount their disks or correct dataDir, and restart them. " +
+		"Otherwise choose a history. To keep this server's, stop all the others, run `quoll rejoin zoo.cfg` on each " +
+		"and start them, which loses their writes. To keep theirs, " + giveUp,
+	Superseded: "choose a history. To keep the recovered one, " + giveUp + ". If the recovery was a mistake, " +
+		"do that on the recovered servers instead, with the full server list in zoo.cfg",
+	Unlisted: "put those voters back into zoo.cfg and restart, or give them the new list too if they are to move to it. " +
+		"To split off from them, stop the servers of the new list and run `quoll recover zoo.cfg` on each, " +
+		"which can lose acknowledged writes",
+}
+
+// ReadDiag parses a reply to diag. It returns nil for anything else.
+func ReadDiag(answer string) *Diagnosis {
+	d := new(Diagnosis)
+	if json.Unmarshal([]byte(answer), d) != nil || len(d.Voters) == 0 {
+		return nil
+	}
+	return d
+}
