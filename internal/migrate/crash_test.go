@@ -78,8 +78,10 @@ func backOnZooKeeper(accepted, current uint32) func(*ensemble) *node {
 func corrupt(n *node, pattern string) *node {
 	names, err := filepath.Glob(pattern)
 	require.NoError(n.t, err)
-	require.Len(n.t, names, 1)
-	require.NoError(n.t, os.Truncate(names[0], 60))
+	require.NotEmpty(n.t, names)
+	for _, name := range names {
+		require.NoError(n.t, os.Truncate(name, 60))
+	}
 	m, _ := n.Record()
 	_, err = n.move(m == nil, 0)
 	require.ErrorIs(n.t, err, migrate.ErrNoVote)
