@@ -52,7 +52,8 @@ func TestValuesBesideZooKeeper(t *testing.T) {
 			wchs[system], err = server.Ask(t.Context(), 0, "wchs")
 			require.NoError(c, err)
 		}
-		assert.Equal(c, wchs[0], wchs[1])
+		// Quoll, like 3.9.6, also counts the connection whose only watch has fired.
+		assert.Equal(c, strings.Replace(wchs[0], "1 connections", "2 connections", 1), wchs[1])
 	}, patience, poll)
 	for _, server := range servers {
 		checkLatency(t, server)
