@@ -193,7 +193,8 @@ var own = []Mutant{
 		Rules:   "R3 R5",
 		Expect:  []string{"REFINE", "I-LC"},
 		Faults:  []string{"directories", "power", "kill", "restarts", "oracle", "votes"},
-		Tests:   "./zab",
+		Tests:   "./internal/explore",
+		Run:     "TestProfiles/^four-voters$",
 		Profile: "four-voters",
 		Edits: []Edit{{
 			File: "zab/promises.go",
