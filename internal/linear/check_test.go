@@ -110,6 +110,8 @@ func TestMalformedInput(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                              "h:1:1: found no operations",
 		"process,type\n0,invoke\n":      "h:1:1: found no operations",
+		"starting\n" + invoke:           "h:1:1: unexpected text before",
+		"ok\n[{\"process\":\n0\n}]":     "h:1:1: unexpected text before",
 		"JEPSEN\x00\x00\x00\x01":        "h: the input is binary",
 		staleRead()["gzip"][:40]:        "h: the gzip stream is truncated",
 		invoke + "{:process 0 :type :o": "h:2:1: this { is never closed",

@@ -216,6 +216,11 @@ func isType(s string) bool { return s == "invoke" || s == "ok" || s == "fail" ||
 // the nemesis's and stack traces, are skipped.
 func eachLogLine(text string, f entryFunc) (err error) {
 	end, found, e := -1, false, entry{hasValue: true}
+	defer func() {
+		if !found && (strings.Contains(text, `"process":`) || strings.Contains(text, "{:process ")) {
+			err = edn.Errorf(0, "unexpected text before the history; JSON or EDN must start with { or [")
+		}
+	}()
 	for line := range strings.SplitSeq(text, "\n") {
 		end += len(line) + 1
 		if e.offset = end - len(operationIn(line)); e.offset == end {
@@ -230,10 +235,10 @@ func eachLogLine(text string, f entryFunc) (err error) {
 				return err
 			}
 		}
+		found = true
 		if err = f(&e); err != nil {
 			return err
 		}
-		found = true
 	}
 	if !found {
 		return edn.Errorf(0, "found no operations; expected EDN maps, JSON objects or Jepsen log lines such as \"0 :invoke :read nil\"")

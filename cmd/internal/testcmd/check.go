@@ -65,14 +65,18 @@ func (k *checkCmd) Run(c *cli.Console) error {
 
 // checkAll prints a report for each history. One that cannot be read does not hide the others.
 func (k *checkCmd) checkAll(c *cli.Console) (reports []*verdict.Report, failures error) {
+	out := c.Out
+	if k.Linearization == "-" {
+		out = c.Err
+	}
 	for _, name := range k.Files {
 		r, err := k.check(c, name)
 		switch {
 		case err != nil:
 		case k.JSON:
-			reports, err = append(reports, r), r.WriteJSON(c.Out)
+			reports, err = append(reports, r), r.WriteJSON(out)
 		default:
-			reports, err = append(reports, r), r.WriteText(c.Out)
+			reports, err = append(reports, r), r.WriteText(out)
 		}
 		if failures = errors.Join(failures, err); err != nil && c.Ctx.Err() != nil {
 			break
@@ -103,7 +107,9 @@ func (k *checkCmd) check(c *cli.Console, name string) (*verdict.Report, error) {
 	if c.Ctx.Err() != nil {
 		return nil, c.Ctx.Err()
 	}
-	if err == nil && k.Linearization != "" {
+	if err == nil && k.Linearization == "-" {
+		err = h.WriteLinearization(c.Out)
+	} else if err == nil && k.Linearization != "" {
 		err = write(k.Linearization, h, func(w io.Writer, h *linear.History) error { return h.WriteLinearization(w) })
 	}
 	return r, err

@@ -46,6 +46,8 @@ func TestCheckWritesLinearization(t *testing.T) {
 	require.Equal(t, `{"entry":2,"process":"1","text":"write 1"}
 {"entry":1,"process":"0","text":"read → 1"}
 `, clitest.ReadFile(t, dir, "order"))
+	piped := clitest.Invoke(t, history+"1", "check", "--model", "register", "--linearization", "-", "-")
+	require.Equal(t, clitest.ReadFile(t, dir, "order"), piped.Out)
 	require.Equal(t, 1, clitest.Invoke(t, history+"2", args...).Code)
 	require.Empty(t, clitest.ReadFile(t, dir, "order"))
 }
