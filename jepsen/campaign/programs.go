@@ -15,18 +15,24 @@ import (
 )
 
 // Maelstrom returns the target for a node of Maelstrom's lin-kv workload. command is a path or a
-// shell command. Each node runs in its own data directory, so the words of command that name
+// single shell command. Each node runs in its own data directory, so the words of command that name
 // existing files are made absolute.
 func Maelstrom(command string) Target {
 	script := absolute(command)
 	if script == command {
 		script = commandWord.ReplaceAllStringFunc(command, absolute)
 	}
+	if assignment.MatchString(script) {
+		script = "env " + script
+	}
 	d := &definition{name: "maelstrom", nodes: true, startTimeout: defaultStartTimeout, checks: []string{linearName, serveName}}
 	return Target{Name: d.name, def: d, Command: func(string) []string { return []string{"sh", "-c", "cd data && exec " + script} }}
 }
 
-var commandWord = regexp.MustCompile(`'[^']*'|"[^"]*"|\S+`)
+var (
+	assignment  = regexp.MustCompile(`^\s*\w+=`)
+	commandWord = regexp.MustCompile(`'[^']*'|"[^"]*"|\S+`)
+)
 
 // absolute returns the quoted absolute path if word names a file, and otherwise word. A directory
 // needs a slash, because one may well be called node or python.

@@ -83,6 +83,18 @@ func TestMaelstromNodes(t *testing.T) {
 	})
 }
 
+func TestSingleNodeGetsNoNetworkFaults(t *testing.T) {
+	target := campaign.Maelstrom(os.Args[0] + " node lin-kv 0")
+	res, err := run(t, campaign.Options{Target: target, Nemesis: []string{campaign.All}, For: time.Second / 10})
+	require.NoError(t, err)
+	require.Equal(t, []string{"pause"}, res.Kinds)
+}
+
+func TestNodeCommandSetsVariables(t *testing.T) {
+	_, err := run(t, campaign.Options{Target: campaign.Maelstrom(`CODE=7 sh -c 'exit $CODE'`), For: time.Second})
+	require.Regexp(t, `exit status 7; its log .*\n\(empty\)`, err)
+}
+
 func TestCrashedNodeStaysDown(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for timeouts")

@@ -446,6 +446,9 @@ func (c *Cluster) Log(i int) string {
 	if err != nil {
 		return err.Error()
 	}
+	if len(b) == 0 {
+		return "(empty)"
+	}
 	return string(b[max(0, len(b)-4096):])
 }
 
@@ -505,7 +508,7 @@ func Await(ctx context.Context, what string, ok func() bool) error {
 	for !ok() {
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("cluster: %s: %w", what, context.Cause(ctx))
+			return fmt.Errorf("cluster: waiting for %s: %w", what, context.Cause(ctx))
 		case <-t.C:
 		}
 	}

@@ -36,6 +36,9 @@ func TestJepsenRefuses(t *testing.T) {
 		"--target-file f --target a:1":          "--target-file cannot be combined",
 		"--maelstrom x --workload bank":         "lin-kv is the workload for --maelstrom",
 		"--maelstrom x --target-file f":         "--maelstrom cannot be combined",
+		"--maelstrom=":                          "the command is empty",
+		"--maelstrom make&&./node":              "takes one command",
+		"--maelstrom 'a;b' --seed x":            "--seed",
 		"--clients 0":                           "must be positive",
 	} {
 		code, _, errs := clitest.Do(t, append([]string{"jepsen"}, strings.Fields(args)...)...)
