@@ -155,6 +155,7 @@ func TestAgain(t *testing.T) {
 		require.Equal(t, "quoll", all[0])
 		again, same := parse(all[1:])
 		require.Equal(t, opts, same)
+		j.Rate, j.Servers = again.Rate, again.Servers // defaults are spelled out; opts has the values
 		require.Equal(t, *j, *again)
 	}
 }
