@@ -40,6 +40,7 @@ type Tracker struct {
 	notesText string // as it is on disk
 	mustJoin  bool   // see startup.MustJoin
 	empty     bool   // the server started without a history, and has adopted no membership since
+	converted bool   // see SnapshotDue
 
 	adopted   zab.Zxid // the last membership whose addresses were taken
 	committed zab.Zxid // the last one that was known to be committed
@@ -63,6 +64,7 @@ func New(o Options, core *replica.Config) *Tracker {
 	if cfg.ReconfigEnabled {
 		t.toSave = newListWriter(cfg.SaveServers, "the configuration")
 	}
+	t.converted = core.Intact
 	core.Servers = cfg.Membership()
 	// Another member's notes say no more about this server's file than an empty disk does.
 	firstSeen := o.Empty && t.notes.Founders == nil || o.TookOver && t.notes.Peers
@@ -138,6 +140,15 @@ func (t *Tracker) updateNotes() {
 
 // Tick logs what keeps this server, or a peer of its leader, out of the ensemble.
 func (t *Tracker) Tick(now time.Time) { t.warned.tick(t.replica, t.Logger, t.Config.TickTime, now) }
+
+// SnapshotDue returns true once, when a migrated history has applied its first membership. A host
+// that moves later needs a snapshot of that history to count in a quorum.
+func (t *Tracker) SnapshotDue() bool {
+	z := t.replica.Zab()
+	due := t.converted && z.Name() != 0 && z.Membership().Since <= t.replica.Tree().Applied()
+	t.converted = t.converted && !due
+	return due
+}
 
 // AfterTurn reacts to what the replica's last turn has changed.
 func (t *Tracker) AfterTurn() {
