@@ -289,7 +289,7 @@ func TestDoctorFindsWhoIsMissing(t *testing.T) {
 		said = diagnosis(t, hosts)
 	}
 	require.Equal(t, []string{
-		"s3: no quorum: 1 of 3 servers respond, and 2 are needed",
+		"s3: no quorum: the voters [1 2] cannot be reached",
 		"s1: cannot be reached: connection refused",
 		"s2: cannot be reached: connection refused",
 	}, said)
