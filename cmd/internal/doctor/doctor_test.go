@@ -387,3 +387,15 @@ func TestMemoryUse(t *testing.T) {
 	set(s, "memory_limit_bytes", 256<<20, "tree_memory_used_bytes", 30<<20, "events_memory_used_bytes", 12<<20)
 	require.Equal(t, "uses 42 MiB of 256 MiB: tree 30 MiB, events 12 MiB", MemoryUse(s))
 }
+
+func TestRemedyForAMistypedLimitKeepsTheBudget(t *testing.T) {
+	found := memoryLimit(&Server{Numbers: map[string]float64{
+		"memory_too_small": 1, "memory_limit_bytes": 2 << 20, "3_data_budget_voter": 0,
+		"data_bytes": 1 << 20, "data_budget_bytes": 128 << 20 / 3,
+	}})
+	require.Len(t, found, 2)
+	for _, f := range found {
+		require.Contains(t, f.Remedy, "at least 128MiB.")
+		require.NotContains(t, f.Remedy, "dataBudget")
+	}
+}

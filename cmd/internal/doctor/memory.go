@@ -51,22 +51,29 @@ func raiseBudget(members []Server, used, budget float64) string {
 // memoryLimit finds a server that the data may outgrow, and clients at the limit on watches.
 func memoryLimit(s *Server) (all []Finding) {
 	n := s.Numbers
+	// A limit that only fits today's data would lower the budget of the whole ensemble.
+	forData := int64(memory.LimitFor(int64(n["data_bytes"])))
+	needed := memory.SizeUp(max(forData, 3*int64(n["data_budget_bytes"])))
 	if n["memory_too_small"] != 0 {
-		allowed := "the ensemble has no data budget"
+		allowed, remedy := "the ensemble has no data budget", "raise its memory limit"
 		if b := n["data_budget_bytes"]; b > 0 {
 			allowed = "the data budget is " + size(b)
+			remedy += " to at least " + needed
+		}
+		if n["memory_limit_bytes"] >= float64(forData) { // otherwise that budget would stop writes
+			remedy += ", or set quoll.dataBudget to a third of its current limit on all servers"
 		}
 		all = append(all, Finding{
 			Illness: SmallMemory, Fact: "its memory limit is " + size(n["memory_limit_bytes"]) + ", but " + allowed,
 			Meaning: "A server needs three times the size of the data. This one can run out of memory before writes are rejected.",
-			Remedy:  "raise its memory limit, or set quoll.dataBudget to a third of that limit on all servers.",
+			Remedy:  remedy + ".",
 		})
 	}
 	if ignored := budgetVoters(s, 0); ignored != "" {
 		all = append(all, Finding{
 			Illness: SmallMemory, Fact: "the data budget ignores the memory limit of " + ignored + budgetSetter(s),
 			Meaning: "That limit was too small for the data when the server joined. Writes continue, but it can run out of memory.",
-			Remedy:  "raise that limit to at least " + memory.SizeUp(int64(memory.LimitFor(int64(n["data_bytes"])))) + ".",
+			Remedy:  "raise that limit to at least " + needed + ".",
 		})
 	}
 	if rejected := n["watches_rejected_last_hour"]; rejected > 0 {
