@@ -38,8 +38,15 @@ func (p *Replica) Apply(txn zab.Txn, sink Sink) {
 	if p.awaitsBootstrap {
 		p.checkBootstrapTxn(txn)
 	}
+	if len(r.Changes) >= burstChanges {
+		p.event.burst, _ = sink.(BurstSink)
+	}
 	for i := range r.Changes {
 		p.triggerWatches(&r.Changes[i], r.Zxid, sink)
+	}
+	if p.event.burst != nil {
+		p.event.burst.EndBurst()
+		p.event.burst = nil
 	}
 	if own && (!req.logsMove || r.Code == wire.SessionMoved) {
 		if r.Code == wire.SessionMoved {
@@ -90,9 +97,26 @@ type watchEvent struct {
 	zxid zab.Zxid
 	acl  []wire.ACL
 	emit func(session.ConnID) // notify, bound once to avoid an allocation per event
+
+	burst    BurstSink // nil outside a burst
+	watchers []session.ConnID
 }
 
-func (f *watchEvent) notify(id session.ConnID) { f.sink.Event(id, f.kind, f.path, f.zxid, f.acl) }
+func (f *watchEvent) notify(id session.ConnID) {
+	if f.burst != nil {
+		f.watchers = append(f.watchers, id)
+		return
+	}
+	f.sink.Event(id, f.kind, f.path, f.zxid, f.acl)
+}
+
+func (p *Replica) trigger(f *watchEvent) {
+	p.watches.Trigger(f.kind, f.path, f.emit)
+	if f.burst != nil {
+		f.burst.Burst(BurstEvent{Type: f.kind, Path: f.path, Zxid: f.zxid, ACL: f.acl}, f.watchers)
+		f.watchers = f.watchers[:0]
+	}
+}
 
 // triggerWatches triggers the watches affected by a change: first the znode's own, then its
 // parent's.
@@ -100,13 +124,13 @@ func (p *Replica) triggerWatches(c *tree.Change, z zab.Zxid, sink Sink) {
 	f := &p.event
 	f.sink, f.zxid = sink, z
 	f.kind, f.path, f.acl = wire.EventType(c.Type), c.Path, c.ACL // both types use the same values
-	p.watches.Trigger(f.kind, f.path, f.emit)
+	p.trigger(f)
 	if c.Type == tree.DataChanged {
 		return
 	}
 	f.kind, f.acl = wire.EventNodeChildrenChanged, c.ParentACL
 	f.path, _ = tree.Split(c.Path)
-	p.watches.Trigger(f.kind, f.path, f.emit)
+	p.trigger(f)
 }
 
 // Install replaces the tree with one from the leader's snapshot. Watches cannot report what changed

@@ -427,3 +427,19 @@ func TestShutdownIsQuietAndFinal(t *testing.T) {
 		require.Zero(t, network.dials.Load())
 	})
 }
+
+func TestKeepAliveReachesOnlyLearners(t *testing.T) {
+	pair(t, nil, func(t *testing.T, _ *memnet.Network, leader, learner *node) {
+		leader.KeepAlive()
+		learner.KeepAlive()
+		synctest.Wait()
+		require.Equal(t, 1, learner.progressed())
+		require.Zero(t, leader.progressed())
+		require.Empty(t, learner.received(1))
+
+		time.Sleep(time.Minute) // the frame has set a write deadline
+		learner.Send(zab.Envelope{Link: 1, Msg: commit(0)})
+		synctest.Wait()
+		require.Equal(t, commits(0, 1), leader.received(1))
+	})
+}

@@ -36,7 +36,14 @@ type cursor struct {
 }
 
 func (c *connAccount) Event(e wire.EventType, path []byte, z zab.Zxid) []byte {
-	l := &c.m.events
+	frame := c.m.encodeEvent(e, path, z)
+	c.cursor.queued = cmp.Or(c.cursor.queued, c.m.events.end)
+	return frame
+}
+
+// encodeEvent returns the frame of an event, which it appends to the log unless it is the newest.
+func (m *Manager) encodeEvent(e wire.EventType, path []byte, z zab.Zxid) []byte {
+	l := &m.events
 	if l.zxid != z || l.kind != e || !bytes.Equal(l.last[eventHeader:], path) {
 		chunk, size := &l.chunks[0], eventHeader+len(path)
 		if e == wire.EventNodeChildrenChanged {
@@ -44,13 +51,12 @@ func (c *connAccount) Event(e wire.EventType, path []byte, z zab.Zxid) []byte {
 		}
 		if cap(*chunk) < size {
 			n := max(size, eventChunk)
-			c.m.account.Add(memory.Events, int64(n))
+			m.account.Add(memory.Events, int64(n))
 			*chunk, l.end = make([]byte, 0, n), l.end+int64(n)
 		}
 		l.last = wire.AppendEvent(*chunk, int64(z), &wire.WatcherEvent{Type: e, State: wire.StateSyncConnected, Path: path})
 		*chunk, l.kind, l.zxid = l.last[size:], e, z
 	}
-	c.cursor.queued = cmp.Or(c.cursor.queued, l.end)
 	return l.last
 }
 

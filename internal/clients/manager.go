@@ -26,6 +26,8 @@ type Options struct {
 
 	// Submitted is called, with no lock held, after a batch has been queued for the loop.
 	Submitted func()
+	// Progress is called on the loop every few thousand watch events. It may be nil.
+	Progress func()
 
 	Auth Authenticator
 	TLS  *secure.Credentials // nil if no client port uses TLS
@@ -53,8 +55,8 @@ type Limits struct {
 }
 
 // Manager owns the client connections of one server. Only the event loop may call Proceed,
-// AfterTurn, Tick, ReportDue, Sessions, Answer, Install, Flush and the methods of replica.Sink. The
-// other methods are safe for concurrent use.
+// AfterTurn, Tick, ReportDue, Sessions, Answer, Install, Flush and the methods of replica.BurstSink.
+// The other methods are safe for concurrent use.
 type Manager struct {
 	limits     Limits
 	ports      Ports
@@ -91,6 +93,10 @@ type Manager struct {
 	openCost  int         // the part of writable that the Replica holds; used by the loop
 	outbox    outbox      // from the loop to the writers
 
+	burst    burst
+	progress func() // Options.Progress
+	handled  int    // events since it was last called
+
 	account   *memory.Account
 	cache     cache
 	events    eventLog
@@ -108,6 +114,7 @@ func New(o Options) *Manager {
 		audit: o.Audit, metrics: o.Metrics, writeTimes: o.WriteTimes, logger: o.Logger, derive: o.DerivePasswords,
 		lookups: make(chan struct{}, nameLookups), refusals: refusals{logger: o.Logger, metrics: o.Metrics}, started: time.Now(),
 		batches: make(chan *Batch, queuedBatches), submitted: o.Submitted, spare: make(chan *Batch, spareBatches),
+		progress: o.Progress,
 	}
 	m.account = memory.NewAccount(o.Limits.Memory, o.Limits.MaxBuffer)
 	m.cache.account, m.cache.entries = m.account, map[replica.Version]*cacheEntry{}

@@ -37,6 +37,7 @@ type rig struct {
 	m       *Manager
 	replica *replica.Replica
 	shared  *Shared
+	sink    replica.Sink
 	act     replica.Actions
 	network *memnet.Network
 	sockets chan *hookedConn // the server's side of each new connection
@@ -55,6 +56,7 @@ func inLimitedRig(t *testing.T, limit memory.Limit, test func(r *rig)) {
 		l, err := r.network.Host("127.0.0.1").Listen("127.0.0.1:2181")
 		require.NoError(t, err)
 		r.m = newManager(r.replica, r.shared, Ports{Plain: hookedListener{l, r.sockets}}, limit)
+		r.sink = r.m
 		ctx, cancel := context.WithCancel(t.Context())
 		r.m.Start(ctx, nil)
 		defer func() {
@@ -141,7 +143,7 @@ func (h *rigHost) Clients() ([]zab.SessionID, int64) { return h.m.Sessions() }
 func (h *rigHost) Apply(a *replica.Actions) {
 	h.shared.TreeMu.Lock()
 	for _, txn := range a.Deliver {
-		h.replica.Apply(txn, h.m)
+		h.replica.Apply(txn, h.sink)
 	}
 	h.shared.TreeMu.Unlock()
 	h.m.Flush()
