@@ -59,7 +59,7 @@ func (w *walker) detach(v reflect.Value) {
 	switch k := v.Kind(); {
 	case scalar(k):
 	case k == reflect.Struct:
-		for i := range v.NumField() {
+		for i := range v.NumField() { //nolint:modernize // Fields also builds each StructField, which is slow
 			w.detach(v.Field(i))
 		}
 	case k == reflect.Array:
@@ -126,7 +126,7 @@ func (w *walker) encode(b []byte, v reflect.Value) []byte {
 	case k == reflect.String:
 		return append(binary.AppendUvarint(b, uint64(v.Len())), v.String()...)
 	case k == reflect.Struct:
-		for i := range v.NumField() {
+		for i := range v.NumField() { //nolint:modernize // Fields also builds each StructField, which is slow
 			b = w.encode(b, v.Field(i))
 		}
 		return b

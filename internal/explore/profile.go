@@ -169,8 +169,7 @@ func (p *Profile) start() (sp space, err error) {
 	return sp, nil
 }
 
-// Deviation returns the first line of the script that does not do what its transcript records, or
-// 0.
+// Deviation returns the first line of the script that differs from its transcript, or 0.
 func (p *Profile) Deviation() int {
 	words := func(events []string) []string { return strings.Fields(strings.Join(events, " ")) }
 	in := p.interpreter()
