@@ -71,7 +71,7 @@ func New(o Options, core *replica.Config) *Tracker {
 	noteList(&t.notes, core.Servers, core.Ensemble, cfg.Written, firstSeen)
 	core.UneditedVoters, core.UneditedList = t.notes.UneditedVoters, t.notes.UneditedList
 	t.notes.Copy = t.notes.Copy || o.TookOver || cfg.DataIsCopy()
-	core.Copy, core.Ignored = t.notes.Copy, t.notes.Ignored
+	core.Copy, core.Ignored, core.Forced = t.notes.Copy, t.notes.Ignored, t.notes.Forced
 	if o.Pending != nil {
 		core.Former = o.Pending.Membership
 	}
@@ -118,7 +118,7 @@ func (t *Tracker) Attach(r *replica.Replica) error {
 // writeNotes writes the notes if they have changed.
 func (t *Tracker) writeNotes() error {
 	t.notes.Founders, t.notes.WishSince, t.notes.EditSince = t.replica.Founders(), t.replica.Wish(), t.replica.Edit()
-	t.notes.Ignored = t.replica.Ignored()
+	t.notes.Ignored, t.notes.Forced = t.replica.Ignored(), t.replica.Forced()
 	text := t.notes.Text()
 	if text == t.notesText {
 		return nil
@@ -155,7 +155,8 @@ func (t *Tracker) AfterTurn() {
 	r := t.replica
 	m := r.Zab().Membership()
 	t.warned.update(r, t.Logger)
-	if t.notes.WishSince != r.Wish() || t.notes.EditSince != r.Edit() || len(t.notes.Ignored) != len(r.Ignored()) {
+	if t.notes.WishSince != r.Wish() || t.notes.EditSince != r.Edit() || len(t.notes.Ignored) != len(r.Ignored()) ||
+		t.notes.Forced != r.Forced() {
 		t.updateNotes()
 	}
 	if m.Since != t.adopted {

@@ -43,6 +43,11 @@ type Notes struct {
 	Copy  bool // the directory was copied from another server, and has not joined an ensemble since
 
 	Ignored []uint64 // see replica.Config
+	Forced  struct { // see replica.Forced
+		History uint64
+		Epoch   zab.Epoch
+		Missed  bool
+	}
 }
 
 // thenPrefix starts the lines of Notes.Then, which membership.Parse takes for comments.
@@ -52,6 +57,9 @@ const thenPrefix = "\n#then."
 func (n *Notes) Text() string {
 	text := fmt.Sprintf("read=%x\nsince=%x\n%s\n#edited=%x\n#edit=%x\n#peers=%t\n#copy=%t",
 		n.Voters, uint64(n.WishSince), n.Founders.Append(nil), n.Edited, uint64(n.EditSince), n.Peers, n.Copy)
+	if n.Forced.Epoch != 0 {
+		text += fmt.Sprintf("\n#forced=%x %d %t", n.Forced.History, n.Forced.Epoch, n.Forced.Missed)
+	}
 	if len(n.Ignored) > 0 {
 		text += "\n#ignored=" + strings.Trim(fmt.Sprintf("%x", n.Ignored), "[]")
 	}
@@ -90,6 +98,7 @@ func parseNotes(text string) (n Notes) {
 	}
 	n.List, _ = strconv.ParseUint(value("config"), 16, 64)
 	n.Peers, n.Copy = value("peers") == "true", value("copy") == "true"
+	_, _ = fmt.Sscanf(value("forced"), "%x %d %t", &n.Forced.History, &n.Forced.Epoch, &n.Forced.Missed) // usually absent
 	for field := range strings.FieldsSeq(value("ignored")) {
 		if history, err := strconv.ParseUint(field, 16, 64); err == nil {
 			n.Ignored = append(n.Ignored, history)

@@ -43,7 +43,9 @@ func bestData(servers []Server) (text string, histories int) {
 // conflicts finds the servers that keep their files and stay out.
 func conflicts(servers []Server) (all []Finding) {
 	best, _ := bestData(servers)
-	for _, s := range with(servers, inConflict) {
+	out := with(servers, inConflict)
+	slices.SortStableFunc(out, func(a, b Server) int { return cmp.Compare(b.Diagnosis.Zxid, a.Diagnosis.Zxid) })
+	for _, s := range out { // the one with the most to lose comes first
 		d := s.Diagnosis
 		all = append(all, Finding{Conflict, s.Name, "keeps its files and stays out: " + d.Why, best, d.Condition.Remedy() + "."})
 	}

@@ -181,7 +181,12 @@ func (w *world) expectWrites(invariant string, g group, count int, writes []stri
 		}
 		return err == nil
 	}
-	if !await(serveTimeout, func() bool { return len(g.where((*machine).serving).where(complete)) >= count }) {
+	mustChoose := func(m *machine) bool {
+		return invariant == undoHolds && m.process != nil && strings.Contains(m.process.said(), forcedEpoch)
+	}
+	if !await(serveTimeout, func() bool {
+		return len(g.where((*machine).serving).where(complete)) >= count || slices.ContainsFunc(g, mustChoose)
+	}) {
 		w.violatef(invariant, "fewer than %d of %v serve", count, g)
 	}
 }
@@ -204,6 +209,15 @@ func (w *world) followDoctor(e *ensemble) {
 	f := report.Findings[0]
 	command, hosts := "rejoin", e.voters
 	switch {
+	case strings.Contains(f.Fact, forcedEpoch):
+		var all []*host
+		for _, m := range hosts {
+			all = append(all, m.host)
+		}
+		w.stopServers(e, hosts)
+		w.restoreFrom(all[slices.Index(servers, f.Server)], all)
+		w.startAll(hosts)
+		return
 	case strings.Contains(f.Remedy, "stop all servers, run quoll recover"):
 		command = "recover"
 	case strings.Contains(f.Remedy, "stop all the others, run `quoll rejoin"):

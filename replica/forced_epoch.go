@@ -1,0 +1,56 @@
+package replica
+
+import (
+	"quoll/election"
+	"quoll/zab"
+)
+
+// Forced names the last epoch of a history that began without a quorum of its disks (see
+// zab.Peer.ForcedEpoch). Those disks may only have been unmounted. When one returns, what the
+// leader lacks is not necessarily uncommitted, so its server stays out rather than truncate it.
+// Servers pass the epoch on in their election notifications.
+type Forced struct {
+	History uint64
+	Epoch   zab.Epoch
+	// Missed is true if this disk had data before it heard of the epoch, and has not served since.
+	// Its own epoch cannot tell, because a forced epoch may reuse a number.
+	Missed bool
+}
+
+// Forced returns what the host must persist before the next turn, and pass as Config.Forced.
+func (p *Replica) Forced() Forced { return p.histories.forced }
+
+// forcedEpoch returns the last forced epoch of this server's history, or 0.
+func (p *Replica) forcedEpoch() zab.Epoch {
+	if f := p.histories.forced; f.History == p.zab.Name() {
+		return f.Epoch
+	}
+	return 0
+}
+
+// hearForced handles the forced epoch in a notification. An empty server keeps it for the history
+// that it is about to join.
+func (p *Replica) hearForced(n *election.Notification) {
+	f, name := &p.histories.forced, p.zab.Name()
+	if n.Forced != 0 && (name == 0 || name == n.Ensemble) && (f.History != n.Ensemble || f.Epoch < n.Forced) {
+		*f = Forced{History: n.Ensemble, Epoch: n.Forced, Missed: name != 0 && !p.zab.Recovering() && !p.serving}
+	}
+	if p.zab.Phase() <= zab.Discovery && p.predatesForcedEpoch() {
+		p.zab.Protect(p.zab.LastLogged())
+	}
+}
+
+// predatesForcedEpoch reports whether this voter took part in a forced epoch with another disk.
+func (p *Replica) predatesForcedEpoch() bool {
+	return p.histories.forced.Missed && p.forcedEpoch() != 0 && p.zab.Ensemble().IsVoter(p.cfg.ID)
+}
+
+// announceForced tells the others when this leader forces an epoch.
+func (p *Replica) announceForced(out *Actions) {
+	if e := p.zab.ForcedEpoch(); e != 0 && e > p.forcedEpoch() {
+		p.histories.forced = Forced{History: p.zab.Name(), Epoch: e}
+		p.updateIdentity()
+		p.election.Announce(&p.electionOut)
+		p.drainElection(out)
+	}
+}
