@@ -429,22 +429,24 @@ func (m *Zab) counted(s *server) error {
 	return nil
 }
 
-// countCopies counts a copy of t, and of all proposals of its epoch before it. It grows by one proposal a
-// time, or by what a snapshot covers, so whenever more is committed it is just up to t.
+// countCopies counts a copy of t, and of all proposals of its epoch before it. A first sync adds
+// many at once, and may complete the quorum of only the earlier ones.
 func (m *Zab) countCopies(s *server, t *txn) error {
 	e := t.Zxid.Epoch()
 	ep := m.epoch(e)
-	ep.accepted[s.id] = t.place
-	var holders zab.Set
-	for _, id := range m.ensemble.Voters() {
-		if ep.accepted[id] >= t.place {
-			holders.Add(id)
+	counted := min(ep.accepted[s.id], t.place-1)
+	for ep.accepted[s.id] = t.place; t.place > counted && t.Zxid.Epoch() == e; t = t.before {
+		var holders zab.Set
+		for _, id := range m.ensemble.Voters() {
+			if ep.accepted[id] >= t.place {
+				holders.Add(id)
+			}
+		}
+		if !m.fails(commitQuorum, zabtest.Quorum(t.members, holders)) {
+			return m.commit(t, e)
 		}
 	}
-	if m.fails(commitQuorum, zabtest.Quorum(t.members, holders)) {
-		return nil
-	}
-	return m.commit(t, e)
+	return nil
 }
 
 // commit adds everything up to t to Canon, which may only grow at its end. A quorum of an earlier
