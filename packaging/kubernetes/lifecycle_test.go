@@ -174,7 +174,7 @@ func (r *release) checkCurator() {
 		"-Dzookeeper.ssl.keyStore.location="+certs+"/server.pem", "-Dzookeeper.ssl.trustStore.location="+certs+"/ca.pem",
 		"-Djdk.net.hosts.file=/etc/hosts", "Tracker.java", address).CombinedOutput()
 	require.NoError(r, err, "%s", out)
-	require.Contains(r, string(out), "connects to "+address+"\n")
+	require.Contains(r, string(out), "3 members at [], connects to "+address+"\n")
 }
 
 // restartAll upgrades, and deletes all server pods instead of waiting for a rolling restart.
