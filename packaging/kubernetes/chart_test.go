@@ -182,6 +182,7 @@ func TestMistakesAreRefused(t *testing.T) {
 		"tls.quorum.secret=a":              "secret",
 		"spread.zones=true":                "zones",
 		"backup.schedule=nightly":          "schedule",
+		"affinity.nodeAfinity.a=b":         "nodeAfinity",
 		"config.a=b\nserver.9=c":           "config",
 		"maxUnavailable=2":                 "take the quorum",
 		"tls.client.plaintext=false":       "no client port",
