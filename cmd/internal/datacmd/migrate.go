@@ -90,7 +90,7 @@ func (m *migrateCmd) Run(c *cli.Console) (err error) {
 	}
 	if errors.Is(err, migrate.ErrNoVote) && !m.WithoutData {
 		err = fmt.Errorf("%w\nNothing was changed. If the data cannot be recovered, move a quorum of the other hosts first, "+
-			"and then this one with --without-data", err)
+			"wait until they serve, and then move this one with --without-data", err)
 	}
 	return err
 }
@@ -204,11 +204,14 @@ func (m *migrateCmd) out(c *cli.Console) error {
 		}
 	case migrate.Emptied:
 		r.line("problem", "%v", d.Loss)
-		r.line("written", "%s, without data: start this ZooKeeper only while the others serve", live)
+		r.line("written", "%s, without data: it could help to elect a leader that lacks acknowledged writes", live)
 	}
 	r.line("sealed", "Quoll cannot start from %s; its files are kept", h.DataDir)
 	if m.DryRun {
 		return c.Printf("Dry run: nothing was changed. The move would report:\n%s", r.String())
+	}
+	if d.Outcome == migrate.Emptied {
+		return c.Printf("%sStart this ZooKeeper only while the others serve.\n", r.String())
 	}
 	return c.Printf("%sStart ZooKeeper now.\n", r.String())
 }

@@ -76,6 +76,10 @@ func openHost(zooCfg, quoll string, back bool) (*movingHost, error) {
 	}
 	h.MyID = migrate.ParseID(text)
 	if _, listed := h.servers[h.MyID]; !listed && len(h.servers) > 1 {
+		if errors.Is(err, os.ErrNotExist) {
+			return nil, fmt.Errorf("%s is missing: check dataDir in %s or, if the disk was replaced, "+
+				"write this server's ID into that file", myid, zooCfg)
+		}
 		return nil, fmt.Errorf("%s does not name a server of %s: %w", myid, zooCfg, cmp.Or(err, fmt.Errorf("it holds %.20q", text)))
 	}
 	return h, nil

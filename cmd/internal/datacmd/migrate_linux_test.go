@@ -269,6 +269,7 @@ func TestMigrateRefusesBadInput(t *testing.T) {
 		`cfg has "standalone"`:     func(m *machine) { m.write("quoll.cfg", "dataDir="+m.top+"/quoll\n") },
 		"must use the same ID":     func(m *machine) { m.write("quoll/myid", "2") },
 		"does not name a server":   func(m *machine) { m.write("zk/myid", "9") },
+		"write this server's ID":   func(m *machine) { require.NoError(t, os.Remove(m.top+"/zk/myid")) },
 		"already holds Quoll data": func(m *machine) { must(t, "import", m.top+"/zk", m.quoll) },
 		"holds ZooKeeper's own":    func(m *machine) { m.write("quoll.cfg", "dataDir="+m.top+"/zk/version-2\n"+m.lines) },
 		"has no record of it":      func(m *machine) { must(t, "migrate", "in", m.zooKeeper, m.top+"/other") },

@@ -106,7 +106,10 @@ func TestMigrateInEveryState(t *testing.T) {
 				require.Contains(t, r.Out+r.Err, says[cell], what)
 				require.Equal(t, fails || slices.Contains([]string{"tests", "no-op"}, cell), maps.Equal(before, m.files()), what)
 				if cell == "`--without-data`" {
-					require.Contains(t, must(t, append(args, "--without-data")...), "without data", what)
+					require.Contains(t, r.Err, "wait until they serve", what)
+					moved := must(t, append(args, "--without-data")...)
+					require.Contains(t, moved, "without data", what)
+					require.NotContains(t, moved, "Start ZooKeeper now", what)
 				}
 			}
 		}
