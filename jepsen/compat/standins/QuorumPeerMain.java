@@ -11,8 +11,11 @@ public class QuorumPeerMain {
         launch(args[0]);
     }
 
-    /** Starts a server with the properties that the test has set. It ends with the tests, at the latest. */
+    /** Starts a server with the properties that the test has set. It ends with that test, at the latest. */
     public static Process launch(String zooCfg) throws IOException {
+        if (ProcessHandle.current().children().count() >= 3) {
+            throw new IOException("three servers are running already: an earlier test has leaked some");
+        }
         ProcessBuilder command = new ProcessBuilder(System.getenv("SERVER"), zooCfg).inheritIO();
         command.environment().put("ZK_JVM_PROPS", System.getProperties().stringPropertyNames().stream()
             .filter(name -> name.startsWith("zookeeper.") || name.startsWith("java.security."))
