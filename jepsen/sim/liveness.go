@@ -286,7 +286,8 @@ func (w *World) sessionsWork() bool {
 		}
 		epoch := w.leader().peer.Zab().Epoch()
 		for try := 1; w.broken == nil; try++ {
-			if !w.await(electUs, "L-OPS", "every client is connected", func() bool { return c.session == 0 || c.joined }) {
+			idle := func() bool { return c.session == 0 || c.joined && len(c.open) == 0 } // it may be closing
+			if !w.await(electUs, "L-OPS", "every client is connected and idle", idle) {
 				return false
 			}
 			if c.session == 0 {
