@@ -55,7 +55,7 @@ func (w *world) blunderEverywhere(e *ensemble) {
 		w.expectWrites(undoHolds, e.voters, n/2+1, earlier)
 	}
 	for i := 0; i < n && !await(3*time.Second, e.voters.serving); i++ {
-		w.followDoctor(e)
+		w.followDoctor(e, earlier)
 	}
 	w.expectWrites(doctorHolds, e.voters, n, earlier)
 	w.checkLoops()
@@ -193,7 +193,7 @@ func (w *world) expectWrites(invariant string, g group, count int, writes []stri
 
 // followDoctor takes the step that doctor's first finding names for files that cannot be brought
 // back. Asked to choose, the operator prefers the old data to a tree that began empty.
-func (w *world) followDoctor(e *ensemble) {
+func (w *world) followDoctor(e *ensemble, earlier []string) {
 	var servers []string
 	for _, m := range e.voters {
 		servers = append(servers, m.name+":2181")
@@ -208,8 +208,12 @@ func (w *world) followDoctor(e *ensemble) {
 	}
 	f := report.Findings[0]
 	command, hosts := "rejoin", e.voters
+	incomplete := slices.ContainsFunc(hosts.where((*machine).serving), func(m *machine) bool {
+		v, err := m.view()
+		return err == nil && len(without(earlier, v.names)) > 0
+	})
 	switch {
-	case strings.Contains(f.Fact, forcedEpoch):
+	case strings.Contains(f.Fact, forcedEpoch), incomplete && strings.Contains(f.Remedy, "`quoll backup"):
 		var all []*host
 		for _, m := range hosts {
 			all = append(all, m.host)
