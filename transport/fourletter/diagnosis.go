@@ -39,8 +39,10 @@ func (c Condition) Remedy() string { return remedies[c] }
 const giveUp = "stop this server, run `quoll rejoin zoo.cfg` and start it, which loses the writes that only it has"
 
 var remedies = map[Condition]string{
-	LostWrites: "stop this server and save its data with `quoll backup zoo.cfg FILE` before you restart it; " +
-		"then restore that backup on all servers, or run `quoll rejoin zoo.cfg` here, which loses those writes",
+	LostWrites: "before any restart, back up both sides: run `quoll backup zoo.cfg FILE` on every server. " +
+		"Then choose a side, which loses the writes that only the other side has. To keep this server's, " +
+		"stop all servers, run `quoll restore --aside FILE zoo.cfg` on each with this server's backup, and start them. " +
+		"To keep the other, leave it running, stop this server, run `quoll rejoin zoo.cfg` here and start it",
 	Displaced: "if servers started without their data, mount their disks or correct dataDir, and restart them. " +
 		"Otherwise choose a history. To keep this server's, stop all the others, run `quoll rejoin zoo.cfg` on each " +
 		"and start them, which loses their writes. To keep theirs, " + giveUp,

@@ -61,7 +61,8 @@ func (r *rejoinCmd) confirm(c *cli.Console, o startup.Options) error {
 	defer unlock()
 	held := startup.Survey(o.Log)
 	err = c.Printf("This server holds history %x up to zxid %v. Its files will move to %s.\n"+
-		"The ensemble loses the writes that only this server has.\n",
+		"The ensemble loses the writes that only this server has.\n"+
+		"A server with the data to keep must be running first, or a quorum of empty servers can start an empty ensemble.\n",
 		startup.HistoryOf(held.Membership), held.Last, path.Join(o.Log.SnapDir, startup.QuarantineName))
 	if err == nil && !r.Yes {
 		err = askToContinue(c)

@@ -64,7 +64,8 @@ func unavailable(servers []Server) (all []Finding) {
 		case Unreachable:
 			all = append(all, Finding{
 				NotReached, s.Name, "cannot be reached: " + s.Why, meaning,
-				"start it (systemctl start quoll). If it is running, check clientPort in its zoo.cfg and the firewall.",
+				"start it (systemctl start quoll); if it exits, its log says why. " +
+					"If it is running, check clientPort in its zoo.cfg and the firewall.",
 			})
 		case Silent:
 			all = append(all, Finding{
@@ -131,6 +132,13 @@ func cutOff(s *Server, serving []Server, meaning string) Finding {
 				CutOff, s.Name, "is not serving clients: the leader is syncing " + plural(n, "server"), meaning,
 				"wait. If the sync never finishes, the network or a disk is too slow for initLimit: raise it in zoo.cfg on all servers.",
 			}
+		}
+	}
+	if own, d := s.Diagnosis, serving[0].Diagnosis; own != nil && d != nil && !slices.Equal(own.Voters, d.Voters) {
+		fact := fmt.Sprintf("is not serving clients: its voters are %v, but the ensemble's are %v", own.Voters, d.Voters)
+		return Finding{
+			CutOff, s.Name, fact, meaning,
+			"list the whole ensemble in its zoo.cfg and restart it. If the list is complete, " + checkPorts,
 		}
 	}
 	return Finding{

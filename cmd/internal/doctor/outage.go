@@ -20,7 +20,7 @@ func having(servers []Server, c fourletter.Condition) []Server {
 }
 
 // bestData names the server with the most recent data of each history. Zxids of different histories
-// cannot be compared.
+// cannot be compared, nor can those of a history that has diverged.
 func bestData(servers []Server) (text string, histories int) {
 	holders := with(servers, func(s *Server) bool { return diagnosed(s) && s.Diagnosis.Zxid != 0 })
 	slices.SortStableFunc(holders, func(a, b Server) int {
@@ -36,6 +36,9 @@ func bestData(servers []Server) (text string, histories int) {
 	}
 	if best == nil {
 		return "No server that responds has any data.", 0
+	}
+	if len(having(with(servers, diagnosed), fourletter.LostWrites)) > 0 {
+		return "Each side may have acknowledged writes that the other lacks, whichever has the higher zxid.", histories
 	}
 	return "The most recent data is on " + strings.Join(best, " and ") + ".", histories
 }
@@ -78,7 +81,11 @@ func explainOutage(idle []Server) (f Finding, ok bool) {
 	case len(cut) > 0:
 		return finding(cut, fmt.Sprintf("server %d cannot reach servers %v", cut[0].Diagnosis.ID, cut[0].Diagnosis.Unreachable), checkPorts)
 	case len(missing) > 0:
-		return finding(idle, fmt.Sprintf("the voters %v cannot be reached", missing),
+		fact := fmt.Sprintf("the voters %v cannot be reached", missing)
+		if len(unsynced) > 0 && histories > 0 {
+			fact += ", and " + names(unsynced) + " cannot vote until synced by a leader"
+		}
+		return finding(idle, fact,
 			"start the servers that do not respond. If they are running, pass them to doctor too."+lastResort)
 	case len(idle) < len(idle[0].Diagnosis.Voters), couldElect(idle):
 		return f, false

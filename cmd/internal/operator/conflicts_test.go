@@ -95,6 +95,32 @@ func supersede(s *site) {
 	s.stayOut("zoo2, zoo3")
 }
 
+// rollBack has zoo1 and zoo2 continue from older disks, which miss the given number of epochs.
+// Only the writes that zoo3 has count as acknowledged.
+func rollBack(s *site, epochs int) {
+	threeRunning(s)
+	s.on(three, stop)
+	for _, h := range s.named("zoo1, zoo2") {
+		s.copyDir(h.path(dataDir+".volume"), h.path(dataDir))
+	}
+	for range epochs {
+		s.on(three, start)
+		s.write()
+		s.on(three, stop)
+	}
+	for _, h := range s.named("zoo1, zoo2") {
+		h.mount(dataDir)
+	}
+	s.on("zoo1, zoo2", start)
+	require.NoError(s.t, s.hosts[0].create("diverged"))
+}
+
+func (s *site) doctorSeesTwoSides() {
+	s.doctorSays(allAddresses, "Each side may have", "back up both sides", "loses the writes that only the other side has")
+	said, _ := s.hosts[0].quoll("doctor", allAddresses)
+	require.NotContains(s.t, said, "most recent data")
+}
+
 // After each of these, zoo1 to zoo3 serve with every write.
 var conflicts = map[string]func(*site){
 	"the volumes come back one at a time": func(s *site) {
@@ -143,6 +169,51 @@ var conflicts = map[string]func(*site){
 		s.list("zoo1", three)
 		s.on("zoo1", rejoinYes, start)
 	},
+	"the server that was not rolled back stays out": func(s *site) {
+		rollBack(s, 1)
+		s.on("zoo3", start)
+		s.doctorSeesTwoSides()
+		s.stayOut("zoo3")
+		backup := filepath.Join(s.root, "backup")
+		said, ok := s.hosts[2].quoll("backup", s.hosts[2].path(zooCfg), backup)
+		require.True(s.t, ok, said)
+		s.on(three, stop)
+		for _, h := range s.named(three) {
+			said, ok = h.quoll("restore", "--aside", backup, h.path(zooCfg))
+			require.True(s.t, ok, said)
+		}
+		s.on(three, start)
+	},
+	"the rolled-back servers stay out": func(s *site) {
+		rollBack(s, 2)
+		require.NoError(s.t, s.hosts[0].create("beyond")) // a zxid that zoo3 does not have
+		s.on("zoo3", start)
+		s.doctorSeesTwoSides()
+		s.stayOut("zoo1, zoo2")
+		s.on("zoo1, zoo2", stop, rejoinYes, start)
+	},
+	"a new disk cannot vote yet": func(s *site) {
+		threeRunning(s)
+		s.on(three, stop)
+		h := s.hosts[2]
+		h.unmount(dataDir)
+		s.on("zoo3", start)
+		require.NotContains(s.t, h.process.said(), "cannot vote", "this could be a bootstrap")
+		s.on("zoo2", start)
+		require.Contains(s.t, h.process.said(), "servers [3] cannot vote until")
+		s.doctorSays(allAddresses, "[1] cannot be reached, and zoo3:2181 cannot vote until", "if it exits")
+		s.on("zoo1", start)
+	},
+	"a new disk lists only itself": func(s *site) {
+		s.running(three, "", "standaloneEnabled=false")
+		s.on("zoo1", stop)
+		s.hosts[0].unmount(dataDir)
+		s.list("zoo1", "zoo1")
+		s.on("zoo1", start)
+		s.doctorSays(allAddresses, "its voters are [1], but the ensemble's are [1 2 3]")
+		s.list("zoo1", three)
+		s.on("zoo1", stop, start)
+	},
 	"observers split off": func(s *site) {
 		const second = "zoo4 to zoo6"
 		s.running(three, second)
@@ -178,9 +249,12 @@ var conflicts = map[string]func(*site){
 	},
 	"recover uses abandoned data only on request": func(s *site) {
 		threeRunning(s)
-		s.on(three, stop, rejoinYes)
+		s.on(three, stop)
 		h := s.hosts[0]
-		said, _ := h.quoll("recover", "--dry-run", h.path(zooCfg))
+		said, _ := h.quoll("rejoin", "--yes", h.path(zooCfg))
+		require.Contains(s.t, said, "start an empty ensemble")
+		s.on("zoo2, zoo3", rejoinYes)
+		said, _ = h.quoll("recover", "--dry-run", h.path(zooCfg))
 		require.Regexp(s.t, `no readable data\n.*not used.*\n.*/0001-\w+-abandoned-\w{9,}-0x1\w+\n`, said)
 		s.on(three, recoverYes+" --from "+dataDir+"/quarantine", start)
 	},
