@@ -192,6 +192,17 @@ var conflicts = map[string]func(*site){
 		s.stayOut("zoo1, zoo2")
 		s.on("zoo1, zoo2", stop, rejoinYes, start)
 	},
+	"two diverged servers do not use up epochs": func(s *site) {
+		rollBack(s, 2)
+		s.on("zoo1, zoo2", stop)
+		s.on("zoo1, zoo3", start)
+		require.NotContains(s.t, s.hosts[0].process.said(), "epoch=15 ")
+		s.on("zoo2", start)
+		time.Sleep(time.Minute)
+		s.doctorSeesTwoSides()
+		s.on("zoo3", stop, rejoinYes, start)
+		s.acked = []string{"diverged"}
+	},
 	"a new disk cannot vote yet": func(s *site) {
 		threeRunning(s)
 		s.on(three, stop)
