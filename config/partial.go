@@ -57,7 +57,9 @@ func ReadFor(path string, defines []string, need Need) (p Partial, err error) {
 	return p, errors.Join(fatal...)
 }
 
-var startupKeys = strings.Fields("dataDir dataLogDir dynamicConfigFile standaloneEnabled reconfigEnabled db.autocreate preAllocSize")
+var startupKeys = strings.Fields(
+	"dataDir dataLogDir dynamicConfigFile standaloneEnabled reconfigEnabled db.autocreate preAllocSize",
+)
 
 // affects reports whether an error may concern what a tool needs. An error without a key is about
 // myid, the membership as a whole, or an unreadable line.

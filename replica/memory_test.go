@@ -188,7 +188,8 @@ func TestBudgetIgnoresAnUndersizedMinority(t *testing.T) {
 		require.Equal(t, want, s.peer.Budget().Bytes, capacities)
 		code := w.call(s, w.client(s, 1), wire.OpCreate, wiretest.Create("/lock", "", wire.Ephemeral)(nil))
 		if require.Equal(t, want == tiny, code == wire.QuotaExceeded); want != tiny {
-			require.Equal(t, []zab.ServerID{zab.ServerID(slices.Index(capacities[:], tiny) + 1)}, leader.peer.IgnoredVoters())
+			require.Equal(t, []zab.ServerID{zab.ServerID(slices.Index(capacities[:], tiny) + 1)},
+				leader.peer.IgnoredVoters())
 		}
 	}
 }

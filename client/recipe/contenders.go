@@ -42,7 +42,8 @@ func Contenders(ctx context.Context, c *client.Client, p string) ([]Contender, e
 // semaphoreContenders lists each contender once, although the first waiter already has a slot's znode.
 func semaphoreContenders(slots, gate []Contender) []Contender {
 	if n := len(slots) - 1; n >= 0 && len(gate) > 0 {
-		if last, first := slots[n].Stat, gate[0].Stat; last.EphemeralOwner == first.EphemeralOwner && last.Czxid > first.Czxid {
+		if last, first := slots[n].Stat, gate[0].Stat; last.EphemeralOwner == first.EphemeralOwner &&
+			last.Czxid > first.Czxid {
 			slots = slots[:n]
 		}
 	}

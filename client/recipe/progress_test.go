@@ -85,7 +85,8 @@ func TestFollowConfig(t *testing.T) {
 		config, _, err := admin.Data(ctx, transport.ConfigPath)
 		require.NoError(t, err)
 		line, _, _ := strings.Cut(strings.Fields(string(config))[(seed+1)%3], ";")
-		_, _, err = admin.Reconfig(ctx, wire.ReconfigRequest{Joining: []byte(line + ";" + host(seed+1) + ":2181"), ConfigID: -1})
+		_, _, err = admin.Reconfig(ctx,
+			wire.ReconfigRequest{Joining: []byte(line + ";" + host(seed+1) + ":2181"), ConfigID: -1})
 		require.NoError(t, err)
 		w.Settle()
 		require.Empty(t, events, "the configuration is outside the chroot")
@@ -158,7 +159,8 @@ func TestTryAcquireFinishes(t *testing.T) {
 			for range 30 {
 				c, link := w.Connect()
 				link.Intercept(func(*request) { time.Sleep(60 * time.Millisecond) })
-				calls = append(calls, begin(t.Context(), w, recipe.NewSemaphore(c, fmt.Sprint("/p", i), 5, layout...).TryAcquire))
+				calls = append(calls,
+					begin(t.Context(), w, recipe.NewSemaphore(c, fmt.Sprint("/p", i), 5, layout...).TryAcquire))
 			}
 			outcomes := map[error]int{}
 			for _, call := range calls {

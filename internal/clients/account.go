@@ -98,7 +98,8 @@ func (c *connAccount) Reserve(bytes int, urgent bool) bool {
 	n := min(int64(bytes), a.Largest(memory.Responses)) // a server without a limit serves larger ones alone
 	more := max(0, n-u.credit)
 	// A response that has grown while it waited keeps its turn.
-	if more > 0 && !a.TryReserve(memory.Responses, more) && (!urgent && u.credit == 0 || !a.Overdraw(memory.Responses, more)) {
+	if more > 0 && !a.TryReserve(memory.Responses, more) &&
+		(!urgent && u.credit == 0 || !a.Overdraw(memory.Responses, more)) {
 		u.wanted = n
 		return false
 	}

@@ -239,7 +239,8 @@ func TestRequestAllocationIsBounded(t *testing.T) {
 				runtime.ReadMemStats(&before)
 				c.write(frame)
 				runtime.ReadMemStats(&after)
-				require.Less(r, int64(after.TotalAlloc-before.TotalAlloc), 64*int64(len(frame))+limit, "%v of %d", op, n)
+				require.Less(r, int64(after.TotalAlloc-before.TotalAlloc), 64*int64(len(frame))+limit, "%v of %d", op,
+					n)
 				c.Close()
 			}
 		}

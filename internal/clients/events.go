@@ -54,7 +54,8 @@ func (m *Manager) encodeEvent(e wire.EventType, path []byte, z zab.Zxid) []byte 
 			m.account.Add(memory.Events, int64(n))
 			*chunk, l.end = make([]byte, 0, n), l.end+int64(n)
 		}
-		l.last = wire.AppendEvent(*chunk, int64(z), &wire.WatcherEvent{Type: e, State: wire.StateSyncConnected, Path: path})
+		l.last = wire.AppendEvent(*chunk, int64(z),
+			&wire.WatcherEvent{Type: e, State: wire.StateSyncConnected, Path: path})
 		*chunk, l.kind, l.zxid = l.last[size:], e, z
 	}
 	return l.last
@@ -72,7 +73,8 @@ func (m *Manager) trimEvents() {
 	for _, c := range m.table.conns {
 		c.mu.Lock()
 		if at := cmp.Or(c.cursor.sending, c.cursor.queued); at != 0 {
-			watchers = append(watchers, watcher{c, m.events.end - at + eventChunk, int64(c.References() + c.cursor.references)})
+			watchers = append(watchers,
+				watcher{c, m.events.end - at + eventChunk, int64(c.References() + c.cursor.references)})
 		}
 		c.mu.Unlock()
 	}

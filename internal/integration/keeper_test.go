@@ -45,7 +45,8 @@ func TestKeeperExtensions(t *testing.T) {
 			require.Equal(t, "/a", pathOf(t, c.does(1, wire.OpCreateIfNotExists, create("/a", "", 0))))
 		}
 		c.does(2, wire.OpCreateIfNotExists, create("/a/e", "", wire.Ephemeral))
-		c.does(3, wire.OpCreate, createACL("/a/p", "", 0, []wire.ACL{{Perms: wire.PermAdmin, Scheme: "world", ID: "anyone"}}))
+		c.does(3, wire.OpCreate,
+			createACL("/a/p", "", 0, []wire.ACL{{Perms: wire.PermAdmin, Scheme: "world", ID: "anyone"}}))
 		c.refuses(wire.BadArguments, 4, wire.OpCreateIfNotExists, create("/s", "", wire.PersistentSequential))
 		c.refuses(wire.BadArguments, 5, wire.OpCreate, create("/keeper", "", 0))
 		c.refuses(wire.BadArguments, 6, wire.OpRemoveRecursive, deletion("/", 100))
@@ -60,7 +61,8 @@ func TestKeeperExtensions(t *testing.T) {
 			c.refuses(wire.NoAuth, 10, list.Op, filteredList("/a/p", list.Filter))
 			want := append(header(append(header(nil, list.Op), body...), wire.OpExists), stat...)
 			require.Equal(t, wire.MultiEnd.Append(wire.AppendMultiError(want, wire.NoAuth)),
-				c.does(11, wire.OpMultiRead, multi(list, keeperOp(wire.OpExists, "/a"), keeperOp(wire.OpExists, "/a/p"))))
+				c.does(11, wire.OpMultiRead,
+					multi(list, keeperOp(wire.OpExists, "/a"), keeperOp(wire.OpExists, "/a/p"))))
 		}
 
 		c.does(11, wire.OpGetData, plain("/keeper/feature_flags"))
@@ -70,7 +72,8 @@ func TestKeeperExtensions(t *testing.T) {
 		watcher.does(1, wire.OpExists, watched("/a/e"))
 		want := jute.AppendString(header(header(nil, wire.OpRemoveRecursive), wire.OpCreateIfNotExists), "/a")
 		require.Equal(t, wire.MultiEnd.Append(want),
-			c.does(12, wire.OpMulti, multi(keeperOp(wire.OpRemoveRecursive, "/a"), keeperOp(wire.OpCreateIfNotExists, "/a"))))
+			c.does(12, wire.OpMulti,
+				multi(keeperOp(wire.OpRemoveRecursive, "/a"), keeperOp(wire.OpCreateIfNotExists, "/a"))))
 		watcher.fires(wire.EventNodeDeleted, "/a/e")
 		for range 2 {
 			require.Empty(t, c.does(13, wire.OpRemoveRecursive, deletion("/a", 1)))
@@ -82,7 +85,8 @@ func TestKeeperExtensions(t *testing.T) {
 	for _, m := range success.FindAllStringSubmatch(strings.Join(lines(0), "\n"), -1) {
 		changes = append(changes, m[1]+m[2])
 	}
-	require.Equal(t, strings.Fields("create/a create/a/e create/a/p delete/a/p delete/a/e delete/a create/a delete/a"), changes)
+	require.Equal(t, strings.Fields("create/a create/a/e create/a/p delete/a/p delete/a/e delete/a create/a delete/a"),
+		changes)
 }
 
 func TestKeeperFlagsNeedEveryMember(t *testing.T) {

@@ -62,7 +62,8 @@ func readReach(disk vfs.FS, run string) (r Reach, err error) {
 
 // IsRun reports whether dir is a run of an archive, or a renamed copy of one.
 func IsRun(disk vfs.FS, dir string) bool {
-	return (runNumber(path.Base(dir)) > 0 || has(disk, dir, checkedName)) && !has(disk, dir, datafiles.Directories, log.LockName)
+	return (runNumber(path.Base(dir)) > 0 || has(disk, dir, checkedName)) &&
+		!has(disk, dir, datafiles.Directories, log.LockName)
 }
 
 // Checked returns the time up to which a run is known to be complete, or the zero time. If the run

@@ -105,7 +105,8 @@ func (s Span) View(disk vfs.FS, dataDir, logDir string) (*vfs.Overlay, error) {
 	names, err := log.Segments(view, logDir)
 	names = slices.DeleteFunc(names, func(name string) bool { return s.First <= name && name <= s.Last })
 	// These files name a position that the span may not reach.
-	names = append(names, path.Join(dataDir, datafiles.Directories), path.Join(logDir, datafiles.Directories), path.Join(logDir, checkedName))
+	names = append(names, path.Join(dataDir, datafiles.Directories), path.Join(logDir, datafiles.Directories),
+		path.Join(logDir, checkedName))
 	for _, name := range names {
 		if rerr := view.Remove(name); !errors.Is(rerr, fs.ErrNotExist) {
 			err = errors.Join(err, rerr)

@@ -38,7 +38,8 @@ func fromFile(b *testing.B, check func(b *testing.B, h *History, valid bool)) {
 			name := filepath.Join(cmp.Or(*benchDir, b.TempDir()), c.name+".edn")
 			if _, err := os.Stat(name); err != nil {
 				c.processes, c.timeouts = 10, 0.05
-				require.NoError(b, os.WriteFile(name, []byte(c.render(c.generate(rand.New(rand.NewPCG(1, 2))), formats[0])), 0o600))
+				require.NoError(b,
+					os.WriteFile(name, []byte(c.render(c.generate(rand.New(rand.NewPCG(1, 2))), formats[0])), 0o600))
 			}
 			for b.Loop() {
 				f, err := os.Open(name)

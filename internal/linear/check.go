@@ -90,7 +90,9 @@ func (h *History) decide(s search) (_ []verdict.Violation, undecided string, _ e
 	s.budget = d.budget
 	proof, culprit := s.shrink(d.object.ops)
 	if _, result := s.porcupine(proof); result == legal {
-		return nil, "two algorithms disagree" + onKey(d.object.key) + "; please report this history as a bug in Quoll", nil
+		return nil, "two algorithms disagree" + onKey(
+			d.object.key,
+		) + "; please report this history as a bug in Quoll", nil
 	}
 	return []verdict.Violation{h.explain(s, d.object, proof, culprit)}, "", nil
 }
@@ -172,7 +174,9 @@ func (h *History) evidence() (n int, doubts []string) {
 	case !exercised:
 		doubts = []string{"no successful operation observed the " + h.model.noun + " after a change"}
 	case 2*unread > added:
-		doubts = []string{fmt.Sprintf("%d of %d added elements were never read; end the test with a read", unread, added)}
+		doubts = []string{
+			fmt.Sprintf("%d of %d added elements were never read; end the test with a read", unread, added),
+		}
 	}
 	return n, doubts
 }

@@ -46,7 +46,8 @@ func (h *History) explain(s search, x *object, proof []operation, culprit int32)
 			shown.Text += " (other elements omitted)"
 		}
 		if shown.Culprit {
-			v.Text = fmt.Sprintf("At entry %d, %s completed %s%s, but %s.", o.end, shown.Process, shown.Text, onKey(x.key), why)
+			v.Text = fmt.Sprintf("At entry %d, %s completed %s%s, but %s.", o.end, shown.Process, shown.Text,
+				onKey(x.key), why)
 		}
 		v.History = append(v.History, shown)
 	}

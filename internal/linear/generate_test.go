@@ -217,7 +217,9 @@ func (w workload) render(entries []*request, f format) string {
 			value = fmt.Sprintf("[%d,%s]", q.key, value)
 		}
 		if kind == "fail" && q.observed != "" {
-			observed = map[string]string{"nil": ", :observed ", "null": `,"observed":`}[f.null] + strconv.Quote(q.observed)
+			observed = map[string]string{"nil": ", :observed ", "null": `,"observed":`}[f.null] + strconv.Quote(
+				q.observed,
+			)
 		}
 		lines[i] = fmt.Sprintf(f.entry, q.process, kind, q.f, value, i, observed)
 	}

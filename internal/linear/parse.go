@@ -101,7 +101,8 @@ func (p *parser) validate(e *entry) error {
 	if e.index.Text != "" {
 		if index, err := strconv.Atoi(e.index.Text); err == nil && index >= 0 {
 			if index <= p.index {
-				return edn.Errorf(e.offset, "index %d follows index %d; entries must be in the order in which they happened",
+				return edn.Errorf(e.offset,
+					"index %d follows index %d; entries must be in the order in which they happened",
 					index, p.index)
 			}
 			p.index = index
@@ -159,7 +160,8 @@ func (p *parser) complete(c *call, e *entry, kind string) error {
 	if kind == "ok" {
 		// Logs that were concatenated rather than merged cause this; a delay in logging cannot.
 		if end := p.clock.note(e, p.position); end >= 0 && end < c.notBefore {
-			return edn.Errorf(e.offset, "by its time, this operation ended before an earlier one in the file began; "+sortAdvice)
+			return edn.Errorf(e.offset,
+				"by its time, this operation ended before an earlier one in the file began; "+sortAdvice)
 		}
 		p.latest = max(p.latest, c.time)
 	}

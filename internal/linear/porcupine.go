@@ -48,7 +48,9 @@ func (s search) porcupine(ops []operation) (order []int, _ outcome) {
 				if int(binary.BigEndian.Uint32([]byte(next.progress[at:at+4]))) != in.nth {
 					return false, state
 				}
-				next.progress = next.progress[:at] + string(binary.BigEndian.AppendUint32(nil, uint32(in.nth+1))) + next.progress[at+4:]
+				next.progress = next.progress[:at] + string(
+					binary.BigEndian.AppendUint32(nil, uint32(in.nth+1)),
+				) + next.progress[at+4:]
 			}
 			value, possible := apply(next.value, &ops[in.op])
 			if !possible {
@@ -180,7 +182,8 @@ func (s search) queueMachine(ops []operation) transition {
 		}
 		for ahead := range strings.Lines(state) {
 			ahead = ahead[:len(ahead)-1]
-			if a := dequeued[ahead]; enqueued[ahead] == 1 && (a == nil && firstLost > d.end || a != nil && a.start > d.end) {
+			if a := dequeued[ahead]; enqueued[ahead] == 1 &&
+				(a == nil && firstLost > d.end || a != nil && a.start > d.end) {
 				return true
 			}
 		}

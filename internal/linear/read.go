@@ -57,7 +57,9 @@ func normalize(text string, memory int) (_ string, err error) {
 			return "", errMemory
 		}
 		if text, err = properties.Text([]byte(text)); err != nil {
-			return "", errors.New("the input is binary; expected EDN, JSON or a Jepsen log (of a Jepsen run, use history.edn)")
+			return "", errors.New(
+				"the input is binary; expected EDN, JSON or a Jepsen log (of a Jepsen run, use history.edn)",
+			)
 		}
 	}
 	text = strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
@@ -207,7 +209,8 @@ func startsOperation(text string) bool {
 	}
 	kind, _ := r.Value()
 	f, _ := r.Value()
-	return kind.Kind == edn.Keyword && isType(kind.Text) && f.Kind == edn.Keyword && strings.Trim(process, `:"`) != "nemesis"
+	return kind.Kind == edn.Keyword && isType(kind.Text) && f.Kind == edn.Keyword &&
+		strings.Trim(process, `:"`) != "nemesis"
 }
 
 func isType(s string) bool { return s == "invoke" || s == "ok" || s == "fail" || s == "info" }

@@ -65,7 +65,8 @@ func (s search) stale(ops []operation) (proof []operation, culprit int32) {
 // staleProof shows a write between source and culprit, or else the read between them and its source.
 func staleProof(ops []operation, source, between, itsSource, culprit *operation) (proof []operation) {
 	if i := slices.IndexFunc(ops, func(w operation) bool {
-		return w.stores() && w.value != culprit.expected && w.end < culprit.start && (source == nil || source.end < w.start)
+		return w.stores() && w.value != culprit.expected && w.end < culprit.start &&
+			(source == nil || source.end < w.start)
 	}); i >= 0 {
 		between, itsSource = &ops[i], nil
 	}

@@ -134,7 +134,8 @@ func TestLongHistoriesAreDecided(t *testing.T) {
 			require.Equal(t, want, r.Verdict, w)
 			for _, v := range r.Violations {
 				// A queue's proof needs more skipped elements than indeterminate dequeues.
-				require.LessOrEqual(t, len(v.History), map[bool]int{false: 12, true: 20}[w.model == "queue"], "%v: %v", w, v)
+				require.LessOrEqual(t, len(v.History), map[bool]int{false: 12, true: 20}[w.model == "queue"], "%v: %v",
+					w, v)
 			}
 			if w.faults = 0.05; w.values > 0 || w.model == "mutex" {
 				w.timeouts = 0 // they would explain anything

@@ -221,7 +221,8 @@ func (w *sweeper) complete() bool {
 func (w *sweeper) useInFlight(c configuration) {
 	for m := c.usable; m != 0 && !c.dominated; m &= m - 1 {
 		o := &w.inFlight[m.first()]
-		if c.usable&w.sooner[m.first()] == 0 && (o.action == write && !c.unseen || o.action == swap && o.expected == c.value) {
+		if c.usable&w.sooner[m.first()] == 0 &&
+			(o.action == write && !c.unseen || o.action == swap && o.expected == c.value) {
 			next := c
 			next.owed, next.usable = c.owed&^(m&-m), c.usable&^(m&-m)
 			w.apply(&next, o.effect(), int32(w.index[m.first()]))

@@ -48,7 +48,8 @@ func (r *replay) apply(o *operation) bool {
 	case remove:
 		delete(r.set, o.value)
 	case enumerate:
-		return len(r.set) == len(o.elements()) && !slices.ContainsFunc(o.elements(), func(e id) bool { return !r.set[e] })
+		return len(r.set) == len(o.elements()) &&
+			!slices.ContainsFunc(o.elements(), func(e id) bool { return !r.set[e] })
 	case enqueue:
 		r.queue = append(r.queue, o.value)
 	default:

@@ -46,7 +46,8 @@ func (s *Service) Metrics() []metrics.Metric {
 		conflict = 1
 	}
 	all := append(s.meter.Set.Metrics(), role,
-		metrics.NewGauge("quoll_history_conflict", "1 if this server stays out until an operator chooses a history.", conflict),
+		metrics.NewGauge("quoll_history_conflict", "1 if this server stays out until an operator chooses a history.",
+			conflict),
 		metrics.NewGauge("quoll_disk_behind", "1 while this server turns clients away because its disk is behind the quorum's.", behind),
 		metrics.NewDecimal("quoll_log_stall_seconds", "How long the log write in progress has taken; 0 if there is none.", s.store.Stalled().Seconds()),
 		metrics.NewGauge("quoll_epoch", "Epoch of the last transaction in the log.", uint64(r.Logged.Epoch())),

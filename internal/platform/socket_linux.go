@@ -32,7 +32,8 @@ func LimitUnsent(fd uintptr, n int) {
 
 func transfer(call, fd uintptr, b []byte, flags uintptr) (int, error) {
 	//nolint:gosec // the kernel accesses only b
-	n, _, errno := unix.RawSyscall6(call, fd, uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)), unix.MSG_DONTWAIT|flags, 0, 0)
+	n, _, errno := unix.RawSyscall6(call, fd, uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)),
+		unix.MSG_DONTWAIT|flags, 0, 0)
 	if errno != 0 {
 		return 0, errno
 	}

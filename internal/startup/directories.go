@@ -29,7 +29,8 @@ func CheckDirectories(c *config.Config) error {
 		initialized = initialized || slices.Contains(names, datafiles.Initialize)
 		if err != nil || !initialized && !slices.ContainsFunc(names, showsUse) {
 			return fmt.Errorf("%s is missing or holds no data, and datadir.autocreate is false: "+
-				"mount it or correct the path; for a new disk, create the directory %s", dir, path.Join(dir, "version-2"))
+				"mount it or correct the path; for a new disk, create the directory %s", dir, path.Join(dir,
+				"version-2"))
 		}
 	}
 	return nil
@@ -38,6 +39,7 @@ func CheckDirectories(c *config.Config) error {
 // showsUse reports whether a directory with this entry has held data, or was prepared to.
 func showsUse(name string) bool {
 	kind, _, _ := strings.Cut(name, ".")
-	return slices.Contains([]string{"version-2", "log", "snapshot", "seed", "quarantine", datafiles.Directories}, kind) &&
+	return slices.Contains([]string{"version-2", "log", "snapshot", "seed", "quarantine", datafiles.Directories},
+		kind) &&
 		name != "log" && name != "snapshot" // those may be further mount points
 }

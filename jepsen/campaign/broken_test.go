@@ -223,7 +223,8 @@ func TestBrokenServers(t *testing.T) {
 						if res, err := run(t, o); err == nil {
 							require.NotEqual(t, verdict.Valid, res.Verdict)
 						} else {
-							require.True(t, name == workload.Recipes || row.defect == "never-answers", "setup failed: %v", err)
+							require.True(t, name == workload.Recipes || row.defect == "never-answers",
+								"setup failed: %v", err)
 						}
 						return
 					}

@@ -102,7 +102,8 @@ func checkKV(h *history.History, search time.Duration) (found []check.Violation,
 func explainKV(h *history.History, culprit *history.Operation) string {
 	why := "no order of the operations on that key allows it"
 	if culprit.Op.Kind == wire.OpGetData && (len(culprit.Result.Data) == 0 || slices.ContainsFunc(h.Ops, func(w history.Operation) bool {
-		return w.Op.Path == culprit.Op.Path && bytes.Equal(w.Op.Data, culprit.Result.Data) && (w.Op.Ops == nil && !w.Known() || succeeded(&w))
+		return w.Op.Path == culprit.Op.Path && bytes.Equal(w.Op.Data,
+			culprit.Result.Data) && (w.Op.Ops == nil && !w.Known() || succeeded(&w))
 	})) {
 		if why = "that value was stale"; len(culprit.Result.Data) == 0 {
 			why = "the key had been written: the read was stale, or the write was lost"

@@ -99,7 +99,8 @@ func TestCrashedNodeStaysDown(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for timeouts")
 	}
-	res := untilDecided(t, campaign.Options{Target: campaign.Maelstrom(os.Args[0] + " node lin-kv -1"), For: time.Second})
+	res := untilDecided(t,
+		campaign.Options{Target: campaign.Maelstrom(os.Args[0] + " node lin-kv -1"), For: time.Second})
 	require.Equal(t, "SERVE violated", res.Reason)
 	require.Contains(t, res.Violations[0].Text, "last words")
 	require.Contains(t, fmt.Sprint(res.Violations), "final write through server 1")

@@ -78,8 +78,10 @@ func (r recipeRun) leases(b *execution) []history.Lease {
 func singleFailure(faults []nemesis.Fault, from, to time.Time) bool {
 	overlapping := 0
 	for _, f := range faults {
-		single := slices.Contains([]string{"kill", "kill-leader", "pause", "pause-leader", "isolate-leader", "clients"}, f.Kind)
-		transient := single || slices.Contains([]string{"kill-all", "rolling", "halves", "ring", "bridge", "one-way"}, f.Kind)
+		single := slices.Contains([]string{"kill", "kill-leader", "pause", "pause-leader", "isolate-leader", "clients"},
+			f.Kind)
+		transient := single || slices.Contains([]string{"kill-all", "rolling", "halves", "ring", "bridge", "one-way"},
+			f.Kind)
 		switch over := !f.To.IsZero() && f.To.Before(from); {
 		case f.From.After(to), over && transient && f.Err == "":
 		case single:

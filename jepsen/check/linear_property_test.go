@@ -154,7 +154,8 @@ func TestFastPathAgreesWithPorcupine(t *testing.T) {
 			require.LessOrEqual(t, len(proof), 3)
 			require.True(t, witnessed || p.witness() == nil, "seed %d: a witness that is not a linearization", seed)
 			if seed%10 == 0 {
-				require.Equal(t, want == porcupine.Ok, p.verify(p.searchOrder(time.Now().Add(time.Minute))), "seed %d", seed)
+				require.Equal(t, want == porcupine.Ok, p.verify(p.searchOrder(time.Now().Add(time.Minute))), "seed %d",
+					seed)
 			}
 			count[fmt.Sprint(want, " ", witnessed || proof != nil)]++
 		}

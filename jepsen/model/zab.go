@@ -402,7 +402,8 @@ func (m *Zab) accept(s *server, t *txn) error {
 // counted counts what s holds under its current epoch: the adoption of that, and its proposals.
 func (m *Zab) counted(s *server) error {
 	ep := m.epoch(s.current)
-	if s.lostDisk && s.current >= s.mustAdopt && s.history.has(s.mustHold) && s.history.last().place >= ep.accepted[s.id] {
+	if s.lostDisk && s.current >= s.mustAdopt && s.history.has(s.mustHold) &&
+		s.history.last().place >= ep.accepted[s.id] {
 		s.lostDisk, s.mustHold, s.mustAdopt = false, nil, 0
 		for e, later := range m.epochs {
 			if e > s.current {

@@ -31,7 +31,8 @@ func Operations(name string) (required, optional []wire.Op) {
 			wire.OpMultiRead, wire.OpGetAllChildrenNumber)
 	}
 	// Every run ends by writing a znode and reading all of them.
-	return append(required, wire.OpCreate, wire.OpGetData, wire.OpGetChildren2, wire.OpSync), append(optional, wire.OpGetACL)
+	return append(required, wire.OpCreate, wire.OpGetData, wire.OpGetChildren2, wire.OpSync), append(optional,
+		wire.OpGetACL)
 }
 
 // Omit keeps the clients from New or Sized from issuing some of their optional Operations.

@@ -160,7 +160,8 @@ func TestGeneratedConfiguration(t *testing.T) {
 		text, err := render(strings.Fields(flags)...)
 		require.NoError(t, err, text)
 		init := checkManifests(t, text).sets[0].Spec.Template.Spec.InitContainers[0]
-		cmd := exec.Command("sh", "-c", strings.NewReplacer("$$", "$", ">/conf/zoo.cfg", "", "/data/", t.TempDir()+"/").Replace(init.Command[2]))
+		cmd := exec.Command("sh", "-c",
+			strings.NewReplacer("$$", "$", ">/conf/zoo.cfg", "", "/data/", t.TempDir()+"/").Replace(init.Command[2]))
 		for _, v := range append(init.Env, core.EnvVar{Name: "ID", Value: "1"}) {
 			cmd.Env = append(cmd.Env, v.Name+"="+v.Value)
 		}

@@ -16,7 +16,8 @@ version=100000000`
 
 func TestClientAddresses(t *testing.T) {
 	require.Equal(t, []string{"a:2181", "[2001:db8::2]:2182", "e:2185"}, clientAddresses(sampleConfig, false))
-	require.Equal(t, []string{"a:2181", "[2001:db8::2]:2282", "front:2284", "e:2185"}, clientAddresses(sampleConfig, true))
+	require.Equal(t, []string{"a:2181", "[2001:db8::2]:2282", "front:2284", "e:2185"},
+		clientAddresses(sampleConfig, true))
 }
 
 func FuzzClientAddresses(f *testing.F) {

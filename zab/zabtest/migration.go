@@ -34,7 +34,8 @@ func (h *host) migrate(cfg *zab.Config, st *zab.State) {
 func (s *Script) zooKeeper(*datadriven.TestData, []*Server) error {
 	for _, server := range s.env.servers {
 		if server.Life != 0 || !s.env.setup.dynamic() {
-			return fmt.Errorf("zookeeper must directly follow an ensemble command with list=%s", s.env.setup.allVoters())
+			return fmt.Errorf("zookeeper must directly follow an ensemble command with list=%s",
+				s.env.setup.allVoters())
 		}
 		server.host.disk = store{system: zooKeeper}
 	}
@@ -44,7 +45,8 @@ func (s *Script) zooKeeper(*datadriven.TestData, []*Server) error {
 // convert does what quoll migrate in does, for servers without uncommitted transactions.
 func (s *Script) convert(_ *datadriven.TestData, on []*Server) error {
 	for _, server := range on {
-		if z := server.Peer.Delivered(); server.host.disk.system != zooKeeper || z == 0 || z != server.Peer.LastLogged() {
+		if z := server.Peer.Delivered(); server.host.disk.system != zooKeeper || z == 0 ||
+			z != server.Peer.LastLogged() {
 			return fmt.Errorf("%s must run ZooKeeper, and have applied all its transactions", Name(server.ID))
 		}
 		s.env.Snapshot(server, true)

@@ -148,7 +148,8 @@ func (r *largeRun) burst(h herd) (func() error, error) {
 		return nil, err
 	}
 	watch := wire.AddWatchRequest{Path: []byte(burstPath), Mode: wire.AddWatchPersistentRecursive}
-	err = cmp.Or(r.create(owner, burstPath, 0, burstEvents, wire.Ephemeral), h.call(wire.AppendRequest(nil, 1, wire.OpAddWatch, watch.Append)))
+	err = cmp.Or(r.create(owner, burstPath, 0, burstEvents, wire.Ephemeral),
+		h.call(wire.AppendRequest(nil, 1, wire.OpAddWatch, watch.Append)))
 	if err != nil {
 		owner.Abandon()
 	}

@@ -202,8 +202,9 @@ func missingSettings(r *importReport, cfg *config.Config) (err error) {
 			r.largestPath, r.largestWrite, cfg.MaxBuffer, where)
 	}
 	if r.Expiring > 0 && !cfg.ExtendedTypes {
-		err = errors.Join(err, fmt.Errorf("the tree has %s, but clients could create no more: set extendedTypesEnabled=true %s",
-			count(r.Expiring, "TTL znode"), where))
+		err = errors.Join(err,
+			fmt.Errorf("the tree has %s, but clients could create no more: set extendedTypesEnabled=true %s",
+				count(r.Expiring, "TTL znode"), where))
 	}
 	return err
 }

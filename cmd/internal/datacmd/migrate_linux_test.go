@@ -117,7 +117,8 @@ func newRunbook(t *testing.T) *runbook {
 			require.Contains(t, line, " &&", "no server may start after a refused move")
 		}
 		if m := command.FindStringSubmatch(line); m != nil {
-			b.sections[heading] = append(b.sections[heading], strings.TrimSuffix(m[1], " &&")+strings.ReplaceAll(m[2], ",", "")+m[3])
+			b.sections[heading] = append(b.sections[heading],
+				strings.TrimSuffix(m[1], " &&")+strings.ReplaceAll(m[2], ",", "")+m[3])
 			b.unused[heading] = true
 		}
 	}

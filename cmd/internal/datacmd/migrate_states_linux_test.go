@@ -104,7 +104,8 @@ func TestMigrateInEveryState(t *testing.T) {
 				what := state + ": " + args[1] + ": " + r.Out + r.Err
 				require.Equal(t, fails, r.Code != 0, what)
 				require.Contains(t, r.Out+r.Err, says[cell], what)
-				require.Equal(t, fails || slices.Contains([]string{"tests", "no-op"}, cell), maps.Equal(before, m.files()), what)
+				require.Equal(t, fails || slices.Contains([]string{"tests", "no-op"}, cell),
+					maps.Equal(before, m.files()), what)
 				if cell == "`--without-data`" {
 					require.Contains(t, r.Err, "wait until they serve", what)
 					moved := must(t, append(args, "--without-data")...)

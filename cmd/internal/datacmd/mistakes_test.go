@@ -112,7 +112,8 @@ func TestReadQuarantine(t *testing.T) {
 
 		h.run(t, "set /app newer")
 		must(t, "restore", first, h.cfg.DataDir, "--aside")
-		choices := strings.Split(clitest.Invoke(t, "", "inspect", filepath.Join(h.cfg.DataDir, "quarantine")).Err, "\n  ")
+		choices := strings.Split(clitest.Invoke(t, "", "inspect", filepath.Join(h.cfg.DataDir, "quarantine")).Err,
+			"\n  ")
 		require.Len(t, choices, 3)
 		for i, want := range []string{"new", "newer"} {
 			require.Equal(t, want, must(t, "inspect", strings.Trim(choices[1+i], "'\n"), "--path", "/app", "--data"))

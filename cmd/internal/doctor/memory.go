@@ -23,7 +23,8 @@ func budget(members []Server) []Finding {
 	if limit == 0 || used < memory.NearBudget*limit {
 		return nil
 	}
-	fact := fmt.Sprintf("the data takes %s, %.0f %% of its budget of %s", size(used), 100*used/limit, size(limit)) + setter
+	fact := fmt.Sprintf("the data takes %s, %.0f %% of its budget of %s", size(used), 100*used/limit,
+		size(limit)) + setter
 	if rejected > 0 {
 		fact += "; " + plural(rejected, "write") + " failed in the last hour"
 	}

@@ -29,7 +29,8 @@ func bestData(servers []Server) (text string, histories int) {
 	})
 	var best []string
 	for _, s := range slices.CompactFunc(holders, func(a, b Server) bool { return a.Diagnosis.History == b.Diagnosis.History }) {
-		best = append(best, fmt.Sprintf("%s (history %s, zxid %#x)", s.Name, cmp.Or(s.Diagnosis.History, "unknown"), s.Diagnosis.Zxid))
+		best = append(best,
+			fmt.Sprintf("%s (history %s, zxid %#x)", s.Name, cmp.Or(s.Diagnosis.History, "unknown"), s.Diagnosis.Zxid))
 		if s.Diagnosis.History != "" {
 			histories++
 		}
@@ -50,7 +51,8 @@ func conflicts(servers []Server) (all []Finding) {
 	slices.SortStableFunc(out, func(a, b Server) int { return cmp.Compare(b.Diagnosis.Zxid, a.Diagnosis.Zxid) })
 	for _, s := range out { // the one with the most to lose comes first
 		d := s.Diagnosis
-		all = append(all, Finding{Conflict, s.Name, "keeps its files and stays out: " + d.Why, best, d.Condition.Remedy() + "."})
+		all = append(all,
+			Finding{Conflict, s.Name, "keeps its files and stays out: " + d.Why, best, d.Condition.Remedy() + "."})
 	}
 	return all
 }
@@ -77,7 +79,8 @@ func explainOutage(idle []Server) (f Finding, ok bool) {
 			"correct myid, dataDir, dataLogDir or the mounts there, and restart them; no file has been changed. "+
 				"Only if the files are lost for good, start any missing voters, and failing that "+recoverAll)
 	case len(full) > 0:
-		return finding(full, "these servers may not vote: their disks are full", "free some space there; they resume by themselves.")
+		return finding(full, "these servers may not vote: their disks are full",
+			"free some space there; they resume by themselves.")
 	case len(cut) > 0:
 		return finding(cut, fmt.Sprintf("server %d cannot reach servers %v", cut[0].Diagnosis.ID, cut[0].Diagnosis.Unreachable), checkPorts)
 	case len(missing) > 0:
@@ -93,7 +96,8 @@ func explainOutage(idle []Server) (f Finding, ok bool) {
 		return finding(idle, "the servers hold different histories",
 			"choose one. Stop the servers that hold another, run quoll rejoin zoo.cfg on each and start them, which loses their writes.")
 	case len(unsynced) > 0 && histories > 0:
-		return finding(unsynced, "these servers may not vote: "+unsynced[0].Diagnosis.Why, "unless their disks can be brought back, "+recoverAll)
+		return finding(unsynced, "these servers may not vote: "+unsynced[0].Diagnosis.Why,
+			"unless their disks can be brought back, "+recoverAll)
 	case len(unsynced) > 0:
 		return finding(unsynced, "no server has a history", "mount the disks or correct dataDir, and restart. "+
 			"If quoll recover --dry-run finds quarantined data, "+recoverAll+" If the data is lost, use quoll restore. "+

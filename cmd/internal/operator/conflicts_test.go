@@ -116,7 +116,8 @@ func rollBack(s *site, epochs int) {
 }
 
 func (s *site) doctorSeesTwoSides() {
-	s.doctorSays(allAddresses, "Each side may have", "back up both sides", "loses the writes that only the other side has")
+	s.doctorSays(allAddresses, "Each side may have", "back up both sides",
+		"loses the writes that only the other side has")
 	said, _ := s.hosts[0].quoll("doctor", allAddresses)
 	require.NotContains(s.t, said, "most recent data")
 }

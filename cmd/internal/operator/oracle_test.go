@@ -224,7 +224,9 @@ func (w *world) undoRecovery(e *ensemble, intact group) bool {
 
 var staysOut = regexp.MustCompile(`"no quorum" voters="\[([\d ]+)\]" why=.*hold another history.*to join the other history`)
 
-var inConflict = regexp.MustCompile(`fellow voters serve another history|describes another ensemble|has lost committed writes`)
+var inConflict = regexp.MustCompile(
+	`fellow voters serve another history|describes another ensemble|has lost committed writes`,
+)
 
 // staysOutOf reports whether m has said that its data has another history than e, and how to join e.
 func (m *machine) staysOutOf(e *ensemble) bool {

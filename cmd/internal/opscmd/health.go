@@ -51,5 +51,6 @@ func (h *healthCmd) mode(c *cli.Console) (string, error) {
 		return mode, nil
 	}
 	server, _ := question.server()
-	return "", cli.WithCode("NotServing", fmt.Errorf("%s is not serving clients: %s", server, strings.TrimSpace(answer)))
+	return "", cli.WithCode("NotServing",
+		fmt.Errorf("%s is not serving clients: %s", server, strings.TrimSpace(answer)))
 }

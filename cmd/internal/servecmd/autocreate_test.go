@@ -13,7 +13,8 @@ import (
 func TestDirectoriesAreNotCreatedIfDisabled(t *testing.T) {
 	data, logs := t.TempDir()+"/missing", t.TempDir()
 	zooCfg := clitest.ZooCfg(t, "clientPortAddress=127.0.0.1\nclientPort=2181\ndataDir="+data+"\ndataLogDir="+logs)
-	require.Contains(t, clitest.Invoke(t, "", "serve", "-Dzookeeper.datadir.autocreate=false", zooCfg).Err, data+" is missing")
+	require.Contains(t, clitest.Invoke(t, "", "serve", "-Dzookeeper.datadir.autocreate=false", zooCfg).Err,
+		data+" is missing")
 	require.NoDirExists(t, data)
 
 	require.NoError(t, os.MkdirAll(data+"/version-2", 0o700))
@@ -25,7 +26,8 @@ func TestDirectoriesAreNotCreatedIfDisabled(t *testing.T) {
 
 	require.NoError(t, os.Mkdir(logs+"/version-2", 0o700))
 	for range 2 { // the second time, the server's own files suffice
-		s, err := quoll.Start(t.Context(), quoll.Config{DataDir: data, DataLogDir: logs, ClientAddress: "127.0.0.1:0", RequireDirectories: true})
+		s, err := quoll.Start(t.Context(),
+			quoll.Config{DataDir: data, DataLogDir: logs, ClientAddress: "127.0.0.1:0", RequireDirectories: true})
 		require.NoError(t, err)
 		require.NoError(t, s.Shutdown(t.Context()))
 		os.RemoveAll(data + "/version-2")

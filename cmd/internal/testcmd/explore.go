@@ -77,7 +77,8 @@ func (k *exploreCmd) Run(c *cli.Console) error {
 		}
 	}
 	if len(incomplete) > 0 {
-		fmt.Fprintf(out, "incomplete: %s; raise --for or --memory, or lower the bounds\n", strings.Join(incomplete, ", "))
+		fmt.Fprintf(out, "incomplete: %s; raise --for or --memory, or lower the bounds\n",
+			strings.Join(incomplete, ", "))
 		return exitWith(c, verdict.Inconclusive, nil)
 	}
 	fmt.Fprintln(out, "complete: no unexpected violation within the bounds")
@@ -88,7 +89,9 @@ func (k *exploreCmd) choose() (chosen []*explore.Profile, err error) {
 	builtIn := explore.Profiles()
 	if len(k.Profiles) == 0 {
 		if len(k.Set) > 0 {
-			return nil, errors.New("--set needs the name of a profile or script, as in: quoll explore recovery --set writes=2")
+			return nil, errors.New(
+				"--set needs the name of a profile or script, as in: quoll explore recovery --set writes=2",
+			)
 		}
 		return slices.DeleteFunc(builtIn, func(p *explore.Profile) bool { return !p.Quick && !k.All && !k.List }), nil
 	}

@@ -59,7 +59,8 @@ func TestServices(t *testing.T) {
 	for name, want := range map[string][2]bool{"lin-kv": {false, false}, "seq-kv": {true, false}, "lww-kv": {true, true}} {
 		s := newServices(1)[name]
 		call := func(client, format string, args ...any) (r struct{ Value, Code int }) {
-			require.NoError(t, json.Unmarshal(s.respond(&message{Src: client, Body: fmt.Appendf(nil, format, args...)}).Body, &r))
+			require.NoError(t,
+				json.Unmarshal(s.respond(&message{Src: client, Body: fmt.Appendf(nil, format, args...)}).Body, &r))
 			return r
 		}
 		const read, cas = `{"type":"read","key":{"a":1,"b":2}}`, `{"type":"cas","key":1,"from":1,"to":2%s}`

@@ -137,7 +137,8 @@ func scan(output io.Reader, handle func(*message) error) error {
 			*message
 			ID any `json:"id"` // ignored
 		}{message: m}
-		if json.Unmarshal(line, &wrapper) == nil && m.Src != "" && m.Dest != "" && bytes.HasPrefix(m.Body, []byte("{")) {
+		if json.Unmarshal(line, &wrapper) == nil && m.Src != "" && m.Dest != "" &&
+			bytes.HasPrefix(m.Body, []byte("{")) {
 			err = handle(m)
 		}
 		if err != nil {

@@ -19,7 +19,8 @@ type service func(client string, q *request) fields
 func newServices(seed uint64) map[string]service {
 	rnd := rand.New(rand.NewPCG(seed, 0x5e71))
 	return map[string]service{
-		"lin-kv": orderedKV(rnd, 0), "seq-kv": orderedKV(rnd, 32), "lww-kv": lastWriteWinsKV(rnd), "lin-tso": timestamps(),
+		"lin-kv": orderedKV(rnd, 0), "seq-kv": orderedKV(rnd,
+			32), "lww-kv": lastWriteWinsKV(rnd), "lin-tso": timestamps(),
 	}
 }
 

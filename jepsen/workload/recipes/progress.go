@@ -30,7 +30,8 @@ func (r *Run) Stalls(promised func(from, to time.Time) bool) []history.Lease {
 func (r *Run) stall(name string, c *contender, d time.Duration, text string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.stalls = append(r.stalls, history.Lease{Recipe: name, Client: c.id, From: r.now() - d.Microseconds(), Until: r.now(), Stall: text})
+	r.stalls = append(r.stalls,
+		history.Lease{Recipe: name, Client: c.id, From: r.now() - d.Microseconds(), Until: r.now(), Stall: text})
 }
 
 // keep holds a lock of its own throughout the faults, and causes none itself.
@@ -40,7 +41,8 @@ func (r *Run) keep(ctx context.Context, c *contender) {
 	for mutex := recipe.NewMutex(c.Client, fmt.Sprint(r.Root, "/steady-", c.id)); ctx.Err() == nil; time.Sleep(10 * time.Millisecond) {
 		_ = mutex.Run(ctx, func(held context.Context, _ int64) error { // a fault may prevent the acquisition
 			if err := c.outlast(held, func() bool { return false }); errors.Is(err, recipe.ErrLost) {
-				r.stall("mutex", c, transport.TimingFor(c.SessionTimeout()).Lease, "with at most one server failing: "+err.Error())
+				r.stall("mutex", c, transport.TimingFor(c.SessionTimeout()).Lease,
+					"with at most one server failing: "+err.Error())
 			}
 			return nil
 		})
@@ -157,7 +159,8 @@ func probeCost(ctx context.Context, c *contender, path string) error {
 			break
 		}
 	}
-	if _, current := c.State(); ctx.Err() == nil && (current != connection || errors.Is(err, client.ErrConnectionLoss)) {
+	if _, current := c.State(); ctx.Err() == nil &&
+		(current != connection || errors.Is(err, client.ErrConnectionLoss)) {
 		return probeCost(ctx, c, path+"x") // a reconnect reads everything again
 	}
 	if n := c.requests.Load(); err == nil && n > joins*perJoin {
