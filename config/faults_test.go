@@ -148,11 +148,11 @@ func TestFaultyFiles(t *testing.T) {
 		},
 		"two client ports": {
 			three + "server.4=d:1:2;2182\n", "4",
-			"zoo.cfg:2: clientPort: :2181 differs from 0.0.0.0:2182 in server.4: remove one of them",
+			"zoo.cfg:2: clientPort: :2181 differs from 0.0.0.0:2182 in server.4: check myid, or remove one of them",
 		},
 		"two client addresses": {
 			three + "server.4=d:1:2;10.0.0.1:2181\nclientPortAddress=10.0.0.2\n", "4",
-			"zoo.cfg:2: clientPort: 10.0.0.2:2181 differs from 10.0.0.1:2181 in server.4: remove one of them",
+			"zoo.cfg:2: clientPort: 10.0.0.2:2181 differs from 10.0.0.1:2181 in server.4: check myid, or remove one of them",
 		},
 		"observers alone": {
 			base + "server.1=a:1:2:observer\n", "1",
