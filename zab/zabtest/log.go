@@ -181,9 +181,11 @@ func (c *Checker) countLateCopies(s *server, e *epoch) {
 		return
 	}
 	c.countAdopter(s, e)
-	for t := s.Disk.durable.history.last; t.Zxid.Epoch() == e.number && !t.holders.Has(s.ID); t = t.parent {
-		c.countCopy(s, t)
-		c.seen[copyCountedLate]++
+	for t := s.Disk.durable.history.last; t.Zxid.Epoch() == e.number; t = t.parent {
+		if !t.holders.Has(s.ID) { // later ones of the same fsync may have been counted
+			c.countCopy(s, t)
+			c.seen[copyCountedLate]++
+		}
 	}
 }
 
