@@ -53,6 +53,12 @@ type op struct {
 	ttl     int64
 }
 
+// malformedQuota knows only the data that the tests draw.
+func (o *op) malformedQuota() bool {
+	quota := strings.HasSuffix(o.path, "/zookeeper_limits") || strings.HasSuffix(o.path, "/zookeeper_stats")
+	return quota && (o.data == nil || len(o.data) > 0 && !slices.Contains(o.data, '='))
+}
+
 // outcome is what a request must lead to.
 type outcome struct {
 	code    wire.Code
@@ -210,6 +216,9 @@ func (m *model) visit(o op, session zab.SessionID, zxid zab.Zxid, now int64) out
 	perm := map[wire.Op]wire.Perm{wire.OpSetData: 2, wire.OpSetACL: 16, wire.OpCheck: 1}[o.op]
 	if !m.permits(n.acl, perm) {
 		return outcome{code: wire.NoAuth}
+	}
+	if o.op == wire.OpSetData && o.malformedQuota() {
+		return outcome{code: wire.BadArguments}
 	}
 	version := &n.version
 	if o.op == wire.OpSetACL {

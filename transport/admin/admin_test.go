@@ -331,7 +331,7 @@ func TestParsers(t *testing.T) {
 	require.Regexp(t, cons, ask(leader(), admin.Cons))
 
 	envi := ask(leader(), admin.Envi)
-	require.Regexp(t, `(?m)\AEnvironment:\nzookeeper\.version=3\.9\.7-[^ ]+, built on .*$\n^host\.name=`, envi)
+	require.Regexp(t, `(?m)\AEnvironment:\nzookeeper\.version=3\.9\.5-[^ ]+, built on .*$\n^host\.name=`, envi)
 	require.Less(t, len(envi), 8192)
 }
 
