@@ -12,10 +12,10 @@ import (
 type Forced struct {
 	History uint64
 	Epoch   zab.Epoch
-	// Missed is true if this disk had data before it heard of the epoch, and has not served since.
-	// Its own epoch cannot tell, because a forced epoch may reuse a number.
-	Missed bool
 }
+
+// forcedEpochGap is the most elections that the surviving disk is assumed to have missed.
+const forcedEpochGap = 100
 
 // Forced returns what the host must persist before the next turn, and pass as Config.Forced.
 func (p *Replica) Forced() Forced { return p.histories.forced }
@@ -33,7 +33,7 @@ func (p *Replica) forcedEpoch() zab.Epoch {
 func (p *Replica) hearForced(n *election.Notification) {
 	f, name := &p.histories.forced, p.zab.Name()
 	if n.Forced != 0 && (name == 0 || name == n.Ensemble) && (f.History != n.Ensemble || f.Epoch < n.Forced) {
-		*f = Forced{History: n.Ensemble, Epoch: n.Forced, Missed: name != 0 && !p.zab.Recovering() && !p.serving}
+		*f = Forced{History: n.Ensemble, Epoch: n.Forced}
 	}
 	if p.zab.Phase() <= zab.Discovery && p.predatesForcedEpoch() {
 		p.zab.Protect(p.zab.LastLogged())
@@ -42,7 +42,7 @@ func (p *Replica) hearForced(n *election.Notification) {
 
 // predatesForcedEpoch reports whether this voter took part in a forced epoch with another disk.
 func (p *Replica) predatesForcedEpoch() bool {
-	return p.histories.forced.Missed && p.forcedEpoch() != 0 && p.zab.Ensemble().IsVoter(p.cfg.ID)
+	return p.zab.CurrentEpoch() < p.forcedEpoch() && !p.zab.Recovering() && p.zab.Ensemble().IsVoter(p.cfg.ID)
 }
 
 // announceForced tells the others when this leader forces an epoch.

@@ -46,7 +46,6 @@ type Notes struct {
 	Forced  struct { // see replica.Forced
 		History uint64
 		Epoch   zab.Epoch
-		Missed  bool
 	}
 }
 
@@ -58,7 +57,7 @@ func (n *Notes) Text() string {
 	text := fmt.Sprintf("read=%x\nsince=%x\n%s\n#edited=%x\n#edit=%x\n#peers=%t\n#copy=%t",
 		n.Voters, uint64(n.WishSince), n.Founders.Append(nil), n.Edited, uint64(n.EditSince), n.Peers, n.Copy)
 	if n.Forced.Epoch != 0 {
-		text += fmt.Sprintf("\n#forced=%x %d %t", n.Forced.History, n.Forced.Epoch, n.Forced.Missed)
+		text += fmt.Sprintf("\n#forced=%x %d", n.Forced.History, n.Forced.Epoch)
 	}
 	if len(n.Ignored) > 0 {
 		text += "\n#ignored=" + strings.Trim(fmt.Sprintf("%x", n.Ignored), "[]")
@@ -98,7 +97,7 @@ func parseNotes(text string) (n Notes) {
 	}
 	n.List, _ = strconv.ParseUint(value("config"), 16, 64)
 	n.Peers, n.Copy = value("peers") == "true", value("copy") == "true"
-	_, _ = fmt.Sscanf(value("forced"), "%x %d %t", &n.Forced.History, &n.Forced.Epoch, &n.Forced.Missed) // usually absent
+	_, _ = fmt.Sscanf(value("forced"), "%x %d", &n.Forced.History, &n.Forced.Epoch) // usually absent
 	for field := range strings.FieldsSeq(value("ignored")) {
 		if history, err := strconv.ParseUint(field, 16, 64); err == nil {
 			n.Ignored = append(n.Ignored, history)

@@ -37,6 +37,7 @@ func TestAReturningDiskIsNotTruncated(t *testing.T) {
 		}
 		s.on("zoo3, zoo1, zoo2", start)
 		require.True(l.t, s.hosts[2].serving())
+		require.Contains(l.t, s.hosts[2].process.said(), "epoch=102 ", "the missing disks have used epoch 2")
 		s.on(three, stop, start)
 		for _, h := range s.named("zoo1, zoo2") {
 			h.stop()
