@@ -55,7 +55,7 @@ func (p *Replica) deriveFeatures() {
 
 // featuresAt is the offset of the features in the password field of a lease message. Earlier
 // releases ignore what follows the memory limits.
-const featuresAt = 1 + 3*8
+const featuresAt = leaseInfoBytes
 
 // withFeatures adds this server's features and the ensemble's to that field, which starts with mark.
 func (p *Replica) withFeatures(mark byte, text []byte) []byte {

@@ -39,7 +39,7 @@ func CheckDirectories(c *config.Config) error {
 // showsUse reports whether a directory with this entry has held data, or was prepared to.
 func showsUse(name string) bool {
 	kind, _, _ := strings.Cut(name, ".")
-	return slices.Contains([]string{"version-2", "log", "snapshot", "seed", "quarantine", datafiles.Directories},
+	return slices.Contains([]string{"version-2", "log", "snapshot", "seed", QuarantineName, datafiles.Directories},
 		kind) &&
 		name != "log" && name != "snapshot" // those may be further mount points
 }

@@ -94,7 +94,7 @@ func (r *Restore) Install(ctx context.Context, o log.Options) (done Restored, er
 	done.Moved, err = Install(ctx, o, seed, WithoutSessions(r.Tree), r.Replace)
 	if errors.Is(err, log.ErrHoldsData) {
 		err = fmt.Errorf("%w; name another directory, or add --aside to move these data to %s and replace them with the backup",
-			err, path.Join(o.SnapDir, "quarantine"))
+			err, path.Join(o.SnapDir, QuarantineName))
 	}
 	if err == nil {
 		err = remove(o, importName)

@@ -8,6 +8,7 @@ import (
 
 	"quoll/internal/platform"
 	"quoll/internal/source"
+	"quoll/internal/startup"
 )
 
 // keepPrivate makes the files that this process creates readable by their owner only. A copy of a
@@ -38,7 +39,7 @@ func keepAsPrivateAsFiles(names ...string) {
 			kind, _, _ := strings.Cut(filepath.Base(file), ".")
 			switch info, err := os.Stat(file); {
 			case err != nil, info.IsDir() && file == name: // whoever reads the source reports the error
-			case info.IsDir() && (kind == "lost+found" || kind == "quarantine"):
+			case info.IsDir() && (kind == "lost+found" || kind == startup.QuarantineName):
 				return fs.SkipDir
 			case info.Mode()&0o004 == 0 && (info.IsDir() || file == name || kind == "log" || kind == "snapshot"):
 				keepPrivate()

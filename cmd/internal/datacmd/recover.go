@@ -177,7 +177,7 @@ func planRecovery(cfg *config.Config, o startup.Options, from string) (*recovery
 
 func (p *recoveryPlan) explainJoin(o startup.Options) {
 	p.Risks = []string{"This server contributes no data. If no server of the new list has any, the new ensemble starts with an empty tree."}
-	quarantine := path.Join(o.Log.SnapDir, "quarantine")
+	quarantine := path.Join(o.Log.SnapDir, startup.QuarantineName)
 	p.Steps = []string{
 		"Move any remaining files to " + quarantine + ".",
 		"Let this server take the data of the recovered ensemble. Until it has, that ensemble starts only when all its voters are running.",
@@ -199,7 +199,8 @@ func (p *recoveryPlan) explainSeed(cfg *config.Config, o startup.Options) {
 		p.Risks = append(p.Risks, "This server is an observer in the new list, so writes that only it has are lost. List it as a participant to keep them.")
 	}
 	p.Steps = []string{
-		"Write the tree into one snapshot, and move the old log and snapshots to " + path.Join(o.Log.SnapDir, "quarantine") + ".",
+		"Write the tree into one snapshot, and move the old log and snapshots to " +
+			path.Join(o.Log.SnapDir, startup.QuarantineName) + ".",
 		fmt.Sprintf("Start a new history, in epoch %d or later, as soon as ALL voters of the new list are running. Remove lost servers from the list first.", p.FirstEpoch),
 	}
 }
