@@ -10,7 +10,7 @@ import (
 
 // Acts of clients that ask for more than they may (N30).
 
-// floods are what a client may ask for all at once, beside what its workload asks.
+// floods are the bursts of requests that a client can send in addition to its workload.
 var floods = []func(w *World) []history.Op{
 	many,  // more than its connection holds
 	owned, // ephemerals whose names no closeSession could hold
@@ -24,31 +24,31 @@ func clientFlood(n *nemesis, a *Act, _ *server) {
 		if !c.joined {
 			return
 		}
-		c.askExtra(op)
+		c.submitExtra(op)
 	}
 }
 
-// askExtra sends an operation that is not the workload's. The workload does not get its result.
-func (c *client) askExtra(op history.Op) {
-	n := c.ask(op)
+// submitExtra sends an operation that is not the workload's. The workload does not get its result.
+func (c *client) submitExtra(op history.Op) {
+	n := c.submit(op)
 	if c.extra == nil {
 		c.extra = map[int]bool{}
 	}
 	c.extra[n] = true
 }
 
-// clientFarewell has clients, by the bits of N, say a few last things and hang up at once, as programs do at their
-// end. If Other is odd, a closeSession is the last of them.
-func clientFarewell(n *nemesis, a *Act, _ *server) {
+// clientSendAndClose makes the clients in the bit set N send a few requests and disconnect without
+// waiting, as exiting programs do. If Other is odd, a closeSession is the last of them.
+func clientSendAndClose(n *nemesis, a *Act, _ *server) {
 	for i, c := range n.w.clients {
 		if a.N>>i&1 == 0 || !c.joined || c.closing() {
 			continue
 		}
 		for range a.Other/2 + 1 {
-			c.askExtra(history.Op{Kind: wire.OpCreate, Path: "/last-", Mode: wire.PersistentSequential, ACL: wire.OpenACL})
+			c.submitExtra(history.Op{Kind: wire.OpCreate, Path: "/last-", Mode: wire.PersistentSequential, ACL: wire.OpenACL})
 		}
 		if a.Other%2 == 1 {
-			c.askExtra(history.Op{Kind: wire.OpCloseSession})
+			c.submitExtra(history.Op{Kind: wire.OpCloseSession})
 		}
 		c.hangUp()
 	}
@@ -69,7 +69,7 @@ func clientStall(n *nemesis, a *Act, _ *server) {
 	}
 	old := c.conn
 	old.inAt, c.quietUntilUs = max(old.inAt, w.now+a.ForUs), w.now+a.ForUs*5/4
-	c.askExtra(op)
+	c.submitExtra(op)
 	c.hangUp()
 	if a.Other == 2 && old.alive() {
 		c.connect(old.s, w.now+a.ForUs/2)
@@ -77,15 +77,15 @@ func clientStall(n *nemesis, a *Act, _ *server) {
 	}
 }
 
-// greedBytes is the most data of a znode that greedy clients read.
-const greedBytes = 3000
+// bulkReadBytes is the maximum size of a znode that clientBulkRead reads.
+const bulkReadBytes = 3000
 
-// clientGreed has a client write and, without waiting, read much again and again, as programs do that fill a cache.
-func clientGreed(n *nemesis, a *Act, _ *server) {
+// clientBulkRead makes a client pipeline many large reads after a write, as when filling a cache.
+func clientBulkRead(n *nemesis, a *Act, _ *server) {
 	c := n.w.clients[int(a.N)%len(n.w.clients)]
 	path := []string{"/much", "/more"}[a.Other%2]
 	if c.joined {
-		c.askExtra(history.Op{Kind: wire.OpCreate, Path: path, ACL: wire.OpenACL})
+		c.submitExtra(history.Op{Kind: wire.OpCreate, Path: path, ACL: wire.OpenACL})
 	}
 	for i := range n.w.between(10, 60) {
 		if !c.joined {
@@ -93,14 +93,14 @@ func clientGreed(n *nemesis, a *Act, _ *server) {
 		}
 		op := history.Op{Kind: wire.OpGetData, Path: path, Watch: i%7 == 0}
 		if i%int64(a.Other+2) == 0 {
-			op = history.Op{Kind: wire.OpSetData, Path: path, Data: bytes.Repeat([]byte{'a' + byte(i%20)}, int(n.w.between(0, greedBytes))), Version: -1}
+			op = history.Op{Kind: wire.OpSetData, Path: path, Data: bytes.Repeat([]byte{'a' + byte(i%20)}, int(n.w.between(0, bulkReadBytes))), Version: -1}
 		}
-		c.askExtra(op)
+		c.submitExtra(op)
 	}
 }
 
-// clientExcess has a client set or change a quota, and write more than that allows.
-func clientExcess(n *nemesis, a *Act, _ *server) {
+// clientExceedQuota has a client set or change a quota, and write more than that allows.
+func clientExceedQuota(n *nemesis, a *Act, _ *server) {
 	c := n.w.clients[int(a.N)%len(n.w.clients)]
 	create := func(path, data string, mode wire.CreateMode) history.Op {
 		return history.Op{Kind: wire.OpCreate, Path: path, Data: []byte(data), Mode: mode, ACL: wire.OpenACL}
@@ -125,7 +125,7 @@ func clientExcess(n *nemesis, a *Act, _ *server) {
 		if !c.joined {
 			return
 		}
-		c.askExtra(op)
+		c.submitExtra(op)
 	}
 }
 

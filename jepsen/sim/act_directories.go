@@ -25,14 +25,14 @@ func (s *server) logDir() string {
 // newDisk gives a server an empty disk without telling it that it had another one: it starts as new servers do, which
 // vote only where there is nothing yet that they could have forgotten.
 func newDisk(n *nemesis, _ *Act, s *server) {
-	n.damageDisk(s, n.w.canLose, func() {
+	n.corruptDisk(s, n.w.canLose, func() {
 		if !slices.ContainsFunc(s.config.list.Servers, func(o membership.Server) bool {
-			return !o.Observer && o.ID != s.id && n.w.server(o.ID).adopted()
+			return !o.Observer && o.ID != s.id && n.w.server(o.ID).hasJoinedEpoch()
 		}) {
 			return // a machine whose list has no server with data would rightly found an ensemble of its own
 		}
 		s.mem, s.neverUsed, s.config.mustJoin = vfs.NewMem(), true, true
-		s.forget()
+		s.reportDataLoss()
 		n.interruptRecovery(s)
 		n.w.cover.Add("server begins from nothing")
 	})
@@ -46,7 +46,7 @@ func otherDisk(n *nemesis, a *Act, s *server) {
 	}
 	image := from.mem.PowerLoss(n.w.rnd.Uint64()) // a copy that was made while the server ran
 	n.later(a.ForUs, func() {
-		n.damageDisk(s, n.w.canLose, func() {
+		n.corruptDisk(s, n.w.canLose, func() {
 			l, rec, err := log.Open(s.logOptions(image.Kill()))
 			switch {
 			case errors.Is(err, log.ErrOtherServer):
@@ -73,17 +73,17 @@ func oldLog(n *nemesis, a *Act, s *server) {
 	}
 	older := s.mem.PowerLoss(n.w.rnd.Uint64())
 	records, _ := s.subject.Disk.Len()
-	counted := records+1 >= s.noted // an installation since the start has begun the count anew
+	counted := records+1 >= s.markerRecords // an installation since the start has begun the count anew
 	n.later(a.ForUs, func() {
-		n.damageDisk(s, n.w.canLose, func() {
+		n.corruptDisk(s, n.w.canLose, func() {
 			image := s.mem.Kill()
-			exchange(older, image, s.logDir())
+			replaceFiles(older, image, s.logDir())
 			l, rec, err := log.Open(s.logOptions(image.Kill()))
 			if err == nil {
-				_ = l.Close()                                                                      // a copy in memory
-				if counted && !rec.State.Silent && s.noted > records+1 && s.readNote() == s.note { // the end of an unfinished installation is counted at the start, and logged later
+				_ = l.Close()                                                                                  // a copy in memory
+				if counted && !rec.State.Silent && s.markerRecords > records+1 && s.readMarker() == s.marker { // the end of an unfinished installation is counted at the start, and logged later
 					n.w.fail("I-RECOVER", s.id, "accepts a log of at most %d records as the one "+
-						"that had %d at an earlier start", records, s.noted)
+						"that had %d at an earlier start", records, s.markerRecords)
 				}
 				return // the server cannot notice: the copy was made after the last start, or there was nothing new by then
 			}
@@ -96,21 +96,23 @@ func oldLog(n *nemesis, a *Act, s *server) {
 	})
 }
 
-// notes keeps, after a start, how many records the log has that the server has noted the end of. A full disk takes no note.
-// Notes taken at other moments are of no use here: the simulator counts records only at a start.
-func (s *server) notes(before string) {
-	switch note := s.readNote(); {
+// trackMarker records, after a start, the length of the log when the directory marker was written.
+// A full disk takes no note. Notes taken at other moments are of no use here: the simulator counts
+// records only at a start.
+func (s *server) trackMarker(before string) {
+	switch note := s.readMarker(); {
 	case note != before:
-		s.note = note
-		_, s.noted = s.subject.Disk.Len()
+		s.marker = note
+		_, s.markerRecords = s.subject.Disk.Len()
 		s.w.checker.Noted(s.subject)
-	case note != s.note:
-		s.note, s.noted = note, 0
+	case note != s.marker:
+		s.marker, s.markerRecords = note, 0
 	}
 }
 
-// readNote returns what the disk says now. An older disk may have come since the last start, with its own word.
-func (s *server) readNote() string {
+// readMarker returns the marker file that ties the data directory to the log directory. An older
+// disk may have come since the last start, with its own word.
+func (s *server) readMarker() string {
 	size, _ := s.mem.Stat(directoriesNote)
 	b := make([]byte, size)
 	if f, err := s.mem.Open(directoriesNote); err == nil {
@@ -121,8 +123,8 @@ func (s *server) readNote() string {
 
 const directoriesNote = dataDir + "/directories"
 
-// exchange replaces the files of a directory by those on another disk.
-func exchange(from, to *vfs.Mem, dir string) {
+// replaceFiles replaces the files of a directory by those on another disk.
+func replaceFiles(from, to *vfs.Mem, dir string) {
 	names, _ := to.List(dir)
 	for _, name := range names {
 		_ = to.Remove(path.Join(dir, name))
@@ -136,7 +138,8 @@ func exchange(from, to *vfs.Mem, dir string) {
 	_ = to.SyncDir(dir)
 }
 
-// copyFile copies a file to another disk, durably but for its name. In memory nothing fails.
+// copyFile copies a file to another disk and syncs it, but not its directory entry. In memory
+// nothing fails.
 func copyFile(from, to *vfs.Mem, name string) {
 	size, _ := from.Stat(name)
 	b := make([]byte, size)
@@ -172,7 +175,7 @@ func (s *server) takeForeignDisk(disk *vfs.Mem) bool {
 	case !s.w.checker.Committed(st.History.Last()):
 		return false
 	}
-	s.mem, s.neverUsed, s.wiped, s.noted, s.taken = disk, false, true, 0, taken{}
+	s.mem, s.neverUsed, s.wiped, s.markerRecords, s.snapshotHistory = disk, false, true, 0, snapshotHistory{}
 	s.w.checker.Restored(s.subject, st)
 	s.w.paper.Copied(s.id, st.AcceptedEpoch, st.CurrentEpoch, st.History.Last())
 	return true

@@ -13,34 +13,34 @@ import (
 
 // Acts that change what a disk holds, within the budget.
 
-// rot flips bits of a file while the process is away (N18): in a snapshot, or in a segment of the log
+// bitRot flips bits of a file while the process is away (N18): in a snapshot, or in a segment of the log
 // that is not the last.
-func rot(n *nemesis, a *Act, s *server) {
-	n.damageDisk(s, n.w.canLose, func() {
-		if name := s.older(a.N); name != "" {
-			s.damage(name, flip)
+func bitRot(n *nemesis, a *Act, s *server) {
+	n.corruptDisk(s, n.w.canLose, func() {
+		if name := s.pickOlderFile(a.N); name != "" {
+			s.corruptFile(name, flip)
 		}
 	})
 }
 
-// damage does harm to where the log ends, or has a sector arrive in the wrong place (N18). What harm to the
-// last block does cannot be told from a torn tail: then the server has forgotten what it acknowledged
-// and does not know it, which is what an older disk amounts to.
-func damage(n *nemesis, a *Act, s *server) {
-	n.damageDisk(s, n.w.canRollBack, func() {
+// corruptLog corrupts the tail of the log, or simulates a misdirected write (N18). A corrupt last
+// block looks like a torn write, so the server silently loses what it acknowledged, as with an
+// older disk.
+func corruptLog(n *nemesis, a *Act, s *server) {
+	n.corruptDisk(s, n.w.canRollBack, func() {
 		before, neverUsed := s.mem.Kill(), s.neverUsed
-		name := s.older(a.N)
+		name := s.pickOlderFile(a.N)
 		if a.Other < 2 || name == "" {
-			name = s.newest()
+			name = s.pickLastSegment()
 		}
 		if name == "" {
 			return
 		}
-		again := s.faults.damaged
+		again := s.faults.corrupted
 		if a.Other == 0 {
-			s.damage(name, flip)
+			s.corruptFile(name, flip)
 		} else {
-			s.damage(name, misdirect)
+			s.corruptFile(name, misdirect)
 			n.w.cover.Add("sector in the wrong place")
 		}
 		l, rec, err := log.Open(s.logOptions(s.mem.Kill()))
@@ -49,14 +49,14 @@ func damage(n *nemesis, a *Act, s *server) {
 			return // boot handles it
 		}
 		var broken error
-		if !again { // of what harm to two places may take nothing is known
+		if !again { // the possible loss from two corruptions is not modeled
 			broken = s.w.checker.Survives(s.subject, zabtest.Spoiled, &rec.State)
 		}
-		s.inspect(l, &rec.State, "harm to "+name, broken)
+		s.checkRecovered(l, &rec.State, "harm to "+name, broken)
 		if s.restoreDisk(rec) {
 			n.w.cover.Add("damage to the end of a log is not noticed")
 		} else {
-			s.mem, s.neverUsed, s.faults.damaged = before, neverUsed, again
+			s.mem, s.neverUsed, s.faults.corrupted = before, neverUsed, again
 		}
 	})
 }
@@ -68,7 +68,7 @@ func oldDisk(n *nemesis, a *Act, s *server) {
 	}
 	image := s.mem.PowerLoss(n.w.rnd.Uint64()) // a copy that was made while the server ran
 	n.later(a.ForUs, func() {
-		n.damageDisk(s, n.w.canRollBack, func() {
+		n.corruptDisk(s, n.w.canRollBack, func() {
 			l, rec, err := log.Open(s.logOptions(image.Kill()))
 			if err != nil {
 				return
@@ -92,7 +92,7 @@ func (s *server) restoreDisk(rec *log.Recovery) bool {
 	if s.w.checker.At(st.History.Last()) != s.w.members() {
 		return false // the server would use an old membership, and could not notice
 	}
-	s.restored, s.noted, s.taken = true, 0, taken{} // records are counted anew
+	s.restored, s.markerRecords, s.snapshotHistory = true, 0, snapshotHistory{} // records are counted anew
 	s.w.checker.Restored(s.subject, st)
 	s.w.paper.Restored(s.id, st.AcceptedEpoch, st.CurrentEpoch, st.History.Last())
 	return true
@@ -115,8 +115,8 @@ func (s *server) files(disk *vfs.Mem) (snapshots, segments []string) {
 	return snapshots, segments
 }
 
-// older chooses the newest snapshot or a segment that is not the last.
-func (s *server) older(choice int64) string {
+// pickOlderFile chooses the newest snapshot or a segment that is not the last.
+func (s *server) pickOlderFile(choice int64) string {
 	snapshots, segments := s.files(s.mem)
 	switch {
 	case choice%2 == 0 && len(snapshots) > 0:
@@ -127,8 +127,8 @@ func (s *server) older(choice int64) string {
 	return ""
 }
 
-// newest chooses one of the last two segments: the last may be a spare.
-func (s *server) newest() string {
+// pickLastSegment chooses one of the last two segments: the last may be a spare.
+func (s *server) pickLastSegment() string {
 	_, segments := s.files(s.mem)
 	if len(segments) == 0 {
 		return ""
@@ -136,13 +136,13 @@ func (s *server) newest() string {
 	return segments[max(0, len(segments)-1-s.w.rnd.IntN(2))]
 }
 
-// damage has harm done to a file.
-func (s *server) damage(name string, spoil func(r *rand.Rand, f vfs.File, size int64)) {
-	h := harm{spoil: spoil}
-	if !h.to(s.mem, name, math.MaxInt64, s.w.rnd) {
+// corruptFile applies a corruption to a file.
+func (s *server) corruptFile(name string, spoil func(r *rand.Rand, f vfs.File, size int64)) {
+	h := corruption{corrupt: spoil}
+	if !h.apply(s.mem, name, math.MaxInt64, s.w.rnd) {
 		return
 	}
-	s.faults.damaged = true
+	s.faults.corrupted = true
 	s.neverUsed = false // its log may be put aside, and then it is silent, although nothing was durable in it
 	s.w.cover.Add("bits flipped in a " + strings.SplitN(path.Base(name), ".", 2)[0])
 }

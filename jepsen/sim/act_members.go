@@ -29,7 +29,7 @@ func newList(n *nemesis, a *Act, _ *server) {
 	if len(w.checker.Canon()) == 0 {
 		return // there is no ensemble yet, and new servers with two lists would found two
 	}
-	if !slices.ContainsFunc(cfg.Voters, func(id zab.ServerID) bool { return w.server(id).adopted() }) {
+	if !slices.ContainsFunc(cfg.Voters, func(id zab.ServerID) bool { return w.server(id).hasJoinedEpoch() }) {
 		return // new machines whose list has no other servers would rightly found an ensemble of their own
 	}
 	list, at := listOf(&cfg), int64(0)
@@ -38,7 +38,7 @@ func newList(n *nemesis, a *Act, _ *server) {
 		s := w.servers[k]
 		own := list
 		if list.Server(s.id) == nil {
-			if s.config.list == nil || !s.adopted() || w.chance(500) {
+			if s.config.list == nil || !s.hasJoinedEpoch() || w.chance(500) {
 				continue
 			}
 			own = listOf(&zab.EnsembleConfig{Voters: cfg.Voters, Observers: append([]zab.ServerID{s.id}, cfg.Observers...)})
@@ -47,7 +47,7 @@ func newList(n *nemesis, a *Act, _ *server) {
 			continue
 		}
 		n.later(at, func() {
-			s.config.list, s.config.mustJoin = own, !s.adopted()
+			s.config.list, s.config.mustJoin = own, !s.hasJoinedEpoch()
 			s.subject.Observes = s.subject.Observes || own != list
 			s.crash(false)
 			s.restart()

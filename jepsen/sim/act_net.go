@@ -8,8 +8,8 @@ import (
 
 // Acts on the network, and on clients.
 
-// between blocks lanes from each server of one side to each of the other, for a time.
-func (n *nemesis) between(from, to []*server, us int64, lanes ...int) {
+// blockBetween blocks lanes from each server of one side to each of the other, for a time.
+func (n *nemesis) blockBetween(from, to []*server, us int64, lanes ...int) {
 	do := func(f func(int, zab.ServerID, zab.ServerID)) {
 		for _, lane := range lanes {
 			for _, a := range from {
@@ -40,9 +40,9 @@ func (n *nemesis) split(bits int64) (a, b []*server) {
 // partition separates two sides (N7). A one-way partition holds back only what the first side sends (N8).
 func partition(n *nemesis, a *Act, _ *server) {
 	x, y := n.split(a.N)
-	n.between(x, y, a.ForUs, both...)
+	n.blockBetween(x, y, a.ForUs, both...)
 	if a.Do == "partition" {
-		n.between(y, x, a.ForUs, both...)
+		n.blockBetween(y, x, a.ForUs, both...)
 	}
 }
 
@@ -51,10 +51,10 @@ func partition(n *nemesis, a *Act, _ *server) {
 func isolate(n *nemesis, a *Act, s *server) {
 	rest := n.others(s)
 	if a.Other != 1 {
-		n.between([]*server{s}, rest, a.ForUs, both...)
+		n.blockBetween([]*server{s}, rest, a.ForUs, both...)
 	}
 	if a.Other != 2 {
-		n.between(rest, []*server{s}, a.ForUs, both...)
+		n.blockBetween(rest, []*server{s}, a.ForUs, both...)
 	}
 }
 
@@ -69,7 +69,7 @@ func ring(n *nemesis, a *Act, _ *server) {
 	for i, s := range all {
 		for j, o := range all {
 			if d := min((i-j+len(all))%len(all), (j-i+len(all))%len(all)); d > reach {
-				n.between([]*server{s}, []*server{o}, a.ForUs, both...)
+				n.blockBetween([]*server{s}, []*server{o}, a.ForUs, both...)
 			}
 		}
 	}
@@ -80,8 +80,8 @@ func bridge(n *nemesis, a *Act, s *server) {
 	x, y := n.split(a.N)
 	not := func(o *server) bool { return o == s }
 	x, y = slices.DeleteFunc(x, not), slices.DeleteFunc(y, not)
-	n.between(x, y, a.ForUs, both...)
-	n.between(y, x, a.ForUs, both...)
+	n.blockBetween(x, y, a.ForUs, both...)
+	n.blockBetween(y, x, a.ForUs, both...)
 }
 
 // swizzle blocks servers one by one and lets them go in another order (N9).
@@ -89,35 +89,35 @@ func swizzle(n *nemesis, a *Act, _ *server) {
 	for i, k := range n.w.rnd.Perm(len(n.w.servers)) {
 		s, us := n.w.servers[k], n.w.between(a.ForUs/2, a.ForUs)
 		n.later(int64(i)*a.ForUs/8, func() {
-			n.between([]*server{s}, n.others(s), us, both...)
-			n.between(n.others(s), []*server{s}, us, both...)
+			n.blockBetween([]*server{s}, n.others(s), us, both...)
+			n.blockBetween(n.others(s), []*server{s}, us, both...)
 		})
 	}
 }
 
-// deaf loses all notifications of the election to a server while its links live (N8).
-func deaf(n *nemesis, a *Act, s *server) {
+// dropVotes loses all notifications of the election to a server while its links live (N8).
+func dropVotes(n *nemesis, a *Act, s *server) {
 	for _, o := range n.others(s) {
-		n.w.net.way(o.id, s.id).deaf++
+		n.w.net.direction(o.id, s.id).dropsVotes++
 	}
 	n.later(a.ForUs, func() {
 		for _, o := range n.others(s) {
-			n.w.net.way(o.id, s.id).deaf--
+			n.w.net.direction(o.id, s.id).dropsVotes--
 		}
 	})
 }
 
 // linksBlocked is the reverse: elections work, Zab does not.
 func linksBlocked(n *nemesis, a *Act, s *server) {
-	n.between([]*server{s}, n.others(s), a.ForUs, linkLane)
-	n.between(n.others(s), []*server{s}, a.ForUs, linkLane)
+	n.blockBetween([]*server{s}, n.others(s), a.ForUs, linkLane)
+	n.blockBetween(n.others(s), []*server{s}, a.ForUs, linkLane)
 }
 
 // slowLink delays one direction (N1).
 func slowLink(n *nemesis, a *Act, s *server) {
 	o := n.target(a.Other)
 	if o != s {
-		p := n.w.net.way(s.id, o.id)
+		p := n.w.net.direction(s.id, o.id)
 		p.slow, p.slowTo = a.N, n.w.now+a.ForUs
 		p.late(p.slowTo + p.slow)
 	}
@@ -132,7 +132,7 @@ func breakLinks(n *nemesis, _ *Act, s *server) {
 	}
 }
 
-// deadBranch cuts the leader off while writes are under way, lets it log some, and takes it down (N27).
+// deadBranch cuts the leader off while writes are in flight, lets it log some, and takes it down (N27).
 func deadBranch(n *nemesis, a *Act, s *server) {
 	isolate(n, a, s)
 	n.later(a.ForUs/2, func() { s.crash(a.N%2 == 0) })
@@ -142,14 +142,14 @@ func deadBranch(n *nemesis, a *Act, s *server) {
 func clientCut(n *nemesis, a *Act, _ *server) {
 	for i, c := range n.w.clients {
 		if a.N>>i&1 == 1 && c.conn != nil {
-			c.leave()
+			c.disconnect()
 		}
 	}
 }
 
-// clientTwin has a second connection go on with the session of a client that still has one, as a
+// clientSecondConn has a second connection go on with the session of a client that still has one, as a
 // client does that lost its packets but not its server (N30).
-func clientTwin(n *nemesis, a *Act, _ *server) {
+func clientSecondConn(n *nemesis, a *Act, _ *server) {
 	c := n.w.clients[int(a.N)%len(n.w.clients)]
 	if c.conn == nil || !c.joined {
 		return
@@ -165,7 +165,7 @@ func clientSilent(n *nemesis, a *Act, _ *server) {
 	}
 	c.silent = true
 	if c.conn != nil {
-		c.leave()
+		c.disconnect()
 	}
 	n.later(a.ForUs, func() {
 		c.silent = false

@@ -31,11 +31,11 @@ func reconfig(n *nemesis, a *Act, s *server) {
 			cfg.Voters = append(cfg.Voters, o.id)
 		}
 	}
-	s.askFor(listOf(&cfg))
+	s.requestMembers(listOf(&cfg))
 }
 
-// askFor gives s the request of an operator for these members. It takes the session of a client that is connected there.
-func (s *server) askFor(l *membership.List) {
+// requestMembers gives s the request of an operator for these members. It takes the session of a client that is connected there.
+func (s *server) requestMembers(l *membership.List) {
 	l.Sort()
 	var lines []string
 	for _, m := range l.Servers {
@@ -45,17 +45,17 @@ func (s *server) askFor(l *membership.List) {
 		}
 		lines = append(lines, fmt.Sprintf("server.%v=%s:%s;2181", m.ID, m.Address, role))
 	}
-	s.askReconfig(strings.Join(lines, "\n"))
+	s.requestReconfig(strings.Join(lines, "\n"))
 }
 
 // transferLead has an operator ask s to make the server Other the leader.
 func transferLead(_ *nemesis, a *Act, s *server) {
 	if s.up && s.peer.Serving() {
-		s.askReconfig("leader=" + itoa(int64(a.Other)))
+		s.requestReconfig("leader=" + itoa(int64(a.Other)))
 	}
 }
 
-func (s *server) askReconfig(members string) {
+func (s *server) requestReconfig(members string) {
 	r := zab.Request{Op: int32(wire.OpReconfig), Auth: []zab.AuthID{{Scheme: zab.SchemeSuper}}}
 	r.Body = (&wire.ReconfigRequest{NewMembers: []byte(members), ConfigID: -1}).Append(nil)
 	t := replica.Ticket{Seq: operatorSeq}
@@ -88,12 +88,12 @@ func (w *World) checkMembers(txn zab.Txn) {
 		return
 	}
 	before := w.membership
-	w.membership = changed{zxid: txn.Zxid, name: l.Name, voters: e.VotersDigest()}
+	w.membership = lastMembership{zxid: txn.Zxid, name: l.Name, voters: e.VotersDigest()}
 	if before.zxid == 0 || l.Request != (zab.RequestID{}) || before.voters == w.membership.voters {
 		return
 	}
-	w.judged["I-WISH"]++
-	if w.wished[w.membership.voters] >= before.zxid {
+	w.checkCounts["I-WISH"]++
+	if w.configuredLists[w.membership.voters] >= before.zxid {
 		return
 	}
 	w.fail("I-WISH", 0, "%v changes the voters to %v, but no operator requested it and no "+
@@ -107,7 +107,7 @@ func (w *World) checkJoint(z zab.Zxid, l *membership.List) {
 	if err != nil || l.Name != w.membership.name {
 		return
 	}
-	w.judged["I-JOINT"]++
+	w.checkCounts["I-JOINT"]++
 	if old.VotersDigest() != w.membership.voters {
 		w.fail("I-JOINT", 0, "%v starts a change from the voters %v, which are not the voters of %v",
 			z, old.Voters(), w.membership.zxid)
@@ -130,8 +130,8 @@ func (w *World) checkJoint(z zab.Zxid, l *membership.List) {
 	}
 }
 
-// changed is what the simulator knows of the last membership.
-type changed struct {
+// lastMembership is what the simulator knows of the last membership.
+type lastMembership struct {
 	zxid   zab.Zxid
 	name   uint64 // of the ensemble
 	voters uint64 // digest

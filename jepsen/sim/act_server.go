@@ -54,7 +54,7 @@ func hungDisk(n *nemesis, a *Act, s *server) {
 func (s *server) unhang() {
 	s.faults.hungDisk = false
 	if s.up {
-		s.disk.kick()
+		s.disk.startSync()
 	}
 }
 
@@ -69,7 +69,7 @@ func pause(n *nemesis, a *Act, s *server) { s.pause(a.ForUs) }
 
 func (s *server) pause(us int64) {
 	s.faults.pausedUntil = s.w.now + us
-	s.heldUntil = max(s.heldUntil, s.faults.pausedUntil)
+	s.stalledUntil = max(s.stalledUntil, s.faults.pausedUntil)
 }
 
 // clockJump steps the clock on the wall, by hours and both ways (N21).
@@ -84,9 +84,9 @@ func starve(n *nemesis, a *Act, s *server) {
 // digests of the membership, so all other servers refuse it (N31).
 func stranger(n *nemesis, a *Act, s *server) {
 	s.crash(false)
-	s.faults.stranger = true
+	s.faults.wrongMembers = true
 	n.later(a.ForUs, func() {
-		s.faults.stranger = false
+		s.faults.wrongMembers = false
 		s.crash(false)
 	})
 }
@@ -100,11 +100,11 @@ func takeSnapshot(_ *nemesis, _ *Act, s *server) {
 
 // wipe empties the disk of a server (N23).
 func wipe(n *nemesis, _ *Act, s *server) {
-	n.damageDisk(s, n.w.canLose, func() {
+	n.corruptDisk(s, n.w.canLose, func() {
 		n.w.cover.Add("disk wiped")
 		s.mem = vfs.NewMem()
 		s.neverUsed = false
-		s.forget()
+		s.reportDataLoss()
 		n.interruptRecovery(s)
 	})
 }
@@ -116,9 +116,9 @@ func (n *nemesis) interruptRecovery(s *server) {
 	}
 }
 
-// damageDisk stops a server, corrupts its disk as soon as the fault budget allows, and restarts it.
+// corruptDisk stops a server, corrupts its disk as soon as the fault budget allows, and restarts it.
 // It gives up after two seconds.
-func (n *nemesis) damageDisk(s *server, allowed func(*server) bool, corrupt func()) {
+func (n *nemesis) corruptDisk(s *server, allowed func(*server) bool, corrupt func()) {
 	s.faults.keepDown++
 	s.crash(false)
 	var try func(left int)
@@ -179,5 +179,5 @@ func (s *server) lostDisk() bool {
 	if s.up && s.wiped && s.peer.Zab().MaybeWiped() {
 		return true
 	}
-	return s.restored || s.neverUsed && s.wiped || !s.neverUsed && (s.faults.damaged || s.up && s.peer.Zab().Silent() || !s.up && s.wiped)
+	return s.restored || s.neverUsed && s.wiped || !s.neverUsed && (s.faults.corrupted || s.up && s.peer.Zab().Silent() || !s.up && s.wiped)
 }

@@ -62,12 +62,12 @@ const (
 	panicked = "panic" // the Text is what it said, and where
 )
 
-// mostHangs ends a batch: goroutines that turn in circles cannot be ended from outside, and take the
-// processors away from the runs that follow.
-const mostHangs = 4
+// maxHangs is the number of hung runs that ends a batch: a spinning goroutine cannot be stopped,
+// and takes CPU from later runs.
+const maxHangs = 4
 
-// played is the end of one run.
-type played struct {
+// runOutcome is the result of one run.
+type runOutcome struct {
 	plan   Plan
 	result *Result // without its history
 }
@@ -93,13 +93,13 @@ func RunBatch(ctx context.Context, b Batch) *Summary {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	sum := &Summary{Cover: Coverage{}}
-	waiting := map[uint64]played{} // for a run of a lower seed
+	waiting := map[uint64]runOutcome{} // for a run of a lower seed
 	next, over, hangs := b.From, false, 0
 	for p := range b.spread(ctx) {
 		if p.result.Violation != nil && p.result.Violation.Check == Hang {
 			hangs++
 		}
-		if hangs >= mostHangs || b.StopAtFirst && p.result.Violation != nil {
+		if hangs >= maxHangs || b.StopAtFirst && p.result.Violation != nil {
 			stop()
 		}
 		waiting[p.plan.Seed] = p
@@ -118,10 +118,10 @@ func RunBatch(ctx context.Context, b Batch) *Summary {
 	return sum
 }
 
-// spread gives seeds out to workers, in order, and returns the ends of their runs, in any. As no
-// seed is given out after ctx has ended and none is given back, those that were run have no gap.
-func (b *Batch) spread(ctx context.Context) <-chan played {
-	seeds, ends := make(chan uint64), make(chan played)
+// spread distributes seeds to workers in order, and returns the outcomes in any order. As no seed
+// is given out after ctx has ended and none is given back, those that were run have no gap.
+func (b *Batch) spread(ctx context.Context) <-chan runOutcome {
+	seeds, ends := make(chan uint64), make(chan runOutcome)
 	go func() {
 		defer close(seeds)
 		for seed := b.From; ; seed++ {
@@ -143,7 +143,7 @@ func (b *Batch) spread(ctx context.Context) <-chan played {
 		workers.Go(func() {
 			for seed := range seeds {
 				plan := Draw(seed, b.Limits)
-				ends <- played{plan, watched(plan, b.play, b.hung)}
+				ends <- runOutcome{plan, runWithTimeout(plan, b.play, b.hung)}
 			}
 		})
 	}
@@ -154,9 +154,9 @@ func (b *Batch) spread(ctx context.Context) <-chan played {
 	return ends
 }
 
-// watched plays a plan in a goroutine of its own, and gives it up after some time: the goroutine goes
-// on and what comes of it is lost. It keeps no history, which is most of a result.
-func watched(plan Plan, play func(Plan) *Result, limit time.Duration) *Result {
+// runWithTimeout runs a plan in its own goroutine, which it abandons on timeout. It keeps no
+// history, which is most of a result.
+func runWithTimeout(plan Plan, play func(Plan) *Result, limit time.Duration) *Result {
 	end := make(chan *Result, 1)
 	go func() {
 		defer func() {
@@ -180,11 +180,11 @@ func watched(plan Plan, play func(Plan) *Result, limit time.Duration) *Result {
 }
 
 func failed(plan Plan, check, text string) *Result {
-	return &Result{Seed: plan.Seed, Violation: &Violation{Check: check, Text: text, Explanation: meanings[check]}}
+	return &Result{Seed: plan.Seed, Violation: &Violation{Check: check, Text: text, Explanation: checkDescriptions[check]}}
 }
 
 // add takes the next run into the summary, and returns its failure if it is one.
-func (s *Summary) add(p *played) *Failure {
+func (s *Summary) add(p *runOutcome) *Failure {
 	r := p.result
 	s.Seeds++
 	s.VirtualUs += r.VirtualUs

@@ -94,7 +94,7 @@ func TestBatchHang(t *testing.T) {
 		require.EqualValues(t, 9, sum.Seeds)
 		require.Len(t, sum.Failures, 1)
 		require.EqualValues(t, 2, sum.Failures[0].Plan.Seed)
-		require.Equal(t, &Violation{Check: Hang, Text: "the run did not finish within 1m0s of real time", Explanation: meanings[Hang]}, sum.Failures[0].Violation)
+		require.Equal(t, &Violation{Check: Hang, Text: "the run did not finish within 1m0s of real time", Explanation: checkDescriptions[Hang]}, sum.Failures[0].Violation)
 		require.GreaterOrEqual(t, sum.Wall, HangTime)
 	})
 }
@@ -109,8 +109,8 @@ func TestBatchManyHangs(t *testing.T) {
 			return nil
 		}})
 		require.Len(t, sum.Failures, int(sum.Seeds))
-		require.LessOrEqual(t, sum.Seeds, uint64(mostHangs+1))
-		require.GreaterOrEqual(t, sum.Seeds, uint64(mostHangs))
+		require.LessOrEqual(t, sum.Seeds, uint64(maxHangs+1))
+		require.GreaterOrEqual(t, sum.Seeds, uint64(maxHangs))
 	})
 }
 

@@ -21,8 +21,8 @@ var simChecks = []string{
 	panicked, Hang,
 }
 
-// judgedBy begins the names under which Coverage counts how often a check had something to judge.
-const judgedBy = "judged by "
+// checkedPrefix is the prefix of the Coverage counters for how often each check was evaluated.
+const checkedPrefix = "judged by "
 
 // checkNames has the name of each check.
 var checkNames = func() map[string]bool {

@@ -53,6 +53,6 @@ func TestEveryCheckJudges(t *testing.T) {
 	for seed := uint64(1); len(idle) > 0; seed++ {
 		require.Less(t, seed, uint64(1000), "never judged: %v", idle)
 		cover.Merge(Run(Draw(seed, Limits{}), nil).Cover)
-		idle = slices.DeleteFunc(idle, func(name string) bool { return cover[judgedBy+name] > 0 })
+		idle = slices.DeleteFunc(idle, func(name string) bool { return cover[checkedPrefix+name] > 0 })
 	}
 }

@@ -22,15 +22,15 @@ type client struct {
 	rnd *rand.Rand // of the workload alone
 
 	// The session.
-	session   zab.SessionID
-	password  []byte
-	timeoutUs int64 // µs; the negotiated timeout
-	firstUs   int64 // the one with which it was opened
-	leastUs   int64 // the least that it may have: the client has asked for that, and got no answer
-	seen      int64 // last zxid
-	nextXid   zab.Xid
-	watches   history.Watches
-	auth      []zab.AuthID
+	session          zab.SessionID
+	password         []byte
+	timeoutUs        int64 // µs; the negotiated timeout
+	initialTimeoutUs int64 // the one with which it was opened
+	minTimeoutUs     int64 // the least that it may have: the client has asked for that, and got no answer
+	lastZxid         int64 // last zxid
+	nextXid          zab.Xid
+	watches          history.Watches
+	auth             []zab.AuthID
 
 	// The connection; nil while there is none.
 	conn       *conn
@@ -40,12 +40,12 @@ type client struct {
 	receivedUs int64
 	readUs     int64 // when a server saw it read last, also on a connection that it has left open: that is a sign of life
 
-	answeredUs int64     // when the last answer came that the session has had,
-	answeredBy *server   // from whom,
-	answeredIn zab.Epoch // and in which epoch that server was
-	refusedEnd bool      // the server could not close the session, and has closed the connection
+	respondedUs   int64     // when the last answer came that the session has had,
+	respondedBy   *server   // from whom,
+	respondedIn   zab.Epoch // and in which epoch that server was
+	closeRejected bool      // the server could not close the session, and has closed the connection
 
-	askedMs     int32 // the time-out that it has asked for last
+	requestedMs int32 // the time-out that it has asked for last
 	asks        *rand.Rand
 	library     library
 	pinged      bool // and the ping has no answer
@@ -94,13 +94,13 @@ func (c *client) dial() {
 
 // connect sends a handshake that reaches s at notBeforeUs or later.
 func (c *client) connect(s *server, notBeforeUs int64) {
-	c.wish()
+	c.chooseTimeout()
 	number := c.w.record.Dial(history.Conn{
-		Client: c.id, Server: s.id, Asked: c.session, SeenZxid: c.seen, TimeoutMs: c.askedMs, Patient: c.library != java,
+		Client: c.id, Server: s.id, Asked: c.session, SeenZxid: c.lastZxid, TimeoutMs: c.requestedMs, Patient: c.library != java,
 	})
 	c.conn, c.joined, c.receivedUs, c.sentUs = s.accept(c, number), false, c.w.now, c.w.now
 	c.pinged, c.conn.inAt = false, notBeforeUs
-	r := wire.ConnectRequest{LastZxidSeen: c.seen, TimeoutMs: c.askedMs, SessionID: c.session, Password: c.password, HasReadOnly: true}
+	r := wire.ConnectRequest{LastZxidSeen: c.lastZxid, TimeoutMs: c.requestedMs, SessionID: c.session, Password: c.password, HasReadOnly: true}
 	if r.Password == nil {
 		r.Password = make([]byte, wire.PasswordSize)
 	}
@@ -117,7 +117,7 @@ func (c *client) redial() {
 	})
 }
 
-// send puts a frame on the wire, behind what was sent before.
+// send queues a frame for in-order delivery.
 func (c *client) send(frame []byte) {
 	conn := c.conn
 	c.sentUs = c.w.now
@@ -125,8 +125,8 @@ func (c *client) send(frame []byte) {
 	c.w.queue.push(conn.inAt, c.w.camera.clientFrames(conn, frame, false, func() { conn.arrive(frame) }))
 }
 
-// leave ends the connection from the client's side.
-func (c *client) leave() {
+// disconnect ends the connection from the client's side.
+func (c *client) disconnect() {
 	conn := c.conn
 	c.disconnected(conn)
 	c.w.after(c.w.clientLatency(), func() {
@@ -136,7 +136,7 @@ func (c *client) leave() {
 	})
 }
 
-// hangUp ends the connection right behind what was sent last, and waits for no answer.
+// hangUp closes the connection after the last frame sent, without waiting for responses.
 func (c *client) hangUp() {
 	conn := c.conn
 	conn.inAt = max(c.w.now+c.w.clientLatency(), conn.inAt)
@@ -173,15 +173,15 @@ func (c *client) receive(conn *conn, b []byte) {
 		b = b[4+n:]
 		c.receivedUs = c.w.now
 		if c.joined {
-			c.reply(body)
+			c.handleFrame(body)
 		} else {
-			c.welcome(body)
+			c.handleConnectResponse(body)
 		}
 	}
 }
 
-// welcome takes the answer to the handshake.
-func (c *client) welcome(body []byte) {
+// handleConnectResponse completes the handshake.
+func (c *client) handleConnectResponse(body []byte) {
 	d := jute.NewDecoder(body)
 	var r wire.ConnectResponse
 	r.Decode(&d)
@@ -190,24 +190,24 @@ func (c *client) welcome(body []byte) {
 			c.id, d.Err())
 		return
 	}
-	c.w.note(uint64(c.id), uint64(r.SessionID))
+	c.w.addToHash(uint64(c.id), uint64(r.SessionID))
 	c.w.record.Join(c.conn.number, r.SessionID, r.TimeoutMs)
 	if r.SessionID == 0 {
 		c.w.cover.Add("client learns that its session is over")
 		c.expired()
 		return
 	}
-	c.joined, c.refusedEnd = true, false
-	c.heardOf(c.conn.s)
+	c.joined, c.closeRejected = true, false
+	c.recordResponse(c.conn.s)
 	if c.session != 0 {
 		c.coverTimeout(int64(r.TimeoutMs) * 1000)
 		c.w.cover.Add("session goes on at another connection")
 	} else {
 		c.w.cover.Add("session begins")
-		c.firstUs = int64(r.TimeoutMs) * 1000
+		c.initialTimeoutUs = int64(r.TimeoutMs) * 1000
 	}
 	c.session, c.password, c.timeoutUs = r.SessionID, slices.Clone(r.Password), int64(r.TimeoutMs)*1000
-	c.leastUs = c.timeoutUs
+	c.minTimeoutUs = c.timeoutUs
 	c.setTimer()
 	c.auth = nil
 	if c.w.plan.Auth && c.id%2 == 1 {
@@ -215,10 +215,10 @@ func (c *client) welcome(body []byte) {
 	}
 	if !c.watches.Empty() { // before anything else is asked there
 		c.w.cover.Add("watches set again")
-		c.ask(c.watches.Again(c.seen))
+		c.submit(c.watches.Again(c.lastZxid))
 	}
 	if c.w.now < c.quietUntilUs {
-		c.askExtra(history.Op{Kind: wire.OpSync, Path: "/"})
+		c.submitExtra(history.Op{Kind: wire.OpSync, Path: "/"})
 	}
 	c.planNext()
 }
@@ -253,34 +253,34 @@ func (c *client) planNext() {
 	c.w.after(max(pause*c.w.plan.PauseFactor/100, c.quietUntilUs-c.w.now), func() {
 		if c.next == &op {
 			c.next = nil
-			c.ask(op)
+			c.submit(op)
 			c.planNext()
 		}
 	})
 }
 
-// ask sends an operation and returns its index in the history.
-func (c *client) ask(op history.Op) int {
+// submit sends an operation and returns its index in the history.
+func (c *client) submit(op history.Op) int {
 	xid := c.nextXid
 	c.nextXid++
 	n := c.w.record.Call(history.Operation{
 		Client: c.id, Conn: c.conn.number, Session: c.session, Server: c.conn.s.id, Xid: xid, Auth: c.auth, Op: op,
 	})
-	c.w.asked[request{c.session, xid}] = n
+	c.w.opIndex[request{c.session, xid}] = n
 	c.open = append(c.open, n)
 	c.w.emit(0, "ask", c.conn.s.id, 0, func() Step { return c.opStep(n) })
 	c.send(frame(xid, &op))
 	return n
 }
 
-// reply takes a frame: an event, the answer to a ping or to the oldest open operation.
-func (c *client) reply(body []byte) {
+// handleFrame handles a watch event, or the response to a ping or to the oldest pending operation.
+func (c *client) handleFrame(body []byte) {
 	d := jute.NewDecoder(body)
 	var h wire.ReplyHeader
 	h.Decode(&d)
 	if h.Xid != wire.XidNotification {
-		c.seen = max(c.seen, h.Zxid)
-		c.heardOf(c.conn.s)
+		c.lastZxid = max(c.lastZxid, h.Zxid)
+		c.recordResponse(c.conn.s)
 	}
 	switch h.Xid {
 	case wire.XidNotification:
@@ -312,15 +312,15 @@ func (c *client) reply(body []byte) {
 		}
 	}
 	c.w.record.Return(n, h.Zxid, res)
-	c.w.note(uint64(c.id)<<32|uint64(h.Xid), uint64(h.Zxid)^uint64(uint32(h.Code)))
+	c.w.addToHash(uint64(c.id)<<32|uint64(h.Xid), uint64(h.Zxid)^uint64(uint32(h.Code)))
 	c.w.emit(0, "answer", c.conn.s.id, 0, func() Step { return c.opStep(n) })
-	c.answered(n, &res)
+	c.completed(n, &res)
 }
 
 // closing reports whether the client has asked for the end of its session. A refusal, because the disk is full, leaves the end to
 // the timeout, which runs since the request; only a client that comes back counts on the session again.
 func (c *client) closing() bool {
-	return c.refusedEnd || slices.ContainsFunc(c.open, func(n int) bool { return c.w.record.Ops[n].Op.Kind == wire.OpCloseSession })
+	return c.closeRejected || slices.ContainsFunc(c.open, func(n int) bool { return c.w.record.Ops[n].Op.Kind == wire.OpCloseSession })
 }
 
 // done tells the workload the result of its operation; res is nil when the result is unknown.
@@ -330,16 +330,16 @@ func (c *client) done(n int, res *history.Result) {
 	}
 }
 
-func (c *client) answered(n int, res *history.Result) {
+func (c *client) completed(n int, res *history.Result) {
 	o := &c.w.record.Ops[n]
 	c.watches.Remember(&o.Op, res)
 	c.done(n, res)
-	c.refusedEnd = c.refusedEnd || o.Op.Kind == wire.OpCloseSession && res.Code != wire.OK
+	c.closeRejected = c.closeRejected || o.Op.Kind == wire.OpCloseSession && res.Code != wire.OK
 	switch {
 	case o.Op.Kind == wire.OpCloseSession && res.Code == wire.OK:
 		c.expired()
 	case res.Code == wire.SessionExpired:
-		c.leave() // the next handshake tells for certain
+		c.disconnect() // the next handshake tells for certain
 	default:
 		c.planNext()
 	}

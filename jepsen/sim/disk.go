@@ -23,7 +23,7 @@ type disk struct {
 	reported uint64 // what the Replica knows of that
 	busy     bool
 	full     bool
-	// When the fsync under way ends if the disk stays slow; 0: at once.
+	// When the fsync in flight ends if the disk stays slow; 0: at once.
 	slowUntil int64
 }
 
@@ -36,11 +36,11 @@ func (d *disk) append(records []zab.Record, after []zab.Envelope) {
 	d.records = append(d.records, records...)
 	d.last += uint64(len(records))
 	d.waiting = append(d.waiting, after...)
-	d.kick()
+	d.startSync()
 }
 
-// kick starts a sync of all that is queued.
-func (d *disk) kick() {
+// startSync starts a sync of all that is queued.
+func (d *disk) startSync() {
 	s := d.s
 	if d.busy || s.faults.hungDisk || len(d.records) == 0 && len(d.waiting) == 0 {
 		return
@@ -48,12 +48,12 @@ func (d *disk) kick() {
 	d.busy = true
 	records, after, last := d.records, d.waiting, d.last
 	d.records, d.waiting = nil, nil
-	us := s.busy(diskTask)
+	us := s.schedulingDelay(diskTask)
 	d.slowUntil = 0
 	if len(records) > 0 {
 		fsync := s.w.between(s.w.plan.FsyncUs[0], s.w.plan.FsyncUs[1])
 		if s.fsync != nil {
-			fsync = s.fsync.draw(s.w)
+			fsync = s.fsync.sample(s.w)
 		}
 		us += fsync
 		s.w.emit(s.id, "fsync", 0, 0, func() Step { return Step{Text: "begins, records=" + itoa(int64(len(records)))} })
@@ -64,7 +64,7 @@ func (d *disk) kick() {
 	s.w.after(us, s.alive(func() { d.sync(records, after, last) }))
 }
 
-// stuckUs is how much longer the fsync that is under way takes at least; 0: it ends now.
+// stuckUs is the minimum remaining time of the fsync in flight, or 0 if it completes now.
 func (d *disk) stuckUs() int64 {
 	switch a := &d.s.faults; {
 	case a.hungDisk:
@@ -78,8 +78,8 @@ func (d *disk) stuckUs() int64 {
 // diskPollUs is how often a disk that hangs is asked whether it still does.
 const diskPollUs = 5_000
 
-// sync writes what it took and lets go what waited for that. A crash may strike in the middle: the
-// operations of the log are counted one by one (inject).
+// sync writes a batch and releases the messages that waited for it. A crash may strike in the
+// middle: the operations of the log are counted one by one (inject).
 func (d *disk) sync(records []zab.Record, after []zab.Envelope, last uint64) {
 	s := d.s
 	if us := d.stuckUs(); us > 0 {
@@ -115,7 +115,7 @@ func (d *disk) write(after []zab.Envelope, last uint64) bool {
 		return false
 	case !d.full:
 		d.full = true
-		s.w.cover.Add("log waits for room")
+		s.w.cover.Add("log waits for capacity")
 		s.post(input{Input: replica.Input{Kind: replica.DiskIsFull, Yes: true}})
 	}
 	s.w.after(20_000, s.alive(func() {
@@ -126,8 +126,8 @@ func (d *disk) write(after []zab.Envelope, last uint64) bool {
 	return false
 }
 
-// release: what was written is durable. The messages that waited leave before or after the loop is
-// told, as the scheduler likes.
+// release is called once a batch is durable. The messages that waited leave before or after the
+// loop is told, as the scheduler likes.
 func (d *disk) release(after []zab.Envelope, last uint64) {
 	s := d.s
 	synced := last > d.durable
@@ -139,24 +139,24 @@ func (d *disk) release(after []zab.Envelope, last uint64) {
 			return Step{Text: fmt.Sprintf("after fsync: current=%d last=%s", epoch, zabtest.Z(z)), Epoch: uint32(epoch), Zxid: pair(z)}
 		})
 	}
-	s.rehearse()
-	s.w.examine()
+	s.checkRecovery()
+	s.w.pollChecker()
 	if last > d.reported {
 		s.wake()
 	}
-	d.depart(after)
+	d.sendAfterSync(after)
 	if !s.up {
 		return
 	}
 	d.busy = false
-	d.kick()
+	d.startSync()
 	if !d.busy {
 		d.idle()
 	}
 }
 
-// depart sends what rested on the sync.
-func (d *disk) depart(after []zab.Envelope) {
+// sendAfterSync sends the messages that waited for the sync.
+func (d *disk) sendAfterSync(after []zab.Envelope) {
 	for i := range after {
 		if d.s.crashPoint() {
 			return
@@ -181,9 +181,9 @@ func (d *disk) idle() {
 	}
 }
 
-// fail ends the process: its disk broke a promise, or the crash that was due struck in the log.
+// fail stops the process after a disk error, or a crash injected in the log.
 func (s *server) fail(err error) {
-	s.w.judged["R20"]++
+	s.w.checkCounts["R20"]++
 	switch {
 	case s.fault.Stopped():
 		s.crash(s.faults.crashPower)
@@ -209,7 +209,7 @@ type snapshotDone struct {
 	err     error
 }
 
-func (n *snapshotter) draw(s *server) {
+func (n *snapshotter) pickLimit(s *server) {
 	count := int64(s.w.plan.SnapCount)
 	n.txns, n.limit = 0, int(s.w.between(count/2, count))
 }
@@ -224,9 +224,9 @@ func (n *snapshotter) applied(s *server, txns int) {
 // begin freezes the tree; the file is written later, while the tree goes on.
 func (n *snapshotter) begin(s *server) {
 	n.busy = true
-	n.draw(s)
+	n.pickLimit(s)
 	view := s.peer.Tree().Freeze()
-	us := s.busy(snapshotTask) + s.w.between(0, 20*s.w.plan.FsyncUs[1])
+	us := s.schedulingDelay(snapshotTask) + s.w.between(0, 20*s.w.plan.FsyncUs[1])
 	s.w.after(us, s.alive(func() { s.writeSnapshot(view) }))
 }
 
@@ -238,7 +238,7 @@ func (s *server) writeSnapshot(view *tree.View) {
 		s.noteSnapshot(done.zxid)
 		s.verifySnapshot(done.zxid)
 		done.horizon, done.err = s.log.Purge(s.w.plan.SnapRetain)
-		s.rehearse()
+		s.checkRecovery()
 	}
 	if s.fault.Stopped() {
 		s.crash(s.faults.crashPower)
@@ -257,7 +257,7 @@ func (s *server) verifySnapshot(z zab.Zxid) {
 		s.w.fail("I-SNAP", s.id, "cannot read the newly written snapshot of %v: %v", z, err)
 		return
 	}
-	s.w.compare(s.id, "the new snapshot", z, t.Digest())
+	s.w.compareDigest(s.id, "the new snapshot", z, t.Digest())
 }
 
 // snapshotted ends a snapshot in the loop.

@@ -9,8 +9,8 @@ import (
 	"quoll/zab/zabtest"
 )
 
-// meanings says in one sentence what the failure of each check means.
-var meanings = map[string]string{
+// checkDescriptions says in one sentence what the failure of each check means.
+var checkDescriptions = map[string]string{
 	"I-EPOCH":     "A server's epochs went backwards, or it entered an epoch that it had not promised.",
 	"I-PROMISE":   "A server made a promise that is not on its disk, so after a crash it could promise the same epoch to another leader.",
 	"I-LEAD1":     "Two servers lead the same epoch, so they can give the same zxid to different writes.",

@@ -81,14 +81,14 @@ func (s *Step) sentence() string {
 	}
 }
 
-// longest is how much of a record's data a line shows.
-const longest = 120
+// maxShownData is how much of a record's data a line shows.
+const maxShownData = 120
 
 func short(text string) string {
-	if len(text) <= longest {
+	if len(text) <= maxShownData {
 		return text
 	}
-	return strings.ToValidUTF8(text[:longest], "") + "…"
+	return strings.ToValidUTF8(text[:maxShownData], "") + "…"
 }
 
 // WriteLines writes steps as JSON, one per line.

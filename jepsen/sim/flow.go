@@ -16,38 +16,38 @@ const (
 	flowGraceUs = 200_000 // plus this, for a pause that is no fault of the core
 )
 
-// checkPace measures a client's pace with all disks well, and with that of a voter slow that the quorum does
-// not need.
+// checkPace compares a client's write rate with healthy disks and with a slow disk on a voter that
+// the quorum does not need.
 func (w *World) checkPace() bool {
-	slow, c := w.spare()
+	slow, c := w.spareVoter()
 	if slow == nil {
 		return true
 	}
 	w.cover.Add("pace measured with a slow voter")
 	since := w.now
-	well, ok := w.pace(c)
+	well, ok := w.timeWrites(c)
 	if !ok {
-		return w.broken == nil
+		return w.violation == nil
 	}
 	slow.faults.slowDisk = flowSlow
-	with, ok := w.pace(c)
-	for epoch, r := range w.reigns { // an epoch may have ended meanwhile
+	with, ok := w.timeWrites(c)
+	for epoch, r := range w.terms { // an epoch may have ended meanwhile
 		r.slowDisk = r.slowDisk || r.leader == slow && r.at >= since
-		w.reigns[epoch] = r
+		w.terms[epoch] = r
 	}
 	slow.faults.slowDisk = 0
-	slow.disk.kick()
-	w.judged["L-FLOW"]++
+	slow.disk.startSync()
+	w.checkCounts["L-FLOW"]++
 	if most := well*flowFactor + flowGraceUs; ok && with > most {
 		w.fail("L-FLOW", slow.id, "%d writes take %d ms with a slow disk on a server outside the "+
 			"quorum, but %d ms without",
 			flowWrites, with/1000, well/1000)
 	}
-	return w.broken == nil
+	return w.violation == nil
 }
 
-// spare returns a voter that the quorum of the core does not need, and a client of another server.
-func (w *World) spare() (*server, *client) {
+// spareVoter returns a voter that the quorum of the core does not need, and a client of another server.
+func (w *World) spareVoter() (*server, *client) {
 	for _, s := range w.servers {
 		var rest zab.Set
 		for _, o := range w.servers {
@@ -67,16 +67,16 @@ func (w *World) spare() (*server, *client) {
 	return nil, nil
 }
 
-// pace returns how long a client takes to write so many times, one after the other; false when its
+// timeWrites returns how long a client takes to write so many times, one after the other; false when its
 // connection ends meanwhile.
-func (w *World) pace(c *client) (us int64, ok bool) {
+func (w *World) timeWrites(c *client) (us int64, ok bool) {
 	begin := w.now
 	for range flowWrites {
 		conn := c.conn
 		if conn == nil || !c.joined {
 			return 0, false
 		}
-		n := c.ask(history.Op{Kind: wire.OpCreate, Path: "/flow", ACL: wire.OpenACL})
+		n := c.submit(history.Op{Kind: wire.OpCreate, Path: "/flow", ACL: wire.OpenACL})
 		known := func() bool { return w.record.Ops[n].Known() || c.conn != conn }
 		if !w.await(electUs, "L-OPS", "a write to the healed core is answered", known) || !w.record.Ops[n].Known() {
 			return 0, false

@@ -45,7 +45,7 @@ func healedBy(t *testing.T, seed uint64) *World {
 func TestFlow(t *testing.T) {
 	w := healed(t)
 	require.True(t, w.checkPace())
-	require.Nil(t, w.broken)
+	require.Nil(t, w.violation)
 	require.Positive(t, w.cover["pace measured with a slow voter"])
 
 	var infect func() // whoever commits with all disks is as slow as the slowest
@@ -63,7 +63,7 @@ func TestFlow(t *testing.T) {
 	}
 	infect()
 	require.False(t, w.checkPace())
-	require.Equal(t, "L-FLOW", w.broken.Check, "%v", w.broken)
+	require.Equal(t, "L-FLOW", w.violation.Check, "%v", w.violation)
 }
 
 // A write or a question that stays in a queue is noticed.
@@ -74,23 +74,23 @@ func TestLeftovers(t *testing.T) {
 	s.looping = true // it will not look at it
 	s.writes = append(s.writes, replica.Handled{Step: replica.StepGone})
 	require.False(t, w.checkEmptyQueues())
-	require.Equal(t, "L-MEM", w.broken.Check)
+	require.Equal(t, "L-MEM", w.violation.Check)
 }
 
 // A connection of which more waits than it may is noticed, and a server that asks its leader too much.
 func TestBudget(t *testing.T) {
 	for name, shrink := range map[string]func(b *budget){
 		"connection": func(b *budget) { b.pipe = -requestCost - b.frame - 1 },
-		"questions":  func(b *budget) { b.asks = -1 },
+		"questions":  func(b *budget) { b.queries = -1 },
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := healed(t)
 			s := w.clients[0].conn.s
 			s.checkLimits()
-			require.Nil(t, w.broken)
+			require.Nil(t, w.violation)
 			shrink(&w.budget)
 			s.checkLimits()
-			require.Equal(t, "I-BUDGET", w.broken.Check)
+			require.Equal(t, "I-BUDGET", w.violation.Check)
 		})
 	}
 }

@@ -14,11 +14,11 @@ import (
 
 // Limits of a film, so that no script can exhaust a browser.
 const (
-	mostFrames     = 20_000
-	mostFilmEvents = 2_000_000
+	maxFrames     = 20_000
+	maxFilmEvents = 2_000_000
 )
 
-var errFilmTooLong = fmt.Errorf("the run is too long for the lab, which shows up to %d steps; shorten or shrink it", mostFrames)
+var errFilmTooLong = fmt.Errorf("the run is too long for the lab, which shows up to %d steps; shorten or shrink it", maxFrames)
 
 // Film plays a scenario and records it for the lab, whose internal format the result has. Of a
 // script with "each", it plays the first value. Heartbeats are left out unless requested. A
@@ -40,7 +40,7 @@ func Film(script string, heartbeats bool) (*film.Film, error) {
 		if err = c.play(line); err != nil {
 			return nil, lineError(sc.numbers[i], line, err)
 		}
-		if c.w != nil && c.w.broken != nil {
+		if c.w != nil && c.w.violation != nil {
 			break
 		}
 	}
@@ -66,8 +66,8 @@ type camera struct {
 	events  []film.Event
 	changed bool // a message was sent or has ended since the last frame
 
-	servers []*serverShot
-	clients []*clientShot
+	servers []*serverView
+	clients []*clientView
 	asked   int // operations seen
 	fired   int // watch events seen
 	flights map[any]*flight
@@ -83,7 +83,7 @@ func (c *camera) play(line string) (err error) {
 			err = fmt.Errorf("%v", x)
 		default: // an assertion of the server, which may have left its state inconsistent
 			text, _, _ := strings.Cut(fmt.Sprint(x), "\n")
-			c.w.broken = &Violation{Check: panicked, Text: text}
+			c.w.violation = &Violation{Check: panicked, Text: text}
 			c.Frames[len(c.Frames)-1].Fixed = true
 			c.Violations = append(c.Violations, film.Violation{Frame: len(c.Frames) - 1, Check: panicked, Text: text})
 		}
@@ -109,11 +109,11 @@ func (c *camera) play(line string) (err error) {
 	c.afterEvent()
 	if c.now < c.w.now { // the last event came before the end of the statement
 		c.done--
-		c.shoot(false)
+		c.captureFrame(false)
 		c.done++
 	}
 	c.now, c.began = max(c.now, c.w.now), c.w.now
-	c.shoot(true)
+	c.captureFrame(true)
 	return nil
 }
 
@@ -122,20 +122,20 @@ func (c *camera) beforeEvent(at int64) {
 	if c == nil || at <= c.now {
 		return
 	}
-	if len(c.Frames) > mostFrames || c.w.steps > mostFilmEvents {
+	if len(c.Frames) > maxFrames || c.w.steps > maxFilmEvents {
 		panic(errFilmTooLong)
 	}
-	c.shoot(false)
+	c.captureFrame(false)
 	c.now = at
 }
 
 // afterEvent records a violation. If the script has turned a rule off, the run continues so that
 // the harm can reach a client. The remaining invariants mean nothing then and are not checked.
 func (c *camera) afterEvent() {
-	if c == nil || c.w.broken == nil {
+	if c == nil || c.w.violation == nil {
 		return
 	}
-	v := c.w.broken
+	v := c.w.violation
 	if len(c.Violations) == 0 {
 		text := v.Text
 		if v.Server != 0 {
@@ -147,13 +147,13 @@ func (c *camera) afterEvent() {
 		c.Violations, c.changed = []film.Violation{{Frame: len(c.Frames), Check: v.Check, Text: text}}, true
 	}
 	if len(c.Disabled) > 0 {
-		c.w.broken, c.w.plan.Checks = nil, []string{}
+		c.w.violation, c.w.plan.Checks = nil, []string{}
 	}
 }
 
 // checkClients looks for an anomaly using only what the clients observed.
 func (c *camera) checkClients() {
-	if c.w.broken != nil {
+	if c.w.violation != nil {
 		return
 	}
 	c.w.record.End = c.w.record.Moment()
@@ -179,13 +179,13 @@ func (c *camera) event(who, kind, rule string, args ...string) {
 	c.events = append(c.events, film.Event{Who: who, Kind: kind, Rule: rule, Args: args})
 }
 
-// shoot adds a frame if anything visible has happened, or if a statement has ended.
-func (c *camera) shoot(ended bool) {
+// captureFrame adds a frame if anything visible has happened, or if a statement has ended.
+func (c *camera) captureFrame(ended bool) {
 	for _, s := range c.servers {
-		c.lookAtServer(s)
+		c.observeServer(s)
 	}
-	c.lookAtClients()
-	c.lookAtFlights()
+	c.observeClients()
+	c.observeFlights()
 	if !ended && !c.changed && len(c.events) == 0 {
 		return
 	}
@@ -194,7 +194,7 @@ func (c *camera) shoot(ended bool) {
 	for _, s := range c.servers {
 		f.Servers = append(f.Servers, s.index)
 		for _, o := range c.w.servers {
-			if c.w.net.way(s.id, o.id).lanes[linkLane].blocked > 0 {
+			if c.w.net.direction(s.id, o.id).lanes[linkLane].blocked > 0 {
 				f.Blocked = append(f.Blocked, letter(s.id)+letter(o.id))
 			}
 		}
@@ -202,13 +202,13 @@ func (c *camera) shoot(ended bool) {
 	for _, cl := range c.clients {
 		f.Clients = append(f.Clients, cl.index)
 	}
-	for _, n := range c.w.judged {
+	for _, n := range c.w.checkCounts {
 		f.Checked += n
 	}
 	if !ended {
 		f.Resume = c.interrupted()
 	}
-	f.Fixed = !ended && f.Resume == nil || c.p.ended || c.w.broken != nil
+	f.Fixed = !ended && f.Resume == nil || c.p.ended || c.w.violation != nil
 	c.Frames = append(c.Frames, f)
 }
 

@@ -15,8 +15,8 @@ import (
 
 // What a film shows of clients and their transactions.
 
-// clientShot is the camera's view of a client.
-type clientShot struct {
+// clientView is the camera's view of a client.
+type clientView struct {
 	*client
 	index   int // of its last state in Film.Clients
 	state   string
@@ -26,9 +26,9 @@ type clientShot struct {
 	stale   bool // one of those has changed
 }
 
-func (c *camera) lookAtClients() {
+func (c *camera) observeClients() {
 	for _, cl := range c.w.clients[len(c.clients):] {
-		c.clients = append(c.clients, &clientShot{client: cl, index: -1})
+		c.clients = append(c.clients, &clientView{client: cl, index: -1})
 	}
 	record := &c.w.record
 	for ; c.asked < len(record.Ops); c.asked++ {
@@ -43,12 +43,12 @@ func (c *camera) lookAtClients() {
 	}
 	for _, cl := range c.clients {
 		cl.waiting = slices.DeleteFunc(cl.waiting, func(op int) bool { return c.ended(cl, op) })
-		c.lookAtClient(cl)
+		c.observeClient(cl)
 	}
 }
 
 // ended reports whether an operation has ended, and if so, says how.
-func (c *camera) ended(cl *clientShot, op int) bool {
+func (c *camera) ended(cl *clientView, op int) bool {
 	o := &c.w.record.Ops[op]
 	switch {
 	case o.Known():
@@ -75,7 +75,7 @@ func outcome(o *history.Operation) string {
 	return describeOp(&o.Op) + ": " + describeResult(o, &result)
 }
 
-func (c *camera) lookAtClient(cl *clientShot) {
+func (c *camera) observeClient(cl *clientView) {
 	state, at, lock := "connecting", cl.partners[0], ""
 	switch {
 	case cl.joined:
@@ -99,7 +99,7 @@ func (c *camera) lookAtClient(cl *clientShot) {
 	}
 	cl.state, cl.lock, cl.stale = state, lock, false
 	d := film.Client{Name: cl.name(), Server: letter(at), State: state, Lock: lock, Last: cl.last}
-	for _, op := range cl.waiting[:min(len(cl.waiting), mostNodes)] {
+	for _, op := range cl.waiting[:min(len(cl.waiting), maxShownNodes)] {
 		d.Waiting = append(d.Waiting, describeOp(&c.w.record.Ops[op].Op))
 	}
 	if cl.index < 0 || !reflect.DeepEqual(d, c.Clients[cl.index]) {

@@ -44,7 +44,7 @@ func (d *scriptClient) unlock(async bool) error {
 	if d.lock == nil || d.lock.own == "" || !d.c.joined {
 		return errors.New("the client is not connected, or is not queued for a lock")
 	}
-	d.c.ask(history.Op{Kind: wire.OpDelete, Path: d.lock.own, Version: -1})
+	d.c.submit(history.Op{Kind: wire.OpDelete, Path: d.lock.own, Version: -1})
 	d.lock = nil
 	if !async {
 		d.wait()
@@ -52,20 +52,20 @@ func (d *scriptClient) unlock(async bool) error {
 	return nil
 }
 
-func (l *scriptLock) ask(op history.Op) {
+func (l *scriptLock) submit(op history.Op) {
 	switch c := l.d.c; {
 	case l.d.lock != l: // released, or the session has ended
 	case c.joined:
-		l.op = c.ask(op)
+		l.op = c.submit(op)
 	case c.session != 0:
 		c.w.after(lockRetryUs, l.list)
 	}
 }
 
-func (l *scriptLock) list() { l.ask(history.Op{Kind: wire.OpGetChildren2, Path: l.path}) }
+func (l *scriptLock) list() { l.submit(history.Op{Kind: wire.OpGetChildren2, Path: l.path}) }
 
 func (l *scriptLock) create(path string, mode wire.CreateMode) {
-	l.ask(history.Op{Kind: wire.OpCreate2, Path: path, Data: []byte{}, ACL: wire.OpenACL, Mode: mode})
+	l.submit(history.Op{Kind: wire.OpCreate2, Path: path, Data: []byte{}, ACL: wire.OpenACL, Mode: mode})
 }
 
 // done continues after a request has ended. res is nil if its outcome is unknown.
@@ -98,11 +98,11 @@ func (l *scriptLock) queue(names []string) {
 		return
 	}
 	if l.own = dir + names[i]; i > 0 {
-		l.ask(history.Op{Kind: wire.OpExists, Path: dir + names[i-1], Watch: true})
+		l.submit(history.Op{Kind: wire.OpExists, Path: dir + names[i-1], Watch: true})
 		return
 	}
 	l.held = true
-	l.d.p.say("%s holds the lock with %s", l.d.name, l.own)
+	l.d.p.printf("%s holds the lock with %s", l.d.name, l.own)
 }
 
 // notified continues after a watch event.

@@ -43,8 +43,8 @@ func (c *camera) land(key any, late bool) {
 	}
 }
 
-// lookAtFlights ends the messages that can no longer arrive.
-func (c *camera) lookAtFlights() {
+// observeFlights ends the messages that can no longer arrive.
+func (c *camera) observeFlights() {
 	for key, f := range c.flights {
 		if !f.live() {
 			p, ok := key.(*packet)
@@ -142,7 +142,7 @@ func (c *camera) clientFrames(conn *conn, b []byte, reply bool, deliver func()) 
 		live = func() bool { return cl.conn == conn }
 	}
 	xid := zab.Xid(binary.BigEndian.Uint32(b))
-	op, known := c.w.asked[request{cl.session, xid}]
+	op, known := c.w.opIndex[request{cl.session, xid}]
 	routine := false
 	switch {
 	case !cl.joined:

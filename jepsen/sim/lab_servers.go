@@ -13,22 +13,22 @@ import (
 
 // What a film shows of each server.
 
-// mostEntries is how much of the end of a log a frame shows.
-const mostEntries = 8
+// maxShownEntries is how much of the end of a log a frame shows.
+const maxShownEntries = 8
 
-// serverShot is the camera's view of a server.
-type serverShot struct {
+// serverView is the camera's view of a server.
+type serverView struct {
 	*server
-	index   int          // of its last state in Film.Servers
-	last    serverMarks  // at that time
-	durable logCopy      // its disk
-	pending []zab.Record // appended but not durable
-	writes  int          // counts changes to those two
+	index   int           // of its last state in Film.Servers
+	last    serverVersion // at that time
+	durable logCopy       // its disk
+	pending []zab.Record  // appended but not durable
+	writes  int           // counts changes to those two
 	vote    election.Vote
 }
 
-// serverMarks changes whenever the visible state of a server does, and is cheap to compare.
-type serverMarks struct {
+// serverVersion changes whenever the visible state of a server does, and is cheap to compare.
+type serverVersion struct {
 	process, writes             int
 	incarnation                 uint64
 	role                        zab.Role
@@ -77,7 +77,7 @@ func (l *logCopy) upTo(z zab.Zxid) int {
 
 func (c *camera) watchDisks() {
 	for _, s := range c.w.servers {
-		c.servers = append(c.servers, &serverShot{server: s, index: -1})
+		c.servers = append(c.servers, &serverView{server: s, index: -1})
 	}
 	next := c.w.checker.OnDurable
 	c.w.checker.OnDurable = func(subject *zabtest.Subject, r zab.Record) {
@@ -127,7 +127,7 @@ func (c *camera) appended(server *server, records []zab.Record) {
 }
 
 // rangeEvent adds an event about a transaction, or extends the same event about its predecessor.
-func (c *camera) rangeEvent(s *serverShot, kind, rule string, z zab.Zxid) {
+func (c *camera) rangeEvent(s *serverView, kind, rule string, z zab.Zxid) {
 	if n := len(c.events); n > 0 && c.events[n-1].Who == letter(s.id) && c.events[n-1].Kind == kind {
 		first, _, _ := strings.Cut(c.events[n-1].Args[0], "…")
 		c.events[n-1].Args[0] = first + "…" + zabtest.Z(z)
@@ -136,8 +136,8 @@ func (c *camera) rangeEvent(s *serverShot, kind, rule string, z zab.Zxid) {
 	c.event(letter(s.id), kind, rule, zabtest.Z(z))
 }
 
-func (c *camera) lookAtServer(s *serverShot) {
-	now := serverMarks{process: s.process, writes: s.writes, up: s.up, held: s.faults.hungDisk, horizon: s.last.horizon}
+func (c *camera) observeServer(s *serverView) {
+	now := serverVersion{process: s.process, writes: s.writes, up: s.up, held: s.faults.hungDisk, horizon: s.last.horizon}
 	if s.up {
 		z := s.peer.Zab()
 		now.incarnation, now.role, now.phase, now.ensemble = z.Incarnation(), z.Role(), z.Phase(), z.Ensemble()
@@ -158,7 +158,7 @@ func (c *camera) lookAtServer(s *serverShot) {
 }
 
 // serverEvents says what has changed about a server, and by which rule.
-func (c *camera) serverEvents(s *serverShot, was, now *serverMarks) {
+func (c *camera) serverEvents(s *serverView, was, now *serverVersion) {
 	who := letter(s.id)
 	if !now.up {
 		if was.up {
@@ -169,7 +169,7 @@ func (c *camera) serverEvents(s *serverShot, was, now *serverMarks) {
 	z := s.peer.Zab()
 	if now.process != was.process {
 		c.event(who, "starts", "R19", zabtest.Z(z.LastDurable()))
-		was = &serverMarks{committed: now.committed, applied: now.applied}
+		was = &serverVersion{committed: now.committed, applied: now.applied}
 	}
 	if now.incarnation != was.incarnation && was.role != zab.Looking {
 		kind, rule := "leaves", "R6"
@@ -202,7 +202,7 @@ func (c *camera) serverEvents(s *serverShot, was, now *serverMarks) {
 	}
 }
 
-func (c *camera) describeServer(s *serverShot) film.Server {
+func (c *camera) describeServer(s *serverView) film.Server {
 	m := &s.last
 	d := film.Server{
 		Name: letter(s.id), Role: "down", Held: m.held, Paused: m.paused,
@@ -225,7 +225,7 @@ func (c *camera) describeServer(s *serverShot) film.Server {
 	if base := max(all.base, m.horizon); base != 0 {
 		d.Snapshot = zabtest.Z(base)
 	}
-	d.Earlier = max(0, len(txns)-mostEntries)
+	d.Earlier = max(0, len(txns)-maxShownEntries)
 	for _, r := range txns[d.Earlier:] {
 		e := film.Entry{Zxid: zabtest.Z(r.Zxid), Text: c.describeEntry(r.Data), State: "durable"}
 		switch {
@@ -266,11 +266,11 @@ func (c *camera) znodes(t *tree.Tree) (all []string) {
 		var children []string
 		t.EachChild(n, func(name []byte) bool {
 			children = append(children, strings.TrimSuffix(dir, "/")+"/"+string(name))
-			return len(children) <= mostNodes
+			return len(children) <= maxShownNodes
 		})
 		slices.Sort(children)
 		for _, child := range children {
-			if child != "/zookeeper" && len(all) < mostNodes {
+			if child != "/zookeeper" && len(all) < maxShownNodes {
 				walk(child)
 			}
 		}

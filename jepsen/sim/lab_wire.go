@@ -66,7 +66,7 @@ func (t *traffic) onMesh(from, to zab.ServerID, vote election.Notification, due 
 	o := t.w.server(to)
 	process := o.process
 	return t.launch(&packet{
-		route: route{from, to, voteKind}, stream: t.w.net.way(from, to), vote: vote, due: due, deliver: deliver,
+		route: route{from, to, voteKind}, stream: t.w.net.direction(from, to), vote: vote, due: due, deliver: deliver,
 		wanted: func() bool { return o.up && o.process == process },
 	})
 }
@@ -86,7 +86,7 @@ func (t *traffic) arrive(p *packet) {
 	}
 	if p.delayUs > 0 {
 		t.held[p.stream] = []*packet{p}
-		t.w.net.way(p.from, p.to).late(t.w.now + p.delayUs)
+		t.w.net.direction(p.from, p.to).late(t.w.now + p.delayUs)
 		t.w.after(p.delayUs, func() {
 			queue := t.held[p.stream]
 			delete(t.held, p.stream)

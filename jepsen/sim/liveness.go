@@ -24,11 +24,11 @@ const (
 
 // heal ends the faults and chooses the core.
 func (w *World) heal() {
-	if w.broken != nil {
+	if w.violation != nil {
 		return
 	}
 	w.faultsOver = true
-	w.drawCore()
+	w.chooseCore()
 	for _, s := range w.servers {
 		if w.core.Has(s.id) {
 			s.recoverMachine()
@@ -52,13 +52,13 @@ func (w *World) heal() {
 			c.redial()
 		}
 		if c.conn != nil && !w.core.Has(c.conn.s.id) {
-			c.leave()
+			c.disconnect()
 		}
 	}
 	w.until(max(w.now, w.pausedUntil)) // events that a pause has delayed happen only then
 	w.until(w.now + 100_000)
 	w.extendCore()
-	w.after(w.noticeUs(), w.extendCore) // until then a leader may count on servers that are cut off
+	w.after(w.detectionUs(), w.extendCore) // until then a leader may count on servers that are cut off
 	w.emit(0, "act", 0, 0, func() Step { return Step{Text: "healed", Type: "healed"} })
 }
 
@@ -68,11 +68,11 @@ func (w *World) heal() {
 func (w *World) extendCore() {
 	var counted zab.Set
 	for _, s := range w.servers {
-		if w.core.Has(s.id) && !s.lostDisk() && !s.blank() {
+		if w.core.Has(s.id) && !s.lostDisk() && !s.needsFirstSync() {
 			counted.Add(s.id)
 		}
 	}
-	if w.broken != nil || w.hasQuorum(counted) {
+	if w.violation != nil || w.hasQuorum(counted) {
 		return
 	}
 	for _, s := range w.servers {
@@ -84,9 +84,9 @@ func (w *World) extendCore() {
 	w.net.heal(func(a zab.ServerID) bool { return w.core.Has(a) })
 }
 
-// drawCore takes all servers, or only as many as a quorum needs. A server that has lost its data
+// chooseCore takes all servers, or only as many as a quorum needs. A server that has lost its data
 // does not count for the quorum.
-func (w *World) drawCore() {
+func (w *World) chooseCore() {
 	all := w.chance(500)
 	var counted zab.Set
 	w.core = zab.Set{}
@@ -99,29 +99,29 @@ func (w *World) drawCore() {
 			continue
 		}
 		w.core.Add(s.id)
-		if !s.lostDisk() && !s.blank() {
+		if !s.lostDisk() && !s.needsFirstSync() {
 			counted.Add(s.id)
 		}
 	}
 }
 
-// blank reports whether a server was never part of an epoch although there was one: it has to be synced before it
+// needsFirstSync reports whether a server was never part of an epoch although there was one: it has to be synced before it
 // counts, unless nobody is missing.
-func (s *server) blank() bool {
-	return s.w.plan.Unvouched && !s.adopted() && slices.ContainsFunc(s.w.servers, (*server).adopted)
+func (s *server) needsFirstSync() bool {
+	return s.w.plan.Unvouched && !s.hasJoinedEpoch() && slices.ContainsFunc(s.w.servers, (*server).hasJoinedEpoch)
 }
 
-// adopted reports whether a server was ever part of an epoch, as far as its disk knows.
-func (s *server) adopted() bool {
+// hasJoinedEpoch reports whether a server was ever part of an epoch, as far as its disk knows.
+func (s *server) hasJoinedEpoch() bool {
 	current, _ := s.w.checker.Durable(s.subject)
 	return current != 0
 }
 
 // recoverMachine ends all faults of the machine and starts a process if none runs.
 func (s *server) recoverMachine() {
-	s.faults = machineFaults{wallMs: s.faults.wallMs, restarting: s.faults.restarting, damaged: s.faults.damaged}
+	s.faults = machineFaults{wallMs: s.faults.wallMs, restarting: s.faults.restarting, corrupted: s.faults.corrupted}
 	if s.up {
-		s.disk.kick()
+		s.disk.startSync()
 		return
 	}
 	s.restart()
@@ -129,11 +129,11 @@ func (s *server) recoverMachine() {
 
 // heal opens all connections inside the core, and blocks those between the core and the rest.
 func (n *network) heal(core func(zab.ServerID) bool) {
-	for i := range n.ways {
-		for j := range n.ways[i] {
-			p := &n.ways[i][j]
+	for i := range n.directions {
+		for j := range n.directions[i] {
+			p := &n.directions[i][j]
 			from, to := zab.ServerID(i+1), zab.ServerID(j+1)
-			p.slow, p.slowTo, p.deaf = 0, 0, 0
+			p.slow, p.slowTo, p.dropsVotes = 0, 0, 0
 			for lane := range p.lanes {
 				if core(from) != core(to) {
 					p.lanes[lane].blocked = 1000
@@ -149,8 +149,8 @@ func (n *network) heal(core func(zab.ServerID) bool) {
 
 // await runs the world until ok returns true, and fails with check when that takes too long.
 func (w *World) await(us int64, check, what string, ok func() bool) bool {
-	w.judged[check]++
-	for end := w.now + us; w.broken == nil; {
+	w.checkCounts[check]++
+	for end := w.now + us; w.violation == nil; {
 		if ok() {
 			return true
 		}
@@ -195,7 +195,7 @@ func (w *World) converge(ofSessions ...func() bool) {
 	}
 	// Earlier damage may show only now: a link that broke unnoticed, a leader that no server follows
 	// any more. After that there is no reason left for another election.
-	w.until(w.now + w.noticeUs())
+	w.until(w.now + w.detectionUs())
 	if !w.await(electUs, "L-JOIN", "all core servers serve under one leader", w.oneLeader) {
 		return
 	}
@@ -215,19 +215,18 @@ func (w *World) converge(ofSessions ...func() bool) {
 	if !w.await(settleUs, "L-CONV", "all core servers have applied every commit", w.treesEqual) {
 		return
 	}
-	if w.broken != nil {
+	if w.violation != nil {
 		return
 	}
-	w.judged["L-LEADER"]++
+	w.checkCounts["L-LEADER"]++
 	if _, wrongly := w.endedSince(epoch); wrongly != 0 {
 		w.fail("L-LEADER", 0, "the leader of epoch %d stepped down in a healed core\n%s",
 			wrongly, w.state())
 	}
 }
 
-// noticeUs is the time in which a server notices that another one does not hear it, and the other one
-// that it was left.
-func (w *World) noticeUs() int64 {
+// detectionUs is the time that both ends need to detect a one-way failure of their link.
+func (w *World) detectionUs() int64 {
 	return 2 * int64(w.plan.SyncTicks+w.plan.PingTicks) * w.plan.TickUs * 5 / 4
 }
 
@@ -242,7 +241,7 @@ func (w *World) endedSince(first zab.Epoch) (rightly int, wrongly zab.Epoch) {
 		served := e == first || w.checker.Data(zab.MakeZxid(e, 1)) != nil
 		usedUp := w.plan.MaxCounter != 0 && w.checker.Data(zab.MakeZxid(e, w.plan.MaxCounter)) != nil
 		switch {
-		case usedUp || w.reigns[e].slowDisk || served && !w.members().IsVoter(w.reigns[e].leader.id):
+		case usedUp || w.terms[e].slowDisk || served && !w.members().IsVoter(w.terms[e].leader.id):
 			rightly++
 		case served:
 			wrongly = e
@@ -275,17 +274,17 @@ func (w *World) clientsIdle() bool {
 	return true
 }
 
-// sessionsWork: every session that is alive can write where its client is connected now, wherever it
-// was before. It may be disconnected once by each new leader, and once if a handshake that its client
-// abandoned may have moved it (R27).
-func (w *World) sessionsWork() bool {
+// checkSessionsWrite checks that every live session can write through its current server. It may be
+// disconnected once by each new leader, and once if a handshake that its client abandoned may have
+// moved it (R27).
+func (w *World) checkSessionsWrite() bool {
 	for _, c := range w.clients {
 		c.last = true
 		if !w.await(electUs, "L-LEADER", "a server leads", func() bool { return w.leader() != nil }) { // an operator may just have removed the leader
 			return false
 		}
 		epoch := w.leader().peer.Zab().Epoch()
-		for try := 1; w.broken == nil; try++ {
+		for try := 1; w.violation == nil; try++ {
 			idle := func() bool { return c.session == 0 || c.joined && len(c.open) == 0 } // it may be closing
 			if !w.await(electUs, "L-OPS", "every client is connected and idle", idle) {
 				return false
@@ -293,7 +292,7 @@ func (w *World) sessionsWork() bool {
 			if c.session == 0 {
 				break
 			}
-			n := c.ask(history.Op{Kind: wire.OpCreate, Path: "/last-" + itoa(int64(c.id)) + "-" + itoa(int64(try)), ACL: wire.OpenACL})
+			n := c.submit(history.Op{Kind: wire.OpCreate, Path: "/last-" + itoa(int64(c.id)) + "-" + itoa(int64(try)), ACL: wire.OpenACL})
 			conn := c.conn
 			if !w.await(electUs, "L-OPS", "a final write is answered", func() bool { return w.record.Ops[n].Known() || c.conn != conn }) {
 				return false
@@ -308,7 +307,7 @@ func (w *World) sessionsWork() bool {
 			}
 		}
 	}
-	return w.broken == nil
+	return w.violation == nil
 }
 
 // abandonedHandshake reports whether an attempt to resume the session has had no response.
@@ -316,8 +315,8 @@ func (c *client) abandonedHandshake() bool {
 	return slices.ContainsFunc(c.w.record.Conns, func(h history.Conn) bool { return h.Asked == c.session && h.Joined.IsZero() })
 }
 
-// sessionsEnd checks that sessions whose clients are silent expire, each when its own time-out is over, and that the others do not (L-SESS).
-func (w *World) sessionsEnd() bool {
+// checkSessionsExpire checks that sessions whose clients are silent expire, each when its own time-out is over, and that the others do not (L-SESS).
+func (w *World) checkSessionsExpire() bool {
 	if !w.await(electUs, "L-LEADER", "a server leads", func() bool { return w.leader() != nil }) {
 		return false
 	}
@@ -328,17 +327,17 @@ func (w *World) sessionsEnd() bool {
 		if c.session == 0 || c.id%2 == 1 {
 			continue
 		}
-		lasts[c] = max(c.timeoutUs, c.firstUs)
+		lasts[c] = max(c.timeoutUs, c.initialTimeoutUs)
 		gone[c.session] = true
 		silent = append(silent, c)
 		c.silent = true
 		if c.conn != nil {
-			c.leave()
+			c.disconnect()
 		}
 	}
 	slices.SortStableFunc(silent, func(a, b *client) int { return int(lasts[a] - lasts[b]) })
 	for _, c := range silent {
-		w.judged["L-SESS"]++
+		w.checkCounts["L-SESS"]++
 		ended := func() bool {
 			l := w.leader()
 			if l == nil {
@@ -347,7 +346,7 @@ func (w *World) sessionsEnd() bool {
 			_, alive := l.peer.Tree().Session(c.session)
 			return !alive
 		}
-		for !ended() && w.broken == nil && w.now < max(left, c.readUs)+lasts[c]*11/10+w.expiryUs() {
+		for !ended() && w.violation == nil && w.now < max(left, c.readUs)+lasts[c]*11/10+w.expiryUs() {
 			w.until(w.now + pollUs)
 		}
 		if l := w.leader(); l != nil && l.peer.Zab().Epoch() == epoch {
@@ -355,12 +354,12 @@ func (w *World) sessionsEnd() bool {
 		} else if !w.await(3*lasts[c]+settleUs, "L-SESS", "abandoned sessions expire under a new leader", ended) { // each has its whole time-out again
 			return false
 		}
-		if w.broken == nil && !ended() {
+		if w.violation == nil && !ended() {
 			w.fail("L-SESS", 0, "session %x of client %d has a timeout of %d ms, but is still "+
 				"alive %d ms after the client left\n%s",
 				c.session, c.id, lasts[c]/1000, (w.now-left)/1000, w.state())
 		}
-		if w.broken != nil {
+		if w.violation != nil {
 			return false
 		}
 	}
@@ -377,8 +376,8 @@ func (w *World) sessionsEnd() bool {
 	return true
 }
 
-// expiryUs is how much longer than its time-out a session may live in a healed core: its server reports, the leader looks for those that are
-// due, and a quorum writes the end down.
+// expiryUs is how long a session may outlive its timeout in a healed core: the time to report
+// activity, detect the expiry and commit it.
 func (w *World) expiryUs() int64 {
 	p := &w.plan
 	return int64(6*p.ReportTicks+10)*p.TickUs + 10*(p.FsyncUs[1]+p.LatencyUs[1]+p.BusyUs+2*w.slowestUs)

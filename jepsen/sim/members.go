@@ -40,8 +40,8 @@ func membersIn(data []byte) *zab.Ensemble {
 	return e
 }
 
-// configured is what a machine keeps about the list of its configuration, beside the data.
-type configured struct {
+// serverConfig is what a machine stores about its configured server list.
+type serverConfig struct {
 	list                         *membership.List
 	before                       *membership.List // that was read last
 	digest                       uint64           // of that
@@ -54,8 +54,8 @@ type configured struct {
 	mustJoin                     bool             // it was new when it got the list, and the ensemble was not
 }
 
-// read tells what a process that starts now must know of the list.
-func (c *configured) read(p *replica.Config) {
+// read returns what a starting process needs to know about the list.
+func (c *serverConfig) read(p *replica.Config) {
 	e, err := c.list.Ensemble()
 	if err != nil {
 		panic(err)
@@ -91,10 +91,10 @@ func (w *World) hasQuorum(some zab.Set) bool {
 	return true
 }
 
-// foundTicks is how long a new server waits for others of its list before it begins an ensemble without them. The
+// bootstrapTicks is how long a new server waits for others of its list before it begins an ensemble without them. The
 // founders are all new; a machine that joins later must not begin one beside those that it cannot reach, and operators
 // are not faster than partitions here.
-func (s *server) foundTicks() int {
+func (s *server) bootstrapTicks() int {
 	switch founder := int(s.id) <= s.w.plan.Voters+s.w.plan.Observers; {
 	case !founder, s.config.mustJoin:
 		return 1 << 30

@@ -17,7 +17,7 @@ func (n *network) start() {
 		for _, a := range n.w.servers {
 			for _, b := range n.w.servers {
 				if a != b {
-					n.mesh(a.id, b.id, n.w.between(0, meshBeatUs))
+					n.updateMesh(a.id, b.id, n.w.between(0, meshBeatUs))
 				}
 			}
 		}
@@ -25,20 +25,20 @@ func (n *network) start() {
 	})
 }
 
-// arrived: a process has started, and dials everybody.
-func (n *network) arrived(s *server) {
+// processStarted connects a new process to all other servers.
+func (n *network) processStarted(s *server) {
 	for _, o := range n.w.servers {
 		if o != s {
-			n.mesh(s.id, o.id, n.latency(s.id, o.id))
-			n.mesh(o.id, s.id, n.latency(s.id, o.id))
+			n.updateMesh(s.id, o.id, n.latency(s.id, o.id))
+			n.updateMesh(o.id, s.id, n.latency(s.id, o.id))
 		}
 	}
 }
 
-// mesh brings what server a knows of its connection to b up to date, in a while. The connection
-// counts as up when both directions work.
-func (n *network) mesh(a, b zab.ServerID, in int64) {
-	w := n.way(b, a)
+// updateMesh schedules an update of server a's view of its connection to b. The connection counts
+// as up when both directions work.
+func (n *network) updateMesh(a, b zab.ServerID, in int64) {
+	w := n.direction(b, a)
 	if w.meshDue {
 		return
 	}
@@ -50,7 +50,7 @@ func (n *network) mesh(a, b zab.ServerID, in int64) {
 			w.stale, w.connected = false, false
 			s.post(input{Input: replica.Input{Kind: replica.MeshIsDown, Server: b}})
 		}
-		up := n.reach(meshLane, s, o) && w.deaf == 0 && n.way(a, b).deaf == 0
+		up := n.reachable(meshLane, s, o) && w.dropsVotes == 0 && n.direction(a, b).dropsVotes == 0
 		if up == w.connected || !s.up {
 			w.connected = w.connected && s.up
 			return
@@ -61,7 +61,7 @@ func (n *network) mesh(a, b zab.ServerID, in int64) {
 			return
 		}
 		s.post(input{Input: replica.Input{Kind: replica.MeshIsUp, Server: b}})
-		if back := n.way(a, b); back.last != nil { // a new connection begins with the last notification
+		if back := n.direction(a, b); back.last != nil { // a new connection begins with the last notification
 			back.next = back.last
 			n.transmit(a, b)
 		}
@@ -73,12 +73,12 @@ func (n *network) notify(s *server, v election.Send) {
 	if v.To == s.id {
 		return
 	}
-	p := n.way(s.id, v.To)
+	p := n.direction(s.id, v.To)
 	vote := v.N
 	p.last = &vote
 	waiting := p.next != nil
 	p.next = &vote
-	n.w.note(uint64(s.id)<<56|uint64(v.To)<<48|uint64(vote.State)<<40|uint64(vote.Vote.Leader), vote.Round)
+	n.w.addToHash(uint64(s.id)<<56|uint64(v.To)<<48|uint64(vote.State)<<40|uint64(vote.Vote.Leader), vote.Round)
 	if !waiting {
 		n.transmit(s.id, v.To)
 	}
@@ -87,13 +87,13 @@ func (n *network) notify(s *server, v election.Send) {
 // transmit takes the newest notification when it leaves.
 func (n *network) transmit(from, to zab.ServerID) {
 	s := n.w.server(from)
-	n.w.after(s.busy(linkTask), s.alive(func() {
-		p := n.way(from, to)
+	n.w.after(s.schedulingDelay(linkTask), s.alive(func() {
+		p := n.direction(from, to)
 		vote := p.next
 		if p.next = nil; vote == nil || n.w.oracle.dropsVotes(from, to) {
 			return
 		}
-		if p.deaf > 0 || n.w.chance(n.w.plan.VoteLoss) {
+		if p.dropsVotes > 0 || n.w.chance(n.w.plan.VoteLoss) {
 			n.w.cover.Add("notification lost")
 			return
 		}
@@ -102,20 +102,20 @@ func (n *network) transmit(from, to zab.ServerID) {
 		n.w.meter.sent(s, "Vote", messageBytes)
 		n.w.emit(from, "tell", to, number, func() Step { return voteStep(vote) })
 		p.lastVote = max(n.w.now+n.latency(from, to), p.lastVote)
-		n.hear(from, to, p.lastVote, *vote, number)
+		n.deliverVote(from, to, p.lastVote, *vote, number)
 		if n.w.chance(n.w.plan.VoteTwice) {
 			n.w.cover.Add("notification repeated")
 			p.lastVote += n.w.between(0, 10*n.w.plan.LatencyUs[1])
-			n.hear(from, to, p.lastVote, *vote, number)
+			n.deliverVote(from, to, p.lastVote, *vote, number)
 		}
 	}))
 }
 
-func (n *network) hear(from, to zab.ServerID, at int64, vote election.Notification, number int64) {
+func (n *network) deliverVote(from, to zab.ServerID, at int64, vote election.Notification, number int64) {
 	o := n.w.server(to)
 	life := o.process
 	n.arrive(meshLane, from, to, at, n.w.traffic.onMesh(from, to, vote, at, func() {
-		if o.up && o.process == life && n.way(from, to).deaf == 0 {
+		if o.up && o.process == life && n.direction(from, to).dropsVotes == 0 {
 			o.post(input{Input: replica.Input{Kind: replica.VoteCame, Server: from, Vote: vote}, number: number})
 		}
 	}))

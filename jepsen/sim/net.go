@@ -11,31 +11,31 @@ import (
 // network is what is between the servers: links for Zab, with the guarantees of package transport,
 // and the mesh of the election, which has none.
 type network struct {
-	w     *World
-	ways  [][]way // from, to; by index
-	links []*link // of which an end may still hear something
+	w          *World
+	directions [][]direction // from, to; by index
+	links      []*link       // of which an end may still hear something
 }
 
-// way is one direction between two servers.
-type way struct {
-	lanes     [2]lane
-	delay     *delay // nil unless a scenario sets it
-	pipe      *pipe  // the same
-	deaf      int    // notifications are lost, links live
-	slow      int64  // µs more than usual
-	slowTo    int64  // until
-	lateUntil int64  // until when a fault has held something up on the links
-	connected bool   // the receiver takes the sender for connected
-	meshDue   bool
-	stale     bool                   // of a process that is gone
-	last      *election.Notification // sent again on a new connection
-	next      *election.Notification // newest wins: what has not left yet
-	lastVote  int64                  // when the last notification arrives: they keep their order
+// direction is the one-way path from one server to another.
+type direction struct {
+	lanes      [2]lane
+	delay      *delay // nil unless a scenario sets it
+	pipe       *pipe  // the same
+	dropsVotes int    // notifications are lost, links live
+	slow       int64  // µs more than usual
+	slowTo     int64  // until
+	lateUntil  int64  // until when a fault has held something up on the links
+	connected  bool   // the receiver takes the sender for connected
+	meshDue    bool
+	stale      bool                   // of a process that is gone
+	last       *election.Notification // sent again on a new connection
+	next       *election.Notification // newest wins: what has not left yet
+	lastVote   int64                  // when the last notification arrives: they keep their order
 }
 
-// lane is what a way has for links, and again for the mesh.
+// lane is the part of a direction that carries either links or the election mesh.
 type lane struct {
-	blocked int      // by so many nemeses: bytes wait, and neither side is told
+	blocked int      // number of faults blocking it; bytes wait, and neither side is notified
 	parked  []func() // what arrived meanwhile
 }
 
@@ -74,35 +74,35 @@ type item struct {
 func (n *network) init(w *World) {
 	n.w = w
 	count := len(w.ensemble.Members())
-	n.ways = make([][]way, count)
-	for i := range n.ways {
-		n.ways[i] = make([]way, count)
+	n.directions = make([][]direction, count)
+	for i := range n.directions {
+		n.directions[i] = make([]direction, count)
 	}
 }
 
-func (n *network) way(from, to zab.ServerID) *way { return &n.ways[from-1][to-1] }
+func (n *network) direction(from, to zab.ServerID) *direction { return &n.directions[from-1][to-1] }
 
-func (v *way) late(until int64) { v.lateUntil = max(v.lateUntil, until) }
+func (v *direction) late(until int64) { v.lateUntil = max(v.lateUntil, until) }
 
-// apart notes that the ends of a link do not hear each other until then, and may not know it.
-func (n *network) apart(l *link, until int64) {
+// recordOutage records that a link delivers nothing until the given time, possibly undetected.
+func (n *network) recordOutage(l *link, until int64) {
 	a, b := l.ends[0].s.id, l.ends[1].s.id
-	n.way(a, b).late(until)
-	n.way(b, a).late(until)
+	n.direction(a, b).late(until)
+	n.direction(b, a).late(until)
 }
 
-// latency draws how long something is under way.
+// latency samples the delay of a message.
 func (n *network) latency(from, to zab.ServerID) int64 {
 	w := n.w
 	us := w.between(w.plan.LatencyUs[0], w.plan.LatencyUs[1])
-	if d := n.way(from, to).delay; d != nil {
-		us = d.draw(w)
+	if d := n.direction(from, to).delay; d != nil {
+		us = d.sample(w)
 	}
 	if w.chance(w.plan.Hiccups) {
 		us += w.between(0, 50*w.plan.LatencyUs[1])
-		n.way(from, to).late(w.now + us)
+		n.direction(from, to).late(w.now + us)
 	}
-	if p := n.way(from, to); p.slowTo > w.now {
+	if p := n.direction(from, to); p.slowTo > w.now {
 		us += w.between(0, p.slow)
 	}
 	return us
@@ -111,7 +111,7 @@ func (n *network) latency(from, to zab.ServerID) int64 {
 // arrive calls do at a time, or when the lane is open again if that is later.
 func (n *network) arrive(which int, from, to zab.ServerID, at int64, do func()) {
 	n.w.queue.push(at, func() {
-		if l := &n.way(from, to).lanes[which]; l.blocked > 0 {
+		if l := &n.direction(from, to).lanes[which]; l.blocked > 0 {
 			l.parked = append(l.parked, do)
 			return
 		}
@@ -122,7 +122,7 @@ func (n *network) arrive(which int, from, to zab.ServerID, at int64, do func()) 
 // block holds back everything on a lane from one server to another, until as many unblocks.
 func (n *network) block(which int, from, to zab.ServerID) {
 	if from != to {
-		n.way(from, to).lanes[which].blocked++
+		n.direction(from, to).lanes[which].blocked++
 	}
 }
 
@@ -130,11 +130,11 @@ func (n *network) unblock(which int, from, to zab.ServerID) {
 	if from == to {
 		return
 	}
-	l := &n.way(from, to).lanes[which]
+	l := &n.direction(from, to).lanes[which]
 	if l.blocked = max(0, l.blocked-1); l.blocked > 0 {
 		return
 	}
-	n.way(from, to).late(n.w.now)
+	n.direction(from, to).late(n.w.now)
 	parked := l.parked
 	l.parked = nil
 	for _, do := range parked {
@@ -142,10 +142,10 @@ func (n *network) unblock(which int, from, to zab.ServerID) {
 	}
 }
 
-// reach reports whether a connection between two servers can be made now.
-func (n *network) reach(which int, a, b *server) bool {
-	return a.up && b.up && !a.faults.stranger && !b.faults.stranger &&
-		n.way(a.id, b.id).lanes[which].blocked == 0 && n.way(b.id, a.id).lanes[which].blocked == 0
+// reachable reports whether a connection between two servers can be made now.
+func (n *network) reachable(which int, a, b *server) bool {
+	return a.up && b.up && !a.faults.wrongMembers && !b.faults.wrongMembers &&
+		n.direction(a.id, b.id).lanes[which].blocked == 0 && n.direction(b.id, a.id).lanes[which].blocked == 0
 }
 
 // ---- links ----
@@ -165,11 +165,11 @@ func (n *network) disconnect(s *server) { s.dialing = nil }
 type dial struct{ server zab.ServerID }
 
 func (n *network) tryDial(s *server, d *dial, in int64) {
-	n.w.after(in+s.busy(linkTask), s.alive(func() {
+	n.w.after(in+s.schedulingDelay(linkTask), s.alive(func() {
 		if s.dialing != d {
 			return
 		}
-		if to := n.w.server(d.server); n.reach(linkLane, s, to) {
+		if to := n.w.server(d.server); n.reachable(linkLane, s, to) {
 			s.dialing = nil
 			n.linkUp(s, to)
 			return
@@ -247,18 +247,18 @@ func (n *network) write(e *end) {
 		case it.msg.Kind == zab.Snap:
 			n.writeSnapshot(e, it)
 		default:
-			n.put(e, it.msg, it.number)
+			n.enqueueDelivery(e, it.msg, it.number)
 		}
 	}
 }
 
-// arrival draws when what leaves an end now is at the other one, behind everything before it.
+// arrival samples the arrival time of a message sent now, preserving FIFO order.
 func (n *network) arrival(e *end) int64 {
 	return max(n.w.now+n.latency(e.s.id, e.other().s.id), e.lastAt)
 }
 
-// put has a message arrive at the other side, behind everything before it.
-func (n *network) put(e *end, m *zab.Message, number int64) {
+// enqueueDelivery queues a message for in-order delivery.
+func (n *network) enqueueDelivery(e *end, m *zab.Message, number int64) {
 	o := e.other()
 	at := n.carry(e, m.Kind, wireBytes(m))
 	e.lastAt = at
@@ -283,7 +283,7 @@ func (n *network) writeHistory(e *end, r zab.Range) {
 			for _, t := range txns[:k] {
 				m.Txns = append(m.Txns, zab.Txn{Zxid: t.Zxid, Data: slices.Clone(t.Data)})
 			}
-			n.put(e, m, 0)
+			n.enqueueDelivery(e, m, 0)
 			txns = txns[k:]
 		}
 		return nil
@@ -321,7 +321,7 @@ func (n *network) writePiece(e *end, it item, file []byte, pieces int) {
 			if o.alive() { // what has arrived is half a snapshot: the receiver must drop it
 				n.half(o, it.msg.Zxid, file)
 			}
-		case n.way(e.s.id, o.s.id).lanes[linkLane].blocked > 0:
+		case n.direction(e.s.id, o.s.id).lanes[linkLane].blocked > 0:
 			n.writePiece(e, it, file, pieces)
 		case pieces > 0:
 			e.s.post(input{Input: replica.Input{Kind: replica.LinkMoves, Link: e.id}})
@@ -337,7 +337,7 @@ func (n *network) writePiece(e *end, it item, file []byte, pieces int) {
 
 func (n *network) half(o *end, z zab.Zxid, file []byte) {
 	n.w.cover.Add("half a snapshot received")
-	n.w.judged["R10"]++
+	n.w.checkCounts["R10"]++
 	cut := n.w.rnd.IntN(len(file))
 	err := o.s.receiveSnapshot(z, int64(len(file)), file[:cut])
 	switch {
@@ -355,7 +355,7 @@ func (n *network) half(o *end, z zab.Zxid, file []byte) {
 func (n *network) snapshotArrives(e *end, it item, file []byte) {
 	o := e.other()
 	at := n.carry(e, zab.Snap, len(file))
-	e.lastAt = at + o.s.busy(linkTask)
+	e.lastAt = at + o.s.schedulingDelay(linkTask)
 	n.arrive(linkLane, e.s.id, o.s.id, at, n.w.traffic.onLink(e, it.msg, at, func() {
 		if !o.receives() {
 			return
@@ -388,7 +388,7 @@ func (n *network) hangUp(s *server, id zab.LinkID) {
 	e.shut()
 	n.w.after(n.latency(s.id, s.id), e.closeDown)
 	n.linkDownAt(e.other(), n.arrival(e))
-	n.forget(e.link)
+	n.pruneLinks(e.link)
 }
 
 // linkDownAt has one side learn at some time that its link is down.
@@ -397,15 +397,15 @@ func (n *network) linkDownAt(e *end, at int64) {
 		if e.alive() {
 			e.shut()
 			e.closeDown()
-			n.forget(e.link)
+			n.pruneLinks(e.link)
 		}
 	})
 }
 
-// shut ends an end: what it has not put on the wire yet is lost.
+// shut closes an end and discards its unsent messages.
 func (e *end) shut() { e.open, e.queue = false, nil }
 
-// closeDown tells the process that nothing more will come of a link.
+// closeDown reports to the process that a link is down.
 func (e *end) closeDown() {
 	if e.receives() {
 		e.down = true
@@ -413,8 +413,8 @@ func (e *end) closeDown() {
 	}
 }
 
-// cut resets a link: what is under way is lost, a suffix on each side, and each side learns of it in
-// its own time, one perhaps much later.
+// cut resets a link: each direction loses a suffix of the messages in flight, and the two ends
+// detect it independently.
 func (n *network) cut(l *link) {
 	n.w.cover.Add("link broken")
 	for i := range l.ends {
@@ -426,25 +426,25 @@ func (n *network) cut(l *link) {
 		if n.w.chance(n.w.plan.HalfOpen) {
 			n.w.cover.Add("half-open link")
 			late += n.w.between(0, n.w.plan.TickUs*int64(n.w.plan.SyncTicks)/2)
-			n.apart(l, n.w.now+late)
+			n.recordOutage(l, n.w.now+late)
 		}
 		e.shut()
-		e.down = !n.w.chance(500) // half of the time something that is under way still arrives
+		e.down = !n.w.chance(500) // half of the time something that is in flight still arrives
 		n.w.after(late, e.s.alive(func() { e.s.post(input{Input: replica.Input{Kind: replica.LinkIsDown, Link: e.id}}) }))
 	}
-	n.forget(l)
+	n.pruneLinks(l)
 }
 
-// forget drops links of which both ends are gone.
-func (n *network) forget(l *link) {
+// pruneLinks drops links of which both ends are gone.
+func (n *network) pruneLinks(l *link) {
 	if l.ends[0].alive() || l.ends[1].alive() {
 		return
 	}
 	n.links = slices.DeleteFunc(n.links, func(o *link) bool { return o == l })
 }
 
-// left: a process is gone. With the power gone too nobody closes its connections: the others notice
-// by silence, or when the machine is back.
+// processGone closes the connections of a process that has ended. After a power loss, the peers
+// notice only by a timeout, or when the machine is back.
 func (n *network) processGone(s *server, power bool) {
 	s.dialing = nil
 	for _, l := range slices.Clone(n.links) {
@@ -458,18 +458,18 @@ func (n *network) processGone(s *server, power bool) {
 			if power && n.w.chance(n.w.plan.HalfOpen) {
 				n.w.cover.Add("silent death")
 				late += n.w.between(0, 2*n.w.plan.TickUs*int64(n.w.plan.SyncTicks))
-				n.apart(l, n.w.now+late)
+				n.recordOutage(l, n.w.now+late)
 			}
 			n.linkDownAt(e.other(), max(n.w.now+late, e.lastAt))
 		}
-		n.forget(l)
+		n.pruneLinks(l)
 	}
 	for _, o := range n.w.servers {
 		if o != s {
-			way := n.way(s.id, o.id)
+			way := n.direction(s.id, o.id)
 			way.next, way.last, way.stale = nil, nil, true
-			n.mesh(o.id, s.id, n.latency(s.id, o.id))
-			n.way(o.id, s.id).connected = false
+			n.updateMesh(o.id, s.id, n.latency(s.id, o.id))
+			n.direction(o.id, s.id).connected = false
 		}
 	}
 }

@@ -64,7 +64,7 @@ func (o *oracle) forgeVotes(s *server, leader zab.ServerID) {
 		vote.Zxid, vote.Epoch = z.LastDurable(), z.CurrentEpoch()
 	}
 	for _, id := range o.w.ensemble.Voters() {
-		if id != s.id && o.w.net.way(id, s.id).connected {
+		if id != s.id && o.w.net.direction(id, s.id).connected {
 			n := election.Notification{State: election.Looking, Vote: vote, Round: s.round}
 			s.post(input{Input: replica.Input{Kind: replica.VoteCame, Server: id, Vote: n}})
 		}

@@ -143,7 +143,7 @@ func (p *Plan) servers() int { return p.Voters + p.Observers + p.Spares }
 // Draw generates a plan from a seed: the enabled faults, their frequency, and all timings. This is
 // swarm testing: runs differ in kind, not only in event order.
 func Draw(seed uint64, l Limits) Plan {
-	d := drawer{r: rand.New(rand.NewPCG(seed, 1))}
+	d := generator{r: rand.New(rand.NewPCG(seed, 1))}
 	p := Plan{Seed: seed, Checks: l.Checks}
 	d.members(&p, &l)
 	d.pace(&p)
@@ -153,14 +153,14 @@ func Draw(seed uint64, l Limits) Plan {
 	if l.Workload != "" {
 		p.Workload = l.Workload
 	}
-	p.Auth = d.in(4)
+	p.Auth = d.oneIn(4)
 	p.FaultUs = int64(d.from(2, 12)) * 1_000_000
 	if l.FaultUs > 0 {
 		p.FaultUs = l.FaultUs
 	}
 	p.Operations = 20 + int(p.FaultUs/1_000_000)*d.from(5, 40)
 	d.faults(&p, l.Faults)
-	weigh(&p, &drawer{r: rand.New(rand.NewPCG(seed, 2))})
+	assignWeights(&p, &generator{r: rand.New(rand.NewPCG(seed, 2))})
 	p.ReadOnly = rand.New(rand.NewPCG(seed, 27)).IntN(4) == 0
 	p.Unvouched = rand.New(rand.NewPCG(seed, 3)).IntN(3) == 0
 	p.LocalSessions = rand.New(rand.NewPCG(seed, 4)).IntN(4) == 0
@@ -169,14 +169,14 @@ func Draw(seed uint64, l Limits) Plan {
 	return p
 }
 
-// weigh gives the voters of some plans weights: few of them, one heavy one, or none at all for some (N31). It
+// assignWeights gives the voters of some plans weights: few of them, one heavy one, or none at all for some (N31). It
 // draws from a source of its own, so that other plans stay what they were before there were weights.
-func weigh(p *Plan, d *drawer) {
+func assignWeights(p *Plan, d *generator) {
 	share := 12
 	if p.Groups {
 		share = 2
 	}
-	if p.Voters < 3 || !d.in(share) {
+	if p.Voters < 3 || !d.oneIn(share) {
 		return
 	}
 	grouped := p.Groups
@@ -189,16 +189,16 @@ func weigh(p *Plan, d *drawer) {
 	}
 }
 
-type drawer struct{ r *rand.Rand }
+type generator struct{ r *rand.Rand }
 
-func (d *drawer) from(lo, hi int) int { return lo + d.r.IntN(hi-lo+1) }
+func (d *generator) from(lo, hi int) int { return lo + d.r.IntN(hi-lo+1) }
 
-// in is true in one of n cases.
-func (d *drawer) in(n int) bool { return d.r.IntN(n) == 0 }
+// oneIn is true in one of n cases.
+func (d *generator) oneIn(n int) bool { return d.r.IntN(n) == 0 }
 
-func (d *drawer) oneOf(values ...int) int { return values[d.r.IntN(len(values))] }
+func (d *generator) oneOf(values ...int) int { return values[d.r.IntN(len(values))] }
 
-func (d *drawer) members(p *Plan, l *Limits) {
+func (d *generator) members(p *Plan, l *Limits) {
 	lo, hi := l.Voters[0], l.Voters[1]
 	if hi == 0 {
 		p.Voters = d.oneOf(1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7)
@@ -209,21 +209,21 @@ func (d *drawer) members(p *Plan, l *Limits) {
 	if most == 0 {
 		most = 2
 	}
-	if most > 0 && d.in(3) {
+	if most > 0 && d.oneIn(3) {
 		p.Observers = d.from(1, most)
 	}
-	p.Groups = p.Voters >= 5 && d.in(6)
+	p.Groups = p.Voters >= 5 && d.oneIn(6)
 }
 
-func (d *drawer) workload() string {
-	if d.in(2) {
+func (d *generator) workload() string {
+	if d.oneIn(2) {
 		return "mixed"
 	}
 	names := workload.Simulated()
 	return names[d.r.IntN(len(names))]
 }
 
-func (d *drawer) pace(p *Plan) {
+func (d *generator) pace(p *Plan) {
 	latency := int64(d.oneOf(20, 100, 500, 3000))
 	p.LatencyUs = [2]int64{latency / 2, latency * int64(d.from(1, 4))}
 	fsync := int64(d.oneOf(50, 200, 1000, 8000))
@@ -241,13 +241,13 @@ func (d *drawer) pace(p *Plan) {
 	p.SnapPieces = int64(d.oneOf(0, 3, 20))
 }
 
-func (d *drawer) configuration(p *Plan) {
+func (d *generator) configuration(p *Plan) {
 	p.InitTicks, p.SyncTicks, p.PingTicks = d.oneOf(60, 100), d.oneOf(30, 50), 5
 	p.ReportTicks = d.oneOf(5, 10)
 	p.SnapCount = d.oneOf(5, 20, 60, 100_000)
 	p.SnapRetain = d.oneOf(2, 3)
 	p.SegmentBytes = int64(d.oneOf(4<<10, 16<<10, 128<<10))
-	if d.in(2) {
+	if d.oneIn(2) {
 		p.WindowBytes = d.oneOf(500, 5_000)
 	}
 	p.SessionMs = int32(d.oneOf(400, 1000, 4000))
@@ -257,24 +257,24 @@ func (d *drawer) configuration(p *Plan) {
 
 // Fault is a kind of fault, with the nemeses in docs/SIMULATOR.md that it implements.
 type Fault struct {
-	Name  string
-	About string
-	draw  func(d *drawer, p *Plan)
+	Name     string
+	About    string
+	generate func(d *generator, p *Plan)
 }
 
 // Faults lists all kinds of fault.
 func Faults() []Fault { return slices.Clone(faults) }
 
-// faults draws which kinds there are, then each draws its acts.
-func (d *drawer) faults(p *Plan, names []string) {
+// faults picks the kinds of fault and generates the acts of each.
+func (d *generator) faults(p *Plan, names []string) {
 	for i := range faults {
 		f := &faults[i]
 		share := 3
 		if names != nil {
 			share = 1
 		}
-		if wanted := names == nil || slices.Contains(names, f.Name); wanted && d.in(share) {
-			f.draw(d, p)
+		if wanted := names == nil || slices.Contains(names, f.Name); wanted && d.oneIn(share) {
+			f.generate(d, p)
 		}
 	}
 	slices.SortStableFunc(p.Acts, func(a, b Act) int { return int(a.AtUs - b.AtUs) })

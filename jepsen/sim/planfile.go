@@ -41,12 +41,12 @@ func ReadPlan(r io.Reader) (Plan, error) {
 
 // The most that a plan may ask for, so that a slip in a file does not fill the memory.
 const (
-	mostServers = 26 // each has a letter
-	mostClients = 1000
-	mostFaultUs = 3_600_000_000
+	maxServers = 26 // each has a letter
+	maxClients = 1000
+	maxFaultUs = 3_600_000_000
 )
 
-// check tells what is wrong with a plan, all of it.
+// check returns all errors in a plan.
 func (p *Plan) check() error {
 	var faults []error
 	want := func(ok bool, format string, args ...any) {
@@ -55,19 +55,19 @@ func (p *Plan) check() error {
 		}
 	}
 	servers := p.servers()
-	counted := p.Voters >= 1 && p.Observers >= 0 && p.Spares >= 0 && p.Voters <= mostServers && p.Observers <= mostServers && servers <= mostServers
+	counted := p.Voters >= 1 && p.Observers >= 0 && p.Spares >= 0 && p.Voters <= maxServers && p.Observers <= maxServers && servers <= maxServers
 	want(counted, "voters %d, observers %d: must be 1 to %d servers, with at least one voter",
-		p.Voters, p.Observers, mostServers)
+		p.Voters, p.Observers, maxServers)
 	if counted {
 		_, err := zab.NewEnsemble(p.ensemble())
 		want(err == nil, "the ensemble: %w", err)
 	}
-	want(p.Clients >= 1 && p.Clients <= mostClients, "clients %d: must be 1 to %d",
-		p.Clients, mostClients)
+	want(p.Clients >= 1 && p.Clients <= maxClients, "clients %d: must be 1 to %d",
+		p.Clients, maxClients)
 	want(slices.Contains(workload.Names(), p.Workload), "workload %q: must be one of %v",
 		p.Workload, workload.Names())
-	want(p.FaultUs >= 0 && p.FaultUs <= mostFaultUs, "fault_us %d: must be 0 to %d",
-		p.FaultUs, int64(mostFaultUs))
+	want(p.FaultUs >= 0 && p.FaultUs <= maxFaultUs, "fault_us %d: must be 0 to %d",
+		p.FaultUs, int64(maxFaultUs))
 	want(p.TickUs >= 1000, "tick_us %d: must be at least 1000", p.TickUs)
 	want(len(p.DriftUs) >= servers, "drift_us has %d entries for %d servers", len(p.DriftUs), servers)
 	for _, us := range p.DriftUs {

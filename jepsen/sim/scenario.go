@@ -31,8 +31,8 @@ type scenario struct {
 
 	// The outcome of the command.
 	output   []string
-	repeated string // what was said last
-	again    int    // and how often
+	repeated string // the last line printed
+	repeats  int    // and how often
 
 	// Of each server, as it was shown last: what it does, its incarnation, and whether that had a role.
 	shown        []string
@@ -51,15 +51,15 @@ func newScenario(tracer Tracer) *scenario {
 	return p
 }
 
-// say adds a line to the outcome. It counts a line that repeats.
-func (p *scenario) say(format string, args ...any) {
+// printf adds a line to the outcome. It counts a line that repeats.
+func (p *scenario) printf(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if n := len(p.output); n > 0 && p.repeated == text {
-		p.again++
-		p.output[n-1] = fmt.Sprintf("%s (%d times)", text, p.again)
+		p.repeats++
+		p.output[n-1] = fmt.Sprintf("%s (%d times)", text, p.repeats)
 		return
 	}
-	p.output, p.repeated, p.again = append(p.output, text), text, 1
+	p.output, p.repeated, p.repeats = append(p.output, text), text, 1
 }
 
 // do executes a line and collects its outcome.
@@ -77,8 +77,8 @@ func (p *scenario) do(line string) (err error) {
 	if !p.ended {
 		p.changes()
 	}
-	if p.w.broken != nil {
-		return p.w.broken
+	if p.w.violation != nil {
+		return p.w.violation
 	}
 	return p.overload
 }
@@ -167,10 +167,10 @@ func (p *scenario) start(s *server) error {
 	if s.up {
 		return fmt.Errorf("%s is running", zabtest.Name(s.id))
 	}
-	if s.faults.damaged {
+	if s.faults.corrupted {
 		l, _, err := log.Open(s.logOptions(s.mem.Kill()))
 		if err != nil {
-			p.say("%s refuses to start: %v", zabtest.Name(s.id), err)
+			p.printf("%s refuses to start: %v", zabtest.Name(s.id), err)
 			return nil
 		}
 		_ = l.Close()
@@ -188,9 +188,9 @@ func (p *scenario) start(s *server) error {
 	}
 	switch {
 	case !s.up:
-		p.say("%s does not start: %s", zabtest.Name(s.id), strings.Join(found, ", "))
+		p.printf("%s does not start: %s", zabtest.Name(s.id), strings.Join(found, ", "))
 	case !fresh:
-		p.say("%s finds %s: last %s, promised %d, current %d", zabtest.Name(s.id), strings.Join(found, ", "),
+		p.printf("%s finds %s: last %s, promised %d, current %d", zabtest.Name(s.id), strings.Join(found, ", "),
 			zabtest.Z(s.logged), s.peer.Zab().AcceptedEpoch(), s.peer.Zab().CurrentEpoch())
 	}
 	p.shown[s.id-1], p.served[s] = describeServer(s), false
@@ -202,19 +202,19 @@ func (p *scenario) run(c *command) error {
 	return nil
 }
 
-// await lets time pass until a server comes to a phase, so that what follows strikes there.
+// await runs until a server reaches a phase, so that the next statement takes effect there.
 func (p *scenario) await(c *command) error {
 	phases := map[string]zab.Phase{"discovery": zab.Discovery, "synchronization": zab.Synchronization, "broadcast": zab.Broadcast}
 	s := c.servers[0]
 	in := func() bool { return s.up && s.peer.Zab().Phase() == phases[c.words[0]] }
-	p.awhile(in)
+	p.waitFor(in)
 	if !in() {
 		return errors.New("the server never reaches that phase")
 	}
 	return nil
 }
 
-// converge ends what is wrong and lets the world judge all that has happened.
+// converge heals all faults and checks the history.
 func (p *scenario) converge(*command) error {
 	w := p.w
 	for _, view := range p.frozen {
@@ -226,10 +226,10 @@ func (p *scenario) converge(*command) error {
 	} else {
 		p.recoverAll()
 	}
-	if w.broken != nil {
-		return w.broken
+	if w.violation != nil {
+		return w.violation
 	}
-	p.say("%d requests were answered, %d txns committed, and all checks hold", p.answers(), len(w.record.Commits))
+	p.printf("%d requests were answered, %d txns committed, and all checks hold", p.answers(), len(w.record.Commits))
 	return nil
 }
 
@@ -250,12 +250,12 @@ func (p *scenario) recoverAll() {
 			c.redial()
 		}
 	}
-	w.converge(w.sessionsEnd)
-	if w.broken == nil {
+	w.converge(w.checkSessionsExpire)
+	if w.violation == nil {
 		p.output = nil // what clients received meanwhile depends on which sessions expired
-		p.sayTrees()
+		p.printTrees()
 	}
-	w.judge()
+	w.checkHistory()
 }
 
 func (p *scenario) answers() (n int) {

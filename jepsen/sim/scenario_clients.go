@@ -44,12 +44,12 @@ func (d *scriptClient) Done(op *history.Op, res *history.Result, known bool) {
 	o := d.operation(op)
 	switch {
 	case !known:
-		d.p.say("%s: %s: the connection is lost, the outcome unknown", d.name, describeOp(op))
+		d.p.printf("%s: %s: the connection is lost, the outcome unknown", d.name, describeOp(op))
 	case d.many:
 		d.count[describeOp(op)+": "+codeName(res.Code)]++
 		d.last = o.Zxid
 	default:
-		d.p.say("%s: %s: %s", d.name, describeOp(op), describeResult(o, res))
+		d.p.printf("%s: %s: %s", d.name, describeOp(op), describeResult(o, res))
 	}
 	d.lock.done(op, res)
 }
@@ -71,14 +71,14 @@ func (d *scriptClient) Event(e history.Event) {
 	if e.Zxid > 0 { // an event for a change during a disconnection has no zxid
 		of = " of " + zabtest.Z(zab.Zxid(e.Zxid))
 	}
-	d.p.say("%s hears %s %s%s", d.name, e.Type, e.Path, of)
+	d.p.printf("%s hears %s %s%s", d.name, e.Type, e.Path, of)
 	d.lock.notified(&e)
 }
 
 // Lost implements workload.Client.
 func (d *scriptClient) Lost() {
 	d.lock = nil
-	d.p.say("%s: the session is over", d.name)
+	d.p.printf("%s: the session is over", d.name)
 }
 
 // client makes a client and connects it.
@@ -95,37 +95,37 @@ func (p *scenario) client(c *command) error {
 		if o == nil {
 			return fmt.Errorf("unknown client %s", of)
 		}
-		cl.session, cl.password, cl.timeoutUs, cl.seen = o.c.session, o.c.password, o.c.timeoutUs, o.c.seen
+		cl.session, cl.password, cl.timeoutUs, cl.lastZxid = o.c.session, o.c.password, o.c.timeoutUs, o.c.lastZxid
 		cl.nextXid = 1 << 20
 	}
 	p.clients[name] = d
 	p.w.clients = append(p.w.clients, cl)
 	cl.dial()
-	return d.joins(c.has("&"))
+	return d.awaitConnected(c.has("&"))
 }
 
-// joins waits until the client is connected, unless async is set.
-func (d *scriptClient) joins(async bool) error {
+// awaitConnected waits until the client is connected, unless async is set.
+func (d *scriptClient) awaitConnected(async bool) error {
 	if async {
 		return nil
 	}
-	d.p.awhile(func() bool { return d.c.joined || d.c.conn == nil && d.c.stopped && d.c.session == 0 })
+	d.p.waitFor(func() bool { return d.c.joined || d.c.conn == nil && d.c.stopped && d.c.session == 0 })
 	switch {
 	case d.c.joined:
-		d.p.say("%s is connected to %s", d.name, zabtest.Name(d.c.conn.s.id))
+		d.p.printf("%s is connected to %s", d.name, zabtest.Name(d.c.conn.s.id))
 	case d.c.session != 0 || !d.c.stopped:
-		d.p.say("%s is not connected yet", d.name)
+		d.p.printf("%s is not connected yet", d.name)
 	}
 	return nil
 }
 
-// awhile runs the world until ok returns true, for some seconds at most.
-func (p *scenario) awhile(ok func() bool) { p.within(commandTimeoutUs, ok) }
+// waitFor runs the world until ok returns true, for some seconds at most.
+func (p *scenario) waitFor(ok func() bool) { p.within(commandTimeoutUs, ok) }
 
 // within runs the world until ok returns true, for us microseconds at most.
 func (p *scenario) within(us int64, ok func() bool) {
 	w := p.w
-	for end := w.now + us; w.broken == nil && !ok() && len(w.queue.heap) > 0 && w.queue.heap[0].at <= end; {
+	for end := w.now + us; w.violation == nil && !ok() && len(w.queue.heap) > 0 && w.queue.heap[0].at <= end; {
 		w.next()
 	}
 }
@@ -160,26 +160,26 @@ func (d *scriptClient) do(line string) error {
 			return nil
 		}
 		if d.c.conn != nil {
-			d.c.leave()
-			d.p.awhile(func() bool { return d.c.conn == nil })
+			d.c.disconnect()
+			d.p.waitFor(func() bool { return d.c.conn == nil })
 		}
-		return d.joins(async)
+		return d.awaitConnected(async)
 	case "away":
 		d.c.silent = true
 		if d.c.conn != nil {
-			d.c.leave()
+			d.c.disconnect()
 		}
 		return nil
 	case "gone":
 		d.c.session = 0 // so it does not come back
 		if d.c.conn != nil {
-			d.c.leave()
+			d.c.disconnect()
 		}
 		return nil
 	case "back":
 		d.c.silent = false
 		d.c.redial()
-		return d.joins(async)
+		return d.awaitConnected(async)
 	case "auth":
 		if !d.c.joined {
 			return errNotConnected
@@ -194,13 +194,13 @@ func (d *scriptClient) do(line string) error {
 		d.wait()
 		return nil
 	}
-	return d.asks(c, line, async)
+	return d.submit(c, line, async)
 }
 
 var errNotConnected = errors.New("the client is not connected")
 
-// asks sends an operation, n times if that is wanted, and waits for the answers.
-func (d *scriptClient) asks(c *command, line string, async bool) error {
+// submit sends an operation, n times if that is wanted, and waits for the answers.
+func (d *scriptClient) submit(c *command, line string, async bool) error {
 	op, err := d.op(c, line)
 	if err != nil {
 		return err
@@ -214,7 +214,7 @@ func (d *scriptClient) asks(c *command, line string, async bool) error {
 	n := c.number("n", 1)
 	d.many = n > 1
 	for range n {
-		d.c.ask(op)
+		d.c.submit(op)
 	}
 	if async {
 		return nil
@@ -226,16 +226,16 @@ func (d *scriptClient) asks(c *command, line string, async bool) error {
 			counts = append(counts, fmt.Sprintf("%s (%d times)", what, times))
 		}
 		slices.Sort(counts)
-		d.p.say("%s: %s, the last at %s", d.name, strings.Join(counts, ", "), zabtest.Z(zab.Zxid(d.last)))
+		d.p.printf("%s: %s, the last at %s", d.name, strings.Join(counts, ", "), zabtest.Z(zab.Zxid(d.last)))
 		clear(d.count)
 	}
 	return nil
 }
 
 func (d *scriptClient) wait() {
-	d.p.awhile(func() bool { return len(d.c.open) == 0 })
+	d.p.waitFor(func() bool { return len(d.c.open) == 0 })
 	for _, n := range d.c.open {
-		d.p.say("%s: %s: no answer yet", d.name, describeOp(&d.p.w.record.Ops[n].Op))
+		d.p.printf("%s: %s: no answer yet", d.name, describeOp(&d.p.w.record.Ops[n].Op))
 	}
 }
 
@@ -273,7 +273,7 @@ func (d *scriptClient) op(c *command, line string) (history.Op, error) {
 		o.Path += strings.Repeat("x", n)
 	}
 	if kind == wire.OpCreate2 {
-		d.created(c, &o)
+		d.fillCreate(c, &o)
 	}
 	return o, nil
 }
@@ -294,8 +294,8 @@ func (d *scriptClient) step(text string) (history.Op, error) {
 	return o, err
 }
 
-// created fills in what only a create has.
-func (d *scriptClient) created(c *command, o *history.Op) {
+// fillCreate fills in what only a create has.
+func (d *scriptClient) fillCreate(c *command, o *history.Op) {
 	if o.Data == nil {
 		o.Data = []byte{}
 	}
@@ -363,7 +363,7 @@ func describeResult(o *history.Operation, r *history.Result) string {
 			zabtest.Z(r.Stat.Pzxid), at)
 	case wire.OpGetChildren2, wire.OpGetEphemerals:
 		slices.Sort(r.Children)
-		if n := len(r.Children); n > mostNodes {
+		if n := len(r.Children); n > maxShownNodes {
 			return fmt.Sprintf("%d names%s", n, at)
 		}
 		return fmt.Sprintf("%v%s", r.Children, at)

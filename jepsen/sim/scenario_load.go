@@ -51,13 +51,13 @@ func (p *scenario) load(c *command) error {
 		l.c.dial()
 	}
 	for _, l := range loads {
-		if p.awhile(func() bool { return l.c.joined }); !l.c.joined {
+		if p.waitFor(func() bool { return l.c.joined }); !l.c.joined {
 			return fmt.Errorf("%s accepts no client: it needs a leader, and a tick of several round trips", zabtest.Name(l.at.id))
 		}
-		l.c.ask(history.Op{Kind: wire.OpCreate, Path: l.write.Path, Data: []byte{}, ACL: wire.OpenACL})
+		l.c.submit(history.Op{Kind: wire.OpCreate, Path: l.write.Path, Data: []byte{}, ACL: wire.OpenACL})
 	}
 	for _, l := range loads {
-		if p.awhile(func() bool { return l.created }); !l.created {
+		if p.waitFor(func() bool { return l.created }); !l.created {
 			return fmt.Errorf("the client at %s could not create %s", zabtest.Name(l.at.id), l.write.Path)
 		}
 	}
@@ -106,7 +106,7 @@ func (l *loadClient) send() bool {
 		return false
 	}
 	l.sentUs = append(l.sentUs, w.now)
-	l.c.ask(l.write)
+	l.c.submit(l.write)
 	return true
 }
 

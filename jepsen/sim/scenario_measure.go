@@ -121,7 +121,7 @@ func (p *scenario) latencies(name string, us []int64) {
 		parts = append(parts, fmt.Sprintf("p%d %.2f", percent, ms))
 	}
 	if len(us) > 0 {
-		p.say("%s latency in ms: %s", name, strings.Join(parts, ", "))
+		p.printf("%s latency in ms: %s", name, strings.Join(parts, ", "))
 	}
 }
 
@@ -137,7 +137,7 @@ func (p *scenario) measure(c *command) error {
 	w.until(w.now + us)
 	writes := slices.Concat(slices.Collect(maps.Values(m.writes))...)
 	done := int64(len(writes))
-	p.say("%d writes completed, %.0f per second, and %d failed", done, ratio(done*1e6, us), m.failed)
+	p.printf("%d writes completed, %.0f per second, and %d failed", done, ratio(done*1e6, us), m.failed)
 	p.latencies("commit", m.commits)
 	p.latencies("write", writes)
 	for _, r := range p.regions {
@@ -146,7 +146,7 @@ func (p *scenario) measure(c *command) error {
 			local = append(local, m.writes[s.id]...)
 		}
 		if p.record("write_mean_ms_"+r.name, meanMs(local)); local != nil {
-			p.say("write latency in %s: mean %.2f ms", r.name, meanMs(local))
+			p.printf("write latency in %s: mean %.2f ms", r.name, meanMs(local))
 		}
 	}
 	p.record("writes_per_s", ratio(done*1e6, us))
@@ -163,7 +163,7 @@ func (p *scenario) measure(c *command) error {
 	for _, kind := range []zab.Kind{zab.Proposal, zab.Ack, zab.Commit, zab.Inform, zab.Requests, zab.Ping} {
 		p.record("messages_"+strings.ToLower(kind.String()), float64(m.messages[kind.String()]))
 	}
-	p.say("%d messages: %s", total, strings.Join(counts, ", "))
+	p.printf("%d messages: %s", total, strings.Join(counts, ", "))
 	return nil
 }
 
@@ -184,11 +184,11 @@ func (p *scenario) failover(c *command) (err error) {
 	replaced := func() bool { l := w.leader(); return l != nil && l != old }
 	if p.within(failoverUs, replaced); !replaced() {
 		p.record("failover_ms", math.NaN())
-		p.say("no server has replaced %s after %d s", zabtest.Name(old.id), failoverUs/1_000_000)
+		p.printf("no server has replaced %s after %d s", zabtest.Name(old.id), failoverUs/1_000_000)
 		return err
 	}
 	p.record("failover_ms", ratio(w.now-begin, 1000))
-	p.say("%s replaces %s after %.2f ms", zabtest.Name(w.leader().id), zabtest.Name(old.id), ratio(w.now-begin, 1000))
+	p.printf("%s replaces %s after %.2f ms", zabtest.Name(w.leader().id), zabtest.Name(old.id), ratio(w.now-begin, 1000))
 	return err
 }
 

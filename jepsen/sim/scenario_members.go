@@ -35,7 +35,7 @@ func (p *scenario) list(c *command) error {
 		return err
 	}
 	for _, s := range c.servers {
-		s.config.list, s.config.mustJoin = listOf(&cfg), !s.adopted()
+		s.config.list, s.config.mustJoin = listOf(&cfg), !s.hasJoinedEpoch()
 		s.subject.Observes = slices.Contains(cfg.Observers, s.id)
 	}
 	return nil
@@ -50,7 +50,7 @@ func (p *scenario) reconfig(c *command) error {
 		return errors.New("expected a server that is serving")
 	}
 	cfg := c.ensemble()
-	c.servers[0].askFor(listOf(&cfg))
+	c.servers[0].requestMembers(listOf(&cfg))
 	return nil
 }
 
@@ -75,6 +75,6 @@ func (p *scenario) members(*command) error {
 		}
 		all = append(all, fmt.Sprintf("%s: %s", zabtest.Name(s.id), text))
 	}
-	p.say("%s", strings.Join(all, "; "))
+	p.printf("%s", strings.Join(all, "; "))
 	return nil
 }

@@ -111,7 +111,7 @@ func (sc *script) play(p *scenario, n int) (outcomes []string, err error) {
 	at := 0
 	defer func() {
 		if x := recover(); x != nil { // an assertion in the code under test, as a rule
-			err = &Violation{Check: panicked, Text: fmt.Sprintf("%v\n%s", x, stack()), Explanation: meanings[panicked]}
+			err = &Violation{Check: panicked, Text: fmt.Sprintf("%v\n%s", x, stack()), Explanation: checkDescriptions[panicked]}
 		}
 		if err != nil {
 			outcomes = outcomes[:at+1]

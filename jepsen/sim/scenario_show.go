@@ -12,19 +12,19 @@ import (
 
 // What a scenario shows of its servers.
 
-// changes says what is different from when it was said last: roles, and why one was left.
+// changes prints the role changes since the last call, with their reasons.
 func (p *scenario) changes() {
 	for i, s := range p.w.servers {
 		if s.up {
 			z := s.peer.Zab()
 			if left := z.Incarnation() != p.incarnations[s] && p.served[s]; left && z.Left() != "" {
-				p.say("%s gave up, %s", zabtest.Name(s.id), z.Left())
+				p.printf("%s gave up, %s", zabtest.Name(s.id), z.Left())
 			}
 			p.incarnations[s], p.served[s] = z.Incarnation(), z.Role() != zab.Looking
 		}
 		if now := describeServer(s); now != p.shown[i] {
 			p.shown[i] = now
-			p.say("%s", now)
+			p.printf("%s", now)
 		}
 	}
 }
@@ -64,23 +64,23 @@ func describeServer(s *server) string {
 func (p *scenario) show(*command) error {
 	for _, s := range p.w.servers {
 		if !s.up {
-			p.say("%s is down", zabtest.Name(s.id))
+			p.printf("%s is down", zabtest.Name(s.id))
 			continue
 		}
 		z := s.peer.Zab()
-		p.say("%s promised %d, current %d, logged %s, durable %s, committed %s, applied %s", zabtest.Name(s.id), z.AcceptedEpoch(),
+		p.printf("%s promised %d, current %d, logged %s, durable %s, committed %s, applied %s", zabtest.Name(s.id), z.AcceptedEpoch(),
 			z.CurrentEpoch(), zabtest.Z(z.LastLogged()), zabtest.Z(z.LastDurable()), zabtest.Z(z.Committed()), zabtest.Z(s.peer.Tree().Applied()))
 	}
 	return nil
 }
 
 func (p *scenario) trees(*command) error {
-	p.sayTrees()
+	p.printTrees()
 	return nil
 }
 
-// sayTrees says what each server shows its clients; servers that show the same are named together.
-func (p *scenario) sayTrees() {
+// printTrees says what each server shows its clients; servers that show the same are named together.
+func (p *scenario) printTrees() {
 	var texts, names []string
 	for _, s := range p.w.servers {
 		if !s.up {
@@ -95,17 +95,17 @@ func (p *scenario) sayTrees() {
 		names[i] += zabtest.Name(s.id) + " "
 	}
 	for i, text := range texts {
-		p.say("%sat %s", names[i], text)
+		p.printf("%sat %s", names[i], text)
 	}
 }
 
-// mostNodes is how many znodes are named; of more it is enough to know how many.
-const mostNodes = 12
+// maxShownNodes is the number of znodes listed by name; beyond it, they are counted.
+const maxShownNodes = 12
 
 func (p *scenario) describeTree(t *tree.Tree) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s:", zabtest.Z(t.Applied()))
-	if count := t.NodeCount(); count > mostNodes+5 {
+	if count := t.NodeCount(); count > maxShownNodes+5 {
 		fmt.Fprintf(&b, " %d znodes, of which %d ephemeral", count, t.EphemeralCount())
 		return b.String()
 	}
@@ -156,7 +156,7 @@ func brief(b []byte) []byte {
 // sessions says who has a session, and which.
 func (p *scenario) sessions(*command) error {
 	for _, c := range p.w.clients {
-		p.say("%s has session %x", c.name(), c.session)
+		p.printf("%s has session %x", c.name(), c.session)
 	}
 	return nil
 }
@@ -165,7 +165,7 @@ func (p *scenario) files(s *server) error {
 	names, err := s.mem.List(dataDir)
 	for _, name := range names {
 		size, _ := s.mem.Stat(dataDir + "/" + name)
-		p.say("%s has %s, %d bytes", zabtest.Name(s.id), name, size)
+		p.printf("%s has %s, %d bytes", zabtest.Name(s.id), name, size)
 	}
 	return err
 }

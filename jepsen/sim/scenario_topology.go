@@ -34,7 +34,7 @@ func (p *scenario) region(c *command) error {
 // delay is a duration in µs: base, plus a uniformly random part of up to jitter.
 type delay struct{ base, jitter int64 }
 
-func (d *delay) draw(w *World) int64 { return w.between(d.base, d.base+d.jitter) }
+func (d *delay) sample(w *World) int64 { return w.between(d.base, d.base+d.jitter) }
 
 // delay reads a statement's TIME and jitter.
 func (p *scenario) delay(c *command) *delay {
@@ -43,12 +43,12 @@ func (p *scenario) delay(c *command) *delay {
 	return d
 }
 
-// eachWay calls do for every direction from one set of servers to another.
-func (p *scenario) eachWay(from, to []*server, do func(*way)) {
+// eachDirection calls do for every direction from one set of servers to another.
+func (p *scenario) eachDirection(from, to []*server, do func(*direction)) {
 	for _, a := range from {
 		for _, b := range to {
 			if a != b {
-				do(p.w.net.way(a.id, b.id))
+				do(p.w.net.direction(a.id, b.id))
 			}
 		}
 	}
@@ -60,10 +60,10 @@ func (p *scenario) latency(c *command) error {
 	if d.base < 1 {
 		return errors.New("a latency must be at least 1us")
 	}
-	set := func(v *way) { v.delay = d }
-	p.eachWay(c.groups[0], c.groups[1], set)
+	set := func(v *direction) { v.delay = d }
+	p.eachDirection(c.groups[0], c.groups[1], set)
 	if !c.has("oneway") {
-		p.eachWay(c.groups[1], c.groups[0], set)
+		p.eachDirection(c.groups[1], c.groups[0], set)
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func (p *scenario) checkLatencies() error {
 				hasA, hasB := slices.Contains(r.servers, a), slices.Contains(r.servers, b)
 				either, both = either || hasA || hasB, both || hasA && hasB
 			}
-			if a != b && p.w.net.way(a.id, b.id).delay != nil {
+			if a != b && p.w.net.direction(a.id, b.id).delay != nil {
 				anySet = true
 			} else if either && !both && gap == nil {
 				gap = fmt.Errorf("no latency is set from %s to %s: add a latency statement for them, "+
@@ -141,7 +141,7 @@ func (p *scenario) bandwidth(c *command) error {
 	}
 	for i, from := range c.groups {
 		shared := &pipe{bitsPerSecond: rate}
-		p.eachWay(from, c.groups[1-i], func(v *way) { v.pipe = shared })
+		p.eachDirection(from, c.groups[1-i], func(v *direction) { v.pipe = shared })
 	}
 	return nil
 }
@@ -167,7 +167,7 @@ func wireBytes(m *zab.Message) int {
 func (n *network) carry(e *end, kind zab.Kind, bytes int) int64 {
 	from, to := e.s, e.other().s
 	n.w.meter.sent(from, kind.String(), bytes)
-	left := n.way(from.id, to.id).pipe.pass(from.uplink.pass(float64(n.w.now), bytes), bytes)
+	left := n.direction(from.id, to.id).pipe.pass(from.uplink.pass(float64(n.w.now), bytes), bytes)
 	return max(int64(left)+n.latency(from.id, to.id), e.lastAt)
 }
 
@@ -200,12 +200,12 @@ func (p *scenario) setQuorums(c *command, plan *Plan) error {
 		commit = n - election + 1
 	}
 	plan.electionQuorum, plan.commitQuorum = election, commit
-	p.say("an election needs %d of the %d voters, and a commit %d", election, n, commit)
+	p.printf("an election needs %d of the %d voters, and a commit %d", election, n, commit)
 	if election+commit <= n {
-		p.say("unsafe: an election quorum can miss a commit quorum, so a new leader can lack committed writes")
+		p.printf("unsafe: an election quorum can miss a commit quorum, so a new leader can lack committed writes")
 	}
 	if 2*election <= n {
-		p.say("unsafe: two election quorums can be disjoint, so two leaders can choose the same epoch")
+		p.printf("unsafe: two election quorums can be disjoint, so two leaders can choose the same epoch")
 	}
 	return nil
 }
@@ -227,7 +227,7 @@ func (p *scenario) leader(c *command) error {
 	w.plan.OracleUs = 1 // no votes are exchanged while the servers connect
 	p.within(electUs, func() bool {
 		connected := all(voters, func(o *server) bool { return o.round > 0 || !o.peer.Looking() })
-		p.eachWay(voters, voters, func(v *way) { connected = connected && v.connected })
+		p.eachDirection(voters, voters, func(v *direction) { connected = connected && v.connected })
 		return connected
 	})
 	err := p.decide(c)
@@ -236,13 +236,13 @@ func (p *scenario) leader(c *command) error {
 	w.plan.OracleUs = 0
 	for _, from := range up { // the real notifications, which the oracle has dropped
 		for _, to := range up {
-			if last := w.net.way(from.id, to.id).last; last != nil {
+			if last := w.net.direction(from.id, to.id).last; last != nil {
 				w.net.notify(from, election.Send{To: to.id, N: *last})
 			}
 		}
 	}
 	p.within(electUs, func() bool { return all(up, serves) })
-	if w.broken == nil && (w.leader() != s || !all(up, serves)) {
+	if w.violation == nil && (w.leader() != s || !all(up, serves)) {
 		return fmt.Errorf("%s did not become the leader of all running servers: it needs a quorum, the most recent log, "+
 			"and round trips well below the init and sync limits", zabtest.Name(s.id))
 	}

@@ -20,7 +20,7 @@ func Shrink(plan Plan, want string, budget time.Duration, report func(Plan)) Pla
 	s := shrinker{
 		best: plan.Clone(), want: want, report: report,
 		over: func() bool { return !time.Now().Before(end) },
-		play: func(p Plan) *Result { return watched(p, func(p Plan) *Result { return Run(p, nil) }, HangTime) },
+		play: func(p Plan) *Result { return runWithTimeout(p, func(p Plan) *Result { return Run(p, nil) }, HangTime) },
 	}
 	s.shrink()
 	return s.best
@@ -35,12 +35,12 @@ func (p *Plan) Clone() Plan {
 
 // shrinker holds the smallest plan so far.
 type shrinker struct {
-	best   Plan
-	want   string
-	like   string // what the text begins with: of panics, each is a failure of its own
-	play   func(Plan) *Result
-	over   func() bool
-	report func(Plan)
+	best       Plan
+	want       string
+	textPrefix string // what the text begins with: of panics, each is a failure of its own
+	play       func(Plan) *Result
+	over       func() bool
+	report     func(Plan)
 }
 
 func (s *shrinker) shrink() {
@@ -52,7 +52,7 @@ func (s *shrinker) shrink() {
 		return
 	}
 	if s.want == panicked {
-		s.like, _, _ = strings.Cut(first.Violation.Text, "\n")
+		s.textPrefix, _, _ = strings.Cut(first.Violation.Text, "\n")
 	}
 	search := shrink.Search[Plan]{
 		Best: s.best, Over: s.over, Clone: func(p Plan) Plan { return p.Clone() },
@@ -81,10 +81,10 @@ func (s *shrinker) shrink() {
 }
 
 func (s *shrinker) broken(r *Result) bool {
-	return r.Violation != nil && r.Violation.Check == s.want && strings.HasPrefix(r.Violation.Text, s.like)
+	return r.Violation != nil && r.Violation.Check == s.want && strings.HasPrefix(r.Violation.Text, s.textPrefix)
 }
 
-// numbers are the parts of which less is simpler.
+// numbers are the numeric parameters that shrinking reduces.
 var numbers = []shrink.Number[Plan]{
 	{Least: 1, At: func(p *Plan) int64 { return int64(p.Clients) }, Set: func(p *Plan, n int64) { p.Clients = int(n) }},
 	{Least: 1, At: func(p *Plan) int64 { return int64(p.Operations) }, Set: func(p *Plan, n int64) { p.Operations = int(n) }},

@@ -71,7 +71,7 @@ func (s *server) traceTurn(a *replica.Actions) {
 			w.cover.Add("left: " + string(z.Left()))
 		}
 		s.shown = role
-		w.note(uint64(s.id), uint64(role.role), uint64(role.phase), uint64(role.epoch))
+		w.addToHash(uint64(s.id), uint64(role.role), uint64(role.phase), uint64(role.epoch))
 		w.emit(s.id, "role", z.Leader(), 0, func() Step {
 			text := fmt.Sprintf("%v/%v epoch=%d", role.role, role.phase, role.epoch)
 			return Step{Text: text, Role: role.role.String(), Phase: role.phase.String(), Epoch: uint32(role.epoch)}

@@ -87,6 +87,6 @@ func TestTraceSchema(t *testing.T) {
 
 func TestEveryCheckIsExplained(t *testing.T) {
 	for _, check := range Checks() {
-		require.NotEmpty(t, meanings[check], check)
+		require.NotEmpty(t, checkDescriptions[check], check)
 	}
 }

@@ -19,7 +19,7 @@ func (c *client) event(h *wire.ReplyHeader, d *jute.Decoder) {
 	c.watches.Fired(e.Type, path)
 	ev := history.Event{Client: c.id, Conn: c.conn.number, Session: c.session, Type: e.Type, Path: path, Zxid: h.Zxid}
 	c.w.record.Event(ev)
-	c.w.note(uint64(c.id), uint64(e.Type), uint64(h.Zxid))
+	c.w.addToHash(uint64(c.id), uint64(e.Type), uint64(h.Zxid))
 	c.w.emit(0, "event", c.conn.s.id, 0, func() Step {
 		return Step{Text: c.name() + " " + e.Type.String() + " " + path, Client: c.name(), Type: e.Type.String(), Path: path}
 	})

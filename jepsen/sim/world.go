@@ -34,7 +34,7 @@ type World struct {
 	paper   *model.Zab
 	digests map[zab.Zxid]uint64 // of the tree, as the first server to apply it had it
 	record  history.Recorder
-	asked   map[request]int             // to the operation in record.Ops
+	opIndex map[request]int             // to the operation in record.Ops
 	ended   map[zab.Zxid]history.Moment // of ends of sessions: when the first server had applied them
 
 	budget      budget
@@ -42,20 +42,20 @@ type World struct {
 	core        zab.Set // servers that are healed for good then
 	pausedUntil int64   // until when something is put off by a pause of a process
 
-	reigns map[zab.Epoch]reign
+	terms map[zab.Epoch]leaderTerm
 
-	membership changed
-	wished     map[uint64]zab.Zxid // by the digest of a list: what a machine that got it had logged when it began to serve with it
-	judged     map[string]int      // by check: how often it had something to judge
-	broken     *Violation
-	cover      Coverage
-	steps      int64
-	hash       uint64
-	tracer     Tracer
-	lastLink   zab.LinkID
-	lastConn   uint64
-	boots      uint64
-	messages   int64 // numbers what travels, for traces
+	membership      lastMembership
+	configuredLists map[uint64]zab.Zxid // by the digest of a list: what a machine that got it had logged when it began to serve with it
+	checkCounts     map[string]int      // how often each check was evaluated
+	violation       *Violation
+	cover           Coverage
+	steps           int64
+	hash            uint64
+	tracer          Tracer
+	lastLink        zab.LinkID
+	lastConn        uint64
+	boots           uint64
+	messages        int64 // numbers what travels, for traces
 }
 
 // request names what a client asked for, over all of its connections.
@@ -120,8 +120,8 @@ func Run(plan Plan, tracer Tracer) (res *Result) {
 func newWorld(plan Plan, tracer Tracer) *World {
 	w := &World{
 		plan: plan, rnd: rand.New(rand.NewPCG(plan.Seed, 0x51a0)), tracer: tracer, hash: 14695981039346656037,
-		digests: map[zab.Zxid]uint64{}, asked: map[request]int{}, ended: map[zab.Zxid]history.Moment{}, cover: Coverage{},
-		reigns: map[zab.Epoch]reign{}, judged: map[string]int{}, wished: map[uint64]zab.Zxid{},
+		digests: map[zab.Zxid]uint64{}, opIndex: map[request]int{}, ended: map[zab.Zxid]history.Moment{}, cover: Coverage{},
+		terms: map[zab.Epoch]leaderTerm{}, checkCounts: map[string]int{}, configuredLists: map[uint64]zab.Zxid{},
 	}
 	w.record.Now = func() int64 { return w.now }
 	founders, err := zab.NewEnsemble(plan.ensemble())
@@ -154,7 +154,7 @@ func newWorld(plan Plan, tracer Tracer) *World {
 	w.paper = model.NewZabOf(ensemble, founders)
 	w.checker.TxnBytes = w.budget.txn
 	w.checker.Members, w.paper.Members, w.checker.Founders = membersIn, membersIn, founders
-	w.checker.OnDurable, w.checker.Heeds, w.checker.Judged = w.durable, plan.checks, w.judged
+	w.checker.OnDurable, w.checker.Heeds, w.checker.Judged = w.durable, plan.checks, w.checkCounts
 	w.startClients()
 	return w
 }
@@ -184,16 +184,16 @@ func (w *World) begin() {
 func (w *World) finish() {
 	w.until(max(w.now, w.plan.FaultUs))
 	w.heal()
-	w.converge(w.sessionsWork, w.checkPace, w.sessionsEnd, w.checkEmptyQueues)
-	w.judge()
+	w.converge(w.checkSessionsWrite, w.checkPace, w.checkSessionsExpire, w.checkEmptyQueues)
+	w.checkHistory()
 }
 
 // until lets the world run up to a time or a violation.
 func (w *World) until(t int64) {
-	for w.broken == nil && len(w.queue.heap) > 0 && w.queue.heap[0].at <= t {
+	for w.violation == nil && len(w.queue.heap) > 0 && w.queue.heap[0].at <= t {
 		w.next()
 	}
-	if w.broken == nil {
+	if w.violation == nil {
 		w.now = t
 	}
 }
@@ -211,7 +211,7 @@ func (w *World) next() {
 // after plans an event.
 func (w *World) after(us int64, do func()) { w.queue.push(w.now+us, do) }
 
-// between draws a number of [lo, hi].
+// between returns a random number in [lo, hi].
 func (w *World) between(lo, hi int64) int64 {
 	if hi <= lo {
 		return lo
@@ -222,31 +222,31 @@ func (w *World) between(lo, hi int64) int64 {
 // chance is true in p of 1000 cases.
 func (w *World) chance(p int) bool { return p > 0 && w.rnd.IntN(1000) < p }
 
-// fail notes the first broken promise and ends the run.
+// fail records the first violation and ends the run.
 func (w *World) fail(check string, server zab.ServerID, format string, args ...any) {
 	if !checkNames[check] { // Plan.Checks could not name it
 		panic("unknown simulator check " + check)
 	}
-	if w.broken != nil || !w.plan.checks(check) {
+	if w.violation != nil || !w.plan.checks(check) {
 		return
 	}
-	w.broken = &Violation{Check: check, Text: fmt.Sprintf(format, args...), At: w.now, Server: int(server), Explanation: meanings[check]}
+	w.violation = &Violation{Check: check, Text: fmt.Sprintf(format, args...), At: w.now, Server: int(server), Explanation: checkDescriptions[check]}
 	if lost := w.lostWrite(); check == "I-LC" && lost != "" {
-		w.broken.Explanation, w.broken.LostWrite = lost, true
+		w.violation.Explanation, w.violation.LostWrite = lost, true
 	}
 	w.emit(server, "violation", 0, 0, func() Step {
-		return Step{Text: w.broken.Error() + "\n" + w.broken.Explanation, Type: check}
+		return Step{Text: w.violation.Error() + "\n" + w.violation.Explanation, Type: check}
 	})
 }
 
 func (w *World) panicked(p any) {
-	if w.broken == nil {
+	if w.violation == nil {
 		w.fail("panic", 0, "%v\n%s", p, stack())
 	}
 }
 
-// note adds to the hash of the run.
-func (w *World) note(values ...uint64) {
+// addToHash adds to the hash of the run.
+func (w *World) addToHash(values ...uint64) {
 	h := w.hash
 	for _, v := range values {
 		h = (h ^ v) * 1099511628211
@@ -258,8 +258,8 @@ func (w *World) note(values ...uint64) {
 func (w *World) server(id zab.ServerID) *server { return w.servers[id-1] }
 
 func (w *World) result() *Result {
-	for name, n := range w.judged {
-		w.cover[judgedBy+name] = n
+	for name, n := range w.checkCounts {
+		w.cover[checkedPrefix+name] = n
 	}
 	ops := 0
 	for i := range w.record.Ops {
@@ -268,23 +268,23 @@ func (w *World) result() *Result {
 		}
 	}
 	return &Result{
-		Seed: w.plan.Seed, Violation: w.broken, Hash: w.hash, Steps: w.steps, VirtualUs: w.now, Ops: ops,
+		Seed: w.plan.Seed, Violation: w.violation, Hash: w.hash, Steps: w.steps, VirtualUs: w.now, Ops: ops,
 		Commits: len(w.record.Commits), Cover: w.cover, History: &w.record.History,
 	}
 }
 
-// examine takes over what the Checker found.
-func (w *World) examine() {
-	if err := w.checker.Err(); err != nil && w.broken == nil {
+// pollChecker fails the run if the Checker has found a violation.
+func (w *World) pollChecker() {
+	if err := w.checker.Err(); err != nil && w.violation == nil {
 		w.fail(err.Name, err.Server, "%s", err.Text)
 	}
 }
 
-// compare demands that trees of the same zxid are equal (I-TREE), whoever holds them.
-func (w *World) compare(s zab.ServerID, what string, z zab.Zxid, digest uint64) {
+// compareDigest demands that trees of the same zxid are equal (I-TREE), whoever holds them.
+func (w *World) compareDigest(s zab.ServerID, what string, z zab.Zxid, digest uint64) {
 	if known, ok := w.digests[z]; !ok {
 		w.digests[z] = digest
-	} else if w.judged["I-TREE"]++; known != digest {
+	} else if w.checkCounts["I-TREE"]++; known != digest {
 		w.fail("I-TREE", s, "%s at %v differs from another server's: digest %x here, %x there",
 			what, z, digest, known)
 	}

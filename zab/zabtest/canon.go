@@ -44,7 +44,7 @@ func (c *Checker) epoch(number zab.Epoch) *epoch {
 // recordLeader records that s leads an epoch and is past discovery (I-LEAD1, I-LEAD2). Its history
 // is then the epoch's initial history, because it cannot have proposed anything in the same turn.
 func (c *Checker) recordLeader(s *server, number zab.Epoch, incarnation uint64) *epoch {
-	c.judge("I-LEAD1", "I-LEAD2")
+	c.countCheck("I-LEAD1", "I-LEAD2")
 	e, l := c.epoch(number), leadership{s.ID, s.Life, incarnation}
 	switch other := c.byID[e.leader.server]; {
 	case !e.led:
@@ -71,8 +71,8 @@ func (c *Checker) recordLeader(s *server, number zab.Epoch, incarnation uint64) 
 // checkInitial checks that the initial history of an epoch has all that earlier epochs committed (I-LC). This must
 // hold even if the epoch is never established, because a quorum has promised it.
 func (c *Checker) checkInitial(s *server, e *epoch) {
-	c.judge("I-LC")
-	if n := c.before(e.number); !e.initial.has(c.end.at(n)) {
+	c.countCheck("I-LC")
+	if n := c.committedBefore(e.number); !e.initial.has(c.end.at(n)) {
 		c.failf(s, "I-LC", "leads epoch %d without %s, which is committed", e.number, Z(c.end.at(n).Zxid))
 	}
 }
@@ -92,7 +92,7 @@ func (c *Checker) checkLeading(s *server, now view) {
 		return
 	}
 	s.checked = len(c.canon)
-	if t := c.end.at(c.before(e.number + 1)); t.Zxid.Epoch() != e.number && !e.initial.has(t) {
+	if t := c.end.at(c.committedBefore(e.number + 1)); t.Zxid.Epoch() != e.number && !e.initial.has(t) {
 		c.failf(s, "I-LC", "leads epoch %d without %s, which is committed", e.number, Z(t.Zxid))
 	}
 }
@@ -122,7 +122,7 @@ func (c *Checker) extend(t *txn, e zab.Epoch) {
 	if t.committed || c.err != nil {
 		return
 	}
-	c.judge("T1")
+	c.countCheck("T1")
 	if trunk := t.lastCommitted(); trunk != c.end {
 		c.failf(nil, "T1", "%s is committed but does not follow the committed %s: they diverge after %s",
 			Z(t.Zxid), Z(c.end.Zxid), Z(trunk.Zxid))
@@ -137,14 +137,14 @@ func (c *Checker) extend(t *txn, e zab.Epoch) {
 				later.number, Z(t.Zxid), e)
 		}
 	}
-	if n := len(c.by); n > 0 && c.by[n-1] > e { // committed as part of the initial history of a later epoch
-		e = c.by[n-1]
+	if n := len(c.commitEpochs); n > 0 && c.commitEpochs[n-1] > e { // committed as part of the initial history of a later epoch
+		e = c.commitEpochs[n-1]
 	}
 	old := len(c.canon)
 	c.canon = slices.Grow(c.canon, t.depth-old)[:t.depth]
 	for x := t; x != c.end; x = x.parent {
 		c.canon[x.depth-1], x.committed = x.Zxid, true
-		c.by = append(c.by, e)
+		c.commitEpochs = append(c.commitEpochs, e)
 		if x.Zxid.Epoch() != e {
 			c.seen[committedLater]++
 		}
@@ -153,8 +153,8 @@ func (c *Checker) extend(t *txn, e zab.Epoch) {
 	c.recount = true
 	for _, s := range c.servers {
 		f := &s.Disk.durable
-		if s.cover == old {
-			s.cover = f.history.last.lastCommitted().depth
+		if s.held == old {
+			s.held = f.history.last.lastCommitted().depth
 		}
 		if f.current > e {
 			s.mustHold = len(c.canon)

@@ -1,6 +1,6 @@
 package zabtest
 
-// situation is something rare that a run of many random steps should meet.
+// situation is a rare case that a long random run should cover.
 type situation int
 
 const (

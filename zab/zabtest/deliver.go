@@ -15,7 +15,7 @@ func (c *Checker) Delivered(s *Subject, x zab.Txn) {
 	sv, t := c.byID[s.ID], c.txns[x.Zxid]
 	n := sv.applied
 	before := c.end.at(n).Zxid
-	c.judge("I-GPO", "I-LPO", "I-PREFIX", "I-APPLY")
+	c.countCheck("I-GPO", "I-LPO", "I-PREFIX", "I-APPLY")
 	switch {
 	case s.Peer == nil:
 		c.failf(sv, "I-INC", "delivers %s while it is down", Z(x.Zxid))
@@ -32,7 +32,7 @@ func (c *Checker) Delivered(s *Subject, x zab.Txn) {
 			Z(x.Zxid), Z(before), Z(x.Zxid))
 	case n >= len(c.canon) || c.canon[n] != x.Zxid:
 		c.failf(sv, "I-PREFIX", "delivers %s at position %d, but the last commit is %s", Z(x.Zxid), n, Z(c.end.Zxid))
-	case n >= sv.cover:
+	case n >= sv.held:
 		c.failf(sv, "I-APPLY", "delivers %s before it is locally durable", Z(x.Zxid))
 	}
 	c.setApplied(sv, n+1)
@@ -52,7 +52,7 @@ func (c *Checker) Installed(s *Subject, z zab.Zxid) {
 		c.failf(sv, "I-SNAP", "installs the snapshot at %s, but the last commit is %s", Z(z), Z(c.end.Zxid))
 	case t.depth < sv.applied:
 		c.failf(sv, "I-PREFIX", "installs the snapshot at %s over a tree that is already at %s", Z(z), Z(c.canon[sv.applied-1]))
-	case t.depth > sv.cover:
+	case t.depth > sv.held:
 		c.failf(sv, "I-APPLY", "installs the snapshot at %s before it is part of its durable history", Z(z))
 	default:
 		c.setApplied(sv, t.depth)
@@ -64,7 +64,7 @@ func (c *Checker) setApplied(s *server, n int) {
 		return
 	}
 	s.applied = n
-	c.reached = max(c.reached, n)
+	c.maxApplied = max(c.maxApplied, n)
 	if n > 0 {
 		c.highest = max(c.highest, c.canon[n-1])
 	}
@@ -82,7 +82,7 @@ func (c *Checker) Asked(s *Subject, id uint64) {
 // Answered is called when s completes a barrier. The result must cover everything that was visible
 // on any server when the barrier was requested (R28).
 func (c *Checker) Answered(s *Subject, b zab.BarrierDone) {
-	c.judge("C-SYNC")
+	c.countCheck("C-SYNC")
 	sv := c.byID[s.ID]
 	if seen, ok := sv.barriers[b.ID]; !ok || b.Zxid < seen {
 		c.failf(sv, "C-SYNC", "completes barrier %d at %s, but %s was visible when it was requested", b.ID, Z(b.Zxid), Z(seen))

@@ -7,22 +7,22 @@ import "quoll/zab"
 // prefix between the two.
 type Disk struct {
 	// pending are the records that are appended and not durable, from head on. What is durable is
-	// in the fold and needs no record any more.
+	// in the replayState and needs no record any more.
 	pending []record
 	head    int
 
 	synced  int // records that are durable, over all lives
 	started int // records that the present process found; its first own one has number 1
 
-	all     fold // of all records
-	durable fold // of the synced ones
+	all     replayState // of all records
+	durable replayState // of the synced ones
 
-	// What harm to the files may take without a trace: the records since the server has noted where its log ends, and of
-	// these the ones of the last write.
-	noted     fold
-	since     []record
-	lastWrite int  // how many of since come before it
-	foreign   bool // the note beside the log may be older than noted
+	// The records that corruption can remove undetected: those since the server recorded the end of
+	// its log and, among them, those of the last write.
+	checkpointed replayState
+	since        []record
+	lastWrite    int  // how many of since come before it
+	foreign      bool // the note beside the log may be older than noted
 }
 
 // record is a log record with what the Checker knows about it.
@@ -35,8 +35,8 @@ type record struct {
 // NewDisk returns an empty disk.
 func NewDisk() *Disk { return diskWith(empty()) }
 
-// diskWith returns a disk that holds what a fold says.
-func diskWith(f fold) *Disk { return &Disk{all: f, durable: f, noted: f} }
+// diskWith returns a disk in the given state.
+func diskWith(f replayState) *Disk { return &Disk{all: f, durable: f, checkpointed: f} }
 
 // Len returns how many records all processes have appended, and how many of those are durable.
 func (d *Disk) Len() (appended, durable int) { return d.synced + len(d.pending) - d.head, d.synced }
@@ -64,8 +64,11 @@ func (d *Disk) sync() *record {
 	return r
 }
 
-// note forgets how the log came to its durable end: the server will miss whatever is lost of that.
-func (d *Disk) note() { d.noted, d.since, d.lastWrite, d.foreign = d.durable, d.since[:0], 0, false }
+// checkpoint discards the records before the durable end of the log: the server will detect any
+// loss among them.
+func (d *Disk) checkpoint() {
+	d.checkpointed, d.since, d.lastWrite, d.foreign = d.durable, d.since[:0], 0, false
+}
 
 // lose forgets all but the first n records.
 func (d *Disk) lose(n int) {
@@ -78,12 +81,12 @@ func (d *Disk) lose(n int) {
 	}
 }
 
-// fold is what a sequence of records means: the replay that every log does, in its plainest form.
-// It is a value; a copy is independent.
-type fold struct {
+// replayState is the result of replaying a sequence of records: a reference model of the log. It is
+// a value; a copy is independent.
+type replayState struct {
 	accepted, current zab.Epoch
 	history           history
-	aside             history // being installed (R10); last is nil when there is none
+	staged            history // being installed (R10); last is nil when there is none
 }
 
 // history is a snapshot and the txns after it. The snapshot holds everything up to its zxid, so
@@ -92,22 +95,22 @@ type history struct {
 	base, last *txn
 }
 
-func empty() fold { return fold{history: history{base: genesis, last: genesis}} }
+func empty() replayState { return replayState{history: history{base: genesis, last: genesis}} }
 
 // covers reports whether t is in the snapshot or among the txns.
 func (h *history) covers(t *txn) bool { return h.last.has(t) }
 
 // target returns the history that a txn is appended to.
-func (f *fold) target() *history {
-	if f.aside.last != nil {
-		return &f.aside
+func (f *replayState) target() *history {
+	if f.staged.last != nil {
+		return &f.staged
 	}
 	return &f.history
 }
 
 // apply takes one record in. An error is a log that no server may write; f is then as far as it
 // came, which does not matter.
-func (f *fold) apply(r *record) *Broken {
+func (f *replayState) apply(r *record) *Broken {
 	switch r.Kind {
 	case zab.RecordSnapshot: // a note: the file is what counts
 	case zab.RecordAcceptedEpoch:
@@ -120,8 +123,8 @@ func (f *fold) apply(r *record) *Broken {
 			return broken("I-EPOCH", "current epoch %d after %d, with accepted epoch %d", r.Epoch, f.current, f.accepted)
 		}
 		f.current = r.Epoch
-		if f.aside.last != nil {
-			f.history, f.aside = f.aside, history{}
+		if f.staged.last != nil {
+			f.history, f.staged = f.staged, history{}
 		}
 	case zab.RecordTxn:
 		h := f.target()
@@ -132,7 +135,7 @@ func (f *fold) apply(r *record) *Broken {
 			return broken("I-CHAIN", "%s cannot follow %s", Z(r.Zxid), Z(last.Zxid))
 		}
 	case zab.RecordTruncate:
-		if f.aside.last != nil {
+		if f.staged.last != nil {
 			return broken("T3", "truncates to %s while a snapshot is being installed", Z(r.Zxid))
 		}
 		h := &f.history
@@ -143,15 +146,15 @@ func (f *fold) apply(r *record) *Broken {
 			return broken("I-TRUNC", "truncates to %s, which is not in the log (R9)", Z(r.Zxid))
 		}
 	case zab.RecordInstall:
-		if f.aside.last != nil {
-			return broken("T3", "installs %s before it has finished installing %s", Z(r.Zxid), Z(f.aside.base.Zxid))
+		if f.staged.last != nil {
+			return broken("T3", "installs %s before it has finished installing %s", Z(r.Zxid), Z(f.staged.base.Zxid))
 		}
-		f.aside = history{base: r.txn, last: r.txn}
+		f.staged = history{base: r.txn, last: r.txn}
 	case zab.RecordAbandon:
-		if f.aside.last == nil {
+		if f.staged.last == nil {
 			return broken("T3", "abandons a snapshot that it was not installing")
 		}
-		f.aside = history{}
+		f.staged = history{}
 	default:
 		return broken("I-RECOVER", "writes a record of kind %v, which recovery does not know", r.Kind)
 	}

@@ -176,7 +176,7 @@ func (e *Env) Start(s *Server, silent bool) {
 	e.checker.Recovered(&s.Subject, &state)
 	s.Peer, s.shown = s.host.peer, view{}
 	if m := s.Peer.Membership(); m.Alone && s.Peer.Founding() && m.Ensemble == e.checker.Ensemble() {
-		e.checker.grow(s.Peer.Ensemble())
+		e.checker.leaveStandalone(s.Peer.Ensemble())
 	}
 	e.logf("%s starts: accepted=%d current=%d last=%s", Name(s.ID), state.AcceptedEpoch,
 		state.CurrentEpoch, Z(state.History.Last()))

@@ -39,8 +39,8 @@ type frame struct {
 	file []zab.Txn
 }
 
-// surroundings carries a host's messages and observes its turns.
-type surroundings interface {
+// hostEnv carries a host's messages and observes its turns.
+type hostEnv interface {
 	// beginTurn is called before the actions are performed.
 	beginTurn(out *zab.Actions)
 	// send transmits host.frames(env). afterSync is true if env has waited for the disk.
@@ -83,7 +83,7 @@ func (h *host) crash(keep int) {
 }
 
 // turn runs one input and performs the resulting actions.
-func (h *host) turn(w surroundings, input func(*zab.Peer, *zab.Actions)) {
+func (h *host) turn(w hostEnv, input func(*zab.Peer, *zab.Actions)) {
 	input(h.peer, &h.out)
 	if h.batched {
 		return
@@ -96,7 +96,7 @@ func (h *host) turn(w surroundings, input func(*zab.Peer, *zab.Actions)) {
 	h.advanceMembership(w)
 }
 
-func (h *host) perform(w surroundings) {
+func (h *host) perform(w hostEnv) {
 	out := &h.out
 	w.beginTurn(out)
 	h.disk.unsynced = append(h.disk.unsynced, out.Persist...)
@@ -123,7 +123,7 @@ func (h *host) perform(w surroundings) {
 }
 
 // release sends the messages whose records are durable.
-func (h *host) release(w surroundings) {
+func (h *host) release(w hostEnv) {
 	for len(h.held) > 0 && h.held[0].records <= h.synced {
 		w.send(h.held[0].env, true)
 		h.held = h.held[1:]
@@ -146,27 +146,27 @@ func (h *host) frames(env zab.Envelope) []frame {
 	return frames
 }
 
-func (h *host) receive(w surroundings, link zab.LinkID, f frame) {
+func (h *host) receive(w hostEnv, link zab.LinkID, f frame) {
 	if f.file != nil {
 		h.disk.save(f.msg.Zxid, f.file, false)
 	}
 	h.turn(w, func(p *zab.Peer, out *zab.Actions) { p.Receive(link, &f.msg, out) })
 }
 
-func (h *host) linkUp(w surroundings, link zab.LinkID, other zab.ServerID, dialed bool) {
+func (h *host) linkUp(w hostEnv, link zab.LinkID, other zab.ServerID, dialed bool) {
 	if dialed {
 		h.dialing = 0
 	}
 	h.turn(w, func(p *zab.Peer, out *zab.Actions) { p.LinkUp(link, other, dialed, out) })
 }
 
-func (h *host) linkDown(w surroundings, link zab.LinkID) {
+func (h *host) linkDown(w hostEnv, link zab.LinkID) {
 	h.dropHeld(link)
 	h.turn(w, func(p *zab.Peer, out *zab.Actions) { p.LinkDown(link, out) })
 }
 
 // sync makes the next n records durable.
-func (h *host) sync(w surroundings, n int) {
+func (h *host) sync(w hostEnv, n int) {
 	h.disk.sync(n)
 	h.synced += n
 	w.logSynced()
@@ -177,7 +177,7 @@ func (h *host) sync(w surroundings, n int) {
 }
 
 // report tells the Peer what is durable, and returns whether that was news.
-func (h *host) report(w surroundings) bool {
+func (h *host) report(w hostEnv) bool {
 	if h.reported == h.synced {
 		return false
 	}
@@ -187,7 +187,7 @@ func (h *host) report(w surroundings) bool {
 }
 
 // idleTick is a tick in which no timeout expires.
-func (h *host) idleTick(w surroundings) {
+func (h *host) idleTick(w hostEnv) {
 	h.peer.ResetTimers()
 	h.turn(w, (*zab.Peer).Tick)
 	h.peer.ResetTimers()

@@ -12,8 +12,8 @@ func (c *Checker) Appended(s *Subject, recs []zab.Record) {
 	sv := c.byID[s.ID]
 	for i := range recs {
 		sv.appended++
-		c.judge("I-INC")
-		if sv.appended > sv.handedOut {
+		c.countCheck("I-INC")
+		if sv.appended > sv.emitted {
 			c.failf(sv, "I-INC", "logs a record that its process never emitted: %v %s", recs[i].Kind, Z(recs[i].Zxid))
 		}
 		c.appendRecord(sv, &recs[i], sv.appended > sv.uncounted)
@@ -27,7 +27,7 @@ func (c *Checker) appendRecord(s *server, r *zab.Record, counts bool) {
 	case zab.RecordTxn:
 		rec.txn = c.findLogged(s, f, zab.Txn{Zxid: r.Zxid, Data: r.Data})
 	case zab.RecordInstall:
-		c.judge("I-SNAP")
+		c.countCheck("I-SNAP")
 		rec.txn = c.txns[r.Zxid]
 		if rec.txn == nil || !rec.txn.committed {
 			c.failf(s, "I-SNAP", "installs a snapshot at %s, but the last commit is %s", Z(r.Zxid), Z(c.end.Zxid))
@@ -36,21 +36,21 @@ func (c *Checker) appendRecord(s *server, r *zab.Record, counts bool) {
 	case zab.RecordTruncate:
 		// Txns that were committed before the epoch of the leader that orders the truncation must stay. Those
 		// that a later epoch has committed may go (example X1).
-		c.judge("I-TRUNC")
-		if n := min(f.history.last.lastCommitted().depth, c.before(f.accepted+1)); n > 0 && c.end.at(n).Zxid > r.Zxid {
+		c.countCheck("I-TRUNC")
+		if n := min(f.history.last.lastCommitted().depth, c.committedBefore(f.accepted+1)); n > 0 && c.end.at(n).Zxid > r.Zxid {
 			c.failf(s, "I-TRUNC", "truncates to %s, but %s is committed", Z(r.Zxid), Z(c.end.at(n).Zxid))
 		}
 		if f.history.last.Zxid > r.Zxid {
 			c.seen[truncated]++
 		}
 	case zab.RecordCurrentEpoch:
-		if s.firstSync = false; f.aside.last == nil {
+		if s.firstSync = false; f.staged.last == nil {
 			break
 		}
-		old := min(f.history.last.lastCommitted().depth, c.before(f.accepted+1))
-		if n := f.aside.last.lastCommitted().depth; n < old {
+		old := min(f.history.last.lastCommitted().depth, c.committedBefore(f.accepted+1))
+		if n := f.staged.last.lastCommitted().depth; n < old {
 			c.failf(s, "I-TRUNC", "installs a snapshot whose history ends at %s, but it had %s, which is committed",
-				Z(f.aside.last.Zxid), Z(c.end.at(old).Zxid))
+				Z(f.staged.last.Zxid), Z(c.end.at(old).Zxid))
 		}
 	default:
 	}
@@ -61,8 +61,8 @@ func (c *Checker) appendRecord(s *server, r *zab.Record, counts bool) {
 
 // findLogged finds the proposed txn of a record (I-INTEGRITY, I-CHAIN, I-MATCH). Two histories with a common zxid are
 // equal up to it if each zxid has the same data and the same predecessor everywhere.
-func (c *Checker) findLogged(s *server, f *fold, x zab.Txn) *txn {
-	c.judge("I-CHAIN", "I-INTEGRITY", "I-MATCH", "I-EPOCH")
+func (c *Checker) findLogged(s *server, f *replayState, x zab.Txn) *txn {
+	c.countCheck("I-CHAIN", "I-INTEGRITY", "I-MATCH", "I-EPOCH")
 	last, t := f.target().last, c.txns[x.Zxid]
 	switch {
 	case !last.Zxid.Precedes(x.Zxid):
@@ -111,10 +111,10 @@ func (c *Checker) recordDurable(s *server, r *record) {
 	f := &s.Disk.durable
 	switch r.Kind {
 	case zab.RecordTxn:
-		if f.aside.last != nil {
+		if f.staged.last != nil {
 			return
 		}
-		c.updateCover(s)
+		c.updateHeld(s)
 		if e := r.Zxid.Epoch(); e != f.current {
 			break
 		} else if e != f.accepted || !r.counts {
@@ -125,10 +125,10 @@ func (c *Checker) recordDurable(s *server, r *record) {
 		}
 		c.countCopy(s, r.txn)
 	case zab.RecordCurrentEpoch:
-		c.updateCover(s)
+		c.updateHeld(s)
 		c.enterEpoch(s, r)
 	case zab.RecordTruncate:
-		c.updateCover(s)
+		c.updateHeld(s)
 		if f.accepted > s.acked.Epoch() {
 			s.acked = 0 // a later leader may cut off txns that were not committed
 		}
@@ -142,17 +142,17 @@ func (c *Checker) recordDurable(s *server, r *record) {
 	s.durableStates.add(durableState{f.current, f.history.last.Zxid})
 }
 
-// updateCover updates how much of Canon the durable history of s holds.
-func (c *Checker) updateCover(s *server) {
+// updateHeld updates how much of Canon the durable history of s holds.
+func (c *Checker) updateHeld(s *server) {
 	cover := s.Disk.durable.history.last.lastCommitted().depth
-	if cover == s.cover {
+	if cover == s.held {
 		return
 	}
-	s.cover, c.recount = cover, true
+	s.held, c.recount = cover, true
 	c.checkMustHold(s)
 }
 
-// enterEpoch handles that an epoch became the durable current one of s.
+// enterEpoch is called when an epoch becomes the durable current epoch of s.
 func (c *Checker) enterEpoch(s *server, r *record) {
 	f := &s.Disk.durable
 	e := c.epoch(r.Epoch)
@@ -163,11 +163,11 @@ func (c *Checker) enterEpoch(s *server, r *record) {
 	if s.acked.Epoch() != r.Epoch {
 		s.acked = 0
 	}
-	if s.recovering() && s.cover < s.mustRegain {
-		c.failf(s, "I-ACK", "ends its recovery without %s, which its lost disk held", Z(c.canon[s.cover]))
+	if s.recovering() && s.held < s.mustRegain {
+		c.failf(s, "I-ACK", "ends its recovery without %s, which its lost disk held", Z(c.canon[s.held]))
 	}
 	c.recount, s.mustRegain = c.recount || s.recovering(), 0
-	s.mustHold, s.wiped, s.copied = c.before(r.Epoch), false, false
+	s.mustHold, s.wiped, s.copied = c.committedBefore(r.Epoch), false, false
 	c.checkMustHold(s)
 	if r.counts {
 		c.countAdopter(s, e)

@@ -131,7 +131,7 @@ func (h *host) mayPropose() bool {
 
 // advanceMembership does what package replica does on a leader: it proposes the first membership,
 // and completes a change whose first transaction is applied.
-func (h *host) advanceMembership(w surroundings) {
+func (h *host) advanceMembership(w hostEnv) {
 	p := h.peer
 	m := p.Membership()
 	if !h.setup.dynamic() || p.Role() != zab.Leading || !p.Serving() || m.Since > p.Delivered() {
@@ -151,7 +151,7 @@ func (h *host) advanceMembership(w surroundings) {
 
 // reconfigure begins a change to these voters, if the host leads, no other change is in progress
 // and a quorum of the new voters is in sync.
-func (h *host) reconfigure(w surroundings, voters string) bool {
+func (h *host) reconfigure(w hostEnv, voters string) bool {
 	var inSync zab.Set
 	inSync.Add(h.id)
 	for _, l := range h.peer.Learners() {
@@ -167,7 +167,7 @@ func (h *host) reconfigure(w surroundings, voters string) bool {
 	return true
 }
 
-func (h *host) proposeMembership(w surroundings, voters string, name uint64) {
+func (h *host) proposeMembership(w hostEnv, voters string, name uint64) {
 	z := h.peer.NextZxid()
 	text := fmt.Appendf(nil, membershipFormat, voters, z.Epoch(), z.Counter(), name)
 	h.setup.memberships[string(text)] = zab.Membership{

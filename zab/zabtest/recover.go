@@ -13,7 +13,7 @@ import (
 // survive.
 func (c *Checker) Stopped(s *Subject) {
 	sv := c.byID[s.ID]
-	sv.handedOut, sv.appended, sv.uncounted = 0, 0, 0
+	sv.emitted, sv.appended, sv.uncounted = 0, 0, 0
 	sv.leads, sv.links, sv.hasDeadLinks = nil, nil, false
 	clear(sv.closed)
 	clear(sv.barriers)
@@ -25,7 +25,7 @@ func (c *Checker) Stopped(s *Subject) {
 func (c *Checker) Recovered(s *Subject, st *zab.State) {
 	sv, d := c.byID[s.ID], s.Disk
 	c.Stopped(s)
-	c.judge("I-RECOVER")
+	c.countCheck("I-RECOVER")
 	n, err := c.findPrefix(sv, st)
 	if err != nil {
 		c.fail(sv, err)
@@ -38,7 +38,7 @@ func (c *Checker) Recovered(s *Subject, st *zab.State) {
 	}
 	d.lose(n)
 	c.sync(sv, n)
-	if d.all.aside.last != nil {
+	if d.all.staged.last != nil {
 		c.seen[abandoned]++
 		last := d.lastWrite // it is written with what comes next
 		_ = d.append(record{Record: zab.Record{Kind: zab.RecordAbandon}})
@@ -74,7 +74,7 @@ func (c *Checker) RecoverableAs(s *Subject, st *zab.State) error {
 // snapshot that is half installed, change nothing), it is the highest.
 func (c *Checker) findPrefix(s *server, st *zab.State) (int, *Broken) {
 	d := s.Disk
-	found, why := c.search(d.durable, d.pending[d.head:], st)
+	found, why := c.matchPrefix(d.durable, d.pending[d.head:], st)
 	switch {
 	case found >= 0 && s.wiped && !st.Silent && !st.MaybeWiped && st.CurrentEpoch == 0:
 		return 0, broken("I-RECOVER", "has lost its disk but starts as if it had not: it must be silent")
@@ -89,8 +89,9 @@ func (c *Checker) findPrefix(s *server, st *zab.State) (int, *Broken) {
 	return 0, why
 }
 
-// search returns how many of some records, the most that do, make f the state st; -1 and the reason if none do.
-func (c *Checker) search(f fold, records []record, st *zab.State) (found int, why *Broken) {
+// matchPrefix returns the length of the longest prefix of the records that takes f to st, or -1 and
+// the reason.
+func (c *Checker) matchPrefix(f replayState, records []record, st *zab.State) (found int, why *Broken) {
 	found = -1
 	for n := 0; ; n++ {
 		if b := c.compareState(&f, st); b == nil {
@@ -107,7 +108,7 @@ func (c *Checker) search(f fold, records []record, st *zab.State) (found int, wh
 
 // Noted is called when s has recorded the end of its log in a separate file. From then on, it must
 // detect the loss of anything up to that point.
-func (c *Checker) Noted(s *Subject) { s.Disk.note() }
+func (c *Checker) Noted(s *Subject) { s.Disk.checkpoint() }
 
 // Harm is a kind of corruption of a log's files.
 type Harm uint8
@@ -127,14 +128,14 @@ func (c *Checker) Survives(s *Subject, h Harm, st *zab.State) error {
 	if d.foreign && (h == CutOff || len(d.since) == 0) { // what the last write of such a disk was is not known
 		return nil
 	}
-	f, records := d.noted, slices.Concat(d.since, d.pending[d.head:])
+	f, records := d.checkpointed, slices.Concat(d.since, d.pending[d.head:])
 	if h == Spoiled {
 		for i := range records[:d.lastWrite] {
 			_ = f.apply(&records[i])
 		}
 		records = records[d.lastWrite:]
 	}
-	if found, why := c.search(f, records, st); found < 0 {
+	if found, why := c.matchPrefix(f, records, st); found < 0 {
 		why.Server = s.ID
 		why.Text += fmt.Sprintf("; the corruption can account for only the last %d records", len(records))
 		return why
@@ -143,7 +144,7 @@ func (c *Checker) Survives(s *Subject, h Harm, st *zab.State) error {
 }
 
 // compareState says why st is not the state f that the records result in, nil if it is.
-func (c *Checker) compareState(f *fold, st *zab.State) *Broken {
+func (c *Checker) compareState(f *replayState, st *zab.State) *Broken {
 	last := f.history.last
 	switch {
 	case st.AcceptedEpoch != f.accepted || st.CurrentEpoch != f.current || st.History.Last() != last.Zxid:
@@ -193,8 +194,8 @@ func (c *Checker) Wiped(s *Subject) {
 	sv := c.byID[s.ID]
 	c.Stopped(s)
 	*s.Disk = *NewDisk()
-	sv.mustRegain = max(sv.mustRegain, sv.cover)
-	sv.cover, sv.mustHold, sv.applied = 0, 0, 0
+	sv.mustRegain = max(sv.mustRegain, sv.held)
+	sv.held, sv.mustHold, sv.applied = 0, 0, 0
 	sv.promised, sv.acked = 0, 0
 	sv.silent, sv.wiped, c.recount = true, true, true
 	sv.durableStates.reset(durableState{})
@@ -217,9 +218,9 @@ func (c *Checker) ToleratesLoss(lost ...*Subject) bool {
 		!slices.ContainsFunc(c.changes, func(t *txn) bool { return t.has(c.end) && !c.quorum(t, intact) })
 }
 
-// grow is called when a standalone server restarts as one of these voters. Their quorums apply from
+// leaveStandalone is called when a standalone server restarts as one of these voters. Their quorums apply from
 // now on, and the new servers have yet to receive its data.
-func (c *Checker) grow(voters *zab.Ensemble) {
+func (c *Checker) leaveStandalone(voters *zab.Ensemble) {
 	c.end.members = voters
 	for _, s := range c.servers {
 		s.wiped = s.Disk.durable.current == 0
@@ -257,7 +258,7 @@ func (c *Checker) Expendable(s *Subject) bool {
 		if other.Disk.durable.accepted < sv.promised {
 			return false
 		}
-		if !other.silent && other.cover == len(c.canon) {
+		if !other.silent && other.held == len(c.canon) {
 			holders.Add(other.ID)
 		}
 	}

@@ -24,7 +24,7 @@ func (c *Checker) Responds(s *Subject, z zab.Zxid) {
 	if c.err != nil {
 		return
 	}
-	c.judge("T7")
+	c.countCheck("T7")
 	sv := c.byID[s.ID]
 	if s.Peer == nil {
 		c.failf(sv, "T7", "responds to a client while it is down")
@@ -61,7 +61,7 @@ func (c *Checker) checkMessageSize(s *server, m *zab.Message) {
 	if c.TxnBytes == 0 {
 		return
 	}
-	c.judge("I-BUDGET")
+	c.countCheck("I-BUDGET")
 	bytes := 0
 	for i := range m.Txns {
 		bytes += len(m.Txns[i].Data)

@@ -23,10 +23,10 @@ func (c *Checker) Restored(s *Subject, st *zab.State) {
 			}
 		}
 	}
-	f := fold{accepted: st.AcceptedEpoch, current: st.CurrentEpoch, history: history{base: horizon, last: last}}
+	f := replayState{accepted: st.AcceptedEpoch, current: st.CurrentEpoch, history: history{base: horizon, last: last}}
 	*s.Disk = *diskWith(f)
 	s.Disk.foreign = true
 	sv.silent, sv.copied, sv.wiped = st.Silent, st.Silent, false
-	sv.cover, sv.mustHold = last.lastCommitted().depth, c.before(f.current)
+	sv.held, sv.mustHold = last.lastCommitted().depth, c.committedBefore(f.current)
 	sv.durableStates.reset(durableState{f.current, last.Zxid})
 }

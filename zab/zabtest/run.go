@@ -129,7 +129,7 @@ func (e *Env) Converge() error {
 			return e.Err()
 		}
 		if e.converged() == nil {
-			return e.agree()
+			return e.checkTreesEqual()
 		}
 		e.Elect()
 		e.Run()
@@ -140,8 +140,8 @@ func (e *Env) Converge() error {
 	return fmt.Errorf("L-JOIN: no convergence: %w", e.converged())
 }
 
-// agree checks what holds after convergence: the same tree everywhere.
-func (e *Env) agree() error {
+// checkTreesEqual checks what holds after convergence: the same tree everywhere.
+func (e *Env) checkTreesEqual() error {
 	for _, s := range e.servers {
 		if n := e.checker.Applied(&s.Subject); e.Err() == nil && n != len(e.checker.Canon()) {
 			e.fail(s, "L-CONV", "applied %d of %d transactions", n, len(e.checker.Canon()))

@@ -32,9 +32,9 @@ type voterList struct {
 }
 
 func outcomeOf(c *Checker) *outcome {
-	last := c.end.at(c.reached)
+	last := c.end.at(c.maxApplied)
 	o := &outcome{inForce: []voterList{{voters: c.members(last)}}}
-	for _, z := range c.canon[:c.reached] {
+	for _, z := range c.canon[:c.maxApplied] {
 		o.applied = append(o.applied, c.txns[z].Txn)
 	}
 	for _, e := range c.epochs {

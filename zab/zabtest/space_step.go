@@ -80,7 +80,7 @@ func (sp *Space) step(state uint32, in input) *localStep {
 	return step
 }
 
-// recorder is the surroundings of a host while the search executes one input.
+// recorder is the hostEnv while the search executes one input.
 type recorder struct {
 	space *Space
 	host  *host

@@ -48,7 +48,7 @@ func TestSpaceAgreesWithEnv(t *testing.T) {
 			a, i, _ := next.Event.parts()
 			if seen[a] = true; a == doBarrier { // with the ID that the Space gives it
 				s.env.checker.Heeds = func(name string) bool { return name != "C-SYNC" } // it needs unique IDs
-				s.env.Barrier(s.env.servers[i], uint64(firstBarrier+s.env.checker.reached))
+				s.env.Barrier(s.env.servers[i], uint64(firstBarrier+s.env.checker.maxApplied))
 			} else {
 				play(lines)
 			}

@@ -15,7 +15,7 @@ const RequiredSeeds = 1500
 // Each occurs at least ten times in RequiredSeeds seeds.
 var Required = slices.Concat(requiredOfAny, requiredOfTwo, requiredOfThree)
 
-// requiredOfAny comes up with a single voter, too.
+// requiredOfAny is the coverage required of any ensemble, even a single voter.
 var requiredOfAny = []string{
 	"left: " + string(zab.NoQuorumInTime), "left: " + string(zab.CounterUsedUp),
 	"recovery: empty", "recovery: log alone", "recovery: snapshot alone", "recovery: snapshot and log",
@@ -23,8 +23,8 @@ var requiredOfAny = []string{
 	"crash during recovery", "recovery rehearsed",
 	"snapshot failed", "power loss soon after a start", "established under the oracle",
 	"session goes on at another connection", "client learns that its session is over", "watches set again",
-	"log waits for room", "process ends after a failed fsync", "crash at sync", "crash at sync dir", "crash at write",
-	"clock drifts", "expired under a later leader", "connection waits for room", "request too large for a frame",
+	"log waits for capacity", "process ends after a failed fsync", "crash at sync", "crash at sync dir", "crash at write",
+	"clock drifts", "expired under a later leader", "connection waits for capacity", "request too large for a frame",
 	"fault: power loss", "fault: kill", "fault: crash in", "fault: down", "fault: all down", "fault: rolling restart",
 	"fault: partition", "fault: one-way partition", "fault: isolate", "fault: ring", "fault: bridge", "fault: swizzle",
 	"fault: deaf", "fault: links blocked", "fault: slow link", "fault: break links", "fault: slow disk", "fault: hung disk",
@@ -37,7 +37,7 @@ var requiredOfAny = []string{
 	"fault: new disk", "fault: other disk", "fault: old log", "fault: client stall",
 }
 
-// requiredOfTwo takes another voter, who need not be a quorum without the first.
+// requiredOfTwo is the coverage that needs a second voter.
 var requiredOfTwo = []string{
 	"sync: DIFF", "promise that does not count",
 	"left: " + string(zab.QuorumLost), "left: " + string(zab.DiskHangs), "left: " + string(zab.LeaderGone),
@@ -45,7 +45,7 @@ var requiredOfTwo = []string{
 	"half-open link", "silent death", "oracle decides", "notification lost", "notification repeated",
 }
 
-// requiredOfThree takes a quorum that does without a voter.
+// requiredOfThree is the coverage that needs a quorum with one voter absent.
 var requiredOfThree = []string{
 	"sync: DIFF, then from the log", "sync: TRUNC", "sync: SNAP", "left: " + string(zab.LockedOut),
 	"recovery: silent", "recovery: disk full", "recovery: newest snapshot missing", "recovery: unfinished installation",

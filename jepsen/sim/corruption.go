@@ -13,11 +13,12 @@ import (
 	"quoll/zab/zabtest"
 )
 
-// What was durable the simulator knows itself: it has seen each record become so. When files are harmed, recovery must refuse them or
-// have everything. It may miss only what no server can know of: see zabtest.Checker.Survives.
+// The simulator knows which records were durable. Recovery from corrupted files must either fail or
+// find them all, except for undetectable losses: see zabtest.Checker.Survives.
 
-// taken are the snapshots that a server has written of its present history. They are durable.
-type taken struct {
+// snapshotHistory describes the snapshots that a server has taken of its current history. They are
+// durable.
+type snapshotHistory struct {
 	base   zab.Zxid // of the history
 	count  int
 	newest zab.Zxid
@@ -25,24 +26,24 @@ type taken struct {
 
 // noteSnapshot notes a snapshot that is durable.
 func (s *server) noteSnapshot(z zab.Zxid) {
-	t := s.own()
+	t := s.ownSnapshots()
 	if z > t.newest {
-		t = taken{s.w.checker.Base(s.subject), t.count + 1, z}
+		t = snapshotHistory{s.w.checker.Base(s.subject), t.count + 1, z}
 	}
-	s.taken = t
+	s.snapshotHistory = t
 }
 
-// own returns the snapshots that it has taken since it got a history from a leader.
-func (s *server) own() taken {
-	if s.taken.base != s.w.checker.Base(s.subject) {
-		return taken{}
+// ownSnapshots returns the snapshots that it has taken since it got a history from a leader.
+func (s *server) ownSnapshots() snapshotHistory {
+	if s.snapshotHistory.base != s.w.checker.Base(s.subject) {
+		return snapshotHistory{}
 	}
-	return s.taken
+	return s.snapshotHistory
 }
 
 // checkNewest demands that a recovery begins with the newest snapshot.
 func (s *server) checkNewest(st *zab.State) error {
-	if newest := s.own().newest; st.Snapshot < newest {
+	if newest := s.ownSnapshots().newest; st.Snapshot < newest {
 		return fmt.Errorf(
 			"recovery starts from the snapshot of %v, although the snapshot of %v was durable",
 			st.Snapshot, newest)
@@ -50,14 +51,14 @@ func (s *server) checkNewest(st *zab.State) error {
 	return nil
 }
 
-// harm is what can happen to a file while nobody looks.
-type harm struct {
-	name  string
-	kind  zabtest.Harm
-	spoil func(r *rand.Rand, f vfs.File, size int64) // nil: the file is gone
+// corruption is a kind of silent corruption of a file.
+type corruption struct {
+	name    string
+	kind    zabtest.Harm
+	corrupt func(r *rand.Rand, f vfs.File, size int64) // nil: the file is gone
 }
 
-var harms = []harm{
+var corruptions = []corruption{
 	{"a bit flips", zabtest.Spoiled, flip},
 	{"a sector is in the wrong place", zabtest.Spoiled, misdirect},
 	{"a file is cut short", zabtest.CutOff, func(r *rand.Rand, f vfs.File, size int64) { _ = f.Truncate(r.Int64N(size)) }},
@@ -81,26 +82,26 @@ func misdirect(r *rand.Rand, f vfs.File, size int64) {
 	_, _ = f.WriteAt(b[:n], r.Int64N(sectors)*sector)
 }
 
-// to harms a file of a disk in memory, where nothing fails, in its first bytes, as many as most. It reports whether there was anything in it.
-func (h *harm) to(disk *vfs.Mem, name string, most int64, r *rand.Rand) bool {
+// apply corrupts a file within its first most bytes, and reports whether it had any content.
+func (h *corruption) apply(disk *vfs.Mem, name string, most int64, r *rand.Rand) bool {
 	f, err := disk.OpenReadWrite(name)
 	if err != nil {
 		return false
 	}
 	size, _ := f.Size()
-	if size = min(size, most); h.spoil != nil && size > 0 {
-		h.spoil(r, f, size)
+	if size = min(size, most); h.corrupt != nil && size > 0 {
+		h.corrupt(r, f, size)
 		_ = f.Sync()
 	}
 	_ = f.Close()
-	if h.spoil == nil {
+	if h.corrupt == nil {
 		_, _ = disk.Remove(name), disk.SyncDir(path.Dir(name))
 	}
 	return size > 0
 }
 
-// used returns how many bytes of a file come before the zeros at its end.
-func used(disk *vfs.Mem, name string) int64 {
+// usedBytes returns how many bytes of a file come before the zeros at its end.
+func usedBytes(disk *vfs.Mem, name string) int64 {
 	size, _ := disk.Stat(name)
 	b := make([]byte, size)
 	if f, err := disk.Open(name); err == nil {
@@ -109,9 +110,9 @@ func used(disk *vfs.Mem, name string) int64 {
 	return int64(len(bytes.TrimRight(b, "\x00")))
 }
 
-// rehearseHarm asks what a process would find if one file had been harmed now, on a copy of the disk. As for rehearse, the hash
-// of the run decides.
-func (s *server) rehearseHarm() {
+// checkCorruptRecovery corrupts one file on a copy of the disk and checks recovery from it. As for
+// checkRecovery, the hash of the run decides.
+func (s *server) checkCorruptRecovery() {
 	r := rand.New(rand.NewPCG(s.w.hash, 0x4a43))
 	disk := s.mem.Kill()
 	if r.IntN(2) == 0 {
@@ -122,8 +123,8 @@ func (s *server) rehearseHarm() {
 	if len(names) == 0 {
 		return
 	}
-	at, h := r.IntN(len(names)), &harms[r.IntN(len(harms))]
-	if !h.to(disk, names[at], used(disk, names[at])+1, r) {
+	at, h := r.IntN(len(names)), &corruptions[r.IntN(len(corruptions))]
+	if !h.apply(disk, names[at], usedBytes(disk, names[at])+1, r) {
 		return
 	}
 	l, rec, err := s.openCopy(disk)
@@ -140,29 +141,31 @@ func (s *server) rehearseHarm() {
 	} else {
 		err = s.w.checker.Survives(s.subject, h.kind, &rec.State)
 	}
-	s.inspect(l, &rec.State, what, err)
+	s.checkRecovered(l, &rec.State, what, err)
 }
 
-// checkRefusal checks the error for a file that was harmed: it says which. A server that has taken two snapshots since it could rely on
-// others does without one of them. If the beginning of a segment is lost, the one before it seems to go on, and is named.
-func (s *server) checkRefusal(err error, h *harm, name, before string, inSnapshot bool) {
+// checkRefusal checks that the error names the corrupted file. A server that has taken two
+// snapshots since it could rely on others does without one of them. If the beginning of a segment
+// is lost, the one before it seems to go on, and is named.
+func (s *server) checkRefusal(err error, h *corruption, name, before string, inSnapshot bool) {
 	var refused *log.CorruptError
 	switch {
 	case !errors.As(err, &refused):
 		s.w.fail("I-RECOVER", s.id, "%s: %s, and recovery fails with: %v", h.name, name, err)
-	case inSnapshot && s.own().count >= 2:
+	case inSnapshot && s.ownSnapshots().count >= 2:
 		s.w.fail("I-RECOVER", s.id,
 			"%s: %s, and recovery refuses although another snapshot remains: %v", h.name, name, err)
 	case errors.Is(err, log.ErrLogGone) && s.up && s.peer.Zab().AcceptedEpoch() == 0:
 		// The log is only a header, and a corrupt one looks like an interrupted creation.
-	case !inSnapshot && h.spoil != nil && (refused.Segment != name && refused.Segment != before || !refused.Damaged()):
+	case !inSnapshot && h.corrupt != nil && (refused.Segment != name && refused.Segment != before || !refused.Damaged()):
 		s.w.fail("I-RECOVER", s.id, "%s: %s, and recovery reports a different cause: %v",
 			h.name, name, err)
 	}
 }
 
-// inspect looks at all that a recovery has found on a copy of the disk, and closes it. broken is what is wrong with its state, if that is known.
-func (s *server) inspect(l *log.Log, st *zab.State, when string, broken error) {
+// checkRecovered checks everything recovered from a copy of the disk, and closes the log. broken is
+// what is wrong with its state, if that is known.
+func (s *server) checkRecovered(l *log.Log, st *zab.State, when string, broken error) {
 	if broken == nil {
 		broken = s.checkTxns(l, st)
 	}
@@ -171,7 +174,7 @@ func (s *server) inspect(l *log.Log, st *zab.State, when string, broken error) {
 		if err != nil {
 			broken = fmt.Errorf("cannot read the snapshot of %v: %w", z, err)
 		} else {
-			s.w.compare(s.id, "the recovered tree ("+when+")", z, t.Digest())
+			s.w.compareDigest(s.id, "the recovered tree ("+when+")", z, t.Digest())
 		}
 	}
 	if err := l.Close(); broken == nil && err != nil && !errors.Is(err, log.ErrClosed) {

@@ -24,8 +24,8 @@ func broken(name, format string, args ...any) *Broken {
 	return &Broken{Name: name, Text: fmt.Sprintf(format, args...)}
 }
 
-// judge records that the named invariants are being evaluated.
-func (c *Checker) judge(names ...string) {
+// countCheck records that the named invariants are being evaluated.
+func (c *Checker) countCheck(names ...string) {
 	if c.Judged == nil {
 		return
 	}

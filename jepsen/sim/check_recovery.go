@@ -7,14 +7,14 @@ import (
 	"quoll/log/vfs"
 )
 
-// rehearsals: at one of so many moments a recovery is rehearsed.
-const rehearsals = 64
+// recoveryCheckOdds is n, where checkRecovery runs at one in n opportunities.
+const recoveryCheckOdds = 64
 
-// rehearse asks what a process would find if the power went now, on a copy of the disk: a recovery must
-// succeed at every moment, not only at those at which the power does go (I-RECOVER). Which moments
-// and which of the lost sectors, the hash of the run decides: nothing that happens later depends on it.
-func (s *server) rehearse() {
-	if s.w.hash%rehearsals != 0 || s.faults.damaged || s.w.broken != nil {
+// checkRecovery simulates a power loss on a copy of the disk, because recovery must succeed at any
+// instant (I-RECOVER). The run's hash picks the instants and the lost sectors, so the check does
+// not affect later events.
+func (s *server) checkRecovery() {
+	if s.w.hash%recoveryCheckOdds != 0 || s.faults.corrupted || s.w.violation != nil {
 		return
 	}
 	s.w.cover.Add("recovery rehearsed")
@@ -28,8 +28,8 @@ func (s *server) rehearse() {
 	if broken == nil {
 		broken = s.checkNewest(&rec.State)
 	}
-	s.inspect(l, &rec.State, "after a power loss now", broken)
-	s.rehearseHarm()
+	s.checkRecovered(l, &rec.State, "after a power loss now", broken)
+	s.checkCorruptRecovery()
 }
 
 // openCopy opens a copy of a running server's disk. Until a server that replaces its log has synced,

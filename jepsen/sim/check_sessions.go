@@ -25,10 +25,10 @@ func (w *World) checkSessionEnd(txn zab.Txn) {
 	}
 }
 
-// holds: who holds a lock by an ephemeral knows in time that it is cut off (C-HOLD). When its session is over for
-// others, a client does not take itself for connected any more.
+// checkHold checks that once others can see a session's end, its client no longer considers itself
+// connected (C-HOLD). Locks built on ephemeral znodes depend on this.
 func (w *World) checkHold(c *client, end zab.Zxid) {
-	w.judged["C-HOLD"]++
+	w.checkCounts["C-HOLD"]++
 	switch {
 	case !c.joined || c.silent:
 	case c.noticesNothing() && !c.conn.canClose():
@@ -48,42 +48,44 @@ func (c *conn) canClose() bool {
 	return c.alive() && max(a.pausedUntil, a.starveUntil, c.s.w.pausedUntil) <= awake && c.s.tickedUs >= awake
 }
 
-// reign says who began to lead an epoch, and when.
-type reign struct {
+// leaderTerm records who began to lead an epoch, and when.
+type leaderTerm struct {
 	leader   *server
 	at       int64
 	slowDisk bool // it was elected after checkPace had chosen its disk to be slow
 }
 
-// checkLifetime: a session lives on for its time-out after the last answer that its client had, whatever became of the
-// connection and of the server (C-EPHLIFE). A server that does not hear its leader may answer for a third of the time-out longer than the
-// leader knows. A new leader may know only the time-out of the beginning: no later one is longer.
+// checkLifetime checks that a session lasts for its timeout after its client's last response,
+// whatever happens to the connection or the server (C-EPHLIFE). A server that does not hear its
+// leader may answer for a third of the time-out longer than the leader knows. A new leader may know
+// only the time-out of the beginning: no later one is longer.
 func (w *World) checkLifetime(c *client, end zab.Zxid) {
 	const drift = 10 // percent, of two clocks
-	by, least := w.reigns[end.Epoch()], c.leastUs*(100-drift)/100
+	by, least := w.terms[end.Epoch()], c.minTimeoutUs*(100-drift)/100
 	switch {
-	case by.at >= c.answeredUs:
+	case by.at >= c.respondedUs:
 		w.cover.Add("session ends under a leader that began after the last answer")
-	case c.answeredIn < end.Epoch() || w.wereApart(c.answeredBy, by.leader, c.answeredUs-c.timeoutUs):
+	case c.respondedIn < end.Epoch() || w.wereDelayed(c.respondedBy, by.leader, c.respondedUs-c.timeoutUs):
 		w.cover.Add("session ends whose server may have been cut off")
 		least = least * 2 / 3
 	default:
 		w.cover.Add("session ends while its server hears its leader")
 	}
-	w.judged["C-EPHLIFE"]++
-	if lived := w.now - c.answeredUs; lived < least {
+	w.checkCounts["C-EPHLIFE"]++
+	if lived := w.now - c.respondedUs; lived < least {
 		w.fail("C-EPHLIFE", 0, "session %x of client %d ended with %v only %d ms after the "+
 			"client's last reply, but its timeout is %d ms",
 			c.session, c.id, end, lived/1000, c.timeoutUs/1000)
 	}
 }
 
-// wereApart reports whether two servers may not have heard each other in time since then: what one says to the other was held up, or one of them was.
-func (w *World) wereApart(a, b *server, since int64) bool {
+// wereDelayed reports whether a fault has delayed either server, or the messages between them,
+// since the given time.
+func (w *World) wereDelayed(a, b *server, since int64) bool {
 	if a == b {
-		return a.heldUntil > since
+		return a.stalledUntil > since
 	}
-	there, back := w.net.way(a.id, b.id), w.net.way(b.id, a.id)
-	return max(a.heldUntil, b.heldUntil, there.lateUntil, back.lateUntil) > since ||
+	there, back := w.net.direction(a.id, b.id), w.net.direction(b.id, a.id)
+	return max(a.stalledUntil, b.stalledUntil, there.lateUntil, back.lateUntil) > since ||
 		there.lanes[linkLane].blocked+back.lanes[linkLane].blocked > 0
 }

@@ -8,7 +8,7 @@ import (
 	"quoll/zab"
 )
 
-// What leaves a server.
+// Checks of the messages that a server sends.
 var wrongMessages = []wrong{
 	{"I-PROMISE", "a promise before it is durable (M6)", func(t *testing.T) *Env {
 		e, a, b, c := three(t)

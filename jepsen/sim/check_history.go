@@ -16,11 +16,11 @@ import (
 )
 
 // The end of a run: the committed sequence is executed by the model, trees are compared with it, and
-// the histories of the clients are judged.
+// the histories of the clients are checked.
 
-// judge looks at all that was recorded.
-func (w *World) judge() {
-	if w.broken != nil {
+// checkHistory checks the recorded history.
+func (w *World) checkHistory() {
+	if w.violation != nil {
 		return
 	}
 	w.record.End, w.record.LocalSessions = w.record.Moment(), w.plan.LocalSessions
@@ -35,12 +35,12 @@ func (w *World) judge() {
 	}
 	w.coverCommits(w.record.Commits)
 	w.replayCommits()
-	if w.broken != nil {
+	if w.violation != nil {
 		return
 	}
 	limits := check.DefaultLimits
 	limits.Moves = false // leaders are deposed all the time
-	limits.Judged = w.judged
+	limits.Judged = w.checkCounts
 	limits.Answered = 666 // a server that is cut off answers for a third of the timeout; World.over knows who is not
 	for _, v := range check.AllWithin(&w.record.History, limits) {
 		if v.Undecided { // no real time was left, and real time must not decide anything here
@@ -54,7 +54,7 @@ func (w *World) judge() {
 
 // request returns what a client asked for; nil: nothing.
 func (w *World) request(id zab.SessionID, xid zab.Xid) *history.Operation {
-	if n, ok := w.asked[request{id, xid}]; ok {
+	if n, ok := w.opIndex[request{id, xid}]; ok {
 		return &w.record.Ops[n]
 	}
 	return nil
@@ -75,7 +75,7 @@ func Committed(z zab.Zxid, data []byte, asked func(zab.SessionID, zab.Xid) *hist
 		if c.Op.Kind != h.Op {
 			return c, fmt.Errorf("%v was committed for a %v request", h.Op, c.Op.Kind)
 		}
-		c.Refused = refused(&c, &d)
+		c.Refused = rejectedOp(&c, &d)
 		return c, nil
 	}
 	switch {
@@ -99,8 +99,9 @@ func Committed(z zab.Zxid, data []byte, asked func(zab.SessionID, zab.Xid) *hist
 	return c, d.Err()
 }
 
-// refused finds the op of a failed multi that its server had no room for: a list of errors says which.
-func refused(c *history.Commit, d *jute.Decoder) int {
+// rejectedOp finds, from the error list of a failed multi, the operation that exceeded the server's
+// capacity.
+func rejectedOp(c *history.Commit, d *jute.Decoder) int {
 	if c.Op.Kind != wire.OpMulti || c.Code != wire.OK {
 		return 0
 	}
@@ -162,9 +163,9 @@ func difference(m *model.Tree, t *tree.Tree) (diff string) {
 			diff = path + " is missing"
 		case !bytes.Equal(t.Data(n), data) || (t.Data(n) == nil) != (data == nil):
 			diff = fmt.Sprintf("%s holds %q, expected %q", path, t.Data(n), data)
-		case !bytes.Equal(shown(t, path, data), m.Shown(path)):
+		case !bytes.Equal(visibleData(t, path, data), m.Shown(path)):
 			diff = fmt.Sprintf("%s shows %q, expected %q",
-				path, shown(t, path, data), m.Shown(path))
+				path, visibleData(t, path, data), m.Shown(path))
 		case t.Stat(n) != stat:
 			diff = fmt.Sprintf("%s has %+v, expected %+v", path, t.Stat(n), stat)
 		case !slices.Equal(t.ACL(n), acl):
@@ -194,8 +195,8 @@ func difference(m *model.Tree, t *tree.Tree) (diff string) {
 	return ""
 }
 
-// shown is what clients read in a znode that holds data.
-func shown(t *tree.Tree, path string, data []byte) []byte {
+// visibleData is what clients read in a znode that holds data.
+func visibleData(t *tree.Tree, path string, data []byte) []byte {
 	if usage, ok := t.QuotaStats([]byte(path)); ok {
 		return usage
 	}

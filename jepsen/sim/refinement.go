@@ -13,35 +13,35 @@ import (
 // durable tells the model of each record that became durable, in the order of the log.
 func (w *World) durable(s *zabtest.Subject, r zab.Record) {
 	w.server(s.ID).neverUsed = false
-	w.paperFault(s.ID, w.paper.Durable(s.ID, r))
-	w.note(uint64(s.ID)<<56|uint64(r.Kind)<<48, uint64(r.Zxid)^uint64(r.Epoch))
+	w.failRefinement(s.ID, w.paper.Durable(s.ID, r))
+	w.addToHash(uint64(s.ID)<<56|uint64(r.Kind)<<48, uint64(r.Zxid)^uint64(r.Epoch))
 }
 
-// paperFault reports a step that the paper's protocol does not have.
-func (w *World) paperFault(s zab.ServerID, err error) {
-	w.judged["REFINE"]++
+// failRefinement reports a step that the paper's protocol does not have.
+func (w *World) failRefinement(s zab.ServerID, err error) {
+	w.checkCounts["REFINE"]++
 	if err != nil {
 		w.fail("REFINE", s, "%v", err)
 	}
 }
 
-// follow tells the model what a turn decided, before the server performs it.
-func (s *server) follow(records []zab.Record) {
+// refineTurn tells the model what a turn decided, before the server performs it.
+func (s *server) refineTurn(records []zab.Record) {
 	z, w := s.peer.Zab(), s.w
 	leads := z.Role() == zab.Leading && z.Phase() >= zab.Synchronization
 	if leads {
-		s.lead(z.Epoch(), z.LastLogged())
+		s.refineLeader(z.Epoch(), z.LastLogged())
 	}
 	for i := range records {
 		switch r := &records[i]; r.Kind {
 		case zab.RecordTxn:
 			if (leads || s.leading) && r.Zxid.Epoch() == s.led { // one that it gives up in this turn included
-				w.paperFault(s.id, w.paper.Proposes(s.id, zab.Txn{Zxid: r.Zxid, Data: r.Data}, s.logged))
+				w.failRefinement(s.id, w.paper.Proposes(s.id, zab.Txn{Zxid: r.Zxid, Data: r.Data}, s.logged))
 			}
 			s.logged = r.Zxid
 		case zab.RecordCurrentEpoch:
 			if r.Epoch == s.chosenEpoch { // its promises closed in this turn, though it may have left since
-				s.lead(r.Epoch, s.logged)
+				s.refineLeader(r.Epoch, s.logged)
 			}
 		case zab.RecordTruncate, zab.RecordInstall:
 			s.logged = r.Zxid
@@ -57,17 +57,17 @@ func (s *server) follow(records []zab.Record) {
 	if c := z.Committed(); c != s.committed {
 		s.committed = c
 		if c != 0 {
-			w.paperFault(s.id, w.paper.Commits(s.id, c))
+			w.failRefinement(s.id, w.paper.Commits(s.id, c))
 		}
 	}
 }
 
-// lead tells the model once that s has closed the promises of an epoch.
-func (s *server) lead(e zab.Epoch, last zab.Zxid) {
+// refineLeader tells the model once that s has closed the promises of an epoch.
+func (s *server) refineLeader(e zab.Epoch, last zab.Zxid) {
 	if s.led != e {
 		s.led = e
-		s.w.reigns[e] = reign{leader: s, at: s.w.now}
-		s.w.paperFault(s.id, s.w.paper.Leads(s.id, e, last))
+		s.w.terms[e] = leaderTerm{leader: s, at: s.w.now}
+		s.w.failRefinement(s.id, s.w.paper.Leads(s.id, e, last))
 	}
 }
 
