@@ -258,7 +258,7 @@ var keyGroups = []struct {
 		},
 		{
 			name: "quoll.fastFailover", kind: kindBoolean, def: "`true`", jvm: true,
-			doc: "[Fails over](PROTOCOL.md#fast-failover) from a silent leader or a slow disk within a second. " +
+			doc: "[Fails over](PROTOCOL.md#fast-failover) from a silent leader or a full disk backlog within a second. " +
 				"`false` waits for `syncLimit`.",
 			set: keyFlag(func(c *Config) *bool { return &c.NoFastFailover }, false),
 		},

@@ -48,8 +48,8 @@ type Actions struct {
 
 	// Install, if not 0, is the received snapshot that replaces the tree now, before Deliver.
 	Install Zxid
-	// Deliver holds the transactions to apply. They are committed, locally durable, in zxid order
-	// and free of gaps.
+	// Deliver holds the transactions to apply. They are committed, in zxid order and free of gaps.
+	// Unless Config.ApplyOnCommit is set, they are also locally durable.
 	Deliver []Txn
 	// Barriers complete as soon as their Zxid is applied.
 	Barriers []BarrierDone

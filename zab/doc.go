@@ -29,8 +29,8 @@
 //   - Nothing is acknowledged before it is durable. This covers promises (R3), the initial history
 //     and then the current epoch (R2), and accepted transactions (R4). The leader's own ack follows
 //     the same rule.
-//   - delivered <= committed <= logged, and delivered <= durable (R16). Only committed transactions
-//     reach the tree, so a role change never requires a rollback.
+//   - delivered <= committed <= logged (R16). Only committed transactions reach the tree, so a role
+//     change never requires a rollback. Without Config.ApplyOnCommit, also delivered <= durable.
 //   - Leaving a role discards all of its state (R6): links, queues, barriers and any partly
 //     installed snapshot. Only the contents of the disk and the commit position survive.
 //   - An unexpected message closes its link (R32).

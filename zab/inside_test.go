@@ -322,7 +322,7 @@ func TestBrokenInvariantsStopTheServer(t *testing.T) {
 		{"more of its own proposals", func(p *Peer) { p.outstanding.n-- }},
 		{"more of its own proposals", func(p *Peer) { p.outstanding.bytes-- }},
 		{"window does not end", func(p *Peer) { p.window.base-- }},
-		{"window dropped an undelivered", func(p *Peer) { p.delivered, p.checked.delivered = 0, 0 }},
+		{"window dropped a transaction", func(p *Peer) { p.delivered, p.stable, p.checked.delivered = 0, 0, 0 }},
 		{"log purged past", func(p *Peer) { p.snapshot-- }},
 		{"role and phase disagree", func(p *Peer) { p.phase = Broadcast }},
 		{"role and phase disagree", func(p *Peer) { p.role, p.phase = Leading, Broadcast }},

@@ -9,9 +9,9 @@ const txnOverhead = 64
 // negligible beside the cost of receiving that much data.
 const minFreedPerCopy = 2 << 10
 
-// window keeps the tail of the history in memory: every transaction not yet delivered or sent, and
-// as many older ones as fit in limit bytes. A briefly disconnected learner can thus be synced
-// without reading the disk.
+// window keeps the tail of the history in memory: every transaction not yet delivered, durable or
+// sent, and as many older ones as fit in limit bytes. A briefly disconnected learner can thus be
+// synced without reading the disk.
 //
 // Messages and sync streams alias txns, so an element is never overwritten. The head advances by
 // reslicing, the tail by append, and truncate gives up the capacity after the cut.
@@ -28,6 +28,13 @@ func newWindow(base Zxid, limit int) window { return window{base: base, limit: l
 
 // Size returns the approximate memory footprint of t in bytes.
 func (t *Txn) Size() int { return len(t.Data) + txnOverhead }
+
+func sizeOf(txns []Txn) (bytes int) {
+	for i := range txns {
+		bytes += txns[i].Size()
+	}
+	return bytes
+}
 
 func (w *window) last() Zxid {
 	if len(w.txns) == 0 {
@@ -88,9 +95,7 @@ func (w *window) between(from, to Zxid) []Txn {
 // truncate drops everything after p, which must be at or after the base.
 func (w *window) truncate(p Zxid) {
 	n := w.count(p)
-	for i := range w.txns[n:] {
-		w.bytes -= w.txns[n+i].Size()
-	}
+	w.bytes -= sizeOf(w.txns[n:])
 	w.txns = w.txns[:n:n]
 }
 

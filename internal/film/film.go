@@ -53,6 +53,8 @@ type Entry struct {
 	Zxid  string `json:"zxid"`
 	Text  string `json:"text"`
 	State string `json:"state"` // appended, durable, committed or applied
+	// Unsynced is true if the entry is committed, but not durable on this server.
+	Unsynced bool `json:"unsynced,omitempty"`
 }
 
 // Client is the state of a client.

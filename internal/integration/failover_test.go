@@ -78,7 +78,13 @@ func TestLeaderWithHungDiskHandsOver(t *testing.T) {
 		}
 		begin := time.Now()
 		kept := e.session(other)
-		require.WithinRange(t, stuck.untilClosed(), begin.Add(500*time.Millisecond), begin.Add(time.Second))
+		for range 9 {
+			stuck.does(1, wire.OpSetData, setData("/", "", -1))
+			kept.does(1, wire.OpGetData, plain("/"))
+			time.Sleep(time.Second)
+		}
+		require.WithinDuration(t, begin.Add(9*time.Second), time.Now(), 100*time.Millisecond, "no write has waited")
+		require.WithinDuration(t, begin.Add(10*time.Second), stuck.untilClosed(), 200*time.Millisecond, "syncLimit")
 		e.otherLeader(old)
 		time.Sleep(100 * time.Millisecond) // on the fake clock, until the follower has a lease too
 		require.Equal(t, stuck.session, e.resume(other, stuck).session)

@@ -36,7 +36,7 @@ func slowRequests(t *testing.T, log *lines, from int) (all []slowLine, size int)
 	return all, len(text)
 }
 
-// The log says of a slow write where its time went: here to this server's disk, or to those of the others. Fast ones have no
+// The log says of a slow write where its time went: here to all disks, or to those of the others. Fast ones have no
 // line, and no line has data.
 func TestSlowRequestsInTheLog(t *testing.T) {
 	log, syncs := new(lines), new(slowSyncs)
@@ -73,7 +73,10 @@ func TestSlowRequestsInTheLog(t *testing.T) {
 		require.Empty(t, all)
 
 		isLeader := func(id zab.ServerID) bool { return id == e.specs[leader].ID }
-		all = during(isLeader, set)
+		require.Empty(t, during(isLeader, set), "one slow disk delays nobody")
+		time.Sleep(3 * time.Second) // on the fake clock, until that disk is released
+		every := func(zab.ServerID) bool { return true }
+		all = during(every, set)
 		require.Len(t, all, 1)
 		line := all[0]
 		require.Equal(t, []any{"setData", path, leader + 1}, []any{line.Operation, line.Path, line.Server})
@@ -87,7 +90,7 @@ func TestSlowRequestsInTheLog(t *testing.T) {
 		require.InDelta(t, 3*time.Second, all[0].Quorum, float64(time.Second/10))
 
 		// Of many only some have a line.
-		all = during(isLeader, func() {
+		all = during(every, func() {
 			writers := make(chan error)
 			for i := range 50 {
 				go func() {
@@ -105,7 +108,7 @@ func TestSlowRequestsInTheLog(t *testing.T) {
 
 		// A client that gives up has no answer, and the log says so.
 		impatient := e.session(leader)
-		all = during(isLeader, func() {
+		all = during(every, func() {
 			impatient.say(request(1, wire.OpSetData, setData(path, "secret", wire.AnyVersion)))
 			time.Sleep(2 * time.Second)
 			impatient.nc.Close()

@@ -162,7 +162,7 @@ func (t *Tracker) AfterTurn() {
 	if m.Since != t.adopted {
 		t.adopt(m)
 	}
-	if m.Since != t.committed && m.Since <= r.Tree().Applied() && r.Serving() {
+	if m.Since != t.committed && m.Since <= min(r.Tree().Applied(), r.Zab().LastDurable()) && r.Serving() {
 		t.committed = m.Since
 		t.commit(m)
 	}

@@ -1,9 +1,11 @@
 package ops
 
 import (
+	"context"
 	"io"
 	"net/netip"
 	"slices"
+	"time"
 
 	"quoll/transport/backup"
 	"quoll/tree"
@@ -28,6 +30,11 @@ func (s *Service) Backup(w io.Writer, remote netip.AddrPort, digest string, prov
 	default:
 		var applied zab.Zxid
 		s.loop.ReadTree(func(t *tree.Tree) { applied = t.Applied() })
+		ctx, cancel := context.WithTimeout(s.ctx, time.Duration(s.cfg.SyncLimit)*s.cfg.TickTime)
+		defer cancel()
+		if s.store.AwaitDurable(ctx, applied) != nil {
+			return backup.Refuse(w, "the server's disk is behind its data: use another server, and check that disk")
+		}
 		s.logger.Info("backup begins", "client", remote, "zxid", applied)
 		err = backup.Send(w, s.log, applied)
 		s.logger.Info("backup ended", "client", remote, "zxid", applied, "err", err)

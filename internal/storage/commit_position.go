@@ -108,7 +108,7 @@ func (c *commitRecorder) note(txn zab.Txn) {
 	flow.Signal(c.changed)
 }
 
-func (c *commitRecorder) run(ctx context.Context) {
+func (c *commitRecorder) run(ctx context.Context, end *logEnd) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -120,18 +120,25 @@ func (c *commitRecorder) run(ctx context.Context) {
 			return
 		case <-time.After(commitDelay):
 		}
-		if c.flush(); c.failing {
+		txn := c.next()
+		if end.await(ctx, txn.Zxid) != nil {
+			return
+		}
+		if c.record(txn); c.failing {
 			flow.Signal(c.changed)
 		}
 	}
 }
 
-// flush records the pending transaction. A failure is not fatal, since nothing that the server has
-// acknowledged depends on the file.
-func (c *commitRecorder) flush() {
+func (c *commitRecorder) next() zab.Txn {
 	c.mu.Lock()
-	txn := c.pending
-	c.mu.Unlock()
+	defer c.mu.Unlock()
+	return c.pending
+}
+
+// record writes the file for txn, which is durable. A failure is not fatal, since nothing that the
+// server has acknowledged depends on the file.
+func (c *commitRecorder) record(txn zab.Txn) {
 	if txn.Zxid == 0 {
 		return
 	}

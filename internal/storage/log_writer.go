@@ -71,9 +71,6 @@ func (w *writer) Append(records []zab.Record, after []zab.Envelope) {
 // Appended returns the number of records appended so far.
 func (w *writer) Appended() uint64 { return w.last }
 
-// Outstanding returns the number of appended records that Durable has not reported yet.
-func (w *writer) Outstanding() uint64 { return w.last - w.reported }
-
 // Durable returns the number of durable records, and whether it has grown since the last call.
 func (w *writer) Durable() (n uint64, grown bool) {
 	n = w.durable.Load()
@@ -93,9 +90,9 @@ func (w *writer) Admit(n int, stop <-chan struct{}) {
 // Consume notes that the current turn has processed n admitted bytes.
 func (w *writer) Consume(n int) { w.taken += n }
 
-// EndTurn releases the consumed bytes. Those that the turn appended stay counted until they are
-// durable.
-func (w *writer) EndTurn() {
+// releaseConsumed releases the bytes that a turn has consumed. Those that it appended stay counted
+// until they are durable.
+func (w *writer) releaseConsumed() {
 	w.unsynced.Add(-w.taken)
 	w.taken = 0
 }
@@ -145,6 +142,25 @@ func (w *writer) run(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// drain writes the records that are still queued after run has returned. It does nothing if run
+// gave up on a write, and reports whether all records are durable.
+func (w *writer) drain() bool {
+	if w.durable.Load()+uint64(len(w.records)) != w.last {
+		return false
+	}
+	if len(w.records) == 0 {
+		return true
+	}
+	err := w.log.Append(w.records)
+	if err == nil {
+		err = w.log.Sync()
+	}
+	if err != nil {
+		w.opts.Logger.Warn("failed to flush the log; the next start fetches what is committed from the leader", "err", err)
+	}
+	return err == nil
 }
 
 // prepareSegments creates log segments before they are needed.

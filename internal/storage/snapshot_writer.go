@@ -209,12 +209,15 @@ func (n *snapshotter) begin() {
 	n.work <- n.opts.Views.Take(n.opts.Live())
 }
 
-func (n *snapshotter) run(ctx context.Context) {
+func (n *snapshotter) run(ctx context.Context, end *logEnd) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case view := <-n.work:
+			if end.await(ctx, view.Zxid()) != nil { // recovery takes a snapshot without its log for data loss
+				return
+			}
 			n.opts.SnapshotDone(n.write(ctx, view))
 		}
 	}

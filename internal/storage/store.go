@@ -8,12 +8,14 @@
 //     acknowledges nothing until it succeeds.
 //   - Transactions that are not yet durable occupy a bounded amount of memory. At the bound, Admit
 //     applies backpressure to the links.
+//   - The tree may be ahead of the durable log, but snapshots and the commit position never are
+//     (R16).
 //   - At most one snapshot is written at a time, from a frozen view of the tree at exactly one zxid
 //     (R17). A requested snapshot includes everything applied before the request.
 //   - A received snapshot must hold the tree of the zxid it was announced with. It replaces the
 //     live tree only when the event loop takes it (R10).
-//   - The commit position reaches the disk within a second of being applied, and never delays a
-//     write. It is believed only for a log that holds the very transaction it was recorded for.
+//   - The commit position reaches the disk within a second of being applied and durable, and never
+//     delays a write. It is believed only for a log that holds the very transaction that it names.
 //
 // Unless its comment says otherwise, a method may be called only by the server's event loop.
 package storage
@@ -63,6 +65,7 @@ type Store struct {
 	receiver
 	commits commitRecorder
 	stall   stallWatch
+	end     logEnd
 }
 
 // New returns a Store for an open log. The caller closes the log after Run has returned.
@@ -80,10 +83,20 @@ func (s *Store) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { s.writer.run(ctx) })
 	wg.Go(func() { s.prepareSegments(ctx) })
-	wg.Go(func() { s.commits.run(ctx) })
-	s.snapshotter.run(ctx)
+	wg.Go(func() { s.commits.run(ctx, &s.end) })
+	s.snapshotter.run(ctx, &s.end)
 	wg.Wait()
 }
+
+// EndTurn ends a turn of the event loop, after which the log is durable up to lastDurable.
+func (s *Store) EndTurn(lastDurable zab.Zxid) {
+	s.releaseConsumed()
+	s.end.set(lastDurable)
+}
+
+// AwaitDurable blocks until the applied transaction z is in the log on disk, or ctx ends. It is
+// safe for concurrent use.
+func (s *Store) AwaitDurable(ctx context.Context, z zab.Zxid) error { return s.end.await(ctx, z) }
 
 // Tick does the periodic work. Only the event loop calls it.
 func (s *Store) Tick(now time.Time) {
@@ -104,5 +117,10 @@ func (s *Store) Applied(txns []zab.Txn) {
 	s.count(txns)
 }
 
-// Flush records the final commit position. Call it after Run and the event loop have returned.
-func (s *Store) Flush() { s.commits.flush() }
+// Flush writes the log's backlog and then the final commit position. Call it after Run and the
+// event loop have returned.
+func (s *Store) Flush() {
+	if txn := s.commits.next(); s.drain() || txn.Zxid <= s.end.zxid {
+		s.commits.record(txn)
+	}
+}

@@ -120,6 +120,7 @@ func (f *fixture) commit(n uint64) {
 	<-f.sent
 	f.tree.Apply(txnAt(n), new(tree.Result))
 	f.Applied([]zab.Txn{txnAt(n)})
+	f.EndTurn(txnAt(n).Zxid)
 }
 
 func (f *fixture) requireNothingAcknowledged() {
@@ -193,10 +194,10 @@ func TestLinksWaitForTheDisk(t *testing.T) {
 		f.Consume(MaxUnsynced)
 		synctest.Wait()
 		require.False(t, admitted.Load())
-		f.EndTurn()
+		f.EndTurn(0)
 		synctest.Wait()
 		require.True(t, admitted.Load())
-		f.EndTurn()
+		f.EndTurn(0)
 		require.Equal(t, 1, f.Unsynced())
 	})
 }

@@ -42,6 +42,9 @@ import (
 type Zab struct {
 	// Members returns the membership that a transaction's data sets. Nil means a static membership.
 	Members func(data []byte) *zab.Ensemble
+	// ApplyOnCommit lets a server deliver a committed transaction of its adopted epoch before that
+	// is on its own disk; see zab.Config.
+	ApplyOnCommit bool
 
 	ensemble *zab.Ensemble // all servers
 	servers  map[zab.ServerID]*server
@@ -505,7 +508,7 @@ func (m *Zab) Delivers(id zab.ServerID, d zab.Txn) error {
 		return refuse(deliverAdopted)
 	case m.fails(deliverNext, t.before == s.delivered):
 		return refuse(deliverNext)
-	case m.fails(deliverDurable, s.history.has(t)):
+	case m.fails(deliverDurable, m.mayShow(s, t)):
 		return refuse(deliverDurable)
 	}
 	s.delivered = t

@@ -101,7 +101,7 @@ var guards = [numGuards]string{
 	deliverCommitted: "a delivered txn is committed",
 	deliverAdopted:   "a delivered txn was committed no later than the server's adopted epoch (L3)",
 	deliverNext:      "txns are delivered in history order, without gaps",
-	deliverDurable:   "a delivered txn is durable on the server that delivers it (R16)",
+	deliverDurable:   "a delivered txn is locally durable or, with ApplyOnCommit, of the adopted epoch (R16)",
 	installLater:     "a snapshot never rolls a tree back",
 
 	logged:  "every logged or delivered txn is one that was proposed (integrity)",

@@ -131,11 +131,16 @@ func (m *Zab) checkDurability() error {
 // checkDelivered: a tree shows what its own log can explain (R16, I-APPLY).
 func (m *Zab) checkDelivered() error {
 	for _, member := range m.ensemble.Members() {
-		if s := m.servers[member.ID]; !s.history.has(s.delivered) {
+		if s := m.servers[member.ID]; !m.mayShow(s, s.delivered) {
 			return &Broken{"delivered", fmt.Sprintf(
 				"server %d has delivered %v, but its log ends at %v",
 				s.id, s.delivered.Zxid, s.history.last().Zxid)}
 		}
 	}
 	return nil
+}
+
+// mayShow reports whether the disk of s allows its tree to show t, which is committed.
+func (m *Zab) mayShow(s *server, t *txn) bool {
+	return s.history.has(t) || m.ApplyOnCommit && t.Zxid.Epoch() == s.current
 }

@@ -114,19 +114,19 @@ var broadcast = []Mutant{
 	},
 	{
 		ID:      "M20a",
-		Title:   "a commit is applied before its own fsync",
+		Title:   "a proposal is applied before it is committed",
 		Rules:   "R16",
 		Adapted: "The server's own assertion of R16 is removed too, so that the simulator has to catch it.",
-		Expect:  []string{"I-APPLY", "C-DUR", "REFINE"},
+		Expect:  []string{"I-APPLY", "I-PREFIX", "T7", "C-DUR", "REFINE"},
 		Profile: "discovery",
 		Edits: []Edit{{
 			File: "zab/peer.go",
-			Old:  `	to := min(p.committed, p.lastDurable)`,
-			New:  `	to := p.committed`,
+			Old:  `		to = p.committed`,
+			New:  `		to = p.history.Last()`,
 		}, {
 			File: "zab/peer.go",
-			Old: `	case p.delivered > p.lastDurable:
-		p.panicInvariant("delivered past what is durable (R16)")
+			Old: `	case p.delivered > p.committed:
+		p.panicInvariant("delivered past what is committed")
 `,
 			New: ``,
 		}},

@@ -131,14 +131,8 @@ var own = []Mutant{
 			New:  `	return true`,
 		}, {
 			File: "replica/lease.go",
-			Old:  `		return p.serving || p.now-p.stoppedServingAt <= int64(p.cfg.KeepTicks)`,
-			New:  `		return true`,
-		}, {
-			File: "replica/lease.go",
-			Old: `		return p.serving
-	default:`,
-			New: `		return true
-	default:`,
+			Old:  "if p.serving {\n\t\treturn true",
+			New:  "if p.now >= 0 {\n\t\treturn true",
 		}},
 	},
 	{
@@ -445,5 +439,10 @@ var own = []Mutant{
 		Edits:  []Edit{{File: "replica/desired_membership.go", Old: "if !o.unedited {", New: "if o != nil {"}},
 		Expect: []string{"I-WISH"}, Faults: []string{"reconfig", "wipe", "directories"},
 		Tests: "./cmd/internal/operator", Run: "ReplacedDisks",
+	},
+	{
+		ID: "M144", Title: "a snapshot is written before the log has its last transaction", Rules: "R16",
+		Edits: []Edit{{File: "internal/storage/snapshot_writer.go", Old: "await(ctx, view.Zxid())", New: "await(ctx, 0)"}},
+		Tests: "./internal/storage",
 	},
 }

@@ -25,6 +25,25 @@ type disk struct {
 	full     bool
 	// When the fsync in flight ends if the disk stays slow; 0: at once.
 	slowUntil int64
+	waiters   []diskWaiter // in zxid order
+}
+
+// diskWaiter stores applied state, and so must not run ahead of the log (R16).
+type diskWaiter struct {
+	zxid zab.Zxid
+	run  func()
+}
+
+func (d *disk) whenDurable(z zab.Zxid, run func()) {
+	d.waiters = append(d.waiters, diskWaiter{z, run})
+	d.wakeWaiters()
+}
+
+func (d *disk) wakeWaiters() {
+	for len(d.waiters) > 0 && d.waiters[0].zxid <= d.s.peer.Zab().LastDurable() {
+		d.waiters[0].run()
+		d.waiters = d.waiters[1:]
+	}
 }
 
 func (d *disk) append(records []zab.Record, after []zab.Envelope) {
@@ -227,7 +246,7 @@ func (n *snapshotter) begin(s *server) {
 	n.pickLimit(s)
 	view := s.peer.Tree().Freeze()
 	us := s.schedulingDelay(snapshotTask) + s.w.between(0, 20*s.w.plan.FsyncUs[1])
-	s.w.after(us, s.alive(func() { s.writeSnapshot(view) }))
+	s.disk.whenDurable(view.Zxid(), func() { s.w.after(us, s.alive(func() { s.writeSnapshot(view) })) })
 }
 
 func (s *server) writeSnapshot(view *tree.View) {

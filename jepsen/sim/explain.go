@@ -29,7 +29,7 @@ var checkDescriptions = map[string]string{
 	"I-ACKNL":     "A follower confirmed its new leader before the leader's history was on its disk.",
 	"I-ACK":       "A server acknowledged a write that is not on its disk, so a power loss could erase a committed write.",
 	"I-COMMITQ":   "A server treats something as committed that no quorum has on disk.",
-	"I-APPLY":     "A server applied a write that is not yet both committed and on its own disk.",
+	"I-APPLY":     "A server applied a write that is not committed, or not in its own log.",
 	"I-TRUNC":     "A server discarded a committed write.",
 	"I-CEHIST":    "A server claims an epoch whose history it does not have, so it could win an election without committed writes.",
 	"I-PS":        "A follower counts as synchronized although its log differs from its leader's.",

@@ -199,7 +199,7 @@ func TestTransferIsGivenUp(t *testing.T) {
 		{"", 4, "not a voter"},
 		{"", 9, "not a voter"},
 		{"crash B\nrun 10ms", 2, "not connected"},
-		{"hang B\nrun 200ms", 2, "did not catch up"},
+		{"hang B\nrun 50ms", 2, "did not catch up"},
 		{"fsync B 500ms\nrun 3s", 2, "server 2 did not respond, has a slow disk"},
 		{"pause C 5s", 2, "server 3 did not respond"},
 	} {
@@ -230,40 +230,77 @@ func (o *outage) roam() {
 	}
 }
 
-func TestSlowDiskLosesItsClients(t *testing.T) {
-	if testing.Short() {
-		t.Skip("simulates a minute of writes")
+func TestSlowDiskGoesUnnoticed(t *testing.T) {
+	for _, fault := range []string{"hang %s\nrun 5s\nunhang %[1]s", "fsync %s 50ms", "fsync %s 7s\nrun 22s"} {
+		for _, victim := range []string{"A", "B", "D"} {
+			o := newOutage(t, "observers=1", "fsync all 2ms")
+			o.play("load all rate=20 size=1000\nrun 100ms")
+			epoch, before := o.epoch(), o.connections()
+			o.play(fault+"\nrun 1s", victim)
+			require.Less(t, o.longestWrite(), int64(10), o.script)
+			require.Equal(t, epoch, o.epoch(), o.script)
+			require.Equal(t, before, o.connections(), o.script)
+		}
 	}
-	for _, fault := range []string{"hang %s", "fsync %s 500ms"} {
-		for i, victim := range []string{"A", "B"} {
-			for _, load := range []string{"load " + victim + " inflight=1", "load all rate=100"} {
-				o := newOutage(t, "", "fsync all 2ms")
-				s, epoch := o.w.servers[i], o.epoch()
-				o.play("%s\nrun 100ms", load)
-				o.roam()
-				var sessions []zab.SessionID
-				for _, c := range o.w.clients {
-					sessions = append(sessions, c.session)
-				}
-				o.play(fault, victim)
-				o.reaches(900, "the server turns clients away", s.peer.DiskBehind)
-				o.reaches(300, "all clients are on healthy servers", func() bool {
-					return !slices.ContainsFunc(o.w.clients, func(c *client) bool { return !c.joined || c.conn.s == s })
-				})
-				o.meter()
-				o.play("run 1s")
-				require.Less(t, o.longestWrite(), int64(50))
-				require.True(t, s.peer.DiskBehind())
-				require.False(t, s.peer.Assured())
-				require.Equal(t, victim == "A", o.epoch() == epoch+1, "only a leader's disk causes an election, and only one")
+}
 
-				o.play("unhang %s\nfsync %[1]s 2ms", victim)
-				o.reaches(4000, "the server accepts clients again", s.peer.Assured)
-				for i, c := range o.w.clients {
-					require.Equal(t, sessions[i], c.session)
-				}
+// newSmallOutage is an outage whose servers' backlog holds about 50 writes of 1 KB.
+func newSmallOutage(t *testing.T, options string) *outage {
+	o := &outage{scenario: newScenario(nil), t: t}
+	o.play("ensemble tick=2000 session=10000 %s", options)
+	o.w.plan.TxnBytes = 16 * 60_000
+	o.play("fsync all 2ms\nstart all\nleader A")
+	return o
+}
+
+func TestHungDiskLosesItsClients(t *testing.T) {
+	for _, c := range []struct {
+		why, load    string
+		fromMs, toMs int64
+	}{
+		{"its backlog is full", "rate=40 size=1000", 1000, 2000},
+		{"syncLimit", "rate=10 size=1", 9900, 10_500},
+	} {
+		for i, victim := range []string{"A", "B", "C", "D"} {
+			o := newSmallOutage(t, "observers=1")
+			s, epoch := o.w.servers[i], o.epoch()
+			o.play("load all %s\nrun 100ms", c.load)
+			o.roam()
+			var sessions []zab.SessionID
+			for _, c := range o.w.clients {
+				sessions = append(sessions, c.session)
+			}
+			before := o.connections()
+			o.play("hang %s\nrun %dms", victim, c.fromMs)
+			require.Equal(t, before, o.connections(), c.why)
+			o.reaches(c.toMs-c.fromMs, "the server turns clients away", s.peer.DiskBehind)
+			o.reaches(300, "all clients are on healthy servers", func() bool {
+				return !slices.ContainsFunc(o.w.clients, func(c *client) bool { return !c.joined || c.conn.s == s })
+			})
+			o.play("run 1s")
+			require.Less(t, o.longestWrite(), int64(200))
+			require.False(t, s.peer.Assured())
+			require.Equal(t, victim == "A", o.epoch() == epoch+1, "only a leader's disk causes an election")
+
+			o.play("unhang %s", victim)
+			o.reaches(100, "the server accepts clients again", s.peer.Assured)
+			for i, c := range o.w.clients {
+				require.Equal(t, sessions[i], c.session)
 			}
 		}
+	}
+}
+
+func TestDeposedLeaderKeepsItsClients(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 1))
+	for i := range 12 {
+		o := newOutage(t, fmt.Sprintf("voters=%d", 3+i%3), "latency all all 500us jitter=1ms")
+		o.play("load all rate=20\nfsync all %dms\nrun %dms", []int{2, 300}[i%2], r.IntN(1000))
+		epoch, before := o.epoch(), o.connections()
+		o.play("pause A %dms\nrun 5s", 1400+r.IntN(100))
+		require.Greater(t, o.epoch(), epoch, o.script)
+		require.Equal(t, before, o.connections(), o.script)
+		require.Zero(t, o.w.meter.failed)
 	}
 }
 
@@ -272,8 +309,6 @@ func TestDisksThatAreNotBehind(t *testing.T) {
 		t.Skip("simulates a minute of writes")
 	}
 	for _, fault := range []string{
-		"hang A\nrun 550ms\nunhang A\nrun 3s\nhang A\nrun 550ms\nunhang A",
-		"hang B\nrun 550ms\nunhang B",
 		"hang all\nrun 3s\nunhang all",
 		"hang A\nrun 20ms\nhang all\nrun 3s\nunhang all",
 		"fsync all 500ms\nrun 10s",
@@ -295,7 +330,7 @@ func TestDisksThatAreNotBehind(t *testing.T) {
 
 // The leader does not wait for a voter that ignores the nomination, as an earlier release would.
 func TestFailingLeaderStepsDownInAnyCase(t *testing.T) {
-	o := newOutage(t, "voters=5", "")
-	o.play("load B rate=100\npause E 20s\nhang A")
+	o := newSmallOutage(t, "voters=5")
+	o.play("load B rate=100 size=1000\npause E 20s\nhang A")
 	o.reaches(1000, "another server leads", func() bool { return o.w.leader() != nil && o.w.leader().id != 1 })
 }

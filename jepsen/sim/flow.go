@@ -46,8 +46,13 @@ func (w *World) checkPace() bool {
 	return w.violation == nil
 }
 
-// spareVoter returns a voter that the quorum of the core does not need, and a client of another server.
+// spareVoter returns a voter that the quorum of the core does not need, and a client to time.
 func (w *World) spareVoter() (*server, *client) {
+	// A slow disk is hidden even from its own clients (R16), unless the backlog is tiny, the epochs
+	// are short or an fsync comes near syncLimit.
+	p := &w.plan
+	hidden := !p.ApplyWhenDurable && p.TxnBytes == 0 && p.MaxCounter == 0 &&
+		2*flowSlow*p.FsyncUs[1] < int64(p.SyncTicks)*p.TickUs
 	for _, s := range w.servers {
 		var rest zab.Set
 		for _, o := range w.servers {
@@ -55,11 +60,11 @@ func (w *World) spareVoter() (*server, *client) {
 				rest.Add(o.id)
 			}
 		}
-		if s == w.leader() || !w.core.Has(s.id) || !w.members().IsVoter(s.id) || !w.members().Quorum(rest) {
+		if s == w.leader() && !hidden || !w.core.Has(s.id) || !w.members().IsVoter(s.id) || !w.members().Quorum(rest) {
 			continue
 		}
 		for _, c := range w.clients {
-			if c.joined && c.conn.s != s && w.core.Has(c.conn.s.id) {
+			if c.joined && (c.conn.s == s) == hidden && w.core.Has(c.conn.s.id) {
 				return s, c
 			}
 		}

@@ -228,12 +228,16 @@ func (c *camera) describeServer(s *serverView) film.Server {
 	d.Earlier = max(0, len(txns)-maxShownEntries)
 	for _, r := range txns[d.Earlier:] {
 		e := film.Entry{Zxid: zabtest.Z(r.Zxid), Text: c.describeEntry(r.Data), State: "durable"}
+		pending := slices.ContainsFunc(s.pending, func(p zab.Record) bool {
+			return p.Kind == zab.RecordTxn && p.Zxid == r.Zxid
+		})
+		e.Unsynced = pending && r.Zxid <= m.committed
 		switch {
 		case r.Zxid <= m.applied:
 			e.State = "applied"
 		case r.Zxid <= m.committed:
 			e.State = "committed"
-		case slices.ContainsFunc(s.pending, func(p zab.Record) bool { return p.Kind == zab.RecordTxn && p.Zxid == r.Zxid }):
+		case pending:
 			e.State = "appended"
 		}
 		d.Log = append(d.Log, e)

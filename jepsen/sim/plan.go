@@ -60,6 +60,9 @@ type Plan struct {
 
 	ReadUs int64 `json:"read_us,omitempty"` // maximum time that a client takes to read one batch of replies
 
+	// ApplyWhenDurable turns off replica.Config.ApplyOnCommit, as in a program that embeds the core.
+	ApplyWhenDurable bool `json:"apply_when_durable,omitempty"`
+
 	LocalSessions bool  `json:"local_sessions,omitempty"` // sessions stay local to one server until their first write
 	SessionMs     int32 `json:"session_ms"`
 	Timeouts      bool  `json:"timeouts,omitempty"` // clients choose their own timeouts and often change them on reconnect
@@ -162,6 +165,7 @@ func Draw(seed uint64, l Limits) Plan {
 	d.faults(&p, l.Faults)
 	assignWeights(&p, &generator{r: rand.New(rand.NewPCG(seed, 2))})
 	p.ReadOnly = rand.New(rand.NewPCG(seed, 27)).IntN(4) == 0
+	p.ApplyWhenDurable = rand.New(rand.NewPCG(seed, 16)).IntN(6) == 0
 	p.Unvouched = rand.New(rand.NewPCG(seed, 3)).IntN(3) == 0
 	p.LocalSessions = rand.New(rand.NewPCG(seed, 4)).IntN(4) == 0
 	p.Timeouts = rand.New(rand.NewPCG(seed, 5)).IntN(2) == 0

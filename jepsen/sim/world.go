@@ -152,6 +152,7 @@ func newWorld(plan Plan, tracer Tracer) *World {
 	}
 	w.checker = zabtest.NewChecker(ensemble, subjects)
 	w.paper = model.NewZabOf(ensemble, founders)
+	w.checker.ApplyOnCommit, w.paper.ApplyOnCommit = !plan.ApplyWhenDurable, !plan.ApplyWhenDurable
 	w.checker.TxnBytes = w.budget.txn
 	w.checker.Members, w.paper.Members, w.checker.Founders = membersIn, membersIn, founders
 	w.checker.OnDurable, w.checker.Heeds, w.checker.Judged = w.durable, plan.checks, w.checkCounts

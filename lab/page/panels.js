@@ -20,7 +20,7 @@ const invariants = Object.entries({
 function describeServer(s) {
   /** @type {(label: string, value: string | number) => HTMLElement} */
   const fact = (label, value) => html('span', '', t(label) + ' ', html('b', '', String(value)))
-  const entries = (s.log ?? []).map(e => Object.assign(html('li', 'entry ' + e.state, html('b', '', e.zxid), html('span', '', e.text)), { title: `${e.zxid} ${e.text}: ${t(e.state)}` }))
+  const entries = (s.log ?? []).map(e => Object.assign(html('li', `entry ${e.state}${e.unsynced ? ' unsynced' : ''}`, html('b', '', e.zxid), html('span', '', e.text)), { title: `${e.zxid} ${e.text}: ${t(e.state)}${e.unsynced ? t('unsynced') : ''}` }))
   return html('div', 'server ' + s.role,
     html('div', 'facts', html('b', '', s.name), html('span', 'state', t(s.role) + (s.phase && ' · ' + t(s.phase))),
       s.vote && fact('vote', s.vote), fact('acceptedEpoch', s.accepted), fact('currentEpoch', s.current)),

@@ -1,7 +1,7 @@
 // What the engine returns. internal/film and lab/engine/lesson.go document the fields.
 
 /**
- * @typedef {{zxid: string, text: string, state: string}} Entry
+ * @typedef {{zxid: string, text: string, state: string, unsynced?: boolean}} Entry
  * @typedef {{name: string, role: string, phase: string, leader: string, vote: string, accepted: number,
  *   current: number, voters: string, paused: boolean, held: boolean, snapshot: string, earlier: number,
  *   log: Entry[]?, znodes: string[]?}} Server

@@ -32,10 +32,20 @@ func (c *Checker) Delivered(s *Subject, x zab.Txn) {
 			Z(x.Zxid), Z(before), Z(x.Zxid))
 	case n >= len(c.canon) || c.canon[n] != x.Zxid:
 		c.failf(sv, "I-PREFIX", "delivers %s at position %d, but the last commit is %s", Z(x.Zxid), n, Z(c.end.Zxid))
-	case n >= sv.held:
+	case !c.mayApply(sv, n+1):
 		c.failf(sv, "I-APPLY", "delivers %s before it is locally durable", Z(x.Zxid))
 	}
 	c.setApplied(sv, n+1)
+}
+
+// mayApply reports whether the log of s lets it apply the first n transactions of Canon (R16). One
+// that is not durable must belong to the durable current epoch, whose records no sync replaces.
+func (c *Checker) mayApply(s *server, n int) bool {
+	if n <= s.held || !c.ApplyOnCommit {
+		return n <= s.held
+	}
+	z := c.canon[n-1]
+	return z.Epoch() == s.Disk.durable.current && z <= s.Peer.LastLogged()
 }
 
 // Installed is called when a snapshot has replaced the tree. The Checker does not inspect the

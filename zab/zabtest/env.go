@@ -18,6 +18,7 @@ type Options struct {
 	MaxCounter           uint64 // 0: as in zab.Config
 	WindowBytes          int    // 0: as in zab.Config
 	ReleaseBeforeDurable bool   // send AfterSync messages before calling Peer.Durable
+	ApplyOnCommit        bool   // as in zab.Config
 
 	// List, such as "ABC", runs the servers as real ones run: they start with empty disks,
 	// bootstrap an ensemble of these voters and keep the membership in the log. The remaining
@@ -77,6 +78,7 @@ func New(opts Options) *Env {
 		subjects = append(subjects, &s.Subject)
 	}
 	e.checker = NewChecker(e.ensemble, subjects)
+	e.checker.ApplyOnCommit = opts.ApplyOnCommit
 	if shared.dynamic() {
 		e.checker.Founders = shared.ensemble(opts.List)
 		e.checker.Members = func(data []byte) *zab.Ensemble { return shared.memberships[string(data)].Ensemble }

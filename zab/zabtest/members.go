@@ -92,7 +92,7 @@ func votersOf(id zab.ServerID, list string) string {
 
 func (s *setup) config(id zab.ServerID, list string) zab.Config {
 	cfg := zab.Config{
-		ID: id, Ensemble: s.ensemble(votersOf(id, list)),
+		ID: id, Ensemble: s.ensemble(votersOf(id, list)), ApplyOnCommit: s.ApplyOnCommit,
 		InitTicks: s.Init, SyncTicks: s.Sync, PingTicks: s.Ping, MaxCounter: s.MaxCounter, WindowBytes: s.WindowBytes,
 	}
 	if s.dynamic() {

@@ -148,7 +148,7 @@ func (s *Script) ensemble(d *datadriven.TestData) error {
 	o := Options{
 		Voters: number(d, "voters", 3), Observers: number(d, "observers", 0), List: value(d, "list"),
 		Init: number(d, "init", 0), Sync: number(d, "sync", 0), Ping: number(d, "ping", 0),
-		MaxCounter: uint64(number(d, "maxcounter", 0)), WindowBytes: number(d, "window", 0),
+		MaxCounter: uint64(number(d, "maxcounter", 0)), WindowBytes: number(d, "window", 0), ApplyOnCommit: true,
 	}
 	if d.HasArg("election") || d.HasArg("commit") {
 		o.ElectionQuorum, o.CommitQuorum = number(d, "election", o.Voters/2+1), number(d, "commit", o.Voters/2+1)
