@@ -33,14 +33,12 @@ func (p *Replica) featuresOf(id zab.ServerID) (f features) {
 }
 
 // recordFeatures handles the features in a learner's lease request.
-func (p *Replica) recordFeatures(link zab.LinkID, text []byte) {
-	own, common := parseFeatures(capacityMark, text)
+func (p *Replica) recordFeatures(from zab.ServerID, info leaseInfo) {
 	if p.features.reported == nil {
 		p.features.reported = map[zab.ServerID]features{}
 	}
-	from, _ := p.zab.Learner(link)
-	p.features.reported[from] = own
-	p.features.common |= common // this leader may have started while a member was down
+	p.features.reported[from] = info.own
+	p.features.common |= info.common // this leader may have started while a member was down
 	p.deriveFeatures()
 }
 
@@ -51,22 +49,4 @@ func (p *Replica) deriveFeatures() {
 		common &= p.featuresOf(m.ID)
 	}
 	p.features.common = common
-}
-
-// featuresAt is the offset of the features in the password field of a lease message. Earlier
-// releases ignore what follows the memory limits.
-const featuresAt = leaseInfoBytes
-
-// withFeatures adds this server's features and the ensemble's to that field, which starts with mark.
-func (p *Replica) withFeatures(mark byte, text []byte) []byte {
-	b := []byte{mark, featuresAt: byte(p.featuresOf(p.cfg.ID)), byte(p.features.common)}
-	copy(b[:featuresAt], text)
-	return b
-}
-
-func parseFeatures(mark byte, text []byte) (own, common features) {
-	if len(text) < featuresAt+2 || text[0] != mark {
-		return 0, 0
-	}
-	return features(text[featuresAt]), features(text[featuresAt+1])
 }

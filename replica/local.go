@@ -62,10 +62,6 @@ func (l *localSessions) remove(id zab.SessionID) {
 // LocalSessions returns the number of sessions that only this server knows.
 func (p *Replica) LocalSessions() int { return len(p.locals.byID) }
 
-// leaderTakesIDs is the marker that a leader puts in the password field of a lease grant, to
-// advertise that it can create a session with a given ID. Older releases leave the field empty.
-var leaderTakesIDs = []byte{1}
-
 // opensLocally reports whether new sessions are local.
 func (p *Replica) opensLocally() bool { return p.cfg.LocalSessions && p.leaderTakesIDs() }
 
