@@ -18,7 +18,8 @@ import (
 type ensemble struct {
 	system table.System
 	*cluster.Cluster
-	leftoverTold bool // the user knows that znodes of a run could not be removed
+	disks        []disk // by server; nil without interceptDisks
+	leftoverTold bool   // the user knows that znodes of a run could not be removed
 }
 
 // startServers starts the ensembles of a stage and waits until they serve.
@@ -36,7 +37,7 @@ func (c *comparison) startServers(s stage) error {
 	if c.Profile != "" {
 		commands[table.Quoll] = cluster.Quoll(c.Program, "--profile", c.Profile)
 	}
-	if c.ZooKeeper != "" {
+	if c.ZooKeeper != "" && !s.quollOnly {
 		commands[table.ZooKeeper] = cluster.ZooKeeper(c.ZooKeeper)
 	}
 	for _, system := range []table.System{table.ZooKeeper, table.Quoll, table.Etcd} {
@@ -61,9 +62,13 @@ func (c *comparison) startServers(s stage) error {
 		if system == table.Quoll {
 			options.Extra, options.Metrics = append(options.Extra, backupsAllowed), true
 		}
-		started, err := cluster.Start(options)
-		c.ensembles = append(c.ensembles, &ensemble{system: system, Cluster: started})
-		if err != nil {
+		e := &ensemble{system: system}
+		if s.configure != nil {
+			s.configure(e, &options)
+		}
+		c.ensembles = append(c.ensembles, e)
+		var err error
+		if e.Cluster, err = cluster.Start(options); err != nil {
 			return err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"quoll/cmd/internal/load"
 	"quoll/cmd/internal/table"
+	"quoll/jepsen/cluster"
 	"quoll/transport/fourletter"
 )
 
@@ -33,7 +34,7 @@ func (c *comparison) lowest() error {
 
 func (c *comparison) lowestOn(e *ensemble) error {
 	c.awaitQuiet()
-	before, err := e.epoch(c.ctx)
+	_, before, err := e.leadership(c.ctx)
 	if err != nil {
 		return err
 	}
@@ -52,7 +53,7 @@ func (c *comparison) lowestOn(e *ensemble) error {
 	if low := report.Total.LowestSecond; low != nil && report.Total.Rate > 0 {
 		c.result.Set("lowest", e.system, 100*float64(*low)/report.Total.Rate)
 	}
-	after, err := e.epoch(c.ctx)
+	_, after, err := e.leadership(c.ctx)
 	if err != nil {
 		return err
 	}
@@ -61,17 +62,28 @@ func (c *comparison) lowestOn(e *ensemble) error {
 	return nil
 }
 
-// epoch returns the epoch of the leader's last transaction. Every completed election increments it.
-func (e *ensemble) epoch(ctx context.Context) (uint64, error) {
-	if err := e.awaitServing(ctx); err != nil {
-		return 0, err
-	}
-	leader, err := e.Leader(ctx)
-	if err != nil {
-		return 0, err
-	}
-	text, err := e.Ask(ctx, leader, "srvr")
-	return epochOf(e.system, fourletter.ReadSrvr(text).Zxid), err
+// leadership waits until the ensemble has recovered, and returns its leader and epoch. Every
+// completed election increments the epoch.
+func (e *ensemble) leadership(ctx context.Context) (leader int, epoch uint64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, servingTimeout)
+	defer cancel()
+	err = cluster.Await(ctx, string(e.system)+" to recover", func() bool {
+		leaders := 0
+		for i := range e.Size() {
+			switch e.Mode(ctx, i) {
+			case "":
+				return false
+			case "leader", "standalone":
+				leader = i
+				leaders++
+			}
+		}
+		text, _ := e.Ask(ctx, leader, "srvr")
+		status := fourletter.ReadSrvr(text)
+		epoch = epochOf(e.system, status.Zxid)
+		return leaders == 1 && status.Mode != ""
+	})
+	return leader, epoch, err
 }
 
 // epochOf returns the epoch of a zxid, whose counter has 40 bits in Quoll and 32 in ZooKeeper.

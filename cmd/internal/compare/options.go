@@ -20,13 +20,14 @@ type Options struct {
 	// What is 0 here gets its default, a smaller one with Quick.
 	Duration time.Duration // of each run of load
 	Warmup   time.Duration // before it
-	Long     time.Duration // of the run for the row "lowest"
+	Long     time.Duration // of the rows "lowest" and "soak"
 	Fill     int           // znodes to create, and to restart with
 	Idle     int           // sessions that only ping
 	Large    int           // children of the largest znode; the other large requests shrink with it
 	Repeat   int           // measurements of which the median counts: killed leaders, restarts, listings
 	Rounds   int           // of the write workloads in the table of costs, and of the row "values"
 
+	Seed    uint64 // of the injected faults
 	Busy    int    // processes that spin during the row "lowest"
 	Servers int    // of each system
 	Profile string // directory in which Quoll's servers write a profile of each run of load; "": none
@@ -61,7 +62,9 @@ func setDefault[T comparable](option *T, value T) {
 }
 
 // wants reports whether a row is to be measured.
-func (o *Options) wants(row string) bool { return len(o.Only) == 0 || slices.Contains(o.Only, row) }
+func (o *Options) wants(row string) bool {
+	return len(o.Only) == 0 && row != soakRow || slices.Contains(o.Only, row)
+}
 
 // settings are the options that the figures depend on, for the reader of the table.
 func (o *Options) settings() map[string]string {

@@ -1,8 +1,6 @@
 package compare
 
 import (
-	"slices"
-
 	"quoll/cmd/internal/table"
 )
 
@@ -73,6 +71,7 @@ var rows = []table.Row{
 	{Name: "lock-1000", What: "lock handoffs, 1,000 contenders", Unit: "op/s", Goal: ratio(1), Stretch: ratio(2)},
 	{Name: "lock-1000-share", What: "the same, relative to the best other client", Unit: "%", Goal: value(100), Stretch: value(150)},
 	{Name: "lock-wakeups", What: "wake-ups per release, 1,000 contenders", Unit: "events", Lower: true, Goal: value(1.1), Stretch: value(1.01)},
+	{Name: soakRow, What: "disconnects in the soak", Unit: "clients", Lower: true},
 }
 
 func ratio(times float64) table.Goal { return table.Goal{Ratio: times} }
@@ -86,10 +85,10 @@ func RowNames() (names []string) {
 	return append(names, table.SweepRow, loaderRow)
 }
 
-// selectRows returns the rows with these names; without names all.
+// selectRows returns the rows with these names, or the default ones.
 func selectRows(only []string) (selected []table.Row) {
 	for _, r := range rows {
-		if len(only) == 0 || slices.Contains(only, r.Name) {
+		if (&Options{Only: only}).wants(r.Name) {
 			selected = append(selected, r)
 		}
 	}

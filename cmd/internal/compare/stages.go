@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"quoll/cmd/internal/table"
+	"quoll/jepsen/cluster"
 )
 
 // stage is a part of the comparison that begins with fresh servers, so that what one part leaves behind in memory and on
@@ -20,6 +21,9 @@ type stage struct {
 	own   bool         // the steps start their own servers
 	first func() error // what all steps need; without it none is measured; nil: nothing
 	steps []func() error
+
+	quollOnly bool
+	configure func(*ensemble, *cluster.Options) // optional; called before each ensemble starts
 }
 
 func (c *comparison) stages() []stage {
@@ -57,6 +61,7 @@ func (c *comparison) stages() []stage {
 			steps: []func() error{c.herds},
 		},
 		{name: "migrate", rows: []string{"gap-migrate-tenth", "gap-migrate"}, own: true, steps: []func() error{c.migrations}},
+		{name: "soak", rows: []string{soakRow}, quollOnly: true, configure: c.interceptDisks, steps: []func() error{c.soak}},
 	}
 	if c.LockLoad != "" {
 		stages = append(stages, c.lockStages()...)

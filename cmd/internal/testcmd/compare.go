@@ -23,7 +23,8 @@ type compareCmd struct {
 	Quick     bool          `help:"Use small sizes and short runs as a smoke test; the results are not meaningful."`
 	Duration  time.Duration `help:"How long to measure each workload. Default: 10s, or 2s with --quick."`
 	Warmup    time.Duration `help:"How long to run before measuring. Default: 3s, or 1s with --quick."`
-	Long      time.Duration `help:"How long to write when looking for the slowest second. Default: 5m, or 10s with --quick."`
+	Long      time.Duration `help:"How long to write when looking for the slowest second, and how long the row soak runs, which must be named in --only. Default: 5m, or 10s with --quick."`
+	Seed      uint64        `default:"1" help:"Seed of the injected faults."`
 	Busy      int           `placeholder:"N" help:"Number of processes that keep CPUs busy during that run, which also counts elections."`
 	Fill      int           `help:"Number of znodes to create and to restart with. Default: 1000000, or 20000 with --quick."`
 	Idle      int           `help:"Number of idle sessions. Default: 20000, or 1000 with --quick."`
@@ -71,7 +72,7 @@ func (m *compareCmd) Run(c *cli.Console) error {
 	result, err := compare.Run(c.Ctx, compare.Options{
 		ZooKeeper: m.ZooKeeper, Etcd: m.Etcd, EtcdLoad: m.EtcdLoad, LockLoad: m.LockLoad, Only: m.Only, Quick: m.Quick,
 		Duration: m.Duration, Warmup: m.Warmup, Long: m.Long, Fill: m.Fill, Idle: m.Idle, Large: m.Large, Repeat: m.Repeat, Rounds: m.Rounds,
-		Busy: m.Busy, Servers: m.Servers, Profile: m.Profile,
+		Seed: m.Seed, Busy: m.Busy, Servers: m.Servers, Profile: m.Profile,
 		Program: program, Version: cli.Commit(), Command: strings.Join(os.Args, " "), Progress: c.Err,
 	})
 	if result == nil {

@@ -60,3 +60,6 @@ quoll check --model kv --html report.html history.jsonl.gz`
 
 // Examples implements cli.Command.
 func (*ednCmd) Examples() string { return `quoll edn --for elle history.json.gz` }
+
+// Examples implements cli.Command.
+func (*interceptCmd) Examples() string { return `quoll intercept quoll serve zoo.cfg` }

@@ -1,0 +1,15 @@
+//go:build !linux
+
+package compare
+
+import (
+	"errors"
+	"os"
+)
+
+var errNeedsLinux = errors.New("delaying fsync needs Linux; select other rows with --only")
+
+// ExecIntercepted fails, because only Linux has seccomp.
+func ExecIntercepted([]string) error { return errNeedsLinux }
+
+func (*disk) attach() (*os.File, error) { return nil, errNeedsLinux }

@@ -1,0 +1,14 @@
+package testcmd
+
+import (
+	"quoll/cmd/internal/cli"
+	"quoll/cmd/internal/compare"
+)
+
+// interceptCmd runs a server whose fsyncs quoll compare can delay.
+type interceptCmd struct {
+	Command []string `arg:"" passthrough:"" help:"The server's command line."`
+}
+
+// Run performs the command.
+func (i *interceptCmd) Run(*cli.Console) error { return compare.ExecIntercepted(i.Command) }
