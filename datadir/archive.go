@@ -65,7 +65,7 @@ func (a *Archive) Copy(ctx context.Context) (p Progress, err error) {
 	var corruption error
 	for {
 		// Without a record, a write that a crash interrupts would look like a truncated copy.
-		if err = a.record(time.Time{}); err != nil {
+		if err = a.recordProgress(time.Time{}); err != nil {
 			break
 		}
 		bad, serr := a.copySnapshots(ctx, opts, &p)
@@ -77,23 +77,23 @@ func (a *Archive) Copy(ctx context.Context) (p Progress, err error) {
 		if !ok {
 			break
 		}
-		segments = after(opts.FS, segments, corrupt.Segment)
-		corruption = errors.Join(corruption, &skipError{corrupt}, a.record(time.Time{}))
+		segments = segmentsAfter(opts.FS, segments, corrupt.Segment)
+		corruption = errors.Join(corruption, &skipError{corrupt}, a.recordProgress(time.Time{}))
 		if len(segments) == 0 {
 			return p, corruption
 		}
-		if err = a.begin(&p); err != nil {
+		if err = a.startRun(&p); err != nil {
 			break
 		}
 	}
 	if err == nil {
-		err = a.record(began)
+		err = a.recordProgress(began)
 	}
 	return p, errors.Join(corruption, err)
 }
 
-// record notes how far the run goes and, unless until is zero, that it was complete at that time.
-func (a *Archive) record(until time.Time) error {
+// recordProgress notes how far the run goes and, unless until is zero, that it was complete at that time.
+func (a *Archive) recordProgress(until time.Time) error {
 	return layout.SetReach(a.FS, a.run, layout.Reach{Until: until, Segment: a.newest, End: a.tail.End})
 }
 
@@ -108,8 +108,8 @@ func (e *skipError) Error() string {
 
 func (e *skipError) Unwrap() error { return e.CorruptError }
 
-// after returns the segments from the first one with a valid header after a corrupt segment.
-func after(disk vfs.FS, segments []string, corrupt string) []string {
+// segmentsAfter returns the segments from the first one with a valid header after a corrupt segment.
+func segmentsAfter(disk vfs.FS, segments []string, corrupt string) []string {
 	for i, name := range segments {
 		if path.Base(name) <= path.Base(corrupt) {
 			continue
@@ -132,20 +132,20 @@ func (a *Archive) chooseRun(opts log.Options, segments []string, p *Progress) er
 			return err
 		}
 		if len(runs) == 0 {
-			return a.begin(p)
+			return a.startRun(p)
 		}
-		if err = a.enter(runs[len(runs)-1]); err != nil {
+		if err = a.openRun(runs[len(runs)-1]); err != nil {
 			a.run = ""
 			return err
 		}
 		if a.newest == "" && len(a.snaps) > 0 { // snapshots alone do not tell which log they belong to
-			return a.begin(p)
+			return a.startRun(p)
 		}
 	}
 	if ok, err := a.continues(opts, segments); ok || err != nil {
 		return err
 	}
-	return a.begin(p)
+	return a.startRun(p)
 }
 
 func ignoring(err, expected error) error {
@@ -164,8 +164,8 @@ func ignoringCorruption(err error) error {
 	return err
 }
 
-// enter makes run the current run and finds its end.
-func (a *Archive) enter(run string) error {
+// openRun makes run the current run and finds its end.
+func (a *Archive) openRun(run string) error {
 	a.run, a.newest, a.tail, a.snaps, a.last = run, "", log.Tail{}, map[string]bool{}, 0
 	segments, err := log.Segments(a.FS, run)
 	snaps, serr := log.SnapshotFiles(a.FS, run)
@@ -176,7 +176,7 @@ func (a *Archive) enter(run string) error {
 		a.snaps[path.Base(name)] = true
 	}
 	for _, name := range slices.Backward(segments) {
-		s, rerr := log.ReadSegmentFile(a.FS, name, noteLast(&a.last))
+		s, rerr := log.ReadSegmentFile(a.FS, name, trackLastZxid(&a.last))
 		if s != nil {
 			a.newest, a.tail, a.last = path.Base(name), s.Tail, cmp.Or(a.last, s.Last)
 			return ignoringCorruption(rerr) // a crash interrupted the copy
@@ -191,8 +191,8 @@ func (a *Archive) enter(run string) error {
 	return nil
 }
 
-// begin starts a new run.
-func (a *Archive) begin(p *Progress) error {
+// startRun starts a new run.
+func (a *Archive) startRun(p *Progress) error {
 	runs, err := layout.Runs(a.FS, a.Dir)
 	if err = ignoring(err, fs.ErrNotExist); err != nil {
 		return err
@@ -205,7 +205,7 @@ func (a *Archive) begin(p *Progress) error {
 		return fmt.Errorf("create directory %s: %w", run, err)
 	}
 	p.Began = run
-	return a.enter(run)
+	return a.openRun(run)
 }
 
 // copySnapshots copies the snapshots that the run lacks, and reports each corrupt one once in bad.
@@ -221,7 +221,7 @@ func (a *Archive) copySnapshots(ctx context.Context, opts log.Options, p *Progre
 			continue
 		}
 		temporary := path.Join(a.run, log.TemporaryName(base))
-		if err = clearAway(a.FS, temporary); err != nil {
+		if err = removeIncomplete(a.FS, temporary); err != nil {
 			return bad, err
 		}
 		_, err = log.CopySnapshotFile(opts.FS, name, a.FS, temporary, func(r io.Reader) error {

@@ -60,14 +60,14 @@ func (a *Archive) copyLog(ctx context.Context, opts log.Options, segments []stri
 	err := a.copySegments(ctx, opts.FS, segments, p)
 	more := isCorrupt(err)
 	if err == nil {
-		more, err = a.leftOver(opts.FS, segments)
+		more, err = a.hasUnarchived(opts.FS, segments)
 	}
 	if !more {
 		return err
 	}
 	// Either the server is writing right now, or the rest cannot be reached.
 	newest, tail := a.newest, a.tail
-	sealed := a.newest != "" && len(after(opts.FS, segments, a.newest)) > 0
+	sealed := a.newest != "" && len(segmentsAfter(opts.FS, segments, a.newest)) > 0
 	err = a.copySegments(ctx, opts.FS, segments, p)
 	if ignoringCorruption(err) != nil || a.newest != newest || a.tail != tail {
 		return ignoringCorruption(err)
@@ -99,7 +99,7 @@ func (a *Archive) copySegments(ctx context.Context, disk vfs.FS, segments []stri
 			tail = log.Tail{}
 		}
 		last := a.last
-		s, err := log.ReadSegmentBehind(disk, name, tail, noteLast(&last))
+		s, err := log.ReadSegmentBehind(disk, name, tail, trackLastZxid(&last))
 		if s != nil && s.End > tail.End && ignoringCorruption(err) == nil {
 			if aerr := a.append(disk, name, tail.End, s.End); aerr != nil {
 				return aerr
@@ -114,8 +114,8 @@ func (a *Archive) copySegments(ctx context.Context, disk vfs.FS, segments []stri
 	return nil
 }
 
-// noteLast returns a function that tracks the last zxid of the records that it is given.
-func noteLast(last *zab.Zxid) func(zab.Record) error {
+// trackLastZxid returns a function that tracks the last zxid of the records that it is given.
+func trackLastZxid(last *zab.Zxid) func(zab.Record) error {
 	return func(r zab.Record) error {
 		if r.Kind == zab.RecordTxn || r.Kind == zab.RecordTruncate || r.Kind == zab.RecordInstall {
 			*last = r.Zxid
@@ -124,8 +124,8 @@ func noteLast(last *zab.Zxid) func(zab.Record) error {
 	}
 }
 
-// leftOver reports whether the server's log holds anything after what has been archived.
-func (a *Archive) leftOver(disk vfs.FS, segments []string) (bool, error) {
+// hasUnarchived reports whether the server's log holds anything after what has been archived.
+func (a *Archive) hasUnarchived(disk vfs.FS, segments []string) (bool, error) {
 	for _, name := range segments {
 		from, n := int64(0), int64(64<<10) // a segment is filled from its start
 		switch base := path.Base(name); {

@@ -64,11 +64,11 @@ func Save(ctx context.Context, t *tree.Tree, disk vfs.FS, file string) (*Saved, 
 		return nil, err
 	}
 	temporary := path.Join(path.Dir(file), log.TemporaryName(path.Base(file)))
-	if err := clearAway(disk, temporary); err != nil {
+	if err := removeIncomplete(disk, temporary); err != nil {
 		return nil, err
 	}
 	var err error
-	if saved.Bytes, err = log.WriteSnapshotFile(disk, temporary, t.Applied(), interruptible(ctx, write(t))); err != nil {
+	if saved.Bytes, err = log.WriteSnapshotFile(disk, temporary, t.Applied(), interruptible(ctx, treeWriter(t))); err != nil {
 		return nil, err
 	}
 	*t = tree.Tree{}
@@ -108,8 +108,8 @@ func (s *Saved) of(t *tree.Tree) {
 	s.Zxid, s.Znodes, s.Digest = t.Applied(), t.NodeCount()-1, t.Digest()
 }
 
-// clearAway removes a file that an earlier attempt left incomplete.
-func clearAway(disk vfs.FS, temporary string) error {
+// removeIncomplete removes a file that an earlier attempt left incomplete.
+func removeIncomplete(disk vfs.FS, temporary string) error {
 	err := disk.Remove(temporary)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("remove the temporary file of an interrupted command: %w", err)

@@ -84,10 +84,10 @@ func Check(c Case) (*Report, error) {
 	o := onDisk
 	o.Log.FS = frozen
 	if z, ok := chosenTree(o.Log); ok {
-		r.goOn(z)
+		r.resumeRepair(z)
 		return r, nil
 	}
-	if err = unmark(o.Log); err != nil { // a repair marker without its snapshot is void
+	if err = removeRepairMarker(o.Log); err != nil { // a repair marker without its snapshot is void
 		return nil, err
 	}
 	found, err := startup.Inspect(o)
@@ -95,17 +95,17 @@ func Check(c Case) (*Report, error) {
 		return nil, err
 	}
 	if r.Refusal = found.Refusal(o.Log.SnapDir); r.Refusal != nil {
-		r.refused(o.Log, found)
+		r.reportUnstartable(o.Log, found)
 		return r, nil
 	}
 	data, err := startup.Apply(context.Background(), o, found)
 	if err != nil {
 		return nil, err
 	}
-	started := opened{data.Log, data.Recovery}
+	started := openedLog{data.Log, data.Recovery}
 	defer started.close()
 	r.repair = func() ([]string, error) { return startOnce(onDisk) }
-	r.starts(started, found)
+	r.reportStartable(started, found)
 	return r, nil
 }
 
@@ -120,7 +120,7 @@ func (c *Case) startupOptions(frozen vfs.FS) (o startup.Options, err error) {
 	} else {
 		o.Log = place
 		place.FS = frozen
-		o.Log.Server, o.Log.Autocreate = cmp.Or(c.Server, numberIn(place)), c.Autocreate
+		o.Log.Server, o.Log.Autocreate = cmp.Or(c.Server, serverID(place)), c.Autocreate
 	}
 	o.Peers, o.SoleVoter = o.Peers || c.Voters > 1, c.Voters == 1
 	return o, nil
@@ -135,17 +135,17 @@ func startOnce(o startup.Options) ([]string, error) {
 	return append(data.Moved, data.Recovery.Quarantined...), data.Log.Close()
 }
 
-// goOn completes the report for a repair that was interrupted after it had chosen the tree at z.
-func (r *Report) goOn(z zab.Zxid) {
+// resumeRepair completes the report for a repair that was interrupted after it had chosen the tree at z.
+func (r *Report) resumeRepair(z zab.Zxid) {
 	r.Verdict, r.Zxid = Mendable, z
 	r.Refusal = &log.CorruptError{Segment: path.Join(r.opts.SnapDir, log.MendingName), Err: log.ErrMending}
-	r.repair = func() ([]string, error) { return mend(r.opts) }
+	r.repair = func() ([]string, error) { return repair(r.opts) }
 	r.Remedies = []Remedy{{Effect: fmt.Sprintf("resumes the interrupted repair, which continues from the tree at %v", z)}}
 }
 
-// numberIn returns the ID in the myid file or, failing that, the ID of the server that wrote the
+// serverID returns the ID in the myid file or, failing that, the ID of the server that wrote the
 // log.
-func numberIn(opts log.Options) zab.ServerID {
+func serverID(opts log.Options) zab.ServerID {
 	var b [4096]byte
 	if f, err := opts.FS.Open(path.Join(opts.SnapDir, datafiles.MyID)); err == nil {
 		n, _ := f.ReadAt(b[:], 0) // an unreadable file fails to parse below
@@ -157,8 +157,8 @@ func numberIn(opts log.Options) zab.ServerID {
 	return owner(opts)
 }
 
-// starts completes the report for data from which a server starts.
-func (r *Report) starts(started opened, found *startup.Inspection) {
+// reportStartable completes the report for data from which a server starts.
+func (r *Report) reportStartable(started openedLog, found *startup.Inspection) {
 	rec := started.recovery
 	s := Store{log: started.log, Recovery: rec, last: started.last()}
 	if _, err := s.Tree(s.last); err != nil { // a server would load the tree next
@@ -166,7 +166,7 @@ func (r *Report) starts(started opened, found *startup.Inspection) {
 		return
 	}
 	r.Zxid = s.last
-	r.note(rec)
+	r.addNotes(rec)
 	var effects []string
 	switch d := startup.Decide(found.Facts); {
 	case d.Action == startup.Quarantine:
@@ -191,8 +191,8 @@ func (r *Report) starts(started opened, found *startup.Inspection) {
 	r.Verdict, r.Remedies = Mendable, []Remedy{{Effect: effects[0]}}
 }
 
-// note records what is unusual but harmless.
-func (r *Report) note(rec *log.Recovery) {
+// addNotes records what is unusual but harmless.
+func (r *Report) addNotes(rec *log.Recovery) {
 	note := func(format string, args ...any) { r.Notes = append(r.Notes, fmt.Sprintf(format, args...)) }
 	if t := rec.Torn; t != nil {
 		note("%s ends in the middle of a write at offset %d, after a crash or because a server is writing; that write was never acknowledged",
@@ -218,13 +218,13 @@ func (r *Report) note(rec *log.Recovery) {
 	}
 }
 
-// refused completes the report for data from which no server starts.
-func (r *Report) refused(opts log.Options, found *startup.Inspection) {
+// reportUnstartable completes the report for data from which no server starts.
+func (r *Report) reportUnstartable(opts log.Options, found *startup.Inspection) {
 	r.Verdict = Refused
 	corrupt, _ := errors.AsType[*log.CorruptError](found.Problem)
 	switch {
 	case found.Log == startup.Corrupt && !found.Peers && corrupt.Damaged():
-		r.save(opts, corrupt)
+		r.planRepair(opts, corrupt)
 	case found.Log == startup.Unusable:
 		opts.FS = vfs.NewOverlay(opts.FS)
 		if moveLog(opts) == nil {
@@ -235,9 +235,9 @@ func (r *Report) refused(opts log.Options, found *startup.Inspection) {
 	}
 }
 
-// save completes the report for a sole voter with a corrupt log. No other copy exists, so only the
+// planRepair completes the report for a sole voter with a corrupt log. No other copy exists, so only the
 // readable part can be kept.
-func (r *Report) save(opts log.Options, corrupt *log.CorruptError) {
+func (r *Report) planRepair(opts log.Options, corrupt *log.CorruptError) {
 	r.Damaged = []string{corrupt.Error()}
 	found, err := salvage(opts, corrupt)
 	if err != nil {
@@ -248,7 +248,7 @@ func (r *Report) save(opts log.Options, corrupt *log.CorruptError) {
 	}
 	r.Verdict, r.Zxid = Mendable, found.last()
 	found.close()
-	r.repair = func() ([]string, error) { return mend(r.opts) }
+	r.repair = func() ([]string, error) { return repair(r.opts) }
 	r.Remedies = []Remedy{{
 		Effect: fmt.Sprintf("continues from the tree at %v, the last that can be read; later writes are lost, and the log is moved to quarantine/", r.Zxid),
 	}}

@@ -20,8 +20,8 @@ type Moment struct {
 	Time time.Time
 }
 
-// latest is a zxid after all others.
-const latest = ^zab.Zxid(0)
+// maxZxid is a zxid after all others.
+const maxZxid = ^zab.Zxid(0)
 
 // Find returns the place that holds a moment, and the moment's zxid there. p is a data directory,
 // an archive or a file. Find fails unless the data prove what the tree was at that moment: a zxid
@@ -41,10 +41,10 @@ func Find(p Place, m Moment) (Place, zab.Zxid, error) {
 		}
 	}
 	if m == (Moment{}) {
-		return places[0], latest, nil
+		return places[0], maxZxid, nil
 	}
 	for _, place := range places {
-		if err = s.in(place); err != nil {
+		if err = s.searchLog(place); err != nil {
 			return p, 0, err
 		}
 		if s.found != nil && m.Zxid == 0 { // a zxid may occur in two histories, a time cannot
@@ -60,7 +60,7 @@ func Find(p Place, m Moment) (Place, zab.Zxid, error) {
 // inFile is Find for a single file.
 func (m Moment) inFile(p Place) (Place, zab.Zxid, error) {
 	if m == (Moment{}) {
-		return p, latest, nil
+		return p, maxZxid, nil
 	}
 	source, err := Look(p)
 	if err != nil {
@@ -90,8 +90,8 @@ type match struct {
 	sum   uint32 // of the txn; 0: only a snapshot holds it
 }
 
-// in searches one log. The spans are read only if the log as it stands lacks the moment.
-func (s *search) in(p Place) error {
+// searchLog searches one log. The spans are read only if the log as it stands lacks the moment.
+func (s *search) searchLog(p Place) error {
 	opts := p.options()
 	checked, _ := layout.Checked(opts.FS, p.Dir)     // Open reports the error
 	if !s.archive && !layout.IsRun(opts.FS, p.Dir) { // the server itself keeps this log up to date

@@ -34,7 +34,7 @@ type receiver struct {
 // Snapshot implements backup.Receiver.
 func (r *receiver) Snapshot(z zab.Zxid, size int64, from io.Reader) error {
 	err := log.ReadSnapshotFrom(from, z, size, restorer(r.ctx, &r.tree))
-	return consistent("the snapshot", z, r.tree, err)
+	return checkHeaderZxid("the snapshot", z, r.tree, err)
 }
 
 // Txn implements backup.Receiver.

@@ -26,10 +26,10 @@ func (r *Report) Repair() (moved []string, err error) {
 	return r.repair()
 }
 
-// mend repairs a directory with a corrupt log, so that a sole voter starts from the last readable
+// repair repairs a directory with a corrupt log, so that a sole voter starts from the last readable
 // tree. While the repair is incomplete, a server refuses the directory and a rerun resumes with the
 // same tree, because a partly moved log could yield a different one.
-func mend(opts log.Options) (moved []string, err error) {
+func repair(opts log.Options) (moved []string, err error) {
 	release, err := startup.Lock(opts)
 	if errors.Is(err, vfs.ErrLocked) {
 		err = fmt.Errorf("a server is running in %s: stop it first", opts.SnapDir)
@@ -40,7 +40,7 @@ func mend(opts log.Options) (moved []string, err error) {
 	defer release()
 	opts = startup.WithEvent(opts, startup.CorruptLog)
 	if _, chosen := chosenTree(opts); !chosen {
-		if err = choose(opts); err != nil {
+		if err = snapshotLastTree(opts); err != nil {
 			return nil, err
 		}
 	}
@@ -59,7 +59,7 @@ func mend(opts log.Options) (moved []string, err error) {
 		err = log.Mark(opts.FS, opts.SnapDir, log.InitializeName)
 	}
 	if err == nil {
-		err = unmark(opts)
+		err = removeRepairMarker(opts)
 	}
 	return moved, err
 }
@@ -85,30 +85,30 @@ func quarantineNewestCorrupt(opts log.Options) (moved []string, err error) {
 	return moved, err
 }
 
-// choose writes a snapshot of the last readable tree. The marker is written first: the new snapshot
+// snapshotLastTree writes a snapshot of the last readable tree. The marker is written first: the new snapshot
 // could make more of the log readable, so a different tree would be chosen after a crash.
-func choose(opts log.Options) error {
-	if err := unmark(opts); err != nil {
+func snapshotLastTree(opts log.Options) error {
+	if err := removeRepairMarker(opts); err != nil {
 		return err
 	}
 	t, err := lastTree(opts)
 	if err != nil {
 		return err
 	}
-	if err = log.ReplaceFile(opts.FS, opts.SnapDir, log.MendingName, []byte(markOf(t))); err != nil {
+	if err = log.ReplaceFile(opts.FS, opts.SnapDir, log.MendingName, []byte(repairMarker(t))); err != nil {
 		return err
 	}
-	return keep(opts, t)
+	return ensureSnapshot(opts, t)
 }
 
-// markOf returns the content of the repair marker for the chosen tree: its snapshot name and
+// repairMarker returns the content of the repair marker for the chosen tree: its snapshot name and
 // digest.
-func markOf(t *tree.Tree) string {
+func repairMarker(t *tree.Tree) string {
 	return fmt.Sprintf("%s %016x", log.SnapshotName(t.Applied()), t.Digest())
 }
 
-// unmark removes the repair marker, if there is one.
-func unmark(opts log.Options) error {
+// removeRepairMarker removes the repair marker, if there is one.
+func removeRepairMarker(opts log.Options) error {
 	if err := opts.FS.Remove(path.Join(opts.SnapDir, log.MendingName)); err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
@@ -132,7 +132,7 @@ func chosenTree(opts log.Options) (zab.Zxid, bool) {
 	}
 	name, _, _ := strings.Cut(string(b), " ")
 	t, err := ReadBackup(opts.FS, path.Join(opts.SnapDir, path.Base(name)))
-	if err != nil || markOf(t) != string(b) {
+	if err != nil || repairMarker(t) != string(b) {
 		return 0, false
 	}
 	return t.Applied(), true
@@ -148,9 +148,9 @@ func lastTree(opts log.Options) (*tree.Tree, error) {
 	return s.Tree(s.last)
 }
 
-// keep writes the tree as a snapshot in the directory, unless a valid one already exists at its
+// ensureSnapshot writes the tree as a snapshot in the directory, unless a valid one already exists at its
 // zxid.
-func keep(opts log.Options, t *tree.Tree) error {
+func ensureSnapshot(opts log.Options, t *tree.Tree) error {
 	name := log.SnapshotName(t.Applied())
 	have, err := ReadBackup(opts.FS, path.Join(opts.SnapDir, name))
 	switch {
@@ -162,16 +162,16 @@ func keep(opts log.Options, t *tree.Tree) error {
 		}
 	}
 	temporary := path.Join(opts.SnapDir, log.TemporaryName("fsck."+name))
-	if err = clearAway(opts.FS, temporary); err != nil {
+	if err = removeIncomplete(opts.FS, temporary); err != nil {
 		return err
 	}
-	if _, err := log.WriteSnapshotFile(opts.FS, temporary, t.Applied(), write(t)); err != nil {
+	if _, err := log.WriteSnapshotFile(opts.FS, temporary, t.Applied(), treeWriter(t)); err != nil {
 		return err
 	}
 	return publish(opts.FS, temporary, path.Join(opts.SnapDir, name))
 }
 
-// publish gives a file that is durable its name.
+// publish renames a synced file to its final name.
 func publish(disk vfs.FS, temporary, name string) error {
 	if err := atomicfile.Publish(disk, temporary, name); err != nil {
 		return fmt.Errorf("rename %s to %s: %w", temporary, name, err)
@@ -179,8 +179,8 @@ func publish(disk vfs.FS, temporary, name string) error {
 	return nil
 }
 
-// write returns a function that serializes t, which must not be modified concurrently.
-func write(t *tree.Tree) func(io.Writer) error {
+// treeWriter returns a function that serializes t, which must not be modified concurrently.
+func treeWriter(t *tree.Tree) func(io.Writer) error {
 	return func(w io.Writer) error {
 		v := t.Freeze()
 		defer v.Release()

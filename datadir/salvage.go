@@ -12,17 +12,17 @@ import (
 
 // salvage opens what is left of a log that a server rejects for reason. Of all gap-free stretches
 // that start at the beginning or at a snapshot, it picks the one that reaches the highest zxid.
-func salvage(opts log.Options, reason error) (opened, error) {
+func salvage(opts log.Options, reason error) (openedLog, error) {
 	if !errors.As(reason, new(*log.CorruptError)) {
-		return opened{}, reason // an I/O error, not corruption
+		return openedLog{}, reason // an I/O error, not corruption
 	}
 	opts.Alone = true // no other server is consulted
 	opts.FS = vfs.NewOverlay(opts.FS)
 	if err := log.Mark(opts.FS, opts.SnapDir, log.InitializeName); err != nil {
-		return opened{}, err
+		return openedLog{}, err
 	}
-	var best opened
-	err := best.either(opts)
+	var best openedLog
+	err := best.tryBothSides(opts)
 	if err == nil && best.log == nil {
 		err = fmt.Errorf("%w; nothing in %s can be read", reason, opts.SnapDir)
 	}
@@ -32,9 +32,9 @@ func salvage(opts log.Options, reason error) (opened, error) {
 	return best, err
 }
 
-// either tries two candidates at each point of corruption: the log before it and the log after it.
+// tryBothSides tries two candidates at each point of corruption: the log before it and the log after it.
 // The last candidate is the snapshots without any log.
-func (best *opened) either(opts log.Options) error {
+func (best *openedLog) tryBothSides(opts log.Options) error {
 	for {
 		corrupt, err := best.try(opts)
 		if err != nil {
@@ -43,14 +43,14 @@ func (best *opened) either(opts log.Options) error {
 		if corrupt != nil {
 			before := opts
 			before.FS = vfs.NewOverlay(opts.FS)
-			if err = fromDamage(before, corrupt); err == nil {
+			if err = discardFromCorruption(before, corrupt); err == nil {
 				_, err = best.try(before)
 			}
 			if err != nil {
 				return err
 			}
 		}
-		more, err := toDamage(opts, corrupt)
+		more, err := discardToCorruption(opts, corrupt)
 		if err != nil || !more {
 			return err
 		}
@@ -59,7 +59,7 @@ func (best *opened) either(opts log.Options) error {
 
 // try opens a log and keeps it if it reaches further than the best so far. If the log is rejected,
 // it returns the reason.
-func (best *opened) try(opts log.Options) (*log.CorruptError, error) {
+func (best *openedLog) try(opts log.Options) (*log.CorruptError, error) {
 	found, err := open(opts)
 	var corrupt *log.CorruptError
 	switch {
@@ -76,16 +76,16 @@ func (best *opened) try(opts log.Options) (*log.CorruptError, error) {
 	return nil, nil
 }
 
-func (o *opened) last() zab.Zxid { return o.recovery.State.History.Last() }
+func (o *openedLog) last() zab.Zxid { return o.recovery.State.History.Last() }
 
-func (o *opened) close() {
+func (o *openedLog) close() {
 	if o.log != nil {
 		_ = o.log.Close() // its changes exist only in memory
 	}
 }
 
-// fromDamage discards the log from the corruption on.
-func fromDamage(opts log.Options, corrupt *log.CorruptError) error {
+// discardFromCorruption discards the log from the corruption on.
+func discardFromCorruption(opts log.Options, corrupt *log.CorruptError) error {
 	all, err := log.Segments(opts.FS, opts.Dir)
 	for _, name := range slices.Backward(all) {
 		switch {
@@ -108,9 +108,9 @@ func cut(disk vfs.FS, name string, at int64) error {
 	return f.Truncate(at)
 }
 
-// toDamage discards the log up to the corruption, or all of it if there is none. It reports whether
+// discardToCorruption discards the log up to the corruption, or all of it if there is none. It reports whether
 // anything was discarded.
-func toDamage(opts log.Options, corrupt *log.CorruptError) (bool, error) {
+func discardToCorruption(opts log.Options, corrupt *log.CorruptError) (bool, error) {
 	all, err := log.Segments(opts.FS, opts.Dir)
 	for i, name := range all {
 		if err != nil || corrupt != nil && i > 0 && name > corrupt.Segment {

@@ -22,15 +22,15 @@ type Shape struct {
 }
 
 const (
-	// familyPatterns bounds the memory for the children of one znode. What differs more than that is no family.
-	familyPatterns = 10_000
-	// onlyChild is the part of a subtree, in percent, from which on the child that has it is shown instead.
-	onlyChild = 95
+	// maxFamilyPatterns bounds the name patterns tracked for the children of one znode.
+	maxFamilyPatterns = 10_000
+	// dominantChildPercent is the share of a subtree at which a child is shown in its place.
+	dominantChildPercent = 95
 )
 
 // ShapeOf measures a tree and returns at most n parts in each list.
 func ShapeOf(t *tree.Tree, n int) Shape {
-	m := measure{tree: t, most: n}
+	m := shapeWalker{tree: t, limit: n}
 	root, _ := t.Lookup(nil)
 	t.Preorder(root, func(id tree.NodeID, depth int) bool {
 		m.leave(depth)
@@ -45,10 +45,10 @@ func ShapeOf(t *tree.Tree, n int) Shape {
 	return Shape{Subtrees: m.subtrees.sorted(), Families: m.families.sorted()}
 }
 
-// measure walks over a tree.
-type measure struct {
+// shapeWalker walks over a tree.
+type shapeWalker struct {
 	tree     *tree.Tree
-	most     int
+	limit    int
 	open     []branch // from the root to the znode that is being walked over
 	subtrees largest
 	families largest
@@ -64,8 +64,8 @@ type branch struct {
 	families map[string]*Part
 }
 
-// leave completes what is not above depth.
-func (m *measure) leave(depth int) {
+// leave completes the open subtrees at depth or deeper.
+func (m *shapeWalker) leave(depth int) {
 	for len(m.open) > depth {
 		b := m.open[len(m.open)-1]
 		m.open = m.open[:len(m.open)-1]
@@ -73,17 +73,17 @@ func (m *measure) leave(depth int) {
 	}
 }
 
-func (m *measure) complete(b *branch) {
+func (m *shapeWalker) complete(b *branch) {
 	for pattern, family := range b.families {
 		if family.Family > 1 {
-			m.families.add(m.most, *family, func() string { return m.join(b.id, pattern) })
+			m.families.add(m.limit, *family, func() string { return m.join(b.id, pattern) })
 		}
 	}
 	if len(m.open) == 0 {
 		return // all of it
 	}
-	if b.znodes > 1 && b.child*100 < b.bytes*onlyChild {
-		m.subtrees.add(m.most, Part{Znodes: b.znodes, Bytes: b.bytes}, func() string { return string(m.tree.AppendPath(b.id, nil)) })
+	if b.znodes > 1 && b.child*100 < b.bytes*dominantChildPercent {
+		m.subtrees.add(m.limit, Part{Znodes: b.znodes, Bytes: b.bytes}, func() string { return string(m.tree.AppendPath(b.id, nil)) })
 	}
 	parent := &m.open[len(m.open)-1]
 	parent.znodes += b.znodes
@@ -93,7 +93,7 @@ func (m *measure) complete(b *branch) {
 }
 
 // count adds a child to its family.
-func (m *measure) count(parent, b *branch) {
+func (m *shapeWalker) count(parent, b *branch) {
 	var room [64]byte
 	pattern, numbered := Pattern(room[:0], m.tree.Name(b.id))
 	if !numbered {
@@ -101,7 +101,7 @@ func (m *measure) count(parent, b *branch) {
 	}
 	family := parent.families[string(pattern)]
 	if family == nil {
-		if len(parent.families) == familyPatterns {
+		if len(parent.families) == maxFamilyPatterns {
 			return
 		}
 		if parent.families == nil {
@@ -115,7 +115,7 @@ func (m *measure) count(parent, b *branch) {
 	family.Bytes += b.bytes
 }
 
-func (m *measure) join(parent tree.NodeID, name string) string {
+func (m *shapeWalker) join(parent tree.NodeID, name string) string {
 	path := m.tree.AppendPath(parent, nil)
 	if len(path) > 1 {
 		path = append(path, '/')
@@ -127,7 +127,7 @@ func (m *measure) join(parent tree.NodeID, name string) string {
 // replaced any.
 func Pattern(b, name []byte) (pattern []byte, numbered bool) {
 	for i := 0; i < len(name); {
-		n := uuid(name[i:])
+		n := uuidLen(name[i:])
 		for n == 0 && i+n < len(name) && isDigit(name[i+n]) {
 			for i+n < len(name) && isDigit(name[i+n]) {
 				n++
@@ -145,8 +145,8 @@ func Pattern(b, name []byte) (pattern []byte, numbered bool) {
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
-// uuid returns the length of the UUID that b begins with, or 0.
-func uuid(b []byte) int {
+// uuidLen returns the length of the UUID that b begins with, or 0.
+func uuidLen(b []byte) int {
 	const form = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx"
 	if len(b) < len(form) {
 		return 0
@@ -167,7 +167,7 @@ func bySize(a, b Part) int {
 	return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Path, b.Path))
 }
 
-// add takes a part in if it is among the most largest. Only then its path is made.
+// add keeps a part if it is among the largest. Only then its path is made.
 func (l *largest) add(most int, p Part, path func() string) {
 	if len(l.parts) >= most && (most == 0 || l.parts[len(l.parts)-1].Bytes > p.Bytes) {
 		return

@@ -75,7 +75,7 @@ func ReadBackup(disk vfs.FS, name string) (*tree.Tree, error) {
 
 func readTree(ctx context.Context, disk vfs.FS, name string) (t *tree.Tree, err error) {
 	z, err := log.ReadSnapshotFile(disk, name, restorer(ctx, &t))
-	return t, consistent(name, z, t, err)
+	return t, checkHeaderZxid(name, z, t, err)
 }
 
 // restorer returns a function that reads a tree, and fails once ctx ends.
@@ -91,8 +91,8 @@ func restorer(ctx context.Context, t **tree.Tree) func(io.Reader) error {
 	}
 }
 
-// consistent checks that a tree has the zxid in its file's header.
-func consistent(name string, z zab.Zxid, t *tree.Tree, err error) error {
+// checkHeaderZxid checks that a tree has the zxid in its file's header.
+func checkHeaderZxid(name string, z zab.Zxid, t *tree.Tree, err error) error {
 	if err == nil && t.Applied() != z {
 		err = fmt.Errorf("%s: %w: its header has zxid %v, but its tree has %v", name, log.ErrBadSnapshot, z, t.Applied())
 	}
@@ -128,15 +128,15 @@ type Segment struct {
 	Count   int // txns, excluding truncated ones
 	Retired int // truncated txns
 
-	disk   vfs.FS
-	name   string
-	last   zab.Zxid
-	dead   map[int]bool // truncated txns, by their index in the file
-	damage error
+	disk       vfs.FS
+	name       string
+	last       zab.Zxid
+	truncated  map[int]bool // truncated txns, by their index in the file
+	corruption error
 }
 
 func openSegment(disk vfs.FS, name string) (*Segment, error) {
-	s := &Segment{disk: disk, name: name, dead: map[int]bool{}}
+	s := &Segment{disk: disk, name: name, truncated: map[int]bool{}}
 	var live []zab.Zxid
 	var places []int
 	n := 0
@@ -147,7 +147,7 @@ func openSegment(disk vfs.FS, name string) (*Segment, error) {
 			n++
 		case zab.RecordTruncate:
 			for len(live) > 0 && live[len(live)-1] > r.Zxid {
-				s.dead[places[len(live)-1]] = true
+				s.truncated[places[len(live)-1]] = true
 				live, places = live[:len(live)-1], places[:len(live)-1]
 			}
 		default: // changes no txn of this file
@@ -157,8 +157,8 @@ func openSegment(disk vfs.FS, name string) (*Segment, error) {
 	if header == nil {
 		return nil, err
 	}
-	s.Segment, s.damage, s.last = header, err, header.Last
-	s.Count, s.Retired = len(live), len(s.dead)
+	s.Segment, s.corruption, s.last = header, err, header.Last
+	s.Count, s.Retired = len(live), len(s.truncated)
 	if len(live) > 0 {
 		s.First, s.last = live[0], live[len(live)-1]
 	}
@@ -177,7 +177,7 @@ func (s *Segment) Txns(f func(*Txn) error) error {
 		if r.Kind != zab.RecordTxn {
 			return nil
 		}
-		if n++; s.dead[n-1] {
+		if n++; s.truncated[n-1] {
 			return nil
 		}
 		return each(zab.Txn{Zxid: r.Zxid, Data: r.Data})
@@ -192,7 +192,7 @@ func (s *Segment) Txns(f func(*Txn) error) error {
 func (s *Segment) Last() zab.Zxid { return s.last }
 
 // Damage implements Source.
-func (s *Segment) Damage() error { return s.damage }
+func (s *Segment) Damage() error { return s.corruption }
 
 // Close implements Source.
 func (s *Segment) Close() {}

@@ -104,17 +104,17 @@ func freeze(opts log.Options) (*vfs.Overlay, error) {
 // owner returns the server that last wrote the log, or 1 if that is unknown.
 func owner(opts log.Options) zab.ServerID { return cmp.Or(startup.Owner(opts), 1) }
 
-// opened is a log that is open on a disk of its own.
-type opened struct {
+// openedLog is a log that is open on a disk of its own.
+type openedLog struct {
 	log      *log.Log
 	recovery *log.Recovery
 }
 
 // open opens a log as a server does, without a change to opts.FS.
-func open(opts log.Options) (opened, error) {
+func open(opts log.Options) (openedLog, error) {
 	opts.FS = vfs.NewOverlay(opts.FS)
 	l, r, err := log.Open(opts)
-	return opened{l, r}, err
+	return openedLog{l, r}, err
 }
 
 // Close releases the files.

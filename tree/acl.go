@@ -21,7 +21,7 @@ import (
 
 const (
 	worldAnyone = "anyone"
-	superUser   = "super" // of SASL: may do what any other one may
+	superUser   = "super" // the SASL user who has every other user's rights
 )
 
 // Rules evaluates ACLs. It is immutable and safe for concurrent use. Each call takes the identities
@@ -231,7 +231,7 @@ func (r *Rules) Authenticate(scheme string, auth []byte) ([]zab.AuthID, bool) {
 	return nil, false
 }
 
-// hashes are those of a JVM, by their names in upper case and without hyphens.
+// hashes are the JVM's digest algorithms, keyed by name in upper case without hyphens.
 var hashes = map[string]crypto.Hash{
 	"":           crypto.SHA1,
 	"MD5":        crypto.MD5,
@@ -305,8 +305,8 @@ func ValidateSuperDigest(alg, superDigest string) error {
 	return nil
 }
 
-// validDigestID asks for exactly two parts around ':'. As in Java, which drops empty parts at the
-// end, "user:" has one part and "user:hash:" has two.
+// validDigestID requires exactly two parts separated by ':'. As in Java, which drops empty parts at
+// the end, "user:" has one part and "user:hash:" has two.
 func validDigestID(id string) bool {
 	return strings.Count(strings.TrimRight(id, ":"), ":") == 1
 }
@@ -339,7 +339,7 @@ func ipMatches(entry, id string) bool {
 	return err == nil && prefix.Contains(addr.Unmap().WithZone(""))
 }
 
-// validPrincipal takes a name, or one of Kerberos: name@REALM or name/host@REALM.
+// validPrincipal accepts a plain name or a Kerberos principal: name@REALM or name/host@REALM.
 func validPrincipal(id string) bool {
 	name, realm, ok := strings.Cut(id, "@")
 	return !ok || !strings.ContainsAny(realm, "@/") && strings.Count(name, "/") < 2
@@ -365,7 +365,8 @@ func hostMatches(entry, name string) bool {
 	return true
 }
 
-// lowerASCII folds what DNS folds. Unicode's folding would let a Kelvin sign pass for a k.
+// lowerASCII lowers only ASCII letters, as DNS does. Unicode's folding would let a Kelvin sign pass
+// for a k.
 func lowerASCII(c byte) byte {
 	if c >= 'A' && c <= 'Z' {
 		return c + ('a' - 'A')

@@ -49,7 +49,7 @@ func (t *Tree) Content() *Content {
 	})
 	c.Znodes = func(yield func(*Znode) bool) {
 		var z Znode
-		for id := rootID; id != 0; id = t.following(id, rootID) {
+		for id := rootID; id != 0; id = t.nextPreorder(id, rootID) {
 			n := t.at(id)
 			k := t.extra(n)
 			z = Znode{
@@ -95,7 +95,7 @@ func (c *Content) WriteStamped(w io.Writer, unsorted iter.Seq[*Znode], stamp fun
 		}
 		if count++; stamp != nil && first.err == nil {
 			name, _ := first.add(z)
-			rules.znode(z, name, first.family)
+			rules.znode(z, name, first.ancestors)
 		}
 	}
 	if err := cmp.Or(first.err, rules.err); stamp != nil && err != nil {
@@ -132,12 +132,12 @@ func (c *Content) WriteStamped(w io.Writer, unsorted iter.Seq[*Znode], stamp fun
 	return nil
 }
 
-// builder sums and writes znodes one after another.
+// builder writes a stream of znodes and computes their digest.
 type builder struct {
 	snapshotWriter
-	lists  map[string]uint64
-	sum    uint64
-	family []step // from the root to the current znode
+	lists     map[string]uint64
+	sum       uint64
+	ancestors []builderFrame // from the root to the current znode
 
 	// The current znode:
 	path  []byte
@@ -145,8 +145,8 @@ type builder struct {
 	extra extra
 }
 
-// step is a znode on the way from the root to the one that is being written.
-type step struct {
+// builderFrame is a znode on the way from the root to the one that is being written.
+type builderFrame struct {
 	pathLen int // without the '/' of the root
 	hash    uint64
 	owner   zab.SessionID
@@ -156,23 +156,23 @@ type step struct {
 // its parent is above the previous znode.
 func (b *builder) add(z *Znode) (name []byte, up int) {
 	path, hash := z.Path, seedRoot
-	if len(b.family) == 0 {
+	if len(b.ancestors) == 0 {
 		path = nil
 	} else {
 		var parent []byte
 		parent, name = Split(path)
 		parent = bytes.TrimSuffix(parent, []byte{'/'})
-		for last := b.family[len(b.family)-1]; !bytes.Equal(b.path[:last.pathLen], parent); up++ {
-			if b.family = b.family[:len(b.family)-1]; len(b.family) == 0 {
+		for last := b.ancestors[len(b.ancestors)-1]; !bytes.Equal(b.path[:last.pathLen], parent); up++ {
+			if b.ancestors = b.ancestors[:len(b.ancestors)-1]; len(b.ancestors) == 0 {
 				b.err = errors.Join(b.err, fmt.Errorf("znode %q does not follow its parent", z.Path))
 				return nil, 0
 			}
-			last = b.family[len(b.family)-1]
+			last = b.ancestors[len(b.ancestors)-1]
 		}
-		hash = slab.Hash(b.family[len(b.family)-1].hash, name)
+		hash = slab.Hash(b.ancestors[len(b.ancestors)-1].hash, name)
 	}
 	b.path = append(b.path[:0], path...)
-	b.family = append(b.family, step{pathLen: len(path), hash: hash, owner: z.Owner})
+	b.ancestors = append(b.ancestors, builderFrame{pathLen: len(path), hash: hash, owner: z.Owner})
 	b.node = node{
 		czxid: z.Czxid, mzxid: z.Mzxid, ctime: z.Ctime, mtime: z.Mtime,
 		version: z.Version, aversion: z.Aversion, dataLen: int32(len(z.Data)),
@@ -187,7 +187,7 @@ func (b *builder) add(z *Znode) (name []byte, up int) {
 
 func (b *builder) write(z *Znode) {
 	name, up := b.add(z)
-	if len(b.family) > 1 { // the root has no name
+	if len(b.ancestors) > 1 { // the root has no name
 		b.buf = binary.AppendUvarint(b.buf, uint64(up))
 		b.buf = binary.AppendUvarint(b.buf, uint64(len(name)))
 		b.bytes(name)

@@ -32,8 +32,8 @@ func (r *contentRules) acl(z *Znode) {
 	}
 }
 
-// znode checks z, with which family ends.
-func (r *contentRules) znode(z *Znode, name []byte, family []step) {
+// znode checks z, the last element of family.
+func (r *contentRules) znode(z *Znode, name []byte, family []builderFrame) {
 	root := len(family) <= 1
 	switch {
 	case kindOf(z.Owner) == ephemeral && (root || !r.sessions[z.Owner]):

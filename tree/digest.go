@@ -29,7 +29,7 @@ const (
 	seedDigest   uint64 = 0xa0761d6478bd642f
 )
 
-// hashName is the place of a name among the children of parent in the index.
+// hashName returns the index hash of a child's name.
 func (t *Tree) hashName(parent NodeID, name []byte) uint32 {
 	return uint32(slab.Hash(t.options.HashSeed^slab.Spread(uint64(parent)), name))
 }
@@ -73,13 +73,13 @@ func contentTerm(path uint64, n *node, data []byte) uint64 {
 	return hashedContentTerm(path, n, slab.Hash(seedContent, data))
 }
 
-// rememberedBytes is the size from which setData remembers the hash of a value, so that the next one
+// cachedHashBytes is the size from which setData remembers the hash of a value, so that the next one
 // need not read the value that it replaces.
-const rememberedBytes = 4 << 10
+const cachedHashBytes = 4 << 10
 
 // dataHash returns the hash of the data of n, whose ID is id.
 func (t *Tree) dataHash(id NodeID, n *node) uint64 {
-	if n.dataLen >= rememberedBytes {
+	if n.dataLen >= cachedHashBytes {
 		if hash, ok := t.dataHashes[id]; ok {
 			return hash
 		}

@@ -28,7 +28,7 @@ func (t *Tree) Footprint() int64 {
 // budget is the overlay's state for rejecting growth. It is idle while limit is 0.
 type budget struct {
 	limit    int64
-	flying   int64    // growth of the footprint by the transactions in queue
+	inFlight int64    // growth of the footprint by the transactions in queue
 	queue    []growth // prepared but not yet applied, in zxid order
 	rejected int64
 }
@@ -85,7 +85,7 @@ func (p *Pending) checkBudget() wire.Code {
 	if more <= 0 {
 		return wire.OK
 	}
-	excess := p.tree.Footprint() + b.flying + more - b.limit
+	excess := p.tree.Footprint() + b.inFlight + more - b.limit
 	if excess <= 0 || !p.current.addsData && excess <= b.limit/reserveShare {
 		return wire.OK
 	}
@@ -96,7 +96,7 @@ func (p *Pending) checkBudget() wire.Code {
 // charge counts a prepared transaction's growth until the tree has applied it.
 func (b *budget) charge(z zab.Zxid, more int64) {
 	if more != 0 {
-		b.flying += more
+		b.inFlight += more
 		b.queue = append(b.queue, growth{z, more})
 	}
 }
@@ -105,7 +105,7 @@ func (b *budget) charge(z zab.Zxid, more int64) {
 func (b *budget) settle(z zab.Zxid) {
 	n := 0
 	for ; n < len(b.queue) && b.queue[n].zxid <= z; n++ {
-		b.flying -= b.queue[n].bytes
+		b.inFlight -= b.queue[n].bytes
 	}
 	if n > 0 {
 		b.queue = b.queue[:copy(b.queue, b.queue[n:])]

@@ -62,7 +62,7 @@ func validComponent(name []byte) bool {
 	return true
 }
 
-// validRune judges a character outside ASCII. ZooKeeper looks at UTF-16 code units, so all that
+// validRune checks a character outside ASCII. ZooKeeper looks at UTF-16 code units, so all that
 // takes a pair of surrogates is forbidden, emoji among it. Bytes that are not UTF-8 decode to
 // U+FFFD, in Java as in Go, and fall with the last block.
 func validRune(r rune) bool {

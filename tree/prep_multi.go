@@ -41,8 +41,8 @@ func (p *Pending) appendMulti(body, b []byte, limit int) ([]byte, wire.Code) {
 	return b, wire.OK
 }
 
-// decodeMulti reads all ops of a multi before the first is judged, as ZooKeeper does: an op that
-// may not be there, a null path, or flags that no create of its kind has are a fault of the whole.
+// decodeMulti reads all ops of a multi before the first is checked, as ZooKeeper does: an op that
+// may not be there, a null path, or flags that no create of its kind has fail the whole request.
 func (p *Pending) decodeMulti(body []byte) bool {
 	d := jute.NewDecoder(body)
 	ops := wire.NewMultiReader(&d, wire.OpMulti).WithExtensions(p.extended)

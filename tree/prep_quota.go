@@ -18,8 +18,8 @@ type QuotaWarning struct {
 	Refused bool   // the write was rejected
 }
 
-// warningsMost bounds the warnings that wait for QuotaWarnings.
-const warningsMost = 16
+// maxWarnings bounds the warnings that wait for QuotaWarnings.
+const maxWarnings = 16
 
 // QuotaWarnings returns the warnings since the last call, at most one per limit. They are valid
 // until the next request is prepared.
@@ -36,14 +36,14 @@ func (p *Pending) warn(w QuotaWarning) {
 			return
 		}
 	}
-	if len(p.warnings) < warningsMost {
+	if len(p.warnings) < maxWarnings {
 		p.warnings = append(p.warnings, w)
 	}
 }
 
-// checkQuota judges a write that adds to what is at path. As in ZooKeeper only the innermost quota counts, and a write
+// checkQuota checks a write that adds to what is at path. As in ZooKeeper only the innermost quota counts, and a write
 // that takes away is refused, too, if what remains is still too much.
-func (p *Pending) checkQuota(path []byte, more amount) wire.Code {
+func (p *Pending) checkQuota(path []byte, more quotaUsage) wire.Code {
 	if len(p.quotas) == 0 {
 		return wire.OK
 	}
@@ -54,21 +54,21 @@ func (p *Pending) checkQuota(path []byte, more amount) wire.Code {
 	used := q.used.plus(more)
 	if more.znodes != 0 {
 		hard, soft := QuotaWarning{Limit: "countHardLimit", Most: q.hard.znodes}, QuotaWarning{Limit: "count", Most: q.soft.znodes}
-		if !p.admits(q.of, used.znodes, hard, soft) {
+		if !p.withinQuota(q.path, used.znodes, hard, soft) {
 			return wire.QuotaExceeded
 		}
 	}
 	if more.bytes != 0 {
 		hard, soft := QuotaWarning{Limit: "byteHardLimit", Most: q.hard.bytes}, QuotaWarning{Limit: "bytes", Most: q.soft.bytes}
-		if !p.admits(q.of, used.bytes, hard, soft) {
+		if !p.withinQuota(q.path, used.bytes, hard, soft) {
 			return wire.QuotaExceeded
 		}
 	}
 	return wire.OK
 }
 
-// admits reports whether usage may be reached, and warns when it is above one of two limits.
-func (p *Pending) admits(of string, usage int64, hard, soft QuotaWarning) bool {
+// withinQuota reports whether a usage is allowed, and warns if it exceeds the soft or hard limit.
+func (p *Pending) withinQuota(of string, usage int64, hard, soft QuotaWarning) bool {
 	for _, w := range [...]QuotaWarning{hard, soft} {
 		if w.Most >= 0 && usage > w.Most {
 			w.Path, w.Usage, w.Refused = of, usage, w.Limit == hard.Limit && p.tree.options.EnforceQuota
@@ -79,9 +79,9 @@ func (p *Pending) admits(of string, usage int64, hard, soft QuotaWarning) bool {
 	return true
 }
 
-// countChange does for the quotas here what Tree.countChange will do when the change is applied. data are those of the znode
+// updateUsage does for the quotas here what Tree.updateUsage will do when the change is applied. data are those of the znode
 // after it.
-func (p *Pending) countChange(path []byte, more amount, data []byte) {
+func (p *Pending) updateUsage(path []byte, more quotaUsage, data []byte) {
 	if len(p.quotas) == 0 && (more.znodes <= 0 || !bytes.HasSuffix(path, []byte(limitsName))) {
 		return
 	}
@@ -89,8 +89,8 @@ func (p *Pending) countChange(path []byte, more amount, data []byte) {
 		p.updateQuota(string(of), more.znodes < 0, data)
 		return
 	}
-	for q := range p.quotas.around(path) {
-		p.saveQuota(q.of)
+	for q := range p.quotas.enclosing(path) {
+		p.saveQuota(q.path)
 	}
 	p.quotas.add(path, more)
 }
@@ -113,7 +113,7 @@ func (p *Pending) saveQuota(of string) {
 
 func (p *Pending) undoQuota() {
 	for of, old := range p.undoQuotas {
-		if old.of == "" {
+		if old.path == "" {
 			delete(p.quotas, of)
 		} else {
 			p.quotas[of] = old
@@ -123,14 +123,14 @@ func (p *Pending) undoQuota() {
 }
 
 // usage counts a subtree as it is after everything prepared so far: what the tree has, and how the overlay differs.
-func (p *Pending) usage(of string) amount {
+func (p *Pending) usage(of string) quotaUsage {
 	used := p.tree.usage(of)
-	applied := func(path []byte) amount {
+	applied := func(path []byte) quotaUsage {
 		id, ok := p.tree.Lookup(path)
 		if !ok {
-			return amount{}
+			return quotaUsage{}
 		}
-		return amount{1, int64(p.tree.at(id).dataBytes())}
+		return quotaUsage{1, int64(p.tree.at(id).dataBytes())}
 	}
 	for _, change := range p.queue[p.done:] {
 		e := &p.nodes[change.node]
@@ -139,7 +139,7 @@ func (p *Pending) usage(of string) amount {
 		}
 		used = used.minus(applied(e.path))
 		if n := p.node(e.path); n.exists {
-			used = used.plus(amount{1, int64(n.size)})
+			used = used.plus(quotaUsage{1, int64(n.size)})
 		}
 	}
 	for id := range p.sessions {

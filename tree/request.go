@@ -9,7 +9,7 @@ import (
 // decoded from: prepare copies what lasts.
 type request = wire.MultiOp
 
-// decodeRequest reads the client's record of an op outside of a multi. Bytes behind it are
+// decodeRequest reads the client's record of an op outside of a multi. Bytes after it are
 // ignored, as in ZooKeeper.
 func decodeRequest(op wire.Op, body []byte) (request, error) {
 	q := request{Op: op}
@@ -52,19 +52,19 @@ func decodeRequest(op wire.Op, body []byte) (request, error) {
 func CreatesEphemeral(op wire.Op, body []byte) bool {
 	if op != wire.OpMulti {
 		q, err := decodeRequest(op, body)
-		return err == nil && ofSession(&q)
+		return err == nil && createsEphemeral(&q)
 	}
 	d := jute.NewDecoder(body)
 	ops := wire.NewMultiReader(&d, op).WithExtensions(true)
 	for q := (request{}); ops.Next(&q); {
-		if ofSession(&q) {
+		if createsEphemeral(&q) {
 			return true
 		}
 	}
 	return false
 }
 
-func ofSession(q *request) bool {
+func createsEphemeral(q *request) bool {
 	create := q.Op.Standard() == wire.OpCreate || q.Op == wire.OpCreate2
 	return create && (q.Flags == wire.Ephemeral || q.Flags == wire.EphemeralSequential)
 }

@@ -69,7 +69,7 @@ func TestRestoreRefusesImpossibleTrees(t *testing.T) {
 			clear(b[len(snapshotMagic)+3*8 : len(snapshotMagic)+4*8])
 		}
 		_, err := Restore(Options{}, bytes.NewReader(b))
-		require.ErrorIs(t, err, errDamaged, what)
+		require.ErrorIs(t, err, errCorrupt, what)
 		require.ErrorContains(t, err, what)
 	}
 }

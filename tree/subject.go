@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// subjectKeys are the names that Java knows in the subject of a certificate, beside numbers.
+// subjectKeys are the attribute names that Java accepts in a certificate's subject, besides OIDs.
 var subjectKeys = map[string]bool{
 	"CN": true, "C": true, "L": true, "S": true, "ST": true, "O": true, "OU": true, "T": true, "IP": true, "STREET": true, "DC": true,
 	"DNQUALIFIER": true, "DNQ": true, "SURNAME": true, "GIVENNAME": true, "INITIALS": true, "GENERATION": true, "EMAIL": true,
@@ -16,7 +16,7 @@ var subjectKeys = map[string]bool{
 func validSubject(id string) bool {
 	for {
 		key, rest, ok := strings.Cut(id, "=")
-		if key = strings.ToUpper(strings.TrimSpace(key)); !ok || !subjectKeys[key] && !isNumbers(strings.TrimPrefix(key, "OID.")) {
+		if key = strings.ToUpper(strings.TrimSpace(key)); !ok || !subjectKeys[key] && !isOID(strings.TrimPrefix(key, "OID.")) {
 			return false
 		}
 		end, ok := subjectValue(strings.TrimLeft(rest, " "))
@@ -30,8 +30,8 @@ func validSubject(id string) bool {
 	}
 }
 
-// isNumbers reports whether s is a number of ASN.1, such as 2.5.4.5.
-func isNumbers(s string) bool {
+// isOID reports whether s is an ASN.1 object identifier, such as 2.5.4.5.
+func isOID(s string) bool {
 	parts := strings.Split(s, ".")
 	for _, part := range parts {
 		if part == "" || strings.Trim(part, "0123456789") != "" {
@@ -41,7 +41,8 @@ func isNumbers(s string) bool {
 	return len(parts) > 1
 }
 
-// subjectValue reads over a value and returns what follows: nothing, or a comma, semicolon or plus.
+// subjectValue skips a value and returns the rest, which is empty or starts with a comma, semicolon
+// or plus.
 func subjectValue(s string) (rest string, ok bool) {
 	quoted := strings.HasPrefix(s, `"`)
 	first := 0
@@ -65,7 +66,7 @@ func subjectValue(s string) (rest string, ok bool) {
 	return "", !quoted && validHex(s)
 }
 
-// validHex reports whether s, if it begins with #, goes on with bytes in hexadecimal.
+// validHex reports whether s, if it begins with #, continues with hexadecimal bytes.
 func validHex(s string) bool {
 	digits, isHex := strings.CutPrefix(s, "#")
 	_, err := hex.DecodeString(strings.TrimRight(digits, " "))

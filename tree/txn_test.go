@@ -216,7 +216,7 @@ func TestWarningsAreMerged(t *testing.T) {
 	p := NewPending(New(Options{}))
 	want := []QuotaWarning{{Path: "/a", Limit: "count"}, {Path: "/a", Limit: "bytes"}, {Path: "/b", Limit: "count"}}
 	for i := range want {
-		for range warningsMost {
+		for range maxWarnings {
 			want[i].Usage++
 			p.warn(want[i])
 		}

@@ -37,7 +37,7 @@ type verifier struct {
 	dataSize int64
 	blocks   int
 	extras   int
-	special  int
+	reapable int
 	refs     []uint32
 	owned    map[sessionID]ephemeralCount
 }
@@ -117,7 +117,7 @@ func (v *verifier) checkNode(f frame, n *node) error {
 		c := v.owned[i]
 		v.owned[i] = ephemeralCount{c.ephemerals + 1, c.bytes + uint32(pathBytes(f.pathLen))}
 	case container, expiring:
-		v.special++
+		v.reapable++
 		if t.reapable.words[f.id/64]&(1<<(f.id%64)) == 0 {
 			return fmt.Errorf("missing from the reaper's bitmap")
 		}
@@ -190,7 +190,7 @@ func (v *verifier) checkTotals() error {
 		{"slots of extras", uint64(v.extras), uint64(t.extras.Used())},
 		{"indexed znodes", uint64(v.count - 1), uint64(t.index.Len())},
 		{"blocks", uint64(v.blocks), uint64(t.arena.Used())},
-		{"containers and TTL znodes", uint64(v.special), uint64(special)},
+		{"containers and TTL znodes", uint64(v.reapable), uint64(special)},
 		{"access control lists", uint64(lists), uint64(len(t.acls.byRaw))},
 	} {
 		if c.found != c.kept {
@@ -200,7 +200,7 @@ func (v *verifier) checkTotals() error {
 	return nil
 }
 
-// checkQuotas finds the quotas anew and counts each subtree.
+// checkQuotas rebuilds the quotas and compares their usage.
 func (t *Tree) checkQuotas() error {
 	found := t.findQuotas()
 	for of, q := range t.quotas {

@@ -204,7 +204,7 @@ func (s *snapshotWriter) node(v *View, n *node, acls []uint32) {
 	s.znode(n, &k, uint64(acls[n.acl]), nodeData(v.blocks, n))
 }
 
-// znode writes the record of a znode behind its name; list is the number of its access control list in the snapshot.
+// znode writes the record of a znode after its name; list is the number of its access control list in the snapshot.
 func (s *snapshotWriter) znode(n *node, k *extra, list uint64, data []byte) {
 	s.buf = jute.AppendLong(s.buf, int64(n.czxid))
 	s.buf = jute.AppendLong(s.buf, int64(n.mzxid))

@@ -21,7 +21,7 @@ var trees = []Mutant{
 		}, {
 			File: "tree/apply.go",
 			Old: `	if s.ephemerals != 0 {
-		r.contradicts(nil, "session has ephemerals that the txn does not list")
+		r.panicInconsistent(nil, "session has ephemerals that the txn does not list")
 	}
 `,
 			New: ``,
