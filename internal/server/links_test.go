@@ -31,7 +31,7 @@ func TestTxnsWaitForTheDisk(t *testing.T) {
 		h.LinkMessages(2, []*zab.Message{{Kind: zab.Ack}})
 		require.Len(t, s.turns.inbox, sent+1)
 		s.store.Consume(storage.MaxUnsynced)
-		s.store.EndTurn()
+		s.store.EndTurn(0)
 		synctest.Wait()
 		require.Equal(t, 2*storage.MaxUnsynced>>20, sent)
 	})

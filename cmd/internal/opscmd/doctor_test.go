@@ -20,6 +20,7 @@ import (
 	"quoll"
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
+	"quoll/internal/datafiles"
 	"quoll/log/vfs"
 	"quoll/transport"
 	"quoll/transport/client"
@@ -105,11 +106,14 @@ type smallDisk struct{ vfs.FS }
 
 func (smallDisk) Free(string) (uint64, error) { return 200 << 20, nil }
 
-// slowDisk takes a while for each fsync.
-func slowDisk(fs vfs.FS) vfs.FS {
+// slowDisk takes a while for each fsync, and counts those of the log.
+func slowDisk(fs vfs.FS, syncs *atomic.Int64) vfs.FS {
 	return vfs.NewFault(fs, func(op vfs.Op) vfs.Effect {
 		if op.Kind == vfs.OpSync {
 			time.Sleep(70 * time.Millisecond)
+			if !strings.HasSuffix(op.Name, datafiles.Committed) {
+				syncs.Add(1)
+			}
 		}
 		return vfs.Effect{}
 	})
@@ -118,16 +122,17 @@ func slowDisk(fs vfs.FS) vfs.FS {
 // Each of these illnesses gets its diagnosis, in servers that have it.
 func TestDoctorFindsIllnesses(t *testing.T) {
 	t.Parallel() // the doctor waits most of the time
+	var syncs atomic.Int64
 	for name, c := range map[string]struct {
 		change func(*quoll.Config) // of the third server
 		strain func(*testing.T, *client.Client)
 		want   string
 	}{
 		"slow disk": {
-			change: func(cfg *quoll.Config) { cfg.FS = slowDisk(cfg.FS) },
+			change: func(cfg *quoll.Config) { cfg.FS = slowDisk(cfg.FS, &syncs) },
 			strain: func(t *testing.T, c *client.Client) {
-				for i := range 12 {
-					_, err := c.SetData(t.Context(), "/", fmt.Append(nil, i), -1)
+				for syncs.Store(0); syncs.Load() < 16; { // the writes do not wait for this disk
+					_, err := c.SetData(t.Context(), "/", nil, -1)
 					require.NoError(t, err)
 				}
 			},
