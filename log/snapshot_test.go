@@ -162,6 +162,29 @@ func TestSnapshotIsSyncedInPieces(t *testing.T) {
 	require.Less(t, most, 6<<20)
 }
 
+// Retain holds back a purge, but never by more than its limit.
+func TestRetain(t *testing.T) {
+	for c := uint64(1); c < 200; c += 33 {
+		d := newDriver(t, options(), nil)
+		require.NoError(t, d.open())
+		require.NoError(t, d.write(accepted(1), current(1)))
+		for c := uint64(1); c < 400; c += 4 {
+			require.NoError(t, d.write(txns(1, c, 4)...))
+		}
+		require.NoError(t, d.snapshot(zx(1, 399)))
+		require.NoError(t, d.snapshot(zx(1, 400)))
+		purge := func(limit int64) int {
+			d.log.Retain(zx(1, c), limit)
+			require.NoError(t, d.purge())
+			return len(segmentFiles(t, d))
+		}
+		purge(1 << 30)
+		d.read(zx(1, c), zx(1, 400))
+		require.True(t, c < 100 || d.log.Horizon() > 0, "older segments are purged")
+		require.InDelta(t, 2, purge(2*options().SegmentBytes)-purge(0), 1)
+	}
+}
+
 // TestPurge keeps two snapshots and the log behind the older one, whatever was written when.
 func TestPurge(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {

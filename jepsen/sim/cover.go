@@ -44,6 +44,11 @@ func (n *network) coverSend(env zab.Envelope) {
 		mode = "sync: TRUNC"
 	case zab.Snap:
 		mode = "sync: SNAP"
+	case zab.Commit:
+		if env.History.To != 0 {
+			n.w.cover.Add("catch-up from the log")
+		}
+		return
 	case zab.AckEpoch:
 		if env.Msg.NoCount {
 			n.w.cover.Add("promise that does not count")
@@ -100,6 +105,9 @@ func (s *server) coverTurn(a *replica.Actions) {
 		if v := &a.Violations[i]; v.Kind == zab.AckEpoch && strings.Contains(v.Text, "is more recent") {
 			c.Add("follower is ahead")
 		}
+	}
+	if len(a.Deliver) > 0 && z.Phase() == zab.Synchronization {
+		c.Add("applied during a catch-up")
 	}
 	if z.Incarnation() == s.coveredIncarnation {
 		return

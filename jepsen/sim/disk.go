@@ -249,6 +249,9 @@ func (n *snapshotter) begin(s *server) {
 	s.disk.whenDurable(view.Zxid(), func() { s.w.after(us, s.alive(func() { s.writeSnapshot(view) })) })
 }
 
+// catchUpLogBytes is how much log a purge spares for learners that are catching up.
+const catchUpLogBytes = 16 << 20
+
 func (s *server) writeSnapshot(view *tree.View) {
 	done := &snapshotDone{view: view, zxid: view.Zxid()}
 	done.err = s.log.CreateSnapshot(done.zxid, func(w io.Writer) error { return view.Write(w) })
@@ -256,6 +259,11 @@ func (s *server) writeSnapshot(view *tree.View) {
 		s.w.cover.Add("snapshot written")
 		s.noteSnapshot(done.zxid)
 		s.verifySnapshot(done.zxid)
+		s.log.Retain(0, 0)
+		if after, needed := s.peer.Zab().LogNeeded(); needed {
+			s.w.cover.Add("purge during a catch-up")
+			s.log.Retain(after, catchUpLogBytes)
+		}
 		done.horizon, done.err = s.log.Purge(s.w.plan.SnapRetain)
 		s.checkRecovery()
 	}

@@ -16,6 +16,7 @@ type Options struct {
 	Weights              map[zab.ServerID]int
 	Init, Sync, Ping     int    // in ticks; the defaults are 50, 20 and 5
 	MaxCounter           uint64 // 0: as in zab.Config
+	CatchUpBytes         int    // as in zab.Config
 	WindowBytes          int    // 0: as in zab.Config
 	ReleaseBeforeDurable bool   // send AfterSync messages before calling Peer.Durable
 	ApplyOnCommit        bool   // as in zab.Config

@@ -24,6 +24,7 @@ type host struct {
 	synced   int // records of this process that are durable
 	reported int // and how many of them the Peer knows of
 	batched  bool
+	backlog  bool // this turn is DeliverBacklog, for which a server has no waiting clients
 	out      zab.Actions
 }
 
@@ -90,6 +91,11 @@ func (h *host) turn(w hostEnv, input func(*zab.Peer, *zab.Actions)) {
 	}
 	h.peer.Flush(&h.out)
 	h.perform(w)
+	if h.backlog = h.peer.Backlogged(); h.backlog {
+		h.peer.DeliverBacklog(&h.out)
+		h.perform(w)
+		h.backlog = false
+	}
 	if h.setup.instantSync && len(h.disk.unsynced) > 0 {
 		h.sync(w, len(h.disk.unsynced))
 	}

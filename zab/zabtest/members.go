@@ -95,6 +95,7 @@ func (s *setup) config(id zab.ServerID, list string) zab.Config {
 		ID: id, Ensemble: s.ensemble(votersOf(id, list)), ApplyOnCommit: s.ApplyOnCommit,
 		InitTicks: s.Init, SyncTicks: s.Sync, PingTicks: s.Ping, MaxCounter: s.MaxCounter, WindowBytes: s.WindowBytes,
 	}
+	cfg.CatchUpBytes = s.CatchUpBytes
 	if s.dynamic() {
 		cfg.Memberships, cfg.PacePings = s, true
 	}

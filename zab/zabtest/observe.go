@@ -79,7 +79,9 @@ func (s *Server) endTurn(out *zab.Actions) {
 		e.seen["delivered"] += len(d)
 		e.logf("%s delivers %s", Name(s.ID), txns(d))
 		for _, t := range d {
-			e.checker.Responds(&s.Subject, t.Zxid) // as if each came from a client of this server
+			if !s.host.backlog {
+				e.checker.Responds(&s.Subject, t.Zxid) // as if each came from a client of this server
+			}
 			e.checker.Delivered(&s.Subject, t)
 		}
 	}

@@ -1,6 +1,7 @@
 package zabtest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -149,6 +150,7 @@ func (s *Script) ensemble(d *datadriven.TestData) error {
 		Voters: number(d, "voters", 3), Observers: number(d, "observers", 0), List: value(d, "list"),
 		Init: number(d, "init", 0), Sync: number(d, "sync", 0), Ping: number(d, "ping", 0),
 		MaxCounter: uint64(number(d, "maxcounter", 0)), WindowBytes: number(d, "window", 0), ApplyOnCommit: true,
+		CatchUpBytes: max(1, cmp.Or(number(d, "window", 0), zab.DefaultWindowBytes)/2),
 	}
 	if d.HasArg("election") || d.HasArg("commit") {
 		o.ElectionQuorum, o.CommitQuorum = number(d, "election", o.Voters/2+1), number(d, "commit", o.Voters/2+1)

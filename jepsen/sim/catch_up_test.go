@@ -1,0 +1,49 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// lagging starts C, whose snapshot takes 2 s to arrive, while writes use half of its link.
+func lagging(t *testing.T, options, fault string) *outage {
+	o := newOutage(t, "window=20000 retain=2 "+options, "")
+	o.play("crash C\n%s\nload A rate=50 size=5000\nrun 1s\nsnapshot A\nrun 100ms\nsnapshot A", fault)
+	o.play("bandwidth A C 4Mbit\nstart C\nawait C synchronization")
+	o.w.net.direction(1, 3).pipe.pass(float64(o.w.now), 1_000_000)
+	return o
+}
+
+func TestLearnerCatchesUpFromTheLog(t *testing.T) {
+	for _, c := range []struct{ options, fault string }{
+		{"voters=3", "run 1ms"}, {"voters=3", "wipe C"}, {"voters=2 observers=1", "run 1ms"},
+	} {
+		o := lagging(t, c.options, c.fault)
+		leader, late, links := o.w.servers[0].peer.Zab(), o.w.servers[2].peer.Zab(), o.w.cover["link made"]
+		for i := 0; !late.Serving(); i++ {
+			require.Less(t, i, 60, "C serves within 6 s: %v", c)
+			if i%5 == 4 {
+				o.play("snapshot A") // and purge
+			}
+			o.within(100_000, late.Serving)
+			require.Less(t, int(late.LastLogged().Counter()-late.Delivered().Counter()), 15, "transactions in memory: %v", c)
+			for _, l := range leader.Learners() {
+				require.False(t, l.Server == 3 && l.Synced && leader.Committed() > late.LastLogged()+15, "in sync too early")
+			}
+		}
+		require.Equal(t, links, o.w.cover["link made"], "one attempt: %v", c)
+		require.Positive(t, o.w.cover["purge during a catch-up"])
+	}
+}
+
+func TestQuorumWaitsForALearnerThatCatchesUp(t *testing.T) {
+	o := lagging(t, "", "run 1ms")
+	epoch, late := o.epoch(), o.w.servers[2].peer
+	o.reaches(3000, "C has the snapshot", func() bool { return late.Zab().Delivered().Counter() > 20 })
+	o.play("run 50ms\ncrash B")
+	require.False(t, late.Serving())
+	stalled := o.w.leader().peer.Zab().LastLogged()
+	o.reaches(3000, "writes resume", func() bool { return late.Assured() && late.Zab().Committed() > stalled })
+	require.Equal(t, epoch, o.epoch())
+}
