@@ -47,3 +47,18 @@ func TestQuorumWaitsForALearnerThatCatchesUp(t *testing.T) {
 	o.reaches(3000, "writes resume", func() bool { return late.Assured() && late.Zab().Committed() > stalled })
 	require.Equal(t, epoch, o.epoch())
 }
+
+// The write that C had pending does not keep it from applying, because its client has left.
+func TestDroppedLearnerCatchesUpInOneAttempt(t *testing.T) {
+	o := newOutage(t, "window=20000 sync=200", "")
+	o.play("client c1 at C\nload A rate=50 size=5000\nisolate C\nc1 create /x &\nrun 3s\nbandwidth A C 4Mbit")
+	late, links := o.w.servers[2].peer, o.w.cover["link made"]
+	require.False(t, late.Serving())
+	require.Positive(t, late.Open())
+	o.play("heal")
+	o.reaches(6000, "C serves", func() bool {
+		require.Less(t, int(late.Zab().LastLogged()-late.Zab().Delivered()), 15, "transactions in memory")
+		return late.Assured()
+	})
+	require.Equal(t, links+1, o.w.cover["link made"])
+}
