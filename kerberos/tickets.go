@@ -1,12 +1,19 @@
 package kerberos
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"net"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/jcmturner/gokrb5/v8/client"
+	"github.com/jcmturner/gokrb5/v8/config"
 	"github.com/jcmturner/gokrb5/v8/credentials"
+
+	"quoll/internal/dns"
 )
 
 // service is the prefix of ZooKeeper's service principals. The host name follows it.
@@ -32,11 +39,36 @@ func TicketFor(host, cache, configuration string) (_ Ticket, err error) {
 	}
 	defer user.Destroy()
 	t := Ticket{Name: c.GetClientPrincipalName(), Realm: c.GetClientRealm()}
+	if _, _, cached := user.GetCachedTicket(service + host); !cached {
+		resolveKDCs(settings, t.Realm)
+	}
 	t.Ticket, t.Session, err = user.GetServiceTicket(service + host)
 	if err != nil {
 		return Ticket{}, fmt.Errorf("no ticket for %s%s: %w", service, host, err)
 	}
 	return t, nil
+}
+
+// resolveKDCs replaces the names of a realm's KDCs with their addresses, because the library's own
+// lookups time out if the first name server is dead. Names that do not resolve quickly stay.
+func resolveKDCs(settings *config.Config, realm string) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	a := account{settings: settings, door: Door{LookupSRV: dns.Resolver{}.LookupSRV}}
+	kdcs, _ := a.addresses(ctx, realm) // the library reports a realm without KDCs
+	resolved := config.Realm{Realm: realm}
+	for _, kdc := range kdcs {
+		host, port, _ := net.SplitHostPort(kdc)
+		ips, _ := dns.Resolver{}.LookupHost(ctx, host)
+		if len(ips) == 0 {
+			resolved.KDC = append(resolved.KDC, kdc)
+		}
+		for _, ip := range ips {
+			resolved.KDC = append(resolved.KDC, net.JoinHostPort(ip, port))
+		}
+	}
+	others := slices.DeleteFunc(settings.Realms, func(r config.Realm) bool { return r.Realm == realm })
+	settings.Realms = append(others, resolved)
 }
 
 // loadCache reads a credential cache. The library panics on a corrupt one.

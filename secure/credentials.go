@@ -7,13 +7,13 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"quoll/internal/dns"
 	"quoll/properties"
 )
 
@@ -76,7 +76,7 @@ func Open(settings Settings, use Use, world World) (*Credentials, error) {
 		world.Fetch = fetch
 	}
 	if world.Lookup == nil {
-		world.Lookup = net.DefaultResolver.LookupHost
+		world.Lookup = dns.Resolver{}.LookupHost
 	}
 	c := &Credentials{settings: settings, use: use, world: world}
 	c.revoked.fetch, c.revoked.now = world.Fetch, world.Now

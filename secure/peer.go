@@ -113,7 +113,7 @@ type sourceError struct{ error }
 func (e sourceError) Unwrap() error { return e.error }
 
 // checkSource checks that the verified certificate of a connecting party names the connection's
-// source address or, between servers, a host that resolves to that address now. The host is a
+// source address or, between servers, a host that resolves to that address. The host is a
 // member's, or the announced one, which admits a server that is not a member yet. If the connection
 // has no IP address, naming one of hosts is enough.
 func (c *Credentials) checkSource(cert *x509.Certificate, hosts, source []string, claimed string) error {
@@ -149,7 +149,7 @@ func (c *Credentials) checkSource(cert *x509.Certificate, hosts, source []string
 	return fmt.Errorf("%w%s", wrongName, strings.Join(reasons, ""))
 }
 
-// resolvesTo looks host up anew on every call, because a restarted pod has a new address.
+// resolvesTo calls World.Lookup every time, because a restarted pod has a new address.
 func (c *Credentials) resolvesTo(ctx context.Context, host string, source net.IP) error {
 	addresses, err := c.world.Lookup(ctx, host)
 	switch {

@@ -8,11 +8,14 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
 	"sync"
 	"time"
+
+	"quoll/internal/dns"
 )
 
 const (
@@ -186,7 +189,13 @@ func fetch(ctx context.Context, point string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	response, err := http.DefaultClient.Do(request)
+	client := *http.DefaultClient
+	if t, ok := http.DefaultTransport.(*http.Transport); ok && client.Transport == nil {
+		t = t.Clone()
+		t.DialContext, t.DisableKeepAlives = dns.DialContext(&net.Dialer{Timeout: 30 * time.Second}), true
+		client.Transport = t
+	}
+	response, err := client.Do(request)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"quoll/internal/dns"
 )
 
 // Network provides connections: TCP in production, a memnet.Host in tests.
@@ -29,13 +31,13 @@ type TCP struct{}
 // Listen binds a TCP port.
 func (TCP) Listen(addr string) (net.Listener, error) {
 	lc := net.ListenConfig{KeepAliveConfig: keepAlive}
-	return lc.Listen(context.Background(), "tcp", addr)
+	return dns.Listen(context.Background(), &lc, addr)
 }
 
 // Dial opens a TCP connection.
 func (TCP) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	d := net.Dialer{KeepAliveConfig: keepAlive}
-	return d.DialContext(ctx, "tcp", addr)
+	return dns.Dial(ctx, &d, addr)
 }
 
 // ListenAdvice suggests a remedy for an error from Listen.

@@ -19,10 +19,12 @@ import (
 	"context"
 	"crypto/x509"
 	"log/slog"
+	"net"
 	"sync"
 	"sync/atomic"
 
 	"quoll/config"
+	"quoll/internal/dns"
 	"quoll/metrics"
 	"quoll/secure"
 	"quoll/transport"
@@ -44,6 +46,7 @@ type Authenticator struct {
 	peers       transport.Logins
 	peerTickets *peerKerberos // nil unless peers use Kerberos
 	peerHosts   atomic.Pointer[[]string]
+	peerAddrs   *dns.Cache // of peerHosts, for dials and certificate checks
 }
 
 // Open loads the certificates, JAAS file and keytabs that cfg names. If the admin server needs TLS
@@ -51,9 +54,10 @@ type Authenticator struct {
 func Open(cfg *config.Config, counters *metrics.Set, logger *slog.Logger) (*Authenticator, error) {
 	a := &Authenticator{
 		logger: logger, self: cfg.MyID, superSubject: cfg.SuperSubject, plainDial: !cfg.LinkTLS, plainAccept: cfg.MixedLinks,
+		peerAddrs: dns.NewCache(dns.Resolver{}.LookupHost, logger),
 	}
 	a.peerHosts.Store(new([]string))
-	if err := a.TLS.open(cfg, logger); err != nil {
+	if err := a.TLS.open(cfg, a.peerAddrs, logger); err != nil {
 		return nil, err
 	}
 	path := cfg.Login.Path()
@@ -73,8 +77,8 @@ func Open(cfg *config.Config, counters *metrics.Set, logger *slog.Logger) (*Auth
 	return a, nil
 }
 
-// Run reloads changed certificates and keytabs and renews Kerberos tickets. It returns when ctx
-// ends, or immediately if there is nothing to maintain.
+// Run reloads changed certificates and keytabs, renews Kerberos tickets and refreshes the peers'
+// addresses until ctx ends.
 func (a *Authenticator) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	if len(a.TLS.all()) > 0 {
@@ -87,6 +91,7 @@ func (a *Authenticator) Run(ctx context.Context) {
 		wg.Go(func() { watchKeytab(ctx, a.peerTickets.service, a.logger) })
 		wg.Go(func() { a.peerTickets.renew(ctx, a.logger) })
 	}
+	a.peerAddrs.Run(ctx)
 	wg.Wait()
 }
 
@@ -98,6 +103,7 @@ func (a *Authenticator) SetPeers(servers []config.ServerSpec) {
 		hosts[i] = servers[i].Host
 	}
 	a.peerHosts.Store(&hosts)
+	a.peerAddrs.SetHosts(hosts)
 	if a.peerTickets != nil {
 		a.peerTickets.setServers(servers, a.self, a.logger)
 	}
@@ -107,6 +113,24 @@ func (a *Authenticator) hosts() []string { return *a.peerHosts.Load() }
 
 // PeerLogins returns the SASL settings for connections between servers.
 func (a *Authenticator) PeerLogins() transport.Logins { return a.peers }
+
+// CachePeers returns carrier, changed to dial the last good addresses of peers if it is the real
+// network. Any other network interprets host names itself.
+func (a *Authenticator) CachePeers(carrier transport.Network) transport.Network {
+	if tcp, ok := carrier.(transport.TCP); ok {
+		return cachedTCP{tcp, a.peerAddrs}
+	}
+	return carrier
+}
+
+type cachedTCP struct {
+	transport.TCP
+	cache *dns.Cache
+}
+
+func (n cachedTCP) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	return n.cache.Dial(ctx, n.TCP.Dial, addr)
+}
 
 // PeerNetwork returns carrier, wrapped in TLS if that is configured between servers.
 func (a *Authenticator) PeerNetwork(carrier transport.Network) transport.Network {

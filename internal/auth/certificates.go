@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"quoll/config"
+	"quoll/internal/dns"
 	"quoll/secure"
 	"quoll/transport/admin"
 )
@@ -26,8 +27,8 @@ type Certificates struct {
 	peers   *secure.Credentials
 }
 
-func (c *Certificates) open(cfg *config.Config, logger *slog.Logger) (err error) {
-	world := secure.World{Now: time.Now}
+func (c *Certificates) open(cfg *config.Config, names *dns.Cache, logger *slog.Logger) (err error) {
+	world := secure.World{Now: time.Now, Lookup: names.LookupHost}
 	if cfg.SecureClientAddress != "" || cfg.MixedClientPort {
 		if c.Clients, err = secure.Open(cfg.ClientTLS, secure.ForServer, world); err != nil {
 			return configErrors(err)

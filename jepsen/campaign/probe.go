@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"quoll/internal/dns"
 )
 
 // probe asks a server a yes-or-no question, in exactly one of three ways.
@@ -80,7 +82,7 @@ func (p *probe) exchange(ctx context.Context, v *variables) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", v.clientAddress())
+	conn, err := dns.Dial(ctx, new(net.Dialer), v.clientAddress())
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +102,7 @@ func (p *probe) exchange(ctx context.Context, v *variables) ([]byte, error) {
 }
 
 // direct ignores HTTP_PROXY, which cannot reach the servers, and keeps no connections.
-var direct = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+var direct = &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: dns.DialContext(new(net.Dialer))}}
 
 func (p *probe) get(ctx context.Context, v *variables) ([]byte, error) {
 	url, err := v.expand(p.http)

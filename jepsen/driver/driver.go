@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"quoll/internal/dns"
 	"quoll/jepsen/history"
 	"quoll/jepsen/workload"
 	"quoll/transport/wire"
@@ -98,7 +99,7 @@ func newRun(opts Options) *Run {
 		opts.Pipeline = defaultPipeline
 	}
 	if opts.Dial == nil {
-		opts.Dial = opts.Dialer.DialContext
+		opts.Dial = dns.DialContext(&opts.Dialer)
 	}
 	if opts.Session == 0 {
 		opts.Session = defaultSession

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"quoll/internal/dns"
 )
 
 // This file chooses a server, opens a connection to it, and paces the attempts.
@@ -25,7 +27,7 @@ func (o *Options) open(ctx context.Context, server, addr string) (conn net.Conn,
 	if o.Dial != nil {
 		conn, err = o.Dial(ctx, addr)
 	} else {
-		conn, err = new(net.Dialer).DialContext(ctx, "tcp", addr)
+		conn, err = dns.Dial(ctx, new(net.Dialer), addr)
 	}
 	switch {
 	case err != nil:
@@ -52,7 +54,7 @@ func (o *Options) open(ctx context.Context, server, addr string) (conn net.Conn,
 func (o *Options) addresses(ctx context.Context, server string) (addrs []string, hosts int, err error) {
 	resolve := o.Resolve
 	if resolve == nil && o.Dial == nil {
-		resolve = net.DefaultResolver.LookupHost
+		resolve = dns.Resolver{}.LookupHost
 	}
 	host, port, err := net.SplitHostPort(server)
 	if err != nil || host == "" || resolve == nil {

@@ -12,6 +12,7 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/datadir"
+	"quoll/internal/dns"
 	"quoll/internal/source"
 	"quoll/sasl"
 	"quoll/secure"
@@ -43,7 +44,7 @@ func (b *backupCmd) receive(ctx context.Context, meter *source.Meter) (*tree.Tre
 
 func (b *backupCmd) ask(ctx context.Context, server string, credentials *secure.Credentials, meter *source.Meter) (*tree.Tree, error) {
 	d := net.Dialer{Timeout: b.Timeout}
-	plain, err := d.DialContext(ctx, "tcp", server)
+	plain, err := dns.Dial(ctx, &d, server)
 	if err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ import (
 	"quoll/cmd/internal/cli"
 	"quoll/config"
 	"quoll/internal/datafiles"
+	"quoll/internal/dns"
 	"quoll/internal/migrate"
 	"quoll/internal/source"
 	"quoll/internal/startup"
@@ -142,7 +143,7 @@ func (h *movingHost) excludeZooKeeper(ctx context.Context) (release func(), err 
 func holdPort(ctx context.Context, address string) (net.Listener, error) {
 	for began := time.Now(); ; time.Sleep(portWait / 40) {
 		lookup, cancel := context.WithTimeout(ctx, hurriedAnswer)
-		l, err := new(net.ListenConfig).Listen(lookup, "tcp", address)
+		l, err := dns.Listen(lookup, new(net.ListenConfig), address)
 		cancel()
 		if err == nil {
 			go func() {
@@ -231,7 +232,7 @@ func configZnode(ctx context.Context, address, id string) string {
 			if dialed.Swap(true) { // do not wait for a server that has no leader
 				return nil, net.ErrClosed
 			}
-			return new(net.Dialer).DialContext(ctx, "tcp", address)
+			return dns.Dial(ctx, new(net.Dialer), address)
 		},
 	})
 	if err != nil {
