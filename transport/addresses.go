@@ -17,7 +17,7 @@ type addressBook struct {
 	guests    int // number of connections of guests
 }
 
-func newContacts(members []Address, of func(Address) string) *addressBook {
+func newAddressBook(members []Address, of func(Address) string) *addressBook {
 	c := &addressBook{}
 	c.set(members, of)
 	return c
@@ -43,7 +43,7 @@ func (c *addressBook) address(id zab.ServerID) string {
 
 func (c *addressBook) member(id zab.ServerID) bool { return c.address(id) != "" }
 
-// members returns all that have an address.
+// members returns the IDs of the servers that have an address.
 func (c *addressBook) members() (ids []zab.ServerID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -140,16 +140,16 @@ func (e *endpoint) acceptHello(conn net.Conn) (hello, error) {
 		err = e.admit(&h)
 	}
 	if err != nil {
-		answerRefusal(conn, err, func(r *refusal) []byte { return encodeRefusal(e.channel, r, min(max(h.version, version1), newest)) })
+		sendRefusal(conn, err, func(r *refusal) []byte { return encodeRefusal(e.channel, r, min(max(h.version, version1), newest)) })
 		return h, err
 	}
 	h.version = min(h.version, e.channel.newest())
-	answer := e.identity.hello(h.sender, h.version)
-	answer.mechanism = h.mechanism
-	opening := encodeHello(e.channel, answer)
+	response := e.identity.hello(h.sender, h.version)
+	response.mechanism = h.mechanism
+	opening := encodeHello(e.channel, response)
 	if h.mechanism != "" {
 		err = e.acceptLogin(conn, h, opening)
-		answerRefusal(conn, err, refusalFrame)
+		sendRefusal(conn, err, refusalFrame)
 	} else if _, err = conn.Write(opening); err != nil {
 		err = fmt.Errorf("write hello: %w", err)
 	}
@@ -159,10 +159,10 @@ func (e *endpoint) acceptHello(conn net.Conn) (hello, error) {
 	return h, conn.SetDeadline(time.Time{})
 }
 
-// answerRefusal sends a refusal to the peer, for its operator's benefit. The peer must close first:
+// sendRefusal sends a refusal to the peer, for its operator's benefit. The peer must close first:
 // closing a connection with unread bytes resets it, which could discard the refusal.
-func answerRefusal(conn net.Conn, err error, encode func(*refusal) []byte) {
-	if r, ok := errors.AsType[*refusal](err); ok && r.answers() {
+func sendRefusal(conn net.Conn, err error, encode func(*refusal) []byte) {
+	if r, ok := errors.AsType[*refusal](err); ok && r.shouldSend() {
 		_, _ = conn.Write(encode(r))
 		_, _ = io.CopyN(io.Discard, conn, maxHello)
 	}
@@ -180,8 +180,9 @@ func (e *endpoint) admit(h *hello) error {
 	return asError(r)
 }
 
-// connect dials server and makes the handshake in the newest version that both know. The caller drops the connection
-// at its end. A refusal is not remembered: an upgraded server takes version 1, too, and the members cannot change while such a link lasts.
+// connect dials server and negotiates the newest common version. The caller must drop the
+// connection when it ends. A downgrade is not remembered: an upgraded server accepts version 1 too,
+// and such a link blocks membership changes.
 func (e *endpoint) connect(ctx context.Context, server zab.ServerID) (net.Conn, version, error) {
 	conn, v, err := e.dial(ctx, e.identity.hello(server, e.channel.newest()))
 	if r, ok := errors.AsType[*refusal](err); ok && r.peer && r.cause == causeVersion {
@@ -196,7 +197,7 @@ func (e *endpoint) connect(ctx context.Context, server zab.ServerID) (net.Conn, 
 	return conn, v, err
 }
 
-// dial opens one connection to the target of ours, and makes the handshake with that.
+// dial connects to ours.target and performs the handshake, sending ours.
 func (e *endpoint) dial(ctx context.Context, ours hello) (net.Conn, version, error) {
 	address := e.addresses.address(ours.target)
 	if address == "" {
@@ -236,7 +237,7 @@ func (e *endpoint) exchangeHello(conn net.Conn, ours hello, login Login) (versio
 	if _, err := conn.Write(encodeHello(e.channel, ours)); err != nil {
 		return 0, fmt.Errorf("write hello: %w", err)
 	}
-	h, err := readAnswer(conn, e.channel, ours.version)
+	h, err := readHelloResponse(conn, e.channel, ours.version)
 	if errors.Is(err, io.EOF) {
 		return 0, fmt.Errorf("connection closed during the handshake: check that this is the %s of a Quoll server: %w", e.channel, err)
 	}

@@ -17,10 +17,11 @@ const (
 	// directBytes is the longest frame that the caller of Send writes itself. Copying a longer one into the socket would
 	// take time from the loop; the writer's goroutine does that.
 	directBytes = 4 << 10
-	// backlogBytes is from how many bytes in the queue on the writer encodes long messages, and not the caller of Send. A learner
-	// that joins gets all txns in the leader's memory at once. To copy them would stop the loop for a tenth of a second.
+	// backlogBytes is the queue size above which the writer, not the caller of Send, encodes long
+	// messages. A joining learner gets all txns in the leader's memory at once, and copying them
+	// would stall the loop for 100 ms.
 	backlogBytes = 256 << 10
-	// streamCost is how many bytes a stream in the queue counts for its limit.
+	// streamCost is what a queued stream counts toward the queue's limit, in bytes.
 	streamCost = 128
 	// progressInterval is the shortest time between two calls of LinkProgress, and between two frames that cause them.
 	progressInterval = 100 * time.Millisecond
@@ -136,7 +137,7 @@ func (l *link) enqueue(frame []byte, streams []stream) {
 // copy (gather.go).
 func (l *link) postpones(m *zab.Message) (size int) {
 	switch {
-	case l.relayed && canName(m):
+	case l.relayed && canSendRange(m):
 	case len(m.Txns) > 0 && (len(m.Txns[0].Data) > gatherBytes || l.backlogged()):
 		for i := range m.Txns {
 			size += len(m.Txns[i].Data) + txnBytes

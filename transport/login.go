@@ -14,7 +14,7 @@ import (
 const (
 	// defaultMaxToken bounds authentication tokens, which come from unauthenticated peers.
 	defaultMaxToken = 4 << 10
-	// tokenOverhead is what a frame has besides its token.
+	// tokenOverhead is the size of a token frame without the token.
 	tokenOverhead = 8
 )
 
@@ -46,7 +46,7 @@ type Login interface {
 	// both the first token, for which Next is called without input, and the last. On that side,
 	// done means that answer is the last token; on the dialing side, that there is nothing more to
 	// send.
-	Next(token []byte) (answer []byte, done bool, err error)
+	Next(token []byte) (response []byte, done bool, err error)
 }
 
 // connection returns the channel binding, which keeps an exchange from being replayed on another
@@ -92,13 +92,13 @@ func (e *endpoint) acceptLogin(conn net.Conn, h hello, out []byte) error {
 	login := e.logins.Accept(e.connection(h.sender, e.identity.Self))
 	var token []byte
 	for {
-		answer, done, err := login.Next(token)
+		response, done, err := login.Next(token)
 		if err != nil {
 			r := refuse(causeLogin, "server %v was rejected by server %v, whose log has details: %s", h.sender, e.identity.Self, e.logins.Advice)
 			r.why = err
 			return r
 		}
-		if _, err = conn.Write(appendToken(out, answer)); err != nil {
+		if _, err = conn.Write(appendToken(out, response)); err != nil {
 			return fmt.Errorf("write token: %w", err)
 		}
 		if done {
@@ -136,14 +136,14 @@ func (e *endpoint) logIn(conn net.Conn, server zab.ServerID, login Login) error 
 		if err != nil {
 			return err
 		}
-		answer, done, err := login.Next(token)
+		response, done, err := login.Next(token)
 		if err != nil {
 			return refuse(causeLogin, "cannot authenticate to server %v: %v", server, err)
 		}
 		if done {
 			return nil
 		}
-		if _, err = conn.Write(appendToken(nil, answer)); err != nil {
+		if _, err = conn.Write(appendToken(nil, response)); err != nil {
 			return fmt.Errorf("write token: %w", err)
 		}
 	}
@@ -158,14 +158,15 @@ func appendToken(b, token []byte) []byte {
 	return e.out.buf
 }
 
-// readToken reads a token of at most limit bytes, or the refusal that is its error. 0 is the default.
+// readToken reads a token of at most limit bytes (0 selects the default). It returns a refusal as
+// an error.
 func readToken(r io.Reader, limit int) ([]byte, error) {
-	payload, err := readShort(r, "token", uint32(cmp.Or(limit, defaultMaxToken)+tokenOverhead))
+	payload, err := readHandshakeFrame(r, "token", uint32(cmp.Or(limit, defaultMaxToken)+tokenOverhead))
 	if err != nil {
 		return nil, err
 	}
 	var token []byte
-	err = decodeShort(payload, kindToken, "during authentication", func(d *decoder, n int) {
+	err = decodeHandshakeFrame(payload, kindToken, "during authentication", func(d *decoder, n int) {
 		d.fields(kindToken, n, 1)
 		token = d.bin()
 	})

@@ -87,7 +87,7 @@ func StartMesh(opts MeshOptions) (*Mesh, error) {
 	m := &Mesh{
 		endpoint: endpoint{
 			identity: opts.Identity, channel: channelElection, network: opts.Network, logins: opts.Logins, log: newLimitedLog(opts.Logger),
-			addresses:   newContacts(opts.Addresses, Address.election),
+			addresses:   newAddressBook(opts.Addresses, Address.election),
 			dialTimeout: defaultDialTimeout, handshakeTimeout: defaultHandshakeTimeout,
 		},
 		handler: opts.Handler, found: opts.Found, heartbeat: opts.Heartbeat, heartbeatFrame: emptyFrame(kindHeartbeat), peers: map[zab.ServerID]*meshPeer{},
@@ -152,8 +152,8 @@ func (m *Mesh) acquire(id zab.ServerID) *meshPeer {
 	return p
 }
 
-// release gives an entry back. The entry of a guest that has left is kept, with its last notification, unless there are
-// many.
+// release undoes acquire. An unused entry is kept, with its last notification, unless there are
+// more than maxGuests entries.
 func (m *Mesh) release(p *meshPeer) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -185,14 +185,14 @@ func (m *Mesh) Shutdown() {
 	m.shutdown()
 }
 
-// silence is how long a connection may receive nothing before it is closed.
-func (m *Mesh) silence() time.Duration { return missedHeartbeats * m.heartbeat }
+// idleTimeout is how long a connection may receive nothing before it is closed.
+func (m *Mesh) idleTimeout() time.Duration { return missedHeartbeats * m.heartbeat }
 
 // readFrames reads frames until the connection ends or is silent for too long, or take returns an error.
 func (m *Mesh) readFrames(conn net.Conn, take func(kind uint8, n int, d *decoder) error) error {
 	in, d := newFrameReader(conn, maxElection), newDecoder()
 	for {
-		if err := conn.SetReadDeadline(now().Add(m.silence())); err != nil {
+		if err := conn.SetReadDeadline(now().Add(m.idleTimeout())); err != nil {
 			return err
 		}
 		payload, err := in.wait()

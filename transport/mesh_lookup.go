@@ -6,22 +6,23 @@ import (
 	"quoll/zab"
 )
 
-// A server that was away, or has an old configuration, may have no address of the leader: that one has joined since. The address is in the
-// log, which only the leader sends. So when a member names a leader that is not known here, this server asks that member where the leader is.
-// A guest is never asked: it must not decide where this server connects to.
+// A server with an outdated configuration may lack the address of a leader that joined later. The
+// address is in the log, which only the leader sends. So when a member votes for an unknown leader,
+// this server requests the address from that member. It never asks a guest, which must not decide
+// where this server connects.
 
-// lookups are the questions and answers between this server and one other. meshPeer.mu guards them.
+// lookups holds the pending address request and response for one peer. meshPeer.mu guards it.
 type lookups struct {
-	asked  zab.ServerID // what this server wants to know
-	unsent bool         // and has not asked yet
-	answer Address      // to be sent; no ID: nothing
+	requested zab.ServerID // the server whose address is needed
+	unsent    bool         // the request has not been sent
+	response  Address      // to be sent, unless its ID is 0
 }
 
 // lookUp asks the server for the address of id, if that is not known.
 func (p *meshPeer) lookUp(id zab.ServerID) {
 	m := p.mesh
 	if m.found != nil && id != 0 && !m.addresses.member(id) && m.addresses.member(p.id) {
-		p.sendLookup(func(l *lookups) { l.asked, l.unsent = id, true })
+		p.sendLookup(func(l *lookups) { l.requested, l.unsent = id, true })
 	}
 }
 
@@ -34,34 +35,35 @@ func (p *meshPeer) sendLookup(change func(*lookups)) {
 	}
 }
 
-// appendLookups appends the frames that wait. If they are lost, the next notification causes them again.
+// appendLookups appends the pending frames. If they are lost, the next notification triggers a
+// retry.
 func (p *meshPeer) appendLookups(e *encoder, v version) {
 	p.mu.Lock()
 	l := p.lookups
-	p.lookups = lookups{asked: l.asked}
+	p.lookups = lookups{requested: l.requested}
 	p.mu.Unlock()
 	if v >= version2 && l.unsent {
-		e.address(Address{ID: l.asked})
+		e.address(Address{ID: l.requested})
 	}
-	if v >= version2 && l.answer.ID != 0 {
-		e.address(l.answer)
+	if v >= version2 && l.response.ID != 0 {
+		e.address(l.response)
 	}
 }
 
-// takeLookup answers a question, which has an ID only, or passes an answer on.
-func (p *meshPeer) takeLookup(a Address) {
+// handleLookup responds to a request, which has only an ID, or delivers a response.
+func (p *meshPeer) handleLookup(a Address) {
 	m := p.mesh
 	if a.Link == "" {
 		m.mu.Lock()
 		members := m.members
 		m.mu.Unlock()
 		if i := slices.IndexFunc(members, func(member Address) bool { return member.ID == a.ID && member.Link != "" }); i >= 0 {
-			p.sendLookup(func(l *lookups) { l.answer = members[i] })
+			p.sendLookup(func(l *lookups) { l.response = members[i] })
 		}
 		return
 	}
 	p.mu.Lock()
-	wanted := a.ID != 0 && a.ID == p.lookups.asked
+	wanted := a.ID != 0 && a.ID == p.lookups.requested
 	p.mu.Unlock()
 	if wanted {
 		m.found(p.id, a)
@@ -70,7 +72,7 @@ func (p *meshPeer) takeLookup(a Address) {
 
 const addressFields = 3
 
-// address appends the frame of a question or an answer.
+// address appends an address request or response.
 func (e *encoder) address(a Address) {
 	start := e.begin(kindAddress, addressFields)
 	e.uint(uint64(a.ID))
@@ -79,7 +81,7 @@ func (e *encoder) address(a Address) {
 	e.finish(start)
 }
 
-// address decodes such a frame that was opened.
+// address decodes an address request or response after open.
 func (d *decoder) address(fields int) (Address, error) {
 	d.fields(kindAddress, fields, addressFields)
 	a := Address{ID: d.server(), Link: d.string(), Election: d.string()}

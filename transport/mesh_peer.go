@@ -26,7 +26,7 @@ type meshPeer struct {
 	newest  *receiver // the connection from which notifications are accepted
 	lookups lookups
 
-	handlerToken chan struct{} // a channel of capacity one, filled during a call of the handler, so that calls come one after the other
+	handlerToken chan struct{} // a semaphore that serializes handler calls
 	open         bool          // guarded by handlerToken: the server answers on the connection that this one dialed
 	receiver     *receiver     // guarded by handlerToken: the receiver that the handler knows of, nil if there is none
 	connected    bool          // guarded by handlerToken: MeshUp was called last, and not MeshDown
@@ -109,8 +109,8 @@ func (p *meshPeer) reportState() {
 	}
 }
 
-// setAnswering stores whether the server answers on the connection that this one dialed.
-func (p *meshPeer) setAnswering(open bool) {
+// setResponsive records whether the peer responds on the outbound connection.
+func (p *meshPeer) setResponsive(open bool) {
 	p.handlerToken <- struct{}{}
 	defer func() { <-p.handlerToken }()
 	p.open = open
@@ -124,9 +124,9 @@ func (p *meshPeer) setAnswering(open bool) {
 	p.reportState()
 }
 
-// usable reports whether s, which the server dialed, has the right kind while there is no connection that this server
-// dialed. Notifications to a guest are sent on it, those to a member are not. The wrong kind is closed; the server dials
-// again, and the new connection gets the right kind.
+// usable reports whether the inbound connection s is in the right mode while there is no outbound
+// one: it must carry notifications to a guest, but not to a member. Otherwise the caller closes it,
+// and the peer reconnects in the right mode.
 func (p *meshPeer) usable(s *receiver) bool {
 	member := p.mesh.addresses.member(p.id)
 	if !s.replies {
@@ -155,7 +155,7 @@ func (p *meshPeer) dial() {
 		} else {
 			m.logDial(p.id, err)
 		}
-		p.setAnswering(false)
+		p.setResponsive(false)
 		if !p.pause(&pauses) {
 			return
 		}
@@ -168,7 +168,7 @@ func (p *meshPeer) shouldDial() bool {
 	if m.addresses.member(p.id) {
 		return true
 	}
-	p.setAnswering(false)
+	p.setResponsive(false)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p.dialing = m.addresses.member(p.id) // it may have come back, and then there is no other dialer
@@ -196,7 +196,7 @@ func (p *meshPeer) pause(pauses *backoff) bool {
 func (p *meshPeer) sendTo(conn net.Conn, v version) error {
 	m := p.mesh
 	ended := make(chan error, 1)
-	m.wg.Go(func() { ended <- p.readAnswers(conn, v) })
+	m.wg.Go(func() { ended <- p.readResponses(conn, v) })
 	beats := time.NewTicker(m.heartbeat)
 	defer beats.Stop()
 	return p.sendAll(p.setSender(conn, false, v), m.heartbeatFrame, beats.C, ended) // the echo of the first shows that the server listens
@@ -210,7 +210,7 @@ func (p *meshPeer) sendAll(v *sender, first []byte, beats <-chan time.Time, ende
 	e := newEncoder()
 	frame := first
 	for {
-		if err := writeWithin(v.conn, frame, m.silence()); err != nil {
+		if err := writeWithin(v.conn, frame, m.idleTimeout()); err != nil {
 			_ = v.conn.Close()
 			return errors.Join(err, <-ended)
 		}
@@ -225,15 +225,15 @@ func (p *meshPeer) sendAll(v *sender, first []byte, beats <-chan time.Time, ende
 				e.notification(n, v.version)
 			}
 			p.appendLookups(e, v.version)
-			frame = e.out.buf // empty when the wake-up was for what went out already
+			frame = e.out.buf // empty if everything was already sent
 		}
 	}
 }
 
-// readAnswers reads the connection that this server dialed, and notices when it breaks or is silent. The server counts as
-// answering from its first heartbeat on, because a handshake does not show that its handler works. Only heartbeats come
-// here, unless this server is a guest there: then its notifications come here, too.
-func (p *meshPeer) readAnswers(conn net.Conn, v version) error {
+// readResponses reads the outbound connection until it breaks or times out. The peer is responsive
+// from its first heartbeat, because a handshake does not show that its handler works. It sends only
+// heartbeats here, and also notifications if this server is its guest.
+func (p *meshPeer) readResponses(conn net.Conn, v version) error {
 	var guest *receiver
 	open := false
 	err := p.mesh.readFrames(conn, func(kind uint8, n int, d *decoder) error {
@@ -256,7 +256,7 @@ func (p *meshPeer) readAnswers(conn net.Conn, v version) error {
 		if !open {
 			open = true
 			p.mesh.log.Info("election connection up", "server", p.id, "guest", guest != nil)
-			p.setAnswering(true)
+			p.setResponsive(true)
 		}
 		return nil
 	})
@@ -297,7 +297,7 @@ func (p *meshPeer) serve(conn net.Conn, v version) {
 			return err
 		}
 		if beats == nil {
-			return writeWithin(conn, m.heartbeatFrame, m.silence())
+			return writeWithin(conn, m.heartbeatFrame, m.idleTimeout())
 		}
 		select {
 		case beats <- now():
@@ -314,7 +314,7 @@ func (p *meshPeer) readNotification(s *receiver, kind uint8, n int, d *decoder) 
 	if kind == kindAddress {
 		a, err := d.address(n)
 		if err == nil {
-			p.takeLookup(a)
+			p.handleLookup(a)
 		}
 		return err
 	}

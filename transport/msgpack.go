@@ -12,7 +12,7 @@ import (
 	"quoll/zab"
 )
 
-// errMalformed is the error of a frame that does not say what its kind must say.
+// errMalformed reports a frame that does not match the layout of its kind.
 var errMalformed = errors.New("malformed frame")
 
 // sink collects what a msgpack.Encoder writes. It cannot fail.
@@ -102,10 +102,10 @@ func (c *cursor) UnreadByte() error {
 	return nil
 }
 
-// decoder reads msgpack values, field by field. The first fault sticks: later reads return zero
-// values and end tells, so that the decoder of a frame is straight-line code. It is stricter than
-// the library, which takes nil for 0 and any width of number: only the type asked for, in its
-// shortest form, is read, so that a message has exactly one encoding.
+// decoder reads msgpack values, field by field. The first error is sticky: later reads return zero
+// values and end reports it. It is stricter than the library, which accepts nil for 0 and numbers
+// of any width. It accepts only the requested type in its shortest form, so that a message has
+// exactly one encoding.
 type decoder struct {
 	in  cursor
 	dec *msgpack.Decoder
@@ -123,7 +123,7 @@ func newDecoder() *decoder {
 // start reads from b, which results may alias.
 func (d *decoder) start(b []byte) { d.in, d.err = cursor{buf: b}, nil }
 
-// end reports the first fault; bytes that nobody read are one.
+// end returns the first error. Unread bytes are an error.
 func (d *decoder) end() error {
 	if left := len(d.in.buf) - d.in.pos; left > 0 {
 		d.fail("%d trailing bytes", left)
@@ -139,7 +139,7 @@ func (d *decoder) fail(format string, args ...any) {
 
 func (d *decoder) left() int { return len(d.in.buf) - d.in.pos }
 
-// peek returns the code of the next value; ok is false after a fault and at the end.
+// peek returns the code of the next value; ok is false after an error and at the end.
 func (d *decoder) peek() (code byte, ok bool) {
 	if d.err != nil {
 		return 0, false
@@ -266,8 +266,8 @@ func (d *decoder) bytes(what string, is func(byte) bool, size func(int) int) []b
 	return b
 }
 
-// array reads the length of an array whose elements take at least size bytes each. A length that
-// the bytes left cannot hold is a fault, so the caller may allocate it.
+// array reads the length of an array whose elements take at least size bytes each. It rejects a
+// length that exceeds the remaining input, so the caller may allocate that many.
 func (d *decoder) array(size int) int {
 	c, ok := d.peek()
 	if !ok {

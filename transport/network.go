@@ -75,8 +75,8 @@ func now() time.Time {
 	return time.Now()
 }
 
-// backoff counts the pauses between attempts: min, doubled up to max, with jitter so that servers
-// that failed together do not retry together.
+// backoff computes exponential delays from min to max, with jitter so that servers that failed
+// together do not retry together.
 type backoff struct {
 	min, max time.Duration
 	next     time.Duration
@@ -118,7 +118,7 @@ type connSet struct {
 	conns  map[net.Conn]struct{}
 }
 
-// add takes conn in; after closeAll it closes it instead and reports false.
+// add tracks conn. After closeAll it closes conn instead and returns false.
 func (s *connSet) add(conn net.Conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -141,7 +141,7 @@ func (s *connSet) drop(conn net.Conn) {
 	delete(s.conns, conn)
 }
 
-// closeAll closes every connection, and those that are still to come.
+// closeAll closes every connection, including those added later.
 func (s *connSet) closeAll() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

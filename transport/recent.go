@@ -7,8 +7,8 @@ import (
 	"quoll/zab"
 )
 
-// recentBytes is how much a relay keeps at least of the txns that have come from the leader, and half of what it keeps at most. Older ones
-// are in the log.
+// recentBytes sizes a relay's cache of the leader's txns, which holds up to twice as much. Older
+// txns are read from the log.
 const recentBytes = 8 << 20
 
 // recentTxns are the last txns that came from the leader. A relay takes from them what its observers get.

@@ -23,25 +23,26 @@ import (
 //	observer ── kindOnward: leader ──► relay ── hello: relay ──► leader
 //	observer ◄── kindOnward, or a refusal ── relay
 const (
-	// relayPatience is how long an observer that comes waits until the relay follows the leader: after an election they all begin at once.
-	relayPatience = 500 * time.Millisecond
+	// upstreamWait is how long an observer waits for the relay to follow the leader. After an
+	// election, both connect at the same time.
+	upstreamWait = 500 * time.Millisecond
 	// relayTimeout bounds the time that one relay gets to connect an observer. Then another one is tried.
 	relayTimeout = time.Second
-	// relayRest is how long a relay that could not help is not asked again.
-	relayRest = 10 * time.Second
+	// relayCooldown is how long an observer avoids a relay that has failed.
+	relayCooldown = 10 * time.Second
 )
 
-// relay is both sides of that: the port on which a server takes observers, and what an observer knows about the ports of others.
+// relay implements both roles: it serves the observer port, and chooses a relay for an observer.
 type relay struct {
 	endpoint
 	links  *Links
 	recent recentTxns
 
-	mu      sync.Mutex
-	up      *link                      // the newest link that this server dialed, until it has ended
-	dialed  chan struct{}              // closed when there is a newer one
-	resting map[zab.ServerID]time.Time `rest:"kept"` // relays that could not help, and since when
-	fed     map[zab.ServerID]int       // the observers that this server feeds: how many connections they have
+	mu       sync.Mutex
+	up       *link                      // the newest link that this server dialed, until it has ended
+	dialed   chan struct{}              // closed when there is a newer one
+	failedAt map[zab.ServerID]time.Time `rest:"kept"` // relays that could not help, and since when
+	fed      map[zab.ServerID]int       // the observers that this server feeds: how many connections they have
 }
 
 // newRelay binds listenAddr, if that is not empty, and feeds the observers that connect.
@@ -49,9 +50,9 @@ func newRelay(s *Links, opts *LinksOptions) (*relay, error) {
 	r := &relay{
 		endpoint: endpoint{
 			identity: opts.Identity, channel: channelObserver, network: opts.Network, logins: opts.Logins, log: s.log,
-			addresses: newContacts(opts.Addresses, Address.observer), dialTimeout: relayTimeout, handshakeTimeout: relayTimeout,
+			addresses: newAddressBook(opts.Addresses, Address.observer), dialTimeout: relayTimeout, handshakeTimeout: relayTimeout,
 		},
-		links: s, dialed: make(chan struct{}), resting: map[zab.ServerID]time.Time{}, fed: map[zab.ServerID]int{},
+		links: s, dialed: make(chan struct{}), failedAt: map[zab.ServerID]time.Time{}, fed: map[zab.ServerID]int{},
 	}
 	if opts.ObserverAddr == "" {
 		r.open()
@@ -64,8 +65,8 @@ func newRelay(s *Links, opts *LinksOptions) (*relay, error) {
 	return r, nil
 }
 
-// setUp stores a link that this server has dialed: the one to its leader.
-func (r *relay) setUp(l *link) {
+// setUpstream stores a link that this server has dialed: the one to its leader.
+func (r *relay) setUpstream(l *link) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.up = l
@@ -73,8 +74,8 @@ func (r *relay) setUp(l *link) {
 	r.dialed = make(chan struct{})
 }
 
-// forgetUp is told that a link has ended.
-func (r *relay) forgetUp(id zab.LinkID) {
+// clearUpstream records that a link has closed.
+func (r *relay) clearUpstream(id zab.LinkID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.up != nil && r.up.id == id {
@@ -92,9 +93,9 @@ func (r *relay) remember(msgs []*zab.Message) {
 	}
 }
 
-// awaitUp returns the link to leader, or nil if this server does not follow it in time.
-func (r *relay) awaitUp(leader zab.ServerID) *link {
-	patience := time.NewTimer(relayPatience)
+// awaitUpstream returns the link to leader, or nil if this server does not follow it in time.
+func (r *relay) awaitUpstream(leader zab.ServerID) *link {
+	patience := time.NewTimer(upstreamWait)
 	defer patience.Stop()
 	for {
 		r.mu.Lock()
@@ -128,7 +129,7 @@ func (r *relay) serve(conn net.Conn, h hello) {
 		}
 		r.logRefusal(conn, refused)
 		_ = conn.SetDeadline(now().Add(relayTimeout))
-		answerRefusal(conn, refused, refusalFrame)
+		sendRefusal(conn, refused, refusalFrame)
 		return
 	}
 	defer r.links.conns.drop(onward)
@@ -136,13 +137,13 @@ func (r *relay) serve(conn net.Conn, h hello) {
 		return
 	}
 	r.log.Info("relaying for an observer", "server", h.sender, "leader", leader)
-	r.countFed(h.sender, 1)
-	defer r.countFed(h.sender, -1)
+	r.countObserver(h.sender, 1)
+	defer r.countObserver(h.sender, -1)
 	err = r.pass(conn, onward, up)
 	r.log.Info("stopped relaying for an observer", "server", h.sender, "leader", leader, "err", err)
 }
 
-func (r *relay) countFed(id zab.ServerID, by int) {
+func (r *relay) countObserver(id zab.ServerID, by int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.fed[id] += by; r.fed[id] == 0 {
@@ -152,7 +153,7 @@ func (r *relay) countFed(id zab.ServerID, by int) {
 
 // connectOnward connects an observer to the leader that this server follows, too.
 func (r *relay) connectOnward(h hello, leader zab.ServerID) (up *link, conn net.Conn, err error) {
-	if up = r.awaitUp(leader); up == nil {
+	if up = r.awaitUpstream(leader); up == nil {
 		return nil, nil, refuse(causeRelay, "server %v is not following server %v", r.identity.Self, leader)
 	}
 	if up.version != h.version {
@@ -232,7 +233,7 @@ func (r *relay) toObserver(observer, leader net.Conn, up *link) error {
 // translate appends to out what an observer gets for a frame of the leader.
 func (r *relay) translate(payload []byte, d *decoder, out *encoder, up *link) error {
 	kind, n := d.open(payload)
-	if d.err != nil || kind != kindNamed {
+	if d.err != nil || kind != kindTxnRange {
 		out.raw(payload)
 		return d.err
 	}
@@ -248,8 +249,8 @@ func (r *relay) translate(payload []byte, d *decoder, out *encoder, up *link) er
 	return nil
 }
 
-// find returns the txns from first to last, which are committed and of one epoch. The leader may name them before it was possible to
-// read them here: then find waits.
+// find returns the txns from first to last, which are committed and belong to one epoch. It waits
+// if the leader refers to them before they have arrived here.
 func (r *relay) find(first, last zab.Zxid, up *link) ([]zab.Txn, error) {
 	var limit <-chan time.Time // begins with the first wait: most txns are here already
 	for {
@@ -287,10 +288,11 @@ func (r *relay) readLog(first, last zab.Zxid) (all []zab.Txn) {
 	return all
 }
 
-// reach connects an observer to leader through a relay. It returns nil if this server is no observer, or no relay can help.
-func (r *relay) reach(ctx context.Context, leader zab.ServerID) net.Conn {
+// connectLeader connects an observer to leader through a relay. It returns nil if this server is no
+// observer, or no relay can help.
+func (r *relay) connectLeader(ctx context.Context, leader zab.ServerID) net.Conn {
 	for _, id := range r.candidates(leader) {
-		conn, err := r.through(ctx, id, leader)
+		conn, err := r.dialRelay(ctx, id, leader)
 		if err == nil {
 			r.log.Info("connected to the leader through a relay", "relay", id, "leader", leader)
 			return conn
@@ -307,7 +309,7 @@ func (r *relay) reach(ctx context.Context, leader zab.ServerID) net.Conn {
 func (r *relay) rest(id zab.ServerID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.resting[id] = now()
+	r.failedAt[id] = now()
 }
 
 // candidates returns the relays to try, in random order, so that each gets its share of the observers.
@@ -317,9 +319,9 @@ func (r *relay) candidates(leader zab.ServerID) (ids []zab.ServerID) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.resting, func(_ zab.ServerID, since time.Time) bool { return now().Sub(since) >= relayRest })
+	maps.DeleteFunc(r.failedAt, func(_ zab.ServerID, since time.Time) bool { return now().Sub(since) >= relayCooldown })
 	for _, id := range r.addresses.members() {
-		if _, rests := r.resting[id]; !rests && id != leader {
+		if _, rests := r.failedAt[id]; !rests && id != leader {
 			ids = append(ids, id)
 		}
 	}
@@ -327,14 +329,14 @@ func (r *relay) candidates(leader zab.ServerID) (ids []zab.ServerID) {
 	return ids
 }
 
-// through connects to leader through one relay.
-func (r *relay) through(ctx context.Context, id, leader zab.ServerID) (net.Conn, error) {
+// dialRelay connects to leader through one relay.
+func (r *relay) dialRelay(ctx context.Context, id, leader zab.ServerID) (net.Conn, error) {
 	conn, _, err := r.dial(ctx, r.identity.hello(id, newest))
 	if err != nil {
 		return nil, err
 	}
 	if err = writeWithin(conn, onwardFrame(leader), relayTimeout); err == nil {
-		_, err = readOnward(conn, relayPatience+relayTimeout)
+		_, err = readOnward(conn, upstreamWait+relayTimeout)
 	}
 	if err != nil {
 		r.conns.drop(conn)
@@ -352,12 +354,12 @@ func onwardFrame(leader zab.ServerID) []byte {
 	return e.out.buf
 }
 
-// readOnward reads that, or the refusal that is its error.
+// readOnward reads an onwardFrame. It returns a refusal as an error.
 func readOnward(conn net.Conn, limit time.Duration) (leader zab.ServerID, err error) {
 	if err = conn.SetReadDeadline(now().Add(limit)); err != nil {
 		return 0, err
 	}
-	payload, err := readShort(conn, "leader ID", maxHello)
+	payload, err := readHandshakeFrame(conn, "leader ID", maxHello)
 	if err != nil {
 		return 0, err
 	}
@@ -368,7 +370,7 @@ func readOnward(conn net.Conn, limit time.Duration) (leader zab.ServerID, err er
 }
 
 func decodeOnward(payload []byte) (leader zab.ServerID, err error) {
-	err = decodeShort(payload, kindOnward, "where an observer names its leader", func(d *decoder, n int) {
+	err = decodeHandshakeFrame(payload, kindOnward, "where an observer names its leader", func(d *decoder, n int) {
 		d.fields(kindOnward, n, 1)
 		leader = d.server()
 	})

@@ -22,7 +22,7 @@ func FuzzRelayFrames(f *testing.F) {
 			require.Equal(t, leader, again)
 		}
 		d := newDecoder()
-		if kind, n := d.open(payload); d.err == nil && kind == kindNamed {
+		if kind, n := d.open(payload); d.err == nil && kind == kindTxnRange {
 			if first, last, err := d.named(n); err == nil {
 				require.LessOrEqual(t, first, last)
 				require.Equal(t, first.Epoch(), last.Epoch())

@@ -233,7 +233,7 @@ func (r *snapshotReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// finish reads up to the end frame, before which nothing may be left that storage did not want.
+// finish reads the end frame. It fails if storage has left any bytes unread.
 func (r *snapshotReader) finish() error {
 	var one [1]byte
 	switch n, err := r.Read(one[:]); {

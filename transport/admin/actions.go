@@ -85,9 +85,9 @@ func newClient(r *http.Request) (*Client, error) {
 	return c, nil
 }
 
-// fromPage reports whether a web page made the request. Browsers send these headers on every
+// fromBrowser reports whether a web page made the request. Browsers send these headers on every
 // request that could be a cross-site forgery.
-func fromPage(r *http.Request) bool {
+func fromBrowser(r *http.Request) bool {
 	site := r.Header.Get("Sec-Fetch-Site")
 	return r.Header.Get("Origin") != "" || site != "" && site != "none"
 }
@@ -121,7 +121,7 @@ func Refuse(code int, format string, args ...any) error {
 
 // admit returns nil if the client may run c, a command that changes state.
 func (w *Words) admit(c *command, r *http.Request) error {
-	if fromPage(r) {
+	if fromBrowser(r) {
 		return Refuse(http.StatusForbidden, "%s changes state and cannot be requested from a web page: use curl", c.name)
 	}
 	client, err := newClient(r)

@@ -8,7 +8,7 @@ import (
 )
 
 // conf prints the configuration; for a member of an ensemble also its part in it.
-func (a *answer) conf() {
+func (a *response) conf() {
 	c := &a.status.Config
 	a.pair("clientPort", "=", int64(c.ClientPort))
 	a.pair("secureClientPort", "=", int64(c.SecureClientPort))
@@ -39,7 +39,7 @@ func (a *answer) conf() {
 }
 
 // envi must stay below 8 KiB: kazoo reads it with one recv.
-func (a *answer) envi() {
+func (a *response) envi() {
 	a.text("Environment:\nzookeeper.version=", a.words.version, "\n")
 	for _, p := range a.words.host() {
 		a.text(p.Name, "=", p.Value, "\n")
@@ -75,13 +75,13 @@ func (w *Words) watchTotals() (sessions, paths, watches int) {
 	return len(all), len(distinct), watches
 }
 
-func (a *answer) wchs() {
+func (a *response) wchs() {
 	sessions, paths, watches := a.words.watchTotals()
 	a.text(strconv.Itoa(sessions), " connections watching ", strconv.Itoa(paths), " paths\nTotal watches:", strconv.Itoa(watches), "\n")
 }
 
 // wchp lists the sessions of each path, wchc the paths of each session.
-func (a *answer) wchp() {
+func (a *response) wchp() {
 	last := ""
 	for i, w := range a.words.source.Watches() {
 		if i == 0 || w.Path != last {
@@ -95,7 +95,7 @@ func (a *answer) wchp() {
 	a.text("\n")
 }
 
-func (a *answer) wchc() {
+func (a *response) wchc() {
 	all := a.words.watchesBySession()
 	for _, session := range slices.Sorted(maps.Keys(all)) {
 		a.hex(session)
@@ -109,7 +109,7 @@ func (a *answer) wchc() {
 
 // dump prints sessions, their ephemerals, and connections. A server that does not expire sessions
 // knows their timeouts only.
-func (a *answer) dump() {
+func (a *response) dump() {
 	sessions := a.words.source.Sessions()
 	a.text("SessionTracker dump:\n")
 	if slices.ContainsFunc(sessions, func(s Session) bool { return !s.Expires.IsZero() }) ||
@@ -141,7 +141,7 @@ func (a *answer) dump() {
 	})
 }
 
-func (a *answer) ephemerals(sessions []Session) {
+func (a *response) ephemerals(sessions []Session) {
 	owners := slices.DeleteFunc(slices.Clone(sessions), func(s Session) bool { return len(s.Ephemerals) == 0 })
 	a.text("ephemeral nodes dump:\nSessions with Ephemerals (", strconv.Itoa(len(owners)), "):\n")
 	for _, s := range owners {
@@ -155,7 +155,7 @@ func (a *answer) ephemerals(sessions []Session) {
 
 // buckets prints ZooKeeper's dump of an expiry queue: elements by the second at which they
 // expire, "Sets (buckets)/(elements):" in front.
-func (a *answer) buckets(n int, each func(add func(expires time.Time, element string))) {
+func (a *response) buckets(n int, each func(add func(expires time.Time, element string))) {
 	elements := map[int64][]string{}
 	each(func(expires time.Time, element string) {
 		second := expires.Unix()

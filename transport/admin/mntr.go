@@ -6,7 +6,7 @@ import (
 )
 
 // mntr prints ZooKeeper's keys, without those of Netty and the JVM.
-func (a *answer) mntr() {
+func (a *response) mntr() {
 	a.words.monitor(&a.status, func(name string, value any) {
 		name = fourletter.EscapeName(name)
 		switch v := value.(type) {
@@ -24,22 +24,22 @@ func (a *answer) mntr() {
 type emit func(name string, value any)
 
 // monitor emits everything that mntr prints, in order.
-func (w *Words) monitor(s *Status, tell emit) {
-	tell("version", w.version)
-	tell("server_state", string(s.Mode))
+func (w *Words) monitor(s *Status, report emit) {
+	report("version", w.version)
+	report("server_state", string(s.Mode))
 	if s.Quorum != nil {
-		tell("peer_state", s.Quorum.Peer)
+		report("peer_state", s.Quorum.Peer)
 	}
-	tell.metrics(s.Metrics())
+	report.metrics(s.Metrics())
 	for i := range s.Summaries {
-		tell.summary(&s.Summaries[i])
+		report.summary(&s.Summaries[i])
 	}
 	if m, ok := w.source.(Meter); ok {
-		tell.metrics(m.Metrics())
+		report.metrics(m.Metrics())
 	}
 }
 
-func (tell emit) metrics(all []metrics.Metric) {
+func (report emit) metrics(all []metrics.Metric) {
 	for i := range all {
 		m := &all[i]
 		for j := range m.Samples {
@@ -47,21 +47,21 @@ func (tell emit) metrics(all []metrics.Metric) {
 			name := m.PlainName(sample)
 			switch {
 			case sample.Spread != nil:
-				tell.spread(name, m.Whole(sample.Spread))
+				report.distribution(name, m.Whole(sample.Spread))
 			case m.Decimal:
-				tell(name, sample.Value)
+				report(name, sample.Value)
 			default:
-				tell(name, int64(sample.Value))
+				report(name, int64(sample.Value))
 			}
 		}
 	}
 }
 
-// spread emits a distribution. Some have only a count and a sum.
-func (tell emit) spread(name string, s *metrics.Spread) {
+// distribution emits a distribution. Some have only a count and a sum.
+func (report emit) distribution(name string, s *metrics.Spread) {
 	if s.Quantiles == nil {
-		tell("cnt_"+name, s.Count)
-		tell("sum_"+name, s.Sum)
+		report("cnt_"+name, s.Count)
+		report("sum_"+name, s.Sum)
 		return
 	}
 	out := Summary{Name: name, Min: s.Least, Max: s.Most, Count: s.Count, Sum: s.Sum, Quantiles: len(s.Quantiles) > 1}
@@ -77,26 +77,26 @@ func (tell emit) spread(name string, s *metrics.Spread) {
 			out.P999 = q.Value
 		}
 	}
-	tell.summary(&out)
+	report.summary(&out)
 	if !out.Quantiles {
-		tell("p50_"+name, out.P50) // ZooKeeper exports this only to Prometheus
+		report("p50_"+name, out.P50) // ZooKeeper exports this only to Prometheus
 	}
 }
 
-func (tell emit) summary(s *Summary) {
+func (report emit) summary(s *Summary) {
 	avg := 0.0
 	if s.Count > 0 {
 		avg = float64(s.Sum) / float64(s.Count)
 	}
-	tell("avg_"+s.Name, avg)
-	tell("min_"+s.Name, s.Min)
-	tell("max_"+s.Name, s.Max)
-	tell("cnt_"+s.Name, s.Count)
-	tell("sum_"+s.Name, s.Sum)
+	report("avg_"+s.Name, avg)
+	report("min_"+s.Name, s.Min)
+	report("max_"+s.Name, s.Max)
+	report("cnt_"+s.Name, s.Count)
+	report("sum_"+s.Name, s.Sum)
 	if s.Quantiles {
-		tell("p50_"+s.Name, s.P50)
-		tell("p95_"+s.Name, s.P95)
-		tell("p99_"+s.Name, s.P99)
-		tell("p999_"+s.Name, s.P999)
+		report("p50_"+s.Name, s.P50)
+		report("p95_"+s.Name, s.P95)
+		report("p99_"+s.Name, s.P99)
+		report("p999_"+s.Name, s.P999)
 	}
 }

@@ -30,24 +30,24 @@ type Neighbour interface {
 var ErrNoClientPort = errors.New("client port unknown: append it to the server.N line in zoo.cfg, for example ;2181")
 
 const (
-	overviewAge = time.Second            // how long a response is cached
-	askTime     = 800 * time.Millisecond // timeout for querying another server
+	overviewTTL  = time.Second            // how long a response is cached
+	queryTimeout = 800 * time.Millisecond // timeout for querying another server
 )
 
 // health is the overall state shown at the top of the page.
 type health string
 
 const (
-	good health = "good" // all servers serve clients
-	poor health = "poor" // some do not
-	bad  health = "bad"  // this one does not
+	healthy     health = "good" // all servers serve clients
+	degraded    health = "poor" // some do not
+	unavailable health = "bad"  // this one does not
 )
 
-// The states of a server that are no Mode.
+// Server states other than a Mode.
 const (
-	stateLooking = "looking" // it answers, but has no leader or a slow disk
-	stateGone    = "gone"    // it does not answer
-	stateUnknown = "unknown" // it cannot be asked
+	stateLooking     = "looking" // it responds, but has no leader or a slow disk
+	stateUnreachable = "gone"    // it does not respond
+	stateUnknown     = "unknown" // it cannot be queried
 )
 
 // overview is what the page shows: the ensemble as this server sees it now.
@@ -57,7 +57,7 @@ type overview struct {
 	Health   health       `json:"health"`
 	Text     string       `json:"text"`
 	Servers  []serverView `json:"servers"`
-	Here     hereView     `json:"here"`
+	Here     localView    `json:"here"`
 	Subtrees []subtree    `json:"subtrees"` // the largest first
 }
 
@@ -83,18 +83,18 @@ type serverView struct {
 }
 
 func (s *serverView) serves() bool {
-	return s.State != stateGone && s.State != stateLooking && s.State != stateUnknown
+	return s.State != stateUnreachable && s.State != stateLooking && s.State != stateUnknown
 }
 
-// hereView has what only this server knows of itself.
-type hereView struct {
+// localView holds the details that are available only for this server.
+type localView struct {
 	UptimeMs   int64   `json:"uptime"`
 	Sessions   int     `json:"sessions"`
 	Ephemerals int     `json:"ephemerals"`
 	Watches    int     `json:"watches"`
 	Bytes      int64   `json:"bytes"`
-	DiskFree   float64 `json:"disk_free"` // the least of its disks; 0: not known
-	Reads      float64 `json:"reads"`     // ms that 99 of 100 reads took at most, in the last minute or two; -1: there were none
+	DiskFree   float64 `json:"disk_free"` // the minimum over its disks; 0 if unknown
+	Reads      float64 `json:"reads"`     // p99 read latency in ms over the last minute or two; -1 without reads
 	Writes     float64 `json:"writes"`
 }
 
@@ -105,7 +105,7 @@ type subtree struct {
 	Bytes  float64 `json:"bytes"`
 }
 
-// overviewCache makes many browsers cost as much as one.
+// overviewCache shares one overview among all browsers.
 type overviewCache struct {
 	mu   sync.Mutex
 	at   time.Time
@@ -116,8 +116,8 @@ func (w *Words) overview(out http.ResponseWriter, _ *http.Request) {
 	c := &w.overviews
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if time.Since(c.at) >= overviewAge {
-		text, err := json.Marshal(w.look())
+	if time.Since(c.at) >= overviewTTL {
+		text, err := json.Marshal(w.buildOverview())
 		if err != nil {
 			http.Error(out, err.Error(), http.StatusInternalServerError)
 			return
@@ -130,10 +130,10 @@ func (w *Words) overview(out http.ResponseWriter, _ *http.Request) {
 	_, _ = out.Write(c.text) // an error means that the client is gone
 }
 
-// look asks all servers.
-func (w *Words) look() *overview {
+// buildOverview queries all servers.
+func (w *Words) buildOverview() *overview {
 	status := w.source.Status()
-	o := &overview{At: time.Now().UnixMilli(), Self: int64(status.Config.ServerID), Here: hereOf(&status)}
+	o := &overview{At: time.Now().UnixMilli(), Self: int64(status.Config.ServerID), Here: localViewOf(&status)}
 	var members []MemberStatus
 	neighbour, asks := w.source.(Neighbour)
 	if asks {
@@ -143,17 +143,17 @@ func (w *Words) look() *overview {
 		members = append([]MemberStatus{{ID: o.Self, Observer: status.Config.Observer}}, members...)
 	}
 	o.Servers = make([]serverView, len(members))
-	ctx, cancel := context.WithTimeout(context.Background(), askTime)
+	ctx, cancel := context.WithTimeout(context.Background(), queryTimeout)
 	defer cancel()
 	var asked sync.WaitGroup
 	for i := range members {
 		m := &members[i]
 		if m.ID == o.Self {
-			o.Servers[i] = w.own(&status)
+			o.Servers[i] = w.ownView(&status)
 		} else {
 			asked.Go(func() {
-				answer, err := neighbour.Ask(ctx, m)
-				o.Servers[i] = parseView(answer, err)
+				response, err := neighbour.Ask(ctx, m)
+				o.Servers[i] = parseView(response, err)
 			})
 		}
 	}
@@ -163,23 +163,23 @@ func (w *Words) look() *overview {
 		s.ID, s.Observer = members[i].ID, members[i].Observer
 		s.Host, _, _ = net.SplitHostPort(members[i].QuorumAddress)
 	}
-	o.compare()
-	o.judge()
+	o.computeLag()
+	o.assessHealth()
 	if m, ok := w.source.(Meter); ok {
 		o.measure(m.Metrics())
 	}
 	return o
 }
 
-func hereOf(s *Status) hereView {
-	return hereView{
+func localViewOf(s *Status) localView {
+	return localView{
 		UptimeMs: s.Uptime.Milliseconds(), Sessions: s.Sessions, Ephemerals: s.Ephemerals, Watches: s.WatchCount, Bytes: s.DataSize,
 		Reads: -1, Writes: -1,
 	}
 }
 
-// own describes this server as parseView does the others.
-func (w *Words) own(s *Status) serverView {
+// ownView describes this server as parseView does the others.
+func (w *Words) ownView(s *Status) serverView {
 	v := serverView{
 		State: string(s.Mode), Clients: int64(s.Connections), Waiting: s.Outstanding, Received: s.Received, Average: s.Latency.Avg,
 		Longest: s.Latency.Max, Znodes: int64(s.NodeCount), zxid: s.Zxid,
@@ -194,35 +194,35 @@ func (w *Words) own(s *Status) serverView {
 	return v
 }
 
-// parseView reads the answer to srvr of a server, which may be one of ZooKeeper's.
-func parseView(answer string, err error) (v serverView) {
+// parseView parses a Quoll or ZooKeeper server's response to srvr.
+func parseView(response string, err error) (v serverView) {
 	if errors.Is(err, ErrNoClientPort) {
 		return serverView{State: stateUnknown, Why: err.Error()}
 	}
 	if err != nil {
-		return serverView{State: stateGone, Why: why(err)}
+		return serverView{State: stateUnreachable, Why: explainFailure(err)}
 	}
-	s := fourletter.ReadSrvr(answer)
+	s := fourletter.ReadSrvr(response)
 	v = serverView{
-		State: s.Mode, Clients: max(0, s.Connections-1), // the question came over one of them
+		State: s.Mode, Clients: max(0, s.Connections-1), // excluding this request's connection
 		Waiting: s.Outstanding, Received: s.Received, Average: s.Average, Longest: int64(s.Longest), Znodes: s.Znodes, Version: s.Version, zxid: s.Zxid,
 	}
 	switch {
 	case v.State != "":
 		return v
-	case fourletter.Idle(answer) && strings.Contains(answer, fourletter.DiskBehind):
+	case fourletter.Idle(response) && strings.Contains(response, fourletter.DiskBehind):
 		return serverView{State: stateLooking, Why: fourletter.DiskBehind}
-	case fourletter.Idle(answer):
+	case fourletter.Idle(response):
 		return serverView{State: stateLooking}
 	default:
-		return serverView{State: stateGone, Why: fmt.Sprintf("unexpected response %.80q", answer)}
+		return serverView{State: stateUnreachable, Why: fmt.Sprintf("unexpected response %.80q", response)}
 	}
 }
 
-// why explains to an operator why a server did not respond.
-func why(err error) string {
+// explainFailure explains to an operator why a server did not respond.
+func explainFailure(err error) string {
 	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() || errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Sprintf("no response within %v", askTime)
+		return fmt.Sprintf("no response within %v", queryTimeout)
 	}
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return "connection refused: the process is not running or not accepting clients"
@@ -230,14 +230,14 @@ func why(err error) string {
 	return err.Error()
 }
 
-// compare computes each server's lag behind the most advanced one. The servers respond at slightly
-// different times, so under heavy write load all of them appear to lag a little.
-func (o *overview) compare() {
+// computeLag computes each server's lag behind the most advanced one. The servers respond at
+// slightly different times, so under heavy write load all of them appear to lag a little.
+func (o *overview) computeLag() {
 	last := uint64(0)
 	for i := range o.Servers {
 		last = max(last, o.Servers[i].zxid)
 	}
-	const epoch = 1 << 32 // txns are counted within an epoch, which has room for as many at least
+	const epoch = 1 << 32 // the zxids of an epoch span at least this range
 	for i := range o.Servers {
 		s := &o.Servers[i]
 		if !s.serves() {
@@ -250,9 +250,9 @@ func (o *overview) compare() {
 	}
 }
 
-// judge summarizes the ensemble's health from this server's point of view. Other servers may be
-// able to reach members that this one cannot.
-func (o *overview) judge() {
+// assessHealth summarizes the ensemble's health from this server's point of view. Other servers may
+// be able to reach members that this one cannot.
+func (o *overview) assessHealth() {
 	serving, voters, voting, least := 0, 0, 0, ""
 	var without []string
 	var here *serverView
@@ -263,14 +263,14 @@ func (o *overview) judge() {
 		}
 		if !s.Observer {
 			voters++
-			if s.State != stateGone && s.State != stateUnknown {
+			if s.State != stateUnreachable && s.State != stateUnknown {
 				voting++
 			}
 		}
 		switch {
 		case s.serves():
 			serving++
-		case s.State == stateGone:
+		case s.State == stateUnreachable:
 			without = append(without, fmt.Sprintf("Server %d is not responding.", s.ID))
 		case s.State == stateUnknown:
 			least = "At least "
@@ -284,20 +284,20 @@ func (o *overview) judge() {
 	all := len(o.Servers)
 	switch {
 	case here.Why == fourletter.DiskBehind:
-		o.Health, o.Text = bad, "This server's disk is behind the quorum's, so it turns clients away until the disk recovers."
+		o.Health, o.Text = unavailable, "This server's disk is behind the quorum's, so it turns clients away until the disk recovers."
 	case here.State == string(ModeReadOnly) || !here.serves():
-		o.Health, o.Text = bad, fmt.Sprintf("This server has no leader, so it accepts no writes. It can reach %d of %d voters, including itself.", voting, voters)
+		o.Health, o.Text = unavailable, fmt.Sprintf("This server has no leader, so it accepts no writes. It can reach %d of %d voters, including itself.", voting, voters)
 	case all == 1:
-		o.Health, o.Text = good, "This server is serving clients."
+		o.Health, o.Text = healthy, "This server is serving clients."
 	case serving == all:
-		o.Health, o.Text = good, fmt.Sprintf("All %d servers are serving clients.", all)
+		o.Health, o.Text = healthy, fmt.Sprintf("All %d servers are serving clients.", all)
 	default:
-		o.Health, o.Text = poor, fmt.Sprintf("%s%d of %d servers are serving clients. %s", least, serving, all, strings.Join(without, " "))
+		o.Health, o.Text = degraded, fmt.Sprintf("%s%d of %d servers are serving clients. %s", least, serving, all, strings.Join(without, " "))
 	}
 }
 
-// most returns the 99th percentile in ms, or -1 if there were no recent observations.
-func most(m *metrics.Metric) float64 {
+// p99Millis returns the 99th percentile in ms, or -1 if there were no recent observations.
+func p99Millis(m *metrics.Metric) float64 {
 	for _, s := range m.Samples {
 		if s.Spread == nil || s.Spread.Idle {
 			continue
@@ -311,7 +311,7 @@ func most(m *metrics.Metric) float64 {
 	return -1
 }
 
-// shownSubtrees is how many top-level znodes the page has room for.
+// shownSubtrees limits the top-level znodes on the page.
 const shownSubtrees = 12
 
 // measure takes the sizes of subtrees and disks.
@@ -326,9 +326,9 @@ func (o *overview) measure(all []metrics.Metric) {
 	for i := range all {
 		switch all[i].Name {
 		case "readlatency":
-			o.Here.Reads = most(&all[i])
+			o.Here.Reads = p99Millis(&all[i])
 		case "updatelatency":
-			o.Here.Writes = most(&all[i])
+			o.Here.Writes = p99Millis(&all[i])
 		}
 		for _, s := range all[i].Samples {
 			switch all[i].Name {

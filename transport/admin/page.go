@@ -26,7 +26,7 @@ var (
 	// pageScript joins the modules into one, which needs neither imports nor exports.
 	pageScript = "'use strict'\n" + regexp.MustCompile(`(?m)^(import .*\n|export )`).ReplaceAllString(overviewScript+znodesScript+devScript, "")
 
-	pageWhole = strings.NewReplacer("{{style}}", pageStyle, "{{script}}", pageScript).Replace(pageHTML)
+	pageDocument = strings.NewReplacer("{{style}}", pageStyle, "{{script}}", pageScript).Replace(pageHTML)
 
 	// pagePolicy allows only the embedded script and style, and requests only to this server.
 	pagePolicy = "default-src 'none'; connect-src 'self'; img-src data:; style-src " + hashOf(pageStyle) + "; script-src " + hashOf(pageScript) +
@@ -46,5 +46,5 @@ func startPage(out http.ResponseWriter, _ *http.Request) {
 	head.Set("X-Content-Type-Options", "nosniff")
 	head.Set("Referrer-Policy", "no-referrer")
 	head.Set("Cache-Control", "no-cache")
-	_, _ = out.Write([]byte(pageWhole)) // an error means that the client is gone
+	_, _ = out.Write([]byte(pageDocument)) // an error means that the client is gone
 }

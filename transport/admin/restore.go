@@ -43,10 +43,10 @@ func (w *Words) restore(out http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	patient := http.NewResponseController(out)
-	_ = patient.SetWriteDeadline(time.Time{}) // a large tree takes long; the error only means no deadline support
-	done, err := restorer.Restore(r.Context(), &File{Client: client, Body: &upload{r.Body, patient}, Size: r.ContentLength})
-	_ = patient.SetWriteDeadline(time.Now().Add(patience))
+	controller := http.NewResponseController(out)
+	_ = controller.SetWriteDeadline(time.Time{}) // a large tree takes long; the error only means no deadline support
+	done, err := restorer.Restore(r.Context(), &File{Client: client, Body: &upload{r.Body, controller}, Size: r.ContentLength})
+	_ = controller.SetWriteDeadline(time.Now().Add(transferTimeout))
 	if _, refused := errors.AsType[*Refusal](err); refused {
 		return err
 	} else if err != nil {
@@ -62,15 +62,15 @@ func (w *Words) restore(out http.ResponseWriter, r *http.Request) error {
 // upload is a request body whose deadline is extended as long as data keeps arriving.
 type upload struct {
 	io.Reader
-	patient *http.ResponseController
+	controller *http.ResponseController
 }
 
 // Read implements io.Reader.
 func (u *upload) Read(b []byte) (int, error) {
-	_ = u.patient.SetReadDeadline(time.Now().Add(patience))
+	_ = u.controller.SetReadDeadline(time.Now().Add(transferTimeout))
 	n, err := u.Reader.Read(b)
 	if err != nil {
-		_ = u.patient.SetReadDeadline(time.Time{}) // or the client seems to be gone
+		_ = u.controller.SetReadDeadline(time.Time{}) // a read timeout would cancel the request
 	}
 	return n, err
 }

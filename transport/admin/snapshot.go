@@ -24,10 +24,10 @@ type Snapshot struct {
 	File io.ReadCloser
 }
 
-// A client has the time patience to receive each partBytes of a snapshot.
+// A client must receive each partBytes of a snapshot within transferTimeout.
 const (
-	patience  = 30 * time.Second
-	partBytes = 256 << 10
+	transferTimeout = 30 * time.Second
+	partBytes       = 256 << 10
 )
 
 // snapshot sends the tree or, with streaming=false, leaves it in the data directory. It writes a
@@ -44,9 +44,9 @@ func (w *Words) snapshot(out http.ResponseWriter, r *http.Request) error {
 	if !ok {
 		return Refuse(http.StatusNotImplemented, "this server does not support snapshots")
 	}
-	patient := http.NewResponseController(out)
-	_ = patient.SetWriteDeadline(time.Time{}) // a large tree takes long; the error only means no deadline support
-	_ = patient.SetReadDeadline(time.Time{})  // or the client seems to be gone
+	controller := http.NewResponseController(out)
+	_ = controller.SetWriteDeadline(time.Time{}) // a large tree takes long; the error only means no deadline support
+	_ = controller.SetReadDeadline(time.Time{})  // a read timeout would cancel the request
 	s, err := saver.Snapshot(r.Context())
 	if _, refused := errors.AsType[*Refusal](err); refused {
 		return err
@@ -57,7 +57,7 @@ func (w *Words) snapshot(out http.ResponseWriter, r *http.Request) error {
 	head := out.Header()
 	head.Set("last_zxid", "0x"+strconv.FormatUint(s.Zxid, 16))
 	head.Set("snapshot_size", strconv.FormatInt(s.Size, 10))
-	_ = patient.SetWriteDeadline(time.Now().Add(patience))
+	_ = controller.SetWriteDeadline(time.Now().Add(transferTimeout))
 	if !streaming {
 		respond(out, http.StatusOK, "snapshot", nil, nil)
 		return nil
@@ -66,7 +66,7 @@ func (w *Words) snapshot(out http.ResponseWriter, r *http.Request) error {
 	head.Set("Content-Length", strconv.FormatInt(s.Size, 10))
 	head.Set("Content-Disposition", fmt.Sprintf(`attachment; filename="snapshot.%016x"`, s.Zxid))
 	for left := s.Size; left > 0; left -= partBytes {
-		_ = patient.SetWriteDeadline(time.Now().Add(patience))
+		_ = controller.SetWriteDeadline(time.Now().Add(transferTimeout))
 		if _, err := io.CopyN(out, s.File, min(left, partBytes)); err != nil {
 			panic(http.ErrAbortHandler) // the client sees that it has less than Content-Length says
 		}

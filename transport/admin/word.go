@@ -29,36 +29,36 @@ const (
 	TelnetClose Word = "\xff\xf4\xff\xfd"
 )
 
-// wordRule says how a word is answered.
+// wordRule describes how to respond to a word.
 type wordRule struct {
-	always bool // answered even while the server does not serve
-	bare   bool // needs no Status, so a busy server can answer, too
-	disk   bool // prints Measurer.DiskUsage
-	files  bool // prints Measurer.OpenFiles
-	write  func(*answer)
+	always   bool // answered even while the server does not serve
+	noStatus bool // needs no Status, so a busy server can answer, too
+	disk     bool // prints Measurer.DiskUsage
+	files    bool // prints Measurer.OpenFiles
+	write    func(*response)
 }
 
 var wordRules = map[Word]wordRule{
-	Conf:        {write: (*answer).conf, disk: true},
-	Cons:        {write: (*answer).cons},
-	Crst:        {write: (*answer).crst},
-	Diag:        {write: (*answer).diag, always: true, bare: true},
-	Dirs:        {write: (*answer).dirs, disk: true},
-	Dump:        {write: (*answer).dump},
-	Envi:        {write: (*answer).envi, always: true, bare: true},
-	Gtmk:        {write: (*answer).gtmk, always: true, bare: true},
-	Hash:        {write: (*answer).hash},
-	Isro:        {write: (*answer).isro, always: true},
-	Mntr:        {write: (*answer).mntr, files: true},
-	Ruok:        {write: (*answer).ruok, always: true, bare: true},
-	Srst:        {write: (*answer).srst},
-	Srvr:        {write: (*answer).srvr},
-	Stat:        {write: (*answer).stat},
-	Stmk:        {write: (*answer).stmk, always: true, bare: true},
-	Wchc:        {write: (*answer).wchc},
-	Wchp:        {write: (*answer).wchp},
-	Wchs:        {write: (*answer).wchs},
-	TelnetClose: {write: func(*answer) {}, always: true, bare: true},
+	Conf:        {write: (*response).conf, disk: true},
+	Cons:        {write: (*response).cons},
+	Crst:        {write: (*response).crst},
+	Diag:        {write: (*response).diag, always: true, noStatus: true},
+	Dirs:        {write: (*response).dirs, disk: true},
+	Dump:        {write: (*response).dump},
+	Envi:        {write: (*response).envi, always: true, noStatus: true},
+	Gtmk:        {write: (*response).gtmk, always: true, noStatus: true},
+	Hash:        {write: (*response).hash},
+	Isro:        {write: (*response).isro, always: true},
+	Mntr:        {write: (*response).mntr, files: true},
+	Ruok:        {write: (*response).ruok, always: true, noStatus: true},
+	Srst:        {write: (*response).srst},
+	Srvr:        {write: (*response).srvr},
+	Stat:        {write: (*response).stat},
+	Stmk:        {write: (*response).stmk, always: true, noStatus: true},
+	Wchc:        {write: (*response).wchc},
+	Wchp:        {write: (*response).wchp},
+	Wchs:        {write: (*response).wchs},
+	TelnetClose: {write: func(*response) {}, always: true, noStatus: true},
 }
 
 // Known reports whether the first four bytes of a connection are a word. No word is a valid frame

@@ -80,8 +80,8 @@ type Storage interface {
 	Read(from, to zab.Zxid, f func([]zab.Txn) error) error
 }
 
-// attempts bounds how often a purge may come in between before anything was sent.
-const attempts = 5
+// maxAttempts limits retries when a purge races with the start of a backup.
+const maxAttempts = 5
 
 // Send writes the tree as of applied, a txn that is committed and applied.
 func Send(w io.Writer, log Storage, applied zab.Zxid) error {
@@ -89,7 +89,7 @@ func Send(w io.Writer, log Storage, applied zab.Zxid) error {
 	s.w = bufio.NewWriterSize(io.MultiWriter(w, s.crc), streamBytes)
 	for i := 1; ; i++ {
 		err := s.send(log)
-		if err == nil || s.begun || i == attempts {
+		if err == nil || s.begun || i == maxAttempts {
 			return err
 		}
 	}
@@ -129,7 +129,7 @@ func (s *sender) send(log Storage) error {
 			var head [12]byte
 			binary.BigEndian.PutUint64(head[:], uint64(t.Zxid))
 			binary.BigEndian.PutUint32(head[8:], uint32(len(t.Data)))
-			_, _ = s.w.Write(head[:]) // its error stays
+			_, _ = s.w.Write(head[:]) // the writer's error is sticky
 			if _, err := s.w.Write(t.Data); err != nil {
 				return err
 			}
@@ -142,7 +142,7 @@ func (s *sender) send(log Storage) error {
 	if err != nil {
 		return err
 	}
-	_, _ = s.w.Write(make([]byte, 8)) // its error stays
+	_, _ = s.w.Write(make([]byte, 8)) // the writer's error is sticky
 	if err = s.w.Flush(); err != nil {
 		return err
 	}
@@ -150,7 +150,7 @@ func (s *sender) send(log Storage) error {
 	return s.w.Flush()
 }
 
-// begin sends what is in front of the txns, once.
+// begin sends everything that precedes the txns, once.
 func (s *sender) begin(from zab.Zxid, snapshot io.Reader, size int64) error {
 	if s.begun {
 		return nil
@@ -187,14 +187,14 @@ func Receive(r io.Reader, to Receiver) error {
 		return fmt.Errorf("backup: no response: %w", err)
 	}
 	if head[0] != granted {
-		reason, _ := io.ReadAll(io.LimitReader(in.r, maxReason)) // what has come of it
+		reason, _ := io.ReadAll(io.LimitReader(in.r, maxReason)) // a partial reason is still useful
 		if head[0] != refused {
 			return errors.New("backup: unexpected response; the server does not support backups")
 		}
 		return fmt.Errorf("%w: %s", ErrRefused, reason)
 	}
 	if _, err := io.ReadFull(in, head[1:]); err != nil {
-		return cutOff(err)
+		return truncationError(err)
 	}
 	from, size := zab.Zxid(binary.BigEndian.Uint64(head[1:])), int64(binary.BigEndian.Uint64(head[9:]))
 	last := zab.Zxid(binary.BigEndian.Uint64(head[17:]))
@@ -205,7 +205,7 @@ func Receive(r io.Reader, to Receiver) error {
 		file := &io.LimitedReader{R: in, N: size}
 		if err := to.Snapshot(from, size, file); err != nil {
 			if in.err != nil {
-				err = cutOff(in.err)
+				err = truncationError(in.err)
 			}
 			return err
 		}
@@ -221,14 +221,14 @@ func (in *reader) txns(at, last zab.Zxid, to Receiver) error {
 	for {
 		var head [12]byte
 		if _, err := io.ReadFull(in, head[:8]); err != nil {
-			return cutOff(err)
+			return truncationError(err)
 		}
 		z := zab.Zxid(binary.BigEndian.Uint64(head[:]))
 		if z == 0 {
 			break
 		}
 		if _, err := io.ReadFull(in, head[8:]); err != nil {
-			return cutOff(err)
+			return truncationError(err)
 		}
 		n := int(binary.BigEndian.Uint32(head[8:]))
 		if n > maxTxn || !at.Precedes(z) {
@@ -239,7 +239,7 @@ func (in *reader) txns(at, last zab.Zxid, to Receiver) error {
 			part := min(n-len(buf), max(streamBytes, len(buf)))
 			buf = append(buf, make([]byte, part)...)
 			if _, err := io.ReadFull(in, buf[len(buf)-part:]); err != nil {
-				return cutOff(err)
+				return truncationError(err)
 			}
 		}
 		if err := to.Txn(zab.Txn{Zxid: z, Data: buf}); err != nil {
@@ -250,7 +250,7 @@ func (in *reader) txns(at, last zab.Zxid, to Receiver) error {
 	want := in.crc
 	var sum [4]byte
 	if _, err := io.ReadFull(in, sum[:]); err != nil {
-		return cutOff(err)
+		return truncationError(err)
 	}
 	if binary.BigEndian.Uint32(sum[:]) != want || at != last {
 		return fmt.Errorf("backup: wrong checksum, or it ends at %v instead of %v", at, last)
@@ -258,7 +258,7 @@ func (in *reader) txns(at, last zab.Zxid, to Receiver) error {
 	return nil
 }
 
-func cutOff(err error) error {
+func truncationError(err error) error {
 	return fmt.Errorf("backup: the connection closed before the backup was complete: %w", err)
 }
 

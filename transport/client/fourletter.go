@@ -6,9 +6,9 @@ import (
 	"io"
 )
 
-// maxAnswer bounds the answer to a four-letter word, in bytes. The longest, of dump and cons, grow
+// maxWordResponse limits the response to a four-letter word, in bytes. Those of dump and cons grow
 // with the number of connections.
-const maxAnswer = 64 << 20
+const maxWordResponse = 64 << 20
 
 // FourLetterWord sends a four-letter word, such as srvr, to a server and returns the response. A
 // server closes the connection without a response if it does not know the word.
@@ -30,7 +30,7 @@ func (o *Options) FourLetterWord(ctx context.Context, addr, word string) (string
 	if _, err = io.WriteString(conn, word); err != nil {
 		return "", fmt.Errorf("client: %s to %s: %w", word, addr, err)
 	}
-	answer, err := io.ReadAll(io.LimitReader(conn, maxAnswer))
+	answer, err := io.ReadAll(io.LimitReader(conn, maxWordResponse))
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}

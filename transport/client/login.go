@@ -96,13 +96,13 @@ func (o *Options) login(conn net.Conn, server string) error {
 	return nil
 }
 
-// exchange sends a request and decodes its answer, on a connection that has no other one open.
+// exchange sends a request and decodes its response. No other request may be in flight.
 func exchange(conn net.Conn, xid zab.Xid, op wire.Op, request func([]byte) []byte, decode func(*jute.Decoder)) error {
-	const maxAnswer = 64 << 10
+	const maxWordResponse = 64 << 10
 	if _, err := conn.Write(wire.AppendRequest(nil, xid, op, request)); err != nil {
 		return err
 	}
-	b, err := readFrame(conn, maxAnswer)
+	b, err := readFrame(conn, maxWordResponse)
 	if err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func exchange(conn net.Conn, xid zab.Xid, op wire.Op, request func([]byte) []byt
 	return nil
 }
 
-// readFrame reads one frame of at most limit bytes, and nothing behind it.
+// readFrame reads exactly one frame of at most limit bytes.
 func readFrame(conn net.Conn, limit int) ([]byte, error) {
 	var length [wire.LengthSize]byte
 	if _, err := io.ReadFull(conn, length[:]); err != nil {

@@ -6,17 +6,19 @@ import (
 	"time"
 )
 
-// Options.ReadOnly: a server that has no leader serves the client, which may only read there. Such a session is the server's own. So the
-// client looks for a server that has a leader, and begins a session of the ensemble with it.
+// This file implements Options.ReadOnly. A server without a leader serves reads in a session that
+// only it knows. Meanwhile the client polls for a server with a leader, and opens a regular session
+// there.
 
-// Pauses between two questions to other servers. They grow, as nobody knows how long it takes.
+// Bounds of the backoff between polls of the other servers.
 const (
 	firstQuestion = 100 * time.Millisecond
 	lastQuestion  = 10 * time.Second
 )
 
-// leaveReader closes a connection to a server without a leader as soon as another server has one. It ends with stop.
-func (c *Client) leaveReader(conn net.Conn, stop <-chan struct{}) {
+// leaveReadOnly closes a connection to a server without a leader as soon as another server has one.
+// It ends with stop.
+func (c *Client) leaveReadOnly(conn net.Conn, stop <-chan struct{}) {
 	for pause := firstQuestion; ; pause = min(2*pause, lastQuestion) {
 		select {
 		case <-stop:

@@ -112,9 +112,9 @@ func Label(label string) string {
 
 // number parses a number. It rejects values beyond any counter's range, so that sums stay finite.
 func number(text string) (n float64, ok bool) {
-	const most = 1 << 63
+	const limit = 1 << 63
 	n, err := strconv.ParseFloat(text, 64)
-	if err != nil || !(n >= -most && n <= most) { // also rejects NaN
+	if err != nil || !(n >= -limit && n <= limit) { // also rejects NaN
 		return 0, false
 	}
 	return n, true

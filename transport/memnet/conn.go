@@ -47,14 +47,14 @@ type conn struct {
 // deadline is that of reads or of writes.
 type deadline struct {
 	at    time.Time   // zero: none
-	timer *time.Timer // wakes those who wait
+	timer *time.Timer // wakes blocked calls
 }
 
-func (d *deadline) passed() bool { return !d.at.IsZero() && !time.Now().Before(d.at) }
+func (d *deadline) expired() bool { return !d.at.IsZero() && !time.Now().Before(d.at) }
 
 func (c *conn) route() route { return route{c.host, c.peer} }
 
-func (c *conn) fault(op string, err error) error {
+func (c *conn) opError(op string, err error) error {
 	return &net.OpError{Op: op, Net: "memory", Source: c.local, Addr: c.remote, Err: err}
 }
 
@@ -66,9 +66,9 @@ func (c *conn) Read(p []byte) (int, error) {
 		arrives := !c.network.blocked[route{c.peer, c.host}]
 		switch {
 		case c.closed:
-			return 0, c.fault("read", net.ErrClosed)
-		case c.read.passed():
-			return 0, c.fault("read", os.ErrDeadlineExceeded)
+			return 0, c.opError("read", net.ErrClosed)
+		case c.read.expired():
+			return 0, c.opError("read", os.ErrDeadlineExceeded)
 		case len(p) == 0:
 			return 0, nil
 		case arrives && len(c.in.buf) > 0:
@@ -77,7 +77,7 @@ func (c *conn) Read(p []byte) (int, error) {
 			c.in.changed.Broadcast()
 			return n, nil
 		case c.in.broken:
-			return 0, c.fault("read", syscall.ECONNRESET)
+			return 0, c.opError("read", syscall.ECONNRESET)
 		case arrives && c.in.eof:
 			return 0, io.EOF
 		}
@@ -94,11 +94,11 @@ func (c *conn) Write(p []byte) (int, error) {
 		room := bufferSize - len(c.out.buf)
 		switch {
 		case c.closed:
-			return written, c.fault("write", net.ErrClosed)
-		case c.write.passed():
-			return written, c.fault("write", os.ErrDeadlineExceeded)
+			return written, c.opError("write", net.ErrClosed)
+		case c.write.expired():
+			return written, c.opError("write", os.ErrDeadlineExceeded)
 		case c.out.broken, c.out.readerClosed && !c.network.blocked[route{c.peer, c.host}]:
-			return written, c.fault("write", syscall.ECONNRESET)
+			return written, c.opError("write", syscall.ECONNRESET)
 		case written == len(p):
 			return written, nil
 		case room > 0:
@@ -129,7 +129,7 @@ func (c *conn) Close() error {
 	c.network.mu.Lock()
 	defer c.network.mu.Unlock()
 	if c.closed {
-		return c.fault("close", net.ErrClosed)
+		return c.opError("close", net.ErrClosed)
 	}
 	c.close()
 	return nil
@@ -171,7 +171,7 @@ func (c *conn) setDeadline(d *deadline, s *stream, t time.Time) error {
 	c.network.mu.Lock()
 	defer c.network.mu.Unlock()
 	if c.closed {
-		return c.fault("set", net.ErrClosed)
+		return c.opError("set", net.ErrClosed)
 	}
 	d.stop()
 	d.at = t

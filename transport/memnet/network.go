@@ -121,7 +121,7 @@ func (h *Host) Listen(addr string) (net.Listener, error) {
 	return l, nil
 }
 
-// firstPort is the first of the ports that connections are dialed from.
+// firstPort is the lowest source port.
 const firstPort = 1 << 15
 
 // Dial connects to a listener. It blocks while either direction is blocked.

@@ -22,11 +22,11 @@ import (
 )
 
 const (
-	maxConns    = 32               // others wait in the listen backlog and use no file descriptor
-	headerTime  = 5 * time.Second  // to read the request headers
-	requestTime = 30 * time.Second // to read the request, and again to write the response
-	retryPause  = 10 * time.Second // between attempts to bind a port that is in use
-	headerBytes = 16 << 10
+	maxConns       = 32               // others wait in the listen backlog and use no file descriptor
+	headerTimeout  = 5 * time.Second  // to read the request headers
+	requestTimeout = 30 * time.Second // to read the request, and again to write the response
+	retryPause     = 10 * time.Second // between attempts to bind a port that is in use
+	headerBytes    = 16 << 10
 )
 
 // Network opens listeners.
@@ -94,7 +94,7 @@ func (p *Port) Serve(ctx context.Context, l net.Listener) {
 		limited = p.Secure(limited)
 	}
 	server := &http.Server{
-		Handler: withTLS(p.Handler), ConnContext: keepTLS, ReadHeaderTimeout: headerTime, ReadTimeout: requestTime, WriteTimeout: requestTime,
+		Handler: withTLS(p.Handler), ConnContext: keepTLS, ReadHeaderTimeout: headerTimeout, ReadTimeout: requestTimeout, WriteTimeout: requestTimeout,
 		MaxHeaderBytes: headerBytes, ErrorLog: slog.NewLogLogger(p.Logger.Handler(), slog.LevelDebug),
 	}
 	server.SetKeepAlivesEnabled(false) // idle connections would use up maxConns

@@ -129,7 +129,7 @@ func RawACLs(d *jute.Decoder) []byte {
 	return all[:n:n]
 }
 
-// decodeScheme reads a string without allocating for the schemes that there are.
+// decodeScheme reads a string, without allocating if it is a known scheme.
 func decodeScheme(d *jute.Decoder) string {
 	b := d.Buffer()
 	switch string(b) {

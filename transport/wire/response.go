@@ -14,8 +14,8 @@ func AppendStrings(b []byte, v []string) []byte {
 	return b
 }
 
-// firstStrings bounds what a vector of strings allocates before its strings were read.
-const firstStrings = 1024
+// maxPreallocStrings limits the capacity allocated on the strength of a length prefix.
+const maxPreallocStrings = 1024
 
 // DecodeStrings reads a vector of strings. A null vector is nil, and a null string is empty. A Go
 // string header is larger than the four bytes that encode an empty string, so a long vector is
@@ -25,7 +25,7 @@ func DecodeStrings(d *jute.Decoder) []string {
 	if n < 0 || d.Err() != nil {
 		return nil
 	}
-	v := make([]string, 0, min(n, firstStrings))
+	v := make([]string, 0, min(n, maxPreallocStrings))
 	for range n {
 		v = append(v, d.String())
 		if d.Err() != nil {
@@ -178,7 +178,7 @@ func (r *WhoAmIResponse) Decode(d *jute.Decoder) {
 	if n < 0 || d.Err() != nil {
 		return
 	}
-	ids := make([]ClientInfo, 0, min(n, firstStrings))
+	ids := make([]ClientInfo, 0, min(n, maxPreallocStrings))
 	for range n {
 		id := ClientInfo{Scheme: decodeScheme(d), User: d.String()}
 		if d.Err() != nil {

@@ -15,7 +15,7 @@ import (
 // notServing is the response to most words while there is no leader.
 const notServing = "This ZooKeeper instance is not currently serving requests\n"
 
-// defaultTraceMask is what gtmk says before the first stmk.
+// defaultTraceMask is what gtmk returns before the first stmk.
 const defaultTraceMask = 306
 
 // Words answers the four-letter words and HTTP commands of one server. It is safe for concurrent
@@ -57,8 +57,8 @@ func (w *Words) Answer(word Word, argument []byte) []byte {
 	if !w.allowed[word] {
 		return []byte(string(word) + " is not executed because it is not in the whitelist.\n")
 	}
-	a := answer{words: w, argument: argument}
-	if !rule.bare {
+	a := response{words: w, argument: argument}
+	if !rule.noStatus {
 		a.status = w.source.Status()
 		if !a.status.Serving && !rule.always {
 			if a.text(notServing); a.status.DiskBehind { // a state that ZooKeeper does not have
@@ -73,7 +73,7 @@ func (w *Words) Answer(word Word, argument []byte) []byte {
 }
 
 // measure fills in the expensive status fields that rule prints.
-func (a *answer) measure(rule *wordRule) {
+func (a *response) measure(rule *wordRule) {
 	m, ok := a.words.source.(Measurer)
 	if !ok {
 		return
@@ -86,25 +86,27 @@ func (a *answer) measure(rule *wordRule) {
 	}
 }
 
-// answer is the text of one word under construction.
-type answer struct {
+// response builds the response to a four-letter word.
+type response struct {
 	words    *Words
 	argument []byte
 	status   Status
 	out      []byte
 }
 
-func (a *answer) text(parts ...string) {
+func (a *response) text(parts ...string) {
 	for _, p := range parts {
 		a.out = append(a.out, p...)
 	}
 }
 
-func (a *answer) int(n int64)  { a.out = strconv.AppendInt(a.out, n, 10) }
-func (a *answer) hex(n uint64) { a.out = append(append(a.out, "0x"...), strconv.FormatUint(n, 16)...) }
+func (a *response) int(n int64) { a.out = strconv.AppendInt(a.out, n, 10) }
+func (a *response) hex(n uint64) {
+	a.out = append(append(a.out, "0x"...), strconv.FormatUint(n, 16)...)
+}
 
 // pair writes name, separator and number as a line.
-func (a *answer) pair(name, separator string, n int64) {
+func (a *response) pair(name, separator string, n int64) {
 	a.text(name, separator)
 	a.int(n)
 	a.text("\n")
@@ -122,16 +124,16 @@ func decimal(x float64) string {
 // javaDate is the form of java.util.Date.
 const javaDate = "Mon Jan 02 15:04:05 UTC 2006"
 
-func (a *answer) ruok() { a.text("imok") }
+func (a *response) ruok() { a.text("imok") }
 
-func (a *answer) diag() {
+func (a *response) diag() {
 	if d, ok := a.words.source.(Diagnoser); ok {
 		a.out, _ = json.Marshal(d.Diagnosis()) // it holds only numbers and strings
 		a.text("\n")
 	}
 }
 
-func (a *answer) isro() {
+func (a *response) isro() {
 	switch {
 	case !a.status.Serving:
 		a.text("null")
@@ -142,32 +144,32 @@ func (a *answer) isro() {
 	}
 }
 
-func (a *answer) gtmk() { a.int(int64(a.words.mask.Load())) }
+func (a *response) gtmk() { a.int(int64(a.words.mask.Load())) }
 
 // stmk keeps the mask for gtmk and has no other effect: there is no trace log.
-func (a *answer) stmk() {
+func (a *response) stmk() {
 	var mask [8]byte
 	copy(mask[:], a.argument)
 	a.words.mask.Store(binary.BigEndian.Uint64(mask[:]))
 	a.gtmk()
 }
 
-func (a *answer) crst() {
+func (a *response) crst() {
 	a.words.source.Reset(ResetConnections)
 	a.text("Connection stats reset.\n")
 }
 
-func (a *answer) srst() {
+func (a *response) srst() {
 	a.words.source.Reset(ResetServer)
 	a.text("Server stats reset.\n")
 }
 
-func (a *answer) dirs() {
+func (a *response) dirs() {
 	a.pair("datadir_size", ": ", a.status.DataDirSize)
 	a.pair("logdir_size", ": ", a.status.LogDirSize)
 }
 
-func (a *answer) hash() {
+func (a *response) hash() {
 	for _, d := range a.status.Digests {
 		a.text(strconv.FormatUint(d.Zxid, 16), ": ", strconv.FormatUint(d.Digest, 10), "\n")
 	}
@@ -176,7 +178,7 @@ func (a *answer) hash() {
 // srvr is the only word that the default whitelist allows, so it also carries a pending membership
 // change. That line comes last and only in a state that ZooKeeper does not have, so parsers written
 // for ZooKeeper find every line where they expect it.
-func (a *answer) srvr() {
+func (a *response) srvr() {
 	a.versionLines()
 	a.numbers()
 	if l := a.status.Leader; l != nil && l.PendingChange != "" {
@@ -185,7 +187,7 @@ func (a *answer) srvr() {
 }
 
 // stat is srvr with the list of clients inserted before the statistics.
-func (a *answer) stat() {
+func (a *response) stat() {
 	a.versionLines()
 	a.text("Clients:\n")
 	for _, c := range a.words.source.Connections() {
@@ -196,14 +198,14 @@ func (a *answer) stat() {
 	a.numbers()
 }
 
-func (a *answer) versionLines() {
+func (a *response) versionLines() {
 	a.text("Zookeeper version: ", a.words.version, "\n")
 	if a.status.Mode == ModeReadOnly {
 		a.text("READ-ONLY mode; serving only read-only clients\n")
 	}
 }
 
-func (a *answer) numbers() {
+func (a *response) numbers() {
 	s := &a.status
 	a.text("Latency min/avg/max: ")
 	a.int(s.Latency.Min)
@@ -232,7 +234,7 @@ func (a *answer) numbers() {
 
 // connection writes what stat and cons share, without the closing parenthesis. The number in
 // brackets is the interest of ZooKeeper's selector: 1 while it reads.
-func (a *answer) connection(c *Connection) {
+func (a *response) connection(c *Connection) {
 	interest := "0"
 	if c.Reading {
 		interest = "1"
@@ -246,7 +248,7 @@ func (a *answer) connection(c *Connection) {
 }
 
 // cons is parsed by go-zookeeper field by field, in this order.
-func (a *answer) cons() {
+func (a *response) cons() {
 	for _, c := range a.words.source.Connections() {
 		a.connection(&c)
 		if c.Session != 0 {
@@ -257,7 +259,7 @@ func (a *answer) cons() {
 	a.text("\n")
 }
 
-func (a *answer) session(c *Connection) {
+func (a *response) session(c *Connection) {
 	a.text(",sid=")
 	a.hex(c.Session)
 	a.text(",lop=", c.LastOperation, ",est=")
@@ -282,7 +284,7 @@ func (a *answer) session(c *Connection) {
 	a.int(c.Latency.Max)
 }
 
-// unixMilli prints no time as 0.
+// unixMilli returns 0 for the zero time.
 func unixMilli(t time.Time) int64 {
 	if t.IsZero() {
 		return 0
