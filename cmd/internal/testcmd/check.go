@@ -33,10 +33,13 @@ func (k *checkCmd) Validate() error {
 	if k.Linearization != "" && len(k.Files) > 1 {
 		return errors.New("--linearization takes one history")
 	}
+	if k.HTML == "-" && k.JUnit == "-" || k.Linearization == "-" && (k.HTML == "-" || k.JUnit == "-") {
+		return errors.New("only one of --html, --junit and --linearization can write to standard output")
+	}
 	for _, name := range k.Files {
 		in, _ := os.Stat(name)
 		for _, report := range []string{k.HTML, k.JUnit, k.Linearization} {
-			if out, err := os.Stat(report); err == nil && os.SameFile(in, out) {
+			if out, err := os.Stat(report); err == nil && report != "-" && os.SameFile(in, out) {
 				return fmt.Errorf("the report would overwrite the history %s", name)
 			}
 		}
@@ -45,10 +48,11 @@ func (k *checkCmd) Validate() error {
 }
 
 func (k *checkCmd) Run(c *cli.Console) error {
-	if err := writeJUnit(k.JUnit, nil, errUnfinished); err != nil {
+	c, stdout := divert(c, k.HTML, k.JUnit, k.Linearization)
+	if err := writeJUnit(io.Discard, k.JUnit, nil, errUnfinished); err != nil {
 		return exitWith(c, "", err)
 	}
-	reports, err := k.checkAll(c)
+	reports, err := k.checkAll(c, stdout)
 	var verdicts []verdict.Verdict
 	for _, r := range reports {
 		verdicts = append(verdicts, r.Verdict)
@@ -57,26 +61,22 @@ func (k *checkCmd) Run(c *cli.Console) error {
 	if err == nil && len(reports) > 1 && !k.JSON {
 		fmt.Fprintf(c.Out, "%d histories: %s\n", len(reports), result)
 	}
-	if err == nil && k.HTML != "" {
-		err = write(k.HTML, reports[0], func(w io.Writer, r *verdict.Report) error { return r.WriteHTML(w, "") })
+	if err == nil {
+		err = writeOutput(stdout, k.HTML, func(w io.Writer) error { return reports[0].WriteHTML(w, "") })
 	}
-	return exitWith(c, result, errors.Join(err, writeJUnit(k.JUnit, reports, err)))
+	return exitWith(c, result, errors.Join(err, writeJUnit(stdout, k.JUnit, reports, err)))
 }
 
 // checkAll prints a report for each history. One that cannot be read does not hide the others.
-func (k *checkCmd) checkAll(c *cli.Console) (reports []*verdict.Report, failures error) {
-	out := c.Out
-	if k.Linearization == "-" {
-		out = c.Err
-	}
+func (k *checkCmd) checkAll(c *cli.Console, stdout io.Writer) (reports []*verdict.Report, failures error) {
 	for _, name := range k.Files {
-		r, err := k.check(c, name)
+		r, err := k.check(c, stdout, name)
 		switch {
 		case err != nil:
 		case k.JSON:
-			reports, err = append(reports, r), r.WriteJSON(out)
+			reports, err = append(reports, r), r.WriteJSON(c.Out)
 		default:
-			reports, err = append(reports, r), r.WriteText(out)
+			reports, err = append(reports, r), r.WriteText(c.Out)
 		}
 		if failures = errors.Join(failures, err); err != nil && c.Ctx.Err() != nil {
 			break
@@ -85,7 +85,7 @@ func (k *checkCmd) checkAll(c *cli.Console) (reports []*verdict.Report, failures
 	return reports, failures
 }
 
-func (k *checkCmd) check(c *cli.Console, name string) (*verdict.Report, error) {
+func (k *checkCmd) check(c *cli.Console, stdout io.Writer, name string) (*verdict.Report, error) {
 	in := c.In
 	if name == "-" {
 		name = "standard input"
@@ -107,10 +107,8 @@ func (k *checkCmd) check(c *cli.Console, name string) (*verdict.Report, error) {
 	if c.Ctx.Err() != nil {
 		return nil, c.Ctx.Err()
 	}
-	if err == nil && k.Linearization == "-" {
-		err = h.WriteLinearization(c.Out)
-	} else if err == nil && k.Linearization != "" {
-		err = write(k.Linearization, h, func(w io.Writer, h *linear.History) error { return h.WriteLinearization(w) })
+	if err == nil {
+		err = writeOutput(stdout, k.Linearization, h.WriteLinearization)
 	}
 	return r, err
 }

@@ -3,6 +3,7 @@ package testcmd_test
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -36,6 +37,21 @@ func TestCheckContinuesAfterMalformedHistory(t *testing.T) {
 		require.Contains(t, text, `<testsuite name="standard input`)
 		require.Regexp(t, `<error message="[^"]*empty.edn:1:1: found no operations`, text)
 	}
+}
+
+func TestReportsOnStandardOutput(t *testing.T) {
+	const history = "0 :invoke :write 1\n0 :ok :write 1\n0 :invoke :read nil\n0 :ok :read 1"
+	t.Chdir(t.TempDir())
+	for _, command := range []string{
+		"check --model register - --html ", "check --model register - --junit ", "jepsen --target-file none --junit ",
+	} {
+		saved := clitest.Invoke(t, history, strings.Fields(command+"file")...)
+		piped := clitest.Invoke(t, history, strings.Fields(command+"-")...)
+		require.Equal(t, clitest.ReadFile(t, ".", "file"), piped.Out)
+		require.Equal(t, saved.Code, piped.Code)
+		require.NoFileExists(t, "-")
+	}
+	require.Equal(t, 2, clitest.Invoke(t, history, "check", "--model=register", "--html=-", "--junit=-", "-").Code)
 }
 
 func TestCheckWritesLinearization(t *testing.T) {

@@ -14,8 +14,28 @@ import (
 // errUnfinished is what a --junit file says until its command ends.
 var errUnfinished = errors.New("the command did not finish")
 
+// divert reserves standard output for a file named "-", if there is one among files. The console
+// that it returns then prints to standard error.
+func divert(c *cli.Console, files ...string) (text *cli.Console, stdout io.Writer) {
+	if text = new(*c); slices.Contains(files, "-") {
+		text.Out = c.Err
+	}
+	return text, c.Out
+}
+
+// writeOutput writes the file that a flag names: none for "", and stdout for "-".
+func writeOutput(stdout io.Writer, name string, content func(io.Writer) error) error {
+	switch name {
+	case "":
+		return nil
+	case "-":
+		return content(stdout)
+	}
+	return writeFile(name, content)
+}
+
 // writeJUnit writes the --junit file, unless name is empty: the reports, and the setup error, if any.
-func writeJUnit(name string, reports []*verdict.Report, failure error) error {
+func writeJUnit(stdout io.Writer, name string, reports []*verdict.Report, failure error) error {
 	if name == "" {
 		return nil
 	}
@@ -27,5 +47,5 @@ func writeJUnit(name string, reports []*verdict.Report, failure error) error {
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		return err
 	}
-	return write(name, reports, func(w io.Writer, all []*verdict.Report) error { return verdict.WriteJUnit(w, all...) })
+	return writeOutput(stdout, name, func(w io.Writer) error { return verdict.WriteJUnit(w, reports...) })
 }
