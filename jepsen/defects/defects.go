@@ -137,6 +137,10 @@ var broken = []Defect{
 	if len(paths) > 0 {
 		paths = paths[1:]
 	}`,
+		}, {
+			File: "tree/apply.go", // or this assertion would stop the server before a client notices
+			Old:  `r.panicInconsistent(nil, "session has ephemerals that the txn does not list")`,
+			New:  `return`,
 		}}, Workload: "ephemeral", Nemesis: []string{"clients"},
 	},
 	{Name: "M1", Mutant: "M1", Edits: lazyDisk, Workload: "set", Nemesis: []string{"kill-all"}},

@@ -1,9 +1,10 @@
 // Command run tests servers with deliberate defects in the harness, and reports which it caught,
-// with which workload and how soon. It exits with 1 if a defect was missed or a correct server was
-// accused. Run it anywhere in the module: go run ./jepsen/defects/run.
+// with which check and in which run. It exits with 1 unless every defect is invalid and every
+// correct server valid. Run it anywhere in the module: go run ./jepsen/defects/run.
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,7 +26,7 @@ import (
 	"quoll/jepsen/check"
 	"quoll/jepsen/defects"
 	"quoll/jepsen/mutants"
-	"quoll/jepsen/nemesis"
+	"quoll/jepsen/verdict"
 )
 
 // The exit codes.
@@ -48,8 +49,6 @@ type finding struct {
 	title string
 	check string // empty: nothing was found
 	text  string
-	into  time.Duration // total run time until it was caught
-	took  time.Duration
 	runs  int
 	err   error
 }
@@ -85,10 +84,11 @@ func run(ctx context.Context, args []string, out, progress io.Writer) (int, erro
 	if err != nil {
 		return exitTrouble, err
 	}
-	var chosen []defects.Defect
-	for _, d := range defects.All() {
-		if o.only == "" || slices.Contains(strings.Split(o.only, ","), d.Name) {
-			chosen = append(chosen, d)
+	chosen := defects.All()
+	if names := strings.Split(o.only, ","); o.only != "" {
+		chosen = slices.DeleteFunc(chosen, func(d defects.Defect) bool { return !slices.Contains(names, d.Name) })
+		if len(chosen) != len(names) {
+			return exitTrouble, fmt.Errorf("-only %s: a name is repeated or is not in jepsen/defects", o.only)
 		}
 	}
 	found := make([]finding, len(chosen))
@@ -117,8 +117,6 @@ func moduleRoot(ctx context.Context) (string, error) {
 // test builds a defect and tests it until it is caught.
 func test(ctx context.Context, d *defects.Defect, o *options, root, dir string) finding {
 	f := finding{Defect: *d, title: d.What}
-	begin := time.Now()
-	defer func() { f.took = time.Since(begin) }()
 	binary, err := build(ctx, d, &f, root, dir)
 	if err != nil {
 		f.err = err
@@ -141,25 +139,19 @@ func test(ctx context.Context, d *defects.Defect, o *options, root, dir string) 
 		}, nil)
 		f.runs++
 		switch {
-		case err != nil && ctx.Err() != nil:
+		case err != nil: // a setup error says nothing about the checks
 			f.err = err
 			return f
-		case err != nil && d.Honest, errors.As(err, new(*nemesis.UnavailableError)):
-			f.err = err
-			return f
-		case err != nil: // a server that never starts counts as caught
-			f.check, f.text = failed, lastLine(err.Error())
-			f.into += o.length
+		case d.Honest && res.Verdict == verdict.Inconclusive:
+			f.err = errors.New("inconclusive: " + res.Reason)
 			return f
 		case !res.OK():
 			v := proof(res.Violations)
 			if f.check, f.text = v.Check, v.Text; v.Check == "SERVE" {
 				f.check, f.text = failed, lastLine(v.Text)
 			}
-			f.into += time.Duration(v.At.At) * time.Microsecond
 			return f
 		}
-		f.into += o.length
 	}
 	return f
 }
@@ -180,7 +172,7 @@ func proof(all []check.Violation) check.Violation {
 func lastLine(text string) string {
 	lines := strings.Split(strings.TrimSpace(text), "\n")
 	for _, l := range slices.Backward(lines) {
-		if strings.Contains(l, "panic") || strings.Contains(l, "err=") {
+		if strings.Contains(l, "panic: ") || strings.Contains(l, "err=") {
 			return l
 		}
 	}
@@ -222,31 +214,31 @@ func (f *finding) line() string {
 	case f.err != nil:
 		return fmt.Sprintf("%-13s could not be tested: %v", f.Name, f.err)
 	case f.check == "":
-		return fmt.Sprintf("%-13s nothing found in %d runs, %.0f s", f.Name, f.runs, f.into.Seconds())
+		return fmt.Sprintf("%-13s nothing found up to run %d", f.Name, f.runs)
 	}
-	return fmt.Sprintf("%-13s %s after %.1f s, run %d: %s", f.Name, f.check, f.into.Seconds(), f.runs, b)
+	return fmt.Sprintf("%-13s %s in run %d: %s", f.Name, f.check, f.runs, b)
 }
 
 // report prints a Markdown table and returns the exit code.
 func report(out io.Writer, found []finding) int {
 	code := 0
 	w := tabwriter.NewWriter(out, 0, 8, 1, ' ', 0)
-	fmt.Fprintln(w, "| defect\t| what is wrong\t| workload\t| faults\t| caught by\t| after\t|")
+	fmt.Fprintln(w, "| defect\t| what is wrong\t| workload\t| faults\t| caught by\t| runs\t|")
 	fmt.Fprintln(w, "|---\t|---\t|---\t|---\t|---\t|---\t|")
 	for i := range found {
 		f := &found[i]
-		by, after := f.check, fmt.Sprintf("%.1f s", f.into.Seconds())
+		by := cmp.Or(f.check, "nothing")
 		if f.err != nil || (f.check == "") != f.Honest {
 			code = exitWrong
 		}
-		if by == "" {
-			by = "nothing"
+		if f.err != nil {
+			by = "not tested"
 		}
 		faults := strings.Join(f.Nemesis, ", ")
 		if faults == "" {
 			faults = "none"
 		}
-		fmt.Fprintf(w, "| %s\t| %s\t| %s\t| %s\t| %s\t| %s\t|\n", f.Name, f.title, f.Workload, faults, by, after)
+		fmt.Fprintf(w, "| %s\t| %s\t| %s\t| %s\t| %s\t| %d\t|\n", f.Name, f.title, f.Workload, faults, by, f.runs)
 	}
 	if err := w.Flush(); err != nil {
 		return exitTrouble
