@@ -33,6 +33,15 @@ func (r *Record) excluded(name string) string {
 	}
 }
 
+// means returns the guarantee that a check verifies in this run.
+func (r *Record) means(name string) string {
+	if name == linearName && (r.Strict || r.Workload == kvWorkload) {
+		return "Reads and writes are linearizable: they take effect one at a time, " +
+			"in an order consistent with real time."
+	}
+	return means[name]
+}
+
 // violations runs the checks that apply, and counts the cases that each one examines.
 func (r *Record) violations(search time.Duration) (all []check.Violation, evidence map[string]int) {
 	if r.Workload == kvWorkload {
@@ -90,7 +99,7 @@ func (r *Record) Judge(search time.Duration) (verdicts []Verdict, violations []c
 	violations, evidence := r.violations(search)
 	byClients := check.ByClients(r.History)
 	for _, name := range CheckNames() {
-		v := Verdict{Check: name, Means: means[name], Outcome: Holds, Evidence: evidence[name]}
+		v := Verdict{Check: name, Means: r.means(name), Outcome: Holds, Evidence: evidence[name]}
 		switch why := r.excluded(name); {
 		case why != "":
 			v.Outcome, v.Why, v.Evidence = NotApplicable, why, 0

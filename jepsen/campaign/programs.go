@@ -14,6 +14,8 @@ import (
 	"quoll/jepsen/network"
 )
 
+const maelstromName = "maelstrom"
+
 // Maelstrom returns the target for a node of Maelstrom's lin-kv workload. command is a path or a
 // single shell command. Each node runs in its own data directory, so the words of command that name
 // existing files are made absolute.
@@ -25,7 +27,7 @@ func Maelstrom(command string) Target {
 	if assignment.MatchString(script) {
 		script = "env " + script
 	}
-	d := &definition{name: "maelstrom", nodes: true, startTimeout: defaultStartTimeout, checks: []string{linearName, serveName}}
+	d := &definition{name: maelstromName, nodes: true, startTimeout: defaultStartTimeout, checks: []string{linearName, serveName}}
 	return Target{Name: d.name, def: d, Command: func(string) []string { return []string{"sh", "-c", "cd data && exec " + script} }}
 }
 

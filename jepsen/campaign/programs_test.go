@@ -80,6 +80,9 @@ func TestMaelstromNodes(t *testing.T) {
 			res = untilDecided(t, o)
 		}
 		require.Equal(t, want, res.Verdict, "%s %v", res.Reason, res.Violations)
+		report, err := res.Report("")
+		require.NoError(t, err)
+		require.NotRegexp(t, "sync|power", fmt.Sprint(report.Verdicts, report.Violations, report.Notes))
 	})
 }
 

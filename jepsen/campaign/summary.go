@@ -22,13 +22,15 @@ func (r *Record) describe(verdicts []Verdict, violations []check.Violation) *rep
 	out := &report.Run{Target: r.Target, Workload: r.Workload, Seed: r.Seed}
 	out.Verdict, out.Reason = r.conclude(verdicts)
 	for _, v := range verdicts {
-		out.Verdicts = append(out.Verdicts, report.Verdict(v))
+		if r.Target != maelstromName || r.Workload != kvWorkload || v.Check == linearName || v.Check == serveName {
+			out.Verdicts = append(out.Verdicts, report.Verdict(v))
+		}
 	}
 	for _, v := range violations {
 		if v.Undecided {
 			continue
 		}
-		x := report.Violation{Check: v.Check, Means: means[v.Check], At: float64(v.At.At) / 1e6, Text: v.Text}
+		x := report.Violation{Check: v.Check, Means: r.means(v.Check), At: float64(v.At.At) / 1e6, Text: v.Text}
 		if r.Workload == kvWorkload {
 			x.History = kvSubHistory(h, v)
 			out.Violations = append(out.Violations, x)

@@ -274,7 +274,7 @@ func TestServersThatDoNotServeAgain(t *testing.T) {
 	e.sulks = true
 	var gone *NotServingError
 	require.ErrorAs(t, n.Run(ctx), &gone)
-	require.ErrorContains(t, gone, "did not serve again within 1m0s: some server sulks")
+	require.ErrorContains(t, gone, "did not serve again (the limit is 1m0s): some server sulks")
 	e.stuck = map[int]bool{0: true, 2: true}
 	e.up = []bool{false, false, false}
 	err = n.Run(ctx)

@@ -2,10 +2,13 @@ package maelstrom
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -53,6 +56,25 @@ func TestRouting(t *testing.T) {
 	send2("n2", "c1", `{"type":"read_ok","in_reply_to":9,"value":4}`)
 	send2("n2", "c1", `{"type":"read_ok","in_reply_to":1,"value":5.0}`)
 	require.Equal(t, "5", <-read)
+}
+
+func TestOnHang(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := NewRouter(2, network.NewMessages(2), 1, nil)
+		send := func(from int, dest string) { require.NoError(t, r.route(from, &message{Dest: dest})) }
+		ctx, cancel := context.WithCancelCause(t.Context())
+		send(network.Clients, "n2") // during a fault
+		r.OnHang(ctx, time.Second, cancel)
+		send(network.Clients, "n1")
+		send(0, "n2")
+		time.Sleep(time.Minute)
+		require.NoError(t, ctx.Err())
+		for range 3 {
+			send(network.Clients, "n2")
+			time.Sleep(time.Second / 2)
+		}
+		require.ErrorContains(t, context.Cause(ctx), "node n2 hangs")
+	})
 }
 
 func TestServices(t *testing.T) {

@@ -24,12 +24,14 @@ type Router struct {
 	clients  map[string]*Client // nil once closed
 	services map[string]service
 	routed   int64
+	silent   map[int]time.Time // by node: when it got the first request since its last message
 }
 
 // NewRouter returns a Router that calls fail if a node breaks the protocol.
 func NewRouter(nodes int, faults *network.Messages, seed uint64, fail func(error)) *Router {
 	r := &Router{
 		network: faults, fail: fail, index: map[string]int{}, clients: map[string]*Client{}, services: newServices(seed),
+		silent: map[int]time.Time{},
 	}
 	for i := range nodes {
 		r.nodes, r.index[nodeID(i)] = append(r.nodes, newProgram()), i
@@ -54,6 +56,10 @@ func (r *Router) Pipes(node int) (stdin, stdout *os.File, err error) {
 func (r *Router) route(from int, m *message) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	delete(r.silent, from)
+	if to := r.index[m.Dest]; from == network.Clients && r.silent[to].IsZero() {
+		r.silent[to] = time.Now()
+	}
 	if s := r.services[m.Dest]; s != nil {
 		from, m = network.Clients, s.respond(m)
 	}
@@ -98,6 +104,25 @@ func (r *Router) Connect(ctx context.Context, node int) (*Client, error) {
 	}
 	r.clients[c.id] = c
 	return c, nil
+}
+
+// OnHang calls hung if, from now until ctx is done, a node sends nothing for timeout after a request.
+// A node that is slow, or waits for an election, still sends messages.
+func (r *Router) OnHang(ctx context.Context, timeout time.Duration, hung func(error)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	clear(r.silent)
+	go func() {
+		for ; ctx.Err() == nil; time.Sleep(timeout / 50) {
+			r.mu.Lock()
+			for node, since := range r.silent {
+				if time.Since(since) > timeout {
+					hung(fmt.Errorf("node %s hangs: it sent nothing for %v after a request", nodeID(node), timeout))
+				}
+			}
+			r.mu.Unlock()
+		}
+	}()
 }
 
 // Close closes the pipes.
