@@ -67,7 +67,7 @@ func TestUnderPartitions(t *testing.T) {
 	t.Run("serializable", func(t *testing.T) {
 		res := run(t, clientv3.WithSerializable())
 		require.Equal(t, "C-LINW violated", res.Reason)
-		require.Regexp(t, "read .* but that value was stale", res.Violations[0].Text)
+		require.Regexp(t, `server \d (read|found no value)`, res.Violations[0].Text)
 		t.Log(res.Violations[0].Text)
 	})
 }
