@@ -526,7 +526,8 @@ func (c *Cluster) AwaitServing(ctx context.Context) error {
 				return true
 			}
 			err := c.ready(ctx, i)
-			if probe == nil || ctx.Err() == nil { // the deadline says less than the previous failure
+			// The deadline says less than the previous failure. A dial may notice it before ctx does.
+			if end, set := ctx.Deadline(); probe == nil || ctx.Err() == nil && (!set || time.Now().Before(end)) {
 				probe = err
 			}
 			return err == nil
