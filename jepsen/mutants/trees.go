@@ -70,7 +70,8 @@ var trees = []Mutant{
 			Old: `			p.rollback()
 			return appendFailedMulti(b[:start], len(p.ops), i, code), wire.OK
 `,
-			New: `			for b = b[:len(b)-4]; i < len(p.ops); i++ {
+			New: `			jute.AppendInt(b[:start], int32(logged+len(p.ops)-i))
+			for b = b[:len(b)-4]; i < len(p.ops); i++ {
 				b = jute.AppendInt(b, int32(wire.OpError))
 				b = jute.AppendInt(b, int32(code))
 				code = wire.RuntimeInconsistency

@@ -68,7 +68,7 @@ func run(ctx context.Context, args []string, out, progress io.Writer) (int, erro
 	f := flag.NewFlagSet("defects", flag.ContinueOnError)
 	f.SetOutput(progress)
 	f.DurationVar(&o.length, "for", 30*time.Second, "how long a `run` lasts")
-	f.IntVar(&o.tries, "tries", 3, "how many `runs` a defect gets")
+	f.IntVar(&o.tries, "tries", 6, "how many `runs` a defect gets; a correct server gets half as many")
 	f.IntVar(&o.parallel, "parallel", 2, "how many `defects` are tested at once")
 	f.StringVar(&o.only, "only", "", "only these `defects`, such as M1,no-fsync")
 	f.Uint64Var(&o.seed, "seed", 1, "the first `seed`")
@@ -124,7 +124,11 @@ func test(ctx context.Context, d *defects.Defect, o *options, root, dir string) 
 	}
 	target := campaign.Quoll(binary)
 	target.Extra = d.Config
-	for try := range o.tries {
+	tries := o.tries
+	if d.Honest {
+		tries -= tries / 2
+	}
+	for try := range tries {
 		servers := filepath.Join(dir, fmt.Sprint(try))
 		if f.err = os.MkdirAll(servers, 0o750); f.err != nil {
 			return f
