@@ -62,6 +62,9 @@ func load(ctx context.Context, o *options) (*measure.Report, error) {
 	if err := context.Cause(ctx); err != nil {
 		return nil, err
 	}
+	if o.keep {
+		return report, nil
+	}
 	leave, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	if _, err := l.clients[0].Delete(leave, prefix, clientv3.WithPrefix()); err != nil {

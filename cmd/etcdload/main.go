@@ -36,6 +36,7 @@ type options struct {
 	warmup    time.Duration
 	rate      float64
 	gap       bool
+	keep      bool
 	pace      time.Duration
 	asJSON    bool
 	null      bool
@@ -90,6 +91,7 @@ func parse(args []string) (*options, error) {
 	f.Float64Var(&o.rate, "rate", 0, "open loop: start this many operations per second; 0 means a closed loop")
 	f.BoolVar(&o.gap, "gap", false, "measure write gaps: one writer on the first endpoint, which waits at most "+gapPatience.String()+" for a response")
 	f.DurationVar(&o.pace, "pace", 0, "with --gap, the interval between writes")
+	f.BoolVar(&o.keep, "keep", false, "keep the keys after the run")
 	f.BoolVar(&o.asJSON, "json", false, "print the report as JSON")
 	f.BoolVar(&o.null, "null", false, "run a null server for this load generator and print its address")
 	if err := f.Parse(args); err != nil {

@@ -165,15 +165,19 @@ func TestRemainingRate(t *testing.T) {
 	require.InDelta(t, 25, remainingRate(&measure.Report{PerSecond: []int64{100, 90, 0, 20, 30}}), 0)
 }
 
-func TestMissingStraceIsAFailure(t *testing.T) {
-	t.Setenv("PATH", t.TempDir())
-	c := &comparison{Options: Options{Only: []string{"hung-disk"}}}
-	require.ErrorContains(t, c.grayFailures(), "row hung-disk needs strace")
-	c.Only = []string{"writes"}
-	require.NoError(t, c.grayFailures())
-}
-
 func TestEpochOf(t *testing.T) {
 	require.EqualValues(t, 2, epochOf(table.Quoll, 0x20000000007))
 	require.EqualValues(t, 2, epochOf(table.ZooKeeper, 0x200000007))
+}
+
+func TestSoakRunsOnlyOnRequest(t *testing.T) {
+	require.False(t, new(Options).wants(soakRow))
+	require.Len(t, selectRows([]string{soakRow}), 1)
+}
+
+func TestDNSIsSkippedWithoutNamespaces(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	c := &comparison{ctx: t.Context(), dir: t.TempDir(), result: &table.Result{Rows: selectRows([]string{"dns"})}}
+	require.NoError(t, c.isolateDNS())
+	require.Contains(t, c.result.Row("dns").Note, "skipped: a private network needs root")
 }

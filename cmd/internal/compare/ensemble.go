@@ -19,6 +19,7 @@ type ensemble struct {
 	system table.System
 	*cluster.Cluster
 	disks        []disk // by server; nil without interceptDisks
+	links        *links // nil without configureResync
 	leftoverTold bool   // the user knows that znodes of a run could not be removed
 }
 
@@ -50,9 +51,6 @@ func (c *comparison) startServers(s stage) error {
 			return err
 		}
 		options := cluster.Options{Dir: home, Size: c.Servers, Command: commands[system], Reconfig: s.grows}
-		if etcd {
-			options.Launcher = etcdLauncher(c.Etcd)
-		}
 		if s.grows {
 			options.Size++
 		}
@@ -65,6 +63,9 @@ func (c *comparison) startServers(s stage) error {
 		e := &ensemble{system: system}
 		if s.configure != nil {
 			s.configure(e, &options)
+		}
+		if etcd {
+			options.Launcher = etcdLauncher{c.Etcd, options.Network}
 		}
 		c.ensembles = append(c.ensembles, e)
 		var err error
@@ -83,7 +84,9 @@ func (c *comparison) startServers(s stage) error {
 // stopServers ends all servers of the stage.
 func (c *comparison) stopServers() {
 	for _, e := range c.ensembles {
-		e.Close()
+		if e.Close(); e.links != nil {
+			_ = e.links.Close()
+		}
 	}
 	c.ensembles, c.profiles = nil, 0
 }

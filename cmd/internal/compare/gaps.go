@@ -22,16 +22,16 @@ const (
 )
 
 func (c *comparison) gaps() error {
-	return errors.Join(c.gapRow("gap", killLeader), c.gapRow("gap-follower", killFollower))
+	return errors.Join(c.gapRow("gap", leaderSeenFromAll), c.gapRow("gap-follower", unusedFollower))
 }
 
-func (c *comparison) fullGaps() error { return c.gapRow("gap-full", killLeader) }
+func (c *comparison) fullGaps() error { return c.gapRow("gap-full", leaderSeenFromAll) }
 
 // chooseVictim returns the server that is to be killed, and the addresses that the writer may use.
 type chooseVictim func(ctx context.Context, e *ensemble) (victim int, servers []string, err error)
 
-// killLeader chooses the leader. The writer may use every server, the leader too.
-func killLeader(ctx context.Context, e *ensemble) (int, []string, error) {
+// leaderSeenFromAll chooses the leader. The writer may use every server, the leader too.
+func leaderSeenFromAll(ctx context.Context, e *ensemble) (int, []string, error) {
 	if e.system == table.Etcd { // its writer stays with one server
 		return leaderSeenFromFollowers(ctx, e)
 	}
@@ -51,8 +51,8 @@ func leaderSeenFromItself(ctx context.Context, e *ensemble) (int, []string, erro
 	return leader, slices.Insert(followers, 0, e.Servers()[leader]), err
 }
 
-// killFollower chooses a follower that the writer is not connected to.
-func killFollower(ctx context.Context, e *ensemble) (int, []string, error) {
+// unusedFollower chooses a follower that the writer is not connected to.
+func unusedFollower(ctx context.Context, e *ensemble) (int, []string, error) {
 	victim, err := e.follower(ctx)
 	return victim, slices.Delete(e.Servers(), victim, victim+1), err
 }
@@ -63,7 +63,11 @@ func (c *comparison) gapRow(row string, choose chooseVictim) error {
 }
 
 // failureRow fills a row with the median of several measurements, in each of which a server fails.
-func (c *comparison) failureRow(row string, once func(e *ensemble) (float64, error)) (err error) {
+func (c *comparison) failureRow(row string, once func(e *ensemble) (float64, error)) error {
+	return c.repeatFailure(row, c.Repeat, once)
+}
+
+func (c *comparison) repeatFailure(row string, times int, once func(e *ensemble) (float64, error)) (err error) {
 	if !c.wants(row) {
 		return nil
 	}
@@ -74,10 +78,10 @@ func (c *comparison) failureRow(row string, once func(e *ensemble) (float64, err
 systems:
 	for _, e := range c.ensembles {
 		var figures []float64
-		for range c.Repeat {
+		for range times {
 			figure, failed := once(e)
 			if failed != nil {
-				err = errors.Join(err, fmt.Errorf("row %s: %w", row, failed))
+				err = errors.Join(err, fmt.Errorf("row %s on %s: %w", row, e.system, failed))
 				continue systems
 			}
 			figures = append(figures, figure)
@@ -109,7 +113,8 @@ func (c *comparison) gap(row string, e *ensemble, choose chooseVictim) (ms float
 // gapDuring lets a client write to some servers for some time, does something to the ensemble meanwhile, and returns the
 // longest time without an acknowledgement.
 func (c *comparison) gapDuring(row string, e *ensemble, o load.Options, disturb func() error) (ms float64, err error) {
-	report, err := c.writeDuring(row, e, o, disturb)
+	o.Gap, o.Size = true, 100
+	report, err := c.loadDuring(row, e, o, disturb)
 	if err != nil {
 		return 0, err
 	}
@@ -120,12 +125,11 @@ func (c *comparison) gapDuring(row string, e *ensemble, o load.Options, disturb 
 	return report.LongestGap, nil
 }
 
-// writeDuring runs one writer, and calls disturb after disturbAfter.
-func (c *comparison) writeDuring(row string, e *ensemble, o load.Options, disturb func() error) (*measure.Report, error) {
+// loadDuring runs a load, and calls disturb after disturbAfter.
+func (c *comparison) loadDuring(row string, e *ensemble, o load.Options, disturb func() error) (*measure.Report, error) {
 	c.awaitQuiet() // before the timer starts, or the disturbance could precede the run
 	done := make(chan error, 1)
 	begin := time.AfterFunc(disturbAfter, func() { done <- disturb() })
-	o.Gap, o.Size = true, 100
 	report, err := c.loadNow(e, o)
 	if !begin.Stop() {
 		err = errors.Join(err, <-done)

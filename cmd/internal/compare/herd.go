@@ -247,10 +247,15 @@ func (c *comparison) measureHerd(e *ensemble, leader int, r *largeRun, p *probes
 		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", e.Pid(leader))) // Resident reports a missing /proc
 		return processTime(string(stat))
 	}
+	_, epoch, err := e.leadership(c.ctx)
+	if err != nil {
+		return fmt.Errorf("row %s: %w", row, err)
+	}
 	before := used()
 	waits, took, err := p.during(c.ctx, do)
 	cpu := max(used()-before, clockTick)
 	rss, failed := e.Resident(leader)
+	err = errors.Join(err, c.addDisruption(l.wait, e, epoch, int(p.disconnects.Swap(0))))
 	if now, _ := e.Leader(c.ctx); now != leader {
 		failed = errors.New("the leader lost its role")
 	}

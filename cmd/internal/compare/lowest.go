@@ -78,6 +78,10 @@ func (e *ensemble) leadership(ctx context.Context) (leader int, epoch uint64, er
 				leaders++
 			}
 		}
+		if e.system == table.Etcd {
+			epoch = etcdTerm(ctx, e.ClientView(leader))
+			return leaders == 1 && epoch > 0
+		}
 		text, _ := e.Ask(ctx, leader, "srvr")
 		status := fourletter.ReadSrvr(text)
 		epoch = epochOf(e.system, status.Zxid)

@@ -21,6 +21,7 @@ type Options struct {
 	Duration time.Duration // of each run of load
 	Warmup   time.Duration // before it
 	Long     time.Duration // of the rows "lowest" and "soak"
+	Cloud    time.Duration // of the row "cloud"
 	Fill     int           // znodes to create, and to restart with
 	Idle     int           // sessions that only ping
 	Large    int           // children of the largest znode; the other large requests shrink with it
@@ -41,12 +42,15 @@ type Options struct {
 // setDefaults fills in what the caller left open.
 func (o *Options) setDefaults() {
 	full := Options{Duration: 10 * time.Second, Warmup: 3 * time.Second, Long: 5 * time.Minute, Fill: 1_000_000, Idle: 20_000, Large: 1_000_000, Repeat: 3, Rounds: 7}
+	full.Cloud = 2 * time.Minute
 	if o.Quick {
 		full = Options{Duration: 2 * time.Second, Warmup: time.Second, Long: 10 * time.Second, Fill: 20_000, Idle: 1000, Large: 20_000, Repeat: 1, Rounds: 1}
+		full.Cloud = 4 * time.Second
 	}
 	setDefault(&o.Duration, full.Duration)
 	setDefault(&o.Warmup, full.Warmup)
 	setDefault(&o.Long, full.Long)
+	setDefault(&o.Cloud, full.Cloud)
 	setDefault(&o.Fill, full.Fill)
 	setDefault(&o.Idle, full.Idle)
 	setDefault(&o.Large, full.Large)

@@ -23,6 +23,8 @@ type probes struct {
 	readers []*client.Client
 	writers []*client.Client
 	data    []byte
+
+	disconnects atomic.Int64
 }
 
 // largeRoot holds all znodes of the large requests and of the probes.
@@ -36,7 +38,10 @@ func startProbes(ctx context.Context, servers []string) (p *probes, err error) {
 	p.setup = measure.Setup{Servers: servers, Mix: "probes", Conns: 2 * len(servers), Inflight: 1, Size: len(p.data), Keys: len(servers)}
 	for i, server := range servers {
 		for _, to := range []*[]*client.Client{&p.readers, &p.writers} {
-			s, err := client.Dial(ctx, client.Options{Servers: []string{server}, SessionTimeout: largeTimeout})
+			s, err := client.Dial(ctx, client.Options{
+				Servers: []string{server}, SessionTimeout: largeTimeout,
+				OnEvent: onState(wire.StateDisconnected, func() { p.disconnects.Add(1) }),
+			})
 			if err != nil {
 				return p, err
 			}

@@ -87,7 +87,7 @@ func (l *soakLog) runClient(ctx context.Context, e *ensemble, i int, ready func(
 	name := fmt.Sprintf("client %d of server %d", i+1, server+1)
 	s, err := client.Dial(ctx, client.Options{
 		Servers: e.Servers()[server : server+1],
-		OnEvent: onDisconnect(func() {
+		OnEvent: onState(wire.StateDisconnected, func() {
 			if ctx.Err() == nil {
 				l.add("disconnect", name)
 			}
@@ -119,10 +119,10 @@ func (l *soakLog) runClient(ctx context.Context, e *ensemble, i int, ready func(
 	return writes
 }
 
-// onDisconnect returns a client.Options.OnEvent that calls f whenever the connection breaks.
-func onDisconnect(f func()) func(client.Event) {
+// onState returns a client.Options.OnEvent that calls f whenever the session enters a state.
+func onState(state int32, f func()) func(client.Event) {
 	return func(e client.Event) {
-		if e.Type == wire.EventNone && e.State == wire.StateDisconnected {
+		if e.Type == wire.EventNone && e.State == state {
 			f()
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"quoll/cmd/internal/table"
 	"quoll/jepsen/cluster"
@@ -36,10 +37,21 @@ func (c *comparison) stages() []stage {
 		{
 			name: "load", rows: []string{
 				"writes", "write-p99", "sync-writes", "writes-16k", "creates", "reads", "mixed", "one-write", "one-write-rate", "one-write-p99",
-				"one-read", "linear", table.SweepRow, "frozen", "slow-disk", "hung-disk", "gap", "gap-follower",
+				"one-read", "linear", table.SweepRow, "gap", "gap-follower",
 			},
-			etcd: true, first: c.warmUp, steps: []func() error{c.sweep, c.linear, c.workloads, c.grayFailures, c.gaps},
+			etcd: true, first: c.warmUp, steps: []func() error{c.sweep, c.linear, c.workloads, c.gaps},
 		},
+		{
+			name: "faults", rows: []string{
+				"frozen", "slow-disk", "hung-disk", "cloud", "cloud-steady", "slow-follower", "slow-leader",
+				"fsync-follower", "fsync-leader", "fsync-5s-follower", "fsync-5s-leader", "pause",
+			},
+			etcd: true, configure: c.interceptDisks, first: func() error { return c.warm(faultWarmRounds) },
+			// An election leaves ZooKeeper with code that is not compiled yet, so the worst faults come last.
+			steps: []func() error{c.cloudDisks, c.slowDisks, c.stalls, c.grayFailures},
+		},
+		{name: "resync", rows: []string{"resync"}, etcd: true, configure: configureResync, steps: []func() error{c.resyncs}},
+		c.dnsStage(),
 		{
 			name: "members", rows: []string{"gap-add", "gap-remove", "gap-remove-leader"}, grows: true,
 			first: c.warmUpBriefly, steps: []func() error{c.memberGaps},
@@ -72,8 +84,10 @@ func (c *comparison) stages() []stage {
 // perform starts the servers of a stage, measures its rows and ends the servers. After a step that failed the next one is
 // measured, but not after a server has died: the figures would look right and be worth nothing.
 func (c *comparison) perform(s stage) (err error) {
+	began := time.Now()
 	defer func() {
 		c.stopServers()
+		c.progress("stage %s: took %v", s.name, time.Since(began).Round(time.Second))
 		if err != nil {
 			err = fmt.Errorf("stage %s: %w", s.name, err)
 		} else if !c.keep {

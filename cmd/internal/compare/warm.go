@@ -2,6 +2,7 @@ package compare
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -14,23 +15,26 @@ const (
 	warmWindow = 10   // rounds whose best rate is compared with the best before them
 	warmGain   = 1.05 // a rate that grew by less is flat
 	warmRounds = 60   // after which a rate that still grows is reported
+
+	faultWarmRounds = 8 // enough for a load far below the peak rate
 )
 
 // warmUp loads every ensemble until its caches are filled, and ZooKeeper until its rate is flat,
 // which is when the JVM has compiled its code.
-func (c *comparison) warmUp() error { return c.warm(!c.Quick) }
+func (c *comparison) warmUp() error { return c.warm(math.MaxInt) }
 
 // warmUpBriefly is for stages that keep restarting servers, whose JVMs start cold anyway.
-func (c *comparison) warmUpBriefly() error { return c.warm(false) }
+func (c *comparison) warmUpBriefly() error { return c.warm(1) }
 
-func (c *comparison) warm(untilFlat bool) error {
+// warm gives ZooKeeper at most that many rounds, and the others one.
+func (c *comparison) warm(most int) error {
 	for _, e := range c.ensembles {
 		o := load.Options{Mix: "set=40,get=40,create+delete=20", Conns: 16, Inflight: 32, Size: 100, Keys: 1000, Duration: warmRound}
 		if e.system == table.Etcd {
 			o.Mix = "set=50,get=50"
 		}
 		var rates []float64
-		for len(rates) == 0 || untilFlat && e.system == table.ZooKeeper && !flat(rates) {
+		for len(rates) == 0 || !c.Quick && len(rates) < most && e.system == table.ZooKeeper && !flat(rates) {
 			if len(rates) == warmRounds {
 				c.result.Failures = append(c.result.Failures, fmt.Sprintf("%s: its rate was still growing after the warm-up", e.system))
 				break

@@ -210,7 +210,7 @@ func (r *Result) runGrid() grid {
 // Text is the table for a terminal.
 func (r *Result) Text() string {
 	var b strings.Builder
-	for _, g := range []grid{r.rowGrid(), r.costGrid(), r.runGrid(), r.largeGrid(), r.loaderGrid()} {
+	for _, g := range []grid{r.rowGrid(), r.disruptionGrid(), r.costGrid(), r.runGrid(), r.largeGrid(), r.loaderGrid()} {
 		if len(g) == 1 {
 			continue
 		}
@@ -239,6 +239,7 @@ func (r *Result) Markdown() string {
 		fmt.Fprintf(&b, "- %s: %s\n", name, r.Settings[name])
 	}
 	r.rowGrid().markdown(&b)
+	r.disruptionGrid().markdown(&b)
 	r.costGrid().markdown(&b)
 	if len(r.sweepCurves()) > 0 {
 		b.WriteString("\n![Throughput and p99 latency of writes by number of synchronous clients](sweep.svg)\n")

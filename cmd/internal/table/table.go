@@ -46,6 +46,8 @@ type Row struct {
 	Figures map[System]float64 `json:"figures"`         // of those that were measured
 	Paired  Ratio              `json:"paired,omitzero"` // Quoll's figure relative to ZooKeeper's, if measured in rounds
 	Note    string             `json:"note,omitempty"`
+
+	Disruptions map[System]Disruption `json:"disruptions,omitempty"`
 }
 
 // Goal is Quoll's target in a row. Only one of its fields is set.

@@ -24,8 +24,9 @@ type compareCmd struct {
 	Duration  time.Duration `help:"How long to measure each workload. Default: 10s, or 2s with --quick."`
 	Warmup    time.Duration `help:"How long to run before measuring. Default: 3s, or 1s with --quick."`
 	Long      time.Duration `help:"How long to write when looking for the slowest second, and how long the row soak runs, which must be named in --only. Default: 5m, or 10s with --quick."`
+	Cloud     time.Duration `help:"How long to write on simulated cloud disks. Default: 2m, or 4s with --quick."`
 	Seed      uint64        `default:"1" help:"Seed of the injected faults."`
-	Busy      int           `placeholder:"N" help:"Number of processes that keep CPUs busy during that run, which also counts elections."`
+	Busy      int           `placeholder:"N" help:"Number of processes that keep CPUs busy while looking for the slowest second; that run also counts elections."`
 	Fill      int           `help:"Number of znodes to create and to restart with. Default: 1000000, or 20000 with --quick."`
 	Idle      int           `help:"Number of idle sessions. Default: 20000, or 1000 with --quick."`
 	Large     int           `help:"Number of children of the largest znode; the other large workloads scale with it. Default: 1000000, or 20000 with --quick."`
@@ -39,8 +40,8 @@ type compareCmd struct {
 // Validate is called by the command line's parser.
 func (m *compareCmd) Validate() error {
 	switch {
-	case m.Duration < 0 || m.Warmup < 0 || m.Long < 0 || m.Busy < 0 || m.Fill < 0 || m.Idle < 0 || m.Large < 0 || m.Repeat < 0 || m.Rounds < 0:
-		return errors.New("--duration, --warmup, --long, --busy, --fill, --idle, --large, --repeat and --rounds must be positive, or 0 for the default")
+	case m.Duration < 0 || m.Warmup < 0 || m.Long < 0 || m.Cloud < 0 || m.Busy < 0 || m.Fill < 0 || m.Idle < 0 || m.Large < 0 || m.Repeat < 0 || m.Rounds < 0:
+		return errors.New("--duration, --warmup, --long, --cloud, --busy, --fill, --idle, --large, --repeat and --rounds must be positive, or 0 for the default")
 	case m.Servers < 1:
 		return fmt.Errorf("--servers=%d: must be at least 1", m.Servers)
 	case (m.Etcd == "") != (m.EtcdLoad == ""):
@@ -72,7 +73,7 @@ func (m *compareCmd) Run(c *cli.Console) error {
 	result, err := compare.Run(c.Ctx, compare.Options{
 		ZooKeeper: m.ZooKeeper, Etcd: m.Etcd, EtcdLoad: m.EtcdLoad, LockLoad: m.LockLoad, Only: m.Only, Quick: m.Quick,
 		Duration: m.Duration, Warmup: m.Warmup, Long: m.Long, Fill: m.Fill, Idle: m.Idle, Large: m.Large, Repeat: m.Repeat, Rounds: m.Rounds,
-		Seed: m.Seed, Busy: m.Busy, Servers: m.Servers, Profile: m.Profile,
+		Cloud: m.Cloud, Seed: m.Seed, Busy: m.Busy, Servers: m.Servers, Profile: m.Profile,
 		Program: program, Version: cli.Commit(), Command: strings.Join(os.Args, " "), Progress: c.Err,
 	})
 	if result == nil {
