@@ -44,6 +44,7 @@ func Run(ctx context.Context, o Options) (*table.Result, error) {
 	c.result = &table.Result{
 		Command: o.Command, Started: time.Now(), Quick: o.Quick, Settings: o.settings(), Rows: selectRows(o.Only),
 	}
+	o.labelRows(c.result.Rows)
 	err = c.measure()
 	if err != nil && ctx.Err() == nil || c.keep {
 		c.progress("quoll: kept the servers' directories and logs: %s", dir)

@@ -1,6 +1,8 @@
 package compare
 
 import (
+	"strings"
+
 	"quoll/cmd/internal/table"
 )
 
@@ -15,7 +17,7 @@ var rows = []table.Row{
 	{Name: "one-write-p99", What: "one write, one client, p99", Unit: "ms", Lower: true, Goal: ratio(1)},
 	{Name: "one-write", What: "one write, one client, p50", Unit: "ms", Lower: true, Goal: ratio(2), Stretch: ratio(3), Cost: true},
 	{Name: "reads", What: "reads", Unit: "op/s", Goal: ratio(5), Stretch: ratio(8)},
-	{Name: "mixed", What: "90 % reads", Unit: "op/s", Goal: ratio(5), Stretch: ratio(8)},
+	{Name: "mixed", What: "90% reads", Unit: "op/s", Goal: ratio(5), Stretch: ratio(8)},
 	{Name: "one-read", What: "one read, one client, p50", Unit: "ms", Lower: true, Goal: ratio(2), Stretch: ratio(3)},
 	{Name: "linear", What: "linearizable reads", Unit: "op/s", Goal: ratio(1), Stretch: ratio(2)},
 	{Name: "gap", What: "write gap, leader killed", Unit: "ms", Lower: true, Goal: value(100), Stretch: value(50)},
@@ -34,47 +36,47 @@ var rows = []table.Row{
 	{Name: "resync", What: "a follower catches up on 100 MB under load", Unit: "s", Lower: true, Goal: ratio(1)},
 	{Name: "dns", What: "failover with a dead name server", Unit: "ms", Lower: true, Goal: value(1000)},
 	{Name: "gap-follower", What: "write gap, a follower killed", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
-	{Name: "gap-full", What: "write gap, leader killed, all znodes", Unit: "ms", Lower: true, Goal: value(150), Stretch: value(60)},
+	{Name: "gap-full", What: "write gap, leader killed, {fill} znodes", Unit: "ms", Lower: true, Goal: value(150), Stretch: value(60)},
 	{Name: "gap-add", What: "write gap, a server joins", Unit: "ms", Lower: true, Goal: value(100), Stretch: value(50)},
 	{Name: "gap-remove", What: "write gap, a server is removed", Unit: "ms", Lower: true, Goal: value(100), Stretch: value(50)},
 	{Name: "gap-remove-leader", What: "write gap, the leader is removed", Unit: "ms", Lower: true, Goal: value(100), Stretch: value(50)},
-	{Name: "gap-migrate-tenth", What: "write gap, migration with a tenth of the znodes", Unit: "ms", Lower: true, Goal: value(2000), Stretch: value(1000)},
-	{Name: "gap-migrate", What: "write gap, migration with all znodes", Unit: "ms", Lower: true, Goal: value(6000), Stretch: value(3000)},
+	{Name: "gap-migrate-tenth", What: "write gap, migration with {fill/10} znodes", Unit: "ms", Lower: true, Goal: value(2000), Stretch: value(1000)},
+	{Name: "gap-migrate", What: "write gap, migration with {fill} znodes", Unit: "ms", Lower: true, Goal: value(6000), Stretch: value(3000)},
 	{Name: "tls-writes", What: "writes over TLS", Unit: "op/s", Goal: ratio(8), Stretch: ratio(10)},
 	{Name: "tls-writes-share", What: "writes over TLS, relative to plaintext", Unit: "%", Goal: value(70), Stretch: value(85)},
 	{Name: "tls-reads", What: "reads over TLS", Unit: "op/s", Goal: ratio(8), Stretch: ratio(10)},
 	{Name: "tls-reads-share", What: "reads over TLS, relative to plaintext", Unit: "%", Goal: value(50), Stretch: value(70)},
 	{Name: "tls-one-read", What: "one read over TLS, one client, p50", Unit: "ms", Lower: true, Goal: ratio(2), Stretch: ratio(3)},
 	{Name: "tls-idle", What: "idle session over TLS, server memory", Unit: "KB", Lower: true, Goal: ratio(2), Stretch: ratio(3)},
-	{Name: "fill", What: "filling with znodes", Unit: "op/s", Goal: ratio(8), Stretch: ratio(12)},
+	{Name: "fill", What: "creating {fill} znodes", Unit: "op/s", Goal: ratio(8), Stretch: ratio(12)},
 	{Name: "lowest", What: "slowest second of writes", Unit: "% of mean", Goal: value(70), Stretch: value(85)},
 	{Name: "heap", What: "live heap per znode", Unit: "B", Lower: true, Goal: value(250), Stretch: value(220)},
 	{Name: "rss", What: "RSS per znode", Unit: "B", Lower: true, Goal: ratio(4), Stretch: ratio(8)},
-	{Name: "restart", What: "restart with all znodes", Unit: "s", Lower: true, Goal: ratio(8), Stretch: ratio(12)},
-	{Name: "import", What: "import of a ZooKeeper with all znodes", Unit: "s", Lower: true, Goal: value(10), Stretch: value(5)},
-	{Name: "backup", What: "backup of all znodes, read back", Unit: "s", Lower: true, Goal: value(5), Stretch: value(2.5)},
+	{Name: "restart", What: "restart with {fill} znodes", Unit: "s", Lower: true, Goal: ratio(8), Stretch: ratio(12)},
+	{Name: "import", What: "import of a ZooKeeper with {fill} znodes", Unit: "s", Lower: true, Goal: value(10), Stretch: value(5)},
+	{Name: "backup", What: "backup of {fill} znodes, read back", Unit: "s", Lower: true, Goal: value(5), Stretch: value(2.5)},
 	{Name: "restore", What: "restore of that backup", Unit: "s", Lower: true, Goal: value(5), Stretch: value(2.5)},
 	{Name: "tools-rss", What: "peak memory of these three", Unit: "x tree", Lower: true, Goal: value(2), Stretch: value(1.5)},
 	{Name: "backup-p99", What: "write p99 during a backup", Unit: "x without", Lower: true, Goal: value(1.5), Stretch: value(1.2)},
-	{Name: "scrape", What: "metrics scrape with all znodes", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(10)},
+	{Name: "scrape", What: "metrics scrape with {fill} znodes", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(10)},
 	{Name: "scrape-p99", What: "write p99 during scrapes", Unit: "x without", Lower: true, Goal: value(1.2), Stretch: value(1.05)},
 	{Name: "empty", What: "empty server, RSS", Unit: "MB", Lower: true, Goal: value(25), Stretch: value(15)},
 	{Name: "idle", What: "idle session, server memory", Unit: "KB", Lower: true, Goal: value(10), Stretch: value(5)},
 	{Name: "ls", What: "one-shot ls /", Unit: "ms", Lower: true, Goal: value(20), Stretch: value(10)},
-	{Name: "values", What: "longest wait during values of 1 MB", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
-	{Name: "multis", What: "longest wait during multis of 1,000 ops", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
-	{Name: "watches", What: "longest wait while watches of one znode fire", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
-	{Name: "expiry", What: "longest wait while sessions expire together", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
-	{Name: "ephemerals", What: "longest wait while a session of many ephemerals closes", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
-	{Name: "list-tenth", What: "longest wait while listing a tenth of the children", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
-	{Name: "list", What: "longest wait while listing all children", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
+	{Name: "values", What: "stall: values of 1 MB", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
+	{Name: "multis", What: "stall: multis of 1,000 ops", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
+	{Name: "watches", What: "stall: {large/20} watches fire", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
+	{Name: "expiry", What: "stall: {large/100} sessions expire", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
+	{Name: "ephemerals", What: "stall: a session of {large/10} ephemerals closes", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
+	{Name: "list-tenth", What: "stall: listing {large/10} children", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
+	{Name: "list", What: "stall: listing {large} children", Unit: "ms", Lower: true, Goal: value(50), Stretch: value(25)},
 	{Name: "herd-data", What: "1,000 clients reread 900 KB, server CPU", Unit: "s", Lower: true, Goal: ratio(1)},
 	{Name: "herd-data-rss", What: "the same, RSS", Unit: "MB", Lower: true, Goal: ratio(2)},
 	{Name: "herd-list", What: "1,000 clients list 20,000 children, server CPU", Unit: "s", Lower: true, Goal: ratio(1)},
 	{Name: "herd-list-rss", What: "the same, RSS", Unit: "MB", Lower: true, Goal: ratio(2)},
 	{Name: "burst", What: "10,000 events reach 150 watchers", Unit: "ms", Lower: true, Goal: ratio(5)},
-	{Name: "burst-wait", What: "longest wait during that burst", Unit: "ms", Lower: true, Goal: value(200)},
-	{Name: "watch-storm", What: "longest wait while 500 clients with 20,000 watches come and go", Unit: "ms", Lower: true, Goal: value(700)},
+	{Name: "burst-wait", What: "stall: that burst", Unit: "ms", Lower: true, Goal: value(200)},
+	{Name: "watch-storm", What: "stall: 500 clients with 20,000 watches come and go", Unit: "ms", Lower: true, Goal: value(700)},
 	{Name: "lock-1", What: "lock handoffs, 1 contender", Unit: "op/s", Goal: ratio(1), Stretch: ratio(2)},
 	{Name: "lock-1-share", What: "the same, relative to the best other client", Unit: "%", Goal: value(100), Stretch: value(150)},
 	{Name: "lock-10", What: "lock handoffs, 10 contenders", Unit: "op/s", Goal: ratio(1), Stretch: ratio(2)},
@@ -104,4 +106,15 @@ func selectRows(only []string) (selected []table.Row) {
 		}
 	}
 	return selected
+}
+
+// labelRows puts the sizes of this run into the rows' labels.
+func (o *Options) labelRows(selected []table.Row) {
+	sizes := strings.NewReplacer(
+		"{fill}", table.Count(o.Fill), "{fill/10}", table.Count(o.Fill/tenthPart),
+		"{large}", table.Count(o.Large), "{large/10}", table.Count(o.Large/tenthPart),
+		"{large/20}", table.Count(o.Large/watchingPart), "{large/100}", table.Count(o.Large/expiringPart))
+	for i := range selected {
+		selected[i].What = sizes.Replace(selected[i].What)
+	}
 }

@@ -110,14 +110,28 @@ func (r *Result) Note(name, format string, args ...any) {
 // grid is a table before it is drawn: a line of headings, then lines of cells.
 type grid [][]string
 
+// rowGrid is the main table, as published.
 func (r *Result) rowGrid() grid {
-	g := grid{{"Benchmark", "Unit", "Quoll", "ZooKeeper", "etcd", "vs. ZooKeeper", "vs. etcd", "Goal", "Stretch", "Reached"}}
-	for i := range r.Rows {
-		row := &r.Rows[i]
+	g := grid{{"Benchmark", "Unit", "Quoll", "ZooKeeper", "etcd", "vs. ZooKeeper"}}
+	for _, row := range r.Rows {
 		g = append(g, []string{
 			row.What, row.Unit, row.figureText(Quoll), row.figureText(ZooKeeper), row.figureText(Etcd),
-			row.ratioText(Quoll, ZooKeeper), row.ratioText(Quoll, Etcd), row.goalText(row.Goal), row.goalText(row.Stretch), string(row.Verdict()),
+			row.ratioText(Quoll, ZooKeeper),
 		})
+	}
+	return g
+}
+
+// goalGrid is rowGrid with the further columns that the terminal shows.
+func (r *Result) goalGrid() grid {
+	g := r.rowGrid()
+	g[0] = append(g[0], "vs. etcd", "Goal", "Stretch", "Reached")
+	for i, row := range r.Rows {
+		verdict := string(row.Verdict())
+		if row.undecided() {
+			verdict += " (undecided; raise --rounds)"
+		}
+		g[i+1] = append(g[i+1], row.ratioText(Quoll, Etcd), row.goalText(row.Goal), row.goalText(row.Stretch), verdict)
 	}
 	return g
 }
@@ -138,11 +152,12 @@ func (r *Result) NullRate(run Run) float64 {
 
 // costGrid has a line for each closed loop of writes: the CPU time of all servers per write, and the
 // rate relative to ZooKeeper and to a server that does nothing. Each figure is a median of rounds.
-func (r *Result) costGrid() grid {
+// It lists either the real systems or the null ensembles.
+func (r *Result) costGrid(nullEnsembles bool) grid {
 	g := grid{{"Cost of writes", "System", "op/s", "vs. ZooKeeper", "p99, ms", "Server CPU per write, µs", "Client CPU, µs", "Null server, op/s", "Share of that rate"}}
 	for _, run := range r.Runs {
 		p, row, all := run.Report, r.Row(run.Row), run.all()
-		if row == nil || !row.Cost || p.OpenLoop > 0 || p.Total.Rate == 0 {
+		if row == nil || !row.Cost || p.OpenLoop > 0 || p.Total.Rate == 0 || run.System.IsNull() != nullEnsembles {
 			continue
 		}
 		servers, null, share := "-", "-", "-"
@@ -153,7 +168,7 @@ func (r *Result) costGrid() grid {
 			null, share = figure(rate), short(100*all.Median(Rate)/rate)+"%"
 		}
 		g = append(g, []string{
-			fmt.Sprintf("%d × %d, %s B", p.Conns, p.Inflight, thousands(int64(p.Size))), string(run.System),
+			fmt.Sprintf("%d × %d, %s B", p.Conns, p.Inflight, thousands(int64(p.Size))), run.System.title(),
 			figure(all.Median(Rate)), all.Relative(r.baseline(run), Rate).String(),
 			figure(all.Median(P99)), servers, figure(all.Median(clientCPU)), null, share,
 		})
@@ -207,10 +222,14 @@ func (r *Result) runGrid() grid {
 	return g
 }
 
+func (r *Result) details() []grid {
+	return []grid{r.costGrid(true), r.runGrid(), r.largeGrid(), r.loaderGrid()}
+}
+
 // Text is the table for a terminal.
 func (r *Result) Text() string {
 	var b strings.Builder
-	for _, g := range []grid{r.rowGrid(), r.disruptionGrid(), r.costGrid(), r.runGrid(), r.largeGrid(), r.loaderGrid()} {
+	for _, g := range append([]grid{r.goalGrid(), r.disruptionGrid(), r.costGrid(false)}, r.details()...) {
 		if len(g) == 1 {
 			continue
 		}
@@ -240,7 +259,7 @@ func (r *Result) Markdown() string {
 	}
 	r.rowGrid().markdown(&b)
 	r.disruptionGrid().markdown(&b)
-	r.costGrid().markdown(&b)
+	r.costGrid(false).markdown(&b)
 	if len(r.sweepCurves()) > 0 {
 		b.WriteString("\n![Throughput and p99 latency of writes by number of synchronous clients](sweep.svg)\n")
 	}
@@ -251,7 +270,7 @@ func (r *Result) Markdown() string {
 		}
 	}
 	b.WriteString("\n## Details\n")
-	for _, g := range []grid{r.runGrid(), r.largeGrid(), r.loaderGrid()} {
+	for _, g := range r.details() {
 		g.markdown(&b)
 	}
 	return b.String()

@@ -93,12 +93,14 @@ func (r *Result) SetRounds(name string, all map[System]Rounds, m Metric) {
 	}
 	if row := r.Row(name); row != nil && len(all[Quoll]) > 1 {
 		row.Paired = all[Quoll].Relative(all[ZooKeeper], m)
-		goal := row.Goal.Ratio
-		if row.Lower {
-			goal = 1 / goal
-		}
-		if row.Paired.Low < goal && goal < row.Paired.High {
-			r.Note(name, "the goal is within the confidence interval; raise --rounds to decide")
-		}
 	}
+}
+
+// undecided reports whether the goal is within the confidence interval.
+func (r *Row) undecided() bool {
+	goal := r.Goal.Ratio
+	if r.Lower {
+		goal = 1 / goal
+	}
+	return r.Paired.Low < goal && goal < r.Paired.High
 }

@@ -2,6 +2,7 @@ package table_test
 
 import (
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -54,7 +55,8 @@ func TestUndecidedGoalIsNoted(t *testing.T) {
 	for _, lower := range []bool{false, true} { // the interval is from 1/4 to 1.5
 		r := table.Result{Rows: []table.Row{{Name: "row", Goal: table.Goal{Ratio: 2}, Lower: lower}}}
 		r.SetRounds("row", all, table.Rate)
-		require.Equal(t, lower, r.Rows[0].Note != "")
+		require.Equal(t, lower, strings.Contains(r.Text(), "undecided"))
+		require.NotRegexp(t, "(?i)goal|undecided", r.Markdown())
 	}
 }
 

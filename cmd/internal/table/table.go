@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -17,6 +18,11 @@ const (
 	ZooKeeper System = "zookeeper"
 	Etcd      System = "etcd"
 )
+
+// title returns the name as it is written in prose.
+func (s System) title() string {
+	return cmp.Or(map[System]string{Quoll: "Quoll", ZooKeeper: "ZooKeeper"}[s], string(s))
+}
 
 // The null ensembles, which do the I/O of replication without a protocol. They have runs, but no columns.
 const (
@@ -182,6 +188,14 @@ func figure(v float64) string {
 	default:
 		return fmt.Sprintf("%.3f", v)
 	}
+}
+
+// Count formats a size for a row's label, as in 50,000 or 1M.
+func Count(n int) string {
+	if n > 0 && n%1e6 == 0 {
+		return strconv.Itoa(n/1e6) + "M"
+	}
+	return thousands(int64(n))
 }
 
 // thousands writes n, which is not negative, in groups of three digits.

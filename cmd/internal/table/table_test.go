@@ -112,7 +112,7 @@ func TestMarkdown(t *testing.T) {
 	text := sample().Markdown()
 	require.Contains(t, text, "Measured 2001-02-03 04:05 UTC with `quoll compare`.\n")
 	require.Contains(t, text, "- processor: a | b <c>\n")
-	require.Contains(t, text, "| writes | op/s | 104,321 | 20,000 | 12,000 | 5.2x | 8.7x | 5x | 8x | goal |\n")
+	require.Contains(t, text, "| writes | op/s | 104,321 | 20,000 | 12,000 | 5.2x |\n")
 	require.Contains(t, text, "| writes | quoll | open, 12,345/s | 104,321 | 90,000 | 1.50 | 12.2 | 30.0 | 41.7 | 3.25 | 0.500 |\n")
 	columns := 0
 	for line := range strings.Lines(text) {
@@ -193,12 +193,20 @@ func TestCosts(t *testing.T) {
 		Runs:   []table.Run{{Row: "sync", System: table.Quoll, Report: report}, {Row: "sync", System: table.Etcd, Report: report}},
 		Loader: []table.LoaderCost{{Protocol: table.ZooKeeper, Conns: 256, Inflight: 1, Rate: 200_000}},
 	}
-	require.Contains(t, r.Markdown(), "| 256 × 1, 100 B | quoll | 50,000 | - | 7.00 | 30.0 | 10.0 | 200,000 | 25% |\n| 256 × 1, 100 B | etcd | 50,000 | - | 7.00 | 30.0 | 10.0 | - | - |\n")
+	require.Contains(t, r.Markdown(), "| 256 × 1, 100 B | Quoll | 50,000 | - | 7.00 | 30.0 | 10.0 | 200,000 | 25% |\n| 256 × 1, 100 B | etcd | 50,000 | - | 7.00 | 30.0 | 10.0 | - | - |\n")
 
 	r.Runs[0].Rounds = rounds(30, 10, 80)
 	r.Runs = append(r.Runs, table.Run{Row: "sync", System: table.ZooKeeper, Report: report, Rounds: rounds(20, 5, 40)})
-	require.Contains(t, r.Markdown(), "| quoll | 30.0 | 2.00x |")
-	require.Contains(t, r.Markdown(), "| zookeeper | 20.0 | - |")
+	require.Contains(t, r.Markdown(), "| Quoll | 30.0 | 2.00x |")
+	require.Contains(t, r.Markdown(), "| ZooKeeper | 20.0 | - |")
+}
+
+func TestDisruptions(t *testing.T) {
+	r := sample()
+	for _, s := range []table.System{table.Quoll, table.Quoll, table.Etcd} {
+		r.AddDisruption("p99", s, table.Disruption{Disconnects: 4, Elections: 1})
+	}
+	require.Contains(t, r.Markdown(), "| write p99 | 8 / 2 | - | - / 1 |\n")
 }
 
 func TestSweep(t *testing.T) {
