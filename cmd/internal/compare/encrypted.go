@@ -43,6 +43,9 @@ func (c *comparison) encryptedIdle() error {
 	return c.idleRow("tls-idle", func(e *ensemble) []string { return e.SecureServers() }, "--tls-ca="+c.tlsFiles.authority)
 }
 
+// tlsPairs limits the runs with and without TLS. The ratio of a single pair is mostly noise.
+const tlsPairs = 5
+
 // encrypted measures load over TLS 1.3. Quoll is loaded in turn with and without TLS, so that what else the machine does is in both
 // figures.
 func (c *comparison) encrypted() error {
@@ -60,13 +63,17 @@ func (c *comparison) encrypted() error {
 		}
 		for _, e := range c.ensembles {
 			var all, shares []float64
-			for range c.Repeat {
+			runs, paired := c.Repeat, e.system == table.Quoll && c.result.Row(share) != nil
+			if paired {
+				runs = max(runs, min(c.Rounds, tlsPairs))
+			}
+			for range runs {
 				value, err := c.loadValue(w, row, e, load.Options{Servers: e.SecureServers(), Access: client.Options{TLS: c.credentials}})
 				if err != nil {
 					return fmt.Errorf("row %s: %w", row, err)
 				}
 				all = append(all, value)
-				if e.system != table.Quoll || c.result.Row(share) == nil {
+				if !paired {
 					continue
 				}
 				plain, err := c.loadValue(w, share, e, load.Options{})
@@ -78,6 +85,7 @@ func (c *comparison) encrypted() error {
 			c.result.Set(row, e.system, median(all))
 			if shares != nil {
 				c.result.Set(share, e.system, median(shares))
+				c.result.Note(share, "median of %.0f", shares)
 			}
 		}
 	}

@@ -12,6 +12,9 @@ import (
 	"quoll/cmd/internal/table"
 )
 
+// nullRow in Options.Only adds the null ensembles without a tree to the write workloads.
+const nullRow = "null"
+
 // limit starts a null ensemble and puts load on it.
 func (c *comparison) limit(o load.Options, system table.System) (*measure.Report, error) {
 	dir, err := os.MkdirTemp(c.dir, "null-")

@@ -77,6 +77,8 @@ func (e *ensemble) change(ctx context.Context, change cluster.Change) error {
 
 // join starts a new server and has it vote as soon as it serves, as quoll member add does.
 func (e *ensemble) join(ctx context.Context, server int) error {
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
 	if err := e.Restart(server); err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 
 	"quoll/cmd/internal/measure"
@@ -21,6 +22,9 @@ const (
 
 // tool runs a command of Quoll and returns how many seconds it took, and its largest resident memory in bytes.
 func (c *comparison) tool(args ...string) (seconds, memory float64, err error) {
+	// On Linux a child inherits the peak of its parent, which has held a whole tree for the row "heap".
+	debug.FreeOSMemory()
+	_ = os.WriteFile("/proc/self/clear_refs", []byte("5"), 0)
 	c.awaitQuiet()
 	cmd := exec.CommandContext(c.ctx, c.Program, args...)
 	watch := measure.StartWatch()

@@ -95,7 +95,7 @@ func RowNames() (names []string) {
 	for _, r := range rows {
 		names = append(names, r.Name)
 	}
-	return append(names, table.SweepRow, loaderRow)
+	return append(names, table.SweepRow, loaderRow, nullRow)
 }
 
 // selectRows returns the rows with these names, or the default ones.

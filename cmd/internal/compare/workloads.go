@@ -3,6 +3,7 @@ package compare
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"quoll/cmd/internal/load"
 	"quoll/cmd/internal/measure"
@@ -112,7 +113,10 @@ func (c *comparison) loadAll(w workload, rate float64, skip func(table.System) b
 	}
 	rounds := 1
 	if row := selectRows([]string{w.row}); len(row) == 1 && row[0].Cost && rate == 0 && c.Profile == "" {
-		rounds, systems = c.Rounds, append(systems, table.NullEnsembles...)
+		rounds, systems = c.Rounds, append(systems, table.NullWithTree)
+		if slices.Contains(c.Only, nullRow) {
+			systems = append(systems, table.NullAppending, table.NullOverwriting)
+		}
 	}
 	reports, err := alternate(rounds, systems, func(system table.System) (report *measure.Report, err error) {
 		o := c.workloadOptions(w, rate)
