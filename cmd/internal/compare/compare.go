@@ -14,20 +14,20 @@ import (
 	"quoll/secure"
 )
 
-// comparison is a comparison under way.
+// comparison is the state of one run.
 type comparison struct {
 	Options
 	ctx    context.Context // ends when the user interrupts
-	dir    string          // of all servers
-	keep   bool            // dir is to be looked at, although nothing failed
+	dir    string          // parent of all servers' directories
+	keep   bool            // keep dir for inspection even if nothing failed
 	result *table.Result
 
-	// Of the stage under way:
+	// The current stage:
 	ensembles []*ensemble // of the systems that take part
-	profiles  int         // that each server of Quoll has written
-	treeBytes float64     // by which the memory of Quoll's average server grew in the fill
+	profiles  int         // profiles written by each Quoll server
+	treeBytes float64     // RSS growth of the average Quoll server during the fill
 
-	// Of a stage with TLS:
+	// The TLS stage:
 	tlsFiles    tlsFiles
 	credentials *secure.Credentials // of clients
 }
@@ -54,7 +54,7 @@ func Run(ctx context.Context, o Options) (*table.Result, error) {
 	return c.result, err
 }
 
-// measure goes through everything. A failure does not keep the rest from being measured.
+// measure runs all selected stages, and continues after a failure.
 func (c *comparison) measure() error {
 	var failures []error
 	note := func(err error) {
@@ -68,7 +68,7 @@ func (c *comparison) measure() error {
 	note(c.heap())
 	for _, s := range c.stages() {
 		if slices.ContainsFunc(s.rows, c.wants) && c.ctx.Err() == nil {
-			note(c.perform(s))
+			note(c.runStage(s))
 		}
 	}
 	c.noteLoaderLimits()
@@ -79,7 +79,7 @@ func (c *comparison) measure() error {
 	return errors.Join(failures...)
 }
 
-// progress tells the user what goes on.
+// progress prints one line of progress.
 func (c *comparison) progress(format string, args ...any) {
 	fmt.Fprintf(c.Progress, format+"\n", args...)
 }
@@ -115,5 +115,5 @@ func (c *comparison) addRun(row string, system table.System, rounds ...*measure.
 	c.result.Runs = append(c.result.Runs, run)
 }
 
-// median returns that of several values; the higher of two.
+// median returns the middle value, or the higher of the two.
 func median(values []float64) float64 { return medianBy(values, func(v float64) float64 { return v }) }

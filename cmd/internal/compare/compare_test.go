@@ -13,7 +13,7 @@ import (
 	"quoll/cmd/internal/table"
 )
 
-// What the caller leaves open has a default; what he asks for stays.
+// Defaults replace only zero values.
 func TestDefaults(t *testing.T) {
 	quick := Options{Quick: true, Fill: 5}
 	quick.setDefaults()
@@ -61,7 +61,7 @@ func TestBusyShare(t *testing.T) {
 	require.Zero(t, busyShare("", "cpu  a b\n"))
 }
 
-// A figure of a run in which operations failed does not stand without a word.
+// A row has a note if operations failed.
 func TestFailedOperationsAreNoted(t *testing.T) {
 	c := &comparison{Options: Options{Progress: io.Discard}, result: &table.Result{Rows: selectRows([]string{"writes", "gap"})}}
 	typical := &measure.Report{Total: measure.OpReport{Acked: 40, Rate: 40}}
@@ -103,7 +103,7 @@ func TestMedian(t *testing.T) {
 	require.InDelta(t, 2, median([]float64{2, 1}), 0)
 }
 
-// The JVM's answer has a line for each class, and the sum at the end.
+// The JVM's response has a line for each class, and the sum at the end.
 func TestHistogramTotal(t *testing.T) {
 	bytes, ok := histogramTotal("4711:\n num     #instances         #bytes  class name (module)\n" +
 		"   1:         12345        1234567  [B (java.base@17)\nTotal        400000      123456789\n")

@@ -35,7 +35,7 @@ func (c *comparison) dnsStage() stage {
 	if os.Getenv(isolatedEnv) != "" {
 		step = c.dnsFailovers
 	}
-	return stage{name: "dns", rows: []string{"dns"}, own: true, steps: []func() error{step}}
+	return stage{name: "dns", rows: []string{"dns"}, ownServers: true, steps: []func() error{step}}
 }
 
 // isolateDNS runs quoll compare with its own network and resolv.conf, and copies its row.

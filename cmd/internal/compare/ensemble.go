@@ -18,19 +18,19 @@ import (
 type ensemble struct {
 	system table.System
 	*cluster.Cluster
-	disks        []disk // by server; nil without interceptDisks
-	links        *links // nil without configureResync
-	leftoverTold bool   // the user knows that znodes of a run could not be removed
+	disks            []disk // by server; nil without interceptDisks
+	links            *links // nil without configureResync
+	leftoverReported bool   // a failure to delete a run's znodes has been reported
 }
 
 // startServers starts the ensembles of a stage and waits until they serve.
 func (c *comparison) startServers(s stage) error {
 	c.progress("stage %s: starting servers", s.name)
-	if s.own {
+	if s.ownServers {
 		return nil
 	}
 	if s.tls {
-		if err := c.certificates(); err != nil {
+		if err := c.generateCertificates(); err != nil {
 			return err
 		}
 	}
@@ -50,8 +50,8 @@ func (c *comparison) startServers(s stage) error {
 		if err := os.MkdirAll(home, 0o755); err != nil {
 			return err
 		}
-		options := cluster.Options{Dir: home, Size: c.Servers, Command: commands[system], Reconfig: s.grows}
-		if s.grows {
+		options := cluster.Options{Dir: home, Size: c.Servers, Command: commands[system], Reconfig: s.reconfig}
+		if s.reconfig {
 			options.Size++
 		}
 		if s.tls {
@@ -91,7 +91,7 @@ func (c *comparison) stopServers() {
 	c.ensembles, c.profiles = nil, 0
 }
 
-// deadServers returns an error that tells of servers that ended by themselves.
+// deadServers returns an error if any server has exited unexpectedly.
 func (c *comparison) deadServers() (err error) {
 	for _, e := range c.ensembles {
 		if ended := e.Failed(); ended != nil {
@@ -161,8 +161,8 @@ func (c *comparison) loadNow(e *ensemble, o load.Options) (*measure.Report, erro
 	}
 	defer c.profile(e, &o)()
 	report, leftover, err := load.Run(c.ctx, o)
-	if leftover != nil && !e.leftoverTold {
-		e.leftoverTold = true
+	if leftover != nil && !e.leftoverReported {
+		e.leftoverReported = true
 		c.progress("%s: %v; reported for the first run only", e.system, leftover)
 	}
 	if err != nil {
@@ -172,7 +172,7 @@ func (c *comparison) loadNow(e *ensemble, o load.Options) (*measure.Report, erro
 	return report, nil
 }
 
-// profile has the servers of Quoll write a profile of a run, if the user wants profiles, until done is called.
+// profile profiles Quoll's servers until done is called, if Options.Profile is set.
 func (c *comparison) profile(e *ensemble, o *load.Options) (done func()) {
 	if c.Profile == "" || e.system != table.Quoll || o.Gap {
 		return func() {}

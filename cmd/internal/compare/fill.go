@@ -17,7 +17,7 @@ import (
 	"quoll/cmd/internal/table"
 )
 
-// fillOptions have the load generator create all znodes as fast as it can.
+// fillOptions returns a closed loop that creates Options.Fill znodes.
 func (c *comparison) fillOptions() load.Options {
 	return load.Options{Fill: c.Fill, Conns: 16, Inflight: 64, Size: 100, Duration: time.Second, Mix: "create=100", Keys: 1}
 }

@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	// disturbAfter is when something is done to the servers in a run of gapRun.
+	// disturbAfter is the time from the start of a run to its fault or membership change.
 	disturbAfter = 2 * time.Second
 	gapRun       = 8 * time.Second
-	joinRun      = 20 * time.Second // the same for a server that joins, which has to start and to learn
+	joinRun      = 20 * time.Second // the same for a server that joins, which has to start and synchronize
 	// suspectGap, in ms, is longer than an election takes. If Quoll has such a gap, the logs are kept.
 	suspectGap = 3000
 )
@@ -27,7 +27,7 @@ func (c *comparison) gaps() error {
 
 func (c *comparison) fullGaps() error { return c.gapRow("gap-full", leaderSeenFromAll) }
 
-// chooseVictim returns the server that is to be killed, and the addresses that the writer may use.
+// chooseVictim returns the server that is to fail, and the addresses that the writer may use.
 type chooseVictim func(ctx context.Context, e *ensemble) (victim int, servers []string, err error)
 
 // leaderSeenFromAll chooses the leader. The writer may use every server, the leader too.
@@ -110,8 +110,8 @@ func (c *comparison) gap(row string, e *ensemble, choose chooseVictim) (ms float
 	return ms, e.awaitServing(c.ctx)
 }
 
-// gapDuring lets a client write to some servers for some time, does something to the ensemble meanwhile, and returns the
-// longest time without an acknowledgement.
+// gapDuring calls disturb while one client writes, and returns the longest time without an
+// acknowledgement.
 func (c *comparison) gapDuring(row string, e *ensemble, o load.Options, disturb func() error) (ms float64, err error) {
 	o.Gap, o.Size = true, 100
 	report, err := c.loadDuring(row, e, o, disturb)

@@ -92,8 +92,8 @@ func TestMemoryLimit(t *testing.T) {
 			for _, server := range servers.Servers() {
 				admitted, _ := dialHerd(server, l.sessions*10/3) // stops at the first refusal
 				for _, c := range admitted {
-					habit := random.IntN(8)
-					clients = append(clients, func() { overload(c, l.requests, habit) })
+					behavior := random.IntN(8)
+					clients = append(clients, func() { overload(c, l.requests, behavior) })
 				}
 			}
 		}
@@ -109,12 +109,12 @@ func TestMemoryLimit(t *testing.T) {
 	}
 }
 
-// overload sends the requests and leaves after a few seconds. With habit 0 it never reads, and with
-// habit 1 it stops in the middle of a request.
-func overload(c net.Conn, requests [][]byte, habit int) {
+// overload sends the requests and leaves after a few seconds. With behavior 0 it never reads, and with
+// behavior 1 it stops in the middle of a request.
+func overload(c net.Conn, requests [][]byte, behavior int) {
 	end := time.Now().Add(5 * time.Second)
 	c.SetDeadline(end)
-	switch habit {
+	switch behavior {
 	case 0:
 		for range 4 {
 			c.Write(requests[0])

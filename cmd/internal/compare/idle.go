@@ -8,12 +8,12 @@ import (
 	"quoll/cmd/internal/idle"
 )
 
-// restTime is for the memory of servers to come to rest after a start or after many new sessions.
-const restTime = 2 * time.Second
+// settleTime lets memory use settle after a start or many new sessions.
+const settleTime = 2 * time.Second
 
-// empty measures the memory of servers that have just started.
-func (c *comparison) empty() error {
-	if err := pause(c.ctx, restTime); err != nil {
+// emptyMemory measures the memory of servers that have just started.
+func (c *comparison) emptyMemory() error {
+	if err := pause(c.ctx, settleTime); err != nil {
 		return err
 	}
 	for _, e := range c.ensembles {
@@ -60,7 +60,7 @@ func (c *comparison) idleRow(row string, where func(*ensemble) []string, args ..
 // idleTime is enough for every session to ping twice; in a quick run it is not.
 func (c *comparison) idleTime() time.Duration {
 	if c.Quick {
-		return restTime
+		return settleTime
 	}
 	return 25 * time.Second
 }

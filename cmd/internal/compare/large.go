@@ -9,29 +9,29 @@ import (
 	"quoll/transport/wire"
 )
 
-// largeThing is a large request of one client, or many requests at once, that must not make other clients wait. prepare
-// creates what it needs and returns the function that does it.
-type largeThing struct {
+// largeWorkload is a large request or a burst that should not delay other clients. prepare creates
+// its data and returns the function to measure.
+type largeWorkload struct {
 	row     string
 	prepare func(r *largeRun) (do func() error, err error)
 	repeats bool // do is called in several rounds, of which the median counts
 }
 
-// largeThings are measured in this order. The last one is that after which ZooKeeper does not serve any more.
-var largeThings = []largeThing{
+// largeWorkloads run in this order, because ZooKeeper stops serving after the last.
+var largeWorkloads = []largeWorkload{
 	{row: "values", prepare: (*largeRun).values, repeats: true},
 	{row: "multis", prepare: (*largeRun).multis},
 	{row: "watches", prepare: (*largeRun).watches},
 	{row: "expiry", prepare: (*largeRun).expiry},
-	{row: "list-tenth", prepare: func(r *largeRun) (func() error, error) { return r.lists(r.size / tenthPart) }},
+	{row: "list-tenth", prepare: func(r *largeRun) (func() error, error) { return r.lists(r.size / tenth) }},
 	{row: "list", prepare: func(r *largeRun) (func() error, error) { return r.lists(r.size) }},
 	{row: "ephemerals", prepare: (*largeRun).ephemerals},
 }
 
-// largeTimeout is that of the sessions here. They must not expire while a server is busy with a large thing.
+// largeTimeout is a session timeout that outlasts any large workload.
 const largeTimeout = 30 * time.Second
 
-// large measures how long small requests wait beside large things, on one ensemble after the other.
+// large measures the latency of small requests during large workloads, one ensemble at a time.
 func (c *comparison) large() (err error) {
 	for _, e := range c.ensembles {
 		c.awaitQuiet()
@@ -41,21 +41,21 @@ func (c *comparison) large() (err error) {
 		case failed == nil:
 		case e.system == table.Quoll || c.ctx.Err() != nil:
 			err = errors.Join(err, fmt.Errorf("%s: %w", e.system, failed))
-		default: // that another system cannot do something is a result, and no failure of the comparison
+		default: // another system's failure is a result, not an error
 			c.result.Failures = append(c.result.Failures, fmt.Sprintf("%s: %v", e.system, failed))
 			c.progress("%s: %v", e.system, failed)
 		}
 	}
 	c.result.Note("values", "%d setData of %d bytes, then as many getData", largeValues, largeValue)
 	c.result.Note("multis", "%d of %d creates, then as many of as many deletes", largeMultis, largeMulti)
-	c.result.Note("watches", "one change of a znode that %d sessions watch", c.Large/watchingPart)
-	c.result.Note("expiry", "%d sessions of a killed process", c.Large/expiringPart)
-	c.result.Note("ephemerals", "%d of them", c.Large/tenthPart)
+	c.result.Note("watches", "one change of a znode that %d sessions watch", c.Large/watcherDivisor)
+	c.result.Note("expiry", "%d sessions of a killed process", c.Large/expiryDivisor)
+	c.result.Note("ephemerals", "%d of them", c.Large/tenth)
 	c.result.Note("list", "%d getChildren of %d children, and as many pipelined after a write", largeLists, c.Large)
 	return err
 }
 
-// largeOn measures all large things on one ensemble. One that fails does not keep the next from being measured.
+// largeOn runs all large workloads on one ensemble, and continues after a failure.
 func (c *comparison) largeOn(e *ensemble) error {
 	r := &largeRun{ctx: c.ctx, servers: e.Servers(), size: c.Large, program: c.Program}
 	var err error
@@ -71,12 +71,12 @@ func (c *comparison) largeOn(e *ensemble) error {
 	if err != nil {
 		return err
 	}
-	for _, thing := range largeThings {
-		if !c.wants(thing.row) {
+	for _, w := range largeWorkloads {
+		if !c.wants(w.row) {
 			continue
 		}
-		if failed := c.measureLarge(e, r, p, thing); failed != nil {
-			err = errors.Join(err, fmt.Errorf("row %s: %w", thing.row, failed))
+		if failed := c.measureLarge(e, r, p, w); failed != nil {
+			err = errors.Join(err, fmt.Errorf("row %s: %w", w.row, failed))
 			if dead := c.deadServers(); dead != nil || r.ctx.Err() != nil {
 				break
 			}
@@ -85,15 +85,15 @@ func (c *comparison) largeOn(e *ensemble) error {
 	return err
 }
 
-// measureLarge lets the probes run before a large thing and during it.
-func (c *comparison) measureLarge(e *ensemble, r *largeRun, p *probes, thing largeThing) error {
-	defer r.killOthers()
-	do, err := thing.prepare(r)
+// measureLarge lets the probes run before a large workload and during it.
+func (c *comparison) measureLarge(e *ensemble, r *largeRun, p *probes, w largeWorkload) error {
+	defer r.killIdleSessions()
+	do, err := w.prepare(r)
 	if err != nil {
 		return fmt.Errorf("prepare: %w", err)
 	}
 	var all []table.Large
-	for len(all) == 0 || thing.repeats && len(all) < c.Rounds {
+	for len(all) == 0 || w.repeats && len(all) < c.Rounds {
 		before, _, failed := p.during(r.ctx, func() error { return pause(c.ctx, c.Warmup) })
 		if failed != nil {
 			return failed
@@ -102,12 +102,12 @@ func (c *comparison) measureLarge(e *ensemble, r *largeRun, p *probes, thing lar
 		if failed != nil {
 			return failed
 		}
-		all = append(all, table.Large{Row: thing.row, System: e.system, Took: took.Seconds() * 1e3, Before: before, During: during})
+		all = append(all, table.Large{Row: w.row, System: e.system, Took: took.Seconds() * 1e3, Before: before, During: during})
 		c.progress("%s, %s: took %v; longest waits %.1f ms (read) and %.1f ms (write), before that %.1f and %.1f",
-			thing.row, e.system, took.Round(time.Millisecond), during.Read.Max, during.Write.Max, before.Read.Max, before.Write.Max)
+			w.row, e.system, took.Round(time.Millisecond), during.Read.Max, during.Write.Max, before.Read.Max, before.Write.Max)
 	}
 	typical := medianBy(all, func(l table.Large) float64 { return l.During.Longest() })
-	c.result.Set(thing.row, e.system, typical.During.Longest())
+	c.result.Set(w.row, e.system, typical.During.Longest())
 	c.result.Large = append(c.result.Large, typical)
 	return nil
 }

@@ -23,8 +23,8 @@ func startServer(t *testing.T) string {
 	return server.ClientAddr()
 }
 
-// Every large thing that one client does can be done, and the probes tell of all that they asked.
-func TestLargeThings(t *testing.T) {
+// Every single-client workload runs, and the probes report their requests.
+func TestLargeWorkloads(t *testing.T) {
 	r := &largeRun{ctx: t.Context(), servers: []string{startServer(t)}, size: 200}
 	var err error
 	r.session, err = r.dial()
@@ -35,17 +35,17 @@ func TestLargeThings(t *testing.T) {
 	p, err := startProbes(r.ctx, r.servers)
 	require.NoError(t, err)
 	defer p.close()
-	for _, thing := range largeThings {
-		if thing.row == "watches" || thing.row == "expiry" { // they take processes of quoll
+	for _, w := range largeWorkloads {
+		if w.row == "watches" || w.row == "expiry" { // they need the quoll binary
 			continue
 		}
-		do, failed := thing.prepare(r)
-		require.NoError(t, failed, thing.row)
+		do, failed := w.prepare(r)
+		require.NoError(t, failed, w.row)
 		waits, took, failed := p.during(r.ctx, do)
-		require.NoError(t, failed, thing.row)
+		require.NoError(t, failed, w.row)
 		require.Positive(t, took)
-		require.Positive(t, waits.Read.Count, thing.row)
-		require.Positive(t, waits.Write.Count, thing.row)
+		require.Positive(t, waits.Read.Count, w.row)
+		require.Positive(t, waits.Write.Count, w.row)
 		require.Positive(t, waits.Longest())
 	}
 	names, _, err := r.session.Children(r.ctx, largeRoot+"/family")
@@ -56,7 +56,7 @@ func TestLargeThings(t *testing.T) {
 	require.Empty(t, names)
 }
 
-// Probes that fail spoil the figure: what is not answered has no longest wait.
+// A failed probe invalidates the figure, since it has no latency.
 func TestProbesThatFail(t *testing.T) {
 	ctx := t.Context()
 	host := startServer(t)

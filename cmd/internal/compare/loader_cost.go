@@ -9,7 +9,7 @@ import (
 	"quoll/cmd/internal/table"
 )
 
-// loaderRow is the name by which Only asks for the cost of the load generators, which has a table of its own.
+// loaderRow in Options.Only selects the table of the load generators' own cost.
 const loaderRow = "loader"
 
 // loaderCosts measures the load generators themselves, each against a server of its protocol that answers everything at
@@ -75,7 +75,7 @@ func (c *comparison) addLoaderCost(protocol table.System, report *measure.Report
 	c.result.Loader = append(c.result.Loader, cost)
 }
 
-// nearLimit is the part of the load generator's own rate from which on it may be the load generator that was measured.
+// nearLimit is the fraction of the load generator's peak rate above which it may be the bottleneck.
 const nearLimit = 0.5
 
 // noteLoaderLimits adds a note to each row in which a system came near the rate of the load generator. As both share the

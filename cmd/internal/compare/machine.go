@@ -34,7 +34,7 @@ func (c *comparison) describeMachine() error {
 	return nil
 }
 
-// machineFacts describes this machine. Facts that only Linux tells are missing elsewhere.
+// machineFacts describes this machine. Some facts are available only on Linux.
 func machineFacts(goVersion string) []table.Fact {
 	facts := []table.Fact{{Name: "system", Value: strings.TrimSpace(runtime.GOOS + "/" + runtime.GOARCH + " " + firstLine("/proc/sys/kernel/osrelease"))}}
 	cores := strconv.Itoa(runtime.NumCPU()) + " cores"
@@ -56,7 +56,7 @@ func machineFacts(goVersion string) []table.Fact {
 	return facts
 }
 
-// firstLine returns that of a file; empty when it cannot be read.
+// firstLine returns a file's first line, or "" if it cannot be read.
 func firstLine(file string) string {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -107,7 +107,7 @@ func zooKeeperVersion(lib string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(filepath.Base(jars[0]), "zookeeper-"), ".jar")
 }
 
-// etcdVersion returns what the program says of itself.
+// etcdVersion returns the version that etcd --version prints.
 func etcdVersion(ctx context.Context, binary string) string {
 	text, err := exec.CommandContext(ctx, binary, "--version").Output()
 	if err != nil {

@@ -13,11 +13,11 @@ import (
 
 const (
 	changeTimeout = time.Minute // for one change of the members
-	noChange      = "gap-none"  // stands for runs in which nothing is changed; it is no row
+	noChange      = "gap-none"  // labels the control runs; not a row
 )
 
-// memberGaps measures for how long no write is acknowledged while the ensemble loses a server, gets a new one in its place, and
-// loses its leader, each at the request of a client.
+// memberGaps measures the write gap while reconfig removes a follower, adds a server and removes
+// the leader.
 func (c *comparison) memberGaps() error {
 	for _, e := range c.ensembles {
 		gaps := map[string][]float64{}

@@ -31,7 +31,7 @@ func (c *comparison) migrations() error {
 			c.result.Note(row, "requires ZooKeeper and at least three servers")
 			continue
 		}
-		znodes := []int{max(1, c.Fill/tenthPart), c.Fill}[i]
+		znodes := []int{max(1, c.Fill/tenth), c.Fill}[i]
 		var gaps []float64
 		for range c.Repeat {
 			gap, err := c.migration(row, znodes)

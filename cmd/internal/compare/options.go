@@ -15,9 +15,9 @@ type Options struct {
 	EtcdLoad  string   // the load generator for etcd, cmd/etcdload
 	LockLoad  string   // directory with the load generators of cmd/lockload; "": locks are not measured
 	Only      []string // the rows to measure; none: all
-	Quick     bool     // small sizes and short times, whose figures count for nothing
+	Quick     bool     // small sizes and short times, for a smoke test
 
-	// What is 0 here gets its default, a smaller one with Quick.
+	// Zero selects the default, which is smaller with Quick.
 	Duration time.Duration // of each run of load
 	Warmup   time.Duration // before it
 	Long     time.Duration // of the rows "lowest" and "soak"
@@ -39,7 +39,7 @@ type Options struct {
 	Progress io.Writer // gets a few lines for each run, since a comparison takes an hour
 }
 
-// setDefaults fills in what the caller left open.
+// setDefaults replaces zero values with defaults.
 func (o *Options) setDefaults() {
 	full := Options{Duration: 10 * time.Second, Warmup: 3 * time.Second, Long: 5 * time.Minute, Fill: 1_000_000, Idle: 20_000, Large: 1_000_000, Repeat: 3, Rounds: 7}
 	full.Cloud = 2 * time.Minute

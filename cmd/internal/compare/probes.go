@@ -13,11 +13,11 @@ import (
 	"quoll/transport/wire"
 )
 
-// probePause is between an answer and the next request of a probe, so that the probes themselves are no load.
+// probePause is the delay between a probe's requests, which keeps their load negligible.
 const probePause = time.Millisecond
 
-// probes measure how long small requests wait while a large request is under way. On each server there is one client that
-// reads and one that writes, one request at a time.
+// probes measure the latency of small requests during a large operation. Each server has one reader
+// and one writer, with one request in flight.
 type probes struct {
 	setup   measure.Setup
 	readers []*client.Client
@@ -63,8 +63,8 @@ func (p *probes) close() {
 	}
 }
 
-// during lets the probes run while f runs, and returns how long they waited for their answers, and how long f took. A
-// request that is still open at the end counts with all of its time.
+// during runs the probes concurrently with f, and returns their latencies and the duration of f. A
+// request that is still in flight at the end counts in full.
 func (p *probes) during(ctx context.Context, f func() error) (waits table.Waits, took time.Duration, err error) {
 	recorder, clock := measure.NewRecorder(0, 0), measure.StartWatch()
 	var over atomic.Bool

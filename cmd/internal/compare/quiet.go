@@ -13,14 +13,13 @@ const (
 	quietWindow  = 500 * time.Millisecond // in which that is measured
 	quietTimeout = 30 * time.Second       // after which the next run begins anyway
 
-	// calmDelay covers the two seconds within which Quoll notices that a load has ended, and starts a
+	// snapshotDelay covers the two seconds within which Quoll notices that a load has ended, and starts a
 	// snapshot and a purge. Until then the machine only seems quiet.
-	calmDelay = 2200 * time.Millisecond
+	snapshotDelay = 2200 * time.Millisecond
 )
 
-// awaitQuiet waits until the files are written back to the disk and the machine does next to nothing. When its load ends,
-// a system may still write a snapshot, and that must not be in the figures of the next system, which has the same
-// processors and the same disk. Only on Linux the machine tells what its processors do; elsewhere there is no wait.
+// awaitQuiet waits until dirty pages are written and the machine is nearly idle, so that one
+// system's snapshot does not slow down the next system. It needs Linux's /proc/stat.
 func (c *comparison) awaitQuiet() {
 	if c.Quick { // its figures do not count anyway
 		return

@@ -48,7 +48,7 @@ func (c *comparison) resync(e *ensemble) (float64, error) {
 	c.awaitQuiet()
 	o.Keys = 1
 	written, began := int64(0), time.Now()
-	stop := c.repeat(func(context.Context, int) error {
+	stop := c.loopInBackground(func(context.Context, int) error {
 		report, failed := c.loadNow(e, o)
 		if failed == nil {
 			written += report.Total.Acked * resyncValue

@@ -111,9 +111,9 @@ func selectRows(only []string) (selected []table.Row) {
 // labelRows puts the sizes of this run into the rows' labels.
 func (o *Options) labelRows(selected []table.Row) {
 	sizes := strings.NewReplacer(
-		"{fill}", table.Count(o.Fill), "{fill/10}", table.Count(o.Fill/tenthPart),
-		"{large}", table.Count(o.Large), "{large/10}", table.Count(o.Large/tenthPart),
-		"{large/20}", table.Count(o.Large/watchingPart), "{large/100}", table.Count(o.Large/expiringPart))
+		"{fill}", table.Count(o.Fill), "{fill/10}", table.Count(o.Fill/tenth),
+		"{large}", table.Count(o.Large), "{large/10}", table.Count(o.Large/tenth),
+		"{large/20}", table.Count(o.Large/watcherDivisor), "{large/100}", table.Count(o.Large/expiryDivisor))
 	for i := range selected {
 		selected[i].What = sizes.Replace(selected[i].What)
 	}

@@ -13,11 +13,10 @@ import (
 
 const (
 	scrapesMeasured = 50
-	scrapePause     = 100 * time.Millisecond // between two scrapes beside writes: 150 times as often as Prometheus does by default
+	scrapePause     = 100 * time.Millisecond // 150 times Prometheus's default rate
 )
 
-// scrapes measures the rows scrape and scrape-p99: how long a server with all znodes takes to answer Prometheus, and whether writes wait
-// for that.
+// scrapes measures the response time of the Prometheus endpoint, and its effect on write p99.
 func (c *comparison) scrapes() error {
 	if c.wants("scrape") {
 		for _, e := range c.ensembles {
@@ -36,7 +35,7 @@ func (c *comparison) scrapes() error {
 			c.result.Set("scrape", e.system, median(took))
 		}
 	}
-	return c.beside("scrape-p99", "scrapes", func(ctx context.Context, e *ensemble, n int) error {
+	return c.interference("scrape-p99", "scrapes", func(ctx context.Context, e *ensemble, n int) error {
 		if err := scrape(ctx, e.MetricsURL(n%e.Size())); err != nil {
 			return err
 		}
@@ -50,17 +49,17 @@ func scrape(ctx context.Context, url string) error {
 	if err != nil {
 		return err
 	}
-	answer, err := http.DefaultClient.Do(request)
+	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return err
 	}
-	defer answer.Body.Close()
-	n, err := io.Copy(io.Discard, answer.Body)
+	defer response.Body.Close()
+	n, err := io.Copy(io.Discard, response.Body)
 	if err != nil {
 		return err
 	}
-	if answer.StatusCode != http.StatusOK || n == 0 {
-		return fmt.Errorf("%s: %s, %d bytes", url, answer.Status, n)
+	if response.StatusCode != http.StatusOK || n == 0 {
+		return fmt.Errorf("%s: %s, %d bytes", url, response.Status, n)
 	}
 	return nil
 }

@@ -11,17 +11,17 @@ import (
 	"quoll/jepsen/cluster"
 )
 
-// stage is a part of the comparison that begins with fresh servers, so that what one part leaves behind in memory and on
-// disk is not in the figures of the next.
+// stage is a group of rows that starts with fresh servers, so that the memory and files of one
+// stage do not affect the next.
 type stage struct {
-	name  string
-	rows  []string     // that it measures
-	etcd  bool         // etcd takes part
-	tls   bool         // the servers have a port for TLS, too
-	grows bool         // the members change: there is one server more than otherwise
-	own   bool         // the steps start their own servers
-	first func() error // what all steps need; without it none is measured; nil: nothing
-	steps []func() error
+	name       string
+	rows       []string     // the rows that it fills
+	etcd       bool         // etcd takes part
+	tls        bool         // the servers have a port for TLS, too
+	reconfig   bool         // enables reconfig and adds one server
+	ownServers bool         // the steps start their own servers
+	setup      func() error // optional; if it fails, no step runs
+	steps      []func() error
 
 	quollOnly bool
 	configure func(*ensemble, *cluster.Options) // optional; called before each ensemble starts
@@ -33,46 +33,46 @@ func (c *comparison) stages() []stage {
 		full = append(full, "import", "heap") // of heap only ZooKeeper's figure; Quoll's is measured in this process
 	}
 	stages := []stage{
-		{name: "bare", rows: []string{"empty", "idle", "ls"}, steps: []func() error{c.empty, c.idle, c.list}},
+		{name: "bare", rows: []string{"empty", "idle", "ls"}, steps: []func() error{c.emptyMemory, c.idle, c.oneShotLs}},
 		{
 			name: "load", rows: []string{
 				"writes", "write-p99", "sync-writes", "writes-16k", "creates", "reads", "mixed", "one-write", "one-write-rate", "one-write-p99",
 				"one-read", "linear", table.SweepRow, "gap", "gap-follower",
 			},
-			etcd: true, first: c.warmUp, steps: []func() error{c.sweep, c.linear, c.workloads, c.gaps},
+			etcd: true, setup: c.warmUp, steps: []func() error{c.sweep, c.linear, c.workloads, c.gaps},
 		},
 		{
 			name: "faults", rows: []string{
 				"frozen", "slow-disk", "hung-disk", "cloud", "cloud-steady", "slow-follower", "slow-leader",
 				"fsync-follower", "fsync-leader", "fsync-5s-follower", "fsync-5s-leader", "pause",
 			},
-			etcd: true, configure: c.interceptDisks, first: func() error { return c.warm(faultWarmRounds) },
+			etcd: true, configure: c.interceptDisks, setup: func() error { return c.warm(faultWarmRounds) },
 			// An election leaves ZooKeeper with code that is not compiled yet, so the worst faults come last.
 			steps: []func() error{c.cloudDisks, c.slowDisks, c.stalls, c.grayFailures},
 		},
 		{name: "resync", rows: []string{"resync"}, etcd: true, configure: configureResync, steps: []func() error{c.resyncs}},
 		c.dnsStage(),
 		{
-			name: "members", rows: []string{"gap-add", "gap-remove", "gap-remove-leader"}, grows: true,
-			first: c.warmUpBriefly, steps: []func() error{c.memberGaps},
+			name: "members", rows: []string{"gap-add", "gap-remove", "gap-remove-leader"}, reconfig: true,
+			setup: c.warmUpBriefly, steps: []func() error{c.memberGaps},
 		},
 		{
 			name: "tls", rows: []string{"tls-writes", "tls-writes-share", "tls-reads", "tls-reads-share", "tls-one-read", "tls-idle"}, tls: true,
-			steps: []func() error{c.encryptedIdle, c.encrypted},
+			steps: []func() error{c.tlsIdle, c.tlsWorkloads},
 		},
 		{
 			name: "full", rows: full,
-			first: c.fill, steps: []func() error{c.restarts, c.moves, c.besideBackup, c.scrapes, c.lowest, c.fullGaps},
+			setup: c.fill, steps: []func() error{c.restarts, c.dataTools, c.backupInterference, c.scrapes, c.slowestSecond, c.fullGaps},
 		},
 		{
 			name: "large", rows: []string{"values", "multis", "watches", "expiry", "ephemerals", "list-tenth", "list"},
-			first: c.warmUp, steps: []func() error{c.large},
+			setup: c.warmUp, steps: []func() error{c.large},
 		},
 		{
 			name: "herd", rows: []string{"herd-data", "herd-data-rss", "herd-list", "herd-list-rss", "burst", "burst-wait", "watch-storm"},
 			steps: []func() error{c.herds},
 		},
-		{name: "migrate", rows: []string{"gap-migrate-tenth", "gap-migrate"}, own: true, steps: []func() error{c.migrations}},
+		{name: "migrate", rows: []string{"gap-migrate-tenth", "gap-migrate"}, ownServers: true, steps: []func() error{c.migrations}},
 		{name: "soak", rows: []string{soakRow}, quollOnly: true, configure: c.interceptDisks, steps: []func() error{c.soak}},
 	}
 	if c.LockLoad != "" {
@@ -81,9 +81,9 @@ func (c *comparison) stages() []stage {
 	return stages
 }
 
-// perform starts the servers of a stage, measures its rows and ends the servers. After a step that failed the next one is
-// measured, but not after a server has died: the figures would look right and be worth nothing.
-func (c *comparison) perform(s stage) (err error) {
+// runStage starts a stage's servers, runs its steps and stops the servers. It continues after a
+// failed step, but not after a server has died, since the figures would be plausible but wrong.
+func (c *comparison) runStage(s stage) (err error) {
 	began := time.Now()
 	defer func() {
 		c.stopServers()
@@ -97,8 +97,8 @@ func (c *comparison) perform(s stage) (err error) {
 	if err = c.startServers(s); err != nil {
 		return err
 	}
-	if s.first != nil {
-		if err = errors.Join(s.first(), c.deadServers()); err != nil {
+	if s.setup != nil {
+		if err = errors.Join(s.setup(), c.deadServers()); err != nil {
 			return err
 		}
 	}

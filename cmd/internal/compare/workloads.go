@@ -10,7 +10,8 @@ import (
 	"quoll/cmd/internal/table"
 )
 
-// workload is a row that needs nothing but load. One client is judged by its latency, many by their rate.
+// workload is a row that only needs load. Its figure is the latency for one client, and the rate
+// for many.
 type workload struct {
 	row             string
 	mix             string
@@ -125,11 +126,11 @@ func (c *comparison) loadAll(w workload, rate float64, skip func(table.System) b
 		}
 		if e := running[system]; e != nil {
 			report, err = c.load(e, o)
-		} else if report, err = c.limit(o, system); err != nil {
+		} else if report, err = c.loadNullEnsemble(o, system); err != nil {
 			err = fmt.Errorf("%s: %w", system, err)
 		}
 		if system == table.Quoll && !c.Quick {
-			_ = pause(c.ctx, calmDelay) // the next run reports an interruption
+			_ = pause(c.ctx, snapshotDelay) // the next run reports an interruption
 		}
 		if err == nil && rounds > 1 {
 			c.progress("%s, %s: %.0f op/s, p99 %.2f ms, %d failed", w.row, system, report.Total.Rate, report.Total.Latency.P99, report.Total.Failed)

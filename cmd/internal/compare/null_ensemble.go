@@ -15,8 +15,8 @@ import (
 // nullRow in Options.Only adds the null ensembles without a tree to the write workloads.
 const nullRow = "null"
 
-// limit starts a null ensemble and puts load on it.
-func (c *comparison) limit(o load.Options, system table.System) (*measure.Report, error) {
+// loadNullEnsemble starts a null ensemble and puts load on it.
+func (c *comparison) loadNullEnsemble(o load.Options, system table.System) (*measure.Report, error) {
 	dir, err := os.MkdirTemp(c.dir, "null-")
 	if err != nil {
 		return nil, err

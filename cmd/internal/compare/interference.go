@@ -10,20 +10,19 @@ import (
 	"quoll/cmd/internal/table"
 )
 
-// writesBeside is the rate of the open loop whose p99 is compared with and without something else going on: that of a busy
-// ensemble which has room left.
-const writesBeside = 5000
+// interferenceRate is the writes per second of an ensemble that is busy but not saturated.
+const interferenceRate = 5000
 
-// longestBeside is the duration from which beside no longer lengthens its runs.
-const longestBeside = time.Minute
+// maxInterferenceRun is the duration at which interference stops lengthening its runs.
+const maxInterferenceRun = time.Minute
 
-// beside compares the p99 of Quoll's writes while do is called, again and again, with that of the run before it. what says in a note
-// what do makes; n counts its calls.
-func (c *comparison) beside(row, what string, do func(ctx context.Context, e *ensemble, n int) error) error {
+// interference measures Quoll's write p99 while do runs in a loop, relative to the run before. what
+// is a plural noun for the calls of do, and n counts them.
+func (c *comparison) interference(row, what string, do func(ctx context.Context, e *ensemble, n int) error) error {
 	if !c.wants(row) {
 		return nil
 	}
-	o := load.Options{Mix: "set=100", Conns: 16, Inflight: 32, Size: 100, Keys: 1000, Rate: writesBeside, Duration: c.Duration, Warmup: c.Warmup}
+	o := load.Options{Mix: "set=100", Conns: 16, Inflight: 32, Size: 100, Keys: 1000, Rate: interferenceRate, Duration: c.Duration, Warmup: c.Warmup}
 	for _, e := range c.ensembles {
 		if e.system != table.Quoll {
 			continue
@@ -36,14 +35,14 @@ func (c *comparison) beside(row, what string, do func(ctx context.Context, e *en
 				return fmt.Errorf("row %s: %w", row, err)
 			}
 			c.awaitQuiet()
-			stop := c.repeat(func(ctx context.Context, n int) error { return do(ctx, e, n) })
+			stop := c.loopInBackground(func(ctx context.Context, n int) error { return do(ctx, e, n) })
 			loaded, err := c.loadNow(e, o)
 			n, failed := stop()
 			if err = errors.Join(err, failed); err != nil {
 				return fmt.Errorf("row %s: %w", row, err)
 			}
 			if n < 2 { // the first began during the warm-up, so none was measured in full
-				if o.Duration >= longestBeside {
+				if o.Duration >= maxInterferenceRun {
 					return fmt.Errorf("row %s: fewer than two %s finished in %v; raise --duration or lower --fill", row, what, o.Duration)
 				}
 				o.Duration *= 2
@@ -55,13 +54,13 @@ func (c *comparison) beside(row, what string, do func(ctx context.Context, e *en
 			ratios = append(ratios, loaded.Total.Latency.P99/alone.Total.Latency.P99)
 		}
 		c.result.Set(row, e.system, median(ratios))
-		c.result.Note(row, "alternating runs without and with %s, %d writes per second, %d %[1]s in total", what, writesBeside, all)
+		c.result.Note(row, "alternating runs without and with %s, %d writes per second, %d %[1]s in total", what, interferenceRate, all)
 	}
 	return nil
 }
 
-// repeat calls do until stop is called, which returns how many calls ended well.
-func (c *comparison) repeat(do func(ctx context.Context, n int) error) (stop func() (int, error)) {
+// loopInBackground calls do repeatedly until stop, which returns the number of successful calls.
+func (c *comparison) loopInBackground(do func(ctx context.Context, n int) error) (stop func() (int, error)) {
 	ctx, cancel := context.WithCancel(c.ctx)
 	n, done := 0, make(chan error, 1)
 	go func() {

@@ -16,12 +16,12 @@ import (
 )
 
 const (
-	// backupsAllowed has a server give backups to this machine without a password.
+	// backupsAllowed enables backups from localhost without a password.
 	backupsAllowed = "4lw.commands.whitelist=*,bkup"
 )
 
-// tool runs a command of Quoll and returns how many seconds it took, and its largest resident memory in bytes.
-func (c *comparison) tool(args ...string) (seconds, memory float64, err error) {
+// runTool runs a command of Quoll and returns how many seconds it took, and its largest resident memory in bytes.
+func (c *comparison) runTool(args ...string) (seconds, memory float64, err error) {
 	// On Linux a child inherits the peak of its parent, which has held a whole tree for the row "heap".
 	debug.FreeOSMemory()
 	_ = os.WriteFile("/proc/self/clear_refs", []byte("5"), 0)
@@ -38,9 +38,9 @@ func (c *comparison) tool(args ...string) (seconds, memory float64, err error) {
 	return seconds, memory, nil
 }
 
-// moves measures what operators do with the data of full ensembles: import those of a ZooKeeper, back up and restore those of a
-// Quoll. Each command is a process, measured from its start to its end.
-func (c *comparison) moves() error {
+// dataTools measures the wall time and peak memory of import, backup and restore on the filled
+// tree.
+func (c *comparison) dataTools() error {
 	if !c.wants("import") && !c.wants("backup") && !c.wants("restore") && !c.wants("tools-rss") {
 		return nil
 	}
@@ -48,7 +48,7 @@ func (c *comparison) moves() error {
 	backup, restored := filepath.Join(dir, "backup"), filepath.Join(dir, "restored")
 	took, most := map[string][]float64{}, 0.0
 	run := func(row string, args ...string) error {
-		seconds, memory, err := c.tool(args...)
+		seconds, memory, err := c.runTool(args...)
 		took[row], most = append(took[row], seconds), max(most, memory)
 		return err
 	}
@@ -59,7 +59,7 @@ func (c *comparison) moves() error {
 		for _, e := range c.ensembles {
 			var err error
 			if e.system == table.ZooKeeper {
-				err = c.stopped(e, func(data string) error { return run("import", "import", data, filepath.Join(dir, "imported")) })
+				err = c.withStoppedFollower(e, func(data string) error { return run("import", "import", data, filepath.Join(dir, "imported")) })
 			} else if err = run("backup", "backup", "--server="+e.Servers()[0], backup); err == nil {
 				err = run("restore", "restore", backup, restored)
 			}
@@ -80,8 +80,8 @@ func (c *comparison) moves() error {
 	return nil
 }
 
-// stopped stops a server that does not lead, has f work on its data, and starts it again.
-func (c *comparison) stopped(e *ensemble, f func(data string) error) error {
+// withStoppedFollower stops a follower, calls f with its data directory, and restarts it.
+func (c *comparison) withStoppedFollower(e *ensemble, f func(data string) error) error {
 	victim, err := e.follower(c.ctx)
 	if err != nil {
 		return err
@@ -93,9 +93,9 @@ func (c *comparison) stopped(e *ensemble, f func(data string) error) error {
 	return e.awaitServing(c.ctx)
 }
 
-// besideBackup measures the row backup-p99.
-func (c *comparison) besideBackup() error {
-	return c.beside("backup-p99", "backups", func(ctx context.Context, e *ensemble, n int) error {
+// backupInterference measures the row backup-p99.
+func (c *comparison) backupInterference() error {
+	return c.interference("backup-p99", "backups", func(ctx context.Context, e *ensemble, n int) error {
 		file := filepath.Join(c.dir, fmt.Sprintf("backup-%d", n))
 		out, err := exec.CommandContext(ctx, c.Program, "backup", "--server="+e.Servers()[0], file).CombinedOutput()
 		_ = os.Remove(file)

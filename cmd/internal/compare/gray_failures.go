@@ -37,13 +37,13 @@ func remainingRate(r *measure.Report) float64 {
 
 func (c *comparison) grayFailures() (err error) {
 	for _, g := range grayFailures {
-		err = errors.Join(err, c.failureRow(g.row, func(e *ensemble) (float64, error) { return c.gray(g, e) }))
+		err = errors.Join(err, c.failureRow(g.row, func(e *ensemble) (float64, error) { return c.grayFailure(g, e) }))
 	}
 	return err
 }
 
-// gray measures one failure, and waits until the ensemble has recovered from it.
-func (c *comparison) gray(g grayFailure, e *ensemble) (float64, error) {
+// grayFailure measures one failure, and waits until the ensemble has recovered from it.
+func (c *comparison) grayFailure(g grayFailure, e *ensemble) (float64, error) {
 	leader, servers, err := g.choose(c.ctx, e)
 	if err != nil {
 		return 0, err

@@ -12,12 +12,11 @@ import (
 	"quoll/cmd/internal/table"
 )
 
-// listings is how often the command is run where other measurements are made once. It takes little time.
+// listings is the number of runs per Options.Repeat.
 const listings = 3
 
-// list measures the command of each system that lists the root, from the start of its process to its end. A script that
-// calls the command in a loop waits for so long.
-func (c *comparison) list() error {
+// oneShotLs measures the wall time of each system's command that lists the root.
+func (c *comparison) oneShotLs() error {
 	if !c.wants("ls") {
 		return nil
 	}

@@ -13,8 +13,8 @@ import (
 	"quoll/transport/client"
 )
 
-// certificates makes those of the servers' port for TLS, with the command for users, and reads what clients need.
-func (c *comparison) certificates() error {
+// generateCertificates runs quoll certs and loads the clients' credentials.
+func (c *comparison) generateCertificates() error {
 	dir := filepath.Join(c.dir, "certificates")
 	if out, err := exec.CommandContext(c.ctx, c.Program, "certs", dir).CombinedOutput(); err != nil {
 		return fmt.Errorf("generate certificates: %w: %s", err, strings.TrimSpace(string(out)))
@@ -26,29 +26,29 @@ func (c *comparison) certificates() error {
 	return err
 }
 
-// tlsFiles are the files of certificates.
+// tlsFiles are the paths of the CA's and the servers' certificates.
 type tlsFiles struct{ authority, server string }
 
-// config are the lines of zoo.cfg for TLS. Clients show no certificate.
+// config returns the TLS settings for zoo.cfg. Clients present no certificate.
 func (f tlsFiles) config(system table.System) []string {
 	lines := []string{"ssl.keyStore.location=" + f.server, "ssl.trustStore.location=" + f.authority, "ssl.clientAuth=none"}
-	if system == table.ZooKeeper { // the one that speaks TLS
+	if system == table.ZooKeeper { // only Netty supports TLS
 		lines = append(lines, "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory")
 	}
 	return lines
 }
 
-// encryptedIdle measures the memory of sessions over TLS that only ping, as the row "idle" does without TLS.
-func (c *comparison) encryptedIdle() error {
+// tlsIdle measures the memory of sessions over TLS that only ping, as the row "idle" does without TLS.
+func (c *comparison) tlsIdle() error {
 	return c.idleRow("tls-idle", func(e *ensemble) []string { return e.SecureServers() }, "--tls-ca="+c.tlsFiles.authority)
 }
 
 // tlsPairs limits the runs with and without TLS. The ratio of a single pair is mostly noise.
 const tlsPairs = 5
 
-// encrypted measures load over TLS 1.3. Quoll is loaded in turn with and without TLS, so that what else the machine does is in both
-// figures.
-func (c *comparison) encrypted() error {
+// tlsWorkloads measures load over TLS 1.3. Quoll's runs alternate with plaintext runs, so that the
+// machine's noise affects both.
+func (c *comparison) tlsWorkloads() error {
 	warm := false
 	for _, w := range workloads {
 		row, share := "tls-"+w.row, "tls-"+w.row+"-share"

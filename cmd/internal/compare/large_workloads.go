@@ -12,49 +12,49 @@ import (
 	"quoll/transport/wire"
 )
 
-// The sizes of large things. The parts are parts of Options.Large, the children of the largest znode.
+// The sizes of the large workloads. The divisors apply to Options.Large.
 const (
-	largeValue   = 1_000_000 // bytes; a frame of default size has room for little more
-	largeValues  = 40        // that are written, then read
-	largeMulti   = 1000      // ops
-	largeMultis  = 40        // that create, and as many that delete
-	largeLists   = 5         // of children, and as many directly behind a write of the same client
-	largeWidth   = 4         // values and multis in flight
-	createWidth  = 1024      // small creates in flight
-	tenthPart    = 10        // ephemerals of the session that closes; children of the row "list-tenth"
-	watchingPart = 20        // sessions that watch
-	expiringPart = 100       // sessions that expire
+	largeValue     = 1_000_000 // bytes; just under the default frame limit
+	largeValues    = 40        // that are written, then read
+	largeMulti     = 1000      // ops
+	largeMultis    = 40        // that create, and as many that delete
+	largeLists     = 5         // getChildren calls, and as many pipelined after a write
+	largeInflight  = 4         // values and multis in flight
+	createInflight = 1024      // small creates in flight
+	tenth          = 10        // ephemerals of the session that closes; children of the row "list-tenth"
+	watcherDivisor = 20        // sessions that watch
+	expiryDivisor  = 100       // sessions that expire
 
 	expiringTimeout = 4 * time.Second  // the least that a server grants with its tick of two seconds
 	expiryTime      = 12 * time.Second // after which the last of these sessions has expired
 	watchingTimeout = 60 * time.Second // so long that there are few pings
 )
 
-// largeRun does large things to one ensemble.
+// largeRun runs large workloads on one ensemble.
 type largeRun struct {
 	ctx      context.Context
 	servers  []string
 	size     int    // children of the largest znode
 	program  string // the quoll that opens sessions in other processes
 	session  *client.Client
-	children int            // that the largest znode has so far
-	others   idle.Processes // sessions of other processes, until the large thing is done
+	children int            // current size of the largest znode
+	idle     idle.Processes // sessions of other processes, until the large workload is done
 }
 
 func (r *largeRun) dial() (*client.Client, error) {
 	return client.Dial(r.ctx, client.Options{Servers: r.servers, SessionTimeout: largeTimeout})
 }
 
-// openOthers opens sessions in other processes. args are more flags of quoll idle.
-func (r *largeRun) openOthers(n int, timeout time.Duration, args ...string) (err error) {
-	r.others, err = idle.Start(r.program, r.servers, max(1, n), append(args, "--timeout="+timeout.String())...)
+// startIdleSessions opens sessions in other processes. args are more flags of quoll idle.
+func (r *largeRun) startIdleSessions(n int, timeout time.Duration, args ...string) (err error) {
+	r.idle, err = idle.Start(r.program, r.servers, max(1, n), append(args, "--timeout="+timeout.String())...)
 	return err
 }
 
-// killOthers kills the processes of openOthers. Their sessions end when they expire.
-func (r *largeRun) killOthers() {
-	r.others.Kill()
-	r.others = nil
+// killIdleSessions kills the processes of startIdleSessions. Their sessions end when they expire.
+func (r *largeRun) killIdleSessions() {
+	r.idle.Kill()
+	r.idle = nil
 }
 
 // pipeline sends n requests, width of them in flight, and fails with the first that fails.
@@ -76,7 +76,7 @@ func (r *largeRun) create(s *client.Client, parent string, first, last int, mode
 			return err
 		}
 	}
-	return r.pipeline(s, last-first, createWidth, wire.OpCreate, func(i int, b []byte) []byte {
+	return r.pipeline(s, last-first, createInflight, wire.OpCreate, func(i int, b []byte) []byte {
 		create := wire.CreateRequest{Path: childPath(parent, first+i), ACL: wire.OpenACL, Flags: mode}
 		return create.Append(b)
 	})
@@ -93,8 +93,8 @@ func (r *largeRun) values() (func() error, error) {
 		set := wire.SetDataRequest{Path: []byte(path), Data: data, Version: wire.AnyVersion}
 		get := wire.PathWatchRequest{Path: []byte(path)}
 		return errors.Join(
-			r.pipeline(r.session, largeValues, largeWidth, wire.OpSetData, func(_ int, b []byte) []byte { return set.Append(b) }),
-			r.pipeline(r.session, largeValues, largeWidth, wire.OpGetData, func(_ int, b []byte) []byte { return get.Append(b) }))
+			r.pipeline(r.session, largeValues, largeInflight, wire.OpSetData, func(_ int, b []byte) []byte { return set.Append(b) }),
+			r.pipeline(r.session, largeValues, largeInflight, wire.OpGetData, func(_ int, b []byte) []byte { return get.Append(b) }))
 	}, err
 }
 
@@ -103,7 +103,7 @@ func (r *largeRun) multis() (func() error, error) {
 	const parent = largeRoot + "/multi"
 	_, err := r.session.Create(r.ctx, parent, nil, wire.OpenACL, wire.Persistent)
 	all := func(op wire.Op) error {
-		return r.pipeline(r.session, largeMultis, largeWidth, wire.OpMulti, func(i int, b []byte) []byte {
+		return r.pipeline(r.session, largeMultis, largeInflight, wire.OpMulti, func(i int, b []byte) []byte {
 			for j := range largeMulti {
 				o := wire.MultiOp{Op: op, Path: childPath(parent, largeMulti*i+j), ACL: wire.OpenACL, Version: wire.AnyVersion}
 				b = o.Append(b)
@@ -120,18 +120,18 @@ func (r *largeRun) watches() (do func() error, err error) {
 	if _, err = r.session.Create(r.ctx, path, nil, wire.OpenACL, wire.Persistent); err != nil {
 		return nil, err
 	}
-	err = r.openOthers(r.size/watchingPart, watchingTimeout, "--watch="+path)
+	err = r.startIdleSessions(r.size/watcherDivisor, watchingTimeout, "--watch="+path)
 	return func() error {
 		_, failed := r.session.SetData(r.ctx, path, nil, wire.AnyVersion)
-		return errors.Join(failed, r.others.Await("receive the watch event"))
+		return errors.Join(failed, r.idle.Await("receive the watch event"))
 	}, err
 }
 
 // expiry kills the processes of many sessions, which then expire together.
 func (r *largeRun) expiry() (do func() error, err error) {
-	err = r.openOthers(r.size/expiringPart, expiringTimeout)
+	err = r.startIdleSessions(r.size/expiryDivisor, expiringTimeout)
 	return func() error {
-		r.killOthers()
+		r.killIdleSessions()
 		return pause(r.ctx, expiryTime)
 	}, err
 }
@@ -142,15 +142,15 @@ func (r *largeRun) ephemerals() (func() error, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = r.create(owner, largeRoot+"/ephemerals", 0, r.size/tenthPart, wire.Ephemeral); err != nil {
+	if err = r.create(owner, largeRoot+"/ephemerals", 0, r.size/tenth, wire.Ephemeral); err != nil {
 		owner.Abandon()
 		return nil, err
 	}
 	return func() error { return owner.Close(r.ctx) }, nil
 }
 
-// lists adds children to the largest znode until there are n, and lists them. Half of the lists come directly behind a
-// write of the same client, so that the server has to keep the order.
+// lists grows the largest znode to n children, and lists them. Half of the requests are pipelined
+// after a write, so that the server must keep their order.
 func (r *largeRun) lists(n int) (func() error, error) {
 	const parent = largeRoot + "/family"
 	if err := r.create(r.session, parent, r.children, n, wire.Persistent); err != nil {
@@ -162,9 +162,9 @@ func (r *largeRun) lists(n int) (func() error, error) {
 	}
 	get := wire.PathWatchRequest{Path: []byte(parent)}
 	set := wire.SetDataRequest{Path: []byte(parent), Version: wire.AnyVersion}
-	list := func(behindWrite bool) error {
-		answer := make(chan error, 1)
-		if behindWrite {
+	list := func(afterWrite bool) error {
+		response := make(chan error, 1)
+		if afterWrite {
 			r.session.Do(wire.OpSetData, set.Append, func(client.Reply) {})
 		}
 		r.session.Do(wire.OpGetChildren, get.Append, func(reply client.Reply) {
@@ -172,9 +172,9 @@ func (r *largeRun) lists(n int) (func() error, error) {
 			if err == nil && (len(reply.Body) < 4 || int(binary.BigEndian.Uint32(reply.Body)) != n) {
 				err = fmt.Errorf("the list does not have %d names", n)
 			}
-			answer <- err
+			response <- err
 		})
-		return <-answer
+		return <-response
 	}
 	return func() error {
 		for i := range 2 * largeLists {

@@ -18,21 +18,21 @@ import (
 	"quoll/transport/fourletter"
 )
 
-// lowest measures the lowest whole second of writes as a part of the mean. It writes for so long that the servers write
-// snapshots meanwhile, and into full ensembles, whose snapshots are large.
-func (c *comparison) lowest() error {
+// slowestSecond measures the slowest second of writes relative to the mean. The run is long enough
+// to include snapshots of the filled tree.
+func (c *comparison) slowestSecond() error {
 	if !c.wants("lowest") {
 		return nil
 	}
 	for _, e := range c.ensembles {
-		if err := c.lowestOn(e); err != nil {
+		if err := c.slowestSecondOn(e); err != nil {
 			return fmt.Errorf("row lowest: %w", err)
 		}
 	}
 	return nil
 }
 
-func (c *comparison) lowestOn(e *ensemble) error {
+func (c *comparison) slowestSecondOn(e *ensemble) error {
 	c.awaitQuiet()
 	_, before, err := e.leadership(c.ctx)
 	if err != nil {
@@ -122,7 +122,7 @@ type snapshotCounter struct {
 	stopping chan struct{}
 	stopped  chan struct{}
 
-	// Of the goroutine that counts, until it has stopped:
+	// Owned by the polling goroutine until it stops:
 	seen  map[string]bool // the files
 	begun int
 	err   error
