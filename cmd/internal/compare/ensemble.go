@@ -25,10 +25,10 @@ type ensemble struct {
 
 // startServers starts the ensembles of a stage and waits until they serve.
 func (c *comparison) startServers(s stage) error {
-	c.progress("stage %s: starting servers", s.name)
 	if s.ownServers {
 		return nil
 	}
+	c.progress("stage %s: starting servers", s.name)
 	if s.tls {
 		if err := c.generateCertificates(); err != nil {
 			return err

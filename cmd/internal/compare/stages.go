@@ -46,7 +46,7 @@ func (c *comparison) stages() []stage {
 				"frozen", "slow-disk", "hung-disk", "cloud", "cloud-steady", "slow-follower", "slow-leader",
 				"fsync-follower", "fsync-leader", "fsync-5s-follower", "fsync-5s-leader", "pause",
 			},
-			etcd: true, configure: c.interceptDisks, setup: func() error { return c.warm(faultWarmRounds) },
+			etcd: true, configure: c.interceptDisks, setup: c.warmUpForFaults,
 			// An election leaves ZooKeeper with code that is not compiled yet, so the worst faults come last.
 			steps: []func() error{c.cloudDisks, c.slowDisks, c.stalls, c.grayFailures},
 		},

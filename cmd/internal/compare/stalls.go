@@ -14,11 +14,15 @@ import (
 	"quoll/transport/wire"
 )
 
-// steadyWrites is an open loop of 1,000 writes of 1 KB per second.
-func steadyWrites(d time.Duration) load.Options {
-	return load.Options{
+// steadyWrites is an open loop of 1,000 writes of 1 KB per second, or fewer in a quick run.
+func (c *comparison) steadyWrites(d time.Duration) load.Options {
+	o := load.Options{
 		Mix: "set=100", Conns: 12, Inflight: 64, Size: 1000, Keys: 100, Rate: 1000, Warmup: time.Second, Duration: d,
 	}
+	if c.Quick {
+		o.Rate, o.Keys = 50, 12
+	}
+	return o
 }
 
 // stall is a row with a fault so short that no client should be disconnected.
@@ -52,7 +56,7 @@ func (c *comparison) stalls() (err error) {
 // stall returns the longest wait of a write on any server, in ms.
 func (c *comparison) stall(s stall, e *ensemble) (float64, error) {
 	report, err := c.disrupt(s.row, e, s.choose, func(victim int, access client.Options) (*measure.Report, error) {
-		o := steadyWrites(disturbAfter + s.lasts)
+		o := c.steadyWrites(disturbAfter + s.lasts)
 		o.Access = access
 		return c.loadDuring(s.row, e, o, func() error { return s.inject(c.ctx, e, victim) })
 	})
@@ -105,7 +109,7 @@ func (c *comparison) slowDisks() error {
 func (c *comparison) slowDisk(row string, e *ensemble, choose chooseVictim) (float64, error) {
 	var healthy *measure.Report
 	slow, err := c.disrupt(row, e, choose, func(victim int, access client.Options) (r *measure.Report, err error) {
-		o := steadyWrites(c.Duration)
+		o := c.steadyWrites(c.Duration)
 		o.Servers = e.Servers()[victim : victim+1]
 		if healthy, err = c.load(e, o); err != nil {
 			return nil, err
@@ -157,7 +161,7 @@ func (c *comparison) cloudRun(row string, e *ensemble, d time.Duration, withOutl
 			return cloudFsync
 		}))
 	}
-	report, err := c.load(e, steadyWrites(d))
+	report, err := c.load(e, c.steadyWrites(d))
 	for _, heal := range heals {
 		err = errors.Join(err, heal())
 	}

@@ -15,8 +15,6 @@ const (
 	warmWindow = 10   // rounds whose best rate is compared with the best before them
 	warmGain   = 1.05 // a rate that grew by less is flat
 	warmRounds = 60   // after which a rate that still grows is reported
-
-	faultWarmRounds = 8 // enough for a load far below the peak rate
 )
 
 // warmUp loads every ensemble until its caches are filled, and ZooKeeper until its rate is flat,
@@ -25,6 +23,14 @@ func (c *comparison) warmUp() error { return c.warm(math.MaxInt) }
 
 // warmUpBriefly is for stages that keep restarting servers, whose JVMs start cold anyway.
 func (c *comparison) warmUpBriefly() error { return c.warm(1) }
+
+// warmUpForFaults is enough for a load far below the peak rate.
+func (c *comparison) warmUpForFaults() error {
+	if c.Quick {
+		return nil
+	}
+	return c.warm(8)
+}
 
 // warm gives ZooKeeper at most that many rounds, and the others one.
 func (c *comparison) warm(most int) error {
