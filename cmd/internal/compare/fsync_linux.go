@@ -30,6 +30,8 @@ func ExecIntercepted(command []string) error {
 	if err = cmp.Or(unix.Sendmsg(0, []byte{0}, unix.UnixRights(listener), nil, 0), unix.Dup3(2, 1, 0)); err != nil {
 		return fmt.Errorf("pass the seccomp listener to quoll compare: %w", err)
 	}
+	// Only the first thread inherited the signal that ends a server with the harness.
+	_ = unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL), 0, 0, 0)
 	return syscall.Exec(path, command, os.Environ())
 }
 
