@@ -78,6 +78,9 @@ func (c *camera) sent(p *packet) {
 			m.Text += " (" + c.describeEntry(t.Data) + ")"
 		}
 		routine = c.routine(p)
+		if s := c.servers[p.from-1]; p.msg.Kind == zab.AckEpoch {
+			s.promisedIn = s.roleID()
+		}
 		if k := p.msg.Kind; k == zab.Diff || k == zab.Trunc || k == zab.Snap {
 			c.event(m.From, "syncs", "R8", m.To, strings.ToUpper(p.kind))
 		}

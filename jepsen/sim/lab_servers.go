@@ -25,6 +25,26 @@ type serverView struct {
 	pending []zab.Record  // appended but not durable
 	writes  int           // counts changes to those two
 	vote    election.Vote
+
+	promisedIn roleID // the role in which it last sent ACKEPOCH
+}
+
+// roleID identifies one role of one of a server's processes.
+type roleID struct {
+	process     int
+	incarnation uint64
+}
+
+func (s *serverView) roleID() roleID { return roleID{s.process, s.peer.Zab().Incarnation()} }
+
+// paperPhase returns the phase as the paper defines it: a learner is in discovery until it has sent
+// its promise. A Peer moves on earlier, when it queues the promise to be sent after the fsync.
+func (s *serverView) paperPhase() zab.Phase {
+	z := s.peer.Zab()
+	if z.Phase() == zab.Synchronization && z.Role() != zab.Leading && s.promisedIn != s.roleID() {
+		return zab.Discovery
+	}
+	return z.Phase()
 }
 
 // serverVersion changes whenever the visible state of a server does, and is cheap to compare.
@@ -140,7 +160,7 @@ func (c *camera) observeServer(s *serverView) {
 	now := serverVersion{process: s.process, writes: s.writes, up: s.up, held: s.faults.hungDisk, horizon: s.last.horizon}
 	if s.up {
 		z := s.peer.Zab()
-		now.incarnation, now.role, now.phase, now.ensemble = z.Incarnation(), z.Role(), z.Phase(), z.Ensemble()
+		now.incarnation, now.role, now.phase, now.ensemble = z.Incarnation(), z.Role(), s.paperPhase(), z.Ensemble()
 		now.committed, now.applied, now.horizon = z.Committed(), s.peer.Tree().Applied(), s.log.Horizon()
 		now.vote, now.paused = s.vote, s.faults.pausedUntil > c.now
 	} else {

@@ -49,6 +49,30 @@ func TestFilmBranchesAtEveryFrame(t *testing.T) {
 	}
 }
 
+// In every role and process, a learner enters synchronization in the frame in which it sends ACKEPOCH.
+func TestFilmShowsDiscoveryUntilThePromise(t *testing.T) {
+	f := filmOf(t, labStart+"crash C\nawait A synchronization\nhang A\nrun 50ms\nunhang A\nrun 50ms\n"+
+		"crash all\nstart all\nrun 1s\n")
+	var promised, entered []string
+	for _, m := range f.Messages {
+		if m.Kind == "AckEpoch" {
+			promised = append(promised, fmt.Sprint(m.From, m.Sent))
+		}
+	}
+	phases := map[string]string{}
+	for n, frame := range f.Frames {
+		for _, i := range frame.Servers {
+			s := f.Servers[i]
+			if s.Role != "leading" && s.Phase == "synchronization" && phases[s.Name] == "discovery" {
+				entered = append(entered, fmt.Sprint(s.Name, n))
+			}
+			phases[s.Name] = s.Phase
+		}
+	}
+	require.GreaterOrEqual(t, len(promised), 5)
+	require.ElementsMatch(t, promised, entered)
+}
+
 // Filming a plan does not change its run.
 func TestFilmOfAPlan(t *testing.T) {
 	if testing.Short() {
