@@ -18,7 +18,6 @@ import (
 	"quoll/jepsen/certificates"
 	"quoll/jepsen/network"
 	"quoll/transport/client"
-	"quoll/transport/fourletter"
 )
 
 // Options configures a Cluster. Command builds a server's command line from its zoo.cfg.
@@ -90,9 +89,10 @@ func (o *Options) via(from, to int, address string) (string, error) {
 
 // Cluster is a running ensemble. It is not safe for concurrent use.
 type Cluster struct {
-	opts    Options
-	ports   *portBlock // nil: there were none
-	servers []*server
+	opts     Options
+	launcher launcher
+	ports    *portBlock // nil: there were none
+	servers  []*server
 
 	keyStore, trustStore string // for LinkTLS
 }
@@ -126,6 +126,10 @@ func (p *process) running() bool {
 // Start starts all servers on free loopback ports. The caller must call Close even if Start fails.
 func Start(opts Options) (c *Cluster, err error) {
 	c = &Cluster{opts: opts}
+	c.launcher = zooCfgLauncher{c}
+	if opts.Launcher != nil {
+		c.launcher = customLauncher{opts.Launcher}
+	}
 	if c.ports, err = takePorts(portsPerServer * opts.Size); err != nil {
 		return c, err
 	}
@@ -143,7 +147,7 @@ func Start(opts Options) (c *Cluster, err error) {
 		if err = c.describe(i); err != nil {
 			return c, err
 		}
-		if err = c.configure(i); err != nil {
+		if err = c.launcher.configure(i); err != nil {
 			return c, err
 		}
 		if err = c.Restart(i); err != nil {
@@ -169,18 +173,6 @@ func (c *Cluster) encryptLinks() error {
 	return err
 }
 
-// members returns the server lines of s's zoo.cfg. A standalone server has none.
-func (s *server) members() string {
-	if len(s.node.Servers) == 1 {
-		return ""
-	}
-	var lines strings.Builder
-	for _, e := range s.node.Servers {
-		fmt.Fprintf(&lines, "server.%d=%s:%d:%d\n", e.ID, e.Host, e.PeerPort, e.ElectionPort)
-	}
-	return lines.String()
-}
-
 // address returns where a server itself listens.
 func (c *Cluster) address(server, which int) string {
 	return net.JoinHostPort(c.opts.host(server), strconv.Itoa(c.port(server, which)))
@@ -199,41 +191,6 @@ const (
 
 func (c *Cluster) port(server, which int) int { return c.ports.port(portsPerServer*server + which) }
 
-// configure writes the files with which server i starts.
-func (c *Cluster) configure(i int) error {
-	s, opts := c.servers[i], &c.opts
-	data := filepath.Join(s.dir, "data")
-	if err := os.MkdirAll(data, 0o755); err != nil || opts.Launcher != nil {
-		return err
-	}
-	tickMs := opts.TickMs
-	if tickMs == 0 {
-		tickMs = 2000
-	}
-	extra := opts.Extra
-	if opts.Secure != nil {
-		secure := []string{"secureClientPort=" + strconv.Itoa(c.port(i, securePort)), "secureClientPortAddress=" + opts.host(i)}
-		extra = slices.Concat(extra, secure, opts.Secure)
-	}
-	if opts.Metrics {
-		extra = append(slices.Clip(extra), "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
-			"metricsProvider.httpHost="+opts.host(i), "metricsProvider.httpPort="+strconv.Itoa(c.port(i, metricsPort)))
-	}
-	if opts.Admin {
-		extra = append(slices.Clip(extra), "admin.serverAddress="+opts.host(i), "admin.serverPort="+strconv.Itoa(c.port(i, adminPort)))
-	}
-	if opts.Reconfig {
-		extra = slices.Concat(extra, reconfigurable)
-	}
-	cfg := fmt.Sprintf("tickTime=%d\ninitLimit=10\nsyncLimit=5\ndataDir=%s\nclientPort=%d\nclientPortAddress=%s\n"+
-		"maxClientCnxns=0\nadmin.enableServer=%t\n4lw.commands.whitelist=*\n%s%s\n",
-		tickMs, data, c.port(i, clientPort), opts.host(i), opts.Admin, s.members(), strings.Join(extra, "\n"))
-	if err := os.WriteFile(filepath.Join(data, "myid"), []byte(strconv.Itoa(i+1)), 0o600); err != nil {
-		return err
-	}
-	return os.WriteFile(s.zooCfg(), []byte(cfg), 0o600)
-}
-
 // Renew terminates server i and deletes all its state, so that it next starts as a new server.
 func (c *Cluster) Renew(i int) error {
 	c.Kill(i)
@@ -247,7 +204,10 @@ func (c *Cluster) Renew(i int) error {
 			return err
 		}
 	}
-	return c.configure(i)
+	if err := os.MkdirAll(c.DataDir(i), 0o755); err != nil {
+		return err
+	}
+	return c.launcher.configure(i)
 }
 
 // MetricsURL returns the Prometheus endpoint of server i.
@@ -312,7 +272,7 @@ func (c *Cluster) Restart(i int) error {
 			return fmt.Errorf("cluster: server %d: %w", i+1, err)
 		}
 	}
-	args, err := c.command(s)
+	args, err := c.launcher.Prepare(&s.node)
 	if err != nil {
 		return fmt.Errorf("cluster: server %d: %w", i+1, err)
 	}
@@ -322,7 +282,7 @@ func (c *Cluster) Restart(i int) error {
 	if c.opts.Network != nil {
 		args = c.opts.Network.Within(i, args)
 	}
-	p := &process{cmd: exec.Command(args[0], args[1:]...), group: c.opts.Launcher != nil, exited: make(chan struct{})}
+	p := &process{cmd: exec.Command(args[0], args[1:]...), group: c.launcher.ownGroup(), exited: make(chan struct{})}
 	p.cmd.SysProcAttr = platform.ProcessGroup(p.group)
 	p.cmd.Stdout, p.cmd.Stderr, p.cmd.Dir = log, log, s.dir
 	if c.opts.Pipes != nil {
@@ -339,13 +299,6 @@ func (c *Cluster) Restart(i int) error {
 	go p.wait()
 	s.process = p
 	return nil
-}
-
-func (c *Cluster) command(s *server) ([]string, error) {
-	if c.opts.Launcher != nil {
-		return c.opts.Launcher.Prepare(&s.node)
-	}
-	return c.opts.Command(s.zooCfg()), nil
 }
 
 func (c *Cluster) signal(i int, sig syscall.Signal, gone bool) {
@@ -457,45 +410,10 @@ func (c *Cluster) Ask(ctx context.Context, i int, word string) (string, error) {
 	return client.FourLetterWord(ctx, c.servers[i].client, word)
 }
 
-// modeTimeout bounds one question of Mode: a ZooKeeper that is just starting may take a
-// connection and never answer it.
-const modeTimeout = time.Second
-
 // Mode returns the role of server i as reported by `srvr`, or "" if it is not serving. With a
 // Launcher, the role is "leader" or "follower".
 func (c *Cluster) Mode(ctx context.Context, i int) string {
-	switch l := c.opts.Launcher; {
-	case l == nil:
-	case c.ready(ctx, i) != nil:
-		return ""
-	case c.leads(ctx, i):
-		return "leader"
-	default:
-		return "follower"
-	}
-	ctx, cancel := context.WithTimeout(ctx, modeTimeout)
-	defer cancel()
-	text, _ := c.Ask(ctx, i, "srvr") // no answer: it does not serve
-	return fourletter.ReadSrvr(text).Mode
-}
-
-// ready returns why server i is not serving, or nil.
-func (c *Cluster) ready(ctx context.Context, i int) error {
-	if l := c.opts.Launcher; l != nil {
-		return l.Ready(ctx, &c.servers[i].node)
-	}
-	if c.Mode(ctx, i) == "" {
-		return errors.New("srvr reports no mode")
-	}
-	return nil
-}
-
-func (c *Cluster) leads(ctx context.Context, i int) bool {
-	if l := c.opts.Launcher; l != nil {
-		return l.Leads(ctx, &c.servers[i].node)
-	}
-	mode := c.Mode(ctx, i)
-	return mode == "leader" || mode == "standalone"
+	return c.launcher.mode(ctx, &c.servers[i].node)
 }
 
 // poll is how often a condition of other processes is looked at: there is no event to wait for.
@@ -525,7 +443,7 @@ func (c *Cluster) AwaitServing(ctx context.Context) error {
 			if !c.Running(i) {
 				return true
 			}
-			err := c.ready(ctx, i)
+			err := c.launcher.Ready(ctx, &s.node)
 			// The deadline says less than the previous failure. A dial may notice it before ctx does.
 			if end, set := ctx.Deadline(); probe == nil || ctx.Err() == nil && (!set || time.Now().Before(end)) {
 				probe = err
@@ -548,7 +466,7 @@ var ErrNoLeader = errors.New("cluster: no leader")
 // Leader returns the index of the leader, or of the only server.
 func (c *Cluster) Leader(ctx context.Context) (int, error) {
 	for i := range c.servers {
-		if c.leads(ctx, i) {
+		if c.launcher.Leads(ctx, &c.servers[i].node) {
 			return i, nil
 		}
 	}

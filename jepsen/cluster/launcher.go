@@ -19,6 +19,30 @@ type Launcher interface {
 	Leads(ctx context.Context, n *Node) bool
 }
 
+// launcher is a Launcher with the methods that only a Cluster needs.
+type launcher interface {
+	Launcher
+	configure(server int) error // called once for each new server
+	mode(ctx context.Context, n *Node) string
+	ownGroup() bool // each server runs in its own process group
+}
+
+// customLauncher adapts Options.Launcher.
+type customLauncher struct{ Launcher }
+
+func (customLauncher) configure(int) error { return nil }
+func (customLauncher) ownGroup() bool      { return true }
+
+func (l customLauncher) mode(ctx context.Context, n *Node) string {
+	switch {
+	case l.Ready(ctx, n) != nil:
+		return ""
+	case l.Leads(ctx, n):
+		return "leader"
+	}
+	return "follower"
+}
+
 // Endpoint is a server's ID and addresses.
 type Endpoint struct {
 	ID   int // from 1
