@@ -65,7 +65,7 @@ func (m *Manager) EndBurst() {
 	for _, c := range b.conns {
 		c.mu.Lock()
 		before := c.References()
-		if m.replica.Events(&c.Conn, &b.events, c.selected) {
+		if m.replica.Events(c.locked(), &b.events, c.selected) {
 			c.cursor.queued = cmp.Or(c.cursor.queued, b.start)
 		}
 		grown := c.References() - before

@@ -133,7 +133,7 @@ func (t *table) collectActive(p *replica.Replica, all bool) []zab.SessionID {
 		heard := c.active.Swap(false) || c.blocked.Load() > 0 || all
 		c.mu.Lock()
 		open := c.Open() && !c.ReadOnly
-		silent := open && p.Silent(&c.Conn, heard)
+		silent := open && p.Silent(c.locked(), heard)
 		c.mu.Unlock()
 		switch {
 		case silent:

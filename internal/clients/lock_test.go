@@ -1,40 +1,43 @@
 package clients
 
 import (
-	"bytes"
-	"os"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-// A connection is passed to the Replica only with its lock held. The race detector would notice a
-// violation only in the rare run where the Replica ends a connection during a write, so this test
-// inspects the source.
-func TestConnectionsAreLocked(t *testing.T) {
+func TestLockedRequiresTheLock(t *testing.T) {
+	var c conn
+	require.Panics(t, func() { c.locked() })
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	require.Same(t, &c.Conn, c.locked())
+}
+
+// The Replica gets a connection only from locked, so every test that makes a call checks its lock.
+func TestLockedIsNotBypassed(t *testing.T) {
 	names, err := filepath.Glob("*.go")
 	require.NoError(t, err)
-	steps := regexp.MustCompile(`(?m)^}|holds\s+(// )?c\.mu|(defer )?\bc\.mu\.(Lock|Unlock)|&c\.Conn\b`)
-	uses := 0
-	for _, name := range slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
-		text, err := os.ReadFile(name)
+	files := token.NewFileSet()
+	var uses []string
+	for _, name := range names {
+		if strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		file, err := parser.ParseFile(files, name, nil, parser.SkipObjectResolution)
 		require.NoError(t, err)
-		held := false
-		for _, at := range steps.FindAllIndex(text, -1) {
-			switch string(text[at[0]:at[1]]) {
-			case "&c.Conn":
-				uses++
-				require.True(t, held, "%s:%d: lock c.mu, or say that the caller holds c.mu", name, 1+bytes.Count(text[:at[0]], []byte("\n")))
-			case "}", "c.mu.Unlock":
-				held = false
-			default:
-				held = true
+		for n := range ast.Preorder(file) {
+			if address, ok := n.(*ast.UnaryExpr); ok && address.Op == token.AND {
+				if field, ok := address.X.(*ast.SelectorExpr); ok && field.Sel.Name == "Conn" {
+					uses = append(uses, files.Position(n.Pos()).String())
+				}
 			}
 		}
 	}
-	require.NotZero(t, uses)
+	require.Len(t, uses, 1, "use c.locked() instead of &c.Conn")
 }

@@ -1,6 +1,8 @@
 package clients
 
-import "quoll/replica"
+import (
+	"quoll/replica"
+)
 
 // In read-only mode a server without a leader still serves clients that ask for read-only access.
 // replica/read_only.go defines what they may do; this file ends their connections.
@@ -42,7 +44,7 @@ func (c *conn) reader() bool {
 func (m *Manager) closeIdleReaders() {
 	for _, c := range m.table.all() {
 		c.mu.Lock()
-		silent := c.ReadOnly && m.replica.Silent(&c.Conn, c.active.Swap(false) || c.blocked.Load() > 0)
+		silent := c.ReadOnly && m.replica.Silent(c.locked(), c.active.Swap(false) || c.blocked.Load() > 0)
 		c.mu.Unlock()
 		if silent {
 			c.reject(refusedIdleSession)

@@ -175,3 +175,22 @@ func TestClosedConnectionFreesItsSlot(t *testing.T) {
 		r.connect().ping()
 	})
 }
+
+// A read-only session has no leader to expire it, so the server closes it when it is idle.
+func TestIdleReaderIsClosed(t *testing.T) {
+	inRig(t, func(r *rig) {
+		client := r.connect()
+		c := r.m.table.bySession(client.session.SessionID)
+		c.mu.Lock()
+		c.ReadOnly = true
+		c.mu.Unlock()
+		r.m.closeIdleReaders()
+		require.True(r, client.connected())
+		for range 2 * sessionTimeout / tick {
+			r.replica.Tick(&r.act)
+			r.m.closeIdleReaders()
+		}
+		synctest.Wait()
+		require.False(r, client.connected())
+	})
+}
