@@ -21,6 +21,8 @@ var ErrHoldsData = errors.New("the directory holds data already")
 // A crash leaves either a directory without data or one that no server starts from, and Found can
 // be retried in both cases. The snapshot gets its final name only when it is complete, and only
 // then does the initialize marker declare that there is no other data.
+//
+// Deprecated: Use datadir.Restore or quoll import, which also give the history an identity.
 func Found(opts Options, z zab.Zxid, write func(io.Writer) error, check func(io.Reader) error) error {
 	opts.setDefaults()
 	opts.Dir = opts.SnapDir

@@ -28,6 +28,8 @@ var ErrNoPicture = errors.New("check: the history has no operations to linearize
 // Picture writes Porcupine's visualization of the operations on one znode. Given ops, it shows the
 // znode that they refer to, up to those operations. Otherwise it shows a limited number of the
 // first operations on the busiest znode.
+//
+// Deprecated: The reports of package jepsen/report show the operations of a violation.
 func Picture(w io.Writer, h *history.History, l Limits, ops []int, most int, notes []Note) error {
 	parts := newAnalysis(h, l).parts()
 	if len(parts) == 0 {
