@@ -60,6 +60,9 @@ func inLimitedRig(t *testing.T, limit memory.Limit, test func(r *rig)) {
 		ctx, cancel := context.WithCancel(t.Context())
 		r.m.Start(ctx, nil)
 		defer func() {
+			if p := recover(); p != nil {
+				panic(p) // Wait could block on a lock that is still held, and hide the panic
+			}
 			cancel()
 			r.m.Close()
 			r.m.Wait()
