@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"quoll/internal/human"
 	"quoll/internal/memory"
 	"quoll/replica"
 	"quoll/tree"
@@ -88,7 +89,7 @@ func (c *connAccount) Possible(n int) bool {
 	}
 	const why = "a response is too large for this server's memory, so the request fails: read less at once, or raise the memory limit"
 	if int64(n) > most && c.m.refusals.due(c.remote.Addr(), slog.LevelWarn, why) {
-		c.m.logger.Warn(why, "client", c.remote.String(), "size", memory.Size(int64(n)), "limit", memory.Size(most))
+		c.m.logger.Warn(why, "client", c.remote.String(), "size", human.Bytes(int64(n)), "limit", human.Bytes(most))
 	}
 	return int64(n) <= most
 }

@@ -7,6 +7,8 @@ import (
 	"io"
 	"io/fs"
 	"os"
+
+	"quoll/internal/human"
 )
 
 // MaxInput is the size limit of a configuration file or a znode's data. It is the largest
@@ -30,7 +32,7 @@ func ReadAll(r io.Reader, limit int) ([]byte, error) {
 			return bytes.Join(chunks, nil), nil
 		}
 	}
-	return nil, fmt.Errorf("the input is larger than the limit of %s", Size(int64(limit)))
+	return nil, fmt.Errorf("the input is larger than the limit of %s", human.Bytes(int64(limit)))
 }
 
 const chunkBytes = 1 << 20

@@ -6,17 +6,6 @@ import (
 	"strings"
 )
 
-// Size formats a number of bytes for a message.
-func Size(n int64) string {
-	if n >= 1<<40 {
-		return fmt.Sprintf("%.4g TiB", float64(n)/(1<<40))
-	}
-	if n >= 1<<30 {
-		return fmt.Sprintf("%.4g GiB", float64(n)/(1<<30))
-	}
-	return fmt.Sprintf("%.4g MiB", float64(n)/(1<<20))
-}
-
 // SizeUp formats a number of bytes, rounded up, as a value for GOMEMLIMIT or quoll.dataBudget.
 func SizeUp(n int64) string { return fmt.Sprintf("%dMiB", (n+1<<20-1)>>20) }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quoll/config"
+	"quoll/internal/human"
 	"quoll/internal/memory"
 	"quoll/metrics"
 	"quoll/replica"
@@ -72,7 +73,7 @@ func (m *MemoryMeter) observeVoters(b replica.DataBudget, ignored []zab.ServerID
 	m.ignored.Store(new(ignored))
 	for _, id := range ignored {
 		m.logger.Warn("a voter's memory limit is too small for the existing data, so the data budget ignores it and it can run out of memory: "+
-			"raise its limit", "voter", id, "budget", memory.Size(b.Bytes), "smallest", b.Smallest)
+			"raise its limit", "voter", id, "budget", human.Bytes(b.Bytes), "smallest", b.Smallest)
 	}
 }
 
@@ -84,7 +85,7 @@ func (m *MemoryMeter) observe(now time.Time, b replica.DataBudget, used int64, o
 		m.short.Store(0)
 	} else if m.short.Swap(1) == 0 {
 		m.logger.Warn("this server's memory limit is too small for the ensemble's data budget, so it can run out of memory: "+
-			"raise its limit, or lower the budget with quoll.dataBudget on the voters", "limit", memory.Size(int64(m.limit)), "fits", memory.Size(m.limit.Capacity()))
+			"raise its limit, or lower the budget with quoll.dataBudget on the voters", "limit", human.Bytes(int64(m.limit)), "fits", human.Bytes(m.limit.Capacity()))
 	}
 	due := func(quietUntil *time.Time) bool {
 		if now.Before(*quietUntil) {
@@ -96,17 +97,17 @@ func (m *MemoryMeter) observe(now time.Time, b replica.DataBudget, used int64, o
 	const remedy = ": delete znodes, or raise the memory limit or quoll.dataBudget"
 	if n := m.writesRejected.Load(); n > m.logged.writes && due(&m.quiet.writes) {
 		m.logger.Warn("the data budget is full, so writes that add data fail with QuotaExceeded"+remedy,
-			"used", memory.Size(used), "budget", memory.Size(b.Bytes), "rejected", n-m.logged.writes)
+			"used", human.Bytes(used), "budget", human.Bytes(b.Bytes), "rejected", n-m.logged.writes)
 		m.logged.writes, m.quiet.near = n, m.quiet.writes
 	}
 	if b.Bytes > 0 && float64(used) >= memory.NearBudget*float64(b.Bytes) && due(&m.quiet.near) {
-		m.logger.Warn("the data is near or above its budget"+remedy, "used", memory.Size(used), "budget", memory.Size(b.Bytes))
+		m.logger.Warn("the data is near or above its budget"+remedy, "used", human.Bytes(used), "budget", human.Bytes(b.Bytes))
 	}
 	if n := m.watchesRejected.Load(); n > m.logged.watches && due(&m.quiet.watches) {
 		m.logger.Warn("a client has too many watches, alone or with all others, so further ones fail with QuotaExceeded: "+
 			"use a persistent recursive watch instead, or raise the memory limit or quoll.dataBudget",
 			"client", cmp.Or(m.watcher, "disconnected"),
-			"limit", memory.Size(m.limit.Watches(m.configured)), "rejected", n-m.logged.watches)
+			"limit", human.Bytes(m.limit.Watches(m.configured)), "rejected", n-m.logged.watches)
 		m.logged.watches, m.watcher = n, ""
 	}
 }
@@ -116,9 +117,9 @@ func (m *MemoryMeter) logBudget(b replica.DataBudget) {
 	case 0:
 		m.logger.Info("no data budget")
 	case b.Capacity:
-		m.logger.Info("data budget derived from the smallest memory limit", "budget", memory.Size(b.Bytes), "smallest", b.Smallest)
+		m.logger.Info("data budget derived from the smallest memory limit", "budget", human.Bytes(b.Bytes), "smallest", b.Smallest)
 	default:
-		m.logger.Info("data budget set by the leader's quoll.dataBudget", "budget", memory.Size(b.Bytes))
+		m.logger.Info("data budget set by the leader's quoll.dataBudget", "budget", human.Bytes(b.Bytes))
 	}
 }
 

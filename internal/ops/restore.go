@@ -9,7 +9,7 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 
-	"quoll/internal/memory"
+	"quoll/internal/human"
 	"quoll/restore"
 	"quoll/transport/admin"
 	"quoll/tree"
@@ -72,7 +72,7 @@ func (s *Service) readBackup(f *admin.File) (*tree.Tree, error) {
 	}
 	if budget := s.meter.Memory.budget.Load(); budget > 0 && t.Footprint() > budget {
 		return nil, admin.Refuse(http.StatusInsufficientStorage, "nothing was changed: the file's data takes %s, but the data budget is %s: "+
-			"raise the memory limit or quoll.dataBudget", memory.Size(t.Footprint()), memory.Size(budget))
+			"raise the memory limit or quoll.dataBudget", human.Bytes(t.Footprint()), human.Bytes(budget))
 	}
 	return t, s.checkDiskSpace(t)
 }

@@ -2,11 +2,14 @@ package mutants
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"go/scanner"
 	"go/token"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -179,4 +182,17 @@ func WriteOverlay(root, dir string, files map[string]string) (string, error) {
 	}
 	overlay := filepath.Join(dir, "overlay.json")
 	return overlay, os.WriteFile(overlay, b, 0o600)
+}
+
+// ModuleRoot returns the root of the module that contains the working directory.
+func ModuleRoot(ctx context.Context) (string, error) {
+	b, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
+	if err != nil {
+		return "", fmt.Errorf("go env GOMOD: %w", err)
+	}
+	file := strings.TrimSpace(string(b))
+	if filepath.Base(file) != "go.mod" {
+		return "", errors.New("run this command inside the module")
+	}
+	return filepath.Dir(file), nil
 }

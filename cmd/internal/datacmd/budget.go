@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/human"
 	"quoll/internal/memory"
 	"quoll/internal/source"
 )
@@ -19,7 +20,7 @@ func (b expectedBudget) judge(used int64) (warning string, full bool) {
 	budget, origin := b.configured, "quoll.dataBudget"
 	remedy := "raise quoll.dataBudget to at least " + memory.SizeUp(memory.LimitFor(used).Capacity())
 	if budget == 0 {
-		budget, origin = b.limit.Capacity(), "a third of a memory limit of "+memory.Size(int64(b.limit))
+		budget, origin = b.limit.Capacity(), "a third of a memory limit of "+human.Bytes(int64(b.limit))
 		remedy = "give every server a memory limit of at least " + memory.SizeUp(int64(memory.LimitFor(used)))
 	}
 	if budget <= 0 || float64(used) < memory.NearBudget*float64(budget) {
@@ -30,7 +31,7 @@ func (b expectedBudget) judge(used int64) (warning string, full bool) {
 		effect = "writes that add data would fail with QuotaExceeded"
 	}
 	return fmt.Sprintf("the tree takes %s of a data budget of %s (%s), so %s: %s, or delete znodes",
-		memory.Size(used), memory.Size(budget), origin, effect, remedy), full
+		human.Bytes(used), human.Bytes(budget), origin, effect, remedy), full
 }
 
 // warnOfBudget warns if a tree with this footprint is near the budget of a server that has this
@@ -53,7 +54,7 @@ func warnOfBudget(c *cli.Console, cfg *source.Config, used int64) {
 // sizing describes the memory that a tree with this footprint requires.
 func sizing(used int64) string {
 	return fmt.Sprintf("the tree takes %s; with the default budget, a server's memory limit should be at least %s",
-		memory.Size(used), memory.SizeUp(max(int64(memory.LimitFor(used)), smallestServer)))
+		human.Bytes(used), memory.SizeUp(max(int64(memory.LimitFor(used)), smallestServer)))
 }
 
 // smallestServer is the lowest memory limit to recommend. A server needs buffers even without data.

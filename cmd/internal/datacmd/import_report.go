@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/human"
 	"quoll/internal/startup"
 	"quoll/zab"
 	"quoll/zkdata"
@@ -91,41 +92,34 @@ func (r *importReport) explain() {
 	if f.Mismatch != 0 {
 		fault("after txn %v the tree does not match ZooKeeper's digest", f.Mismatch)
 	}
-	leftOut(r.droppedSessions, "%s with %s (--drop-sessions)", count(r.droppedSessions, "session"), count(r.droppedEphemerals, "ephemeral"))
+	leftOut(r.droppedSessions, "%s with %s (--drop-sessions)", human.Count(r.droppedSessions, "session"), human.Count(r.droppedEphemerals, "ephemeral"))
 	leftOut(r.strangeSessions, "%s with %s, whose IDs are reserved in Quoll: their clients open new sessions",
-		count(r.strangeSessions, "session"), count(r.droppedEphemerals, "ephemeral"))
-	leftOut(f.Orphans, "%s of closed sessions, which ZooKeeper also deletes at startup", count(f.Orphans, "ephemeral"))
+		human.Count(r.strangeSessions, "session"), human.Count(r.droppedEphemerals, "ephemeral"))
+	leftOut(f.Orphans, "%s of closed sessions, which ZooKeeper also deletes at startup", human.Count(f.Orphans, "ephemeral"))
 	if r.members {
 		leftOut(1, "the list of servers in %s: Quoll's zoo.cfg defines the new ensemble", cli.ConfigPath)
 	}
 	if n := len(f.Locked); n > 0 {
 		fault("ZooKeeper has lost the ACL of %s, the first being %s: only the superuser can access them until setAcl gives them a new one",
-			count(n, "znode"), f.Locked[0])
+			human.Count(n, "znode"), f.Locked[0])
 	}
 	if len(r.files.Logs) == 0 {
 		note("no log was read: later txns are missing, and ZooKeeper writes a snapshot while it serves, so it may hold only part of the last ones")
 	}
 	if f.Adopted > 0 {
-		note("%s had a TTL in ZooKeeper 3.5.3's encoding, which was converted", count(f.Adopted, "znode"))
+		note("%s had a TTL in ZooKeeper 3.5.3's encoding, which was converted", human.Count(f.Adopted, "znode"))
 	}
 	if r.Quotas > 0 {
-		note("%s imported; hard limits are enforced if zoo.cfg has enforceQuota=true", count(r.Quotas, "quota"))
+		note("%s imported; hard limits are enforced if zoo.cfg has enforceQuota=true", human.Count(r.Quotas, "quota"))
 	}
 	for _, scheme := range slices.Sorted(maps.Keys(r.schemes)) {
 		if scheme != zab.SchemeSASL && scheme != zab.SchemeX509 {
-			note("Quoll has no provider for the ACL scheme %q, so its entries in %s grant nothing", scheme, count(r.schemes[scheme], "znode"))
+			note("Quoll has no provider for the ACL scheme %q, so its entries in %s grant nothing", scheme, human.Count(r.schemes[scheme], "znode"))
 			continue
 		}
 		note("%s may be used by clients that have authenticated with %s: enable it in Quoll, or these clients lose access",
-			count(r.schemes[scheme], "znode"), scheme)
+			human.Count(r.schemes[scheme], "znode"), scheme)
 	}
-}
-
-func count(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }
 
 // findings describes what was read.
@@ -135,17 +129,17 @@ func (r *importReport) findings() string {
 	if r.Snapshot != "" {
 		from = r.Snapshot
 	}
-	fmt.Fprintf(&b, "read        %s, and %s from %s\n", from, count(r.Txns, "txn"), count(r.Logs, "log"))
+	fmt.Fprintf(&b, "read        %s, and %s from %s\n", from, human.Count(r.Txns, "txn"), human.Count(r.Logs, "log"))
 	fmt.Fprintf(&b, "last txn    %s, current epoch %d\n", r.Last, r.Epoch)
 	fmt.Fprintf(&b, "position    %s; among the hosts of an ensemble, the highest one is the most recent\n", r.Zxid)
 	fmt.Fprintf(&b, "voters      %s; hosts can only start together if this line is the same\n", cmp.Or(r.Voters, "standalone, or not in these files"))
 	fmt.Fprintf(&b, "found       %s with %d bytes of data: %s, %s, %d with a TTL; %s\n",
-		count(r.Znodes, "znode"), r.DataBytes, count(r.Ephemerals, "ephemeral"), count(r.Containers, "container"), r.Expiring, count(r.Sessions, "session"))
+		human.Count(r.Znodes, "znode"), r.DataBytes, human.Count(r.Ephemerals, "ephemeral"), human.Count(r.Containers, "container"), r.Expiring, human.Count(r.Sessions, "session"))
 	fmt.Fprintf(&b, "memory      %s\n", sizing(r.MemoryBytes))
 	switch {
 	case r.found.Mismatch != 0:
 	case r.Digests > 0:
-		fmt.Fprintf(&b, "checked     the tree matched ZooKeeper's digest after %s\n", count(r.Digests, "txn"))
+		fmt.Fprintf(&b, "checked     the tree matched ZooKeeper's digest after %s\n", human.Count(r.Digests, "txn"))
 	default:
 		b.WriteString("checked     by the files' checksums only; they have no tree digest to compare\n")
 	}

@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strconv"
 	"text/tabwriter"
 	"time"
 
 	"quoll/cmd/internal/cli"
 	"quoll/datadir"
+	"quoll/internal/human"
 )
 
 // lines is output of many lines. Its first error sticks.
@@ -45,27 +45,6 @@ func (l *lines) json(v any) {
 func (l *lines) flush() error { return errors.Join(l.err, l.w.Flush()) }
 
 func timeText(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
-
-// bytesText is a size that people can compare.
-func bytesText(n int64) string {
-	const unit = 1 << 10
-	if n < unit {
-		return strconv.FormatInt(n, 10) + " B"
-	}
-	size, names := float64(n)/unit, "KMGTPE"
-	for size >= unit && len(names) > 1 {
-		size, names = size/unit, names[1:]
-	}
-	return fmt.Sprintf("%.1f %ciB", size, names[0])
-}
-
-// countText is a number of things.
-func countText(n int, thing string) string {
-	if n != 1 {
-		thing += "s"
-	}
-	return fmt.Sprintf("%d %s", n, thing)
-}
 
 // overview is what is in a data directory or a file, in machine-readable output.
 type overview struct {
@@ -134,10 +113,10 @@ func (o *overview) text(out *lines) {
 		row("history", "since %s", o.First)
 	}
 	if o.Segments > 0 {
-		row("log", "%s, %s", countText(o.Segments, "segment"), bytesText(o.LogBytes))
+		row("log", "%s, %s", human.Count(o.Segments, "segment"), human.Bytes(o.LogBytes))
 	}
 	for _, s := range o.Snapshots {
-		row("snapshot", "%s, %s", s.Zxid, bytesText(s.Bytes))
+		row("snapshot", "%s, %s", s.Zxid, human.Bytes(s.Bytes))
 	}
 	for _, r := range o.Runs {
 		if r.Until != "" {
@@ -146,7 +125,7 @@ func (o *overview) text(out *lines) {
 		row(r.Run, "%s to %s%s", r.First, r.Last, r.Until)
 	}
 	if t := o.Tree; t != nil {
-		row("znodes", "%d, %d of them ephemeral, %s of paths and data", t.Znodes, t.Ephemerals, bytesText(t.Bytes))
+		row("znodes", "%d, %d of them ephemeral, %s of paths and data", t.Znodes, t.Ephemerals, human.Bytes(t.Bytes))
 		row("sessions", "%d", t.Sessions)
 		row("digest", "%s", t.Digest)
 		for _, m := range t.Members {
@@ -179,11 +158,11 @@ func parts(out *lines, title string, parts []datadir.Part) {
 	out.printf("\n%s\n", title)
 	w := tabwriter.NewWriter(out.w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	for _, p := range parts {
-		count := countText(p.Znodes, "znode")
+		count := human.Count(p.Znodes, "znode")
 		if p.Family > 0 && p.Family < p.Znodes {
 			count = fmt.Sprintf("%d siblings with %d znodes", p.Family, p.Znodes)
 		}
-		fmt.Fprintf(w, "  %s\t%s\t  %s\n", bytesText(p.Bytes), count, cli.Printable(p.Path))
+		fmt.Fprintf(w, "  %s\t%s\t  %s\n", human.Bytes(p.Bytes), count, cli.Printable(p.Path))
 	}
 	w.Flush()
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/human"
 	"quoll/internal/migrate"
 	"quoll/internal/source"
 	"quoll/internal/startup"
@@ -190,7 +191,7 @@ func (m *migrateCmd) out(c *cli.Console) error {
 	case migrate.Unchanged:
 		return c.Printf("This host has already moved to ZooKeeper in %s.\n", h.ZooKeeper[0])
 	case migrate.Converted:
-		r.line("written", "%s: %s and %s at zxid %v", live, count(d.Export.Znodes, "znode"), count(d.Export.Sessions, "session"), d.Zxid)
+		r.line("written", "%s: %s and %s at zxid %v", live, human.Count(d.Export.Znodes, "znode"), human.Count(d.Export.Sessions, "session"), d.Zxid)
 		for _, id := range d.Export.Expiring {
 			r.line("expires", "session %s, whose random password ZooKeeper cannot verify", cli.Hex(uint64(id)))
 		}

@@ -16,6 +16,7 @@ import (
 	"quoll/cmd/internal/cli"
 	"quoll/config"
 	"quoll/internal/auth"
+	"quoll/internal/human"
 	"quoll/internal/migrate"
 	"quoll/internal/source"
 	"quoll/internal/startup"
@@ -94,7 +95,7 @@ func (m *migrateCmd) check(c *cli.Console) error {
 		l.checkData(c.Ctx, plan, r, cfg, reading)
 	}
 	if err = cmp.Or(c.Ctx.Err(), c.Printf("%s", l.String())); err == nil && l.failures > 0 {
-		err = fmt.Errorf("this host is not ready to move: %s", count(l.failures, "problem"))
+		err = fmt.Errorf("this host is not ready to move: %s", human.Count(l.failures, "problem"))
 	}
 	return err
 }
@@ -138,9 +139,9 @@ func (l *checklist) checkData(ctx context.Context, plan *migrate.Arrival, r *imp
 	pause := expectedPause(reading + time.Since(began))
 	if r.strangeSessions > 0 {
 		err = errors.Join(err, fmt.Errorf("%s would be lost, because IDs that start with 0xff are reserved in Quoll: "+
-			"ZooKeeper creates them as server 255, and in releases before 3.4.6", count(r.strangeSessions, "session")))
+			"ZooKeeper creates them as server 255, and in releases before 3.4.6", human.Count(r.strangeSessions, "session")))
 	}
-	l.verdict(err, "%s and %s convert", count(r.Znodes, "znode"), count(r.Sessions, "session"))
+	l.verdict(err, "%s and %s convert", human.Count(r.Znodes, "znode"), human.Count(r.Sessions, "session"))
 	for _, fault := range r.Faults {
 		l.line("note", "%s", fault)
 	}
@@ -204,7 +205,7 @@ func missingSettings(r *importReport, cfg *config.Config) (err error) {
 	if r.Expiring > 0 && !cfg.ExtendedTypes {
 		err = errors.Join(err,
 			fmt.Errorf("the tree has %s, but clients could create no more: set extendedTypesEnabled=true %s",
-				count(r.Expiring, "TTL znode"), where))
+				human.Count(r.Expiring, "TTL znode"), where))
 	}
 	return err
 }
@@ -225,7 +226,7 @@ func unusableSchemes(schemes map[string]int, cfg *config.Config) error {
 		case scheme == zab.SchemeX509:
 			remedy = "configure a TLS client port for Quoll"
 		}
-		all = append(all, fmt.Errorf("clients would lose access to %s with ACL entries of the scheme %q: %s", count(schemes[scheme], "znode"), scheme, remedy))
+		all = append(all, fmt.Errorf("clients would lose access to %s with ACL entries of the scheme %q: %s", human.Count(schemes[scheme], "znode"), scheme, remedy))
 	}
 	return errors.Join(all...)
 }

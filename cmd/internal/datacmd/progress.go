@@ -9,6 +9,7 @@ import (
 	"golang.org/x/term"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/human"
 	"quoll/internal/source"
 )
 
@@ -45,7 +46,7 @@ func showProgress(w io.Writer, doing string, m *source.Meter, f func() error) er
 			return err
 		case <-ticker.C:
 			fmt.Fprintf(w, "%s%s: %s read, %s written, %v", clearLine, doing,
-				bytesText(m.Read.Load()), bytesText(m.Written.Load()), time.Since(began).Truncate(time.Second))
+				human.Bytes(m.Read.Load()), human.Bytes(m.Written.Load()), time.Since(began).Truncate(time.Second))
 		}
 	}
 }

@@ -229,6 +229,6 @@ func TestProgress(t *testing.T) {
 			time.Sleep(1200 * time.Millisecond)
 			return io.EOF
 		}), io.EOF)
-		require.True(t, strings.HasSuffix(screen.String(), "reading: 3.0 MiB read, 0 B written, 1s\r\x1b[K"), "%q", &screen)
+		require.True(t, strings.HasSuffix(screen.String(), "reading: 3 MiB read, 0 B written, 1s\r\x1b[K"), "%q", &screen)
 	})
 }

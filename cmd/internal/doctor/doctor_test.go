@@ -141,7 +141,7 @@ var illnesses = []struct {
 	}},
 	{"little room for much data", NoRoom, func(s []Server) {
 		set(&s[0], "dataLogDir_disk_free_bytes", 5<<30, "dataDir_disk_free_bytes", 5<<30, "approximate_data_size", 2<<30)
-	}, []string{"s1: the disk is nearly full: 5.0 GiB free for dataDir and dataLogDir"}},
+	}, []string{"s1: the disk is nearly full: 5 GiB free for dataDir and dataLogDir"}},
 	{"elections", ManyElections, func(s []Server) {
 		set(&s[0], "elections_last_hour", 4)
 		set(&s[2], "elections_last_hour", 1200, "leader_silent_elections_total", 2)

@@ -5,15 +5,12 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"quoll/internal/human"
 )
 
 // plural returns a number with what is counted, such as "1,200 clients".
-func plural(n float64, what string) string {
-	if n != 1 {
-		what += "s"
-	}
-	return digits(n) + " " + what
-}
+func plural(n float64, what string) string { return human.Count(digits(n), what) }
 
 // digits returns a whole number with commas.
 func digits(n float64) string {
@@ -22,14 +19,6 @@ func digits(n float64) string {
 		text = text[:i] + "," + text[i:]
 	}
 	return text
-}
-
-// size returns a number of bytes in words.
-func size(bytes float64) string {
-	if bytes < 1<<30 {
-		return fmt.Sprintf("%.0f MiB", bytes/(1<<20))
-	}
-	return fmt.Sprintf("%.1f GiB", bytes/(1<<30))
 }
 
 const (
@@ -84,7 +73,7 @@ func room(s *Server) []Finding {
 	}
 	slices.Sort(dirs)
 	return []Finding{{
-		Illness: NoRoom, Fact: fmt.Sprintf("the disk is nearly full: %s free for %s", size(least), strings.Join(dirs, " and ")),
+		Illness: NoRoom, Fact: fmt.Sprintf("the disk is nearly full: %s free for %s", human.Bytes(least), strings.Join(dirs, " and ")),
 		Meaning: "A server with a full disk cannot write, and leaves the ensemble until space is freed.",
 		Remedy:  "free some space or use a larger disk. autopurge.snapRetainCount=3 and autopurge.purgeInterval=1 in zoo.cfg remove old snapshots and logs.",
 	}}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quoll/internal/human"
 	"quoll/internal/memory"
 )
 
@@ -23,8 +24,8 @@ func budget(members []Server) []Finding {
 	if limit == 0 || used < memory.NearBudget*limit {
 		return nil
 	}
-	fact := fmt.Sprintf("the data takes %s, %.0f %% of its budget of %s", size(used), 100*used/limit,
-		size(limit)) + setter
+	fact := fmt.Sprintf("the data takes %s, %.0f %% of its budget of %s", human.Bytes(used), 100*used/limit,
+		human.Bytes(limit)) + setter
 	if rejected > 0 {
 		fact += "; " + plural(rejected, "write") + " failed in the last hour"
 	}
@@ -58,14 +59,14 @@ func memoryLimit(s *Server) (all []Finding) {
 	if n["memory_too_small"] != 0 {
 		allowed, remedy := "the ensemble has no data budget", "raise its memory limit"
 		if b := n["data_budget_bytes"]; b > 0 {
-			allowed = "the data budget is " + size(b)
+			allowed = "the data budget is " + human.Bytes(b)
 			remedy += " to at least " + needed
 		}
 		if n["memory_limit_bytes"] >= float64(forData) { // otherwise that budget would stop writes
 			remedy += ", or set quoll.dataBudget to a third of its current limit on all servers"
 		}
 		all = append(all, Finding{
-			Illness: SmallMemory, Fact: "its memory limit is " + size(n["memory_limit_bytes"]) + ", but " + allowed,
+			Illness: SmallMemory, Fact: "its memory limit is " + human.Bytes(n["memory_limit_bytes"]) + ", but " + allowed,
 			Meaning: "A server needs three times the size of the data. This one can run out of memory before writes are rejected.",
 			Remedy:  remedy + ".",
 		})
@@ -114,14 +115,14 @@ func MemoryUse(s *Server) string {
 	var total float64
 	for u := range memory.Uses {
 		if n := s.Numbers[u.String()+"_memory_used_bytes"]; n > 0 {
-			uses, total = append(uses, u.String()+" "+size(n)), total+n
+			uses, total = append(uses, u.String()+" "+human.Bytes(n)), total+n
 		}
 	}
 	switch limit := s.Numbers["memory_limit_bytes"]; {
 	case total > 0 && limit > 0:
-		return fmt.Sprintf("uses %s of %s: %s%s", size(total), size(limit), strings.Join(uses, ", "), budgetSetter(s))
+		return fmt.Sprintf("uses %s of %s: %s%s", human.Bytes(total), human.Bytes(limit), strings.Join(uses, ", "), budgetSetter(s))
 	case total > 64<<20:
-		return fmt.Sprintf("uses %s: %s", size(total), strings.Join(uses, ", "))
+		return fmt.Sprintf("uses %s: %s", human.Bytes(total), strings.Join(uses, ", "))
 	}
 	return ""
 }

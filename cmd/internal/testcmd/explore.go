@@ -15,6 +15,7 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/internal/explore"
+	"quoll/internal/human"
 	"quoll/internal/memory"
 	"quoll/jepsen/verdict"
 )
@@ -136,7 +137,7 @@ func (k *exploreCmd) search(c *cli.Console, out io.Writer, p *explore.Profile) (
 	defer cancel()
 	size := func(r *explore.Result) string {
 		return fmt.Sprintf("depth %d, %d states, %d transitions, %v, %s",
-			r.Depth, r.States, r.Transitions, r.Elapsed.Round(10*time.Millisecond), memory.Size(r.Memory))
+			r.Depth, r.States, r.Transitions, r.Elapsed.Round(10*time.Millisecond), human.Bytes(r.Memory))
 	}
 	limit, _ := memory.ParseBudget(k.Memory)
 	due := progressInterval

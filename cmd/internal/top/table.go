@@ -7,6 +7,8 @@ import (
 	"text/tabwriter"
 	"unicode"
 	"unicode/utf8"
+
+	"quoll/internal/human"
 )
 
 // Table formats the usage as text, with at most this many rows in each list except that of the
@@ -26,7 +28,7 @@ func (u *Usage) Table(rows int) string {
 		t.head("SUBTREE", "READS/s", "BYTES READ/s", "WRITES/s", "BYTES WRITTEN/s")
 		for i := range u.Subtrees[:t.most(len(u.Subtrees))] {
 			s := &u.Subtrees[i]
-			t.row(s.Name, amount(s.Reads), size(s.ReadBytes), amount(s.Writes), size(s.WrittenBytes))
+			t.row(s.Name, amount(s.Reads), human.Bytes(s.ReadBytes), amount(s.Writes), human.Bytes(s.WrittenBytes))
 		}
 		t.more(len(u.Subtrees))
 	}
@@ -115,12 +117,4 @@ func known(n *float64) string {
 		return "-"
 	}
 	return amount(*n)
-}
-
-func size(bytes float64) string {
-	unit := 0
-	for ; bytes >= 1000 && unit < 4; unit++ {
-		bytes /= 1000
-	}
-	return amount(bytes) + " " + [...]string{"B", "KB", "MB", "GB", "TB"}[unit]
 }

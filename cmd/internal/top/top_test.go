@@ -226,7 +226,7 @@ CLIENT         SESSION  SERVER     REQUESTS/s  ANSWERS/s  WAITING  LATENCY avg /
 and 3 more
 
 SUBTREE  READS/s  BYTES READ/s  WRITES/s  BYTES WRITTEN/s
-/app     1        1.5 KB        0         0 B
+/app     1        1.5 KiB       0         0 B
 
 OPERATION  REQUESTS/s
 read       1

@@ -80,7 +80,7 @@ func run(ctx context.Context, args []string, out, progress io.Writer) (int, erro
 		return exitTrouble, err
 	}
 	defer os.RemoveAll(dir)
-	root, err := moduleRoot(ctx)
+	root, err := mutants.ModuleRoot(ctx)
 	if err != nil {
 		return exitTrouble, err
 	}
@@ -104,14 +104,6 @@ func run(ctx context.Context, args []string, out, progress io.Writer) (int, erro
 	}
 	all.Wait()
 	return report(out, found), ctx.Err()
-}
-
-func moduleRoot(ctx context.Context) (string, error) {
-	b, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
-	if err != nil {
-		return "", fmt.Errorf("go env GOMOD: %w", err)
-	}
-	return filepath.Dir(strings.TrimSpace(string(b))), nil
 }
 
 // test builds a defect and tests it until it is caught.

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"regexp"
@@ -75,7 +74,7 @@ func run(ctx context.Context, args []string, out, progress io.Writer) (int, erro
 		return exitTrouble, err
 	}
 	h := hunt{options: o, progress: progress}
-	if h.root, err = moduleRoot(ctx); err != nil {
+	if h.root, err = mutants.ModuleRoot(ctx); err != nil {
 		return exitTrouble, err
 	}
 	h.dir = o.keep
@@ -151,19 +150,6 @@ func choose(all []mutants.Mutant, only string) (chosen []mutants.Mutant, err err
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(m mutants.Mutant) bool { return !wanted[m.ID] }), nil
-}
-
-// moduleRoot finds the sources.
-func moduleRoot(ctx context.Context) (string, error) {
-	b, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
-	if err != nil {
-		return "", fmt.Errorf("go env GOMOD: %w", err)
-	}
-	file := strings.TrimSpace(string(b))
-	if filepath.Base(file) != "go.mod" {
-		return "", errors.New("run this command inside the module")
-	}
-	return filepath.Dir(file), nil
 }
 
 // markdown prints a row for each mutant, in the order of the table, and returns the exit code.
