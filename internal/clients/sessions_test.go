@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/replica"
 	"quoll/transport/wire"
 	"quoll/tree"
 )
@@ -192,5 +193,19 @@ func TestIdleReaderIsClosed(t *testing.T) {
 		}
 		synctest.Wait()
 		require.False(r, client.connected())
+	})
+}
+
+// A later write completes a pending sync, although the loop has not responded to it.
+func TestWriteCompletesSync(t *testing.T) {
+	inRig(t, func(r *rig) {
+		c := r.connect()
+		_, err := c.Write(c.read(wire.OpSync, "/"))
+		require.NoError(r, err)
+		synctest.Wait()
+		r.m.Before(replica.Ticket{Conn: r.m.table.bySession(c.session.SessionID).ID, Seq: 100})
+		r.m.Flush()
+		xid, _ := c.response()
+		require.Equal(r, c.xid, xid)
 	})
 }
