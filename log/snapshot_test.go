@@ -168,8 +168,8 @@ func TestRetain(t *testing.T) {
 		d := newDriver(t, options(), nil)
 		require.NoError(t, d.open())
 		require.NoError(t, d.write(accepted(1), current(1)))
-		for c := uint64(1); c < 400; c += 4 {
-			require.NoError(t, d.write(txns(1, c, 4)...))
+		for n := uint64(1); n < 400; n += 4 {
+			require.NoError(t, d.write(txns(1, n, 4)...))
 		}
 		require.NoError(t, d.snapshot(zx(1, 399)))
 		require.NoError(t, d.snapshot(zx(1, 400)))

@@ -63,6 +63,43 @@ func (p *Peer) needsCatchUp(ln *learner, plan syncPlan) bool {
 		(plan.mode == ModeSnap || plan.start < p.window.base || p.asLeader.farBehind(ln, plan.start))
 }
 
+// OfferSnapshot tells a leader that the caller writes a snapshot, of about this many bytes, when
+// SnapshotWanted is true. Call it before a learner's ACKEPOCH is received.
+func (p *Peer) OfferSnapshot(bytes int64) {
+	if p.asLeader != nil {
+		p.asLeader.snapshotBytes = bytes
+	}
+}
+
+// SnapshotWanted reports whether a learner's sync is waiting for a new snapshot.
+func (p *Peer) SnapshotWanted() bool {
+	return p.asLeader != nil && slices.ContainsFunc(p.asLeader.learners, p.awaitsNewSnapshot)
+}
+
+// awaitsNewSnapshot reports whether ln needs a snapshot and would join sooner with a new one: when
+// it arrived, the log after the newest was over an eighth of a snapshot's size. It waits for at most
+// half of its timeout.
+func (p *Peer) awaitsNewSnapshot(ln *learner) bool {
+	l := p.asLeader
+	if ln.stage != promised || ln.arrivedAt <= p.snapshot {
+		return false
+	}
+	return (ln.last < p.history.Base() || p.prefersSnapshot(ln, ln.arrivedAt)) &&
+		p.logBytes(p.snapshot, ln.arrivedAt) > l.snapshotBytes/8 && p.now-ln.lastHeard < int64(p.cfg.InitTicks/2)
+}
+
+// prefersSnapshot reports whether a snapshot at z is much less to send than the DIFF up to z. That
+// is safe, because a purge could have left no choice.
+func (p *Peer) prefersSnapshot(ln *learner, z Zxid) bool {
+	return ln.arrivedAt != 0 && ln.last < z && p.history.Contains(ln.last) &&
+		p.logBytes(ln.last, z) > p.asLeader.snapshotBytes+2*int64(p.cfg.CatchUpBytes)
+}
+
+// logBytes returns a lower bound on the size of the transactions in (from, to].
+func (p *Peer) logBytes(from, to Zxid) int64 {
+	return int64(max(0, len(p.asLeader.chunks.between(from, to))-1)) * int64(p.cfg.CatchUpBytes)
+}
+
 // streamChunks is stream for transactions of this epoch. During a catch-up it commits each chunk,
 // so that the learner need not hold the whole pass in memory.
 func (p *Peer) streamChunks(ln *learner, first *Message, from, to Zxid, out *Actions) {

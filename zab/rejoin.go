@@ -61,8 +61,11 @@ type clearance struct {
 
 func (ln *learner) awaitsClearance() bool { return ln.stage == promised && ln.recovering && !ln.counts }
 
-// trySync synchronizes a learner that has promised, unless it needs a clearance.
+// trySync synchronizes a learner that has promised, unless it needs a clearance or a new snapshot.
 func (p *Peer) trySync(ln *learner, out *Actions) {
+	if p.awaitsNewSnapshot(ln) {
+		return
+	}
 	if !ln.awaitsClearance() {
 		p.startSync(ln, out)
 	}
@@ -79,11 +82,14 @@ func (p *Peer) requestClearances() {
 	}
 }
 
-// syncCleared starts the synchronizations that were waiting for a clearance.
+// syncCleared starts the synchronizations that were waiting for a clearance or a new snapshot.
 func (p *Peer) syncCleared(out *Actions) {
 	l := p.asLeader
 	cleared := func(ln *learner) bool {
-		return ln.awaitsClearance() && ln.clearance.round <= l.rounds.confirmed &&
+		if ln.stage != promised || p.awaitsNewSnapshot(ln) {
+			return false
+		}
+		return !ln.awaitsClearance() || ln.clearance.round <= l.rounds.confirmed &&
 			ln.clearance.zxid <= min(p.committed, Zxid(l.acks.quorum()))
 	}
 	for i := slices.IndexFunc(l.learners, cleared); i >= 0; i = slices.IndexFunc(l.learners, cleared) {

@@ -48,12 +48,14 @@ type snapshotter struct {
 	work chan *tree.View              // holds at most one view
 	last atomic.Pointer[lastSnapshot] // nil until this process has written one
 
-	// hurry disables throttling while the log outgrows what a restart could hold in memory.
+	// hurry disables throttling while the log outgrows what a restart could hold in memory, or a
+	// learner waits.
 	hurry atomic.Bool
 
 	// Used only by the event loop.
 	busy      bool
-	txns      int // applied since the last snapshot began
+	failed    bool // the last snapshot did
+	txns      int  // applied since the last snapshot began
 	bytes     int64
 	limit     snapshotDistance
 	notBefore time.Time // applies only to limit.replay
@@ -165,10 +167,20 @@ func (n *snapshotter) RequestSnapshot(reply chan<- *Snapshot) {
 	n.begin()
 }
 
+// HurrySnapshot completes the snapshot in progress, or a new one, without throttling. It does not
+// retry after a failure.
+func (n *snapshotter) HurrySnapshot() {
+	if !n.failed {
+		n.begin()
+		n.hurry.Store(true)
+	}
+}
+
 // FinishSnapshot completes a snapshot that SnapshotDone reported. The server survives a failed
 // snapshot, because the log still has every transaction.
 func (n *snapshotter) FinishSnapshot(done *Snapshot) {
 	n.opts.Views.Drop(done.view)
+	n.failed = done.Err != nil
 	n.busy, n.notBefore = false, time.Now().Add(done.took)
 	n.requests = slices.DeleteFunc(n.requests, func(r snapshotRequest) bool {
 		settled := done.Err != nil || r.zxid <= done.Zxid

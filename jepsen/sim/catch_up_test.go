@@ -37,6 +37,21 @@ func TestLearnerCatchesUpFromTheLog(t *testing.T) {
 	}
 }
 
+// If the new snapshot does not finish in time, the old one is sent.
+func TestLearnerCatchesUpFromANewSnapshot(t *testing.T) {
+	const purge = "snapshot A\nrun 100ms\nsnapshot A\nrun 2s\n"
+	for fault, ms := range map[string]int64{
+		"run 2s": 300, purge: 300, purge + "wipe C": 300, purge + "snapshot A begin": 8000,
+	} {
+		o := newOutage(t, "window=20000 retain=2 init=200", "")
+		o.play("crash C\nload A rate=50 size=5000\nrun 1s\n%s", fault)
+		links := o.w.cover["link made"]
+		o.play("bandwidth A C 4Mbit\nstart C")
+		o.reaches(ms, "C serves", o.w.servers[2].peer.Serving)
+		require.Equal(t, links+1, o.w.cover["link made"])
+	}
+}
+
 func TestQuorumWaitsForALearnerThatCatchesUp(t *testing.T) {
 	o := lagging(t, "", "run 1ms")
 	epoch, late := o.epoch(), o.w.servers[2].peer
@@ -51,6 +66,7 @@ func TestQuorumWaitsForALearnerThatCatchesUp(t *testing.T) {
 // The write that C had pending does not keep it from applying, because its client has left.
 func TestDroppedLearnerCatchesUpInOneAttempt(t *testing.T) {
 	o := newOutage(t, "window=20000 sync=200", "")
+	o.play("client c2 at A\nc2 create /n sequential n=50 pad=20000") // so that it gets a DIFF
 	o.play("client c1 at C\nload A rate=50 size=5000\nisolate C\nc1 create /x &\nrun 3s\nbandwidth A C 4Mbit")
 	late, links := o.w.servers[2].peer, o.w.cover["link made"]
 	require.False(t, late.Serving())
@@ -60,5 +76,6 @@ func TestDroppedLearnerCatchesUpInOneAttempt(t *testing.T) {
 		require.Less(t, int(late.Zab().LastLogged()-late.Zab().Delivered()), 15, "transactions in memory")
 		return late.Assured()
 	})
+	require.Equal(t, "DIFF", late.Zab().SyncMode())
 	require.Equal(t, links+1, o.w.cover["link made"])
 }

@@ -216,9 +216,10 @@ func (s *server) fail(err error) {
 
 // snapshotter is snapshotter.go of the root.
 type snapshotter struct {
-	busy  bool
-	txns  int
-	limit int
+	failed bool // the last snapshot did
+	busy   bool
+	txns   int
+	limit  int
 }
 
 type snapshotDone struct {
@@ -290,7 +291,7 @@ func (s *server) verifySnapshot(z zab.Zxid) {
 // snapshotted ends a snapshot in the loop.
 func (s *server) snapshotted(done *snapshotDone) {
 	done.view.Release()
-	s.snaps.busy = false
+	s.snaps.busy, s.snaps.failed = false, done.err != nil
 	if done.err != nil {
 		s.w.cover.Add("snapshot failed")
 		if err := s.log.Err(); err != nil {
