@@ -39,14 +39,14 @@ func (c *comparison) resync(e *ensemble) (float64, error) {
 	}
 	e.Kill(victim)
 	o := load.Options{
-		Servers: others, Mix: "set=100", Conns: 8, Inflight: 32, Size: resyncValue, Keys: resyncZnodes, Keep: true,
+		Servers: others, Mix: "set=100", Conns: 64, Inflight: 32, Size: resyncValue, Keys: resyncZnodes, Keep: true,
 		Rate: linkRate / 4 / resyncValue, Duration: 2 * time.Second,
 	}
 	if _, err = c.loadNow(e, o); err != nil {
 		return 0, err
 	}
 	c.awaitQuiet()
-	o.Keys = 1
+	o.Conns, o.Keys = 4, 1
 	written, began := int64(0), time.Now()
 	stop := c.loopInBackground(func(context.Context, int) error {
 		report, failed := c.loadNow(e, o)
