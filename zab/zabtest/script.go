@@ -15,7 +15,7 @@ import (
 // Script runs the commands of a trace file. Servers are written as letters, and zxids as
 // epoch:counter.
 //
-//	ensemble voters=3 [observers= init= sync= ping= maxcounter= window= election= commit=]
+//	ensemble voters=3 [observers= init= sync= ping= maxcounter= window= catchup= election= commit=]
 //	ensemble voters=4 list=ABC  as real servers run: see Options.List
 //	list A D voters=ABD     edit these servers' lists for their next start; also voters=standalone
 //	reconfig A voters=ABD   the leader begins a membership change
@@ -150,7 +150,7 @@ func (s *Script) ensemble(d *datadriven.TestData) error {
 		Voters: number(d, "voters", 3), Observers: number(d, "observers", 0), List: value(d, "list"),
 		Init: number(d, "init", 0), Sync: number(d, "sync", 0), Ping: number(d, "ping", 0),
 		MaxCounter: uint64(number(d, "maxcounter", 0)), WindowBytes: number(d, "window", 0), ApplyOnCommit: true,
-		CatchUpBytes: max(1, cmp.Or(number(d, "window", 0), zab.DefaultWindowBytes)/2),
+		CatchUpBytes: number(d, "catchup", max(1, cmp.Or(number(d, "window", 0), zab.DefaultWindowBytes)/2)),
 	}
 	if d.HasArg("election") || d.HasArg("commit") {
 		o.ElectionQuorum, o.CommitQuorum = number(d, "election", o.Voters/2+1), number(d, "commit", o.Voters/2+1)
