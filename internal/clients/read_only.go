@@ -1,8 +1,6 @@
 package clients
 
-import (
-	"quoll/replica"
-)
+import "quoll/replica"
 
 // In read-only mode a server without a leader still serves clients that ask for read-only access.
 // replica/read_only.go defines what they may do; this file ends their connections.

@@ -230,7 +230,7 @@ func (e *ensemble) overload(victim int) {
 	}
 	for i, s := range e.servers {
 		require.Zero(t, s.RequestBytes(), "server %d", i+1)
-		require.Zero(t, s.UnsyncedBytes(), "server %d", i+1)
+		e.await("the disk catches up with the tree", func() bool { return s.UnsyncedBytes() == 0 })
 	}
 }
 

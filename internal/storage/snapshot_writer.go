@@ -54,7 +54,7 @@ type snapshotter struct {
 
 	// Used only by the event loop.
 	busy      bool
-	failed    bool // the last snapshot did
+	failed    bool // the last snapshot failed
 	txns      int  // applied since the last snapshot began
 	bytes     int64
 	limit     snapshotDistance
