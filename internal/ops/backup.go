@@ -12,6 +12,8 @@ import (
 	"quoll/zab"
 )
 
+const diskBehind = "the server's disk lacks recent writes: use another server, and check that disk"
+
 // Backup implements clients.Commands. It streams the whole tree from the files on disk, without
 // involving the event loop.
 //
@@ -25,6 +27,8 @@ func (s *Service) Backup(w io.Writer, remote netip.AddrPort, digest string, prov
 	case !super && !local:
 		err = backup.Refuse(w, "only the super user may ask for a backup (see --auth and --tls-cert), or a client on the server's own host "+
 			"if 4lw.commands.whitelist there names "+backup.Word)
+	case s.loop.Role().DiskBehind:
+		err = backup.Refuse(w, diskBehind)
 	case !s.clients.Admits():
 		err = backup.Refuse(w, "the server has no leader and its data may be stale: use another server, or back up this one's data directory")
 	default:
@@ -33,7 +37,7 @@ func (s *Service) Backup(w io.Writer, remote netip.AddrPort, digest string, prov
 		ctx, cancel := context.WithTimeout(s.ctx, time.Duration(s.cfg.SyncLimit)*s.cfg.TickTime)
 		defer cancel()
 		if s.store.AwaitDurable(ctx, applied) != nil {
-			return backup.Refuse(w, "the server's disk is behind its data: use another server, and check that disk")
+			return backup.Refuse(w, diskBehind)
 		}
 		s.logger.Info("backup begins", "client", remote, "zxid", applied)
 		err = backup.Send(w, s.log, applied)

@@ -291,6 +291,25 @@ func TestHungDiskLosesItsClients(t *testing.T) {
 	}
 }
 
+// A host whose backlog is full stops reading, so it may never learn that the backlog is committed.
+func TestUncommittedBacklogCounts(t *testing.T) {
+	o := newSmallOutage(t, "")
+	o.play("client c1 at A\nhang B\nc1 create /a\nhang C\nc1 create /b x pad=80000 &")
+	o.reaches(700, "the server turns clients away", o.w.servers[1].peer.DiskBehind)
+	require.False(t, o.w.servers[2].peer.DiskBehind(), "the quorum is no faster than this disk")
+}
+
+func TestReconfigDoesNotRelyOnAStalledDisk(t *testing.T) {
+	for i, victim := range []string{"A", "B"} {
+		o := newOutage(t, "", "")
+		o.play("load C rate=50\nhang %s\nrun 1s\nreconfig C voters=AB\nrun 1s", victim)
+		require.Contains(t, o.w.leader().peer.RefusedChange().Why, fmt.Sprintf("wait for servers [%d]", i+1))
+		o.play("unhang %s\nrun 100ms\nreconfig C voters=AB\nrun 100ms", victim)
+		require.Len(t, o.w.members().Voters(), 2)
+		require.Less(t, o.longestWrite(), int64(10))
+	}
+}
+
 func TestDeposedLeaderKeepsItsClients(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for i := range 12 {

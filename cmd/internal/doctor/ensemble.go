@@ -75,7 +75,8 @@ func unavailable(servers []Server) (all []Finding) {
 		default:
 			if s.DiskBehind {
 				all = append(all, Finding{
-					CutOff, s.Name, "is not serving clients: its disk is behind the quorum's", "It still votes, and resumes when its disk recovers.", ownDisk,
+					CutOff, s.Name, "is not serving clients: its disk is behind the quorum's",
+					"It resumes when its disk recovers. Until then the quorum cannot rely on it: stop no other server.", ownDisk,
 				})
 			}
 		}

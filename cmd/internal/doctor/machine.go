@@ -26,7 +26,7 @@ const (
 	hungFsync  = 1  // seconds
 	fewFsyncs  = 10 // fewer samples say nothing about a disk
 	ownDisk    = "give the log a dedicated disk, preferably an SSD, with dataLogDir in zoo.cfg. Check what else writes to this one (iostat -x 1)."
-	diskCounts = "Every write waits for a majority of the disks. If one stalls for long, sessions expire."
+	diskCounts = "Every write waits for a quorum of the disks. A server whose disk hangs turns its clients away."
 )
 
 // disk finds a slow log disk.

@@ -325,7 +325,8 @@ func (cmd *memberCmd) change(ctx context.Context, s *client.Client, all *members
 	}
 	_, _, err := s.Reconfig(ctx, r)
 	return explainRefusal(err, map[wire.Code]string{
-		wire.NewConfigNoQuorum:  "too few of the new voters are running and in sync to form a quorum. Start them first; the leader's log names them",
+		wire.NewConfigNoQuorum: "too few of the new voters are running and in sync to form a quorum. Start them first; " +
+			"the leader's log names them. An observer does not count yet, so remove a failed voter before you promote one",
 		wire.ReconfigInProgress: "another membership change is in progress. Try again when it has finished",
 		wire.ReconfigDisabled:   "dynamic reconfiguration is disabled. Set reconfigEnabled=true in zoo.cfg on all servers and restart them one at a time",
 		wire.BadVersion:         "the membership has changed in the meantime. Check quoll member list and try again",
