@@ -104,6 +104,10 @@ func (w *warnings) advice(obstacles string, logged zab.Zxid, silent bool) string
 			"run `quoll migrate in` and start Quoll on the other hosts, or turn back with `quoll migrate out`"
 	}
 	advice := "start the missing servers, or correct the server lines, myid, dataDir or dataLogDir"
+	if strings.Contains(obstacles, "unreachable") {
+		advice += "; connections are needed in both directions, so if those servers are running, " +
+			"check that they can resolve this server's host name and reach its ports"
+	}
 	if strings.Contains(obstacles, "another history") {
 		advice += "; to join the other history instead, stop this server and run `quoll rejoin zoo.cfg`, " +
 			"which loses the writes that only this server has"

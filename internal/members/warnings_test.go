@@ -15,3 +15,7 @@ func TestAMigratingHostIsNotAdvisedToRecover(t *testing.T) {
 	require.Contains(t, w.advice(unreachable, 8, false), "quoll recover", "the move is complete")
 	require.NotContains(t, new(warnings).advice(unreachable, 0, false), "migrate")
 }
+
+func TestUnreachablePeersMayNotResolveThisServer(t *testing.T) {
+	require.Regexp(t, "both directions.* resolve", new(warnings).advice("servers [2 3] are unreachable", 0, false))
+}

@@ -70,6 +70,11 @@ type retryingNetwork struct {
 func (n retryingNetwork) Listen(addr string) (l net.Listener, err error) {
 	host, _, _ := net.SplitHostPort(addr)
 	err = n.s.retry(host, func() (err error) {
+		if host != "" && net.ParseIP(host) == nil { // silent name servers take 10 s each to fail a lookup
+			defer time.AfterFunc(retryPause, func() {
+				n.s.logger.Warn("cannot start yet, waiting for DNS to resolve this server's host name", "host", host)
+			}).Stop()
+		}
 		l, err = n.Network.Listen(addr)
 		return err
 	})

@@ -60,8 +60,6 @@ func (o *Options) addresses(ctx context.Context, server string) (addrs []string,
 	if err != nil || host == "" || resolve == nil {
 		return []string{server}, 1, nil //nolint:nilerr // the dialer decides what is a valid address
 	}
-	ctx, cancel := context.WithTimeout(ctx, o.ConnectTimeout)
-	defer cancel()
 	ips, err := resolve(ctx, host)
 	if err != nil {
 		return nil, 0, err
@@ -89,13 +87,24 @@ func (o *Options) ordered(list []string) []string {
 	return list
 }
 
+// quickLookup is how long a new session waits for a server's name while others remain to be tried.
+const quickLookup = 250 * time.Millisecond
+
+var errSlowLookup = errors.New("the host name lookup is slow")
+
 // connect tries each address of the next server. It returns the error of the first one, unless a
-// later one reached a server.
-func (c *Client) connect(ctx context.Context) error {
+// later one reached a server. It returns errSlowLookup if lookupTimeout cut the lookup short.
+func (c *Client) connect(ctx context.Context, lookupTimeout time.Duration) error {
 	servers := c.servers()
 	server := servers[c.next%len(servers)]
 	c.next = c.next%len(servers) + 1
-	addrs, hosts, err := c.opts.addresses(ctx, server)
+	deadline := time.Now().Add(lookupTimeout)
+	lookup, cancel := context.WithDeadline(ctx, deadline)
+	addrs, hosts, err := c.opts.addresses(lookup, server)
+	cancel()
+	if err != nil && ctx.Err() == nil && lookupTimeout < c.opts.ConnectTimeout && time.Until(deadline) <= 0 {
+		return errSlowLookup
+	}
 	if err != nil {
 		return fmt.Errorf("connect to %s: %w", server, err)
 	}

@@ -184,3 +184,24 @@ func TestDeleteAllUnderALongRoot(t *testing.T) {
 		require.Equal(t, 301, deleted)
 	})
 }
+
+func TestSlowNamesAreTriedLast(t *testing.T) {
+	for other, want := range map[string]string{"good:1": "good:1 250ms", "down:1": "slow:1 1.25s"} {
+		synctest.Test(t, func(t *testing.T) {
+			began, n := time.Now(), newNetwork(t, &fakeServer{addr: "slow:1"}, &fakeServer{addr: "good:1"})
+			c := dial(t, n, func(o *client.Options) {
+				o.Servers = []string{"slow:1", other}
+				o.Resolve = func(ctx context.Context, host string) ([]string, error) {
+					if host == "slow" {
+						select {
+						case <-ctx.Done():
+						case <-time.After(time.Second):
+						}
+					}
+					return []string{host}, ctx.Err()
+				}
+			})
+			require.Equal(t, want, c.Server()+" "+time.Since(began).String())
+		})
+	}
+}

@@ -37,7 +37,10 @@ func voters(servers []Server) int {
 const (
 	outage = "No client can write. Waiting loses no data."
 
-	checkPorts = "check that the servers can reach each other on both ports of their server.N lines (usually 2888 and 3888), and that zoo.cfg has the same lines everywhere. Their logs show what fails."
+	checkPorts = "check that the servers can reach each other on both ports of their server.N lines (usually 2888 and 3888), " +
+		"and that zoo.cfg has the same lines everywhere." + bothWays
+	bothWays = " Both directions are needed, so the other side must resolve this server's host name too. " +
+		"The logs on both sides show what fails."
 	// lastResort ends every remedy for a missing quorum. A server without a leader replies with
 	// ZooKeeper's fixed sentence, which monitors match, so only its log can name the voters.
 	lastResort = " Stalled disks also prevent a quorum (search the logs for \"has not finished\"). " +
@@ -54,6 +57,8 @@ func unavailable(servers []Server) (all []Finding) {
 	switch {
 	case votes > n/2+1:
 		meaning = "The other servers are serving clients."
+	case slices.ContainsFunc(servers, func(s Server) bool { return s.Unresolved }):
+		meaning = "The state of some other servers is unknown."
 	case len(serving) > 0:
 		meaning = "The other servers are serving clients, but one more failure would lose the quorum."
 	case len(servers) == 1:
@@ -62,6 +67,14 @@ func unavailable(servers []Server) (all []Finding) {
 	for i := range servers {
 		switch s := &servers[i]; s.State {
 		case Unreachable:
+			if s.Unresolved {
+				all = append(all, Finding{
+					NotReached, s.Name, "was not examined: " + s.Why,
+					"Its host name could not be resolved here, so its state is unknown.",
+					"check the spelling, the DNS record and this machine's name servers, or pass doctor IP addresses.",
+				})
+				continue
+			}
 			all = append(all, Finding{
 				NotReached, s.Name, "cannot be reached: " + s.Why, meaning,
 				"start it (systemctl start quoll); if it exits, its log says why. " +
@@ -144,7 +157,7 @@ func cutOff(s *Server, serving []Server, meaning string) Finding {
 	}
 	return Finding{
 		CutOff, s.Name, "is running but not serving clients: it cannot find the leader", meaning,
-		"check that it and the other servers can reach each other on both ports of their server.N lines in zoo.cfg. Its log shows what fails.",
+		"check that it and the other servers can reach each other on both ports of their server.N lines in zoo.cfg." + bothWays,
 	}
 }
 

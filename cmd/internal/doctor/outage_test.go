@@ -15,12 +15,12 @@ func TestOutageHasOneCause(t *testing.T) {
 		return func(d *diagnosis) { d.Condition, d.MayVote = c, false }
 	}
 	for step, change := range map[string]func(*diagnosis){
-		"^correct myid":           is(fourletter.Misplaced),
-		"^unless .*quoll recover": is(fourletter.Unsynced),
-		"^free some space":        is(fourletter.DiskFull),
-		"^check .* both ports":    func(d *diagnosis) { d.Unreachable = []uint64{1} },
-		"^start the servers":      func(d *diagnosis) { d.Unreachable = []uint64{4} },
-		"^choose .*quoll rejoin":  func(d *diagnosis) { d.History = fmt.Sprint(d.ID) },
+		"^correct myid":                               is(fourletter.Misplaced),
+		"^unless .*quoll recover":                     is(fourletter.Unsynced),
+		"^free some space":                            is(fourletter.DiskFull),
+		"^check .* ports.* Both directions.* resolve": func(d *diagnosis) { d.Unreachable = []uint64{1} },
+		"^start the servers":                          func(d *diagnosis) { d.Unreachable = []uint64{4} },
+		"^choose .*quoll rejoin":                      func(d *diagnosis) { d.History = fmt.Sprint(d.ID) },
 	} {
 		var servers []Server
 		for id := uint64(1); id <= 3; id++ {

@@ -23,6 +23,7 @@ type Server struct {
 	State State
 	Why   string // the error, if the server did not respond
 
+	Unresolved bool // it is Unreachable because its name did not resolve, so it may be healthy
 	DiskBehind bool // it is Idle because its disk is behind the quorum's
 
 	Diagnosis *fourletter.Diagnosis // nil if it was not asked for, or the server does not know diag

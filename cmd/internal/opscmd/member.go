@@ -193,6 +193,9 @@ func (cmd *memberCmd) show(c *cli.Console, all *members) error {
 			m.State = "unknown"
 			fmt.Fprintln(c.Err, m.unlocated()+"; "+listAll)
 		} else if status.err != nil {
+			if cli.LookupFailure(status.err) != "" {
+				m.State = "unknown"
+			}
 			fmt.Fprintf(c.Err, "server %s at %s: %s\n", m.Number, m.at, printable(cli.Plain(status.err)))
 		}
 	}
@@ -243,6 +246,7 @@ func (cmd *memberCmd) add(ctx context.Context, c *cli.Console, s *client.Client,
 	if err := cmd.change(ctx, s, all, learners, nil); err != nil {
 		return err
 	}
+	c.WarnUnresolved(learners)
 	all, err := cmd.load(ctx, c, s)
 	if err != nil {
 		return err

@@ -38,6 +38,11 @@ func (s *statusCmd) Run(c *cli.Console) error {
 	if err != nil {
 		return err
 	}
+	for i := range all {
+		if cli.LookupFailure(all[i].err) != "" {
+			t.unknown++
+		}
+	}
 	if s.WantsJSON() {
 		return statusJSON(c, &t, all)
 	}

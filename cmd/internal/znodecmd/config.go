@@ -157,6 +157,7 @@ func (cmd *reconfigCmd) run(ctx context.Context, s *session) error {
 	if err != nil {
 		return err
 	}
+	s.WarnUnresolved(strings.Split(string(cmd.request.Joining)+","+string(cmd.request.NewMembers), ","))
 	text := string(data) + "\n" + s.statText(stat, cmd.Stat)
 	return s.show(cli.NewZnode(cli.ConfigPath, stat).WithData(data), text, "Committed new configuration:\n"+text)
 }

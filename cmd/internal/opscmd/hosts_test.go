@@ -1,0 +1,62 @@
+package opscmd
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll"
+	"quoll/cmd/internal/clitest"
+	"quoll/log/vfs"
+	"quoll/transport"
+)
+
+// silentDNS is a network on which every lookup times out.
+type silentDNS struct{ transport.Network }
+
+var errSilentDNS = &net.DNSError{Name: "zoo", IsTimeout: true}
+
+func (silentDNS) Dial(context.Context, string) (net.Conn, error) { return nil, errSilentDNS }
+
+func (silentDNS) Listen(string) (net.Listener, error) {
+	time.Sleep(2 * time.Second)
+	return nil, errSilentDNS
+}
+
+func TestSilentDNSIsNamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for command, want := range map[string]string{
+			"status": "state of 1 is unknown", "doctor": "state is unknown.*spelling", "health": "name servers",
+		} {
+			r := clitest.InvokeOn(t, silentDNS{}, "", command, "zoo:2181")
+			require.Regexp(t, "(?s)DNS timed out.*"+want, r)
+			require.NotRegexp(t, "unknown host|start it", r)
+		}
+		log := new(strings.Builder)
+		_, err := quoll.Start(t.Context(), quoll.Config{
+			DataDir: "/data", ClientAddress: "zoo:2181", FS: vfs.NewMem(), Network: silentDNS{}, BindAttempts: 1,
+			Logger: slog.New(slog.NewTextHandler(log, nil)),
+		})
+		require.Error(t, err)
+		synctest.Wait()
+		require.Contains(t, log.String(), "waiting for DNS")
+	})
+}
+
+func TestMemberWhoseNameDoesNotResolve(t *testing.T) {
+	configs := ensembleOnLoopback(t, 2, 2)
+	clitest.AwaitServing(t, clitest.RunServers(t, configs))
+	run := func(args ...string) clitest.Result {
+		return clitest.Invoke(t, "", append(args, "--auth=digest:super:test", "--server", configs[0].ClientAddress)...)
+	}
+	// Resolvers reject an empty label without sending a query.
+	require.Regexp(t, `warning: .*"a..x"`, run("reconfig", "--add", "server.3=a..x:1:2:observer;3"))
+	require.Regexp(t, `warning: .*"b..x"`, run("member", "add", "4=b..x:1:2;3", "--wait", "1ms"))
+	require.Regexp(t, `(?s)a..x:3 +unknown.*b..x:3 +unknown`, run("member", "list"))
+}
