@@ -149,6 +149,24 @@ func TestRollingUpgrade(t *testing.T) {
 	})
 }
 
+// A complete upgrade is rolled back server by server under load, and loses nothing.
+func TestRollback(t *testing.T) {
+	released := releasedBinary(t)
+	binary, today := released, quollBinary(t)
+	o := startOperation(t, cluster.Options{
+		Size: 3, Reconfig: true, Extra: []string{"snapCount=300"},
+		Command: func(zooCfg string) []string { return cluster.Quoll(binary)(zooCfg) },
+	})
+	o.underLoad(func() {
+		for _, binary = range []string{today, released} {
+			for i := range 3 {
+				o.Stop(i)
+				o.start(i)
+			}
+		}
+	})
+}
+
 // An ensemble grows from one server to five, changes every machine and shrinks to three, with the commands of docs/OPERATE.md.
 func TestGrowReplaceShrink(t *testing.T) {
 	if testing.Short() {
