@@ -200,6 +200,7 @@ var own = []Mutant{
 		ID:     "M114",
 		Title:  "an unresponsive server is mistaken for idle clients",
 		Rules:  "R25",
+		Tests:  "./session",
 		Expect: []string{"C-EPHLIFE", "C-HOLD"},
 		Edits: []Edit{{
 			File: "session/expiry.go",

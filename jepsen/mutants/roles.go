@@ -92,7 +92,7 @@ func (p *Peer) ackNewLeader(out *Actions) {
 		ID:      "M17a",
 		Title:   "a half-installed snapshot outlives the role",
 		Rules:   "R6 R10",
-		Expect:  []string{"panic", "T3", "I-RECOVER", "I-ZXIDREAL", "I-CHAIN", "I-MATCH"},
+		Expect:  []string{"panic", "T3", "I-RECOVER", "I-ZXIDREAL", "I-CHAIN", "I-MATCH", "REFINE"},
 		Faults:  []string{"snapshot", "links", "restarts"},
 		Profile: "snap",
 		Edits: []Edit{{

@@ -7,7 +7,7 @@ var trees = []Mutant{
 		Title:   "closeSession forgets ephemerals that are being created",
 		Rules:   "R26",
 		Adapted: "It lists those in the tree but not those in the overlay (ZOOKEEPER-1208). The tree's own assertion is removed too, so that the simulator has to catch it.",
-		Expect:  []string{"I-EPH", "C-EPHLIFE", "C-READ", "I-TREE", "panic", "I-SNAP"},
+		Expect:  []string{"I-EPH", "C-EPHLIFE", "C-READ", "I-TREE", "panic", "I-SNAP", "I-RECOVER"},
 		Faults:  []string{"clients"},
 		Edits: []Edit{{
 			File: "tree/prep.go",
