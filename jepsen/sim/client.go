@@ -49,6 +49,7 @@ type client struct {
 	asks        *rand.Rand
 	library     library
 	pinged      bool // and the ping has no answer
+	lateReads   int  // timeouts while the server was waiting for this client to read
 	timerNumber int  // counts settings of the timer: an old timer does nothing
 
 	dials    int          // counts attempts: the timer of an old one does nothing

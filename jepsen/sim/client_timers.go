@@ -88,6 +88,9 @@ func (c *client) setTimer() {
 		case at > c.w.now: // something came or was sent since
 		case givesUp:
 			c.w.cover.Add("client gives a silent server up")
+			if c.conn.writing {
+				c.lateReads++
+			}
 			c.disconnect()
 			return
 		default:

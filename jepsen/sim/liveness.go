@@ -276,14 +276,14 @@ func (w *World) clientsIdle() bool {
 
 // checkSessionsWrite checks that every live session can write through its current server. It may be
 // disconnected once by each new leader, and once if a handshake that its client abandoned may have
-// moved it (R27).
+// moved it (R27). A client that reads late may also time out because of that.
 func (w *World) checkSessionsWrite() bool {
 	for _, c := range w.clients {
 		c.last = true
 		if !w.await(electUs, "L-LEADER", "a server leads", func() bool { return w.leader() != nil }) { // an operator may just have removed the leader
 			return false
 		}
-		epoch := w.leader().peer.Zab().Epoch()
+		epoch, lateReads := w.leader().peer.Zab().Epoch(), c.lateReads
 		for try := 1; w.violation == nil; try++ {
 			idle := func() bool { return c.session == 0 || c.joined && len(c.open) == 0 } // it may be closing
 			if !w.await(electUs, "L-OPS", "every client is connected and idle", idle) {
@@ -300,7 +300,8 @@ func (w *World) checkSessionsWrite() bool {
 			if code := w.record.Ops[n].Result.Code; w.record.Ops[n].Known() && (code == wire.OK || code == wire.NoAuth) {
 				break
 			}
-			if rightly, _ := w.endedSince(epoch); try > rightly+1 || try > rightly && !c.abandonedHandshake() {
+			rightly, _ := w.endedSince(epoch)
+			if rightly += min(1, c.lateReads-lateReads); try > rightly+1 || try > rightly && !c.abandonedHandshake() {
 				w.fail("L-OPS", 0,
 					"a write of session %x keeps failing on a server in the healed core\n%s",
 					c.session, w.state())
