@@ -37,8 +37,9 @@ type player struct {
 	errs    bytes.Buffer
 }
 
-// hangTime is the real time that a run may take on a busy machine.
-const hangTime = 3 * time.Minute
+// hangTime is the real time that a run may take on a busy machine. Under the race detector, one
+// with TLS needs half a minute of CPU time.
+const hangTime = 6 * time.Minute
 
 func (p *player) start() error {
 	p.errs.Reset()
