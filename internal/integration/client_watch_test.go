@@ -127,6 +127,7 @@ func TestWatchesMoveWithTheClient(t *testing.T) {
 			Child: []string{"/parent", "/same", "/gone"}, Persistent: []string{"/data"}, PersistentRecursive: []string{"/parent"},
 		}
 		c = e.resume(there, c)
+		c.does(1, wire.OpSync, onPath("/")) // waits for the transaction that records the move
 		c.say(request(wire.XidSetWatches, wire.OpSetWatches2, watches.Append2))
 		for _, want := range []string{
 			"NodeDataChanged /data", "NodeDeleted /gone", "NodeCreated /new", "NodeChildrenChanged /parent", "NodeDeleted /gone",

@@ -166,9 +166,11 @@ func TestFullDiskLetsClientsGo(t *testing.T) {
 				other := (victim + 1) % 3
 				c := e.session(victim)
 				c.does(1, wire.OpCreate, create("/e", "", wire.Ephemeral))
+				e.settle()
 				full[victim+1].Store(true)
 				begin := time.Now()
 				c.say(request(2, wire.OpSetData, setData("/e", "x", -1)))
+				_, _ = c.read() // a response, if the other two commit the write before this disk fails
 				c.ends()
 				require.Less(t, time.Since(begin), time.Second)
 				e.raw(victim).ends()
