@@ -106,6 +106,7 @@ func (e *ensemble) awaitServing() {
 			require.NoError(e.t, s.AwaitServing(ctx))
 		}
 	}
+	synctest.Wait()
 }
 
 // settle waits until all servers serve the same tree, and have nothing in flight.
@@ -185,14 +186,15 @@ func (e *ensemble) dial(opts client.Options, servers ...int) *client.Client {
 	return c
 }
 
-// await lets time pass until ok holds, one minute at most.
+// await lets time pass until ok holds, one minute at most. It calls ok only while all other
+// goroutines are blocked, so that what ok saw still holds when await returns.
 func (e *ensemble) await(what string, ok func() bool) {
 	e.t.Helper()
 	for range 6000 {
+		synctest.Wait()
 		if ok() {
 			return
 		}
-		synctest.Wait()
 		time.Sleep(10 * time.Millisecond) // the bubble's clock: it moves when nobody has anything to do
 	}
 	e.t.Fatalf("%s: not within a minute", what)
