@@ -66,6 +66,21 @@ func TestFlow(t *testing.T) {
 	require.Equal(t, "L-FLOW", w.violation.Check, "%v", w.violation)
 }
 
+// L-CONV notices a server that has not applied a committed transaction.
+func TestLaggingServer(t *testing.T) {
+	w := healed(t)
+	require.True(t, w.await(settleUs, "L-CONV", "all have applied", w.treesEqual))
+	stuck := slices.IndexFunc(w.servers, func(s *server) bool { return s != w.leader() })
+	w.servers[stuck].looping = true // its event loop never runs again
+	committed := len(w.checker.Canon())
+	for _, c := range w.clients {
+		c.stopped = false
+		c.planNext()
+	}
+	require.True(t, w.await(electUs, "L-OPS", "a commit", func() bool { return len(w.checker.Canon()) > committed }))
+	require.False(t, w.treesEqual())
+}
+
 // A write or a question that stays in a queue is noticed.
 func TestLeftovers(t *testing.T) {
 	w := healed(t)
