@@ -25,8 +25,8 @@ const maxZxid = ^zab.Zxid(0)
 
 // Find returns the place that holds a moment, and the moment's zxid there. p is a data directory,
 // an archive or a file. Find fails unless the data prove what the tree was at that moment: a zxid
-// that the history does not contain, a time in a gap of an archive, and a time near which a leader's
-// clock was set back are errors.
+// that the history does not contain, a time in a gap of an archive, a time near which a leader's clock
+// was set back, and a time about which two runs disagree are errors.
 func Find(p Place, m Moment) (Place, zab.Zxid, error) {
 	disk := p.options().FS
 	runs, err := layout.Runs(disk, p.Dir)
@@ -44,13 +44,13 @@ func Find(p Place, m Moment) (Place, zab.Zxid, error) {
 	if m == (Moment{}) {
 		return places[0], maxZxid, nil
 	}
-	for _, place := range places {
-		if err = s.searchLog(place); err != nil {
-			return p, 0, err
-		}
-		if s.found != nil && m.Zxid == 0 { // a zxid may occur in two histories, a time cannot
-			break
-		}
+	if m.Zxid != 0 {
+		err = s.searchZxid(places)
+	} else {
+		err = s.searchTime(places)
+	}
+	if err != nil {
+		return p, 0, err
 	}
 	if s.found == nil {
 		return p, 0, s.failure(p)
@@ -81,7 +81,6 @@ type search struct {
 
 	found *match
 	next  zab.Zxid // a newer span continues after this txn, and only after the time sought
-	doubt error    // not nil if the time of that span's first txn is not reliable
 	held  []string // what was seen instead, newest first
 }
 
@@ -92,13 +91,44 @@ type match struct {
 	sum   uint32 // of the txn; 0: only a snapshot holds it
 }
 
-// searchLog searches one log. The spans are read only if the log as it stands lacks the moment.
-func (s *search) searchLog(p Place) error {
-	opts := p.options()
-	checked, _ := layout.Checked(opts.FS, p.Dir)     // Open reports the error
-	if !s.archive && !layout.IsRun(opts.FS, p.Dir) { // the server itself keeps this log up to date
-		checked = s.Time
+// searchZxid searches all logs, because a zxid may occur in two histories.
+func (s *search) searchZxid(places []Place) error {
+	for _, p := range places {
+		if err := s.searchLog(p, time.Time{}); err != nil {
+			return err
+		}
 	}
+	return nil
+}
+
+// searchTime finds the newest log that covers the time, and checks it against all others.
+func (s *search) searchTime(places []Place) error {
+	all, err := surveyLogs(places, s.Time)
+	if err != nil {
+		return err
+	}
+	for i, p := range places {
+		disk := p.options().FS
+		checked, _ := layout.Checked(disk, p.Dir)     // Open reports the error
+		if !s.archive && !layout.IsRun(disk, p.Dir) { // the server itself keeps this log up to date
+			checked = s.Time
+		} else if all.refutes(i, checked) {
+			checked = time.Time{}
+		}
+		if err = s.searchLog(p, checked); err != nil {
+			return err
+		}
+		if s.found != nil {
+			return all.confirm(i)
+		}
+	}
+	return nil
+}
+
+// searchLog searches one log, which is known to be complete up to checked. The spans are read only if
+// the log as it stands lacks the moment.
+func (s *search) searchLog(p Place, checked time.Time) error {
+	opts := p.options()
 	if hit, err := s.try(p, checked); hit || err != nil {
 		return err
 	}
@@ -188,17 +218,14 @@ func (s *search) byTime(store *Store, checked time.Time) (z zab.Zxid, ok bool, e
 		}
 		s.note(fmt.Sprintf("%s to %s (zxids %v to %v)", timeText(first), timeText(end), base, store.last))
 	}
-	doubt := times.check()
-	switch {
-	case z == store.Horizon() && !times.reachesBack(): // the time may be in an older span
+	if z == store.Horizon() && !times.reachesBack() { // the time may be in an older span
 		if ok {
-			s.next, s.doubt = z, doubt
+			s.next = z
 		}
 		return 0, false, nil
-	case doubt != nil:
-		return 0, false, doubt
-	case z == s.next && s.doubt != nil:
-		return 0, false, s.doubt
+	}
+	if err = times.check(); err != nil { // the survey skips what overlaps a newer run
+		return 0, false, err
 	}
 	return z, ok || z == s.next || !s.Time.After(last) || !s.Time.After(checked), nil
 }

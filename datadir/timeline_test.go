@@ -11,6 +11,18 @@ import (
 	"quoll/zab"
 )
 
+// after returns the moment that many seconds after a writer started.
+func after(seconds float64) datadir.Moment {
+	return datadir.Moment{Time: time.UnixMilli(writerStartMs + int64(seconds*1000))}
+}
+
+// writeAt writes a txn with the time after(seconds).
+func (w *writer) writeAt(seconds float64) zab.Zxid {
+	w.now = after(seconds).Time.UnixMilli() - 1000 // each txn adds a second
+	w.create("/a-", "", 2)
+	return w.last()
+}
+
 func TestFindAfterAClockStep(t *testing.T) {
 	const refused = -1
 	for name, c := range map[string]struct {
@@ -34,14 +46,11 @@ func TestFindAfterAClockStep(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			disk := vfs.NewMem()
 			w := newWriter(t, disk)
-			start := w.now
 			var zxids []zab.Zxid
 			for _, stamp := range c.stamps {
-				w.now = start + int64(stamp*1000) - 1000 // each txn adds a second
-				w.create("/a-", "", 2)
-				zxids = append(zxids, w.last())
+				zxids = append(zxids, w.writeAt(stamp))
 			}
-			_, z, err := datadir.Find(place(disk), datadir.Moment{Time: time.UnixMilli(start + int64(c.sought*1000))})
+			_, z, err := datadir.Find(place(disk), after(c.sought))
 			if c.want != refused {
 				require.NoError(t, err)
 				require.Equal(t, zxids[c.want], z)

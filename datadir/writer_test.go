@@ -19,6 +19,8 @@ import (
 const (
 	dataDir = "/var/data"
 	logDir  = "/var/log"
+
+	writerStartMs = 1_700_000_000_000
 )
 
 // writer writes the log of a server as the server does: txns of a tree, epochs, truncations, snapshots, purges.
@@ -44,7 +46,7 @@ func newWriter(t require.TestingT, disk vfs.FS) *writer { return newWriterIn(t, 
 
 func newWriterIn(t require.TestingT, disk vfs.FS, data, logs string) *writer {
 	w := &writer{
-		t: t, disk: disk, now: 1_700_000_000_000, digests: map[zab.Zxid]uint64{},
+		t: t, disk: disk, now: writerStartMs, digests: map[zab.Zxid]uint64{},
 		opts: log.Options{FS: disk, Dir: logs, SnapDir: data, Server: 1, Alone: true, Autocreate: true, SegmentBytes: 4096, PreallocBytes: 6000},
 	}
 	w.open()
