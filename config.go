@@ -2,19 +2,21 @@ package quoll
 
 import "quoll/config"
 
-// Config is everything a server is told; a Config with a DataDir and nothing else is a standalone server on port 2181.
+// Config configures a server. A Config with only DataDir set is a standalone server on port 2181.
+// See [config.Config] for the fields.
 type Config = config.Config
 
-// ServerSpec is a member of the ensemble and where it listens: a server.N line of zoo.cfg.
+// ServerSpec describes an ensemble member and its addresses, as a server.N line of zoo.cfg does.
 type ServerSpec = config.ServerSpec
 
-// ConfigError is one fault of a configuration.
+// ConfigError is one error in a configuration.
 type ConfigError = config.Error
 
-// Warning is something in a configuration that has no effect, or another one than its author may think.
+// Warning describes a setting that has no effect, or a different one than its author may expect.
 type Warning = config.Warning
 
-// ReadConfig reads the zoo.cfg at path as Apache ZooKeeper does; defines are what a JVM gets as -Dname=value. See config.Read.
+// ReadConfig reads the zoo.cfg at path as Apache ZooKeeper does. Each element of defines is a
+// system property: "name=value" for a JVM's -Dname=value. See [config.Read].
 func ReadConfig(path string, defines []string) (Config, []Warning, error) {
 	return config.Read(path, defines)
 }

@@ -7,71 +7,72 @@ import (
 	"quoll/zab"
 )
 
-// The core of a server is in the package replica. Programs that were written before it was there find it here.
+// These aliases keep programs compiling that were written before the core moved to package replica
+// and the configuration to package config.
 
-// Peer is the core of a server.
+// Peer is the deterministic core of a server.
 //
 // Deprecated: use replica.Replica.
 type Peer = replica.Replica
 
-// PeerConfig is what the core is told once.
+// PeerConfig configures a Peer.
 //
 // Deprecated: use replica.Config.
 type PeerConfig = replica.Config
 
-// WatchTable is the table of watches.
+// WatchTable stores the watches that clients have set.
 //
 // Deprecated: use replica.WatchTable.
 type WatchTable = replica.WatchTable
 
-// ViewTable is the table of frozen trees.
+// ViewTable tracks the frozen views of the tree.
 //
 // Deprecated: use replica.ViewTable.
 type ViewTable = replica.ViewTable
 
-// Actions is what a turn of inputs asks of the world.
+// Actions holds the effects that the host must perform after a batch of inputs.
 //
 // Deprecated: use replica.Actions.
 type Actions = replica.Actions
 
-// Sink receives what Apply tells.
+// Sink receives the results of Apply.
 //
 // Deprecated: use replica.Sink.
 type Sink = replica.Sink
 
-// Answer answers a request that needs no txn.
+// Answer is the response to a request that needs no transaction.
 //
 // Deprecated: use replica.Answer.
 type Answer = replica.Answer
 
-// Conn is what the core knows of a client connection.
+// Conn is the core's state for one client connection.
 //
 // Deprecated: use replica.Conn.
 type Conn = replica.Conn
 
-// Step says what the shell must do for a frame.
+// Step is the action that the host must take for a request frame.
 //
 // Deprecated: use replica.Step.
 type Step = replica.Step
 
-// Handled is what Handle returns.
+// Handled is the result of Handle.
 //
 // Deprecated: use replica.Handled.
 type Handled = replica.Handled
 
-// Outgoing is what a client is to read.
+// Outgoing is output to be sent to a client.
 //
 // Deprecated: use replica.Outgoing.
 type Outgoing = replica.Outgoing
 
-// Ticket names a request of a connection.
+// Ticket identifies a request on a connection.
 //
 // Deprecated: use replica.Ticket.
 type Ticket = replica.Ticket
 
-// The constants of the core.
+// Step values and default limits of the core.
 //
-// Deprecated: use those of the package replica.
+// Deprecated: use the constants in package replica.
 const (
 	StepNone         = replica.StepNone
 	StepSubmit       = replica.StepSubmit
@@ -83,7 +84,7 @@ const (
 	DefaultLeadBytes = replica.DefaultLeadBytes
 )
 
-// NewPeer returns a Replica.
+// NewPeer returns a new Peer.
 //
 // Deprecated: use replica.New.
 func NewPeer(cfg PeerConfig, state zab.State, t *tree.Tree, watches WatchTable, views ViewTable) *Peer {
@@ -92,7 +93,7 @@ func NewPeer(cfg PeerConfig, state zab.State, t *tree.Tree, watches WatchTable, 
 
 // Defaults and limits of Config.
 //
-// Deprecated: use those of the package config.
+// Deprecated: use the constants in package config.
 const (
 	DefaultClientAddress          = config.DefaultClientAddress
 	DefaultTickTime               = config.DefaultTickTime

@@ -19,9 +19,9 @@ var ErrDataAside = server.ErrDataAside
 // Server is a running server. Its methods are safe for concurrent use.
 type Server struct{ impl *server.Server }
 
-// Start runs a server until ctx ends, Shutdown is called or a disk write fails. It returns once the
-// ports are bound and the data is loaded; clients are served as soon as there is a leader. It fails
-// if cfg is invalid, the data directory is unreadable or a port is in use.
+// Start runs a server until ctx is done, Shutdown is called or a disk write fails. It returns once
+// the ports are bound and the data is loaded; clients are served as soon as there is a leader. It
+// fails if cfg is invalid, the data directory is unreadable or a port is in use.
 func Start(ctx context.Context, cfg Config) (*Server, error) {
 	impl, err := server.Start(ctx, cfg)
 	if err != nil {
@@ -30,23 +30,25 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	return &Server{impl}, nil
 }
 
-// Shutdown stops the server and waits until it has exited or ctx ends. Every acknowledged write is
-// on disk. Clients with requests in flight see a connection loss.
+// Shutdown stops the server and waits until it has exited or ctx is done. Every acknowledged write
+// is on disk. Clients with requests in flight see a connection loss.
 func (s *Server) Shutdown(ctx context.Context) error { return s.impl.Shutdown(ctx) }
 
 // AwaitServing blocks until the server accepts client requests.
 func (s *Server) AwaitServing(ctx context.Context) error { return s.impl.AwaitServing(ctx) }
 
-// Status returns what the four-letter words report. It walks the data directory to compute its size.
+// Status returns the state that the four-letter words report. It walks the data directory to
+// compute the size of its files.
 func (s *Server) Status() admin.Status { return s.impl.Status() }
 
-// Done is closed when the server has stopped and all its goroutines have exited.
+// Done returns a channel that is closed when the server has stopped and all its goroutines have
+// exited.
 func (s *Server) Done() <-chan struct{} { return s.impl.Done() }
 
-// Err returns why the server stopped: nil while it runs, ErrClosed after Shutdown.
+// Err returns the reason that the server stopped: nil while it runs, ErrClosed after Shutdown.
 func (s *Server) Err() error { return s.impl.Err() }
 
-// ClientAddr returns the client address, or the TLS client address if there is no other.
+// ClientAddr returns the client address, or the TLS client address if there is no plaintext port.
 func (s *Server) ClientAddr() string { return s.impl.ClientAddr() }
 
 // SecureClientAddr returns the TLS client address, or "" if there is no separate TLS port.
@@ -55,8 +57,8 @@ func (s *Server) SecureClientAddr() string { return s.impl.SecureClientAddr() }
 // AdminAddr returns the address of the admin server, or "" if it is disabled or its port is in use.
 func (s *Server) AdminAddr() string { return s.impl.AdminAddr() }
 
-// MetricsAddr returns the address of the Prometheus endpoint, the plain one if there is also one
-// with TLS. It returns "" if the endpoint is disabled or its port is in use.
+// MetricsAddr returns the address of the Prometheus endpoint, preferring HTTP if HTTPS is enabled
+// too. It returns "" if the endpoint is disabled or its port is in use.
 func (s *Server) MetricsAddr() string { return s.impl.MetricsAddr() }
 
 // Metrics returns all metrics under their Prometheus names.

@@ -14,7 +14,7 @@ const (
 
 // adminCfg holds the admin.* keys, which depend on each other.
 type adminCfg struct {
-	enabled, disabled bool // as admin.enableServer says
+	enabled, disabled bool // from admin.enableServer
 	host              string
 	port              toolPort
 }
@@ -32,7 +32,8 @@ func setAdminPort(z *zooCfg, value string) error {
 
 func setAdmin(z *zooCfg, value string) error {
 	on, err := properties.Bool(value)
-	z.admin.enabled, z.admin.disabled = on, z.admin.disabled || !on
+	z.admin.enabled = on
+	z.admin.disabled = z.admin.disabled || !on
 	return err
 }
 
@@ -58,7 +59,8 @@ func (c *Config) AdminHasTLS() bool { return c.AdminAddress != "" && (c.AdminTLS
 // certificate, so none is required unless AdminClientAuth is set.
 func (c *Config) AdminCertificates() secure.Settings {
 	settings := c.LinkCertificates
-	settings.ClientAuth, settings.ClientHostname = "none", secure.No
+	settings.ClientAuth = "none"
+	settings.ClientHostname = secure.No
 	if c.AdminClientAuth {
 		settings.ClientAuth = "need"
 	}

@@ -135,7 +135,8 @@ func (c *Config) checkClients(f *faultList) {
 	f.atLeast("znode.container.maxNeverUsedIntervalMs", c.ContainerMaxNeverUsed.Milliseconds(), 0)
 }
 
-// maxMaxBuffer keeps a request, and the txn that it becomes, below the frame limit between servers.
+// maxMaxBuffer keeps a request, and the transaction that it becomes, below the frame limit between
+// servers.
 const maxMaxBuffer = 64 << 20
 
 func (c *Config) checkEnsemble(f *faultList) {
@@ -160,7 +161,7 @@ func (c *Config) checkEnsemble(f *faultList) {
 		f.add("myid", "%d is this server's ID, but there is no server.%d line", c.MyID, c.MyID)
 	}
 	if len(*f) > sound {
-		return // the membership would repeat the same faults
+		return // the membership would repeat the same errors
 	}
 	if _, err := c.Ensemble(); err != nil {
 		for _, fault := range Faults(err) {

@@ -53,7 +53,8 @@ func joinHostPort(host string, port int) string {
 // Standalone reports whether the server runs on its own rather than as an ensemble member.
 func (c *Config) Standalone() bool { return len(c.Servers) == 0 }
 
-// Self returns this server's line, or false if there is none, as on a standalone server.
+// Self returns this server's entry in Servers, or false if there is none, as on a standalone
+// server.
 func (c *Config) Self() (ServerSpec, bool) {
 	i := slices.IndexFunc(c.Servers, func(s ServerSpec) bool { return s.ID == c.MyID })
 	if i < 0 {

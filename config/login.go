@@ -69,7 +69,8 @@ func setFlag(field func(*zooCfg) *bool) func(*zooCfg, string) error {
 // setSchemes parses a list of authentication schemes.
 func setSchemes(z *zooCfg, value string) error {
 	for scheme := range strings.SplitSeq(value, ",") {
-		if scheme = strings.TrimSpace(scheme); scheme != "" {
+		scheme = strings.TrimSpace(scheme)
+		if scheme != "" {
 			z.required.schemes = append(z.required.schemes, scheme)
 		}
 	}
@@ -79,10 +80,12 @@ func setSchemes(z *zooCfg, value string) error {
 // finishRequiredAuth determines whether and how clients must authenticate. As in ZooKeeper,
 // sessionRequireClientSASLAuth takes precedence.
 func (z *zooCfg) finishRequiredAuth() {
-	d, key := &z.required, "enforce.auth.schemes"
+	d := &z.required
+	key := "enforce.auth.schemes"
 	switch {
 	case d.login:
-		z.cfg.RequireAuth, key = []string{zab.SchemeSASL}, "sessionRequireClientSASLAuth"
+		z.cfg.RequireAuth = []string{zab.SchemeSASL}
+		key = "sessionRequireClientSASLAuth"
 	case d.enforced && len(d.schemes) == 0:
 		z.fail(z.at("enforce.auth.enabled"), "needs an authentication scheme: also set enforce.auth.schemes, for example to sasl")
 	case d.enforced:
@@ -96,7 +99,7 @@ func (z *zooCfg) finishRequiredAuth() {
 		z.warn(z.at(key), "%s", noLoginFile)
 	default:
 		z.fail(z.at(key), "%s", noLoginFile)
-		z.refused["enforce.auth.schemes"] = true // or checkRequiredAuth says it again
+		z.refused["enforce.auth.schemes"] = true // or checkRequiredAuth reports it again
 	}
 }
 

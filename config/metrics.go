@@ -86,7 +86,8 @@ func (z *zooCfg) finishMetrics() {
 	if !m.port.set && !m.securePort.set {
 		m.port = toolPort{set: true, number: metricsPort}
 	}
-	z.cfg.MetricsAddress, z.cfg.SecureMetricsAddress = m.port.address(m.host), m.securePort.address(m.host)
+	z.cfg.MetricsAddress = m.port.address(m.host)
+	z.cfg.SecureMetricsAddress = m.securePort.address(m.host)
 	if z.cfg.SecureMetricsAddress != "" {
 		z.finishMetricsTLS()
 	}
@@ -95,7 +96,8 @@ func (z *zooCfg) finishMetrics() {
 // finishMetricsTLS applies the metricsProvider.ssl.* keys. By default, clients need a certificate.
 func (z *zooCfg) finishMetricsTLS() {
 	t := &z.cfg.MetricsTLS
-	need, want := true, false
+	need := true
+	want := false
 	for _, s := range z.metrics.tls {
 		key := strings.TrimPrefix(s.name, metricsTLS)
 		var note string

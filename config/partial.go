@@ -13,29 +13,29 @@ import (
 // Need is the part of a configuration that a tool depends on.
 type Need int
 
-// The needs of the tools.
+// The parts that a tool can require.
 const (
 	// NeedDirectories is dataDir and dataLogDir as written. The file may be ZooKeeper's, and myid
 	// may be missing on a host that is being restored.
 	NeedDirectories Need = iota
 	// NeedClientAddress is a client port, with the TLS settings if there is no plaintext port.
 	NeedClientAddress
-	// NeedStartup is what decides how a server opens its data: the directories, the members, myid
-	// and the settings of the log.
+	// NeedStartup is the settings that determine how a server opens its data: the directories, the
+	// members, myid and the settings of the log.
 	NeedStartup
 	// NeedNewEnsemble is NeedStartup with the server list as written; see ReadAsWritten.
 	NeedNewEnsemble
 )
 
-// Partial is a configuration of which only the needed part is known to be valid.
+// Partial is a configuration in which only the required part is known to be valid.
 type Partial struct {
 	Config
 	Keys     map[string]string // the settings of zoo.cfg itself, as written
 	Warnings []Warning         // the errors in the other parts
 }
 
-// ReadFor is Read for a tool. It fails only for errors in what the tool needs, so that a mistake
-// elsewhere does not prevent a repair or fail a probe.
+// ReadFor is like Read, but for a tool. It fails only on errors in the part that need selects, so
+// that a mistake elsewhere does not prevent a repair or fail a probe.
 func ReadFor(path string, defines []string, need Need) (p Partial, err error) {
 	readFile := memory.ReadFile
 	if need == NeedNewEnsemble {
@@ -45,7 +45,8 @@ func ReadFor(path string, defines []string, need Need) (p Partial, err error) {
 	if err != nil {
 		return p, err
 	}
-	p.Config, p.Keys = z.cfg, z.written
+	p.Config = z.cfg
+	p.Keys = z.written
 	var fatal []error
 	for i, fault := range z.faults {
 		if e, ok := errors.AsType[*Error](fault); ok && !z.affects(e, i < z.syntaxErrors, need) {

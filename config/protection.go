@@ -55,7 +55,8 @@ func nearMiss(name string, keys []string) (key string, ok bool) {
 // withinEdits reports whether n insertions, deletions, substitutions or swaps can turn a into b.
 func withinEdits(a, b string, n int) bool {
 	for a != "" && b != "" && a[0] == b[0] {
-		a, b = a[1:], b[1:]
+		a = a[1:]
+		b = b[1:]
 	}
 	if a == "" || b == "" || n == 0 {
 		return len(a)+len(b) <= n
@@ -64,13 +65,15 @@ func withinEdits(a, b string, n int) bool {
 	return withinEdits(a[1:], b, n-1) || withinEdits(a, b[1:], n-1) || withinEdits(a[1:], b[1:], n-1) || swapped && withinEdits(a[2:], b[2:], n-1)
 }
 
-// rejectNearMiss fails an unknown key that tries to enable a protection, and reports whether it did.
+// rejectNearMiss fails an unknown key that tries to enable a protection, and reports whether it
+// did.
 func (z *zooCfg) rejectNearMiss(s setting) bool {
 	key, ok := nearMiss(strings.TrimPrefix(s.name, "zookeeper."), slices.Concat(protections, restrictions))
-	if ok = ok && isDemand(s.value); ok {
-		z.fail(s, misspelled, key)
+	if !ok || !isDemand(s.value) {
+		return false
 	}
-	return ok
+	z.fail(s, misspelled, key)
+	return true
 }
 
 // unknownTLSKey reports a key that is unknown after its prefix. used says whether that TLS is on.

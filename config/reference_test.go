@@ -20,7 +20,7 @@ var update = flag.Bool("update", false, "rewrite docs/CONFIGURATION.md")
 const (
 	referencePage = "../docs/CONFIGURATION.md"
 	// generatedMark separates the hand-written introduction of the page from the generated tables.
-	generatedMark = "<!-- Generated from config/keys.go and config/ignored.go by: go test ./config -run Reference -update -->\n"
+	generatedMark = "<!-- Generated from config/keys*.go and config/ignored.go by: go test ./config -run Reference -update -->\n"
 )
 
 // The tables in docs/CONFIGURATION.md match the code.

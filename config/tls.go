@@ -41,10 +41,14 @@ func (z *zooCfg) finishTLS() {
 	var forClients secure.Settings // ssl.server.trustStore.* of ZooKeeper 3.10, which has precedence
 	for _, s := range z.tls {
 		key, isLink := strings.CutPrefix(s.name, linkTLS)
-		settings, used, way := &z.cfg.LinkCertificates, linksHaveTLS, "sslQuorum=true"
+		settings := &z.cfg.LinkCertificates
+		used := linksHaveTLS
+		way := "sslQuorum=true"
 		if !isLink {
 			key = strings.TrimPrefix(s.name, "ssl.")
-			settings, used, way = &z.cfg.ClientTLS, z.clientsHaveTLS(), "secureClientPort or client.portUnification=true"
+			settings = &z.cfg.ClientTLS
+			used = z.clientsHaveTLS()
+			way = "secureClientPort or client.portUnification=true"
 		}
 		if rest, ok := strings.CutPrefix(key, "server.trustStore."); ok && !isLink {
 			if _, err := forClients.Set("trustStore."+rest, s.value); err == nil {

@@ -149,7 +149,8 @@ func setFsyncWarning(z *zooCfg, value string) error {
 // setBindAttempts treats 0 as no limit.
 func setBindAttempts(z *zooCfg, value string) error {
 	n, err := notNegative.parse(value, math.MaxInt32)
-	if z.cfg.BindAttempts = int(n); n == 0 && err == nil {
+	z.cfg.BindAttempts = int(n)
+	if n == 0 && err == nil {
 		z.cfg.BindAttempts = -1
 	}
 	return err
