@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"quoll/internal/peers"
 	"quoll/metrics"
 	"quoll/transport/fourletter"
 )
@@ -124,7 +125,8 @@ func (w *Words) overview(out http.ResponseWriter, _ *http.Request) {
 			http.Error(out, err.Error(), http.StatusInternalServerError)
 			return
 		}
-		c.at, c.text = time.Now(), text
+		c.at = time.Now()
+		c.text = text
 	}
 	out.Header().Set("Content-Type", "application/json")
 	out.Header().Set("X-Content-Type-Options", "nosniff")
@@ -162,7 +164,8 @@ func (w *Words) buildOverview() *overview {
 	asked.Wait()
 	for i := range members {
 		s := &o.Servers[i]
-		s.ID, s.Observer = members[i].ID, members[i].Observer
+		s.ID = members[i].ID
+		s.Observer = members[i].Observer
 		s.Host, _, _ = net.SplitHostPort(members[i].QuorumAddress)
 	}
 	o.computeLag()
@@ -250,7 +253,8 @@ func (o *overview) computeLag() {
 			continue
 		}
 		s.Zxid = "0x" + strconv.FormatUint(s.zxid, 16)
-		if s.Behind = -1; last-s.zxid < epoch {
+		s.Behind = -1
+		if last-s.zxid < epoch {
 			s.Behind = int64(last - s.zxid)
 		}
 	}
@@ -259,7 +263,10 @@ func (o *overview) computeLag() {
 // assessHealth summarizes the ensemble's health from this server's point of view. Other servers may
 // be able to reach members that this one cannot.
 func (o *overview) assessHealth() {
-	serving, voters, voting, least := 0, 0, 0, ""
+	serving := 0
+	voters := 0
+	voting := 0
+	least := ""
 	var without []string
 	var here *serverView
 	for i := range o.Servers {
@@ -292,29 +299,32 @@ func (o *overview) assessHealth() {
 	all := len(o.Servers)
 	switch {
 	case here.Why == fourletter.DiskBehind:
-		o.Health, o.Text = unavailable, "This server's disk is behind the quorum's, so it turns clients away until the disk recovers."
+		o.Health = unavailable
+		o.Text = "This server's disk is behind the quorum's, so it turns clients away until the disk recovers."
 	case here.Why == fourletter.LeaseRefuses:
-		o.Health, o.Text = unavailable, "This server turns clients away. "+fourletter.LeaseRefuses+"."
+		o.Health = unavailable
+		o.Text = "This server turns clients away. " + fourletter.LeaseRefuses + "."
 	case here.State == string(ModeReadOnly) || !here.serves():
-		o.Health, o.Text = unavailable, fmt.Sprintf("This server has no leader, so it accepts no writes. It can reach %d of %d voters, including itself.", voting, voters)
+		o.Health = unavailable
+		o.Text = fmt.Sprintf("This server has no leader, so it accepts no writes. It can reach %d of %d voters, including itself.", voting, voters)
 	case all == 1:
-		o.Health, o.Text = healthy, "This server is serving clients."
+		o.Health = healthy
+		o.Text = "This server is serving clients."
 	case serving == all:
-		o.Health, o.Text = healthy, fmt.Sprintf("All %d servers are serving clients.", all)
+		o.Health = healthy
+		o.Text = fmt.Sprintf("All %d servers are serving clients.", all)
 	default:
-		o.Health, o.Text = degraded, fmt.Sprintf("%s%d of %d servers are serving clients. %s", least, serving, all, strings.Join(without, " "))
+		o.Health = degraded
+		o.Text = fmt.Sprintf("%s%d of %d servers are serving clients. %s", least, serving, all, strings.Join(without, " "))
 	}
 }
-
-// lastingFaultMs is how long a channel must have failed to count: longer than a reconnection takes.
-const lastingFaultMs = 5000
 
 // assessNetwork warns of failed connections that clients do not notice yet.
 func (o *overview) assessNetwork() {
 	for i := range o.Peers {
 		p := &o.Peers[i]
 		observers := p.Observer && slices.ContainsFunc(o.Servers, func(s serverView) bool { return s.ID == o.Self && s.Observer })
-		if o.Health == healthy && !observers && max(p.Election.FailedMs, p.Quorum.FailedMs) >= lastingFaultMs {
+		if o.Health == healthy && !observers && max(p.Election.FailedMs, p.Quorum.FailedMs) >= peers.LastingFailureMs {
 			o.Health = degraded
 			o.Text += fmt.Sprintf(" The connection to server %d has failed, which may prevent the next election.", p.ID)
 		}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quoll/internal/peers"
 	"quoll/transport/fourletter"
 	"quoll/zab"
 )
@@ -14,9 +15,6 @@ import (
 // This file examines the connections between the servers, from their replies to diag.
 
 const (
-	// lastingMs is how long a channel must have failed. After a restart, a dial that was already
-	// under way and the next one take less.
-	lastingMs = 5000
 	// aliveLagMs is the lag up to which the leader's word shows that a learner is running.
 	aliveLagMs = 2000
 	// shownFaults limits the connections that one finding describes.
@@ -118,7 +116,8 @@ func evidentFaults(servers []Server) (all []fault) {
 		peers := peersOf(s)
 		for j := range peers {
 			p := &peers[j]
-			election, link := fault{s, p.ID, false, &p.Election}, fault{s, p.ID, true, &p.Quorum}
+			election := fault{s, p.ID, false, &p.Election}
+			link := fault{s, p.ID, true, &p.Quorum}
 			switch {
 			case p.Observer || s.Diagnosis.Condition == fourletter.Observer: // no quorum depends on them
 			case p.Election.Failed() && election.refused():
@@ -132,7 +131,7 @@ func evidentFaults(servers []Server) (all []fault) {
 }
 
 func isBlocked(c *fourletter.Channel) bool {
-	return c.State == fourletter.ChannelBlocked && c.FailedMs >= lastingMs
+	return c.State == fourletter.ChannelBlocked && c.FailedMs >= peers.LastingFailureMs
 }
 
 // inService reports whether a member serves clients or, if it was not examined, is evidently running.
@@ -173,7 +172,7 @@ func latentFaults(servers []Server) (all []fault) {
 // electionBroken reports whether the election channel from s to p has a lasting fault that s is the
 // one to describe. other is p's own reply, or nil. It must agree, since it may have just started.
 func electionBroken(s *Server, p *fourletter.Peer, other *Server) bool {
-	if p.Election.FailedMs < lastingMs {
+	if p.Election.FailedMs < peers.LastingFailureMs {
 		return false
 	}
 	if other == nil || !diagnosed(other) {
@@ -184,7 +183,7 @@ func electionBroken(s *Server, p *fourletter.Peer, other *Server) bool {
 	switch {
 	case back == nil:
 		return s.Mode == "observer" || slices.Contains(other.Diagnosis.Unreachable, id)
-	case back.Election.FailedMs < lastingMs:
+	case back.Election.FailedMs < peers.LastingFailureMs:
 		return false
 	case p.Election.Failing != back.Election.Failing:
 		return p.Election.Failing
@@ -240,7 +239,8 @@ func network(servers []Server) []Finding {
 		f.Meaning = "Clients are served, but an observer stops serving if a voter that it cannot connect to becomes the leader."
 	}
 	if !couldReplaceLeader(servers, faults) && couldReplaceLeader(servers, nil) {
-		f.Illness, f.Fact = ElectionWouldFail, "the next election would fail: "+f.Fact
+		f.Illness = ElectionWouldFail
+		f.Fact = "the next election would fail: " + f.Fact
 		f.Meaning = "Clients are served only for as long as the present leader runs. Restart no server until this is fixed."
 	}
 	return []Finding{f}
@@ -282,7 +282,8 @@ func ensembleOf(d *fourletter.Diagnosis) (*zab.Ensemble, error) {
 	}
 	for _, w := range d.Weights {
 		id := zab.MakeServerID(w.ID)
-		cfg.Groups[w.Group], cfg.Weights[id] = append(cfg.Groups[w.Group], id), w.Weight
+		cfg.Groups[w.Group] = append(cfg.Groups[w.Group], id)
+		cfg.Weights[id] = w.Weight
 	}
 	return zab.NewEnsemble(cfg)
 }

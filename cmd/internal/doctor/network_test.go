@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/internal/peers"
 	"quoll/transport/fourletter"
 )
 
@@ -46,7 +47,7 @@ func cut(s []Server, cause string, ids ...int) {
 	for _, a := range ids {
 		for _, b := range ids {
 			if a != b {
-				view(s, a, b).Election = failing(fourletter.ChannelDown, cause, lastingMs)
+				view(s, a, b).Election = failing(fourletter.ChannelDown, cause, peers.LastingFailureMs)
 			}
 		}
 	}
@@ -54,7 +55,7 @@ func cut(s []Server, cause string, ids ...int) {
 
 func blockPeerPort(s []Server, to int, from ...int) {
 	for _, id := range from {
-		view(s, id, to).Quorum = failing(fourletter.ChannelBlocked, "timeout", lastingMs)
+		view(s, id, to).Quorum = failing(fourletter.ChannelBlocked, "timeout", peers.LastingFailureMs)
 	}
 }
 
@@ -122,13 +123,15 @@ func TestNoFalseAlarms(t *testing.T) {
 		"observers": func(s []Server) { cut(s, "timeout", 4, 5) },
 		"just restarted": func(s []Server) {
 			cut(s, "connection refused", 2, 3)
-			view(s, 3, 2).Election.FailedMs = lastingMs - 1
+			view(s, 3, 2).Election.FailedMs = peers.LastingFailureMs - 1
 		},
 		"an earlier release that has just restarted": func(s []Server) {
 			cut(s, "connection refused", 2, 3)
 			s[2].Diagnosis.Peers = nil
 		},
-		"one failed probe": func(s []Server) { view(s, 2, 3).Quorum = failing(fourletter.ChannelBlocked, "timeout", lastingMs-1) },
+		"one failed probe": func(s []Server) {
+			view(s, 2, 3).Quorum = failing(fourletter.ChannelBlocked, "timeout", peers.LastingFailureMs-1)
+		},
 		"earlier releases": func(s []Server) { s[0].Diagnosis, s[1].Diagnosis.Peers = nil, nil },
 	} {
 		s := connected(3, 2)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/peers"
 	"quoll/transport/fourletter"
 )
 
@@ -31,7 +32,8 @@ func (s *serverStatus) peers() []fourletter.Peer {
 
 // leaderColumns returns a server's round trip to the leader and its lag, as cells of a table.
 func leaderColumns(s *serverStatus, all []serverStatus) (roundTrip, lag string) {
-	roundTrip, lag = "-", "-"
+	roundTrip = "-"
+	lag = "-"
 	for _, p := range s.peers() {
 		if p.Leads {
 			roundTrip = roundTripCell(&p.Election)
@@ -40,7 +42,8 @@ func leaderColumns(s *serverStatus, all []serverStatus) (roundTrip, lag string) 
 	for i := range all {
 		for _, p := range all[i].peers() {
 			if p.LagMs != nil && s.diagnosis != nil && p.ID == s.diagnosis.ID {
-				roundTrip, lag = roundTripCell(&p.Election), millisecondsCell(*p.LagMs)
+				roundTrip = roundTripCell(&p.Election)
+				lag = millisecondsCell(*p.LagMs)
 			}
 		}
 	}
@@ -88,9 +91,6 @@ func lastErrorCell(c *fourletter.Channel) string {
 	return fmt.Sprintf("%v ago: %s", age.Round(time.Second), printable(c.LastError()))
 }
 
-// lastingFaultMs is how long a channel must have failed for a warning: longer than a reconnection takes.
-const lastingFaultMs = 5000
-
 // warnOfChannels names the failed channels between servers that serve clients.
 func warnOfChannels(c *cli.Console, servers []string, all []serverStatus) {
 	serves := func(id uint64) bool {
@@ -99,7 +99,7 @@ func warnOfChannels(c *cli.Console, servers []string, all []serverStatus) {
 	for i := range all {
 		var failed []uint64
 		for _, p := range all[i].peers() {
-			if all[i].err == nil && serves(p.ID) && max(p.Election.FailedMs, p.Quorum.FailedMs) >= lastingFaultMs {
+			if all[i].err == nil && serves(p.ID) && max(p.Election.FailedMs, p.Quorum.FailedMs) >= peers.LastingFailureMs {
 				failed = append(failed, p.ID)
 			}
 		}
