@@ -20,7 +20,8 @@ type publishedLease struct {
 // publishLease shows a renewed lease to the connections. Those that the previous one no longer
 // holds are closed first: this process may have been suspended while their sessions expired.
 func (m *Manager) publishLease() {
-	old, lease := m.lease.Load(), m.replica.Lease()
+	old := m.lease.Load()
+	lease := m.replica.Lease()
 	if lease == old.Lease {
 		return
 	}
@@ -46,7 +47,8 @@ func (m *Manager) LeaseRefuses() bool { return time.Duration(m.refusing.Load()) 
 // and subtracts it otherwise. Above refusalTime there is room for one interval between renewals, so
 // a lease that admits for only part of each interval does not make the result flap.
 func (m *Manager) measureRefusals(now time.Time) {
-	elapsed, total := now.Sub(m.ticked), time.Duration(m.refusing.Load())
+	elapsed := now.Sub(m.ticked)
+	total := time.Duration(m.refusing.Load())
 	m.ticked = now
 	switch {
 	case !m.gate.IsOpen():
@@ -62,7 +64,9 @@ func (m *Manager) measureRefusals(now time.Time) {
 // closeUnconfirmed disconnects the clients whose sessions could expire without their knowledge,
 // because this server has not heard from the leader for too long.
 func (m *Manager) closeUnconfirmed() {
-	kept, lease, now := m.replica.Keeps(), m.lease.Load(), m.clock()
+	kept := m.replica.Keeps()
+	lease := m.lease.Load()
+	now := m.clock()
 	if kept && lease.Holds(m.limits.MinSessionMs, now) {
 		return
 	}
@@ -79,7 +83,7 @@ func (t *table) closeUnconfirmed(kept bool, lease session.Lease, nowMs int64) (n
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, c := range t.conns {
-		c.mu.Lock()
+		c.lockInLoop()
 		gone := c.leasedMs.Load() > 0 && (c.Open() && !kept || !lease.Holds(c.TimeoutMs, nowMs))
 		c.mu.Unlock()
 		if gone && c.close() {

@@ -16,7 +16,7 @@ import (
 // while the client is written to.
 
 const (
-	listingPatience = 10 * time.Second // how long a reader may keep another listing waiting
+	listingTimeout = 10 * time.Second // how long a reader may keep another listing waiting
 
 	// One pass over the table notes the paths of this many watches, or of one in passShare if that is
 	// more, which bounds the number of passes.
@@ -72,7 +72,7 @@ func (m *Manager) reclaimListing(compactionDue bool) {
 	if compactionDue && m.pool.ClientRoom(memory.Growth) <= 0 {
 		r.delayedMemory += reclaimPeriod
 	}
-	if r.delayedListings > listingPatience || r.delayedMemory > minStall {
+	if r.delayedListings > listingTimeout || r.delayedMemory > minStall {
 		r.conn.reject(refusedSlowListing)
 	}
 }

@@ -104,12 +104,12 @@ func TestStalledListingGivesWayToAnother(t *testing.T) {
 
 			stalled := r.startListing(word)
 			require.Less(r, r.m.pool.Used(memory.Responses), int64(len(want)/10))
-			r.reclaimFor(listingPatience + time.Second)
+			r.reclaimFor(listingTimeout + time.Second)
 			require.True(r, stalled.connected(), "nothing waits for it")
 			require.Equal(r, 2000, r.m.watches.total(), "the table is not locked")
 
 			next := r.startListing(word)
-			r.reclaimFor(listingPatience)
+			r.reclaimFor(listingTimeout)
 			require.True(r, stalled.connected())
 			r.reclaimFor(reclaimPeriod)
 			require.False(r, stalled.connected())
