@@ -209,7 +209,7 @@ func TestReleasedServerAndLogins(t *testing.T) {
 			}
 			conn, err := m.Host("h2").Dial(t.Context(), "h1:2888")
 			require.NoError(t, err)
-			say(t, conn, releasedLinkDialer)
+			sendRecorded(t, conn, releasedLinkDialer)
 			synctest.Wait()
 			require.Equal(t, releasedLearner, leader.received(1))
 			require.NoError(t, conn.Close())

@@ -451,7 +451,7 @@ func TestAdminRestoreInterrupted(t *testing.T) {
 // A restore leaves no session behind.
 func TestAdminRestoreClosesItsSession(t *testing.T) {
 	inEnsemble(t, 1, 0, withRestore, func(e *ensemble) {
-		e.session(0).does(1, wire.OpCloseSession, nil)
+		e.session(0).requireOK(1, wire.OpCloseSession, nil)
 		e.mustRestore(0, e.snapshot(0))
 		require.Zero(t, e.status(0).Sessions)
 	})

@@ -46,7 +46,7 @@ func TestLocalProbesPassAtMaxCnxns(t *testing.T) {
 		e.session(0)
 		require.Contains(t, e.asks(0, "srvr"), "Mode: ")
 		c := e.raw(0)
-		c.say(frame(make([]byte, 28))) // a handshake
+		c.send(frame(make([]byte, 28))) // a handshake
 		c.ends()
 	})
 }

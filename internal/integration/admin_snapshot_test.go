@@ -105,7 +105,7 @@ func TestAdminSnapshotThatIsPurged(t *testing.T) {
 		c := e.session(0)
 		first := restored(t, e.snapshot(0)).Applied()
 		for range 5 {
-			c.does(1, wire.OpSetData, setData("/", "", -1))
+			c.requireOK(1, wire.OpSetData, setData("/", "", -1))
 			e.snapshot(0)
 		}
 		saved, err := e.servers[0].OpenSnapshotFrom(first)

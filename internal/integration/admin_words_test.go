@@ -15,7 +15,7 @@ import (
 func (e *ensemble) asks(i int, word string) string {
 	e.t.Helper()
 	c := e.raw(i)
-	c.say([]byte(word))
+	c.send([]byte(word))
 	text, err := io.ReadAll(c.nc)
 	require.NoError(e.t, err)
 	return string(text)
@@ -26,7 +26,7 @@ func (e *ensemble) asks(i int, word string) string {
 func TestConsKeepsTheLastXid(t *testing.T) {
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
 		c, idle := e.session(0), e.session(0)
-		c.does(0x17, wire.OpExists, plain("/"))
+		c.requireOK(0x17, wire.OpExists, plain("/"))
 		c.rests()
 		require.Regexp(t, `sent=3,sid=0x[0-9a-f]+,lop=PING,est=\d+,to=10000,lcxid=0x17,lzxid=`, e.asks(0, "cons"))
 		idle.rests()
@@ -41,7 +41,7 @@ func TestConsKeepsTheLastXid(t *testing.T) {
 func TestDumpShowsExpiry(t *testing.T) {
 	inEnsemble(t, 3, 0, nil, func(e *ensemble) {
 		c := e.session(e.follower())
-		c.does(1, wire.OpCreate, create("/e", "", wire.Ephemeral))
+		c.requireOK(1, wire.OpCreate, create("/e", "", wire.Ephemeral))
 		e.converge()
 		before := time.Now()
 		text := e.asks(e.leader(), "dump")

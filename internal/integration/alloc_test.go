@@ -25,7 +25,7 @@ type serverWriter struct {
 func (e *ensemble) writer(i int) *serverWriter {
 	c := e.session(i)
 	path := fmt.Sprintf("/of-%d", c.session)
-	c.does(1, wire.OpCreate, create(path, "", wire.Persistent))
+	c.requireOK(1, wire.OpCreate, create(path, "", wire.Persistent))
 	w := &serverWriter{rawConn: c, body: make([]byte, 1<<10)}
 	require.NoError(e.t, c.nc.SetReadDeadline(time.Time{}))
 	for _, f := range wiretest.SetDataBatch(path, allocBatch) {

@@ -43,23 +43,23 @@ func TestAuditLog(t *testing.T) {
 	adjust, lines := auditLog(t)
 	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
 		c := e.session(1)
-		c.does(1, wire.OpAuth, auth("digest", "bob:secret"))
-		c.does(2, wire.OpCreate, create("/a-", "", wire.PersistentSequential))
-		c.does(3, wire.OpGetData, plain("/"))
-		c.does(4, wire.OpSync, onPath("/"))
+		c.requireOK(1, wire.OpAuth, auth("digest", "bob:secret"))
+		c.requireOK(2, wire.OpCreate, create("/a-", "", wire.PersistentSequential))
+		c.requireOK(3, wire.OpGetData, plain("/"))
+		c.requireOK(4, wire.OpSync, onPath("/"))
 		c.refuses(wire.BadArguments, 5, wire.OpSetData, setData("/b\nresult=success", "", -1))
 		acl := wire.SetACLRequest{Path: []byte("/a-0000000000"), Version: -1, ACL: []wire.ACL{
 			{Perms: wire.PermAll, Scheme: "world", ID: "anyone"}, {Perms: wire.PermRead, Scheme: "digest", ID: "bob:hash"},
 		}}
-		c.does(6, wire.OpSetACL, acl.Append)
-		c.does(7, wire.OpMulti, multi(
+		c.requireOK(6, wire.OpSetACL, acl.Append)
+		c.requireOK(7, wire.OpMulti, multi(
 			wire.MultiOp{Op: wire.OpCheck, Path: []byte("/"), Version: -1},
 			wire.MultiOp{Op: wire.OpCreate, Path: []byte("/m-"), ACL: wire.OpenACL, Flags: wire.EphemeralSequential},
 			wire.MultiOp{Op: wire.OpSetData, Path: []byte("/a-0000000000"), Version: -1},
 		))
-		c.does(8, wire.OpMulti, multi(wire.MultiOp{Op: wire.OpDelete, Path: []byte("/a-0000000000"), Version: -1}, wire.MultiOp{Op: wire.OpDelete, Path: []byte("/none")}))
-		c.does(9, wire.OpDelete, deletion("/a-0000000000", -1))
-		c.does(10, wire.OpCloseSession, nil)
+		c.requireOK(8, wire.OpMulti, multi(wire.MultiOp{Op: wire.OpDelete, Path: []byte("/a-0000000000"), Version: -1}, wire.MultiOp{Op: wire.OpDelete, Path: []byte("/none")}))
+		c.requireOK(9, wire.OpDelete, deletion("/a-0000000000", -1))
+		c.requireOK(10, wire.OpCloseSession, nil)
 		e.converge() // the end of the session is in each log
 	})
 	const who = "user=127.0.0.1,bob\tip=127.0.0.1\toperation="
@@ -84,7 +84,7 @@ func TestAuditLogOfClientsThatLeave(t *testing.T) {
 	adjust, lines := auditLog(t)
 	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
 		c := e.session(0)
-		c.say(request(1, wire.OpCreate, create("/a", "", 0)))
+		c.send(request(1, wire.OpCreate, create("/a", "", 0)))
 		c.nc.Close()
 		time.Sleep(time.Second)
 		e.stop(0)
@@ -99,7 +99,7 @@ func TestAuditLogOfAPipeline(t *testing.T) {
 	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
 		c := e.session(0)
 		acl := wire.SetACLRequest{Path: []byte("/none"), Version: -1, ACL: wire.OpenACL}
-		c.say(slices.Concat(request(1, wire.OpMulti, multi()), request(2, wire.OpSetACL, acl.Append),
+		c.send(slices.Concat(request(1, wire.OpMulti, multi()), request(2, wire.OpSetACL, acl.Append),
 			request(3, wire.OpSync, onPath("/")), request(4, wire.OpCreate, create("/a", "", 0))))
 		for range 4 {
 			c.reply()
@@ -113,7 +113,7 @@ func TestAuditLogOfAPipeline(t *testing.T) {
 // A multi of one operation may fail, and so may a request that gets no txn. To close a local session is no reason for a line.
 func TestAuditLogOfFailures(t *testing.T) {
 	audited, lines := auditLog(t)
-	var log spokenLog
+	var log logRecorder
 	adjust := func(c *quoll.Config) {
 		audited(c)
 		localSessions(false)(c)
@@ -122,8 +122,8 @@ func TestAuditLogOfFailures(t *testing.T) {
 	inEnsemble(t, 1, 0, adjust, func(e *ensemble) {
 		c, leaves := e.local(0), e.local(0)
 		c.refuses(wire.EphemeralOnLocalSession, 1, wire.OpCreate, create("/e", "", wire.Ephemeral))
-		c.does(2, wire.OpMulti, multi(wire.MultiOp{Op: wire.OpDelete, Path: []byte("/none")}))
-		leaves.does(1, wire.OpCloseSession, nil)
+		c.requireOK(2, wire.OpMulti, multi(wire.MultiOp{Op: wire.OpDelete, Path: []byte("/none")}))
+		leaves.requireOK(1, wire.OpCloseSession, nil)
 		leaves.ends()
 		require.Empty(t, log.said())
 	})

@@ -73,7 +73,7 @@ func testCatchUp(t *testing.T, observers int) {
 		value, raw, random := make([]byte, 100_000), e.session(leader), rand.NewChaCha8([32]byte{})
 		for i := range 20 {
 			_, _ = random.Read(value) // snapshots are compressed
-			raw.does(1, wire.OpCreate, create(fmt.Sprint("/", i), string(value), wire.Persistent))
+			raw.requireOK(1, wire.OpCreate, create(fmt.Sprint("/", i), string(value), wire.Persistent))
 		}
 		c := e.dial(client.Options{}, leader)
 		write := func(n int) { // at 4 MB/s

@@ -20,10 +20,10 @@ func TestAuthPackets(t *testing.T) {
 		for _, xid := range []zab.Xid{wire.XidAuth, 17, 0} {
 			require.Equal(t, wire.ReplyHeader{Xid: xid}, c.call(xid, wire.OpAuth, auth("digest", "u:p")).ReplyHeader)
 		}
-		c.does(1, wire.OpAuth, auth("digest", "nobody"))
-		c.does(2, wire.OpAuth, auth("ip", "whatever"))
+		c.requireOK(1, wire.OpAuth, auth("digest", "nobody"))
+		c.requireOK(2, wire.OpAuth, auth("ip", "whatever"))
 		var who wire.WhoAmIResponse
-		d := jute.NewDecoder(c.does(3, wire.OpWhoAmI, nil))
+		d := jute.NewDecoder(c.requireOK(3, wire.OpWhoAmI, nil))
 		who.Decode(&d)
 		require.NoError(t, d.Err())
 		require.Equal(t, []wire.ClientInfo{{Scheme: "ip", User: "127.0.0.1"}, {Scheme: "digest", User: "u"}, {Scheme: "digest", User: "nobody"}},
@@ -31,7 +31,7 @@ func TestAuthPackets(t *testing.T) {
 
 		for _, scheme := range []string{"world", "auth", "sasl", "x509", "super", "foo", ""} {
 			bad := e.session(0)
-			bad.say(request(wire.XidAuth, wire.OpAuth, auth(scheme, "u:p")), request(1, wire.OpCreate, create("/behind", "", 0)))
+			bad.send(request(wire.XidAuth, wire.OpAuth, auth(scheme, "u:p")), request(1, wire.OpCreate, create("/behind", "", 0)))
 			require.Equal(t, wire.ReplyHeader{Xid: wire.XidAuth, Code: wire.AuthFailed}, bad.reply().ReplyHeader, scheme)
 			bad.ends("scheme %q", scheme)
 		}
@@ -50,8 +50,8 @@ func TestIdentitiesAreBounded(t *testing.T) {
 		for ; ; accepted++ {
 			require.Less(t, accepted, 100)
 			name := fmt.Sprintf("%03d%s", accepted, strings.Repeat("x", 1000))
-			c.does(1, wire.OpAuth, auth("digest", "again:and again"))
-			c.say(request(1, wire.OpAuth, auth("digest", name+":p")))
+			c.requireOK(1, wire.OpAuth, auth("digest", "again:and again"))
+			c.send(request(1, wire.OpAuth, auth("digest", name+":p")))
 			if c.reply().Code != wire.OK {
 				break
 			}
@@ -67,9 +67,9 @@ func TestIdentitiesHoldForLaterRequests(t *testing.T) {
 		for i := range e.servers {
 			p := fmt.Sprintf("/secret%d", i)
 			owner, other := e.session(i), e.session(i)
-			owner.does(1, wire.OpAuth, auth("digest", "u:p"))
-			owner.does(2, wire.OpCreate, createACL(p, "s", 0, []wire.ACL{{Perms: wire.PermRead | wire.PermWrite, Scheme: "auth"}}))
-			other.say(request(1, wire.OpSetData, setData(p, "x", -1)), request(2, wire.OpGetData, plain(p)),
+			owner.requireOK(1, wire.OpAuth, auth("digest", "u:p"))
+			owner.requireOK(2, wire.OpCreate, createACL(p, "s", 0, []wire.ACL{{Perms: wire.PermRead | wire.PermWrite, Scheme: "auth"}}))
+			other.send(request(1, wire.OpSetData, setData(p, "x", -1)), request(2, wire.OpGetData, plain(p)),
 				request(3, wire.OpAuth, auth("digest", "u:p")), request(4, wire.OpSetData, setData(p, "y", -1)), request(5, wire.OpGetData, plain(p)))
 			codes := map[zab.Xid]wire.Code{}
 			for range 5 {
@@ -83,10 +83,10 @@ func TestIdentitiesHoldForLaterRequests(t *testing.T) {
 			operator := e.session(i)
 			operator.refuses(wire.NoAuth, 1, wire.OpGetData, plain(p))
 			operator.refuses(wire.NoAuth, 2, wire.OpGetACL, onPath(p))
-			operator.does(3, wire.OpAuth, auth("digest", "super:wrong"))
+			operator.requireOK(3, wire.OpAuth, auth("digest", "super:wrong"))
 			operator.refuses(wire.NoAuth, 4, wire.OpGetData, plain(p))
-			operator.does(5, wire.OpAuth, auth("digest", "super:test"))
-			operator.does(6, wire.OpSetData, setData(p, "z", -1))
+			operator.requireOK(5, wire.OpAuth, auth("digest", "super:test"))
+			operator.requireOK(6, wire.OpSetData, setData(p, "z", -1))
 		}
 	})
 }
@@ -111,13 +111,13 @@ func TestACLs(t *testing.T) {
 			r := wire.SetACLRequest{Path: []byte("/"), ACL: acl, Version: -1}
 			c.refuses(wire.InvalidACL, 2, wire.OpSetACL, r.Append, "%d", i)
 		}
-		c.does(3, wire.OpAuth, auth("digest", "u:p"))
-		c.does(3, wire.OpAuth, auth("digest", "v:q"))
+		c.requireOK(3, wire.OpAuth, auth("digest", "u:p"))
+		c.requireOK(3, wire.OpAuth, auth("digest", "v:q"))
 		entry := wire.ACL{Perms: wire.PermRead, Scheme: "auth", ID: "ignored"}
-		c.does(4, wire.OpCreate, createACL("/mine", "", 0, []wire.ACL{entry, entry, {Perms: wire.PermAdmin, Scheme: "digest", ID: tree.GenerateDigest("", "u:p")}}))
+		c.requireOK(4, wire.OpCreate, createACL("/mine", "", 0, []wire.ACL{entry, entry, {Perms: wire.PermAdmin, Scheme: "digest", ID: tree.GenerateDigest("", "u:p")}}))
 		acls := func(c *rawConn) []wire.ACL {
 			var r wire.ACLResponse
-			d := jute.NewDecoder(c.does(5, wire.OpGetACL, onPath("/mine")))
+			d := jute.NewDecoder(c.requireOK(5, wire.OpGetACL, onPath("/mine")))
 			r.Decode(&d)
 			require.NoError(t, d.Err())
 			return r.ACL
@@ -129,17 +129,17 @@ func TestACLs(t *testing.T) {
 			{Perms: wire.PermAdmin, Scheme: "digest", ID: u},
 		}, acls(c), "auth stands for every identity; what is there twice is there once")
 		reader := e.session(0)
-		reader.does(6, wire.OpAuth, auth("digest", "v:q"))
+		reader.requireOK(6, wire.OpAuth, auth("digest", "v:q"))
 		require.Equal(t, "u:x", acls(reader)[0].ID, "without ADMIN nobody sees a hash")
 
 		t.Log("setACL compares the aversion, touches nothing else and fires nothing")
-		c.does(7, wire.OpGetData, watched("/mine"))
+		c.requireOK(7, wire.OpGetData, watched("/mine"))
 		before := e.status(0).Zxid
 		r := wire.SetACLRequest{Path: []byte("/mine"), ACL: wire.OpenACL, Version: 1}
 		c.refuses(wire.BadVersion, 8, wire.OpSetACL, r.Append)
 		reader.refuses(wire.NoAuth, 8, wire.OpSetACL, r.Append)
 		r.Version = 0
-		d := jute.NewDecoder(c.does(9, wire.OpSetACL, r.Append))
+		d := jute.NewDecoder(c.requireOK(9, wire.OpSetACL, r.Append))
 		var stat wire.Stat
 		stat.Decode(&d)
 		require.NoError(t, d.Err())
@@ -149,11 +149,11 @@ func TestACLs(t *testing.T) {
 		c.rests()
 
 		t.Log("an address is an identity that nobody asked for")
-		c.does(10, wire.OpCreate, createACL("/local", "", 0, []wire.ACL{{Perms: wire.PermRead, Scheme: "ip", ID: "127.0.0.0/8"}}))
-		e.session(0).does(11, wire.OpGetData, plain("/local"))
-		c.does(12, wire.OpCreate, createACL("/far", "", 0, []wire.ACL{{Perms: wire.PermRead, Scheme: "ip", ID: "10.0.0.0/8"}}))
+		c.requireOK(10, wire.OpCreate, createACL("/local", "", 0, []wire.ACL{{Perms: wire.PermRead, Scheme: "ip", ID: "127.0.0.0/8"}}))
+		e.session(0).requireOK(11, wire.OpGetData, plain("/local"))
+		c.requireOK(12, wire.OpCreate, createACL("/far", "", 0, []wire.ACL{{Perms: wire.PermRead, Scheme: "ip", ID: "10.0.0.0/8"}}))
 		c.refuses(wire.NoAuth, 13, wire.OpGetData, plain("/far"))
-		c.does(14, wire.OpDelete, deletion("/far", -1)) // its parent's list decides
+		c.requireOK(14, wire.OpDelete, deletion("/far", -1)) // its parent's list decides
 	})
 }
 
@@ -166,8 +166,8 @@ func TestHostScheme(t *testing.T) {
 	c := onSockets(t)()
 	for path, name := range map[string]string{"/ours": strings.TrimSuffix(names[0], "."), "/theirs": "elsewhere.example"} {
 		r := wire.CreateRequest{Path: []byte(path), ACL: []wire.ACL{{Perms: wire.PermRead, Scheme: "host", ID: name}}}
-		c.does(1, wire.OpCreate, r.Append)
+		c.requireOK(1, wire.OpCreate, r.Append)
 	}
-	c.does(2, wire.OpGetData, plain("/ours"))
+	c.requireOK(2, wire.OpGetData, plain("/ours"))
 	c.refuses(wire.NoAuth, 3, wire.OpGetData, plain("/theirs"))
 }

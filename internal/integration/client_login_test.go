@@ -36,7 +36,7 @@ func withLogins(t *testing.T) func(*quoll.Config) {
 func (c *rawConn) token(token []byte) (wire.Code, []byte) {
 	c.t.Helper()
 	r := wire.TokenRecord{Token: token}
-	c.say(request(1, wire.OpSASL, r.Append))
+	c.send(request(1, wire.OpSASL, r.Append))
 	d := jute.NewDecoder(c.next())
 	var h wire.ReplyHeader
 	h.Decode(&d)
@@ -74,32 +74,32 @@ func TestLoginHoldsEverywhere(t *testing.T) {
 	inEnsemble(t, 3, 1, withLogins(t), func(e *ensemble) {
 		mine := []wire.ACL{{Perms: wire.PermAll, Scheme: "auth"}}
 		bob := e.session(0).logsIn("bob", "bobsecret")
-		bob.does(2, wire.OpCreate, createACL("/mine", "", 0, mine))
-		bob.does(3, wire.OpCreate, createACL("/super", "", 0, []wire.ACL{{Perms: wire.PermRead, Scheme: "sasl", ID: "eve"}}))
+		bob.requireOK(2, wire.OpCreate, createACL("/mine", "", 0, mine))
+		bob.requireOK(3, wire.OpCreate, createACL("/super", "", 0, []wire.ACL{{Perms: wire.PermRead, Scheme: "sasl", ID: "eve"}}))
 		for i := range e.servers {
 			c := e.session(i).logsIn("bob", "bobsecret")
-			c.does(2, wire.OpSync, onPath("/"))
-			c.does(3, wire.OpGetData, plain("/mine"))
-			c.does(4, wire.OpSetData, setData("/mine", "x", -1))
+			c.requireOK(2, wire.OpSync, onPath("/"))
+			c.requireOK(3, wire.OpGetData, plain("/mine"))
+			c.requireOK(4, wire.OpSetData, setData("/mine", "x", -1))
 			inMulti := wire.MultiOp{Op: wire.OpSetData, Path: []byte("/mine"), Version: -1}
-			require.NotContains(t, string(c.does(5, wire.OpMulti, multi(inMulti))), "\xff\xff\xff\x9a", "NoAuth")
+			require.NotContains(t, string(c.requireOK(5, wire.OpMulti, multi(inMulti))), "\xff\xff\xff\x9a", "NoAuth")
 
 			again := e.resume((i+1)%len(e.servers), c)
 			again.refuses(wire.NoAuth, 2, wire.OpSetData, setData("/mine", "x", -1), "it has to log in again")
-			again.logsIn("bob", "bobsecret").does(3, wire.OpSetData, setData("/mine", "x", -1))
+			again.logsIn("bob", "bobsecret").requireOK(3, wire.OpSetData, setData("/mine", "x", -1))
 
 			alice := e.session(i).logsIn("alice", "alicesecret")
 			alice.refuses(wire.NoAuth, 2, wire.OpGetData, plain("/mine"))
 			alice.refuses(wire.NoAuth, 3, wire.OpSetData, setData("/mine", "x", -1))
-			e.session(i).logsIn("root", "rootsecret").does(2, wire.OpSetData, setData("/mine", "x", -1))
-			e.session(i).logsIn("super", "supersecret").does(2, wire.OpGetData, plain("/super"))
+			e.session(i).logsIn("root", "rootsecret").requireOK(2, wire.OpSetData, setData("/mine", "x", -1))
+			e.session(i).logsIn("super", "supersecret").requireOK(2, wire.OpGetData, plain("/super"))
 		}
 		var who wire.WhoAmIResponse
-		d := jute.NewDecoder(bob.does(4, wire.OpWhoAmI, nil))
+		d := jute.NewDecoder(bob.requireOK(4, wire.OpWhoAmI, nil))
 		who.Decode(&d)
 		require.Equal(t, []wire.ClientInfo{{Scheme: "ip", User: "127.0.0.1"}, {Scheme: "sasl", User: "bob"}}, who.Identities)
 		var acl wire.ACLResponse
-		d = jute.NewDecoder(bob.does(5, wire.OpGetACL, onPath("/mine")))
+		d = jute.NewDecoder(bob.requireOK(5, wire.OpGetACL, onPath("/mine")))
 		acl.Decode(&d)
 		require.Equal(t, []wire.ACL{{Perms: wire.PermAll, Scheme: "sasl", ID: "bob"}}, acl.ACL)
 	})
@@ -125,7 +125,7 @@ func TestLoginFailures(t *testing.T) {
 			return c.token(make([]byte, 1_000_000))
 		}},
 	} {
-		var log spokenLog
+		var log logRecorder
 		adjust := withLogins(t)
 		inEnsemble(t, 1, 0, func(c *quoll.Config) { adjust(c); c.Logger = log.logger() }, func(e *ensemble) {
 			_, old = e.session(0).login("bob", "bobsecret")
@@ -153,13 +153,13 @@ func TestLoginRequired(t *testing.T) {
 		for i := range e.servers {
 			for _, op := range []wire.Op{wire.OpCreate, wire.OpGetData, wire.OpPing, wire.OpCloseSession, wire.OpSync, 99} {
 				c := e.session(i)
-				c.does(1, wire.OpAuth, auth("digest", "u:p"))
+				c.requireOK(1, wire.OpAuth, auth("digest", "u:p"))
 				c.refuses(wire.SessionClosedNoAuth, 2, op, create("/nobody", "", 0), "%v", op)
 				c.ends()
 			}
 			code, _ := e.session(i).login("bob", "guessed")
 			require.Equal(t, wire.SessionClosedNoAuth, code)
-			e.session(i).logsIn("bob", "bobsecret").does(2, wire.OpGetData, plain("/"))
+			e.session(i).logsIn("bob", "bobsecret").requireOK(2, wire.OpGetData, plain("/"))
 		}
 		silent := e.session(0)
 		silent.token(nil)
@@ -176,9 +176,9 @@ func TestFailedLoginGoesOn(t *testing.T) {
 		c := e.session(0)
 		code, _ := c.login("bob", "guessed")
 		require.Equal(t, wire.OK, code)
-		c.does(2, wire.OpGetData, plain("/"))
+		c.requireOK(2, wire.OpGetData, plain("/"))
 		c.refuses(wire.InvalidACL, 3, wire.OpCreate, createACL("/a", "", 0, []wire.ACL{{Perms: wire.PermAll, Scheme: "auth"}}))
-		c.logsIn("bob", "bobsecret").does(4, wire.OpCreate, createACL("/a", "", 0, []wire.ACL{{Perms: wire.PermAll, Scheme: "auth"}}))
+		c.logsIn("bob", "bobsecret").requireOK(4, wire.OpCreate, createACL("/a", "", 0, []wire.ACL{{Perms: wire.PermAll, Scheme: "auth"}}))
 	})
 }
 
@@ -253,7 +253,7 @@ func (l plainListener) Accept() (net.Conn, error) {
 func TestEnsembleSchemeMustBeConfigured(t *testing.T) {
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) { e.session(0).refuses(wire.AuthFailed, 1, wire.OpAuth, auth("ensemble", "east")) })
 	inEnsemble(t, 1, 0, func(c *quoll.Config) { c.EnsembleNames = []string{} }, func(e *ensemble) {
-		e.session(0).does(1, wire.OpAuth, auth("ensemble", "east"))
+		e.session(0).requireOK(1, wire.OpAuth, auth("ensemble", "east"))
 	})
 }
 
@@ -262,10 +262,10 @@ func TestEnsembleName(t *testing.T) {
 	inEnsemble(t, 1, 0, func(c *quoll.Config) { c.EnsembleNames = []string{"east", "test"} }, func(e *ensemble) {
 		c := e.session(0)
 		for _, name := range []string{"east", "test", ""} {
-			c.does(1, wire.OpAuth, auth("ensemble", name))
+			c.requireOK(1, wire.OpAuth, auth("ensemble", name))
 		}
 		c.refuses(wire.InvalidACL, 2, wire.OpCreate, createACL("/a", "", 0, []wire.ACL{{Perms: wire.PermAll, Scheme: "ensemble", ID: "east"}}))
-		c.say(request(3, wire.OpAuth, auth("ensemble", "west")))
+		c.send(request(3, wire.OpAuth, auth("ensemble", "west")))
 		c.ends()
 	})
 }

@@ -51,8 +51,8 @@ func (e *ensemble) resume(i int, c *rawConn) *rawConn {
 	return d
 }
 
-// say writes all of it in one segment.
-func (c *rawConn) say(frames ...[]byte) {
+// send writes the frames in one segment.
+func (c *rawConn) send(frames ...[]byte) {
 	c.t.Helper()
 	var all []byte
 	for _, f := range frames {
@@ -93,7 +93,7 @@ func (c *rawConn) ends(why ...any) {
 // greet sends a ConnectRequest and takes the answer.
 func (c *rawConn) greet(r wire.ConnectRequest) wire.ConnectResponse {
 	c.t.Helper()
-	c.say(frame(r.Append(nil)))
+	c.send(frame(r.Append(nil)))
 	return c.greeted()
 }
 
@@ -136,7 +136,7 @@ func (c *rawConn) reply() answer {
 // call sends a request and takes its reply, which must be next.
 func (c *rawConn) call(xid zab.Xid, op wire.Op, body func([]byte) []byte) answer {
 	c.t.Helper()
-	c.say(request(xid, op, body))
+	c.send(request(xid, op, body))
 	a := c.reply()
 	require.Equal(c.t, xid, a.Xid, "%v", op)
 	return a
@@ -148,8 +148,8 @@ func (c *rawConn) refuses(want wire.Code, xid zab.Xid, op wire.Op, body func([]b
 	require.Equal(c.t, want, c.call(xid, op, body).Code, why...)
 }
 
-// does makes a request that must succeed, and returns the body of its reply.
-func (c *rawConn) does(xid zab.Xid, op wire.Op, body func([]byte) []byte) []byte {
+// requireOK makes a request that must succeed, and returns the body of its reply.
+func (c *rawConn) requireOK(xid zab.Xid, op wire.Op, body func([]byte) []byte) []byte {
 	c.t.Helper()
 	a := c.call(xid, op, body)
 	require.Equal(c.t, wire.OK, a.Code, "%v", op)
@@ -178,7 +178,7 @@ func (c *rawConn) fires(want wire.EventType, path string) {
 // rests demands that nothing is under way to the client: what comes next is the answer to a ping.
 func (c *rawConn) rests() {
 	c.t.Helper()
-	c.say(request(wire.XidPing, wire.OpPing, nil))
+	c.send(request(wire.XidPing, wire.OpPing, nil))
 	require.Equal(c.t, wire.XidPing, c.reply().Xid, "nothing but the answer to the ping")
 }
 

@@ -17,9 +17,9 @@ func TestReadOnlyMode(t *testing.T) {
 	adjust := func(c *quoll.Config) { c.ReadOnlyMode = true }
 	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
 		old := e.session(0)
-		old.does(1, wire.OpCreate, create("/a", "x", 0))
+		old.requireOK(1, wire.OpCreate, create("/a", "x", 0))
 		i := e.follower()
-		e.session(i).does(1, wire.OpSync, onPath("/"))
+		e.session(i).requireOK(1, wire.OpSync, onPath("/"))
 		require.Equal(t, "rw", e.asks(i, "isro"))
 		mine := e.session(i)
 		e.isolate(i)
@@ -28,17 +28,17 @@ func TestReadOnlyMode(t *testing.T) {
 		require.Contains(t, e.asks(i, "srvr"), "READ-ONLY mode; serving only read-only clients\n")
 
 		writer := e.raw(i)
-		writer.say(frame((&wire.ConnectRequest{TimeoutMs: 10_000, HasReadOnly: true}).Append(nil)))
+		writer.send(frame((&wire.ConnectRequest{TimeoutMs: 10_000, HasReadOnly: true}).Append(nil)))
 		writer.ends("a client that wants to write finds another server")
 		mine.ends("the leader may end its session")
 		mine = e.raw(i)
-		mine.say(frame((&wire.ConnectRequest{TimeoutMs: 10_000, SessionID: old.session, Password: old.password, HasReadOnly: true, ReadOnly: true}).Append(nil)))
+		mine.send(frame((&wire.ConnectRequest{TimeoutMs: 10_000, SessionID: old.session, Password: old.password, HasReadOnly: true, ReadOnly: true}).Append(nil)))
 		mine.ends("a session of the ensemble may be over")
 
 		c := e.raw(i)
 		welcome := c.greet(wire.ConnectRequest{TimeoutMs: 10_000, HasReadOnly: true, ReadOnly: true})
 		require.True(t, welcome.ReadOnly)
-		require.Contains(t, string(c.does(1, wire.OpGetData, watched("/a"))), "x")
+		require.Contains(t, string(c.requireOK(1, wire.OpGetData, watched("/a"))), "x")
 		for op, body := range map[wire.Op]func([]byte) []byte{
 			wire.OpCreate: create("/b", "", 0), wire.OpSetData: setData("/a", "y", -1), wire.OpDelete: deletion("/a", -1), wire.OpSync: onPath("/"),
 			wire.OpMulti: multi(wire.MultiOp{Op: wire.OpCheck, Path: []byte("/a"), Version: -1}),
@@ -49,7 +49,7 @@ func TestReadOnlyMode(t *testing.T) {
 		silent.greet(wire.ConnectRequest{TimeoutMs: 10_000, HasReadOnly: true, ReadOnly: true})
 		leaving.greet(wire.ConnectRequest{TimeoutMs: 10_000, HasReadOnly: true, ReadOnly: true})
 		require.NotEqual(t, silent.session, leaving.session)
-		leaving.does(1, wire.OpCloseSession, nil)
+		leaving.requireOK(1, wire.OpCloseSession, nil)
 		leaving.ends()
 		for range 6 {
 			time.Sleep(3 * time.Second)
@@ -67,7 +67,7 @@ func TestReadOnlyMode(t *testing.T) {
 		c = e.raw(i)
 		welcome = c.greet(wire.ConnectRequest{TimeoutMs: 10_000, HasReadOnly: true, ReadOnly: true})
 		require.False(t, welcome.ReadOnly)
-		c.does(1, wire.OpSetData, setData("/a", "y", -1))
+		c.requireOK(1, wire.OpSetData, setData("/a", "y", -1))
 		e.converge()
 	})
 }
@@ -76,9 +76,9 @@ func TestReadOnlyMode(t *testing.T) {
 func TestClientLeavesReadOnlyServer(t *testing.T) {
 	adjust := func(c *quoll.Config) { c.ReadOnlyMode = true }
 	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
-		e.session(0).does(1, wire.OpCreate, create("/a", "x", 0))
+		e.session(0).requireOK(1, wire.OpCreate, create("/a", "x", 0))
 		i := e.follower()
-		e.session(i).does(1, wire.OpSync, onPath("/"))
+		e.session(i).requireOK(1, wire.OpSync, onPath("/"))
 		e.isolate(i)
 		e.await("read-only mode", func() bool { return e.status(i).Mode == admin.ModeReadOnly })
 		states := make(chan int32, 10)

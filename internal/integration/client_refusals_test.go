@@ -17,30 +17,30 @@ import (
 	"quoll/transport/wire"
 )
 
-// spokenLog keeps what servers log.
-type spokenLog struct {
+// logRecorder keeps what servers log.
+type logRecorder struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (l *spokenLog) Write(b []byte) (int, error) {
+func (l *logRecorder) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.Write(b)
 }
 
 // all returns everything since the last call of said.
-func (l *spokenLog) all() string {
+func (l *logRecorder) all() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.String()
 }
 
 // said returns the lines about clients since the last call.
-func (l *spokenLog) said() []string { return l.with("sent away") }
+func (l *logRecorder) said() []string { return l.with("sent away") }
 
 // with returns the lines with a text since the last call.
-func (l *spokenLog) with(text string) (lines []string) {
+func (l *logRecorder) with(text string) (lines []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for line := range strings.Lines(l.text.String()) {
@@ -52,12 +52,12 @@ func (l *spokenLog) with(text string) (lines []string) {
 	return lines
 }
 
-func (l *spokenLog) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
+func (l *logRecorder) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
 
 // Whoever is sent away by a server's own decision finds the reason in its log, with his address. Clients that go by
 // themselves leave no trace.
 func TestLogSaysWhyClientsAreSentAway(t *testing.T) {
-	var log spokenLog
+	var log logRecorder
 	adjust := func(c *quoll.Config) {
 		fromLoopback(c)
 		c.Logger, c.MaxClientCnxns, c.MinSessionTimeout = log.logger(), 5, 100*time.Millisecond
@@ -69,17 +69,17 @@ func TestLogSaysWhyClientsAreSentAway(t *testing.T) {
 			do  func(c *rawConn)
 		}{
 			{"no handshake received in time", func(*rawConn) {}},
-			{"no handshake", func(c *rawConn) { c.say(frame([]byte("hello"))) }},
+			{"no handshake", func(c *rawConn) { c.send(frame([]byte("hello"))) }},
 			{"changes that this server does not have", func(c *rawConn) {
 				ahead := hello
 				ahead.LastZxidSeen = 1 << 50
-				c.say(frame(ahead.Append(nil)))
+				c.send(frame(ahead.Append(nil)))
 			}},
 			{"session has expired", func(c *rawConn) { refused(c, wire.ConnectRequest{TimeoutMs: 5000, SessionID: 77}) }},
-			{"5000000 bytes exceed jute.maxbuffer", func(c *rawConn) { c.say([]byte{0, 0x4c, 0x4b, 0x40}) }},
-			{"speaks HTTP", func(c *rawConn) { c.say([]byte("GET / HTTP/1.1\r\n\r\n")) }},
-			{"speaks TLS", func(c *rawConn) { c.say([]byte{0x16, 3, 1, 2, 0}) }},
-			{"neither a request nor a four-letter word", func(c *rawConn) { c.say([]byte("rouk")) }},
+			{"5000000 bytes exceed jute.maxbuffer", func(c *rawConn) { c.send([]byte{0, 0x4c, 0x4b, 0x40}) }},
+			{"speaks HTTP", func(c *rawConn) { c.send([]byte("GET / HTTP/1.1\r\n\r\n")) }},
+			{"speaks TLS", func(c *rawConn) { c.send([]byte{0x16, 3, 1, 2, 0}) }},
+			{"neither a request nor a four-letter word", func(c *rawConn) { c.send([]byte("rouk")) }},
 			{"credentials", func(c *rawConn) {
 				c.greet(hello)
 				c.refuses(wire.AuthFailed, 1, wire.OpAuth, auth("kerberos", "me"))
@@ -91,9 +91,9 @@ func TestLogSaysWhyClientsAreSentAway(t *testing.T) {
 			{"idle for its whole session timeout", func(c *rawConn) { c.greet(wire.ConnectRequest{TimeoutMs: 200}) }},
 			{"does not read its responses", func(c *rawConn) {
 				c.greet(hello)
-				c.does(1, wire.OpCreate, create("/large", strings.Repeat("x", 1_000_000), 0))
+				c.requireOK(1, wire.OpCreate, create("/large", strings.Repeat("x", 1_000_000), 0))
 				for range 10 {
-					c.say(request(2, wire.OpGetData, plain("/large")))
+					c.send(request(2, wire.OpGetData, plain("/large")))
 				}
 				time.Sleep(time.Minute)
 				c.nc.Close()
@@ -115,7 +115,7 @@ func TestLogSaysWhyClientsAreSentAway(t *testing.T) {
 
 		t.Log("they leave by themselves")
 		c, d := e.session(0), e.session(0)
-		c.does(1, wire.OpCloseSession, nil)
+		c.requireOK(1, wire.OpCloseSession, nil)
 		c.ends()
 		d.nc.Close()
 		e.raw(0).nc.Close()
@@ -140,7 +140,7 @@ func TestLogSaysWhyClientsAreSentAway(t *testing.T) {
 
 // However many addresses clients come from, the log grows by a few lines a minute.
 func TestLogOfRefusalsIsBounded(t *testing.T) {
-	var log spokenLog
+	var log logRecorder
 	adjust := func(c *quoll.Config) {
 		c.Logger, c.MaxCnxns, c.Network = log.logger(), 1, manyHosts{c.Network, new(atomic.Uint32)}
 	}

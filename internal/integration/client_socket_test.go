@@ -87,8 +87,8 @@ func TestSlowClientsHoldUpNobody(t *testing.T) {
 	session := onSockets(t)
 	other := session()
 	data := strings.Repeat("x", size)
-	other.does(1, wire.OpCreate, create("/large", data, 0))
-	other.does(2, wire.OpCreate, create("/small", "", 0))
+	other.requireOK(1, wire.OpCreate, create("/large", data, 0))
+	other.requireOK(2, wire.OpCreate, create("/small", "", 0))
 	slow := make([]*rawConn, runtime.GOMAXPROCS(0)+2)
 	for i := range slow {
 		slow[i] = session()
@@ -97,10 +97,10 @@ func TestSlowClientsHoldUpNobody(t *testing.T) {
 		for n := range reads {
 			batch = append(batch, request(zab.Xid(n+2), wire.OpGetData, plain("/large")))
 		}
-		slow[i].say(batch...)
+		slow[i].send(batch...)
 	}
 	for n := range 100 {
-		other.does(zab.Xid(1000+n), wire.OpSetData, setData("/small", "", -1))
+		other.requireOK(zab.Xid(1000+n), wire.OpSetData, setData("/small", "", -1))
 	}
 	for _, c := range slow {
 		require.Equal(t, zab.Xid(1), c.reply().Xid)
@@ -110,6 +110,6 @@ func TestSlowClientsHoldUpNobody(t *testing.T) {
 			got, _ := dataOf(t, a.body)
 			require.Len(t, got, size)
 		}
-		c.does(1000, wire.OpExists, plain("/large"))
+		c.requireOK(1000, wire.OpExists, plain("/large"))
 	}
 }

@@ -43,8 +43,8 @@ func TestDivergedTreeIsReported(t *testing.T) {
 	for odd := range 4 {
 		inEnsemble(t, 3, 1, nil, func(e *ensemble) {
 			s := e.session(0)
-			s.does(1, wire.OpCreate, create("/a", "right", 0))
-			s.does(2, wire.OpCreate, create("/b", "", 0))
+			s.requireOK(1, wire.OpCreate, create("/a", "right", 0))
+			s.requireOK(2, wire.OpCreate, create("/b", "", 0))
 			e.settle()
 			require.Contains(t, string(e.word(e.leader(), "mntr")), "zk_digest_mismatches_count\t0\n")
 			for i := range 4 {
@@ -59,7 +59,7 @@ func TestDivergedTreeIsReported(t *testing.T) {
 			mntr := string(e.word(e.leader(), "mntr"))
 			require.NotContains(t, mntr, "zk_digest_mismatches_count\t0\n")
 			require.Equal(t, []string{fmt.Sprintf("zk_%d_diverged\t1", odd+1)}, divergedLine.FindAllString(mntr, -1))
-			e.session(odd).does(1, wire.OpCreate, create("/c", "", 0)) // it only reports
+			e.session(odd).requireOK(1, wire.OpCreate, create("/c", "", 0)) // it only reports
 		})
 	}
 }

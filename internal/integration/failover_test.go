@@ -54,7 +54,7 @@ func TestLeadershipTransfer(t *testing.T) {
 			time.Sleep(time.Second) // on the fake clock; the simulator bounds the pause
 			require.Equal(t, i, e.leader())
 			for _, c := range conns {
-				c.does(1, wire.OpGetData, plain("/"))
+				c.requireOK(1, wire.OpGetData, plain("/"))
 			}
 		}
 		require.Equal(t, before, failures())
@@ -79,8 +79,8 @@ func TestLeaderWithHungDiskHandsOver(t *testing.T) {
 		begin := time.Now()
 		kept := e.session(other)
 		for range 9 {
-			stuck.does(1, wire.OpSetData, setData("/", "", -1))
-			kept.does(1, wire.OpGetData, plain("/"))
+			stuck.requireOK(1, wire.OpSetData, setData("/", "", -1))
+			kept.requireOK(1, wire.OpGetData, plain("/"))
 			time.Sleep(time.Second)
 		}
 		require.WithinDuration(t, begin.Add(9*time.Second), time.Now(), 100*time.Millisecond, "no write has waited")
@@ -88,7 +88,7 @@ func TestLeaderWithHungDiskHandsOver(t *testing.T) {
 		e.otherLeader(old)
 		time.Sleep(100 * time.Millisecond) // on the fake clock, until the follower has a lease too
 		require.Equal(t, stuck.session, e.resume(other, stuck).session)
-		kept.does(1, wire.OpGetData, plain("/"))
+		kept.requireOK(1, wire.OpGetData, plain("/"))
 		e.await("the old leader follows, and blames its disk", func() bool { return e.status(old).DiskBehind })
 		require.False(t, e.status(old).Serving)
 		require.InDelta(t, 1, e.numbers(old)["quoll_disk_behind"], 0)

@@ -41,6 +41,6 @@ func TestLastFileDescriptors(t *testing.T) {
 	require.Empty(t, answer(62, frame(hello.Append(nil))))
 	require.Equal(t, "imok", answer(60, []byte("ruok")))
 	require.Eventually(t, func() bool { return answer(40, []byte("ruok")) == "" }, 10*time.Second, 10*time.Millisecond, "once the last one is closed")
-	early.does(1, wire.OpCreate, create("/a", "", 0))
+	early.requireOK(1, wire.OpCreate, create("/a", "", 0))
 	require.Contains(t, log.String(), "ulimit -n")
 }

@@ -37,7 +37,7 @@ func (e *ensemble) startAll() {
 func TestGuardedFirstStart(t *testing.T) {
 	for _, size := range [][2]int{{1, 0}, {1, 1}, {2, 0}, {3, 1}, {5, 0}} {
 		inEnsemble(t, size[0], size[1], guarded, func(e *ensemble) {
-			e.session(0).does(1, wire.OpCreate, create("/first", "", 0))
+			e.session(0).requireOK(1, wire.OpCreate, create("/first", "", 0))
 		})
 	}
 }
@@ -55,7 +55,7 @@ func TestGuardedFirstStartNeedsAllVotersButNoObserver(t *testing.T) {
 
 func TestGuardedServerRejoinsAQuorum(t *testing.T) {
 	inEnsemble(t, 3, 0, guarded, func(e *ensemble) {
-		e.session(0).does(1, wire.OpCreate, create("/kept", "", 0))
+		e.session(0).requireOK(1, wire.OpCreate, create("/kept", "", 0))
 		e.settle()
 		e.stopAndEmpty(2)
 		e.startAll()
@@ -89,9 +89,9 @@ func TestGuardedServersDoNotBootstrapBesideData(t *testing.T) {
 	} {
 		for holder, empty := range map[int][]int{2: {0, 1, 3}, 3: {0, 1, 2}} {
 			t.Run(name+" on "+host(holder), func(t *testing.T) {
-				var logged spokenLog
+				var logged logRecorder
 				inEnsemble(t, 3, 1, func(cfg *quoll.Config) { guarded(cfg); cfg.Logger = logged.logger() }, func(e *ensemble) {
-					e.session(0).does(1, wire.OpCreate, create("/kept", "", 0))
+					e.session(0).requireOK(1, wire.OpCreate, create("/kept", "", 0))
 					e.settle()
 					e.stopAndEmpty(empty...)
 					prepare(e, holder)
@@ -111,7 +111,7 @@ func TestGuardedServersDoNotBootstrapBesideData(t *testing.T) {
 
 func TestWaitingServerLogsWhatToSet(t *testing.T) {
 	inEnsemble(t, 3, 0, nil, func(e *ensemble) {
-		var logged spokenLog
+		var logged logRecorder
 		e.stopAndEmpty(0, 1, 2)
 		e.adjust = func(cfg *quoll.Config) { cfg.RequireInitialize, cfg.Logger = true, logged.logger() }
 		e.startAll()

@@ -123,7 +123,7 @@ func TestGoldenConversation(t *testing.T) {
 		capturedPassword := script[0].answers[0][24:40]
 		for i := range script {
 			g := &script[i]
-			c.say(g.request)
+			c.send(g.request)
 			for _, want := range g.answers {
 				got := c.next()
 				if g.name == "ConnectRequest" {

@@ -21,10 +21,10 @@ func TestHandshakeLengths(t *testing.T) {
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
 		old, now := e.raw(0), e.raw(0)
 		r := wire.ConnectRequest{TimeoutMs: 5000, Password: make([]byte, 16)}
-		old.say(frame(r.Append(nil)))
+		old.send(frame(r.Append(nil)))
 		require.Len(t, old.next(), 36, "a client that does not know readOnly gets no byte more")
 		r.HasReadOnly, r.ReadOnly = true, true
-		now.say(frame(r.Append(nil)))
+		now.send(frame(r.Append(nil)))
 		response := now.next()
 		require.Len(t, response, 37)
 		require.Zero(t, response[36], "not an echo: this is no read-only server")
@@ -85,7 +85,7 @@ func TestHandshakeRefusals(t *testing.T) {
 			for _, r := range []wire.ConnectRequest{ours, {TimeoutMs: 5000}} {
 				r.LastZxidSeen = seen
 				ahead := e.raw(0)
-				ahead.say(frame(r.Append(nil)))
+				ahead.send(frame(r.Append(nil)))
 				ahead.ends()
 			}
 		}
@@ -98,7 +98,7 @@ func TestHandshakeRefusals(t *testing.T) {
 		whole := ours.Append(nil)
 		for _, n := range []int{1, 4, 27, 28, len(whole) - 1} {
 			short := e.raw(0)
-			short.say(frame(whole[:n]))
+			short.send(frame(whole[:n]))
 			short.ends("a ConnectRequest of %d bytes", n)
 		}
 
@@ -115,7 +115,7 @@ func TestSilentConnectionIsClosed(t *testing.T) {
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
 		start := time.Now()
 		c := e.raw(0)
-		c.say([]byte{0, 0})
+		c.send([]byte{0, 0})
 		c.ends()
 		require.Equal(t, 10*time.Second, time.Since(start))
 	})
@@ -149,7 +149,7 @@ func TestHandshakeWithoutAQuorum(t *testing.T) {
 		t.Log("the server does not know yet that it is alone: the handshake waits, until it does and for an election's time")
 		start := time.Now()
 		r := wire.ConnectRequest{TimeoutMs: 40_000}
-		joining.say(frame(r.Append(nil)))
+		joining.send(frame(r.Append(nil)))
 		e.await("the server to be alone", func() bool { return !e.status(left).Serving })
 		alone := time.Since(start)
 		joining.ends()
@@ -157,7 +157,7 @@ func TestHandshakeWithoutAQuorum(t *testing.T) {
 
 		t.Log("not serving: a new connection is closed without a word")
 		c := e.raw(left)
-		c.say(frame(r.Append(nil)))
+		c.send(frame(r.Append(nil)))
 		c.ends()
 		t.Log("one that has a session is let go long before that is over, and goes on with it elsewhere")
 		there.ends()
@@ -180,23 +180,23 @@ func TestMovedSession(t *testing.T) {
 		for from := range e.servers {
 			to := (from + 1) % len(e.servers)
 			old := e.session(from)
-			old.does(1, wire.OpCreate, create("/e-", "", wire.EphemeralSequential))
+			old.requireOK(1, wire.OpCreate, create("/e-", "", wire.EphemeralSequential))
 			e.converge()
 			now := e.resume(to, old)
 			require.Equal(t, old.session, now.session)
-			now.does(1, wire.OpSetData, setData("/", "now", -1))
-			old.does(2, wire.OpGetData, plain("/"))
-			old.say(request(3, wire.OpGetData, plain("/")), request(4, wire.OpSetData, setData("/", "old", -1)), request(5, wire.OpGetData, plain("/")))
+			now.requireOK(1, wire.OpSetData, setData("/", "now", -1))
+			old.requireOK(2, wire.OpGetData, plain("/"))
+			old.send(request(3, wire.OpGetData, plain("/")), request(4, wire.OpSetData, setData("/", "old", -1)), request(5, wire.OpGetData, plain("/")))
 			require.EqualValues(t, 3, old.reply().Xid)
 			old.ends("moved from %d to %d", from, to)
-			data, _ := dataOf(t, now.does(2, wire.OpGetData, plain("/")))
+			data, _ := dataOf(t, now.requireOK(2, wire.OpGetData, plain("/")))
 			require.Equal(t, "now", data)
-			require.Len(t, stringsOf(t, now.does(3, wire.OpGetEphemerals, onPath("/"))), 1)
+			require.Len(t, stringsOf(t, now.requireOK(3, wire.OpGetEphemerals, onPath("/"))), 1)
 			back := e.resume(from, now)
-			back.does(1, wire.OpSetData, setData("/", "back", -1))
-			now.say(request(4, wire.OpMulti, multi(wire.MultiOp{Op: wire.OpCheck, Path: []byte("/"), Version: -1})))
+			back.requireOK(1, wire.OpSetData, setData("/", "back", -1))
+			now.send(request(4, wire.OpMulti, multi(wire.MultiOp{Op: wire.OpCheck, Path: []byte("/"), Version: -1})))
 			now.ends("moved back")
-			back.does(2, wire.OpCloseSession, nil)
+			back.requireOK(2, wire.OpCloseSession, nil)
 			back.ends()
 		}
 	})
@@ -214,9 +214,9 @@ func TestSessionMovesWhileTheLeaderIsBehind(t *testing.T) {
 			for _, to := range []int{b, leader} {
 				full[leader+1].Store(true)
 				c := e.session(a)
-				c.does(1, wire.OpCreate, create("/e-", "", wire.EphemeralSequential))
+				c.requireOK(1, wire.OpCreate, create("/e-", "", wire.EphemeralSequential))
 				d := e.raw(to)
-				d.say(frame((&wire.ConnectRequest{TimeoutMs: 5000, SessionID: c.session, Password: c.password}).Append(nil)))
+				d.send(frame((&wire.ConnectRequest{TimeoutMs: 5000, SessionID: c.session, Password: c.password}).Append(nil)))
 				synctest.Wait()
 				if repaired || to == leader {
 					full[leader+1].Store(false)
@@ -231,7 +231,7 @@ func TestSessionMovesWhileTheLeaderIsBehind(t *testing.T) {
 					d = e.resume(to, c)
 					require.Equal(t, c.session, d.session)
 				}
-				d.does(2, wire.OpCloseSession, nil)
+				d.requireOK(2, wire.OpCloseSession, nil)
 				e.awaitServing()
 				if e.leader() != leader { // it gave up, with its disk full for so long
 					break
@@ -277,12 +277,12 @@ func TestStatOfNoMembership(t *testing.T) {
 	inEnsemble(t, 1, 0, withSuper, func(e *ensemble) {
 		const path = "/zookeeper/config"
 		c := e.session(0)
-		data, stat := dataOf(t, c.does(1, wire.OpGetData, plain(path)))
+		data, stat := dataOf(t, c.requireOK(1, wire.OpGetData, plain(path)))
 		require.Empty(t, data)
 		require.Equal(t, wire.Stat{Aversion: -1}, stat)
 
 		watches := wire.SetWatchesRequest{Data: []string{path}, Exist: []string{}, Child: []string{}}
-		c.does(wire.XidSetWatches, wire.OpSetWatches, watches.Append) // no event comes first
+		c.requireOK(wire.XidSetWatches, wire.OpSetWatches, watches.Append) // no event comes first
 	})
 }
 
@@ -291,10 +291,10 @@ func TestStatOfMembershipInSetACL(t *testing.T) {
 	for _, size := range []int{1, 3} {
 		inEnsemble(t, size, 0, withSuper, func(e *ensemble) {
 			c := e.session(0)
-			c.does(wire.XidAuth, wire.OpAuth, auth("digest", "super:test"))
+			c.requireOK(wire.XidAuth, wire.OpAuth, auth("digest", "super:test"))
 			r := wire.SetACLRequest{Path: []byte("/zookeeper/config"), ACL: wire.OpenACL, Version: -1}
-			told := c.does(1, wire.OpSetACL, r.Append)
-			require.Equal(t, c.does(2, wire.OpExists, plain("/zookeeper/config")), told)
+			told := c.requireOK(1, wire.OpSetACL, r.Append)
+			require.Equal(t, c.requireOK(2, wire.OpExists, plain("/zookeeper/config")), told)
 		})
 	}
 }
@@ -309,6 +309,6 @@ func TestHandshakeWaitsForSlowDisks(t *testing.T) {
 		e.settle()
 		syncs.hold()
 		time.AfterFunc(4*time.Second, syncs.release)
-		e.session(e.follower()).does(1, wire.OpGetData, plain("/"))
+		e.session(e.follower()).requireOK(1, wire.OpGetData, plain("/"))
 	})
 }

@@ -25,7 +25,7 @@ func treeWith(t *testing.T, paths ...string) (data *tree.Tree) {
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
 		c := e.session(0)
 		for i, path := range paths {
-			c.does(zab.Xid(i+1), wire.OpCreate, create(path, "", 0))
+			c.requireOK(zab.Xid(i+1), wire.OpCreate, create(path, "", 0))
 		}
 		e.stop(0)
 		store, err := datadir.Open(datadir.Place{FS: e.disks[0], Dir: "/data"})
@@ -97,10 +97,10 @@ func TestNewHistory(t *testing.T) {
 		"an empty server breaks no ties": {[3]disk{a, empty, old}, 0, "", nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var spoken spokenLog
+			var spoken logRecorder
 			inEnsemble(t, 3, 0, func(cfg *quoll.Config) { cfg.Logger = spoken.logger() }, func(e *ensemble) {
 				e.settle()
-				e.session(0).does(1, wire.OpCreate, create("/old", "", 0))
+				e.session(0).requireOK(1, wire.OpCreate, create("/old", "", 0))
 				e.converge()
 				for i, d := range c.disks {
 					if e.stop(i); d == empty {
@@ -152,7 +152,7 @@ func TestRecoveredServersWaitForAll(t *testing.T) {
 		require.False(e.t, e.serves(0))
 		e.start(2)
 		require.Empty(e.t, e.supervise(10*time.Second))
-		e.session(0).does(1, wire.OpGetData, plain("/b"))
+		e.session(0).requireOK(1, wire.OpGetData, plain("/b"))
 		require.False(e.t, startup.AwaitsAllVoters(e.disks[0], "/data"))
 	})
 }
@@ -174,7 +174,7 @@ func TestRestoringTwiceGivesTwoHistories(t *testing.T) {
 		}
 		restore(0, 1, 2)
 		e.settle()
-		e.session(2).does(1, wire.OpCreate, create("/between", "", 0))
+		e.session(2).requireOK(1, wire.OpCreate, create("/between", "", 0))
 		restore(0, 1)
 		require.Equal(e.t, []int{2}, e.supervise(10*time.Second))
 		e.session(2).refuses(wire.NoNode, 1, wire.OpGetData, plain("/between"))
@@ -194,12 +194,12 @@ func TestForeignDiskAtAFullRestart(t *testing.T) {
 			e.start(leader)
 		}
 		e.settle()
-		e.session(0).does(1, wire.OpCreate, create("/theirs", "", 0))
+		e.session(0).requireOK(1, wire.OpCreate, create("/theirs", "", 0))
 		foreign = e.disks[0]
 	})
 	inEnsemble(t, 3, 0, nil, func(e *ensemble) {
 		e.settle()
-		e.session(0).does(1, wire.OpCreate, create("/ours", "", 0))
+		e.session(0).requireOK(1, wire.OpCreate, create("/ours", "", 0))
 		e.converge()
 		for i := range e.servers {
 			e.stop(i)
@@ -210,7 +210,7 @@ func TestForeignDiskAtAFullRestart(t *testing.T) {
 		}
 		require.Empty(e.t, e.supervise(10*time.Second))
 		require.False(e.t, e.serves(0))
-		e.session(1).does(1, wire.OpGetData, plain("/ours"))
+		e.session(1).requireOK(1, wire.OpGetData, plain("/ours"))
 	})
 }
 
@@ -219,7 +219,7 @@ func TestEditedListReachesTheMembership(t *testing.T) {
 	inEnsemble(t, 3, 0, nil, func(e *ensemble) {
 		shown := func() string {
 			e.settle()
-			text, _ := dataOf(e.t, e.session(2).does(1, wire.OpGetData, plain("/zookeeper/config")))
+			text, _ := dataOf(e.t, e.session(2).requireOK(1, wire.OpGetData, plain("/zookeeper/config")))
 			return text
 		}
 		before := shown()

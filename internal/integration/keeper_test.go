@@ -27,7 +27,7 @@ func TestKeeperExtensionsAreOffByDefault(t *testing.T) {
 		c.refuses(wire.NoNode, 1, wire.OpGetData, plain("/keeper/feature_flags"))
 		c.refuses(wire.MarshallingError, 2, wire.OpMulti, multi(keeperOp(wire.OpRemoveRecursive, "/a")))
 		c.refuses(wire.MarshallingError, 3, wire.OpMultiRead, multi(keeperOp(wire.OpExists, "/")))
-		c.does(4, wire.OpCreate, create("/keeper", "", 0))
+		c.requireOK(4, wire.OpCreate, create("/keeper", "", 0))
 		for _, op := range []wire.Op{wire.OpFilteredList, wire.OpCreateIfNotExists, wire.OpRemoveRecursive} {
 			c = e.session(0)
 			c.refuses(wire.Unimplemented, 1, op, create("/a", "", 0))
@@ -42,43 +42,43 @@ func TestKeeperExtensions(t *testing.T) {
 	inEnsemble(t, 1, 0, func(c *quoll.Config) { audited(c); c.KeeperExtensions = true }, func(e *ensemble) {
 		c, watcher := e.session(0), e.session(0)
 		for range 2 {
-			require.Equal(t, "/a", pathOf(t, c.does(1, wire.OpCreateIfNotExists, create("/a", "", 0))))
+			require.Equal(t, "/a", pathOf(t, c.requireOK(1, wire.OpCreateIfNotExists, create("/a", "", 0))))
 		}
-		c.does(2, wire.OpCreateIfNotExists, create("/a/e", "", wire.Ephemeral))
-		c.does(3, wire.OpCreate,
+		c.requireOK(2, wire.OpCreateIfNotExists, create("/a/e", "", wire.Ephemeral))
+		c.requireOK(3, wire.OpCreate,
 			createACL("/a/p", "", 0, []wire.ACL{{Perms: wire.PermAdmin, Scheme: "world", ID: "anyone"}}))
 		c.refuses(wire.BadArguments, 4, wire.OpCreateIfNotExists, create("/s", "", wire.PersistentSequential))
 		c.refuses(wire.BadArguments, 5, wire.OpCreate, create("/keeper", "", 0))
 		c.refuses(wire.BadArguments, 6, wire.OpRemoveRecursive, deletion("/", 100))
 		c.refuses(wire.NotEmpty, 7, wire.OpRemoveRecursive, deletion("/a", 2))
 
-		stat := string(c.does(8, wire.OpExists, plain("/a")))
+		stat := string(c.requireOK(8, wire.OpExists, plain("/a")))
 		for filter, names := range [][]string{{"e", "p"}, {"p"}, {"e"}} {
 			list := keeperOp(wire.OpFilteredList, "/a")
 			list.Filter = wire.ListFilter(filter)
 			body := append(wire.AppendStrings(nil, names), stat...)
-			require.Equal(t, body, c.does(9, list.Op, filteredList("/a", list.Filter)))
+			require.Equal(t, body, c.requireOK(9, list.Op, filteredList("/a", list.Filter)))
 			c.refuses(wire.NoAuth, 10, list.Op, filteredList("/a/p", list.Filter))
 			want := append(header(append(header(nil, list.Op), body...), wire.OpExists), stat...)
 			require.Equal(t, wire.MultiEnd.Append(wire.AppendMultiError(want, wire.NoAuth)),
-				c.does(11, wire.OpMultiRead,
+				c.requireOK(11, wire.OpMultiRead,
 					multi(list, keeperOp(wire.OpExists, "/a"), keeperOp(wire.OpExists, "/a/p"))))
 		}
 
-		c.does(11, wire.OpGetData, plain("/keeper/feature_flags"))
+		c.requireOK(11, wire.OpGetData, plain("/keeper/feature_flags"))
 		require.Equal(t, wire.MultiEnd.Append(wire.MultiHeader{Op: wire.OpGetData, Code: wire.NoNode}.Append(nil)),
-			c.does(11, wire.OpMultiRead, multi(keeperOp(wire.OpGetData, "/none"))), "as ClickHouse needs it")
+			c.requireOK(11, wire.OpMultiRead, multi(keeperOp(wire.OpGetData, "/none"))), "as ClickHouse needs it")
 
-		watcher.does(1, wire.OpExists, watched("/a/e"))
+		watcher.requireOK(1, wire.OpExists, watched("/a/e"))
 		want := jute.AppendString(header(header(nil, wire.OpRemoveRecursive), wire.OpCreateIfNotExists), "/a")
 		require.Equal(t, wire.MultiEnd.Append(want),
-			c.does(12, wire.OpMulti,
+			c.requireOK(12, wire.OpMulti,
 				multi(keeperOp(wire.OpRemoveRecursive, "/a"), keeperOp(wire.OpCreateIfNotExists, "/a"))))
 		watcher.fires(wire.EventNodeDeleted, "/a/e")
 		for range 2 {
-			require.Empty(t, c.does(13, wire.OpRemoveRecursive, deletion("/a", 1)))
+			require.Empty(t, c.requireOK(13, wire.OpRemoveRecursive, deletion("/a", 1)))
 		}
-		require.Equal(t, []string{"zookeeper"}, stringsOf(t, c.does(14, wire.OpGetChildren, plain("/"))))
+		require.Equal(t, []string{"zookeeper"}, stringsOf(t, c.requireOK(14, wire.OpGetChildren, plain("/"))))
 	})
 	var changes []string
 	success := regexp.MustCompile(`operation=(\w+)\tznode=(\S+).*success`)
@@ -98,7 +98,7 @@ func TestKeeperFlagsNeedEveryMember(t *testing.T) {
 				a := e.session(i).call(1, wire.OpGetData, plain("/keeper/feature_flags"))
 				if require.Equal(t, want, a.Code); want == wire.OK {
 					require.Equal(t, "\xd8", pathOf(t, a.body[:5]))
-					e.session(i).does(1, wire.OpCreateIfNotExists, create("/a", "", 0))
+					e.session(i).requireOK(1, wire.OpCreateIfNotExists, create("/a", "", 0))
 				}
 			}
 		}

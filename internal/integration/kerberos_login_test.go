@@ -54,7 +54,7 @@ func TestKerberos(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, text, 0o600))
 	file := loginFile(t, "Server { com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true keyTab=\""+path+
 		"\" principal=\"zookeeper/zoo@HERE\"; DigestLoginModule required user_bob=bobsecret; };")
-	var log spokenLog
+	var log logRecorder
 	adjust := func(c *quoll.Config) {
 		c.Login.File, c.Login.RemoveRealm, c.Login.SuperUsers, c.RequireAuth = file, true, []string{"admin"}, []string{"sasl"}
 		c.Login.KerberosFile, c.Logger = "/none", log.logger()
@@ -64,17 +64,17 @@ func TestKerberos(t *testing.T) {
 		ann := e.session(0)
 		code, used := k.logIn(ann, "ann")
 		require.Equal(t, wire.OK, code)
-		ann.does(2, wire.OpCreate, createACL("/ann", "", 0, mine))
+		ann.requireOK(2, wire.OpCreate, createACL("/ann", "", 0, mine))
 		for i := range e.servers {
 			for _, name := range []string{"ann", "admin", "eve"} {
 				c := e.session(i)
 				code, _ = k.logIn(c, name)
 				require.Equal(t, wire.OK, code)
-				c.does(2, wire.OpSync, onPath("/"))
+				c.requireOK(2, wire.OpSync, onPath("/"))
 				if name == "eve" {
 					c.refuses(wire.NoAuth, 3, wire.OpGetData, plain("/ann"))
 				} else {
-					c.does(3, wire.OpSetData, setData("/ann", "x", -1))
+					c.requireOK(3, wire.OpSetData, setData("/ann", "x", -1))
 				}
 			}
 			e.session(i).logsIn("bob", "bobsecret").refuses(wire.NoAuth, 2, wire.OpGetData, plain("/ann"))

@@ -33,7 +33,7 @@ func TestHealthFailsWhileTheLeaseRefusesSessions(t *testing.T) {
 		require.Contains(t, e.asks(i, "srvr"), fourletter.LeaseRefuses)
 		time.Sleep(3400 * time.Millisecond)
 		e.rejoin(i)
-		c.does(1, wire.OpGetData, plain("/"))
+		c.requireOK(1, wire.OpGetData, plain("/"))
 		time.Sleep(2200 * time.Millisecond)
 		require.True(t, e.healthy(i))
 	})
@@ -79,7 +79,7 @@ func TestObserverBehindACloggedLinkKeepsServing(t *testing.T) {
 			until.Store(end.UnixNano())
 			for time.Now().Before(end) {
 				asked := time.Now()
-				c.does(1, wire.OpGetData, plain("/"))
+				c.requireOK(1, wire.OpGetData, plain("/"))
 				require.Zero(t, time.Since(asked))
 				time.Sleep(time.Second)
 			}

@@ -28,7 +28,7 @@ type realm struct {
 	t   *testing.T
 	kdc *kdctest.KDC
 	dir string
-	log spokenLog
+	log logRecorder
 }
 
 // withKDC reaches the KDC besides the hosts of another network.
@@ -137,7 +137,7 @@ func TestServersLogInWithKerberos(t *testing.T) {
 		c.ObserverMasterPort = 2191
 	}
 	inEnsemble(t, 3, 1, adjust, func(e *ensemble) {
-		e.session(3).does(2, wire.OpCreate, create("/a", "x", 0))
+		e.session(3).requireOK(2, wire.OpCreate, create("/a", "x", 0))
 		e.await("a follower feeds the observer", func() bool {
 			fed := 0
 			for i := range 3 {
@@ -179,7 +179,7 @@ func TestPasswordsToKerberos(t *testing.T) {
 			for i := range e.servers {
 				r.restart(e, i)
 				version++
-				e.session((i+1)%3).does(2, wire.OpSetData, setData("/", "x", version))
+				e.session((i+1)%3).requireOK(2, wire.OpSetData, setData("/", "x", version))
 			}
 		}
 		require.NotContains(t, r.log.all(), "refused a connection")
@@ -198,7 +198,7 @@ func TestServerWithAWrongKeytab(t *testing.T) {
 		e.start(3)
 		r.says(e, "cannot connect to a server", "me=4", `cannot authenticate to server 1: no ticket for \"zkquorum/s1\": the keytab's key does not match the KDC's`)
 		require.False(t, e.status(3).Serving)
-		e.session(0).does(2, wire.OpCreate, create("/a", "x", 0))
+		e.session(0).requireOK(2, wire.OpCreate, create("/a", "x", 0))
 		require.NoError(t, os.WriteFile(path, right, 0o600))
 		e.awaitServing()
 

@@ -35,7 +35,7 @@ const (
 func TestServersLogIn(t *testing.T) {
 	right, wrong := loginFile(t, linkSections), loginFile(t, "QuorumServer"+module+"user_zk=guessed; };\nQuorumLearner"+module+"username=zk password=guessed; };\n")
 	var settings sasl.ServerSettings
-	var log spokenLog
+	var log logRecorder
 	file := right
 	adjust := func(c *quoll.Config) {
 		c.Login.File, c.LinkLogin, c.Logger = file, settings, log.logger()
@@ -50,7 +50,7 @@ func TestServersLogIn(t *testing.T) {
 				e.start(i)
 				e.awaitServing()
 				version++
-				e.session((i+1)%4).does(2, wire.OpSetData, setData("/", "x", version))
+				e.session((i+1)%4).requireOK(2, wire.OpSetData, setData("/", "x", version))
 			}
 		}
 		file = wrong
@@ -58,7 +58,7 @@ func TestServersLogIn(t *testing.T) {
 		e.start(2)
 		time.Sleep(time.Minute)
 		require.False(t, e.status(2).Serving)
-		e.session(0).does(2, wire.OpSetData, setData("/", "x", -1))
+		e.session(0).requireOK(2, wire.OpSetData, setData("/", "x", -1))
 		synctest.Wait()
 		text := log.all()
 		require.Contains(t, text, "server 3 was rejected by server 1, whose log has details: its user name and password must be listed for peers in the accepting server's JAAS file: wrong password for user")

@@ -21,17 +21,17 @@ func localSessions(upgrading bool) func(*quoll.Config) {
 
 func TestStandaloneServerHasNoLocalSessions(t *testing.T) {
 	inEnsemble(t, 1, 0, func(c *quoll.Config) { c.LocalSessions = true }, func(e *ensemble) {
-		e.session(0).does(1, wire.OpCreate, create("/e", "", wire.Ephemeral))
+		e.session(0).requireOK(1, wire.OpCreate, create("/e", "", wire.Ephemeral))
 	})
 }
 
 // local connects to server i with a new session, and checks that no txn opens it.
 func (e *ensemble) local(i int) *rawConn {
 	e.t.Helper()
-	e.session(i).does(1, wire.OpSync, onPath("/"))
+	e.session(i).requireOK(1, wire.OpSync, onPath("/"))
 	z := e.status(i).Zxid
 	c := e.session(i)
-	c.does(1, wire.OpSync, onPath("/"))
+	c.requireOK(1, wire.OpSync, onPath("/"))
 	require.Equal(e.t, z, e.status(i).Zxid)
 	return c
 }
@@ -43,7 +43,7 @@ func TestLocalSessions(t *testing.T) {
 		time.Sleep(5 * time.Second) // the leader has said that it can open them later
 		before := e.status(i).Zxid
 		c := e.local(i)
-		c.does(1, wire.OpGetData, watched("/"))
+		c.requireOK(1, wire.OpGetData, watched("/"))
 		e.await("both are counted", func() bool { return e.status(i).LocalSessions == 2 })
 
 		again := e.resume(i, c)
@@ -56,7 +56,7 @@ func TestLocalSessions(t *testing.T) {
 		wrong := e.raw(i)
 		wrong.greet(wire.ConnectRequest{TimeoutMs: 10_000, SessionID: c.session, Password: make([]byte, wire.PasswordSize), HasReadOnly: true})
 		require.Zero(t, wrong.session)
-		again.does(2, wire.OpCloseSession, nil)
+		again.requireOK(2, wire.OpCloseSession, nil)
 		again.ends()
 
 		silent := e.local(i)
@@ -74,14 +74,14 @@ func TestLocalSessionWrites(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		for _, at := range []int{leader, i} {
 			c := e.local(at)
-			c.say(wire.AppendRequest(nil, 1, wire.OpCreate, create("/e", "", wire.Ephemeral)), wire.AppendRequest(nil, 2, wire.OpGetData, watched("/e")))
+			c.send(wire.AppendRequest(nil, 1, wire.OpCreate, create("/e", "", wire.Ephemeral)), wire.AppendRequest(nil, 2, wire.OpGetData, watched("/e")))
 			require.Equal(t, wire.OK, c.reply().Code)
 			require.Equal(t, wire.OK, c.reply().Code)
 			e.await("only the one of a moment before is local", func() bool { return e.status(at).LocalSessions == 1 })
 			moved := e.resume(3-leader-i, c)
 			require.Equal(t, c.session, moved.session)
 			moved.refuses(wire.NodeExists, 3, wire.OpCreate, create("/e", "", wire.Ephemeral))
-			moved.does(4, wire.OpCloseSession, nil)
+			moved.requireOK(4, wire.OpCloseSession, nil)
 			e.session(leader).refuses(wire.NoNode, 1, wire.OpDelete, deletion("/e", -1))
 		}
 		e.converge()
@@ -97,7 +97,7 @@ func TestLocalSessionEndsElsewhere(t *testing.T) {
 		c := e.local(i)
 		require.Zero(t, e.resume(leader, c).session)
 		require.Zero(t, e.resume(leader, c).session, "it hears the same again")
-		c.say(wire.AppendRequest(nil, 1, wire.OpCreate, create("/e", "", wire.Ephemeral)))
+		c.send(wire.AppendRequest(nil, 1, wire.OpCreate, create("/e", "", wire.Ephemeral)))
 		c.ends("its session is over")
 		e.session(leader).refuses(wire.NoNode, 1, wire.OpDelete, deletion("/e", -1))
 		e.converge()
@@ -113,8 +113,8 @@ func TestLocalSessionWithoutEphemerals(t *testing.T) {
 			wire.MultiOp{Op: wire.OpCheck, Path: []byte("/"), Version: -1},
 			wire.MultiOp{Op: wire.OpCreate, Path: []byte("/e"), ACL: wire.OpenACL, Flags: wire.Ephemeral},
 		))
-		c.does(3, wire.OpCreate, create("/p", "", wire.Persistent))
-		c.does(4, wire.OpMulti, multi(wire.MultiOp{Op: wire.OpCreate, Path: []byte("/q"), ACL: wire.OpenACL}))
+		c.requireOK(3, wire.OpCreate, create("/p", "", wire.Persistent))
+		c.requireOK(4, wire.OpMulti, multi(wire.MultiOp{Op: wire.OpCreate, Path: []byte("/q"), ACL: wire.OpenACL}))
 		e.await("only the one of a moment before is local", func() bool { return e.status(0).LocalSessions == 1 })
 	})
 }

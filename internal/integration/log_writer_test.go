@@ -81,28 +81,28 @@ func TestFailedSyncEndsTheServer(t *testing.T) {
 // room, and nothing that was acknowledged is lost.
 func TestFullDisk(t *testing.T) {
 	var full atomic.Bool
-	var said spokenLog
+	var said logRecorder
 	wrap := func(c *quoll.Config) { c.FS, c.Logger = vfs.NewFault(c.FS, vfs.FullWhile(full.Load)), said.logger() }
 	inEnsemble(t, 1, 0, wrap, func(e *ensemble) {
 		first, c, leaves, syncs := e.session(0), e.session(0), e.session(0), e.session(0)
 		for i := range 3 {
-			c.does(1, wire.OpCreate, create(fmt.Sprintf("/n%d", i), "", 0))
+			c.requireOK(1, wire.OpCreate, create(fmt.Sprintf("/n%d", i), "", 0))
 		}
 		full.Store(true)
-		first.say(request(1, wire.OpCreate, create("/waits", "", 0)), request(2, wire.OpCreate, create("/refused", "", 0)),
+		first.send(request(1, wire.OpCreate, create("/waits", "", 0)), request(2, wire.OpCreate, create("/refused", "", 0)),
 			request(3, wire.OpGetData, plain("/waits")))
 		synctest.Wait()
-		syncs.say(request(1, wire.OpSync, onPath("/")))
+		syncs.send(request(1, wire.OpSync, onPath("/")))
 		for range 3 {
 			c.refuses(wire.SystemError, 2, wire.OpCreate, create("/refused", "", 0))
-			c.does(3, wire.OpGetData, plain("/n0"))
+			c.requireOK(3, wire.OpGetData, plain("/n0"))
 			c.refuses(wire.NoNode, 4, wire.OpGetData, plain("/waits"), "what is not durable does not show")
 			time.Sleep(time.Second) // in the bubble: the disk is asked again and again
 		}
 		leaves.refuses(wire.SystemError, 6, wire.OpCloseSession, nil)
 		leaves.ends("whoever wants to go may go")
 		late := e.raw(0)
-		late.say(frame((&wire.ConnectRequest{TimeoutMs: 5000}).Append(nil)))
+		late.send(frame((&wire.ConnectRequest{TimeoutMs: 5000}).Append(nil)))
 		late.ends("there is no room for another session")
 		require.Len(t, said.with("disk is full: writes are refused"), 1)
 
@@ -113,14 +113,14 @@ func TestFullDisk(t *testing.T) {
 		require.Contains(t, []wire.Code{wire.OK, wire.SystemError}, a.Code, "it may have come before the disk was known to be full")
 		require.Equal(t, wire.OK, first.reply().Code)
 		require.Equal(t, wire.OK, syncs.reply().Code, "sync waits for what was under way")
-		syncs.does(2, wire.OpGetData, plain("/waits"))
-		c.does(7, wire.OpCreate, create("/after", "", 0))
+		syncs.requireOK(2, wire.OpGetData, plain("/waits"))
+		c.requireOK(7, wire.OpCreate, create("/after", "", 0))
 		nodes := e.status(0).NodeCount
 		e.kill(0)
 		e.start(0)
 		e.awaitServing()
 		require.Equal(t, nodes, e.status(0).NodeCount)
-		e.resume(0, c).does(1, wire.OpGetData, plain("/after"))
+		e.resume(0, c).requireOK(1, wire.OpGetData, plain("/after"))
 	})
 }
 

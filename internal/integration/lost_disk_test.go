@@ -30,7 +30,7 @@ func TestEmptySoleVoterYieldsToItsEnsemble(t *testing.T) {
 			_, _, err := c.Reconfig(e.ctx, joining(line(i, "participant")))
 			require.NoError(t, err)
 		}
-		e.session(0).does(1, wire.OpCreate, create("/kept", "", 0))
+		e.session(0).requireOK(1, wire.OpCreate, create("/kept", "", 0))
 		e.stop(0)
 		time.Sleep(time.Minute) // of the bubble: the others now dial as seldom as they ever do
 		e.disks[0] = vfs.NewMem()
@@ -49,7 +49,7 @@ func TestEmptySoleVoterYieldsToItsEnsemble(t *testing.T) {
 func TestBootstrapYieldsToDataThatAppearsWhileItWaits(t *testing.T) {
 	for seenBy := range 2 {
 		inEnsemble(t, 3, 0, func(cfg *quoll.Config) { cfg.TickTime = 2 * time.Second }, func(e *ensemble) {
-			e.session(2).does(1, wire.OpCreate, create("/kept", "", 0))
+			e.session(2).requireOK(1, wire.OpCreate, create("/kept", "", 0))
 			e.settle()
 			for i := range 3 {
 				e.stop(i)
@@ -74,7 +74,7 @@ func TestServerKeepsWritesThatItsLeaderLost(t *testing.T) {
 	inEnsemble(t, 3, 0, nil, func(e *ensemble) {
 		e.settle()
 		older := []*vfs.Mem{e.disks[0].Kill(), e.disks[1].Kill()}
-		e.session(2).does(1, wire.OpCreate, create("/kept", "", 0))
+		e.session(2).requireOK(1, wire.OpCreate, create("/kept", "", 0))
 		for i := range 3 {
 			e.stop(i)
 		}

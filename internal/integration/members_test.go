@@ -99,7 +99,7 @@ func TestFirstServerOfAGrownEnsemble(t *testing.T) {
 		e.stop(2)
 		e.otherLeader(2)
 		e.awaitServing()
-		e.session(0).does(1, wire.OpCreate, create("/acknowledged", "", 0))
+		e.session(0).requireOK(1, wire.OpCreate, create("/acknowledged", "", 0))
 		e.stop(0)
 		e.stop(1)
 
@@ -153,7 +153,7 @@ func TestDataOfAnotherEnsembleArePutAside(t *testing.T) {
 	var foreign *vfs.Mem
 	inEnsemble(t, 3, 0, withRestore, func(e *ensemble) {
 		e.settle()
-		e.session(0).does(1, wire.OpCreate, create("/theirs", "", 0))
+		e.session(0).requireOK(1, wire.OpCreate, create("/theirs", "", 0))
 		e.snapshot(0)
 		foreign = e.disks[0]
 	})
@@ -164,7 +164,7 @@ func TestDataOfAnotherEnsembleArePutAside(t *testing.T) {
 			return strings.Join(names, " ")
 		}
 		e.settle()
-		e.session(0).does(1, wire.OpCreate, create("/ours", "", 0))
+		e.session(0).requireOK(1, wire.OpCreate, create("/ours", "", 0))
 		e.stop(0)
 		e.disks[0] = foreign
 		e.start(0)
@@ -181,7 +181,7 @@ func TestDataOfAnotherEnsembleArePutAside(t *testing.T) {
 		e.start(0)
 		e.settle()
 		c := e.session(0)
-		c.does(1, wire.OpGetData, plain("/ours"))
+		c.requireOK(1, wire.OpGetData, plain("/ours"))
 		c.refuses(wire.NoNode, 2, wire.OpGetData, plain("/theirs"))
 		require.NotContains(t, files("/data"), "putaside")
 	})

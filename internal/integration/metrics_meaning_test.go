@@ -25,10 +25,10 @@ func TestWatchesAndQuotasCountAsInZooKeeper(t *testing.T) {
 		e.setQuota(c, "/app/a", "count=100,bytes=-1")
 		e.setQuota(c, "/app/b", "count=5,bytes=50=;byteHardLimit=-1;countHardLimit=7")
 		watch := (&wire.PathWatchRequest{Path: []byte("/app"), Watch: true}).Append
-		watcher.does(1, wire.OpGetChildren, watch)
+		watcher.requireOK(1, wire.OpGetChildren, watch)
 		require.Equal(t, "\n", string(e.word(0, admin.Wchc)), "it lists only data watches")
-		watcher.does(2, wire.OpGetData, watch)
-		watcher.does(3, wire.OpGetChildren, (&wire.PathWatchRequest{Path: []byte("/")}).Append)
+		watcher.requireOK(2, wire.OpGetData, watch)
+		watcher.requireOK(3, wire.OpGetChildren, (&wire.PathWatchRequest{Path: []byte("/")}).Append)
 		mntr := string(e.word(0, admin.Mntr))
 		for name, want := range map[string]int{
 			"watch_count": 2, "app_quota_count_usage_per_namespace": 2, "app_quota_bytes_usage_per_namespace": 6,
@@ -45,7 +45,7 @@ func TestWatchesAndQuotasCountAsInZooKeeper(t *testing.T) {
 		watcher.fires(wire.EventNodeDataChanged, "/app")
 		require.Regexp(t, `^0x[0-9a-f]+\n\n$`, string(e.word(0, admin.Wchc)))
 		require.Equal(t, "1 connections watching 0 paths\nTotal watches:0\n", string(e.word(0, admin.Wchs)))
-		watcher.does(4, wire.OpCloseSession, nil)
+		watcher.requireOK(4, wire.OpCloseSession, nil)
 		e.await("the session to be unlisted", func() bool { return string(e.word(0, admin.Wchc)) == "\n" })
 		require.Zero(t, e.numbers(0)["watch_count"])
 	})
@@ -98,7 +98,7 @@ func TestPendingSyncs(t *testing.T) {
 			request []byte
 			pending float64
 		}{{sync, 0}, {write, 0}, {sync, 1}, {sync, 1}, {write, 1}, {sync, 2}} {
-			sessions[i].say(step.request)
+			sessions[i].send(step.request)
 			e.pass(200 * time.Millisecond) // the loop publishes its state every half tick
 			require.InDelta(t, step.pending, e.numbers(leader)["pending_syncs"], 0, "step %d", i)
 		}
@@ -118,14 +118,14 @@ func TestLatency(t *testing.T) {
 		c := e.session(leader)
 		e.word(leader, admin.Srst)
 		e.isolate(leader)
-		c.say(wiretest.Request(1, wire.OpSync, wiretest.OnPath("/")))
+		c.send(wiretest.Request(1, wire.OpSync, wiretest.OnPath("/")))
 		time.Sleep(10 * time.Millisecond)
 		e.rejoin(leader)
 		c.reply()
 		before := e.status(leader).Latency
 		require.Positive(t, before.Min)
-		c.does(2, wire.OpExists, (&wire.PathWatchRequest{Path: []byte("/")}).Append)
-		c.does(wire.XidPing, wire.OpPing, nil)
+		c.requireOK(2, wire.OpExists, (&wire.PathWatchRequest{Path: []byte("/")}).Append)
+		c.requireOK(wire.XidPing, wire.OpPing, nil)
 		after := e.status(leader).Latency
 		require.InDelta(t, before.Avg/3, after.Avg, 0.001)
 		require.Equal(t, admin.Latency{Avg: after.Avg, Max: before.Max}, after)

@@ -289,7 +289,7 @@ func TestEventsAreCountedOnce(t *testing.T) {
 			}
 			require.Equal(t, want, got)
 		}
-		counts(func() { e.session(i).does(1, wire.OpCloseSession, nil) }, numbers{"connection_request_count": 1, "connection_drop_count": 0, "looking_count": 0})
+		counts(func() { e.session(i).requireOK(1, wire.OpCloseSession, nil) }, numbers{"connection_request_count": 1, "connection_drop_count": 0, "looking_count": 0})
 		counts(func() { e.asks(i, "srvr") }, numbers{"connection_drop_count": 0})
 		counts(func() { e.session(i).nc.Close() }, numbers{"connection_drop_count": 1})
 		leader := e.leader()

@@ -38,14 +38,14 @@ func testFiftyObservers(t *testing.T, port int) {
 			clients := make([]*rawConn, observers)
 			for i := range clients {
 				clients[i] = e.session(voters + i)
-				clients[i].does(1, wire.OpCreate, create(fmt.Sprintf("/%d-%d", round, i), "", wire.Ephemeral))
+				clients[i].requireOK(1, wire.OpCreate, create(fmt.Sprintf("/%d-%d", round, i), "", wire.Ephemeral))
 			}
 			for i, c := range clients { // each sees what the next one has written
-				c.does(2, wire.OpSync, onPath("/"))
-				c.does(3, wire.OpGetACL, onPath(fmt.Sprintf("/%d-%d", round, (i+1)%observers)))
+				c.requireOK(2, wire.OpSync, onPath("/"))
+				c.requireOK(3, wire.OpGetACL, onPath(fmt.Sprintf("/%d-%d", round, (i+1)%observers)))
 			}
 			for _, c := range clients {
-				c.does(4, wire.OpCloseSession, nil)
+				c.requireOK(4, wire.OpCloseSession, nil)
 			}
 		}
 		write(1)

@@ -82,7 +82,7 @@ type flood struct {
 func (e *ensemble) flood(i, n, size int, writes int64) *flood {
 	f := &flood{rawConn: e.raw(i), path: fmt.Sprintf("/flood-%d", n), writes: writes, done: make(chan error, 2)}
 	f.greet(wire.ConnectRequest{TimeoutMs: 60_000}) // it sends no pings when it is done
-	f.does(1, wire.OpCreate, create(f.path, "", wire.Persistent))
+	f.requireOK(1, wire.OpCreate, create(f.path, "", wire.Persistent))
 	f.frame = request(2, wire.OpSetData, setData(f.path, strings.Repeat("x", size), wire.AnyVersion))
 	return f
 }
@@ -194,7 +194,7 @@ func TestOverload(t *testing.T) {
 func (e *ensemble) overload(victim int) {
 	t := e.t
 	idle, reader := e.session(victim), e.session(victim)
-	reader.does(1, wire.OpCreate, create("/x", "y", wire.Persistent))
+	reader.requireOK(1, wire.OpCreate, create("/x", "y", wire.Persistent))
 	var floods []*flood
 	for i := range floodConns {
 		floods = append(floods, e.flood(victim, i, floodSize, floodWrites))
@@ -205,7 +205,7 @@ func (e *ensemble) overload(victim int) {
 	}
 	for ; !over(t, floods); rounds++ {
 		idle.rests()
-		data, _ := dataOf(t, reader.does(zab.Xid(2+rounds), wire.OpGetData, plain("/x")))
+		data, _ := dataOf(t, reader.requireOK(zab.Xid(2+rounds), wire.OpGetData, plain("/x")))
 		require.Equal(t, "y", data)
 		for i, s := range e.servers {
 			require.Less(t, s.RequestBytes(), server.RequestBytes+floodConns*4*floodSize, "server %d", i+1)
@@ -225,7 +225,7 @@ func (e *ensemble) overload(victim int) {
 	require.Less(t, heap, floodHeap)
 	e.converge()
 	for _, f := range floods {
-		_, stat := dataOf(t, f.does(9, wire.OpGetData, plain(f.path)))
+		_, stat := dataOf(t, f.requireOK(9, wire.OpGetData, plain(f.path)))
 		require.EqualValues(t, floodWrites, stat.Version)
 	}
 	for i, s := range e.servers {
@@ -243,7 +243,7 @@ func TestClientsThatReadLate(t *testing.T) {
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
 		const conns, reads, size = 16, 60, 500_000 // 480 MB of answers
 		other := e.session(0)
-		other.does(1, wire.OpCreate, create("/x", strings.Repeat("x", size), wire.Persistent))
+		other.requireOK(1, wire.OpCreate, create("/x", strings.Repeat("x", size), wire.Persistent))
 		base := liveHeap()
 		var late []*rawConn
 		for range conns {
@@ -255,7 +255,7 @@ func TestClientsThatReadLate(t *testing.T) {
 				}
 				frames = append(frames, request(zab.Xid(i), wire.OpGetData, plain("/x")))
 			}
-			c.say(frames...)
+			c.send(frames...)
 			late = append(late, c)
 		}
 		most, heap := 0, 0
@@ -292,12 +292,12 @@ func TestSlowReaderKeepsItsSession(t *testing.T) {
 		const reads, size = 30, 1_000_000
 		c := e.raw(e.follower())
 		c.greet(wire.ConnectRequest{TimeoutMs: 4000})
-		c.does(1, wire.OpCreate, create("/x", strings.Repeat("x", size), wire.Ephemeral))
+		c.requireOK(1, wire.OpCreate, create("/x", strings.Repeat("x", size), wire.Ephemeral))
 		frames := [][]byte{request(2, wire.OpSetData, setData("/", "", wire.AnyVersion))}
 		for range reads {
 			frames = append(frames, request(3, wire.OpGetData, plain("/x")))
 		}
-		c.say(append(frames, request(4, wire.OpSetData, setData("/", "last", wire.AnyVersion)))...)
+		c.send(append(frames, request(4, wire.OpSetData, setData("/", "last", wire.AnyVersion)))...)
 		start := time.Now()
 		require.Equal(t, zab.Xid(2), c.reply().Xid)
 		for range reads {
@@ -307,7 +307,7 @@ func TestSlowReaderKeepsItsSession(t *testing.T) {
 		}
 		require.Equal(t, zab.Xid(4), c.reply().Xid)
 		require.Greater(t, time.Since(start), 20*4*time.Second)
-		c.does(5, wire.OpExists, plain("/x"))
+		c.requireOK(5, wire.OpExists, plain("/x"))
 	})
 }
 
@@ -334,10 +334,10 @@ func TestOpenWritesAreBounded(t *testing.T) {
 		syncs.hold()
 		time.AfterFunc(time.Second, syncs.release)
 		for _, c := range clients[1:] {
-			c.say(write)
+			c.send(write)
 			synctest.Wait()
 		}
-		clients[0].does(1, wire.OpGetData, plain("/"))
+		clients[0].requireOK(1, wire.OpGetData, plain("/"))
 		require.InDelta(t, server.RequestBytes, e.servers[0].RequestBytes(), 2*size)
 		for _, c := range clients[1:] {
 			require.Equal(t, wire.NoNode, c.reply().Code)

@@ -25,24 +25,24 @@ func TestFrameLengths(t *testing.T) {
 		for _, length := range []int32{0, -1, -1 << 31, wire.MaxFrame + 1, 1<<31 - 1} {
 			b := binary.BigEndian.AppendUint32(nil, uint32(length))
 			fresh, open := e.raw(0), e.session(0)
-			fresh.say(b)
+			fresh.send(b)
 			fresh.ends("length %d before the handshake", length)
-			open.say(request(1, wire.OpGetData, plain("/")), b)
+			open.send(request(1, wire.OpGetData, plain("/")), b)
 			require.EqualValues(t, 1, open.reply().Xid, "what came before is answered")
 			open.ends("length %d in a session", length)
 		}
 		word := e.session(0)
-		word.say([]byte("ruok"))
+		word.send([]byte("ruok"))
 		word.ends("a four-letter word in a session is a length")
 
 		t.Log("a frame that comes byte by byte is a frame")
 		slow := e.session(0)
 		for _, b := range request(1, wire.OpCreate, create("/slow", "x", wire.Persistent)) {
-			slow.say([]byte{b})
+			slow.send([]byte{b})
 		}
 		require.Equal(t, "/slow", pathOf(t, slow.reply().body))
 		headless := e.session(0)
-		headless.say(frame([]byte{0, 0, 0, 1, 0, 0, 0}))
+		headless.send(frame([]byte{0, 0, 0, 1, 0, 0, 0}))
 		headless.ends("a frame without a whole header")
 	})
 }
@@ -62,8 +62,8 @@ func TestTruncatedRecords(t *testing.T) {
 		}
 		require.Equal(t, 5, e.status(0).NodeCount)
 		xid++
-		c.does(xid, wire.OpCreate, func(b []byte) []byte { return append(create("/more", "", 0)(b), "and more"...) })
-		c.does(xid, wire.OpGetData, func(b []byte) []byte { return append(plain("/more")(b), "and more"...) })
+		c.requireOK(xid, wire.OpCreate, func(b []byte) []byte { return append(create("/more", "", 0)(b), "and more"...) })
+		c.requireOK(xid, wire.OpGetData, func(b []byte) []byte { return append(plain("/more")(b), "and more"...) })
 	})
 }
 
@@ -76,7 +76,7 @@ func TestUnknownOperations(t *testing.T) {
 		}
 		for _, op := range ops {
 			c := e.session(0)
-			c.say(request(1, wire.OpCreate, create(fmt.Sprintf("/before%d", op), "", 0)), request(7, op, onPath("/victim")))
+			c.send(request(1, wire.OpCreate, create(fmt.Sprintf("/before%d", op), "", 0)), request(7, op, onPath("/victim")))
 			require.Equal(t, wire.OK, c.reply().Code)
 			a := c.reply()
 			require.Equal(t, wire.ReplyHeader{Xid: 7, Zxid: -1, Code: wire.Unimplemented}, a.ReplyHeader, "%v", op)
@@ -84,7 +84,7 @@ func TestUnknownOperations(t *testing.T) {
 		}
 		sasl := e.session(0)
 		token := wire.TokenRecord{Token: []byte("n,,n=user")}
-		sasl.say(request(7, wire.OpSASL, token.Append))
+		sasl.send(request(7, wire.OpSASL, token.Append))
 		d := jute.NewDecoder(sasl.next())
 		var h wire.ReplyHeader
 		h.Decode(&d)
@@ -97,9 +97,9 @@ func TestUnknownOperations(t *testing.T) {
 func TestRefusedWrites(t *testing.T) {
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
 		c := e.session(0)
-		c.does(1, wire.OpCreate, create("/eph", "", wire.Ephemeral))
-		c.does(2, wire.OpCreate, create("/full", "", wire.Persistent))
-		c.does(3, wire.OpCreate, create("/full/child", "", wire.Persistent))
+		c.requireOK(1, wire.OpCreate, create("/eph", "", wire.Ephemeral))
+		c.requireOK(2, wire.OpCreate, create("/full", "", wire.Persistent))
+		c.requireOK(3, wire.OpCreate, create("/full/child", "", wire.Persistent))
 		const most = 1<<40 - 1
 		refusals := []struct {
 			op   wire.Op
@@ -155,10 +155,10 @@ func TestRefusedWrites(t *testing.T) {
 			c.refuses(r.code, zab.Xid(i), r.op, r.body, "%d: %v", i, r.op)
 		}
 		for _, p := range []string{"/...", "/.a", "/a\u2028", "/zookeeper/foo", "/ε"} {
-			require.Equal(t, p, pathOf(t, c.does(100, wire.OpCreate, create(p, "", 0))))
+			require.Equal(t, p, pathOf(t, c.requireOK(100, wire.OpCreate, create(p, "", 0))))
 		}
-		require.Equal(t, "/full/0000000001", pathOf(t, c.does(101, wire.OpCreate, create("/full/", "", wire.PersistentSequential))))
-		c.does(102, wire.OpCreateTTL, createTTL("/ttl", wire.PersistentTTL, most))
+		require.Equal(t, "/full/0000000001", pathOf(t, c.requireOK(101, wire.OpCreate, create("/full/", "", wire.PersistentSequential))))
+		c.requireOK(102, wire.OpCreateTTL, createTTL("/ttl", wire.PersistentTTL, most))
 		c.rests()
 	})
 }
@@ -177,8 +177,8 @@ func TestMultiShapes(t *testing.T) {
 		c := e.session(0)
 		p := []byte("/m")
 		end := wire.MultiEnd.Append(nil)
-		require.Equal(t, end, c.does(1, wire.OpMulti, multi()), "an empty multi is legal")
-		require.Equal(t, end, c.does(2, wire.OpMultiRead, multi()))
+		require.Equal(t, end, c.requireOK(1, wire.OpMulti, multi()), "an empty multi is legal")
+		require.Equal(t, end, c.requireOK(2, wire.OpMultiRead, multi()))
 
 		t.Log("what may not be in a multi spoils it as a whole")
 		for i, spoiled := range []wire.MultiOp{
@@ -195,7 +195,7 @@ func TestMultiShapes(t *testing.T) {
 		c.refuses(wire.NoNode, 5, wire.OpGetData, plain("/m"))
 
 		t.Log("flags of a TTL are a result of their own; the ops behind a failed one are not looked at")
-		b := c.does(6, wire.OpMulti, multi(
+		b := c.requireOK(6, wire.OpMulti, multi(
 			wire.MultiOp{Op: wire.OpCreate, Path: p, ACL: wire.OpenACL},
 			wire.MultiOp{Op: wire.OpCreateTTL, Path: []byte("/ttl"), ACL: wire.OpenACL, Flags: wire.PersistentTTL},
 			wire.MultiOp{Op: wire.OpDelete, Path: []byte("/nope"), Version: -1}))
@@ -225,7 +225,7 @@ func TestMultiShapes(t *testing.T) {
 		require.Equal(t, a.Zxid, int64(results[1].Stat.Mzxid))
 		require.EqualValues(t, 1, results[1].Stat.Version)
 		require.Equal(t, "/m/s-0000000000", string(results[3].Path))
-		data, stat := dataOf(t, c.does(8, wire.OpGetData, plain("/m")))
+		data, stat := dataOf(t, c.requireOK(8, wire.OpGetData, plain("/m")))
 		require.Equal(t, "2", data)
 		require.EqualValues(t, 3, stat.Cversion, "two creates and a delete")
 	})
@@ -237,15 +237,15 @@ func TestLargestRequest(t *testing.T) {
 		overhead := len(request(1, wire.OpCreate, create("/big", "", 0))) - wire.LengthSize
 		big := strings.Repeat("x", wire.MaxFrame-overhead)
 		for i, p := range []string{"/big", "/bag", "/bog"} {
-			c.say(request(zab.Xid(i), wire.OpCreate, create(p, big, 0)))
+			c.send(request(zab.Xid(i), wire.OpCreate, create(p, big, 0)))
 		}
 		for range 3 {
 			require.Equal(t, wire.OK, c.reply().Code)
 		}
 		c.refuses(wire.NodeExists, 2, wire.OpCreate, create("/big", big, 0))
-		data, _ := dataOf(t, c.does(3, wire.OpGetData, plain("/bog")))
+		data, _ := dataOf(t, c.requireOK(3, wire.OpGetData, plain("/bog")))
 		require.True(t, big == data)
-		c.say(request(4, wire.OpCreate, create("/big", big+"x", 0))[:1000])
+		c.send(request(4, wire.OpCreate, create("/big", big+"x", 0))[:1000])
 		c.ends("one byte more is refused before it is there")
 	})
 }
@@ -259,20 +259,20 @@ func TestRepliesKeepTheOrderOfRequests(t *testing.T) {
 			p := fmt.Sprintf("/order%d", i)
 			var segment [][]byte
 			xid := zab.Xid(0)
-			say := func(op wire.Op, body func([]byte) []byte) { xid++; segment = append(segment, request(xid, op, body)) }
-			say(wire.OpExists, plain(p))
-			say(wire.OpCreate, create(p, "0", 0))
+			send := func(op wire.Op, body func([]byte) []byte) { xid++; segment = append(segment, request(xid, op, body)) }
+			send(wire.OpExists, plain(p))
+			send(wire.OpCreate, create(p, "0", 0))
 			const rounds = 50
 			for n := range rounds {
-				say(wire.OpGetData, plain(p))
-				say(wire.OpPing, nil)
+				send(wire.OpGetData, plain(p))
+				send(wire.OpPing, nil)
 				if n%3 == 0 {
-					say(wire.OpSync, onPath("not/a path"))
+					send(wire.OpSync, onPath("not/a path"))
 				}
-				say(wire.OpSetData, setData(p, fmt.Sprint(n+1), int32(n)))
+				send(wire.OpSetData, setData(p, fmt.Sprint(n+1), int32(n)))
 			}
-			say(wire.OpGetData, plain(p))
-			c.say(segment...)
+			send(wire.OpGetData, plain(p))
+			c.send(segment...)
 
 			var last int64
 			expect := func(n zab.Xid, code wire.Code) answer {
@@ -311,26 +311,26 @@ func TestRepliesKeepTheOrderOfRequests(t *testing.T) {
 func TestWatchesBeforeAuth(t *testing.T) {
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
 		owner, c := e.session(0), e.session(0)
-		owner.does(1, wire.OpAuth, auth("digest", "u:p"))
+		owner.requireOK(1, wire.OpAuth, auth("digest", "u:p"))
 		mine := []wire.ACL{{Perms: wire.PermAll, Scheme: "auth"}}
 		for _, path := range []string{"/changed", "/parent", "/same"} {
-			owner.does(2, wire.OpCreate, createACL(path, "", wire.Persistent, mine))
+			owner.requireOK(2, wire.OpCreate, createACL(path, "", wire.Persistent, mine))
 		}
 		seen := owner.call(3, wire.OpExists, plain("/same")).Zxid
-		owner.does(4, wire.OpSetData, setData("/changed", "1", -1))
-		owner.does(5, wire.OpCreate, createACL("/parent/new", "", wire.Persistent, mine))
+		owner.requireOK(4, wire.OpSetData, setData("/changed", "1", -1))
+		owner.requireOK(5, wire.OpCreate, createACL("/parent/new", "", wire.Persistent, mine))
 		watches := wire.SetWatchesRequest{
 			RelativeZxid: seen, Data: []string{"/changed", "/same"}, Exist: []string{"/parent/new"}, Child: []string{"/parent"},
 		}
-		c.say(request(wire.XidSetWatches, wire.OpSetWatches, watches.Append))
+		c.send(request(wire.XidSetWatches, wire.OpSetWatches, watches.Append))
 		require.Equal(t, wire.XidSetWatches, c.reply().Xid)
 		c.rests()
-		c.does(wire.XidAuth, wire.OpAuth, auth("digest", "u:p"))
+		c.requireOK(wire.XidAuth, wire.OpAuth, auth("digest", "u:p"))
 		c.fires(wire.EventNodeDataChanged, "/changed")
 		c.fires(wire.EventNodeChildrenChanged, "/parent")
 		c.fires(wire.EventNodeCreated, "/parent/new")
-		owner.does(6, wire.OpSetData, setData("/changed", "2", -1))
-		owner.does(7, wire.OpSetData, setData("/same", "1", -1))
+		owner.requireOK(6, wire.OpSetData, setData("/changed", "2", -1))
+		owner.requireOK(7, wire.OpSetData, setData("/same", "1", -1))
 		c.fires(wire.EventNodeDataChanged, "/same")
 		c.rests()
 	})
@@ -341,10 +341,10 @@ func TestEverythingInOneSegment(t *testing.T) {
 	inEnsemble(t, 3, 0, fromLoopback, func(e *ensemble) {
 		at := e.follower()
 		c := e.session(at)
-		c.does(1, wire.OpAuth, auth("digest", "u:p"))
-		c.does(2, wire.OpCreate, createACL("/mine", "secret", wire.Ephemeral, []wire.ACL{{Perms: wire.PermAll, Scheme: "auth"}}))
+		c.requireOK(1, wire.OpAuth, auth("digest", "u:p"))
+		c.requireOK(2, wire.OpCreate, createACL("/mine", "secret", wire.Ephemeral, []wire.ACL{{Perms: wire.PermAll, Scheme: "auth"}}))
 		seen := c.call(3, wire.OpGetData, watched("/mine")).Zxid
-		c.say(request(4, wire.OpSetData, setData("/mine", "changed", -1)))
+		c.send(request(4, wire.OpSetData, setData("/mine", "changed", -1)))
 		c.fires(wire.EventNodeDataChanged, "/mine")
 		require.Equal(t, wire.OK, c.reply().Code)
 
@@ -352,7 +352,7 @@ func TestEverythingInOneSegment(t *testing.T) {
 		d := e.raw(e.leader())
 		greeting := wire.ConnectRequest{LastZxidSeen: seen, TimeoutMs: 10_000, SessionID: c.session, Password: c.password, HasReadOnly: true}
 		watches := wire.SetWatchesRequest{RelativeZxid: seen, Data: []string{"/mine"}, Exist: []string{"/later"}, Child: []string{}}
-		d.say(frame(greeting.Append(nil)), request(wire.XidAuth, wire.OpAuth, auth("digest", "u:p")),
+		d.send(frame(greeting.Append(nil)), request(wire.XidAuth, wire.OpAuth, auth("digest", "u:p")),
 			request(wire.XidSetWatches, wire.OpSetWatches, watches.Append), request(5, wire.OpGetData, plain("/mine")),
 			request(6, wire.OpCreate, create("/later", "", 0)), request(7, wire.OpExists, plain("/later")),
 			request(8, wire.OpCloseSession, nil))
@@ -379,11 +379,11 @@ func TestEverythingInOneSegment(t *testing.T) {
 func TestCloseSession(t *testing.T) {
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
 		watcher, c := e.session(0), e.session(0)
-		c.say(request(1, wire.OpCreate, create("/e1", "", wire.Ephemeral)), request(2, wire.OpCreate, create("/e2", "", wire.Ephemeral)))
+		c.send(request(1, wire.OpCreate, create("/e1", "", wire.Ephemeral)), request(2, wire.OpCreate, create("/e2", "", wire.Ephemeral)))
 		c.reply()
 		c.reply()
-		watcher.does(1, wire.OpGetData, watched("/e1"))
-		c.say(request(3, wire.OpCreate, create("/stays", "", 0)), request(4, wire.OpGetEphemerals, onPath("/")),
+		watcher.requireOK(1, wire.OpGetData, watched("/e1"))
+		c.send(request(3, wire.OpCreate, create("/stays", "", 0)), request(4, wire.OpGetEphemerals, onPath("/")),
 			request(5, wire.OpCloseSession, nil), request(6, wire.OpGetData, plain("/")), request(7, wire.OpCreate, create("/never", "", 0)),
 			request(wire.XidPing, wire.OpPing, nil))
 		require.EqualValues(t, 3, c.reply().Xid)
@@ -396,7 +396,7 @@ func TestCloseSession(t *testing.T) {
 		ev, zxid := watcher.event()
 		require.Equal(t, wire.EventNodeDeleted, ev.Type)
 		require.Equal(t, closed.Zxid, zxid, "all in one txn")
-		require.Equal(t, []string{"zookeeper", "stays"}, stringsOf(t, watcher.does(2, wire.OpGetChildren, plain("/"))))
+		require.Equal(t, []string{"zookeeper", "stays"}, stringsOf(t, watcher.requireOK(2, wire.OpGetChildren, plain("/"))))
 		refused(e.raw(0), wire.ConnectRequest{SessionID: c.session, Password: c.password})
 	})
 }
@@ -404,20 +404,20 @@ func TestCloseSession(t *testing.T) {
 func TestEphemeralsAreTheSessionsOwn(t *testing.T) {
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
 		c, d := e.session(0), e.session(0)
-		c.does(1, wire.OpCreate, create("/a", "", 0))
+		c.requireOK(1, wire.OpCreate, create("/a", "", 0))
 		for _, p := range []string{"/a/b", "/a/bc", "/abc"} {
-			c.does(2, wire.OpCreate, create(p, "", wire.Ephemeral))
+			c.requireOK(2, wire.OpCreate, create(p, "", wire.Ephemeral))
 		}
-		d.does(3, wire.OpCreate, create("/a/other", "", wire.Ephemeral))
+		d.requireOK(3, wire.OpCreate, create("/a/other", "", wire.Ephemeral))
 		for prefix, want := range map[string][]string{
 			"": {"/a/b", "/a/bc", "/abc"}, "/": {"/a/b", "/a/bc", "/abc"}, "/a/b": {"/a/b", "/a/bc"}, "/ab": {"/abc"}, "/x": {},
 		} {
-			require.ElementsMatch(t, want, stringsOf(t, c.does(4, wire.OpGetEphemerals, onPath(prefix))), prefix)
+			require.ElementsMatch(t, want, stringsOf(t, c.requireOK(4, wire.OpGetEphemerals, onPath(prefix))), prefix)
 		}
 		null := func(b []byte) []byte { return jute.AppendInt(b, -1) }
-		require.Len(t, stringsOf(t, c.does(5, wire.OpGetEphemerals, null)), 3, "null is all")
-		require.Equal(t, []string{"/a/other"}, stringsOf(t, d.does(6, wire.OpGetEphemerals, onPath("/"))))
-		count := jute.NewDecoder(c.does(7, wire.OpGetAllChildrenNumber, onPath("/a")))
+		require.Len(t, stringsOf(t, c.requireOK(5, wire.OpGetEphemerals, null)), 3, "null is all")
+		require.Equal(t, []string{"/a/other"}, stringsOf(t, d.requireOK(6, wire.OpGetEphemerals, onPath("/"))))
+		count := jute.NewDecoder(c.requireOK(7, wire.OpGetAllChildrenNumber, onPath("/a")))
 		require.EqualValues(t, 3, count.Int())
 	})
 }
@@ -428,7 +428,7 @@ func TestSilentSessionExpires(t *testing.T) {
 		quiet, busy, watcher := e.raw(e.follower()), e.raw(e.leader()), e.session(e.follower())
 		for _, c := range []*rawConn{quiet, busy} {
 			c.greet(wire.ConnectRequest{TimeoutMs: 2000})
-			c.does(1, wire.OpCreate, create("/e-", "", wire.EphemeralSequential))
+			c.requireOK(1, wire.OpCreate, create("/e-", "", wire.EphemeralSequential))
 		}
 		start := time.Now()
 		quietly := make(chan time.Duration, 1)
@@ -438,13 +438,13 @@ func TestSilentSessionExpires(t *testing.T) {
 		}()
 		for time.Since(start) < 10*time.Second {
 			<-time.After(1500 * time.Millisecond)
-			busy.does(2, wire.OpGetEphemerals, onPath("/"))
+			busy.requireOK(2, wire.OpGetEphemerals, onPath("/"))
 			watcher.rests()
 		}
 		died := <-quietly
 		require.GreaterOrEqual(t, died, 2*time.Second, "not before the timeout")
 		require.LessOrEqual(t, died, 3*time.Second)
-		require.Equal(t, []string{"zookeeper", "e-0000000001"}, stringsOf(t, watcher.does(3, wire.OpGetChildren, plain("/"))))
+		require.Equal(t, []string{"zookeeper", "e-0000000001"}, stringsOf(t, watcher.requireOK(3, wire.OpGetChildren, plain("/"))))
 		refused(e.raw(0), wire.ConnectRequest{SessionID: quiet.session, Password: quiet.password, HasReadOnly: true})
 	})
 }
@@ -457,15 +457,15 @@ func TestClientThatDoesNotReadIsDropped(t *testing.T) {
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
 		deaf, c := e.session(0), e.session(0)
 		watch := wire.AddWatchRequest{Path: []byte("/"), Mode: wire.AddWatchPersistentRecursive}
-		deaf.does(1, wire.OpAddWatch, watch.Append)
-		c.does(1, wire.OpCreate, create("/big", strings.Repeat("x", 1_000_000), 0))
+		deaf.requireOK(1, wire.OpAddWatch, watch.Append)
+		c.requireOK(1, wire.OpCreate, create("/big", strings.Repeat("x", 1_000_000), 0))
 		deaf.fires(wire.EventNodeCreated, "/big")
 		ask := func() { // for 60 MB that are answered at once, behind a barrier
 			segment := [][]byte{request(2, wire.OpSync, onPath("/"))}
 			for range 60 {
 				segment = append(segment, request(3, wire.OpGetData, plain("/big")))
 			}
-			deaf.say(segment...)
+			deaf.send(segment...)
 		}
 		ask()
 		_, err := deaf.nc.Read(make([]byte, 1)) // the server's writer has taken them, and is stuck with them
@@ -481,8 +481,8 @@ func TestClientThatDoesNotReadIsDropped(t *testing.T) {
 		long := "/" + strings.Repeat("x", 900<<10)
 		for i := 0; e.status(0).Connections == 2; i++ {
 			require.Less(t, i, 100, "there is no end to it")
-			c.does(zab.Xid(2*i), wire.OpCreate, create(long, "", 0))
-			c.does(zab.Xid(2*i+1), wire.OpDelete, deletion(long, -1))
+			c.requireOK(zab.Xid(2*i), wire.OpCreate, create(long, "", 0))
+			c.requireOK(zab.Xid(2*i+1), wire.OpDelete, deletion(long, -1))
 		}
 	})
 }
@@ -498,26 +498,26 @@ func TestAnswersAreBounded(t *testing.T) {
 	inEnsemble(t, 1, 0, wrap, func(e *ensemble) {
 		c, other := e.session(0), e.session(0)
 		big := strings.Repeat("x", 1_000_000)
-		c.does(1, wire.OpCreate, create("/big", big, 0))
+		c.requireOK(1, wire.OpCreate, create("/big", big, 0))
 		read := wire.MultiOp{Op: wire.OpGetData, Path: []byte("/big")}
-		require.Greater(t, len(c.does(2, wire.OpMultiRead, multi(slices.Repeat([]wire.MultiOp{read}, 50)...))), 50*len(big))
+		require.Greater(t, len(c.requireOK(2, wire.OpMultiRead, multi(slices.Repeat([]wire.MultiOp{read}, 50)...))), 50*len(big))
 		c.refuses(wire.SystemError, 3, wire.OpMultiRead, multi(slices.Repeat([]wire.MultiOp{read}, 1000)...))
 		full.Store(true)
-		c.say(request(4, wire.OpCreate, create("/waits", "", 0)))
+		c.send(request(4, wire.OpCreate, create("/waits", "", 0)))
 		const reads = 300
 		for range reads {
-			c.say(request(5, wire.OpGetData, plain("/big")))
+			c.send(request(5, wire.OpGetData, plain("/big")))
 		}
 		synctest.Wait()
 		full.Store(false)
-		other.does(1, wire.OpExists, plain("/big"))
+		other.requireOK(1, wire.OpExists, plain("/big"))
 		require.Less(t, e.servers[0].ClientBytes(), 4*len(big))
 		require.Equal(t, "/waits", pathOf(t, c.reply().body))
 		for range reads {
 			data, _ := dataOf(t, c.reply().body)
 			require.Len(t, data, len(big))
 		}
-		other.does(1, wire.OpGetData, plain("/waits"))
+		other.requireOK(1, wire.OpGetData, plain("/waits"))
 	})
 }
 
@@ -532,7 +532,7 @@ func TestPipelineIsBounded(t *testing.T) {
 				e.net.Partition(host(leader), host(i))
 			}
 		}
-		c.say(request(1, wire.OpCreate, create("/waits", "", 0)))
+		c.send(request(1, wire.OpCreate, create("/waits", "", 0)))
 		big := request(2, wire.OpGetData, plain("/"+strings.Repeat("x", 900<<10)))
 		took := 0
 		for deadline := time.Now().Add(200 * time.Millisecond); ; took++ {
@@ -558,10 +558,10 @@ func TestPipelineIsBounded(t *testing.T) {
 func TestPacketsAreCounted(t *testing.T) {
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
 		c := e.session(0)
-		c.does(1, wire.OpCreate, create("/a", "", 0))
-		c.does(2, wire.OpGetData, watched("/a"))
-		c.does(3, wire.OpAuth, auth("digest", "u:p"))
-		c.say(request(4, wire.OpSetData, setData("/a", "", -1)))
+		c.requireOK(1, wire.OpCreate, create("/a", "", 0))
+		c.requireOK(2, wire.OpGetData, watched("/a"))
+		c.requireOK(3, wire.OpAuth, auth("digest", "u:p"))
+		c.send(request(4, wire.OpSetData, setData("/a", "", -1)))
 		c.fires(wire.EventNodeDataChanged, "/a")
 		c.reply()
 		c.rests()
@@ -581,9 +581,9 @@ func TestNullData(t *testing.T) {
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
 		c := e.session(0)
 		null := wire.CreateRequest{Path: []byte("/null"), ACL: wire.OpenACL}
-		c.does(1, wire.OpCreate, null.Append)
-		require.True(t, bytes.HasPrefix(c.does(2, wire.OpGetData, plain("/null")), []byte{255, 255, 255, 255}))
-		c.does(3, wire.OpSetData, setData("/null", "", -1))
-		require.True(t, bytes.HasPrefix(c.does(4, wire.OpGetData, plain("/null")), []byte{0, 0, 0, 0}))
+		c.requireOK(1, wire.OpCreate, null.Append)
+		require.True(t, bytes.HasPrefix(c.requireOK(2, wire.OpGetData, plain("/null")), []byte{255, 255, 255, 255}))
+		c.requireOK(3, wire.OpSetData, setData("/null", "", -1))
+		require.True(t, bytes.HasPrefix(c.requireOK(4, wire.OpGetData, plain("/null")), []byte{0, 0, 0, 0}))
 	})
 }

@@ -76,7 +76,7 @@ func TestQuotasAreEnforced(t *testing.T) {
 
 // Without enforceQuota, and for soft limits, there is a line in the log of the leader, and one in a minute is enough.
 func TestExceededQuotasAreLogged(t *testing.T) {
-	var log spokenLog
+	var log logRecorder
 	inEnsemble(t, 1, 0, func(c *quoll.Config) { c.Logger = log.logger() }, func(e *ensemble) {
 		c := e.dial(client.Options{}, 0)
 		e.setQuota(c, "/soft", "count=2,bytes=3")
@@ -111,7 +111,7 @@ func TestExceededQuotasAreLogged(t *testing.T) {
 
 // Clients may create as many quotas as they like, and each is exceeded: the log stays short.
 func TestLogOfManyQuotasIsShort(t *testing.T) {
-	var log spokenLog
+	var log logRecorder
 	inEnsemble(t, 1, 0, func(c *quoll.Config) { c.Logger = log.logger() }, func(e *ensemble) {
 		c := e.dial(client.Options{}, 0)
 		for i := range 50 {

@@ -17,9 +17,9 @@ func TestReadOnlyModeAfterRestart(t *testing.T) {
 		inEnsemble(t, 3, 0, func(c *quoll.Config) { c.ReadOnlyMode = true }, func(e *ensemble) {
 			i := e.leader()
 			c := e.session(i)
-			c.does(1, wire.OpCreate, create("/committed", "x", 0))
+			c.requireOK(1, wire.OpCreate, create("/committed", "x", 0))
 			e.isolate(i)
-			c.say(request(2, wire.OpCreate, create("/uncommitted", "x", 0)))
+			c.send(request(2, wire.OpCreate, create("/uncommitted", "x", 0)))
 			if clean {
 				time.Sleep(50 * time.Millisecond) // the leader logs the proposal
 				e.stop(i)
@@ -31,7 +31,7 @@ func TestReadOnlyModeAfterRestart(t *testing.T) {
 			e.await("read-only mode", func() bool { return e.status(i).Mode == admin.ModeReadOnly })
 			reader := e.raw(i)
 			require.True(t, reader.greet(wire.ConnectRequest{TimeoutMs: 10_000, HasReadOnly: true, ReadOnly: true}).ReadOnly)
-			reader.does(1, wire.OpGetData, plain("/committed"))
+			reader.requireOK(1, wire.OpGetData, plain("/committed"))
 			reader.refuses(wire.NoNode, 2, wire.OpGetData, plain("/uncommitted"))
 
 			e.rejoin(i)

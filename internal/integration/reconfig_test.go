@@ -136,7 +136,7 @@ func TestListWithoutClientAddressesWithdrawsThem(t *testing.T) {
 			e.stop(i)
 			e.start(i)
 			time.Sleep(5 * time.Second) // virtual
-			list, _ := dataOf(t, e.session(i).does(1, wire.OpGetData, plain("/zookeeper/config")))
+			list, _ := dataOf(t, e.session(i).requireOK(1, wire.OpGetData, plain("/zookeeper/config")))
 			require.Equal(t, i == 0, strings.Contains(list, "2181"), list)
 		}
 	})
@@ -233,7 +233,7 @@ func TestOldListsUndoNothing(t *testing.T) {
 
 // What is wrong with a request is told by ZooKeeper's code, and nothing changes.
 func TestReconfigIsRefused(t *testing.T) {
-	var log spokenLog
+	var log logRecorder
 	adjust := func(cfg *quoll.Config) {
 		cfg.Logger = log.logger()
 		cfg.ReconfigEnabled, cfg.SuperDigest = true, "super:D/InIHSb7yEEbrWz8b9l71RjZJU="
@@ -418,7 +418,7 @@ func TestOldListFindsTheLeader(t *testing.T) {
 
 // The leader's log says what a new list waits for, and then it counts.
 func TestLogSaysWhatAListWaitsFor(t *testing.T) {
-	var log spokenLog
+	var log logRecorder
 	servers := 4
 	adjust := func(cfg *quoll.Config) { cfg.Servers, cfg.Logger = cfg.Servers[:servers], log.logger() }
 	inEnsemble(t, 4, 0, adjust, func(e *ensemble) {
@@ -436,7 +436,7 @@ func TestLogSaysWhatAListWaitsFor(t *testing.T) {
 			e.settle()
 		}
 		e.settle()
-		text, _ := dataOf(t, e.session(0).does(1, wire.OpGetData, plain("/zookeeper/config")))
+		text, _ := dataOf(t, e.session(0).requireOK(1, wire.OpGetData, plain("/zookeeper/config")))
 		require.Equal(t, 3, strings.Count(text, "participant"))
 		zxids := map[string]bool{}
 		for _, m := range regexp.MustCompile(`voters="\[1 2 3]" zxid=\S+`).FindAllString(log.all(), -1) {

@@ -28,22 +28,22 @@ func TestWritesOfADeadConnectionStayDead(t *testing.T) {
 		leader := e.leader()
 		cut, other := (leader+1)%3, (leader+2)%3
 		c := e.session(cut)
-		c.does(1, wire.OpCreate, create("/x", "", 0))
+		c.requireOK(1, wire.OpCreate, create("/x", "", 0))
 		e.converge()
 		e.isolate(cut)
-		c.say(request(2, wire.OpSetData, setData("/x", "old", -1)))
+		c.send(request(2, wire.OpSetData, setData("/x", "old", -1)))
 		e.pass(10 * time.Millisecond)
 		c.nc.Close()
 		e.pass(3 * time.Second)
 		d := e.resume(other, c)
-		d.does(1, wire.OpSetData, setData("/x", "new", -1))
+		d.requireOK(1, wire.OpSetData, setData("/x", "new", -1))
 		e.pass(3 * time.Second)
-		d.does(2, wire.OpExists, plain("/x")) // keeps the session alive
+		d.requireOK(2, wire.OpExists, plain("/x")) // keeps the session alive
 		e.rejoin(cut)
 		e.kill(leader)
 		e.await("a new epoch", func() bool { return e.status(cut).Serving && e.status(other).Serving })
 		e.pass(time.Second)
-		data, _ := dataOf(t, d.does(3, wire.OpGetData, plain("/x")))
+		data, _ := dataOf(t, d.requireOK(3, wire.OpGetData, plain("/x")))
 		require.Equal(t, "new", data)
 		e.start(leader)
 		e.awaitServing()
@@ -57,9 +57,9 @@ func TestReadBehindSyncDoesNotSeeALaterWrite(t *testing.T) {
 	inEnsemble(t, 3, 0, nil, func(e *ensemble) {
 		for _, at := range []int{e.leader(), e.follower()} {
 			c, path := e.session(at), fmt.Sprint("/x", at)
-			c.does(1, wire.OpCreate, create(path, "v0", 0))
+			c.requireOK(1, wire.OpCreate, create(path, "v0", 0))
 			for i := range 50 {
-				c.say(request(2, wire.OpSync, onPath("/")), request(3, wire.OpGetData, plain(path)),
+				c.send(request(2, wire.OpSync, onPath("/")), request(3, wire.OpGetData, plain(path)),
 					request(4, wire.OpSetData, setData(path, fmt.Sprint("v", i+1), -1)))
 				require.Equal(t, wire.OK, c.reply().Code)
 				data, _ := dataOf(t, c.reply().body)
@@ -76,14 +76,14 @@ func TestEnsembleComesBackFromFullDisks(t *testing.T) {
 	wrap := func(c *quoll.Config) { c.FS = vfs.NewFault(c.FS, vfs.FullWhile(full.Load)) }
 	inEnsemble(t, 3, 0, wrap, func(e *ensemble) {
 		c := e.session(e.follower())
-		c.does(1, wire.OpCreate, create("/x", "", 0))
+		c.requireOK(1, wire.OpCreate, create("/x", "", 0))
 		full.Store(true)
-		c.say(request(2, wire.OpCreate, create("/y", "", 0)))
+		c.send(request(2, wire.OpCreate, create("/y", "", 0)))
 		e.pass(20 * time.Second)
 		full.Store(false)
 		e.awaitServing()
 		d := e.session(0)
-		d.does(1, wire.OpCreate, create("/z", "", 0))
+		d.requireOK(1, wire.OpCreate, create("/z", "", 0))
 		e.converge()
 	})
 }
@@ -97,15 +97,15 @@ func TestLargeIdentitiesDoNotBreakTheLink(t *testing.T) {
 	inEnsemble(t, 3, 0, nil, func(e *ensemble) {
 		f := e.follower()
 		c := e.session(f)
-		c.does(1, wire.OpCreate, create("/x", "", 0))
-		c.say(request(-4, wire.OpAuth, auth("digest", strings.Repeat("u", 60000)+":p")))
+		c.requireOK(1, wire.OpCreate, create("/x", "", 0))
+		c.send(request(-4, wire.OpAuth, auth("digest", strings.Repeat("u", 60000)+":p")))
 		require.Equal(t, wire.OK, c.reply().Code)
 		const writes = 2600
 		var frames [][]byte
 		for i := range writes {
 			frames = append(frames, request(zab.Xid(10+i), wire.OpSetData, setData("/x", "y", -1)))
 		}
-		c.say(frames...)
+		c.send(frames...)
 		for range writes {
 			require.Equal(t, wire.OK, c.reply().Code)
 		}
@@ -124,7 +124,7 @@ func TestBacklogComesInPieces(t *testing.T) {
 		for range 4 {
 			clients = append(clients, e.session(cut))
 		}
-		clients[0].does(1, wire.OpCreate, create("/x", "", 0))
+		clients[0].requireOK(1, wire.OpCreate, create("/x", "", 0))
 		e.converge()
 		e.isolate(cut)
 		e.eachOther(cut, e.net.Break)

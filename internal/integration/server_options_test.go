@@ -33,9 +33,9 @@ func TestPaceOfContainers(t *testing.T) {
 		c := e.session(0)
 		before := e.status(0).NodeCount
 		for _, path := range []string{"/a", "/b", "/c", "/d", "/e"} {
-			c.does(1, wire.OpCreateContainer, create(path, "", wire.Container))
-			c.does(2, wire.OpCreate, create(path+"/x", "", 0))
-			c.does(3, wire.OpDelete, deletion(path+"/x", -1))
+			c.requireOK(1, wire.OpCreateContainer, create(path, "", wire.Container))
+			c.requireOK(2, wire.OpCreate, create(path+"/x", "", 0))
+			c.requireOK(3, wire.OpDelete, deletion(path+"/x", -1))
 		}
 		time.Sleep(10 * time.Second)
 		for _, left := range []int{5, 3, 1, 0} {

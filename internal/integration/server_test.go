@@ -276,7 +276,7 @@ func TestNoSnapshotWhileTheLogWillDo(t *testing.T) {
 		diffs := e.numbers(leader)["diff_count"]
 		e.snapshot(leader)
 		e.stop(victim)
-		c.does(1, wire.OpCreate, create("/a", "", 0))
+		c.requireOK(1, wire.OpCreate, create("/a", "", 0))
 		e.snapshot(leader)
 		e.start(victim)
 		e.settle()

@@ -109,7 +109,7 @@ func TestSlowRequestsInTheLog(t *testing.T) {
 		// A client that gives up has no answer, and the log says so.
 		impatient := e.session(leader)
 		all = during(every, func() {
-			impatient.say(request(1, wire.OpSetData, setData(path, "secret", wire.AnyVersion)))
+			impatient.send(request(1, wire.OpSetData, setData(path, "secret", wire.AnyVersion)))
 			time.Sleep(2 * time.Second)
 			impatient.nc.Close()
 		})
@@ -124,8 +124,8 @@ func TestSlowRequestsInTheLog(t *testing.T) {
 func TestSlowReadsAndMultis(t *testing.T) {
 	s, log := startSecure(t, quoll.Config{ClientAddress: "127.0.0.1:0", RequestWarning: time.Nanosecond})
 	c := sessionAt(t, s)
-	c.does(1, wire.OpMulti, multi(wire.MultiOp{Op: wire.OpCreate, Path: []byte("/first"), ACL: wire.OpenACL}))
-	c.does(2, wire.OpGetData, plain("/zookeeper"))
+	c.requireOK(1, wire.OpMulti, multi(wire.MultiOp{Op: wire.OpCreate, Path: []byte("/first"), ACL: wire.OpenACL}))
+	c.requireOK(2, wire.OpGetData, plain("/zookeeper"))
 	require.NoError(t, s.Shutdown(t.Context()))
 	require.Regexp(t, "slow request.*operation=multi.*path=/first", log.String())
 	require.Regexp(t, "slow request.*operation=getData.*path=/zookeeper", log.String())

@@ -52,7 +52,7 @@ func (e *ensemble) comesBack(i int, c *rawConn) *rawConn {
 	hello := wire.ConnectRequest{TimeoutMs: c.timeoutMs, SessionID: c.session, Password: c.password}
 	d := e.raw(i)
 	e.await("a server that takes clients", func() bool {
-		d.say(frame(hello.Append(nil)))
+		d.send(frame(hello.Append(nil)))
 		answer, err := d.read()
 		if err != nil {
 			d = e.raw(i)
@@ -69,7 +69,7 @@ func (e *ensemble) gone(i int, path string) time.Time {
 	e.t.Helper()
 	c := e.comesBack(i, &rawConn{timeoutMs: 40_000}) // with no session yet
 	for {
-		c.does(1, wire.OpSync, onPath("/"))
+		c.requireOK(1, wire.OpSync, onPath("/"))
 		if c.call(2, wire.OpExists, plain(path)).Code == wire.NoNode {
 			return time.Now()
 		}
@@ -90,8 +90,8 @@ func TestCutOffClientsKnowInTime(t *testing.T) {
 					}
 					other := (cut + 1) % 3
 					stays, moves := e.sessionOf(cut, timeout), e.sessionOf(cut, timeout)
-					stays.does(1, wire.OpCreate, create("/lock", "", wire.Ephemeral))
-					moves.does(1, wire.OpCreate, create("/moved", "", wire.Ephemeral))
+					stays.requireOK(1, wire.OpCreate, create("/lock", "", wire.Ephemeral))
+					moves.requireOK(1, wire.OpCreate, create("/moved", "", wire.Ephemeral))
 					e.converge()
 					time.Sleep(timeout/4 + 100*time.Millisecond) // not while a renewal is in flight
 					begin := time.Now()
@@ -100,7 +100,7 @@ func TestCutOffClientsKnowInTime(t *testing.T) {
 					go func() { known <- stays.untilClosed() }()
 					at := moves.untilClosed()
 					late := e.raw(cut)
-					late.say(frame((&wire.ConnectRequest{TimeoutMs: moves.timeoutMs, SessionID: moves.session, Password: moves.password}).Append(nil)))
+					late.send(frame((&wire.ConnectRequest{TimeoutMs: moves.timeoutMs, SessionID: moves.session, Password: moves.password}).Append(nil)))
 					late.ends()
 					require.Less(t, time.Since(at), time.Second, "a new client is not kept waiting")
 					moves = e.comesBack(other, moves)
@@ -134,7 +134,7 @@ func TestSessionOutlivesTheLastAnswer(t *testing.T) {
 					at := e.follower()
 					other := 3 - at - e.leader()
 					c := e.sessionOf(at, timeout)
-					c.does(1, wire.OpCreate, create("/e", "", wire.Ephemeral))
+					c.requireOK(1, wire.OpCreate, create("/e", "", wire.Ephemeral))
 					time.Sleep(idle)
 					c.rests()
 					answered := time.Now()
@@ -166,21 +166,21 @@ func TestFullDiskLetsClientsGo(t *testing.T) {
 				}
 				other := (victim + 1) % 3
 				c := e.session(victim)
-				c.does(1, wire.OpCreate, create("/e", "", wire.Ephemeral))
+				c.requireOK(1, wire.OpCreate, create("/e", "", wire.Ephemeral))
 				e.settle()
 				full[victim+1].Store(true)
 				begin := time.Now()
-				c.say(request(2, wire.OpSetData, setData("/e", "x", -1)))
+				c.send(request(2, wire.OpSetData, setData("/e", "x", -1)))
 				_, _ = c.read() // a response, if the other two commit the write before this disk fails
 				c.ends()
 				require.Less(t, time.Since(begin), time.Second)
 				e.raw(victim).ends()
 				d := e.comesBack(other, c)
 				require.Equal(t, c.session, d.session)
-				d.does(3, wire.OpSetData, setData("/e", "y", -1))
+				d.requireOK(3, wire.OpSetData, setData("/e", "y", -1))
 				full[victim+1].Store(false)
 				e.awaitServing()
-				e.resume(victim, d).does(4, wire.OpGetData, plain("/e"))
+				e.resume(victim, d).requireOK(4, wire.OpGetData, plain("/e"))
 			})
 		})
 	}
@@ -196,7 +196,7 @@ func TestLateWelcomeIsNotSent(t *testing.T) {
 		e.converge()
 		e.net.Block(host(leader), host(follower))
 		back := e.raw(follower)
-		back.say(frame((&wire.ConnectRequest{TimeoutMs: c.timeoutMs, SessionID: c.session, Password: c.password}).Append(nil)))
+		back.send(frame((&wire.ConnectRequest{TimeoutMs: c.timeoutMs, SessionID: c.session, Password: c.password}).Append(nil)))
 		time.Sleep(timeout - 100*time.Millisecond)
 		e.net.Heal(host(leader), host(follower))
 		back.ends()
@@ -212,7 +212,7 @@ func TestSessionOutlivesASlowAnswer(t *testing.T) {
 		c := e.sessionOf(leader, timeout)
 		e.isolate(leader)
 		time.AfterFunc(timeout/4, func() { e.rejoin(leader) })
-		c.does(1, wire.OpCreate, create("/lock", "", wire.Ephemeral))
+		c.requireOK(1, wire.OpCreate, create("/lock", "", wire.Ephemeral))
 		answered := time.Now()
 		require.GreaterOrEqual(t, e.gone(leader, "/lock").Sub(answered), timeout)
 	})
@@ -227,7 +227,7 @@ func TestClientsAreKeptThroughAnElection(t *testing.T) {
 		e.stop(leader)
 		time.Sleep(300 * time.Millisecond)
 		e.start(leader)
-		c.does(1, wire.OpCreate, create("/a", "", 0))
+		c.requireOK(1, wire.OpCreate, create("/a", "", 0))
 		e.settle()
 		c = e.session(e.follower())
 		e.stop(e.leader())

@@ -27,10 +27,10 @@ func TestNullPathsAreNoPaths(t *testing.T) {
 			c.refuses(wire.MarshallingError, 1, op, body, op)
 		}
 		for _, op := range []wire.Op{wire.OpExists, wire.OpGetData, wire.OpGetChildren, wire.OpGetChildren2} {
-			c.does(2, op, plain(""))
+			c.requireOK(2, op, plain(""))
 		}
-		c.does(3, wire.OpCreate, create("/child", "", wire.Ephemeral))
-		c.does(4, wire.OpSetData, setData("/", "new", -1))
+		c.requireOK(3, wire.OpCreate, create("/child", "", wire.Ephemeral))
+		c.requireOK(4, wire.OpSetData, setData("/", "new", -1))
 		c.rests()
 	})
 }
@@ -39,9 +39,9 @@ func TestNullPathsAreNoPaths(t *testing.T) {
 func TestPrefixOfEphemeralsIsNotTrimmed(t *testing.T) {
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
 		c := e.session(0)
-		c.does(1, wire.OpCreate, create("/a", "", wire.Ephemeral))
+		c.requireOK(1, wire.OpCreate, create("/a", "", wire.Ephemeral))
 		for prefix, want := range map[string]int{" ": 1, " / ": 1, "/a": 1, " /a": 0, "/a ": 0} {
-			require.Len(t, stringsOf(t, c.does(2, wire.OpGetEphemerals, onPath(prefix))), want, "%q", prefix)
+			require.Len(t, stringsOf(t, c.requireOK(2, wire.OpGetEphemerals, onPath(prefix))), want, "%q", prefix)
 		}
 	})
 }
@@ -51,21 +51,21 @@ func TestConfigInMultiRead(t *testing.T) {
 	inEnsemble(t, 3, 0, nil, func(e *ensemble) {
 		c := e.session(0)
 		const path = "/zookeeper/config"
-		alone := c.does(1, wire.OpGetData, plain(path))
+		alone := c.requireOK(1, wire.OpGetData, plain(path))
 		require.Contains(t, string(alone), "server.1=")
-		d := jute.NewDecoder(c.does(2, wire.OpMultiRead, multi(wire.MultiOp{Op: wire.OpGetData, Path: []byte(path)})))
+		d := jute.NewDecoder(c.requireOK(2, wire.OpMultiRead, multi(wire.MultiOp{Op: wire.OpGetData, Path: []byte(path)})))
 		var r wire.MultiResult
 		require.True(t, r.Decode(&d))
 		data := wire.DataResponse{Data: r.Data, Stat: r.Stat}
 		require.Equal(t, alone, data.Append(nil))
 		stat := r.Stat.Append(nil)
-		require.Equal(t, stat, c.does(3, wire.OpExists, plain(path)))
+		require.Equal(t, stat, c.requireOK(3, wire.OpExists, plain(path)))
 		for xid, op := range []wire.Op{wire.OpGetACL, wire.OpGetChildren2} {
 			body := onPath(path)
 			if op == wire.OpGetChildren2 {
 				body = plain(path)
 			}
-			shown := c.does(zab.Xid(4+xid), op, body)
+			shown := c.requireOK(zab.Xid(4+xid), op, body)
 			require.Equal(t, stat, shown[len(shown)-len(stat):], op)
 		}
 	})

@@ -12,7 +12,7 @@ import (
 
 func TestWatchLimitWarningNamesTheClient(t *testing.T) {
 	const budget = 1 << 20
-	var log spokenLog
+	var log logRecorder
 	adjust := func(c *quoll.Config) {
 		fromLoopback(c)
 		c.Logger, c.DataBudget = log.logger(), budget

@@ -97,7 +97,7 @@ type reader struct {
 	sessions map[zab.SessionID]int
 }
 
-func (r *reader) say(name, value string) {
+func (r *reader) field(name, value string) {
 	if r.text != "" {
 		r.text += " "
 	}
@@ -105,20 +105,20 @@ func (r *reader) say(name, value string) {
 }
 
 func (r *reader) zxid(name string) {
-	r.say(name, "")
+	r.field(name, "")
 	r.text += hole
 	r.zxids = append(r.zxids, zxid{n: r.d.Long()})
 }
 
 func (r *reader) int(name string) (text string) {
 	text = strconv.Itoa(int(r.d.Int()))
-	r.say(name, text)
+	r.field(name, text)
 	return text
 }
 
 func (r *reader) buffer(name string) (text string) {
 	text = r.string()
-	r.say(name, text)
+	r.field(name, text)
 	return text
 }
 
@@ -127,7 +127,7 @@ func (r *reader) time(name string) {
 	if r.d.Long() > 0 {
 		text = "then"
 	}
-	r.say(name, text)
+	r.field(name, text)
 }
 
 func (r *reader) session(name string) {
@@ -135,11 +135,11 @@ func (r *reader) session(name string) {
 	n, ok := r.sessions[id]
 	switch {
 	case id == 0:
-		r.say(name, "none")
+		r.field(name, "none")
 	case ok:
-		r.say(name, "#"+strconv.Itoa(n))
+		r.field(name, "#"+strconv.Itoa(n))
 	default:
-		r.say(name, fmt.Sprintf("0x%x", uint64(id)))
+		r.field(name, fmt.Sprintf("0x%x", uint64(id)))
 	}
 }
 
@@ -147,7 +147,7 @@ func (r *reader) session(name string) {
 func (r *reader) set(name string, element func() string) {
 	n := int(r.d.Int())
 	if n < 0 {
-		r.say(name, "null")
+		r.field(name, "null")
 		return
 	}
 	var all []string
@@ -157,7 +157,7 @@ func (r *reader) set(name string, element func() string) {
 		}
 	}
 	slices.Sort(all)
-	r.say(name, "["+strings.Join(all, " ")+"]")
+	r.field(name, "["+strings.Join(all, " ")+"]")
 }
 
 // string reads text. What Java writes as two surrogates is the character that the test has of this
@@ -198,7 +198,7 @@ func (r *reader) acl() {
 		}
 		slices.Sort(all[from:])
 	}
-	r.say("acl", fmt.Sprintf("%d%v", n, all))
+	r.field("acl", fmt.Sprintf("%d%v", n, all))
 }
 
 // result reads the body of a successful reply to op.
@@ -238,7 +238,7 @@ func (r *reader) results() {
 	for r.d.Err() == nil {
 		var h wire.MultiHeader
 		h.Decode(&r.d)
-		r.say("\n      result", fmt.Sprintf("%d/%t/%d", h.Op, h.Done, h.Code))
+		r.field("\n      result", fmt.Sprintf("%d/%t/%d", h.Op, h.Done, h.Code))
 		if h.Done {
 			return
 		}
@@ -255,9 +255,9 @@ func (r *reader) results() {
 // end says what the frame has left, or lacks.
 func (r *reader) end() shown {
 	if r.d.Err() != nil {
-		r.say("short", "true")
+		r.field("short", "true")
 	} else if r.d.Len() > 0 {
-		r.say("rest", fmt.Sprintf("%x", r.d.Rest()))
+		r.field("rest", fmt.Sprintf("%x", r.d.Rest()))
 	}
 	return r.shown
 }
@@ -269,7 +269,7 @@ func (r *reader) connected() shown {
 	r.int("timeout")
 	r.session("session")
 	password := r.d.Buffer()
-	r.say("password", fmt.Sprintf("%d bytes, empty %t", len(password), string(password) == string(make([]byte, len(password)))))
+	r.field("password", fmt.Sprintf("%d bytes, empty %t", len(password), string(password) == string(make([]byte, len(password)))))
 	return r.end()
 }
 
@@ -281,7 +281,7 @@ func (r *reader) reply(req *request) shown {
 		r.zxid("zxid")
 		r.int("code")
 		r.brief = wire.EventType(r.d.Int()).String()
-		r.say("type", r.brief)
+		r.field("type", r.brief)
 		r.int("state")
 		path := r.d
 		r.buffer("path")
@@ -293,11 +293,11 @@ func (r *reader) reply(req *request) shown {
 		return r.end()
 	}
 	r.text = "reply"
-	r.say("xid", strconv.Itoa(int(xid)))
+	r.field("xid", strconv.Itoa(int(xid)))
 	r.zxid("zxid")
 	code := wire.Code(r.d.Int())
 	r.brief = code.Name()
-	r.say("code", fmt.Sprintf("%d(%s)", code, code.Name()))
+	r.field("code", fmt.Sprintf("%d(%s)", code, code.Name()))
 	r.zxids[0].loose = code != wire.OK || !req.op.IsWrite()
 	switch {
 	case code == wire.OK:
