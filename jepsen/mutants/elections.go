@@ -11,7 +11,7 @@ var elections = []Mutant{
 		Expect:  []string{"I-ZXIDREAL", "L-LEADER", "panic"},
 		Faults:  []string{"dead-branch", "leader"},
 		Edits: []Edit{{
-			File: "replica/replica.go",
+			File: "replica/role.go",
 			Old:  `Zxid: p.zab.LastDurable(), Epoch: p.zab.CurrentEpoch()}`,
 			New:  `Zxid: p.zab.Delivered(), Epoch: p.zab.CurrentEpoch()}`,
 		}},

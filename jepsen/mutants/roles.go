@@ -127,7 +127,7 @@ func (p *Peer) ackNewLeader(out *Actions) {
 	}
 `,
 		}, {
-			File: "replica/replica.go",
+			File: "replica/role.go",
 			Old: `	p.lead = leaderState{}
 `,
 			New: `	kept := p.lead.kept
