@@ -62,7 +62,6 @@ func TestArchivedMomentsStay(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		disk, target := vfs.NewMem(), vfs.NewMem()
 		w := newWriter(t, disk)
-		w.now = time.Now().Add(time.Hour).UnixMilli() // no txn precedes a round of the archiver
 		a := &datadir.Archive{From: place(disk), FS: target, Dir: archiveDir}
 		var seen []zab.Zxid
 		for range rapid.IntRange(1, 4).Draw(t, "rounds") {
@@ -108,11 +107,11 @@ func TestTimeInAGap(t *testing.T) {
 	disk, target := vfs.NewMem(), vfs.NewMem()
 	w := newWriter(t, disk)
 	w.create("/config", "monday", 0)
-	monday, idle := w.tree.Digest(), time.Now()
+	monday, written := w.tree.Digest(), time.UnixMilli(w.now)
 	a := &datadir.Archive{From: place(disk), FS: target, Dir: archiveDir}
 	_, err := a.Copy(t.Context())
 	require.NoError(t, err)
-	w.now = idle.Add(time.Hour).UnixMilli()
+	w.now += time.Hour.Milliseconds()
 	w.set("/config", "friday")
 	friday, lost := time.UnixMilli(w.now), w.last()
 	_, err = digestAt(target, datadir.Moment{Time: friday})
@@ -126,7 +125,7 @@ func TestTimeInAGap(t *testing.T) {
 		_, err = digestAt(target, m)
 		require.ErrorContains(t, err, "does not hold", "%+v", m)
 	}
-	for at, want := range map[time.Time]uint64{idle: monday, time.UnixMilli(w.now): w.tree.Digest()} {
+	for at, want := range map[time.Time]uint64{written: monday, time.UnixMilli(w.now): w.tree.Digest()} {
 		got, err := digestAt(target, datadir.Moment{Time: at})
 		require.NoError(t, err)
 		require.Equal(t, want, got)
@@ -211,7 +210,7 @@ func TestTruncatedArchive(t *testing.T) {
 				w.snapshot()
 			}
 		}
-		idle := time.Now()
+		end := time.UnixMilli(w.now)
 		a := &datadir.Archive{From: place(disk), FS: target, Dir: archiveDir}
 		_, err := a.Copy(context.Background())
 		require.NoError(t, err)
@@ -235,7 +234,7 @@ func TestTruncatedArchive(t *testing.T) {
 		}
 		_, err = digestAt(target, datadir.Moment{})
 		require.ErrorContains(t, err, "the archive is truncated")
-		_, err = digestAt(target, datadir.Moment{Time: idle})
+		_, err = digestAt(target, datadir.Moment{Time: end.Add(time.Millisecond)})
 		require.ErrorContains(t, err, "the archive is truncated")
 		got, err := digestAt(target, datadir.Moment{Zxid: early})
 		require.NoError(t, err)
@@ -243,7 +242,7 @@ func TestTruncatedArchive(t *testing.T) {
 
 		_, err = (&datadir.Archive{From: place(disk), FS: target, Dir: archiveDir}).Copy(context.Background())
 		require.NoError(t, err)
-		got, err = digestAt(target, datadir.Moment{Time: idle})
+		got, err = digestAt(target, datadir.Moment{Time: end})
 		require.NoError(t, err, "the next round repairs the run")
 		require.Equal(t, w.tree.Digest(), got)
 	})

@@ -25,8 +25,8 @@ const maxZxid = ^zab.Zxid(0)
 
 // Find returns the place that holds a moment, and the moment's zxid there. p is a data directory,
 // an archive or a file. Find fails unless the data prove what the tree was at that moment: a zxid
-// that the history does not contain, a time in a gap of an archive, a time near which a leader's clock
-// was set back, and a time about which two runs disagree are errors.
+// that the history does not contain, a time in a gap or after the last txn, a time near which a
+// leader's clock was set back, and a time about which two runs disagree are errors.
 func Find(p Place, m Moment) (Place, zab.Zxid, error) {
 	disk := p.options().FS
 	runs, err := layout.Runs(disk, p.Dir)
@@ -79,9 +79,10 @@ type search struct {
 	Moment
 	archive bool
 
-	found *match
-	next  zab.Zxid // a newer span continues after this txn, and only after the time sought
-	held  []string // what was seen instead, newest first
+	found  *match
+	next   zab.Zxid // a newer span continues after this txn, and only after the time sought
+	before zab.Zxid // the end of the newest span that ends before the time sought
+	held   []string // what was seen instead, newest first
 }
 
 // match is a moment that was found.
@@ -94,7 +95,7 @@ type match struct {
 // searchZxid searches all logs, because a zxid may occur in two histories.
 func (s *search) searchZxid(places []Place) error {
 	for _, p := range places {
-		if err := s.searchLog(p, time.Time{}); err != nil {
+		if err := s.searchLog(p); err != nil {
 			return err
 		}
 	}
@@ -108,14 +109,7 @@ func (s *search) searchTime(places []Place) error {
 		return err
 	}
 	for i, p := range places {
-		disk := p.options().FS
-		checked, _ := layout.Checked(disk, p.Dir)     // Open reports the error
-		if !s.archive && !layout.IsRun(disk, p.Dir) { // the server itself keeps this log up to date
-			checked = s.Time
-		} else if all.refutes(i, checked) {
-			checked = time.Time{}
-		}
-		if err = s.searchLog(p, checked); err != nil {
+		if err = s.searchLog(p); err != nil {
 			return err
 		}
 		if s.found != nil {
@@ -125,11 +119,10 @@ func (s *search) searchTime(places []Place) error {
 	return nil
 }
 
-// searchLog searches one log, which is known to be complete up to checked. The spans are read only if
-// the log as it stands lacks the moment.
-func (s *search) searchLog(p Place, checked time.Time) error {
+// searchLog searches one log. The spans are read only if the log as it stands lacks the moment.
+func (s *search) searchLog(p Place) error {
 	opts := p.options()
-	if hit, err := s.try(p, checked); hit || err != nil {
+	if hit, err := s.try(p); hit || err != nil {
 		return err
 	}
 	spans, err := layout.Spans(opts.FS, opts.Dir)
@@ -141,7 +134,7 @@ func (s *search) searchLog(p Place, checked time.Time) error {
 		if verr != nil {
 			return verr
 		}
-		hit, terr := s.try(Place{FS: view, Dir: p.Dir, LogDir: p.LogDir}, time.Time{})
+		hit, terr := s.try(Place{FS: view, Dir: p.Dir, LogDir: p.LogDir})
 		if hit && terr == nil {
 			return nil // the caller reads through the view
 		}
@@ -152,8 +145,8 @@ func (s *search) searchLog(p Place, checked time.Time) error {
 	return nil
 }
 
-// try reports whether one history holds the moment. It is known to be complete up to checked.
-func (s *search) try(p Place, checked time.Time) (bool, error) {
+// try reports whether one history holds the moment.
+func (s *search) try(p Place) (bool, error) {
 	store, err := Open(p)
 	if err == nil {
 		defer store.Close()
@@ -167,7 +160,7 @@ func (s *search) try(p Place, checked time.Time) (bool, error) {
 	}
 	z, ok := s.Zxid, store.Recovery.State.History.Contains(s.Zxid)
 	if s.Zxid == 0 {
-		if z, ok, err = s.byTime(store, checked); err != nil {
+		if z, ok, err = s.byTime(store); err != nil {
 			return false, err
 		}
 	} else {
@@ -191,8 +184,9 @@ func (s *search) try(p Place, checked time.Time) (bool, error) {
 }
 
 // byTime returns the last txn before the first one that its leader stamped later than the time
-// sought, and whether it is certain that no txn is missing in between.
-func (s *search) byTime(store *Store, checked time.Time) (z zab.Zxid, ok bool, err error) {
+// sought, and whether it is certain that no txn is missing in between. That takes a txn at or after
+// the time: a log also ends when its server is down or cut off, while the ensemble goes on writing.
+func (s *search) byTime(store *Store) (z zab.Zxid, ok bool, err error) {
 	var first, last time.Time
 	z, base, times := store.Horizon(), store.First(), timeline{sought: s.Time}
 	err = store.Each(z, store.last, func(txn zab.Txn) error {
@@ -212,11 +206,7 @@ func (s *search) byTime(store *Store, checked time.Time) (z zab.Zxid, ok bool, e
 	case first.IsZero():
 		s.note(fmt.Sprintf("the tree at %v, whose time is unknown", store.last))
 	default:
-		end := slices.MaxFunc([]time.Time{last, checked}, time.Time.Compare)
-		if !s.archive {
-			end = last
-		}
-		s.note(fmt.Sprintf("%s to %s (zxids %v to %v)", timeText(first), timeText(end), base, store.last))
+		s.note(fmt.Sprintf("%s to %s (zxids %v to %v)", timeText(first), timeText(last), base, store.last))
 	}
 	if z == store.Horizon() && !times.reachesBack() { // the time may be in an older span
 		if ok {
@@ -227,7 +217,11 @@ func (s *search) byTime(store *Store, checked time.Time) (z zab.Zxid, ok bool, e
 	if err = times.check(); err != nil { // the survey skips what overlaps a newer run
 		return 0, false, err
 	}
-	return z, ok || z == s.next || !s.Time.After(last) || !s.Time.After(checked), nil
+	ok = ok || z == s.next || !s.Time.After(last)
+	if !ok && s.before == 0 {
+		s.before = z
+	}
+	return z, ok, nil
 }
 
 func (s *search) note(text string) {
@@ -243,7 +237,12 @@ func (s *search) failure(p Place) error {
 		what = "the tree as of " + timeText(s.Time)
 	}
 	slices.Reverse(s.held)
-	return fmt.Errorf("%s does not hold %s; choose a zxid or a time from what it holds:\n  %s", p.Dir, what, strings.Join(s.held, "\n  "))
+	holds := strings.Join(s.held, "\n  ")
+	if s.before != 0 {
+		holds += fmt.Sprintf("\nIts last txn before that time is %v, but its server may have missed later ones. "+
+			"Choose that zxid if the ensemble was idle in between.", s.before)
+	}
+	return fmt.Errorf("%s does not hold %s; choose a zxid or a time from what it holds:\n  %s", p.Dir, what, holds)
 }
 
 // ranges lists the zxids that Tree can reach, one range per epoch.

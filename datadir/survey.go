@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"time"
 
 	"quoll/log"
@@ -81,14 +80,6 @@ func (s *survey) read(i int) ([]stretch, error) {
 		}
 	})
 	return part.stretches, err
-}
-
-// refutes reports whether a newer log starts before the time at which log i was recorded as complete.
-// Either the archiver's clock was ahead then, or its server was lagging.
-func (s *survey) refutes(i int, complete time.Time) bool {
-	return slices.ContainsFunc(s.logs[:i], func(l surveyedLog) bool {
-		return l.first != stamp{} && complete.Sub(l.first.time()) > clockSkew
-	})
 }
 
 // confirm fails if another log has a txn between the last one of log i and the time sought. That

@@ -2,7 +2,6 @@ package datadir_test
 
 import (
 	"context"
-	"path"
 	"slices"
 	"testing"
 
@@ -10,25 +9,14 @@ import (
 	"pgregory.net/rapid"
 
 	"quoll/datadir"
-	"quoll/internal/layout"
-	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/zab"
 )
 
-// archiveAt archives the writer's log as if the archiver's clock showed after(seconds), and reports
-// whether that started a run.
-func (w *writer) archiveAt(target vfs.FS, seconds float64) bool {
-	a := &datadir.Archive{From: place(w.disk), FS: target, Dir: archiveDir}
-	p, err := a.Copy(context.Background())
+// archive archives the writer's log, and reports whether that started a run.
+func (w *writer) archive(target vfs.FS) bool {
+	p, err := (&datadir.Archive{From: place(w.disk), FS: target, Dir: archiveDir}).Copy(context.Background())
 	require.NoError(w.t, err)
-	segments, err := log.Segments(target, a.Run())
-	require.NoError(w.t, err)
-	newest := segments[len(segments)-1]
-	size, err := target.Stat(newest)
-	require.NoError(w.t, err)
-	reach := layout.Reach{Until: after(seconds).Time, Segment: path.Base(newest), End: size}
-	require.NoError(w.t, layout.SetReach(target, a.Run(), reach))
 	return p.Began != ""
 }
 
@@ -66,12 +54,12 @@ func TestClockStepInAGap(t *testing.T) {
 		var zxids []zab.Zxid
 		for i, stamp := range stamps {
 			if i == split {
-				w.archiveAt(target, float64(stamps[i-1]*10))
+				w.archive(target)
 				w.gapAt(float64(stamp*10), rapid.Bool().Draw(t, "new run"))
 			}
 			zxids = append(zxids, w.writeAt(float64(stamp*10)))
 		}
-		w.archiveAt(target, float64(stamps[len(stamps)-1]*10))
+		w.archive(target)
 
 		i := rapid.IntRange(0, len(stamps)-1).Draw(t, "txn")
 		got, err := digestAt(target, after(float64(stamps[i]*10)))
@@ -94,30 +82,32 @@ func TestClockAheadBeforeAGap(t *testing.T) {
 	w := newWriter(t, disk)
 	w.writeAt(10)
 	w.writeAt(3620)
-	w.archiveAt(target, 30)
+	w.archive(target)
 	w.gapAt(40, true)
-	require.True(t, w.archiveAt(target, 50))
+	require.True(t, w.archive(target))
 	_, err := digestAt(target, after(25))
 	require.ErrorContains(t, err, "out of order")
 }
 
-// The archiver's word that a run was complete counts only if the next run agrees.
-func TestArchiverClockAhead(t *testing.T) {
-	for checked, complete := range map[float64]bool{30: true, 40.9: true, 41.1: false, 3630: false} {
-		disk, target := vfs.NewMem(), vfs.NewMem()
-		w := newWriter(t, disk)
-		z := w.writeAt(10)
-		w.archiveAt(target, checked)
-		w.gapAt(40, true)
-		require.True(t, w.archiveAt(target, 50))
-		got, err := digestAt(target, after(25))
-		if !complete {
-			require.ErrorContains(t, err, "does not hold", checked)
-			continue
-		}
-		require.NoError(t, err, checked)
-		require.Equal(t, w.digests[z], got)
+// A log that ends before a time says nothing about it, however recently it was copied: its server may
+// have been down. The refusal offers the last zxid.
+func TestTimeAfterTheLastTxn(t *testing.T) {
+	disk, target := vfs.NewMem(), vfs.NewMem()
+	w := newWriter(t, disk)
+	last := w.writeAt(10)
+	w.archive(target)
+	for _, p := range []datadir.Place{place(disk), {FS: target, Dir: archiveDir}} {
+		_, z, err := datadir.Find(p, after(10))
+		require.NoError(t, err)
+		require.Equal(t, last, z)
+		_, _, err = datadir.Find(p, after(10.5))
+		require.ErrorContains(t, err, "last txn before that time is "+last.String())
 	}
+	w.writeAt(20)
+	w.archive(target)
+	got, err := digestAt(target, after(10.5))
+	require.NoError(t, err)
+	require.Equal(t, w.digests[last], got)
 }
 
 // Runs that share txns are no clock step. Only the times at which they differ are refused.
@@ -140,12 +130,12 @@ func TestOverlappingRuns(t *testing.T) {
 				w.writeAt(210)
 			}
 			lost := older.writeAt(220) // the newer run's disk is rolled back to before this txn
-			older.archiveAt(target, 230)
+			older.archive(target)
 			newer.enter()
 			resumed := newer.writeAt(300)
-			require.True(t, newer.archiveAt(target, 310))
+			require.True(t, newer.archive(target))
 
-			for seconds, z := range map[float64]zab.Zxid{205: shared, 305: resumed} {
+			for seconds, z := range map[float64]zab.Zxid{205: shared, 300: resumed} {
 				got, err := digestAt(target, after(seconds))
 				require.NoError(t, err)
 				require.Equal(t, newer.digests[z], got)

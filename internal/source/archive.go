@@ -28,7 +28,7 @@ type Archive struct {
 type Part struct {
 	Run         string
 	First, Last zab.Zxid  // the moments that can be restored
-	Until       time.Time // the part is complete up to this time; zero: up to its last txn
+	Until       time.Time // the part has all that its server had logged by then; zero: unknown
 	Gap         bool      // it does not continue the part before
 	Err         error     // why it cannot be read
 }

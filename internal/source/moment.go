@@ -48,7 +48,8 @@ func ParseMoment(text string, now time.Time) (m datadir.Moment, err error) {
 	return m, fmt.Errorf("%q: %w", text, err)
 }
 
-var errTimeForm = errors.New("expected a hexadecimal number such as 0x10000000a for a zxid, or a date and time such as '2026-01-31 12:00:00 UTC'")
+var errTimeForm = errors.New("expected a hexadecimal number such as 0x10000000a for a zxid, " +
+	"or a date and time such as '2026-01-31 12:00:00 UTC' or, in seconds since 1970, @1769860800")
 
 func parseTime(text string, now time.Time) (time.Time, error) {
 	if m := unixTime.FindStringSubmatch(text); m != nil {

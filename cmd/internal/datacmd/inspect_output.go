@@ -120,7 +120,7 @@ func (o *overview) text(out *lines) {
 	}
 	for _, r := range o.Runs {
 		if r.Until != "" {
-			r.Until = ", complete until " + r.Until
+			r.Until = ", last copied at " + r.Until
 		}
 		row(r.Run, "%s to %s%s", r.First, r.Last, r.Until)
 	}

@@ -24,7 +24,7 @@ func TestTruncatedArchive(t *testing.T) {
 		fails(t, "the archive is truncated", "restore", name, t.TempDir())
 		fails(t, "the archive is truncated", "inspect", name)
 	}
-	require.NotContains(t, clitest.Invoke(t, "", "inspect", archive).Out, "complete until")
+	require.NotContains(t, clitest.Invoke(t, "", "inspect", archive).Out, "last copied at")
 }
 
 // The advice for a copied directory works, and a zoo.cfg never leads elsewhere unnoticed.
