@@ -3,13 +3,13 @@ package quolltest
 import (
 	"context"
 	"errors"
-	"io"
 	"net"
 	"slices"
 	"sync"
 	"time"
 
 	"quoll"
+	"quoll/internal/handshake"
 	"quoll/transport"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
@@ -56,20 +56,14 @@ func closeSession(cfg *quoll.Config, hello *wire.ConnectRequest, deadline time.T
 	}
 	defer conn.Close()
 	_ = conn.SetDeadline(deadline) // fails only on a closed connection
-	if _, err = conn.Write(wire.EndFrame(hello.Append(wire.BeginFrame(nil)), 0)); err != nil {
+	welcome, err := handshake.Exchange(conn, *hello)
+	if err != nil || welcome.SessionID == 0 {
 		return err
-	}
-	var frame [welcomeSize]byte
-	if _, err = io.ReadFull(conn, frame[:]); err != nil {
-		return err
-	}
-	if decodeWelcome(frame[:]).SessionID == 0 {
-		return nil
 	}
 	if _, err = conn.Write(wire.EndFrame(wire.RequestHeader{Xid: 1, Op: wire.OpCloseSession}.Append(wire.BeginFrame(nil)), 0)); err != nil {
 		return err
 	}
-	_, _ = conn.Read(frame[:]) // the reply or a disconnect; the next handshake shows the outcome
+	_, _ = conn.Read(make([]byte, 64)) // the reply or a disconnect; the next handshake shows the outcome
 	return errAlive
 }
 

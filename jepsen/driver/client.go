@@ -13,9 +13,9 @@ import (
 	"sync"
 	"time"
 
+	"quoll/internal/handshake"
 	"quoll/jepsen/history"
 	"quoll/jepsen/workload"
-	"quoll/transport/jute"
 	"quoll/transport/wire"
 	"quoll/zab"
 )
@@ -132,9 +132,6 @@ func (c *client) connect(ctx context.Context) error {
 		c.r.mu.Unlock()
 		return err
 	}
-	if req.Password == nil {
-		req.Password = make([]byte, wire.PasswordSize)
-	}
 	if err = c.handshake(nc, i, &req); err != nil {
 		_ = nc.Close()
 		c.r.mu.Lock()
@@ -152,17 +149,16 @@ var (
 // handshake asks for the session and takes the answer.
 func (c *client) handshake(nc net.Conn, server int, req *wire.ConnectRequest) error {
 	_ = nc.SetDeadline(time.Now().Add(dialTimeout)) // it fails where Write does
-	if _, err := nc.Write(wire.EndFrame(req.Append(wire.BeginFrame(nil)), 0)); err != nil {
-		return err
+	resp, err := handshake.Exchange(nc, *req)
+	if errors.Is(err, handshake.ErrUndecodable) {
+		c.r.mu.Lock()
+		c.r.fault(c.id, "%v", err)
+		c.r.mu.Unlock()
 	}
-	body, err := readFrame(nc, nil)
 	if err != nil {
 		return err
 	}
-	d := jute.NewDecoder(body)
-	var resp wire.ConnectResponse
-	resp.Decode(&d)
-	if o := &c.r.opts; o.Authenticate != nil && d.Err() == nil && resp.SessionID != 0 {
+	if o := &c.r.opts; o.Authenticate != nil && resp.SessionID != 0 {
 		if err = o.Authenticate(nc, o.Servers[server]); err != nil {
 			return err // for the history the handshake had no answer
 		}
@@ -170,10 +166,6 @@ func (c *client) handshake(nc net.Conn, server int, req *wire.ConnectRequest) er
 	_ = nc.SetDeadline(time.Time{})
 	c.r.mu.Lock()
 	defer c.r.mu.Unlock()
-	if d.Err() != nil {
-		c.r.fault(c.id, "cannot decode the handshake reply: %v", d.Err())
-		return d.Err()
-	}
 	c.r.record.Join(c.number, resp.SessionID, resp.TimeoutMs)
 	if resp.SessionID == 0 {
 		c.r.record.Close(c.number)

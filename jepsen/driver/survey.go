@@ -143,7 +143,7 @@ func (r *Run) survey(ctx context.Context, server int, timeout time.Duration, loo
 	}
 	defer func() { _ = nc.Close() }() // nothing is written that matters
 	c.number = a.number
-	req := wire.ConnectRequest{TimeoutMs: int32(surveySession.Milliseconds()), Password: make([]byte, wire.PasswordSize), HasReadOnly: true}
+	req := wire.ConnectRequest{TimeoutMs: int32(surveySession.Milliseconds()), HasReadOnly: true}
 	if err = c.handshake(nc, server, &req); err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"quoll/cmd/internal/table"
+	"quoll/internal/handshake"
 	"quoll/transport/wire"
 )
 
@@ -25,8 +26,7 @@ const herdTimeout = 2 * time.Minute
 
 // dialHerd opens n sessions. The caller must close the herd even if that fails.
 func dialHerd(server string, n int) (h herd, err error) {
-	hello := wire.ConnectRequest{TimeoutMs: int32(herdTimeout.Milliseconds()), Password: make([]byte, wire.PasswordSize)}
-	frame := wire.EndFrame(hello.Append(wire.BeginFrame(nil)), 0)
+	hello := wire.ConnectRequest{TimeoutMs: int32(herdTimeout.Milliseconds())}
 	for err == nil && len(h) < n {
 		first := len(h)
 		for range min(n-first, 40) { // fits in ZooKeeper's listen backlog
@@ -38,7 +38,7 @@ func dialHerd(server string, n int) (h herd, err error) {
 			h = append(h, c)
 		}
 		err = h[first:].each(func(c net.Conn) error {
-			_, failed := exchange(c, frame)
+			_, failed := handshake.Exchange(c, hello)
 			return failed
 		})
 	}

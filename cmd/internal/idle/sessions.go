@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"quoll/internal/handshake"
 	"quoll/secure"
 	"quoll/transport/client"
 	"quoll/transport/jute"
@@ -111,11 +112,12 @@ func (s *Sessions) open(ctx context.Context, server string) error {
 	if err != nil {
 		return err
 	}
-	hello := wire.ConnectRequest{TimeoutMs: int32(s.Timeout.Milliseconds()), Password: make([]byte, wire.PasswordSize), HasReadOnly: true}
+	hello := wire.ConnectRequest{TimeoutMs: int32(s.Timeout.Milliseconds()), HasReadOnly: true}
 	in := bufio.NewReaderSize(conn, 64)
 	conn.SetDeadline(time.Now().Add(s.Timeout))
-	if _, err = conn.Write(wire.EndFrame(hello.Append(wire.BeginFrame(nil)), 0)); err == nil {
-		err = readWelcome(in)
+	welcome, err := handshake.Exchange(conn, hello)
+	if err == nil && welcome.SessionID == 0 {
+		err = errors.New("the server refused the session")
 	}
 	if err == nil && s.Watch != "" {
 		err = s.watch(conn, in)
@@ -177,31 +179,6 @@ func skipFrame(in *bufio.Reader) (xid zab.Xid, code wire.Code, err error) {
 	code = wire.Code(d.Int())
 	_, err = in.Discard(n - 16)
 	return xid, code, err
-}
-
-// readWelcome reads the answer to the handshake.
-func readWelcome(in io.Reader) error {
-	var head [wire.LengthSize]byte
-	if _, err := io.ReadFull(in, head[:]); err != nil {
-		return err
-	}
-	n, ok := wire.FrameLength(head, wire.MaxFrame)
-	if !ok {
-		return wire.ErrMalformed
-	}
-	frame := make([]byte, n)
-	if _, err := io.ReadFull(in, frame); err != nil {
-		return err
-	}
-	d := jute.NewDecoder(frame)
-	var welcome wire.ConnectResponse
-	if welcome.Decode(&d); d.Err() != nil {
-		return d.Err()
-	}
-	if welcome.SessionID == 0 {
-		return errors.New("the server refused the session")
-	}
-	return nil
 }
 
 // pingParts is in how many parts the sessions ping, one part after the other. Real clients do not ping all at once either.
