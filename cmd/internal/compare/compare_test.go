@@ -4,6 +4,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -163,6 +165,52 @@ func TestServerCores(t *testing.T) {
 // The seconds just before and after the failure do not count.
 func TestRemainingRate(t *testing.T) {
 	require.InDelta(t, 25, remainingRate(&measure.Report{PerSecond: []int64{100, 90, 0, 20, 30}}), 0)
+}
+
+func TestSlowdownCancelsDrift(t *testing.T) {
+	require.InDelta(t, 1, slowdown([]float64{16, 8, 4, 2, 1}), 1e-9, "only the drift")
+	require.InDelta(t, 3, slowdown([]float64{16, 24, 4, 6, 1}), 1e-9)
+	require.InDelta(t, 3, slowdown([]float64{100, 3, 1, 3, 1, 3, 1}), 1e-9, "a cold start")
+}
+
+func TestEndsInGap(t *testing.T) {
+	require.True(t, endsInGap(&measure.Report{LongestGapAt: 1.991, LongestGap: 4009}, 6*time.Second))
+	require.False(t, endsInGap(&measure.Report{LongestGapAt: 1.991, LongestGap: 3900}, 6*time.Second))
+}
+
+func TestSlowRepeat(t *testing.T) {
+	for repeat, want := range map[int]int{1: 1, 3: 1, 4: 2, 9: 3} {
+		require.Equal(t, want, (&Options{Repeat: repeat}).slowRepeat())
+	}
+}
+
+// README.md defines every row, and the manual's tables have the groups, labels and order of table.md.
+func TestRowsAreDocumented(t *testing.T) {
+	readme, err := os.ReadFile("README.md")
+	require.NoError(t, err)
+	all := slices.Clone(rows)
+	o := &Options{}
+	o.setDefaults()
+	o.labelRows(all)
+	for _, row := range all {
+		require.Contains(t, string(readme), "`"+row.Name+"`")
+	}
+	page, err := os.ReadFile("../../../docs/PERFORMANCE.md")
+	require.NoError(t, err)
+	var heading string
+	for line := range strings.Lines(string(page)) {
+		if title, ok := strings.CutPrefix(line, "## "); ok {
+			heading = strings.TrimSpace(title)
+		}
+		cells := strings.Split(line, " | ")
+		if len(cells) != 6 || cells[0] == "| Benchmark" {
+			continue
+		}
+		i := slices.IndexFunc(all, func(row table.Row) bool { return "| "+row.What == cells[0] && row.Group == heading })
+		require.GreaterOrEqual(t, i, 0, "unknown or misplaced row: %s", line)
+		all = all[i+1:]
+	}
+	require.Empty(t, all, "the page ends with the last row")
 }
 
 func TestEpochOf(t *testing.T) {

@@ -17,6 +17,9 @@ import (
 // distantFsync is added to every fsync in the rows with distant servers.
 const distantFsync = time.Millisecond
 
+// farRoundTrip is so long that neither a cold JVM nor the machine's noise adds much to a write.
+const farRoundTrip = 40 * time.Millisecond
+
 // distantRow is the median latency of synchronous writers beside one follower.
 type distantRow struct {
 	name    string
@@ -27,6 +30,11 @@ type distantRow struct {
 // start, since a system may adapt to its network.
 func (c *comparison) distantStage(name string, roundTrip time.Duration, rows ...distantRow) stage {
 	s := stage{name: name, etcd: true, setup: c.warmUpForFaults}
+	repeat := c.Repeat
+	if roundTrip >= farRoundTrip {
+		s.setup = func() error { return c.warm(2) }
+		repeat = c.slowRepeat()
+	}
 	s.configure = func(e *ensemble, o *cluster.Options) {
 		c.interceptDisks(e, o)
 		e.links = newLinks(o.Size, roundTrip/2)
@@ -34,13 +42,13 @@ func (c *comparison) distantStage(name string, roundTrip time.Duration, rows ...
 	}
 	for _, row := range rows {
 		s.rows = append(s.rows, row.name)
-		s.steps = append(s.steps, func() error { return c.distantWrites(row) })
+		s.steps = append(s.steps, func() error { return c.distantWrites(row, repeat) })
 	}
 	return s
 }
 
 // distantWrites measures a row on all systems in turn.
-func (c *comparison) distantWrites(row distantRow) error {
+func (c *comparison) distantWrites(row distantRow, repeat int) error {
 	if !c.wants(row.name) {
 		return nil
 	}
@@ -49,7 +57,7 @@ func (c *comparison) distantWrites(row distantRow) error {
 	for _, e := range c.ensembles {
 		systems, running[e.system] = append(systems, e.system), e
 	}
-	reports, err := alternate(c.Repeat, systems, func(system table.System) (*measure.Report, error) {
+	reports, err := alternate(repeat, systems, func(system table.System) (*measure.Report, error) {
 		return c.writeAtFollower(running[system], row.writers)
 	})
 	for _, system := range systems {

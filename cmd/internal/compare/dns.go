@@ -69,7 +69,9 @@ func (c *comparison) isolateDNS() error {
 	var result table.Result
 	data, err := os.ReadFile(filepath.Join(out, "results.json"))
 	if err = cmp.Or(err, json.Unmarshal(data, &result)); err == nil {
-		*c.result.Row("dns") = result.Rows[0]
+		row := c.result.Row("dns")
+		row.Figures = result.Rows[0].Figures
+		row.Note = result.Rows[0].Note
 		c.result.Failures = append(c.result.Failures, result.Failures...)
 	}
 	return errors.Join(failed, err)

@@ -6,5 +6,5 @@
 // loads: Quoll and ZooKeeper receive the same bytes.
 //
 // The work is divided into stages, each of which starts fresh servers (stages.go). The table's rows
-// and their goals are in rows.go. Package table evaluates and prints the results.
+// are in rows.go, and README.md defines them. Package table prints the results.
 package compare

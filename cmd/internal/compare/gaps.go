@@ -15,17 +15,20 @@ import (
 const (
 	// disturbAfter is the time from the start of a run to its fault or membership change.
 	disturbAfter = 2 * time.Second
-	gapRun       = 8 * time.Second
-	joinRun      = 20 * time.Second // the same for a server that joins, which has to start and synchronize
+	// The lengths of runs, which must outlast the slowest system's gap.
+	shortGapRun = 4 * time.Second // no election is expected
+	gapRun      = 6 * time.Second
+	fullGapRun  = 10 * time.Second // the new leader may have to load a large tree
+	joinRun     = 12 * time.Second // the new server has to start and synchronize
 	// suspectGap, in ms, is longer than an election takes. If Quoll has such a gap, the logs are kept.
 	suspectGap = 3000
 )
 
 func (c *comparison) gaps() error {
-	return errors.Join(c.gapRow("gap", leaderSeenFromAll), c.gapRow("gap-follower", unusedFollower))
+	return errors.Join(c.gapRow("gap", leaderSeenFromAll, gapRun), c.gapRow("gap-follower", unusedFollower, shortGapRun))
 }
 
-func (c *comparison) fullGaps() error { return c.gapRow("gap-full", leaderSeenFromAll) }
+func (c *comparison) fullGaps() error { return c.gapRow("gap-full", leaderSeenFromAll, fullGapRun) }
 
 // chooseVictim returns the server that is to fail, and the addresses that the writer may use.
 type chooseVictim func(ctx context.Context, e *ensemble) (victim int, servers []string, err error)
@@ -58,8 +61,8 @@ func unusedFollower(ctx context.Context, e *ensemble) (int, []string, error) {
 }
 
 // gapRow measures for how long no write is acknowledged when a server is killed.
-func (c *comparison) gapRow(row string, choose chooseVictim) error {
-	return c.failureRow(row, func(e *ensemble) (float64, error) { return c.gap(row, e, choose) })
+func (c *comparison) gapRow(row string, choose chooseVictim, length time.Duration) error {
+	return c.failureRow(row, func(e *ensemble) (float64, error) { return c.gap(row, e, choose, length) })
 }
 
 // failureRow fills a row with the median of several measurements, in each of which a server fails.
@@ -92,12 +95,12 @@ systems:
 }
 
 // gap kills a server while a client writes, starts it again, and returns the longest time without an acknowledgement.
-func (c *comparison) gap(row string, e *ensemble, choose chooseVictim) (ms float64, err error) {
+func (c *comparison) gap(row string, e *ensemble, choose chooseVictim, length time.Duration) (ms float64, err error) {
 	victim, servers, err := choose(c.ctx, e)
 	if err != nil {
 		return 0, err
 	}
-	ms, err = c.gapDuring(row, e, load.Options{Servers: servers, Duration: gapRun}, func() error {
+	ms, err = c.gapDuring(row, e, load.Options{Servers: servers, Duration: length}, func() error {
 		e.Kill(victim)
 		return nil
 	})
@@ -114,15 +117,29 @@ func (c *comparison) gap(row string, e *ensemble, choose chooseVictim) (ms float
 // acknowledgement.
 func (c *comparison) gapDuring(row string, e *ensemble, o load.Options, disturb func() error) (ms float64, err error) {
 	o.Gap, o.Size = true, 100
-	report, err := c.loadDuring(row, e, o, disturb)
+	var took time.Duration
+	report, err := c.loadDuring(row, e, o, func() error {
+		began := time.Now()
+		defer func() { took = time.Since(began) }()
+		return disturb()
+	})
 	if err != nil {
 		return 0, err
+	}
+	if disturbAfter+took > o.Duration || endsInGap(report, o.Duration) {
+		c.result.Note(row, "%s: a run ended too early, so its gap of %.0f ms is a lower bound", e.system, report.LongestGap)
 	}
 	if report.LongestGap > suspectGap && e.system == table.Quoll {
 		c.keep = true
 		c.progress("%s: nothing was acknowledged for %.0f ms", e.system, report.LongestGap)
 	}
 	return report.LongestGap, nil
+}
+
+// endsInGap reports whether a run's longest gap lasted until its end.
+func endsInGap(r *measure.Report, length time.Duration) bool {
+	const rounding = 0.01 // seconds
+	return r.LongestGapAt+r.LongestGap/1e3 > length.Seconds()-rounding
 }
 
 // loadDuring runs a load, and calls disturb after disturbAfter.

@@ -37,7 +37,8 @@ func remainingRate(r *measure.Report) float64 {
 
 func (c *comparison) grayFailures() (err error) {
 	for _, g := range grayFailures {
-		err = errors.Join(err, c.failureRow(g.row, func(e *ensemble) (float64, error) { return c.grayFailure(g, e) }))
+		once := func(e *ensemble) (float64, error) { return c.grayFailure(g, e) }
+		err = errors.Join(err, c.repeatFailure(g.row, c.slowRepeat(), once))
 	}
 	return err
 }

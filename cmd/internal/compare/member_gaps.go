@@ -46,10 +46,10 @@ func (c *comparison) changeMembers(e *ensemble, gaps map[string][]float64) error
 		gaps[row] = append(gaps[row], gap)
 		return failed
 	}
-	if err = measure(noChange, others, gapRun, func() error { return nil }); err != nil {
+	if err = measure(noChange, others, shortGapRun, func() error { return nil }); err != nil {
 		return err
 	}
-	if err = measure("gap-remove", others, gapRun, func() error { return e.change(c.ctx, cluster.Change{Leave: []int{victim}}) }); err != nil {
+	if err = measure("gap-remove", others, shortGapRun, func() error { return e.change(c.ctx, cluster.Change{Leave: []int{victim}}) }); err != nil {
 		return err
 	}
 	if err = e.Renew(victim); err != nil {

@@ -33,7 +33,7 @@ func (c *comparison) migrations() error {
 		}
 		znodes := []int{max(1, c.Fill/tenth), c.Fill}[i]
 		var gaps []float64
-		for range c.Repeat {
+		for range c.slowRepeat() {
 			gap, err := c.migration(row, znodes)
 			if err != nil {
 				return fmt.Errorf("row %s: %w", row, err)

@@ -65,6 +65,10 @@ func setDefault[T comparable](option *T, value T) {
 	}
 }
 
+// slowRepeat is the number of repetitions of a slow row whose figure follows from a timeout, a delay
+// or the size of the data rather than from chance: a third of Repeat, rounded up.
+func (o *Options) slowRepeat() int { return (o.Repeat + 2) / 3 }
+
 // wants reports whether a row is to be measured.
 func (o *Options) wants(row string) bool {
 	return len(o.Only) == 0 && row != soakRow || slices.Contains(o.Only, row)

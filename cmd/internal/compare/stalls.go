@@ -48,7 +48,11 @@ var stalls = []stall{
 
 func (c *comparison) stalls() (err error) {
 	for _, s := range stalls {
-		err = errors.Join(err, c.failureRow(s.row, func(e *ensemble) (float64, error) { return c.stall(s, e) }))
+		repeat := c.Repeat
+		if s.lasts == longStall || s.fsync == 0 { // a pause stalls every system for as long as it lasts
+			repeat = c.slowRepeat()
+		}
+		err = errors.Join(err, c.repeatFailure(s.row, repeat, func(e *ensemble) (float64, error) { return c.stall(s, e) }))
 	}
 	return err
 }
@@ -95,39 +99,6 @@ func (c *comparison) addDisruption(row string, e *ensemble, since uint64, discon
 		c.result.AddDisruption(row, e.system, table.Disruption{Disconnects: disconnects, Elections: int(epoch - since)})
 	}
 	return err
-}
-
-// slowDisks measures the median write latency of a server's clients while each of its fsyncs takes
-// 50 ms, relative to the run before.
-func (c *comparison) slowDisks() error {
-	measureRow := func(row string, choose chooseVictim) error {
-		return c.failureRow(row, func(e *ensemble) (float64, error) { return c.slowDisk(row, e, choose) })
-	}
-	return errors.Join(measureRow("slow-follower", unusedFollower), measureRow("slow-leader", leaderSeenFromAll))
-}
-
-func (c *comparison) slowDisk(row string, e *ensemble, choose chooseVictim) (float64, error) {
-	var healthy *measure.Report
-	slow, err := c.disrupt(row, e, choose, func(victim int, access client.Options) (r *measure.Report, err error) {
-		o := c.steadyWrites(c.Duration)
-		o.Servers = e.Servers()[victim : victim+1]
-		if healthy, err = c.load(e, o); err != nil {
-			return nil, err
-		}
-		o.Access = access
-		heal := e.disks[victim].slow(func() time.Duration { return 50 * time.Millisecond })
-		r, err = c.loadNow(e, o)
-		return r, errors.Join(err, heal())
-	})
-	if err != nil {
-		return 0, err
-	}
-	c.addRun(row, e.system, healthy)
-	c.addRun(row, e.system, slow)
-	if healthy.Total.Acked == 0 || slow.Total.Acked == 0 {
-		return 0, errors.New("no write was acknowledged")
-	}
-	return slow.Total.Latency.P50 / healthy.Total.Latency.P50, nil
 }
 
 const (

@@ -10,7 +10,7 @@ import (
 // Sizes of the chart, in pixels.
 const (
 	chartWidth  = 980
-	labelWidth  = 250 // left of the bars
+	labelWidth  = 340 // left of the bars
 	textWidth   = 210 // right of them
 	lineHeight  = 30
 	panelHead   = 52
@@ -20,9 +20,9 @@ const (
 
 // The colours tell systems apart on white, also for those who see no red.
 const (
-	quollColour = "#0b6e99"
-	etcdColour  = "#b8b8b8"
-	goalColour  = "#d1495b"
+	quollColour     = "#0b6e99"
+	etcdColour      = "#b8b8b8"
+	zooKeeperColour = "#d1495b"
 )
 
 // panel is one set of bars over a common logarithmic scale.
@@ -35,45 +35,26 @@ type panel struct {
 type bar struct {
 	label, text         string
 	quoll, etcd         float64 // 0: not there
-	goal, stretch       float64
 	quollText, etcdText string
 }
 
-// panels sorts the rows: those that are about ZooKeeper are drawn against it, the others against
-// their goals, since there is nothing else to compare them with.
-func (r *Result) panels() []panel {
-	ratios := panel{title: "Times better than ZooKeeper: right of 1 is better; the marks are goal and stretch"}
-	values := panel{title: "Against a fixed goal: 1 is the goal, right of it is better"}
-	for i := range r.Rows {
-		row := &r.Rows[i]
-		if row.Goal.Ratio > 0 {
+// panels returns a panel for each group, with the rows that have a ratio to ZooKeeper.
+func (r *Result) panels() (all []panel) {
+	for _, rows := range r.groups() {
+		p := panel{title: rows[0].Group + " Times better than ZooKeeper; right of 1 is better"}
+		for _, row := range rows {
 			times, ok := row.Times(Quoll, ZooKeeper)
-			other, also := row.Times(Etcd, ZooKeeper)
 			if !ok {
 				continue
 			}
-			b := bar{label: row.What, quoll: times, goal: row.Goal.Ratio, stretch: row.Stretch.Ratio}
+			b := bar{label: row.What, quoll: times, quollText: fmt.Sprintf("Quoll %sx", short(times))}
 			b.text = fmt.Sprintf("%s : %s %s", row.figureText(Quoll), row.figureText(ZooKeeper), row.Unit)
-			b.quollText = fmt.Sprintf("Quoll %sx", short(times))
-			if also {
-				b.etcd, b.etcdText = other, fmt.Sprintf("etcd %sx", short(other))
+			if other, also := row.Times(Etcd, ZooKeeper); also {
+				b.etcd = other
+				b.etcdText = fmt.Sprintf("etcd %sx", short(other))
 			}
-			ratios.bars = append(ratios.bars, b)
-			continue
+			p.bars = append(p.bars, b)
 		}
-		attained, ok := row.Attained(row.Goal)
-		if !ok {
-			continue
-		}
-		b := bar{label: row.What, quoll: attained, goal: 1, quollText: fmt.Sprintf("Quoll %s %s", row.figureText(Quoll), row.Unit)}
-		b.text = fmt.Sprintf("%s, goal %s", row.figureText(Quoll), row.goalText(row.Goal))
-		if stretch, ok := row.Attained(row.Stretch); ok && stretch > 0 {
-			b.stretch = attained / stretch
-		}
-		values.bars = append(values.bars, b)
-	}
-	var all []panel
-	for _, p := range []panel{ratios, values} {
 		if len(p.bars) > 0 {
 			all = append(all, p)
 		}
@@ -124,7 +105,7 @@ type scale struct{ low, high float64 }
 func (p *panel) scale() scale {
 	s := scale{0.8, 1.25}
 	for _, b := range p.bars {
-		for _, v := range []float64{b.quoll, b.etcd, b.goal, b.stretch} {
+		for _, v := range []float64{b.quoll, b.etcd} {
 			if v > 0 {
 				s.low, s.high = min(s.low, v/1.25), max(s.high, v*1.25)
 			}
@@ -180,10 +161,4 @@ func (line *bar) draw(b *strings.Builder, s scale, top int) {
 	}
 	rectangle(line.quoll, top, quollColour, line.quollText)
 	rectangle(line.etcd, top+barHeight+1, etcdColour, line.etcdText)
-	for _, mark := range []float64{line.goal, line.stretch} {
-		if mark > 0 {
-			fmt.Fprintf(b, `<line x1="%.1f" y1="%d" x2="%.1f" y2="%d" stroke="%s" stroke-width="2"/>`+"\n",
-				s.x(mark), top-3, s.x(mark), top+2*barHeight+3, goalColour)
-		}
-	}
 }

@@ -110,10 +110,21 @@ func (r *Result) Note(name, format string, args ...any) {
 // grid is a table before it is drawn: a line of headings, then lines of cells.
 type grid [][]string
 
-// rowGrid is the main table, as published.
-func (r *Result) rowGrid() grid {
+// groups splits the rows by the question that they answer.
+func (r *Result) groups() (all [][]Row) {
+	for i, row := range r.Rows {
+		if i == 0 || row.Group != r.Rows[i-1].Group {
+			all = append(all, nil)
+		}
+		all[len(all)-1] = append(all[len(all)-1], row)
+	}
+	return all
+}
+
+// rowGrid is the table of one group, as published.
+func rowGrid(rows []Row) grid {
 	g := grid{{"Benchmark", "Unit", "Quoll", "ZooKeeper", "etcd", "vs. ZooKeeper"}}
-	for _, row := range r.Rows {
+	for _, row := range rows {
 		g = append(g, []string{
 			row.What, row.Unit, row.figureText(Quoll), row.figureText(ZooKeeper), row.figureText(Etcd),
 			row.ratioText(Quoll, ZooKeeper),
@@ -122,16 +133,13 @@ func (r *Result) rowGrid() grid {
 	return g
 }
 
-// goalGrid is rowGrid with the further columns that the terminal shows.
-func (r *Result) goalGrid() grid {
-	g := r.rowGrid()
-	g[0] = append(g[0], "vs. etcd", "Goal", "Stretch", "Reached")
-	for i, row := range r.Rows {
-		verdict := string(row.Verdict())
-		if row.undecided() {
-			verdict += " (undecided; raise --rounds)"
-		}
-		g[i+1] = append(g[i+1], row.ratioText(Quoll, Etcd), row.goalText(row.Goal), row.goalText(row.Stretch), verdict)
+// terminalGrid is rowGrid with the group's question in its heading, and the ratio to etcd.
+func terminalGrid(rows []Row) grid {
+	g := rowGrid(rows)
+	g[0][0] = rows[0].Group
+	g[0] = append(g[0], "vs. etcd")
+	for i, row := range rows {
+		g[i+1] = append(g[i+1], row.ratioText(Quoll, Etcd))
 	}
 	return g
 }
@@ -229,7 +237,12 @@ func (r *Result) details() []grid {
 // Text is the table for a terminal.
 func (r *Result) Text() string {
 	var b strings.Builder
-	for _, g := range append([]grid{r.goalGrid(), r.disruptionGrid(), r.costGrid(false)}, r.details()...) {
+	var grids []grid
+	for _, rows := range r.groups() {
+		grids = append(grids, terminalGrid(rows))
+	}
+	grids = append(grids, r.disruptionGrid(), r.costGrid(false))
+	for _, g := range append(grids, r.details()...) {
 		if len(g) == 1 {
 			continue
 		}
@@ -257,7 +270,11 @@ func (r *Result) Markdown() string {
 	for _, name := range slices.Sorted(maps.Keys(r.Settings)) {
 		fmt.Fprintf(&b, "- %s: %s\n", name, r.Settings[name])
 	}
-	r.rowGrid().markdown(&b)
+	for _, rows := range r.groups() {
+		fmt.Fprintf(&b, "\n## %s\n", rows[0].Group)
+		rowGrid(rows).markdown(&b)
+	}
+	b.WriteString("\n## Costs and notes\n")
 	r.disruptionGrid().markdown(&b)
 	r.costGrid(false).markdown(&b)
 	if len(r.sweepCurves()) > 0 {
@@ -301,6 +318,9 @@ func (r *Result) remarks() (all []string) {
 	if slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Paired != Ratio{} }) {
 		all = append(all, "A ratio with two decimals is the median of the ratios within each round, and a range is its 95% confidence interval. "+
 			"The table of runs shows only the round with the median rate.")
+	}
+	if slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Noise > 0 }) {
+		all = append(all, "A figure after < is a bound: the effect was within the machine's noise. results.json has the figure.")
 	}
 	for i := range r.Rows {
 		if note := r.Rows[i].Note; note != "" {

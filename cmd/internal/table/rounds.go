@@ -95,12 +95,3 @@ func (r *Result) SetRounds(name string, all map[System]Rounds, m Metric) {
 		row.Paired = all[Quoll].Relative(all[ZooKeeper], m)
 	}
 }
-
-// undecided reports whether the goal is within the confidence interval.
-func (r *Row) undecided() bool {
-	goal := r.Goal.Ratio
-	if r.Lower {
-		goal = 1 / goal
-	}
-	return r.Paired.Low < goal && goal < r.Paired.High
-}

@@ -2,7 +2,6 @@ package table_test
 
 import (
 	"math/rand/v2"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -50,29 +49,18 @@ func TestRatioOfFewRounds(t *testing.T) {
 	}
 }
 
-func TestUndecidedGoalIsNoted(t *testing.T) {
-	all := map[table.System]table.Rounds{table.Quoll: rounds(1, 2, 3, 4, 5, 6), table.ZooKeeper: rounds(4, 4, 4, 4, 4, 4)}
-	for _, lower := range []bool{false, true} { // the interval is from 1/4 to 1.5
-		r := table.Result{Rows: []table.Row{{Name: "row", Goal: table.Goal{Ratio: 2}, Lower: lower}}}
-		r.SetRounds("row", all, table.Rate)
-		require.Equal(t, lower, strings.Contains(r.Text(), "undecided"))
-		require.NotRegexp(t, "(?i)goal|undecided", r.Markdown())
-	}
-}
-
-// The ratio of the medians, 2 or 1/2, would reach both goals.
-func TestVerdictUsesPairedRatio(t *testing.T) {
+// The ratio of the medians would be 2 or 1/2.
+func TestRowsUsePairedRatio(t *testing.T) {
 	more, less := rounds(10, 20, 50), rounds(8, 10, 40)
 	r := table.Result{Rows: []table.Row{
-		{Name: "rate", Goal: table.Goal{Ratio: 1.5}},
-		{Name: "latency", Goal: table.Goal{Ratio: 1.5}, Lower: true},
+		{Name: "rate"},
+		{Name: "latency", Lower: true},
 	}}
 	r.SetRounds("rate", map[table.System]table.Rounds{table.Quoll: more, table.ZooKeeper: less}, table.Rate)
 	r.SetRounds("latency", map[table.System]table.Rounds{table.Quoll: less, table.ZooKeeper: more}, table.Rate)
 	for _, row := range r.Rows {
 		times, _ := row.Times(table.Quoll, table.ZooKeeper)
 		require.InDelta(t, 1.25, times, 1e-9, row.Name)
-		require.Equal(t, table.Missed, row.Verdict(), row.Name)
 	}
 	require.Contains(t, r.Markdown(), "| 20.0 | 10.0 | - | 1.25x |")
 	require.Contains(t, r.Markdown(), "| 10.0 | 20.0 | - | 0.80x |")

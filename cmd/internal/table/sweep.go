@@ -31,7 +31,7 @@ type curve struct {
 func (r *Result) sweepCurves() (all []curve) {
 	styles := map[System]curve{
 		Quoll:     {name: "Quoll", colour: quollColour, dashes: "none"},
-		ZooKeeper: {name: "ZooKeeper", colour: goalColour, dashes: "7 4"},
+		ZooKeeper: {name: "ZooKeeper", colour: zooKeeperColour, dashes: "7 4"},
 		Etcd:      {name: "etcd", colour: "#666666", dashes: "2 3"},
 	}
 	for _, system := range Systems {

@@ -47,6 +47,8 @@ type Row struct {
 	Unit    string             `json:"unit"`
 	Lower   bool               `json:"lowerIsBetter,omitempty"`
 	Cost    bool               `json:"-"` // its runs also appear in the table of costs
+	Group   string             `json:"-"` // the question that it answers; a group's rows are adjacent
+	Noise   float64            `json:"-"` // figures below it show no effect, so tables print only this bound
 	Goal    Goal               `json:"goal"`
 	Stretch Goal               `json:"stretch"`
 	Figures map[System]float64 `json:"figures"`         // of those that were measured
@@ -56,31 +58,20 @@ type Row struct {
 	Disruptions map[System]Disruption `json:"disruptions,omitempty"`
 }
 
-// Goal is Quoll's target in a row. Only one of its fields is set.
+// Goal is Quoll's target in a row, which only results.json reports. Only one of its fields is set.
 type Goal struct {
 	Ratio float64 `json:"ratio,omitempty"` // how many times better than ZooKeeper
 	Value float64 `json:"value,omitempty"` // in the row's unit
 }
 
-// Verdict says whether a row met its goals.
-type Verdict string
-
-// The verdicts. Open means that the row was not measured.
-const (
-	Open    Verdict = "-"
-	Missed  Verdict = "missed"
-	Reached Verdict = "goal"
-	Beyond  Verdict = "stretch"
-)
-
 // Times returns how many times better a is than b. Above 1 is better, whether the row prefers high
-// or low values.
+// or low values. There is no ratio if either figure is missing or noise.
 func (r *Row) Times(a, b System) (float64, bool) {
 	x, y := r.Figures[a], r.Figures[b]
 	if r.isPaired(a, b) {
 		x, y = r.Paired.Median, 1
 	}
-	if x <= 0 || y <= 0 {
+	if x <= 0 || y <= 0 || r.isNoise(a) || r.isNoise(b) {
 		return 0, false
 	}
 	if r.Lower {
@@ -91,55 +82,9 @@ func (r *Row) Times(a, b System) (float64, bool) {
 
 func (r *Row) isPaired(a, b System) bool { return a == Quoll && b == ZooKeeper && r.Paired != Ratio{} }
 
-// Attained returns the fraction of a goal that Quoll reached; 1 means that it is met.
-func (r *Row) Attained(g Goal) (float64, bool) {
-	if g.Ratio > 0 {
-		times, ok := r.Times(Quoll, ZooKeeper)
-		return times / g.Ratio, ok
-	}
-	value := r.Figures[Quoll]
-	switch {
-	case value <= 0 || g.Value <= 0:
-		return 0, false
-	case r.Lower:
-		return g.Value / value, true
-	default:
-		return value / g.Value, true
-	}
-}
+func (r *Row) isNoise(s System) bool { return r.Figures[s] < r.Noise }
 
-// Verdict checks the row against its goals.
-func (r *Row) Verdict() Verdict {
-	goal, known := r.Attained(r.Goal)
-	stretch, further := r.Attained(r.Stretch)
-	switch {
-	case !known:
-		return Open
-	case further && stretch >= 1:
-		return Beyond
-	case goal >= 1:
-		return Reached
-	default:
-		return Missed
-	}
-}
-
-// goalText is a goal as people write it.
-func (r *Row) goalText(g Goal) string {
-	switch {
-	case g.Ratio > 0 && r.Lower:
-		return "1/" + short(g.Ratio)
-	case g.Ratio > 0:
-		return short(g.Ratio) + "x"
-	case g.Value > 0:
-		return short(g.Value) + " " + r.Unit
-	default:
-		return "-"
-	}
-}
-
-// ratioText is how a figure relates to another: 5.2x is more, 1/5.2 is less of it. That more of
-// something bad is not good is for the verdict to say.
+// ratioText formats a's figure relative to b's: 5.2x is more, and 1/5.2 is less.
 func (r *Row) ratioText(a, b System) string {
 	if r.isPaired(a, b) {
 		return r.Paired.String()
@@ -162,6 +107,9 @@ func (r *Row) figureText(s System) string {
 	v, ok := r.Figures[s]
 	if !ok {
 		return "-"
+	}
+	if r.isNoise(s) {
+		return "< " + short(r.Noise)
 	}
 	return figure(v)
 }

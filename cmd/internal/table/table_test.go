@@ -27,28 +27,33 @@ func figures(quoll, zookeeper, etcd float64) map[table.System]float64 {
 	return all
 }
 
-// Every way to state a goal, and every verdict on it.
-func TestVerdict(t *testing.T) {
-	for name, c := range map[string]struct {
-		row  table.Row
-		want table.Verdict
-	}{
-		"more is better, missed":    {table.Row{Goal: table.Goal{Ratio: 5}, Stretch: table.Goal{Ratio: 8}, Figures: figures(499, 100, 0)}, table.Missed},
-		"more is better, goal":      {table.Row{Goal: table.Goal{Ratio: 5}, Stretch: table.Goal{Ratio: 8}, Figures: figures(500, 100, 0)}, table.Reached},
-		"more is better, stretch":   {table.Row{Goal: table.Goal{Ratio: 5}, Stretch: table.Goal{Ratio: 8}, Figures: figures(800, 100, 0)}, table.Beyond},
-		"less is better, missed":    {table.Row{Lower: true, Goal: table.Goal{Ratio: 2}, Stretch: table.Goal{Ratio: 3}, Figures: figures(51, 100, 0)}, table.Missed},
-		"less is better, goal":      {table.Row{Lower: true, Goal: table.Goal{Ratio: 2}, Stretch: table.Goal{Ratio: 3}, Figures: figures(50, 100, 0)}, table.Reached},
-		"less is better, stretch":   {table.Row{Lower: true, Goal: table.Goal{Ratio: 2}, Stretch: table.Goal{Ratio: 3}, Figures: figures(33, 100, 0)}, table.Beyond},
-		"at most a value, missed":   {table.Row{Lower: true, Goal: table.Goal{Value: 100}, Stretch: table.Goal{Value: 50}, Figures: figures(101, 0, 0)}, table.Missed},
-		"at most a value, goal":     {table.Row{Lower: true, Goal: table.Goal{Value: 100}, Stretch: table.Goal{Value: 50}, Figures: figures(100, 0, 0)}, table.Reached},
-		"at most a value, stretch":  {table.Row{Lower: true, Goal: table.Goal{Value: 100}, Stretch: table.Goal{Value: 50}, Figures: figures(50, 0, 0)}, table.Beyond},
-		"at least a value, missed":  {table.Row{Goal: table.Goal{Value: 70}, Stretch: table.Goal{Value: 85}, Figures: figures(69, 0, 0)}, table.Missed},
-		"at least a value, stretch": {table.Row{Goal: table.Goal{Value: 70}, Stretch: table.Goal{Value: 85}, Figures: figures(85, 0, 0)}, table.Beyond},
-		"no rival":                  {table.Row{Goal: table.Goal{Ratio: 5}, Figures: figures(500, 0, 0)}, table.Open},
-		"not measured":              {table.Row{Goal: table.Goal{Value: 5}}, table.Open},
-	} {
-		require.Equal(t, c.want, c.row.Verdict(), name)
+func TestNoiseIsPrintedAsABound(t *testing.T) {
+	r := table.Result{Rows: []table.Row{
+		{What: "quiet", Unit: "ms", Lower: true, Noise: 50, Figures: figures(49.9, 200, 0)},
+		{What: "loud", Unit: "ms", Lower: true, Noise: 50, Figures: figures(50, 200, 10)},
+	}}
+	require.Contains(t, r.Markdown(), "| quiet | ms | < 50 | 200 | - | - |\n| loud | ms | 50.0 | 200 | < 50 | 1/4 |\n")
+	require.NotContains(t, r.Chart(), "quiet")
+}
+
+func TestGroups(t *testing.T) {
+	r := sample()
+	for i, group := range []string{"How fast?", "How fast?", "How long?", "How large?"} {
+		r.Rows[i].Group = group
 	}
+	require.Regexp(t, `## How fast\?\n\n.*\n.*\n\| writes .*\n\| write p99 .*\n\n## How long\?\n\n.*\n.*\n\| write gap `, r.Markdown())
+	require.Regexp(t, `How large\? +Unit .*\n +idle session`, r.Text())
+	require.Contains(t, r.Chart(), "How fast?")
+}
+
+// Programs read the goals from results.json.
+func TestGoalsAreOnlyInJSON(t *testing.T) {
+	r := sample()
+	require.NotRegexp(t, "(?i)goal|stretch|reached", r.Text()+r.Markdown()+r.Chart())
+	text, err := json.Marshal(r.Rows[2])
+	require.NoError(t, err)
+	require.JSONEq(t, `{"name": "gap", "what": "write gap <killed>", "unit": "ms", "lowerIsBetter": true,
+		"goal": {"value": 100}, "stretch": {"value": 50}, "figures": {"quoll": 75}, "note": "median of 3"}`, string(text))
 }
 
 // sample is a result with a row of each kind.
@@ -95,10 +100,10 @@ func cells(t *testing.T, text, name string) []string {
 
 func TestText(t *testing.T) {
 	text := sample().Text()
-	require.Equal(t, strings.Fields("op/s 104,321 20,000 12,000 5.2x 8.7x 5x 8x goal"), cells(t, text, "writes"))
-	require.Equal(t, strings.Fields("ms 200 118 - 1.7x - 1/5 1/10 missed"), cells(t, text, "write p99"), "more of something bad")
-	require.Equal(t, strings.Fields("ms 75.0 - - - - 100 ms 50 ms goal"), cells(t, text, "write gap <killed>"))
-	require.Equal(t, strings.Fields("KB - - - - - 10 KB 5 KB -"), cells(t, text, "idle session"))
+	require.Equal(t, strings.Fields("op/s 104,321 20,000 12,000 5.2x 8.7x"), cells(t, text, "writes"))
+	require.Equal(t, strings.Fields("ms 200 118 - 1.7x -"), cells(t, text, "write p99"), "more of something bad")
+	require.Equal(t, strings.Fields("ms 75.0 - - - -"), cells(t, text, "write gap <killed>"))
+	require.Equal(t, strings.Fields("KB - - - - -"), cells(t, text, "idle session"))
 	require.Contains(t, text, "write gap <killed>: median of 3\n")
 	require.Contains(t, text, "open, 12,345/s")
 	require.NotContains(t, text, "quick")
@@ -151,7 +156,9 @@ func elements(t *testing.T, text string) map[string]int {
 }
 
 func TestChart(t *testing.T) {
-	chart := sample().Chart()
+	r := sample()
+	r.Set("gap", table.ZooKeeper, 900)
+	chart := r.Chart()
 	require.Equal(t, 1+2+1+1, elements(t, chart)["rect"], "the ground; writes of Quoll and etcd; p99; the gap")
 	require.Contains(t, chart, "write gap &lt;killed&gt;")
 	require.NotContains(t, chart, "idle session", "there is nothing to draw of it")

@@ -15,7 +15,7 @@ import (
 
 // compareCmd measures Quoll, Apache ZooKeeper and etcd side by side, prints the table and writes the results.
 type compareCmd struct {
-	ZooKeeper string        `name:"zookeeper" type:"existingdir" placeholder:"DIR" help:"Directory with Apache ZooKeeper's jars. Without it, goals relative to ZooKeeper are not checked."`
+	ZooKeeper string        `name:"zookeeper" type:"existingdir" placeholder:"DIR" help:"Directory with Apache ZooKeeper's jars. Without it, ZooKeeper's column is empty."`
 	Etcd      string        `type:"existingfile" placeholder:"FILE" help:"The etcd binary. Without it, etcd's column is empty."`
 	EtcdLoad  string        `type:"existingfile" placeholder:"FILE" help:"The load generator for etcd."`
 	LockLoad  string        `type:"existingdir" placeholder:"DIR" help:"Directory with the load generators for locks. Without it, the lock rows are empty."`
@@ -30,7 +30,7 @@ type compareCmd struct {
 	Fill      int           `help:"Number of znodes to create and to restart with. Default: 1000000, or 20000 with --quick."`
 	Idle      int           `help:"Number of idle sessions. Default: 20000, or 1000 with --quick."`
 	Large     int           `help:"Number of children of the largest znode; the other large workloads scale with it. Default: 1000000, or 20000 with --quick."`
-	Repeat    int           `help:"Repetitions of the failover, restart and listing measurements, whose median is reported. Default: 3, or 1 with --quick."`
+	Repeat    int           `help:"Repetitions of the failover, restart and listing measurements, whose median is reported. Long faults, migrations and regions get a third as many. Default: 3, or 1 with --quick."`
 	Rounds    int           `help:"Rounds of the rows writes, sync-writes, writes-16k, one-write and values. Six or more give the write rows a confidence interval. Default: 7, or 1 with --quick."`
 	Servers   int           `default:"3" help:"Number of servers per system."`
 	Profile   string        `type:"existingdir" placeholder:"DIR" help:"Make Quoll's servers write a profile of each load run to this directory, numbered by process. The results include the overhead."`

@@ -49,7 +49,7 @@ func TestCompareChecksOutBeforeMeasuring(t *testing.T) {
 // A command line that makes no sense is refused before anything starts.
 func TestCompareCommandLine(t *testing.T) {
 	for args, want := range map[string]string{
-		"--only=writes,nothing": `unknown row "nothing"; the rows are: writes creates`,
+		"--only=writes,nothing": `unknown row "nothing"; the rows are: writes sync-writes`,
 		"--duration=-1s":        "must be positive",
 		"--servers=0":           "must be at least 1",
 		"--etcd=" + os.Args[0]:  "--etcd and --etcd-load must be used together",
