@@ -12,4 +12,11 @@
 //   - Writing startup.Migration commits a move. Repeating a command completes it, and the opposite
 //     command reverts it.
 //   - No data file is deleted.
+//
+// The tests crash each move at every step, and move hosts back and forth at random between real
+// Quoll servers and a model of ZooKeeper:
+//
+//	go test ./internal/migrate -run Seeded -seeds 1000
+//
+// "quoll explore migration" searches the arrival of the last host.
 package migrate
