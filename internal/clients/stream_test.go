@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -95,6 +96,52 @@ func TestFilteredListsFromView(t *testing.T) {
 			new(wire.Stat).Decode(d)
 		}
 		require.Equal(r, wire.MultiEnd.Append(nil), d.Rest())
+		r.requireReleased()
+	})
+}
+
+// ClickHouse gets rows that together exceed the memory for responses. They are as of the request,
+// however late it reads them.
+func TestWideRowsAreStreamed(t *testing.T) {
+	for _, width := range []int{5000, 500_000} { // joined into pieces, and sent alone
+		inLimitedRig(t, smallLimit, func(r *rig) {
+			r.fillBudget()
+			reader, c := r.connectClickHouse(), r.connect()
+			rows, row := 20<<20/width, strings.Repeat("x", width)
+			c.call(c.create("/a", []byte(row)))
+			scan := reader.multiGet("/a", rows)
+			go func() { _, _ = reader.Write(scan) }()
+			r.settle()
+			require.Less(r, r.m.Stats().Memory, int64(16<<20))
+			c.call(c.set("/a", strings.Repeat("y", width)))
+			_, d := reader.response()
+			for range rows {
+				new(wire.MultiHeader).Decode(d)
+				require.True(r, string(d.Buffer()) == row)
+				var stat wire.Stat
+				stat.Decode(d)
+				require.EqualValues(r, width, stat.DataLength)
+			}
+			require.Equal(r, wire.MultiEnd.Append(nil), d.Rest())
+			r.requireReleased()
+		})
+	}
+}
+
+func TestLimitOfWideRows(t *testing.T) {
+	inRig(t, func(r *rig) {
+		const width = 1_000_000
+		reader, other := r.connectClickHouse(), r.connect()
+		other.call(other.create("/a", make([]byte, width)))
+		other.write(other.multiGet("/a", 70))
+		require.Equal(r, wire.SystemError, other.code(), "it has not read the flags")
+		reader.write(reader.multiGet("/a", 2147))
+		require.Equal(r, wire.SystemError, reader.code())
+		reader.write(reader.multiGet("/a", 2145))
+		var length uint32
+		require.NoError(r, binary.Read(reader, binary.BigEndian, &length))
+		require.Greater(r, length, uint32(2145*width))
+		require.NoError(r, reader.Close())
 		r.requireReleased()
 	})
 }

@@ -54,6 +54,10 @@ with tempfile.TemporaryDirectory() as home:
     before = requests()
     check("scan", sql("SELECT count(), sum(v) FROM d.big"), "5000,24995000".__eq__)
     check("requests of the scan", requests() - before, lambda n: n < 10 if extended else n > 5000)
+    sql("CREATE TABLE d.wide (k UInt64, v String) ENGINE = KeeperMap('/wide') PRIMARY KEY k")
+    for k in range(80):  # one at a time, because of jute.maxbuffer
+        sql(f"INSERT INTO d.wide SELECT {k}, repeat('x', 1000000)")
+    check("80 MB in one block", sql("SELECT sum(length(v)) FROM d.wide SETTINGS max_threads = 1"), "80000000".__eq__)
     sql("INSERT INTO d.big VALUES (1, 7), (6000, 8)")
     sql("ALTER TABLE d.big UPDATE v = 9 WHERE k = 2")
     sql("ALTER TABLE d.big DELETE WHERE k = 3")
