@@ -44,10 +44,14 @@ func TestGuardedFirstStart(t *testing.T) {
 
 func TestGuardedFirstStartNeedsAllVotersButNoObserver(t *testing.T) {
 	inEnsemble(t, 3, 1, guarded, func(e *ensemble) {
+		var logged logRecorder
 		e.stopAndEmpty(0, 1, 2, 3)
+		e.adjust = func(cfg *quoll.Config) { guarded(cfg); cfg.Logger = logged.logger() }
 		e.start(0)
 		e.start(1)
 		e.staysOut(0)
+		require.Regexp(t, "no quorum.*a first start needs all voters", logged.all())
+		require.NotContains(t, logged.all(), "quoll recover")
 		e.start(2)
 		e.awaitServing()
 	})

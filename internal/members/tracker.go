@@ -71,7 +71,7 @@ func New(o Options, core *replica.Config) *Tracker {
 		t.toSave = newListWriter(cfg.SaveServers, "the configuration")
 	}
 	t.converted = core.Intact
-	t.warned.mayBeNew = cfg.RequireInitialize && !core.GuardBootstrap && !core.HadData
+	t.warned.hadData, t.warned.requireInitialize = core.HadData, cfg.RequireInitialize
 	core.Servers = cfg.Membership()
 	t.notes.Configure(core, startup.Start{Written: cfg.Written, Empty: o.Empty, TookOver: o.TookOver})
 	t.notes.Copy = t.notes.Copy || o.TookOver || cfg.DataIsCopy()

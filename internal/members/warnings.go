@@ -8,6 +8,7 @@ import (
 
 	"quoll/internal/startup"
 	"quoll/replica"
+	"quoll/transport/fourletter"
 	"quoll/zab"
 )
 
@@ -25,7 +26,9 @@ var conflictMessages = map[replica.Conflict]string{
 // warnings remembers what was logged, so that each condition is logged once.
 type warnings struct {
 	converted zab.Zxid // see Options
-	mayBeNew  bool     // if it is empty, only db.autocreate=false keeps it from voting
+
+	hadData           bool // see replica.Config.HadData
+	requireInitialize bool // db.autocreate=false
 
 	conflict      replica.Conflict
 	foreign       []zab.ServerID // on a leader, the servers with another history at the last check
@@ -102,11 +105,27 @@ func (w *warnings) tick(r *replica.Replica, logger *slog.Logger, tick time.Durat
 	}
 	w.obstacles = obstacles
 	z := r.Zab()
-	logger.Warn("no quorum", "voters", z.Ensemble().Voters(), "why", obstacles, "advice", w.advice(obstacles, z.LastLogged(), z.Silent()))
+	logger.Warn("no quorum", "voters", z.Ensemble().Voters(), "why", obstacles, "advice", w.advice(obstacles, z.LastLogged(), w.firstStart(z)))
+}
+
+// firstStart returns the condition on which this server helps to bootstrap, or "" if it has data.
+func (w *warnings) firstStart(z *zab.Peer) fourletter.FirstStart {
+	switch {
+	case z.LastLogged() != 0:
+		return ""
+	case w.hadData, z.Silent() && !w.requireInitialize:
+		return fourletter.StartRuledOut
+	case z.Guarded():
+		return fourletter.StartsWithAllVoters
+	case z.Silent():
+		return fourletter.StartDisabled
+	default:
+		return fourletter.StartsWithQuorum
+	}
 }
 
 // advice says what to do about a missing quorum.
-func (w *warnings) advice(obstacles string, logged zab.Zxid, silent bool) string {
+func (w *warnings) advice(obstacles string, logged zab.Zxid, start fourletter.FirstStart) string {
 	if logged != 0 && logged == w.converted {
 		return "this host has moved from ZooKeeper and waits until a quorum has, which is expected during a migration; " +
 			"run `quoll migrate in` and start Quoll on the other hosts, or turn back with `quoll migrate out`"
@@ -120,10 +139,16 @@ func (w *warnings) advice(obstacles string, logged zab.Zxid, silent bool) string
 		advice += "; to join the other history instead, stop this server and run `quoll rejoin zoo.cfg`, " +
 			"which loses the writes that only this server has"
 	}
-	if logged == 0 && silent && w.mayBeNew {
-		advice += "; " + startup.FirstStartAdvice
-	}
-	if logged != 0 || silent {
+	// An empty server has nothing to recover from. Only doctor sees whether another one has.
+	const ifNotNew = "; if the ensemble has served before, check the mounts and run `quoll doctor` with all servers"
+	switch start {
+	case fourletter.StartsWithQuorum:
+	case fourletter.StartDisabled:
+		advice += ifNotNew + "; " + startup.FirstStartAdvice
+	case fourletter.StartsWithAllVoters:
+		advice += ifNotNew + "; a first start needs all voters, not only a majority, and each must be empty " +
+			"and run a release that supports quoll.bootstrapWhenAllEmpty"
+	default:
 		advice += "; only if a quorum of these voters is lost for good or can no longer vote, or this server is a clone: stop the remaining " +
 			"servers, list only them in zoo.cfg, and run `quoll recover zoo.cfg` on each, which can lose acknowledged writes. " +
 			"A recovered ensemble starts when all its voters are running"

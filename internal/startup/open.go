@@ -221,7 +221,7 @@ func (d *Data) checkPeers(o *Options) error {
 
 // FirstStartAdvice says how to start a new ensemble whose servers have db.autocreate=false.
 const FirstStartAdvice = "if this is the ensemble's first start, set quoll.bootstrapWhenAllEmpty=true on all servers and " +
-	"restart them (with Helm: bootstrap=whenAllEmpty), or create the file initialize in each dataDir"
+	"restart them (with Helm: bootstrap=whenAllEmpty), or create the file initialize in each dataDir and then restart them"
 
 // report logs what the start found.
 func (d *Data) report(o *Options) {

@@ -19,9 +19,22 @@ type Diagnosis struct {
 	Unreachable []uint64  `json:"unreachable,omitempty"` // voters that it is not connected to
 	Foreign     []uint64  `json:"foreign,omitempty"`     // connected servers with another history
 
+	FirstStart FirstStart `json:"first_start,omitempty"` // only without data; earlier releases omit it
+
 	Peers   []Peer   `json:"peers,omitempty"`   // the other members; earlier releases omit them
 	Weights []Weight `json:"weights,omitempty"` // only with hierarchical quorums
 }
+
+// FirstStart is the condition on which a server without data helps to bootstrap a new ensemble.
+type FirstStart string
+
+// The conditions for a first start.
+const (
+	StartsWithQuorum    FirstStart = "quorum"     // the default
+	StartsWithAllVoters FirstStart = "all_voters" // quoll.bootstrapWhenAllEmpty
+	StartDisabled       FirstStart = "disabled"   // db.autocreate=false alone
+	StartRuledOut       FirstStart = "ruled_out"  // a quarantine or another file shows that it had data
+)
 
 // Condition is what distinguishes a server from an ordinary voter.
 type Condition string

@@ -158,8 +158,11 @@ func explainOutage(idle []Server, v scope) (f Finding, ok bool) {
 		if v == someVoters {
 			return finding(idle, fact, askOthers+" Start those that are stopped.")
 		}
-		return finding(idle, fact,
-			"start the servers that do not respond. If they are running, pass them to doctor too."+lastResort)
+		const startThem = "start the servers that do not respond. If they are running, pass them to doctor too."
+		if len(unsynced) > 0 && mayBeNew(idle) {
+			return finding(idle, fact, startThem+" "+emptyRemedy(idle))
+		}
+		return finding(idle, fact, startThem+lastResort)
 	case v == someVoters, len(idle) < len(idle[0].Diagnosis.Voters), couldElect(idle):
 		return f, false
 	case histories > 1:
@@ -168,11 +171,13 @@ func explainOutage(idle []Server, v scope) (f Finding, ok bool) {
 	case len(unsynced) > 0 && histories > 0:
 		return finding(unsynced, "these servers may not vote: "+unsynced[0].Diagnosis.Why,
 			"unless their disks can be brought back, "+recoverAll)
+	case len(unsynced) > 0 && mayBeNew(idle):
+		return finding(unsynced, "no server has a history",
+			"find out whether the disks are missing or the ensemble is new. "+emptyRemedy(idle))
 	case len(unsynced) > 0:
-		return finding(unsynced, "no server has a history", "mount the disks or correct dataDir, and restart. "+
-			"If quoll recover --dry-run finds quarantined data, "+recoverAll+" If the data is lost, use quoll restore. "+
-			"A new ensemble needs the same server.N lines everywhere, and db.autocreate=true or "+
-			"quoll.bootstrapWhenAllEmpty=true on every voter (with Helm: bootstrap=whenAllEmpty).")
+		return finding(unsynced, "no server has a history, but this is not a first start",
+			"mount the disks or correct dataDir, and restart. "+
+				"If quoll recover --dry-run finds quarantined data, "+recoverAll+" If the data is lost, use quoll restore.")
 	}
 	return f, false
 }
