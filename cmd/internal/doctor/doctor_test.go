@@ -247,7 +247,7 @@ var illnesses = []struct {
 		set(&s[1], "settings_hash", 5)
 	}, []string{"s2: has different settings: syncLimit=7, others have 5; different server.N lines"}},
 	{"settings that conf does not show", SettingsDiffer, func(s []Server) { set(&s[1], "settings_hash", 5) }, []string{
-		"s2: has different settings: its zoo.cfg differs in a setting that all servers should share, such as tickTime, jute.maxbuffer, skipACL, quoll.fastFailover, quoll.preferredLeaders or quoll.dataBudget",
+		"s2: has different settings: its zoo.cfg differs in a setting that all servers should share",
 	}},
 }
 

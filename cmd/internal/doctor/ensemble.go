@@ -362,6 +362,14 @@ func versions(members []Server) (all []Finding) {
 // sharedSettings are those that conf shows and that should be the same on all servers.
 var sharedSettings = []string{"tickTime", "initLimit", "syncLimit", "minSessionTimeout", "maxSessionTimeout", membership}
 
+// hashedKeys are the keys that config.Config.SharedHash covers.
+const hashedKeys = "tickTime, initLimit, syncLimit, minSessionTimeout, maxSessionTimeout, jute.maxbuffer, " +
+	"quoll.dataBudget, quoll.fastFailover, quoll.keeperExtensions, quoll.preferredLeaders, extendedTypesEnabled, " +
+	"enforceQuota, reconfigEnabled, localSessionsEnabled, localSessionsUpgradingEnabled, skipACL, " +
+	"sessionRequireClientSASLAuth, enforce.auth.enabled, enforce.auth.schemes, DigestAuthenticationProvider.enabled, " +
+	"DigestAuthenticationProvider.digestAlg, kerberos.removeHostFromPrincipal, kerberos.removeRealmFromPrincipal " +
+	"and security.auth_to_local"
+
 // settings finds servers whose configuration is not that of the others.
 func settings(members []Server) (all []Finding) {
 	told := with(members, func(s *Server) bool { return s.Settings != nil && s.Mode != "standalone" })
@@ -400,7 +408,9 @@ func settings(members []Server) (all []Finding) {
 	}
 	_, others := alike(hashes)
 	for _, i := range others {
-		all = append(all, differs(told[i].Name, "its zoo.cfg differs in a setting that all servers should share, such as tickTime, jute.maxbuffer, skipACL, quoll.fastFailover, quoll.preferredLeaders or quoll.dataBudget"))
+		f := differs(told[i].Name, "its zoo.cfg differs in a setting that all servers should share")
+		f.Remedy += " Compare " + hashedKeys + "."
+		all = append(all, f)
 	}
 	return all
 }

@@ -96,7 +96,8 @@ func clients(s *Server) (all []Finding) {
 		all = append(all, Finding{
 			Illness: LargeRequests, Fact: plural(n, "request") + " above jute.maxbuffer in the last hour",
 			Meaning: "The server closes the client's connection, and the client then retries the same request." + inTheLog,
-			Remedy:  "store less data per znode, or raise jute.maxbuffer in zoo.cfg on all servers and in the clients.",
+			Remedy: "store less data per znode, or raise jute.maxbuffer in zoo.cfg on all servers and in the clients. " +
+				"If the log names ClickHouse's multiRead, lower max_block_size in ClickHouse instead.",
 		})
 	}
 	if n := last("failed_logins"); n >= manyLogins {
