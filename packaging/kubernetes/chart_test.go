@@ -157,9 +157,11 @@ func TestGeneratedConfiguration(t *testing.T) {
 	t.Parallel()
 	const strict, guarded = "db.autocreate=false", "db.autocreate=false quoll.bootstrapWhenAllEmpty=true"
 	for flags, guard := range map[string]string{
-		"":                      guarded, // also what a rollback to the first revision applies
-		"--set=bootstrap=false": strict,
-		"--set=bootstrap=true":  "",
+		"":                             guarded, // also what a rollback to the first revision applies
+		"--set=bootstrap=false":        strict,
+		"--set=bootstrap=true":         "",
+		"--set-string=bootstrap=false": strict,
+		"--set-string=bootstrap=true":  "",
 		"--is-upgrade --set=tls.client.secretName=a": strict,
 		"--is-upgrade --set=bootstrap=true":          "",
 		"--is-upgrade --set=bootstrap=whenAllEmpty":  guarded,
