@@ -112,3 +112,21 @@ func TestFullTreeTakesQuotasAndSomeACLs(t *testing.T) {
 	require.Greater(t, n, 1)
 	require.LessOrEqual(t, s.Footprint(), budget+budget/16)
 }
+
+// docs/PLANNING.md estimates a znode as 115 bytes plus 1.25 times its name and data.
+func TestPlanningFormulaIsAnUpperBound(t *testing.T) {
+	estimate := func(n int) int64 { return int64(115 + n + n/4) }
+	for n := 1; n <= 1<<20; n++ {
+		if got := tree.ZnodeFootprint(1, n-1); got > estimate(n) || got < int64(100+n) {
+			t.Fatalf("a name and data of %d bytes count as %d; the estimate is %d", n, got, estimate(n))
+		}
+	}
+	const name = "01234567890123456789"
+	for _, size := range []int{0, 100, 109, 1000, 1005, 1024, 1100, 8200, 32 << 10, 1_000_000} {
+		s := newServer(tree.Options{})
+		s.create("/parent", nil)
+		before := s.Footprint()
+		require.Equal(t, wire.OK, s.create("/parent/"+name, make([]byte, size)))
+		require.Equal(t, tree.ZnodeFootprint(len(name), size), s.Footprint()-before, size)
+	}
+}

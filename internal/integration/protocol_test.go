@@ -500,8 +500,9 @@ func TestAnswersAreBounded(t *testing.T) {
 		big := strings.Repeat("x", 1_000_000)
 		c.requireOK(1, wire.OpCreate, create("/big", big, 0))
 		read := wire.MultiOp{Op: wire.OpGetData, Path: []byte("/big")}
-		require.Greater(t, len(c.requireOK(2, wire.OpMultiRead, multi(slices.Repeat([]wire.MultiOp{read}, 50)...))), 50*len(big))
-		c.refuses(wire.SystemError, 3, wire.OpMultiRead, multi(slices.Repeat([]wire.MultiOp{read}, 1000)...))
+		require.Greater(t, len(c.requireOK(2, wire.OpMultiRead, multi(slices.Repeat([]wire.MultiOp{read}, 68)...))), 68*len(big),
+			"the last result may pass 64 MiB")
+		c.refuses(wire.SystemError, 3, wire.OpMultiRead, multi(slices.Repeat([]wire.MultiOp{read}, 69)...))
 		full.Store(true)
 		c.send(request(4, wire.OpCreate, create("/waits", "", 0)))
 		const reads = 300
