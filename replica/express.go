@@ -18,6 +18,21 @@ import (
 //     It cannot have one that its own reports have let expire (session.Expiry.Closing), unless it
 //     has left that connection open (leaseState.exposed).
 //
+// The leader thus omits the fence for a server whose own reports cover the session's whole timeout,
+// if that server has also received a grant that was sent on the link after the session was last
+// heard from. That is safe for three reasons:
+//
+//  1. The server closes an idle connection before it sends the report that completes the timeout,
+//     so no connection is open.
+//  2. None can open later. The response to any handshake preceded that grant on the link, and the
+//     leader rejects new handshakes.
+//  3. A connection that is waiting for a response is not idle, and stays open. A server whose report
+//     omits such a connection for a whole timeout ignores express grants until the link has granted
+//     a report without one.
+//
+// An expiry after the end of a lease is still fenced, because the response to a handshake may be
+// stuck on the link.
+//
 // Earlier releases take no part, and lose nothing: the renewals on the link continue regardless.
 
 // Renewal is an express renewal message for the host to send over an election connection.
