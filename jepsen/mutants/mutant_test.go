@@ -64,6 +64,7 @@ func TestTable(t *testing.T) {
 		}
 		if m.Tests != "" {
 			require.DirExists(t, filepath.Join(root, m.Tests), m.ID)
+			require.Regexp(t, `^\.(/|$)`, m.Tests, "%s: go test would look in the standard library", m.ID)
 		}
 	}
 	require.True(t, slices.IsSorted(lines))
