@@ -206,6 +206,9 @@ func (m *mistake) edited(t *testing.T, files map[string]string) map[string]strin
 // With -short, a wrong solution runs only the stage that it fails. The textbook's own solution is
 // graded by the tests of its package.
 func TestSolutions(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles and grades dozens of solutions")
+	}
 	textbook := Files(true)
 	all := solutions{files: maps.Clone(textbook)}
 	other, err := os.ReadFile("testdata/paxos_style.go.txt")
@@ -251,9 +254,6 @@ func TestSolutions(t *testing.T) {
 	for i, m := range mistakes {
 		t.Run(m.name, func(t *testing.T) {
 			run := stages[:slices.Index(stages, m.stage)+1]
-			if testing.Short() {
-				run = run[len(run)-1:]
-			}
 			got := grade(t, wrong[i], run)
 			require.Len(t, got, len(run))
 			last := got[len(got)-1]

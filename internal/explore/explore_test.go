@@ -18,7 +18,7 @@ var all = flag.Bool("all", false, "also run the profiles that are not quick")
 func TestProfiles(t *testing.T) {
 	for _, p := range Profiles() {
 		t.Run(p.Name, func(t *testing.T) {
-			if !p.Quick && !*all {
+			if !*all && (!p.Quick || testing.Short()) {
 				_, err := p.start()
 				require.NoError(t, err)
 				return

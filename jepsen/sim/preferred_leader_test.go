@@ -246,6 +246,9 @@ func TestRankNeverDelaysAFailover(t *testing.T) {
 
 // Whatever is wrong with the favourites, each gets at most two transfers, and the others keep serving.
 func TestBrokenFavourite(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a campaign")
+	}
 	for seed := range *favourites {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 2))
