@@ -270,6 +270,8 @@ var synchronization = []Mutant{
 		Title:  "the leader learns of a purge only afterwards",
 		Rules:  "R15",
 		Expect: []string{"I-CONN"},
+		Tests:  "./internal/storage",
+		Run:    "TestSyncAfterAnAnnouncedPurge",
 		Edits: []Edit{{
 			File: "internal/storage/catch_up.go",
 			Old:  `r.Snapshotted(p.Snapshot, l.PlanPurge(p.Keep), out)`,
