@@ -10,7 +10,7 @@ import "quoll/zab"
 
 // setback is what a server holds against a candidate since it last served.
 type setback struct {
-	waited    int // ticks for which a vote for it has held up the election
+	waited    int // for how long a vote for it has held up the election; see blame
 	ticksLeft int // until it is no longer passed over
 	times     int // it was passed over
 }
@@ -72,9 +72,9 @@ func (e *Election) tickSetbacks(out *Out) {
 	}
 	if candidate := e.vote.Leader; e.heldUp() {
 		s := e.setbacks[candidate]
-		s.waited++
+		s.waited += e.blame(candidate)
 		e.setSetback(candidate, s)
-		if s.waited > e.cfg.StallTicks<<min(s.times, 16) { // the links may just be slow
+		if s.waited > fullBlame*e.cfg.StallTicks<<min(s.times, 16) { // the links may just be slow
 			e.PassOver(candidate, e.PassOverTicks())
 			changed = true
 		}
@@ -85,6 +85,19 @@ func (e *Election) tickSetbacks(out *Out) {
 	}
 }
 
+// fullBlame is the unit of setback.waited: one tick for which a candidate holds up the election.
+const fullBlame = 3
+
+// blame returns how much this tick counts against a candidate. One that votes for a better candidate
+// is itself held up, and gets half as long again to pass that one over. With equal timeouts, it would
+// lose its supporters whenever it became available.
+func (e *Election) blame(candidate zab.ServerID) int {
+	if n := e.received[candidate]; n.State == Looking && Better(n.Vote, e.vote) {
+		return fullBlame - 1
+	}
+	return fullBlame
+}
+
 // heldUp reports whether a quorum could form without the candidate that this server votes for. It
 // leaves out the servers that vote for a better one, because they are held up by that candidate.
 func (e *Election) heldUp() bool {
@@ -93,7 +106,14 @@ func (e *Election) heldUp() bool {
 	}
 	return e.quorumWith(func(id zab.ServerID) bool {
 		n := e.received[id]
-		return id != e.vote.Leader && n.State == Looking && !n.hasNoVote() && !Better(n.Vote, e.vote)
+		switch {
+		case id == e.vote.Leader:
+			return false
+		case n.State == Leading, n.State == Following: // it has decided for a worse vote and needs this server
+			return Better(e.vote, n.Vote) && n.Vote.Leader != e.vote.Leader
+		default:
+			return n.State == Looking && !n.hasNoVote() && !Better(n.Vote, e.vote)
+		}
 	})
 }
 

@@ -62,7 +62,12 @@ func (o *outage) requireNoViolation(ok bool) {
 // either is a failure.
 func TestHealthyQuorumServesInTime(t *testing.T) {
 	var longest int64
+	// In these, a server that reaches one voter makes it desert the others' candidate in every round.
+	seeds := []uint64{839, 1086, 1528, 1926, 2450}
 	for seed := range *minorities {
+		seeds = append(seeds, seed)
+	}
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))
 			voters := []int{3, 5, 5, 7}[r.IntN(4)]
