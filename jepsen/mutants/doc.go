@@ -3,8 +3,7 @@
 // the checks or in the simulator's faults.
 //
 // A mutant is data and never part of the program. The runner (jepsen/mutants/run, `make mutants`)
-// passes the edited files to the compiler as an overlay, builds quoll, and runs `quoll sim` until a
-// seed fails.
+// passes the edited files to the compiler as an overlay, and runs the simulator until a seed fails.
 //
 // M1 to M40 are known bugs of Zab implementations; a letter marks a variant, as in M3a. Where
 // Quoll's design rules out the original bug (there is no second goroutine that could ack, and no

@@ -47,7 +47,7 @@ type Mutant struct {
 	Faults []string
 
 	// Tests is a package whose tests catch what the simulator may miss, such as a slow election.
-	// They run last.
+	// They run if the first seeds miss the mutant.
 	Tests string
 
 	// Run selects among those tests, as go test -run does. Set it if the package is slow.

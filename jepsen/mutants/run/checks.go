@@ -52,7 +52,8 @@ func (h *hunt) buildChecks(ctx context.Context, overlay string) (all []*check, e
 	for _, seeds := range spans(h.from, h.seeds) {
 		all = append(all, &check{name: "quoll sim --seeds " + seeds, command: []string{program, "sim", "--stop", "--seeds", seeds}})
 	}
-	return slices.DeleteFunc(all, func(c *check) bool { return !h.checks.MatchString(c.name) }), h.build(ctx, program, overlay)
+	all = slices.DeleteFunc(all, func(c *check) bool { return !h.checks.MatchString(c.name) })
+	return all, h.build(ctx, wholeProgram, program, overlay)
 }
 
 // buildTests returns a check for each test of the package in dir. The tools have none: their tests are not about the server, or compile

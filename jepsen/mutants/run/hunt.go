@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -68,10 +69,10 @@ func (h *hunt) known(ctx context.Context) (verdicts []verdict, err error) {
 func (h *hunt) original(ctx context.Context) error {
 	begin := time.Now()
 	binary := filepath.Join(h.dir, "original", "quoll")
-	if err := h.build(ctx, binary, ""); err != nil {
+	if err := h.build(ctx, h.simulator(), binary, ""); err != nil {
 		return err
 	}
-	f, err := h.simulate(ctx, binary, nil)
+	f, err := h.simulate(ctx, binary, h.seeds, nil)
 	if err != nil {
 		return err
 	}
@@ -82,8 +83,7 @@ func (h *hunt) original(ctx context.Context) error {
 	return nil
 }
 
-// one builds a mutant and looks for a check that catches it: first with the faults that the
-// simulator generates, then with those that the mutant names, then with tests.
+// one builds a mutant and looks for a check that catches it.
 func (h *hunt) one(ctx context.Context, m *mutants.Mutant) (v verdict, err error) {
 	begin := time.Now()
 	v = verdict{Mutant: *m, how: "draw"}
@@ -91,23 +91,17 @@ func (h *hunt) one(ctx context.Context, m *mutants.Mutant) (v verdict, err error
 	if err != nil {
 		return v, err
 	}
-	if searched := h.explore || (len(m.Expect) == 0 && m.Tests == ""); searched && m.Profile != "" {
+	switch searched := h.explore || (len(m.Expect) == 0 && m.Tests == ""); {
+	case searched && m.Profile != "":
 		v.Run = "TestProfiles/^" + regexp.QuoteMeta(m.Profile) + "$"
 		err = h.test(ctx, &v, overlay, "./internal/study/explore", "-all")
-		if err != nil {
-			return v, err
-		}
-	} else if !h.tests {
-		err = h.trySeeds(ctx, &v, overlay)
-		if err != nil {
-			return v, err
-		}
-	}
-	if v.found.Check == "" && m.Tests != "" && !h.explore {
+	case h.tests:
 		err = h.test(ctx, &v, overlay, v.Tests)
-		if err != nil {
-			return v, err
-		}
+	default:
+		err = h.tryAll(ctx, &v, overlay)
+	}
+	if err != nil {
+		return v, err
 	}
 	v.took = time.Since(begin) - v.builds
 	fmt.Fprintf(h.progress, "%-5s %s; seeds: %s (%.0f s, built in %.0f s)  %s\n", m.ID, v.caught(), v.tries(),
@@ -115,30 +109,57 @@ func (h *hunt) one(ctx context.Context, m *mutants.Mutant) (v verdict, err error
 	return v, nil
 }
 
-// trySeeds builds a mutant and runs the simulator on it.
-func (h *hunt) trySeeds(ctx context.Context, v *verdict, overlay string) (err error) {
+// firstSeeds is the number of seeds that catches most mutants.
+const firstSeeds = 40
+
+// tryAll tries the cheapest checks first: a few seeds, the tests that the mutant names, all seeds.
+func (h *hunt) tryAll(ctx context.Context, v *verdict, overlay string) error {
 	begin, binary := time.Now(), filepath.Join(h.dir, v.ID, "quoll")
-	err = h.build(ctx, binary, overlay)
+	err := h.build(ctx, h.simulator(), binary, overlay)
 	if err != nil {
 		return err
 	}
 	v.builds = time.Since(begin)
-	v.found, err = h.simulate(ctx, binary, nil)
-	if err == nil && v.found.Check == "" && len(v.Faults) > 0 {
-		v.how = "forced"
-		v.found, err = h.simulate(ctx, binary, v.Faults)
+	err = h.trySeeds(ctx, v, binary, min(firstSeeds, h.seeds))
+	if err == nil && v.found.Check == "" && v.Tests != "" {
+		err = h.test(ctx, v, overlay, v.Tests)
+	}
+	if err == nil && v.found.Check == "" && h.seeds > firstSeeds {
+		err = h.trySeeds(ctx, v, binary, h.seeds)
 	}
 	return err
 }
 
-// build makes the program, with files replaced if there is an overlay.
-func (h *hunt) build(ctx context.Context, binary, overlay string) error {
+// trySeeds runs seeds with the faults that they generate, and then with those that the mutant names.
+func (h *hunt) trySeeds(ctx context.Context, v *verdict, binary string, seeds uint64) (err error) {
+	v.how = "draw"
+	v.found, err = h.simulate(ctx, binary, seeds, nil)
+	if err == nil && v.found.Check == "" && len(v.Faults) > 0 {
+		v.how = "forced"
+		v.found, err = h.simulate(ctx, binary, seeds, v.Faults)
+	}
+	return err
+}
+
+const wholeProgram = "./cmd/quoll"
+
+// simulator returns the package that runs the seeds. A program that is kept can also trace them.
+func (h *hunt) simulator() string {
+	if h.keep != "" {
+		return wholeProgram
+	}
+	return "./jepsen/mutants/internal/seeds"
+}
+
+// build makes a program, with files replaced if there is an overlay.
+func (h *hunt) build(ctx context.Context, program, binary, overlay string) error {
 	args := []string{"build", "-pgo=off", "-ldflags=-s -w", "-o", binary} // without what only debuggers want
 	if overlay != "" {
 		args = append(args, "-overlay", overlay)
 	}
-	build := exec.CommandContext(ctx, "go", append(args, "./cmd/quoll")...)
+	build := exec.CommandContext(ctx, "go", append(args, program)...)
 	build.Dir = h.root
+	build.Env = append(os.Environ(), "GOGC=800") // makes the compiler faster
 	if out, err := build.CombinedOutput(); err != nil {
 		return fmt.Errorf("go build: %w\n%s", err, out)
 	}
@@ -150,9 +171,9 @@ const hangs = 2 * time.Minute
 
 // simulate runs seeds against a program until one fails. This is all that is known here of the
 // command's arguments and of what it prints.
-func (h *hunt) simulate(ctx context.Context, binary string, faults []string) (finding, error) {
+func (h *hunt) simulate(ctx context.Context, binary string, seeds uint64, faults []string) (finding, error) {
 	args := []string{
-		"sim", "--seeds", fmt.Sprintf("%d-%d", h.from, h.from+h.seeds-1), "--for", h.limit.String(), "--stop", "--json",
+		"sim", "--seeds", fmt.Sprintf("%d-%d", h.from, h.from+seeds-1), "--for", h.limit.String(), "--stop", "--json",
 	}
 	if len(faults) > 0 {
 		args = append(args, "--faults", strings.Join(faults, ","))

@@ -90,7 +90,7 @@ func TestSimulate(t *testing.T) {
 		"silent":  {`exit 0`, nil, finding{}, "sim --seeds"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f, err := h.simulate(context.Background(), fake(t, c.script), c.faults)
+			f, err := h.simulate(context.Background(), fake(t, c.script), h.seeds, c.faults)
 			if c.fault != "" {
 				require.ErrorContains(t, err, c.fault)
 				return
