@@ -48,6 +48,8 @@ type record struct {
 	Outcomes []string `json:",omitempty"` // those that are worse or broken
 	Pairs    []pair
 	Shrunk   *scenario `json:",omitempty"`
+	// Unconfirmed says that the campaign ended before Shrunk was compared in full.
+	Unconfirmed bool `json:",omitempty"`
 }
 
 // campaign compares two builds.
@@ -129,7 +131,8 @@ func (c *campaign) excuse(outcome string, s scenario) *difference {
 // shrink makes as many dimensions plain as it can in its time. A comparison takes six runs, so each
 // step runs only the candidate, against the baseline's figures from r. The smallest scenarios are
 // then compared in full. It returns nil if none gets the same verdict for one of the same outcomes.
-func (c *campaign) shrink(ctx context.Context, r record) *scenario {
+// If ctx ends first, it returns the smallest that is not refuted, as unconfirmed.
+func (c *campaign) shrink(ctx context.Context, r record) (shrunk *scenario, unconfirmed bool) {
 	recurs := func(outcomes []string) bool {
 		return slices.ContainsFunc(outcomes, func(name string) bool { return slices.Contains(r.Outcomes, name) })
 	}
@@ -154,10 +157,13 @@ func (c *campaign) shrink(ctx context.Context, r record) *scenario {
 	for _, s := range slices.Backward(found) {
 		again, err := c.compare(ctx, s)
 		if err == nil && again.Verdict == r.Verdict && recurs(again.Outcomes) {
-			return &s
+			return &s, false
+		}
+		if err != nil && ctx.Err() != nil {
+			return &s, true
 		}
 	}
-	return nil
+	return nil, false
 }
 
 // examine compares, records and shrinks one scenario. It records nothing if the time runs out first.
@@ -172,7 +178,7 @@ func (c *campaign) examine(ctx context.Context, seed uint64, s scenario) error {
 	r.Seed = seed
 	err = c.save(r)
 	if r.Verdict == regression || r.Verdict == failure {
-		r.Shrunk = c.shrink(ctx, r)
+		r.Shrunk, r.Unconfirmed = c.shrink(ctx, r)
 	}
 	if r.Shrunk != nil {
 		err = errors.Join(err, c.save(r))
@@ -286,9 +292,17 @@ func (c *campaign) describe(r record) {
 	for _, note := range r.Pairs[len(r.Pairs)-1].Candidate.Notes {
 		fmt.Fprintf(c.out, "  %.200q\n", note)
 	}
-	s := r.Scenario
-	if r.Shrunk != nil {
-		s = *r.Shrunk
+	if r.Shrunk == nil || r.Unconfirmed {
+		c.printCommand(r.Scenario)
 	}
+	if r.Unconfirmed {
+		fmt.Fprintln(c.out, "  the time ran out; to confirm the smallest scenario so far and shrink it further:")
+	}
+	if r.Shrunk != nil {
+		c.printCommand(*r.Shrunk)
+	}
+}
+
+func (c *campaign) printCommand(s scenario) {
 	fmt.Fprintf(c.out, "  make regress CANDIDATE=%s BASELINE=%s REGRESS='-scenario %v'\n", c.candidate.Name, c.baseline.Name, s)
 }

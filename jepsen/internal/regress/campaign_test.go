@@ -182,6 +182,26 @@ func TestShrinkIsConfirmed(t *testing.T) {
 	require.Equal(t, &scenario{"tls": "on", "voters": "5"}, c.records[1].Shrunk)
 }
 
+func TestInterruptedShrinkKeepsItsProgress(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	c := fake(t, func(candidate bool, s scenario) result {
+		if !candidate && len(s) == 1 {
+			interrupt()
+		}
+		if candidate && s["tls"] == "on" {
+			return result{Figures: figures{sessionsExpired: 7}}
+		}
+		return result{}
+	})
+	require.NoError(t, c.examine(ctx, 1, scenario{"churn": "20", "tls": "on"}))
+	require.NoError(t, c.load())
+	out := new(strings.Builder)
+	c.out = out
+	require.Error(t, c.report())
+	require.Regexp(t, `-scenario churn=20,tls=on'\n.*to confirm.*\n.*-scenario tls=on'`, out.String())
+}
+
 func TestDeliberateDifferences(t *testing.T) {
 	shipped, err := parseDifferences(deliberateFile)
 	require.NoError(t, err)

@@ -42,7 +42,7 @@ func command() error {
 	soaking := flag.Bool("soak", false, "play the scenarios on one ensemble of the candidate, and look for leaks")
 	jobs := flag.Int("jobs", 2, "scenarios that run side by side")
 	out := flag.String("out", "build/regress", "the directory for builds, journals and logs")
-	flag.DurationVar(&c.shrinkFor, "shrink", 15*time.Minute, "how long to shrink each finding")
+	flag.DurationVar(&c.shrinkFor, "shrink", 15*time.Minute, "how long to search for a smaller scenario of each finding")
 	flag.DurationVar(&c.maxStall, "stall", 500*time.Millisecond, "a run is spoiled if the machine stalls for longer")
 	flag.Parse()
 	if flag.NArg() > 0 || *jobs < 1 || *length <= 0 {

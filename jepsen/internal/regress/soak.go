@@ -10,6 +10,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 )
 
@@ -90,6 +91,10 @@ func soak(ctx context.Context, o order) (r result, err error) {
 		r.Notes = append(r.Notes, fmt.Sprintf("server %d: %s", i+1, final[i].describe(baseline[i])))
 	}
 	_, peak := e.used()
+	err = errors.Join(e.servers.Failed(), checkSoakPeak(peak))
+	if err != nil {
+		return r, fmt.Errorf("%w\n%s", err, strings.Join(r.Notes, "\n"))
+	}
 	r.Notes = append(r.Notes, fmt.Sprintf("soak: seeds %d-%d, %d rounds, %d not started, peak %d MiB; back at the baseline",
 		o.Soak.Seed, seed, rounds, skipped, peak>>20))
 	return r, nil
@@ -104,7 +109,7 @@ func soakRound(ctx context.Context, e *ensemble, seed uint64, progress io.Writer
 	t.dismiss()
 	fmt.Fprintf(progress, "seed %d: %v\n  %v\n", seed, e.Scenario, t.result)
 	if err == nil {
-		err = checkSoakRound(t.result)
+		err = errors.Join(e.servers.Failed(), checkSoakRound(t.result))
 	}
 	if err == nil {
 		err = t.deleteZnodes(ctx)
@@ -117,13 +122,21 @@ func soakRound(ctx context.Context, e *ensemble, seed uint64, progress io.Writer
 
 // checkSoakRound fails on the outcomes that need no baseline.
 func checkSoakRound(r result) error {
-	for _, name := range []string{writesLost, twoHolders, serversExited, wrongCaches} {
+	for _, name := range []string{writesLost, twoHolders, wrongCaches} {
 		if r.Figures[name] > 0 {
 			return fmt.Errorf("%s: %v", name, r)
 		}
 	}
 	if r.Figures[recovery] >= recoveryTimeout.Seconds() {
 		return fmt.Errorf("the servers did not recover: %v", r)
+	}
+	return nil
+}
+
+// checkSoakPeak fails if a container would have killed a server.
+func checkSoakPeak(peak int64) error {
+	if peak>>20 > containerMiB {
+		return fmt.Errorf("a server used %d MiB, but its container has %d; soak.log shows when", peak>>20, containerMiB)
 	}
 	return nil
 }
@@ -135,19 +148,25 @@ func (t *trial) dismiss() {
 		<-m.done
 	}
 	t.crowd.Disconnect()
+	t.closeSessions()
+	t.network.inject(nil)
+}
+
+// closeSessions closes the controller's own sessions.
+func (t *trial) closeSessions() {
 	for _, c := range t.sessions {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		_ = c.Close(ctx) // otherwise the session expires
 		cancel()
 	}
-	t.network.inject(nil)
+	t.sessions = nil
 }
 
 // deleteZnodes empties the tree. It tries again if a late write or an election gets in the way.
 func (t *trial) deleteZnodes(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, setupLimit)
 	defer cancel()
-	defer t.dismiss()
+	defer t.closeSessions()
 	c := t.connect(ctx, 40*time.Second)
 	var err error
 	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {

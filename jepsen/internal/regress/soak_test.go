@@ -34,9 +34,14 @@ func TestLeaks(t *testing.T) {
 	}
 }
 
+func TestCheckSoakPeak(t *testing.T) {
+	require.NoError(t, checkSoakPeak(284<<20))
+	require.Error(t, checkSoakPeak(285<<20))
+}
+
 func TestCheckSoakRound(t *testing.T) {
 	require.NoError(t, checkSoakRound(result{Figures: figures{locksLost: 9, recovery: 44}}))
-	for _, bad := range []figures{{writesLost: 1}, {twoHolders: 1}, {serversExited: 1}, {wrongCaches: 1}, {recovery: 45}} {
+	for _, bad := range []figures{{writesLost: 1}, {twoHolders: 1}, {wrongCaches: 1}, {recovery: 45}} {
 		require.Error(t, checkSoakRound(result{Figures: bad}), bad)
 	}
 }
