@@ -154,6 +154,9 @@ func (h *hunt) simulator() string {
 // build makes a program, with files replaced if there is an overlay.
 func (h *hunt) build(ctx context.Context, program, binary, overlay string) error {
 	args := []string{"build", "-pgo=off", "-ldflags=-s -w", "-o", binary} // without what only debuggers want
+	if program != wholeProgram {
+		args = append(args, "-gcflags=quoll/...=-dwarf=false -l -c=1") // compiling takes longer than running
+	}
 	if overlay != "" {
 		args = append(args, "-overlay", overlay)
 	}
