@@ -47,6 +47,10 @@ func openWorkshop(ctx context.Context, out string) (*workshop, error) {
 		return nil, err
 	}
 	w := &workshop{root: root, dir: filepath.Join(out, "builds"), jars: filepath.Join(root, "build/zookeeper")}
+	_, err = os.Stat(fleetSources)
+	if err != nil {
+		return nil, fmt.Errorf("run the campaign in the root of the repository: %w", err)
+	}
 	err = w.check(ctx)
 	if err != nil {
 		return nil, err
@@ -120,7 +124,8 @@ func (w *workshop) make(ctx context.Context, name string) (b build, err error) {
 	if name != workingTree && name != zooKeeper {
 		dir, source, err = w.checkOut(ctx, name)
 		if err != nil {
-			return b, fmt.Errorf("%q is not %s, %s, a release or a commit: %w", name, workingTree, zooKeeper, err)
+			return b, fmt.Errorf("%q is not %s, %s, a release such as %s, or a commit: %w",
+				name, workingTree, zooKeeper, latestRelease, err)
 		}
 	}
 	b = build{Name: name, Jars: w.jars, Fleet: append([][]string{{filepath.Join(dir, "fleet")}}, w.foreign...)}

@@ -227,7 +227,7 @@ func (c *campaign) load() error {
 	}
 	for line := range bytes.Lines(text) {
 		var r record
-		if json.Unmarshal(line, &r) == nil { // otherwise it is torn, and its seed runs again
+		if json.Unmarshal(line, &r) == nil && r.Verdict != "" { // otherwise it is torn, and its seed runs again
 			c.records[r.Seed] = r
 		}
 	}

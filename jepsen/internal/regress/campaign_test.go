@@ -60,7 +60,7 @@ func TestGenerator(t *testing.T) {
 			require.Positive(t, seen[name+"="+value], "%s=%s is never generated", name, value)
 		}
 	}
-	for _, bad := range []string{"", "voters", "voters=4", "colour=red", "mix=-1", "voters=5,"} {
+	for _, bad := range []string{"voters=3,voters=5", "", "voters", "voters=4", "colour=red", "mix=-1", "voters=5,"} {
 		_, err := parseScenario(bad)
 		require.Error(t, err, bad)
 	}
@@ -208,12 +208,17 @@ func TestDeliberateDifferences(t *testing.T) {
 	for _, d := range shipped {
 		page, _, _ := strings.Cut(d.Page, "#")
 		require.FileExists(t, filepath.Join("../../../docs", page))
+		require.True(t, d.Baseline == zooKeeper || releases[d.Baseline] != "", d.Baseline)
 	}
 
 	const entry = "- {baseline: old, outcome: locks-lost, when: 'voters=3,tls=on', reason: why, page: LIMITS.md}"
 	for _, field := range []string{"baseline", "locks", "voters", "why", "LIMITS.md"} {
 		_, err = parseDifferences(strings.Replace(entry, field, "", 1))
 		require.Error(t, err, field)
+	}
+	for _, before := range []string{"[]\n", entry + "\n---\n"} {
+		_, err = parseDifferences(before + entry)
+		require.Error(t, err, before)
 	}
 	c := fake(t, func(candidate bool, s scenario) result {
 		if !candidate {

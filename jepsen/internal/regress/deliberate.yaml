@@ -5,4 +5,3 @@
 #   when      the values that a scenario must have, such as timeout=shortest,network=outage
 #   reason    the guarantee or the trade-off that requires the difference
 #   page      the page in docs that tells users about it
-[]

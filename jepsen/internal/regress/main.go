@@ -13,10 +13,14 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
+	"math"
 	"os"
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -34,21 +38,23 @@ func main() {
 
 func command() error {
 	c := &campaign{out: os.Stdout}
-	candidate := flag.String("candidate", workingTree, "the build under test: this, a release or a commit")
-	baseline := flag.String("baseline", latestRelease, "the build to compare with; may also be zookeeper")
+	candidate := flag.String("candidate", workingTree, "the build under test: this, a release, a commit or zookeeper")
+	baseline := flag.String("baseline", latestRelease, "the build to compare with")
 	seed := flag.Uint64("seed", 1, "the first seed")
 	only := flag.String("scenario", "", "run only this scenario, such as voters=5,process=kill, and print its figures")
-	length := flag.Duration("for", 30*time.Minute, "how long to run")
+	length := flag.Duration("for", 30*time.Minute, "how long to run, such as 90s or 1h")
 	soaking := flag.Bool("soak", false, "play the scenarios on one ensemble of the candidate, and look for leaks")
 	jobs := flag.Int("jobs", 2, "scenarios that run side by side")
 	out := flag.String("out", "build/regress", "the directory for builds, journals and logs")
 	flag.DurationVar(&c.shrinkFor, "shrink", 15*time.Minute, "how long to search for a smaller scenario of each finding")
 	flag.DurationVar(&c.maxStall, "stall", 500*time.Millisecond, "a run is spoiled if the machine stalls for longer")
 	flag.Parse()
-	if flag.NArg() > 0 || *jobs < 1 || *length <= 0 {
-		return errors.New("there are no arguments, and -jobs and -for must be positive; -help lists the flags")
-	}
-	if *soaking && (*only != "" || *candidate == zooKeeper) {
+	switch {
+	case flag.NArg() > 0:
+		return fmt.Errorf("unexpected argument %q; a scenario has no spaces, and -help lists the flags", flag.Arg(0))
+	case *jobs < 1 || *length <= 0 || c.maxStall <= 0 || c.shrinkFor < 0:
+		return errors.New("-jobs, -for and -stall must be positive, and -shrink must not be negative")
+	case *soaking && (*only != "" || *candidate == zooKeeper):
 		return errors.New("a soak generates its own scenarios, and needs Quoll as the candidate")
 	}
 	dir, err := filepath.Abs(*out)
@@ -79,21 +85,32 @@ func command() error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, *length)
+	limited, cancel := context.WithTimeout(ctx, *length)
 	defer cancel()
 	if single == nil {
-		err = c.sweep(ctx, *seed, *jobs)
-		return errors.Join(err, c.report())
+		err = c.sweep(limited, *seed, *jobs)
+	} else {
+		err = c.examineOne(limited, single)
 	}
-	err = c.examine(ctx, 0, single)
+	return errors.Join(context.Cause(ctx), err, c.report()) // an interrupted campaign has not passed
+}
+
+// examineOne examines a scenario that has no seed, and prints its figures.
+func (c *campaign) examineOne(ctx context.Context, s scenario) error {
+	fmt.Fprintf(c.out, "running %v on both builds, as seed 0\n", s)
+	err := c.examine(ctx, 0, s)
 	for _, p := range c.records[0].Pairs {
 		fmt.Fprintf(c.out, "candidate %s\nbaseline  %s\n", p.Candidate, p.Baseline)
 	}
-	return errors.Join(err, c.report())
+	return err
 }
 
 func (r result) String() string {
-	return fmt.Sprintf("%v, stalled for %v %.200q", r.Figures, r.Stall.Round(time.Millisecond), r.Notes)
+	var figures strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(r.Figures)) {
+		fmt.Fprintf(&figures, "%s %v, ", name, math.Round(100*r.Figures[name])/100)
+	}
+	return fmt.Sprintf("%sstalled for %v %.200q", &figures, r.Stall.Round(time.Millisecond), r.Notes)
 }
 
 // equip makes the builds, and has the campaign run them on real processes.

@@ -4,7 +4,9 @@ package main
 
 import (
 	_ "embed"
+	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -111,13 +113,19 @@ func parseDifferences(text string) (all []difference, err error) {
 	decoder := yaml.NewDecoder(strings.NewReader(text))
 	decoder.KnownFields(true)
 	err = decoder.Decode(&all)
-	if err != nil {
+	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("deliberate.yaml: %w", err)
 	}
+	if !errors.Is(decoder.Decode(new(any)), io.EOF) {
+		return nil, errors.New("deliberate.yaml continues after the end of its list; keep all entries in one list")
+	}
+	outcomes := append(slices.Sorted(maps.Keys(margins)), peakMemory)
 	for i, d := range all {
-		_, known := margins[d.Outcome]
-		if d.Baseline == "" || d.Reason == "" || d.Page == "" || (!known && d.Outcome != peakMemory) {
-			return nil, fmt.Errorf("deliberate.yaml: entry %d needs a baseline, a known outcome, a reason and a page", i+1)
+		switch {
+		case d.Baseline == "" || d.Reason == "" || d.Page == "":
+			return nil, fmt.Errorf("deliberate.yaml: entry %d needs a baseline, a reason and a page", i+1)
+		case !slices.Contains(outcomes, d.Outcome):
+			return nil, fmt.Errorf("deliberate.yaml: entry %d: %q is not one of %v", i+1, d.Outcome, outcomes)
 		}
 		_, err = parseScenario(d.When)
 		if err != nil {

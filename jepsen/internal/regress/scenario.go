@@ -105,6 +105,8 @@ func parseScenario(text string) (scenario, error) {
 		switch {
 		case len(values) == 0:
 			return nil, fmt.Errorf("%q is not a dimension; they are %v", name, slices.Sorted(maps.Keys(dimensions)))
+		case strings.Count(","+text, ","+name+"=") > 1:
+			return nil, fmt.Errorf("%s has more than one value", name)
 		case name == "mix" && notSeed != nil:
 			return nil, fmt.Errorf("mix is %q, but must be a seed", value)
 		case name != "mix" && !slices.Contains(values, value):
