@@ -20,6 +20,10 @@ const (
 	maxLoan    = 512 << 10             // the share of a connection on a server with few clients
 	fairLoan   = 64 << 10              // competition reduces no loan below this
 
+	// queryPeriod is how often the kernel is asked about a buffer without a loan. There may be
+	// thousands of those, and only a loan must be returned as soon as its socket is closed.
+	queryPeriod = 10 * loanPeriod
+
 	// loanFactor is the size of a loan in bytes moved per round trip. Half of a buffer is the kernel's
 	// overhead, and the rest lets a sender in slow start keep doubling its rate.
 	loanFactor = 16
@@ -49,6 +53,9 @@ type borrower struct {
 	wanted   int       // the largest recent demand
 	wantedAt time.Time
 	charged  int // to the pool; more than granted until the kernel's queue has drained
+
+	roundTrip time.Duration
+	queried   time.Time // when roundTrip was read
 }
 
 // lender grants and recalls loans. Its goroutine runs only while there are borrowers.
@@ -122,7 +129,10 @@ func (l *lender) review(borrowers []*borrower, now time.Time) []*borrower {
 
 // measure updates the demand. It rises at once, and falls only after loanHold and a whole round trip.
 func (b *borrower) measure(now time.Time) {
-	roundTrip := b.buffer.roundTrip()
+	if b.charged > 0 || now.Sub(b.queried) >= queryPeriod {
+		b.roundTrip, b.queried = b.buffer.roundTrip(), now
+	}
+	roundTrip := b.roundTrip
 	if roundTrip == 0 {
 		b.wanted = 0
 		return

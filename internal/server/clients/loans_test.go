@@ -25,6 +25,7 @@ type fakeBuffer struct {
 	trip    time.Duration
 	size    int
 	waiting int
+	queries int // of the round trip
 }
 
 func (b *fakeBuffer) share() int { return tinyShare }
@@ -32,6 +33,7 @@ func (b *fakeBuffer) share() int { return tinyShare }
 func (b *fakeBuffer) roundTrip() time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.queries++
 	return b.trip
 }
 
@@ -110,6 +112,19 @@ func TestLoanIsChargedUntilTheKernelHasDrained(t *testing.T) {
 		require.EqualValues(t, maxLoan, l.pool.Used(memory.SocketLoans))
 		b.change(func() { b.waiting = tinyShare })
 	})
+}
+
+// Thousands of clients may wait for a loan, so most reviews must cost them no system call.
+func TestOnlyLoansAreQueriedInEveryReview(t *testing.T) {
+	for watches, want := range map[int64]int{0: 20, loanLimit: 2} {
+		withLender(t, func(t *testing.T, l *lender) {
+			l.pool.Set(memory.Watches, watches)
+			b := &fakeBuffer{trip: farAway}
+			l.count(&b.loan, b, tinyShare, maxLoan)
+			time.Sleep(2*queryPeriod + loanPeriod/2)
+			b.change(func() { require.Equal(t, want, b.queries) })
+		})
+	}
 }
 
 func TestBusyClientsShareTheLoans(t *testing.T) {
