@@ -43,6 +43,7 @@ type ensemble struct {
 	mu   sync.Mutex
 	cpu  map[int]time.Duration // by process ID
 	peak int64                 // the most memory that a server has used
+	rss  int64                 // the same without its sockets
 }
 
 func (s scenario) size() int { return s.number("voters") + s.number("observers") }
@@ -236,11 +237,20 @@ func (e *ensemble) track(server int) {
 		for memory := int64(1); memory > 0; time.Sleep(500 * time.Millisecond) {
 			cpu := usage.CPU(pid)
 			memory = usage.Memory(pid, ports...)
+			rss := usage.Memory(pid)
 			e.mu.Lock()
+			e.rss = max(e.rss, rss)
 			e.cpu[pid], e.peak = max(e.cpu[pid], cpu), max(e.peak, memory)
 			e.mu.Unlock()
 		}
 	}()
+}
+
+// peakResident returns the most resident memory that a server has had.
+func (e *ensemble) peakResident() int64 {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.rss
 }
 
 // used returns the CPU time of all servers so far, and the peak memory of the largest.

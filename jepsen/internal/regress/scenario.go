@@ -101,6 +101,9 @@ func parseScenario(text string) (scenario, error) {
 		}
 		name, value, _ := strings.Cut(pair, "=")
 		values := strings.Fields(dimensions[name])
+		if name == "process-at" {
+			values = append(values, "last") // which only a soak generates
+		}
 		_, notSeed := strconv.ParseUint(value, 10, 31)
 		switch {
 		case len(values) == 0:

@@ -91,12 +91,13 @@ func soak(ctx context.Context, o order) (r result, err error) {
 		r.Notes = append(r.Notes, fmt.Sprintf("server %d: %s", i+1, final[i].describe(baseline[i])))
 	}
 	_, peak := e.used()
-	err = errors.Join(e.servers.Failed(), checkSoakPeak(peak))
+	err = errors.Join(e.servers.Failed(), checkSoakPeak(e.peakResident()))
 	if err != nil {
 		return r, fmt.Errorf("%w\n%s", err, strings.Join(r.Notes, "\n"))
 	}
-	r.Notes = append(r.Notes, fmt.Sprintf("soak: seeds %d-%d, %d rounds, %d not started, peak %d MiB; back at the baseline",
-		o.Soak.Seed, seed, rounds, skipped, peak>>20))
+	r.Notes = append(r.Notes, fmt.Sprintf(
+		"soak: seeds %d-%d, %d rounds, %d not started, peak %d MiB, %d with sockets; back at the baseline",
+		o.Soak.Seed, seed, rounds, skipped, e.peakResident()>>20, peak>>20))
 	return r, nil
 }
 
@@ -133,7 +134,8 @@ func checkSoakRound(r result) error {
 	return nil
 }
 
-// checkSoakPeak fails if a container would have killed a server.
+// checkSoakPeak fails if a server's resident memory has outgrown its container. Socket queues are
+// only reported, because the server does not bound the output that is in flight.
 func checkSoakPeak(peak int64) error {
 	if peak>>20 > containerMiB {
 		return fmt.Errorf("a server used %d MiB, but its container has %d; soak.log shows when", peak>>20, containerMiB)

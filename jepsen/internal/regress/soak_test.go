@@ -18,6 +18,9 @@ func TestSoakScenarios(t *testing.T) {
 		s := soakScenario(seed)
 		require.Subset(t, s, soakEnsemble)
 		require.False(t, s.destroysQuorum(), "a lost write would be excused")
+		parsed, err := parseScenario(s.String())
+		require.NoError(t, err)
+		require.Equal(t, s, parsed)
 		process := s.get("process")
 		require.Equal(t, process != "none" && process != "freeze", s.get("process-at") == "last", s)
 		events[process] = true
