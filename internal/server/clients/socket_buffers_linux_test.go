@@ -109,6 +109,7 @@ func TestUnsentOutputGrowsForADistantReceiver(t *testing.T) {
 	recall := reviewAsDistant(t, k)
 	send(1)
 	require.Equal(t, maxLoan/2, k.unsent)
+	require.Equal(t, tinyShare/2, k.pieceSize(), "a loan does not cover encrypted output on the heap")
 	recall()
 	send(1)
 	require.Equal(t, tinyShare/2, k.unsent)

@@ -197,13 +197,22 @@ func (k *socket) tryWriteTLS(b []byte) (rest []byte, err error) {
 		if len(b) == 0 {
 			return nil, nil
 		}
-		n := min(len(b), tlsPiece, cmp.Or(k.unsent, tlsPiece))
+		n := min(len(b), k.pieceSize())
 		_, err = s.Write(b[:n])
 		if err != nil {
 			return b, err
 		}
 		s.encrypted = n
 	}
+}
+
+// pieceSize returns how much output to encrypt at a time. A piece stays on the heap until the kernel
+// accepts it, and a loan covers only the kernel's memory, so it does not make the pieces larger.
+func (k *socket) pieceSize() int {
+	if k.pool == nil {
+		return tlsPiece
+	}
+	return min(tlsPiece, cmp.Or(k.bufferShare()/2, tlsPiece))
 }
 
 // writeTLS implements write for TLS.
