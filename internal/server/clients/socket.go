@@ -15,6 +15,7 @@ import (
 
 const (
 	readBuffer   = 16 << 10         // initial size of a read buffer
+	tightBuffer  = smallBytes / 2   // the same while memory is tight
 	keptBuffer   = 64 << 10         // larger buffers are not reused
 	writeTimeout = 30 * time.Second // without progress, unless the session timeout is longer
 	herdBytes    = 32 << 20         // output that takes some tens of milliseconds to send
@@ -80,6 +81,9 @@ var readBuffers = sync.Pool{New: func() any {
 	return &b
 }}
 
+// tightBuffers replaces readBuffers while memory is tight, when garbage is least affordable.
+var tightBuffers = sync.Pool{New: func() any { return new(make([]byte, 0, tightBuffer)) }}
+
 // receive waits for input and returns all unhandled bytes. They are valid until keep, which must be
 // called before the next receive.
 func (k *socket) receive() ([]byte, error) {
@@ -129,7 +133,7 @@ func (k *socket) readable(fd uintptr) bool {
 // fill calls read once, with the free part of the buffer.
 func (k *socket) fill(read func([]byte) (int, error)) error {
 	if k.in == nil && k.pool != nil && k.pool.Tight(memory.Requests) {
-		k.in = new(make([]byte, 0, smallBytes/2))
+		k.in = tightBuffers.Get().(*[]byte)
 	} else if k.in == nil {
 		k.in = readBuffers.Get().(*[]byte)
 	}

@@ -61,6 +61,20 @@ func receiveBuffer(k *socket) int {
 	})
 }
 
+func TestReadsLeaveNoGarbageWhileMemoryIsTight(t *testing.T) {
+	k, _ := crowdedSocket(t)
+	k.pool.Set(memory.Requests, loanLimit)
+	var size int
+	allocations := testing.AllocsPerRun(1000, func() {
+		_ = k.fill(func(b []byte) (int, error) {
+			size = len(b)
+			return 0, syscall.EAGAIN
+		})
+	})
+	require.Equal(t, tightBuffer, size)
+	require.Zero(t, allocations) // rounded down; the race detector drops a quarter of a pool's items
+}
+
 func TestInitialFlightFitsUnlessThrottled(t *testing.T) {
 	k, _ := crowdedSocket(t)
 	share := receiveBuffer(k)

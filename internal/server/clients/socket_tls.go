@@ -32,7 +32,7 @@ type tlsTransport struct {
 	turn        *authTurn // nil after the handshake
 	established bool      // the handshake is done: Read and Write no longer block
 	in          []byte    // received bytes that crypto/tls has yet to read
-	from        *[]byte   // the backing buffer of in, if it is from readBuffers
+	from        *[]byte   // the backing buffer of in, if it is pooled
 
 	mu  sync.Mutex // guards out: the reader also writes, because TLS replies to some messages
 	out *[]byte    // encrypted output, in a buffer from readBuffers; nil if empty
@@ -103,9 +103,14 @@ func (c *tlsTransport) returnOutput(out *[]byte, rest []byte) {
 	c.out = out
 }
 
-// releaseBuffer returns a buffer to readBuffers, if it has a usual size.
+// releaseBuffer returns a buffer to its pool, if it has a usual size.
 func releaseBuffer(b *[]byte) {
-	if b != nil && cap(*b) >= readBuffer && cap(*b) <= keptBuffer {
+	switch {
+	case b == nil:
+	case cap(*b) == tightBuffer:
+		*b = (*b)[:0]
+		tightBuffers.Put(b)
+	case cap(*b) >= readBuffer && cap(*b) <= keptBuffer:
 		*b = (*b)[:0]
 		readBuffers.Put(b)
 	}
