@@ -43,6 +43,7 @@ type loan struct {
 	moved   atomic.Int64 // bytes since the last measurement
 	granted atomic.Int32 // the size that the buffer may have; 0 if there is no loan
 	listed  atomic.Bool  // it has a borrower in the lender's list
+	counted atomic.Int64 // when moved last reached half a share without a borrower, in Unix nanoseconds
 }
 
 // borrower is a buffer that has a loan, or has moved enough to be considered for one.
@@ -74,7 +75,13 @@ func (l *lender) count(x *loan, buffer kernelBuffer, share, n int) {
 		return
 	}
 	moved := x.moved.Add(int64(n))
-	if moved < int64(share/2) {
+	if moved < int64(share/2) || x.listed.Load() {
+		return
+	}
+	now := time.Now()
+	took := time.Duration(now.UnixNano() - x.counted.Swap(now.UnixNano()))
+	if took > loanHold && n < share/2 { // occasional requests have added up, which is no demand
+		x.moved.Store(int64(n))
 		return
 	}
 	wasListed := x.listed.Swap(true)
@@ -83,7 +90,7 @@ func (l *lender) count(x *loan, buffer kernelBuffer, share, n int) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.added = append(l.added, &borrower{loan: x, buffer: buffer, measured: time.Now()})
+	l.added = append(l.added, &borrower{loan: x, buffer: buffer, measured: now})
 	if !l.running {
 		l.running = true
 		l.start(l.run)

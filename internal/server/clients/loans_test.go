@@ -102,6 +102,24 @@ func TestNearbyClientBorrowsNothing(t *testing.T) {
 	})
 }
 
+// Small requests add up to half a share sooner or later. Thousands of such clients would take all
+// the loans.
+func TestOccasionalRequestsBorrowNothing(t *testing.T) {
+	for interval, want := range map[time.Duration]bool{loanHold / 8: false, loanHold / 32: true} {
+		withLender(t, func(t *testing.T, l *lender) {
+			b := &fakeBuffer{trip: farAway}
+			borrowed := false
+			for range 200 {
+				l.count(&b.loan, b, tinyShare, tinyShare/2/16)
+				time.Sleep(interval)
+				borrowed = borrowed || l.pool.Used(memory.SocketLoans) > 0
+			}
+			require.Equal(t, want, borrowed)
+			require.Less(t, b.transfer(l, 900_000), 8)
+		})
+	}
+}
+
 func TestLoanIsChargedUntilTheKernelHasDrained(t *testing.T) {
 	withLender(t, func(t *testing.T, l *lender) {
 		b := &fakeBuffer{trip: farAway}

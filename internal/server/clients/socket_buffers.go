@@ -10,7 +10,7 @@ import (
 
 // A client begins a transfer with ten segments at once, before any loan can be granted. If the kernel
 // drops some, TCP slows down for dozens of round trips. The receive buffer of a distant client
-// therefore holds that much, except while the server is not reading from it.
+// therefore holds that much, except while the connection is throttled.
 const (
 	distantRoundTrip = 10 * time.Millisecond
 	initialFlight    = 32 << 10
