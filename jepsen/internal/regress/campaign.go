@@ -20,8 +20,9 @@ import (
 )
 
 const (
-	// rounds is the number of pairs of runs in all of which the candidate must be worse.
-	rounds = 3
+	// rounds is the number of pairs of runs in all of which the candidate must be worse. Under
+	// faults, a build can look worse than itself in a third of the pairs.
+	rounds = 6
 	// spares is the number of spoiled pairs after which a scenario is inconclusive.
 	spares = 2
 )
@@ -32,7 +33,7 @@ type verdict string
 const (
 	same          verdict = "no worse"
 	uninformative verdict = "uninformative" // the baseline fails as well
-	inconclusive  verdict = "inconclusive"  // the machine was overloaded
+	inconclusive  verdict = "inconclusive"  // the machine was overloaded, or the time ran out
 	deliberate    verdict = "deliberate"
 	regression    verdict = "WORSE"
 	failure       verdict = "BROKEN" // a guarantee
@@ -128,7 +129,7 @@ func (c *campaign) excuse(outcome string, s scenario) *difference {
 	return nil
 }
 
-// shrink makes as many dimensions plain as it can in its time. A comparison takes six runs, so each
+// shrink makes as many dimensions plain as it can in its time. A comparison takes many runs, so each
 // step runs only the candidate, against the baseline's figures from r. The smallest scenarios are
 // then compared in full. It returns nil if none gets the same verdict for one of the same outcomes.
 // If ctx ends first, it returns the smallest that is not refuted, as unconfirmed.
@@ -166,14 +167,17 @@ func (c *campaign) shrink(ctx context.Context, r record) (shrunk *scenario, unco
 	return nil, false
 }
 
-// examine compares, records and shrinks one scenario. It records nothing if the time runs out first.
+// examine compares, records and shrinks one scenario. If the time runs out first, it records only a
+// candidate that has been worse so far.
 func (c *campaign) examine(ctx context.Context, seed uint64, s scenario) error {
 	r, err := c.compare(ctx, s)
 	switch {
-	case err != nil && ctx.Err() != nil:
+	case err != nil && ctx.Err() == nil:
+		return fmt.Errorf("seed %d (%v): %w", seed, s, err)
+	case err != nil && len(r.Outcomes) == 0:
 		return nil
 	case err != nil:
-		return fmt.Errorf("seed %d (%v): %w", seed, s, err)
+		r.Pairs = r.Pairs[:len(r.Pairs)-1] // the last is incomplete
 	}
 	r.Seed = seed
 	err = c.save(r)
@@ -260,7 +264,7 @@ func (c *campaign) report() error {
 	for _, seed := range slices.Sorted(maps.Keys(c.records)) {
 		r := c.records[seed]
 		totals[r.Verdict]++
-		if len(r.Outcomes) > 0 && r.Verdict != inconclusive {
+		if len(r.Outcomes) > 0 {
 			c.describe(r)
 		}
 	}

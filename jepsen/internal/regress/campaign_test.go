@@ -103,12 +103,12 @@ func TestVerdicts(t *testing.T) {
 	}{
 		"equal":              {[]result{bad}, bad, same},
 		"better":             {[]result{good}, bad, same},
-		"always worse":       {[]result{bad, bad, bad}, good, regression},
-		"worse twice":        {[]result{bad, bad, good}, good, same},
+		"always worse":       {[]result{bad, bad, bad, bad, bad, bad}, good, regression},
+		"worse but once":     {[]result{bad, bad, bad, bad, bad, good}, good, same},
 		"worse in two ways":  {[]result{bad, other}, good, same},
-		"does not start":     {[]result{down, down, down}, good, regression},
+		"does not start":     {[]result{down, down, down, down, down, down}, good, regression},
 		"baseline is down":   {[]result{bad}, down, uninformative},
-		"one spoiled run":    {[]result{bad, spoiled, bad, bad}, good, regression},
+		"one spoiled run":    {[]result{bad, spoiled, bad, bad, bad, bad, bad}, good, regression},
 		"overloaded machine": {[]result{spoiled, bad, spoiled}, good, inconclusive},
 		"spoiled, no worse":  {[]result{{Stall: time.Minute}}, good, inconclusive},
 		"baseline is stuck":  {[]result{bad}, result{Figures: figures{recovery: recoveryTimeout.Seconds()}}, uninformative},
@@ -127,7 +127,7 @@ func TestVerdicts(t *testing.T) {
 		require.NoError(t, campaign.examine(t.Context(), 1, scenario{}))
 		require.Equal(t, c.want, campaign.records[1].Verdict, name)
 		require.Empty(t, left, name)
-		require.True(t, strings.HasPrefix("cbbccbbc", order), "%s: the order is %s", name, order)
+		require.True(t, strings.HasPrefix("cbbccbbccbbccb", order), "%s: the order is %s", name, order)
 		require.Equal(t, c.want == same, campaign.report() == nil, name)
 	}
 }
@@ -180,6 +180,27 @@ func TestShrinkIsConfirmed(t *testing.T) {
 	})
 	require.NoError(t, c.examine(t.Context(), 1, scenario{"churn": "20", "purge": "off", "tls": "on", "voters": "5"}))
 	require.Equal(t, &scenario{"tls": "on", "voters": "5"}, c.records[1].Shrunk)
+}
+
+func TestUnfinishedSuspectIsReported(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	runs := 0
+	c := fake(t, func(candidate bool, _ scenario) result {
+		runs++
+		if runs == 3 {
+			interrupt()
+		}
+		if candidate {
+			return result{Figures: figures{locksLost: 7}}
+		}
+		return result{}
+	})
+	out := new(strings.Builder)
+	c.out = out
+	require.NoError(t, c.examine(ctx, 1, scenario{"tls": "on"}))
+	require.Error(t, c.report())
+	require.Regexp(t, `inconclusive\n  locks-lost:  7.0 against 0.0\n.*-scenario tls=on'`, out.String())
 }
 
 func TestInterruptedShrinkKeepsItsProgress(t *testing.T) {
