@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -82,7 +83,8 @@ func (c *campaign) runPair(ctx context.Context, s scenario, round int) (p pair, 
 // compare runs a scenario until the candidate has been no worse once, or worse in every round.
 func (c *campaign) compare(ctx context.Context, s scenario) (record, error) {
 	r := record{Scenario: s, Verdict: inconclusive}
-	for counted := 0; counted < rounds; {
+	var counted []pair // those that are not spoiled
+	for len(counted) < rounds {
 		p, err := c.runPair(ctx, s, len(r.Pairs))
 		r.Pairs = append(r.Pairs, p)
 		if outcomes := broken(s, p.Candidate); len(outcomes) > 0 {
@@ -92,19 +94,19 @@ func (c *campaign) compare(ctx context.Context, s scenario) (record, error) {
 			return r, err
 		}
 		now := worse(s, p.Candidate, p.Baseline)
-		if counted > 0 {
+		if len(counted) > 0 {
 			now = slices.DeleteFunc(now, func(name string) bool { return !slices.Contains(r.Outcomes, name) })
 		}
 		if max(p.Candidate.Stall, p.Baseline.Stall) > c.maxStall {
-			suspect := counted > 0 || len(now) > 0 // otherwise the time is better spent on another seed
-			if !suspect || len(r.Pairs)-counted == spares {
+			suspect := len(counted) > 0 || len(now) > 0 // otherwise the time is better spent on another seed
+			if !suspect || len(r.Pairs)-len(counted) == spares {
 				return r, nil
 			}
 			continue
 		}
-		r.Outcomes = now
-		counted++
-		if len(now) == 0 {
+		counted = append(counted, p)
+		r.Outcomes = slices.DeleteFunc(now, func(name string) bool { return overlap(counted, name) })
+		if len(r.Outcomes) == 0 {
 			r.Verdict = same
 			if !p.Baseline.sound() {
 				r.Verdict = uninformative
@@ -118,6 +120,17 @@ func (c *campaign) compare(ctx context.Context, s scenario) (record, error) {
 		r.Verdict, r.Outcomes = regression, unexcused
 	}
 	return r, nil
+}
+
+// overlap reports whether any run of the candidate was as good in an outcome as any of the baseline.
+// With equal builds and independent runs, six pairs fail to overlap at most once in 924 times.
+func overlap(pairs []pair, outcome string) bool {
+	best, worst := math.Inf(1), math.Inf(-1)
+	for _, p := range pairs {
+		best = min(best, p.Candidate.Figures[outcome])
+		worst = max(worst, p.Baseline.Figures[outcome])
+	}
+	return best <= worst
 }
 
 func (c *campaign) excuse(outcome string, s scenario) *difference {

@@ -132,6 +132,21 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
+// The first series is of a build against itself. Each of its pairs is beyond the margin.
+func TestDifferenceWithinTheBaselinesVariation(t *testing.T) {
+	for best, want := range map[float64]verdict{1.8: same, 2.3: regression} {
+		series := map[bool][]float64{true: {8.8, 2.6, 4, best, 2.9, 4.1}, false: {2.2, 0.5, 0, 0, 0.4, 0}}
+		c := fake(t, func(candidate bool, _ scenario) result {
+			figure := series[candidate][0]
+			series[candidate] = series[candidate][1:]
+			return result{Figures: figures{staleness: figure}}
+		})
+		r, err := c.compare(t.Context(), scenario{})
+		require.NoError(t, err)
+		require.Equal(t, want, r.Verdict)
+	}
+}
+
 // The campaign finds a planted regression that needs three dimensions, names just those, and resumes.
 func TestSweep(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
