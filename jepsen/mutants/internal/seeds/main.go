@@ -47,7 +47,9 @@ func run(args []string) error {
 	line := map[string]any{"seeds": sum.Seeds}
 	if len(sum.Failures) > 0 {
 		f := sum.Failures[0]
-		line["seed"], line["check"], line["text"] = f.Plan.Seed, f.Violation.Check, f.Violation.Text
+		line["seed"] = f.Plan.Seed
+		line["check"] = f.Violation.Check
+		line["text"] = f.Violation.Text
 	}
 	return json.NewEncoder(os.Stdout).Encode(line)
 }
