@@ -61,7 +61,7 @@ func runTrial(ctx context.Context, out string, o order) (r result, err error) {
 	if err != nil {
 		return r, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, o.limit())
+	ctx, cancel := context.WithTimeoutCause(ctx, o.limit(), fmt.Errorf("it took longer than %v", o.limit()))
 	defer cancel()
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, "/proc/self/exe")
@@ -72,6 +72,9 @@ func runTrial(ctx context.Context, out string, o order) (r result, err error) {
 	stalls := make(chan []stall, 1)
 	go func() { stalls <- watchMachine(ctx) }()
 	output, err := cmd.Output()
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
 	cancel()
 	if err != nil {
 		return r, fmt.Errorf("run %s in %s: %w: %s", o.Build.Name, o.Dir, err, bytes.TrimSpace(stderr.Bytes()))

@@ -21,6 +21,9 @@ const (
 	calm = 3 * time.Second
 	// setupLimit bounds the writes that prepare a scenario, and the start of the fleet.
 	setupLimit = 2 * time.Minute
+	// eventsLimit bounds the writes that cause a mix's events, which could take longer than trialLimit
+	// over a lossy link. Watchers that are left waiting count as refused.
+	eventsLimit = 3 * time.Minute
 )
 
 // errNotStarted is a failure of the servers under test, as opposed to one of the campaign.
@@ -196,7 +199,9 @@ func (t *trial) measure(ctx context.Context) error {
 	before, _ := t.used()
 	var clock []tick
 	stopClock := background(ctx, func(ctx context.Context) { clock = t.keepTime(ctx) })
-	t.crowd.Work(ctx)
+	working, stopWork := context.WithTimeout(ctx, eventsLimit)
+	t.crowd.Work(working)
+	stopWork()
 	stopCrowd := background(ctx, t.crowd.Wait)
 	time.Sleep(calm)
 	stopBurst := background(ctx, func(ctx context.Context) { t.burst(ctx, t.Scenario.number("burst"), 10) })
