@@ -1,6 +1,10 @@
 package election
 
-import "quoll/zab"
+import (
+	"slices"
+
+	"quoll/zab"
+)
 
 // The best vote wins only if a quorum can reach its candidate, and the winner leads only if its peer
 // port and its disk work. This file keeps a candidate that fails in either way from blocking the
@@ -13,6 +17,7 @@ type setback struct {
 	waited    int // for how long a vote for it has held up the election; see blame
 	ticksLeft int // until it is no longer passed over
 	times     int // it was passed over
+	patience  int // ticks for which ticksLeft may pause; see hasSupporters
 }
 
 // rejoin spaces out the attempts to join a leader.
@@ -65,8 +70,12 @@ func (e *Election) tickSetbacks(out *Out) {
 	}
 	if e.quorumWith(func(id zab.ServerID) bool { return e.received[id].State == Looking }) {
 		for id, s := range e.setbacks {
-			changed = changed || s.ticksLeft == 1
-			s.ticksLeft = max(s.ticksLeft-1, 0)
+			if s.ticksLeft > 0 && s.patience > 0 && e.hasSupporters(id) {
+				s.patience--
+			} else {
+				changed = changed || s.ticksLeft == 1
+				s.ticksLeft = max(s.ticksLeft-1, 0)
+			}
 			e.setbacks[id] = s
 		}
 	}
@@ -74,8 +83,11 @@ func (e *Election) tickSetbacks(out *Out) {
 		s := e.setbacks[candidate]
 		s.waited += e.blame(candidate)
 		e.setSetback(candidate, s)
-		if s.waited > fullBlame*e.cfg.StallTicks<<min(s.times, 16) { // the links may just be slow
+		if timeout := e.cfg.StallTicks << min(s.times, 16); s.waited > fullBlame*timeout { // the links may be slow
 			e.PassOver(candidate, e.PassOverTicks())
+			s = e.setbacks[candidate]
+			s.patience = 2 * (timeout - e.cfg.StallTicks) // covers a supporter's next timeout, with ticksLeft
+			e.setSetback(candidate, s)
 			changed = true
 		}
 	}
@@ -83,6 +95,18 @@ func (e *Election) tickSetbacks(out *Out) {
 		e.own = e.candidacy()
 		e.enterRound(e.highestRound+1, e.own, out)
 	}
+}
+
+// hasSupporters reports whether a quorum could form without a candidate, but another voter still votes
+// for it. Unless this server waits for that one's timeout, the two may pass the candidate over in
+// turn, and never at the same time.
+func (e *Election) hasSupporters(candidate zab.ServerID) bool {
+	available := func(id zab.ServerID) bool {
+		n := e.received[id]
+		return id != candidate && n.State == Looking && !n.hasNoVote()
+	}
+	supports := func(id zab.ServerID) bool { return available(id) && e.received[id].Vote.Leader == candidate }
+	return slices.ContainsFunc(e.cfg.Ensemble.Voters(), supports) && e.quorumWith(available)
 }
 
 // fullBlame is the unit of setback.waited: one tick for which a candidate holds up the election.

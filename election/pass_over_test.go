@@ -55,3 +55,59 @@ func TestCandidateThatIsHeldUpItself(t *testing.T) {
 		require.InDelta(t, wait+2, ticks, 2)
 	})
 }
+
+// outOfStep returns an election in which 6 has the best vote but reaches only 4 and 5, and 1 is down.
+// No other candidate can win unless both pass over 6. Server 5 misses the first ticks.
+func outOfStep(t require.TestingT, stall, missed int) *network {
+	ensemble, err := zab.NewEnsemble(zab.EnsembleConfig{Voters: []zab.ServerID{1, 2, 3, 4, 5, 6}})
+	require.NoError(t, err)
+	w := newNetwork(shipped, election.Config{Ensemble: ensemble, StallTicks: stall})
+	for _, p := range []pair{{2, 3}, {2, 4}, {2, 5}, {3, 4}, {3, 5}, {4, 5}, {4, 6}, {5, 6}} {
+		w.up(p.from, p.to)
+	}
+	for id := zab.ServerID(6); id > 1; id-- {
+		startEqual(w, id)
+	}
+	tickUntilDecided(w, missed, 2, 3, 4, 6)
+	return w
+}
+
+func startEqual(w *network, id zab.ServerID) {
+	w.start(id, election.Vote{Leader: id, Epoch: 1, Zxid: zab.MakeZxid(1, 2)})
+	w.deliverAll(1000)
+}
+
+// tickUntilDecided ticks the given servers until 4 has a decision that stands, but at most limit times.
+func tickUntilDecided(w *network, limit int, servers ...zab.ServerID) {
+	for ; (w.nodes[4].decided == 0 || w.nodes[4].left) && limit > 0; limit-- {
+		for _, id := range servers {
+			if w.nodes[id].left {
+				startEqual(w, id)
+			}
+			w.tick(id)
+			w.deliverAll(1000)
+		}
+	}
+}
+
+// Two servers must not take turns at passing over the same candidate.
+func TestSupportersThatAreOutOfStep(t *testing.T) {
+	const stall = 20
+	for missed := 0; missed < 20*stall; missed += 4 {
+		w := outOfStep(t, stall, missed)
+		tickUntilDecided(w, 10*stall, 2, 3, 4, 5, 6)
+		require.EqualValues(t, 5, w.nodes[4].decided, "server 5 missed %d ticks", missed)
+	}
+}
+
+// A supporter that is frozen never passes its candidate over, so the wait for it is bounded.
+func TestFrozenSupporter(t *testing.T) {
+	const stall = 20
+	for missed := 0; missed < 20*stall; missed += 4 {
+		w := outOfStep(t, stall, missed)
+		w.up(2, 6) // now 6 can win, but only with the vote of 4
+		w.deliverAll(1000)
+		tickUntilDecided(w, 12*stall, 2, 3, 4, 6)
+		require.EqualValues(t, 6, w.nodes[4].decided, "server 5 missed %d ticks", missed)
+	}
+}
