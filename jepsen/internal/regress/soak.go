@@ -123,7 +123,7 @@ func soakRound(ctx context.Context, e *ensemble, seed uint64, progress io.Writer
 
 // checkSoakRound fails on the outcomes that need no baseline.
 func checkSoakRound(r result) error {
-	for _, name := range []string{writesLost, twoHolders, wrongCaches} {
+	for _, name := range []string{writesLost, twoHolders, serversExited, wrongCaches} {
 		if r.Figures[name] > 0 {
 			return fmt.Errorf("%s: %v", name, r)
 		}

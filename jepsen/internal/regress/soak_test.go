@@ -44,7 +44,7 @@ func TestCheckSoakPeak(t *testing.T) {
 
 func TestCheckSoakRound(t *testing.T) {
 	require.NoError(t, checkSoakRound(result{Figures: figures{locksLost: 9, recovery: 44}}))
-	for _, bad := range []figures{{writesLost: 1}, {twoHolders: 1}, {wrongCaches: 1}, {recovery: 45}} {
+	for _, bad := range []figures{{writesLost: 1}, {twoHolders: 1}, {serversExited: 1}, {wrongCaches: 1}, {recovery: 45}} {
 		require.Error(t, checkSoakRound(result{Figures: bad}), bad)
 	}
 }
