@@ -222,6 +222,8 @@ func (c *conn) awaitRequestMemory(n int64, missing int) error {
 	}
 	pool.Add(memory.Sockets, unread)
 	defer pool.Add(memory.Sockets, -unread)
+	c.sock.beginInputWait(missing, time.Now())
+	defer c.sock.endInputWait()
 	return c.reserve(&c.usage.waits[0], memory.Requests, n, nil)
 }
 

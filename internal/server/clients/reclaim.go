@@ -128,13 +128,16 @@ type queue struct {
 	holders []holder
 }
 
-// reclaimBuffers drops spare buffers, and evicts stalled clients for overdue reservations.
+// reclaimBuffers drops spare buffers, prepares waiting senders for their turn, and evicts stalled
+// clients for overdue reservations.
 func (l *Loop) reclaimBuffers() {
 	var queues [memory.Uses]queue
+	var windows staleWindows
 	requests, responses := &queues[memory.Requests], &queues[memory.Responses]
 	l.eachConn(func(c *conn) {
 		reading, writing := c.readStall.advance(), c.sock.writeStall.advance()
 		c.trim()
+		windows.add(&c.sock)
 		for i := range c.usage.waits {
 			if w := &c.usage.waits[i]; w.bytes > 0 {
 				queues[w.use].add(w, c.timeout())
@@ -143,6 +146,7 @@ func (l *Loop) reclaimBuffers() {
 		requests.hold(holder{c, int64(c.usage.requests) + int64(c.heldInput.Load()), max(reading, writing)})
 		responses.hold(holder{c, int64(max(c.usage.responses, c.Sending-c.cursor.bytes)), writing})
 	})
+	windows.restore(l.m.mem.pool)
 	l.m.mem.pool.SetUrgent(requests.urgent || responses.urgent)
 	requests.relieve(l.m.mem.pool, memory.Requests)
 	responses.relieve(l.m.mem.pool, memory.Responses)

@@ -3,6 +3,7 @@ package clients
 import (
 	"cmp"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"quoll/internal/platform"
@@ -29,7 +30,11 @@ type kernelBuffers struct {
 	throttled  bool // kept up to date only if distant
 
 	inputMu    sync.Mutex
-	inputLimit int // what the kernel last allowed without a loan; 0 if there is no limit
+	inputLimit int        // what the kernel last allowed without a loan; 0 if there is no limit
+	inputSize  int        // what it allows now; 0 if there is no limit
+	inputWait  *inputWait // nil unless a request waits for memory
+
+	promised atomic.Int32 // how much of an earlier, larger receive buffer the client may still fill
 }
 
 // bufferShare returns the kernel's memory for either direction without a loan, or 0 for any amount.
@@ -49,10 +54,36 @@ func (k *socket) limitInput(throttled bool) {
 	}
 	distant := n < initialFlight && query(k, platform.RoundTrip) >= distantRoundTrip
 	k.inputMu.Lock()
+	defer k.inputMu.Unlock()
 	k.inputShare = n
 	k.distant, k.throttled = distant, throttled
-	k.inputMu.Unlock()
-	(*inputBuffer)(k).resized()
+	k.resizeInput()
+}
+
+// resizeInput applies the size that the receive buffer should have. The caller holds inputMu.
+func (k *socket) resizeInput() {
+	n := max(k.inputShare, int(k.input.granted.Load()))
+	if k.distant && !k.throttled {
+		n = max(n, initialFlight)
+	}
+	if k.inputWait != nil {
+		n = max(n, k.inputWait.restored)
+	}
+	before := k.inputSize
+	if before == 0 { // the kernel has tuned it so far
+		before = query(k, platform.ReceiveBuffer)
+	}
+	_ = k.raw.Control(func(fd uintptr) { // fails only if the socket is closed
+		k.inputSize = platform.LimitReceived(fd, n)
+		if n > k.inputShare {
+			platform.OpenWindow(fd, k.inputSize)
+		} else {
+			k.inputLimit = k.inputSize
+		}
+	})
+	if 0 < k.inputSize && k.inputSize < before {
+		k.promised.Store(max(k.promised.Load(), int32(before)))
+	}
 }
 
 // unreadLimit returns how much input of a throttled connection waits in the kernel at most, apart
@@ -65,6 +96,9 @@ func (k *socket) unreadLimit() int {
 
 // countInput records that n bytes were read from the kernel.
 func (k *socket) countInput(n int) {
+	if n >= tightBuffer && k.promised.Load() > 0 { // a window is rounded up, so small requests never use it up
+		k.promised.Add(-int32(n))
+	}
 	k.lender.count(&k.input, (*inputBuffer)(k), k.inputShare, n)
 }
 
@@ -100,17 +134,7 @@ func (b *outputBuffer) queued() int { return query((*socket)(b), platform.Unsent
 func (b *inputBuffer) resized() {
 	b.inputMu.Lock()
 	defer b.inputMu.Unlock()
-	_ = b.raw.Control(func(fd uintptr) { // fails only if the socket is closed
-		n := int(b.input.granted.Load())
-		if b.distant && !b.throttled {
-			n = max(n, initialFlight)
-		}
-		if n <= b.inputShare {
-			b.inputLimit = platform.LimitReceived(fd, b.inputShare)
-			return
-		}
-		platform.OpenWindow(fd, platform.LimitReceived(fd, n))
-	})
+	(*socket)(b).resizeInput()
 }
 
 // resized does nothing, because the writer applies the limit before it writes.

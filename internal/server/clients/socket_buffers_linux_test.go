@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"quoll/internal/memory"
+	"quoll/internal/platform"
 )
 
 // remote is a real buffer with the round trip of another region.
@@ -54,12 +55,7 @@ func reviewAsDistant(t *testing.T, k *socket) (recall func()) {
 	return func() { k.lender.review(borrowers, b.measured.Add(loanHold)) }
 }
 
-func receiveBuffer(k *socket) int {
-	return query(k, func(fd uintptr) int {
-		n, _ := unix.GetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_RCVBUF)
-		return n
-	})
-}
+func receiveBuffer(k *socket) int { return query(k, platform.ReceiveBuffer) }
 
 func TestReadsLeaveNoGarbageWhileMemoryIsTight(t *testing.T) {
 	k, _ := crowdedSocket(t)

@@ -30,6 +30,7 @@ var fixedMixes = map[string]Mix{
 	"idle-tls":  {groups: []group{{job: jobIdle, clients: 4000, tls: true}}},
 	"workers":   {groups: []group{{job: jobWrite, clients: 1000, size: 100_000}}},
 	"pipelines": {groups: []group{{job: jobWrite, clients: 3000, size: 30_000, more: 3}}},
+	"uploads":   {groups: []group{{job: jobWrite, clients: 300, size: 900_000}, {job: jobIdle, clients: 1100}}, fill: 1},
 	"count":     {groups: []group{{job: jobCount, clients: 64}}, fill: 1},
 	"list":      {groups: []group{{job: jobChildren, clients: 3, size: 75 << 20, pause: time.Second}}, fill: 1},
 }
