@@ -20,7 +20,7 @@ import (
 const (
 	connectionBytes = 6<<10 + 512 // an idle connection, with its goroutine's stack
 	tlsBytes        = 8 << 10     // what TLS adds to that
-	tlsRecordBytes  = 24 << 10    // the buffer that crypto/tls keeps once it has received a large record
+	tlsInputBytes   = 4 << 10     // the part of tlsBytes that is for the input buffer of crypto/tls
 	waitingBytes    = 8 << 10     // what a connection's stacks grow by until it waits for memory
 	sessionBytes    = 256         // a session, which outlives its connection and is known to every server
 	kernelInput     = 128 << 10   // a full receive buffer of the default size
@@ -77,6 +77,18 @@ func (c *conn) chargeFixed(n int) {
 	defer c.mu.Unlock()
 	c.usage.base += n
 	c.updateUsage()
+}
+
+// chargeTLSBuffer charges what the input buffer of crypto/tls has grown by. That follows the size of
+// the client's records, however small the requests in them are. Only the reader calls it.
+func (c *conn) chargeTLSBuffer() {
+	if c.sock.tls == nil {
+		return
+	}
+	if more := c.sock.tls.transport.bufferSize - tlsInputBytes - int(c.tlsBuffer); more > 0 {
+		c.tlsBuffer += int32(more)
+		c.chargeFixed(more)
+	}
 }
 
 // updateLimit adapts the connection's output to the memory available. The caller holds c.mu.
@@ -227,14 +239,21 @@ func (c *conn) awaitRequestMemory(n int64, missing int) error {
 	return c.reserve(&c.usage.waits[0], memory.Requests, n, nil)
 }
 
-// chargeInput charges the read buffer. Only the reader calls it.
+// chargeInput charges the read buffer. Input that is still encrypted counts as part of the socket,
+// so that it takes nothing from the memory that it may be waiting for. Only the reader calls it.
 func (c *conn) chargeInput() {
-	n := 0
-	if c.sock.in != nil {
-		n = cap(*c.sock.in)
-	}
-	c.m.mem.charge(memory.Requests, &c.inputBytes, n)
+	c.m.mem.charge(memory.Requests, &c.inputBytes, capacity(c.sock.in))
 	c.heldInput.Store(int32(c.inputBytes))
+	if s := c.sock.tls; s != nil {
+		c.m.mem.charge(memory.Sockets, &s.charged, capacity(s.transport.from))
+	}
+}
+
+func capacity(b *[]byte) int {
+	if b == nil {
+		return 0
+	}
+	return cap(*b)
 }
 
 // trim drops the buffers that are kept only for reuse. The caller holds c.mu.

@@ -85,7 +85,7 @@ type conn struct {
 	inputBytes   int              // charged for the read buffer
 	inputLag     int              // bytes by which the incomplete request is late; see awaitInput
 	hostResolved bool             // the host name was looked up
-	largeRecord  bool             // tlsRecordBytes has been charged
+	tlsBuffer    int32            // what chargeTLSBuffer has charged
 	inProcess    bool             // see Manager.Connect
 	tlsFirst     bool             // the connection starts with a TLS handshake
 	tlsPossible  bool             // the first byte decides whether the connection uses TLS
@@ -151,10 +151,7 @@ func (c *conn) receive() error {
 	} else if err != nil {
 		return err
 	}
-	if c.sock.tls != nil && len(buf) > smallBytes && !c.largeRecord {
-		c.largeRecord = true
-		c.chargeFixed(tlsRecordBytes)
-	}
+	c.chargeTLSBuffer()
 	if !c.isClient && c.tlsPossible {
 		c.tlsPossible = false
 		if secure.BeginsTLS(buf[0]) {
@@ -448,7 +445,7 @@ func (m *Manager) removeClient(c *conn, err error) {
 			c.mu.Unlock()
 		}
 	}
-	c.sock.in = nil
+	c.sock.discardInput()
 	c.chargeInput()
 	_ = c.flush() // writes the final responses, such as the one to closeSession
 	c.mu.Lock()

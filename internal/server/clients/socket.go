@@ -164,6 +164,14 @@ func (k *socket) keep(rest []byte) {
 	k.in = nil
 }
 
+// discardInput drops all unhandled input.
+func (k *socket) discardInput() {
+	k.in = nil
+	if k.tls != nil {
+		k.tls.transport.in, k.tls.transport.from = nil, nil
+	}
+}
+
 // tryWrite writes as much of b as the kernel accepts without blocking, and returns the rest.
 func (k *socket) tryWrite(b []byte) (rest []byte, err error) {
 	if k.tls != nil {

@@ -24,6 +24,7 @@ type tlsSocket struct {
 	*tls.Conn
 	transport tlsTransport
 	encrypted int // how many of the next bytes to write are already encrypted and in transport.out
+	charged   int // for transport.from
 }
 
 // tlsTransport is the net.Conn that crypto/tls sees.
@@ -33,6 +34,8 @@ type tlsTransport struct {
 	established bool      // the handshake is done: Read and Write no longer block
 	in          []byte    // received bytes that crypto/tls has yet to read
 	from        *[]byte   // the backing buffer of in, if it is pooled
+	records     recordCursor
+	bufferSize  int // of crypto/tls's input, judging by the largest Read
 
 	mu  sync.Mutex // guards out: the reader also writes, because TLS replies to some messages
 	out *[]byte    // encrypted output, in a buffer from readBuffers; nil if empty
@@ -48,22 +51,30 @@ func (noDataError) Timeout() bool   { return true }
 func (noDataError) Temporary() bool { return true }
 
 func (c *tlsTransport) Read(b []byte) (int, error) {
+	c.bufferSize = max(c.bufferSize, len(b))
 	if len(c.in) == 0 && c.established {
 		return 0, errNoData
 	}
-	if len(c.in) == 0 && c.turn != nil {
-		return c.turn.read(b)
-	}
 	if len(c.in) == 0 {
-		return c.Conn.Read(b)
+		n, err := c.readBlocking(b)
+		c.records.skip(b[:n])
+		return n, err
 	}
-	n := copy(b, c.in)
+	n := c.records.next(c.in[:min(len(b), len(c.in))])
+	copy(b, c.in[:n])
 	c.in = c.in[n:]
 	if len(c.in) == 0 {
 		releaseBuffer(c.from)
 		c.in, c.from = nil, nil
 	}
 	return n, nil
+}
+
+func (c *tlsTransport) readBlocking(b []byte) (int, error) {
+	if c.turn != nil {
+		return c.turn.read(b)
+	}
+	return c.Conn.Read(b)
 }
 
 func (c *tlsTransport) Write(b []byte) (int, error) {

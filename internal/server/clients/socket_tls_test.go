@@ -19,16 +19,23 @@ import (
 // withTLS returns the server side of a connection after its handshake. The client copies its input
 // to w.
 func withTLS(t *testing.T, w io.Writer) *conn {
+	return withTLSClient(t, func(c *tls.Conn) { _, _ = io.Copy(w, c) })
+}
+
+// withTLSClient is like withTLS, for a client that calls run, and fills its records as Java does.
+func withTLSClient(t *testing.T, run func(*tls.Conn)) *conn {
 	keys := httptest.NewTLSServer(nil)
 	defer keys.Close()
+	config := keys.Client().Transport.(*http.Transport).TLSClientConfig.Clone()
+	config.DynamicRecordSizingDisabled = true
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer l.Close()
 	var client sync.WaitGroup
 	t.Cleanup(client.Wait)
 	client.Go(func() {
-		if c, failed := tls.Dial("tcp", l.Addr().String(), keys.Client().Transport.(*http.Transport).TLSClientConfig); failed == nil {
-			_, _ = io.Copy(w, c)
+		if c, failed := tls.Dial("tcp", l.Addr().String(), config); failed == nil {
+			run(c)
 			c.Close()
 		}
 	})
