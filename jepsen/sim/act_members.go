@@ -29,7 +29,10 @@ func newList(n *nemesis, a *Act, _ *server) {
 	if len(w.checker.Canon()) == 0 {
 		return // there is no ensemble yet, and new servers with two lists would found two
 	}
-	if !slices.ContainsFunc(cfg.Voters, func(id zab.ServerID) bool { return w.server(id).hasJoinedEpoch() }) {
+	namesData := func() bool {
+		return slices.ContainsFunc(cfg.Voters, func(id zab.ServerID) bool { return w.server(id).hasJoinedEpoch() })
+	}
+	if !namesData() {
 		return // new machines whose list has no other servers would rightly found an ensemble of their own
 	}
 	list, at := listOf(&cfg), int64(0)
@@ -47,6 +50,9 @@ func newList(n *nemesis, a *Act, _ *server) {
 			continue
 		}
 		n.later(at, func() {
+			if slices.Contains(cfg.Voters, s.id) && !namesData() {
+				return // the list's last disk with data was replaced during the rollout
+			}
 			s.config.list, s.config.mustJoin = own, !s.hasJoinedEpoch()
 			s.subject.Observes = s.subject.Observes || own != list
 			s.crash(false)
