@@ -134,3 +134,28 @@ func TestLaterEpochWithoutWeight(t *testing.T) {
 		}
 	}
 }
+
+// Server 3 has an epoch but no transaction. Only disks that are known to be new go ahead without it.
+func TestBootstrapBesideAnEmptyEpoch(t *testing.T) {
+	for _, wiped := range []zab.ServerID{0, 1, 2} {
+		ensemble := memberOf(t, 1, 0).Ensemble()
+		cfg := zab.Config{ID: 1, Ensemble: ensemble, Memberships: named{ensemble}, InitTicks: 10, SyncTicks: 4, PingTicks: 2}
+		cfg.FoundTicks = 3
+		leader, out := zab.New(cfg, zab.State{History: zab.NewHistory(0), MaybeWiped: wiped == 1}), new(zab.Actions)
+		leader.Lead(out)
+		for _, id := range []zab.ServerID{2, 3} {
+			leader.LinkUp(zab.LinkID(id), id, false, out)
+			info := zab.Message{Kind: zab.FollowerInfo, Server: id, Epoch: 1, MaybeWiped: wiped == id}
+			leader.Receive(zab.LinkID(id), &info, out)
+		}
+		leader.Durable(1, out)
+		leader.Receive(2, &zab.Message{Kind: zab.AckEpoch}, out)
+		leader.Receive(3, &zab.Message{Kind: zab.AckEpoch, Epoch: 1}, out)
+		leader.Tick(out)
+		if wiped == 0 {
+			require.Equal(t, zab.Synchronization, leader.Phase())
+		} else {
+			require.Equal(t, zab.OtherHistory, leader.Left(), "server %d may have lost its disk", wiped)
+		}
+	}
+}
