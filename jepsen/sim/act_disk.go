@@ -8,6 +8,7 @@ import (
 
 	"quoll/log"
 	"quoll/log/vfs"
+	"quoll/zab"
 	"quoll/zab/zabtest"
 )
 
@@ -53,6 +54,9 @@ func corruptLog(n *nemesis, a *Act, s *server) {
 			broken = s.w.checker.Survives(s.subject, zabtest.Spoiled, &rec.State)
 		}
 		s.checkRecovered(l, &rec.State, "harm to "+name, broken)
+		if s.withinBudget(&rec.State) && s.intactButUnsynced(&rec.State) {
+			return // restoreDisk would declare the unsynced records durable
+		}
 		if s.restoreDisk(rec) {
 			n.w.cover.Add("damage to the end of a log is not noticed")
 		} else {
@@ -61,6 +65,13 @@ func corruptLog(n *nemesis, a *Act, s *server) {
 			s.faults.corrupted = again
 		}
 	})
+}
+
+// intactButUnsynced reports whether st has all that was durable while other records await an fsync.
+// Those may be readable from the page cache, and yet be lost if the power fails during recovery.
+func (s *server) intactButUnsynced(st *zab.State) bool {
+	appended, synced := s.subject.Disk.Len()
+	return appended > synced && s.w.checker.RecoverableAs(s.subject, st) == nil
 }
 
 // oldDisk restores an older copy of a disk, as from a backup (N22). Nothing on the disk says that it is old.
@@ -84,16 +95,20 @@ func oldDisk(n *nemesis, a *Act, s *server) {
 	})
 }
 
-// restoreDisk reports to the checks that the server's disk now holds what rec describes, and
-// returns whether that is within the fault budget. An uncommitted branch is not, because it may
-// belong to an epoch that is still active.
+// withinBudget reports whether the fault budget allows a disk to go back to st. It allows no
+// uncommitted branch, which may belong to an epoch that is still active, and no old membership,
+// which the server would use without noticing.
+func (s *server) withinBudget(st *zab.State) bool {
+	last := st.History.Last()
+	return !st.Silent && s.w.checker.Committed(last) && s.w.checker.At(last) == s.w.members()
+}
+
+// restoreDisk reports to the checks that the server's disk now durably holds what rec describes,
+// and returns whether that is within the fault budget.
 func (s *server) restoreDisk(rec *log.Recovery) bool {
 	st := &rec.State
-	if st.Silent || !s.w.checker.Committed(st.History.Last()) {
+	if !s.withinBudget(st) {
 		return false
-	}
-	if s.w.checker.At(st.History.Last()) != s.w.members() {
-		return false // the server would use an old membership, and could not notice
 	}
 	s.restored = true
 	s.markerRecords = 0 // records are counted anew
