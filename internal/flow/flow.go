@@ -16,3 +16,14 @@ func Signal(c chan<- struct{}) {
 	default:
 	}
 }
+
+// keptElements is the largest capacity that Shrink leaves to an empty queue.
+const keptElements = 4096
+
+// Shrink returns queue, or nil if it is empty and a burst has made it large.
+func Shrink[T any](queue []T) []T {
+	if len(queue) == 0 && cap(queue) > keptElements {
+		return nil
+	}
+	return queue
+}

@@ -85,3 +85,9 @@ func TestSignalsAreMerged(t *testing.T) {
 	Signal(c)
 	require.Len(t, c, 1)
 }
+
+func TestShrinkReleasesOnlyLargeEmptyQueues(t *testing.T) {
+	require.Equal(t, keptElements, cap(Shrink(make([]int, 0, keptElements))))
+	require.Nil(t, Shrink(make([]int, 0, keptElements+1)))
+	require.Len(t, Shrink(make([]int, 1, keptElements+1)), 1)
+}

@@ -257,7 +257,8 @@ func (l *Loop) evictState(h holder, r replica.Refusal) {
 	h.evict(r)
 }
 
-func (m *Manager) stateHolders() (all []holder) {
+func (m *Manager) stateHolders() []holder {
+	all := make([]holder, 0, m.table.count())
 	m.table.each(func(c *conn) { all = append(all, holder{conn: c, bytes: int64(c.usage.state)}) })
 	m.watches.addHeld(all)
 	return all

@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
@@ -38,7 +39,7 @@ type tlsTransport struct {
 	bufferSize  int // of crypto/tls's input, judging by the largest Read
 
 	mu  sync.Mutex // guards out: the reader also writes, because TLS replies to some messages
-	out *[]byte    // encrypted output, in a buffer from readBuffers; nil if empty
+	out *[]byte    // encrypted output; nil if empty
 }
 
 // errNoData is a temporary error, after which crypto/tls can read again.
@@ -102,11 +103,18 @@ func (c *tlsTransport) takeOutput() *[]byte {
 	return out
 }
 
-// returnOutput puts rest, the unwritten part of out, back in front of any newer output.
+// returnOutput puts rest, the unwritten part of out, back in front of any newer output. A small
+// rest gives up its pooled buffer, because thousands of clients can fall behind at once.
 func (c *tlsTransport) returnOutput(out *[]byte, rest []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	*out = (*out)[:copy(*out, rest)]
+	if len(rest) <= readBuffer/2 {
+		small := bytes.Clone(rest)
+		releaseBuffer(out)
+		out = &small
+	} else {
+		*out = (*out)[:copy(*out, rest)]
+	}
 	if c.out != nil {
 		*out = append(*out, *c.out...)
 		releaseBuffer(c.out)

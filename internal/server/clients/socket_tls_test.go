@@ -84,6 +84,24 @@ func TestFullSocketWithTLS(t *testing.T) {
 	require.True(t, bytes.Equal(sent, got))
 }
 
+func TestUnwrittenTLSOutputKeepsABufferOfItsSize(t *testing.T) {
+	for n, pooled := range map[int]bool{1: false, readBuffer / 2: false, readBuffer/2 + 1: true} {
+		for _, newer := range []string{"", "alert"} {
+			c := tlsTransport{established: true}
+			out := bytes.Repeat([]byte("abcdefg"), readBuffer)[:readBuffer:readBuffer]
+			rest := out[readBuffer-n:]
+			want := string(rest) + newer
+			_, err := c.Write([]byte(newer))
+			require.NoError(t, err)
+
+			c.returnOutput(&out, rest)
+			kept := *c.takeOutput()
+			require.Equal(t, want, string(kept))
+			require.Equal(t, pooled, cap(kept) >= readBuffer, "%d bytes", n)
+		}
+	}
+}
+
 // lingeringConn records Close but stays open, so a concurrent handshake always reaches its end.
 type lingeringConn struct {
 	net.Conn

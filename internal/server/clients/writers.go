@@ -74,19 +74,12 @@ func (f *fifo) len() int { return len(f.conns) - f.from }
 
 func (f *fifo) add(conns []*conn) { f.conns = append(f.conns, conns...) }
 
-// keptConns is the largest capacity that an empty queue retains.
-const keptConns = 4096
-
 func (f *fifo) next() *conn {
 	c := f.conns[f.from]
 	f.conns[f.from] = nil
 	f.from++
-	switch {
-	case f.from < len(f.conns):
-	case cap(f.conns) > keptConns:
-		*f = fifo{}
-	default:
-		f.conns, f.from = f.conns[:0], 0
+	if f.from == len(f.conns) {
+		f.conns, f.from = flow.Shrink(f.conns[:0]), 0
 	}
 	return c
 }

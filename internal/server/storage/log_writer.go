@@ -143,6 +143,7 @@ func (w *writer) run(ctx context.Context) {
 		clear(records)
 		clear(after)
 		if len(w.wake) == 0 {
+			records = flow.Shrink(records[:0])
 			if err := w.log.Idle(); err != nil {
 				w.opts.Fail(err)
 				return
