@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -29,8 +31,9 @@ var footprintMetrics = map[string]string{
 
 // allowances is how far a resource may end above its baseline; all others may not at all. A server
 // may have become the leader, which has one more link, and tables keep the capacity of their peak.
+// The log spans up to four intervals between snapshots, of four segments each.
 var allowances = footprint{
-	"heap": 16 << 20, "goroutines": 8, "descriptors": 4,
+	"heap": 16 << 20, "goroutines": 8, "descriptors": 4, "segments": 16,
 	"pool-watches": 1 << 20, "pool-tree": 1 << 20, "pool-history": 1 << 20,
 }
 
@@ -112,7 +115,28 @@ func measureServer(ctx context.Context, e *ensemble, server int) (footprint, err
 		}
 		time.Sleep(time.Second) // pending signals would merge, and a scrape is cached for this long
 	}
-	return scrape(ctx, "http://"+e.addresses(metricsPort)[server]+"/metrics")
+	f, err := scrape(ctx, "http://"+e.addresses(metricsPort)[server]+"/metrics")
+	if err != nil {
+		return nil, err
+	}
+	f["segments"] = openSegments(e.servers.Pid(server))
+	f["descriptors"] -= f["segments"]
+	return f, nil
+}
+
+// openSegments returns the number of log segments that a process has open. It rises and falls with
+// the snapshots, and would hide a leak of other descriptors. A deleted segment does not count, and
+// neither does a second descriptor.
+func openSegments(pid int) int64 {
+	segments := map[string]bool{}
+	descriptors, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is valid
+	for _, fd := range descriptors {
+		file, err := os.Readlink(fd)
+		if err == nil && strings.HasPrefix(filepath.Base(file), "log.") && !strings.HasSuffix(file, " (deleted)") {
+			segments[file] = true
+		}
+	}
+	return int64(len(segments))
 }
 
 func scrape(ctx context.Context, url string) (footprint, error) {

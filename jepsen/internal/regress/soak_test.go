@@ -4,6 +4,8 @@ package main
 
 import (
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 
@@ -35,6 +37,17 @@ func TestLeaks(t *testing.T) {
 		require.Empty(t, footprint{name: limit}.leaks(baseline))
 		require.Equal(t, []string{name}, footprint{name: limit + 1}.leaks(baseline))
 	}
+}
+
+func TestOpenSegmentsExcludesLeakedDescriptors(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"log.1", "log.1", "log.2", "log.3", "snapshot.1"} {
+		file, err := os.Create(filepath.Join(dir, name))
+		require.NoError(t, err)
+		t.Cleanup(func() { file.Close() })
+	}
+	require.NoError(t, os.Remove(filepath.Join(dir, "log.3")))
+	require.EqualValues(t, 2, openSegments(os.Getpid()))
 }
 
 func TestCheckSoakPeak(t *testing.T) {
