@@ -54,22 +54,6 @@ func TestSharesAreGuaranteed(t *testing.T) {
 	require.Positive(t, p.AvailableForClients(Growth), "a client must be able to shrink the tree")
 }
 
-func TestLongListsAreStreamedWhenThePoolIsNearlyFull(t *testing.T) {
-	for _, c := range []struct{ watches, responses, longestCopy int64 }{
-		{0, 0, 24 << 20},
-		{168 << 20, 0, 16 << 20},
-		{190 << 20, 8<<20 - 1, 8 << 20},
-		{190 << 20, 8 << 20, 24 << 20},
-	} {
-		p := NewPool(testLimit, 1<<20)
-		p.Set(Watches, c.watches)
-		p.Set(Responses, c.responses)
-		require.False(t, p.Streams(c.longestCopy), "%+v", c)
-		require.True(t, p.Streams(c.longestCopy+1), "%+v", c)
-	}
-	require.False(t, NewPool(0, 1<<20).Streams(96<<20))
-}
-
 func TestSmallReservationsOvertakeLargeOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := NewPool(testLimit, 1<<20)

@@ -127,7 +127,7 @@ func (c *connAccount) Reserve(bytes int, urgent bool) bool {
 func (c *connAccount) MayRetain() bool { return c.m.mem.pool.AvailableForClients(memory.Growth) > 0 }
 
 func (c *connAccount) Streams(n int) bool {
-	return c.m.mem.pool.Streams(int64(n)) && n < math.MaxInt32-memory.MaxInput
+	return int64(n) > c.m.mem.pool.Assured(memory.Responses) && n < math.MaxInt32-memory.MaxInput
 }
 
 // timeout returns how long the server may keep the client waiting. The caller holds c.mu.
