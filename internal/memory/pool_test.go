@@ -54,6 +54,17 @@ func TestSharesAreGuaranteed(t *testing.T) {
 	require.Positive(t, p.AvailableForClients(Growth), "a client must be able to shrink the tree")
 }
 
+func TestEncryptedInputMakesReadBuffersSmall(t *testing.T) {
+	for free, most := range map[int64]int64{-1 << 20: 4 << 20, 50 << 20: 50 << 20} {
+		p := NewPool(testLimit, 1<<20)
+		p.Set(Connections, p.lendable()-free)
+		p.Set(Sockets, most)
+		require.False(t, p.TightInput())
+		p.Add(Sockets, 1)
+		require.True(t, p.TightInput())
+	}
+}
+
 func TestSmallReservationsOvertakeLargeOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := NewPool(testLimit, 1<<20)

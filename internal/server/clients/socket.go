@@ -132,7 +132,7 @@ func (k *socket) readable(fd uintptr) bool {
 
 // fill calls read once, with the free part of the buffer.
 func (k *socket) fill(read func([]byte) (int, error)) error {
-	if k.in == nil && k.pool != nil && k.pool.Tight(memory.Requests) {
+	if k.in == nil && k.pool != nil && k.pool.TightInput() {
 		k.in = tightBuffers.Get().(*[]byte)
 	} else if k.in == nil {
 		k.in = readBuffers.Get().(*[]byte)
