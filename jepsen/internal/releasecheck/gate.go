@@ -51,8 +51,10 @@ func openGate(ctx context.Context, root string, out io.Writer) (*gate, error) {
 	}
 	for line := range bytes.Lines(text) {
 		var r result
-		if json.Unmarshal(line, &r) == nil { // otherwise it is torn, and its step runs again
+		if json.Unmarshal(line, &r) == nil {
 			g.results = append(g.results, r)
+		} else if len(bytes.TrimSpace(line)) > 0 {
+			fmt.Fprintf(out, "ignoring a corrupt result in %s; check the output of its step: %q\n", g.journal(), line)
 		}
 	}
 	g.commit, err = g.git(ctx, "rev-parse", "HEAD")

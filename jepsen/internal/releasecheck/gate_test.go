@@ -84,6 +84,7 @@ func TestGateResumes(t *testing.T) {
 	require.Equal(t, "b", ran)
 	require.NoError(t, err)
 	g, out := r.open()
+	require.Equal(t, 1, strings.Count(out.String(), "ignoring a corrupt result"))
 	require.ErrorContains(t, g.report([]step{a, b, c}), "has not passed a, c")
 	require.Contains(t, out.String(), "| c | "+first+" | passed |")
 	require.NotContains(t, out.String(), "FAILED")
