@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -87,15 +88,24 @@ func (g *gate) checkFrozen(ctx context.Context) error {
 	return err
 }
 
-// passed reports whether a step has passed on this commit, in full or as shortened now, and has not
-// failed since.
+// passed reports whether a step has passed on this commit, in full or as shortened now. A failure
+// stands until the same command or a full run passes, because another may end before the cause.
 func (g *gate) passed(s step) (passed bool) {
+	failed := map[string]bool{}
 	for _, r := range g.results {
-		if r.Commit == g.commit && r.Step == s.name && (r.Command == s.command || !r.Shortened || !r.Passed) {
-			passed = r.Passed
+		switch {
+		case r.Commit != g.commit || r.Step != s.name:
+		case !r.Passed:
+			failed[r.Command] = true
+		case r.Shortened:
+			delete(failed, r.Command)
+			passed = passed || r.Command == s.command
+		default:
+			clear(failed)
+			passed = true
 		}
 	}
-	return passed
+	return passed && len(failed) == 0
 }
 
 // run runs the steps that have not passed. It goes on after a failure, so that repairs can be batched.
@@ -136,9 +146,11 @@ func (g *gate) acquire() (err error) {
 	err = syscall.Flock(int(g.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	if err != nil {
 		g.release()
-		return fmt.Errorf("another gate or one of its steps is still running; fuser -v %s lists them: %w", dir, err)
 	}
-	return nil
+	if errors.Is(err, syscall.EWOULDBLOCK) {
+		return fmt.Errorf("another gate or one of its steps is still running; fuser -v %s lists them", dir)
+	}
+	return err
 }
 
 func (g *gate) release() {
@@ -226,7 +238,11 @@ func (g *gate) report(steps []step) error {
 			}
 			fmt.Fprintf(g.out, "| %s | %.8s | %s | %s | `%s` |\n", s.name, r.Commit, verdict, r.Counts, r.Command)
 		}
-		if !g.passed(s) {
+		switch {
+		case g.passed(s):
+		case slices.ContainsFunc(latest, func(r result) bool { return r.Commit == g.commit && r.Shortened }):
+			missing = append(missing, s.name+" (a shortened run needs the same -for, and clears no other failure)")
+		default:
 			missing = append(missing, s.name)
 		}
 	}

@@ -105,6 +105,27 @@ func TestShortenedRuns(t *testing.T) {
 	require.Equal(t, "a", ran)
 }
 
+// A leak that shows after 80 minutes must not be cleared by a run of 20.
+func TestShortenedRunClearsOnlyItsOwnFailure(t *testing.T) {
+	for _, shortened := range []bool{false, true} {
+		r := newRepository(t)
+		long, short := script("a", "test -e build/repaired"), script("a", "true")
+		long.shortened = shortened
+		short.shortened = true
+		_, _, err := r.check(long)
+		require.Error(t, err)
+		_, _, err = r.check(short)
+		require.ErrorContains(t, err, "clears no other failure")
+
+		r.shell("touch build/repaired")
+		_, _, err = r.check(long)
+		require.NoError(t, err)
+		ran, _, err := r.check(short)
+		require.NoError(t, err)
+		require.Empty(t, ran)
+	}
+}
+
 func TestOneGateAtATime(t *testing.T) {
 	r := newRepository(t)
 	first, _ := r.open()

@@ -15,6 +15,7 @@ import (
 	"os/signal"
 	"strings"
 	"syscall"
+	"time"
 )
 
 func main() {
@@ -38,19 +39,26 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		only = append(only, strings.Split(list, ",")...)
 		return nil
 	})
-	limit := flags.Duration("for", 0, "shorten make regress and the soak to this `time`")
+	var limit time.Duration
+	flags.Func("for", "shorten make regress and the soak to at most this `time`", func(text string) (err error) {
+		limit, err = time.ParseDuration(text)
+		if err != nil || limit <= 0 {
+			return errors.New("expected a positive time with a unit, such as 20m")
+		}
+		return nil
+	})
 	report := flags.Bool("report", false, "print the results so far, and run nothing")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	if flags.NArg() > 0 || *limit < 0 {
-		return errors.New("there are no arguments, and -for must be positive; -help lists the flags")
+	if flags.NArg() > 0 {
+		return fmt.Errorf("unexpected argument %q; name campaigns as in -only sim,soak", flags.Arg(0))
 	}
 	g, err := openGate(ctx, ".", out)
 	if err != nil {
 		return err
 	}
-	steps, err := choose(plan(firstSeed(g.commit), *limit), only)
+	steps, err := choose(plan(firstSeed(g.commit), limit), only)
 	if err != nil {
 		return err
 	}
