@@ -162,6 +162,38 @@ func TestWaitingReadKeepsItsPlace(t *testing.T) {
 	})
 }
 
+func liveHeap() int64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.GC() // the first only ages the pooled buffers
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
+
+// The first part of a response is encoded before its size is known. Thousands of waiting readers
+// must not keep those parts, which nothing charges.
+func TestWaitingReadHoldsNoOutput(t *testing.T) {
+	inLimitedRig(t, smallLimit, func(r *rig) {
+		r.fillBudget()
+		readers, pool := r.connectMany(100), r.m.mem.pool
+		readers[0].call(readers[0].create("/a", noise(1, 30_000)))
+		uncharged := func() int64 { return liveHeap() - r.m.mem.buffers() }
+		taken := pool.Share(memory.Responses) / 3 // too little to make the pool tight
+		pool.Add(memory.Responses, taken)
+		before := uncharged()
+		for _, c := range readers {
+			c.write(c.multiGet("/a", 350))
+		}
+		require.Greater(r, pool.Shortage(memory.Responses), int64(len(readers)*350*30_000))
+		require.Less(r, (uncharged()-before)/int64(len(readers)), int64(waitingBytes))
+
+		pool.Add(memory.Responses, -taken)
+		r.settle()
+		require.Greater(r, len(readers[0].frame()), 350*30_000)
+		r.requireReleased()
+	})
+}
+
 // Reads between writes cannot wait for memory, so the second write does.
 func TestPipelinedReadsDoNotOverdraw(t *testing.T) {
 	inLimitedRig(t, smallLimit, func(r *rig) {

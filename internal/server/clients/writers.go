@@ -273,6 +273,9 @@ func (c *conn) nextOutput(out *replica.Outgoing, resume bool) (more bool, err er
 	}
 	c.Sending = c.Unread()
 	c.takeEvents()
+	if c.Paused() && len(c.Out) == 0 {
+		c.Out = nil // the paused read was measured in it; out would keep it, uncharged, for the whole wait
+	}
 	*out = c.m.replica.Take(c.locked(), c.spare)
 	if !out.Empty() {
 		c.spare, c.usage.sending = nil, cap(out.Spare())+out.Streaming()
