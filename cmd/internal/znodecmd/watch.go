@@ -148,7 +148,11 @@ func (w *watchCmd) Run(c *cli.Console) error {
 		return err
 	}
 	opts.Dial = c.Dialer()
-	log := slog.New(slog.NewTextHandler(c.Err, &slog.HandlerOptions{Level: slog.LevelError}))
+	level := slog.LevelError
+	if w.Since != nil {
+		level = slog.LevelWarn // it outlives its session, so an outage would look like a quiet subtree
+	}
+	log := slog.New(slog.NewTextHandler(c.Err, &slog.HandlerOptions{Level: level}))
 	sessions, err := conn.Open(c.Ctx, conn.Config{Transport: opts, Log: log})
 	if err != nil {
 		return c.Explain(&w.Target, w.Refused(err))

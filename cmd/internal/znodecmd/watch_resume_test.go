@@ -142,12 +142,16 @@ func TestWatchSinceOutlivesItsSession(t *testing.T) {
 	inWatchWorld(t, 16, func(w *watchWorld) {
 		c := w.watch(w.create("/a"), "-R", "/a")
 		c.Await(c.Err, "^watching /a")
+		const expired = "session expired; opening a new one"
 		w.outage(10*time.Second, func() { w.create("/a/b") })
+		require.Contains(w, c.Err.String(), expired, "before it has reconnected")
+		require.Contains(w, <-c.Err.Lines, expired)
 		require.Equal(w, noneMissed, <-c.Err.Lines)
 		require.Equal(w, "NodeCreated /a/b", <-c.Out.Lines)
 
 		w.outage(10*time.Second, func() { w.set("/a", 40) })
 		require.Equal(w, cli.ExitFailure, <-c.Code)
+		require.Contains(w, <-c.Err.Lines, expired)
 		require.Regexp(w, `cannot report the changes after 0x\S+: too old: the server no longer has them`, <-c.Err.Lines)
 		require.Empty(w, <-c.Out.Lines)
 	})
