@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -85,7 +86,8 @@ func Bool(value string) (bool, error) {
 }
 
 // Text decodes UTF-8 or UTF-16 text, with or without a byte-order mark. Java reads these files as
-// Latin-1, which cannot represent many directory names.
+// Latin-1, which cannot represent many directory names. It rejects UTF-16 that ends in lines
+// of UTF-8.
 func Text(text []byte) (string, error) {
 	order := binary.ByteOrder(nil)
 	switch {
@@ -105,7 +107,28 @@ func Text(text []byte) (string, error) {
 	if strings.ContainsRune(s, 0) {
 		return "", ErrNoText
 	}
+	if order != nil && endsInUTF8(text) {
+		return "", errMixedEncodings
+	}
 	return strings.TrimPrefix(s, "\ufeff"), nil
+}
+
+var errMixedEncodings = errors.New("the file is UTF-16, but text was appended to it in UTF-8: " +
+	"save it as UTF-8, and write its last lines again")
+
+var asciiRun = regexp.MustCompile(`[ -~]{8}`)
+
+// endsInUTF8 reports whether a UTF-16 file ends in text that a shell's >> has appended. Such text
+// has no zero bytes, and would decode as CJK characters. Real ones can resemble it, so it must also
+// begin or end a line.
+func endsInUTF8(text []byte) bool {
+	zero := bytes.LastIndexByte(text, 0)
+	tail := text[zero+1:]
+	if zero < 1 || !utf8.Valid(tail) || !asciiRun.Match(tail) {
+		return false
+	}
+	beginsLine := text[zero^1] == '\n' // the other byte of the code unit, in either byte order
+	return beginsLine || bytes.HasSuffix(tail, []byte("\n"))
 }
 
 // Lines splits text at \n, \r and \r\n.

@@ -44,15 +44,16 @@ func TestParseProperties(t *testing.T) {
 	}
 }
 
+func encode(order binary.AppendByteOrder, text string) (b []byte) {
+	for _, unit := range utf16.Encode([]rune(text)) {
+		b = order.AppendUint16(b, unit)
+	}
+	return b
+}
+
 // What editors save, Windows' among them, holds the same settings.
 func TestText(t *testing.T) {
 	const text = "# dätä 😀\r\na=1\r\n"
-	encode := func(order binary.AppendByteOrder, text string) (b []byte) {
-		for _, unit := range utf16.Encode([]rune(text)) {
-			b = order.AppendUint16(b, unit)
-		}
-		return b
-	}
 	for _, mark := range []string{"", "\ufeff"} {
 		for _, file := range [][]byte{[]byte(mark + text), encode(binary.LittleEndian, mark+text), encode(binary.BigEndian, mark+text)} {
 			got, faults := Parse(file)
@@ -64,6 +65,47 @@ func TestText(t *testing.T) {
 		_, faults := Parse(file)
 		require.Equal(t, []Fault{{Err: ErrNoText}}, faults)
 	}
+}
+
+func TestTextRejectsAppendedUTF8(t *testing.T) {
+	for _, order := range []binary.AppendByteOrder{binary.LittleEndian, binary.BigEndian} {
+		for _, c := range []struct {
+			text, appended string
+			want           error
+		}{
+			{"a=1\r\n", "enforce.auth.enabled=true\n", errMixedEncodings},
+			{"a=1\n", "enforce.auth.enabled=true", errMixedEncodings},
+			{"a=1\n", "# dätä\r\nenforce.auth.enabled=true\r\n\r\n", errMixedEncodings},
+			{"a=1", "\nenforce.auth.enabled=true\n", errMixedEncodings},
+			{"a=1\n", "weight=1\n", errMixedEncodings},
+			{"a=1\n", "# spare\n", nil},
+			{"a=1\n", "\n", nil},
+			// The bytes of these characters are ASCII, and some include a line feed.
+			{"a=1\n# これはせっていです", "", nil},
+			{"a=1\n# 上のせっていです", "", nil},
+			{"a=1\n# せっていは以上", "", nil},
+			{"/*\nせっていです\n*/\n", "", nil},
+			{"a=1\n# ગુજરાતી", "", nil},
+			{"あいことばです", "", nil},
+		} {
+			_, err := Text(append(encode(order, "\ufeff"+c.text), c.appended...))
+			require.ErrorIs(t, err, c.want, "%v: %q", order, c.text+c.appended)
+		}
+	}
+}
+
+func TestTextRoundTrip(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		text := rapid.StringMatching(`[ -~\n\p{Hiragana}\p{Han}\p{Gujarati}]*\n`).Draw(t, "text")
+		for _, order := range []binary.AppendByteOrder{binary.LittleEndian, binary.BigEndian} {
+			file := encode(order, "\ufeff"+text)
+			got, err := Text(file)
+			require.NoError(t, err)
+			require.Equal(t, text, got)
+			_, err = Text(append(file, "sslQuorum=true"...))
+			require.ErrorIs(t, err, errMixedEncodings)
+		}
+	})
 }
 
 func TestParsePropertiesFaults(t *testing.T) {

@@ -90,6 +90,8 @@ func parse(data []byte, password string) (*contents, error) {
 	switch {
 	case len(data) == 0:
 		return nil, errors.New("is empty")
+	case err != nil && !errors.Is(err, properties.ErrNoText):
+		return nil, fmt.Errorf("cannot be decoded: %w", err)
 	case err == nil && strings.Contains(plain, "-----BEGIN "):
 		return parsePEM(plain, password)
 	case bytes.HasPrefix(data, []byte{0xfe, 0xed, 0xfe, 0xed}):

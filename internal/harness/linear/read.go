@@ -58,10 +58,13 @@ func normalize(text string, memory int) (_ string, err error) {
 			return "", errMemory
 		}
 		text, err = properties.Text([]byte(text))
-		if err != nil {
+		if errors.Is(err, properties.ErrNoText) {
 			return "", errors.New(
 				"the input is binary; expected EDN, JSON or a Jepsen log (of a Jepsen run, use history.edn)",
 			)
+		}
+		if err != nil {
+			return "", err
 		}
 	}
 	text = strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
