@@ -109,6 +109,7 @@ func soakRound(ctx context.Context, e *ensemble, seed uint64, progress io.Writer
 	err = t.play(ctx)
 	t.dismiss()
 	fmt.Fprintf(progress, "seed %d: %v\n  %v\n", seed, e.Scenario, t.result)
+	fmt.Fprintf(progress, "  peak resident memory so far: %d MiB\n", e.peakResident()>>20)
 	if err == nil {
 		err = errors.Join(e.servers.Failed(), checkSoakRound(t.result))
 	}
