@@ -103,7 +103,8 @@ func (l *Loop) trimEvents() {
 		}
 		if at := cmp.Or(k.sending.first, k.queued.first); at != 0 {
 			lag := l.events.end - at + eventChunk - sent
-			held := min(lag, k.sending.bytes+k.queued.bytes-sent)
+			// More may have been sent than the spans cover, such as copied events or an oversized chunk.
+			held := max(0, min(lag, k.sending.bytes+k.queued.bytes-sent))
 			watchers = append(watchers, watcher{holder{conn: c, bytes: held}, lag, int64(c.References() + k.references)})
 		}
 	})

@@ -37,10 +37,11 @@ var allowances = footprint{
 	"pool-watches": 1 << 20, "pool-tree": 1 << 20, "pool-history": 1 << 20,
 }
 
-// leaks returns the resources that are above their baseline. A restart counts, since it hides leaks.
+// leaks returns the resources that are above their baseline. A restart counts, since it hides leaks,
+// and so does a negative charge.
 func (f footprint) leaks(baseline footprint) (names []string) {
 	for _, name := range slices.Sorted(maps.Keys(f)) {
-		if f[name] > baseline[name]+allowances[name] {
+		if f[name] > baseline[name]+allowances[name] || f[name] < 0 {
 			names = append(names, name)
 		}
 	}
@@ -74,7 +75,7 @@ func measureAtRest(ctx context.Context, e *ensemble, baseline []footprint) ([]fo
 			if f["sessions"] > 0 {
 				excess = errors.Join(excess, fmt.Errorf("server %d still has %d sessions", i+1, f["sessions"]))
 			} else if baseline != nil && len(f.leaks(baseline[i])) > 0 {
-				excess = errors.Join(excess, fmt.Errorf("server %d is above its baseline in %v: %s",
+				excess = errors.Join(excess, fmt.Errorf("server %d is not back at its baseline in %v: %s",
 					i+1, f.leaks(baseline[i]), f.describe(baseline[i])))
 			}
 		}

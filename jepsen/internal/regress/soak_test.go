@@ -36,6 +36,8 @@ func TestLeaks(t *testing.T) {
 		limit := 100 + allowances[name]
 		require.Empty(t, footprint{name: limit}.leaks(baseline))
 		require.Equal(t, []string{name}, footprint{name: limit + 1}.leaks(baseline))
+		require.Empty(t, footprint{name: 0}.leaks(baseline))
+		require.Equal(t, []string{name}, footprint{name: -1}.leaks(baseline))
 	}
 }
 
