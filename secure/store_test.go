@@ -83,6 +83,7 @@ func TestBadStores(t *testing.T) {
 		{nil, "", "is empty"},
 		{[]byte("tickTime=2000\n"), "", "is not a JKS, PKCS12 or PEM key store"},
 		{[]byte("\xce\xce\xce\xce"), "", "JCEKS"},
+		{append([]byte("\xff\xfe#\x00\n\x00"), testFile(t, "cert.pem")...), "", "text was appended to it in UTF-8"},
 	} {
 		err := keyError(c.data, c.password)
 		require.ErrorContains(t, err, c.want)
