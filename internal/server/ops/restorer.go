@@ -52,8 +52,8 @@ func (s *Service) runRestores(ctx context.Context) {
 			if err != nil {
 				s.restoreFailed(job.client, err)
 			}
+			s.restorer.busy.Store(false) // first, because the client may retry as soon as it has the result
 			job.done <- restoreResult{restored, err}
-			s.restorer.busy.Store(false)
 		}
 	}
 }

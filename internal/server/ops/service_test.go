@@ -205,6 +205,26 @@ func TestRestoresAreValidatedAndSerialized(t *testing.T) {
 	})
 }
 
+// A client may send its next request as soon as it has the result. The job's channel is unbuffered
+// here, which holds the restorer at that moment.
+func TestRestoreEndsBeforeItsResultIsSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, config.Config{})
+		go r.runRestores(t.Context())
+		job := &restoreJob{tree: r.tree, client: &admin.Client{Address: remote}, done: make(chan restoreResult)}
+		r.restorer.busy.Store(true)
+		r.restorer.jobs <- job
+		time.Sleep(restoreWait - time.Millisecond)
+		busyBefore := r.restorer.busy.Load()
+		time.Sleep(time.Millisecond)
+		synctest.Wait()
+		busyAfter := r.restorer.busy.Load()
+		requireRefusal(t, http.StatusServiceUnavailable, (<-job.done).err)
+		require.True(t, busyBefore, "the restore was still waiting for a leader")
+		require.False(t, busyAfter)
+	})
+}
+
 // The rig has no log and no views either, which the slow measurements need.
 func TestScrapeDoesNotWaitForTheLoop(t *testing.T) {
 	require.NotEmpty(t, newRig(t, config.Config{}).Export())
