@@ -114,7 +114,8 @@ func Text(text []byte) (string, error) {
 }
 
 var errMixedEncodings = errors.New("the file is UTF-16, but text was appended to it in UTF-8: " +
-	"save it as UTF-8, and write its last lines again")
+	"save it as UTF-8, delete the garbled text at its end, and write those lines again; " +
+	"if no text is garbled, saving it as UTF-8 is enough")
 
 var asciiRun = regexp.MustCompile(`[ -~]{8}`)
 
