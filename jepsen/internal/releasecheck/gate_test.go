@@ -183,7 +183,7 @@ func TestPlan(t *testing.T) {
 		return all
 	}
 	require.Regexp(t, `^.* 1-5000\n.* 5001-10000\n$`, commands("sim", time.Minute))
-	require.Regexp(t, `^.*30m0s.*zookeeper\n.*1h30m0s\n$`, commands("soak,regress/zookeeper", 0))
+	require.Regexp(t, `^.*30m0s -jobs 1.*zookeeper\n.*1h30m0s\n$`, commands("soak,regress/zookeeper", 0))
 	require.Regexp(t, `^.*30m0s.*\n.*30m0s.*\n.*=1h0m0s\n$`, commands("regress,soak", time.Hour))
 	for _, bad := range []string{"si", "sim,", "sim/3"} {
 		_, err := choose(plan(1, 0), strings.Split(bad, ","))

@@ -58,6 +58,8 @@ func plan(seed uint64, limit time.Duration) (steps []step) {
 	}
 	regress := fmt.Sprintf("make regress SEED=%d REGRESS='-for %v'", seed, within(regressTime))
 	add("regress/release", regress, `against \S+: \d+ scenarios.*`, regressTime)
+	// Two ensembles of JVMs overload a small machine, and then no scenario is informative.
+	regress = fmt.Sprintf("make regress SEED=%d REGRESS='-for %v -jobs 1'", seed, within(regressTime))
 	add("regress/zookeeper", regress+" BASELINE=zookeeper", `against \S+: \d+ scenarios.*`, regressTime)
 	steps = append(steps, mutantSteps()...)
 	soak := fmt.Sprintf("make soak SEED=%d SOAK=%v", seed, within(soakTime))
