@@ -56,6 +56,11 @@ func (p *Pool) gcHeadroom() int64 { return p.limit - p.limit/8*7 }
 // they leave needs it, and so do the stacks of connections that become busy.
 func (p *Pool) busyHeadroom() int64 { return p.limit/8 + 2*p.Used(Connections) }
 
+// connectionMargin is left free even by buffers within their share, until a reservation is urgent.
+// Connections are charged as if idle. When thousands are busy, their stacks and the runtime's
+// overhead take the place of gcHeadroom. It matters only once clients have outgrown their share.
+func (p *Pool) connectionMargin() int64 { return min(p.limit/8, p.Used(Connections)) }
+
 // socketMargin is left free by memory in the kernel. The garbage collector does not see that
 // memory, and so does not shrink the heap to make way for it.
 func (p *Pool) socketMargin() int64 { return p.limit / 16 }

@@ -54,6 +54,28 @@ func TestSharesAreGuaranteed(t *testing.T) {
 	require.Positive(t, p.AvailableForClients(Growth), "a client must be able to shrink the tree")
 }
 
+func TestResponsesTakeTurnsWhenConnectionsFillThePool(t *testing.T) {
+	for name, c := range map[string]struct {
+		tree, watches, connections int64 // MiB
+		atOnce                     bool
+	}{
+		"connections within their share": {85, 0, 64, true},
+		"few connections":                {0, 180, 10, true},
+		"many connections":               {0, 150, 40, false},
+		"many connections, half full":    {0, 0, 128, true},
+	} {
+		p := NewPool(testLimit, 1<<20)
+		p.Set(Tree, c.tree<<20)
+		p.Set(Watches, c.watches<<20)
+		p.Set(Connections, c.connections<<20)
+		require.True(t, p.TryReserve(Responses, 1<<20), name)
+		require.Equal(t, c.atOnce, p.TryReserve(Responses, 16<<20), name)
+		p.Set(Responses, 0)
+		p.SetUrgent(true)
+		require.True(t, p.TryReserve(Responses, p.Assured(Responses)), name)
+	}
+}
+
 func TestEncryptedInputMakesReadBuffersSmall(t *testing.T) {
 	for free, most := range map[int64]int64{-1 << 20: 4 << 20, 50 << 20: 50 << 20} {
 		p := NewPool(testLimit, 1<<20)
