@@ -115,6 +115,20 @@ func TestTreeTakesMemoryBack(t *testing.T) {
 	})
 }
 
+func TestRemovingWatchesDoesNotQueueBehindRequests(t *testing.T) {
+	inLimitedRig(t, smallLimit, func(r *rig) {
+		r.connect().watch("/a")
+		require.Equal(r, 1, r.m.Stats().Watches)
+		for range cap(r.m.readers) {
+			r.m.readers <- struct{}{}
+			defer func() { <-r.m.readers }()
+		}
+		go r.m.removeWatches(r.m.table.all()[0].ID, false)
+		r.settle()
+		require.Zero(r, r.m.Stats().Watches)
+	})
+}
+
 func TestSessionThatDoesNotFitExpires(t *testing.T) {
 	inLimitedRig(t, smallLimit, func(r *rig) {
 		r.fillBudget()

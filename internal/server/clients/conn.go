@@ -480,13 +480,16 @@ func (m *Manager) removeClient(c *conn, err error) {
 
 // removeWatches removes the watches of a dropped connection, in steps. It may wait long for other
 // bulk work, so it does not refer to the connection, whose memory is no longer charged.
+//
+// It does not queue in Manager.readers, where each step would wait for every busy connection while
+// those take more memory. Watches.bulk already limits it to one goroutine.
 func (m *Manager) removeWatches(id session.ConnID, evicted bool) {
 	for at, more := uint32(0), true; more; {
 		m.watches.bulk.Lock()
-		m.readers <- struct{}{}
 		m.treeMu.RLock() // so that Apply waits for one step, not for one per event
 		at, more = m.watches.removeSome(id, at)
-		m.unlockTree(true)
+		m.treeMu.RUnlock()
+		m.watches.bulk.Unlock()
 	}
 	if evicted {
 		m.mem.leaving.Add(-1)
