@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"time"
 
-	"quoll/internal/memory"
 	"quoll/replica"
 	"quoll/zab"
 )
@@ -81,14 +80,14 @@ func (m *Manager) admit(c *conn) *replica.Refusal {
 	if c.tlsFirst {
 		c.usage.base += tlsBytes
 	}
-	available := m.mem.pool.AvailableForClients(memory.Resuming) - int64(c.usage.base)
-	if available < -probeBytes {
-		return new(refusedMemory.With("for another connection"))
-	}
-	if refusal := m.table.add(c, &m.limits); refusal != nil {
+	if refusal := m.mem.probes.admit(c, c.usage.base); refusal != nil {
 		return refusal
 	}
-	if c.wordsOnly != nil || available < 0 {
+	if refusal := m.table.add(c, &m.limits); refusal != nil {
+		m.mem.probes.release(c)
+		return refusal
+	}
+	if c.wordsOnly != nil || c.probeCharge > 0 {
 		timeout = wordTimeout
 	}
 	c.deadline = time.Now().Add(timeout)

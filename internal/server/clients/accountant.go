@@ -12,6 +12,7 @@ import (
 type accountant struct {
 	pool      *memory.Pool
 	admission admission // the sessions that did not fit
+	probes    probes    // the connections that did not fit
 	cache     cache     // large responses, charged once for all their readers
 	lender    lender    // larger socket buffers for busy connections
 

@@ -16,14 +16,8 @@ import (
 
 // This file admits client state, which cannot wait for memory: sessions and their watches.
 
-const (
-	// probeBytes is how far connections may exceed the reserve before they have sent anything, so
-	// that a full server still responds to four-letter words.
-	probeBytes = 64 * connectionBytes
-
-	// smallShare is the fraction of the remaining reserve up to which a client counts as small.
-	smallShare = 16
-)
+// smallShare is the fraction of the remaining reserve up to which a client counts as small.
+const smallShare = 16
 
 // admission remembers the sessions that this server could not hold. A handshake renews a session, so
 // one that reconnected and failed again and again would keep its locks for ever without being able to

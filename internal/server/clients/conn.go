@@ -15,7 +15,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"quoll/internal/memory"
 	"quoll/metrics"
 	"quoll/replica"
 	"quoll/secure"
@@ -86,6 +85,7 @@ type conn struct {
 	inputLag     int              // bytes by which the incomplete request is late; see awaitInput
 	hostResolved bool             // the host name was looked up
 	tlsBuffer    int32            // what chargeTLSBuffer has charged
+	probeCharge  int32            // its part of probes.bytes
 	inProcess    bool             // see Manager.Connect
 	tlsFirst     bool             // the connection starts with a TLS handshake
 	tlsPossible  bool             // the first byte decides whether the connection uses TLS
@@ -159,8 +159,8 @@ func (c *conn) receive() error {
 			c.sock.keep(nil)
 			c.chargeInput()
 			c.chargeFixed(tlsBytes)
-			if c.m.mem.pool.AvailableForClients(memory.Resuming) < -probeBytes {
-				return refusedMemory.With("for another connection")
+			if refusal := c.m.mem.probes.admit(c, 0); refusal != nil {
+				return *refusal
 			}
 			return c.startTLS(first)
 		}
@@ -205,6 +205,7 @@ func (c *conn) handle(buf []byte) ([]byte, error) {
 			if err != nil {
 				return nil, err
 			}
+			c.m.mem.probes.release(c)
 		}
 		err = c.awaitCapacity(buf, frame)
 		if err != nil {
@@ -467,6 +468,7 @@ func (m *Manager) removeClient(c *conn, err error) {
 	c.trim()
 	c.mu.Unlock()
 	m.unlockTree(false)
+	m.mem.probes.release(c)
 	m.table.remove(c, heard)
 	m.audit.Disconnected(c.ID)
 	c.close()

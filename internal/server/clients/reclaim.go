@@ -221,7 +221,7 @@ func (l *Loop) reclaimViews(overflow bool) {
 // reclaimState evicts the largest holders of watches and connections if the tree has grown into
 // their memory, or the largest one if a session that needs much less could not resume.
 func (l *Loop) reclaimState() {
-	excess := -l.m.mem.pool.AvailableForClients(memory.Existing)
+	excess := -l.m.mem.pool.AvailableForClients(memory.Existing) - l.m.mem.probes.bytes.Load() // they evict nobody
 	wanted := l.m.mem.admission.wanted.Swap(0)
 	if l.m.limits.NoDataBudget {
 		return
