@@ -115,18 +115,22 @@ func TestTreeTakesMemoryBack(t *testing.T) {
 	})
 }
 
-func TestRemovingWatchesDoesNotQueueBehindRequests(t *testing.T) {
-	inLimitedRig(t, smallLimit, func(r *rig) {
-		r.connect().watch("/a")
-		require.Equal(r, 1, r.m.Stats().Watches)
-		for range cap(r.m.readers) {
-			r.m.readers <- struct{}{}
-			defer func() { <-r.m.readers }()
-		}
-		go r.m.removeWatches(r.m.table.all()[0].ID, false)
-		r.settle()
-		require.Zero(r, r.m.Stats().Watches)
-	})
+func TestOnlyEvictionsOvertakeRequests(t *testing.T) {
+	for evicted, watchesLeft := range map[bool]int{false: 1, true: 0} {
+		inLimitedRig(t, smallLimit, func(r *rig) {
+			r.connect().watch("/a")
+			for range cap(r.m.readers) {
+				r.m.readers <- struct{}{}
+				defer func() { <-r.m.readers }()
+			}
+			if evicted {
+				r.m.mem.leaving.Add(1)
+			}
+			go r.m.removeWatches(r.m.table.all()[0].ID, evicted)
+			r.settle()
+			require.Equal(r, watchesLeft, r.m.Stats().Watches)
+		})
+	}
 }
 
 func TestSessionThatDoesNotFitExpires(t *testing.T) {

@@ -482,20 +482,27 @@ func (m *Manager) removeClient(c *conn, err error) {
 
 // removeWatches removes the watches of a dropped connection, in steps. It may wait long for other
 // bulk work, so it does not refer to the connection, whose memory is no longer charged.
-//
-// It does not queue in Manager.readers, where each step would wait for every busy connection while
-// those take more memory. Watches.bulk already limits it to one goroutine.
 func (m *Manager) removeWatches(id session.ConnID, evicted bool) {
 	for at, more := uint32(0), true; more; {
-		m.watches.bulk.Lock()
-		m.treeMu.RLock() // so that Apply waits for one step, not for one per event
-		at, more = m.watches.removeSome(id, at)
-		m.treeMu.RUnlock()
-		m.watches.bulk.Unlock()
+		at, more = m.removeSomeWatches(id, at)
 	}
 	if evicted {
 		m.mem.leaving.Add(-1)
 	}
+}
+
+// removeSomeWatches is one step of removeWatches. During an eviction it skips the queue of readers,
+// where it would wait for every busy connection while those take more memory.
+func (m *Manager) removeSomeWatches(id session.ConnID, at uint32) (next uint32, more bool) {
+	m.watches.bulk.Lock()
+	defer m.watches.bulk.Unlock()
+	if m.mem.leaving.Load() == 0 {
+		m.readers <- struct{}{}
+		defer func() { <-m.readers }()
+	}
+	m.treeMu.RLock() // so that Apply waits for one step, not for one per event
+	defer m.treeMu.RUnlock()
+	return m.watches.removeSome(id, at)
 }
 
 // LogValue identifies a client in the log the same way as the cons command.
