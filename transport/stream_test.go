@@ -281,6 +281,30 @@ func TestLongFrameIsProgress(t *testing.T) {
 	})
 }
 
+// A leader cannot see its socket drain, so the learner reports the transactions that arrive until
+// NEWLEADER. Pings are no progress.
+func TestLearnerReportsProgressDuringDiff(t *testing.T) {
+	handMade(t, func(t *testing.T, leader net.Conn, _ *node) {
+		reports := func(sent []byte) bool {
+			_, err := leader.Write(sent)
+			require.NoError(t, err)
+			leader.SetReadDeadline(time.Now().Add(time.Second))
+			received, _ := io.ReadAll(leader)
+			return len(received) > 0
+		}
+		reports(nil) // the learner's opening
+
+		proposal := transport.Frame(&zab.Message{Kind: zab.Proposal, Txns: txns(1, 1, 1, 1000)})
+		require.True(t, reports(proposal[:500]))
+		require.False(t, reports(nil))
+		require.True(t, reports(proposal[500:]))
+		require.False(t, reports(transport.Frame(&zab.Message{Kind: zab.Ping})))
+		require.True(t, reports(proposal))
+		require.False(t, reports(transport.Frame(&zab.Message{Kind: zab.NewLeader})))
+		require.False(t, reports(proposal))
+	})
+}
+
 // Whatever is sent in whatever order, it arrives in that order or not at all.
 func TestRandomTraffic(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
