@@ -126,6 +126,8 @@ func (c *connAccount) Reserve(bytes int, urgent bool) bool {
 
 func (c *connAccount) MayRetain() bool { return c.m.mem.pool.AvailableForClients(memory.Growth) > 0 }
 
+func (c *connAccount) HasSpareMemory() bool { return c.m.mem.pool.Light(memory.Connections) }
+
 func (c *connAccount) Streams(n int) bool {
 	return int64(n) > c.m.mem.pool.Assured(memory.Responses) && n < math.MaxInt32-memory.MaxInput
 }

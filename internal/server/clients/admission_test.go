@@ -162,3 +162,24 @@ func TestBarredSessionReturnsWhenThereIsRoom(t *testing.T) {
 		require.True(r, r.resume(large.session).replay(watches))
 	})
 }
+
+// What is remembered of replayed watches on missing znodes must not take the memory of sessions.
+func TestMissingWatchesAreRememberedOnlyInSpareMemory(t *testing.T) {
+	const threshold, watches, watchBytes = smallLimit / 16, 300, 100
+	replay := wire.SetWatchesRequest{Data: []string{}, Child: []string{}}
+	for i := range watches {
+		replay.Exist = append(replay.Exist, fmt.Sprintf("/%035d", i))
+	}
+	for used, want := range map[int64]int{threshold - 1: watches * watchBytes, threshold: 4 << 10} {
+		inLimitedRig(t, smallLimit, func(r *rig) {
+			c, pool := r.connect(), r.m.mem.pool
+			pool.Set(memory.Connections, used)
+			c.call(c.request(wire.OpSetWatches, replay.Append))
+			require.InDelta(r, want, pool.Used(memory.Connections)-used, chargeUnit)
+
+			c.write(c.create(replay.Exist[watches-1], nil))
+			xid, _ := c.response()
+			require.Equal(r, wire.XidNotification, xid, "the watch itself is set")
+		})
+	}
+}
