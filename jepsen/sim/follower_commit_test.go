@@ -56,11 +56,10 @@ func TestFollowerCommitNeedsBothServers(t *testing.T) {
 }
 
 func TestLeaderAcksOnlyWhereThatPays(t *testing.T) {
-	// Not for the writes of other servers' clients.
+	// Not for the writes of the leader's clients.
 	o := distant(t, "")
-	o.play("load A B rate=50\nrun 1s")
-	require.Positive(t, o.followerCommits(2))
-	require.Zero(t, o.followerCommits(3))
+	o.play("load A rate=50\nrun 1s")
+	require.Zero(t, o.followerCommits(2)+o.followerCommits(3))
 
 	for latency, far := range map[string]bool{"240us": false, "260us": true, "10us jitter=600us": false} {
 		o = newOutage(t, "followercommit=1", "latency all all "+latency)
@@ -77,6 +76,16 @@ func TestLeaderAcksOnlyWhereThatPays(t *testing.T) {
 	require.Positive(t, before)
 	o.play("run 1s")
 	require.Equal(t, before, o.followerCommits(2))
+}
+
+// A client that passes on the news of its write cannot outrun the commit at the other follower.
+func TestBothFollowersCommitFirst(t *testing.T) {
+	o := distant(t, "")
+	o.play("client w at B\nw create /x &\nrun 50ms")
+	for id, want := range map[zab.ServerID]bool{1: false, 2: true, 3: true} {
+		_, found := o.w.server(id).peer.Tree().Lookup([]byte("/x"))
+		require.Equal(t, want, found, "server %d", id)
+	}
 }
 
 // ahead makes B commit what the statement writes, while the leader waits for B's or C's disk.
