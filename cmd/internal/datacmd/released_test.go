@@ -17,6 +17,7 @@ import (
 	"quoll"
 	"quoll/cmd/internal/clitest"
 	"quoll/internal/data/source"
+	"quoll/internal/harness/releases"
 	"quoll/tree"
 )
 
@@ -71,9 +72,13 @@ func listing(t *testing.T, name, logDir string) string {
 
 // Whatever a release has written can be read, restored and served in full.
 func TestReleasedData(t *testing.T) {
-	all := []string{"backup", "archive", "restored"}
-	releases := map[string][]string{"v0.1.0": nil, "v0.2.0": all, "v0.3.0": all, "v0.4.0": all, "v0.5.0": all}
-	for release, tools := range releases {
+	list, err := releases.Read("../../..")
+	require.NoError(t, err)
+	for _, release := range list.Names {
+		tools := []string{"backup", "archive", "restored"}
+		if release == "v0.1.0" {
+			tools = nil
+		}
 		t.Run(release, func(t *testing.T) {
 			top := unpack(t, release)
 			at := func(name string) string { return filepath.Join(top, name) }
@@ -107,6 +112,7 @@ func TestReleasedRecovery(t *testing.T) {
 		"v0.3.0": "earlier",
 		"v0.4.0": "0001-20261230T042412Z-replaced-c7071b1599963995-0x10000000032",
 		"v0.5.0": "0001-20261230T224353Z-replaced-a114ceb11a8cb601-0x10000000034",
+		"v0.6.0": "0001-20270101T211701Z-replaced-a114ceb18944eb5b-0x10000000032",
 	} {
 		top := unpack(t, release)
 		want := clitest.ReadFile(t, top, "member.tree")

@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -12,13 +13,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"quoll/internal/harness/releases"
 )
 
-// releases has the commits of the releases whose Go client has the recipes.
-var releases = map[string]string{"v0.3.0": "77694b8", "v0.4.0": "1031e6f3", "v0.5.0": "44ad4d26"}
-
 const (
-	latestRelease = "v0.5.0"
 	workingTree   = "this"
 	zooKeeper     = "zookeeper"
 	fleetSources  = "jepsen/internal/regress/fleet"
@@ -47,10 +46,6 @@ func openWorkshop(ctx context.Context, out string) (*workshop, error) {
 		return nil, err
 	}
 	w := &workshop{root: root, dir: filepath.Join(out, "builds"), jars: filepath.Join(root, "build/zookeeper")}
-	_, err = os.Stat(fleetSources)
-	if err != nil {
-		return nil, fmt.Errorf("run the campaign in the root of the repository: %w", err)
-	}
 	err = w.check(ctx)
 	if err != nil {
 		return nil, err
@@ -124,8 +119,8 @@ func (w *workshop) make(ctx context.Context, name string) (b build, err error) {
 	if name != workingTree && name != zooKeeper {
 		dir, source, err = w.checkOut(ctx, name)
 		if err != nil {
-			return b, fmt.Errorf("%q is not %s, %s, a release such as %s, or a commit: %w",
-				name, workingTree, zooKeeper, latestRelease, err)
+			return b, fmt.Errorf("%q is not %s, %s, a release in packaging/releases, or a commit: %w",
+				name, workingTree, zooKeeper, err)
 		}
 	}
 	b = build{Name: name, Jars: w.jars, Fleet: append([][]string{{filepath.Join(dir, "fleet")}}, w.foreign...)}
@@ -152,11 +147,14 @@ func (w *workshop) make(ctx context.Context, name string) (b build, err error) {
 	return b, nil
 }
 
-// checkOut extracts a commit, and adds today's fleet to it.
+// checkOut extracts a commit, and adds today's fleet to it. That needs the recipes of the Go
+// client, which v0.3.0 introduced.
 func (w *workshop) checkOut(ctx context.Context, name string) (dir, source string, err error) {
-	if commit, ok := releases[name]; ok {
-		name = commit
+	released, err := releases.Read(w.root)
+	if err != nil {
+		return "", "", err
 	}
+	name = cmp.Or(released.Commits[name], name)
 	commit, err := execute(ctx, w.root, "git", "rev-parse", "--verify", "--end-of-options", name+"^{commit}")
 	if err != nil {
 		return "", "", err

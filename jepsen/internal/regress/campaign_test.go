@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"quoll/internal/harness/releases"
 )
 
 type figures = map[string]float64
@@ -241,10 +243,12 @@ func TestInterruptedShrinkKeepsItsProgress(t *testing.T) {
 func TestDeliberateDifferences(t *testing.T) {
 	shipped, err := parseDifferences(deliberateFile)
 	require.NoError(t, err)
+	released, err := releases.Read("../../..")
+	require.NoError(t, err)
 	for _, d := range shipped {
 		page, _, _ := strings.Cut(d.Page, "#")
 		require.FileExists(t, filepath.Join("../../../docs", page))
-		require.True(t, d.Baseline == zooKeeper || releases[d.Baseline] != "", d.Baseline)
+		require.True(t, d.Baseline == zooKeeper || released.Commits[d.Baseline] != "", d.Baseline)
 	}
 
 	const entry = "- {baseline: old, outcome: locks-lost, when: 'voters=3,tls=on', reason: why, page: LIMITS.md}"

@@ -23,6 +23,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"quoll/internal/harness/releases"
 )
 
 func main() {
@@ -37,9 +39,14 @@ func main() {
 }
 
 func command() error {
+	released, err := releases.Read(".")
+	if err != nil {
+		return fmt.Errorf("run the campaign in the root of the repository: %w", err)
+	}
+
 	c := &campaign{out: os.Stdout}
 	candidate := flag.String("candidate", workingTree, "the build under test: this, a release, a commit or zookeeper")
-	baseline := flag.String("baseline", latestRelease, "the build to compare with")
+	baseline := flag.String("baseline", released.Latest(), "the build to compare with")
 	seed := flag.Uint64("seed", 1, "the first seed")
 	only := flag.String("scenario", "", "run only this scenario, such as voters=5,process=kill, and print its figures")
 	length := flag.Duration("for", 30*time.Minute, "how long to run, such as 90s or 1h")
