@@ -14,7 +14,7 @@ import (
 
 // The advice for each kind of packed statement.
 const (
-	effectInHeader = "an if or switch header may only declare variables; move this statement to a line of its own"
+	effectInHeader = "an if or switch header may only declare or assign variables with := or =; move this statement to a line of its own"
 	manyValues     = "three or more values in one statement; assign or declare each on a line of its own"
 	andWithinOr    = "&& within ||; write a || (b && c), or name the condition"
 )
@@ -45,7 +45,7 @@ func TestNoPackedStatements(t *testing.T) {
 // findPacked calls report for each packed statement or condition in file.
 func findPacked(file *ast.File, report func(at ast.Node, advice string)) {
 	checkHeader := func(init ast.Stmt) {
-		if a, ok := init.(*ast.AssignStmt); init != nil && (!ok || a.Tok != token.DEFINE) {
+		if a, ok := init.(*ast.AssignStmt); init != nil && (!ok || (a.Tok != token.DEFINE && a.Tok != token.ASSIGN)) {
 			report(init, effectInHeader)
 		}
 	}
@@ -77,12 +77,14 @@ func findPacked(file *ast.File, report func(at ast.Node, advice string)) {
 
 func TestFindPacked(t *testing.T) {
 	for code, want := range map[string][]string{
-		"if err = f(); err != nil {}":       {effectInHeader},
+		"if err = f(); err != nil {}":       nil,
+		"if n, err = f(); err != nil {}":    nil,
 		"if n += 2; n > 0 {}":               {effectInHeader},
 		"if a {} else if n++; n > 0 {}":     {effectInHeader},
 		"if c <- 1; a {}":                   {effectInHeader},
 		"switch f(); {}":                    {effectInHeader},
-		"switch x = f(); x.(type) {}":       {effectInHeader},
+		"switch x = f(); x.(type) {}":       nil,
+		"switch n++; x.(type) {}":           {effectInHeader},
 		"if err := f(); err != nil {}":      nil,
 		"switch x := f(); y := x.(type) {}": nil,
 		"for i = 0; i < n; i++ {}":          nil,
