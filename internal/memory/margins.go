@@ -44,6 +44,7 @@ func (p *Pool) historyCeiling() int64 { return p.limit / 16 }
 func (p *Pool) loanCeiling() int64 { return p.limit / 32 }
 
 // unsentCeiling bounds the output of all connections that waits in the kernel, without loans.
+// The kernel's buffers for it come to about a tenth of the limit, and those for input to an eighth.
 func (p *Pool) unsentCeiling() int64 { return p.limit / 16 }
 
 // The margins that are kept free.
