@@ -31,7 +31,11 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 }
 
 // Shutdown stops the server and waits until it has exited or ctx is done. Every acknowledged write
-// is on disk. Clients with requests in flight see a connection loss.
+// is on disk.
+//
+// First a leader lets its followers catch up, and the server responds to the requests that it has
+// accepted. That takes at most 6 s, and at most half of ctx's remaining time. To stop abruptly
+// instead, cancel the context of Start and wait for Done.
 func (s *Server) Shutdown(ctx context.Context) error { return s.impl.Shutdown(ctx) }
 
 // AwaitServing blocks until the server accepts client requests.

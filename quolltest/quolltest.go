@@ -37,6 +37,7 @@ type Ensemble struct {
 	t         testing.TB
 	configs   []quoll.Config
 	servers   []*quoll.Server // nil while stopped
+	kill      []context.CancelCauseFunc
 	passwords passwords
 }
 
@@ -57,7 +58,7 @@ func Start(t testing.TB, servers int, configure ...func(*quoll.Config)) *Ensembl
 	}
 	t.Cleanup(release)
 	dir := t.TempDir()
-	e := &Ensemble{t: t, servers: make([]*quoll.Server, servers)}
+	e := &Ensemble{t: t, servers: make([]*quoll.Server, servers), kill: make([]context.CancelCauseFunc, servers)}
 	t.Cleanup(func() {
 		for i := range e.servers {
 			e.Stop(i)
@@ -100,7 +101,8 @@ func (e *Ensemble) Addrs() []string {
 // ConnectString returns Addrs joined by commas.
 func (e *Ensemble) ConnectString() string { return strings.Join(e.Addrs(), ",") }
 
-// Stop shuts server i down, unless it is already stopped. Its data and the sessions survive.
+// Stop stops server i abruptly, unless it is already stopped. Requests in flight see a connection
+// loss, as after a crash. Its data and the sessions survive.
 func (e *Ensemble) Stop(i int) {
 	e.t.Helper()
 	if e.servers[i] == nil {
@@ -108,6 +110,7 @@ func (e *Ensemble) Stop(i int) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
+	e.kill[i](quoll.ErrClosed)
 	if err := e.servers[i].Shutdown(ctx); err != nil {
 		e.t.Fatalf("quolltest: stop server %d: %v", i, err)
 	}
@@ -145,7 +148,9 @@ func (e *Ensemble) Leader() int {
 func (e *Ensemble) start(i int) {
 	e.t.Helper()
 	// Not the test's context: it ends before the cleanups in which clients close their sessions.
-	s, err := quoll.Start(context.Background(), e.configs[i])
+	ctx, kill := context.WithCancelCause(context.Background())
+	e.kill[i] = kill
+	s, err := quoll.Start(ctx, e.configs[i])
 	if err != nil {
 		e.t.Fatalf("quolltest: start server %d: %v", i, err)
 	}

@@ -59,6 +59,7 @@ type Conn struct {
 func Open(ctx context.Context, cfg Config) (*Conn, error) {
 	o := &cfg.Transport
 	o.ReadOnly = false
+	o.Goodbye = true
 	o.MaxPending = math.MaxInt // callers block, which bounds their requests
 	c := &Conn{cfg: cfg, stopped: make(chan struct{}), changed: make(chan struct{}), watches: map[string]*watched{}}
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())

@@ -127,12 +127,15 @@ func (m *machine) bury() {
 	m.w.healAgain()
 }
 
-// shutDown stops the process gracefully.
+// shutDown stops the process without a drain.
 func (m *machine) shutDown() {
 	if m.server != nil {
 		m.ending.Store(true)
 		m.countFollowerCommits()
-		_ = m.server.Shutdown(context.Background())
+		ended, cancel := context.WithCancel(context.Background())
+		cancel()
+		_ = m.server.Shutdown(ended)
+		<-m.server.Done()
 		m.server = nil
 	}
 }

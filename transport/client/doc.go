@@ -13,7 +13,8 @@
 //   - Requests are sent in call order, and their callbacks run in that order, exactly once each.
 //     Only auth replies may overtake others.
 //   - When a connection breaks, its requests fail with ErrConnectionLoss and may or may not have
-//     taken effect. The session continues on the next server.
+//     taken effect. The session continues on the next server. With Options.Goodbye, a server's
+//     planned stop fails them with ErrNotSent instead.
 //   - Requests made while disconnected wait for a connection, for at most the session timeout. They
 //     then fail with ErrNotSent and have certainly not taken effect.
 //   - Once a server reports that the session has expired, all requests fail with ErrSessionExpired.

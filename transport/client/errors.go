@@ -11,7 +11,8 @@ import (
 var (
 	// ErrConnectionLoss means that the connection broke before the reply arrived.
 	ErrConnectionLoss = errors.New("client: connection lost before the reply; the request may have taken effect")
-	// ErrNotSent means that no server accepted the session in time.
+	// ErrNotSent means that no server accepted the session in time, or that a server which was
+	// stopping did not execute the request (see Options.Goodbye).
 	ErrNotSent = errors.New("client: no server could be reached; the request was not sent")
 	// ErrNotServing means that a server accepted the connection and closed it without replying. It
 	// may be starting, have no quorum, have too many connections from this address, or lack a

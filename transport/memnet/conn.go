@@ -95,6 +95,8 @@ func (c *conn) Write(p []byte) (int, error) {
 		switch {
 		case c.closed:
 			return written, c.opError("write", net.ErrClosed)
+		case c.out.eof:
+			return written, c.opError("write", syscall.EPIPE)
 		case c.write.expired():
 			return written, c.opError("write", os.ErrDeadlineExceeded)
 		case c.out.broken, c.out.readerClosed && !c.network.blocked[route{c.peer, c.host}]:
@@ -132,6 +134,18 @@ func (c *conn) Close() error {
 		return c.opError("close", net.ErrClosed)
 	}
 	c.close()
+	return nil
+}
+
+// CloseWrite closes the outgoing direction, as on a TCP connection.
+func (c *conn) CloseWrite() error {
+	c.network.mu.Lock()
+	defer c.network.mu.Unlock()
+	if c.closed {
+		return c.opError("close", net.ErrClosed)
+	}
+	c.out.eof = true
+	c.out.changed.Broadcast()
 	return nil
 }
 

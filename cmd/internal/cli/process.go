@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// endings returns the signals that stop a command gracefully. A signal that the parent process
-// ignores stays ignored, as in a JVM; nohup and background jobs rely on that.
-func endings() []os.Signal {
+// StopSignals returns the signals that stop a command gracefully. A signal that the parent
+// process ignores stays ignored, as in a JVM; nohup and background jobs rely on that.
+func StopSignals() []os.Signal {
 	signals := []os.Signal{syscall.SIGTERM}
 	for _, s := range []os.Signal{os.Interrupt, syscall.SIGHUP} {
 		if !signal.Ignored(s) {
@@ -23,7 +23,7 @@ func endings() []os.Signal {
 func Main(run func(args []string, c *Console) int) {
 	ignoreTinyLimit(os.Stderr)
 	guardMemory()
-	ctx, stop := signal.NotifyContext(context.Background(), endings()...)
+	ctx, stop := signal.NotifyContext(context.Background(), StopSignals()...)
 	code := run(os.Args[1:], &Console{Ctx: ctx, In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
 	stop()
 	os.Exit(code)

@@ -1,12 +1,15 @@
 package servecmd
 
 import (
+	"context"
 	"io"
 	"os"
 	"os/signal"
 	"runtime/pprof"
 	"syscall"
+	"time"
 
+	"quoll"
 	"quoll/cmd/internal/cli"
 	"quoll/internal/platform"
 )
@@ -43,5 +46,27 @@ func outlive(c *cli.Console, l logging) (servers *serverLog, end func()) {
 		if !log.close() {
 			c.Err = io.Discard
 		}
+	}
+}
+
+// duplicateSignalTime is how long after the first signal another one counts as the same. Wrappers
+// such as timeout(1) signal both their child and its process group.
+const duplicateSignalTime = 20 * time.Millisecond
+
+// abortOnSignal makes a further signal end the drain of servers that are shutting down, until end
+// is called. They still flush their logs.
+func abortOnSignal(servers []*quoll.Server) (end func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	timer := time.AfterFunc(duplicateSignalTime, func() {
+		signaled, stop := signal.NotifyContext(ctx, cli.StopSignals()...)
+		defer stop()
+		<-signaled.Done()
+		for _, s := range servers {
+			_ = s.Shutdown(signaled) // a context that has ended skips the drain
+		}
+	})
+	return func() {
+		timer.Stop()
+		cancel()
 	}
 }

@@ -73,7 +73,7 @@ func (a *alone) serving() (admin.Status, error) {
 	}
 }
 
-func (a *alone) shutdown() { require.NoError(a.t, a.server.Shutdown(context.Background())) }
+func (a *alone) shutdown() { crash(a.server) }
 
 // contents reads all znodes below the root, which this test keeps flat.
 func (a *alone) contents() map[string]string {

@@ -77,11 +77,20 @@ func (e *ensemble) start(i int) {
 	e.servers[i] = s
 }
 
+// crash stops a server without a drain.
+func crash(s *server.Server) {
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	_ = s.Shutdown(ended)
+	<-s.Done()
+}
+
+// stop stops a server abruptly.
 func (e *ensemble) stop(i int) {
 	if e.servers[i] == nil {
 		return
 	}
-	require.NoError(e.t, e.servers[i].Shutdown(context.Background()))
+	crash(e.servers[i])
 	e.servers[i] = nil
 }
 

@@ -16,7 +16,7 @@ func (m *Manager) accept(ctx context.Context, l net.Listener) {
 	for {
 		nc, err := l.Accept()
 		if err != nil { // existing connections are not affected
-			if ctx.Err() != nil {
+			if m.draining.Load() {
 				return
 			}
 			refusal := refusedBySystem.With("%v", err) // most likely out of file descriptors
@@ -42,10 +42,8 @@ func (m *Manager) accept(ctx context.Context, l net.Listener) {
 
 // serve starts the reader of a connection that is in the table.
 func (m *Manager) serve(c *conn) {
-	select {
-	case <-m.stopped: // Close may have run before c was added
+	if m.draining.Load() { // Drain or Close may have run before c was added
 		c.close()
-	default:
 	}
 	c.mu.Lock()
 	c.updateUsage()

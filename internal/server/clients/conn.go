@@ -55,7 +55,8 @@ type conn struct {
 	usage   usage
 	cursor  cursor
 	events  *eventLog // lent by Loop.Event while it holds mu, so other goroutines only see nil
-	dropped bool      // the connection has ended, and nothing is charged to it
+	drain   drainState
+	dropped bool // the connection has ended, and nothing is charged to it
 
 	output outputMeter // guarded by the right to write; see writing
 
@@ -115,6 +116,9 @@ func (c *conn) read() {
 	for {
 		if err := c.receive(); err != nil {
 			c.m.logger.Debug("client gone", "client", c, "why", err)
+			if errors.Is(err, errDraining) {
+				c.finishDrain()
+			}
 			c.m.removeClient(c, err)
 			return
 		}
@@ -143,12 +147,19 @@ func (c *conn) receive() error {
 			return err
 		}
 	}
+	if c.drain.begun.Load() { // the handshake may have reset the deadline that beginDrain set
+		return errDraining
+	}
+
 	buf, err := c.awaitInput()
 	c.chargeInput()
 	c.sock.limitInput(false)
-	if errors.Is(err, os.ErrDeadlineExceeded) {
+	switch {
+	case c.drain.begun.Load():
+		return errDraining
+	case errors.Is(err, os.ErrDeadlineExceeded):
 		return refusedSilence
-	} else if err != nil {
+	case err != nil:
 		return err
 	}
 	c.chargeTLSBuffer()
@@ -211,6 +222,9 @@ func (c *conn) handle(buf []byte) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
+		if c.drain.begun.Load() {
+			return nil, errDraining
+		}
 		buf, err = c.handleBatch(buf, frame)
 		if err != nil {
 			return nil, err
@@ -256,6 +270,7 @@ func (c *conn) handleBatch(buf, first []byte) (rest []byte, err error) {
 			break
 		}
 		c.prepareLogin(frame)
+		c.negotiate(frame)
 		out := len(c.Out)
 		h := m.replica.Handle(c.locked(), frame)
 		m.audit.Submitted(c.ID, c.remote.Addr(), &h)

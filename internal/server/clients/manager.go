@@ -89,6 +89,7 @@ type Manager struct {
 	gate          flow.Gate   // open while the server has a confirmed leader
 	servesReaders atomic.Bool // read-only mode is active
 	diskBehind    atomic.Bool // see replica.DiskBehind
+	draining      atomic.Bool // Drain or Close has been called
 
 	lease    atomic.Pointer[publishedLease]
 	refusing atomic.Int64 // a time.Duration; see measureRefusals
@@ -158,6 +159,7 @@ func (m *Manager) DerivesPasswords() bool { return m.derive != nil && m.derive()
 
 // Close closes the ports and all connections. The context of Start must have ended.
 func (m *Manager) Close() {
+	m.draining.Store(true)
 	m.gate.Shut()
 	m.ports.Close()
 	m.table.closeAll()

@@ -26,6 +26,7 @@ var (
 	refusedTLS          = replica.Refusal{Why: "the TLS handshake failed"}
 	refusedBackupLogin  = replica.Refusal{Why: "SASL authentication for a backup failed"}
 	refusedLength       = replica.Refusal{Why: "invalid request length"}
+	refusedStopping     = replica.Refusal{Why: "this server is stopping, and the client's requests did not complete in time"}
 	refusedNoResponse   = replica.Refusal{Why: "no response within the session timeout"}
 	refusedIdleSession  = replica.Refusal{Why: "the client was idle for its whole session timeout"}
 	refusedSlowDisk     = replica.Refusal{Why: "this server's disk is behind the quorum's; the client can try another server", Ordinary: true}

@@ -167,7 +167,7 @@ func (k *socket) startTLS(config *tls.Config, first []byte, turn *authTurn) (err
 // the connection, which would discard it.
 func (k *socket) drain() {
 	k.SetReadDeadline(time.Now().Add(drainTime))
-	if c, ok := k.Conn.(interface{ CloseWrite() error }); ok && c.CloseWrite() == nil {
+	if closeWrite(k.Conn) {
 		_, _ = io.CopyN(io.Discard, k.Conn, drainBytes)
 	}
 }

@@ -172,14 +172,23 @@ func (c *conn) writeResponses(limit int) {
 // reader calls it. It blocks while another goroutine is writing, so no more requests are read from
 // a client that does not read its responses.
 func (c *conn) flush() error {
-	for !c.beginWrite() {
+	if !c.await(c.beginWrite) {
+		return net.ErrClosed
+	}
+	return c.writeAll(nil, new(replica.Outgoing))
+}
+
+// await blocks the reader until ready returns true, which it checks whenever a writer has made
+// progress. It reports false if the connection is closed first.
+func (c *conn) await(ready func() bool) bool {
+	for !ready() {
 		select {
 		case <-c.changed:
 		case <-c.closed:
-			return net.ErrClosed
+			return false
 		}
 	}
-	return c.writeAll(nil, new(replica.Outgoing))
+	return true
 }
 
 // writeAll writes first, then the rest of out, then Out until it is empty. It may block on the
