@@ -107,7 +107,9 @@ func (e *devEnsemble) close() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.closed = true
-	return shutdown(slices.DeleteFunc(slices.Clone(e.servers), func(s *quoll.Server) bool { return s == nil }))
+	running := slices.DeleteFunc(slices.Clone(e.servers), func(s *quoll.Server) bool { return s == nil })
+	defer abortOnSignal(e.configs[0].Logger, running)()
+	return shutdown(running)
 }
 
 // run carries out the commands on standard input until the user interrupts or a server fails. The

@@ -3,9 +3,11 @@ package servecmd
 import (
 	"context"
 	"io"
+	"log/slog"
 	"os"
 	"os/signal"
 	"runtime/pprof"
+	"sync"
 	"syscall"
 	"time"
 
@@ -55,18 +57,31 @@ const duplicateSignalTime = 20 * time.Millisecond
 
 // abortOnSignal makes a further signal end the drain of servers that are shutting down, until end
 // is called. They still flush their logs.
-func abortOnSignal(servers []*quoll.Server) (end func()) {
+func abortOnSignal(logger *slog.Logger, servers []*quoll.Server) (end func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	timer := time.AfterFunc(duplicateSignalTime, func() {
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		select {
+		case <-time.After(duplicateSignalTime):
+		case <-ctx.Done():
+			return
+		}
+
 		signaled, stop := signal.NotifyContext(ctx, cli.StopSignals()...)
 		defer stop()
+		logger.Info("still shutting down; a second signal skips the drain")
 		<-signaled.Done()
+		if ctx.Err() != nil {
+			return
+		}
+
+		logger.Info("stopping without a drain", "why", context.Cause(signaled))
 		for _, s := range servers {
 			_ = s.Shutdown(signaled) // a context that has ended skips the drain
 		}
 	})
 	return func() {
-		timer.Stop()
 		cancel()
+		watcher.Wait()
 	}
 }

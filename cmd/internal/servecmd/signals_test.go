@@ -5,7 +5,9 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
+	"net"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -17,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll/cmd/internal/clitest"
+	"quoll/transport/wire"
 )
 
 // A server serves on when the reader of its log is gone, and ends in good order.
@@ -79,6 +82,28 @@ func TestNohup(t *testing.T) {
 	require.NoError(t, p.Process.Signal(syscall.SIGHUP))
 	require.NoError(t, p.Process.Signal(syscall.SIGTERM))
 	p.Await(t, `msg="shutting down" why="terminated signal received"`)
+	require.NoError(t, p.Wait())
+}
+
+// A second signal ends the wait for a client that never closes, and the server still exits in order.
+func TestSecondSignalEndsTheDrain(t *testing.T) {
+	p, address := clitest.ServeProcess(t)
+	conn, err := net.Dial("tcp", address)
+	require.NoError(t, err)
+	defer conn.Close()
+	handshake := wire.ConnectRequest{TimeoutMs: 30_000}
+	_, err = conn.Write(wire.EndFrame(handshake.Append(wire.BeginFrame(nil)), 0))
+	require.NoError(t, err)
+	_, err = conn.Read(make([]byte, 1))
+	require.NoError(t, err)
+
+	require.NoError(t, p.Process.Signal(syscall.SIGTERM))
+	_, err = io.ReadAll(conn)
+	require.NoError(t, err)
+	p.Await(t, "a second signal")
+	require.NoError(t, p.Process.Signal(syscall.SIGTERM))
+	p.Await(t, "stopping without a drain")
+	p.Await(t, "server ended")
 	require.NoError(t, p.Wait())
 }
 

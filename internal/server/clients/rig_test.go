@@ -188,6 +188,8 @@ func (c *hookedConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
+func (c *hookedConn) CloseWrite() error { return c.Conn.(interface{ CloseWrite() error }).CloseWrite() }
+
 func (c *hookedConn) Close() error {
 	if f := c.onClose.Swap(nil); f != nil {
 		(*f)()

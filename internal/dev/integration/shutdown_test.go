@@ -1,0 +1,229 @@
+package integration
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quoll"
+	app "quoll/client"
+	"quoll/internal/server"
+	"quoll/log/vfs"
+	"quoll/transport/client"
+	"quoll/transport/wire"
+)
+
+// shutdown stops server i as planned, and returns how long that took.
+func (e *ensemble) shutdown(ctx context.Context, i int) time.Duration {
+	began := time.Now()
+	assert.NoError(e.t, e.servers[i].Shutdown(ctx))
+	e.servers[i] = nil
+	return time.Since(began)
+}
+
+// lateWriter delays its output, so that requests are in flight while virtual time passes.
+type lateWriter struct{ net.Conn }
+
+func (c lateWriter) Write(b []byte) (int, error) {
+	time.Sleep(5 * time.Millisecond)
+	return c.Conn.Write(b)
+}
+
+// application connects a quoll/client to the first of the servers.
+func (e *ensemble) application(servers string) *app.Client {
+	c, err := app.Connect(e.ctx, servers, app.WithTransport(func(o *client.Options) {
+		o.Shuffle = false
+		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			nc, err := e.net.Host("client").Dial(ctx, addr)
+			return lateWriter{nc}, err
+		}
+	}))
+	require.NoError(e.t, err)
+	e.t.Cleanup(func() { _ = c.Close(context.Background()) })
+	return c
+}
+
+func TestRollingRestartIsInvisibleToGoPrograms(t *testing.T) {
+	inEnsemble(t, 3, 1, nil, func(e *ensemble) {
+		var created atomic.Int32
+		var done atomic.Bool
+		var writers sync.WaitGroup
+		for i := range e.servers {
+			c := e.application(host(i) + ",s1,s2")
+			for range 3 {
+				writers.Go(func() {
+					for !done.Load() {
+						_, err := c.Create(e.ctx, "/n", nil, app.Sequential())
+						assert.NoError(e.t, err)
+						created.Add(1)
+					}
+				})
+			}
+		}
+
+		for i := range e.servers {
+			time.Sleep(103 * time.Millisecond)
+			assert.Less(e.t, e.shutdown(e.ctx, i), 50*time.Millisecond)
+			e.start(i)
+			e.awaitServing()
+		}
+		done.Store(true)
+		writers.Wait()
+
+		e.converge()
+		root, err := e.dial(client.Options{}, 0).Exists(e.ctx, "/")
+		require.NoError(e.t, err)
+		require.Equal(e.t, created.Load(), root.NumChildren-1)
+	})
+}
+
+func TestCloseDuringADrainEndsTheSession(t *testing.T) {
+	inEnsemble(t, 3, 0, nil, func(e *ensemble) {
+		stops, stays := e.follower(), e.leader()
+		c := e.application(host(stops) + "," + host(stays))
+		_, err := c.Create(e.ctx, "/held", nil, app.Ephemeral())
+		require.NoError(e.t, err)
+
+		closed := make(chan error, 1)
+		go func() { closed <- c.Close(e.ctx) }()
+		time.Sleep(time.Millisecond)
+		e.shutdown(e.ctx, stops)
+		require.NoError(e.t, <-closed)
+		_, err = e.dial(client.Options{}, stays).Exists(e.ctx, "/held")
+		require.ErrorIs(e.t, err, wire.NoNode)
+	})
+}
+
+// The request for a goodbye is the first to be rejected, but the program must learn the reason.
+func TestGoodbyeDoesNotHideMissingCredentials(t *testing.T) {
+	inEnsemble(t, 1, 0, func(c *quoll.Config) { c.RequireAuth = []string{"digest"} }, func(e *ensemble) {
+		_, err := e.application("s1").Create(e.ctx, "/a", nil)
+		require.ErrorIs(e.t, err, wire.SessionClosedNoAuth)
+	})
+}
+
+func TestShutdownWaitsOnlyAsLongAsItMust(t *testing.T) {
+	const never = time.Hour
+	for name, c := range map[string]struct {
+		voters                   int
+		behind                   time.Duration // for which a follower's acks are delayed
+		down, stubborn           bool          // that follower has stopped; a client never closes
+		deadline, abort, elapsed time.Duration
+	}{
+		"idle":                     {voters: 3},
+		"standalone":               {voters: 1},
+		"follower catches up":      {voters: 3, behind: 3900 * time.Millisecond, elapsed: 3900 * time.Millisecond},
+		"follower stays behind":    {voters: 3, behind: never, elapsed: 4 * time.Second},
+		"follower is not needed":   {voters: 5, behind: never},
+		"no quorum without leader": {voters: 3, down: true},
+		"client never closes":      {voters: 3, stubborn: true, elapsed: 2 * time.Second},
+		"both":                     {voters: 3, behind: never, stubborn: true, elapsed: 6 * time.Second},
+		"deadline":                 {voters: 3, behind: never, stubborn: true, deadline: 2 * time.Second, elapsed: time.Second},
+		"aborted wait":             {voters: 3, behind: never, stubborn: true, abort: time.Second, elapsed: time.Second},
+		"aborted drain":            {voters: 3, stubborn: true, abort: time.Second, elapsed: time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inEnsemble(t, c.voters, 0, func(cfg *quoll.Config) { cfg.SyncLimit = 50 }, func(e *ensemble) {
+				leader, follower := 0, 0
+				if c.voters > 1 {
+					leader, follower = e.leader(), e.follower()
+				}
+				if c.down {
+					e.stop(follower)
+				}
+				if c.behind > 0 {
+					e.net.Block(host(follower), host(leader))
+					defer time.AfterFunc(c.behind, func() { e.net.Unblock(host(follower), host(leader)) }).Stop()
+				}
+				_, err := e.dial(client.Options{SessionTimeout: time.Minute}, leader).Exists(e.ctx, "/")
+				require.NoError(e.t, err)
+				if c.stubborn {
+					e.net.Block("client", host(leader))
+				}
+
+				ctx, cancel := context.WithTimeout(e.ctx, cmp.Or(c.deadline, never))
+				defer cancel()
+				s := e.servers[leader]
+				defer time.AfterFunc(cmp.Or(c.abort, never), func() { crash(s) }).Stop()
+				require.InDelta(e.t, c.elapsed, e.shutdown(ctx, leader), float64(20*time.Millisecond))
+			})
+		})
+	}
+}
+
+func TestIdleEnsembleStopsAtOnce(t *testing.T) {
+	inEnsemble(t, 3, 0, nil, func(e *ensemble) {
+		for range 2 { // the second leader has proposed nothing
+			leader := e.leader()
+			require.Less(e.t, e.shutdown(e.ctx, leader), 20*time.Millisecond)
+			e.start(leader)
+			e.settle()
+		}
+		var all sync.WaitGroup
+		for i := range e.servers {
+			all.Go(func() { assert.Less(e.t, e.shutdown(e.ctx, i), 20*time.Millisecond) })
+		}
+		all.Wait()
+	})
+}
+
+// Only a real socket discards responses when it is closed with unread input.
+func TestDrainOnSockets(t *testing.T) {
+	k := newKeys(t)
+	for _, secured := range []bool{false, true} {
+		cfg := quoll.Config{
+			DataDir: "/data", FS: vfs.NewMem(), PreAllocSize: 1 << 20,
+			ClientAddress: "127.0.0.1:0", MixedClientPort: true, ClientTLS: k.settings("server"),
+		}
+		start := func() (*server.Server, *client.Client) {
+			s, err := server.Start(t.Context(), cfg)
+			require.NoError(t, err)
+			t.Cleanup(func() { crash(s) })
+			o := client.Options{Servers: []string{s.ClientAddr()}, Goodbye: true, SessionTimeout: time.Minute}
+			if secured {
+				o.TLS = k.client(t, k.settings("client"))
+			}
+			c, err := client.Dial(t.Context(), o)
+			require.NoError(t, err)
+			t.Cleanup(c.Abandon)
+			return s, c
+		}
+
+		s, c := start()
+		var created int32
+		var pipeline sync.WaitGroup
+		var next func(client.Reply)
+		busy := make(chan struct{})
+		create := wire.CreateRequest{Path: []byte("/n"), Data: make([]byte, 1000), ACL: wire.OpenACL, Flags: wire.PersistentSequential}
+		next = func(r client.Reply) {
+			if r.Err != nil {
+				assert.ErrorIs(t, r.Err, client.ErrNotSent)
+				pipeline.Done()
+				return
+			}
+			if created++; created == 500 {
+				close(busy)
+			}
+			c.Do(wire.OpCreate, create.Append, next)
+		}
+		for range 100 {
+			pipeline.Add(1)
+			c.Do(wire.OpCreate, create.Append, next)
+		}
+		<-busy
+		require.NoError(t, s.Shutdown(t.Context()))
+		pipeline.Wait()
+
+		_, reader := start()
+		root, err := reader.Exists(t.Context(), "/")
+		require.NoError(t, err)
+		require.Equal(t, created, root.NumChildren-1)
+	}
+}
