@@ -174,36 +174,55 @@ func TestStoppedStep(t *testing.T) {
 }
 
 func TestPlan(t *testing.T) {
-	commands := func(only string, limit time.Duration) (all string) {
-		steps, err := choose(plan(1, limit), strings.Split(only, ","))
+	commands := func(only string, s scope) (all string) {
+		s.seed = 1
+		steps, err := choose(plan(s), strings.Split(only, ","))
 		require.NoError(t, err)
-		for _, s := range steps {
-			all += s.command + "\n"
+		for _, chosen := range steps {
+			all += chosen.command + "\n"
 		}
 		return all
 	}
-	require.Regexp(t, `^.* 1-5000\n.* 5001-10000\n$`, commands("sim", time.Minute))
-	require.Regexp(t, `^.*30m0s -jobs 1.*zookeeper\n.*1h30m0s\n$`, commands("soak,regress/zookeeper", 0))
-	require.Regexp(t, `^.*30m0s.*\n.*30m0s.*\n.*=1h0m0s\n$`, commands("regress,soak", time.Hour))
+	full := scope{full: true}
+	require.Regexp(t, `^.* 1-5000\n.* 5001-10000\n$`, commands("sim", scope{limit: time.Minute}))
+	require.Regexp(t, `^.* 20m0s'\n.*=20m0s\n$`, commands("regress,soak", scope{}))
+	require.Regexp(t, `^.*30m0s -jobs 1.*zookeeper\n.*1h30m0s\n$`, commands("soak,regress/zookeeper", full))
+	require.Regexp(t, `^.*30m0s.*\n.*30m0s.*\n.*=1h0m0s\n$`, commands("regress,soak", scope{full: true, limit: time.Hour}))
 	for _, bad := range []string{"si", "sim,", "sim/3"} {
-		_, err := choose(plan(1, 0), strings.Split(bad, ","))
+		_, err := choose(plan(full), strings.Split(bad, ","))
 		require.Error(t, err, bad)
 	}
-	for _, s := range plan(1, regressTime) {
-		require.Equal(t, s.name == "soak", s.shortened, s.name)
+	for _, s := range plan(scope{full: true, limit: fullRegressTime}) {
+		require.Equal(t, s.name == "soak/full", s.shortened, s.name)
 	}
 	require.NotEqual(t, firstSeed("44ad4d26"), firstSeed("1031e6f3"))
 
-	tried := map[int]int{}
-	for command := range strings.Lines(commands("mutants", 0)) {
-		var first, last int
-		_, err := fmt.Sscanf(command, "go run ./jepsen/mutants/run -only M%d-M%d", &first, &last)
-		require.NoError(t, err)
-		for n := first; n <= last; n++ {
-			tried[n]++
-		}
-	}
+	all, ofLog := commands("mutants", full), commands("mutants", scope{changed: map[string]bool{"log": true}})
 	for _, m := range mutants.All() {
-		require.Equal(t, 1, tried[m.Number()], m.ID)
+		require.Regexp(t, m.ID+`\b`, all)
 	}
+	require.Contains(t, ofLog, "M176")
+	require.NotContains(t, ofLog, "M169")
+}
+
+func TestChangedPackages(t *testing.T) {
+	const before = `package p; var a = T{1, "x y"}`
+	r, want := newRepository(t), map[string]bool{"added": true}
+	var edits string
+	for dir, after := range map[string]string{
+		"layout":    "// A comment.\npackage p\n\nvar a = T{\n1, // one\n\"x y\",\n}",
+		"string":    `package p; var a = T{1, "x  y"}`,
+		"operator":  `package p; var a = T{-1, "x y"}`,
+		"directive": "//go:build linux\n" + before,
+	} {
+		r.shell("mkdir " + dir + " && echo '" + before + "' >" + dir + "/p.go")
+		edits += "echo '" + after + "' >" + dir + "/p.go && "
+		want[dir] = dir != "layout"
+	}
+	r.shell("git add . && " + commit + " && " + edits + "cp -r layout added && git add . && " + commit)
+
+	g, _ := r.open()
+	changed, err := g.changedPackages(t.Context(), "HEAD~")
+	require.NoError(t, err)
+	require.Equal(t, want, changed)
 }

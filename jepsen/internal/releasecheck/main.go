@@ -16,6 +16,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"quoll/internal/harness/releases"
 )
 
 func main() {
@@ -47,6 +49,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		}
 		return nil
 	})
+	full := flags.Bool("full", false, "also compare with ZooKeeper, run all mutants, and run the timed campaigns longer")
 	report := flags.Bool("report", false, "print the results so far, and run nothing")
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -54,11 +57,21 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	if flags.NArg() > 0 {
 		return fmt.Errorf("unexpected argument %q; name campaigns as in -only sim,soak", flags.Arg(0))
 	}
+
 	g, err := openGate(ctx, ".", out)
 	if err != nil {
 		return err
 	}
-	steps, err := choose(plan(firstSeed(g.commit), limit), only)
+	released, err := releases.Read(g.root)
+	if err != nil {
+		return err
+	}
+	s := scope{seed: firstSeed(g.commit), full: *full, limit: limit, releases: released.Names[1 : len(released.Names)-1]}
+	if s.changed, err = g.changedPackages(ctx, released.Commits[released.Latest()]); err != nil {
+		return err
+	}
+
+	steps, err := choose(plan(s), only)
 	if err != nil {
 		return err
 	}

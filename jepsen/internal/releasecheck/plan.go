@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"hash/crc32"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -21,13 +22,25 @@ type step struct {
 	shortened bool
 }
 
+// scope selects the campaigns and their sizes.
+type scope struct {
+	seed     uint64
+	full     bool            // the comparison with ZooKeeper, all mutants, and the full times
+	limit    time.Duration   // unless 0, it shortens the timed campaigns
+	releases []string        // those from which CI does not upgrade
+	changed  map[string]bool // by directory, since the latest release
+}
+
 const (
 	simSeeds       = 10_000
 	seedsPerStep   = 5_000
+	shellSeeds     = 300
+	operatorSeeds  = 200
 	mutantsPerStep = 50
-	regressTime    = 30 * time.Minute
-	soakTime       = 90 * time.Minute
-	untimed        = 0
+
+	usualTime       = 20 * time.Minute
+	fullRegressTime = 30 * time.Minute
+	fullSoakTime    = 90 * time.Minute
 )
 
 // firstSeed gives each commit seeds of its own, above those that the tests pin. A gate that resumes
@@ -36,49 +49,72 @@ func firstSeed(commit string) uint64 {
 	return (1000+uint64(crc32.ChecksumIEEE([]byte(commit))%100_000))*simSeeds + 1
 }
 
-// plan returns the steps, short campaigns first. A limit other than 0 shortens the timed ones.
-func plan(seed uint64, limit time.Duration) (steps []step) {
-	within := func(full time.Duration) time.Duration { return min(full, cmp.Or(limit, full)) }
+// plan returns the steps, short campaigns first.
+func plan(s scope) (steps []step) {
 	const (
 		upgrade = "make build build/released && bin/quoll jepsen --upgrade-from build/released --rate 150 --for 90s " +
 			"--nemesis default,power-loss,power-loss-all,downgrade --out build/jepsen"
-		runs = `\d+ runs?, \d+ invalid, \d+ inconclusive`
+		runs      = `\d+ runs?, \d+ invalid, \d+ inconclusive`
+		scenarios = `against \S+: \d+ scenarios.*`
 	)
-	add := func(name, command, counts string, length time.Duration) {
-		steps = append(steps, step{name, command, counts, within(length) < length})
-	}
-	add("explore", "make explore-all", `\d+ profiles, \d+ states`, untimed)
-	add("upgrade/3-servers", fmt.Sprint(upgrade, " --workload set,watch,lock,recipes --seed ", seed), runs, untimed)
-	add("upgrade/5-servers", fmt.Sprint(upgrade, " --workload append,bank --servers 5 --seed ", seed), runs, untimed)
-	add("archives", "packaging/test/reproducible", `\d+ files have the same checksums`, untimed)
+	add := func(name, command, counts string) { steps = append(steps, step{name, command, counts, false}) }
+
+	add("shell", fmt.Sprintf("make shell SEED=%d SEEDS=%d", s.seed, shellSeeds), `\d+ runs, \d+ failed`)
+	add("operator", fmt.Sprintf("make operator SEED=%d SEEDS=%d", s.seed, operatorSeeds), `seeds \d+-\d+`)
+	add("fuzz", fmt.Sprintf("make fuzz SEED=%d FUZZTIME=5s", s.seed), `\d+ fuzz targets passed`)
+	add("explore", "make explore-all", `\d+ profiles, \d+ states`)
+	add("upgrade/older", "packaging/test/upgrade "+strings.Join(s.releases, " "), `upgraded from \d+ releases`)
+	add("upgrade/3-servers", fmt.Sprint(upgrade, " --workload set,watch,lock,recipes --seed ", s.seed), runs)
+	add("upgrade/5-servers", fmt.Sprint(upgrade, " --workload append,bank --servers 5 --seed ", s.seed), runs)
+	add("archives", "packaging/test/reproducible", `\d+ files have the same checksums`)
 	for i := range uint64(simSeeds / seedsPerStep) {
-		first := seed + i*seedsPerStep
+		first := s.seed + i*seedsPerStep
 		command := fmt.Sprintf("make build && bin/quoll sim --seeds %d-%d", first, first+seedsPerStep-1)
-		add(fmt.Sprint("sim/", i+1), command, `\d+ steps, .* \d+ failed`, untimed)
+		add(fmt.Sprint("sim/", i+1), command, `\d+ steps, .* \d+ failed`)
 	}
-	regress := fmt.Sprintf("make regress SEED=%d REGRESS='-for %v'", seed, within(regressTime))
-	add("regress/release", regress, `against \S+: \d+ scenarios.*`, regressTime)
-	// Two ensembles of JVMs overload a small machine, and then no scenario is informative.
-	regress = fmt.Sprintf("make regress SEED=%d REGRESS='-for %v -jobs 1'", seed, within(regressTime))
-	add("regress/zookeeper", regress+" BASELINE=zookeeper", `against \S+: \d+ scenarios.*`, regressTime)
-	steps = append(steps, mutantSteps()...)
-	soak := fmt.Sprintf("make soak SEED=%d SOAK=%v", seed, within(soakTime))
-	add("soak", soak, `seeds \S+, \d+ rounds.*`, soakTime)
-	return steps
+
+	steps = append(steps, s.timed("regress/release", "make regress SEED=%d REGRESS='-for %v'", scenarios, fullRegressTime))
+	if s.full {
+		// Two ensembles of JVMs overload a small machine, and then no scenario is informative.
+		const command = "make regress SEED=%d REGRESS='-for %v -jobs 1' BASELINE=zookeeper"
+		steps = append(steps, s.timed("regress/zookeeper", command, scenarios, fullRegressTime))
+	}
+	steps = append(steps, s.mutantSteps()...)
+	return append(steps, s.timed("soak", "make soak SEED=%d SOAK=%v", `seeds \S+, \d+ rounds.*`, fullSoakTime))
+}
+
+// timed returns a step whose command takes a seed and a duration.
+func (s scope) timed(name, command, counts string, fullTime time.Duration) step {
+	planned := usualTime
+	if s.full {
+		planned = fullTime
+	}
+	length := min(planned, cmp.Or(s.limit, planned))
+	return step{s.sized(name), fmt.Sprintf(command, s.seed, length), counts, length < planned}
+}
+
+// sized names a step that is larger with -full, so that the usual result does not count for it.
+func (s scope) sized(name string) string {
+	if s.full {
+		return name + "/full"
+	}
+	return name
 }
 
 // mutantSteps divides the hand-written mutants. Only the first step checks the unmodified program.
-func mutantSteps() (steps []step) {
-	var numbers []int
+func (s scope) mutantSteps() (steps []step) {
+	var ids []string
 	for _, m := range mutants.All() {
-		numbers = append(numbers, m.Number())
+		if s.full || slices.ContainsFunc(m.Edits, func(e mutants.Edit) bool { return s.changed[path.Dir(e.File)] }) {
+			ids = append(ids, m.ID)
+		}
 	}
-	for piece := range slices.Chunk(slices.Compact(numbers), mutantsPerStep) {
-		command := fmt.Sprintf("go run ./jepsen/mutants/run -only M%d-M%d", piece[0], piece[len(piece)-1])
+	for piece := range slices.Chunk(ids, mutantsPerStep) {
+		command := "go run ./jepsen/mutants/run -only " + strings.Join(piece, ",")
 		if len(steps) > 0 {
 			command += " -bare"
 		}
-		steps = append(steps, step{fmt.Sprint("mutants/", len(steps)+1), command, `\d+ mutants: .*`, false})
+		steps = append(steps, step{s.sized(fmt.Sprint("mutants/", len(steps)+1)), command, `\d+ mutants: .*`, false})
 	}
 	return steps
 }
@@ -94,7 +130,7 @@ func choose(all []step, wanted []string) ([]step, error) {
 	}
 	for _, name := range wanted {
 		if !slices.ContainsFunc(all, func(s step) bool { return s.belongsTo(name) }) {
-			return nil, fmt.Errorf("%q is not a campaign or a step; the steps are %s", name, strings.Join(known, ", "))
+			return nil, fmt.Errorf("%q is not a campaign or a step; -full adds more to these: %s", name, strings.Join(known, ", "))
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(s step) bool { return !slices.ContainsFunc(wanted, s.belongsTo) }), nil
