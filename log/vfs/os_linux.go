@@ -71,5 +71,9 @@ func freeBytes(dir string) (uint64, error) {
 	if err := retry(func() error { return unix.Statfs(dir, &s) }); err != nil {
 		return 0, os.NewSyscallError("statfs", err)
 	}
-	return s.Bavail * uint64(s.Bsize), nil
+	return availableBytes(&s), nil
 }
+
+// availableBytes counts blocks in units of Frsize. Bsize is the preferred size of a transfer, which
+// can be far larger on FUSE and virtiofs.
+func availableBytes(s *unix.Statfs_t) uint64 { return s.Bavail * uint64(s.Frsize) }
