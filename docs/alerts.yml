@@ -112,14 +112,23 @@ groups:
         for: 0s
         labels: {severity: warning}
         annotations: {summary: '{{ $labels.instance }}: A certificate expires within 14 days. Renew it.'}
-      # The node exporter provides the next two metrics. Their range keeps the alerts working if it stops.
+      # The node exporter provides the next two metrics. If it stops, their range lets the alerts fire.
+      # Once the range has passed, each alert sustains itself for as long as the exporter is down.
       - alert: QuollArchiveStale
-        expr: 'time() - last_over_time(quoll_archive_last_success_timestamp_seconds[1d]) > 300'
+        expr: >-
+          time() - last_over_time(quoll_archive_last_success_timestamp_seconds[1d]) > 300
+          or (max without(alertname, alertstate, severity) (last_over_time(ALERTS{alertname="QuollArchiveStale"}[1d]))
+          unless on(job, instance, target) last_over_time(quoll_archive_last_success_timestamp_seconds[1d])
+          and on(job, instance) up == 0)
         for: 5m
         labels: {severity: warning}
         annotations: {summary: '{{ $labels.instance }}: The archive in {{ $labels.target }} is over 10 minutes old. See journalctl -u quoll-archive.'}
       - alert: QuollBackupStale
-        expr: 'time() - last_over_time(quoll_backup_last_success_timestamp_seconds[2d]) > 26 * 3600'
+        expr: >-
+          time() - last_over_time(quoll_backup_last_success_timestamp_seconds[2d]) > 26 * 3600
+          or (max without(alertname, alertstate, severity) (last_over_time(ALERTS{alertname="QuollBackupStale"}[1d]))
+          unless on(job, instance, target) last_over_time(quoll_backup_last_success_timestamp_seconds[2d])
+          and on(job, instance) up == 0)
         for: 15m
         labels: {severity: warning}
         annotations: {summary: '{{ $labels.instance }}: No backup to {{ $labels.target }} has succeeded for 26 hours. See journalctl -u quoll-backup.'}

@@ -4,6 +4,7 @@ package monitoring
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"os"
 	"regexp"
@@ -163,6 +164,40 @@ func TestAlertsFire(t *testing.T) {
 			p.run(t)
 		})
 	}
+}
+
+// The backup alerts fire without a break while the node exporter is down. They resolve after a
+// success, or once Prometheus no longer scrapes that host.
+func TestAlertsOutlastTheExporter(t *testing.T) {
+	var p replay
+	for instance, hourly := range map[string]struct{ up, success string }{
+		"down":    {"1 0x120", "0 stale"},
+		"back":    {"1 0x98 1x20", "0 stale _x98 360000+3600x20"},
+		"removed": {"1 0x98 stale", "0 stale"},
+	} {
+		own := labels{"job": "node", "instance": instance}
+		p.series = append(p.series, object{"series": fmt.Sprintf("up{%v}", own), "values": hourly.up})
+		for _, command := range []string{"archive", "backup"} {
+			series := fmt.Sprintf(`%s{%v,target="/b"}`, lastSuccess(command), own)
+			p.series = append(p.series, object{"series": series, "values": hourly.success})
+		}
+	}
+
+	for hour := 28; hour <= 120; hour++ {
+		firing := []string{"down"}
+		if hour < 100 {
+			firing = append(firing, "back", "removed")
+		}
+		var samples []object
+		for _, instance := range firing {
+			samples = append(samples, object{"labels": fmt.Sprintf("{instance=%q}", instance), "value": 2})
+		}
+		p.checks = append(p.checks, object{
+			"expr":      `count by (instance) (ALERTS{alertstate="firing",target="/b"})`,
+			"eval_time": fmt.Sprintf("%dh", hour), "exp_samples": samples,
+		})
+	}
+	p.runEvery(t, "1h")
 }
 
 // only returns frames without the series that a rule does not read, which would slow promtool down.

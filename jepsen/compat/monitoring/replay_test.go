@@ -99,10 +99,11 @@ func idleLike(healthy frame) frame {
 	return idle
 }
 
-func (p *replay) run(t *testing.T) {
+func (p *replay) run(t *testing.T) { p.runEvery(t, fmt.Sprintf("%ds", interval)) }
+
+func (p *replay) runEvery(t *testing.T, every string) {
 	rules, err := filepath.Abs(docs + "alerts.yml")
 	require.NoError(t, err)
-	every := fmt.Sprintf("%ds", interval)
 	text, err := json.Marshal(object{
 		"rule_files": []string{rules}, "evaluation_interval": every,
 		"tests": []object{{"interval": every, "input_series": p.series, "promql_expr_test": p.checks}},
