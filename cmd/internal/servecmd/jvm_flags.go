@@ -1,6 +1,7 @@
 package servecmd
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -59,4 +60,15 @@ func splitQuoted(args []string) (split []string) {
 		}
 	}
 	return split
+}
+
+var jvmFlagName = regexp.MustCompile(`^(-XX:)?[^:=\s]*`)
+
+// jvmFlagNames returns the flags without their arguments, which may hold other programs' secrets.
+func jvmFlagNames(flags []string) string {
+	names := make([]string, len(flags))
+	for i, flag := range flags {
+		names[i] = jvmFlagName.FindString(flag)
+	}
+	return strings.Join(names, " ")
 }

@@ -32,11 +32,14 @@ func TestMarkJVMFlags(t *testing.T) {
 	require.Empty(t, MarkJVMFlags(nil))
 }
 
-// A server starts with them, and says that they have no effect.
+// A server starts with them, and logs only their names.
 func TestServeWithJVMFlags(t *testing.T) {
 	cfg := clitest.ZooCfg(t, fmt.Sprintf("dataDir=%s\nclientPort=%d\nclientPortAddress=127.0.0.1\n", filepath.Join(t.TempDir(), "data"), clitest.FreePort(t)))
-	server := clitest.Begin(t, "serve", "-Xmx1g", "-server", "-cp", "/lib/*", cfg)
-	server.Await(server.Err, `level=WARN msg="ignoring JVM flags" flags="-Xmx1g -server -cp /lib/\*"`)
+	server := clitest.Begin(t, "serve", "-Xmx1g", "-server", "-cp", "/lib/*", "-XX:+UseG1GC", "-XX:OnError=placeholder",
+		"-javaagent:/a.jar=key=placeholder", "-Xrunagent:placeholder", "-Ddd.api-key=placeholder", "--log-level=debug", cfg)
 	server.Await(server.Err, `clients are served`)
+	require.Contains(t, server.Err.String(),
+		`level=WARN msg="ignoring JVM flags" flags="-Xmx1g -server -cp -XX:+UseG1GC -XX:OnError -javaagent -Xrunagent"`)
+	require.NotContains(t, server.Err.String(), "placeholder")
 	require.Zero(t, server.End(), server.Err)
 }

@@ -153,7 +153,8 @@ var secretKey = regexp.MustCompile(`(?i)pass|pwd|secret|token|credential|superDi
 
 func isSecret(s setting) bool { return secretKey.MatchString(s.key) }
 
-// Summary returns the resulting configuration in one line, without secrets.
+// Summary returns the resulting configuration in one line, without secrets. It also hides the
+// values that Quoll ignores, which may be the secrets of other programs.
 func (p *Plan) Summary() string {
 	all := parseSettings(p.text)
 	login := all.get(config.LoginKey).value
@@ -170,7 +171,9 @@ func (p *Plan) Summary() string {
 		if s.value == "" { // possibly the rest of a password that has a space
 			continue
 		}
-		if isSecret(s) || bytes.Contains(jaas, []byte(strings.TrimPrefix(s.key, "-D")+"}")) {
+		name := strings.TrimPrefix(s.key, "-D")
+		known := config.IsKnownKey(strings.TrimPrefix(name, "zookeeper."))
+		if !known || isSecret(s) || bytes.Contains(jaas, []byte(name+"}")) {
 			s.value = "(hidden)"
 		}
 		words = append(words, propertyEscapes.Replace(s.String()))

@@ -103,3 +103,18 @@ func TestSecrets(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, p.Summary(), " -Dword=(hidden) ")
 }
+
+// No pattern can recognize the secrets of other programs.
+func TestSummaryHidesUnknownValues(t *testing.T) {
+	const (
+		keys       = "server.1=a:1:2 ssl.quorum.keyStore.location=/k snapCount=7"
+		properties = "-Djute.maxbuffer=5000 -Dzookeeper.forceSync=no"
+	)
+	p, err := scene{env: "ZOO_CFG_EXTRA=license=placeholder " + keys + " | JAVA_TOOL_OPTIONS=-Ddd.api-key=placeholder | " +
+		"JVMFLAGS=-Dserver.key=placeholder -Dssl.pin=placeholder -Dzookeeper.x=placeholder " + properties}.decide(t)
+	require.NoError(t, err)
+	require.NotContains(t, p.Summary(), "placeholder")
+	for _, shown := range []string{keys, properties, "-Ddd.api-key=(hidden)"} {
+		require.Contains(t, p.Summary(), shown)
+	}
+}
