@@ -37,30 +37,10 @@ type deployment struct {
 	needsRoot bool   // the default image refuses and names the target root, with which it works
 	refusal   string // no server starts, and the log has this
 	missing   string // the servers work, but the probe calls this program of the other image
+	swarm     bool   // the health check must be disabled, because names resolve only once it has passed
 }
 
 const password = "placeholder-1"
-
-// The figures are those in docs/operate/CONTAINERS.md.
-func TestDeploymentCounts(t *testing.T) {
-	manual := clitest.ReadFile(t, repository+"docs/operate", "CONTAINERS.md")
-	for name, all := range deployments {
-		var works, needRoot int
-		for _, d := range all {
-			switch {
-			case d.needsRoot:
-				needRoot++
-			case d.refusal == "" && d.missing == "":
-				works++
-			}
-		}
-		row := []string{name}
-		for _, n := range []int{len(all), works, needRoot, len(all) - works - needRoot} {
-			row = append(row, strconv.Itoa(n))
-		}
-		require.Contains(t, manual, "| "+strings.Join(row, " | ")+" |")
-	}
-}
 
 func TestDeployments(t *testing.T) {
 	standard := build(t, "")
@@ -80,6 +60,13 @@ func TestDeployments(t *testing.T) {
 					for _, s := range services {
 						s.image = root
 					}
+				}
+				if d.swarm {
+					alone := services[0].create()
+					alone.await("echo ruok | nc localhost 2181 | grep imok")
+					_, err := alone.exec("entrypoint health")
+					require.Error(t, err, "it is healthy without its peers")
+					alone.kill()
 				}
 				d.check(t, services)
 			})

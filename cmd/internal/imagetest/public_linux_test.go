@@ -119,7 +119,7 @@ var bitnami = []deployment{
 		name: "servers that call themselves 0.0.0.0", hosts: zoos, volumes: "/bitnami",
 		env: []string{anonymous, "ZOO_SERVER_ID={N}", "ZOO_SERVERS={zoo1}:2888:3888,{zoo2}:2888:3888,{zoo3}:2888:3888"},
 	},
-	{name: "library catalog on Swarm", hosts: "zk1 zk2 zk3", volumes: "/bitnami", env: []string{
+	{name: "library catalog on Swarm", swarm: true, hosts: "zk1 zk2 zk3", volumes: "/bitnami", env: []string{
 		anonymous, "ZOO_SERVER_ID={N}", "ZOO_SERVERS=zk1:2888:3888::1 zk2:2888:3888::2 zk3:2888:3888::3",
 		"ZOO_LISTEN_ALLIPS_ENABLED=yes", "ZOO_4LW_COMMANDS_WHITELIST=srvr,mntr,conf,ruok,stat", "ZOO_HEAP_SIZE=512",
 		"ZOO_AUTOPURGE_INTERVAL=24", "ZOO_AUTOPURGE_RETAIN_COUNT=8", "ZOO_MAX_SESSION_TIMEOUT=5000",

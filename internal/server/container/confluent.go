@@ -1,6 +1,7 @@
 package container
 
 import (
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -73,6 +74,9 @@ func (t *translation) translateConfluent() {
 	}
 }
 
+// oneServerLine matches a single server, with or without its key and its client port.
+var oneServerLine = regexp.MustCompile(`^(server\.\d+=)?` + serverAddress + `(;(0\.0\.0\.0:)?\d+)?$`)
+
 // confluentMembers numbers the servers, groups and weights, which are separated by semicolons.
 func (t *translation) confluentMembers() {
 	text := t.env.values["ZOOKEEPER_SERVERS"]
@@ -80,6 +84,12 @@ func (t *translation) confluentMembers() {
 		return // a client's connect string is no server list
 	}
 	t.confluent = true
+	text = strings.TrimSuffix(t.env.get("ZOOKEEPER_SERVERS"), ";")
+	if oneServerLine.MatchString(text) && !plainServer.MatchString(text) {
+		t.warn("ZOOKEEPER_SERVERS is ignored: it is not in Confluent's form, and lists only one server")
+		return
+	}
+
 	t.ensembleDefaults()
 	for _, row := range [][2]string{
 		{"ZOOKEEPER_SERVERS", "server."}, {"ZOOKEEPER_GROUPS", "group."}, {"ZOOKEEPER_WEIGHTS", "weight."},

@@ -69,8 +69,9 @@ func Decide(h Host) (*Plan, error) {
 	}
 	t.checkList(p.generate && o.listsServers().key == "")
 	if p.dirs.data != "" {
-		t.warnOfUnused(s, p.dirs, foreign)
+		t.checkUnused(s, p.dirs, foreign)
 	}
+	t.checkIgnoredConfigs(p)
 	t.leftOver()
 	p.Warnings = t.warnings
 	p.demands = t.demands

@@ -2,6 +2,7 @@ package container
 
 import (
 	"fmt"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -21,6 +22,19 @@ type scene struct {
 	env     string // separated by " | "
 	mounted string // separated by spaces; a leading ! means that the user cannot write there
 	files   map[string]string
+	private string // a directory that the user cannot list
+}
+
+type privateDisk struct {
+	vfs.FS
+	dir string
+}
+
+func (d privateDisk) List(dir string) ([]string, error) {
+	if d.dir != "" && within(dir, d.dir) {
+		return nil, fs.ErrPermission
+	}
+	return d.FS.List(dir)
 }
 
 func (s scene) decide(t testing.TB) (*Plan, error) {
@@ -42,7 +56,7 @@ func (s scene) decide(t testing.TB) (*Plan, error) {
 	}
 	return Decide(Host{
 		Environ: append([]string{"ZOO_CONF_DIR=/conf", "ZOO_DATA_DIR=/data", "ZOO_DATA_LOG_DIR=/datalog"}, strings.Split(s.env, " | ")...),
-		Disk:    disk,
+		Disk:    privateDisk{disk, s.private},
 		Writable: func(dir string) bool {
 			return !slices.ContainsFunc(strings.Fields(s.mounted), func(point string) bool { return within("!"+dir, point) })
 		},
@@ -342,4 +356,73 @@ func FuzzServerLists(f *testing.F) {
 			}
 		}
 	})
+}
+
+// ZooKeeper runs standalone with one server line in this variable, in any image.
+func TestOneServerLine(t *testing.T) {
+	outcomes := map[string]outcome{}
+	with := func(list string) scene { return scene{env: "ZOOKEEPER_SERVER_ID=1 | ZOOKEEPER_SERVERS=" + list} }
+	for _, list := range []string{
+		"server.1=a:1:2", "server.2=[::1]:1:2;", "server.1=a:1:2:participant;0.0.0.0:2181", "a:1:2;2181",
+	} {
+		outcomes[list] = outcome{scene: with(list), has: "clientPort=2181", lacks: "server.", warning: "one server"}
+	}
+	for _, rest := range []string{" server.2=b:1:2", ";server.2=b:1:2", ",server.2=b:1:2", ";b:1:2", ";b:1", " b"} {
+		outcomes[rest] = outcome{scene: with("server.1=a:1:2" + rest), refusal: "would run standalone"}
+	}
+	check(t, outcomes)
+}
+
+// Bitnami's image overwrites ZOO_DATA_DIR, so its data is not where the variable says.
+func TestUnusedDataOnTheSameVolume(t *testing.T) {
+	const root = "/bitnami/zookeeper"
+	with := func(env string, names ...string) scene {
+		s := scene{env: "ZOO_DATA_DIR=" + env, mounted: root, files: map[string]string{}}
+		for _, name := range names {
+			s.files[root+name] = ""
+		}
+		return s
+	}
+	const zooKeeper, unused = "/data/version-2/log.1", "the data in " + root + "/data is not used"
+	check(t, map[string]outcome{
+		"no data":           {scene: with(root), has: "dataDir=" + root},
+		"a new server":      {scene: with(root, zooKeeper), refusal: root + "/data holds ZooKeeper's data"},
+		"one that has run":  {scene: with(root, zooKeeper, "/log.1"), has: "dataDir=" + root, warning: unused},
+		"another directory": {scene: with(root+"/new", zooKeeper), has: "dataDir=" + root + "/new", warning: unused},
+		"as advised":        {scene: with(root+"/data", zooKeeper), has: "dataDir=" + root + "/data"},
+		"its own log":       {scene: with(root+" | ZOO_DATA_LOG_DIR="+root+"/data", "/data/log.1"), has: "myid=1"},
+		"unreadable": {
+			scene: scene{env: "ZOO_DATA_DIR=" + root, mounted: root, private: root + "/data"}, has: "myid=1", warning: unused,
+		},
+	})
+}
+
+func TestIgnoredConfigs(t *testing.T) {
+	const (
+		one      = "server.1=a:1:2\n#server.2=b:1:2\n"
+		two      = one + "server.2 = b:1:2\n"
+		kafka    = "/etc/kafka/zookeeper.properties"
+		template = "/etc/confluent/docker/zookeeper.properties.template"
+		sample   = "/opt/bitnami/zookeeper/conf/zoo_sample.cfg"
+		old      = "/bitnami/zookeeper/conf/zoo.cfg"
+	)
+	type files = map[string]string
+	outcomes := map[string]outcome{
+		"a loop over the variable": {
+			scene: scene{files: files{template: "{% for s in all %}\nserver.{{ loop.index }}={{ s }}\n{% endfor %}\n"}},
+			has:   "myid=1", warning: "is ignored",
+		},
+		"a dynamic file": {scene: scene{files: files{kafka: "dynamicConfigFile=/d/f", "/d/f": two}}, refusal: kafka},
+		"already an ensemble": {
+			scene: scene{env: confluentThree + " | ZOOKEEPER_SERVER_ID=1", files: files{kafka: two}},
+			has:   "server.3=c:1:2", warning: "is ignored",
+		},
+		"in use":                {scene: scene{env: "ZOO_CONF_DIR=" + path.Dir(old), files: files{old: two}}, has: "myid=1"},
+		"unused by Bitnami too": {scene: scene{files: files{bitnamiConfig: "a=b", sample: two}}, has: "a=b"},
+	}
+	for _, name := range []string{kafka, template, sample, old, "/opt/bitnami/zookeeper/conf.default/zoo.cfg"} {
+		outcomes["one in "+name] = outcome{scene: scene{files: files{name: one}}, has: "myid=1", warning: name}
+		outcomes["two in "+name] = outcome{scene: scene{files: files{name: two}}, refusal: name + " lists several"}
+	}
+	check(t, outcomes)
 }

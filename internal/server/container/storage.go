@@ -155,14 +155,22 @@ func (p place) String() string {
 	return fmt.Sprintf("%s (with %s)", p.data, p.log)
 }
 
-// warnOfUnused names each foreign volume or directory that does not get the data.
-func (t *translation) warnOfUnused(s *storage, used place, foreign []place) {
+// checkUnused names each foreign volume or directory that does not get the data. It refuses a new
+// server in a parent of ZooKeeper's directory: Bitnami's image overwrites ZOO_DATA_DIR, so a wrong
+// value goes unnoticed there.
+func (t *translation) checkUnused(s *storage, used place, foreign []place) {
+	isNew := !s.holds(used.data) && !s.holdsQuoll(used.log)
+	unused := func(dir string) bool { return s.holds(dir) && !s.same(dir, used.log) }
 	for _, p := range foreign {
 		onVolume := p.volume != "" && s.mounts.of(used.data).point == p.volume
 		switch {
-		case s.same(p.data, used.data) || s.same(p.log, used.data) || onVolume || (p.volume == "" && !p.named):
-		case s.holds(p.data) || s.holds(p.log):
+		case s.same(p.data, used.data) || s.same(p.log, used.data) || (p.volume == "" && !p.named):
+		case isNew && within(p.data, absolute(used.data)) && s.holdsZooKeeper(p.data):
+			t.refuse("%s holds ZooKeeper's data, but this server would start with an empty tree in %s: "+
+				"set ZOO_DATA_DIR or dataDir to %[1]s or, to start empty, move that data away", p.data, used.data)
+		case unused(p.data) || unused(p.log) || (onVolume && s.hidden(p.data)):
 			t.warn("the data in %s is not used, because the configuration names %s", p, used)
+		case onVolume: // the volume gets the data, in another directory
 		case used.data != defaultDataDir || !s.holdsQuoll(used.data):
 			t.warn("%s is not used: the data is kept in %s", cmp.Or(p.volume, p.data), used)
 		default:
