@@ -33,6 +33,10 @@ type Diagnosis struct {
 	HeldBack    []HeldBack `json:"held_back,omitempty"`   // on a follower, at most itself
 	Settings    []Setting  `json:"settings,omitempty"`    // only if mntr or conf is in the whitelist
 	Ineffective []string   `json:"ineffective,omitempty"` // keys that need a second one; only with conf
+
+	// Loopback is true if the peer ports are bound to a loopback address while another member's
+	// address is not one. v0.6.0 and earlier omit it.
+	Loopback bool `json:"loopback,omitempty"`
 }
 
 // HeldBack is a voter that outranks the leader, but does not get the leadership.

@@ -13,7 +13,9 @@ import (
 	"time"
 	"unicode"
 
+	"quoll/internal/dns"
 	"quoll/internal/peers"
+	"quoll/internal/server/members"
 	"quoll/secure"
 	"quoll/transport/fourletter"
 	"quoll/zab"
@@ -27,6 +29,7 @@ func (s *Service) Diagnosis() fourletter.Diagnosis {
 	d.Release = s.release
 	d.Settings = sharedSettings(&s.cfg)
 	d.Ineffective = s.cfg.Ineffective
+	d.Loopback = s.loopback.Load()
 	ensemble := s.ensembleOf(r)
 	for _, m := range ensemble.Members() {
 		if ensemble.Hierarchical() && !m.Observer {
@@ -200,4 +203,21 @@ func (s *Service) probePeers(ctx context.Context) {
 func probeDue(mesh, link peers.Status, now time.Time) bool {
 	stale := !link.ProbedAt.After(mesh.Since) || now.Sub(link.ProbedAt) >= probeInterval
 	return mesh.Up && mesh.AcceptsProbes && (stale || !link.BlockedSince.IsZero())
+}
+
+// checkLoopback finds out whether the peer ports are out of the other members' reach. Their names
+// may begin to resolve only after this server has started.
+func (s *Service) checkLoopback(ctx context.Context) {
+	for {
+		found, err := members.WarnOfLoopback(ctx, &s.cfg, s.mesh.Addr(), dns.System, s.logger)
+		if err == nil {
+			s.loopback.Store(found)
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(probeInterval):
+		}
+	}
 }

@@ -108,6 +108,7 @@ type Service struct {
 
 	words        *admin.Words
 	refreshed    atomic.Pointer[[]metrics.Metric] // written by refreshMetrics
+	loopback     atomic.Bool                      // written by checkLoopback
 	lastHour     lastHour
 	snapshotPace pace
 	restorer     restorer
@@ -152,6 +153,7 @@ func (s *Service) Start(ctx context.Context) {
 	s.wg.Go(func() { s.runRestores(ctx) })
 	if s.links != nil {
 		s.wg.Go(func() { s.probePeers(ctx) })
+		s.wg.Go(func() { s.checkLoopback(ctx) })
 	}
 	s.openPorts(ctx)
 }

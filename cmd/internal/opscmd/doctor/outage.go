@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quoll/internal/peers"
 	"quoll/transport/fourletter"
 	"quoll/zab"
 )
@@ -139,7 +140,7 @@ func explainOutage(idle []Server, v scope) (f Finding, ok bool) {
 	misplaced, full := having(idle, fourletter.Misplaced), having(idle, fourletter.DiskFull)
 	unsynced, conflicting := having(idle, fourletter.Unsynced), with(idle, inConflict)
 	corrupt := with(idle, hasCorruptFiles)
-	cut := partitioned(idle)
+	cut, loopback := partitioned(idle), with(idle, onLoopback)
 	missing := missingVoters(idle)
 	evident, failed := evidentBrokenLinks(idle), brokenLinksBetween(idle, idle)
 	switch {
@@ -151,6 +152,8 @@ func explainOutage(idle []Server, v scope) (f Finding, ok bool) {
 	case len(full) > 0:
 		return finding(full, "these servers may not vote: their disks are full",
 			"free some space there; they resume by themselves.")
+	case len(loopback) > 0 && len(missing) > 0 && len(evident) == 0:
+		return finding(loopback, loopbackFact, peers.LoopbackRemedy+". Start any server that is stopped.")
 	case len(evident) > 0, len(cut) > 0 && len(failed) > 0:
 		if len(evident) > 0 {
 			failed = evident
