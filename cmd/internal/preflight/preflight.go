@@ -4,6 +4,7 @@
 package preflight
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,8 +16,10 @@ import (
 	"quoll/config"
 	"quoll/internal/core/datafiles"
 	"quoll/internal/data/startup"
+	"quoll/internal/dns"
 	"quoll/internal/platform"
 	"quoll/internal/server/auth"
+	"quoll/internal/server/members"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/metrics"
@@ -37,9 +40,9 @@ func Settings(cfg config.Config, logger *slog.Logger) error {
 	return err
 }
 
-// Address checks that this host has the address of the server.N line that myid selects. A nil
-// network is TCP.
-func Address(cfg config.Config, network transport.Network) error {
+// Address checks that this host has the address of the server.N line that myid selects, and warns
+// if the other members cannot reach it. A nil network is TCP.
+func Address(ctx context.Context, cfg config.Config, network transport.Network, logger *slog.Logger) error {
 	self, ok := cfg.Self()
 	if !ok || cfg.ListenOnAllIPs {
 		return nil
@@ -53,6 +56,8 @@ func Address(cfg config.Config, network transport.Network) error {
 			"this host cannot listen on %s (%v): check myid and the host name; behind NAT, set quorumListenOnAllIPs=true",
 			self.Host, err)}
 	}
+	// A server starts although a peer's name does not resolve.
+	_, _ = members.WarnOfLoopback(ctx, &cfg, listener.Addr(), dns.System, logger)
 	return listener.Close()
 }
 
@@ -67,6 +72,18 @@ func Directories(cfg config.Config, logger *slog.Logger) error {
 		errs = append(errs, writableAuditFile(cfg.AuditFile, logger))
 	}
 	return errors.Join(errs...)
+}
+
+// Data checks the marker files and the names of the data files, as a start does. It expects that
+// Settings and Directories have passed.
+func Data(cfg config.Config, logger *slog.Logger) error {
+	cfg.SetDefaults()
+	o, err := startup.OptionsOf(&cfg)
+	if err != nil {
+		return err
+	}
+	o.Logger = logger
+	return startup.Precheck(o)
 }
 
 // usableDir checks dir and the server's files in it. It reports only the first such file, since

@@ -12,7 +12,11 @@ import (
 
 // check is serve --check. It names the user, because permissions depend on who runs it.
 func (s *serveCmd) check(c *cli.Console, cfg quoll.Config, logger *slog.Logger) error {
-	err := errors.Join(preflight.Settings(cfg, logger), preflight.Directories(cfg, logger), preflight.Address(cfg, c.Network))
+	err := errors.Join(preflight.Settings(cfg, logger), preflight.Directories(cfg, logger))
+	if err == nil {
+		err = preflight.Data(cfg, logger)
+	}
+	err = errors.Join(err, preflight.Address(c.Ctx, cfg, c.Network, logger))
 	if err != nil {
 		return reportConfigErrors(c, err)
 	}

@@ -102,3 +102,22 @@ func TestCheckBesideRunningServer(t *testing.T) {
 	require.Equal(t, cli.ExitFailure, clitest.Invoke(t, "", "serve", "--check", "-Djava.security.auth.login.config=missing", file).Code)
 	require.Zero(t, clitest.Invoke(t, "", "health", "--config", file).Code)
 }
+
+func TestCheckFindsANewLogDirectory(t *testing.T) {
+	dir := filepath.ToSlash(t.TempDir())
+	const segment = "/log.0000000001"
+	require.NoError(t, os.WriteFile(dir+segment, []byte("never read"), 0o600))
+	require.NoError(t, os.Mkdir(dir+"/fast", 0o700))
+	file := clitest.ZooCfg(t, fmt.Sprintf("clientPort=2181\ndataDir=%s\ndataLogDir=%[1]s/fast\n", dir))
+
+	before := listing(t, dir)
+	r := clitest.Invoke(t, "", "serve", "--check", file)
+	require.Equal(t, cli.ExitFailure, r.Code)
+	require.Contains(t, r.Err, "move the log.* files")
+	require.Equal(t, before, listing(t, dir))
+
+	require.NoError(t, os.Rename(dir+segment, dir+"/fast"+segment))
+	r = clitest.Invoke(t, "", "serve", "--check", file)
+	require.Zero(t, r.Code, r.Err)
+	require.Empty(t, r.Err)
+}

@@ -131,7 +131,8 @@ func staleImport(o log.Options) error {
 	return nil
 }
 
-// endsAt reports whether z is the newest snapshot and the log holds no txn after it.
+// endsAt reports whether z is the newest snapshot and the log holds no txn after it. A segment that
+// Precheck leaves unread may hold one.
 func endsAt(o log.Options, z zab.Zxid) bool {
 	snapshots, _ := log.SnapshotFiles(o.FS, o.SnapDir) // an unreadable directory fails when the log is opened
 	if len(snapshots) == 0 || path.Base(snapshots[len(snapshots)-1]) != log.SnapshotName(z) {
@@ -145,7 +146,7 @@ func endsAt(o log.Options, z zab.Zxid) bool {
 			}
 			return nil
 		})
-		return errors.Is(err, io.EOF)
+		return errors.Is(err, io.EOF) || errors.Is(err, errUnread)
 	})
 }
 

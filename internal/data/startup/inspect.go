@@ -32,11 +32,7 @@ func Inspect(o Options) (*Inspection, error) {
 	}
 	disk := vfs.NewOverlay(o.Log.FS)
 	defer disk.Close()
-	o.Log.FS, o.Log.OnSync = disk, nil
-	o.Log.Alone, o.Log.Silent = false, false
-	if err := remove(o.Log, log.InitializeName, log.SilentName); err != nil {
-		return nil, err
-	}
+	o.Log.FS = disk
 	if err := in.classify(o.Log); err != nil {
 		return nil, err
 	}
@@ -92,8 +88,13 @@ func glance(o *Options) (*Inspection, error) {
 }
 
 // classify sets Log and Problem by opening the log in memory: first without marker files, and, if
-// that fails, with the marker file that would override the problem.
+// that fails, with the marker file that would override the problem. o.FS must be an overlay.
 func (in *Inspection) classify(o log.Options) error {
+	o.Alone, o.Silent = false, false
+	if err := remove(o, log.InitializeName, log.SilentName); err != nil {
+		return err
+	}
+
 	found, err := rehearse(o, "")
 	corrupt, refused := errors.AsType[*log.CorruptError](err)
 	switch {

@@ -85,6 +85,9 @@ func forgetConversion(o log.Options) error {
 	return m.Write(o.FS, o.SnapDir)
 }
 
+// errSealed means that ZooKeeper's files are the host's data.
+var errSealed = errors.New("sealed")
+
 // checkMigration returns an error if this server must not start because ZooKeeper may be running
 // instead, on this host or on a quorum of the others.
 func checkMigration(o *Options) error {
@@ -93,8 +96,8 @@ func checkMigration(o *Options) error {
 	case m == nil:
 		return err
 	case !m.Serves:
-		return fmt.Errorf("%s is sealed, because this host has moved back to ZooKeeper or its move to Quoll is incomplete: "+
-			"stop ZooKeeper and run `quoll migrate in`, or run `quoll migrate out` and start ZooKeeper", dir)
+		return fmt.Errorf("%s is %w, because this host has moved back to ZooKeeper or its move to Quoll is incomplete: "+
+			"stop ZooKeeper and run `quoll migrate in`, or run `quoll migrate out` and start ZooKeeper", dir, errSealed)
 	case m.Converted != nil && o.Members != nil && !SameVoters(m.Voters, VotersIn(o.Members.Append(nil))) && endsAt(o.Log, m.Converted.Zxid):
 		return fmt.Errorf("the data in %s comes from a ZooKeeper with the voters %q, but the configuration has %q: "+
 			"use ZooKeeper's server, group and weight lines until this server has joined, or both systems could have a quorum",
