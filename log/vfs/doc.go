@@ -3,7 +3,7 @@
 // OS is the real file system. Mem is an in-memory disk that can simulate power loss: driven by a
 // seed, each unsynced sector is kept, lost or garbled, and unsynced directory changes may be
 // undone. Fault wraps an FS to count operations and inject failures. Overlay keeps changes to an FS
-// in memory.
+// in memory. Pinned is OS for a process whose directories may be moved or unmounted.
 //
 // The log relies on the following contract, and Mem guarantees nothing more:
 //

@@ -20,6 +20,10 @@ func TestDisks(t *testing.T) {
 	disks := map[string]func(*testing.T) (vfs.FS, string){
 		"os":  func(t *testing.T) (vfs.FS, string) { return vfs.OS(), path.Join(t.TempDir(), "a/b") },
 		"mem": mem,
+		"pinned": func(t *testing.T) (vfs.FS, string) {
+			dir := t.TempDir()
+			return pinned(t, dir), path.Join(dir, "a/b")
+		},
 		"fault": func(t *testing.T) (vfs.FS, string) {
 			d, dir := mem(t)
 			return vfs.NewFault(d, nil), dir
@@ -34,6 +38,18 @@ func TestDisks(t *testing.T) {
 		t.Run(name+"/names", func(t *testing.T) { testNames(t, disk) })
 		t.Run(name+"/lock", func(t *testing.T) { testLock(t, disk) })
 	}
+}
+
+// pinned returns a Pinned that has locked dirs.
+func pinned(t *testing.T, dirs ...string) *vfs.Pinned {
+	t.Helper()
+	disk := new(vfs.Pinned)
+	for _, dir := range dirs {
+		lock, err := disk.Lock(path.Join(dir, "LOCK"))
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, lock.Close()) })
+	}
+	return disk
 }
 
 func testFiles(t *testing.T, disk func(*testing.T) (vfs.FS, string)) {

@@ -52,7 +52,7 @@ func (s *Service) Metrics() []metrics.Metric {
 			conflict),
 		metrics.NewGauge("quoll_disk_behind", "1 while this server turns clients away because its disk is behind the quorum's.", behind),
 		metrics.NewDecimal("quoll_log_stall_seconds", "How long the log write in progress has taken; 0 if there is none.", s.store.Stalled().Seconds()),
-		metrics.NewGauge("quoll_corrupt_files", "Corrupt log segments and snapshots that await repair.", s.store.CorruptFiles()),
+		metrics.NewGauge("quoll_corrupt_files", "Corrupt log segments and snapshots that await repair, and replaced data directories.", s.store.CorruptFiles()),
 		metrics.NewGauge("quoll_epoch", "Epoch of the last transaction in the log.", uint64(r.Logged.Epoch())),
 		metrics.NewGauge("quoll_epoch_txns", "Counter of the last transaction in the log within its epoch.", r.Logged.Counter()),
 		metrics.NewGauge("quoll_client_bytes", "Memory held by queued requests and unread responses.", s.clients.Stats().Memory),

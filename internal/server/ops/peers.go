@@ -25,7 +25,7 @@ import (
 func (s *Service) Diagnosis() fourletter.Diagnosis {
 	r := s.loop.Role()
 	d := r.Diagnosis
-	d.Peers, d.CorruptFiles = s.peers(r), s.log.CorruptFiles()
+	d.Peers, d.CorruptFiles = s.peers(r), append(s.store.ReplacedDirectories(), s.log.CorruptFiles()...)
 	d.Release = s.release
 	d.Settings = sharedSettings(&s.cfg)
 	d.Ineffective = s.cfg.Ineffective

@@ -89,8 +89,9 @@ func (s *Store) tickRepair(now time.Time) {
 	}
 }
 
-// CorruptFiles returns how many files awaited repair at the last Tick. It is safe for concurrent use.
-func (s *Store) CorruptFiles() int64 { return s.scrub.corrupt.Load() }
+// CorruptFiles returns how many files awaited repair at the last Tick, plus the replaced
+// directories. It is safe for concurrent use.
+func (s *Store) CorruptFiles() int64 { return s.scrub.corrupt.Load() + int64(len(s.ReplacedDirectories())) }
 
 // roll ends the current segment if it is corrupt. If it cannot create another, it leaves that to the
 // next repair, because writes can continue in the space that the segment has reserved.
@@ -108,6 +109,9 @@ func (w *writer) roll(ctx context.Context) error {
 
 // create writes the snapshot at z, as part of a repair if one was due when it began.
 func (n *snapshotter) create(z zab.Zxid, write func(io.Writer) error) error {
+	if err := n.opts.Directories.check(n.opts.Config.DataDir); err != nil {
+		return err // waiting would keep the view, and with it a second copy of the tree
+	}
 	if !n.repairing {
 		return n.log.CreateSnapshot(z, write)
 	}

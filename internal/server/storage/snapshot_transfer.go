@@ -47,6 +47,9 @@ func (r *receiver) Read(from, to zab.Zxid, f func([]zab.Txn) error) error {
 // ReceiveSnapshot implements transport.Storage. It stores the leader's snapshot and builds its
 // tree. The live tree stays in use until the new epoch is durable (R10).
 func (r *receiver) ReceiveSnapshot(z zab.Zxid, size int64, from io.Reader) error {
+	if err := r.opts.Directories.check(r.opts.Config.DataDir); err != nil {
+		return err // waiting would leave a link behind with each attempt to sync
+	}
 	t, err := LoadTree(r.opts.Tree, func(restore func(io.Reader) error) error {
 		return r.log.ReceiveSnapshot(z, size, from, restore)
 	})

@@ -7,6 +7,8 @@
 //     covers every record appended before it (R1).
 //   - A failed write or fsync is fatal (R20). A full disk is not: the writer retries, and
 //     acknowledges nothing until it succeeds.
+//   - Files are written only in the directories that the server opened, whatever their paths lead
+//     to later.
 //   - Transactions that are not yet durable occupy a bounded amount of memory. At the bound, Admit
 //     applies backpressure to the links.
 //   - The tree may be ahead of the durable log, but snapshots and the commit position never are
@@ -46,6 +48,9 @@ type Options struct {
 	WriteTimes *metrics.WriteTimes
 	Logger     *slog.Logger
 
+	// Directories is the file system under the log, or nil if that is not the real one.
+	Directories *Directories
+
 	// Live returns the tree that transactions are applied to. Only the event loop calls it.
 	Live func() *tree.Tree
 	// Send sends a message whose records have become durable.
@@ -75,11 +80,12 @@ type Store struct {
 	end     logEnd
 	scrub   scrubber
 	repairs repairSchedule
+	dirs    *Directories
 }
 
 // New returns a Store for an open log. The caller closes the log after Run has returned.
 func New(l *log.Log, opts Options) *Store {
-	s := &Store{receiver: receiver{log: l, opts: &opts}}
+	s := &Store{receiver: receiver{log: l, opts: &opts}, dirs: opts.Directories}
 	s.commits = commitRecorder{disk: opts.Config.FS, dir: opts.Config.DataDir, logger: opts.Logger, changed: make(chan struct{}, 1)}
 	s.commits.urgent, s.commits.maxBytes = make(chan struct{}, 1), opts.Config.MemoryLimit/32
 	s.stall = stallWatch{threshold: opts.Config.FsyncWarning, logger: opts.Logger}
@@ -97,6 +103,7 @@ func (s *Store) Run(ctx context.Context) {
 	wg.Go(func() { s.commits.run(ctx, &s.end) })
 	wg.Go(func() { s.scrub.scrubDaily(ctx) })
 	wg.Go(func() { s.scrub.checkSuspects(ctx) })
+	wg.Go(func() { s.dirs.watch(ctx) })
 	s.snapshotter.run(ctx, &s.end)
 	wg.Wait()
 }

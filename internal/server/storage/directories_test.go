@@ -1,0 +1,50 @@
+//go:build unix
+
+package storage
+
+import (
+	"log/slog"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/config"
+)
+
+func TestReplacedDirectoryFailsSnapshotsAndDelaysTheExit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, dirs := t.TempDir(), NewDirectories(t.Context(), slog.New(slog.DiscardHandler))
+		lock, err := dirs.Lock(dir + "/LOCK")
+		require.NoError(t, err)
+		defer lock.Close()
+		dirs.AwaitExit(errDisk)
+
+		require.NoError(t, os.Rename(dir, dir+".moved"))
+		s := New(nil, Options{Config: &config.Config{DataDir: dir}, Directories: dirs})
+		require.ErrorIs(t, s.create(1, nil), errReplaced)
+		require.ErrorIs(t, s.ReceiveSnapshot(1, 0, strings.NewReader("")), errReplaced)
+		require.Equal(t, []string{dir}, s.ReplacedDirectories())
+
+		exited := make(chan bool, 1)
+		go func() {
+			dirs.AwaitExit(errDisk)
+			exited <- true
+		}()
+		time.Sleep(time.Minute)
+		require.Empty(t, exited)
+		require.NoError(t, os.Rename(dir+".moved", dir))
+		<-exited
+		require.Empty(t, s.ReplacedDirectories())
+	})
+}
+
+func TestInnermostMount(t *testing.T) {
+	const table = "/dev/b /mnt/my\\040disk ext4 rw 0 0\n/dev/a / ext4 rw 0 0\n/dev/c /data xfs rw 0 0\n"
+	for dir, want := range map[string]string{"/data": "/data", "/datalog": "/", "/mnt/my disk/zk": "/mnt/my disk"} {
+		require.Equal(t, want, innermostMount(table, dir))
+	}
+}
