@@ -198,7 +198,7 @@ var ensembleGroup = keyGroup{title: "Ensemble", keys: []keyRule{
 	{
 		name: "syncLimit", kind: kindTicks, def: "`5`", direct: true,
 		doc: "Time without a message after which the leader and a follower or observer " +
-			"disconnect from each other.",
+			"disconnect from each other. The time is capped at 24 hours.",
 		set: keyCount(func(c *Config) *int { return &c.SyncLimit }, positive),
 	},
 	{

@@ -101,8 +101,12 @@ func Check(t *tree.Tree, l Limits) (err error) {
 			return true
 		}
 		path, acl := t.AppendPath(id, nil), creatable(t.ACL(id))
-		create := wire.CreateTTLRequest{CreateRequest: wire.CreateRequest{Path: path, Data: t.Data(id), ACL: acl}}
-		request = create.Append(request[:0])
+		create := wire.CreateRequest{Path: path, Data: t.Data(id), ACL: acl}
+		if tree.TTL(t.Owner(id)) > 0 {
+			request = (&wire.CreateTTLRequest{CreateRequest: create}).Append(request[:0])
+		} else {
+			request = create.Append(request[:0])
+		}
 		refused := slices.IndexFunc(acl, func(entry wire.ACL) bool {
 			_, code := l.Rules.FixUp([]wire.ACL{entry}, nil)
 			return code != wire.OK
@@ -112,7 +116,8 @@ func Check(t *tree.Tree, l Limits) (err error) {
 			err = fmt.Errorf("%q: its ACL has an entry of the scheme %s that this server rejects: enable the scheme in zoo.cfg",
 				path, acl[refused].Scheme)
 		case len(request)+headerBytes > l.Request:
-			err = fmt.Errorf("%q has %d bytes, but this server limits requests to %d: raise jute.maxbuffer on all servers", path, len(t.Data(id)), l.Request)
+			err = fmt.Errorf("%q has %d bytes, but this server limits requests to %d: "+
+				"raise jute.maxbuffer on all servers, or restore offline", path, len(t.Data(id)), l.Request)
 		case tree.TTL(t.Owner(id)) > 0 && !l.TTL:
 			err = fmt.Errorf("%q is a TTL znode, which this server does not allow: set extendedTypesEnabled=true in zoo.cfg on all servers", path)
 		case tree.MalformedQuota(path, t.Data(id)):

@@ -3,6 +3,7 @@ package ops
 import (
 	"context"
 	"io"
+	"math"
 	"net/netip"
 	"slices"
 	"time"
@@ -34,7 +35,8 @@ func (s *Service) Backup(w io.Writer, remote netip.AddrPort, digest string, prov
 	default:
 		var applied zab.Zxid
 		s.loop.ReadTree(func(t *tree.Tree) { applied = t.Applied() })
-		ctx, cancel := context.WithTimeout(s.ctx, time.Duration(s.cfg.SyncLimit)*s.cfg.TickTime)
+		ticks := min(time.Duration(s.cfg.SyncLimit), math.MaxInt64/s.cfg.TickTime) // the product must not overflow
+		ctx, cancel := context.WithTimeout(s.ctx, ticks*s.cfg.TickTime)
 		defer cancel()
 		if s.store.AwaitDurable(ctx, applied) != nil {
 			return backup.Refuse(w, diskBehind)

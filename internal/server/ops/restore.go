@@ -68,7 +68,9 @@ func (s *Service) readBackup(f *admin.File) (*tree.Tree, error) {
 	case err != nil:
 		return nil, admin.Refuse(http.StatusBadRequest, "nothing was changed, because the file cannot be restored: %v", err)
 	}
-	limits := restore.Limits{Request: s.cfg.MaxBuffer, Rules: tree.NewRules(s.treeOptions), TTL: s.cfg.ExtendedTypes}
+	const createGrowth = 44 // bytes by which the transaction of a create exceeds its request
+	largest := min(s.cfg.MaxBuffer, s.treeOptions.MaxTxnBytes-createGrowth)
+	limits := restore.Limits{Request: largest, Rules: tree.NewRules(s.treeOptions), TTL: s.cfg.ExtendedTypes}
 	err = restore.Check(t, limits)
 	if err != nil {
 		return nil, admin.Refuse(http.StatusBadRequest, "nothing was changed: %v", err)

@@ -161,7 +161,7 @@ func (w *writer) drain() bool {
 	if len(w.records) == 0 {
 		return true
 	}
-	err := w.log.Append(w.records)
+	err := w.appendToLog(w.records)
 	if err == nil {
 		err = w.log.Sync()
 	}
@@ -186,10 +186,17 @@ func (w *writer) prepareSegments(ctx context.Context) {
 	}
 }
 
+func (w *writer) appendToLog(records []zab.Record) error {
+	if err := checkSizes(records); err != nil {
+		return err
+	}
+	return w.log.Append(records)
+}
+
 // write makes records durable, retrying while the disk is full. Any other error is fatal (R20),
 // because the contents of the file are unknown after a failed fsync.
 func (w *writer) write(ctx context.Context, records []zab.Record) error {
-	if err := w.log.Append(records); err != nil {
+	if err := w.appendToLog(records); err != nil {
 		return err
 	}
 	full := false

@@ -91,7 +91,9 @@ func (s *Store) tickRepair(now time.Time) {
 
 // CorruptFiles returns how many files awaited repair at the last Tick, plus the replaced
 // directories. It is safe for concurrent use.
-func (s *Store) CorruptFiles() int64 { return s.scrub.corrupt.Load() + int64(len(s.ReplacedDirectories())) }
+func (s *Store) CorruptFiles() int64 {
+	return s.scrub.corrupt.Load() + int64(len(s.ReplacedDirectories()))
+}
 
 // roll ends the current segment if it is corrupt. If it cannot create another, it leaves that to the
 // next repair, because writes can continue in the space that the segment has reserved.

@@ -281,3 +281,23 @@ func TestReceivedTrees(t *testing.T) {
 		require.Len(t, f.failed, 1, "the log has failed")
 	})
 }
+
+func TestOversizedTxnStopsTheServer(t *testing.T) {
+	for op, advice := range map[wire.Op]string{wire.OpCloseSession: "`quoll restore", wire.OpCreate: "upgrade"} {
+		withStore(t, func(f *fixture) {
+			data := make([]byte, log.MaxData+1)
+			jute.AppendInt(data[:28], int32(op))
+			f.Append([]zab.Record{{Kind: zab.RecordTxn, Zxid: zab.MakeZxid(1, 1), Data: data}}, []zab.Envelope{{}})
+			require.ErrorContains(f.t, <-f.failed, advice)
+			require.Empty(f.t, f.sent)
+		})
+	}
+}
+
+func TestShutdownSkipsAnOversizedTxn(t *testing.T) {
+	withStore(t, func(f *fixture) {
+		f.stop()
+		f.Append([]zab.Record{{Kind: zab.RecordTxn, Zxid: zab.MakeZxid(1, 1), Data: make([]byte, log.MaxData+1)}}, nil)
+		require.False(f.t, f.drain())
+	})
+}
