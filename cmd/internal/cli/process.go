@@ -2,10 +2,14 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"os"
 	"os/signal"
 	"syscall"
 )
+
+// ErrAbort, as the cause of Console.Ctx, stops a server without a drain. Tests use it for a crash.
+var ErrAbort = errors.New("aborted")
 
 // StopSignals returns the signals that stop a command gracefully. A signal that the parent
 // process ignores stays ignored, as in a JVM; nohup and background jobs rely on that.

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"quoll/cmd/internal/cli"
 )
 
 const (
@@ -134,6 +136,9 @@ func (h *host) mount(dirs ...string) {
 func (h *host) crash() {
 	for _, dir := range []string{dataDir, logDir} {
 		h.lab.copyDir(h.path(dir+".crashed"), h.path(dir))
+	}
+	if h.running() {
+		h.process.terminate(cli.ErrAbort)
 	}
 	h.stop()
 	for _, dir := range []string{dataDir, logDir} {

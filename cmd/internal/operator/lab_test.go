@@ -152,7 +152,7 @@ func (h *host) resolve(addr string) string {
 // process is one run of the quoll command.
 type process struct {
 	host      *host
-	terminate context.CancelFunc
+	terminate context.CancelCauseFunc
 	done      chan struct{}
 	code      int // valid once done is closed
 	output    bytes.Buffer
@@ -171,7 +171,7 @@ func (p *process) Write(text []byte) (int, error) {
 	p.host.lab.mu.Lock()
 	defer p.host.lab.mu.Unlock()
 	if p.output.Len() > maxOutput {
-		p.terminate()
+		p.terminate(nil)
 	}
 	return p.output.Write(text)
 }
@@ -184,11 +184,11 @@ func (p *process) said() string {
 
 func (h *host) spawn(args ...string) *process {
 	h.lab.notef("%s$ quoll %s", h, strings.Join(args, " "))
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancelCause(context.Background())
 	p := &process{host: h, terminate: cancel, done: make(chan struct{})}
 	go func() {
 		defer close(p.done)
-		defer cancel()
+		defer cancel(nil)
 		defer func() {
 			if r := recover(); r != nil { // fail this run, with its transcript, instead of the whole batch
 				p.code = 2
@@ -220,7 +220,7 @@ func (h *host) start() {
 func (h *host) stop() {
 	if h.running() {
 		h.lab.notef("%s$ stop", h)
-		h.process.terminate()
+		h.process.terminate(nil)
 		<-h.process.done
 	}
 	h.process = nil
