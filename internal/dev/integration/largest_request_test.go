@@ -51,7 +51,7 @@ func testLargestRequest(t *testing.T, size int, refusal error, limits func(*quol
 		withRestore(c)
 		limits(c)
 	}
-	dial := func(e *ensemble, i int) *client.Client { return e.dial(client.Options{MaxFrame: 2 * size}, i) }
+	dial := func(e *ensemble, i int) *client.Client { return e.dial(client.Options{}, i) }
 	requireData := func(e *ensemble, i int) {
 		results, err := dial(e, i).MultiRead(e.ctx, wire.MultiOp{Op: wire.OpGetData, Path: []byte("/a")})
 		require.NoError(e.t, err)
