@@ -89,7 +89,8 @@ func unavailable(servers []Server) (all []Finding) {
 			if s.DiskBehind {
 				all = append(all, Finding{
 					NotServing, s.Name, "is not serving clients: its disk is behind the quorum's",
-					"It resumes when its disk recovers. Until then the quorum cannot rely on it: stop no other server.", ownDisk,
+					"It resumes when its disk recovers. Until then the quorum cannot rely on it: stop no other server.",
+					ownDisk + ifReplaced,
 				})
 			}
 		}
