@@ -68,6 +68,7 @@ func (e *Election) tickSetbacks(out *Out) {
 		e.setSetback(e.cfg.ID, setback{times: own.times})
 		changed = true
 	}
+
 	if e.quorumWith(func(id zab.ServerID) bool { return e.received[id].State == Looking }) {
 		for id, s := range e.setbacks {
 			if s.ticksLeft > 0 && s.patience > 0 && e.hasSupporters(id) {
@@ -79,6 +80,7 @@ func (e *Election) tickSetbacks(out *Out) {
 			e.setbacks[id] = s
 		}
 	}
+
 	if candidate := e.vote.Leader; e.heldUp() {
 		s := e.setbacks[candidate]
 		s.waited += e.blame(candidate)
@@ -91,6 +93,7 @@ func (e *Election) tickSetbacks(out *Out) {
 			changed = true
 		}
 	}
+
 	if changed {
 		e.own = e.candidacy()
 		e.enterRound(e.highestRound+1, e.own, out)

@@ -22,7 +22,7 @@ const (
 func (s *Set) Add(id ServerID) {
 	n := id.Number()
 	switch {
-	case id == 0:
+	case id == 0: // stands for no server, and is never in a set
 	case n < lowNumbers:
 		s.low[n/64] |= 1 << (n % 64)
 	default:
@@ -37,7 +37,7 @@ func (s *Set) Add(id ServerID) {
 func (s *Set) Remove(id ServerID) {
 	n := id.Number()
 	switch {
-	case id == 0:
+	case id == 0: // stands for no server, and is never in a set
 	case n < lowNumbers:
 		s.low[n/64] &^= 1 << (n % 64)
 	default:
