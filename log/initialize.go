@@ -51,6 +51,7 @@ func (l *Log) ensureUnused(z zab.Zxid) error {
 	if err != nil {
 		return err
 	}
+
 	var found string
 	switch {
 	case len(inv.segments) > 0:
@@ -68,6 +69,7 @@ func (l *Log) ensureUnused(z zab.Zxid) error {
 	if found != "" {
 		return fmt.Errorf("%w: %s; specify an empty directory, or move its contents away", ErrHoldsData, path.Join(dir, found))
 	}
+
 	// Without a snapshot, the initialize marker would stand for an empty tree.
 	for _, name := range append(inv.unfinished, path.Join(dir, initializeName)) {
 		if err := l.fs.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -41,6 +41,7 @@ func (l *Log) takeInventory(dir string) (*inventory, error) {
 	if err != nil {
 		return nil, fmt.Errorf("log: list directory %s: %w", dir, err)
 	}
+
 	inv := &inventory{dir: dir}
 	for _, name := range names {
 		at := path.Join(dir, name)
@@ -54,6 +55,7 @@ func (l *Log) takeInventory(dir string) (*inventory, error) {
 		if strings.HasPrefix(name, sealedPrefix) {
 			inv.zookeeper = at
 		}
+
 		switch name {
 		case initializeName:
 			inv.initialize = at
@@ -76,6 +78,7 @@ func (l *Log) takeInventory(dir string) (*inventory, error) {
 			}
 		}
 	}
+
 	slices.Sort(inv.segments)
 	slices.Sort(inv.snapshots)
 	return inv, nil

@@ -130,7 +130,10 @@ func (r *recovery) truncateTornTail(s *segment, t *scanResult) error {
 		reason = t.err.Error()
 	}
 	r.Torn = &TornTail{
-		Segment: r.log.segmentPath(s), Offset: at, Last: r.replayed.activeBranch().history.Last(), Reason: reason,
+		Segment: r.log.segmentPath(s),
+		Offset:  at,
+		Last:    r.replayed.activeBranch().history.Last(),
+		Reason:  reason,
 	}
 	return r.keepSegment(s, t)
 }
@@ -163,7 +166,10 @@ func (r *recovery) corrupt(sequence uint64, offset int64, err error) error {
 		last = r.replayed.activeBranch().history.Last()
 	}
 	return &CorruptError{
-		Segment: r.log.segmentPath(&segment{sequence: sequence}), Offset: offset, Last: last, Err: err,
+		Segment: r.log.segmentPath(&segment{sequence: sequence}),
+		Offset:  offset,
+		Last:    last,
+		Err:     err,
 	}
 }
 

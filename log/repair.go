@@ -89,6 +89,7 @@ func (l *Log) Repair(z zab.Zxid, write func(io.Writer) error, hooks RepairHooks)
 	if err != nil {
 		return r, err
 	}
+
 	l.mu.Lock()
 	copyable := isCorruption(l.findings.corrupt[fileID{snapshot: z}]) // a corrupt namesake that can be read
 	l.mu.Unlock()
@@ -101,6 +102,7 @@ func (l *Log) Repair(z zab.Zxid, write func(io.Writer) error, hooks RepairHooks)
 		return r, err
 	}
 	r.Snapshot = true
+
 	horizon := l.planRepair(z, z).horizon
 	err = hooks.Announce(horizon)
 	if err != nil {
@@ -266,6 +268,7 @@ func (l *Log) quarantineFile(id fileID, quarantine *Options, r *Repaired) error 
 	if err == nil {
 		err = l.fs.Rename(from, to)
 	}
+
 	if err != nil {
 		// The operator may have removed it, or the rename may have taken effect anyway.
 		if _, serr := l.fs.Stat(from); !errors.Is(serr, fs.ErrNotExist) {
@@ -280,6 +283,7 @@ func (l *Log) quarantineFile(id fileID, quarantine *Options, r *Repaired) error 
 	if err := l.fs.SyncDir(dir); err != nil {
 		return l.fail("sync", dir, err)
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if s := l.segmentAt(id.segment); s != nil {

@@ -244,10 +244,12 @@ func (l *Log) check(id fileID, needed bool, c Check) (stopped error) {
 	if skip {
 		return nil
 	}
+
 	pace := func(bytes int) error {
 		stopped = c.Pace(bytes)
 		return stopped
 	}
+
 	first := l.verify(id, pace)
 	if first == nil || stopped != nil {
 		return stopped
@@ -259,6 +261,8 @@ func (l *Log) check(id fileID, needed bool, c Check) (stopped error) {
 	if !gone && !isCorruption(first) && !isShortage(first) {
 		c.Unreadable(l.pathOf(id), first)
 	}
+
+	// Only a file that fails twice counts as corrupt.
 	second := l.verify(id, pace)
 	if second == nil || stopped != nil {
 		return stopped
@@ -266,10 +270,11 @@ func (l *Log) check(id fileID, needed bool, c Check) (stopped error) {
 	if id.segment == 0 && !isShortage(second) {
 		l.forgetDeletedBefore(id.snapshot)
 	}
+
 	l.mu.Lock()
 	f, corrupt := &l.findings, false
 	switch {
-	case !l.holds(id) || f.isCorrupt(id):
+	case !l.holds(id) || f.isCorrupt(id): // removed or reported meanwhile
 	case isShortage(first), isShortage(second):
 		f.noteSuspect(id, needed)
 	case id.segment == 0 && replaced != f.replaced: // this may have been the previous file of that name
@@ -279,6 +284,7 @@ func (l *Log) check(id fileID, needed bool, c Check) (stopped error) {
 		corrupt = true
 	}
 	l.mu.Unlock()
+
 	if corrupt {
 		c.Corrupt(l.pathOf(id), second)
 	}

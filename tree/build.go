@@ -47,15 +47,25 @@ func (t *Tree) Content() *Content {
 		c.Sessions = append(c.Sessions, *s)
 		return true
 	})
+
 	c.Znodes = func(yield func(*Znode) bool) {
 		var z Znode
 		for id := rootID; id != 0; id = t.nextPreorder(id, rootID) {
 			n := t.at(id)
 			k := t.extra(n)
 			z = Znode{
-				Path: t.AppendPath(id, nil), Data: t.data(n), ACL: []byte(t.acls.at(n.acl).raw),
-				Czxid: n.czxid, Mzxid: n.mzxid, Pzxid: k.pzxid, Ctime: n.ctime, Mtime: n.mtime,
-				Version: n.version, Aversion: n.aversion, Creates: k.creates, Owner: k.owner,
+				Path:     t.AppendPath(id, nil),
+				Data:     t.data(n),
+				ACL:      []byte(t.acls.at(n.acl).raw),
+				Czxid:    n.czxid,
+				Mzxid:    n.mzxid,
+				Pzxid:    k.pzxid,
+				Ctime:    n.ctime,
+				Mtime:    n.mtime,
+				Version:  n.version,
+				Aversion: n.aversion,
+				Creates:  k.creates,
+				Owner:    k.owner,
 			}
 			if !yield(&z) {
 				return
@@ -83,6 +93,8 @@ func (c *Content) WriteStamped(w io.Writer, unsorted iter.Seq[*Znode], stamp fun
 	if unsorted != nil {
 		survey = unsorted
 	}
+
+	// The first iteration collects what precedes the znodes: their count and their ACLs.
 	rules := contentRules{sessions: map[zab.SessionID]bool{}}
 	for _, s := range c.Sessions {
 		rules.session(s.ID)
@@ -102,6 +114,7 @@ func (c *Content) WriteStamped(w io.Writer, unsorted iter.Seq[*Znode], stamp fun
 	if err := cmp.Or(first.err, rules.err); stamp != nil && err != nil {
 		return err
 	}
+
 	if unsorted != nil {
 		slices.Sort(order) // equal states give equal bytes
 	}
@@ -117,15 +130,18 @@ func (c *Content) WriteStamped(w io.Writer, unsorted iter.Seq[*Znode], stamp fun
 		b.sum += sessionTerm(&rec)
 		b.session(&rec)
 	}
+
 	if stamp != nil {
 		stamp(digest(first.sum+b.sum, c.Zxid, count))
 	}
+
 	for z := range c.Znodes {
 		b.write(z)
 		if b.err != nil {
 			break
 		}
 	}
+
 	b.buf = jute.AppendLong(b.buf, int64(digest(b.sum, c.Zxid, count)))
 	b.flush(0)
 	if b.err != nil {
@@ -174,16 +190,23 @@ func (b *builder) add(z *Znode) (name []byte, up int) {
 		}
 		hash = slab.Hash(b.ancestors[len(b.ancestors)-1].hash, name)
 	}
+
 	b.path = append(b.path[:0], path...)
 	b.ancestors = append(b.ancestors, builderFrame{pathLen: len(path), hash: hash, owner: z.Owner})
 	b.node = node{
-		czxid: z.Czxid, mzxid: z.Mzxid, ctime: z.Ctime, mtime: z.Mtime,
-		version: z.Version, aversion: z.Aversion, dataLen: int32(len(z.Data)),
+		czxid:    z.Czxid,
+		mzxid:    z.Mzxid,
+		ctime:    z.Ctime,
+		mtime:    z.Mtime,
+		version:  z.Version,
+		aversion: z.Aversion,
+		dataLen:  int32(len(z.Data)),
 	}
 	if z.Data == nil {
 		b.node.dataLen = -1
 	}
 	b.extra = extra{pzxid: z.Pzxid, owner: z.Owner, creates: z.Creates}
+
 	b.sum += createTerm(hash, &b.node, z.Owner, slab.Hash(seedACL, z.ACL)) + contentTerm(hash, &b.node, z.Data) + childrenTerm(hash, &b.extra)
 	return name, up
 }

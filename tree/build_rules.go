@@ -38,7 +38,7 @@ func (r *contentRules) znode(z *Znode, name []byte, family []builderFrame) {
 	switch {
 	case kindOf(z.Owner) == ephemeral && (root || !r.sessions[z.Owner]):
 		r.fail("no session can own the ephemeral znode %q", string(z.Path))
-	case root:
+	case root: // it has no name or parent to check
 	case !validName(name):
 		r.fail("the znode %q has an invalid name", string(z.Path))
 	case kindOf(family[len(family)-2].owner) == ephemeral:

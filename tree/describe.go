@@ -28,8 +28,9 @@ func DescribeTxn(data []byte, f func(*TxnOp)) (Header, error) {
 	h.decode(&d)
 	code := wire.Code(d.Int())
 	op := TxnOp{Op: h.Op, Code: code}
+
 	switch {
-	case d.Err() != nil:
+	case d.Err() != nil: // reported below
 	case code != wire.OK:
 		f(&op)
 	case h.Op == wire.OpMulti:
@@ -48,6 +49,7 @@ func DescribeTxn(data []byte, f func(*TxnOp)) (Header, error) {
 	default:
 		describe(h.Op, &d, f)
 	}
+
 	if err := d.Err(); err != nil {
 		return h, fmt.Errorf("tree: txn of op %d, %d bytes: %w", h.Op, len(data), err)
 	}

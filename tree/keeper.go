@@ -85,6 +85,7 @@ func (p *Pending) removable(q *request, maxBytes int) ([][]byte, wire.Code) {
 	case !p.node(q.Path).exists:
 		return nil, wire.OK
 	}
+
 	paths, total := [][]byte{q.Path}, int64(1)
 	visit := func(path []byte) bool {
 		if p.node(path).exists {
@@ -93,6 +94,7 @@ func (p *Pending) removable(q *request, maxBytes int) ([][]byte, wire.Code) {
 		p.current.visited += pathBytes(len(path))
 		return p.current.visited <= maxBytes
 	}
+
 	for i := 0; i < len(paths) || int64(i) < total; i++ {
 		if i == len(paths) { // the others are only in the overlay
 			p.eachUnapplied(string(q.Path), visit)
@@ -112,6 +114,7 @@ func (p *Pending) removable(q *request, maxBytes int) ([][]byte, wire.Code) {
 			return nil, wire.SystemError
 		}
 	}
+
 	slices.SortFunc(paths, func(a, b []byte) int { return bytes.Compare(b, a) })
 	return paths, wire.OK
 }
@@ -138,11 +141,13 @@ func (r *Result) Collapse(op wire.Op, body []byte) {
 	if len(r.Ops) == 0 || r.Ops[0].Op == wire.OpError {
 		return
 	}
+
 	if op.IsExtension() {
 		r.Path = r.Ops[len(r.Ops)-1].Path
 		r.Ops = append(r.Ops[:0], OpResult{Op: op, Path: r.Path, Changes: r.Changes})
 		return
 	}
+
 	d := jute.NewDecoder(body)
 	requests := wire.NewMultiReader(&d, wire.OpMulti).WithExtensions(true)
 	logged := r.Ops

@@ -24,6 +24,7 @@ func ValidatePath(path []byte) bool {
 	if len(path) == 1 {
 		return true
 	}
+
 	start := 1 // of the component being read
 	for i := 1; i < len(path); {
 		c := path[i]

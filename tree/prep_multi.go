@@ -14,6 +14,7 @@ func (p *Pending) appendMulti(body, b []byte, limit int) ([]byte, wire.Code) {
 	if !p.decodeMulti(body) {
 		return b, wire.MarshallingError
 	}
+
 	start := len(b)
 	b = jute.AppendInt(b, 0)
 	logged := 0
@@ -34,6 +35,7 @@ func (p *Pending) appendMulti(body, b []byte, limit int) ([]byte, wire.Code) {
 			return b, wire.SystemError
 		}
 	}
+
 	if code := p.checkBudget(); code != wire.OK {
 		p.rollback()
 		return appendFailedMulti(b[:start], len(p.ops), grower, code), wire.OK

@@ -136,6 +136,7 @@ func (p *Pending) usage(of string) quotaUsage {
 		}
 		return quotaUsage{1, int64(p.tree.at(id).dataBytes())}
 	}
+
 	for _, change := range p.queue[p.done:] {
 		e := &p.nodes[change.node]
 		if e.last != change.zxid || !within(e.path, of) { // changed again, or taken back
@@ -146,6 +147,8 @@ func (p *Pending) usage(of string) quotaUsage {
 			used = used.plus(quotaUsage{1, int64(n.size)})
 		}
 	}
+
+	// The ephemerals of a closing session are gone too, even without an entry in the overlay.
 	for id := range p.sessions {
 		if !p.isClosing(id) {
 			continue

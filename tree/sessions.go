@@ -111,8 +111,12 @@ func (t *Tree) Session(id zab.SessionID) (Session, bool) {
 
 func (s *session) public() Session {
 	return Session{
-		ID: s.id, TimeoutMs: s.timeoutMs, Password: s.password, Last: s.last,
-		Ephemerals: int(s.ephemerals), EphemeralBytes: int(s.bytes),
+		ID:             s.id,
+		TimeoutMs:      s.timeoutMs,
+		Password:       s.password,
+		Last:           s.last,
+		Ephemerals:     int(s.ephemerals),
+		EphemeralBytes: int(s.bytes),
 	}
 }
 

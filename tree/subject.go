@@ -57,7 +57,7 @@ func subjectValue(s string) (rest string, ok bool) {
 		case quoted && c == '"':
 			rest = strings.TrimLeft(s[i+1:], " ")
 			return rest, rest == "" || strings.IndexByte(",;+", rest[0]) >= 0
-		case quoted:
+		case quoted: // separators are literal within quotes
 		case c == '"':
 			return "", false
 		case c == ',' || c == ';' || c == '+':

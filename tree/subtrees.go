@@ -34,6 +34,7 @@ func (v *View) Subtrees(limit int) (all []SubtreeSize, largest Family) {
 			all = all[:limit]
 		}
 	}
+
 	pathLen := 0
 	for id := v.firstChild(v.nodes.At(uint32(rootID))); id != 0; {
 		n := v.nodes.At(uint32(id))
@@ -45,6 +46,8 @@ func (v *View) Subtrees(limit int) (all []SubtreeSize, largest Family) {
 		if children := v.children(n); children > largest.Children {
 			parent, largest.Children = id, children
 		}
+
+		// Descend if possible; otherwise climb until there is a next sibling.
 		id = v.firstChild(n)
 		if id != 0 {
 			continue
@@ -60,6 +63,7 @@ func (v *View) Subtrees(limit int) (all []SubtreeSize, largest Family) {
 			}
 		}
 	}
+
 	keep()
 	if rest.Znodes > 0 {
 		all = append(all, rest)

@@ -62,6 +62,7 @@ func (v *verifier) walk() error {
 		if err := v.checkNode(f, n); err != nil {
 			return fmt.Errorf("znode %q: %w", t.AppendPath(f.id, nil), err)
 		}
+
 		var children int32
 		var names, below uint32
 		k := t.extra(n)
@@ -81,6 +82,7 @@ func (v *verifier) walk() error {
 			names += child.nameLen
 			prev = id
 		}
+
 		if names != k.names && k.names != math.MaxUint32 {
 			return fmt.Errorf("znode %q: %d bytes of child names, %d counted", t.AppendPath(f.id, nil), names, k.names)
 		}
@@ -106,9 +108,11 @@ func (v *verifier) checkNode(f frame, n *node) error {
 	if n.block != 0 {
 		v.blocks++
 	}
+
 	if f.id != rootID && t.child(n.parent, t.name(n)) != f.id {
 		return fmt.Errorf("missing from the index")
 	}
+
 	k := t.extra(n)
 	if n.extra != 0 {
 		v.extras++
@@ -126,7 +130,7 @@ func (v *verifier) checkNode(f frame, n *node) error {
 		if t.reapable.words[f.id/64]&(1<<(f.id%64)) == 0 {
 			return fmt.Errorf("missing from the reaper's bitmap")
 		}
-	case persistent:
+	case persistent: // neither a session nor the reaper refers to it
 	}
 	return nil
 }
@@ -144,6 +148,7 @@ func (v *verifier) checkSessions() error {
 		if t.sessions.byID[s.id] != i {
 			return fmt.Errorf("session %#x is not indexed", uint64(s.id))
 		}
+
 		listed, prev := uint32(0), NodeID(0)
 		for id := s.first; id != 0; id = t.extra(t.at(id)).first {
 			if k := t.extra(t.at(id)); k.owner != s.id || NodeID(k.children) != prev {
@@ -157,6 +162,7 @@ func (v *verifier) checkSessions() error {
 				uint64(s.id), s.ephemerals, s.bytes, listed, found.ephemerals, found.bytes)
 		}
 	}
+
 	if live != len(t.sessions.byID) {
 		return fmt.Errorf("%d sessions, %d indexed", live, len(t.sessions.byID))
 	}
@@ -174,6 +180,7 @@ func (v *verifier) checkTotals() error {
 			special++
 		}
 	}
+
 	for id, refs := range v.refs {
 		if refs != t.acls.refs[id] {
 			return fmt.Errorf("access control list %d: %d znodes have it, %d counted", id, refs, t.acls.refs[id])
@@ -182,6 +189,7 @@ func (v *verifier) checkTotals() error {
 			lists++
 		}
 	}
+
 	for _, c := range []struct {
 		what        string
 		found, kept uint64

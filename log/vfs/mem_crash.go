@@ -15,6 +15,7 @@ func sortedNames[V any](names map[string]V) []string { return slices.Sorted(maps
 func (m *Mem) Kill() *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	next := NewMem()
 	nodes := make(map[*inode]*inode)
 	copied := func(n *inode) *inode {
@@ -23,11 +24,15 @@ func (m *Mem) Kill() *Mem {
 		}
 		if nodes[n] == nil {
 			nodes[n] = &inode{
-				data: n.data.clone(), synced: n.synced.clone(), dirty: maps.Clone(n.dirty), cut: n.cut,
+				data:   n.data.clone(),
+				synced: n.synced.clone(),
+				dirty:  maps.Clone(n.dirty),
+				cut:    n.cut,
 			}
 		}
 		return nodes[n]
 	}
+
 	for name, n := range m.names {
 		next.names[name] = copied(n)
 	}
@@ -55,6 +60,7 @@ func (m *Mem) PowerLoss(seed uint64) *Mem {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	rnd := rand.New(rand.NewPCG(seed, 0x51ec7045))
+
 	names := maps.Clone(m.durable)
 	dirs := make(map[string]bool)
 	for dir, durable := range m.dirs {
@@ -67,12 +73,14 @@ func (m *Mem) PowerLoss(seed uint64) *Mem {
 			op.apply(names, dirs)
 		}
 	}
+
 	next := NewMem()
 	for _, dir := range sortedNames(dirs) {
 		if next.dirs[path.Dir(dir)] { // a directory cannot outlive its parent
 			next.dirs[dir] = true
 		}
 	}
+
 	nodes := make(map[*inode]*inode)
 	for _, name := range sortedNames(names) {
 		n := names[name]

@@ -29,7 +29,11 @@ type Overlay struct {
 // NewOverlay returns an overlay without changes.
 func NewOverlay(below FS) *Overlay {
 	return &Overlay{
-		below: below, files: map[string]*layer{}, names: map[string][]string{}, dirs: map[string]bool{}, locks: map[string]bool{},
+		below: below,
+		files: map[string]*layer{},
+		names: map[string][]string{},
+		dirs:  map[string]bool{},
+		locks: map[string]bool{},
 	}
 }
 
