@@ -62,7 +62,7 @@ linters:
         - pattern: ^print(ln)?$
           msg: forgotten debugging
     funlen:
-      lines: 70
+      lines: 80
       statements: -1
     govet:
       enable:

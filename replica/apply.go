@@ -33,12 +33,14 @@ func (p *Replica) Apply(txn zab.Txn, sink Sink) {
 	if own && !req.logsMove && len(p.queries) > 0 {
 		sink.Before(req.Ticket)
 	}
+
 	p.tree.Apply(txn, r)
 	p.recordChanges(r)
 	p.digests.take(p.tree)
 	if p.awaitsBootstrap {
 		p.checkBootstrapTxn(txn)
 	}
+
 	if len(r.Changes) >= burstChanges {
 		p.event.burst, _ = sink.(BurstSink)
 	}
@@ -49,6 +51,7 @@ func (p *Replica) Apply(txn zab.Txn, sink Sink) {
 		p.event.burst.EndBurst()
 		p.event.burst = nil
 	}
+
 	if own && (!req.logsMove || r.Code == wire.SessionMoved) {
 		if r.Code == wire.SessionMoved {
 			p.requests.abandonMoved(req.Conn)
@@ -63,6 +66,7 @@ func (p *Replica) Apply(txn zab.Txn, sink Sink) {
 		p.setReconfigResult(&req)
 		sink.Reply(req.Ticket, r)
 	}
+
 	if r.Opened != 0 {
 		p.lead.trackSession(r, p.now, p.cfg.TickMs)
 	}

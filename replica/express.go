@@ -147,7 +147,7 @@ func (p *Replica) sendExpress(out *Actions) {
 func (p *Replica) resendExpress(to zab.ServerID, out *Actions) {
 	e := &p.lead.express
 	switch h := e.holder(to); {
-	case !p.serving:
+	case !p.serving: // no lease to renew or grant
 	case h != nil && h.link != 0 && e.round > 0:
 		e.send(h, p.zab, out)
 	case to == p.zab.Leader() && (p.lease.expressMs > 0 || p.lease.echoed > 0):
@@ -159,7 +159,7 @@ func (p *Replica) resendExpress(to zab.ServerID, out *Actions) {
 // promised no later one, so its echo confirms the leader.
 func (p *Replica) handleRenewal(from zab.ServerID, r zab.Renewal, out *Actions) {
 	switch {
-	case !p.serving || r.Epoch != p.zab.Epoch():
+	case !p.serving || r.Epoch != p.zab.Epoch(): // not for an epoch that this server serves in
 	case p.Leads():
 		p.handleExpressRequest(from, r, out)
 	case from == p.zab.Leader() && r.Boot == p.cfg.Boot:

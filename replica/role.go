@@ -32,8 +32,12 @@ func (p *Replica) updateIdentity() {
 		return
 	}
 	s := election.Identity{
-		Name: p.zab.Name(), HistoryName: p.zab.Membership().Name, Ensemble: p.zab.Ensemble(),
-		Supports: p.zab.MayVote() && !p.diskFull, MaybeWiped: p.zab.MaybeWiped(), Bootstrapping: p.zab.Bootstrapping(),
+		Name:          p.zab.Name(),
+		HistoryName:   p.zab.Membership().Name,
+		Ensemble:      p.zab.Ensemble(),
+		Supports:      p.zab.MayVote() && !p.diskFull,
+		MaybeWiped:    p.zab.MaybeWiped(),
+		Bootstrapping: p.zab.Bootstrapping(),
 	}
 	// The stored membership does not bind a server whose data no quorum of it relies on.
 	if p.cfg.Copy || !s.Ensemble.IsVoter(p.cfg.ID) {
@@ -95,6 +99,7 @@ func (p *Replica) startServing(out *Actions) {
 	p.rejectedPromises = 0
 	p.decodeHistory()
 	p.zab.AskToVote(false) // the membership is up to date now
+
 	state := election.Following
 	switch p.zab.Role() {
 	case zab.Leading:
@@ -102,10 +107,11 @@ func (p *Replica) startServing(out *Actions) {
 		p.lead.begin(p)
 	case zab.Observing:
 		state = election.Observing
-	default:
+	default: // a follower, as assumed above
 	}
 	p.election.Confirm(state, p.zab.Epoch(), &p.electionOut)
 	p.drainElection(out)
+
 	p.stampConfiguredList(out)
 	if p.Leads() {
 		p.advanceMembership(out)
@@ -115,6 +121,7 @@ func (p *Replica) startServing(out *Actions) {
 	if p.locals.expiry != nil {
 		p.locals.expiry.Reset(p.now)
 	}
+
 	p.requests.rewind()
 	p.forward(out)
 	for i := range p.queries {
@@ -133,7 +140,10 @@ func (p *Replica) stopServing() {
 	p.serving = false
 	old := &p.lease
 	p.lease = leaseState{
-		since: old.since, grantedAt: old.grantedAt, unconfirmed: old.unconfirmed, leaderTakesIDs: old.leaderTakesIDs,
+		since:          old.since,
+		grantedAt:      old.grantedAt,
+		unconfirmed:    old.unconfirmed,
+		leaderTakesIDs: old.leaderTakesIDs,
 	}
 	p.detector = detector{}
 	p.lead = leaderState{}
