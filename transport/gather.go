@@ -46,6 +46,7 @@ func (e *encoder) gather(m *zab.Message, v version, vectored bool, limit int, wr
 			}
 		}
 	}
+
 	at := 0
 	for _, s := range splices {
 		add(e.out.buf[at:s.at])

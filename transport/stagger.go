@@ -27,7 +27,7 @@ func dialStaggered(ctx context.Context, dial func(context.Context) (net.Conn, er
 	attempt := func() {
 		conn, err := dial(ctx)
 		select {
-		case first <- result{conn, err}:
+		case first <- result{conn, err}: // the caller now owns conn
 		case <-decided:
 			if err == nil {
 				_ = conn.Close()
@@ -39,7 +39,7 @@ func dialStaggered(ctx context.Context, dial func(context.Context) (net.Conn, er
 		select {
 		case r := <-first:
 			return r.conn, r.err
-		case <-time.After(dialStagger):
+		case <-time.After(dialStagger): // still pending; start the next attempt, if any
 		}
 	}
 	r := <-first

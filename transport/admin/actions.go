@@ -61,6 +61,7 @@ func newClient(r *http.Request) (*Client, error) {
 	if login == "" {
 		return c, nil
 	}
+
 	scheme, data, _ := strings.Cut(login, " ")
 	switch strings.ToLower(scheme) {
 	case "digest":
@@ -80,6 +81,7 @@ func newClient(r *http.Request) (*Client, error) {
 			return nil, errors.New("with Basic authentication, use POST: curl -X POST -u USER")
 		}
 	}
+
 	if !c.known() {
 		return nil, errors.New("unsupported Authorization header: use digest USER:PASSWORD, x509 or Basic")
 	}
@@ -135,7 +137,7 @@ func (w *Words) admit(c *command, r *http.Request) error {
 		return Refuse(http.StatusUnauthorized, "%s accesses all data: authenticate as the super user", c.name)
 	case c.all && (!guarded || guard.Right(client) < MayReadAll):
 		return Refuse(http.StatusForbidden, "%s accesses all data regardless of ACLs: only the super user may run it", c.name)
-	case c.all, local:
+	case c.all, local: // the super user, as checked above, or a local client
 	case !client.known():
 		return Refuse(http.StatusUnauthorized, "%s changes state: authenticate, or connect to 127.0.0.1 on the server's host", c.name)
 	case !guarded || guard.Right(client) < MayAct:

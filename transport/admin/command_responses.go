@@ -12,9 +12,15 @@ import (
 func (q *query) configuration() (object, error) {
 	c := &q.status.Config
 	o := object{
-		"client_port": c.ClientPort, "data_dir": c.DataDir, "data_log_dir": c.DataLogDir, "tick_time": c.TickTime.Milliseconds(),
-		"max_client_cnxns": c.MaxClientCnxns, "min_session_timeout": c.MinSessionTimeout.Milliseconds(),
-		"max_session_timeout": c.MaxSessionTimeout.Milliseconds(), "server_id": c.ServerID, "client_port_listen_backlog": -1,
+		"client_port":                c.ClientPort,
+		"data_dir":                   c.DataDir,
+		"data_log_dir":               c.DataLogDir,
+		"tick_time":                  c.TickTime.Milliseconds(),
+		"max_client_cnxns":           c.MaxClientCnxns,
+		"min_session_timeout":        c.MinSessionTimeout.Milliseconds(),
+		"max_session_timeout":        c.MaxSessionTimeout.Milliseconds(),
+		"server_id":                  c.ServerID,
+		"client_port_listen_backlog": -1,
 	}
 	if c.SecureClientPort > 0 {
 		o["secure_client_port"] = c.SecureClientPort
@@ -41,13 +47,17 @@ func (q *query) list(secure, details bool) []object {
 		if c.Secure != secure {
 			continue
 		}
+
 		ops := 0
 		if c.Reading {
 			ops = 1
 		}
 		o := object{
-			"remote_socket_address": c.Remote.String(), "interest_ops": ops, "outstanding_requests": c.Outstanding,
-			"packets_received": c.Received, "packets_sent": c.Sent,
+			"remote_socket_address": c.Remote.String(),
+			"interest_ops":          ops,
+			"outstanding_requests":  c.Outstanding,
+			"packets_received":      c.Received,
+			"packets_sent":          c.Sent,
 		}
 		if details && c.Session != 0 {
 			o["session_id"] = int64(c.Session)
@@ -158,14 +168,29 @@ func (s *Sizes) object() object {
 func (q *query) serverStats() (object, error) {
 	s := &q.status
 	o := object{
-		"version": q.words.version, "read_only": s.Mode == ModeReadOnly, "node_count": s.NodeCount, "client_response": s.Responses.object(),
+		"version":         q.words.version,
+		"read_only":       s.Mode == ModeReadOnly,
+		"node_count":      s.NodeCount,
+		"client_response": s.Responses.object(),
 		"server_stats": object{
-			"packets_sent": s.Sent, "packets_received": s.Received, "fsync_threshold_exceed_count": s.SlowFsyncs,
-			"client_response_stats": s.Responses.object(), "data_dir_size": s.DataDirSize, "log_dir_size": s.LogDirSize, "provider_null": false,
-			"last_processed_zxid": int64(s.Zxid), "outstanding_requests": s.Outstanding, "server_state": string(s.Mode),
-			"avg_latency": s.Latency.Avg, "max_latency": s.Latency.Max, "min_latency": s.Latency.Min,
-			"num_alive_client_connections": s.Connections, "uptime": s.Uptime.Milliseconds(), "auth_failed_count": s.AuthFailed,
-			"non_mtlsremote_conn_count": 0, "non_mtlslocal_conn_count": 0,
+			"packets_sent":                 s.Sent,
+			"packets_received":             s.Received,
+			"fsync_threshold_exceed_count": s.SlowFsyncs,
+			"client_response_stats":        s.Responses.object(),
+			"data_dir_size":                s.DataDirSize,
+			"log_dir_size":                 s.LogDirSize,
+			"provider_null":                false,
+			"last_processed_zxid":          int64(s.Zxid),
+			"outstanding_requests":         s.Outstanding,
+			"server_state":                 string(s.Mode),
+			"avg_latency":                  s.Latency.Avg,
+			"max_latency":                  s.Latency.Max,
+			"min_latency":                  s.Latency.Min,
+			"num_alive_client_connections": s.Connections,
+			"uptime":                       s.Uptime.Milliseconds(),
+			"auth_failed_count":            s.AuthFailed,
+			"non_mtlsremote_conn_count":    0,
+			"non_mtlslocal_conn_count":     0,
 		},
 	}
 	if s.Leader != nil {
@@ -185,8 +210,10 @@ func (q *query) votingView() (object, error) {
 	for _, m := range q.members() {
 		if !m.Observer {
 			view[strconv.FormatInt(m.ID, 10)] = object{
-				"server_addresses": []string{m.QuorumAddress}, "election_addresses": []string{m.ElectionAddress},
-				"client_address": m.ClientAddress, "learner_type": "participant",
+				"server_addresses":   []string{m.QuorumAddress},
+				"election_addresses": []string{m.ElectionAddress},
+				"client_address":     m.ClientAddress,
+				"learner_type":       "participant",
 			}
 		}
 	}
@@ -204,9 +231,16 @@ func addresses(address string) object {
 	port, _ := strconv.Atoi(text)
 	all := []string{address}
 	return object{
-		"empty": false, "all_addresses": all, "wildcard_addresses": []string{net.JoinHostPort("0.0.0.0", text)}, "all_ports": []int{port},
-		"all_host_strings": []string{host}, "reachable_address": address, "all_reachable_addresses": all,
-		"all_reachable_addresses_or_all": all, "reachable_or_one": address, "one": address,
+		"empty":                          false,
+		"all_addresses":                  all,
+		"wildcard_addresses":             []string{net.JoinHostPort("0.0.0.0", text)},
+		"all_ports":                      []int{port},
+		"all_host_strings":               []string{host},
+		"reachable_address":              address,
+		"all_reachable_addresses":        all,
+		"all_reachable_addresses_or_all": all,
+		"reachable_or_one":               address,
+		"one":                            address,
 	}
 }
 
@@ -218,8 +252,13 @@ func (q *query) zabState() (object, error) {
 	_, state, _ := strings.Cut(quorum.Peer, " - ")
 	state, _, _ = strings.Cut(state, " - ")
 	o := object{
-		"myid": q.status.Config.ServerID, "is_leader": q.status.Leader != nil, "voting": !q.status.Config.Observer,
-		"last_zxid": "0x" + strconv.FormatUint(q.status.Zxid, 16), "zab_epoch": quorum.Epoch, "zab_counter": quorum.Counter, "zabstate": state,
+		"myid":        q.status.Config.ServerID,
+		"is_leader":   q.status.Leader != nil,
+		"voting":      !q.status.Config.Observer,
+		"last_zxid":   "0x" + strconv.FormatUint(q.status.Zxid, 16),
+		"zab_epoch":   quorum.Epoch,
+		"zab_counter": quorum.Counter,
+		"zabstate":    state,
 	}
 	for _, m := range q.members() {
 		if m.ID == int64(q.status.Config.ServerID) {

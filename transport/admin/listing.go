@@ -146,6 +146,7 @@ func (a *response) wchc() {
 func (a *response) dump() {
 	sessions, ephemerals, release := a.words.openSessions()
 	defer release()
+
 	a.text("SessionTracker dump:\n")
 	if slices.ContainsFunc(sessions, func(s Session) bool { return !s.Expires.IsZero() }) ||
 		a.status.Mode == ModeLeader || a.status.Mode == ModeStandalone {
@@ -162,7 +163,9 @@ func (a *response) dump() {
 			a.text("\t", strconv.FormatInt(s.Timeout.Milliseconds(), 10), "ms\n")
 		}
 	}
+
 	a.ephemerals(sessions, ephemerals)
+
 	connections := a.words.source.Connections()
 	a.text("Connections dump:\nConnections ")
 	a.buckets(len(connections), func(add func(time.Time, string)) {

@@ -32,6 +32,7 @@ func (s *Status) Metrics() []metrics.Metric {
 		metrics.NewGauge("non_mtls_local_conn_count", "Always 0: not counted.", 0),
 		metrics.NewCounter("connection_rejected", "Connections refused because of maxClientCnxns, maxCnxns or too few file descriptors.", s.Dropped),
 	}
+
 	if s.Quorum != nil {
 		all = append(all, metrics.NewGauge("quorum_size", "Number of voters.", s.Quorum.Size))
 	}
@@ -41,6 +42,7 @@ func (s *Status) Metrics() []metrics.Metric {
 	case s.Mode == ModeFollower && s.Quorum != nil:
 		all = append(all, metrics.NewGauge("synced_observers", "Observers synchronized with the leader.", s.Quorum.SyncedObservers))
 	}
+
 	for _, c := range s.Counters {
 		all = append(all, metrics.NewGauge(metrics.OwnPrefix+c.Name, c.Help, c.Value))
 	}

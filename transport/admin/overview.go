@@ -145,6 +145,7 @@ func (w *Words) overview(out http.ResponseWriter, _ *http.Request) {
 func (w *Words) buildOverview() *overview {
 	status := w.source.Status()
 	o := &overview{At: time.Now().UnixMilli(), Self: int64(status.Config.ServerID), Here: localViewOf(&status)}
+
 	var members []MemberStatus
 	neighbour, asks := w.source.(Neighbour)
 	if asks {
@@ -153,6 +154,7 @@ func (w *Words) buildOverview() *overview {
 	if !slices.ContainsFunc(members, func(m MemberStatus) bool { return m.ID == o.Self }) {
 		members = append([]MemberStatus{{ID: o.Self, Observer: status.Config.Observer}}, members...)
 	}
+
 	o.Servers = make([]serverView, len(members))
 	ctx, cancel := context.WithTimeout(context.Background(), queryTimeout)
 	defer cancel()
@@ -170,12 +172,14 @@ func (w *Words) buildOverview() *overview {
 		}
 	}
 	asked.Wait()
+
 	for i := range members {
 		s := &o.Servers[i]
 		s.ID = members[i].ID
 		s.Observer = members[i].Observer
 		s.Host, _, _ = net.SplitHostPort(members[i].QuorumAddress)
 	}
+
 	o.computeLag()
 	o.assessHealth()
 	if d, ok := w.source.(Diagnoser); ok {
@@ -190,16 +194,27 @@ func (w *Words) buildOverview() *overview {
 
 func localViewOf(s *Status) localView {
 	return localView{
-		UptimeMs: s.Uptime.Milliseconds(), Sessions: s.Sessions, Ephemerals: s.Ephemerals, Watches: s.WatchCount, Bytes: s.DataSize,
-		Reads: -1, Writes: -1,
+		UptimeMs:   s.Uptime.Milliseconds(),
+		Sessions:   s.Sessions,
+		Ephemerals: s.Ephemerals,
+		Watches:    s.WatchCount,
+		Bytes:      s.DataSize,
+		Reads:      -1,
+		Writes:     -1,
 	}
 }
 
 // ownView describes this server as parseView does the others.
 func (w *Words) ownView(s *Status) serverView {
 	v := serverView{
-		State: string(s.Mode), Clients: int64(s.Connections), Waiting: s.Outstanding, Received: s.Received, Average: s.Latency.Avg,
-		Longest: s.Latency.Max, Znodes: int64(s.NodeCount), zxid: s.Zxid,
+		State:    string(s.Mode),
+		Clients:  int64(s.Connections),
+		Waiting:  s.Outstanding,
+		Received: s.Received,
+		Average:  s.Latency.Avg,
+		Longest:  s.Latency.Max,
+		Znodes:   int64(s.NodeCount),
+		zxid:     s.Zxid,
 	}
 	v.Version, _, _ = strings.Cut(w.version, ",")
 	v.Release = stamp.Release()
@@ -231,10 +246,18 @@ func parseView(response string, err error) (v serverView) {
 	if err != nil {
 		return serverView{State: stateUnreachable, Why: explainFailure(err)}
 	}
+
 	s := fourletter.ReadSrvr(response)
 	v = serverView{
-		State: s.Mode, Clients: max(0, s.Connections-1), // excluding this request's connection
-		Waiting: s.Outstanding, Received: s.Received, Average: s.Average, Longest: int64(s.Longest), Znodes: s.Znodes, Version: s.Version, zxid: s.Zxid,
+		State:    s.Mode,
+		Clients:  max(0, s.Connections-1), // excluding this request's connection
+		Waiting:  s.Outstanding,
+		Received: s.Received,
+		Average:  s.Average,
+		Longest:  int64(s.Longest),
+		Znodes:   s.Znodes,
+		Version:  s.Version,
+		zxid:     s.Zxid,
 	}
 	switch {
 	case v.State != "":
@@ -302,6 +325,7 @@ func (o *overview) assessHealth() {
 				voting++
 			}
 		}
+
 		switch {
 		case s.serves():
 			serving++
@@ -318,6 +342,7 @@ func (o *overview) assessHealth() {
 			without = append(without, fmt.Sprintf("Server %d has no leader.", s.ID))
 		}
 	}
+
 	all := len(o.Servers)
 	switch {
 	case here.Why == fourletter.DiskBehind:
@@ -380,6 +405,7 @@ func (o *overview) measure(all []metrics.Metric) {
 		}
 		return sizes[name]
 	}
+
 	for i := range all {
 		switch all[i].Name {
 		case "readlatency":
@@ -400,6 +426,7 @@ func (o *overview) measure(all []metrics.Metric) {
 			}
 		}
 	}
+
 	o.Subtrees = make([]subtree, 0, len(sizes))
 	for _, s := range sizes {
 		o.Subtrees = append(o.Subtrees, *s)

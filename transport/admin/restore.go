@@ -53,8 +53,11 @@ func (w *Words) restore(out http.ResponseWriter, r *http.Request) error {
 		return Refuse(http.StatusInternalServerError, "%v", err)
 	}
 	respond(out, http.StatusOK, "restore", object{
-		"last_zxid": "0x" + strconv.FormatUint(done.Zxid, 16),
-		"created":   done.Created, "overwritten": done.Overwritten, "deleted": done.Deleted, "notes": append([]string{}, done.Notes...),
+		"last_zxid":   "0x" + strconv.FormatUint(done.Zxid, 16),
+		"created":     done.Created,
+		"overwritten": done.Overwritten,
+		"deleted":     done.Deleted,
+		"notes":       append([]string{}, done.Notes...),
 	}, nil)
 	return nil
 }

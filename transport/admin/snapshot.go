@@ -45,6 +45,7 @@ func (w *Words) snapshot(out http.ResponseWriter, r *http.Request) error {
 	if !ok {
 		return Refuse(http.StatusNotImplemented, "this server does not support snapshots")
 	}
+
 	controller := http.NewResponseController(out)
 	_ = controller.SetWriteDeadline(time.Time{}) // a large tree takes long; the error only means no deadline support
 	_ = controller.SetReadDeadline(time.Time{})  // a read timeout would cancel the request
@@ -55,6 +56,7 @@ func (w *Words) snapshot(out http.ResponseWriter, r *http.Request) error {
 		return Refuse(http.StatusInternalServerError, "%v", err)
 	}
 	defer s.File.Close()
+
 	head := out.Header()
 	head.Set("last_zxid", "0x"+strconv.FormatUint(s.Zxid, 16))
 	head.Set("snapshot_size", strconv.FormatInt(s.Size, 10))
@@ -63,6 +65,7 @@ func (w *Words) snapshot(out http.ResponseWriter, r *http.Request) error {
 		respond(out, http.StatusOK, "snapshot", nil, nil)
 		return nil
 	}
+
 	head.Set("Content-Type", "application/octet-stream")
 	head.Set("Content-Length", strconv.FormatInt(s.Size, 10))
 	head.Set("Content-Disposition", fmt.Sprintf(`attachment; filename="snapshot.%016x"`, s.Zxid))

@@ -112,6 +112,7 @@ func (s *sender) send(log Storage) error {
 			from = z
 		}
 	}
+
 	var snapshot io.ReadCloser
 	var size int64
 	if from != 0 {
@@ -122,6 +123,7 @@ func (s *sender) send(log Storage) error {
 		}
 		defer snapshot.Close()
 	}
+
 	err := log.Read(from, s.applied, func(txns []zab.Txn) error {
 		if err := s.begin(from, snapshot, size); err != nil {
 			return err
@@ -143,6 +145,7 @@ func (s *sender) send(log Storage) error {
 	if err != nil {
 		return err
 	}
+
 	_, _ = s.w.Write(make([]byte, 8)) // the writer's error is sticky
 	if err := s.w.Flush(); err != nil {
 		return err
@@ -194,6 +197,7 @@ func Receive(r io.Reader, to Receiver) error {
 		}
 		return fmt.Errorf("%w: %s", ErrRefused, reason)
 	}
+
 	if _, err := io.ReadFull(in, head[1:]); err != nil {
 		return truncationError(err)
 	}
@@ -202,6 +206,7 @@ func Receive(r io.Reader, to Receiver) error {
 	if size < 0 || (from == 0) != (size == 0) {
 		return fmt.Errorf("backup: a snapshot at %v of %d bytes", from, size)
 	}
+
 	if size > 0 {
 		file := &io.LimitedReader{R: in, N: size}
 		if err := to.Snapshot(from, size, file); err != nil {
@@ -214,6 +219,7 @@ func Receive(r io.Reader, to Receiver) error {
 			return fmt.Errorf("backup: %d bytes of the snapshot are left over", file.N)
 		}
 	}
+
 	return in.txns(from, last, to)
 }
 
@@ -235,6 +241,7 @@ func (in *reader) txns(at, last zab.Zxid, to Receiver) error {
 		if n > maxTxn || !at.Precedes(z) {
 			return fmt.Errorf("backup: txn %v of %d bytes cannot follow %v", z, n, at)
 		}
+
 		buf = buf[:0]
 		for len(buf) < n { // grows with the bytes that came
 			part := min(n-len(buf), max(streamBytes, len(buf)))
@@ -243,11 +250,13 @@ func (in *reader) txns(at, last zab.Zxid, to Receiver) error {
 				return truncationError(err)
 			}
 		}
+
 		if err := to.Txn(zab.Txn{Zxid: z, Data: buf}); err != nil {
 			return err
 		}
 		at = z
 	}
+
 	want := in.crc
 	var sum [4]byte
 	if _, err := io.ReadFull(in, sum[:]); err != nil {

@@ -30,7 +30,7 @@ func (c *Client) confine(op wire.Op, path string) error {
 		return nil // the path is absent or ignored
 	case wire.OpCreate, wire.OpCreate2, wire.OpCreateTTL, wire.OpGetEphemerals:
 		whole += "0" // it may be a prefix
-	default:
+	default: // the path is complete
 	}
 	if c.opts.Root == "" || ValidPath(whole) {
 		return nil

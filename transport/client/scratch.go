@@ -30,11 +30,13 @@ func (c *Client) Scratch(ctx context.Context, prefix string, life time.Duration)
 	if err != nil {
 		return made, nil, err
 	}
+
 	parent, name := path.Split(prefix)
 	names, _, err := c.Children(ctx, path.Clean(parent))
 	if err != nil {
 		return made, nil, err
 	}
+
 	for _, other := range names {
 		old := parent + other
 		if !strings.HasPrefix(other, name) || old == made {

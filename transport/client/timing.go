@@ -19,8 +19,12 @@ type Timing struct {
 // the earliest expiry (see session.Lease). Lease and Grace add up to those two thirds.
 func TimingFor(granted time.Duration) Timing {
 	return Timing{
-		Ping: granted / 10, Silence: granted * 3 / 10, Attempt: granted / 10, Pause: min(granted/20, time.Second),
-		Lease: granted * 3 / 5, Grace: granted / 15,
+		Ping:    granted / 10,
+		Silence: granted * 3 / 10,
+		Attempt: granted / 10,
+		Pause:   min(granted/20, time.Second),
+		Lease:   granted * 3 / 5,
+		Grace:   granted / 15,
 	}
 }
 

@@ -36,6 +36,7 @@ func ReadSrvr(response string) (s Srvr) {
 	counts := map[string]*int64{
 		"Received": &s.Received, "Sent": &s.Sent, "Connections": &s.Connections, "Outstanding": &s.Outstanding, "Node count": &s.Znodes,
 	}
+
 	for line := range strings.Lines(response) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
 		switch name {

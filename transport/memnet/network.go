@@ -130,6 +130,7 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("dial memory %s: %w", addr, err)
 	}
+
 	n := h.network
 	stop := context.AfterFunc(ctx, func() {
 		n.mu.Lock()
@@ -145,10 +146,12 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	if ctx.Err() != nil {
 		return nil, fmt.Errorf("dial memory %s: %w", addr, ctx.Err())
 	}
+
 	l := n.listeners[addr]
 	if l == nil {
 		return nil, fmt.Errorf("dial memory %s: %w", addr, syscall.ECONNREFUSED)
 	}
+
 	n.dials++
 	there, back := newStream(n), newStream(n)
 	local := address(fmt.Sprintf("%s:%d", h.name, firstPort+n.dials%(1<<16-firstPort)))

@@ -83,21 +83,28 @@ func (p *Port) Serve(ctx context.Context, l net.Listener) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(retryPause):
+		case <-time.After(retryPause): // try again
 		}
 		l, _ = p.Network.Listen(p.Address)
 		if l != nil {
 			p.opened(l)
 		}
 	}
+
 	limited := netutil.LimitListener(l, maxConns)
 	if p.Secure != nil {
 		limited = p.Secure(limited)
 	}
 	server := &http.Server{
-		Handler: withTLS(p.Handler), ConnContext: keepTLS, ReadHeaderTimeout: headerTimeout, ReadTimeout: requestTimeout, WriteTimeout: requestTimeout,
-		MaxHeaderBytes: headerBytes, ErrorLog: slog.NewLogLogger(p.Logger.Handler(), slog.LevelDebug),
+		Handler:           withTLS(p.Handler),
+		ConnContext:       keepTLS,
+		ReadHeaderTimeout: headerTimeout,
+		ReadTimeout:       requestTimeout,
+		WriteTimeout:      requestTimeout,
+		MaxHeaderBytes:    headerBytes,
+		ErrorLog:          slog.NewLogLogger(p.Logger.Handler(), slog.LevelDebug),
 	}
+
 	server.SetKeepAlivesEnabled(false) // idle connections would use up maxConns
 	stop := context.AfterFunc(ctx, func() { _ = server.Close() })
 	defer stop()

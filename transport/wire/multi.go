@@ -164,7 +164,7 @@ func (r *MultiResult) Decode(d *jute.Decoder) bool {
 		r.Stat.Decode(d)
 	case OpGetChildren:
 		r.Children = DecodeStrings(d)
-	case OpDelete, OpCheck:
+	case OpDelete, OpCheck: // these results have no body
 	default:
 		d.Fail(ErrMalformed)
 	}
