@@ -42,6 +42,7 @@ func (c *Counter) Add(ctx context.Context, delta int64) (int64, error) {
 		if err != nil {
 			return 0, err
 		}
+
 		sum := old + delta
 		switch {
 		case (sum > old) != (delta > 0), !c.base.kazoo && len(data) == 4 && sum != int64(int32(sum)):
@@ -53,6 +54,7 @@ func (c *Counter) Add(ctx context.Context, delta int64) (int64, error) {
 		default:
 			data = binary.BigEndian.AppendUint64(nil, uint64(sum))
 		}
+
 		if missing {
 			_, err = c.base.client.Create(ctx, c.base.path, data, client.Parents())
 		} else {

@@ -49,8 +49,12 @@ type mirror struct {
 // newMirror loads the znodes, and follows them until close. ctx bounds only the loading.
 func newMirror(ctx context.Context, b *base, s scope) (*mirror, error) {
 	m := &mirror{
-		base: b, scope: s, pending: map[string]wire.EventType{},
-		done: make(chan struct{}), wake: make(chan struct{}, 1), changed: make(chan struct{}),
+		base:    b,
+		scope:   s,
+		pending: map[string]wire.EventType{},
+		done:    make(chan struct{}),
+		wake:    make(chan struct{}, 1),
+		changed: make(chan struct{}),
 	}
 	m.ctx, m.stop = context.WithCancelCause(b.conn.Context())
 	loading := context.AfterFunc(ctx, func() { m.stop(nil) })
@@ -96,7 +100,7 @@ func (m *mirror) follow() {
 	defer close(m.done)
 	for {
 		select {
-		case <-m.wake:
+		case <-m.wake: // catch up below
 		case <-m.ctx.Done():
 			return
 		}
@@ -106,8 +110,8 @@ func (m *mirror) follow() {
 			m.conn.Log().Error("cannot update a cache; retrying", "path", m.path, "error", err)
 			m.notify(wire.EventNone, m.path)
 			select {
-			case <-time.After(time.Second):
-			case <-m.ctx.Done():
+			case <-time.After(time.Second): // try again
+			case <-m.ctx.Done(): // the select above returns
 			}
 		}
 	}
@@ -232,6 +236,7 @@ func observe[T any](ctx context.Context, b *base, s scope, view func(map[string]
 		if err == nil {
 			defer m.close()
 		}
+
 		for err == nil {
 			znodes, changed := m.snapshot()
 			value, failure := view(znodes)
@@ -245,10 +250,11 @@ func observe[T any](ctx context.Context, b *base, s scope, view func(map[string]
 					return
 				}
 			}
+
 			select {
-			case <-changed:
-			case <-m.ctx.Done():
-			case <-ctx.Done():
+			case <-changed: // take a new snapshot
+			case <-m.ctx.Done(): // its cause ends the loop
+			case <-ctx.Done(): // its cause ends the loop
 			}
 			err = cmp.Or(context.Cause(ctx), context.Cause(m.ctx))
 		}

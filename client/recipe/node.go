@@ -37,10 +37,12 @@ func (n *node) create(ctx context.Context, listed *[]string) error {
 	if data == nil {
 		data = []byte{} // null data makes Curator's GroupMember throw
 	}
+
 	return s.Retry(ctx, func() error {
 		if err := n.find(ctx); err != nil || n.name != "" {
 			return err
 		}
+
 		for {
 			n.sent = true
 			result := s.StartCreate(path.Join(n.path, n.prefix), data, n.mode)
@@ -48,6 +50,7 @@ func (n *node) create(ctx context.Context, listed *[]string) error {
 			if listed != nil {
 				names, _, _ = s.Children(ctx, n.path) // on an error, the caller lists again
 			}
+
 			name, stat, err := result(ctx)
 			if err == nil {
 				n.name, n.token = name, int64(stat.Czxid)
@@ -56,6 +59,7 @@ func (n *node) create(ctx context.Context, listed *[]string) error {
 				}
 				return nil
 			}
+
 			if _, refused := errors.AsType[wire.Code](err); refused {
 				n.sent = false
 			}
@@ -131,9 +135,9 @@ func (n *node) abandon() {
 	}()
 	if _, state, changed := n.conn.State(); state == conn.Connected {
 		select {
-		case <-done:
-		case <-changed:
-		case <-time.After(time.Second):
+		case <-done: // the removal has ended
+		case <-changed: // the removal continues in the background
+		case <-time.After(time.Second): // the removal continues in the background
 		}
 	}
 }

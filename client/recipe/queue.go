@@ -77,7 +77,7 @@ func (b *base) blocker(names []string, own string) (blocker string, err error) {
 				"path", b.path, "znode", name)
 		}
 		switch {
-		case r == nil:
+		case r == nil: // not a contender
 		case sequence < 0 || place == math.MaxInt32:
 			// The counter sticks at its maximum or wraps around, so it no longer orders contenders.
 			return "", fmt.Errorf("recipe: %s has run out of sequence numbers; delete it while it has no children", b.path)

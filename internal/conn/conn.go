@@ -83,6 +83,7 @@ func (c *Conn) dial(ctx context.Context, members []string) (*Session, error) {
 			opts.Servers = append(slices.Clip(opts.Servers), addr)
 		}
 	}
+
 	opts.OnEvent = func(e transport.Event) {
 		<-dialed
 		c.handle(s, e)
@@ -91,11 +92,13 @@ func (c *Conn) dial(ctx context.Context, members []string) (*Session, error) {
 			c.expireIfRefused(s)
 		}
 	}
+
 	var err error
 	s.Client, err = transport.Dial(ctx, opts)
 	if err != nil {
 		return nil, err
 	}
+
 	s.ctx, s.cancel = context.WithCancelCause(c.ctx)
 	c.mu.Lock()
 	s.mayLag = c.session != nil
@@ -115,16 +118,18 @@ func (c *Conn) renew(s *Session) {
 		if c.ctx.Err() != nil {
 			return
 		}
+
 		c.cfg.Log.Warn("ZooKeeper session expired; opening a new one", "session", s.SessionID(), "cause", context.Cause(s.ctx))
 		if found, ok := s.Members(); ok {
 			members = found
 		}
+
 		maxPause := cmp.Or(max(c.cfg.Transport.MaxRetryPause, 0), transport.TimingFor(s.Timeout()).Pause)
 		for pause := time.Millisecond; ; pause = min(2*pause, maxPause) {
 			select {
 			case <-c.ctx.Done():
 				return
-			case <-time.After(pause - rand.N(pause/2+1)):
+			case <-time.After(pause - rand.N(pause/2+1)): // try again
 			}
 			next, err := c.dial(c.ctx, members)
 			if err == nil {
@@ -253,8 +258,8 @@ func (c *Conn) await(ctx context.Context, pinned *Session) (*Session, error) {
 			return s, nil
 		}
 		select {
-		case <-changed:
-		case <-ctx.Done():
+		case <-changed: // check again
+		case <-ctx.Done(): // the switch above returns the error
 		}
 	}
 }

@@ -108,7 +108,7 @@ func (w *watch) receive(e transport.Event) {
 		w.shared.observe(e.Zxid)
 	}
 	switch w.cursor.Next(e.Zxid, e.Type, e.Path) {
-	case replay.Skip:
+	case replay.Skip: // the cursor is already past it
 	case replay.Gap:
 		w.lose(ErrNotVisible)
 	case replay.Deliver:
@@ -191,7 +191,7 @@ func (c *Conn) resumeWatches(s *Session) {
 	for _, e := range c.watches {
 		for w := range e.subscribers {
 			switch {
-			case !w.tracked:
+			case !w.tracked: // it has no position to resume from
 			case w.attempts >= maxAttempts:
 				w.lose(ErrNotKept)
 			case w.stream != nil && w.stream.full: // its reader resumes it
@@ -293,10 +293,12 @@ func (c *Conn) resume(s *Session, send sender, subscribers ...*watch) {
 			from = w.cursor.Position
 		}
 	}
+
 	if newest > int64(s.LastZxid()) { // the handshake has not ensured that this server has got that far
 		root := wire.PathRequest{Path: []byte("/")}
 		send(wire.OpSync, root.Append, func(transport.Reply) {})
 	}
+
 	request := from.Request(c.lastTag)
 	request.Limit, request.Paged = replayBytes, subscribers[0].Paged
 	if from.History == 0 { // the positions of the replayed events need one
@@ -309,6 +311,7 @@ func (c *Conn) resume(s *Session, send sender, subscribers ...*watch) {
 			}
 		}))
 	}
+
 	for _, w := range subscribers {
 		if full := string(s.fullPath(w.path)); w.Recursive {
 			request.Recursive = append(request.Recursive, full)
@@ -316,6 +319,7 @@ func (c *Conn) resume(s *Session, send sender, subscribers ...*watch) {
 			request.Persistent = append(request.Persistent, full)
 		}
 	}
+
 	s.probed = true
 	send(replay.Op, request.Append, s.locked(func(r transport.Reply) {
 		response := s.learn(r)

@@ -101,6 +101,7 @@ func (c *Conn) Follow(ctx context.Context, sub Subscription, yield func(Change) 
 	if err := CheckPath(sub.Path); err != nil {
 		return err
 	}
+
 	q := &stream{strict: sub.After != nil, wake: make(chan struct{}, 1)}
 	w := &watch{Subscriber: Subscriber{Recursive: sub.Recursive, Paged: true}, path: sub.Path, stream: q}
 	if q.strict {
@@ -110,10 +111,12 @@ func (c *Conn) Follow(ctx context.Context, sub Subscription, yield func(Change) 
 		w.cursor.Position, w.tracked = *sub.After, true
 		q.reached = *sub.After
 	}
+
 	defer c.unwatch(sub.Path, w)
 	if err := c.Retry(ctx, func(s *Session) error { return c.startStream(s, w) }); err != nil {
 		return err
 	}
+
 	var ticks <-chan time.Time
 	if sub.Progress {
 		s, _, _ := c.State()
@@ -121,9 +124,10 @@ func (c *Conn) Follow(ctx context.Context, sub Subscription, yield func(Change) 
 		defer ticker.Stop()
 		ticks = ticker.C
 	}
+
 	for {
 		select {
-		case <-q.wake:
+		case <-q.wake: // take the changes below
 		case <-ticks:
 			c.noteProgress(w)
 		case <-ctx.Done():
@@ -131,6 +135,7 @@ func (c *Conn) Follow(ctx context.Context, sub Subscription, yield func(Change) 
 		case <-c.ctx.Done():
 			return transport.ErrClosed
 		}
+
 		changes, err := c.take(w)
 		for _, change := range changes {
 			if ctx.Err() != nil {

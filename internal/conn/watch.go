@@ -182,7 +182,7 @@ func (w *watch) restored(s *Session, zxid int64) {
 	case w.stream == nil && !w.tracked:
 		w.Deliver(wire.EventNone, w.path)
 		w.trackFrom(s, zxid)
-	case w.stream == nil || w.announced:
+	case w.stream == nil || w.announced: // no stream is waiting for an announcement
 	case w.live:
 		w.announce(Resumed)
 	case !w.tracked && !w.strict():
@@ -217,8 +217,8 @@ func (c *Conn) expireIfRefused(s *Session) {
 	}
 	c.cfg.Log.Error("no ZooKeeper server has room for the session's watches; letting it expire", "session", s.SessionID())
 	select {
-	case <-time.After(time.Until(s.LastContact().Add(s.Timeout()))):
-	case <-c.ctx.Done():
+	case <-time.After(time.Until(s.LastContact().Add(s.Timeout()))): // the session has timed out
+	case <-c.ctx.Done(): // do not delay Close
 	}
 }
 

@@ -81,17 +81,20 @@ func (l *Link) connect(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.down {
 		server.Close()
 		return nil, syscall.ECONNREFUSED
 	}
+
 	theirs, client := net.Pipe()
 	l.cut = func() {
 		client.Close()
 		server.Close()
 	}
+
 	var onReply sync.Map // by xid
 	go forward(server, client, func(frame []byte) []byte { return l.request(frame, &onReply) })
 	go forward(client, server, func(frame []byte) []byte {
