@@ -34,7 +34,7 @@ func (s *Server) retry(host string, open func() error) error {
 			s.logger.Warn("cannot start yet, trying again", "attempt", attempt, "err", err)
 		}
 		select {
-		case <-time.After(retryPause):
+		case <-time.After(retryPause): // try again
 		case <-s.ctx.Done():
 			return errors.Join(err, s.Err())
 		}

@@ -64,7 +64,7 @@ func awaitFollowers(ctx context.Context, turns *turnScheduler, timeout time.Dura
 	r, ok := requestReplication(ctx, turns)
 	for target := r.logged; ok && r.lags(target); r, ok = requestReplication(ctx, turns) {
 		select {
-		case <-time.After(followerPoll):
+		case <-time.After(followerPoll): // check again
 		case <-ctx.Done():
 			return false
 		}
@@ -85,7 +85,7 @@ func requestReplication(ctx context.Context, turns *turnScheduler) (r replicatio
 	select {
 	case turns.inbox <- event{replicationReply: reply}:
 		flow.Signal(turns.wake)
-	case <-ctx.Done():
+	case <-ctx.Done(): // the next select returns
 	}
 	select {
 	case r = <-reply:

@@ -43,6 +43,7 @@ func requestedChanges(who audit.Event, op wire.Op, body []byte) []audit.Event {
 		}
 		return all
 	}
+
 	e := who
 	e.Operation = op.Info().Audit
 	switch e.Operation {

@@ -60,13 +60,19 @@ const peerRefresh = 5 * time.Second
 // and its certificates are unusable, Open disables it by clearing cfg.AdminAddress.
 func Open(cfg *config.Config, counters *metrics.Set, logger *slog.Logger) (*Authenticator, error) {
 	a := &Authenticator{
-		logger: logger, self: cfg.MyID, superSubject: cfg.SuperSubject, plainDial: !cfg.LinkTLS, plainAccept: cfg.MixedLinks,
-		peerAddrs: dns.NewCache(dns.System, peerRefresh, logger), releasePeers: func() {},
+		logger:       logger,
+		self:         cfg.MyID,
+		superSubject: cfg.SuperSubject,
+		plainDial:    !cfg.LinkTLS,
+		plainAccept:  cfg.MixedLinks,
+		peerAddrs:    dns.NewCache(dns.System, peerRefresh, logger),
+		releasePeers: func() {},
 	}
 	a.peerHosts.Store(new([]string))
 	if err := a.TLS.open(cfg, a.peerAddrs, logger); err != nil {
 		return nil, err
 	}
+
 	path := cfg.Login.Path()
 	if path == "" {
 		return a, nil

@@ -35,6 +35,7 @@ func (c *Certificates) open(cfg *config.Config, names *dns.Cache, logger *slog.L
 			return configErrors(err)
 		}
 	}
+
 	if len(cfg.Servers) > 0 && (cfg.LinkTLS || cfg.MixedLinks) {
 		c.peers, err = secure.Open(cfg.LinkCertificates, secure.ForLinks, world)
 		if err != nil {
@@ -45,12 +46,14 @@ func (c *Certificates) open(cfg *config.Config, names *dns.Cache, logger *slog.L
 			return configErrors(err)
 		}
 	}
+
 	if cfg.SecureMetricsAddress != "" {
 		c.Metrics, err = secure.Open(cfg.MetricsTLS, secure.ForServer, world)
 		if err != nil {
 			return configErrors(err)
 		}
 	}
+
 	if cfg.AdminHasTLS() {
 		c.Admin, err = secure.Open(cfg.AdminCertificates(), secure.ForServer, world)
 		if err != nil {
@@ -58,6 +61,7 @@ func (c *Certificates) open(cfg *config.Config, names *dns.Cache, logger *slog.L
 			c.Admin, cfg.AdminAddress = nil, ""
 		}
 	}
+
 	for _, p := range c.all() {
 		logger.Info("TLS", "for", p.name, "valid_until", p.Expires())
 		p.logSkipped(logger)
@@ -122,7 +126,7 @@ func (c *Certificates) watch(ctx context.Context, logger *slog.Logger) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-ticker.C: // the next check is due
 		}
 	}
 }

@@ -45,6 +45,7 @@ func openClientSASL(cfg *config.Config, f *jaasFile, logger *slog.Logger) (*clie
 		logger.Warn("clients cannot authenticate: the JAAS file has no server section", "file", f.path, "section", clientSection, "sections", f.names())
 		return nil, nil
 	}
+
 	users, err := section.Users()
 	if err != nil {
 		return nil, f.errorf("%v", err)
@@ -53,6 +54,7 @@ func openClientSASL(cfg *config.Config, f *jaasFile, logger *slog.Logger) (*clie
 	if err := c.openKerberos(f, section); err != nil {
 		return nil, err
 	}
+
 	switch {
 	case users.Len() > 0:
 		if password := cfg.Login.SuperPassword; password != "" && users.Has(SuperName) {

@@ -22,10 +22,12 @@ func (c *clientSASL) openKerberos(f *jaasFile, section *sasl.Section) error {
 	if keytab == "" {
 		return f.errorf("section %q enables Kerberos but names no keytab: add useKeyTab=true keyTab=\"/PATH\" principal=\"zookeeper/HOST@REALM\"", section.Name)
 	}
+
 	service, err := kerberos.Open(keytab, principal, time.Now)
 	if err != nil {
 		return f.errorf("cannot load the keytab for clients: %v", err)
 	}
+
 	names, err := sasl.ParseNames(c.settings.NameRules)
 	if err != nil {
 		return &config.Error{Key: "security.auth_to_local", Text: err.Error()}
@@ -41,6 +43,7 @@ func (c *clientSASL) openKerberos(f *jaasFile, section *sasl.Section) error {
 		names.DefaultRealm = service.Realm()
 		c.logger.Info("no default_realm in the Kerberos configuration; using this server's realm", "file", path, "realm", names.DefaultRealm)
 	}
+
 	c.service, c.names = service, names
 	c.logger.Info("Kerberos authentication enabled for clients", "file", f.path, "keytab", keytab, "principal", principal)
 	return nil
@@ -54,7 +57,7 @@ func watchKeytab(ctx context.Context, service *kerberos.Service, logger *slog.Lo
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-ticker.C: // the next check is due
 		}
 		changed, err := service.Refresh()
 		if err != nil {

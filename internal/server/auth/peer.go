@@ -25,6 +25,7 @@ func (a *Authenticator) openPeerSASL(cfg *config.Config, f *jaasFile, counters *
 	if !settings.Enabled || len(cfg.Servers) == 0 {
 		return nil
 	}
+
 	inbound, err := f.peerSection(cmp.Or(settings.Section, inboundSection), "quorum.auth.server.saslLoginContext")
 	if err != nil {
 		return err
@@ -33,6 +34,7 @@ func (a *Authenticator) openPeerSASL(cfg *config.Config, f *jaasFile, counters *
 	if err != nil {
 		return err
 	}
+
 	if _, _, ok := outbound.Kerberos(); ok {
 		err = a.openPeerKerberos(cfg, f, inbound, outbound)
 	} else {
@@ -41,6 +43,7 @@ func (a *Authenticator) openPeerSASL(cfg *config.Config, f *jaasFile, counters *
 	if err != nil {
 		return err
 	}
+
 	if !settings.LogIn {
 		a.peers.LogIn = nil
 	}
@@ -52,6 +55,7 @@ func (a *Authenticator) openPeerSASL(cfg *config.Config, f *jaasFile, counters *
 			counters.RefusedServers.Add(1)
 		}
 	}
+
 	a.logger.Info("peer authentication enabled", "file", f.path, "with", a.peers.Mechanism, "this_one_does", settings.LogIn, "others_must", settings.Required)
 	return nil
 }
@@ -92,8 +96,10 @@ func (a *Authenticator) openPeerPasswords(f *jaasFile, inbound, outbound *sasl.S
 		a.logger.Warn("this server would reject its own peer credentials: check that the two JAAS sections match", "file", f.path, "user", p.user)
 	}
 	a.peers = transport.Logins{
-		Mechanism: sasl.DigestMD5, Accept: p.accept, LogIn: p.logIn,
-		Advice: "its user name and password must be listed for peers in the accepting server's JAAS file",
+		Mechanism: sasl.DigestMD5,
+		Accept:    p.accept,
+		LogIn:     p.logIn,
+		Advice:    "its user name and password must be listed for peers in the accepting server's JAAS file",
 	}
 	return nil
 }

@@ -49,6 +49,7 @@ func (a *Authenticator) openPeerKerberos(cfg *config.Config, f *jaasFile, inboun
 	case keytab == "" || ownKeytab == "":
 		return f.errorf("sections %q and %q need a keytab each: add useKeyTab=true keyTab=\"/PATH\" principal=\"zkquorum/HOST@REALM\"", inbound.Name, outbound.Name)
 	}
+
 	l := &peerKerberos{pattern: cmp.Or(cfg.LinkLogin.ServicePrincipal, defaultPeerService), hosts: a.hosts}
 	var err error
 	l.service, err = kerberos.Open(keytab, principal, time.Now)
@@ -60,10 +61,15 @@ func (a *Authenticator) openPeerKerberos(cfg *config.Config, f *jaasFile, inboun
 	if err != nil {
 		return f.errorf("cannot use section %q: %v", outbound.Name, err)
 	}
+
 	a.peerTickets = l
 	a.peers = transport.Logins{
-		Mechanism: kerberos.PeerMechanism, MaxToken: kerberos.MaxToken, Accept: l.accept, LogIn: l.logIn, Refused: l.refused,
-		Advice: "it must present a Kerberos ticket issued to a server of this ensemble",
+		Mechanism: kerberos.PeerMechanism,
+		MaxToken:  kerberos.MaxToken,
+		Accept:    l.accept,
+		LogIn:     l.logIn,
+		Refused:   l.refused,
+		Advice:    "it must present a Kerberos ticket issued to a server of this ensemble",
 	}
 	return nil
 }
@@ -195,8 +201,8 @@ func (l *peerKerberos) renew(ctx context.Context, logger *slog.Logger) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-check.C:
-		case <-l.tickets.Wanted():
+		case <-check.C: // the next check is due
+		case <-l.tickets.Wanted(): // renew ahead of schedule
 		}
 	}
 }

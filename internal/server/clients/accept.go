@@ -24,7 +24,7 @@ func (m *Manager) accept(ctx context.Context, l net.Listener) {
 			select {
 			case <-ctx.Done():
 				return
-			case <-time.After(100 * time.Millisecond):
+			case <-time.After(100 * time.Millisecond): // try again
 			}
 			continue
 		}

@@ -79,12 +79,14 @@ func (c *conn) admitSession(frame []byte) error {
 	d := jute.NewDecoder(frame)
 	req.Decode(&d) // the Replica rejects a malformed one
 	m, a := c.m, &c.m.mem.admission
+
 	if req.SessionID == 0 {
 		if m.mem.pool.AvailableForClients(memory.Newcomer) < 0 {
 			return refusedMemory.With("for a new session")
 		}
 		return nil
 	}
+
 	need := a.needs(req.SessionID)
 	switch available := m.mem.pool.AvailableForClients(memory.Resuming); {
 	case need > 0 && need > available:
@@ -101,6 +103,7 @@ func (c *conn) admitSession(frame []byte) error {
 		}
 		return refusedMemory.With("for resuming session %#x", uint64(req.SessionID))
 	}
+
 	a.lift(req.SessionID)
 	c.mu.Lock()
 	c.usage.resumed = true

@@ -47,7 +47,7 @@ func (t *authTurn) begin() error {
 		queue = t.queues.responded
 	}
 	select {
-	case queue <- struct{}{}:
+	case queue <- struct{}{}: // got the turn
 	case <-t.closed:
 		return net.ErrClosed
 	}

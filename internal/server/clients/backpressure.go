@@ -40,6 +40,7 @@ func (c *conn) awaitCapacity(buf, frame []byte) error {
 		}
 		c.m.mem.pool.Add(memory.Responses, -n)
 	}
+
 	full, timeout := c.isFull(frame)
 	write := replica.OpOf(frame).IsWrite()
 	if full || (write && !c.m.writable.HasCapacity()) {
@@ -48,11 +49,12 @@ func (c *conn) awaitCapacity(buf, frame []byte) error {
 	} else if !write || len(buf) <= smallBytes {
 		return nil
 	}
+
 	c.blocked.Add(1)
 	defer c.blocked.Add(-1)
 	for ; full; full, timeout = c.isFull(frame) {
 		select {
-		case <-c.changed:
+		case <-c.changed: // check again
 		case <-c.closed:
 			return net.ErrClosed
 		case <-c.m.stopped:
@@ -61,6 +63,7 @@ func (c *conn) awaitCapacity(buf, frame []byte) error {
 			return refusedNoResponse
 		}
 	}
+
 	if write && !c.awaitWriteBudget(len(buf), timeout) {
 		return refusedNoResponse
 	}
@@ -78,7 +81,7 @@ func (c *conn) awaitWriteBudget(n int, timeout time.Duration) bool {
 	case m.writeTurn <- struct{}{}: // the usual case needs no timer
 	default:
 		select {
-		case m.writeTurn <- struct{}{}:
+		case m.writeTurn <- struct{}{}: // got the turn
 		case <-c.closed:
 			return false
 		case <-time.After(timeout):

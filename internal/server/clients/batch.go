@@ -53,8 +53,8 @@ func (l *Loop) recycle(b *Batch) {
 	b.bytes = 0
 	b.cost = 0
 	select {
-	case l.m.spare <- b:
-	default:
+	case l.m.spare <- b: // kept for reuse
+	default: // there are enough spares
 	}
 }
 

@@ -60,17 +60,20 @@ func (c *connAccount) Share(v replica.Version, size int, source func() replica.S
 		k.mu.Unlock()
 		return found
 	}
+
 	e := &cacheEntry{cache: k, version: v, size: int64(size + len(v.Path)), readers: 1}
 	e.encoding.Add(1)
 	k.entries[v] = e
 	crowded := k.idle > k.pool.Share(memory.Responses)/idleShare
 	k.mu.Unlock()
+
 	if crowded {
 		k.expire(true)
 	}
 	claimed := min(e.size, c.usage.reserved-c.usage.credit) // the entry takes over the reservation
 	c.usage.reserved -= claimed
 	k.pool.Add(memory.Responses, e.size-claimed)
+
 	s := source()
 	encode := func() {
 		e.bytes = s.Bytes()

@@ -163,6 +163,7 @@ func (c *conn) receive() error {
 		return err
 	}
 	c.chargeTLSBuffer()
+
 	if !c.isClient && c.tlsPossible {
 		c.tlsPossible = false
 		if secure.BeginsTLS(buf[0]) {
@@ -176,6 +177,7 @@ func (c *conn) receive() error {
 			return c.startTLS(first)
 		}
 	}
+
 	if !c.isClient && len(buf) >= 4 {
 		if word := string(buf[:4]); word == backup.Word || word == backup.LoginWord {
 			return c.backup(buf)
@@ -188,6 +190,7 @@ func (c *conn) receive() error {
 		}
 		c.isClient = true
 	}
+
 	rest, err := c.handle(buf)
 	if err != nil {
 		return err
@@ -256,9 +259,12 @@ func (c *conn) handleBatch(buf, first []byte) (rest []byte, err error) {
 	now := time.Now()
 	m := c.m
 	counts := m.metrics.Begin(now)
+
 	bulk := c.lockTree(first)
 	c.mu.Lock()
 	c.updateLimit()
+
+	// Handle frames until the batch is full or one has to wait.
 	limit := len(first)
 	for n := 0; n < batchFrames && len(c.Out) < min(batchOut, c.OutLimit) && !c.Joining(); n++ {
 		frame, next, _ := splitFrame(buf, limit) // handle deals with a request above the limit
@@ -292,6 +298,7 @@ func (c *conn) handleBatch(buf, first []byte) (rest []byte, err error) {
 			cost += b.add(h)
 		}
 	}
+
 	joining := c.Joining()
 	if c.ReadOnly && !c.decided.Load() && c.Open() { // read-only sessions bypass the loop
 		c.decided.Store(true)
@@ -301,10 +308,13 @@ func (c *conn) handleBatch(buf, first []byte) (rest []byte, err error) {
 	c.active.Store(true)
 	c.mu.Unlock()
 	m.unlockTree(bulk)
+
 	if slow, op := counts.End(); slow != nil {
 		c.slowRead(slow, wire.Op(op))
 	}
 	c.lastBatch, c.wasIdle = now, now.Sub(c.lastBatch) > idleTime
+
+	// Charge the writes, less what awaitWriteBudget has charged already.
 	m.writable.Add(cost - c.prepaid)
 	c.prepaid = 0
 	if b != nil && !m.submit(b) {
@@ -350,7 +360,7 @@ func (c *conn) enterTreeInTurn(bulk bool) {
 // connections do at a time. Client load then cannot silence the heartbeats.
 func (c *conn) enterTree() {
 	select {
-	case c.m.readers <- struct{}{}:
+	case c.m.readers <- struct{}{}: // got a slot without waiting
 	default:
 		c.blocked.Add(1)
 		c.m.readers <- struct{}{}
@@ -390,8 +400,8 @@ func (c *conn) awaitSession() error {
 				continue
 			}
 			return c.m.whyClosed()
-		case <-c.closed:
-		case <-c.m.stopped:
+		case <-c.closed: // fails below
+		case <-c.m.stopped: // fails below
 		case <-deadline.C:
 			return refusedNoResponse
 		}
@@ -454,13 +464,14 @@ func (m *Manager) removeClient(c *conn, err error) {
 	if r, ok := errors.AsType[replica.Refusal](err); ok {
 		select {
 		case <-c.closed: // already closed for another reason
-		case <-m.stopped:
+		case <-m.stopped: // a shutdown is not a refusal
 		default:
 			c.mu.Lock()
 			c.NoteRefusal(r)
 			c.mu.Unlock()
 		}
 	}
+
 	c.sock.discardInput()
 	c.chargeInput()
 	_ = c.flush() // writes the final responses, such as the one to closeSession
@@ -470,6 +481,7 @@ func (m *Manager) removeClient(c *conn, err error) {
 	if refusal != nil {
 		m.refusals.log(c.remote, id, refusal)
 	}
+
 	c.enterTree()
 	c.mu.Lock()
 	if !c.Close && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
@@ -483,10 +495,12 @@ func (m *Manager) removeClient(c *conn, err error) {
 	c.trim()
 	c.mu.Unlock()
 	m.unlockTree(false)
+
 	m.mem.probes.release(c)
 	m.table.remove(c, heard)
 	m.audit.Disconnected(c.ID)
 	c.close()
+
 	if open {
 		b := m.newBatch()
 		b.add(replica.Handled{Step: replica.StepGone, Ticket: replica.Ticket{Conn: c.ID}})

@@ -109,6 +109,7 @@ func (l *Loop) trimEvents() {
 		}
 	})
 	slices.SortFunc(watchers, func(a, b watcher) int { return largestFirst(b.holder, a.holder) })
+
 	fitting := func(limit int64, evict func(holder)) (backlog int64) {
 		var lag, held, references int64
 		for _, w := range watchers {
@@ -124,6 +125,7 @@ func (l *Loop) trimEvents() {
 		}
 		return backlog
 	}
+
 	l.m.mem.pool.Set(memory.Events, fitting(math.MaxInt64, nil))
 	if available := l.m.mem.pool.Available(memory.Events); available < 0 {
 		capacity := l.m.mem.pool.Used(memory.Events) + available

@@ -118,7 +118,7 @@ func (c *conn) awaitLease() error {
 	defer c.blocked.Add(-1)
 	for ; c.withholds(lease); lease = c.m.lease.Load() {
 		select {
-		case <-lease.replaced:
+		case <-lease.replaced: // check the new lease
 		case <-c.closed:
 			return net.ErrClosed
 		}

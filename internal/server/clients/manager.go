@@ -110,11 +110,25 @@ type Manager struct {
 func New(o Options) (*Manager, *Loop) {
 	batches := make(chan *Batch, queuedBatches)
 	m := &Manager{
-		limits: o.Limits, ports: o.Ports, replica: o.Replica, treeMu: &o.Shared.TreeMu, watches: &o.Shared.Watches, auth: o.Auth, tls: o.TLS,
-		audit: o.Audit, metrics: o.Metrics, logger: o.Logger, derive: o.DerivePasswords,
-		lookups: make(chan struct{}, nameLookups), refusals: refusals{logger: o.Logger, metrics: o.Metrics}, started: time.Now(),
-		batches: batches, submitted: o.Submitted, spare: make(chan *Batch, spareBatches),
+		limits:    o.Limits,
+		ports:     o.Ports,
+		replica:   o.Replica,
+		treeMu:    &o.Shared.TreeMu,
+		watches:   &o.Shared.Watches,
+		auth:      o.Auth,
+		tls:       o.TLS,
+		audit:     o.Audit,
+		metrics:   o.Metrics,
+		logger:    o.Logger,
+		derive:    o.DerivePasswords,
+		lookups:   make(chan struct{}, nameLookups),
+		refusals:  refusals{logger: o.Logger, metrics: o.Metrics},
+		started:   time.Now(),
+		batches:   batches,
+		submitted: o.Submitted,
+		spare:     make(chan *Batch, spareBatches),
 	}
+
 	m.mem.init(&o.Limits, m.wg.Go)
 	m.watches.pool = m.mem.pool
 	m.senders = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
@@ -130,9 +144,14 @@ func New(o Options) (*Manager, *Loop) {
 	m.lease.Store(&publishedLease{session.Lease{GraceMs: o.Limits.Grace.Milliseconds()}, make(chan struct{})})
 	m.writable.Init(o.Limits.Memory.Scale(RequestBytes))
 	m.outbox.init(runtime.GOMAXPROCS(0))
+
 	return m, &Loop{
-		m: m, batches: batches, views: &o.Shared.Views, writeTimes: o.WriteTimes, progress: o.Progress,
-		events: eventLog{pool: m.mem.pool},
+		m:          m,
+		batches:    batches,
+		views:      &o.Shared.Views,
+		writeTimes: o.WriteTimes,
+		progress:   o.Progress,
+		events:     eventLog{pool: m.mem.pool},
 	}
 }
 

@@ -189,7 +189,7 @@ func (q *queue) relieve(pool *memory.Pool, u memory.Use) {
 		switch {
 		case need <= 0:
 			return
-		case h.stalled < tolerated:
+		case h.stalled < tolerated: // not stalled for long enough
 		case h.sock.writeStall.Load() > 0 && query(&h.sock, platform.InTransit): // the network is slow, not the client
 			h.sock.writeStall.restart()
 		default:

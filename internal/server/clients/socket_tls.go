@@ -125,7 +125,7 @@ func (c *tlsTransport) returnOutput(out *[]byte, rest []byte) {
 // releaseBuffer returns a buffer to its pool, if it has a usual size.
 func releaseBuffer(b *[]byte) {
 	switch {
-	case b == nil:
+	case b == nil: // nothing to release
 	case cap(*b) == tightBuffer:
 		*b = (*b)[:0]
 		tightBuffers.Put(b)

@@ -26,9 +26,14 @@ type Stats struct {
 // Stats returns the current counters.
 func (m *Manager) Stats() Stats {
 	return Stats{
-		Connections: m.table.count(), Watches: m.watches.total(), Received: m.stats.received.Load(), Sent: m.stats.sent.Load(),
-		Rejected: m.stats.rejected.Load(), AuthFailed: m.stats.authFailed.Load(), Latency: m.latency(),
-		Memory: m.mem.buffers(),
+		Connections: m.table.count(),
+		Watches:     m.watches.total(),
+		Received:    m.stats.received.Load(),
+		Sent:        m.stats.sent.Load(),
+		Rejected:    m.stats.rejected.Load(),
+		AuthFailed:  m.stats.authFailed.Load(),
+		Latency:     m.latency(),
+		Memory:      m.mem.buffers(),
 	}
 }
 
@@ -133,11 +138,21 @@ func (c *conn) describe() admin.Connection {
 		timeout = c.m.limits.HandshakeTimeout
 	}
 	return admin.Connection{
-		Remote: c.remote, Secure: st.secure, Reading: true, Outstanding: int64(c.Pending()), Received: st.received, Sent: st.sent,
-		Session: uint64(c.Session), LastOperation: cmp.Or(last.Info().Abbrev, "UNKN"), Established: c.since,
-		Timeout: timeout, LastCxid: int64(st.lastXid),
-		LastZxid: uint64(c.LastZxid), LastResponse: st.lastResponse, LastLatency: st.lastLatency.Milliseconds(),
-		Latency: st.latency.read(),
+		Remote:        c.remote,
+		Secure:        st.secure,
+		Reading:       true,
+		Outstanding:   int64(c.Pending()),
+		Received:      st.received,
+		Sent:          st.sent,
+		Session:       uint64(c.Session),
+		LastOperation: cmp.Or(last.Info().Abbrev, "UNKN"),
+		Established:   c.since,
+		Timeout:       timeout,
+		LastCxid:      int64(st.lastXid),
+		LastZxid:      uint64(c.LastZxid),
+		LastResponse:  st.lastResponse,
+		LastLatency:   st.lastLatency.Milliseconds(),
+		Latency:       st.latency.read(),
 	}
 }
 

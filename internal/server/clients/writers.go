@@ -92,7 +92,7 @@ func (m *Manager) writeClients(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-m.outbox.wake:
+		case <-m.outbox.wake: // drain the outbox below
 		}
 		for c := m.outbox.next(); c != nil; c = m.outbox.next() {
 			c.writeResponses(math.MaxInt)
@@ -183,7 +183,7 @@ func (c *conn) flush() error {
 func (c *conn) await(ready func() bool) bool {
 	for !ready() {
 		select {
-		case <-c.changed:
+		case <-c.changed: // check again
 		case <-c.closed:
 			return false
 		}
@@ -277,6 +277,7 @@ func (c *conn) nextOutput(out *replica.Outgoing, resume bool) (more bool, err er
 	c.Sending = 0
 	c.usage.sending = 0
 	c.usage.streaming, c.usage.wanted = 0, 0
+
 	if c.Paused() && resume {
 		c.resumeReads(0)
 	}
@@ -286,6 +287,7 @@ func (c *conn) nextOutput(out *replica.Outgoing, resume bool) (more bool, err er
 		c.Out = nil // the paused read was measured in it; out would keep it, uncharged, for the whole wait
 	}
 	*out = c.m.replica.Take(c.locked(), c.spare)
+
 	if !out.Empty() {
 		c.spare, c.usage.sending = nil, cap(out.Spare())+out.Streaming()
 		c.usage.streaming = min(1, out.Streaming())
@@ -295,6 +297,7 @@ func (c *conn) nextOutput(out *replica.Outgoing, resume bool) (more bool, err er
 	if c.Paused() && !c.Close { // for memory, which writeAll waits for
 		return true, nil
 	}
+
 	c.writing = false
 	c.updateUsage()
 	if c.Close {

@@ -43,6 +43,7 @@ func (p *Plan) Apply() error {
 	if err := p.checkAccess(); err != nil {
 		return err
 	}
+
 	candidate := p.config
 	old, _ := os.ReadFile(p.config)
 	changed := p.generate && !bytes.Equal(old, p.text)
@@ -54,9 +55,11 @@ func (p *Plan) Apply() error {
 				p.config, err, os.Getuid())
 		}
 	}
+
 	if err := p.secure(candidate); err != nil {
 		return err
 	}
+
 	if !p.me.stored {
 		dir := path.Dir(p.me.file)
 		err := os.MkdirAll(dir, 0o777)
@@ -67,6 +70,7 @@ func (p *Plan) Apply() error {
 			return fmt.Errorf("%s cannot be written: %w", p.me.file, err)
 		}
 	}
+
 	if changed {
 		return os.Rename(candidate, p.config)
 	}
@@ -99,6 +103,7 @@ func (p *Plan) secure(name string) error {
 	if len(p.demands) == 0 {
 		return nil
 	}
+
 	partial, err := config.ReadFor(name, p.defines, config.NeedDirectories)
 	if err != nil {
 		return err
@@ -112,6 +117,7 @@ func (p *Plan) secure(name string) error {
 	for _, s := range parseSettings(p.text) {
 		e.written.put(s)
 	}
+
 	where := p.config
 	if p.generate {
 		where = "ZOO_CFG_EXTRA"
@@ -120,6 +126,7 @@ func (p *Plan) secure(name string) error {
 	if err != nil || len(p.logins.clients)+len(p.logins.peers) == 0 {
 		return err
 	}
+
 	generated := path.Join(path.Dir(p.config), jaasName)
 	if path.Clean(e.Login.Path()) == generated {
 		err = p.writeJAAS(generated)

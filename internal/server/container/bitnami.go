@@ -78,6 +78,7 @@ func (t *translation) translateBitnami() {
 	t.readFromFiles(slices.Concat(own, bitnamiShared))
 	t.bitnami = slices.ContainsFunc(own, func(name string) bool { return t.env.values[name] != "" }) ||
 		t.env.values["ALLOW_EMPTY_PASSWORD"] != ""
+
 	t.copyAll(bitnamiKeys)
 	for _, row := range bitnamiSwitches {
 		if t.env.get(row[0]) != "" {
@@ -89,6 +90,7 @@ func (t *translation) translateBitnami() {
 			"org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider")
 		t.set("ZOO_PROMETHEUS_METRICS_PORT_NUMBER", "metricsProvider.httpPort", port)
 	}
+
 	t.logLevel("ZOO_LOG_LEVEL")
 	t.bitnamiServers()
 	t.bitnamiAuthentication()
@@ -98,6 +100,7 @@ func (t *translation) translateBitnami() {
 	if t.bitnami {
 		t.defaults.put(setting{key: "4lw.commands.whitelist", value: "srvr, mntr"})
 	}
+
 	if t.env.get("ZOO_HEAP_SIZE") != "" {
 		t.warn("ZOO_HEAP_SIZE is ignored: Quoll follows the container's memory limit, or GOMEMLIMIT")
 	}
@@ -139,7 +142,7 @@ func (t *translation) yes(variable string) bool {
 	switch strings.ToLower(t.env.get(variable)) {
 	case "yes", "true", "1":
 		return true
-	case "", "no", "false", "0":
+	case "", "no", "false", "0": // a valid no
 	default:
 		t.refuse("%s must be yes or no", variable)
 	}
@@ -237,6 +240,7 @@ func (t *translation) bitnamiFiles() {
 	if len(script) > 0 {
 		t.warn("%s is not run: put its -D flags into JVMFLAGS", bitnamiJavaEnv)
 	}
+
 	text, err := t.host.read(bitnamiConfig)
 	if isAbsent(err) {
 		return
@@ -245,6 +249,7 @@ func (t *translation) bitnamiFiles() {
 	if err != nil {
 		t.refuse("%s cannot be read: %w", bitnamiConfig, err)
 	}
+
 	lines, errs := properties.Parse(text)
 	for _, e := range errs {
 		t.refuse("%s:%d: %w", bitnamiConfig, e.Line, e.Err)
@@ -253,6 +258,7 @@ func (t *translation) bitnamiFiles() {
 	for _, line := range lines {
 		file.put(setting{bitnamiConfig, line.Key, propertyEscapes.Replace(line.Value)})
 	}
+
 	if slices.ContainsFunc(file, isMembership) {
 		t.settings.remove(isMembership)
 		t.listedPort = false

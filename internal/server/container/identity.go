@@ -22,6 +22,7 @@ func (t *translation) identify(dir string, o *official) identity {
 	me.stored = !isAbsent(err)
 	given := cmp.Or(o.keys.get(idKey), t.settings.get(idKey), setting{value: "1"})
 	asked, invalid := datafiles.ParseServerID(given.value)
+
 	if !me.stored {
 		if invalid != nil {
 			t.refuse("%s=%s is not a number: use the N of this server's server.N entry", given.variable, given.value)
@@ -29,16 +30,19 @@ func (t *translation) identify(dir string, o *official) identity {
 		me.id = asked.String()
 		return me
 	}
+
 	found, err := datafiles.ParseMyID(text)
 	if err != nil {
 		return me // the server reports it, if it needs an ID
 	}
 	me.id = found.String()
+
 	// Earlier images wrote 1 whatever the foreign ID was, which is harmless for a standalone
 	// server.
 	harmless := me.id == "1" && dir == defaultDataDir && t.ranAlone(dir, me) && !t.listsPeers(me.id)
 	switch {
 	case given.variable == "" || (invalid == nil && asked == found):
+		// No variable contradicts the file.
 	case o.keys.has(idKey) || harmless:
 		t.warn("%s contains %s, so %s=%s has no effect", me.file, me.id, given.variable, given.value)
 	default:
@@ -79,7 +83,7 @@ func (t *translation) ranAlone(dir string, me identity) bool {
 // checkMembership refuses a foreign server list that does not fit this server.
 func (t *translation) checkMembership(dir string, me identity, o *official) {
 	switch list := t.ensembleList(); {
-	case list == "" || me.id == "" || !t.listsPeers(me.id):
+	case list == "" || me.id == "" || !t.listsPeers(me.id): // no ensemble or no ID to check
 	case t.ranAlone(dir, me):
 		t.refuse("%s would make an ensemble, but this server has run alone, and each server may have writes "+
 			"of its own. To go on alone, remove %[1]s. To form the ensemble from one server's data, back that up, "+
@@ -94,7 +98,7 @@ func (t *translation) checkMembership(dir string, me identity, o *official) {
 // checkList reports a malformed server list. It is only a warning if the members come from elsewhere.
 func (t *translation) checkList(needed bool) {
 	switch {
-	case t.badList.key == "":
+	case t.badList.key == "": // no list is malformed
 	case needed:
 		t.refuse("%s has the malformed or repeated entry %q, so this server would run standalone: set ZOO_SERVERS to "+
 			"server.N=HOST:2888:3888;2181 for each server, separated by spaces", t.badList.variable, t.badList.value)

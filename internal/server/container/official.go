@@ -64,6 +64,7 @@ func (t *translation) readOfficial() *official {
 			o.keys.put(setting{k.variable, k.key, value})
 		}
 	}
+
 	for _, variable := range []string{"ZOO_SERVERS", "ZOO_CFG_EXTRA"} {
 		for line := range strings.FieldsSeq(t.env.get(variable)) {
 			key, value, _ := strings.Cut(line, "=")
@@ -71,11 +72,13 @@ func (t *translation) readOfficial() *official {
 			o.inLines.put(setting{variable, key, value})
 		}
 	}
+
 	for _, define := range defines(t.jvmFlags()...) {
 		if s := propertySetting("JVMFLAGS", define); !directKeys[s.key] && !isMembership(s) {
 			o.properties.put(s)
 		}
 	}
+
 	for _, name := range []string{"ZOO_LOG_DIR", "ZOO_DATADIR_AUTOCREATE_DISABLE"} {
 		t.env.get(name) // the scripts and the server read these
 	}
@@ -143,6 +146,7 @@ func (t *translation) compose(o *official, dirs place, id string) (lines []strin
 			all.put(s)
 		}
 	}
+
 	port := all.get("clientPort").value
 	if o.decidesPort().key != "" {
 		port = ""
@@ -150,11 +154,13 @@ func (t *translation) compose(o *official, dirs place, id string) (lines []strin
 		port = cmp.Or(port, defaultPort)
 	}
 	all.remove(func(s setting) bool { return s.key == "clientPort" || o.inLines.has(s.key) })
+
 	listed := o.listsServers().key != "" || slices.ContainsFunc(all, isMembership)
 	if !listed && strings.EqualFold(cmp.Or(o.get("standaloneEnabled"), all.get("standaloneEnabled")).value, "false") {
 		all.put(setting{key: "server." + id, value: strings.TrimSuffix("localhost:2888:3888;"+port, ";")})
 		port = ""
 	}
+
 	for _, s := range all {
 		if t.listedPort && port != "" && isServer(s) && plainServer.MatchString(s.value) && !all.has("clientPortAddress") {
 			s.value += ";" + port

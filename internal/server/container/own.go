@@ -44,12 +44,14 @@ func takeOver(volume, dir string, recursive bool, uid, gid int) error {
 		return err
 	}
 	defer func() { _ = root.Close() }()
+
 	chown := func(name string) error {
 		if failed := root.Lchown(name, uid, gid); !errors.Is(failed, syscall.EROFS) {
 			return failed
 		}
 		return nil
 	}
+
 	name := "."
 	for part := range strings.SplitSeq(strings.TrimPrefix(dir, volume), "/") {
 		name = path.Join(name, part)
@@ -70,6 +72,7 @@ func takeOver(volume, dir string, recursive bool, uid, gid int) error {
 			}
 		}
 	}
+
 	if !recursive {
 		return chown(name)
 	}

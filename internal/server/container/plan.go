@@ -40,6 +40,7 @@ func Decide(h Host) (*Plan, error) {
 	mountInfo, _ := h.read("/proc/self/mountinfo") // without it, no directory counts as a volume
 	s := &storage{&h, parseMounts(string(mountInfo))}
 	t := &translation{host: &h, env: newEnvironment(h.Environ)}
+
 	t.translateBitnami()
 	t.translateConfluent()
 	t.translateProperties()
@@ -48,10 +49,17 @@ func Decide(h Host) (*Plan, error) {
 	}
 	o := t.readOfficial()
 	t.yieldTo(o)
+
 	p := &Plan{
-		Flags: t.flags, storage: s, config: t.confDir() + "/zoo.cfg", logs: t.env.get("ZOO_LOG_DIR"),
-		defines: defines(slices.Concat(t.flags, t.jvmFlags())...), logins: t.logins, migrate: t.env.get(migrateVariable),
+		Flags:   t.flags,
+		storage: s,
+		config:  t.confDir() + "/zoo.cfg",
+		logs:    t.env.get("ZOO_LOG_DIR"),
+		defines: defines(slices.Concat(t.flags, t.jvmFlags())...),
+		logins:  t.logins,
+		migrate: t.env.get(migrateVariable),
 	}
+
 	foreign := t.foreignPlaces(s)
 	var err error
 	p.text, err = h.read(p.config)
@@ -67,12 +75,14 @@ func Decide(h Host) (*Plan, error) {
 	} else {
 		t.keepConfig(p, o)
 	}
+
 	t.checkList(p.generate && o.listsServers().key == "")
 	if p.dirs.data != "" {
 		t.checkUnused(s, p.dirs, foreign)
 	}
 	t.checkIgnoredConfigs(p)
 	t.leftOver()
+
 	p.Warnings = t.warnings
 	p.demands = t.demands
 	return p, errors.Join(t.errs...)

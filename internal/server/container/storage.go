@@ -96,7 +96,7 @@ func (t *translation) choosePlace(s *storage, o *official, foreign []place) plac
 	}
 	// Neither half of the data is of use without the other, so both go where they last longer.
 	switch {
-	case p.named && t.settings.has("dataLogDir"):
+	case p.named && t.settings.has("dataLogDir"): // both directories were chosen explicitly
 	case !s.used(p.log) && (s.hasFile(p.data, "log") || s.outlasts(p.data, p.log)):
 		p.log = p.data
 	case p.volume != "" && !s.used(p.data) && s.outlasts(p.log, p.data):
@@ -124,6 +124,7 @@ func (t *translation) choose(s *storage, own place, foreign []place) place {
 	if s.holds(own.data) || (s.holds(own.log) && !sharedLog) {
 		holders = append([]place{own}, holders...)
 	}
+
 	if len(holders) > 1 {
 		t.refuse("both %s and %s hold data: unmount the one that is out of date, "+
 			`or name the other in ZOO_CFG_EXTRA, such as "dataDir=%s dataLogDir=%s"`,
@@ -132,14 +133,16 @@ func (t *translation) choose(s *storage, own place, foreign []place) place {
 	if len(holders) > 0 {
 		return holders[0]
 	}
+
 	ownVolume := s.mounts.of(own.data).lifetime == mountedVolume
 	for _, p := range empty {
 		usable := s.Writable(p.data) || s.Writable(p.log)
 		switch {
-		case p.named:
+		case p.named: // chosen explicitly
 		case p.volume == "":
 			continue
 		case p.wanted && (usable || !ownVolume || s.hidden(p.data)):
+			// Chosen by its image's variables.
 		case !usable || ownVolume:
 			continue
 		}
@@ -165,6 +168,7 @@ func (t *translation) checkUnused(s *storage, used place, foreign []place) {
 		onVolume := p.volume != "" && s.mounts.of(used.data).point == p.volume
 		switch {
 		case s.same(p.data, used.data) || s.same(p.log, used.data) || (p.volume == "" && !p.named):
+			// It is in use, or neither mounted nor named.
 		case isNew && within(p.data, absolute(used.data)) && s.holdsZooKeeper(p.data):
 			t.refuse("%s holds ZooKeeper's data, but this server would start with an empty tree in %s: "+
 				"set ZOO_DATA_DIR or dataDir to %[1]s or, to start empty, move that data away", p.data, used.data)
@@ -184,6 +188,7 @@ func (t *translation) checkUnused(s *storage, used place, foreign []place) {
 				cmp.Or(p.volume, p.data), used, p.data, p.log, move)
 		}
 	}
+
 	if dir := t.env.get("ZOOKEEPER_DATA_DIR"); dir != "" && s.mounts.of(dir).point == "" && !s.same(dir, used.data) {
 		t.warn("ZOOKEEPER_DATA_DIR is ignored, as in Confluent's image: "+
 			"the data is kept in %s; ZOO_DATA_DIR sets that", used)

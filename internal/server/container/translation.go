@@ -73,7 +73,7 @@ func (t *translation) refuse(format string, args ...any) {
 // set adds a setting unless its value is empty. It refuses one that contradicts another variable.
 func (t *translation) set(variable, key, value string) {
 	switch old := t.settings.get(key); {
-	case value == "":
+	case value == "": // the variable is unset or empty
 	case strings.ContainsAny(value, "\r\n") || strings.HasSuffix(strings.ReplaceAll(value, `\\`, ""), `\`):
 		t.refuse("%s has a line break or ends with a backslash, so it cannot be written as %s in zoo.cfg", variable, key)
 	case old.key != "" && old.value != value:

@@ -25,6 +25,7 @@ func (t *Tracker) Found(a transport.Address) {
 	case err != nil:
 		t.Logger.Debug("a server has reported an unusable address", "err", err)
 	case slices.ContainsFunc(t.dialed, func(known config.ServerSpec) bool { return known.ID == a.ID }):
+		// Already dialed.
 	case t.notes.Copy:
 		if t.warned.unlisted != a.ID {
 			t.warned.unlisted = a.ID
@@ -60,7 +61,7 @@ func compareAddresses(cfg *config.Config, l *membership.List) (agree, differ, un
 	for ; l != nil; l = l.Old {
 		for _, s := range l.Servers {
 			switch own := configured.Server(s.ID); {
-			case s.ID == cfg.MyID, s.Anywhere():
+			case s.ID == cfg.MyID, s.Anywhere(): // its own address and wildcards prove nothing
 			case own == nil:
 				unknown++
 			case own.Address == s.Address:

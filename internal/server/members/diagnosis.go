@@ -18,9 +18,14 @@ func (t *Tracker) Diagnosis() fourletter.Diagnosis {
 	r, z := t.replica, t.replica.Zab()
 	unreachable, foreign := r.Absent()
 	d := fourletter.Diagnosis{
-		ID: t.Config.MyID.Number(), Epoch: uint32(z.CurrentEpoch()), Zxid: uint64(z.LastLogged()),
-		Voters: numbers(z.Ensemble().Voters()), Unreachable: numbers(unreachable), Foreign: numbers(foreign),
-		FirstStart: t.warned.firstStart(z), HeldBack: t.heldBack(),
+		ID:          t.Config.MyID.Number(),
+		Epoch:       uint32(z.CurrentEpoch()),
+		Zxid:        uint64(z.LastLogged()),
+		Voters:      numbers(z.Ensemble().Voters()),
+		Unreachable: numbers(unreachable),
+		Foreign:     numbers(foreign),
+		FirstStart:  t.warned.firstStart(z),
+		HeldBack:    t.heldBack(),
 	}
 	if history := r.History(); history != 0 {
 		d.History = strconv.FormatUint(history, 16)
@@ -31,10 +36,12 @@ func (t *Tracker) Diagnosis() fourletter.Diagnosis {
 	if forced := r.Forced(); forced.History == r.History() {
 		d.Forced = uint32(forced.Epoch)
 	}
+
 	pending := t.Pending != nil && !t.Pending.Disk.Committed()
 	if pending && d.Zxid == 0 {
 		d.Epoch, d.Zxid = uint32(t.Pending.Last.Epoch()), uint64(t.Pending.Last)
 	}
+
 	switch conflict, why := r.Conflict(); {
 	case conflict != replica.NoConflict:
 		d.Condition, d.Why = conditions[conflict], why

@@ -20,7 +20,7 @@ func (t *Tracker) record(l *membership.List) {
 		own := t.ownLine(l)
 		own.Observer = true
 		list.Servers = append(list.Servers, own)
-	case l.Request == zab.RequestID{}:
+	case l.Request == zab.RequestID{}: // no client asked for it
 	case t.replica.Wish() == l.Version, t.replica.Edit() == l.Version: // the operator has edited zoo.cfg since
 	default:
 		t.toSave.offer(list)
@@ -44,8 +44,12 @@ func (t *Tracker) dynamicList(l *membership.List) config.DynamicList {
 	own := l.Server(self)
 	configured, _ := t.Config.Self()
 	return config.DynamicList{
-		Version: l.Version, Self: self, Servers: servers, Groups: l.Groups, Weights: l.Weights,
-		Ready: (own == nil || own.Observer) && !configured.Observer,
+		Version: l.Version,
+		Self:    self,
+		Servers: servers,
+		Groups:  l.Groups,
+		Weights: l.Weights,
+		Ready:   (own == nil || own.Observer) && !configured.Observer,
 	}
 }
 
@@ -69,8 +73,8 @@ func (w listWriter) offer(list config.DynamicList) {
 		return
 	}
 	select {
-	case <-w.lists:
-	default:
+	case <-w.lists: // discard the older list
+	default: // nothing is waiting
 	}
 	w.lists <- list
 }

@@ -38,8 +38,8 @@ func (w *notesWriter) offer(n startup.Notes) {
 	}
 	w.offered = text
 	select {
-	case <-w.queued:
-	default:
+	case <-w.queued: // discard the older notes
+	default: // nothing is waiting
 	}
 	w.queued <- n
 }
@@ -52,7 +52,7 @@ func (w *notesWriter) run(ctx context.Context) {
 			return
 		case n := <-w.queued:
 			w.unsaved = &n
-		case <-retry:
+		case <-retry: // try again
 		}
 		switch err := w.unsaved.Write(w.disk, w.dir); {
 		case err == nil:
@@ -77,7 +77,7 @@ func (w *notesWriter) flush() {
 	select {
 	case n := <-w.queued:
 		w.unsaved = &n
-	default:
+	default: // nothing newer is queued
 	}
 	if w.unsaved == nil {
 		return

@@ -59,7 +59,7 @@ func (g *portGroup) forward(l net.Listener) {
 	for {
 		conn, err := l.Accept()
 		select {
-		case g.accepted <- acceptance{conn, err}:
+		case g.accepted <- acceptance{conn, err}: // the receiver now owns conn
 		case <-g.closed:
 			if err == nil {
 				conn.Close()

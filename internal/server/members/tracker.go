@@ -61,15 +61,25 @@ const redialMs = 1500
 func New(o Options, core *replica.Config) *Tracker {
 	cfg := o.Config
 	t := &Tracker{
-		Options: o, dialed: cfg.Servers, notes: startup.ReadNotes(cfg.FS, cfg.DataDir), awaitsAllVoters: startup.AwaitsAllVoters(cfg.FS, cfg.DataDir),
-		toRemember: newListWriter(cfg.RememberServers, config.LastServersName), warned: warnings{converted: o.Converted},
+		Options:         o,
+		dialed:          cfg.Servers,
+		notes:           startup.ReadNotes(cfg.FS, cfg.DataDir),
+		awaitsAllVoters: startup.AwaitsAllVoters(cfg.FS, cfg.DataDir),
+		toRemember:      newListWriter(cfg.RememberServers, config.LastServersName),
+		warned:          warnings{converted: o.Converted},
 	}
 	t.toNotes = notesWriter{
-		disk: cfg.FS, dir: cfg.DataDir, logger: o.Logger, saved: o.Saved, fail: o.Fail, queued: make(chan startup.Notes, 1),
+		disk:   cfg.FS,
+		dir:    cfg.DataDir,
+		logger: o.Logger,
+		saved:  o.Saved,
+		fail:   o.Fail,
+		queued: make(chan startup.Notes, 1),
 	}
 	if cfg.ReconfigEnabled {
 		t.toSave = newListWriter(cfg.SaveServers, "the configuration")
 	}
+
 	t.converted = core.Intact
 	t.warned.hadData, t.warned.requireInitialize = core.HadData, cfg.RequireInitialize
 	core.Servers = cfg.Membership()
@@ -79,6 +89,7 @@ func New(o Options, core *replica.Config) *Tracker {
 	if o.Pending != nil {
 		core.Former = o.Pending.Membership
 	}
+
 	core.FoundTicks = 2 * int(max(1, cfg.TickTime.Milliseconds()/core.TickMs))
 	if !cfg.Standalone() {
 		core.ListenTicks = int(redialMs / core.TickMs)

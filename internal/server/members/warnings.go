@@ -90,6 +90,7 @@ func (w *warnings) tick(r *replica.Replica, logger *slog.Logger, tick time.Durat
 	} else if r.Serving() {
 		w.conflict = conflict
 	}
+
 	if r.Serving() && r.Leads() && !at.Before(w.foreignAt) {
 		w.foreignAt = at.Add(tick)
 		w.reportForeign(r, logger)
@@ -98,6 +99,7 @@ func (w *warnings) tick(r *replica.Replica, logger *slog.Logger, tick time.Durat
 		w.obstacles, w.checkAt = "", time.Time{}
 		return
 	}
+
 	if at.Before(w.checkAt) {
 		return
 	}
@@ -107,6 +109,7 @@ func (w *warnings) tick(r *replica.Replica, logger *slog.Logger, tick time.Durat
 	if !due || obstacles == "" || obstacles == w.obstacles {
 		return
 	}
+
 	w.obstacles = obstacles
 	z := r.Zab()
 	advice := w.advice(obstacles, z.LastLogged(), w.firstStart(z))
@@ -148,7 +151,7 @@ func (w *warnings) advice(obstacles string, logged zab.Zxid, start fourletter.Fi
 	// An empty server has nothing to recover from. Only doctor sees whether another one has.
 	const ifNotNew = "; if the ensemble has served before, check the mounts and run `quoll doctor` with all servers"
 	switch start {
-	case fourletter.StartsWithQuorum:
+	case fourletter.StartsWithQuorum: // starting the missing servers is enough
 	case fourletter.StartDisabled:
 		advice += ifNotNew + "; " + startup.FirstStartAdvice
 	case fourletter.StartsWithAllVoters:

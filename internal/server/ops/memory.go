@@ -92,6 +92,7 @@ func (m *MemoryMeter) observe(now time.Time, b replica.DataBudget, used int64, o
 		m.logger.Warn("this server's memory limit is too small for the ensemble's data budget, so it can run out of memory: "+
 			"raise its limit, or lower the budget with quoll.dataBudget on the voters", "limit", human.Bytes(int64(m.limit)), "fits", human.Bytes(m.limit.Capacity()))
 	}
+
 	next := now.Add(memoryRepeat)
 	const remedy = ": delete znodes, or raise the memory limit or quoll.dataBudget"
 	if n := m.writesRejected.Load(); n > m.logged.writes && !now.Before(m.quiet.writes) {
@@ -100,10 +101,12 @@ func (m *MemoryMeter) observe(now time.Time, b replica.DataBudget, used int64, o
 			"used", human.Bytes(used), "budget", human.Bytes(b.Bytes), "rejected", n-m.logged.writes)
 		m.logged.writes, m.quiet.near = n, m.quiet.writes
 	}
+
 	if b.Bytes > 0 && float64(used) >= memory.NearBudget*float64(b.Bytes) && !now.Before(m.quiet.near) {
 		m.quiet.near = next
 		m.logger.Warn("the data is near or above its budget"+remedy, "used", human.Bytes(used), "budget", human.Bytes(b.Bytes))
 	}
+
 	if n := m.watchesRejected.Load(); n > m.logged.watches && !now.Before(m.quiet.watches) {
 		m.quiet.watches = next
 		attrs := []any{"client", cmp.Or(m.watcher, "disconnected"), "rejected", n - m.logged.watches}

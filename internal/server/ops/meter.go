@@ -88,7 +88,7 @@ func (m *Meter) Appending(records []zab.Record, appended uint64, leads bool) {
 // Committed counts n committed transactions.
 func (m *Meter) Committed(n int, leads bool) {
 	switch {
-	case !m.member:
+	case !m.member: // these metrics are for ensembles only
 	case leads:
 		m.Set.Commits.Add(int64(n))
 	default:
@@ -120,14 +120,17 @@ func (m *Meter) RoleChanged(old, r *Role) {
 		return
 	}
 	m.roles.Change(metrics.Role{
-		Looking: r.State == zab.Looking, Leads: r.State == zab.Leading, Observes: r.State == zab.Observing, Serves: r.Serving,
-		Number: r.Incarnation,
+		Looking:  r.State == zab.Looking,
+		Leads:    r.State == zab.Leading,
+		Observes: r.State == zab.Observing,
+		Serves:   r.Serving,
+		Number:   r.Incarnation,
 	}, cmp.Or(causes[r.Left], otherCause), time.Now())
 	for i := range r.Learners {
 		l := &r.Learners[i]
 		counted := slices.ContainsFunc(old.Learners, func(o zab.LearnerStatus) bool { return o.Link == l.Link && o.Sync != "" })
 		switch {
-		case counted || l.Sync == "":
+		case counted || l.Sync == "": // no new sync has begun
 		case strings.EqualFold(l.Sync, zab.ModeSnap.String()):
 			m.Set.Snaps.Add(1)
 		default:

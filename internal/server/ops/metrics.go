@@ -35,6 +35,7 @@ func (s *Service) Metrics() []metrics.Metric {
 		}
 		role.Set(name, is)
 	}
+
 	written := int64(0)
 	if _, at := s.store.LastSnapshot(); !at.IsZero() {
 		written = at.Unix()
@@ -47,6 +48,7 @@ func (s *Service) Metrics() []metrics.Metric {
 	if r.Diagnosis.Condition.Remedy() != "" {
 		conflict = 1
 	}
+
 	all := append(s.meter.Set.Metrics(), role,
 		metrics.NewGauge("quoll_history_conflict", "1 if this server stays out until an operator chooses a history.",
 			conflict),
@@ -58,6 +60,7 @@ func (s *Service) Metrics() []metrics.Metric {
 		metrics.NewGauge("quoll_epoch_txns", "Counter of the last transaction in the log within its epoch.", r.Logged.Counter()),
 		metrics.NewGauge("quoll_client_bytes", "Memory held by queued requests and unread responses.", s.clients.Stats().Memory),
 		metrics.NewGauge("quoll_last_snapshot_seconds", "When the last snapshot was written, in Unix seconds; 0 if none since startup.", written))
+
 	all = append(append(all, s.comparedMetrics()...), s.quotaMetrics()...)
 	all = append(append(all, s.memoryMetrics()...), digestMetrics(r)...)
 	if s.clients.DerivesPasswords() {
@@ -187,7 +190,7 @@ func (s *Service) refreshMetrics(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-check.C:
+		case <-check.C: // measure again
 		case <-minute.C:
 			s.meter.Set.Minute()
 			s.lastHour.minute(s.incidents)

@@ -25,6 +25,7 @@ func (s *Service) peerMetrics(r *Role) []metrics.Metric {
 	roundTrip.Decimal = true
 	errorAge.Decimal = true
 	lag.Decimal = true
+
 	add := func(labels string, c *fourletter.Channel) {
 		up.Set(labels, oneIf(!c.Failed()))
 		if c.RoundTripMs > 0 {
@@ -34,6 +35,7 @@ func (s *Service) peerMetrics(r *Role) []metrics.Metric {
 			errorAge.Set(labels+"_"+c.Cause, float64(c.ErrorAgeMs)/1000)
 		}
 	}
+
 	all := s.peers(r)
 	for i := range all {
 		p := &all[i]
@@ -43,6 +45,7 @@ func (s *Service) peerMetrics(r *Role) []metrics.Metric {
 			lag.Set(fmt.Sprint(p.ID), *p.LagMs/1000)
 		}
 	}
+
 	lost := metrics.NewGauge("quoll_redundancy_lost",
 		"1 if the voters that this voter reaches on both ports would not survive one more failure.",
 		int64(oneIf(redundancyLost(s.ensembleOf(r), s.cfg.MyID, r, all))))

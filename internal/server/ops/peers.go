@@ -62,12 +62,16 @@ func (s *Service) peers(r *Role) (all []fourletter.Peer) {
 func describePeer(r *Role, m zab.Member, mesh, link peers.Status, now time.Time) fourletter.Peer {
 	link.Failing = link.Failing && (!mesh.Up || link.ErrAt.After(mesh.Since)) // otherwise the peer has restarted since
 	p := fourletter.Peer{
-		ID: m.ID.Number(), Observer: m.Observer, Leads: m.ID == r.Leader,
-		Election: describeChannel(mesh, now), Quorum: describeChannel(link, now),
+		ID:       m.ID.Number(),
+		Observer: m.Observer,
+		Leads:    m.ID == r.Leader,
+		Election: describeChannel(mesh, now),
+		Quorum:   describeChannel(link, now),
 	}
 	if !mesh.Up && !mesh.Since.IsZero() {
 		p.Election.FailedMs = now.Sub(mesh.Since).Milliseconds()
 	}
+
 	switch {
 	case mesh.Up && link.Failing && !link.BlockedSince.IsZero() && link.ProbedAt.After(mesh.Since):
 		p.Quorum.State = fourletter.ChannelBlocked
@@ -75,12 +79,14 @@ func describePeer(r *Role, m zab.Member, mesh, link peers.Status, now time.Time)
 	case !link.Up && !p.Leads && r.State != zab.Leading:
 		p.Quorum.State = fourletter.ChannelIdle
 	}
+
 	if !link.Up && (p.Quorum.Failed() || !mesh.Up) {
 		p.Quorum.RoundTripMs = 0
 	}
 	if !mesh.Up {
 		p.Election.RoundTripMs = 0
 	}
+
 	if r.State == zab.Leading && r.Serving {
 		lag := link.Lag
 		if !link.Up || !r.synced(m.ID) {
@@ -184,7 +190,7 @@ func (s *Service) probePeers(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-ticker.C: // the next check is due
 		}
 		ensemble := s.ensembleOf(s.loop.Role())
 		if !ensemble.IsVoter(s.cfg.MyID) && s.cfg.ObserverMasterPort != 0 { // it may be meant to reach only a relay
@@ -217,7 +223,7 @@ func (s *Service) checkLoopback(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(probeInterval):
+		case <-time.After(probeInterval): // try again
 		}
 	}
 }

@@ -25,8 +25,11 @@ func (s *Service) openPorts(ctx context.Context) {
 	scrape := metrics.Handler(s.Export, !s.cfg.NoProcessMetrics, time.Now)
 	s.openPort(ctx, &s.metricsPort, &web.Port{Name: "metrics", Key: "metricsProvider.httpPort", Address: s.cfg.MetricsAddress, Handler: scrape})
 	s.openPort(ctx, &s.secureMetricsPort, &web.Port{
-		Name: "metrics with TLS", Key: "metricsProvider.httpsPort", Address: s.cfg.SecureMetricsAddress, Handler: scrape,
-		Secure: s.withTLS(s.auth.TLS.Metrics, false),
+		Name:    "metrics with TLS",
+		Key:     "metricsProvider.httpsPort",
+		Address: s.cfg.SecureMetricsAddress,
+		Handler: scrape,
+		Secure:  s.withTLS(s.auth.TLS.Metrics, false),
 	})
 }
 
@@ -41,8 +44,12 @@ func (s *Service) adminHandler() http.Handler {
 		bound, _, _ := net.SplitHostPort(s.cfg.AdminAddress)
 		znodes = &browser.Browser{
 			Serving:  func() bool { return s.clients.Admits() || s.clients.ServesReaders() },
-			ReadTree: s.loop.ReadTree, Inspect: s.loop.Inspect, Views: s.views,
-			Rules: tree.NewRules(s.treeOptions), Subject: s.auth.Subject, Hosts: []string{self.Host, machine, bound},
+			ReadTree: s.loop.ReadTree,
+			Inspect:  s.loop.Inspect,
+			Views:    s.views,
+			Rules:    tree.NewRules(s.treeOptions),
+			Subject:  s.auth.Subject,
+			Hosts:    []string{self.Host, machine, bound},
 		}
 	}
 	mux := http.NewServeMux()

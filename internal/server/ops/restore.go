@@ -24,6 +24,7 @@ func (s *Service) Restore(ctx context.Context, f *admin.File) (*admin.Restored, 
 	case !s.clients.Admits():
 		return nil, admin.Refuse(http.StatusServiceUnavailable, "this server has no leader and cannot write: use another server")
 	}
+
 	acquired := s.restorer.busy.CompareAndSwap(false, true)
 	if !acquired {
 		return nil, admin.Refuse(http.StatusConflict, "another restore is in progress: wait for \"restore ended\" in the log")
@@ -33,15 +34,17 @@ func (s *Service) Restore(ctx context.Context, f *admin.File) (*admin.Restored, 
 		s.meter.Set.RestoresTooSoon.Add(1)
 		return nil, tooSoon(wait)
 	}
+
 	t, err := s.readBackup(f)
 	if err != nil {
 		s.restoreFailed(f.Client, err)
 		s.restorer.busy.Store(false)
 		return nil, err
 	}
+
 	job := &restoreJob{tree: t, client: f.Client, done: make(chan restoreResult, 1)}
 	select {
-	case s.restorer.jobs <- job:
+	case s.restorer.jobs <- job: // the restorer now owns the job
 	case <-s.ctx.Done():
 		return nil, context.Cause(s.ctx)
 	}

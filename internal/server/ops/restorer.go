@@ -70,16 +70,20 @@ func (s *Service) restoreFailed(who *admin.Client, err error) {
 func (s *Service) restoreTree(ctx context.Context, job *restoreJob) (*admin.Restored, error) {
 	who, began := job.client, time.Now()
 	s.logger.Info("restore begins", "client", who.Address, "user", who.User(), "of", job.tree.Applied(), "znodes", job.tree.NodeCount()-1)
+
 	soon, cancel := context.WithTimeout(ctx, restoreWait)
 	defer cancel()
 	c, err := client.Dial(soon, client.Options{
-		Servers: []string{"this server"}, SessionTimeout: restoreSession, MaxFrame: 1 << 30,
-		Dial: func(context.Context, string) (net.Conn, error) { return s.connectInside(who), nil },
+		Servers:        []string{"this server"},
+		SessionTimeout: restoreSession,
+		MaxFrame:       1 << 30,
+		Dial:           func(context.Context, string) (net.Conn, error) { return s.connectInside(who), nil },
 	})
 	if err != nil {
 		return nil, admin.Refuse(http.StatusServiceUnavailable, "nothing was changed: %v", err)
 	}
 	defer c.Abandon()
+
 	result, err := restore.Whole(ctx, c, job.tree)
 	if err != nil {
 		code := http.StatusInternalServerError
@@ -88,10 +92,16 @@ func (s *Service) restoreTree(ctx context.Context, job *restoreJob) (*admin.Rest
 		}
 		return nil, admin.Refuse(code, "%v; the restore may be incomplete: send the same file again to finish it", err)
 	}
+
 	restored := &admin.Restored{
-		Zxid: uint64(c.LastZxid()), Created: result.Created, Overwritten: result.Overwritten, Deleted: result.Deleted, Notes: result.Notes(),
+		Zxid:        uint64(c.LastZxid()),
+		Created:     result.Created,
+		Overwritten: result.Overwritten,
+		Deleted:     result.Deleted,
+		Notes:       result.Notes(),
 	}
 	_ = c.Close(ctx) // otherwise the session expires
+
 	took := time.Since(began)
 	s.meter.Set.Restores.Time(took, 1)
 	s.logger.Info("restore ended", "client", who.Address, "user", who.User(), "of", job.tree.Applied(), "created", result.Created,

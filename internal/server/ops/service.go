@@ -136,10 +136,24 @@ var _ interface {
 // New returns a Service that has not been started.
 func New(o Options) *Service {
 	s := &Service{
-		cfg: o.Config, ensemble: o.Ensemble, treeOptions: o.Tree, tick: o.Tick, release: stamp.Release(),
-		loop: o.Loop, clients: o.Clients, ports: o.Clients.Ports(), views: o.Views, auth: o.Auth, audit: o.Audit,
-		log: o.Log, store: o.Store, links: o.Links, mesh: o.Mesh, meter: o.Meter, logger: o.Logger,
-		restorer: restorer{jobs: make(chan *restoreJob)},
+		cfg:         o.Config,
+		ensemble:    o.Ensemble,
+		treeOptions: o.Tree,
+		tick:        o.Tick,
+		release:     stamp.Release(),
+		loop:        o.Loop,
+		clients:     o.Clients,
+		ports:       o.Clients.Ports(),
+		views:       o.Views,
+		auth:        o.Auth,
+		audit:       o.Audit,
+		log:         o.Log,
+		store:       o.Store,
+		links:       o.Links,
+		mesh:        o.Mesh,
+		meter:       o.Meter,
+		logger:      o.Logger,
+		restorer:    restorer{jobs: make(chan *restoreJob)},
 	}
 	s.meter.Memory.largest = o.Clients.LargestHolder
 	s.words = admin.NewWords(s, admin.CurrentVersion(), s.cfg.FourLetterWords)

@@ -18,6 +18,7 @@ func sharedSettings(c *config.Config) []fourletter.Setting {
 		text := fmt.Sprint(value)
 		all = append(all, fourletter.Setting{Key: key, Hash: crc32.ChecksumIEEE([]byte(text)), Value: text})
 	}
+
 	add("tickTime", c.TickTime.Milliseconds())
 	add("initLimit", c.InitLimit)
 	add("syncLimit", c.SyncLimit)
@@ -33,6 +34,7 @@ func sharedSettings(c *config.Config) []fourletter.Setting {
 	add("reconfigEnabled", c.ReconfigEnabled)
 	add("localSessionsEnabled", c.LocalSessions)
 	add("localSessionsUpgradingEnabled", c.LocalSessionsUpgrading)
+
 	add("skipACL", map[bool]string{true: "yes", false: "no"}[c.SkipACL])
 	add("required authentication (enforce.auth.enabled, enforce.auth.schemes, sessionRequireClientSASLAuth)",
 		cmp.Or(strings.Join(c.RequireAuth, ","), unset))

@@ -26,13 +26,23 @@ func (s *Service) Status() admin.Status {
 	r, c := s.loop.Role(), s.clients.Stats()
 	mode := s.mode(r)
 	st := admin.Status{
-		Serving: mode != "", Mode: mode, DiskBehind: r.DiskBehind,
-		LeaseRefuses: mode == "" && r.Serving && s.clients.LeaseRefuses(),
-		Latency:      c.Latency,
-		Received:     c.Received, Sent: c.Sent, Outstanding: int64(r.Outstanding), LocalSessions: r.LocalSessions,
-		Connections: c.Connections, Dropped: c.Rejected, AuthFailed: c.AuthFailed,
-		SlowFsyncs: s.meter.Set.SlowFsyncs.Load(), Config: s.config(), Counters: s.auth.TLS.Counters(),
+		Serving:       mode != "",
+		Mode:          mode,
+		DiskBehind:    r.DiskBehind,
+		LeaseRefuses:  mode == "" && r.Serving && s.clients.LeaseRefuses(),
+		Latency:       c.Latency,
+		Received:      c.Received,
+		Sent:          c.Sent,
+		Outstanding:   int64(r.Outstanding),
+		LocalSessions: r.LocalSessions,
+		Connections:   c.Connections,
+		Dropped:       c.Rejected,
+		AuthFailed:    c.AuthFailed,
+		SlowFsyncs:    s.meter.Set.SlowFsyncs.Load(),
+		Config:        s.config(),
+		Counters:      s.auth.TLS.Counters(),
 	}
+
 	st.Responses.Last, st.Responses.Min, st.Responses.Max = s.meter.Set.Answers.Read()
 	if r.Serving {
 		st.Uptime = time.Since(r.Since)
@@ -95,21 +105,27 @@ func (s *Service) quorum(r *Role, st *admin.Status) {
 	if r.Sync != "" && r.Phase == zab.Synchronization {
 		peer += " - " + strings.ToLower(r.Sync)
 	}
+
 	st.Quorum = &admin.Quorum{Peer: peer, Size: len(s.ensemble.Voters())}
 	if r.Members.Since != 0 {
 		st.Quorum.Size = len(r.Members.Ensemble.Voters())
 	}
 	st.Quorum.Epoch, st.Quorum.Counter = uint64(zab.Zxid(st.Zxid).Epoch()), zab.Zxid(st.Zxid).Counter()
+
 	if r.State != zab.Leading {
 		if s.links != nil {
 			st.Quorum.SyncedObservers = s.links.Fed().Len()
 		}
 		return
 	}
+
 	sizes := &s.meter.proposals
 	st.Leader = &admin.LeaderStatus{
-		Learners: len(r.Learners), Uptime: time.Since(r.Since), PendingChange: r.Awaits, PendingSyncs: r.PendingSyncs,
-		Proposals: admin.Sizes{Last: sizes.last.Load(), Min: sizes.least.Load(), Max: sizes.most.Load()},
+		Learners:      len(r.Learners),
+		Uptime:        time.Since(r.Since),
+		PendingChange: r.Awaits,
+		PendingSyncs:  r.PendingSyncs,
+		Proposals:     admin.Sizes{Last: sizes.last.Load(), Min: sizes.least.Load(), Max: sizes.most.Load()},
 	}
 	for _, l := range r.Learners {
 		switch {
@@ -167,8 +183,13 @@ func (s *Service) Members() (all []admin.MemberStatus) {
 		quorum, election := cutLast(m.Address, ":")
 		host, _ := cutLast(quorum, ":")
 		one := admin.MemberStatus{
-			ID: int64(m.ID.Number()), Observer: m.Observer, Leads: m.ID == r.Leader, Synced: m.ID == r.Leader || fed.Has(m.ID),
-			QuorumAddress: quorum, ElectionAddress: host + ":" + election, ClientAddress: m.Client,
+			ID:              int64(m.ID.Number()),
+			Observer:        m.Observer,
+			Leads:           m.ID == r.Leader,
+			Synced:          m.ID == r.Leader || fed.Has(m.ID),
+			QuorumAddress:   quorum,
+			ElectionAddress: host + ":" + election,
+			ClientAddress:   m.Client,
 		}
 		for _, l := range r.Learners {
 			one.Synced = one.Synced || (l.Server == m.ID && l.Synced)
@@ -188,9 +209,18 @@ func (s *Service) config() admin.ConfigStatus {
 	c := &s.cfg
 	members := string(membership.Shown(s.loop.Role().Members.Text))
 	st := admin.ConfigStatus{
-		ClientPort: portOf(s.ports.Plain), SecureClientPort: portOf(s.ports.Secure), DataDir: c.DataDir, DataLogDir: c.DataLogDir, TickTime: c.TickTime,
-		MaxClientCnxns: max(c.MaxClientCnxns, 0), MinSessionTimeout: max(c.MinSessionTimeout, 0), MaxSessionTimeout: c.MaxSessionTimeout,
-		ServerID: int(c.MyID.Number()), InitLimit: c.InitLimit, SyncLimit: c.SyncLimit, Membership: cmp.Or(members, c.ConfigText()),
+		ClientPort:        portOf(s.ports.Plain),
+		SecureClientPort:  portOf(s.ports.Secure),
+		DataDir:           c.DataDir,
+		DataLogDir:        c.DataLogDir,
+		TickTime:          c.TickTime,
+		MaxClientCnxns:    max(c.MaxClientCnxns, 0),
+		MinSessionTimeout: max(c.MinSessionTimeout, 0),
+		MaxSessionTimeout: c.MaxSessionTimeout,
+		ServerID:          int(c.MyID.Number()),
+		InitLimit:         c.InitLimit,
+		SyncLimit:         c.SyncLimit,
+		Membership:        cmp.Or(members, c.ConfigText()),
 	}
 	if self, ok := c.Self(); ok {
 		st.ElectionPort = self.ElectionPort

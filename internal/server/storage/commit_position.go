@@ -148,13 +148,13 @@ func (c *commitRecorder) run(ctx context.Context, end *logEnd) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-c.changed:
+		case <-c.changed: // there is a position to record
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-c.urgent:
-		case <-time.After(commitDelay):
+		case <-c.urgent: // cut the delay short
+		case <-time.After(commitDelay): // one write covers all commits since the signal
 		}
 		txn := c.next()
 		if end.await(ctx, txn.Zxid) != nil {

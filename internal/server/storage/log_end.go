@@ -39,7 +39,7 @@ func (e *logEnd) await(ctx context.Context, z zab.Zxid) error {
 		changed := e.changed
 		e.mu.Unlock()
 		select {
-		case <-changed:
+		case <-changed: // check again
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}

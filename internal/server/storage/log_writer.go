@@ -109,19 +109,21 @@ func (w *writer) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-w.wake:
+		case <-w.wake: // take the queue below
 		case <-w.rollDue:
 			if err := w.roll(ctx); err != nil {
 				w.opts.Fail(err)
 				return
 			}
 		}
+
 		w.mu.Lock()
 		records, w.records = w.records, records[:0]
 		after, w.waiting = w.waiting, after[:0]
 		last, n := w.last, w.bytes
 		w.bytes = 0
 		w.mu.Unlock()
+
 		if len(records) > 0 {
 			if err := w.write(ctx, records); err != nil {
 				w.opts.Fail(err)
@@ -130,6 +132,7 @@ func (w *writer) run(ctx context.Context) {
 			w.opts.WriteTimes.Written(last, time.Now()) // before the event loop can see the new value
 			w.durable.Store(last)
 		}
+
 		for _, env := range after { // first, because a commit may be waiting for them
 			w.opts.Send(env)
 		}
@@ -140,6 +143,7 @@ func (w *writer) run(ctx context.Context) {
 				flow.Signal(w.prepareDue)
 			}
 		}
+
 		clear(records)
 		clear(after)
 		if len(w.wake) == 0 {
@@ -177,7 +181,7 @@ func (w *writer) prepareSegments(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-w.prepareDue:
+		case <-w.prepareDue: // prepare one below
 		}
 		if err := w.log.Prepare(); err != nil && ctx.Err() == nil {
 			w.opts.Fail(err)
@@ -220,7 +224,7 @@ func (w *writer) write(ctx context.Context, records []zab.Record) error {
 		select {
 		case <-ctx.Done():
 			return err
-		case <-time.After(diskFullRetry):
+		case <-time.After(diskFullRetry): // try again
 		}
 	}
 }

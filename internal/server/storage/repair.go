@@ -81,7 +81,7 @@ func (s *Store) tickRepair(now time.Time) {
 			flow.Signal(s.rollDue)
 		case snapshotStep:
 			s.repairDue = true
-		case noStep:
+		case noStep: // nothing is due
 		}
 	}
 	if s.repairDue {

@@ -44,8 +44,9 @@ func (s *scrubber) scrubDaily(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-s.early:
+		case <-s.early: // a suspect was corrupt, so others may be
 		case <-time.After(scrubInterval - scrubJitter + rand.N(2*scrubJitter)):
+			// The regular scrub is due.
 		}
 		began := time.Now()
 		if s.log.Scrub(check) == nil {
@@ -66,7 +67,7 @@ func (s *scrubber) checkSuspects(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-s.suspects:
+		case <-s.suspects: // check them below
 		}
 		began := time.Now()
 		if s.log.CheckSuspects(check) != nil || sleep(ctx, suspectPause+pausePerWork*time.Since(began)) != nil {

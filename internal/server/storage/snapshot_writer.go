@@ -293,7 +293,7 @@ func (l *throttledWriter) Write(b []byte) (int, error) {
 		pause := min(l.debt, longestPause)
 		rest := time.NewTimer(pause)
 		select {
-		case <-rest.C:
+		case <-rest.C: // the pause is over
 		case <-l.ctx.Done():
 			rest.Stop()
 		}
