@@ -39,11 +39,13 @@ type client struct {
 	seen           int64         // last zxid
 	nextXid        zab.Xid
 	watches        history.Watches
+	retries        []retry
 
 	// The connection.
 	nc         net.Conn
 	number     int // in History.Conns
 	joined     bool
+	asking     bool  // the request for a goodbye is outstanding
 	broken     error // why it must be closed; nil: it works
 	open       []int // outstanding operations, in order
 	receivedAt time.Time
@@ -107,11 +109,11 @@ func (c *client) countUnsent(end time.Time) {
 	c.r.mu.Unlock()
 }
 
-// waiting reports whether a request is outstanding.
+// waiting reports whether a request is outstanding or has to be sent again.
 func (c *client) waiting() bool {
 	c.r.mu.Lock()
 	defer c.r.mu.Unlock()
-	return len(c.open) > 0
+	return len(c.open)+len(c.retries) > 0
 }
 
 // connect dials some server and goes through the handshake.
@@ -178,6 +180,7 @@ func (c *client) handshake(nc net.Conn, server int, req *wire.ConnectRequest) er
 	c.sessionTimeout = time.Duration(resp.TimeoutMs) * time.Millisecond
 	c.nc = nc
 	c.joined = true
+	c.asking = c.wantsGoodbye()
 	c.broken = nil
 	c.receivedAt = time.Now()
 	return nil
@@ -195,10 +198,18 @@ func (c *client) serve(ctx context.Context, end time.Time) {
 	c.ownTimeout = c.sessionTimeout
 	again := c.watches
 	seen := c.seen
+	retries := c.retries
+	c.retries = nil
 	c.r.mu.Unlock()
+
+	c.requestGoodbye()
 	if !again.Empty() {
-		c.ask(again.Again(seen), time.Time{})
+		c.ask(c.newXid(), again.Again(seen), time.Time{})
 	}
+	for _, r := range retries {
+		c.ask(r.xid, r.op, r.due)
+	}
+
 	for ctx.Err() == nil {
 		wake := c.next(end)
 		select {
@@ -295,7 +306,7 @@ func (c *client) request() bool {
 	if c.r.opts.Rate > 0 {
 		due = c.due
 	}
-	c.ask(*op, due)
+	c.ask(c.newXid(), *op, due)
 	return true
 }
 
@@ -311,11 +322,15 @@ func (c *client) nextOp() (op history.Op, thinks time.Duration, ok bool) {
 // lateTolerance is what the timers and processors of a busy machine may add to the time at which a request leaves.
 const lateTolerance = 20 * time.Millisecond
 
-// ask sends an operation and records it, in one order with all others. A due of zero is now.
-func (c *client) ask(op history.Op, due time.Time) {
-	c.r.mu.Lock()
-	xid := c.nextXid
+// newXid numbers a request. Only the client's goroutine calls it.
+func (c *client) newXid() zab.Xid {
 	c.nextXid++
+	return c.nextXid - 1
+}
+
+// ask sends an operation and records it, in one order with all others. A due of zero is now.
+func (c *client) ask(xid zab.Xid, op history.Op, due time.Time) {
+	c.r.mu.Lock()
 	n := c.r.record.Call(history.Operation{
 		Client: c.id, Conn: c.number, Session: c.session, Server: c.r.record.Conns[c.number].Server, Xid: xid, Op: op,
 	})
@@ -352,7 +367,7 @@ func (c *client) markBroken(err error) {
 	}
 }
 
-// hangUp closes the connection. The outcome of open operations stays unknown.
+// hangUp closes the connection. The outcome of open operations stays unknown, except after a goodbye.
 func (c *client) hangUp(why error) {
 	c.r.mu.Lock()
 	defer c.r.mu.Unlock()
@@ -365,6 +380,9 @@ func (c *client) hangUp(why error) {
 	}
 	c.r.record.Close(c.number)
 	c.nc, c.joined = nil, false
+	if errors.Is(c.broken, errGoodbye) {
+		c.withdraw()
+	}
 	open := c.open
 	c.open = nil
 	for _, n := range open {
@@ -387,6 +405,10 @@ func (c *client) expired() {
 	c.password = nil
 	c.sessionTimeout = 0
 	c.watches = history.Watches{}
+	for i := range c.retries {
+		c.gen.Done(&c.retries[i].op, nil, false)
+	}
+	c.retries = nil
 	if c.nc == nil {
 		c.gen.Lost()
 	}

@@ -7,7 +7,8 @@
 // recorded as a Fault and closes the connection.
 //
 // Invariants: an operation without a reply is recorded as unknown, never as failed; the moments of
-// a history follow the order of events in this process; no request is sent twice.
+// a history follow the order of events in this process; no request is sent twice. The exception
+// is a request that a server has declared not executed; see Options.Goodbye.
 //
 // The load is open-loop: given a rate, requests are scheduled independently of replies. A request
 // delayed by a full pipeline or a lost connection is sent as soon as possible, and its latency is

@@ -43,6 +43,9 @@ type Options struct {
 	Varied bool
 	// Omit lists the optional operations that the servers lack; see Probe.
 	Omit []wire.Op
+	// Goodbye makes every other client ask for Quoll's goodbye. After one, it sends its unanswered
+	// requests again, and the history has only their last attempt.
+	Goodbye bool
 }
 
 // Fault is a reply that the protocol does not allow. It is a violation in itself.
@@ -60,6 +63,8 @@ type Outcome struct {
 	Due     map[int]int64 // scheduled times of late operations in µs, by index in History.Ops
 	Late    int           // requests delayed by a full pipeline or a lost connection
 	Unsent  int           // requests that were due but never sent
+
+	WithdrawnWrites int // writes that were unanswered at a goodbye
 }
 
 // Progress is the current status of a run.
@@ -85,6 +90,9 @@ type Run struct {
 	unsent  int
 	clients []*client
 
+	withdrawn       map[int]bool // by index in record.Ops
+	withdrawnWrites int
+
 	ok, failed, unknown int
 	recent              []int64 // times of the replies in the last second, µs
 }
@@ -104,7 +112,7 @@ func newRun(opts Options) *Run {
 	if opts.Session == 0 {
 		opts.Session = defaultSession
 	}
-	r := &Run{opts: opts, began: time.Now(), due: map[int]int64{}}
+	r := &Run{opts: opts, began: time.Now(), due: map[int]int64{}, withdrawn: map[int]bool{}}
 	r.record.Now = func() int64 { return time.Since(r.began).Microseconds() }
 	return r
 }
@@ -144,7 +152,11 @@ func (r *Run) Outcome() *Outcome {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.record.End = r.record.Moment()
-	return &Outcome{History: &r.record.History, Began: r.began, Faults: r.faults, Due: r.due, Late: r.late, Unsent: r.unsent}
+	r.removeWithdrawn()
+	return &Outcome{
+		History: &r.record.History, Began: r.began, Faults: r.faults, Due: r.due, Late: r.late, Unsent: r.unsent,
+		WithdrawnWrites: r.withdrawnWrites,
+	}
 }
 
 // Progress returns the current status of the run.

@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"quoll/internal/goodbye"
 	"quoll/jepsen/history"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
@@ -47,7 +48,13 @@ func (c *client) reply(body []byte) error {
 		c.r.fault(c.id, "cannot decode a reply header: %v", d.Err())
 		return errInvalidReply
 	}
+	if c.asking && (h.Xid == wire.XidPing || h.Xid == goodbye.RequestXid) {
+		c.asking = false
+		return nil // its zxid must not count as seen, because the watches are not restored yet
+	}
 	switch h.Xid {
+	case goodbye.Xid:
+		return c.handleGoodbye()
 	case wire.XidNotification:
 		return c.event(&h, &d)
 	case wire.XidPing:
