@@ -25,6 +25,7 @@ func (w *world) checkHistory() {
 	}
 	h := w.outcome.History
 	w.count(h)
+	w.res.WithdrawnWrites = w.outcome.WithdrawnWrites
 	w.checkLate(h)
 	defer w.transcribe(h)
 	for _, f := range w.outcome.Faults {

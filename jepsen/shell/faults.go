@@ -98,6 +98,10 @@ var kinds = []kind{
 		}
 		return leader.restart
 	}},
+	{plannedStop, func(_ *world, _ *Act, m, _ *machine) func() {
+		m.beginStop()
+		return m.endStop
+	}},
 }
 
 // powerLoss returns a function that gives a disk's contents after a power loss.
@@ -214,6 +218,7 @@ func (w *world) play() {
 	}
 	for _, m := range w.machines {
 		m.heal()
+		m.awaitStop()
 		m.restart()
 	}
 }

@@ -27,6 +27,8 @@ type machine struct {
 	kept   archive
 	starts int
 
+	stopped chan struct{} // closed when the planned stop of server is complete; nil without one
+
 	full       atomic.Bool
 	hung       atomic.Bool  // no fsync of the log returns
 	portClosed atomic.Bool  // the peer port refuses new connections
@@ -89,7 +91,7 @@ func (m *machine) start() {
 	m.server, m.ending = s, ending
 	m.w.watchers.Go(func() {
 		<-s.Done()
-		if !ending.Load() {
+		if !ending.Load() && !errors.Is(s.Err(), quoll.ErrClosed) { // ErrClosed: a planned stop
 			m.w.fail("SERVE", "server %d exited unexpectedly: %v", m.id, s.Err())
 		}
 	})
@@ -136,7 +138,7 @@ func (m *machine) shutDown() {
 		cancel()
 		_ = m.server.Shutdown(ended)
 		<-m.server.Done()
-		m.server = nil
+		m.server, m.stopped = nil, nil
 	}
 }
 

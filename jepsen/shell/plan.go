@@ -88,7 +88,8 @@ func Draw(seed uint64) Plan {
 		p.LagUs = r.IntN(5000)
 	}
 	p.Processors = 1 + r.IntN(3)
-	enabled := slices.Clone(kinds) // swarm testing: each run enables only some kinds of fault
+	// Swarm testing: each run enables only some kinds of fault.
+	enabled := slices.DeleteFunc(slices.Clone(kinds), func(k kind) bool { return k.name == plannedStop })
 	r.Shuffle(len(enabled), func(i, j int) { enabled[i], enabled[j] = enabled[j], enabled[i] })
 	enabled = enabled[:1+r.IntN(4)]
 	for range r.IntN(8) {
@@ -110,7 +111,6 @@ func Draw(seed uint64) Plan {
 			p.Acts = append(p.Acts, Act{AtMs: r.IntN(p.ForMs), Kind: "leader comes last", Server: Leader, ForMs: r.IntN(1500), N: r.IntN(10_000)})
 		}
 	}
-	slices.SortStableFunc(p.Acts, func(a, b Act) int { return a.AtMs - b.AtMs })
 	p.Local = r.IntN(4) == 0
 	p.Relays = p.Observers > 0 && r.IntN(2) == 0
 	p.TLS = r.IntN(4) == 0
@@ -120,6 +120,10 @@ func Draw(seed uint64) Plan {
 	if r.IntN(2) == 0 {
 		p.DistanceUs, p.Mixed = 300+r.IntN(700), r.IntN(3) == 0
 	}
+	if r.IntN(2) == 0 {
+		p.Acts = append(p.Acts, drawStops(r, &p)...)
+	}
+	slices.SortStableFunc(p.Acts, func(a, b Act) int { return a.AtMs - b.AtMs })
 	return p
 }
 

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,6 +23,7 @@ import (
 var (
 	seeds    = flag.String("seeds", "1-50", "seeds to run: 17, or 1-50")
 	planFile = flag.String("plan", "", "run the plan in this `file`, and no seeds")
+	fault    = flag.String("fault", "", "skip the seeds that lack this `kind` of fault")
 	times    = flag.Int("times", 1, "how often each runs: its goroutines run in another order each time")
 	smaller  = flag.Duration("shrink", 0, "look for a smaller plan that fails, for this long")
 	out      = flag.String("out", "../../build/shell", "`directory` for transcripts of runs that fail, and for smaller plans")
@@ -31,7 +33,7 @@ var (
 const (
 	maxFailures = 10 // ends a batch: more would add nothing
 	shortSeeds  = 5  // with -short
-	coverSeeds  = 50 // a batch of this size must have commits at a follower
+	coverSeeds  = 50 // a batch of this size must have commits at a follower, and goodbyes
 )
 
 // Whatever breaks, clients get what they are promised by the real servers.
@@ -70,14 +72,19 @@ func TestRuns(t *testing.T) {
 		} else {
 			j.Plan = readPlan(t, *planFile)
 		}
+		if *fault != "" && !slices.ContainsFunc(j.Plan.Acts, func(a shell.Act) bool { return a.Kind == *fault }) {
+			continue
+		}
 		j.Transcript = filepath.Join(dir, fmt.Sprintf("seed-%d.%d.txt", j.Plan.Seed, 1+i%uint64(*times)))
 		work <- j
 	}
 	close(work)
 	all.Wait()
 	t.Log(sum.text())
-	if count >= coverSeeds && !t.Failed() {
+	require.Positive(t, sum.runs, "no seed has the fault %q", *fault)
+	if sum.runs >= coverSeeds**times && !t.Failed() {
 		require.Positive(t, sum.followerCommits, "no follower committed first")
+		require.Positive(t, sum.withdrawnWrites, "no goodbye left a write unanswered")
 	}
 }
 
@@ -138,7 +145,7 @@ func span(text string) (first, count uint64, err error) {
 type summary struct {
 	mu                                      sync.Mutex
 	runs, failed, operations, unknown, txns int
-	followerCommits                         int
+	followerCommits, withdrawnWrites        int
 	virtual                                 time.Duration
 }
 
@@ -153,6 +160,7 @@ func (s *summary) add(r *shell.Result) {
 	s.unknown += r.Unknown
 	s.txns += r.Commits
 	s.followerCommits += r.FollowerCommits
+	s.withdrawnWrites += r.WithdrawnWrites
 	s.virtual += r.Virtual
 }
 
@@ -164,6 +172,7 @@ func (s *summary) failures() int {
 
 func (s *summary) text() string {
 	return fmt.Sprintf("%d runs, %d failed; %v of virtual time, %d operations of clients, %d without an answer, %d txns, "+
-		"%d commits at a follower",
-		s.runs, s.failed, s.virtual.Round(time.Second), s.operations, s.unknown, s.txns, s.followerCommits)
+		"%d commits at a follower, %d writes unanswered at a goodbye",
+		s.runs, s.failed, s.virtual.Round(time.Second), s.operations, s.unknown, s.txns, s.followerCommits,
+		s.withdrawnWrites)
 }

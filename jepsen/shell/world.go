@@ -47,6 +47,7 @@ type Result struct {
 	Hash       uint64 // of everything that clients observed, with its timing
 
 	FollowerCommits int // txns that a follower committed without waiting for the leader's commit
+	WithdrawnWrites int // writes that were unanswered at a goodbye
 }
 
 // world is one run.
@@ -152,6 +153,7 @@ func (w *world) work() {
 	opts := driver.Options{
 		Workload: p.Workload, Clients: p.Clients, Absent: min(p.Absent, p.Clients), Pipeline: p.Pipeline, Varied: p.Varied, Seed: p.Seed,
 		Session: time.Duration(p.SessionMs) * time.Millisecond, For: time.Duration(p.ForMs) * time.Millisecond, Dial: w.dial,
+		Goodbye: true,
 	}
 	for _, m := range w.machines {
 		opts.Servers = append(opts.Servers, m.address())
@@ -246,7 +248,7 @@ func (w *world) converge() bool {
 func (w *world) machine(i int) *machine {
 	if i == Leader {
 		for _, m := range w.machines {
-			if m.server != nil && m.server.Status().Mode == admin.ModeLeader {
+			if m.server != nil && m.server.Err() == nil && m.server.Status().Mode == admin.ModeLeader {
 				return m
 			}
 		}
