@@ -42,7 +42,7 @@ func TestRows(t *testing.T) {
 	}
 	for _, row := range selectRows(nil) {
 		require.Equal(t, 1, staged[row.Name], row.Name)
-		if row.Name != "reconnect-expired" { // its goal is 0
+		if row.Name != "reconnect-expired" && row.Name != "rolling-applied" { // their goal is 0
 			require.NotEqual(t, row.Goal.Ratio > 0, row.Goal.Value > 0, row.Name)
 		}
 		if row.Lower && row.Goal.Value > 0 {

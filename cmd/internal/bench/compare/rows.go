@@ -98,6 +98,9 @@ var rows = slices.Concat(
 	}),
 	group("How long do restart, backup and migration take?", []table.Row{
 		{Name: "restart", What: "restart with {fill} znodes", Unit: "s", Lower: true, Goal: ratio(8), Stretch: ratio(12)},
+		{Name: "rolling-failed", What: "rolling restart: failed writes", Unit: "writes", Lower: true, Goal: ratio(1)},
+		{Name: "rolling-applied", What: "rolling restart: failed writes that took effect", Unit: "writes", Lower: true},
+		{Name: "gap-rolling", What: "rolling restart: longest write gap", Unit: "ms", Lower: true, Goal: ratio(1)},
 		{Name: "resync", What: "a follower catches up on 100 MB under load", Unit: "s", Lower: true, Goal: ratio(1)},
 		{Name: "backup", What: "backup of {fill} znodes, read back", Unit: "s", Lower: true, Goal: value(5), Stretch: value(2.5)},
 		{Name: "restore", What: "restore of that backup", Unit: "s", Lower: true, Goal: value(5), Stretch: value(2.5)},

@@ -63,6 +63,7 @@ func (c *comparison) stages() []stage {
 			name: "members", rows: []string{"gap-add", "gap-remove", "gap-remove-leader"}, reconfig: true,
 			setup: c.warmUpBriefly, steps: []func() error{c.memberGaps},
 		},
+		{name: "rolling", rows: rollingRows, setup: c.warmUpBriefly, steps: []func() error{c.rollingRestarts}},
 		{
 			name: "tls", rows: []string{"tls-writes", "tls-writes-share", "tls-reads", "tls-reads-share", "tls-one-read", "tls-idle"}, tls: true,
 			steps: []func() error{c.tlsIdle, c.tlsWorkloads},
