@@ -1,0 +1,77 @@
+"""Three Quoll servers on loopback, with the timeouts of ZooKeeper's sample configuration."""
+import re
+import socket
+import subprocess
+
+from support import TIMEOUT, WORK, Process, expect, wait_for, write_file, write_properties
+
+
+class Ensemble:
+    IDS = (1, 2, 3)
+    ports = {i: 2180 + i for i in IDS}
+    hosts = ",".join(f"127.0.0.1:{port}" for port in ports.values())
+
+    def __init__(self, quoll):
+        self.quoll = quoll
+        self.running = {}
+        for i in self.IDS:
+            write_file(f"quoll{i}/myid", str(i))
+            write_properties(f"quoll{i}.cfg", {
+                "tickTime": 2000,
+                "initLimit": 10,
+                "syncLimit": 5,
+                "dataDir": WORK / f"quoll{i}",
+                "clientPort": self.ports[i],
+                "4lw.commands.whitelist": "*",
+                **{f"server.{j}": f"127.0.0.1:{2280 + j}:{2380 + j}" for j in self.IDS},
+            })
+        self.start(*self.IDS)
+
+    def start(self, *ids):
+        for i in ids:
+            self.running[i] = Process(f"quoll{i}", self.quoll, "serve", f"quoll{i}.cfg")
+        self.leader()
+
+    def kill(self, i):
+        self.running.pop(i).crash()
+        self.leader()
+
+    def stop(self, i):
+        server = self.running.pop(i)
+        server.terminate()
+        expect(f"the exit status of server {i}", server.wait(TIMEOUT), 0)
+        self.leader()
+
+    def leader(self):
+        """Waits until all running servers serve, and returns the leader's ID."""
+        def find():
+            leaders, followers = self.search("srvr", "Mode: leader"), self.search("srvr", "Mode: follower")
+            return len(leaders) == 1 and len(followers) == len(self.running) - 1 and leaders[0][0]
+        return wait_for("the ensemble serves", find)
+
+    def owners(self):
+        """Returns the sessions that own ephemeral znodes."""
+        return {int(session, 16) for _, session in self.search("dump", r"(?m)^(0x\w+):$")}
+
+    def connected(self):
+        """Returns the sessions that have a connection."""
+        return {int(session, 16) for _, session in self.search("cons", r"sid=(0x\w+)")}
+
+    def search(self, word, pattern):
+        """Sends a four-letter word to all running servers, and returns (ID, match) pairs."""
+        found = []
+        for i in self.running:
+            with socket.create_connection(("127.0.0.1", self.ports[i]), TIMEOUT) as conn:
+                conn.sendall(word.encode())
+                found += [(i, match) for match in re.findall(pattern, conn.makefile().read())]
+        return found
+
+    def get(self, path):
+        return self.command("get", path)
+
+    def children(self, path):
+        return self.command("ls", path).split()
+
+    def command(self, *args):
+        return subprocess.check_output([self.quoll, *args, "--server", self.hosts],
+                                       stderr=subprocess.DEVNULL, errors="replace")

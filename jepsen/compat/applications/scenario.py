@@ -1,0 +1,96 @@
+"""The scenario that every application must pass. `run` starts it in namespaces of its own."""
+import importlib
+import itertools
+import socket
+import subprocess
+import sys
+import threading
+import time
+
+from ensemble import Ensemble
+from support import expect, wait_for, write_file
+
+
+class Workload(threading.Thread):
+    """Runs numbered operations in the background. One failed operation fails the scenario."""
+
+    def __init__(self, app, first):
+        super().__init__(daemon=True)
+        self.app = app
+        self.completed = first
+        self.stopping = threading.Event()
+        self.error = None
+        self.start()
+
+    def run(self):
+        try:
+            while not self.stopping.wait(0.2):
+                self.app.operate(self.completed)
+                self.completed += 1
+        except Exception as error:
+            self.error = error
+
+    def await_progress(self):
+        goal = self.completed + 5
+        wait_for("the workload progresses", lambda: self.completed >= goal or self.error)
+        expect("the workload's error", self.error, None)
+
+    def finish(self):
+        """Stops, and checks that the application has every acknowledged write."""
+        self.await_progress()
+        self.stopping.set()
+        self.join()
+        expect("the workload's error", self.error, None)
+        if self.app.stored:
+            expect("the stored numbers", sorted(map(int, self.app.stored())), list(range(self.completed)))
+
+
+def scenario(ensemble, app):
+    """Yields the name of each step that has passed."""
+    steps = itertools.count(1)
+    app.start()
+    workload = Workload(app, 0)
+    workload.await_progress()
+    sessions = wait_for("the application has ephemeral znodes", ensemble.owners)
+    yield "start"
+
+    def await_recovery():
+        if app.keeps_sessions:
+            wait_for("every session is connected again", lambda: sessions <= ensemble.connected())
+        workload.await_progress()
+
+    leader = ensemble.leader()
+    ensemble.kill(leader)
+    await_recovery()
+    app.coordinate(next(steps))
+    ensemble.start(leader)
+    yield "leader kill"
+
+    for server in ensemble.IDS:
+        ensemble.stop(server)
+        await_recovery()
+        ensemble.start(server)
+    app.coordinate(next(steps))
+    await_recovery()
+    workload.finish()
+    yield "rolling restart"
+
+    app.fail_over()
+    app.coordinate(next(steps))
+    workload = Workload(app, workload.completed)
+    workload.finish()
+    yield f"application failover, {workload.completed} operations in all"
+
+
+def main(name, quoll):
+    began = time.monotonic()
+    subprocess.check_call(["ip", "link", "set", "lo", "up"])
+    write_file("hosts", f"127.0.0.1 localhost {socket.gethostname()}\n")
+
+    ensemble = Ensemble(quoll)
+    for step in scenario(ensemble, importlib.import_module(f"apps.{name}").App(ensemble)):
+        print(f"{name}: {time.monotonic() - began:3.0f} s: passed: {step}", flush=True)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
