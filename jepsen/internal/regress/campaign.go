@@ -108,7 +108,7 @@ func (c *campaign) compare(ctx context.Context, s scenario) (record, error) {
 		r.Outcomes = slices.DeleteFunc(now, func(name string) bool { return overlap(counted, name) })
 		if len(r.Outcomes) == 0 {
 			r.Verdict = same
-			if !p.Baseline.sound() {
+			if !canCompare(p.Candidate, p.Baseline) {
 				r.Verdict = uninformative
 			}
 			return r, nil

@@ -298,7 +298,7 @@ func TestTally(t *testing.T) {
 	for _, session := range writers["wrote"][1:] {
 		all = append(all, parseObservation("3500 wrote "+session+" 0"))
 	}
-	r := result{Figures: figures{}, Began: time.UnixMilli(1000), Ended: time.UnixMilli(6000)}
+	r := result{Figures: figures{}, Ready: time.UnixMilli(1000), Stopped: time.UnixMilli(6000)}
 	r.tally(all, []tick{{time.UnixMilli(1000), 1}, {time.UnixMilli(2500), 2}, {time.UnixMilli(4600), 3}})
 	r.checkWrites(all, []string{"kazoo0-0", "kazoo1-0", "java0-0", "java1-0", "go1-0", "go0-1", "go0-7"})
 	require.Equal(t, figures{
@@ -306,6 +306,39 @@ func TestTally(t *testing.T) {
 	}, r.Figures)
 	require.Equal(t, []string{writesLost, twoHolders}, broken(scenario{"process": "new-disk"}, r))
 	require.Empty(t, broken(scenario{"process": "new-disk", "files": "log-gone"}, r))
+}
+
+func TestSetupCountsForLossesAndGaps(t *testing.T) {
+	r := result{Figures: figures{}, Ready: time.UnixMilli(9000), Stopped: time.UnixMilli(10_000)}
+	r.tally([]observation{
+		parseObservation("1000 wrote go0 0"), parseObservation("5000 expired"), parseObservation("8000 wrote go0 1"),
+	}, nil)
+	require.Equal(t, figures{sessionsExpired: 1, writeGap: 7, largeGap: 1}, r.Figures)
+}
+
+func TestAbandonedRollingRestart(t *testing.T) {
+	run := func(took time.Duration) result {
+		r := result{Figures: figures{}}
+		require.NoError(t, r.restartInTurn(3, func(int) (time.Duration, error) {
+			r.Figures[requestsFailed] += 10
+			return took, nil
+		}))
+		return r
+	}
+	fast, slow := run(restartTimeout-1), run(restartTimeout)
+	require.Equal(t, figures{requestsFailed: 30}, fast.Figures)
+	require.Equal(t, figures{requestsFailed: 10, restartsLeft: 3}, slow.Figures)
+
+	compare := func(candidate, baseline result) record {
+		results := map[bool]result{true: candidate, false: baseline}
+		r, err := fake(t, func(which bool, _ scenario) result { return results[which] }).compare(t.Context(), scenario{})
+		require.NoError(t, err)
+		return r
+	}
+	require.Equal(t, []string{restartsLeft}, compare(slow, fast).Outcomes)
+	require.Equal(t, uninformative, compare(fast, slow).Verdict)
+	require.Equal(t, same, compare(slow, slow).Verdict)
+	require.Equal(t, regression, compare(result{Figures: figures{notStarted: 1}}, slow).Verdict)
 }
 
 // A run goes on until the last measured session has written again, but not beyond its limit.

@@ -24,7 +24,7 @@ const ballast = ".ballast"
 
 // disturb plays the events of the scenario. The faults of files and names come first and last
 // throughout. Afterwards only the faults of files and half-open connections remain.
-func (e *ensemble) disturb(ctx context.Context) error {
+func (e *ensemble) disturb(ctx context.Context, r *result) error {
 	s := e.Scenario
 	data := e.servers.DataDir(e.find(ctx, s.get("files-at")))
 	if err := injectFileFault(data, s.get("files")); err != nil {
@@ -48,13 +48,13 @@ func (e *ensemble) disturb(ctx context.Context) error {
 		time.Sleep(2 * time.Second)
 		victim = e.find(ctx, s.get("process-at"))
 	}
-	err := e.disturbProcess(ctx, victim)
+	err := e.disturbProcess(ctx, victim, r)
 	<-healed
 	e.names.mode.Store("answer")
 	return errors.Join(err, os.RemoveAll(filepath.Join(data, ballast)))
 }
 
-func (e *ensemble) disturbProcess(ctx context.Context, victim int) error {
+func (e *ensemble) disturbProcess(ctx context.Context, victim int, r *result) error {
 	s, length := e.Scenario, e.Scenario.duration("process-for")
 	switch s.get("process") {
 	case "freeze":
@@ -72,12 +72,30 @@ func (e *ensemble) disturbProcess(ctx context.Context, victim int) error {
 		time.Sleep(length)
 		return e.start(victim)
 	case "rolling-restart":
-		for i := range s.size() {
+		return r.restartInTurn(s.size(), func(i int) (time.Duration, error) {
 			e.servers.Stop((victim + i) % s.size())
-			took, err := e.awaitServing(ctx, recoveryTimeout/3)
-			if err != nil || took == recoveryTimeout/3 { // an operator would not go on
-				return err
+			return e.awaitServing(ctx, restartTimeout)
+		})
+	}
+	return nil
+}
+
+// restartTimeout is how long a rolling restart waits for each server.
+const restartTimeout = recoveryTimeout / 3
+
+// restartInTurn performs a rolling restart. Like an operator, it stops at a server that does not
+// return in time. That restart and the remaining ones count as abandoned.
+func (r *result) restartInTurn(servers int, restart func(i int) (time.Duration, error)) error {
+	for i := range servers {
+		took, err := restart(i)
+		if err != nil {
+			return err
+		}
+		if took >= restartTimeout {
+			for range servers - i {
+				r.count(restartsLeft, fmt.Sprintf("restart %d of %d took over %v", i+1, servers, restartTimeout))
 			}
+			break
 		}
 	}
 	return nil

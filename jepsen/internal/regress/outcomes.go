@@ -21,6 +21,7 @@ import (
 const (
 	notStarted      = "failed-starts"
 	serversExited   = "servers-exited"
+	restartsLeft    = "restarts-abandoned"
 	sessionsExpired = "sessions-expired"
 	locksLost       = "locks-lost"
 	requestsFailed  = "requests-failed"
@@ -47,13 +48,22 @@ const (
 type result struct {
 	Figures      map[string]float64
 	Notes        []string      `json:",omitempty"` // the first error of each kind
-	Began, Ended time.Time     // the measurement
+	Began, Ended time.Time     // losses and stalls count from the first client's connection to the last check
 	Stall        time.Duration // the longest that the machine kept a process waiting in that time
+
+	Ready, Stopped time.Time // within that, every measured session should be writing
 }
 
 // sound reports whether the ensemble started and recovered. A baseline that did not proves nothing.
 func (r result) sound() bool {
 	return r.Figures[notStarted] == 0 && r.Figures[recovery] < recoveryTimeout.Seconds()
+}
+
+// canCompare reports whether a baseline's run can be compared with the candidate's. One that gave
+// up a rolling restart earlier has been through fewer faults, which excuses all but an outage.
+func canCompare(candidate, baseline result) bool {
+	fewerFaults := baseline.Figures[restartsLeft] > candidate.Figures[restartsLeft]
+	return baseline.sound() && (!fewerFaults || !candidate.sound())
 }
 
 // margin says that a figure is worse if it is at least factor times as high, and higher by plus.
@@ -62,6 +72,7 @@ type margin struct{ factor, plus float64 }
 var margins = map[string]margin{
 	notStarted:      {1, 1},
 	serversExited:   {1, 1},
+	restartsLeft:    {1, 1},
 	sessionsExpired: {2, 2},
 	locksLost:       {2, 2},
 	requestsFailed:  {2, 10},
@@ -77,7 +88,7 @@ var margins = map[string]margin{
 
 // worse returns the outcomes in which the candidate is clearly worse than the baseline.
 func worse(s scenario, candidate, baseline result) (outcomes []string) {
-	if !baseline.sound() {
+	if !canCompare(candidate, baseline) {
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(candidate.Figures)) {

@@ -44,7 +44,8 @@ func TestSmoke(t *testing.T) {
 	require.Empty(t, broken(s, r))
 	require.Zero(t, r.Figures[wrongCaches])
 	require.Greater(t, r.Figures[writeGap], 1.0, "the clients were cut off for two seconds")
-	require.Less(t, r.Figures[writeGap], r.Ended.Sub(r.Began).Seconds(), "a session has never written")
+	require.Less(t, r.Figures[writeGap], r.Stopped.Sub(r.Ready).Seconds(), "a session has never written")
+	require.True(t, r.Began.Before(r.Ready) && r.Ended.After(r.Stopped), "stalls count whenever losses do")
 	require.Positive(t, r.Figures[serverCPU])
 	require.Positive(t, r.Figures[peakMemory])
 }

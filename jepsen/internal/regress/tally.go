@@ -50,7 +50,7 @@ func (r *result) tally(all []observation, clock []tick) {
 	gaps := map[string]string{"wrote": writeGap, "large": largeGap}
 	succeeded, holders := map[string]time.Time{}, map[string]observation{}
 	gap := func(word, session string, until time.Time) {
-		raise(gaps[word], until.Sub(cmp.Or(succeeded[session], r.Began)))
+		raise(gaps[word], until.Sub(cmp.Or(succeeded[session], r.Ready)))
 		succeeded[session] = until
 	}
 	for _, o := range all {
@@ -63,7 +63,7 @@ func (r *result) tally(all []observation, clock []tick) {
 			} else if o.number < latest.number && o.at.After(latest.at) {
 				r.count(twoHolders, o.line)
 			}
-		case o.at.Before(r.Began) || o.at.After(r.Ended):
+		case o.at.After(r.Stopped):
 		case gaps[o.word] != "":
 			gap(o.word, o.subject, o.at)
 		case o.word == "read":
@@ -74,7 +74,7 @@ func (r *result) tally(all []observation, clock []tick) {
 	}
 	for word, sessions := range writers {
 		for _, session := range sessions {
-			gap(word, session, r.Ended)
+			gap(word, session, r.Stopped)
 		}
 	}
 }

@@ -56,6 +56,7 @@ func playOnce(ctx context.Context, o order) (result, error) {
 func (t *trial) play(ctx context.Context) error {
 	err := t.prepare(ctx)
 	if err == nil {
+		t.result.Began = time.Now()
 		err = t.gather(ctx)
 	}
 	if errors.Is(err, errNotStarted) {
@@ -195,7 +196,7 @@ func (t *trial) keepTime(ctx context.Context) (clock []tick) {
 // measure has the crowd work, plays the events, waits for the recovery and collects the outcomes.
 func (t *trial) measure(ctx context.Context) error {
 	r := &t.result
-	r.Began = time.Now()
+	r.Ready = time.Now()
 	before, _ := t.used()
 	var clock []tick
 	stopClock := background(ctx, func(ctx context.Context) { clock = t.keepTime(ctx) })
@@ -205,7 +206,7 @@ func (t *trial) measure(ctx context.Context) error {
 	stopCrowd := background(ctx, t.crowd.Wait)
 	time.Sleep(calm)
 	stopBurst := background(ctx, func(ctx context.Context) { t.burst(ctx, t.Scenario.number("burst"), 10) })
-	if err := t.disturb(ctx); err != nil {
+	if err := t.disturb(ctx, r); err != nil {
 		return err
 	}
 	took, err := t.awaitServing(ctx, recoveryTimeout)
@@ -219,7 +220,7 @@ func (t *trial) measure(ctx context.Context) error {
 		t.fleet.awaitWrites(recovered, recoveryTimeout/3)
 	}
 	stopClock()
-	r.Ended = time.Now()
+	r.Stopped = time.Now()
 	cpu, peak := t.used()
 	r.Figures[recovery] = took.Seconds()
 	r.Figures[serverCPU] = (cpu - before).Seconds()
@@ -238,6 +239,7 @@ func (t *trial) measure(ctx context.Context) error {
 		}
 	}
 	t.verify(ctx, observations)
+	r.Ended = time.Now()
 	return err
 }
 
