@@ -15,7 +15,7 @@ import (
 
 type checkCmd struct {
 	Files   []string      `arg:"" name:"file" help:"Histories in Jepsen EDN, Jepsen's text log format, JSON or JSON Lines, optionally gzipped; - reads standard input."`
-	Model   string        `required:"" enum:"register,cas-register,kv,mutex,set,queue" help:"The data type: ${enum}."`
+	Model   string        `required:"" enum:"register,cas-register,kv,mutex,counter,set,queue" help:"The data type: ${enum}."`
 	Initial string        `placeholder:"VALUE" help:"Initial value of every register or key, in EDN. Default: nil."`
 	Search  time.Duration `default:"1m" help:"Time limit for each history."`
 	JSON    bool          `name:"json" help:"Print each report as a line of JSON."`

@@ -28,6 +28,7 @@ var benchmarks = []struct {
 	{"keys", workload{model: "cas-register", mix: "read write cas", ops: 1e6, values: 5, perKey: 100}},
 	{"append", workload{model: "kv", mix: "read append", ops: 1e5, perKey: 1000, separator: " "}},
 	{"long", workload{model: "kv", mix: "append", ops: 1e5, readEvery: 1000, separator: " "}},
+	{"counter", workload{model: "counter", mix: "add read", ops: 1e5, amounts: []int{1}}},
 	{"queue", workload{model: "queue", mix: "enqueue dequeue", ops: 1e5}},
 	{"set", workload{model: "set", mix: "add", ops: 1e5, readEvery: 1000}},
 	{"removals", workload{model: "set", mix: "add add remove", ops: 1e5, readEvery: 1000}},

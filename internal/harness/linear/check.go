@@ -193,7 +193,7 @@ func (m *model) parseInitial(text string) (string, error) {
 		return "nil", nil
 	}
 	if m.actions["write"] != write {
-		return "", errors.New("this model always starts empty")
+		return "", errors.New("this model always starts empty or at 0")
 	}
 	v, err := r.Value()
 	if err == nil && r.More() {

@@ -122,7 +122,7 @@ func TestMalformedInput(t *testing.T) {
 		invoke + " 17":                  "h:2:2: this entry has no process",
 		invoke + "{:process 0 :type :done :f :write}":                      "h:2:1: unknown type",
 		invoke + "{:process 0 :type :ok :f :read}":                         "h:2:1: process 0 completes",
-		"{:process 0 :type :invoke :f :txn}":                               "h:1:1: this model has no operation",
+		"{:process 0 :type :invoke :f :pop}":                               "h:1:1: this model has no operation",
 		"{:process 0 :type :invoke :f :write :val 1}":                      "h:1:1: write: this entry has no value",
 		"{:process 0 :type :invoke :f :cas :value 1}":                      "h:1:1: cas: expected the value [old new]",
 		"{:index 2 :process :nemesis}\n{:index 1 :process :nemesis}":       "h:2:1: index 1 follows index 2",

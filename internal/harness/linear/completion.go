@@ -103,7 +103,7 @@ func (p *parser) valueEntry(c *call, out *entry, ok bool) (*entry, error) {
 		before.Text = strings.TrimSuffix(before.Text, in.value.Text)
 		c.action, c.expected = swap, p.id(before)
 		return ambiguous(in, out)
-	case a == erase || (a == swap && !out.value.IsPair()) || (a == extend && out.value.Kind != edn.String):
+	case a == erase || a == increment || (a == swap && !out.value.IsPair()) || (a == extend && out.value.Kind != edn.String):
 		return out, fmt.Errorf("the meaning of the result %s is unknown; record true, false, nil or the invocation's value",
 			abbreviate(out.value.String()))
 	default:

@@ -31,6 +31,8 @@ func (h *History) explain(s search, x *object, proof []operation, culprit int32)
 	switch tail, count := imbalance(x.ops, &last); {
 	case len(proof) > len(tail) && tail != nil:
 		proof, why = tail, count
+	case s.family == counters:
+		proof, why = s.counter(proof).summarize()
 	case failed:
 		why = "the operation that would account for that failed"
 	case len(proof) == 1:

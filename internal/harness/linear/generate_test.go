@@ -29,6 +29,15 @@ type reference struct {
 // apply executes q and fills in its result. A drain takes one step, and has no outcome until its last.
 func (r *reference) apply(q *request, model string) {
 	q.outcome = "ok"
+	if model == "counter" {
+		sum, _ := strconv.Atoi(r.value)
+		if amount, _ := strconv.Atoi(q.value); q.f == "add" {
+			r.value = strconv.Itoa(sum + amount)
+		} else {
+			q.value = strconv.Itoa(sum)
+		}
+		return
+	}
 	switch q.f {
 	case "read":
 		if q.value = r.value; model == "set" {
@@ -89,8 +98,9 @@ func bruteForce(model string, r reference, all []request) bool {
 type workload struct {
 	model, mix     string // mix lists the operations
 	ops, processes int
-	values         int // 0 for unique ones
-	perKey         int // 0 for a history without keys
+	values         int   // 0 for unique ones
+	perKey         int   // 0 for a history without keys
+	amounts        []int // of a counter's adds
 	readEvery      int
 	timeouts       float64
 	faults         float64 // how often the object returns to an earlier state
@@ -111,6 +121,9 @@ func (w workload) request(rnd *rand.Rand, n int, r *reference) *request {
 		q.value, q.old = strconv.Itoa(rnd.IntN(w.values)), strconv.Itoa(rnd.IntN(w.values))
 	} else if q.f == "remove" {
 		q.value = strconv.Itoa(n - rnd.IntN(min(n+1, 20)))
+	}
+	if w.amounts != nil {
+		q.value = strconv.Itoa(w.amounts[rnd.IntN(len(w.amounts))])
 	}
 	q.value += w.separator
 	switch q.f {

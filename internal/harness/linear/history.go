@@ -1,9 +1,9 @@
-// Package linear checks Jepsen-style histories of registers, maps, locks, sets and queues for
-// linearizability. It is the engine of "quoll check"; Quoll's own histories, whose zxids give the
-// order of writes, are checked by jepsen/check.
+// Package linear checks Jepsen-style histories of registers, maps, locks, counters, sets and queues
+// for linearizability. It is the engine of "quoll check"; Quoll's own histories, whose zxids give
+// the order of writes, are checked by jepsen/check.
 //
-// search.go chooses the algorithm for each key: register.go, sweep.go, append.go, set.go or queue.go,
-// and porcupine.go for what those leave undecided.
+// search.go chooses the algorithm for each key: register.go, sweep.go, append.go, counter.go, set.go
+// or queue.go, and porcupine.go for what those leave undecided.
 //
 // Invariants: malformed or ambiguous input is an error, never a verdict; a search that runs out of
 // time or memory is undecided; a history is valid only if verify accepts a linearization of it; the

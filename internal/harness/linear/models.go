@@ -25,6 +25,7 @@ const (
 	enqueue
 	dequeue
 	drain // becomes consecutive dequeues, the last of which finds the queue empty
+	increment
 )
 
 // pure reports whether the action never changes the state.
@@ -56,6 +57,7 @@ const (
 	registers family = iota
 	sets
 	queues
+	counters
 )
 
 var models = map[string]*model{
@@ -67,7 +69,8 @@ var models = map[string]*model{
 	"mutex": {noun: "mutex", actions: map[string]action{
 		"acquire": acquire, "lock": acquire, "release": release, "unlock": release,
 	}},
-	"set": {noun: "set", family: sets, actions: map[string]action{"add": add, "remove": remove, "read": enumerate}},
+	"counter": {noun: "counter", family: counters, actions: map[string]action{"add": increment, "read": read}},
+	"set":     {noun: "set", family: sets, actions: map[string]action{"add": add, "remove": remove, "read": enumerate}},
 	"queue": {noun: "FIFO queue", family: queues, actions: map[string]action{
 		"enqueue": enqueue, "dequeue": dequeue, "drain": drain,
 	}},

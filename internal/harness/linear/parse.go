@@ -124,6 +124,8 @@ func (p *parser) validate(e *entry) error {
 	case e.isRecord:
 		return edn.Errorf(e.offset, "this is a record of quoll jepsen; check it with quoll jepsen --judge")
 	case word(e.process) == "nemesis":
+	case e.f.Text == "" && isTransaction(e.value):
+		return edn.Errorf(e.offset, useElle)
 	case e.process.Text == "":
 		return edn.Errorf(e.offset, missing, "process")
 	case e.kind.Text == "":
@@ -136,8 +138,24 @@ func (p *parser) validate(e *entry) error {
 	return nil
 }
 
+const useElle = "this is a history of transactions, but the models cover only operations on one key; " +
+	"check it with Elle: https://github.com/jepsen-io/elle"
+
+// isTransaction reports whether a value begins with a micro-operation, as [[:r 1 nil]] does.
+func isTransaction(v edn.Value) bool {
+	if v.Kind != edn.Vector || v.Len == 0 {
+		return false
+	}
+	first := slices.Collect(v.Items)[0]
+	return first.Kind == edn.Vector && first.Len == 3 &&
+		slices.Contains([]string{"r", "w", "append"}, word(slices.Collect(first.Items)[0]))
+}
+
 func (p *parser) invoke(e *entry, process id, name string) error {
 	a, ok := p.h.model.actions[name]
+	if name == "txn" || ((!ok || a.returnsValue()) && isTransaction(e.value)) {
+		return edn.Errorf(e.offset, useElle)
+	}
 	if !ok {
 		return edn.Errorf(e.offset, "this model has no operation %.40q, only %s; check --model",
 			name, strings.Join(slices.Sorted(maps.Keys(p.h.model.actions)), ", "))
@@ -280,6 +298,10 @@ func (p *parser) id(v edn.Value) id { return p.h.symbols.id(p.h.model.canonical(
 
 // decode sets an operation's values, and reduces its action to one that the algorithms know.
 func (p *parser) decode(o *operation, v edn.Value) error {
+	if p.h.model.family == counters {
+		o.value = p.id(v)
+		return checkCounterValue(o.called, p.h.symbols.text[o.value])
+	}
 	switch a, list := o.called, v.Kind == edn.Vector || v.Kind == edn.Set || v.Kind == edn.Nil; {
 	case a == swap && !v.IsPair():
 		return errors.New("expected the value [old new]")

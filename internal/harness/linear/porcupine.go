@@ -117,6 +117,8 @@ func (s search) machine(ops []operation) (string, transition) {
 	switch s.family {
 	case sets:
 		return setMachine(ops)
+	case counters:
+		return "0", s.counterMachine
 	case queues:
 		return "", s.queueMachine(ops)
 	default:

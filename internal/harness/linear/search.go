@@ -42,6 +42,8 @@ func (s search) direct(ops []operation) ([]int, outcome) {
 		return s.set(ops)
 	case queues:
 		return queue(ops)
+	case counters:
+		return s.counter(ops).decide()
 	default:
 		return s.register(ops)
 	}

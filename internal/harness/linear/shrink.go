@@ -20,9 +20,11 @@ type shrinker struct {
 func (s search) shrink(ops []operation) (proof []operation, culprit int32) {
 	if s.family == registers && !has(ops, extend) {
 		proof, culprit = s.stale(ops)
-		if proof != nil {
-			return proof, culprit
-		}
+	} else if s.family == counters {
+		proof, culprit = s.counter(ops).boundsProof()
+	}
+	if proof != nil {
+		return proof, culprit
 	}
 	small := shrinker{search: s, ops: ops, effort: 50*len(ops) + 1<<20}
 	if len(ops) > 10_000 { // cheaper than bisecting the whole history
@@ -73,6 +75,9 @@ func (s *shrinker) reduce() {
 	for before := 0; before != len(s.ops); {
 		before = len(s.ops)
 		s.dropOperations(true)
+		if s.family == counters { // every add bears on every later read
+			return
+		}
 		if s.family == registers {
 			s.dropOperations(false)
 			continue

@@ -6,7 +6,7 @@ import "slices"
 // none twice, respects real time, and gives the recorded results when it is replayed. It relies on
 // nothing that the searches compute.
 func (s search) verify(ops []operation, order []int) bool {
-	state := replay{text: s.text, value: []byte(s.text[s.initial]), set: map[id]bool{}}
+	state := replay{text: s.text, value: []byte(s.text[s.initial]), set: map[id]bool{}, family: s.family}
 	done, now := make([]bool, len(ops)), int32(0)
 	for _, i := range order {
 		o := &ops[i]
@@ -25,16 +25,23 @@ func (s search) verify(ops []operation, order []int) bool {
 
 // replay is the sequential specification of every model.
 type replay struct {
-	text  []string
-	value []byte // changed in place, or a long series of appends would take quadratic time
-	set   map[id]bool
-	queue []id
+	family family
+	text   []string
+	value  []byte // changed in place, or a long series of appends would take quadratic time
+	set    map[id]bool
+	queue  []id
+	sum    int64
 }
 
 // apply executes o and reports whether it has the recorded result.
 func (r *replay) apply(o *operation) bool {
 	switch o.action {
+	case increment:
+		r.sum += integer(r.text[o.value])
 	case read:
+		if r.family == counters {
+			return r.sum == integer(r.text[o.value])
+		}
 		return string(r.value) == r.text[o.value]
 	case mismatch:
 		return string(r.value) != r.text[o.expected]
