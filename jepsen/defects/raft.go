@@ -127,6 +127,9 @@ func protocolMistakes() []Switch {
 		{Name: "optimistic-match", What: "a leader sets a follower's match index to the end of its own log", edits: []edit{
 			{`max(self.match[peer], body["last"])`, "len(self.log) - 1"},
 		}},
+		{Name: "no-term-check", What: "a follower does not compare the previous entry's term", edits: []edit{
+			{` or self.log[index - 1]["term"] != body["previous_term"]`, ""},
+		}},
 		{Name: "no-truncation", What: "a follower keeps entries that conflict with the leader's", edits: []edit{
 			{raftConflict, "if i == len(self.log):"},
 		}},

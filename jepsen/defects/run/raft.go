@@ -17,13 +17,14 @@ import (
 	"quoll/jepsen/verdict"
 )
 
-// The goal: so many switches are each caught in nine runs of ten, within the time limit. The
-// one that needs a message in flight is caught in seven.
+// The goal: so many switches are each caught in nine runs of ten, within the time limit.
 const (
 	goalSwitches = 8
-	inFlight     = "optimistic-match"
 	goalTime     = 90 * time.Second
 )
+
+// goalRuns says in how many runs of ten the switches that depend most on timing must be caught.
+var goalRuns = map[string]int{"optimistic-match": 7, "no-term-check": 8}
 
 // rate is the result of all runs of one switch.
 type rate struct {
@@ -131,7 +132,7 @@ func reportRates(out io.Writer, rates []rate, complete bool) (code int) {
 		if r.failed > 0 || (r.Correct() && r.valid < r.runs) {
 			code = exitWrong
 		}
-		if complete && r.Name == inFlight && 10*len(r.caught) < 7*r.runs {
+		if complete && 10*len(r.caught) < goalRuns[r.Name]*r.runs {
 			code = exitWrong
 		}
 		fmt.Fprintf(out, "| %s | %s | %s | %d of %d | %d | %s |\n",
