@@ -68,6 +68,9 @@ func TestExperimentsAreArithmetic(t *testing.T) {
 		{"ensemble tick=1000\n" + wide + "load A inflight=1\nmeasure 2s", "messages_proposal", 2 * 2000 / 21.4, 2},
 		{"ensemble tick=1000 weights=3:1:1\n" + wide + "load A rate=5\nmeasure 2s", "commit_p50_ms", 1, 0.001},
 		{"ensemble tick=1000 weights=1:0:1\n" + wide + "load A rate=5\nmeasure 2s", "commit_p50_ms", 61, 0.001},
+		// A sync takes a round trip to the leader, and one from there to a quorum, but no fsync.
+		{"ensemble tick=1000\n" + wide + "load far inflight=1 sync\nmeasure 2s", "read_p50_ms", 0.4 + 60 + 20, 0.001},
+		{"ensemble tick=1000\n" + wide + "load A inflight=1 sync\nmeasure 2s", "reads_per_s", 1000 / 20.4, 1},
 		// Each write of 10 kB crosses the limit twice, once for each follower: 160 kbit.
 		{"ensemble\nbandwidth A 8Mbit\nstart all\nleader A\nload A inflight=2 size=10000\nmeasure 2s", "writes_per_s", 50, 2},
 		{"ensemble\nregion r B C\nbandwidth A r 8Mbit\nstart all\nleader A\nload A inflight=2 size=10000\nmeasure 2s", "writes_per_s", 50, 2},
@@ -76,6 +79,20 @@ func TestExperimentsAreArithmetic(t *testing.T) {
 	} {
 		require.InDelta(t, c.want, measured(t, c.script)[c.metric], c.delta, "%s of\n%s", c.metric, c.script)
 	}
+}
+
+func TestReadLoad(t *testing.T) {
+	const begin = "ensemble\nstart all\nleader A\nload A rate=100\n"
+	require.NotContains(t, measured(t, begin+"measure 100ms"), "reads_per_s")
+
+	const crash = begin + "load C rate=200 sync\nload C inflight=2 sync\nrun 50ms\ncrash C\n"
+	m := measured(t, crash+"measure 1s")
+	require.InDelta(t, 200, m["reads_failed"], 30)
+	require.Zero(t, m["writes_failed"])
+
+	m = measured(t, crash+"start C\nrun 1s\nmeasure 100ms\nconverge")
+	require.Greater(t, m["reads_per_s"], 400.0)
+	require.Zero(t, m["reads_failed"])
 }
 
 // Elections need the election quorum, while a leader lasts as long as it has a commit quorum.

@@ -90,7 +90,7 @@ func TestSilentLeaderIsReplacedWithinASecond(t *testing.T) {
 			o.reaches(1000, "another server leads", o.replaced)
 			o.play("run 100ms")
 			require.Equal(t, before, o.connections(), "the followers' clients stay connected")
-			require.Zero(t, o.w.meter.failed)
+			require.Zero(t, o.w.meter.writes.failed)
 		}
 	}
 }
@@ -165,7 +165,7 @@ func (o *outage) transfer(via, to int) {
 
 // longestWrite returns the longest time, in ms, that a load client has waited for a response.
 func (o *outage) longestWrite() (ms int64) {
-	for _, writes := range o.w.meter.writes {
+	for _, writes := range o.w.meter.writes.us {
 		ms = max(ms, slices.Max(writes)/1000)
 	}
 	return ms
@@ -185,7 +185,7 @@ func TestTransferIsQuickAndKeepsClients(t *testing.T) {
 		}
 		require.Less(t, o.longestWrite(), int64(50))
 		require.Equal(t, before, o.connections())
-		require.Zero(t, o.w.meter.failed)
+		require.Zero(t, o.w.meter.writes.failed)
 	}
 }
 
@@ -319,7 +319,7 @@ func TestDeposedLeaderKeepsItsClients(t *testing.T) {
 		o.play("pause A %dms\nrun 5s", 1400+r.IntN(100))
 		require.Greater(t, o.epoch(), epoch, o.script)
 		require.Equal(t, before, o.connections(), o.script)
-		require.Zero(t, o.w.meter.failed)
+		require.Zero(t, o.w.meter.writes.failed)
 	}
 }
 

@@ -70,7 +70,7 @@ func TestStableFavouriteGetsTheLeadership(t *testing.T) {
 		before := o.connections()
 		o.keeps(3, "run 3s")
 		require.Equal(t, before, o.connections())
-		require.Zero(t, o.w.meter.failed)
+		require.Zero(t, o.w.meter.writes.failed)
 	}
 }
 

@@ -31,6 +31,7 @@ type scenario struct {
 	regions   []region
 	metrics   []Metric
 	loadBytes int64 // that load clients have written, times the servers
+	loadReads bool  // some load client reads
 	overload  error // set when they reach a limit
 
 	// The outcome of the command.

@@ -38,12 +38,20 @@ func Measure(text string) ([]Metric, error) {
 type meter struct {
 	proposed []proposal // not yet committed, oldest first
 
-	commits  []int64                  // µs from proposal to commit, on the leader
-	writes   map[zab.ServerID][]int64 // µs from request to response, by the client's server
-	failed   int                      // writes that got an error or no response, or had no connection
-	messages map[string]int           // by type
-	bytes    map[*server]int          // by sender
+	commits  []int64 // µs from proposal to commit, on the leader
+	writes   samples
+	reads    samples
+	messages map[string]int  // by type
+	bytes    map[*server]int // by sender
 }
+
+// samples are the results of the load clients' writes or reads.
+type samples struct {
+	us     map[zab.ServerID][]int64 // from request to response, by the client's server
+	failed int                      // those that got an error or no response, or had no connection
+}
+
+func (s *samples) all() []int64 { return slices.Concat(slices.Collect(maps.Values(s.us))...) }
 
 type proposal struct {
 	zxid zab.Zxid
@@ -52,7 +60,8 @@ type proposal struct {
 
 // meter discards the samples so far and returns the world's meter.
 func (p *scenario) meter() *meter {
-	m := &meter{writes: map[zab.ServerID][]int64{}, messages: map[string]int{}, bytes: map[*server]int{}}
+	m := &meter{messages: map[string]int{}, bytes: map[*server]int{}}
+	m.writes.us, m.reads.us = map[zab.ServerID][]int64{}, map[zab.ServerID][]int64{}
 	if old := p.w.meter; old != nil {
 		m.proposed = old.proposed
 	}
@@ -125,6 +134,30 @@ func (p *scenario) latencies(name string, us []int64) {
 	}
 }
 
+// printTotals prints how many writes or reads ended in a period.
+func (p *scenario) printTotals(name string, s *samples, us int64) {
+	done := int64(len(s.all()))
+	p.printf("%d %ss completed, %.0f per second, and %d failed", done, name, ratio(done*1e6, us), s.failed)
+}
+
+// recordSamples records the figures of a period's writes or reads, and prints their latencies.
+func (p *scenario) recordSamples(name string, s *samples, us int64) {
+	all := s.all()
+	p.latencies(name, all)
+	for _, r := range p.regions {
+		var local []int64
+		for _, server := range r.servers {
+			local = append(local, s.us[server.id]...)
+		}
+		p.record(name+"_mean_ms_"+r.name, meanMs(local))
+		if local != nil {
+			p.printf("%s latency in %s: mean %.2f ms", name, r.name, meanMs(local))
+		}
+	}
+	p.record(name+"s_per_s", ratio(int64(len(all))*1e6, us))
+	p.record(name+"s_failed", float64(s.failed))
+}
+
 // measure lets time pass and reports what completed meanwhile.
 func (p *scenario) measure(c *command) error {
 	w := p.w
@@ -137,23 +170,15 @@ func (p *scenario) measure(c *command) error {
 		return err
 	}
 	w.until(w.now + us)
-	writes := slices.Concat(slices.Collect(maps.Values(m.writes))...)
-	done := int64(len(writes))
-	p.printf("%d writes completed, %.0f per second, and %d failed", done, ratio(done*1e6, us), m.failed)
+
+	p.printTotals("write", &m.writes, us)
 	p.latencies("commit", m.commits)
-	p.latencies("write", writes)
-	for _, r := range p.regions {
-		var local []int64
-		for _, s := range r.servers {
-			local = append(local, m.writes[s.id]...)
-		}
-		p.record("write_mean_ms_"+r.name, meanMs(local))
-		if local != nil {
-			p.printf("write latency in %s: mean %.2f ms", r.name, meanMs(local))
-		}
+	p.recordSamples("write", &m.writes, us)
+	if p.loadReads {
+		p.printTotals("read", &m.reads, us)
+		p.recordSamples("read", &m.reads, us)
 	}
-	p.record("writes_per_s", ratio(done*1e6, us))
-	p.record("writes_failed", float64(m.failed))
+
 	p.record("leader_mbit_per_s", ratio(8*int64(m.bytes[w.leader()]), us))
 	var total int64
 	var counts []string
@@ -162,7 +187,7 @@ func (p *scenario) measure(c *command) error {
 		counts = append(counts, fmt.Sprintf("%d %s", m.messages[kind], kind))
 	}
 	p.record("messages", float64(total))
-	p.record("messages_per_write", ratio(total, done))
+	p.record("messages_per_write", ratio(total, int64(len(m.writes.all()))))
 	for _, kind := range []zab.Kind{zab.Proposal, zab.Ack, zab.Commit, zab.Inform, zab.Requests, zab.Ping} {
 		p.record("messages_"+strings.ToLower(kind.String()), float64(m.messages[kind.String()]))
 	}

@@ -46,7 +46,7 @@ var statements = map[string]statement{
 	"bandwidth": {"GROUP [GROUP] RATE", (*scenario).bandwidth},
 	"fsync":     {"SERVERS TIME [jitter=TIME]", (*scenario).fsync},
 	"leader":    {"SERVER", (*scenario).leader},
-	"load":      {"SERVERS [rate=1..100000] [inflight=1..1000] [size=0..100000]", (*scenario).load},
+	"load":      {"SERVERS [rate=1..100000] [inflight=1..1000] [size=0..100000] [sync]", (*scenario).load},
 	"measure":   {"TIME", (*scenario).measure},
 	"failover":  {"[isolate]", (*scenario).failover},
 

@@ -143,7 +143,10 @@ func (t *Table) chosen(columns []string) []string {
 	if columns != nil {
 		return columns
 	}
-	main := []string{"commit_p50_ms", "write_mean_ms", "write_p99_ms", "writes_per_s", "failover_ms", "messages_per_write"}
+	main := []string{
+		"commit_p50_ms", "write_mean_ms", "write_p99_ms", "writes_per_s", "read_mean_ms", "reads_per_s",
+		"failover_ms", "messages_per_write",
+	}
 	return slices.DeleteFunc(main, func(c string) bool { return !slices.Contains(t.columns, c) })
 }
 
