@@ -17,111 +17,6 @@ import (
 
 var stages = []string{"broadcast", "discovery", "synchronization", "crashes"}
 
-// mistake is an edit of the textbook's solution, with the verdict that it must get.
-type mistake struct {
-	name, stage, rule, message string
-	edits                      []string // pairs of old and new text
-}
-
-// mistakes are wrong solutions. Each passes the stages before its own.
-var mistakes = []mistake{
-	{"commits alone", "broadcast", "no lost write", "before any other server has heard of it", []string{
-		" && l.hasQuorum(accepted)", " && accepted(l.followers[from])",
-	}},
-	{"waits for all", "broadcast", "progress", "it has not delivered x", []string{
-		"l.hasQuorum(accepted)", "accepted(l.followers[0]) && accepted(l.followers[1]) && accepted(l.followers[2])",
-	}},
-	{"commits on any one follower's Ack", "broadcast", "no lost write", "only 2 of 5 servers can have", []string{
-		"l.hasQuorum(accepted)", "accepted(l.followers[from]) && from != s.host.ID()",
-	}},
-	{"commits only to itself", "broadcast", "progress", "its follower C has not delivered x", []string{
-		"s.sendTo(subscribed, Commit{l.committed})", "s.host.Send(s.leader, Commit{l.committed})",
-	}},
-	{"delivers again", "broadcast", "agreement", "delivers x a second time", []string{
-		"\tfor s.delivered < ", "\tfor s.delivered = 0; s.delivered < ", "[s.delivered].Zxid) {", "[s.delivered].Zxid); {",
-	}},
-	{"delivers the newest", "broadcast", "primary order", "delivers y after nothing", []string{
-		"s.host.Deliver(s.history[s.delivered])", "s.host.Deliver(s.history[len(s.history)-1])",
-	}},
-	{"panics", "broadcast", "handlers return", "A panics at broadcast.go:", []string{
-		"previous := last(l.history)", "previous := l.history[len(l.history)-1].Zxid",
-	}},
-	{"delivers forever", "broadcast", "agreement", "a second time", []string{"\t\ts.delivered++\n", ""}},
-	{"writes to itself forever", "broadcast", "handlers return", "endless loop", []string{
-		"s.deliverUpTo(m.Zxid)\n}", "s.host.Send(s.host.ID(), m)\n}",
-	}},
-	{"spins", "broadcast", "handlers return", "does not return", []string{
-		"s.deliverUpTo(m.Zxid)\n}", "for s.delivered == 0 {\n}\n}",
-	}},
-	{"recurses", "broadcast", "handlers return", "onCommit is part of an endless recursion", []string{
-		"s.deliverUpTo(m.Zxid)\n}", "s.onCommit(m)\n}",
-	}},
-	{"exits", "broadcast", "handlers return", "ends the process (exit status 0)", []string{
-		"s.deliverUpTo(m.Zxid)\n}", "os.Exit(0)\n}", "import \"zab/node\"\n\n// onWrite", "import \"zab/node\"\nimport \"os\"\n// onWrite",
-	}},
-	{"keeps a closure", "broadcast", "handlers return", "the field later holds a func", []string{
-		"\thost node.Host\n", "\thost node.Host\nlater []func()\n",
-	}},
-
-	{"keeps its own history", "discovery", "no lost write", "with the history [], but x was already delivered", []string{
-		"l.recency, l.history = m.Current, m.History", "l.history = s.history",
-	}},
-	{"reuses the epoch", "discovery", "progress", "has not called Discovered", []string{"f.acceptedEpoch+1", "f.acceptedEpoch"}},
-	{"counts repeated promises", "discovery", "one leader per epoch", "has had a leader before", []string{"!m.Repeated", "true"}},
-	{"forgets its promise", "discovery", "one leader per epoch", "has had a leader before", []string{"\ts.acceptedEpoch = m.Epoch\n", ""}},
-	{"takes two servers for a quorum", "discovery", "no lost write", "but x was already delivered", []string{
-		"l.hasQuorum(joined)", "from != s.host.ID()",
-		"!l.hasQuorum(func(f follower) bool { return f.promised })", "from == s.host.ID() || m.Repeated || !l.followers[s.host.ID()].promised",
-	}},
-	{"always resigns", "discovery", "progress", "in no run", []string{
-		"s.host.Discovered(l.epoch, l.history)", "s.host.Resign()",
-	}},
-
-	{"is ready before it delivers", "synchronization", "no lost write", "without having delivered x", []string{
-		"s.deliverUpTo(m.Zxid)\n\tif s.lead != nil {\n", "if s.lead == nil {\ns.deliverUpTo(m.Zxid)\n} else {\n",
-	}},
-	{"does not truncate", "synchronization", "agreement", "", []string{
-		"s.history, s.currentEpoch = m.History, m.Epoch",
-		"s.history, s.currentEpoch = append(s.history, m.History[min(len(s.history), len(m.History)):]...), m.Epoch",
-	}},
-	{"compares only zxids", "synchronization", "no lost write", "", []string{
-		"m.Current > l.recency || (m.Current == l.recency && ", "(",
-	}},
-	{"establishes alone", "synchronization", "no lost write", "", []string{"case l.hasQuorum(synchronized):", "default:"}},
-	{"establishes with any one follower", "synchronization", "no lost write", "but x was already delivered", []string{
-		"case l.hasQuorum(synchronized):", "case from != s.host.ID():",
-	}},
-	{"follows an older leader", "synchronization", "one leader per epoch", "", []string{
-		"if m.Epoch < s.acceptedEpoch {", "if false {",
-	}},
-	{"ignores a late follower's log", "synchronization", "progress", "has not delivered x", []string{
-		"\t\ts.onAck(from, Ack{m.Last})\n", "",
-	}},
-
-	{"never syncs", "crashes", "no lost write", "", []string{"\ts.host.Sync()\n", ""}},
-	{"acknowledges before it syncs", "crashes", "no lost write", "", []string{
-		"\ts.save(\"history\", s.history)\n\ts.host.Send(s.leader, Ack{m.Txn.Zxid})\n",
-		"\ts.host.Send(s.leader, Ack{m.Txn.Zxid})\n\ts.save(\"history\", s.history)\n",
-	}},
-	{"acknowledges a history before it saves it", "crashes", "no lost write", "", []string{
-		"\ts.host.Send(s.leader, AckLeader{last(s.history)})\n", "",
-		"m.History, m.Epoch\n", "m.History, m.Epoch\ns.host.Send(s.leader, AckLeader{last(s.history)})\n",
-	}},
-	{"does not save a shorter history", "crashes", "no lost write", "", savesIf("len(m.History) >= len(s.history)")},
-	{"does not save a history of the same length", "crashes", "no lost write", "", savesIf("len(m.History) != len(s.history)")},
-	{"loses its promise", "crashes", "no lost write", "", []string{"\ts.save(\"acceptedEpoch\", s.acceptedEpoch)\n", ""}},
-	{"loses its current epoch", "crashes", "no lost write", "", []string{"\ts.host.Read(\"currentEpoch\", &s.currentEpoch)\n", ""}},
-	{"syncs history and epoch together", "crashes", "no lost write", "", []string{
-		"s.save(\"history\", s.history)\n\ts.save(\"currentEpoch\"", "s.host.Write(\"history\", s.history)\n\ts.save(\"currentEpoch\"",
-	}},
-}
-
-// savesIf makes onNewLeader save the history only under a condition.
-func savesIf(condition string) []string {
-	const adopt, save = "\ts.history, s.currentEpoch = m.History, m.Epoch\n", "\ts.save(\"history\", s.history)\n"
-	return []string{adopt + save, "changed := " + condition + "\n" + adopt + "if changed {\n" + save + "}\n"}
-}
-
 // isSolution reports whether a file of a generated directory is one that students may change.
 func isSolution(file string) bool {
 	return !strings.Contains(file, "/") && strings.HasSuffix(file, ".go") && !strings.HasSuffix(file, "_test.go")
@@ -234,8 +129,7 @@ func (m *mistake) edited(t *testing.T, files map[string]string) map[string]strin
 	return files
 }
 
-// With -short, a wrong solution runs only the stage that it fails. The textbook's own solution is
-// graded by the tests of its package.
+// The textbook's own solution is graded by the tests of its package.
 func TestSolutions(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles and grades dozens of solutions")
@@ -288,6 +182,9 @@ func TestSolutions(t *testing.T) {
 	for i, m := range mistakes {
 		t.Run(m.name, func(t *testing.T) {
 			run := stages[:slices.Index(stages, m.stage)+1]
+			if m.stage == "crashes" { // the earlier stages never read the disk, and take seconds
+				run = run[len(run)-1:]
+			}
 			got := grade(t, wrong[i], run)
 			require.Len(t, got, len(run))
 			last := got[len(got)-1]

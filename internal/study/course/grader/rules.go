@@ -205,12 +205,13 @@ func (w *world) checkState(e event) {
 				node.ID(i), r.epoch, values[missing], w.writes[missing].epoch)
 		}
 	}
-	if w.calm && w.roles[w.winner].leading {
+	if (w.calm || w.isSettled()) && w.roles[w.winner].leading {
 		w.checkProgress()
 	}
 }
 
-// checkProgress checks that an undisturbed leader has finished its work when no message is left.
+// checkProgress checks that an undisturbed or settled leader has finished its work when no message
+// is left.
 func (w *world) checkProgress() {
 	leader, r := node.ID(w.winner), &w.roles[w.winner]
 	var followers, current int

@@ -58,7 +58,10 @@ var stages = []stage{
 		{title: "three writes and an election", budget: budget{3, 1, 0, 0}},
 		{title: "a write and two elections", budget: budget{1, 2, 0, 0}},
 		{title: "two writes and two elections", budget: budget{2, 2, 0, 0}, thorough: true},
+		{title: "an election among three of five servers", budget: budget{1, 1, 0, 0}, opening: commitWithoutTwo, five: true},
 		{title: "an election after two of five have synchronized", budget: budget{1, 2, 0, 0}, opening: synchronizeTwo, five: true},
+		{title: "a reconnection while two of five are down", budget: budget{2, 0, 1, 0}, opening: keepUp(3), five: true},
+		{title: "a reconnection while three of five are down", budget: budget{2, 0, 1, 0}, opening: keepUp(2), five: true},
 	}},
 	{name: "crashes", searches: []bounds{
 		{title: "two writes and a crash", budget: budget{2, 0, 0, 1}},
