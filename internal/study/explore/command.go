@@ -87,9 +87,7 @@ func (k *Command) Execute(ctx context.Context, out, progress io.Writer) (Verdict
 		}
 		names[r.Verdict] = append(names[r.Verdict], p.Name)
 	}
-	if k.All {
-		fmt.Fprintf(out, "searched %d profiles, %d states\n", len(profiles), states)
-	}
+	k.printCoverage(out, profiles, states)
 	verdict := Complete
 	if list := strings.Join(names[Incomplete], ", "); list != "" {
 		verdict = Incomplete
@@ -107,6 +105,22 @@ func (k *Command) Execute(ctx context.Context, out, progress io.Writer) (Verdict
 		fmt.Fprintln(out, "complete: no unexpected violation within the bounds")
 	}
 	return verdict, nil
+}
+
+// printCoverage says what the verdict covers, and what it does not.
+func (k *Command) printCoverage(out io.Writer, searched []*Profile, states int) {
+	var sizes []string
+	skipped := Profiles()
+	for _, p := range searched {
+		sizes = append(sizes, p.voters())
+		skipped = slices.DeleteFunc(skipped, func(other *Profile) bool { return other.Name == p.Name })
+	}
+	slices.Sort(sizes) // each is one digit
+	fmt.Fprintf(out, "searched %s, %d states; voters: %s\n",
+		human.Count(len(searched), "profile"), states, strings.Join(slices.Compact(sizes), ", "))
+	if len(skipped) > 0 {
+		fmt.Fprintf(out, "skipped %s; `%s --all` skips none\n", human.Count(len(skipped), "built-in profile"), k.Program)
+	}
 }
 
 func (k *Command) choose() (chosen []*Profile, err error) {

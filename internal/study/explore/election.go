@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"slices"
 
 	"quoll/election"
 	"quoll/internal/study/deep"
@@ -13,11 +12,15 @@ import (
 	"quoll/zab/zabtest"
 )
 
+// electionVoters is the number of voters that run.
 const electionVoters = 3
+
+// electionEnsembles has the voters for each first line of a script. D and E stay down.
+var electionEnsembles = map[string][]zab.ServerID{"election": {1, 2, 3}, "election voters=5": {1, 2, 3, 4, 5}}
 
 // electionSpace is the leader election of three voters without Zab. A has the most recent history.
 // As in the real mesh, a connection holds only the newest notification in each direction. It also
-// interprets scripts, which consist of the line "election" and the commands in electionCommands.
+// interprets scripts, which consist of a key of electionEnsembles and then electionCommands.
 type electionSpace struct {
 	bounds  zabtest.Bounds
 	initial electionState
@@ -71,9 +74,9 @@ func ownVote(i uint32) election.Vote {
 // Run implements interpreter.
 func (sp *electionSpace) Run(command string) (zabtest.Step, error) {
 	step := zabtest.Step{Command: command}
-	if command == "election" {
+	if voters := electionEnsembles[command]; voters != nil {
 		*sp = electionSpace{steps: map[voterInput]*voterStep{}}
-		sp.ensemble, _ = zab.NewEnsemble(zab.EnsembleConfig{Voters: []zab.ServerID{1, 2, 3}})
+		sp.ensemble, _ = zab.NewEnsemble(zab.EnsembleConfig{Voters: voters})
 		sp.voters.Shared = deep.Shared{reflect.TypeFor[*zab.Ensemble]()}
 		sp.voters.Intern(new(voter))
 		sp.notifications.Intern(new(election.Notification))
@@ -95,8 +98,8 @@ func (sp *electionSpace) Run(command string) (zabtest.Step, error) {
 			return step, nil
 		}
 	}
-	return step, fmt.Errorf("%q is not possible here; after the line `election`, the commands are "+
-		"deliver A B, tick A, abdicate A and crash A", command)
+	return step, fmt.Errorf("%q is not possible here; after the line `election` or `election voters=5`, "+
+		"the commands are deliver A B, tick A, abdicate A and crash A", command)
 }
 
 func (sp *electionSpace) bound(b zabtest.Bounds) error {
@@ -222,7 +225,7 @@ func (sp *electionSpace) execute(in voterInput) (step *voterStep) {
 			FinalizeTicks: 1, ResendTicks: 1, MaxResendTicks: 1,
 		})
 		v.SetIdentity(election.Identity{Ensemble: sp.ensemble, Name: 1, HistoryName: 1, Supports: true})
-		for _, id := range sp.ensemble.Voters() {
+		for _, id := range sp.ensemble.Voters()[:electionVoters] {
 			v.Connected(id, out)
 		}
 	case tickVoter:
@@ -239,11 +242,13 @@ func (sp *electionSpace) execute(in voterInput) (step *voterStep) {
 		clear(v.received[:])
 		v.Start(own, out)
 	}
-	if why := v.check(own, out.Decided); why != "" {
+	if why := v.check(own, out.Decided, len(sp.ensemble.Voters())); why != "" {
 		step.broken = &zabtest.Broken{Name: "wrong election", Server: own.Leader, Text: why}
 	}
 	for _, s := range out.Send {
-		step.sends[s.To-1] = sp.notifications.Intern(&s.N)
+		if s.To <= electionVoters {
+			step.sends[s.To-1] = sp.notifications.Intern(&s.N)
+		}
 	}
 	v.Normalize()
 	step.next, step.decided = sp.voters.Intern(v), out.Decided
@@ -251,12 +256,18 @@ func (sp *electionSpace) execute(in voterInput) (step *voterStep) {
 }
 
 // check returns the invariant of package election that the voter has just violated, or "".
-func (v *voter) check(own election.Vote, decided zab.ServerID) string {
+func (v *voter) check(own election.Vote, decided zab.ServerID, voters int) string {
 	agrees := func(n election.Notification) bool { return n.Round == v.Round() && n.Vote == v.Vote() }
+	votes := 1 // its own
+	for _, n := range v.received {
+		if agrees(n) {
+			votes++
+		}
+	}
 	switch {
 	case v.State() == election.Looking && election.Better(own, v.Vote()):
 		return "votes for a server whose history is older than its own"
-	case decided == own.Leader && !slices.ContainsFunc(v.received[:], agrees):
+	case decided == own.Leader && 2*votes <= voters:
 		return fmt.Sprintf("leads without a quorum of votes in round %d", v.Round())
 	case decided != 0 && decided != own.Leader && !agrees(v.received[decided-1]):
 		return fmt.Sprintf("follows %s without that server's own vote in round %d", zabtest.Name(decided), v.Round())

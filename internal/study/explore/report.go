@@ -91,6 +91,16 @@ func (p *Profile) Start() string {
 	return strings.Join(p.followedBy(nil), "; ")
 }
 
+// voters returns the number of voters that the script declares.
+func (p *Profile) voters() string {
+	for word := range strings.FieldsSeq(p.script[0].text) {
+		if n, ok := strings.CutPrefix(word, "voters="); ok {
+			return n
+		}
+	}
+	return "3"
+}
+
 // Scope returns the bounds, in the syntax of Set, and what the search omits.
 func (p *Profile) Scope() (bounds, omitted string) {
 	var set, unset []string
