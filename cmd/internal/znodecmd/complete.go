@@ -20,7 +20,7 @@ const (
 // complete extends the word before the cursor as far as it is unambiguous. If that adds nothing, it
 // returns the choices to show.
 func (s *session) complete(line string, cursor int) (newLine string, newCursor int, choices string) {
-	words, start, open := shellWords(line[:cursor])
+	words, _, start, open := shellWords(line[:cursor])
 	word := ""
 	if start < cursor {
 		words, word = words[:len(words)-1], words[len(words)-1]

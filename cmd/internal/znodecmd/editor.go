@@ -213,7 +213,7 @@ func (e *editor) readLine(prompt string) (string, error) {
 // complete handles the Tab key. In quoted data it inserts a tab, since not every terminal marks a paste.
 func (e *editor) complete(_ context.Context, b *readline.Buffer) readline.Result {
 	before := b.SubString(0, b.Cursor)
-	if words, _, open := shellWords(before); open != 0 && !strings.HasPrefix(words[len(words)-1], "/") {
+	if words, _, _, open := shellWords(before); open != 0 && !strings.HasPrefix(words[len(words)-1], "/") {
 		if len(b.Buffer) < maxTyped {
 			b.InsertAndRepaint("\t")
 		}

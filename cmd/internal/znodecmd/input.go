@@ -5,6 +5,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -96,13 +98,14 @@ func (s *session) words(line string) []string {
 	if s.zk {
 		return zkWords(line)
 	}
-	words, _, _ := shellWords(line)
+	words, _, _, _ := shellWords(line)
 	return words
 }
 
-// shellWords splits a line with the quoting of a POSIX shell, and no expansions. last is where the
-// last word starts, or len(line) after a blank. open is the quote that is not closed, if any.
-func shellWords(line string) (words []string, last int, open byte) {
+// shellWords splits a line with the quoting of a POSIX shell, and no expansions. raw holds the
+// words as typed. last is where the last word starts, or len(line) after a blank. open is the quote
+// that is not closed, if any.
+func shellWords(line string) (words, raw []string, last int, open byte) {
 	var word []byte
 	last = -1
 	for i := 0; i < len(line); i++ {
@@ -110,6 +113,7 @@ func shellWords(line string) (words []string, last int, open byte) {
 		if open == 0 && (c == ' ' || c == '\t') {
 			if last >= 0 {
 				words = append(words, string(word))
+				raw = append(raw, line[last:i])
 				word = nil
 				last = -1
 			}
@@ -131,9 +135,28 @@ func shellWords(line string) (words []string, last int, open byte) {
 		}
 	}
 	if last < 0 {
-		return words, len(line), 0
+		return words, raw, len(line), 0
 	}
-	return append(words, string(word)), last, open
+	return append(words, string(word)), append(raw, line[last:]), last, open
+}
+
+// bareJSON matches a raw word such as {"a":1} or "{"a":1}", whose inner quotes shellWords removes.
+var bareJSON = regexp.MustCompile(`^"?[{[][^'"\\]*"[^']`)
+
+var errBareJSON = errors.New("the JSON would lose its double quotes; put it in single quotes")
+
+// restoreJSON undoes the unquoting of the words that were typed as a JSON object or array. It fails
+// if any other JSON has lost its quotes.
+func restoreJSON(words, raw []string) error {
+	for i, word := range raw {
+		switch {
+		case (word[0] == '{' || word[0] == '[') && json.Valid([]byte(word)):
+			words[i] = word
+		case bareJSON.MatchString(word):
+			return errBareJSON
+		}
+	}
+	return nil
 }
 
 // zkWord matches a word of zkCli.sh: quotes count only at its start, and there are no escapes.

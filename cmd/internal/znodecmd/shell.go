@@ -125,13 +125,17 @@ func (s *session) runLine(ctx context.Context, line string) error {
 	if s.zk {
 		return s.runZK(ctx, zkWords(line))
 	}
-	words, _, open := shellWords(line)
+	words, raw, _, open := shellWords(line)
 	if len(words) == 0 || strings.HasPrefix(strings.TrimSpace(line), "#") {
 		return nil
 	}
 	if open != 0 {
 		return cli.WithCode("Usage", fmt.Errorf("missing the closing %c", open))
 	}
+	if err := restoreJSON(words, raw); err != nil {
+		return cli.WithCode("Usage", err)
+	}
+
 	e, ok := findVerb(words[0])
 	if !ok {
 		return cli.WithCode("Usage", fmt.Errorf("unknown command %q; help lists the commands", words[0]))
@@ -144,6 +148,7 @@ func (s *session) runLine(ctx context.Context, line string) error {
 	if _, err := parser.Parse(words[1:]); err != nil {
 		return cli.WithCode("Usage", fmt.Errorf("%w; see help %s", err, e.Name))
 	}
+
 	s.Command, s.json = e.Name, output.WantsJSON() || s.target.WantsJSON()
 	s.JSONErrors = s.json
 	err := s.execute(ctx, v)

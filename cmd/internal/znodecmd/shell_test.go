@@ -40,6 +40,31 @@ func TestShellScript(t *testing.T) {
 	require.Equal(t, "b c\n", s.script("close\nconnect "+s.Server+"/a\nls\nexit\nfly"), "a script stops at its first error")
 }
 
+func TestShellKeepsTheQuotesOfJSON(t *testing.T) {
+	s := against(t, startStandalone(t))
+	s.Must("create /a")
+	long := "[" + strings.Repeat("1,", maxTyped)
+	for _, data := range []string{`{"mode":"on"}`, `["a b","it's"]`, `{"\\":"\"\n\u00e9"}`, `[]`, long + `"a"]`} {
+		require.Equal(t, data+"\n", s.script("set /a "+data+" --version=-1\nget /a"))
+	}
+	for typed, want := range map[string]string{
+		`'{"a": 1}'`: `{"a": 1}`, `"{\"a\": 1}"`: `{"a": 1}`, `{\"a\":1}`: `{"a":1}`,
+		`"a"`: `a`, `"[a] b"`: `[a] b`, `"[a] "'b'`: `[a] b`, `[a]`: `[a]`,
+	} {
+		require.Equal(t, want+"\n", s.script("set /a "+typed+"\nget /a"))
+	}
+
+	s.Must("set /a unchanged")
+	for _, typed := range []string{`{"a": 1}`, `{"a":1,}`, `"{"a":1}"`, `"{ "a": 1 }"`, `"[1, "a"]"`, long + `"a"`} {
+		for _, command := range []string{"shell", "txn"} {
+			r := clitest.Invoke(t, "set /a "+typed, command, "--server="+s.Server)
+			require.Equal(t, cli.ExitFailure, r.Code, "%s: %s", command, typed)
+			require.Contains(t, r.Err, "put it in single quotes")
+		}
+	}
+	require.Equal(t, "unchanged", s.Must("get /a"))
+}
+
 // Every verb has help and --json, and the shell has every verb of zkCli.
 func TestEveryVerb(t *testing.T) {
 	s := against(t, startStandalone(t))
