@@ -1,6 +1,7 @@
 package opscmd
 
 import (
+	"io"
 	"os"
 	"os/exec"
 	"strconv"
@@ -71,5 +72,26 @@ func TestTopOnATerminal(t *testing.T) {
 				require.LessOrEqual(t, len(line), 40, "%q", line)
 			}
 		}
+	}
+}
+
+// A terminal shows every cell that a pipe receives, and no line wraps.
+func TestStatusOnATerminal(t *testing.T) {
+	servers := wordServer(t, follower) + "," + wordServer(t, follower)
+	piped := clitest.Invoke(t, "", "status", servers).Out
+	require.Equal(t, 3, strings.Count(piped, "\n"))
+
+	terminal, user := openTerminal(t)
+	require.NoError(t, unix.IoctlSetWinsize(int(user.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 80}))
+	command := exec.Command(os.Args[0], "status", servers)
+	command.Env = append(os.Environ(), clitest.AsCommand+"=1")
+	command.Stdout = terminal
+	require.NoError(t, command.Run())
+	require.NoError(t, terminal.Close())
+	shown, _ := io.ReadAll(user) // ends with EIO
+
+	require.Subset(t, strings.Fields(string(shown)), strings.Fields(piped))
+	for line := range strings.SplitSeq(string(shown), "\r\n") {
+		require.LessOrEqual(t, len(line), 80, line)
 	}
 }

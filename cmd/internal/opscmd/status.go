@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/opscmd/doctor"
@@ -138,7 +137,7 @@ func showStatus(c *cli.Console, servers []string, all []serverStatus) error {
 			}
 		}
 	}
-	w := tabwriter.NewWriter(c.Out, 0, 0, 2, ' ', 0)
+	w := new(strings.Builder)
 	network := slices.ContainsFunc(all, func(s serverStatus) bool { return len(s.peers()) > 0 })
 	header := "SERVER\tMODE\tZXID\tBEHIND\tCLIENTS\tWAITING\tLATENCY avg / max ms\tZNODES\tVERSION"
 	if network {
@@ -159,7 +158,7 @@ func showStatus(c *cli.Console, servers []string, all []serverStatus) error {
 			fmt.Fprintln(w)
 		}
 	}
-	return w.Flush()
+	return printTable(c, w.String(), 1)
 }
 
 // behind returns the number of transactions between two zxids, which is known only within an epoch.

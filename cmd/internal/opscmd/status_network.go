@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"text/tabwriter"
+	"strings"
 	"time"
 
 	"quoll/cmd/internal/cli"
@@ -61,7 +61,7 @@ func millisecondsCell(ms float64) string { return strconv.FormatFloat(ms, 'f', 1
 
 // showNetwork prints each server's view of every peer and channel.
 func showNetwork(c *cli.Console, servers []string, all []serverStatus) error {
-	w := tabwriter.NewWriter(c.Out, 0, 0, 2, ' ', 0)
+	w := new(strings.Builder)
 	fmt.Fprintln(w, "SERVER\tID\tPEER\tCHANNEL\tSTATE\tRTT ms\tLAG ms\tLAST ERROR")
 	for i := range all {
 		if all[i].err == nil && all[i].Mode != "standalone" && len(all[i].peers()) == 0 {
@@ -80,7 +80,7 @@ func showNetwork(c *cli.Console, servers []string, all []serverStatus) error {
 			row("quorum", &p.Quorum, lag)
 		}
 	}
-	return w.Flush()
+	return printTable(c, w.String(), 4)
 }
 
 func lastErrorCell(c *fourletter.Channel) string {
