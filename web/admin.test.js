@@ -81,6 +81,7 @@ test('the admin page of quoll dev', async t => {
     await click('Stop server ' + old)
     await shows('h1', `Server ${old} is not responding.`)
     await page.locator('.server.leader').filter({ hasNotText: 'Server ' + old }).waitFor()
+    await shows('#failover', `The failover from server ${old} to server`)
     await shows('#channels td.warn', 'down')
     await shows('#channels tr', 'connection refused')
     await checkLayout(page, 'failover')

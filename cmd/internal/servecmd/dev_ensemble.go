@@ -2,9 +2,11 @@ package servecmd
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os/signal"
 	"slices"
 	"strconv"
@@ -16,7 +18,6 @@ import (
 	"quoll"
 	"quoll/cmd/internal/cli"
 	"quoll/internal/platform"
-	"quoll/transport/admin"
 )
 
 // devEnsemble is the servers of quoll dev, which the user can stop and start one at a time.
@@ -25,9 +26,10 @@ type devEnsemble struct {
 	configs []quoll.Config
 	failed  chan error // receives the first failure of a server
 
-	mu      sync.Mutex
-	servers []*quoll.Server // nil while stopped
-	closed  bool
+	mu       sync.Mutex
+	servers  []*quoll.Server // nil while stopped
+	failover string          // describes the failover after the latest stop, if there was one
+	closed   bool
 }
 
 const devCommands = "stop N, start N or restart N, where N is a server's number or \"leader\""
@@ -40,7 +42,7 @@ func newDevEnsemble(c *cli.Console, configs []quoll.Config) *devEnsemble {
 func (e *devEnsemble) start(i int) error {
 	s, err := start(e.console, e.configs[i])
 	if err != nil {
-		return err
+		return explainClientPort(err, &e.configs[i])
 	}
 	e.servers[i] = s
 	go func() {
@@ -55,13 +57,23 @@ func (e *devEnsemble) start(i int) error {
 	return nil
 }
 
+// explainClientPort replaces a server's advice on a client port that it cannot bind, which assumes
+// a configuration file. It returns any other error unchanged.
+func explainClientPort(err error, cfg *quoll.Config) error {
+	bind, ok := errors.AsType[*net.OpError](err)
+	if !ok || bind.Addr == nil || bind.Addr.String() != cmp.Or(cfg.ClientAddress, cfg.SecureClientAddress) {
+		return err
+	}
+	return fmt.Errorf("%w; choose other ports with --client-port N or make run CLIENT_PORT=N (0 picks free ones)", bind)
+}
+
 // control carries out one of devCommands and reports it on the terminal.
 func (e *devEnsemble) control(action, server string) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	n, _ := strconv.Atoi(server)
 	if server == "leader" {
-		n = 1 + slices.IndexFunc(e.servers, func(s *quoll.Server) bool { return s != nil && leads(s.Status().Mode) })
+		n = 1 + leaderIndex(e.servers)
 	}
 	done := map[string]string{"stop": "stopped", "start": "started", "restart": "restarted"}[action]
 	switch {
@@ -78,11 +90,14 @@ func (e *devEnsemble) control(action, server string) error {
 	case action == "start" && e.servers[n-1] != nil:
 		return fmt.Errorf("server %d is already running", n)
 	}
+
 	if s := e.servers[n-1]; s != nil {
+		failover := timeFailover(e.console.Ctx, e.servers, n-1)
 		if err := shutdown([]*quoll.Server{s}); err != nil {
 			return fmt.Errorf("cannot stop server %d: %w", n, err)
 		}
 		e.servers[n-1] = nil
+		e.failover = <-failover
 	}
 	if action != "stop" {
 		if err := e.start(n - 1); err != nil {
@@ -93,7 +108,11 @@ func (e *devEnsemble) control(action, server string) error {
 	return nil
 }
 
-func leads(m admin.Mode) bool { return m == admin.ModeLeader || m == admin.ModeStandalone }
+func (e *devEnsemble) lastFailover() string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.failover
+}
 
 // snapshot returns the servers by index, with nil for those that are stopped.
 func (e *devEnsemble) snapshot() []*quoll.Server {
@@ -107,9 +126,14 @@ func (e *devEnsemble) close() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.closed = true
-	running := slices.DeleteFunc(slices.Clone(e.servers), func(s *quoll.Server) bool { return s == nil })
+	running := runningServers(e.servers)
 	defer abortOnSignal(e.configs[0].Logger, running)()
 	return shutdown(running)
+}
+
+// runningServers returns the servers that are not stopped.
+func runningServers(servers []*quoll.Server) []*quoll.Server {
+	return slices.DeleteFunc(slices.Clone(servers), func(s *quoll.Server) bool { return s == nil })
 }
 
 // run carries out the commands on standard input until the user interrupts or a server fails. The

@@ -2,6 +2,7 @@ package servecmd
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httputil"
 	"net/netip"
@@ -25,6 +26,9 @@ func (e *devEnsemble) handler() http.Handler {
 		}
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(running) // an error means that the client is gone
+	})
+	mux.HandleFunc("GET /dev/failover", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, e.lastFailover())
 	})
 	mux.HandleFunc("POST /dev/servers/{server}/{action}", func(w http.ResponseWriter, r *http.Request) {
 		if err := e.control(r.PathValue("action"), r.PathValue("server")); err != nil {

@@ -2,13 +2,17 @@ package servecmd
 
 import (
 	"io"
+	"net"
 	"net/http"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
 )
 
@@ -63,6 +67,44 @@ func TestDevControls(t *testing.T) {
 	require.Equal(t, http.StatusOK, code)
 	typed("restart 2", "^server 2 restarted$")
 	require.Eventually(t, func() bool { return clitest.Invoke(t, "", "status", strings.Join(hosts, ",")).Code == 0 }, time.Minute, 50*time.Millisecond)
+}
+
+// The page reports a failover only if the leader was stopped and a quorum remained.
+func TestDevReportsFailover(t *testing.T) {
+	dev := clitest.Begin(t, "dev", "--client-port=0", "--servers=5", "--dir", t.TempDir())
+	defer func() { require.Zero(t, dev.End(), dev.Err) }()
+	hosts := strings.Split(dev.Await(dev.Out, `^(\S+)$`)[1], ",")
+	url := dev.Await(dev.Err, `(http://\S+)$`)[1]
+	find := func(mode string) string {
+		return strconv.Itoa(1 + slices.IndexFunc(hosts, func(host string) bool {
+			return strings.Contains(clitest.Invoke(t, "", "status", "--no-discover", host).Out, mode)
+		}))
+	}
+	stop := func(server string) string {
+		code, text := request(t, http.MethodPost, url+"dev/servers/"+server+"/stop")
+		require.Equal(t, http.StatusOK, code, text)
+		_, text = request(t, http.MethodGet, url+"dev/failover")
+		return text
+	}
+
+	require.Empty(t, stop(find("follower")))
+	old := find("leader")
+	report := stop(old)
+	require.Regexp(t, `^The failover from server `+old+` to server `+find("leader")+` took \d+ ms\.$`, report)
+	require.Empty(t, stop("leader"), "two of five servers elect no leader")
+}
+
+func TestDevWithBusyPort(t *testing.T) {
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer taken.Close()
+	_, port, _ := net.SplitHostPort(taken.Addr().String())
+	for _, tls := range []string{"--tls=false", "--tls"} {
+		r := clitest.Invoke(t, "", "dev", "--servers=1", "--client-port", port, tls)
+		require.Equal(t, cli.ExitFailure, r.Code)
+		require.Regexp(t, port+".*--client-port.*make run CLIENT_PORT=", r.Err)
+		require.NotContains(t, r.Err, "configuration")
+	}
 }
 
 // With TLS, the commands and the page find all members from the first.

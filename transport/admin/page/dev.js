@@ -1,7 +1,7 @@
 // The controls of quoll dev. Other servers lack their routes, so the section stays hidden.
 import { $, ask, element } from './page.js'
 
-/** Shows which servers are running, and reports whether the controls exist. */
+/** Shows which servers are running and how long a failover took, and reports whether the controls exist. */
 async function showControls() {
   const response = await fetch('dev/servers', { cache: 'no-store' })
   if (!response.ok) return false
@@ -14,6 +14,9 @@ async function showControls() {
     button.className = runs ? '' : 'primary'
     button.onclick = () => control(i + 1, runs ? 'stop' : 'start')
   })
+  const failover = await fetch('dev/failover', { cache: 'no-store' })
+  const text = await failover.text() || 'Stop the leader to watch a failover.'
+  if ($('failover').textContent !== text) $('failover').textContent = text // screen readers announce every assignment
   $('controls').hidden = false
   return true
 }
