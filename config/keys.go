@@ -1,5 +1,7 @@
 package config
 
+import "strings"
+
 // keyRule describes a zoo.cfg key: how it is documented, where it may be set and how its value
 // reaches the Config. docs/reference/CONFIGURATION.md is generated from these rules.
 type keyRule struct {
@@ -9,7 +11,7 @@ type keyRule struct {
 	doc  string // the description, in Markdown
 
 	direct bool // ZooKeeper reads the key only from zoo.cfg, never as a system property
-	jvm    bool // the system property has no "zookeeper." prefix
+	jvm    bool // the system property has no "zookeeper." prefix; implied for quoll.* keys
 
 	// instead says what happens when set fails, for keys whose invalid values ZooKeeper tolerates.
 	// If it is empty, an invalid value is an error rather than a warning.
@@ -18,6 +20,9 @@ type keyRule struct {
 	// recognizes by their prefix.
 	set func(z *zooCfg, value string) error
 }
+
+// unprefixed reports whether the system property has the same name as the key.
+func (r keyRule) unprefixed() bool { return r.jvm || strings.HasPrefix(r.name, "quoll.") }
 
 // valueKind is the type of a key's value, as the reference names it.
 type valueKind string

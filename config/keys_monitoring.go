@@ -37,7 +37,7 @@ var adminGroup = keyGroup{title: "Admin server", keys: []keyRule{
 		set: setAdminFlag(func(c *Config) *bool { return &c.AdminClientAuth }),
 	},
 	{
-		name: "quoll.admin.znodeBrowser", kind: kindBoolean, def: "`false`", jvm: true, instead: asFalse,
+		name: "quoll.admin.znodeBrowser", kind: kindBoolean, def: "`false`", instead: asFalse,
 		doc: "Adds a read-only znode browser to the admin page.",
 		set: keyFlag(func(c *Config) *bool { return &c.ZnodeBrowser }, true),
 	},
@@ -111,7 +111,7 @@ var loggingGroup = keyGroup{title: "Logging and auditing", keys: []keyRule{
 		set: setFsyncWarning,
 	},
 	{
-		name: "quoll.request.warningthresholdms", kind: kindMilliseconds, def: "`1000`", jvm: true, instead: theDefault,
+		name: "quoll.request.warningthresholdms", kind: kindMilliseconds, def: "`1000`", instead: theDefault,
 		doc: "Logs requests that take at least this long, with the time spent in each stage. 0 " +
 			"disables the slow request log.",
 		set: keyMillis(func(c *Config) *time.Duration { return &c.RequestWarning }, zeroIsNone),

@@ -32,7 +32,7 @@ var storageGroup = keyGroup{title: "Storage", keys: []keyRule{
 		set: keyFlag(func(c *Config) *bool { return &c.RequireInitialize }, false),
 	},
 	{
-		name: "quoll.bootstrapWhenAllEmpty", kind: kindBoolean, def: "`false`", jvm: true,
+		name: "quoll.bootstrapWhenAllEmpty", kind: kindBoolean, def: "`false`",
 		doc: "Relaxes `db.autocreate=false`, so that both can be set from the [first start](../operate/RECOVERY.md#guard-against-empty-disks): " +
 			"empty voters bootstrap when all voters are present and no member that they reach holds data. " +
 			"Alone it has no effect. It cannot recognize the loss of every disk.",
@@ -202,20 +202,20 @@ var ensembleGroup = keyGroup{title: "Ensemble", keys: []keyRule{
 		set: keyCount(func(c *Config) *int { return &c.SyncLimit }, positive),
 	},
 	{
-		name: "quoll.fastFailover", kind: kindBoolean, def: "`true`", jvm: true,
+		name: "quoll.fastFailover", kind: kindBoolean, def: "`true`",
 		doc: "[Fails over](../design/AVAILABILITY.md#fast-failover) from a silent leader or a full disk backlog within a second. " +
 			"`false` waits for `syncLimit`.",
 		set: keyFlag(func(c *Config) *bool { return &c.NoFastFailover }, false),
 	},
 	{
-		name: "quoll.commitAtFollower", kind: kindBoolean, def: "`true`", jvm: true,
+		name: "quoll.commitAtFollower", kind: kindBoolean, def: "`true`",
 		doc: "A follower that is a quorum with the leader, and 0.5 ms or more away, " +
 			"[commits its clients' writes](../design/AVAILABILITY.md#commit-at-the-follower) a round trip earlier. " +
 			"`false` on either server turns that off.",
 		set: keyFlag(func(c *Config) *bool { return &c.NoCommitAtFollower }, false),
 	},
 	{
-		name: preferredLeadersKey, kind: kindList, def: "none", jvm: true,
+		name: preferredLeadersKey, kind: kindList, def: "none",
 		doc: "The IDs of the [voters that should lead](../operate/REGIONS.md#a-preferred-leader), the best first. " +
 			"A colon joins equal ones: `1:2,3`.",
 		set: setPreferredLeaders,
@@ -245,7 +245,7 @@ var ensembleGroup = keyGroup{title: "Ensemble", keys: []keyRule{
 		set: keyCount(func(c *Config) *int { return &c.ObserverMasterPort }, notNegative),
 	},
 	{
-		name: "quoll.clusterName", kind: kindText, def: "`quoll`", jvm: true,
+		name: "quoll.clusterName", kind: kindText, def: "`quoll`",
 		doc: "Servers with different cluster names refuse each other's connections. At most " +
 			"255 bytes.",
 		set: keyText(func(c *Config) *string { return &c.ClusterName }),
@@ -259,17 +259,17 @@ var znodeGroup = keyGroup{title: "Znodes and quotas", keys: []keyRule{
 		set: keyFlag(func(c *Config) *bool { return &c.ExtendedTypes }, true),
 	},
 	{
-		name: "quoll.keeperExtensions", kind: kindBoolean, def: "`false`", jvm: true,
+		name: "quoll.keeperExtensions", kind: kindBoolean, def: "`false`",
 		doc: "Enables [ClickHouse Keeper's extensions](../develop/COMPATIBILITY.md#clickhouse). Set it on all servers.",
 		set: keyFlag(func(c *Config) *bool { return &c.KeeperExtensions }, true),
 	},
 	{
-		name: "quoll.watchHistory", kind: kindInteger, def: "`100000`", jvm: true,
+		name: "quoll.watchHistory", kind: kindInteger, def: "`100000`",
 		doc: "Recent changes to keep, so that [watches resume](../develop/CLIENT.md#watch) after a reconnect. 0 disables the history.",
 		set: keyCount(func(c *Config) *int { return &c.WatchHistory }, zeroIsNone),
 	},
 	{
-		name: "quoll.replaySetWatches", kind: kindBoolean, def: "`false`", jvm: true,
+		name: "quoll.replaySetWatches", kind: kindBoolean, def: "`false`",
 		doc: "Also [replays missed events to unmodified clients](../develop/COMPATIBILITY.md#replay-for-unmodified-clients), at least once.",
 		set: keyFlag(func(c *Config) *bool { return &c.ReplaySetWatches }, true),
 	},
@@ -295,7 +295,7 @@ var znodeGroup = keyGroup{title: "Znodes and quotas", keys: []keyRule{
 		set: keyFlag(func(c *Config) *bool { return &c.EnforceQuota }, true),
 	},
 	{
-		name: "quoll.dataBudget", kind: kindSize, def: "a third of the memory limit", jvm: true,
+		name: "quoll.dataBudget", kind: kindSize, def: "a third of the memory limit",
 		doc: "The [data budget](../operate/MEMORY.md#the-data-budget), such as `512MiB` or `2GB`, or `off`. " +
 			"`GB` is decimal; `G` and `GiB` are binary. The leader's setting applies.",
 		set: setDataBudget,

@@ -50,7 +50,7 @@ func keyTables() string {
 			switch {
 			case k.direct:
 				property = "no"
-			case k.jvm:
+			case k.unprefixed():
 				property = "`-D`"
 			}
 			kind := string(k.kind)
@@ -148,7 +148,7 @@ func TestDocumentedKeysAreRecognized(t *testing.T) {
 		}
 		_, warnings, _ := readLines(name + "=true")
 		require.False(t, slices.ContainsFunc(warnings, unknown), "%s: %v", name, warnings)
-		if !k.jvm {
+		if !k.unprefixed() {
 			name = "zookeeper." + name
 		}
 		_, warnings, _ = readLines("", name+"=true")
