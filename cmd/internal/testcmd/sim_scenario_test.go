@@ -37,6 +37,13 @@ func TestSimScenario(t *testing.T) {
 	require.Contains(t, errs, `unknown option "servers"`)
 }
 
+func TestTraceOfTheReadme(t *testing.T) {
+	code, out, errs := doLong(t, "sim", "../../../examples/failover.scenario", "--trace", "--out", t.TempDir())
+	require.Zero(t, code, errs)
+	require.Regexp(t, `(?s)leads epoch 2.*get /greeting: "hello"`, out)
+	require.Less(t, strings.Count(out, "\n"), 500)
+}
+
 func TestSimSweep(t *testing.T) {
 	dir := t.TempDir()
 	file := scenarioFile(t, "param ms=1\nparam commit=2\nparam note=x\nensemble commit=$commit\nlatency all all ${ms}ms\nfsync all 1ms\n"+
