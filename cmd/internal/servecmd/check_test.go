@@ -52,7 +52,8 @@ func TestCheck(t *testing.T) {
 		"dataDir=DIR\njava.security.auth.login.config=DIR/no.conf":             "no.conf",
 		"dataDir=DIR\n" + ensemble + peerTLS:                                   "127.0.0.11",
 	} {
-		r := clitest.Invoke(t, "", "serve", "--check", clitest.ZooCfg(t, "clientPort=2181\n"+strings.ReplaceAll(text, "DIR", dir)))
+		file := clitest.ZooCfg(t, "clientPort=2181\n"+strings.ReplaceAll(text, "DIR", dir))
+		r := clitest.InvokeOn(t, anyAddress{}, "", "serve", "--check", file)
 		if want == "" {
 			require.Zero(t, r.Code, "%s: %s", text, r.Err)
 			require.Contains(t, r.Out, "is valid")
@@ -64,6 +65,11 @@ func TestCheck(t *testing.T) {
 		require.Equal(t, before, listing(t, dir), text)
 	}
 }
+
+// anyAddress is a host that has every address. The loopback interface of macOS has only 127.0.0.1.
+type anyAddress struct{ transport.TCP }
+
+func (n anyAddress) Listen(string) (net.Listener, error) { return n.TCP.Listen("127.0.0.1:0") }
 
 // A server that has another's myid cannot listen on the address of that server.
 func TestCheckFindsAnotherHostsID(t *testing.T) {

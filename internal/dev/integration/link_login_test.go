@@ -73,6 +73,7 @@ func TestServersLogIn(t *testing.T) {
 
 // A login file that would keep servers from each other is refused at the start.
 func TestLinkLoginFaults(t *testing.T) {
+	link, election := freePort(t), freePort(t)
 	const krb = "QuorumServer { com.sun.security.auth.module.Krb5LoginModule required "
 	for text, want := range map[string]string{
 		"Server" + module + "user_a=b; };":                                                            `has no section "QuorumServer"`,
@@ -85,7 +86,8 @@ func TestLinkLoginFaults(t *testing.T) {
 		krb + "keyTab=\"/none\"; };\nQuorumLearner { x.Krb5LoginModule required keyTab=\"/none\"; };": `cannot load the keytab of section "QuorumServer": stat /none`,
 	} {
 		cfg := quoll.Config{DataDir: t.TempDir(), ClientAddress: "127.0.0.1:0", Servers: []quoll.ServerSpec{
-			{ID: 1, Host: "127.0.0.1", LinkPort: 1, ElectionPort: 2}, {ID: 2, Host: "127.0.0.1", LinkPort: 3, ElectionPort: 4},
+			{ID: 1, Host: "127.0.0.1", LinkPort: link, ElectionPort: election},
+			{ID: 2, Host: "127.0.0.1", LinkPort: 3, ElectionPort: 4},
 		}}
 		cfg.Login.File, cfg.LinkLogin.Enabled = loginFile(t, text), true
 		_, err := server.Start(t.Context(), cfg)
