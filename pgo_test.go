@@ -17,6 +17,9 @@ import (
 // The compiler matches a profile to the source by name, and silently stops optimizing a function
 // that has been renamed or moved. A function is hot if it is on the stack in 1% of the samples.
 func TestProfileNamesExistingFunctions(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles pprof")
+	}
 	top := exec.Command("go", "tool", "pprof", "-top", "-symbolize=none", "-nodefraction=0.01", "cmd/quoll/default.pgo")
 	out, err := top.CombinedOutput()
 	require.NoError(t, err, "%s", out)

@@ -455,6 +455,9 @@ var always = []guard{syncLed, installCommitted, installOnce, proposeNext, logged
 
 // Each guard is there for something: without it exploration finds a state that Zab excludes.
 func TestGuardsAreNeeded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a campaign that tests the model")
+	}
 	found := 0
 	for g := range numGuards {
 		if idle[g] != "" || slices.Contains(always, g) {

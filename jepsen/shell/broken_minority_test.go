@@ -10,6 +10,9 @@ import (
 )
 
 func TestThreeServersServeBesideEachLastingFault(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a campaign")
+	}
 	p := &player{}
 	defer p.end()
 	for _, fault := range []string{

@@ -61,6 +61,9 @@ func (o *outage) requireNoViolation(ok bool) {
 // The seeded runs have short timeouts. Here initLimit is 20 s and syncLimit 10 s, so waiting for
 // either is a failure.
 func TestHealthyQuorumServesInTime(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a campaign")
+	}
 	var longest int64
 	// In these, a server that reaches one voter makes it desert the others' candidate in every round.
 	seeds := []uint64{839, 1086, 1528, 1926, 2450}

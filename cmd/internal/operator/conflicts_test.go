@@ -341,6 +341,9 @@ var conflicts = map[string]func(*site){
 }
 
 func TestConflicts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a campaign")
+	}
 	for name, story := range conflicts {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

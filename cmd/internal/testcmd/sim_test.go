@@ -59,6 +59,9 @@ func TestSimTrace(t *testing.T) {
 
 // A batch tells what it did; the same seeds are the same runs.
 func TestSimBatch(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a campaign")
+	}
 	hash := regexp.MustCompile(`hash [0-9a-f]{16}`)
 	args := []string{"sim", "--seeds", "100-104", "--servers", "3-4", "--faults", "kill,votes", "--workload", "register"}
 	code, out, errs := clitest.Do(t, args...)

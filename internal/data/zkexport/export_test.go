@@ -273,6 +273,9 @@ func TestMalformedQuotas(t *testing.T) {
 }
 
 func TestDeepTrees(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds large trees")
+	}
 	h := newHistory()
 	create := func(path, data string) {
 		require.Equal(t, wire.OK, h.create(h.sessions[0], path, []byte(data), wire.OpenACL, persistent))

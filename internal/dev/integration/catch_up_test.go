@@ -55,6 +55,9 @@ func (c *narrowConn) Read(p []byte) (int, error) {
 // A learner joins in one attempt although more is written during its snapshot than a link's queue
 // holds, and all servers purge their logs meanwhile.
 func TestCatchUpUnderLoad(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a sustained load")
+	}
 	t.Run("follower", func(t *testing.T) { testCatchUp(t, 0) })
 	t.Run("relayed observer", func(t *testing.T) { testCatchUp(t, 1) })
 }

@@ -57,6 +57,9 @@ func (l *logRecorder) logger() *slog.Logger { return slog.New(slog.NewTextHandle
 // Whoever is sent away by a server's own decision finds the reason in its log, with his address. Clients that go by
 // themselves leave no trace.
 func TestLogSaysWhyClientsAreSentAway(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates long timeouts")
+	}
 	var log logRecorder
 	adjust := func(c *quoll.Config) {
 		fromLoopback(c)

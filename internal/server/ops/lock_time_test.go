@@ -52,6 +52,9 @@ func (r *rig) grow(t *testing.T, n int) {
 // Each is compared with one walk over the quotas, in the best of several runs, which does not depend
 // on the machine's load.
 func TestNoCommandWalksTheTreeUnderItsLock(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds a large tree")
+	}
 	r := newRig(t, config.Config{FourLetterWords: []string{"*"}, DataDir: t.TempDir(), DataLogDir: t.TempDir()})
 	r.elect(t)
 	r.grow(t, 20*quotaStep)

@@ -58,6 +58,7 @@ func Files(solution bool) map[string]string {
 	files["README.md"] = strings.NewReplacer("](1", "](handouts/1", "](2", "](handouts/2",
 		"](3", "](handouts/3", "](4", "](handouts/4").Replace(files["handouts/README.md"])
 	delete(files, "handouts/README.md")
+	delete(files, "short_test.go")
 	if !solution {
 		emptyHandlers(files)
 	}

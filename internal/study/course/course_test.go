@@ -24,6 +24,7 @@ func isSolution(file string) bool {
 
 // offline returns an environment in which the go command has no way to download anything.
 func offline(flags string) []string {
+	flags = os.Getenv("GOFLAGS") + " " + flags // to share the build cache
 	return append(os.Environ(), "GOPROXY=off", "GOWORK=off", "GOFLAGS=-trimpath -buildvcs=false "+flags)
 }
 
@@ -56,6 +57,11 @@ func TestTheEmptyDirectoryFails(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, string(formatted), files[name])
 		require.NotRegexp(t, `(?m)^\t[^/]`, files[name], "no statement of the solution is left")
+	}
+	require.NotContains(t, files, "short_test.go", "with it, -short would pass without grading")
+
+	if testing.Short() {
+		t.Skip("compiles a submission")
 	}
 	out, err := goTool(t, dir, "test", "-vet=all", "-results=results.json")
 	require.Error(t, err)

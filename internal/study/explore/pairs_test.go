@@ -60,6 +60,9 @@ func TestPairsInheritTheSituationsOfBothFeatures(t *testing.T) {
 
 // The quorums of three voters and of two of them always intersect.
 func TestWeakFeatureMakesItsPairsInconclusive(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs several searches")
+	}
 	observer := features[slices.IndexFunc(features, func(f feature) bool { return f.name == "observer" })]
 	for voters, want := range map[string]Verdict{"B": Complete, "AB": Inconclusive} {
 		reconfig := features[0]

@@ -154,6 +154,9 @@ func TestArguments(t *testing.T) {
 // In a small module, what its test runs is caught, what no test runs lives, and a test that always fails catches nothing.
 // A seed keeps its mutant when other lines move.
 func TestDrawn(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles dozens of mutants")
+	}
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.MkdirAll("cmd/quoll", 0o700))
 	const function = `

@@ -22,6 +22,9 @@ import (
 
 // The watch workload, in virtual time, while each server restarts.
 func TestStreamsAreComplete(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a campaign")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		ctx, network := t.Context(), memnet.New()
 		e := quolltest.Start(t, 3, func(cfg *quoll.Config) {
