@@ -13,6 +13,9 @@ import (
 	"syscall"
 )
 
+// ErrReplaced rejects an operation in a directory for which Pinned.Replaced is true.
+var ErrReplaced = errors.New("the data directory was replaced or unmounted: put it back")
+
 // Pinned is OS, except that it holds a directory open while a file in it is locked, and resolves
 // the names below it from that handle. If the directory is renamed or its volume is detached,
 // operations therefore still reach it, and never what has taken its place. The zero value is ready

@@ -5,6 +5,7 @@ package integration
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -86,6 +87,31 @@ func TestReplacedDirectory(t *testing.T) {
 				require.NoError(t, err)
 			}
 		})
+	}
+}
+
+// A copy that was swapped in starts only if it lacks nothing.
+func TestSwappedCopy(t *testing.T) {
+	for _, stale := range []bool{false, true} {
+		dir := filepath.Join(t.TempDir(), "data")
+		cfg := quoll.Config{DataDir: dir, ClientAddress: "127.0.0.1:0", PreAllocSize: 1 << 20}
+		s, session := startWithSession(t, cfg)
+		_ = exec.Command("cp", "-R", dir, dir+".copy").Run() // a temporary file may vanish meanwhile
+		require.NoError(t, os.Rename(dir, dir+".moved"))
+		require.NoError(t, os.Rename(dir+".copy", dir))
+		if stale {
+			_, err := session.Create(t.Context(), "/a", nil, nil, persistent)
+			require.NoError(t, err)
+		}
+		crash(s)
+
+		s, err := server.Start(t.Context(), cfg)
+		if stale {
+			require.ErrorContains(t, err, "already durable")
+		} else {
+			require.NoError(t, err)
+			crash(s)
+		}
 	}
 }
 

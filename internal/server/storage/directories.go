@@ -2,7 +2,6 @@ package storage
 
 import (
 	"context"
-	"errors"
 	"io"
 	"io/fs"
 	"log/slog"
@@ -17,8 +16,6 @@ import (
 
 // identityInterval is the time between two checks that the directories are in place.
 const identityInterval = time.Second
-
-var errReplaced = errors.New("the data directory was replaced or unmounted: put it back")
 
 // Directories is the real file system as a server uses it. vfs.Pinned keeps all I/O in the
 // directories that the server has locked. While one of them is not at its path, a restart would not
@@ -55,7 +52,7 @@ func (d *Directories) Lock(name string) (io.Closer, error) {
 func (d *Directories) Create(name string) (vfs.File, error) {
 	for d.check(name) != nil {
 		if sleep(d.ctx, identityInterval) != nil {
-			return nil, &fs.PathError{Op: "create", Path: name, Err: errReplaced}
+			return nil, &fs.PathError{Op: "create", Path: name, Err: vfs.ErrReplaced}
 		}
 	}
 	return d.Pinned.Create(name)
@@ -65,7 +62,7 @@ func (d *Directories) Create(name string) (vfs.File, error) {
 func (d *Directories) Await() error {
 	for d != nil && !d.checkAll() {
 		if sleep(d.ctx, identityInterval) != nil {
-			return errReplaced
+			return vfs.ErrReplaced
 		}
 	}
 	return nil
@@ -86,7 +83,7 @@ func (d *Directories) check(name string) error {
 		return nil
 	}
 	d.checkAll()
-	return errReplaced
+	return vfs.ErrReplaced
 }
 
 // checkAll updates the alarms, and reports whether all directories are in place.

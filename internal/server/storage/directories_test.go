@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll/config"
+	"quoll/log/vfs"
 )
 
 func TestReplacedDirectoryFailsSnapshotsAndDelaysTheExit(t *testing.T) {
@@ -25,8 +26,8 @@ func TestReplacedDirectoryFailsSnapshotsAndDelaysTheExit(t *testing.T) {
 
 		require.NoError(t, os.Rename(dir, dir+".moved"))
 		s := New(nil, Options{Config: &config.Config{DataDir: dir}, Directories: dirs})
-		require.ErrorIs(t, s.create(1, nil), errReplaced)
-		require.ErrorIs(t, s.ReceiveSnapshot(1, 0, strings.NewReader("")), errReplaced)
+		require.ErrorIs(t, s.create(1, nil), vfs.ErrReplaced)
+		require.ErrorIs(t, s.ReceiveSnapshot(1, 0, strings.NewReader("")), vfs.ErrReplaced)
 		require.Equal(t, []string{dir}, s.ReplacedDirectories())
 
 		exited := make(chan bool, 1)
