@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"quoll/internal/flow"
@@ -15,8 +16,10 @@ import (
 const (
 	// maxStopWait bounds all waiting, within the ten seconds that Docker allows. Two thirds of it are
 	// for a leader's followers, and one third for the clients.
-	maxStopWait  = 6 * time.Second
-	followerPoll = 5 * time.Millisecond
+	maxStopWait = 6 * time.Second
+	// maxMoveWait is how much of what is left a leader waits for sessions that are moving.
+	maxMoveWait = 500 * time.Millisecond
+	stopPoll    = 5 * time.Millisecond
 )
 
 // Shutdown drains the server for at most half of ctx's remaining time, stops it, and waits until it
@@ -41,11 +44,15 @@ func prepareStop(ctx context.Context, s *Server) {
 	if deadline, ok := ctx.Deadline(); ok {
 		budget = min(budget, time.Until(deadline)/2)
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithTimeout(ctx, budget)
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
+	leads := func() bool { return s.role.Load().State == zab.Leading }
 
-	if s.role.Load().State == zab.Leading && !awaitFollowers(ctx, &s.turns, budget*2/3) {
+	// The next leader cannot serve before a quorum has what this one has logged.
+	logged := sync.OnceValue(func() zab.Zxid { return s.replica.Zab().LastLogged() })
+	caughtUp := func() bool { return !followersLag(s.replica.Zab(), logged()) }
+	if leads() && !s.turns.await(ctx, budget*2/3, caughtUp) {
 		s.logger.Warn("stopping before the followers have caught up, so the next leader may take longer to serve")
 	}
 
@@ -54,51 +61,44 @@ func prepareStop(ctx context.Context, s *Server) {
 	if n := s.clients.Drain(draining); n > 0 {
 		s.logger.Info("closing the client connections that remain", "connections", n)
 	}
+
+	if leads() {
+		s.turns.await(ctx, maxMoveWait, s.replica.SettleMoves)
+	}
 }
 
-// awaitFollowers waits until the other voters have what this leader has logged so far, since the
-// next leader cannot serve before a quorum does. It reports false if it gave up.
-func awaitFollowers(ctx context.Context, turns *turnScheduler, timeout time.Duration) bool {
+// await runs ready on the loop until it returns true. It reports false if the time is up first,
+// even if the loop is blocked.
+func (t *turnScheduler) await(ctx context.Context, timeout time.Duration, ready func() bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	r, ok := requestReplication(ctx, turns)
-	for target := r.logged; ok && r.lags(target); r, ok = requestReplication(ctx, turns) {
+
+	result := make(chan bool, 1)
+	inbox := t.inbox
+	var retry <-chan time.Time
+	for {
 		select {
-		case <-time.After(followerPoll): // check again
+		case inbox <- event{call: func() { result <- ready() }}:
+			flow.Signal(t.wake)
+			inbox = nil // one check at a time
+		case ok := <-result:
+			if ok {
+				return true
+			}
+			retry = time.After(stopPoll)
+		case <-retry:
+			inbox = t.inbox
 		case <-ctx.Done():
 			return false
 		}
 	}
-	return ok
 }
 
-// replication is a leader's view of its followers. Other servers have no learners.
-type replication struct {
-	logged   zab.Zxid
-	ensemble *zab.Ensemble
-	learners []zab.LearnerStatus
-}
-
-// requestReplication queries the loop, which may be blocked. It reports false if ctx ends first.
-func requestReplication(ctx context.Context, turns *turnScheduler) (r replication, ok bool) {
-	reply := make(chan replication, 1)
-	select {
-	case turns.inbox <- event{replicationReply: reply}:
-		flow.Signal(turns.wake)
-	case <-ctx.Done(): // the next select returns
-	}
-	select {
-	case r = <-reply:
-		return r, true
-	case <-ctx.Done():
-		return r, false
-	}
-}
-
-// lags reports whether a quorum without the leader is connected, but has yet to acknowledge z.
-func (r replication) lags(z zab.Zxid) bool {
+// followersLag reports whether a quorum without the leader is connected to it, but has yet to
+// acknowledge z.
+func followersLag(leader *zab.Peer, z zab.Zxid) bool {
 	var connected, acked zab.Set
-	for _, ln := range r.learners {
+	for _, ln := range leader.Learners() {
 		if !ln.Votes {
 			continue
 		}
@@ -107,5 +107,5 @@ func (r replication) lags(z zab.Zxid) bool {
 			acked.Add(ln.Server)
 		}
 	}
-	return r.ensemble.Quorum(connected) && !r.ensemble.Quorum(acked)
+	return leader.Ensemble().Quorum(connected) && !leader.Ensemble().Quorum(acked)
 }

@@ -11,8 +11,36 @@ import (
 
 // This file implements Options.Goodbye.
 
-// closeRetryTime is how long Close looks for another server after a goodbye.
-const closeRetryTime = time.Second
+// moveTime is how long after a goodbye Close waits for the session to reach another server.
+const moveTime = 2 * time.Second
+
+// goodbyeState is a Client's part in the exchange. Only the session's goroutine changes it.
+type goodbyeState struct {
+	asking bool // the request has no reply yet
+
+	// moving ends when Close need no longer wait for a connection. It is nil before the first
+	// goodbye, and Client.mu guards it.
+	moving  context.Context
+	endMove context.CancelFunc
+	down    int // servers in a row that could not be reached since the goodbye
+}
+
+// beginMove records a goodbye. It requires mu.
+func (g *goodbyeState) beginMove(ctx context.Context) {
+	g.moving, g.endMove = context.WithTimeout(ctx, moveTime)
+	g.down = 0
+}
+
+// noteAttempt ends the move once an attempt to connect has succeeded, or all servers are down.
+func (g *goodbyeState) noteAttempt(err error, servers int) {
+	g.down++
+	if errors.Is(err, ErrNotServing) {
+		g.down = 0
+	}
+	if g.moving != nil && (err == nil || g.down >= servers) {
+		g.endMove()
+	}
+}
 
 // goodbyeError ends a connection on which nothing after the last reply was executed.
 type goodbyeError struct{}
@@ -29,18 +57,20 @@ func (c *Client) requestGoodbye() {
 	c.out = goodbye.AppendRequest(c.out)
 	c.queued = append(c.queued, pending{xid: wire.XidPing})
 	c.moveToFront(offset)
+	c.goodbye.asking = true
 }
 
-// checkGoodbye returns goodbyeError if h ends the connection. Some servers respond to the request
-// for a goodbye with its own xid, so it replaces that with the xid of other pings.
+// checkGoodbye returns goodbyeError if h ends the connection. It turns the reply to the request for
+// a goodbye into that of a ping. That has no zxid, because it precedes the restored watches.
 func (c *Client) checkGoodbye(h *wire.ReplyHeader) error {
 	switch {
 	case h.Xid == goodbye.Xid:
 		return goodbyeError{}
-	case h.Xid != goodbye.RequestXid:
+	case !c.goodbye.asking, h.Xid != goodbye.RequestXid && h.Xid != wire.XidPing:
 		return nil
 	case h.Code != wire.SessionClosedNoAuth:
-		h.Xid = wire.XidPing
+		h.Xid, h.Zxid = wire.XidPing, 0
+		c.goodbye.asking = false
 		return nil
 	}
 
@@ -55,13 +85,28 @@ func (c *Client) checkGoodbye(h *wire.ReplyHeader) error {
 	return goodbyeError{}
 }
 
-// closeSession sends closeSession, and repeats it on the next server after a goodbye.
-func (c *Client) closeSession(ctx context.Context) error {
-	_, err := c.call(ctx, wire.OpCloseSession, "", nil)
-	if errors.Is(err, goodbyeError{}) {
-		retry, cancel := context.WithTimeoutCause(ctx, closeRetryTime, err)
-		defer cancel()
-		_, err = c.call(retry, wire.OpCloseSession, "", nil)
+// closeSession sends closeSession if there is a connection. After a goodbye, it waits for the next.
+func (c *Client) closeSession(ctx context.Context) (err error) {
+	for {
+		c.mu.Lock()
+		connected, moving := c.conn != nil && c.ended == nil && !c.closing, c.goodbye.moving
+		mayConnect := c.conn == nil && moving != nil && moving.Err() == nil
+		c.closing = c.closing || connected
+		c.mu.Unlock()
+
+		switch {
+		case connected:
+			if _, err = c.call(ctx, wire.OpCloseSession, "", nil); !errors.Is(err, goodbyeError{}) {
+				return err
+			}
+		case !mayConnect:
+			return err
+		default:
+			select {
+			case <-moving.Done(): // there may be a connection now
+			case <-ctx.Done():
+				return err
+			}
+		}
 	}
-	return err
 }

@@ -16,6 +16,7 @@ import (
 	app "quoll/client"
 	"quoll/internal/server"
 	"quoll/log/vfs"
+	"quoll/transport"
 	"quoll/transport/client"
 	"quoll/transport/wire"
 )
@@ -85,20 +86,68 @@ func TestRollingRestartIsInvisibleToGoPrograms(t *testing.T) {
 }
 
 func TestCloseDuringADrainEndsTheSession(t *testing.T) {
-	inEnsemble(t, 3, 0, nil, func(e *ensemble) {
-		stops, stays := e.follower(), e.leader()
-		c := e.application(host(stops) + "," + host(stays))
-		_, err := c.Create(e.ctx, "/held", nil, app.Ephemeral())
-		require.NoError(e.t, err)
+	for _, after := range []time.Duration{0, 2 * time.Millisecond} { // before and after the goodbye
+		inEnsemble(t, 3, 0, nil, func(e *ensemble) {
+			stops, stays := e.follower(), e.leader()
+			c := e.application(host(stops) + "," + host(stays))
+			_, err := c.Create(e.ctx, "/held", nil, app.Ephemeral())
+			require.NoError(e.t, err)
 
-		closed := make(chan error, 1)
-		go func() { closed <- c.Close(e.ctx) }()
-		time.Sleep(time.Millisecond)
-		e.shutdown(e.ctx, stops)
-		require.NoError(e.t, <-closed)
-		_, err = e.dial(client.Options{}, stays).Exists(e.ctx, "/held")
-		require.ErrorIs(e.t, err, wire.NoNode)
-	})
+			closed := make(chan error, 1)
+			time.AfterFunc(after, func() { closed <- c.Close(e.ctx) })
+			time.Sleep(time.Millisecond)
+			e.shutdown(e.ctx, stops)
+			require.NoError(e.t, <-closed)
+			_, err = e.dial(client.Options{}, stays).Exists(e.ctx, "/held")
+			require.ErrorIs(e.t, err, wire.NoNode)
+		})
+	}
+}
+
+// Close waits for a server that has no quorum yet, but not for servers that are down.
+func TestCloseAfterAGoodbyeIsBounded(t *testing.T) {
+	for voters, want := range map[int]time.Duration{1: 0, 2: 2 * time.Second} {
+		inEnsemble(t, voters, 0, nil, func(e *ensemble) {
+			c := e.application("s1,s2"[:3*voters-1])
+			require.NoError(e.t, c.Sync(e.ctx))
+			began := time.Now()
+			e.shutdown(e.ctx, 0)
+			require.NoError(e.t, c.Close(e.ctx))
+			require.InDelta(e.t, want, time.Since(began), float64(20*time.Millisecond))
+		})
+	}
+}
+
+// distantNetwork delays what a server sends on the connections that it dials.
+type distantNetwork struct{ transport.Network }
+
+func (n distantNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	nc, err := n.Network.Dial(ctx, addr)
+	return lateWriter{nc}, err
+}
+
+// The next leader rejects the writes of a session whose move is not in the log.
+func TestLeaderStopsWhileASessionMoves(t *testing.T) {
+	for delay := time.Duration(0); delay < 30*time.Millisecond; delay += 3 * time.Millisecond {
+		inEnsemble(t, 3, 0, func(c *quoll.Config) { c.Network = distantNetwork{c.Network} }, func(e *ensemble) {
+			leader := e.leader()
+			var breaks atomic.Int32
+			c := e.dial(client.Options{OnEvent: func(event client.Event) {
+				if event.State == wire.StateDisconnected {
+					breaks.Add(1)
+				}
+			}}, leader, e.follower())
+			time.Sleep(time.Second)
+
+			c.Disconnect()
+			time.Sleep(delay)
+			e.shutdown(e.ctx, leader)
+			e.settle()
+			_, err := c.SetData(e.ctx, "/", nil, wire.AnyVersion)
+			require.NoError(e.t, err)
+			require.EqualValues(e.t, 1, breaks.Load(), delay)
+		})
+	}
 }
 
 // The request for a goodbye is the first to be rejected, but the program must learn the reason.

@@ -210,6 +210,10 @@ func (c *conn) handle(buf []byte) ([]byte, error) {
 		if frame == nil || err != nil {
 			return buf, err
 		}
+		if c.drains(frame) {
+			return nil, errDraining
+		}
+
 		err = c.awaitLeader()
 		if err != nil {
 			return nil, err
@@ -224,9 +228,6 @@ func (c *conn) handle(buf []byte) ([]byte, error) {
 		err = c.awaitCapacity(buf, frame)
 		if err != nil {
 			return nil, err
-		}
-		if c.drain.begun.Load() {
-			return nil, errDraining
 		}
 		buf, err = c.handleBatch(buf, frame)
 		if err != nil {

@@ -22,10 +22,9 @@ const (
 	drainShare = 8
 	// leaderlessTime is how long a drain continues without a leader. It covers a leadership transfer.
 	leaderlessTime = 200 * time.Millisecond
-	// A connection that is younger than negotiationAge and has sent no request is served for up to
-	// negotiationTime more, because its request for a goodbye may be in flight.
-	negotiationAge  = time.Second
-	negotiationTime = 200 * time.Millisecond
+	// negotiationTime is how long after its handshake or authentication a connection is still served
+	// if it has sent no request, because its request for a goodbye may be in flight.
+	negotiationTime = 500 * time.Millisecond
 
 	drainPoll = 2 * time.Millisecond
 )
@@ -33,22 +32,33 @@ const (
 // errDraining ends the handling of a connection's requests.
 var errDraining = errors.New("the server is stopping")
 
-// drainState is a connection's part in a drain. conn.mu guards changes to it.
+// drainState is a connection's part in a drain. conn.mu guards its plain fields.
 type drainState struct {
 	begun        atomic.Bool // no further request is accepted
 	negotiated   bool        // the first request apart from authentication has arrived
 	wantsGoodbye bool
-	responded    bool // every accepted request has its response, so only the client's close is awaited
+	responded    bool  // every accepted request has its response, so only the client's close is awaited
+	heardMs      int64 // Manager.clock at the last frame until negotiated
 }
 
 // negotiate inspects a request before it is handled. The caller holds c.mu.
 func (c *conn) negotiate(frame []byte) {
-	if c.drain.negotiated || !c.Open() {
+	if c.drain.negotiated {
 		return
 	}
 	op := replica.OpOf(frame)
-	c.drain.negotiated = op != wire.OpAuth && op != wire.OpSASL
+	c.drain.negotiated = c.Open() && op != wire.OpAuth && op != wire.OpSASL
 	c.drain.wantsGoodbye = goodbye.IsRequest(frame)
+	c.drain.heardMs = c.m.clock()
+	if c.drain.negotiated && c.m.draining.Load() {
+		c.drain.begun.Store(true)
+	}
+}
+
+// drains reports whether a drain forbids handling frame. A SASL exchange is not continued, since
+// the client would send its first requests after negotiationTime.
+func (c *conn) drains(frame []byte) bool {
+	return c.m.draining.Load() && (c.drain.begun.Load() || replica.OpOf(frame) == wire.OpSASL)
 }
 
 // Drain stops accepting connections and requests, and waits until the clients have received their
@@ -77,15 +87,9 @@ func (m *Manager) Drain(ctx context.Context) (remaining int) {
 func (c *conn) scheduleDrain() (cancel func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.Session == 0 { // no request has been accepted, and the client tries another server
-		c.Close = true
-		c.close()
-		return func() {}
-	}
-
 	var delay time.Duration
-	if !c.drain.negotiated {
-		delay = max(0, min(negotiationTime, negotiationAge-time.Since(c.since)))
+	if !c.drain.negotiated && (c.Open() || c.Joining()) {
+		delay = max(0, negotiationTime-time.Duration(c.m.clock()-c.drain.heardMs)*time.Millisecond)
 	}
 	begin := time.AfterFunc(delay, c.beginDrain)
 	timeout := time.AfterFunc(delay+c.timeout()/drainShare, c.abortDrain)
@@ -100,7 +104,10 @@ func (c *conn) scheduleDrain() (cancel func()) {
 func (c *conn) beginDrain() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.drain.begun.Swap(true) {
+	if c.Session == 0 { // no request has been accepted, and the client tries another server
+		c.Close = true
+		c.close()
+	} else if !c.drain.begun.Swap(true) {
 		c.sock.SetReadDeadline(time.Now())
 	}
 }
@@ -119,6 +126,7 @@ func (c *conn) abortDrain() {
 // client has. Only the reader calls it.
 func (c *conn) finishDrain() {
 	defer c.close()
+	c.drain.begun.Store(true)
 	c.sock.in = nil // not discardInput: linger needs an intact TLS stream
 	c.chargeInput()
 

@@ -90,15 +90,18 @@ func TestNoGoodbyeAfterDrainTimeout(t *testing.T) {
 func TestDrainAwaitsTheFirstRequestOfANewConnection(t *testing.T) {
 	inRig(t, func(r *rig) {
 		old := r.connect()
-		r.run(negotiationAge)
-		asking, silent := r.connect(), r.connect()
+		r.run(negotiationTime)
+		silent, asking := r.connect(), r.dial()
+		asking.send(handshake(wire.ConnectResponse{}))
 		r.beginDrain()
+		r.settle()
+		asking.frame()
 		require.Empty(r, old.rest())
 
-		time.Sleep(negotiationTime - time.Millisecond)
+		time.Sleep(negotiationTime - 2*time.Millisecond)
 		asking.call(goodbye.AppendRequest(nil))
-		time.Sleep(time.Millisecond)
 		require.Equal(r, goodbye.Append(nil), asking.rest())
+		time.Sleep(2 * time.Millisecond)
 		require.Empty(r, silent.rest())
 	})
 }
@@ -107,9 +110,10 @@ func TestDrainRejectsConnectionsWithoutASession(t *testing.T) {
 	inRig(t, func(r *rig) {
 		silent, joining := r.dial(), r.dial()
 		joining.send(handshake(wire.ConnectResponse{}))
-		require.Zero(r, <-r.beginDrain())
-		r.settle()
+		done := r.beginDrain()
 		require.Empty(r, silent.rest())
+		require.Zero(r, <-done)
+		r.settle()
 		require.Empty(r, joining.rest())
 		_, err := r.network.Host("127.0.0.2").Dial(r.Context(), "127.0.0.1:2181")
 		require.Error(r, err)
