@@ -21,7 +21,7 @@ func TestExpiryEndsLease(t *testing.T) {
 	lease, err := recipe.NewMutex(c, "/lock").Lock(ctx)
 	require.NoError(t, err)
 
-	e.Expire(c.SessionID()) // or e.Stop(e.Leader())
+	e.Expire(c.SessionID()) // a lease survives a failover, but not this
 	<-lease.Context().Done()
 	require.ErrorIs(t, context.Cause(lease.Context()), recipe.ErrLost)
 
