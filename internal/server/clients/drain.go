@@ -38,7 +38,7 @@ type drainState struct {
 	negotiated   bool        // the first request apart from authentication has arrived
 	wantsGoodbye bool
 	responded    bool  // every accepted request has its response, so only the client's close is awaited
-	heardMs      int64 // Manager.clock at the last frame until negotiated
+	activeMs     int64 // Manager.clock at the last step of the handshake or authentication
 }
 
 // negotiate inspects a request before it is handled. The caller holds c.mu.
@@ -49,7 +49,7 @@ func (c *conn) negotiate(frame []byte) {
 	op := replica.OpOf(frame)
 	c.drain.negotiated = c.Open() && op != wire.OpAuth && op != wire.OpSASL
 	c.drain.wantsGoodbye = goodbye.IsRequest(frame)
-	c.drain.heardMs = c.m.clock()
+	c.drain.activeMs = c.m.clock()
 	if c.drain.negotiated && c.m.draining.Load() {
 		c.drain.begun.Store(true)
 	}
@@ -87,11 +87,23 @@ func (m *Manager) Drain(ctx context.Context) (remaining int) {
 func (c *conn) scheduleDrain() (cancel func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var delay time.Duration
-	if !c.drain.negotiated && (c.Open() || c.Joining()) {
-		delay = max(0, negotiationTime-time.Duration(c.m.clock()-c.drain.heardMs)*time.Millisecond)
+	if c.Session == 0 && !c.Joining() { // the client tries another server
+		c.Close = true
+		c.close()
+		return func() {}
 	}
-	begin := time.AfterFunc(delay, c.beginDrain)
+
+	var begin *time.Timer
+	delay := c.negotiationLeft()
+	begin = time.AfterFunc(delay, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if left := c.negotiationLeft(); left > 0 { // its handshake has completed meanwhile
+			begin.Reset(left)
+		} else {
+			c.beginDrain()
+		}
+	})
 	timeout := time.AfterFunc(delay+c.timeout()/drainShare, c.abortDrain)
 	return func() {
 		begin.Stop()
@@ -99,12 +111,18 @@ func (c *conn) scheduleDrain() (cancel func()) {
 	}
 }
 
-// beginDrain interrupts the reader. It holds c.mu so that the expired deadline cannot affect the
-// reads that follow finishDrain.
+// negotiationLeft returns how long the client may still ask for a goodbye. The caller holds c.mu.
+func (c *conn) negotiationLeft() time.Duration {
+	if c.drain.negotiated {
+		return 0
+	}
+	return max(0, negotiationTime-time.Duration(c.m.clock()-c.drain.activeMs)*time.Millisecond)
+}
+
+// beginDrain interrupts the reader. The caller holds c.mu, so that the expired deadline cannot
+// affect the reads in finishDrain.
 func (c *conn) beginDrain() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.Session == 0 { // no request has been accepted, and the client tries another server
+	if c.Session == 0 { // its handshake is taking too long
 		c.Close = true
 		c.close()
 	} else if !c.drain.begun.Swap(true) {

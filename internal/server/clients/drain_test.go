@@ -94,14 +94,14 @@ func TestDrainAwaitsTheFirstRequestOfANewConnection(t *testing.T) {
 		silent, asking := r.connect(), r.dial()
 		asking.send(handshake(wire.ConnectResponse{}))
 		r.beginDrain()
+		require.Empty(r, old.rest())
+		time.Sleep(negotiationTime / 2) // a slow commit does not count
 		r.settle()
 		asking.frame()
-		require.Empty(r, old.rest())
 
 		time.Sleep(negotiationTime - 2*time.Millisecond)
 		asking.call(goodbye.AppendRequest(nil))
 		require.Equal(r, goodbye.Append(nil), asking.rest())
-		time.Sleep(2 * time.Millisecond)
 		require.Empty(r, silent.rest())
 	})
 }

@@ -144,6 +144,7 @@ func (l *Loop) join(c *conn) {
 	l.m.replica.Welcome(c.locked(), l.m.clock())
 	if c.Open() {
 		c.leasedMs.Store(c.TimeoutMs)
+		c.drain.activeMs = l.m.clock()
 	}
 	c.mu.Unlock()
 	if opened {
