@@ -140,8 +140,9 @@ func shellWords(line string) (words, raw []string, last int, open byte) {
 	return append(words, string(word)), append(raw, line[last:]), last, open
 }
 
-// bareJSON matches a raw word such as {"a":1} or "{"a":1}", whose inner quotes shellWords removes.
-var bareJSON = regexp.MustCompile(`^"?[{[][^'"\\]*"[^']`)
+// bareJSON matches a raw word such as {"a":1}, "{"a":1}" or key={"a":1}, whose inner quotes
+// shellWords removes.
+var bareJSON = regexp.MustCompile(`^"?([^'"\\]*=)?[{[]([^'"\\]*[{[,:])?\s*"[^']`)
 
 var errBareJSON = errors.New("the JSON would lose its double quotes; put it in single quotes")
 

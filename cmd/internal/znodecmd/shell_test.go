@@ -49,13 +49,13 @@ func TestShellKeepsTheQuotesOfJSON(t *testing.T) {
 	}
 	for typed, want := range map[string]string{
 		`'{"a": 1}'`: `{"a": 1}`, `"{\"a\": 1}"`: `{"a": 1}`, `{\"a\":1}`: `{"a":1}`,
-		`"a"`: `a`, `"[a] b"`: `[a] b`, `"[a] "'b'`: `[a] b`, `[a]`: `[a]`,
+		`"a"`: `a`, `"[a] b"`: `[a] b`, `"[a] "'b'`: `[a] b`, `"[a] "b`: `[a] b`, `[a]`: `[a]`,
 	} {
 		require.Equal(t, want+"\n", s.script("set /a "+typed+"\nget /a"))
 	}
 
 	s.Must("set /a unchanged")
-	for _, typed := range []string{`{"a": 1}`, `{"a":1,}`, `"{"a":1}"`, `"{ "a": 1 }"`, `"[1, "a"]"`, long + `"a"`} {
+	for _, typed := range []string{`{"a": 1}`, `{"a":1,}`, `k={"a":1}`, `"{"a":1}"`, `"{ "a": 1 }"`, `"[1, "a"]"`, long + `"a"`} {
 		for _, command := range []string{"shell", "txn"} {
 			r := clitest.Invoke(t, "set /a "+typed, command, "--server="+s.Server)
 			require.Equal(t, cli.ExitFailure, r.Code, "%s: %s", command, typed)
