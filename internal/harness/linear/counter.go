@@ -233,7 +233,7 @@ func (c *counter) apply(st counterState, op int) counterState {
 func (c *counter) summarize() (shown []operation, why string) {
 	const maxAdds = 8
 	var adds int
-	var completed, indeterminate int64 // the sums of the omitted adds
+	var completed, least, most int64 // the sums of the omitted adds
 	for i, o := range slices.Backward(c.ops) {
 		if o.action == increment {
 			adds++
@@ -244,7 +244,7 @@ func (c *counter) summarize() (shown []operation, why string) {
 		case o.completed():
 			completed += c.numbers[i]
 		default:
-			indeterminate += c.numbers[i]
+			least, most = least+min(c.numbers[i], 0), most+max(c.numbers[i], 0)
 		}
 	}
 	slices.Reverse(shown)
@@ -254,8 +254,8 @@ func (c *counter) summarize() (shown []operation, why string) {
 		why = "no order of the operations allows that"
 	}
 	if adds > maxAdds {
-		why += fmt.Sprintf("; earlier adds are omitted, of which the completed ones total %d and the indeterminate ones %d",
-			completed, indeterminate)
+		why += fmt.Sprintf("; earlier adds are omitted, of which the completed ones total %d and the indeterminate ones "+
+			"%d to %d", completed, least, most)
 	}
 	return shown, why
 }

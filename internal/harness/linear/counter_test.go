@@ -26,7 +26,7 @@ func TestCounterVerdicts(t *testing.T) {
 	}
 
 	v := check(t, "counter", timeout+strings.Repeat(sequential("add 1 1"), 100)+sequential("read nil 99")).Violations[0]
-	require.Regexp(t, "read → 99, but .* at least 100; .* total 92 and the indeterminate ones 2", v.Text)
+	require.Regexp(t, "read → 99, but .* at least 100; .* total 92 and the indeterminate ones 0 to 2", v.Text)
 	require.Len(t, v.History, 9)
 }
 
