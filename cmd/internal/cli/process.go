@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// ErrAbort, as the cause of Console.Ctx, stops a server without a drain. Tests use it for a crash.
+// ErrAbort is a cause of Console.Ctx that stops a server without a drain. Tests use it for a crash.
 var ErrAbort = errors.New("aborted")
 
 // StopSignals returns the signals that stop a command gracefully. A signal that the parent

@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	workingTree   = "this"
-	zooKeeper     = "zookeeper"
-	fleetSources  = "jepsen/internal/regress/fleet"
+	workingTree  = "this"
+	zooKeeper    = "zookeeper"
+	fleetSources = "jepsen/internal/regress/fleet"
 )
 
 // build is a server and the fleet that goes with it.
