@@ -17,8 +17,9 @@ import (
 	"quoll/transport/client"
 )
 
-// A server creates nothing in a directory that has replaced its own, and loses no acknowledged
-// write. This runs in real time, because the log waits under a mutex, which stops a bubble's clock.
+// A running server creates nothing in a directory that has replaced its own, loses no acknowledged
+// write, and does not restart there. This runs in real time, because the log waits under a mutex,
+// which stops a bubble's clock.
 func TestReplacedDirectory(t *testing.T) {
 	for name, c := range map[string]struct {
 		logDir, replaced string
@@ -46,7 +47,7 @@ func TestReplacedDirectory(t *testing.T) {
 			require.NoError(t, os.Rename(dir, dir+".moved"))
 			require.NoError(t, os.Mkdir(dir, 0o755))
 			putBack := func() {
-				require.NoError(t, os.Remove(dir), "the replacement must be empty")
+				require.NoError(t, os.RemoveAll(dir))
 				require.NoError(t, os.Rename(dir+".moved", dir))
 			}
 
@@ -69,6 +70,9 @@ func TestReplacedDirectory(t *testing.T) {
 			require.Equal(t, hangs, len(acknowledged) < writes)
 			await(func(n numbers) bool { return n["quoll_corrupt_files"] == 1 })
 			require.Len(t, logged.with("dir="+dir+" mount="), 1)
+			created, err := os.ReadDir(dir)
+			require.NoError(t, err)
+			require.Empty(t, created)
 
 			if c.comesBack {
 				putBack()
@@ -77,6 +81,10 @@ func TestReplacedDirectory(t *testing.T) {
 			require.NoError(t, s.Shutdown(t.Context()))
 			require.ErrorIs(t, s.Err(), server.ErrClosed)
 			session.Abandon()
+			if hangs && !c.comesBack {
+				_, err := server.Start(t.Context(), cfg)
+				require.ErrorContains(t, err, dir, "it must not serve an empty tree")
+			}
 			if !c.comesBack {
 				putBack()
 			}
