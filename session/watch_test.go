@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
+	"math"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"quoll/session"
+	"quoll/tree/slab"
 )
 
 // watchModel keeps watches as ZooKeeper does, without any index: two tables of path, connection and mode, and
@@ -369,4 +372,22 @@ func TestTriggerWithoutWatchAllocatesNothing(t *testing.T) {
 	w.Add(2, string(path), session.Persistent)
 	require.Zero(t, testing.AllocsPerRun(1000, trigger(w)))
 	require.NotZero(t, told)
+}
+
+func TestFullPathArenaRejectsOnlyNewPaths(t *testing.T) {
+	w := session.NewWatches(1)
+	require.True(t, w.AddWithin(1, "/old", session.Data, math.MaxInt64))
+
+	// Exhausting the addresses with real paths would take 16 GiB.
+	text := reflect.ValueOf(w).Elem().FieldByName("text")
+	arena := (*slab.Arena)(text.Addr().UnsafePointer())
+	chunks := (*slab.Blocks)(text.FieldByName("chunks").Addr().UnsafePointer())
+	for arena.Room() {
+		*chunks = append(*chunks, nil)
+	}
+	require.False(t, w.AddWithin(2, "/new", session.Data, math.MaxInt64))
+	require.True(t, w.AddWithin(2, "/old", session.Data, math.MaxInt64))
+
+	*chunks = (*chunks)[:len(*chunks)-1]
+	require.True(t, w.AddWithin(2, "/new", session.Data, math.MaxInt64))
 }
