@@ -45,7 +45,9 @@ func (w *world) checkHistory() {
 	limits.Answered = 666 // as in the simulator
 	w.markLate(h)
 	for _, v := range check.AllWithin(h, limits) {
-		if !v.Undecided {
+		if v.Undecided {
+			w.res.Undecided++
+		} else {
 			w.fail(v.Check, "at %d ms: %s", v.At.At/1000, v.Text)
 		}
 	}

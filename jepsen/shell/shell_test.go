@@ -143,10 +143,10 @@ func span(text string) (first, count uint64, err error) {
 
 // summary adds up what came of the runs.
 type summary struct {
-	mu                                      sync.Mutex
-	runs, failed, operations, unknown, txns int
-	followerCommits, withdrawnWrites        int
-	virtual                                 time.Duration
+	mu                                          sync.Mutex
+	runs, failed, operations, unknown, txns     int
+	followerCommits, withdrawnWrites, undecided int
+	virtual                                     time.Duration
 }
 
 func (s *summary) add(r *shell.Result) {
@@ -161,6 +161,7 @@ func (s *summary) add(r *shell.Result) {
 	s.txns += r.Commits
 	s.followerCommits += r.FollowerCommits
 	s.withdrawnWrites += r.WithdrawnWrites
+	s.undecided += r.Undecided
 	s.virtual += r.Virtual
 }
 
@@ -171,8 +172,8 @@ func (s *summary) failures() int {
 }
 
 func (s *summary) text() string {
-	return fmt.Sprintf("%d runs, %d failed; %v of virtual time, %d operations of clients, %d without an answer, %d txns, "+
-		"%d commits at a follower, %d writes unanswered at a goodbye",
-		s.runs, s.failed, s.virtual.Round(time.Second), s.operations, s.unknown, s.txns, s.followerCommits,
-		s.withdrawnWrites)
+	return fmt.Sprintf("%d runs, %d failed, %d undecided checks; %v of virtual time, %d operations of clients, "+
+		"%d without an answer, %d txns, %d commits at a follower, %d writes unanswered at a goodbye",
+		s.runs, s.failed, s.undecided, s.virtual.Round(time.Second), s.operations, s.unknown, s.txns,
+		s.followerCommits, s.withdrawnWrites)
 }

@@ -48,6 +48,7 @@ type Result struct {
 
 	FollowerCommits int // txns that a follower committed without waiting for the leader's commit
 	WithdrawnWrites int // writes that were unanswered at a goodbye
+	Undecided       int // checks of the history that reached no verdict, which fails no run
 }
 
 // world is one run.

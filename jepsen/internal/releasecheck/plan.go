@@ -59,7 +59,7 @@ func plan(s scope) (steps []step) {
 	)
 	add := func(name, command, counts string) { steps = append(steps, step{name, command, counts, false}) }
 
-	add("shell", fmt.Sprintf("make shell SEED=%d SEEDS=%d", s.seed, shellSeeds), `\d+ runs, \d+ failed`)
+	add("shell", fmt.Sprintf("make shell SEED=%d SEEDS=%d", s.seed, shellSeeds), `\d+ runs, \d+ failed, \d+ undecided checks`)
 	add("operator", fmt.Sprintf("make operator SEED=%d SEEDS=%d", s.seed, operatorSeeds), `seeds \d+-\d+`)
 	add("fuzz", fmt.Sprintf("make fuzz SEED=%d FUZZTIME=5s", s.seed), `\d+ fuzz targets passed`)
 	add("explore", "make explore-all", `\d+ profiles, \d+ states`)
