@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"quoll/internal/flow"
@@ -19,6 +20,8 @@ const (
 	maxStopWait = 6 * time.Second
 	// maxMoveWait is how much of what is left a leader waits for sessions that are moving.
 	maxMoveWait = 500 * time.Millisecond
+	// maxTurnWait is how long a blocked loop may delay the drain.
+	maxTurnWait = 200 * time.Millisecond
 	stopPoll    = 5 * time.Millisecond
 )
 
@@ -56,7 +59,21 @@ func prepareStop(ctx context.Context, s *Server) {
 		s.logger.Warn("stopping before the followers have caught up, so the next leader may take longer to serve")
 	}
 
-	draining, endDrain := context.WithTimeout(ctx, budget/3)
+	// The clients of a sole voter have no other server, so all of them wait for the slowest.
+	var alone atomic.Bool
+	if leads() {
+		s.turns.await(ctx, maxTurnWait, func() bool {
+			s.replica.SuspendExpiry()
+			alone.Store(len(s.replica.Zab().Ensemble().Voters()) == 1)
+			return true
+		})
+	}
+	limit := budget / 3
+	if alone.Load() {
+		limit = min(limit, s.clients.ShortestDrainTimeout())
+	}
+
+	draining, endDrain := context.WithTimeout(ctx, limit)
 	defer endDrain()
 	if n := s.clients.Drain(draining); n > 0 {
 		s.logger.Info("closing the client connections that remain", "connections", n)

@@ -110,6 +110,9 @@ func TestCloseAfterAGoodbyeIsBounded(t *testing.T) {
 		inEnsemble(t, voters, 0, nil, func(e *ensemble) {
 			c := e.application("s1,s2"[:3*voters-1])
 			require.NoError(e.t, c.Sync(e.ctx))
+			e.net.Block("client", "s2") // until it has lost its quorum, or the session could still move there
+			defer time.AfterFunc(100*time.Millisecond, func() { e.net.Unblock("client", "s2") }).Stop()
+
 			began := time.Now()
 			e.shutdown(e.ctx, 0)
 			require.NoError(e.t, c.Close(e.ctx))
@@ -205,6 +208,55 @@ func TestShutdownWaitsOnlyAsLongAsItMust(t *testing.T) {
 			})
 		})
 	}
+}
+
+// When all servers stop, clients have nowhere to go while another client prolongs the drain.
+func TestStubbornClientCostsOthersNoSession(t *testing.T) {
+	const timeout = 800 * time.Millisecond
+	for voters, want := range map[int]time.Duration{1: timeout / 8, 3: 2 * time.Second} {
+		inEnsemble(t, voters, 0, func(c *quoll.Config) { c.MinSessionTimeout = timeout }, func(e *ensemble) {
+			for i := range e.servers {
+				_, err := e.dial(client.Options{SessionTimeout: time.Minute}, i).Exists(e.ctx, "/")
+				require.NoError(e.t, err)
+				e.net.Block("client", host(i))
+			}
+			o := client.Options{Servers: []string{"s1:2181"}, SessionTimeout: timeout, Dial: e.net.Host("healthy").Dial}
+			c, err := client.Dial(e.ctx, o)
+			require.NoError(e.t, err)
+			defer c.Abandon()
+			_, err = c.Create(e.ctx, "/held", nil, nil, wire.Ephemeral)
+			require.NoError(e.t, err)
+
+			var all sync.WaitGroup
+			for i := range e.servers {
+				all.Go(func() { assert.InDelta(e.t, want, e.shutdown(e.ctx, i), float64(20*time.Millisecond)) })
+			}
+			all.Wait()
+			for i := range e.servers {
+				e.net.Unblock("client", host(i))
+				e.start(i)
+			}
+			e.awaitServing()
+			_, err = e.dial(client.Options{}, 0).Exists(e.ctx, "/held")
+			require.NoError(e.t, err)
+		})
+	}
+}
+
+func TestDrainingServerIsNotReady(t *testing.T) {
+	inEnsemble(t, 1, 0, withAdmin, func(e *ensemble) {
+		_, err := e.dial(client.Options{SessionTimeout: time.Minute}, 0).Exists(e.ctx, "/")
+		require.NoError(e.t, err)
+		e.net.Block("client", host(0))
+
+		stopped := make(chan error, 1)
+		go func() { stopped <- e.servers[0].Shutdown(e.ctx) }()
+		time.Sleep(time.Second)
+		_, text := e.get(0, "/readyz")
+		require.Equal(e.t, "not ready: the server is stopping\n", text)
+		require.Empty(e.t, e.status(0).Mode)
+		require.NoError(e.t, <-stopped)
+	})
 }
 
 func TestIdleEnsembleStopsAtOnce(t *testing.T) {

@@ -3,6 +3,7 @@ package clients
 import (
 	"context"
 	"errors"
+	"math"
 	"net"
 	"sync/atomic"
 	"time"
@@ -81,6 +82,20 @@ func (m *Manager) Drain(ctx context.Context) (remaining int) {
 		}
 	}
 	return m.table.count()
+}
+
+// Draining reports whether Drain has been called.
+func (m *Manager) Draining() bool { return m.draining.Load() }
+
+// ShortestDrainTimeout returns how long the client with the shortest session can wait for a drain.
+func (m *Manager) ShortestDrainTimeout() time.Duration {
+	shortest := time.Duration(math.MaxInt64)
+	for _, c := range m.table.all() {
+		c.mu.Lock()
+		shortest = min(shortest, c.timeout())
+		c.mu.Unlock()
+	}
+	return shortest / drainShare
 }
 
 // scheduleDrain starts the connection's drain and its timeout. cancel releases their timers.

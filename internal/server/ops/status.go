@@ -82,6 +82,8 @@ func describeTree(t *tree.Tree, st *admin.Status) {
 
 func (s *Service) mode(r *Role) admin.Mode {
 	switch {
+	case s.clients.Draining():
+		return ""
 	case !r.Serving && s.clients.ServesReaders():
 		return admin.ModeReadOnly
 	case !r.Serving, !s.clients.HasLeader(), s.clients.LeaseRefuses(): // whoever reads a mode must be able to connect
@@ -140,6 +142,9 @@ func (s *Service) quorum(r *Role, st *admin.Status) {
 
 // Ready implements admin.Member.
 func (s *Service) Ready(fresh time.Duration) error {
+	if s.clients.Draining() {
+		return errors.New("the server is stopping")
+	}
 	if s.loop.Role().DiskBehind {
 		return errors.New("the log's disk is slower than the quorum's")
 	}
