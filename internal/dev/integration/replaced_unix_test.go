@@ -123,6 +123,28 @@ func TestSwappedCopy(t *testing.T) {
 	}
 }
 
+// A stale copy is marked while the server runs, because it may never stop cleanly.
+func TestSwappedCopyWithoutShutdown(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "data")
+	cfg := quoll.Config{DataDir: dir, ClientAddress: "127.0.0.1:0", PreAllocSize: 1 << 20}
+	_, session := startWithSession(t, cfg)
+	_ = exec.Command("cp", "-R", dir, dir+".copy").Run() // a temporary file may vanish meanwhile
+	_, err := session.Create(t.Context(), "/a", nil, nil, persistent)
+	require.NoError(t, err)
+	copied, err := os.ReadFile(dir + ".copy/directories")
+	require.NoError(t, err)
+
+	require.NoError(t, os.Rename(dir, dir+".moved"))
+	require.NoError(t, os.Rename(dir+".copy", dir))
+	require.Eventually(t, func() bool {
+		now, err := os.ReadFile(dir + "/directories")
+		return err == nil && string(now) != string(copied)
+	}, time.Minute, 10*time.Millisecond)
+	_, err = server.Start(t.Context(), cfg)
+	require.ErrorContains(t, err, "already durable")
+}
+
 func startWithSession(t *testing.T, cfg quoll.Config) (*server.Server, *client.Client) {
 	t.Helper()
 	s, err := server.Start(t.Context(), cfg)

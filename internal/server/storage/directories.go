@@ -116,10 +116,14 @@ func (d *Directories) setAlarm(dir, mount string, replaced bool) {
 	}
 }
 
-// watch keeps the alarms current on a server that creates no files.
-func (d *Directories) watch(ctx context.Context) {
-	for d != nil && sleep(ctx, identityInterval) == nil {
-		d.checkAll()
+// watchDirectories keeps the alarms current on a server that creates no files. It marks a copy that
+// was swapped in, in case the server does not stop cleanly.
+func (s *Store) watchDirectories(ctx context.Context) {
+	for s.dirs != nil && sleep(ctx, identityInterval) == nil {
+		s.dirs.checkAll()
+		for _, dir := range s.ReplacedDirectories() {
+			_ = s.writer.log.MarkCopy(dir) // the alarm is raised, and the next round tries again
+		}
 	}
 }
 

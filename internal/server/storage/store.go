@@ -103,7 +103,7 @@ func (s *Store) Run(ctx context.Context) {
 	wg.Go(func() { s.commits.run(ctx, &s.end) })
 	wg.Go(func() { s.scrub.scrubDaily(ctx) })
 	wg.Go(func() { s.scrub.checkSuspects(ctx) })
-	wg.Go(func() { s.dirs.watch(ctx) })
+	wg.Go(func() { s.watchDirectories(ctx) })
 	s.snapshotter.run(ctx, &s.end)
 	wg.Wait()
 }
