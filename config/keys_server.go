@@ -228,7 +228,7 @@ var ensembleGroup = keyGroup{title: "Ensemble", keys: []keyRule{
 	{
 		name: "electionPortBindRetry", kind: kindInteger, def: "3", instead: theDefault,
 		doc: "Attempts, one per second, to acquire a port or data directory that is in use. 0 " +
-			"retries forever. If unset, the server also waits indefinitely for its own host " +
+			"retries forever. If unset, the server also waits 6 s for a planned stop, indefinitely for its own host " +
 			"name to resolve, and two minutes for it to resolve to a local address.",
 		set: setBindAttempts,
 	},

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/bits"
@@ -20,6 +21,10 @@ const retryPause = time.Second
 // staleNameAttempts is how long a host name may resolve to another machine. DNS caches keep the old
 // address of a restarted pod for a while, but the name may also be wrong.
 const staleNameAttempts = 120
+
+// inUseAttempts outlasts a planned stop, for scripts that start a server without waiting for the
+// previous process to exit.
+const inUseAttempts = config.DefaultBindAttempts + int(maxStopWait/retryPause)
 
 // retry calls open until it succeeds or fails permanently, at most Config.BindAttempts times. A
 // process that is exiting may still hold a port or the data directory, and a new host's name may
@@ -49,12 +54,10 @@ func shouldRetry(attempts int, host string, err error, attempt int) bool {
 		return attempts <= 0 || attempt < attempts
 	case attempts == 0 && errors.Is(err, syscall.EADDRNOTAVAIL) && net.ParseIP(host) == nil:
 		return attempt < staleNameAttempts
-	case errors.Is(err, syscall.EADDRINUSE), errors.Is(err, syscall.EADDRNOTAVAIL), errors.Is(err, vfs.ErrLocked):
-		most := attempts
-		if most == 0 {
-			most = config.DefaultBindAttempts
-		}
-		return most < 0 || attempt < most
+	case errors.Is(err, syscall.EADDRNOTAVAIL):
+		return attempts < 0 || attempt < cmp.Or(attempts, config.DefaultBindAttempts)
+	case errors.Is(err, syscall.EADDRINUSE), errors.Is(err, vfs.ErrLocked):
+		return attempts < 0 || attempt < cmp.Or(attempts, inUseAttempts)
 	}
 	return false
 }

@@ -41,8 +41,8 @@ func TestStartIsPatient(t *testing.T) {
 		attempts int
 		fails    time.Duration // 0: it starts as soon as it can
 	}{
-		"port in use for a moment":  {syscall.EADDRINUSE, 1500 * time.Millisecond, 0, 0},
-		"port in use for good":      {syscall.EADDRINUSE, time.Hour, 0, 2 * time.Second},
+		"port in use for a moment":  {syscall.EADDRINUSE, 7500 * time.Millisecond, 0, 0},
+		"port in use for good":      {syscall.EADDRINUSE, time.Hour, 0, 8 * time.Second},
 		"port in use, once only":    {syscall.EADDRINUSE, time.Second, 1, 1},
 		"port in use, for ever":     {syscall.EADDRINUSE, time.Hour, -1, 0},
 		"address of a name to come": {syscall.EADDRNOTAVAIL, 1500 * time.Millisecond, 0, 0},
@@ -83,7 +83,7 @@ func TestStartWhileTheLastOneEnds(t *testing.T) {
 		}
 		last, err := server.Start(t.Context(), cfg)
 		require.NoError(t, err)
-		time.AfterFunc(1500*time.Millisecond, func() { _ = last.Shutdown(context.Background()) })
+		time.AfterFunc(7500*time.Millisecond, func() { _ = last.Shutdown(context.Background()) })
 		next, err := server.Start(t.Context(), cfg)
 		require.NoError(t, err)
 		require.NoError(t, next.Shutdown(context.Background()))
