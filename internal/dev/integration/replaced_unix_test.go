@@ -138,8 +138,8 @@ func TestSwappedCopyWithoutShutdown(t *testing.T) {
 	require.NoError(t, os.Rename(dir, dir+".moved"))
 	require.NoError(t, os.Rename(dir+".copy", dir))
 	require.Eventually(t, func() bool {
-		now, err := os.ReadFile(dir + "/directories")
-		return err == nil && string(now) != string(copied)
+		now, failed := os.ReadFile(dir + "/directories")
+		return failed == nil && string(now) != string(copied)
 	}, time.Minute, 10*time.Millisecond)
 	_, err = server.Start(t.Context(), cfg)
 	require.ErrorContains(t, err, "already durable")
