@@ -65,7 +65,8 @@ func checkRecovery(t *testing.T, opts log.Options, first, second []byte) {
 	_, again, err := log.Open(opts)
 	require.NoError(t, err)
 	require.Nil(t, again.Torn)
-	require.Equal(t, rec.State.History, again.State.History)
+	require.Equal(t, rec.State.History.Base(), again.State.History.Base())
+	require.ElementsMatch(t, rec.State.History.Ends(), again.State.History.Ends()) // sorted; nil equals empty
 	require.Equal(t, rec.State.Tail, again.State.Tail)
 }
 
