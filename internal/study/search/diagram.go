@@ -15,13 +15,21 @@ type Step struct {
 	Delay   int      // the number of steps since the message that it delivers was sent
 }
 
+// rows returns the lines that a diagram shows for the step.
+func (s Step) rows() []string {
+	if len(s.Events) == 0 {
+		return []string{s.Command}
+	}
+	return s.Events
+}
+
 // Diagram draws a run with a lane for each server and time running downwards. It omits the first
 // setup steps.
 func Diagram(w io.Writer, steps []Step, setup int) {
 	const gap = 4
 	lanes := 1
 	for _, s := range steps {
-		for _, event := range s.Events {
+		for _, event := range s.rows() {
 			from, to := lanesOf(event)
 			lanes = max(lanes, from+1, to+1)
 		}
@@ -33,11 +41,8 @@ func Diagram(w io.Writer, steps []Step, setup int) {
 	}
 	fmt.Fprintf(w, "      %s\n", string(header))
 	for i, s := range steps[setup:] {
-		number, events := fmt.Sprint(i+1), s.Events
-		if len(events) == 0 {
-			events = []string{s.Command}
-		}
-		for _, event := range events {
+		number := fmt.Sprint(i + 1)
+		for _, event := range s.rows() {
 			row := slices.Clone(blank)
 			from, to := lanesOf(event)
 			for x := min(from, to) * gap; x < max(from, to)*gap; x++ {
