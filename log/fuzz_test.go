@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -66,7 +67,8 @@ func checkRecovery(t *testing.T, opts log.Options, first, second []byte) {
 	require.NoError(t, err)
 	require.Nil(t, again.Torn)
 	require.Equal(t, rec.State.History.Base(), again.State.History.Base())
-	require.ElementsMatch(t, rec.State.History.Ends(), again.State.History.Ends()) // sorted; nil equals empty
+	before, after := rec.State.History.Ends(), again.State.History.Ends()
+	require.True(t, slices.Equal(before, after), "%v became %v", before, after) // nil equals empty
 	require.Equal(t, rec.State.Tail, again.State.Tail)
 }
 

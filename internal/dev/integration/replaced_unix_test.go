@@ -81,6 +81,10 @@ func TestReplacedDirectory(t *testing.T) {
 			require.NoError(t, s.Shutdown(t.Context()))
 			require.ErrorIs(t, s.Err(), server.ErrClosed)
 			session.Abandon()
+			if !c.comesBack {
+				left, _ := filepath.Glob(filepath.Join(dir, "*")) // the pattern is valid
+				require.Subset(t, []string{filepath.Join(dir, "directories")}, left, "a stop may leave only the marker")
+			}
 			if hangs && !c.comesBack {
 				_, err := server.Start(t.Context(), cfg)
 				require.ErrorContains(t, err, dir, "it must not serve an empty tree")
