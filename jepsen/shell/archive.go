@@ -157,7 +157,7 @@ type slowFile struct {
 
 // WriteAt implements vfs.File.
 func (f *slowFile) WriteAt(b []byte, off int64) (int, error) {
-	if off > 0 && len(b) > 0 && b[0] != 0 {
+	if off > 0 && bytes.Count(b, []byte{0}) < len(b) {
 		f.mu.Lock()
 		f.records = true
 		f.mu.Unlock()

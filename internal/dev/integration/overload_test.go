@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -49,7 +50,7 @@ func (f *overloadedFile) WriteAt(b []byte, off int64) (int, error) {
 	if off == 0 {
 		return f.File.WriteAt(b, off)
 	}
-	if b[0] != 0 { // not the zeros that are put there ahead
+	if bytes.Count(b, []byte{0}) < len(b) { // preallocation writes only zeros
 		f.mu.Lock()
 		f.written += len(b)
 		f.mu.Unlock()
@@ -127,11 +128,10 @@ func (f *flood) hear() error {
 func over(t *testing.T, floods []*flood) bool {
 	t.Helper()
 	for _, f := range floods {
-		if f.answered.Load() < f.writes && len(f.done) < 2 {
+		if f.answered.Load() < f.writes {
 			select {
 			case err := <-f.done:
 				require.NoError(t, err, f.path)
-				f.done <- nil
 			default:
 			}
 			return false
