@@ -70,5 +70,17 @@ func Main(m *testing.M, run func(args []string, c *cli.Console) int) {
 	if os.Getenv(AsCommand) != "" {
 		cli.Main(run)
 	}
+	UnsetClientDefaults()
 	os.Exit(m.Run())
+}
+
+// UnsetClientDefaults removes the user's defaults for client flags from the environment, so that no
+// test uses their servers or credentials.
+func UnsetClientDefaults() {
+	for _, name := range []string{
+		"QUOLL_SERVER", "QUOLL_AUTH", "QUOLL_CLIENT_CONFIGURATION", "QUOLL_HISTORY", "QUOLL_JVM_FLAGS",
+		"QUOLL_TLS_CA", "QUOLL_TLS_CERT", "QUOLL_TLS_KEY",
+	} {
+		_ = os.Unsetenv(name) // the name is valid
+	}
 }

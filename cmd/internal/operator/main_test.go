@@ -17,6 +17,7 @@ import (
 
 	"quoll/cmd/internal/app"
 	"quoll/cmd/internal/cli"
+	"quoll/cmd/internal/clitest"
 	"quoll/cmd/internal/datacmd"
 	"quoll/cmd/internal/opscmd"
 	"quoll/cmd/internal/servecmd"
@@ -30,6 +31,7 @@ func TestMain(m *testing.M) {
 	_ = os.Setenv("GOGC", "400")
 	_ = os.Setenv("GOMEMLIMIT", "off")
 	debug.SetGCPercent(400)
+	clitest.UnsetClientDefaults()
 	os.Exit(m.Run())
 }
 
