@@ -111,7 +111,8 @@ func (c *conn) locked() *replica.Conn {
 //
 // A goroutine's stack never shrinks back to its initial size, and even a ping makes it grow. So
 // after an idle period this goroutine handles what has arrived and exits, and a new one with a
-// small stack waits for the next request.
+// small stack waits for the next request. That stack has little room, so the larger functions that
+// read and receive call are marked noinline: a profile-guided build would add their frames to it.
 func (c *conn) read() {
 	for {
 		if err := c.receive(); err != nil {
@@ -131,6 +132,8 @@ func (c *conn) read() {
 }
 
 // releaseMemory drops the buffers of a connection that has been idle.
+//
+//go:noinline
 func (c *conn) releaseMemory() {
 	c.wasIdle = false
 	c.mu.Lock()
@@ -204,6 +207,8 @@ func (c *conn) receive() error {
 }
 
 // handle handles all complete requests in buf and returns the rest.
+//
+//go:noinline
 func (c *conn) handle(buf []byte) ([]byte, error) {
 	for {
 		frame, _, err := splitFrame(buf, c.requestLimit(buf))
@@ -461,6 +466,8 @@ func (c *conn) close() (first bool) {
 
 // removeClient removes a finished connection and its watches. The loop learns of it after all of
 // the connection's requests. err is a replica.Refusal, or the error that ended the connection.
+//
+//go:noinline
 func (m *Manager) removeClient(c *conn, err error) {
 	if r, ok := errors.AsType[replica.Refusal](err); ok {
 		select {
