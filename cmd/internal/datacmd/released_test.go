@@ -113,6 +113,7 @@ func TestReleasedRecovery(t *testing.T) {
 		"v0.4.0": "0001-20261230T042412Z-replaced-c7071b1599963995-0x10000000032",
 		"v0.5.0": "0001-20261230T224353Z-replaced-a114ceb11a8cb601-0x10000000034",
 		"v0.6.0": "0001-20270101T211701Z-replaced-a114ceb18944eb5b-0x10000000032",
+		"v0.7.0": "0001-20270102T105256Z-replaced-a114ceb1591c1843-0x10000000032",
 	} {
 		top := unpack(t, release)
 		want := clitest.ReadFile(t, top, "member.tree")
