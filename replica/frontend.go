@@ -15,5 +15,6 @@ type frontend struct {
 	views    ViewTable
 	changes  *changelog.History `rest:"kept"` // nil if it is disabled
 	now      int64              // monotonic ticks since startup, used for every deadline (R31)
+	real     realTime
 	features featureState
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll/replica"
+	"quoll/zab"
 )
 
 // A full disk releases the clients even if the server last left its role for another reason.
@@ -16,4 +17,28 @@ func TestDiskThatFillsDuringAnElectionReleasesClients(t *testing.T) {
 	require.True(t, s.peer.Keeps())
 	s.peer.DiskFull(true, &s.act)
 	require.False(t, s.peer.Keeps())
+}
+
+// The leader expires sessions on the strength of this period, so it must not exceed the time in
+// which the follower was listening.
+func TestReportCoversNeitherAPauseNorABacklog(t *testing.T) {
+	for backlog, want := range map[int]int64{0: 3, 2: 1, 5: 0} {
+		var tickMs int64
+		w := newAllocWorld(t, 3, func(c *replica.Config) { tickMs = c.TickMs })
+		_, s := w.leader()
+		s.peer.Report(nil, 0, &s.act)
+		s.peer.TickBacklog(backlog)
+		for range 10 { // until the grant has arrived
+			w.turn()
+		}
+
+		for range 3 {
+			s.peer.Tick(&s.act)
+		}
+		s.peer.MonotonicClock(5000)
+		s.peer.Report(nil, 5000, &s.act)
+		request := s.act.Send[len(s.act.Send)-1].Msg
+		require.Equal(t, zab.Revalidate, request.Kind)
+		require.EqualValues(t, want*tickMs, request.Revalidation.TimeoutMs, "backlog of %d", backlog)
+	}
 }

@@ -9,6 +9,7 @@ const tick = 10 * time.Millisecond
 const (
 	maxCatchUp = 4           // ticks per turn
 	maxDelay   = time.Second // a longer delay is a pause of the process
+	tickJitter = 2 * tick    // how late a tick can be on a healthy machine
 )
 
 // ticks converts d to a number of ticks, at least one.
@@ -29,4 +30,12 @@ func (c *tickClock) due(now time.Time) int {
 	n := min(now.Sub(c.counted)/tick, maxCatchUp)
 	c.counted = c.counted.Add(n * tick)
 	return int(n)
+}
+
+// backlog returns how many ticks are overdue and may still be made up.
+func (c *tickClock) backlog(now time.Time) int {
+	if delay := now.Sub(c.counted); delay <= maxDelay {
+		return int(delay / tick)
+	}
+	return 1 // all that is left of a pause
 }

@@ -43,4 +43,15 @@ var leases = []Mutant{
 		Expect: []string{"C-HOLD", "C-EPHLIFE"}, Faults: []string{"half-open"},
 		Tests: "./jepsen/sim", Run: "HalfOpenConnection",
 	},
+	{
+		ID: "M179", Title: "a starved server renews its lease by its ticks", Rules: "R25",
+		Edits: []Edit{{File: "internal/server/clients/liveness.go", Old: " && !now.After(r.deadline)"}},
+		Tests: "./internal/server/clients", Run: "StarvedFollower",
+	},
+	{
+		ID: "M180", Title: "a paused follower closes idle connections by its ticks", Rules: "R25",
+		Edits:  []Edit{{File: "replica/lease.go", Old: " || p.TimedOutInPause(c)"}},
+		Expect: []string{"C-HOLD"}, Faults: []string{"freeze"},
+		Tests: "./internal/server/clients", Run: "PausedFollower",
+	},
 }

@@ -171,10 +171,7 @@ func clientSilent(n *nemesis, a *Act, _ *server) {
 	if c.conn != nil {
 		c.disconnect()
 	}
-	n.later(a.ForUs, func() {
-		c.silent = false
-		c.redial()
-	})
+	n.later(a.ForUs, c.endSilence)
 }
 
 // fade cuts a client's server off. Once the grace period and Other percent of its timeout have

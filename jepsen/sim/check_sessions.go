@@ -31,7 +31,9 @@ func (w *World) checkSessionEnd(txn zab.Txn) {
 func (w *World) checkHold(c *client, end zab.Zxid) {
 	w.checkCounts["C-HOLD"]++
 	switch {
-	case !c.joined || c.silent:
+	case !c.joined:
+	case c.silent:
+		w.checkFrozenHolder(c, end)
 	case c.noticesNothing() && !c.conn.canClose():
 		w.cover.Add("nobody can tell a client that it is cut off")
 	default:
@@ -39,6 +41,20 @@ func (w *World) checkHold(c *client, end zab.Zxid) {
 			"client still considers itself connected: it last heard from server %d %d ms ago, and "+
 			"its timeout is %d ms",
 			c.session, c.id, end, c.conn.s.id, (w.now-c.receivedUs)/1000, c.timeoutUs/1000)
+	}
+}
+
+// checkFrozenHolder checks that a client whose own timers stand still would get no response to a
+// read once its session has visibly ended (C-HOLD). That takes a server whose clock is not slower
+// than the leader's, and a connection without a pending request, which Replica.Silent spares.
+func (w *World) checkFrozenHolder(c *client, end zab.Zxid) {
+	conn, s := c.conn, c.conn.s
+	if w.plan.DriftUs[s.id-1] > w.plan.DriftUs[w.terms[end.Epoch()].leader.id-1] || !conn.Idle() {
+		return
+	}
+	if conn.alive() && !conn.Close && s.gate && s.lease.Keeps(conn.TimeoutMs, s.clock()) {
+		w.fail("C-HOLD", s.id, "still serves the silent client %d, whose session %x has visibly ended with %v",
+			c.id, c.session, end)
 	}
 }
 

@@ -164,11 +164,16 @@ func (c *client) disconnected(conn *conn) {
 	for _, op := range open {
 		c.done(op, nil)
 	}
+	c.cancelNext()
+	c.redial()
+}
+
+// cancelNext drops the operation that is planned.
+func (c *client) cancelNext() {
 	if c.next != nil {
 		c.gen.Done(c.next, nil, false)
 		c.next = nil
 	}
-	c.redial()
 }
 
 // receive takes bytes from the server: whole frames.
@@ -253,7 +258,7 @@ func (c *client) expired() {
 
 // planNext plans the next operation.
 func (c *client) planNext() {
-	if c.next != nil || c.stopped || !c.joined || len(c.open) >= c.w.plan.Pipeline {
+	if c.next != nil || c.stopped || c.silent || !c.joined || len(c.open) >= c.w.plan.Pipeline {
 		return
 	}
 	op, pause, ok := c.gen.Next(c.rnd)

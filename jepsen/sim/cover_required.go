@@ -32,6 +32,7 @@ var requiredOfAny = []string{
 	"fault: starve", "fault: stranger", "fault: snapshot", "fault: dead branch", "fault: client cut", "fault: client twin",
 	"fault: client silent", "fault: client flood", "fault: client farewell", "fault: client greed", "fault: client excess", "quota exceeded", "reads wait for their client", "fault: old disk", "fault: damage",
 	"output is withheld", "withheld output is released", "express renewal", "client waits like the Java client",
+	"fault: pause burst", "fault: client freeze", "frozen client reads on its old connection",
 	"client is let go", "client gives a silent server up", "session ends while its server hears its leader",
 	"session of a client that has left ends in time", "session goes on with a longer time-out", "session goes on with a shorter time-out",
 	"harm is refused", "harm is survived",

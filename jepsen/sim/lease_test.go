@@ -337,3 +337,13 @@ func TestJoinTimeoutGrowsWithTheRoundTrip(t *testing.T) {
 		require.InDelta(t, c.ms, (o.w.now-began)/1000, 100, c.latency)
 	}
 }
+
+// A server that reaches its leader every 1.2 s disconnects nobody, however few ticks it gets.
+func TestStarvedServerKeepsItsClients(t *testing.T) {
+	o := newOutage(t, "", "")
+	conn := o.reader("B").conn
+	for range 20 {
+		o.play("pause B 1100ms\nrun 1200ms")
+	}
+	require.False(t, conn.closed)
+}

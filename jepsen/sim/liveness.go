@@ -48,8 +48,7 @@ func (w *World) heal() {
 			}
 		}
 		if c.silent {
-			c.silent = false
-			c.redial()
+			c.endSilence()
 		}
 		if c.conn != nil && !w.core.Has(c.conn.s.id) {
 			c.disconnect()

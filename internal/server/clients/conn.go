@@ -201,6 +201,7 @@ func (c *conn) receive() error {
 	if len(rest) < len(buf) {
 		c.inputLag = 0
 	}
+	c.sock.fresh.Store(false)
 	c.sock.keep(rest)
 	c.chargeInput()
 	return c.growInput()

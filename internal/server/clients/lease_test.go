@@ -21,7 +21,7 @@ const (
 
 // starve runs ticks without renewals until the lease is almost age old.
 func (r *rig) starve(age time.Duration) {
-	r.loop.reportIn = 1 << 30
+	r.loop.reports = reportSchedule{ticksLeft: 1 << 30, deadline: time.Now().Add(time.Hour)}
 	r.run(age - r.m.LeaseAge())
 }
 

@@ -19,9 +19,8 @@ func (l *Loop) Tick(now time.Time, act *replica.Actions) {
 	l.m.refusals.tick(now)
 	l.reclaim(now)
 	clear(l.watchers[:])
-	l.reportIn--
-	if l.reportIn <= 0 {
-		l.reportIn = l.m.limits.ReportTicks
+	if l.reports.tick(now, &l.m.limits) {
+		l.m.replica.MonotonicClock(l.m.clock())
 		l.forgetEnded(now)
 		if l.m.mem.pool.Used(memory.Events) > 0 {
 			l.trimEvents()
@@ -37,8 +36,30 @@ func (l *Loop) Tick(now time.Time, act *replica.Actions) {
 	l.measureRefusals(now)
 }
 
-// ReportDue reports whether the next Tick reports the active sessions.
-func (l *Loop) ReportDue() bool { return l.reportIn == 1 }
+// reportSchedule decides when to report the active sessions and renew the lease.
+type reportSchedule struct {
+	ticksLeft int
+	deadline  time.Time
+	fellDue   bool // since the last call of Loop.Reported
+}
+
+// tick reports whether a report is due. The lease runs in real time, so the deadline applies however
+// few ticks a starved process gets. Local sessions expire in ticks, even while those run fast.
+func (r *reportSchedule) tick(now time.Time, limits *Limits) bool {
+	r.ticksLeft--
+	if r.ticksLeft > 0 && !now.After(r.deadline) {
+		return false
+	}
+	*r = reportSchedule{ticksLeft: limits.ReportTicks, deadline: now.Add(limits.MaxReportGap), fellDue: true}
+	return true
+}
+
+// Reported says whether a report has fallen due since the last call.
+func (l *Loop) Reported() bool {
+	due := l.reports.fellDue
+	l.reports.fellDue = false
+	return due
+}
 
 // Sessions returns every connected session and the lease clock, for the first report to a new
 // leader. The slice is valid until the next Tick or call of Sessions.
@@ -104,8 +125,9 @@ func (l *Loop) collectActive(all bool) []zab.SessionID {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, c := range t.conns {
-		heard := c.active.Swap(false) || c.blocked.Load() > 0 || all
 		l.lockConn(c)
+		heard := c.active.Swap(false) || c.blocked.Load() > 0 || all
+		heard = heard || (l.m.replica.TimedOutInPause(c.locked()) && c.sock.inputWaits())
 		open := c.Open() && !c.ReadOnly
 		silent := open && l.m.replica.Silent(c.locked(), heard)
 		c.mu.Unlock()

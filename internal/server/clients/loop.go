@@ -30,11 +30,16 @@ type Loop struct {
 	progress func()      // Options.Progress
 	handled  int         // events since it was last called
 
-	reportIn  int             // ticks until the next report of active sessions
-	active    []zab.SessionID // the buffer for that report
+	reports   reportSchedule
+	active    []zab.SessionID // the buffer for a report
 	ticked    time.Time       // of the last Tick
 	reclaimed time.Time       // when memory was last reclaimed
 	listing   listingDelay
+}
+
+// BeforeTurn sets the Replica's monotonic clock. The loop calls it before the inputs of every turn.
+func (l *Loop) BeforeTurn(now time.Time) {
+	l.m.replica.MonotonicClock(now.Sub(l.m.started).Milliseconds())
 }
 
 // AfterTurn publishes the Replica's state to the connections. The loop calls it after every turn.

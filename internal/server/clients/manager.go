@@ -55,6 +55,7 @@ type Limits struct {
 	Memory           memory.Limit  // the size of the pool
 	NoDataBudget     bool          // the operator has turned it off, and with it the limits on watches
 	ReportTicks      int           // between reports of active sessions to the leader
+	MaxReportGap     time.Duration // the same in real time, for when ticks are late or lost
 }
 
 // Manager owns the client connections of one server. Its methods are safe for concurrent use once

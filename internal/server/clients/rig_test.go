@@ -44,6 +44,9 @@ type rig struct {
 	sockets chan *hookedConn // the server's side of each new connection
 
 	logged, durable uint64 // records
+
+	upstream *upstream       // nil unless it follows
+	sent     replica.Actions // what the other server has yet to get
 }
 
 const smallLimit = 128 << 20
@@ -69,6 +72,9 @@ func inLimitedRig(t *testing.T, limit memory.Limit, test func(r *rig), configure
 			r.m.Wait()
 		}()
 		r.replica.Start(&r.act)
+		if r.replica.Zab().Ensemble().IsVoter(2) {
+			r.startLeader(configure)
+		}
 		r.run(time.Second)
 		require.True(t, r.m.Admits())
 		test(r)
@@ -94,7 +100,7 @@ func newManager(p *replica.Replica, shared *Shared, ports Ports, limit memory.Li
 	times.Init(set)
 	return New(Options{
 		Submitted: func() {}, Auth: noSASL{},
-		Limits: Limits{MaxBuffer: 1 << 20, MaxClientCnxns: 3, HandshakeTimeout: time.Second, Grace: time.Second, MinSessionMs: 1000, ReportTicks: 5, Memory: limit},
+		Limits: Limits{MaxBuffer: 1 << 20, MaxClientCnxns: 3, HandshakeTimeout: time.Second, Grace: time.Second, MinSessionMs: 1000, ReportTicks: 5, MaxReportGap: 7 * tick, Memory: limit},
 		Ports:  ports, Replica: p, Shared: shared, Metrics: set, WriteTimes: times, Logger: slog.New(slog.DiscardHandler),
 	})
 }
@@ -106,6 +112,7 @@ func (noSASL) NewLogin(netip.AddrPort) replica.Login { return nil }
 // settle runs turns until nothing more happens. No time passes.
 func (r *rig) settle() {
 	for {
+		r.loop.BeforeTurn(time.Now())
 		for len(r.loop.Batches()) > 0 {
 			r.loop.Proceed(<-r.loop.Batches(), &r.act)
 		}
@@ -117,7 +124,7 @@ func (r *rig) settle() {
 		r.loop.AfterTurn()
 		r.loop.SweepViews()
 		synctest.Wait()
-		if len(r.loop.Batches()) == 0 && r.durable == r.logged {
+		if !r.upstream.exchange(r) && len(r.loop.Batches()) == 0 && r.durable == r.logged {
 			return
 		}
 	}
@@ -127,10 +134,17 @@ func (r *rig) settle() {
 func (r *rig) run(d time.Duration) {
 	for range d / tick {
 		time.Sleep(tick)
-		r.replica.Tick(&r.act)
-		r.loop.Tick(time.Now(), &r.act)
-		r.settle()
+		if r.upstream != nil {
+			r.upstream.leader.tick()
+		}
+		r.tick()
 	}
+}
+
+func (r *rig) tick() {
+	r.replica.Tick(&r.act)
+	r.loop.Tick(time.Now(), &r.act)
+	r.settle()
 }
 
 func (r *rig) alive(id zab.SessionID) bool {
@@ -142,11 +156,20 @@ func (r *rig) alive(id zab.SessionID) bool {
 type rigHost rig
 
 func (h *rigHost) PutAside(why string)               { h.Fatal(why) }
-func (h *rigHost) Send(*replica.Actions)             {}
-func (h *rigHost) Persist(a *replica.Actions)        { h.logged += uint64(len(a.Persist)) }
 func (h *rigHost) Answer(a *replica.Actions)         { h.loop.Answer(a) }
 func (h *rigHost) Close(*replica.Actions) bool       { return true }
 func (h *rigHost) Clients() ([]zab.SessionID, int64) { return h.loop.Sessions() }
+
+func (h *rigHost) Send(a *replica.Actions) {
+	h.sent.Send = append(h.sent.Send, a.Send...)
+	h.sent.Votes = append(h.sent.Votes, a.Votes...)
+	h.sent.Connect = max(h.sent.Connect, a.Connect)
+}
+
+func (h *rigHost) Persist(a *replica.Actions) {
+	h.logged += uint64(len(a.Persist))
+	h.sent.Send = append(h.sent.Send, a.AfterSync...)
+}
 
 func (h *rigHost) Apply(a *replica.Actions) {
 	h.shared.TreeMu.Lock()

@@ -113,7 +113,6 @@ func TestPauseEndsTheLeaseButNoSession(t *testing.T) {
 	inRig(t, func(r *rig) {
 		c, asking := r.connect(), r.connect()
 		r.run(tick)
-		require.Greater(r, r.loop.reportIn, 1, "the next tick does not renew the lease")
 		time.Sleep(time.Hour)
 
 		late := r.dial()

@@ -42,6 +42,7 @@ type socket struct {
 	timeout    atomic.Int64  // the session timeout, as a time.Duration
 	senders    chan struct{} // see inTurn; may be nil
 	await      bool          // writable waits until the kernel accepts something
+	fresh      atomic.Bool   // the reader has received input, and has not finished with it
 	writeStall stall
 	kernelBuffers
 
@@ -149,6 +150,7 @@ func (k *socket) fill(read func([]byte) (int, error)) error {
 		}
 		return err
 	}
+	k.fresh.Store(true)
 	*k.in = b[:len(b)+n]
 	return nil // the next read returns any error again
 }
@@ -162,6 +164,12 @@ func (k *socket) keep(rest []byte) {
 	}
 	releaseBuffer(k.in)
 	k.in = nil
+}
+
+// inputWaits reports whether input is waiting for this server, rather than for a client that does not
+// read its responses. Any goroutine may call it. It can miss input that is just being read.
+func (k *socket) inputWaits() bool {
+	return (query(k, platform.Unread) > 0 || k.fresh.Load()) && k.writeStall.Load() == 0
 }
 
 // discardInput drops all unhandled input.
