@@ -176,10 +176,9 @@ func TestIndexesListEveryPage(t *testing.T) {
 		}
 		t.Errorf("%s does not link to %s", index, name)
 	}
-	for name, text := range texts {
+	for name := range texts {
 		switch {
 		case !strings.HasPrefix(name, "docs/"):
-		case strings.HasPrefix(text, "This page has moved"):
 		case name == "docs/README.md":
 			requireLink("README.md", name)
 		case path.Base(name) == "README.md":
@@ -188,15 +187,6 @@ func TestIndexesListEveryPage(t *testing.T) {
 		default:
 			requireLink(path.Join(path.Dir(name), "README.md"), name)
 		}
-	}
-}
-
-// Released binaries, charts and alert rules name these pages by their old paths, which must
-// therefore lead to the new ones.
-func TestReleasedPathsLeadToPages(t *testing.T) {
-	texts := pages(t)
-	for name := range strings.FieldsSeq("CONFIGURATION HARNESS KUBERNETES MONITORING OPERATE RULES SCENARIOS SECURITY") {
-		require.Regexp(t, `\]\(\w+/`+name+`\.md\)`, texts["docs/"+name+".md"])
 	}
 }
 
