@@ -162,6 +162,9 @@ func (m *migrateCmd) in(c *cli.Console) error {
 	}
 	r.line("sealed", "ZooKeeper cannot start on this host; its files are in %s", path.Join(h.ZooKeeper[0], plan.Kept))
 	r.line("note", "session passwords are as guessable as ZooKeeper's until quoll migrate finish")
+	r.line("note", "a job that archives version-2 can still succeed, but saves no data: replace it with quoll backup")
+	r.line("note", "deleting version-2 no longer resets this server, and would let ZooKeeper start with an empty tree")
+	r.line("note", "Quoll has no JMX: switch monitors that use it to Prometheus or mntr")
 	return c.Printf("%sStart Quoll now.\n", r.String())
 }
 

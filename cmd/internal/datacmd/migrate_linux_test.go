@@ -301,6 +301,15 @@ func TestMigrateRefusesSwappedArguments(t *testing.T) {
 	}
 }
 
+// The seal is a symbolic link, which tar archives without an error.
+func TestMigrateInWarnsOfOldBackupJobs(t *testing.T) {
+	m := newMachines(t, 1)[0]
+	out := must(t, "migrate", "in", m.zooKeeper, m.quoll)
+	require.Contains(t, out, "can still succeed, but saves no data: replace it with quoll backup")
+	require.Contains(t, out, "deleting version-2 no longer resets this server")
+	require.Contains(t, out, "Quoll has no JMX")
+}
+
 func TestExportDoesNotAdviseRemovingTheSeal(t *testing.T) {
 	m := newMachines(t, 1)[0]
 	must(t, "migrate", "in", m.zooKeeper, m.quoll)
