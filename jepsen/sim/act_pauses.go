@@ -32,6 +32,7 @@ func clientFreeze(n *nemesis, a *Act, _ *server) {
 	}
 	c := idle[w.rnd.IntN(len(idle))]
 	c.silent = true
+	w.record.Conns[c.conn.number].Patient = true // its timers stand still; see checkFrozenHolder
 	c.cancelNext()
 	pauseBurst(n, &Act{N: a.N, ForUs: c.timeoutUs / 5, Other: 3}, c.conn.s)
 
