@@ -101,7 +101,7 @@ groups:
         expr: 'quoll_corrupt_files > 0'
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: '{{ $labels.instance }}: A corrupt log segment or snapshot is not repaired yet, or a data directory was replaced. Do not restart this server; see its log.'}
+        annotations: {summary: '{{ $labels.instance }}: A corrupt log segment or snapshot is not repaired yet, or a data directory was replaced. Read its log before you restart this server.'}
       - alert: QuollBadBlocks
         expr: 'increase(quoll_bad_checksums_total[1d]) + increase(quoll_scrub_errors_total[1d]) > 0'
         for: 0s

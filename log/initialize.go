@@ -47,7 +47,7 @@ func Found(opts Options, z zab.Zxid, write func(io.Writer) error, check func(io.
 // attempt to initialize it at z.
 func (l *Log) ensureUnused(z zab.Zxid) error {
 	dir := l.opts.Dir
-	inv, err := l.takeInventory(dir)
+	inv, err := takeInventory(l.fs, dir)
 	if err != nil {
 		return err
 	}

@@ -10,12 +10,14 @@ import (
 	"syscall"
 
 	"quoll/internal/core/datafiles"
+	"quoll/log/vfs"
 	"quoll/zab"
 )
 
 // inventory lists what Open finds in a directory before it changes anything.
 type inventory struct {
 	dir        string
+	names      []string
 	segments   []uint64 // sequence numbers, ascending
 	snapshots  []zab.Zxid
 	unfinished []string // paths of leftover temporary files
@@ -36,13 +38,13 @@ const zookeeperDir = "version-2"
 const sealedPrefix = zookeeperDir + ".sealed."
 
 // takeInventory lists a directory.
-func (l *Log) takeInventory(dir string) (*inventory, error) {
-	names, err := l.fs.List(dir)
+func takeInventory(disk vfs.FS, dir string) (*inventory, error) {
+	names, err := disk.List(dir)
 	if err != nil {
 		return nil, fmt.Errorf("log: list directory %s: %w", dir, err)
 	}
 
-	inv := &inventory{dir: dir}
+	inv := &inventory{dir: dir, names: names}
 	for _, name := range names {
 		at := path.Join(dir, name)
 		if sequence, ok := parseSegmentName(name); ok {
@@ -64,12 +66,12 @@ func (l *Log) takeInventory(dir string) (*inventory, error) {
 		case abandonedName:
 			inv.abandoned = true
 		case directoriesName:
-			inv.recorded, err = readDirectories(l.fs, dir)
+			inv.recorded, err = readDirectories(disk, dir)
 			if err != nil {
 				return nil, err
 			}
 		case zookeeperDir:
-			zookeeper, err := l.holdsZooKeeper(at)
+			zookeeper, err := holdsZooKeeper(disk, at)
 			if err != nil {
 				return nil, err
 			}
@@ -85,8 +87,8 @@ func (l *Log) takeInventory(dir string) (*inventory, error) {
 }
 
 // holdsZooKeeper reports whether a directory contains ZooKeeper snapshots or logs.
-func (l *Log) holdsZooKeeper(dir string) (bool, error) {
-	names, err := l.fs.List(dir)
+func holdsZooKeeper(disk vfs.FS, dir string) (bool, error) {
+	names, err := disk.List(dir)
 	switch {
 	case errors.Is(err, fs.ErrPermission): // assume that it is ZooKeeper's
 		return true, nil

@@ -1,5 +1,7 @@
 package log
 
+import "quoll/log/vfs"
+
 // Prepare creates the next segment once the current one is half full. One goroutine at a time may
 // call it, concurrently with all other methods. Any error it returns is fatal.
 func (l *Log) Prepare() error {
@@ -9,6 +11,19 @@ func (l *Log) Prepare() error {
 		l.spare, _ = l.createSegment(sequence, l.diskError) // if the disk is still full later, Sync reports it
 	}
 	return l.Err()
+}
+
+// ensureSpare creates the next segment, unless Prepare has and nobody has deleted it since. The
+// caller holds spareMu. failed is as for createSegment.
+func (l *Log) ensureSpare(sequence uint64, failed func(op, name string, err error) error) (err error) {
+	if l.spare != nil {
+		if !vfs.Displaced(l.fs, l.pathOf(fileID{segment: sequence}), l.spare) {
+			return nil
+		}
+		_ = l.spare.Close() // holds no records
+	}
+	l.spare, err = l.createSegment(sequence, failed)
+	return err
 }
 
 // PrepareDue reports whether Prepare has work to do.

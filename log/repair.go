@@ -50,11 +50,9 @@ func (l *Log) Roll() error {
 	if err != nil || !due {
 		return err
 	}
-	if l.spare == nil {
-		l.spare, err = l.createSegment(l.current.sequence+1, nonfatalError)
-		if err != nil {
-			return err
-		}
+	err = l.ensureSpare(l.current.sequence+1, nonfatalError)
+	if err != nil {
+		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -133,7 +131,7 @@ func (l *Log) clearRecovered() error {
 		switch err := l.verify(id, nil); {
 		case isShortage(err):
 			return fmt.Errorf("log: reread %s: %w", l.pathOf(id), err)
-		case err == nil:
+		case err == nil && !l.displaced(l.fs, id):
 			l.mu.Lock()
 			delete(l.findings.corrupt, id)
 			l.mu.Unlock()
@@ -246,7 +244,19 @@ func (l *Log) quarantineSegments(sequences []uint64, quarantine *Options, r *Rep
 	if err != nil { // segments that a purge has left would precede a gap
 		return err
 	}
-	for _, sequence := range sequences {
+
+	// So would those that only a copy of the directory still has.
+	names, err := l.fs.List(l.opts.Dir)
+	if err != nil {
+		return fmt.Errorf("log: list directory %s: %w", l.opts.Dir, err)
+	}
+	var older []uint64
+	for _, name := range names {
+		if sequence, ok := parseSegmentName(name); ok && sequence < sequences[0] {
+			older = append(older, sequence)
+		}
+	}
+	for _, sequence := range append(older, sequences...) {
 		err = l.quarantineFile(fileID{segment: sequence}, quarantine, r)
 		if err != nil {
 			return err

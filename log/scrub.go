@@ -315,6 +315,8 @@ func (l *Log) superseded(id fileID) bool {
 			return false
 		}
 	}
+	l.namesMu.Lock() // a cleanup job sees a new snapshot before publish has listed it
+	defer l.namesMu.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if id.segment == 0 {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -27,42 +26,18 @@ type Pinned struct {
 	roots map[string]*os.Root // by absolute path
 }
 
-// Lock implements FS, and pins the file's directory. A directory may have only one lock.
+// Lock implements FS, and pins the file's directory. The result is a *Pin. A directory may have only
+// one lock.
 func (p *Pinned) Lock(name string) (io.Closer, error) {
-	dir, err := filepath.Abs(filepath.Dir(name))
+	name, err := filepath.Abs(name)
 	if err != nil {
 		return nil, err
 	}
-	root, err := os.OpenRoot(dir)
-	if err != nil {
+	pin := &Pin{disk: p, name: name}
+	if err := pin.Acquire(); err != nil {
 		return nil, err
 	}
-	lock, err := p.osFS.Lock(name)
-	if err != nil {
-		_ = root.Close() // nothing was written
-		return nil, err
-	}
-
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.roots == nil {
-		p.roots = map[string]*os.Root{}
-	}
-	p.roots[dir] = root
-	return pin{p, root, lock}, nil
-}
-
-type pin struct {
-	disk *Pinned
-	root *os.Root
-	lock io.Closer
-}
-
-func (p pin) Close() error {
-	p.disk.mu.Lock()
-	maps.DeleteFunc(p.disk.roots, func(_ string, root *os.Root) bool { return root == p.root })
-	p.disk.mu.Unlock()
-	return errors.Join(p.root.Close(), p.lock.Close())
+	return pin, nil
 }
 
 // Replaced reports whether name is a pinned directory, or is in one, whose path now leads to

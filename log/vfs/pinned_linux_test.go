@@ -116,6 +116,24 @@ func TestPinnedOnMounts(t *testing.T) {
 	exercise(t, disk, "merged/data")
 	require.FileExists(t, "upper/data/sub/dir/kept")
 	require.False(t, disk.Replaced("merged/data"))
+
+	makeDirs(t, "lower/old")
+	require.NoError(t, os.WriteFile("lower/old/LOCK", nil, 0o644))
+	require.NoError(t, os.WriteFile("lower/old/log", nil, 0o644))
+	lock, err := disk.Lock("merged/old/LOCK")
+	require.NoError(t, err)
+	defer lock.Close()
+	file, err := disk.OpenReadWrite("merged/old/log")
+	require.NoError(t, err)
+	defer file.Close()
+	pin := lock.(*vfs.Pin)
+	lost := func() []bool { return []bool{vfs.Displaced(disk, "merged/old/log", file), !pin.Held(), pin.Deleted()} }
+	require.Equal(t, []bool{false, false, false}, lost())
+	require.NoError(t, os.Remove("merged/old/log"))
+	require.NoError(t, os.Remove("merged/old/LOCK"))
+	require.Equal(t, []bool{true, true, false}, lost(), "an empty directory is not a deleted one")
+	require.NoError(t, os.Remove("merged/old"))
+	require.True(t, pin.Deleted())
 }
 
 func TestPinnedOwner(t *testing.T) {

@@ -24,6 +24,9 @@ func TestDirectoriesAreNotCreatedIfDisabled(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, left)
 
+	require.NoError(t, os.WriteFile(logs+"/directories", nil, 0o600)) // the mark on a bare mount point
+	require.Contains(t, clitest.Invoke(t, "", "serve", zooCfg).Err, logs+" is missing or holds no data")
+
 	require.NoError(t, os.Mkdir(logs+"/version-2", 0o700))
 	for range 2 { // the second time, the server's own files suffice
 		s, err := quoll.Start(t.Context(),

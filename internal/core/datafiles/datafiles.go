@@ -32,6 +32,9 @@ const (
 	Checked          = "checked"
 )
 
+// SeedPrefix starts the name of a snapshot that is about to replace all data.
+const SeedPrefix = "seed."
+
 // Dir says which directories may hold a file.
 type Dir string
 

@@ -27,6 +27,10 @@ func CheckDirectories(c *config.Config) error {
 			return err
 		}
 		initialized = initialized || slices.Contains(names, datafiles.Initialize)
+		if !slices.Contains(names, datafiles.Lock) && !slices.Contains(names, datafiles.ServerList) {
+			// By itself, this file is the mark of a server that has lost the volume mounted here.
+			names = slices.DeleteFunc(names, func(name string) bool { return name == datafiles.Directories })
+		}
 		if err != nil || (!initialized && !slices.ContainsFunc(names, showsUse)) {
 			return fmt.Errorf("%s is missing or holds no data, and datadir.autocreate is false: "+
 				"mount it or correct the path; for a new disk, create the directory %s", dir, path.Join(dir,

@@ -24,7 +24,7 @@ import (
 
 // seedPrefix, followed by the seed's epoch, names a complete snapshot that is about to replace all
 // data. Renaming a file to it is the commit point of Install.
-const seedPrefix = "seed."
+const seedPrefix = datafiles.SeedPrefix
 
 func parseSeedName(name string) (zab.Epoch, bool) {
 	number, ok := strings.CutPrefix(name, seedPrefix)

@@ -17,7 +17,7 @@ import (
 	"quoll/transport/client"
 )
 
-// A running server creates nothing in a directory that has replaced its own, loses no acknowledged
+// A running server only marks a directory that has replaced its own, loses no acknowledged
 // write, and does not restart there. This runs in real time, because the log waits under a mutex,
 // which stops a bubble's clock.
 func TestReplacedDirectory(t *testing.T) {
@@ -47,7 +47,7 @@ func TestReplacedDirectory(t *testing.T) {
 			require.NoError(t, os.Rename(dir, dir+".moved"))
 			require.NoError(t, os.Mkdir(dir, 0o755))
 			putBack := func() {
-				require.NoError(t, os.RemoveAll(dir))
+				require.NoError(t, os.Rename(dir, dir+".stray"))
 				require.NoError(t, os.Rename(dir+".moved", dir))
 			}
 
@@ -70,9 +70,6 @@ func TestReplacedDirectory(t *testing.T) {
 			require.Equal(t, hangs, len(acknowledged) < writes)
 			await(func(n numbers) bool { return n["quoll_corrupt_files"] == 1 })
 			require.Len(t, logged.with("dir="+dir+" mount="), 1)
-			created, err := os.ReadDir(dir)
-			require.NoError(t, err)
-			require.Empty(t, created)
 
 			if c.comesBack {
 				putBack()
@@ -125,28 +122,6 @@ func TestSwappedCopy(t *testing.T) {
 			crash(s)
 		}
 	}
-}
-
-// A stale copy is marked while the server runs, because it may never stop cleanly.
-func TestSwappedCopyWithoutShutdown(t *testing.T) {
-	t.Parallel()
-	dir := filepath.Join(t.TempDir(), "data")
-	cfg := quoll.Config{DataDir: dir, ClientAddress: "127.0.0.1:0", PreAllocSize: 1 << 20}
-	_, session := startWithSession(t, cfg)
-	_ = exec.Command("cp", "-R", dir, dir+".copy").Run() // a temporary file may vanish meanwhile
-	_, err := session.Create(t.Context(), "/a", nil, nil, persistent)
-	require.NoError(t, err)
-	copied, err := os.ReadFile(dir + ".copy/directories")
-	require.NoError(t, err)
-
-	require.NoError(t, os.Rename(dir, dir+".moved"))
-	require.NoError(t, os.Rename(dir+".copy", dir))
-	require.Eventually(t, func() bool {
-		now, failed := os.ReadFile(dir + "/directories")
-		return failed == nil && string(now) != string(copied)
-	}, time.Minute, 10*time.Millisecond)
-	_, err = server.Start(t.Context(), cfg)
-	require.ErrorContains(t, err, "already durable")
 }
 
 func startWithSession(t *testing.T, cfg quoll.Config) (*server.Server, *client.Client) {

@@ -25,7 +25,17 @@ func (t *Tracker) record(l *membership.List) {
 	default:
 		t.toSave.offer(list)
 	}
+	t.remembered = &list
 	t.toRemember.offer(list)
+}
+
+// Rewrite writes the serverlist and lastservers files again, because they may have been deleted.
+func (t *Tracker) Rewrite() {
+	t.toNotes.offered = ""
+	t.toNotes.offer(t.notes)
+	if t.remembered != nil {
+		t.toRemember.offer(*t.remembered)
+	}
 }
 
 // dynamicList returns the servers of l with the addresses that this server uses.

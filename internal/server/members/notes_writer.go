@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"syscall"
 	"time"
@@ -16,8 +17,8 @@ import (
 // diskFullRetry is the interval between attempts to write the notes to a full disk.
 const diskFullRetry = time.Second
 
-// notesWriter writes the serverlist file off the event loop. It waits for a full disk, and any other
-// error stops the server, as for the log (R20).
+// notesWriter writes the serverlist file off the event loop. It waits for a full disk or a deleted
+// directory, and any other error stops the server, as for the log (R20).
 type notesWriter struct {
 	disk   vfs.FS
 	dir    string
@@ -45,7 +46,7 @@ func (w *notesWriter) offer(n startup.Notes) {
 }
 
 func (w *notesWriter) run(ctx context.Context) {
-	var retry <-chan time.Time // nil unless the disk is full
+	var retry <-chan time.Time // nil unless the last write failed
 	for {
 		select {
 		case <-ctx.Done():
@@ -63,6 +64,8 @@ func (w *notesWriter) run(ctx context.Context) {
 				w.logger.Error("dataDir is full: until space is freed, this server does not consent to an edited "+
 					"server list, nor take part in an epoch that began after the loss of most disks", "err", err)
 			}
+			retry = time.After(diskFullRetry)
+		case errors.Is(err, fs.ErrNotExist): // someone is deleting files, so memory may hold the only copy
 			retry = time.After(diskFullRetry)
 		default:
 			w.unsaved = nil

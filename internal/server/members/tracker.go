@@ -52,6 +52,8 @@ type Tracker struct {
 	toRemember listWriter  // writes lastservers
 	toNotes    notesWriter // writes serverlist
 	warned     warnings
+
+	remembered *config.DynamicList // the last one for lastservers, or nil
 }
 
 // redialMs is the time within which the members of an ensemble dial a server that has come back.

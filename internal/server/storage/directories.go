@@ -2,13 +2,16 @@ package storage
 
 import (
 	"context"
+	"errors"
 	"io"
 	"io/fs"
 	"log/slog"
 	"maps"
 	"path"
+	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"quoll/log/vfs"
@@ -19,7 +22,8 @@ const identityInterval = time.Second
 
 // Directories is the real file system as a server uses it. vfs.Pinned keeps all I/O in the
 // directories that the server has locked. While one of them is not at its path, a restart would not
-// find it, so Directories raises the alarm and lets no file be created in it.
+// find it, so Directories raises the alarm and lets no file be created in it. If it was deleted or
+// emptied, and the log cannot adopt what is there now, Directories lets nothing be changed.
 //
 // It is safe for concurrent use. A nil Directories stands for a simulated disk, on which nothing is
 // ever replaced.
@@ -28,14 +32,17 @@ type Directories struct {
 	ctx    context.Context
 	logger *slog.Logger
 
+	scrub   atomic.Pointer[scrubber] // nil until the log is open
+	adopted atomic.Bool              // see log.CheckDirectory; cleared by Store.Tick
+
 	mu     sync.Mutex
 	mounts map[string]string // the mount point of each directory when it was locked
-	alarms map[string]bool   // the directories that the last check found replaced
+	alarms map[string]string // the directories that failed their last check, and why
 }
 
 // NewDirectories returns a Directories that stops waiting when ctx ends.
 func NewDirectories(ctx context.Context, logger *slog.Logger) *Directories {
-	return &Directories{ctx: ctx, logger: logger, mounts: map[string]string{}, alarms: map[string]bool{}}
+	return &Directories{ctx: ctx, logger: logger, mounts: map[string]string{}, alarms: map[string]string{}}
 }
 
 // Lock implements vfs.FS.
@@ -50,17 +57,60 @@ func (d *Directories) Lock(name string) (io.Closer, error) {
 
 // Create implements vfs.FS. In a replaced directory it blocks, like a disk that hangs.
 func (d *Directories) Create(name string) (vfs.File, error) {
-	for d.check(name) != nil {
-		if sleep(d.ctx, identityInterval) != nil {
-			return nil, &fs.PathError{Op: "create", Path: name, Err: vfs.ErrReplaced}
+	dir := path.Dir(name)
+	for raced := false; ; raced = true {
+		for d.check(dir) != nil {
+			if sleep(d.ctx, identityInterval) != nil {
+				return nil, &fs.PathError{Op: "create", Path: name, Err: vfs.ErrReplaced}
+			}
+		}
+		file, err := d.Pinned.Create(name)
+		if raced || !errors.Is(err, fs.ErrNotExist) { // otherwise it was deleted just after the check
+			return file, err
 		}
 	}
-	return d.Pinned.Create(name)
+}
+
+// OpenReadWrite implements vfs.FS.
+func (d *Directories) OpenReadWrite(name string) (vfs.File, error) {
+	if err := d.awaitOwnership("open", name); err != nil {
+		return nil, err
+	}
+	return d.Pinned.OpenReadWrite(name)
+}
+
+// Rename implements vfs.FS.
+func (d *Directories) Rename(oldName, newName string) error {
+	if err := d.awaitOwnership("rename", oldName); err != nil {
+		return err
+	}
+	return d.Pinned.Rename(oldName, newName)
+}
+
+// Remove implements vfs.FS.
+func (d *Directories) Remove(name string) error {
+	if err := d.awaitOwnership("remove", name); err != nil {
+		return err
+	}
+	return d.Pinned.Remove(name)
+}
+
+// awaitOwnership blocks while name could be someone else's file. In a directory that was only moved,
+// it is still ours.
+func (d *Directories) awaitOwnership(op, name string) error {
+	for {
+		if err := d.check(path.Dir(name)); err == nil || errors.Is(err, vfs.ErrReplaced) {
+			return nil
+		}
+		if sleep(d.ctx, identityInterval) != nil {
+			return &fs.PathError{Op: op, Path: name, Err: vfs.ErrReplaced}
+		}
+	}
 }
 
 // Await blocks until all directories are in place. It fails if the server stops first.
 func (d *Directories) Await() error {
-	for d != nil && !d.checkAll() {
+	for !d.checkAll() {
 		if sleep(d.ctx, identityInterval) != nil {
 			return vfs.ErrReplaced
 		}
@@ -77,53 +127,83 @@ func (d *Directories) AwaitExit(cause error) {
 	}
 }
 
-// check fails, and raises the alarm, if name is a replaced directory or is in one.
-func (d *Directories) check(name string) error {
-	if d == nil || !d.Replaced(name) {
+// check fails if no file may be created in dir. It updates the alarm, after the log has marked what
+// is at that path.
+func (d *Directories) check(dir string) (err error) {
+	if d == nil {
 		return nil
 	}
-	d.checkAll()
-	return vfs.ErrReplaced
+	dir = d.lockedAs(dir)
+	if s := d.scrub.Load(); s != nil {
+		var adopted bool
+		adopted, err = s.log.CheckDirectory(dir, s.check(nil))
+		if adopted {
+			d.adopted.Store(true)
+			d.logger.Warn("directory or its LOCK file was deleted: this server has locked it again, and rewrites "+
+				"its data, but not myid; "+stopFirst, "dir", dir)
+		}
+	}
+	if err == nil && d.Replaced(dir) {
+		err = vfs.ErrReplaced
+	}
+	d.setAlarm(dir, err)
+	return err
+}
+
+// lockedAs returns the spelling under which dir was locked, or dir if it was not.
+func (d *Directories) lockedAs(dir string) string {
+	want, _ := filepath.Abs(dir) // fails only without a working directory
+	for _, locked := range d.locked() {
+		if full, err := filepath.Abs(locked); err == nil && full == want {
+			return locked
+		}
+	}
+	return dir
+}
+
+func (d *Directories) locked() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Sorted(maps.Keys(d.mounts))
 }
 
 // checkAll updates the alarms, and reports whether all directories are in place.
 func (d *Directories) checkAll() bool {
-	d.mu.Lock()
-	mounts := maps.Clone(d.mounts) // stat may hang, and must not hold up the metrics
-	d.mu.Unlock()
-
+	if d == nil {
+		return true
+	}
 	inPlace := true
-	for dir, mount := range mounts {
-		replaced := d.Replaced(dir)
-		d.setAlarm(dir, mount, replaced)
-		inPlace = inPlace && !replaced
+	for _, dir := range d.locked() {
+		inPlace = d.check(dir) == nil && inPlace
 	}
 	return inPlace
 }
 
-func (d *Directories) setAlarm(dir, mount string, replaced bool) {
+const stopFirst = "stop a server before you wipe its data or roll it back"
+
+func (d *Directories) setAlarm(dir string, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	mount, locked := d.mounts[dir]
 	switch {
-	case replaced && !d.alarms[dir]:
-		d.alarms[dir] = true
+	case err != nil && locked && d.alarms[dir] != err.Error():
+		d.alarms[dir] = err.Error()
+		remedy := "its data may now be only in memory, so provide an empty, writable directory before any restart"
+		if errors.Is(err, vfs.ErrReplaced) {
+			remedy = "put the original back, and if this alarm outlasts a remount, as with FUSE, restart the server"
+		}
 		d.logger.Error("directory was replaced or unmounted: this server creates no file in it, and writes hang "+
-			"once the log needs one; check the mount, and put the original directory back before any restart",
-			"dir", dir, "mount", mount)
-	case !replaced && d.alarms[dir]:
+			"once the log needs one; "+remedy+"; "+stopFirst, "dir", dir, "mount", mount, "why", err)
+	case err == nil && d.alarms[dir] != "":
 		delete(d.alarms, dir)
 		d.logger.Info("directory is back", "dir", dir)
 	}
 }
 
-// watchDirectories keeps the alarms current on a server that creates no files. It marks a copy that
-// was swapped in, in case the server does not stop cleanly.
-func (s *Store) watchDirectories(ctx context.Context) {
-	for s.dirs != nil && sleep(ctx, identityInterval) == nil {
-		s.dirs.checkAll()
-		for _, dir := range s.ReplacedDirectories() {
-			_ = s.writer.log.MarkCopy(dir) // the alarm is raised, and the next round tries again
-		}
+// watch keeps the marks and alarms current on a server that creates no files.
+func (d *Directories) watch(ctx context.Context) {
+	for d != nil && sleep(ctx, identityInterval) == nil {
+		d.checkAll()
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll/config"
+	"quoll/log"
 	"quoll/log/vfs"
 )
 
@@ -25,7 +26,7 @@ func TestReplacedDirectoryFailsSnapshotsAndDelaysTheExit(t *testing.T) {
 		dirs.AwaitExit(errDisk)
 
 		require.NoError(t, os.Rename(dir, dir+".moved"))
-		s := New(nil, Options{Config: &config.Config{DataDir: dir}, Directories: dirs})
+		s := New(new(log.Log), Options{Config: &config.Config{DataDir: dir}, Directories: dirs})
 		require.ErrorIs(t, s.create(1, nil), vfs.ErrReplaced)
 		require.ErrorIs(t, s.ReceiveSnapshot(1, 0, strings.NewReader("")), vfs.ErrReplaced)
 		require.Equal(t, []string{dir}, s.ReplacedDirectories())

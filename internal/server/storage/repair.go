@@ -72,6 +72,10 @@ func (s *Store) tickRepair(now time.Time) {
 	if h.Suspects {
 		flow.Signal(s.scrub.suspects)
 	}
+	if s.dirs != nil && s.dirs.adopted.Swap(false) {
+		s.repairs = repairSchedule{} // earlier failures say nothing about this directory
+		opts.Adopted()
+	}
 	if s.failed {
 		s.repairs.alarms = 0 // they still need their snapshot
 	}
@@ -98,7 +102,10 @@ func (s *Store) CorruptFiles() int64 {
 // roll ends the current segment if it is corrupt. If it cannot create another, it leaves that to the
 // next repair, because writes can continue in the space that the segment has reserved.
 func (w *writer) roll(ctx context.Context) error {
-	err := w.log.Roll()
+	err := w.opts.Directories.check(w.opts.Config.DataLogDir)
+	if err == nil {
+		err = w.log.Roll()
+	}
 	if err != nil && w.log.Err() == nil {
 		w.opts.Logger.Error("cannot end the corrupt file that the log is written to", "err", err)
 		return nil

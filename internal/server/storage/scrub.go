@@ -2,6 +2,8 @@ package storage
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
@@ -81,8 +83,12 @@ func (s *scrubber) check(pace func(bytes int) error) log.Check {
 		Pace: pace,
 		Corrupt: func(path string, err error) {
 			s.opts.Metrics.BadChecksums.Add(1)
+			advice := "check the disk"
+			if errors.Is(err, fs.ErrNotExist) {
+				advice = stopFirst
+			}
 			s.opts.Logger.Error("corrupt file: this server replaces it with a snapshot from memory; "+
-				"do not restart it until it has, and check the disk", "file", path, "err", err)
+				"do not restart it until it has, and "+advice, "file", path, "err", err)
 		},
 		Unreadable: func(path string, err error) {
 			s.opts.Metrics.ScrubErrors.Add(1)

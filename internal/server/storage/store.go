@@ -8,7 +8,7 @@
 //   - A failed write or fsync is fatal (R20). A full disk is not: the writer retries, and
 //     acknowledges nothing until it succeeds.
 //   - Files are written only in the directories that the server opened, whatever their paths lead
-//     to later.
+//     to later. The exceptions are those of log.CheckDirectory.
 //   - Transactions that are not yet durable occupy a bounded amount of memory. At the bound, Admit
 //     applies backpressure to the links.
 //   - The tree may be ahead of the durable log, but snapshots and the commit position never are
@@ -38,8 +38,8 @@ import (
 	"quoll/zab"
 )
 
-// Options connects a Store to its server. All callbacks but Live run on background
-// goroutines.
+// Options connects a Store to its server. All callbacks but Live and Adopted run on
+// background goroutines.
 type Options struct {
 	Config     *config.Config // for the data directory and the snapshot and purge settings
 	Tree       tree.Options   // for the trees of received snapshots
@@ -53,6 +53,8 @@ type Options struct {
 
 	// Live returns the tree that transactions are applied to. Only the event loop calls it.
 	Live func() *tree.Tree
+	// Adopted reports that the small files in the directories may have been deleted.
+	Adopted func()
 	// Send sends a message whose records have become durable.
 	Send func(zab.Envelope)
 	// Synced reports that Durable has something new. No lock is held, so it may run a turn.
@@ -92,6 +94,9 @@ func New(l *log.Log, opts Options) *Store {
 	s.writer.init(l, &opts)
 	s.snapshotter.init(l, &opts)
 	s.scrub.init(l, &opts)
+	if s.dirs != nil {
+		s.dirs.scrub.Store(&s.scrub)
+	}
 	return s
 }
 
@@ -103,7 +108,7 @@ func (s *Store) Run(ctx context.Context) {
 	wg.Go(func() { s.commits.run(ctx, &s.end) })
 	wg.Go(func() { s.scrub.scrubDaily(ctx) })
 	wg.Go(func() { s.scrub.checkSuspects(ctx) })
-	wg.Go(func() { s.watchDirectories(ctx) })
+	wg.Go(func() { s.dirs.watch(ctx) })
 	s.snapshotter.run(ctx, &s.end)
 	wg.Wait()
 }
@@ -145,4 +150,5 @@ func (s *Store) Flush() {
 	if txn := s.commits.next(); s.drain() || txn.Zxid <= s.end.zxid {
 		s.commits.record(txn)
 	}
+	s.dirs.checkAll() // marks what was deleted or replaced since the last check
 }

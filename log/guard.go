@@ -1,0 +1,239 @@
+package log
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+
+	"quoll/log/vfs"
+)
+
+// This file notices that a directory no longer holds what a restart needs, so that the only copy
+// may be in memory. It first marks the directory with the log's position, which makes a start refuse
+// it. It then passes the missing files to repair.go. ownership.go decides where either is allowed.
+
+// errOtherFile matches fs.ErrNotExist, because the open file is as good as deleted.
+var errOtherFile = fmt.Errorf("another file has taken its name: %w", fs.ErrNotExist)
+
+// guard watches one pinned directory.
+type guard struct {
+	dir       string
+	tolerated foreignSigns // those that Open found there
+
+	mu       sync.Mutex // lock it before Log.mu, and never with that of another guard
+	pin      *vfs.Pin
+	adopting bool // its lock was retaken, but it is not marked yet
+	rejected bool // by the last check
+}
+
+// guardDirectories sets up the guards. found is in the order of the locks.
+func (l *Log) guardDirectories(found ...*inventory) {
+	l.guards = map[string]*guard{}
+	for i, lock := range l.locks {
+		if pin, ok := lock.(*vfs.Pin); ok {
+			l.guards[found[i].dir] = &guard{dir: found[i].dir, pin: pin, tolerated: l.foreignSignsIn(found[i])}
+		}
+	}
+}
+
+// CheckDirectory checks that a restart would find this log's files in dir, which is Options.Dir or
+// Options.SnapDir. If not, it marks the directory, and reports the missing files to c.Corrupt or to
+// the next CheckSuspects. It adopts the successor of a deleted directory, or retakes a deleted lock,
+// and then returns true: the caller's own files may be gone too.
+//
+// After an error, the caller must keep the log from changing dir until a later check succeeds. With
+// vfs.ErrReplaced, the original exists elsewhere, and only new files must wait.
+//
+// It does nothing unless the log is on a vfs.Pinned. It is safe for concurrent use, even from within
+// an operation of that file system.
+func (l *Log) CheckDirectory(dir string, c Check) (adopted bool, err error) {
+	g := l.guards[path.Clean(dir)]
+	if g == nil || !l.onDisk() {
+		return false, nil
+	}
+	g.mu.Lock()
+	intact := !g.rejected && l.intact(g)
+	g.mu.Unlock()
+	if intact {
+		return false, nil
+	}
+
+	partner, err := l.examinePartner(g)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if err == nil {
+		err = l.reclaim(g, partner)
+	}
+	g.rejected = err != nil
+	switch {
+	case g.movedAway():
+		return false, vfs.ErrReplaced
+	case err != nil:
+		return false, err
+	}
+
+	l.reportMissing(g, c)
+	adopted, g.adopting = g.adopting, false
+	return adopted, nil
+}
+
+// onDisk reports whether the log is open, and is the one that its directories are meant to hold.
+func (l *Log) onDisk() bool {
+	if deferred, ok := l.fs.(*vfs.Deferred); ok && !deferred.Committed() {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.segments) > 0 && !l.provisional.Load()
+}
+
+// movedAway reports whether the directory was renamed or detached, and so may return.
+func (g *guard) movedAway() bool { return g.pin.Replaced() && !g.pin.Deleted() }
+
+func (l *Log) intact(g *guard) bool {
+	return !g.pin.Replaced() && g.pin.Held() && len(l.missingFiles(g.dir)) == 0
+}
+
+// partnerState describes the log's other directory. Its zero value also stands for none.
+type partnerState struct{ intact, outdated bool }
+
+// examinePartner fails if the other directory holds foreign data. The two belong together: a
+// restore leaves its log directory empty.
+func (l *Log) examinePartner(g *guard) (partnerState, error) {
+	partner := l.guards[l.opts.Dir]
+	if partner == g {
+		partner = l.guards[l.opts.SnapDir]
+	}
+	if partner == g {
+		return partnerState{}, nil
+	}
+
+	partner.mu.Lock()
+	defer partner.mu.Unlock()
+	if l.intact(partner) {
+		return partnerState{intact: true}, nil
+	}
+	found, err := l.examine(partner)
+	if errors.Is(err, errForeign) {
+		return partnerState{}, err
+	}
+	return partnerState{outdated: found.outdated}, nil
+}
+
+// reclaim marks the directory at g's path if it is ours, and locks it if the log can continue there.
+func (l *Log) reclaim(g *guard, partner partnerState) error {
+	found, err := l.examine(g)
+	if err != nil {
+		return err
+	}
+	if found.copied {
+		l.copyMayBeCurrent.Store(true) // before the mark reads the position
+	}
+
+	switch {
+	case g.movedAway():
+		if g.dir != l.opts.Dir && partner.intact && found.recorded == nil {
+			return vfs.ErrReplaced // the log shows a start which snapshots are missing, and where they were
+		}
+		err = vfs.ErrReplaced
+	case found.outdated, partner.outdated:
+		err = fmt.Errorf("%s holds a copy that lacks the log's open segment", l.opts.Dir)
+	case g.pin.Replaced() || !g.pin.Held():
+		err = g.pin.Acquire()
+		g.adopting = g.adopting || err == nil
+	}
+	if err != nil {
+		if !errors.Is(err, vfs.ErrLocked) {
+			_ = l.markDirectory(g.dir, found.recorded) // the next check tries again
+		}
+		return err
+	}
+
+	// This write also proves that a new segment can be created, which would otherwise be fatal. The
+	// log copes with a full disk, and must be able to purge it.
+	err = l.markDirectory(g.dir, nil)
+	if err != nil && !isFull(err) {
+		return err
+	}
+	if g.adopting {
+		return l.distrustSnapshots(found.inventory)
+	}
+	return nil
+}
+
+// distrustSnapshots deals with snapshots that may have been copied only in part.
+func (l *Log) distrustSnapshots(found *inventory) error {
+	for _, name := range found.unfinished {
+		if strings.Contains(path.Base(name), "."+snapshotPrefix) { // the snapshot in progress would publish it
+			if err := vfs.OS().Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+		}
+	}
+	for _, z := range found.snapshots[max(0, len(found.snapshots)-scrubbedSnapshots):] {
+		l.suspect(fileID{snapshot: z}, nil)
+	}
+	return nil
+}
+
+// neededFiles returns the files that a restart loads from dir, the open segment first.
+func (l *Log) neededFiles(dir string) (files []fileID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	z := l.newestSnapshot()
+	if dir == l.opts.Dir {
+		for _, s := range slices.Backward(l.segments[l.coveredSegments(z):]) {
+			files = append(files, fileID{segment: s.sequence})
+		}
+	}
+	if dir == l.opts.SnapDir && z != 0 {
+		files = append(files, fileID{snapshot: z})
+	}
+	return files
+}
+
+func (l *Log) missingFiles(dir string) []fileID {
+	return slices.DeleteFunc(l.neededFiles(dir), func(id fileID) bool {
+		if id.segment != 0 {
+			return !l.displaced(l.fs, id)
+		}
+		_, err := l.fs.Stat(l.pathOf(id))
+		return !errors.Is(err, fs.ErrNotExist)
+	})
+}
+
+// displaced reports whether id is a segment of the log whose name on disk no longer leads to it.
+func (l *Log) displaced(disk vfs.FS, id fileID) bool {
+	l.mu.Lock()
+	s := l.segmentAt(id.segment)
+	l.mu.Unlock()
+	return s != nil && vfs.Displaced(disk, l.pathOf(id), s.file)
+}
+
+// reportMissing schedules the repair of the files that are missing from g's directory.
+func (l *Log) reportMissing(g *guard, c Check) {
+	for _, id := range l.missingFiles(g.dir) {
+		_, gone := l.fs.Stat(l.pathOf(id))
+		why := cmp.Or(gone, errOtherFile)
+
+		// Any other file may have been superseded meanwhile, which CheckSuspects finds out.
+		l.mu.Lock()
+		certain := id.segment == l.current.sequence || (id.segment != 0 && gone == nil)
+		report := certain && l.holds(id) && !l.findings.isCorrupt(id)
+		if report {
+			l.findings.noteCorrupt(id, why)
+		}
+		l.mu.Unlock()
+
+		if report {
+			c.Corrupt(l.pathOf(id), why)
+		} else {
+			l.suspect(id, nil)
+		}
+	}
+}
