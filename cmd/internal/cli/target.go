@@ -87,10 +87,9 @@ func (t *Target) Within(c *Console, limit time.Duration, f func(ctx context.Cont
 		return err
 	}
 	err = f(ctx, s)
-	// Always close the session, so that a polling script does not leak one per call.
-	if left := t.Close(ctx, s); err == nil {
-		err = left
-	}
+	// Always close the session, so that a polling script does not leak one per call. If that fails,
+	// the session expires, and the result of f stands.
+	_ = t.Close(ctx, s)
 	return c.Explain(t, err)
 }
 

@@ -27,9 +27,7 @@ func (cmd *oneShot[V]) Run(c *cli.Console) error {
 	if err == nil {
 		err = s.linger()
 	}
-	if closing := s.close(); err == nil {
-		err = closing
-	}
+	s.warn(s.close())
 	return c.Explain(&s.target, err)
 }
 

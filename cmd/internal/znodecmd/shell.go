@@ -44,7 +44,8 @@ func (cmd *shellCmd) Run(c *cli.Console) error {
 		}
 		return nil
 	})
-	return errors.Join(err, s.close())
+	s.warn(s.close())
+	return err
 }
 
 // atLine adds the number of a line of input to an error.
@@ -219,7 +220,8 @@ type quitCmd struct{ offline }
 
 func (*quitCmd) run(ctx context.Context, s *session) error {
 	s.quitting = true
-	return (&closeCmd{}).run(ctx, s)
+	s.warn((&closeCmd{}).run(ctx, s))
+	return nil
 }
 
 // historyCmd lists the last eleven lines, as zkCli.sh does.

@@ -1,7 +1,6 @@
 package znodecmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -160,7 +159,8 @@ func (w *watchCmd) Run(c *cli.Console) error {
 	err = w.print(c, sessions)
 	closing, cancel := context.WithTimeout(context.WithoutCancel(c.Ctx), w.Timeout)
 	defer cancel()
-	return c.Explain(&w.Target, cmp.Or(err, sessions.Close(closing)))
+	_ = sessions.Close(closing) // a session that cannot be closed expires
+	return c.Explain(&w.Target, err)
 }
 
 // print prints the changes until the command is interrupted.
