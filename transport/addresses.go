@@ -2,6 +2,7 @@ package transport
 
 import (
 	"sync"
+	"time"
 
 	"quoll/zab"
 )
@@ -12,10 +13,21 @@ const maxGuests = 256
 // addressBook holds the members' addresses for one port. A peer that connects but is not a member
 // is a guest: it can reach this server, but cannot be dialed.
 type addressBook struct {
-	mu        sync.Mutex
-	addresses map[zab.ServerID]string
-	guests    int // number of connections of guests
+	mu     sync.Mutex
+	routes map[zab.ServerID]route
+	guests int // number of connections of guests
 }
+
+// route is how one port of a member is reached.
+type route struct {
+	primary  string
+	fallback string // "" if there is none
+
+	onFallback    bool      // the last successful dial used the fallback
+	primaryFailed time.Time // when the primary last had a chance, and did not work
+}
+
+func (r route) sameAddresses(o route) bool { return r.primary == o.primary && r.fallback == o.fallback }
 
 func newAddressBook(members []Address, of func(Address) string) *addressBook {
 	c := &addressBook{}
@@ -25,20 +37,50 @@ func newAddressBook(members []Address, of func(Address) string) *addressBook {
 
 // set replaces the addresses. of picks the one of this port.
 func (c *addressBook) set(members []Address, of func(Address) string) {
-	addresses := make(map[zab.ServerID]string, len(members))
+	routes := make(map[zab.ServerID]route, len(members))
 	for _, a := range members {
-		addresses[a.ID] = of(a)
+		if earlier := routes[a.ID].primary; earlier != of(a) {
+			routes[a.ID] = route{primary: of(a), fallback: earlier}
+		}
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.addresses = addresses
+	for id, old := range c.routes {
+		if routes[id].sameAddresses(old) {
+			routes[id] = old
+		}
+	}
+	c.routes = routes
 }
 
-// address returns the host:port of a member, and "" for others.
-func (c *addressBook) address(id zab.ServerID) string {
+// route returns the route to a member. Others have no primary address.
+func (c *addressBook) route(id zab.ServerID) route {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.addresses[id]
+	return c.routes[id]
+}
+
+// update changes the route to a member. It returns false if the addresses are no longer those of old.
+func (c *addressBook) update(id zab.ServerID, old route, change func(*route)) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r := c.routes[id]
+	if !r.sameAddresses(old) {
+		return false
+	}
+	change(&r)
+	c.routes[id] = r
+	return true
+}
+
+// address returns the host:port in use for a member, and "" for others.
+func (c *addressBook) address(id zab.ServerID) string {
+	r := c.route(id)
+	if r.onFallback {
+		return r.fallback
+	}
+	return r.primary
 }
 
 func (c *addressBook) member(id zab.ServerID) bool { return c.address(id) != "" }
@@ -47,8 +89,8 @@ func (c *addressBook) member(id zab.ServerID) bool { return c.address(id) != "" 
 func (c *addressBook) members() (ids []zab.ServerID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for id, address := range c.addresses {
-		if address != "" {
+	for id, r := range c.routes {
+		if r.primary != "" {
 			ids = append(ids, id)
 		}
 	}
@@ -60,7 +102,7 @@ func (c *addressBook) addGuest(id zab.ServerID) (guest bool, r *refusal) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case c.addresses[id] != "":
+	case c.routes[id].primary != "":
 		return false, nil
 	case c.guests >= maxGuests:
 		return false, refuse(causeBusy, "too many connections from unknown peers: the limit is %d", maxGuests)

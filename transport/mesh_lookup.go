@@ -57,8 +57,11 @@ func (p *meshPeer) handleLookup(a Address) {
 		m.mu.Lock()
 		members := m.members
 		m.mu.Unlock()
-		if i := slices.IndexFunc(members, func(member Address) bool { return member.ID == a.ID && member.Link != "" }); i >= 0 {
-			p.sendLookup(func(l *lookups) { l.response = members[i] })
+		for _, member := range slices.Backward(members) { // an earlier entry is only a fallback
+			if member.ID == a.ID && member.Link != "" {
+				p.sendLookup(func(l *lookups) { l.response = member })
+				break
+			}
 		}
 		return
 	}

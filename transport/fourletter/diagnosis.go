@@ -37,6 +37,10 @@ type Diagnosis struct {
 	// Loopback is true if the peer ports are bound to a loopback address while another member's
 	// address is not one. v0.6.0 and earlier omit it.
 	Loopback bool `json:"loopback,omitempty"`
+
+	// ServerList compares the configured server list with the membership: "matches", "other addresses"
+	// if nothing else differs, or "differs". v0.7.0 and earlier omit it.
+	ServerList string `json:"server_list,omitempty"`
 }
 
 // HeldBack is a voter that outranks the leader, but does not get the leadership.

@@ -111,7 +111,7 @@ func (a *Authenticator) Run(ctx context.Context) {
 }
 
 // SetPeers replaces the servers whose certificates and Kerberos principals are accepted, and
-// requests a ticket for each of them before it is dialed.
+// requests a ticket for each of them before it is dialed. A server with two addresses is listed twice.
 func (a *Authenticator) SetPeers(servers []config.ServerSpec) {
 	hosts := make([]string, len(servers))
 	for i := range servers {

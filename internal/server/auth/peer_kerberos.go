@@ -7,14 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"quoll/config"
+	"quoll/internal/peers"
 	"quoll/kerberos"
 	"quoll/sasl"
 	"quoll/transport"
@@ -32,11 +31,11 @@ const (
 
 // peerKerberos authenticates servers to each other with Kerberos.
 type peerKerberos struct {
-	service  *kerberos.Service                       // verifies the peers' tickets
-	tickets  *kerberos.OwnTickets                    // this server's tickets for its peers
-	pattern  string                                  // quorum.auth.kerberos.servicePrincipal
-	services atomic.Pointer[map[zab.ServerID]string] // each peer's service principal
-	hosts    func() []string                         // the ensemble's host names
+	service  *kerberos.Service    // verifies the peers' tickets
+	tickets  *kerberos.OwnTickets // this server's tickets for its peers
+	pattern  string               // quorum.auth.kerberos.servicePrincipal
+	services peerServices         // the peers' service principals
+	hosts    func() []string      // the ensemble's host names
 }
 
 // openPeerKerberos loads the keytabs for accepting peers and for dialing them.
@@ -62,13 +61,14 @@ func (a *Authenticator) openPeerKerberos(cfg *config.Config, f *jaasFile, inboun
 		return f.errorf("cannot use section %q: %v", outbound.Name, err)
 	}
 
+	l.services.tickets = l.tickets
 	a.peerTickets = l
 	a.peers = transport.Logins{
 		Mechanism: kerberos.PeerMechanism,
 		MaxToken:  kerberos.MaxToken,
 		Accept:    l.accept,
 		LogIn:     l.logIn,
-		Refused:   l.refused,
+		Refused:   l.services.refused,
 		Advice:    "it must present a Kerberos ticket issued to a server of this ensemble",
 	}
 	return nil
@@ -76,19 +76,18 @@ func (a *Authenticator) openPeerKerberos(cfg *config.Config, f *jaasFile, inboun
 
 // setServers requests a ticket for each peer, so that it is ready before the peer is dialed.
 func (l *peerKerberos) setServers(servers []config.ServerSpec, self zab.ServerID, logger *slog.Logger) {
-	services := make(map[zab.ServerID]string, len(servers))
+	services := make(map[zab.ServerID][]string, len(servers))
 	var own string
 	for _, m := range servers {
 		if m.ID == self {
 			own = l.serviceOn(m.Host)
 		} else {
-			services[m.ID] = l.serviceOn(m.Host)
+			services[m.ID] = append(services[m.ID], l.serviceOn(m.Host))
 		}
 	}
-	if l.services.Swap(&services) == nil {
+	if l.services.set(services) {
 		l.warn(own, logger)
 	}
-	l.tickets.Want(slices.Collect(maps.Values(services)))
 }
 
 // warn logs settings that would break authentication if every server used them. own is the service
@@ -118,16 +117,16 @@ func (l *peerKerberos) serviceOn(host string) string {
 	}
 }
 
-func (l *peerKerberos) logIn(ctx context.Context, server zab.ServerID, connection string) (transport.Login, error) {
-	ticket, err := l.tickets.Get(ctx, (*l.services.Load())[server])
+func (l *peerKerberos) logIn(ctx context.Context, _ zab.ServerID, connection string) (transport.Login, error) {
+	host, _, err := net.SplitHostPort(peers.Address(ctx))
+	if err != nil {
+		return nil, err
+	}
+	ticket, err := l.services.ticket(ctx, l.serviceOn(host))
 	if err != nil {
 		return nil, err
 	}
 	return outboundLogin{kerberos.NewPeerLogin(ticket, connection)}, nil
-}
-
-func (l *peerKerberos) refused(server zab.ServerID) {
-	l.tickets.Refused((*l.services.Load())[server])
 }
 
 func (l *peerKerberos) accept(connection string) transport.Login {
@@ -188,6 +187,8 @@ func splitPrincipal(principal string) (service, host, realm string) {
 func (l *peerKerberos) renew(ctx context.Context, logger *slog.Logger) {
 	check := time.NewTicker(renewInterval)
 	defer check.Stop()
+	prune := time.NewTicker(pruneInterval)
+	defer prune.Stop()
 	var logged string
 	for {
 		text := ""
@@ -203,6 +204,8 @@ func (l *peerKerberos) renew(ctx context.Context, logger *slog.Logger) {
 			return
 		case <-check.C: // the next check is due
 		case <-l.tickets.Wanted(): // renew ahead of schedule
+		case <-prune.C:
+			l.services.prune(ctx)
 		}
 	}
 }

@@ -26,7 +26,7 @@ type Options struct {
 	Pending *startup.Pending
 	// Converted is the zxid of the data if a migration has just converted it, and otherwise 0.
 	Converted zab.Zxid
-	// SetPeers replaces the servers to dial.
+	// SetPeers replaces the servers to dial. A fallback comes first, as for transport.Address.
 	SetPeers func([]config.ServerSpec)
 	// Saved reports that a value given to Save is durable, and Fail that it cannot be written.
 	// Both are called outside the event loop.

@@ -54,11 +54,28 @@ func TestCopyDialsNoReportedLeader(t *testing.T) {
 	for _, isCopy := range []bool{false, true} {
 		dials := false
 		tracker := &Tracker{notes: startup.Notes{Copy: isCopy}, Options: Options{
+			Config: &config.Config{},
 			Logger: slog.New(slog.DiscardHandler), SetPeers: func([]config.ServerSpec) { dials = true },
 		}}
 		tracker.Found(transport.Address{ID: 4, Link: "prod4:1", Election: "prod4:2"})
 		require.Equal(t, !isCopy, dials)
 	}
+}
+
+func TestOnlyReplacedAddressesAreFallbacks(t *testing.T) {
+	now := configOf("old", 1, 2, 3, 5).Membership() // server 4 was removed
+	now.Servers[0].Address, now.Servers[2].Address = "moved1:1:2", "moved3:1:2"
+	var hosts []string
+	tracker := &Tracker{notes: startup.Notes{Then: configOf("old", 1, 2, 3, 4).Membership()}, Options: Options{
+		Config: configOf("file", 1, 2, 3, 4),
+		SetPeers: func(servers []config.ServerSpec) {
+			for _, s := range servers {
+				hosts = append(hosts, s.Host)
+			}
+		},
+	}}
+	tracker.dial(tracker.allServers(now))
+	require.Equal(t, []string{"file3", "moved1", "file2", "moved3", "file4", "old5"}, hosts)
 }
 
 func TestNewerAddressWins(t *testing.T) {

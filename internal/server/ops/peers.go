@@ -30,6 +30,7 @@ func (s *Service) Diagnosis() fourletter.Diagnosis {
 	d.Settings = sharedSettings(&s.cfg)
 	d.Ineffective = s.cfg.Ineffective
 	d.Loopback = s.loopback.Load()
+	d.ServerList = compareList(s.cfg.Membership(), r.Members.Text)
 	ensemble := s.ensembleOf(r)
 	for _, m := range ensemble.Members() {
 		if ensemble.Hierarchical() && !m.Observer {
