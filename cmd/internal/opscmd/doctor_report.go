@@ -59,7 +59,9 @@ func summarizeSkips(skips []doctor.Skip) string {
 
 // notesOn returns the notes that the text and the JSON share.
 func notesOn(servers []doctor.Server, skips []doctor.Skip) []string {
-	notes := slices.Concat(doctor.Distances(servers), doctor.Ineffective(servers), doctor.Loopback(servers))
+	notes := slices.Concat(
+		doctor.Distances(servers), doctor.Ineffective(servers), doctor.Loopback(servers), doctor.Addresses(servers),
+	)
 	diagnoses := make([]*fourletter.Diagnosis, len(servers))
 	for i := range servers {
 		diagnoses[i] = servers[i].Diagnosis

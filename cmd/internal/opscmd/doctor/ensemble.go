@@ -262,15 +262,16 @@ func missingFollowers(servers []Server) []Finding {
 }
 
 // pendingChange finds a leader that holds back a membership change made in zoo.cfg.
-func pendingChange(s *Server) []Finding {
-	if s.PendingChange == "" {
+func pendingChange(s *Server, members []Server) []Finding {
+	if s.PendingChange == "" || onlyAddressesDiffer(members) {
 		return nil
 	}
 	return []Finding{{
 		Problem: ReconfigPending, Fact: "a membership change is waiting: " + s.PendingChange,
 		Meaning: "Some servers have different server.N lines in zoo.cfg. The membership stays as it is until a quorum of both the current and the new voters has them.",
 		Remedy: "if the change is intended, put the new lines in zoo.cfg on the servers named above and restart them one at a time. " +
-			"If not, restore the old lines where they were changed and restart those servers.",
+			"If not, restore the old lines where they were changed and restart those servers. " +
+			"If only the addresses differ by site, keep them, and run doctor with all members.",
 	}}
 }
 

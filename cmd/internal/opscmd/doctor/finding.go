@@ -146,8 +146,9 @@ func examineSample(servers []Server) (all []Finding) {
 	}
 	for i := range members {
 		s := &members[i]
+		pending := func(s *Server) []Finding { return pendingChange(s, members) }
 		writes := func(s *Server) []Finding { return slowWrites(s, distanceOf(s, members)) }
-		for _, examine := range []func(*Server) []Finding{diverged, pendingChange, disk, badBlocks, diskSpace, memoryLimit, snapshots, certificates, files, writes, clients, watches, zxids, passwords} {
+		for _, examine := range []func(*Server) []Finding{diverged, pending, disk, badBlocks, diskSpace, memoryLimit, snapshots, certificates, files, writes, clients, watches, zxids, passwords} {
 			for _, f := range examine(s) {
 				f.Server = s.Name
 				all = append(all, f)

@@ -1,0 +1,40 @@
+package doctor
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/internal/peers"
+	"quoll/transport/fourletter"
+)
+
+func TestWorkingAddressesAreANote(t *testing.T) {
+	for name, c := range map[string]struct {
+		change  func([]Server)
+		notes   int
+		pending bool
+	}{
+		"sites":               {func([]Server) {}, 1, false},
+		"another change, too": {func(s []Server) { s[1].Diagnosis.ServerList = peers.ListDiffers }, 1, true},
+		"an earlier release":  {func(s []Server) { s[1].Diagnosis.ServerList = "" }, 1, true},
+		"an unseen member":    {func(s []Server) { s[1].State = Unreachable }, 1, true},
+		"no such addresses":   {func(s []Server) { s[2].Diagnosis.ServerList = peers.ListMatches }, 0, true},
+		"they do not work":    {func(s []Server) { s[2].Diagnosis.Peers[0].Election.State = fourletter.ChannelDown }, 0, true},
+	} {
+		servers := ensemble(3)
+		for i := range uint64(3) {
+			servers[i].Diagnosis = &fourletter.Diagnosis{
+				ID: i + 1, ServerList: peers.ListMatches, Peers: []fourletter.Peer{{ID: (i+1)%3 + 1}, {ID: (i+2)%3 + 1}},
+			}
+		}
+		servers[0].PendingChange = "restart servers [1 2]"
+		servers[2].Diagnosis.ServerList = peers.ListHasOtherAddresses
+		c.change(servers)
+
+		require.Len(t, Addresses(servers), c.notes, name)
+		pending := slices.ContainsFunc(examineSample(servers), func(f Finding) bool { return f.Problem == ReconfigPending })
+		require.Equal(t, c.pending, pending, name)
+	}
+}
