@@ -84,7 +84,7 @@ func TestBadFallbackDoesNotHoldUpARestartedServer(t *testing.T) {
 			elapse(time.Duration(i) * 370 * time.Millisecond)
 			leader := start(t, m, 1, nil)
 			elapse(150 * time.Millisecond) // the pause within a dial, and that between two
-			if fault == "silent" { // its handshake has the turn
+			if fault == "silent" {         // its handshake has the turn
 				elapse(time.Second)
 			}
 			require.Len(t, learner.links(), i+1)
