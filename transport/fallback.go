@@ -64,14 +64,14 @@ type dialRace struct {
 	version version
 }
 
-// patience is how long one address waits for the other. Waiting for a timeout could outlast the
+// maxWait is how long one address waits for the other. Waiting for a timeout could outlast the
 // caller, whose next dial would again start with the address that does not respond.
-func (d *dialRace) patience() time.Duration { return d.endpoint.dialTimeout / 2 }
+func (d *dialRace) maxWait() time.Duration { return d.endpoint.dialTimeout / 2 }
 
 func (d *dialRace) run(ctx context.Context, first, second string) {
 	ctx, d.end = context.WithCancel(ctx)
 	defer d.end()
-	headStart, endHeadStart := context.WithTimeout(ctx, d.patience())
+	headStart, endHeadStart := context.WithTimeout(ctx, d.maxWait())
 	defer endHeadStart()
 
 	var wg sync.WaitGroup
@@ -103,7 +103,7 @@ func (d *dialRace) attempt(ctx context.Context, address string) {
 	case d.turn <- struct{}{}:
 		release := sync.OnceFunc(func() { <-d.turn })
 		defer release()
-		defer time.AfterFunc(d.patience(), release).Stop()
+		defer time.AfterFunc(d.maxWait(), release).Stop()
 	case <-ctx.Done(): // handled below
 	}
 	if ctx.Err() != nil {

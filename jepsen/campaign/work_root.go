@@ -40,9 +40,7 @@ func (b *execution) prepareRoot(ctx context.Context) error {
 				_, err = s.Exists(ctx, b.workRoot)
 			}
 		}
-		if closed := s.Close(ctx); err == nil {
-			err = closed
-		}
+		_ = s.Close(ctx) // a session that cannot be closed expires
 		if err != nil {
 			return fmt.Errorf("campaign: create the run's root znode on %s: %w", address, err)
 		}
@@ -79,7 +77,8 @@ func (b *execution) removeRoot(ctx context.Context) error {
 	s, err := b.Target.session(ctx, b.Target.Addresses...)
 	if err == nil {
 		defer s.Abandon()
-		err = errors.Join(deleteTree(ctx, s, b.workRoot), s.Close(ctx))
+		err = deleteTree(ctx, s, b.workRoot)
+		_ = s.Close(ctx) // a session that cannot be closed expires
 	}
 	if err != nil {
 		return fmt.Errorf("campaign: cannot delete %s and its descendants: %w; remove them with "+

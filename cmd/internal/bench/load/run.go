@@ -57,9 +57,7 @@ func Run(ctx context.Context, o Options) (report *measure.Report, leftover, err 
 				"run quoll delete --recursive once the servers are back", r.home, failed), err
 		}
 	}
-	if closed := admin.Close(ctx); err == nil {
-		err = closed
-	}
+	_ = admin.Close(ctx) // a session that cannot be closed expires
 	return report, nil, err
 }
 
