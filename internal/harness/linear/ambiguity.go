@@ -69,6 +69,10 @@ func (h *History) interpret(text string) error {
 		h.unknownWrite = at(p.noValue, "the verdict may depend on what this indeterminate operation wrote; "+
 			"record the value in its invocation")
 	}
+	if p.lateAmount >= 0 {
+		h.lateAmount = at(p.lateAmount, "the verdict may depend on whether an add returns its amount or the "+
+			"counter's value; record the amount in each invocation, and the same amount or nil in its completion")
+	}
 	return nil
 }
 

@@ -105,6 +105,8 @@ func (h *History) decide(s search) (_ []verdict.Violation, undecided string, _ e
 			"; record fewer concurrent or indeterminate operations per key", nil
 	case h.unknownWrite != nil:
 		return nil, "", h.unknownWrite
+	case d.object.lateAmounts:
+		return nil, "", h.lateAmount
 	}
 	s.budget = d.budget
 	proof, culprit, confirmed := s.prove(d.object.ops)

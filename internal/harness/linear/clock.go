@@ -130,6 +130,7 @@ func (c *clock) events(x *object) []event {
 func (c *clock) reorder(objects []*object, arrange func(run []event)) (sorted []*object) {
 	for _, x := range objects {
 		y := &object{key: x.key, ops: slices.Clone(x.ops), failed: slices.Clone(x.failed), positions: []int32{0}}
+		y.lateAmounts = x.lateAmounts
 		events := c.events(y)
 		for rest := events; arrange != nil && len(rest) > 0; {
 			n := 1

@@ -30,6 +30,30 @@ func TestCounterVerdicts(t *testing.T) {
 	require.Len(t, v.History, 9)
 }
 
+// An add that is invoked with nil may return its amount or, like Redis's INCR, the new value.
+func TestAmountsInCompletions(t *testing.T) {
+	for _, text := range []string{
+		sequential("add nil 1", "add nil 2", "read nil 2"),
+		sequential("add [7,nil] [7,1]", "add [7,nil] [7,2]", "read [7,nil] [7,2]"),
+		`{"f": "add", "output": 1, "start": 1, "end": 2}
+		 {"f": "add", "output": 2, "start": 3, "end": 4}
+		 {"f": "read", "output": 2, "start": 5, "end": 6}`,
+	} {
+		h, err := linear.Read("h", strings.NewReader(text), "counter")
+		require.NoError(t, err, text)
+		_, err = h.Check(t.Context(), "")
+		require.ErrorContains(t, err, "its amount or the counter's value", text)
+	}
+
+	for text, want := range map[string]verdict.Verdict{
+		sequential("add nil 1", "add nil 2", "read nil 3"):                           verdict.Valid,
+		"1 :invoke :add nil\n1 :fail :add 2\n" + sequential("add 1 1", "read nil 3"): verdict.Invalid,
+		sequential("add [7,nil] [7,1]", "add [8,1] [8,1]", "read [8,nil] [8,2]"):     verdict.Invalid,
+	} {
+		require.Equal(t, want, check(t, "counter", text).Verdict, text)
+	}
+}
+
 func TestMalformedCounters(t *testing.T) {
 	for line, want := range map[string]string{
 		"add 2147483648 nil":  "32-bit integer",

@@ -127,7 +127,8 @@ type object struct {
 	ops    []operation // in order of invocation
 	failed []operation // writes without effect, which appear only in proofs
 
-	positions []int32 // if the entries have been sorted by time: the original of each position
+	lateAmounts bool    // some add's amount comes from its completion, and so may be a result instead
+	positions   []int32 // if the entries have been sorted by time: the original of each position
 }
 
 // entry returns the number of the entry in the file that is at a position of an object's history.
@@ -169,6 +170,7 @@ type History struct {
 
 	ambiguities  []ambiguity
 	unknownWrite error    // an indeterminate write without a value, which might explain any violation
+	lateAmount   error    // the ambiguity, if a counter with lateAmounts is not linearizable
 	linearized   decision // once Check has found the history linearizable
 }
 

@@ -43,6 +43,7 @@ type parser struct {
 	conflict   int  // the offset of a write's completion that contradicts its invocation
 	lateValues bool // some write has its value only in the completion
 	noValue    int  // the offset of an indeterminate write of nil, or -1
+	lateAmount int  // the offset of the first completion that supplied an add's amount, or -1
 }
 
 // call is an operation in flight.
@@ -54,6 +55,7 @@ type call struct {
 
 func (h *History) parse(text string, d dialect) (*parser, error) {
 	p := &parser{dialect: d, h: h, keys: map[string]*object{}, open: map[id]*call{}, index: -1, noValue: -1}
+	p.lateAmount = -1
 	p.locks = lockValues{user: map[id]id{}, last: map[id]id{}}
 	p.busyUntil, p.clock.unordered = map[id]float64{}, map[id]bool{}
 	if err := eachEntry(text, p.add); err != nil {
@@ -241,6 +243,12 @@ func (p *parser) finish(c *call, completion *entry, failed bool) {
 	if failed {
 		x.failed = append(x.failed, c.operation)
 		return
+	}
+	if c.called == increment && e == completion {
+		x.lateAmounts = true
+		if p.lateAmount < 0 {
+			p.lateAmount = e.offset
+		}
 	}
 	if c.called == drain {
 		for element := range e.value.Items {
