@@ -115,6 +115,17 @@ var mistakes = []mistake{
 	{"compares only zxids", "synchronization", "no lost write", "", []string{
 		"m.Current > l.recency || (m.Current == l.recency && ", "(",
 	}},
+	{"ranks histories by counters alone", "synchronization", "no lost write", "", []string{
+		"last(l.history).Less(last(m.History))", "last(l.history).Counter < last(m.History).Counter",
+	}},
+	{"ranks by counters alone, the last on a tie", "synchronization", "no lost write", "", []string{
+		"last(l.history).Less(last(m.History))", "last(l.history).Counter <= last(m.History).Counter",
+	}},
+	{"counts AckLeaders instead of servers", "synchronization", "no lost write", "x was already delivered", []string{
+		"\tphase     phase\n", "\tphase phase\nacks int\n",
+		".synchronized = true\n", ".synchronized = true\nl.acks++\n",
+		"case l.hasQuorum(synchronized):", "case l.acks >= node.Quorum:",
+	}},
 	{"establishes alone", "synchronization", "no lost write", "", []string{"case l.hasQuorum(synchronized):", "default:"}},
 	{"establishes with any one follower", "synchronization", "no lost write", "but x was already delivered", []string{
 		"case l.hasQuorum(synchronized):", "case from != s.host.ID():",

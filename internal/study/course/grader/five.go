@@ -63,7 +63,8 @@ func commitWithoutTwo(o *opening) {
 }
 
 // synchronizeTwo lets A, which alone has x, finish discovery with B and C, but synchronize only B.
-// Then A and B go down, and the others are free to go on without x.
+// B reconnects and is synchronized again, which must not count twice. Then A and B go down, and the
+// others are free to go on without x.
 func synchronizeTwo(o *opening) {
 	o.do(event{kind: write, server: a})
 	o.do(event{kind: elect, server: a})
@@ -77,6 +78,9 @@ func synchronizeTwo(o *opening) {
 		}
 	}
 	o.settle(a, b)
+	if o.roles[a].leading { // it is free to resign
+		o.join(b, a)
+	}
 	o.stop(a, b)
 	o.cutOff(c, "%v loses its connection")
 }

@@ -54,12 +54,13 @@ var stages = []stage{
 		{title: "two writes and an election", budget: budget{2, 1, 0, 0}},
 		{title: "two writes and a reconnection", budget: budget{2, 0, 1, 0}},
 		{title: "a write and an election after the logs have diverged", budget: budget{3, 3, 0, 0}, opening: diverge},
+		{title: "a write and an election in a later epoch", budget: budget{3, 2, 0, 0}, opening: restartCounter},
 		{title: "a write, an election and a reconnection", budget: budget{1, 1, 1, 0}},
 		{title: "three writes and an election", budget: budget{3, 1, 0, 0}},
 		{title: "a write and two elections", budget: budget{1, 2, 0, 0}},
 		{title: "two writes and two elections", budget: budget{2, 2, 0, 0}, thorough: true},
 		{title: "an election among three of five servers", budget: budget{1, 1, 0, 0}, opening: commitWithoutTwo, five: true},
-		{title: "an election after two of five have synchronized", budget: budget{1, 2, 0, 0}, opening: synchronizeTwo, five: true},
+		{title: "an election after two of five have synchronized", budget: budget{1, 2, 1, 0}, opening: synchronizeTwo, five: true},
 		{title: "a reconnection while two of five are down", budget: budget{2, 0, 1, 0}, opening: keepUp(3), five: true},
 		{title: "a reconnection while three of five are down", budget: budget{2, 0, 1, 0}, opening: keepUp(2), five: true},
 	}},
@@ -82,6 +83,16 @@ func changeLeader(o *opening) {
 	o.do(event{kind: elect, server: b})
 	o.join(c, b)
 	o.join(a, b)
+}
+
+// restartCounter commits x and y and then changes the leader, so that the next write has the
+// highest zxid but a lower counter than y.
+func restartCounter(o *opening) {
+	o.do(event{kind: write, server: a})
+	o.do(event{kind: write, server: a})
+	o.settle(a, b)
+	o.settle(a, c)
+	changeLeader(o)
 }
 
 // leaveBehind commits x without C. Then B wins an election, and C connects to it.
