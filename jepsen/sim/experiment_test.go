@@ -235,7 +235,8 @@ func FuzzStatement(f *testing.F) {
 	})
 }
 
-// The studies of the manual play without a violation.
+// The studies of the manual play without a violation. Readers adapt them to plan deployments, so
+// they override the language's defaults where those differ from a packaged server's.
 func TestStudies(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates a minute")
@@ -243,6 +244,7 @@ func TestStudies(t *testing.T) {
 	for _, study := range []string{"leader", "quorums", "size"} {
 		script, err := os.ReadFile("../../docs/studies/" + study + ".scenario")
 		require.NoError(t, err)
+		require.Regexp(t, `(?m)^ensemble .* tick=2000 followercommit=1$`, string(script), study)
 		m := measured(t, string(script))
 		require.Positive(t, m["writes_per_s"], study)
 		require.Positive(t, m["failover_ms"], study)
