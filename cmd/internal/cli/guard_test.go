@@ -3,11 +3,14 @@ package cli
 import (
 	"fmt"
 	"log/slog"
+	"math"
 	"os"
 	"os/exec"
 	"runtime"
+	"runtime/debug"
 	"testing"
 
+	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/stretchr/testify/require"
 )
 
@@ -39,5 +42,32 @@ func TestMemoryLimitWithoutAUnitIsIgnored(t *testing.T) {
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		require.Equal(t, want, string(out))
+	}
+}
+
+// Compose's ${NAME:-} gives a variable an empty value, which the Go runtime treats as unset.
+func TestEmptyVariableKeepsTheContainersLimit(t *testing.T) {
+	for _, c := range []struct {
+		name, value string
+		want        int64
+	}{
+		{"GOMEMLIMIT", "", 900 << 20},
+		{"GOMEMLIMIT", "off", math.MaxInt64},
+		{"AUTOMEMLIMIT", "", 900 << 20},
+		{"AUTOMEMLIMIT", "0.5", 500 << 20},
+		{"AUTOMEMLIMIT", "off", math.MaxInt64},
+	} {
+		t.Run(c.name+"="+c.value, func(t *testing.T) {
+			defer debug.SetMemoryLimit(debug.SetMemoryLimit(math.MaxInt64))
+			for _, name := range []string{"GOMEMLIMIT", "AUTOMEMLIMIT"} {
+				t.Setenv(name, "") // restores it after the test
+				os.Unsetenv(name)
+			}
+			t.Setenv(c.name, c.value)
+
+			_, err := setMemoryLimit(memlimit.Limit(1000 << 20))
+			require.NoError(t, err)
+			require.Equal(t, c.want, debug.SetMemoryLimit(-1))
+		})
 	}
 }
