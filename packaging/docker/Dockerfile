@@ -9,7 +9,8 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN make build lab notices CGO_ENABLED=0
+# COPY keeps the modes of the checkout, and a umask such as 027 would lock the image's user out.
+RUN make build lab notices CGO_ENABLED=0 && chmod -R a+rX LICENSE bin build
 
 FROM alpine:3.22 AS base
 # The directories are writable under any UID, which OpenShift and docker run --user may choose. A new
@@ -29,6 +30,8 @@ COPY --from=build /src/bin/quoll /usr/local/bin/
 COPY --from=build /src/build/lab /usr/local/share/quoll/lab
 COPY --from=build /src/LICENSE /src/build/THIRD-PARTY-NOTICES /usr/local/share/doc/quoll/
 COPY packaging/bin/*.sh packaging/docker/entrypoint /usr/local/bin/
+# Not every builder has COPY --chmod.
+RUN chmod a+rX /usr/local/bin/*.sh /usr/local/bin/entrypoint
 ENV ZOO_CONF_DIR=/conf ZOO_DATA_DIR=/data ZOO_DATA_LOG_DIR=/datalog ZOO_LOG_DIR=/logs QUOLL_ZOOKEEPER_PHRASES=true
 VOLUME ["/data", "/datalog", "/logs"]
 EXPOSE 2181 2888 3888 8080

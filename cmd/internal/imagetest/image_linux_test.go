@@ -109,7 +109,8 @@ func build(t *testing.T, target string) *image {
 			shell(t, "", mountBase+`exec chroot "$1" /usr/bin/env -i `+searchPath+` sh -ec "$3"`, im.root, self(t), imitations+rest)
 		case "COPY":
 			if sources, found := strings.CutSuffix(rest, " /usr/local/bin/"); found && !strings.HasPrefix(rest, "--from") {
-				shell(t, repository, "cp "+sources+` "$1/local/bin/"`, im.root)
+				// COPY keeps the modes of a checkout, which may be readable only by its owner.
+				shell(t, repository, "umask 077; cp "+sources+` "$1/local/bin/"`, im.root)
 			}
 		case "ENV":
 			im.env = append(im.env, strings.Fields(rest)...)
