@@ -30,7 +30,7 @@ var footprintMetrics = map[string]string{
 }
 
 // allowances is how far a resource may end above its baseline; all others may not at all. A server
-// may have become the leader, which has one more link, and tables keep the capacity of their peak.
+// may have become the leader, which has one more link, and the peak sizes of tables vary.
 // The log spans up to four intervals between snapshots, of four segments each.
 var allowances = footprint{
 	"heap": 16 << 20, "goroutines": 8, "descriptors": 4, "segments": 16,

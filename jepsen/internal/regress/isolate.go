@@ -33,7 +33,7 @@ type order struct {
 	Dir      string    // set by runTrial
 }
 
-// limit is the time after which a trial hangs. A soak has a round and a measurement at each end.
+// limit is the time after which a trial hangs. Each pass of a soak adds a round and a measurement.
 func (o order) limit() time.Duration {
 	if o.Soak.For > 0 {
 		return o.Soak.For + 2*trialLimit

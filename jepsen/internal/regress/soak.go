@@ -49,8 +49,9 @@ func soakScenario(seed uint64) scenario {
 	return s
 }
 
-// soak plays rounds until its time is up, and fails unless the servers then hold no more than they
-// did after the first. The result's notes are its report.
+// soak plays the same rounds twice, and fails if the servers hold more after the second pass than
+// after the first. Tables keep the capacity of their peak, so only a baseline that follows the same
+// peaks tells a leak from a high-water mark. The result's notes are its report.
 func soak(ctx context.Context, o order) (r result, err error) {
 	progress, err := os.Create(filepath.Join(o.Dir, "soak.log"))
 	if err != nil {
@@ -60,33 +61,23 @@ func soak(ctx context.Context, o order) (r result, err error) {
 	if err != nil {
 		return r, err
 	}
-	seed := o.Soak.Seed
-	_, err = soakRound(ctx, e, seed, progress)
-	if err != nil {
-		return r, err
+
+	passes := soakPasses{
+		soakOrder: o.Soak,
+		round:     func(seed uint64) (bool, error) { return soakRound(ctx, e, seed, progress) },
 	}
-	baseline, err := measureAtRest(ctx, e, nil)
-	if err != nil {
-		return r, err
-	}
-	rounds, skipped := 0, 0
-	for began := time.Now(); time.Since(began) < o.Soak.For; rounds++ {
-		seed++
-		played, failed := soakRound(ctx, e, seed, progress)
-		if failed != nil {
-			return r, failed
+	var baseline, final []footprint
+	for pass := range 2 {
+		fmt.Fprintf(progress, "pass %d\n", pass+1)
+		if err = passes.play(); err != nil {
+			return r, err
 		}
-		if !played {
-			skipped++
+		baseline = final
+		if final, err = measureAtRest(ctx, e, baseline); err != nil {
+			return r, err
 		}
 	}
-	if skipped > rounds/2 {
-		return r, fmt.Errorf("%d of %d rounds did not start; see soak.log", skipped, rounds)
-	}
-	final, err := measureAtRest(ctx, e, baseline)
-	if err != nil {
-		return r, err
-	}
+
 	for i := range final {
 		r.Notes = append(r.Notes, fmt.Sprintf("server %d: %s", i+1, final[i].describe(baseline[i])))
 	}
@@ -96,9 +87,40 @@ func soak(ctx context.Context, o order) (r result, err error) {
 		return r, fmt.Errorf("%w\n%s", err, strings.Join(r.Notes, "\n"))
 	}
 	r.Notes = append(r.Notes, fmt.Sprintf(
-		"soak: seeds %d-%d, %d rounds, %d not started, peak %d MiB, %d with sockets; back at the baseline",
-		o.Soak.Seed, seed, rounds, skipped, e.peakResident()>>20, peak>>20))
+		"soak: seeds %d-%d, %d rounds twice, %d not started, peak %d MiB, %d with sockets; back at the baseline",
+		o.Soak.Seed, o.Soak.Seed+passes.rounds-1, passes.rounds, passes.skipped, e.peakResident()>>20, peak>>20))
 	return r, nil
+}
+
+// soakPasses plays the passes of a soak.
+type soakPasses struct {
+	soakOrder
+	round   func(seed uint64) (played bool, err error)
+	rounds  uint64 // of each pass
+	skipped uint64 // in all passes
+}
+
+// play plays one pass. The first lasts for half of the soak's time. The next repeats its rounds,
+// however long they take.
+func (p *soakPasses) play() error {
+	first, began := p.rounds == 0, time.Now()
+	var rounds, skipped uint64
+	for ; rounds < max(p.rounds, 1) || (first && time.Since(began) < p.For/2); rounds++ {
+		played, err := p.round(p.Seed + rounds)
+		if err != nil {
+			return err
+		}
+		if !played {
+			skipped++
+		}
+	}
+	if skipped > rounds/2 {
+		return fmt.Errorf("%d of %d rounds did not start; see soak.log", skipped, rounds)
+	}
+
+	p.rounds = rounds
+	p.skipped += skipped
+	return nil
 }
 
 // soakRound plays one scenario, and removes its clients and znodes. Some mixes need several times the

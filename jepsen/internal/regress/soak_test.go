@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -28,6 +30,34 @@ func TestSoakScenarios(t *testing.T) {
 		events[process] = true
 	}
 	require.Equal(t, map[string]bool{"none": true, "freeze": true, "kill": true, "new-disk": true}, events)
+}
+
+func TestSecondPassRepeatsTheFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, secondPace := range []time.Duration{time.Second, time.Hour} {
+			var seeds []uint64
+			pace := time.Minute
+			p := soakPasses{soakOrder: soakOrder{Seed: 7, For: 6 * time.Minute}}
+			p.round = func(seed uint64) (bool, error) {
+				seeds = append(seeds, seed)
+				time.Sleep(pace)
+				return true, nil
+			}
+
+			require.NoError(t, p.play())
+			pace = secondPace
+			require.NoError(t, p.play())
+			require.Equal(t, []uint64{7, 8, 9, 7, 8, 9}, seeds)
+		}
+	})
+}
+
+func TestPassNeedsHalfOfItsRounds(t *testing.T) {
+	started := uint64(2)
+	p := soakPasses{rounds: 4, round: func(seed uint64) (bool, error) { return seed < started, nil }}
+	require.NoError(t, p.play())
+	started--
+	require.ErrorContains(t, p.play(), "3 of 4 rounds did not start")
 }
 
 func TestLeaks(t *testing.T) {
