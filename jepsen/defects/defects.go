@@ -158,7 +158,11 @@ var broken = []Defect{
 	{Name: "M13a", Mutant: "M13a", Workload: "registers", Nemesis: []string{"slow-net", "pause"}},
 	{Name: "M30", Mutant: "M30", Workload: "mixed", Nemesis: []string{"kill"}},
 	{Name: "M34", Mutant: "M34", Workload: "register", Nemesis: []string{"slow-net"}},
-	{Name: "M23", Mutant: "M23", Workload: "registers", Nemesis: []string{"isolate-leader"}},
+	{
+		// With fast failover, the leader also steps down when it learns that a quorum has left it.
+		Name: "M23", Mutant: "M23", Config: []string{"quoll.fastFailover=false"},
+		Workload: "registers", Nemesis: []string{"isolate-leader"},
+	},
 	{Name: "M17b", Mutant: "M17b", Workload: "mixed", Nemesis: []string{"isolate-leader", "pause-leader"}},
 }
 
