@@ -1,6 +1,7 @@
 package quoll_test
 
 import (
+	"flag"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -14,11 +15,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+var checkProfile = flag.Bool("check-profile", false, "compare cmd/quoll/default.pgo with the source")
+
 // The compiler matches a profile to the source by name, and silently stops optimizing a function
 // that has been renamed or moved. A function is hot if it is on the stack in 1% of the samples.
 func TestProfileNamesExistingFunctions(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles pprof")
+	if !*checkProfile {
+		t.Skip("only a release needs a current profile: run make pgo-check")
 	}
 	top := exec.Command("go", "tool", "pprof", "-top", "-symbolize=none", "-nodefraction=0.01", "cmd/quoll/default.pgo")
 	out, err := top.CombinedOutput()

@@ -7,13 +7,20 @@ jobs:
   check:
     runs-on: ubuntu-latest
     timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - {go: "1.26", target: check}
+          # The pinned linters may not support a newer Go.
+          - {go: stable, target: test}
     steps:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: actions/setup-go@v7
         with:
-          go-version: "1.26"
+          go-version: ${{ matrix.go }}
           check-latest: true
-      - run: make check
+      - run: make ${{ matrix.target }}
       - run: go run golang.org/x/vuln/cmd/govulncheck@latest ./...

@@ -205,6 +205,18 @@ func TestPlan(t *testing.T) {
 	require.NotContains(t, ofLog, "M169")
 }
 
+// If the newest Go cannot be looked up, a pass with the installed one must not count.
+func TestNewestGo(t *testing.T) {
+	steps, err := choose(plan(scope{}), []string{"newest-go"})
+	require.NoError(t, err)
+	for lookup, want := range map[string]string{"echo go1.99.0": "test with go1.99.0\n", "false": ""} {
+		fakes := `go() { [ "$1" != list ] || ` + lookup + `; }; make() { echo "$1 with $(printenv GOTOOLCHAIN)"; }; `
+		out, failed := exec.CommandContext(t.Context(), "sh", "-c", fakes+steps[0].command).Output()
+		require.Equal(t, want, string(out))
+		require.Equal(t, want == "", failed != nil)
+	}
+}
+
 func TestChangedPackages(t *testing.T) {
 	const before = `package p; var a = T{1, "x y"}`
 	r, want := newRepository(t), map[string]bool{"added": true}

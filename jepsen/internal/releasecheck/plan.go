@@ -54,11 +54,14 @@ func plan(s scope) (steps []step) {
 	const (
 		upgrade = "make build build/released && bin/quoll jepsen --upgrade-from build/released --rate 150 --for 90s " +
 			"--nemesis default,power-loss,power-loss-all,downgrade --out build/jepsen"
+		newestGo  = "GOTOOLCHAIN=$(go list -m -f 'go{{.Version}}' go@latest) && export GOTOOLCHAIN && go version && "
 		runs      = `\d+ runs?, \d+ invalid, \d+ inconclusive`
 		scenarios = `against \S+: \d+ scenarios.*`
 	)
 	add := func(name, command, counts string) { steps = append(steps, step{name, command, counts, false}) }
 
+	add("pgo", "make pgo-check", `PASS: TestProfile\w+`)
+	add("newest-go", newestGo+"make test", `go version go\S+`)
 	add("shell", fmt.Sprintf("make shell SEED=%d SEEDS=%d", s.seed, shellSeeds), `\d+ runs, \d+ failed, \d+ undecided checks`)
 	add("operator", fmt.Sprintf("make operator SEED=%d SEEDS=%d", s.seed, operatorSeeds), `seeds \d+-\d+`)
 	add("fuzz", fmt.Sprintf("make fuzz SEED=%d FUZZTIME=5s", s.seed), `\d+ fuzz targets passed`)
