@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"quoll/internal/core/datafiles"
 	"quoll/log/vfs"
 )
 
@@ -17,18 +18,19 @@ import (
 // may be in memory. It first marks the directory with the log's position, which makes a start refuse
 // it. It then passes the missing files to repair.go. ownership.go decides where either is allowed.
 
-// errOtherFile matches fs.ErrNotExist, because the open file is as good as deleted.
-var errOtherFile = fmt.Errorf("another file has taken its name: %w", fs.ErrNotExist)
+var errOtherFile = errors.New("it was overwritten, or another file has taken its name")
 
 // guard watches one pinned directory.
 type guard struct {
 	dir       string
 	tolerated foreignSigns // those that Open found there
+	myID      []byte       // the contents of that file at the time, if there was one
 
 	mu       sync.Mutex // lock it before Log.mu, and never with that of another guard
 	pin      *vfs.Pin
-	adopting bool // its lock was retaken, but it is not marked yet
-	rejected bool // by the last check
+	adopting bool        // its lock was retaken, but it is not marked yet
+	sample   blockSample // see detectOverwrite
+	rejected bool        // by the last check
 }
 
 // guardDirectories sets up the guards. found is in the order of the locks.
@@ -36,7 +38,9 @@ func (l *Log) guardDirectories(found ...*inventory) {
 	l.guards = map[string]*guard{}
 	for i, lock := range l.locks {
 		if pin, ok := lock.(*vfs.Pin); ok {
-			l.guards[found[i].dir] = &guard{dir: found[i].dir, pin: pin, tolerated: l.foreignSignsIn(found[i])}
+			g := &guard{dir: found[i].dir, pin: pin, tolerated: l.foreignSignsIn(found[i])}
+			g.myID, _ = readSmallFile(l.fs, path.Join(g.dir, datafiles.MyID)) // it is optional
+			l.guards[g.dir] = g
 		}
 	}
 }
@@ -57,7 +61,7 @@ func (l *Log) CheckDirectory(dir string, c Check) (adopted bool, err error) {
 		return false, nil
 	}
 	g.mu.Lock()
-	intact := !g.rejected && l.intact(g)
+	intact := l.intact(g) && !g.rejected
 	g.mu.Unlock()
 	if intact {
 		return false, nil
@@ -96,6 +100,9 @@ func (l *Log) onDisk() bool {
 func (g *guard) movedAway() bool { return g.pin.Replaced() && !g.pin.Deleted() }
 
 func (l *Log) intact(g *guard) bool {
+	if g.dir == l.opts.Dir {
+		l.detectOverwrite(g)
+	}
 	return !g.pin.Replaced() && g.pin.Held() && len(l.missingFiles(g.dir)) == 0
 }
 
@@ -144,8 +151,7 @@ func (l *Log) reclaim(g *guard, partner partnerState) error {
 	case found.outdated, partner.outdated:
 		err = fmt.Errorf("%s holds a copy that lacks the log's open segment", l.opts.Dir)
 	case g.pin.Replaced() || !g.pin.Held():
-		err = g.pin.Acquire()
-		g.adopting = g.adopting || err == nil
+		err = l.adopt(g, found)
 	}
 	if err != nil {
 		if !errors.Is(err, vfs.ErrLocked) {
@@ -162,6 +168,23 @@ func (l *Log) reclaim(g *guard, partner partnerState) error {
 	}
 	if g.adopting {
 		return l.distrustSnapshots(found.inventory)
+	}
+	return nil
+}
+
+// adopt locks the directory at g's path, and restores its myid.
+func (l *Log) adopt(g *guard, found occupant) error {
+	if g.dir == l.opts.Dir && !g.pin.Replaced() && slices.Contains(found.names, lockName) {
+		l.mu.Lock()
+		l.current.overwritten.Store(true) // whoever created that lock may have appended to it
+		l.mu.Unlock()
+	}
+	if err := g.pin.Acquire(); err != nil {
+		return err
+	}
+	g.adopting = true
+	if len(g.myID) > 0 && !slices.Contains(found.names, datafiles.MyID) {
+		_ = replaceFile(vfs.OS(), g.dir, datafiles.MyID, g.myID) // otherwise the next start asks for it
 	}
 	return nil
 }
@@ -207,12 +230,13 @@ func (l *Log) missingFiles(dir string) []fileID {
 	})
 }
 
-// displaced reports whether id is a segment of the log whose name on disk no longer leads to it.
+// displaced reports whether id is a segment of the log whose name on disk no longer leads to what
+// the log wrote.
 func (l *Log) displaced(disk vfs.FS, id fileID) bool {
 	l.mu.Lock()
 	s := l.segmentAt(id.segment)
 	l.mu.Unlock()
-	return s != nil && vfs.Displaced(disk, l.pathOf(id), s.file)
+	return s != nil && (s.overwritten.Load() || vfs.Displaced(disk, l.pathOf(id), s.file))
 }
 
 // reportMissing schedules the repair of the files that are missing from g's directory.

@@ -16,7 +16,7 @@ import (
 
 const (
 	// maxStopWait bounds all waiting, within the ten seconds that Docker allows. Two thirds of it are
-	// for a leader's followers, and one third for the clients.
+	// for a leader's followers, and one third for the clients. A repair may take half of it first.
 	maxStopWait = 6 * time.Second
 	// maxMoveWait is how much of what is left a leader waits for sessions that are moving.
 	maxMoveWait = 500 * time.Millisecond
@@ -38,7 +38,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 }
 
-// prepareStop waits for the followers and drains the clients, unless ctx ends or the server stops.
+// prepareStop waits for a repair and for the followers, and drains the clients, unless ctx ends or
+// the server stops.
 func prepareStop(ctx context.Context, s *Server) {
 	if ctx.Err() != nil || s.Err() != nil {
 		return
@@ -51,6 +52,10 @@ func prepareStop(ctx context.Context, s *Server) {
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
 	leads := func() bool { return s.role.Load().State == zab.Leading }
+
+	if s.store.CorruptFiles() > 0 { // memory may hold the only copy
+		s.turns.await(ctx, budget/2, func() bool { return !s.store.RewritesDeletedFiles() })
+	}
 
 	// The next leader cannot serve before a quorum has what this one has logged.
 	logged := sync.OnceValue(func() zab.Zxid { return s.replica.Zab().LastLogged() })

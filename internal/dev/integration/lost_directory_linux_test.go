@@ -363,6 +363,18 @@ func TestLostFiles(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			s.remove(s.path("data/quarantine")) // an image cannot hold the link
 		}, true},
+		"overwritten by cp": {func(s *site) { s.rollBack(fromEnd(s, "log.*", 2)) }, true},
+		"overwritten while busy": {func(s *site) {
+			s.rollBack(fromEnd(s, "log.*", 2))
+			s.write(0)
+		}, true},
+		"truncated": {func(s *site) { require.NoError(s, os.Truncate(fromEnd(s, "log.*", 2), 0)) }, true},
+		"a second server has run": {func(s *site) {
+			s.remove(s.path("data/LOCK"))
+			second := &site{T: s.T, base: s.base, logDir: s.logDir}
+			require.NoError(s, second.start())
+			second.stop()
+		}, true},
 		"spare segment":    {func(s *site) { s.remove(fromEnd(s, "log.*", 1)) }, false},
 		"LOCK and the ID":  {func(s *site) { s.remove(s.path("data/LOCK"), s.path("data/directories")) }, false},
 		"superseded files": {func(s *site) { s.remove(s.glob(s.path("data"), "log.*")[0], fromEnd(s, "snapshot.*", 2)) }, false},
@@ -373,6 +385,36 @@ func TestLostFiles(t *testing.T) {
 			require.Equal(s, test.alarm, s.metric("quoll_repairs_total") > 0)
 		})
 	}
+}
+
+// rollBack overwrites a file in place with what it held before a write.
+func (s *site) rollBack(name string) {
+	old, err := os.ReadFile(name)
+	require.NoError(s, err)
+	s.write(0)
+	time.Sleep(time.Second)
+	require.NoError(s, os.WriteFile(name, old, 0o644))
+}
+
+func TestLostFilesAreRepairedPromptly(t *testing.T) {
+	inSite(t, "deleted again and again", func(s *site) {
+		for range 5 {
+			s.remove(s.glob(s.path("data"), "snapshot.*")...)
+			time.Sleep(12 * time.Second)
+			require.True(s, s.restarts())
+		}
+	})
+	inSite(t, "planned stop after the alarm", func(s *site) {
+		s.stop()
+		require.NoError(s, os.WriteFile(s.path("data/myid"), []byte("1\n"), 0o644))
+		require.NoError(s, s.start())
+		synctest.Wait()
+		s.remove(s.glob(s.path("data"), "*")...)
+		time.Sleep(time.Second + 100*time.Millisecond)
+		require.NoError(s, s.server.Shutdown(s.Context()))
+		require.True(s, s.restarts())
+		require.Equal(s, "1\n", s.contents(s.dirs())[s.path("data/myid")])
+	})
 }
 
 func TestUnusableSuccessor(t *testing.T) {
@@ -407,7 +449,7 @@ func TestUnusableSuccessor(t *testing.T) {
 	}
 }
 
-func TestStopBeforeTheNextCheck(t *testing.T) {
+func TestStopWithoutRepair(t *testing.T) {
 	inSite(t, "emptied", func(s *site) {
 		s.remove(s.glob(s.path("data"), "*")...)
 		s.stop()
@@ -416,9 +458,11 @@ func TestStopBeforeTheNextCheck(t *testing.T) {
 	inSite(t, "no successor", func(s *site) {
 		s.remove(s.path("data"), s.volume("data"))
 		s.write(0)
+		time.Sleep(2 * time.Second)
+		s.session.Abandon()
 		began := time.Now()
-		s.stop()
-		require.Zero(s, time.Since(began))
+		require.NoError(s, s.server.Shutdown(s.Context()))
+		require.Less(s, time.Since(began), time.Second)
 		_, err := os.Stat(s.path("data"))
 		require.ErrorIs(s, err, fs.ErrNotExist)
 	})

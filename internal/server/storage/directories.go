@@ -140,7 +140,7 @@ func (d *Directories) check(dir string) (err error) {
 		if adopted {
 			d.adopted.Store(true)
 			d.logger.Warn("directory or its LOCK file was deleted: this server has locked it again, and rewrites "+
-				"its data, but not myid; "+stopFirst, "dir", dir)
+				"what is missing; "+stopFirst, "dir", dir)
 		}
 	}
 	if err == nil && d.Replaced(dir) {
@@ -193,7 +193,7 @@ func (d *Directories) setAlarm(dir string, err error) {
 			remedy = "put the original back, and if this alarm outlasts a remount, as with FUSE, restart the server"
 		}
 		d.logger.Error("directory was replaced or unmounted: this server creates no file in it, and writes hang "+
-			"once the log needs one; "+remedy+"; "+stopFirst, "dir", dir, "mount", mount, "why", err)
+			"once the log needs one; "+stopFirst, "dir", dir, "mount", mount, "why", err, "remedy", remedy)
 	case err == nil && d.alarms[dir] != "":
 		delete(d.alarms, dir)
 		d.logger.Info("directory is back", "dir", dir)

@@ -39,12 +39,23 @@ type repairSchedule struct {
 	pause     time.Duration // that followed it
 	rolled    bool          // a rollStep has followed it
 	alarms    int64         // corrupt files that had been found by then
+	urgent    bool          // a deleted file awaits repair
+}
+
+// hurry keeps the pause from growing until all is repaired. Deleted files fill no quarantine, and
+// memory may hold the only copy.
+func (r *repairSchedule) hurry() {
+	if !r.urgent && !r.rolled {
+		r.notBefore = time.Time{}
+	}
+	r.urgent = true
 }
 
 // next returns the step that is due. applied is the zxid of the tree, and alarms counts the corrupt
 // files found so far. Each gets a snapshot, even one that cannot cover it yet: learners then sync
 // without it, and may be needed to commit the rest.
 func (r *repairSchedule) next(now time.Time, h log.Health, applied zab.Zxid, alarms int64) repairStep {
+	r.urgent = r.urgent && h.Corrupt > 0
 	switch {
 	case h.Corrupt == 0 || applied == 0 || now.Before(r.notBefore):
 		return noStep
@@ -54,7 +65,7 @@ func (r *repairSchedule) next(now time.Time, h log.Health, applied zab.Zxid, ala
 		r.rolled, r.notBefore = true, now.Add(rollDelay)
 		return rollStep
 	}
-	if now.Sub(r.last) >= repairsForgotten {
+	if r.urgent || now.Sub(r.last) >= repairsForgotten {
 		r.pause = 0
 	}
 	r.pause = min(max(2*r.pause, firstRepairPause), longestRepairPause)
@@ -67,14 +78,18 @@ func (r *repairSchedule) next(now time.Time, h log.Health, applied zab.Zxid, ala
 
 // tickRepair starts the checks and repairs that the log's health calls for.
 func (s *Store) tickRepair(now time.Time) {
+	deleted := s.scrub.deleted.Swap(false) // first, so that the health includes that file
 	h, opts := s.scrub.log.Health(), s.scrub.opts
 	s.scrub.corrupt.Store(int64(h.Corrupt))
 	if h.Suspects {
 		flow.Signal(s.scrub.suspects)
 	}
 	if s.dirs != nil && s.dirs.adopted.Swap(false) {
-		s.repairs = repairSchedule{} // earlier failures say nothing about this directory
+		s.repairs = repairSchedule{urgent: true} // earlier failures say nothing about this directory
 		opts.Adopted()
+	}
+	if deleted {
+		s.repairs.hurry()
 	}
 	if s.failed {
 		s.repairs.alarms = 0 // they still need their snapshot
@@ -97,6 +112,12 @@ func (s *Store) tickRepair(now time.Time) {
 // directories. It is safe for concurrent use.
 func (s *Store) CorruptFiles() int64 {
 	return s.scrub.corrupt.Load() + int64(len(s.ReplacedDirectories()))
+}
+
+// RewritesDeletedFiles reports whether deleted files await a repair for which the directories are in
+// place.
+func (s *Store) RewritesDeletedFiles() bool {
+	return s.repairs.urgent && len(s.ReplacedDirectories()) == 0
 }
 
 // roll ends the current segment if it is corrupt. If it cannot create another, it leaves that to the

@@ -32,6 +32,7 @@ type scrubber struct {
 	suspects chan struct{} // a reader has had trouble with a file
 	early    chan struct{} // a suspect was corrupt; bad blocks seldom come alone
 	corrupt  atomic.Int64  // files that awaited repair at the last Tick
+	deleted  atomic.Bool   // a file was found missing since then
 }
 
 func (s *scrubber) init(l *log.Log, opts *Options) {
@@ -83,12 +84,11 @@ func (s *scrubber) check(pace func(bytes int) error) log.Check {
 		Pace: pace,
 		Corrupt: func(path string, err error) {
 			s.opts.Metrics.BadChecksums.Add(1)
-			advice := "check the disk"
 			if errors.Is(err, fs.ErrNotExist) {
-				advice = stopFirst
+				s.deleted.Store(true)
 			}
 			s.opts.Logger.Error("corrupt file: this server replaces it with a snapshot from memory; "+
-				"do not restart it until it has, and "+advice, "file", path, "err", err)
+				"do not restart it until it has; check the disk, and "+stopFirst, "file", path, "err", err)
 		},
 		Unreadable: func(path string, err error) {
 			s.opts.Metrics.ScrubErrors.Add(1)

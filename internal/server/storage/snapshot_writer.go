@@ -199,7 +199,7 @@ func (n *snapshotter) FinishSnapshot(done *Snapshot) {
 	}
 	if done.Err != nil {
 		n.opts.Metrics.SnapshotErrors.Add(1)
-		n.opts.Logger.Error("snapshot failed; the log keeps everything", "zxid", done.Zxid, "err", done.Err)
+		n.opts.Logger.Error("snapshot failed; the log is not purged", "zxid", done.Zxid, "err", done.Err)
 		if err := n.log.Err(); err != nil { // a failed directory fsync also fails the log
 			n.opts.Fail(err)
 		}

@@ -150,5 +150,9 @@ func (s *Store) Flush() {
 	if txn := s.commits.next(); s.drain() || txn.Zxid <= s.end.zxid {
 		s.commits.record(txn)
 	}
-	s.dirs.checkAll() // marks what was deleted or replaced since the last check
+	inPlace := s.dirs.checkAll() // marks what was deleted or replaced since the last check
+	if corrupt := s.scrub.log.CorruptFiles(); !inPlace || len(corrupt) > 0 {
+		s.scrub.opts.Logger.Error("stopping before these paths are repaired or put back: the next start may not "+
+			"find all acknowledged writes", "paths", append(s.ReplacedDirectories(), corrupt...))
+	}
 }
