@@ -218,7 +218,7 @@ func (*closeCmd) run(_ context.Context, s *session) error {
 // quitCmd ends the session and the shell.
 type quitCmd struct{ offline }
 
-func (*quitCmd) run(ctx context.Context, s *session) error {
+func (*quitCmd) run(ctx context.Context, s *session) error { //nolint:unparam // it implements verb
 	s.quitting = true
 	s.warn((&closeCmd{}).run(ctx, s))
 	return nil

@@ -69,11 +69,13 @@ func soak(ctx context.Context, o order) (r result, err error) {
 	var baseline, final []footprint
 	for pass := range 2 {
 		fmt.Fprintf(progress, "pass %d\n", pass+1)
-		if err = passes.play(); err != nil {
+		err = passes.play()
+		if err != nil {
 			return r, err
 		}
 		baseline = final
-		if final, err = measureAtRest(ctx, e, baseline); err != nil {
+		final, err = measureAtRest(ctx, e, baseline)
+		if err != nil {
 			return r, err
 		}
 	}

@@ -32,8 +32,8 @@ func BenchmarkPrediction(b *testing.B) {
 			c, err := cluster.Start(cluster.Options{
 				Dir: b.TempDir(), Size: voters, Command: cluster.Quoll(*realBinary), Network: delayed,
 			})
-			defer c.Close() // also after a failed start
 			require.NoError(b, err)
+			defer c.Close()
 			require.NoError(b, c.AwaitServing(b.Context()))
 
 			for offset, role := range []string{"leader", "follower"} {
