@@ -15,8 +15,6 @@ const (
 //go:embed page.html
 var pageSource string
 
-var page = template.Must(template.New("page").Parse(pageSource))
-
 // WriteHTML writes the report as a self-contained page. The appendix follows the checks, and may use
 // the styles in page.html.
 func (r *Report) WriteHTML(w io.Writer, appendix template.HTML) error {
@@ -39,7 +37,8 @@ func (r *Report) WriteHTML(w io.Writer, appendix template.HTML) error {
 		data.Timelines = append(data.Timelines, r.timeline(v))
 	}
 	data.Omitted = len(r.Violations) - len(data.Timelines)
-	return page.Execute(w, data)
+	// Parsed here, because a package variable would link the parser into the lab.
+	return template.Must(template.New("page").Parse(pageSource)).Execute(w, data)
 }
 
 // timeline is a violation laid out as one bar per operation.

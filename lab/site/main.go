@@ -97,7 +97,7 @@ func compile() ([]byte, error) {
 		return nil, err
 	}
 	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed)
+	w, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression) // the level is valid
 	_, err = w.Write(wasm)
 	err = errors.Join(err, w.Close())
 	return packed.Bytes(), err
