@@ -77,7 +77,7 @@ func TestBadStores(t *testing.T) {
 		{testFile(t, "bags-encrypted.pem"), "", "needs a password"},
 		{testFile(t, "old-encrypted.pem"), storePassword, "openssl pkcs8 -topk8"},
 		{testFile(t, "keytool.jks"), "пароль", "outside Latin-1"},
-		{cut("keytool.jks"), storePassword, "is corrupt"},
+		{cut("keytool.jks"), storePassword, "is corrupt: an entry extends past the end"},
 		{cut("keytool.p12"), storePassword, "cannot be read as PKCS12"},
 		{cut("cert.pem"), storePassword, "is corrupt"},
 		{nil, "", "is empty"},
