@@ -156,8 +156,21 @@ type decision struct {
 	budget  int       // of the last round
 }
 
-// all checks objects in rounds, as many at a time as the budget allows.
+// all checks objects. It prefers a violation that does not rest on amounts from completions.
 func (s search) all(objects []*object) decision {
+	d := s.inRounds(objects)
+	if d.outcome != illegal || !d.object.lateAmounts {
+		return d
+	}
+	definite := slices.DeleteFunc(slices.Clone(objects), func(x *object) bool { return x.lateAmounts })
+	if other := s.inRounds(definite); other.outcome == illegal {
+		return other
+	}
+	return d
+}
+
+// inRounds checks objects in rounds, as many at a time as the budget allows.
+func (s search) inRounds(objects []*object) decision {
 	results := make([]outcome, len(objects))
 	orders := make([][]int, len(objects))
 	limit := max(s.budget, 1<<16)

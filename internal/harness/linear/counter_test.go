@@ -52,6 +52,9 @@ func TestAmountsInCompletions(t *testing.T) {
 	} {
 		require.Equal(t, want, check(t, "counter", text).Verdict, text)
 	}
+
+	both := sequential("add [7,nil] [7,1]", "add [7,nil] [7,2]", "read [7,nil] [7,2]", "add [8,1] [8,1]", "read [8,nil] [8,0]")
+	require.Equal(t, verdict.Invalid, check(t, "counter", both).Verdict, "one key's ambiguity hides another's violation")
 }
 
 func TestMalformedCounters(t *testing.T) {
