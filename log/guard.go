@@ -53,15 +53,17 @@ func (l *Log) guardDirectories(found ...*inventory) {
 // After an error, the caller must keep the log from changing dir until a later check succeeds. With
 // vfs.ErrReplaced, the original exists elsewhere, and only new files must wait.
 //
+// Unless thorough is set, it skips the closed segments, of which there may be thousands.
+//
 // It does nothing unless the log is on a vfs.Pinned. It is safe for concurrent use, even from within
 // an operation of that file system.
-func (l *Log) CheckDirectory(dir string, c Check) (adopted bool, err error) {
+func (l *Log) CheckDirectory(dir string, thorough bool, c Check) (adopted bool, err error) {
 	g := l.guards[path.Clean(dir)]
 	if g == nil || !l.onDisk() {
 		return false, nil
 	}
 	g.mu.Lock()
-	intact := l.intact(g) && !g.rejected
+	intact := l.intact(g, thorough) && !g.rejected
 	g.mu.Unlock()
 	if intact {
 		return false, nil
@@ -99,11 +101,11 @@ func (l *Log) onDisk() bool {
 // movedAway reports whether the directory was renamed or detached, and so may return.
 func (g *guard) movedAway() bool { return g.pin.Replaced() && !g.pin.Deleted() }
 
-func (l *Log) intact(g *guard) bool {
+func (l *Log) intact(g *guard, thorough bool) bool {
 	if g.dir == l.opts.Dir {
 		l.detectOverwrite(g)
 	}
-	return !g.pin.Replaced() && g.pin.Held() && len(l.missingFiles(g.dir)) == 0
+	return !g.pin.Replaced() && g.pin.Held() && len(l.missingFiles(g.dir, thorough)) == 0
 }
 
 // partnerState describes the log's other directory. Its zero value also stands for none.
@@ -122,7 +124,7 @@ func (l *Log) examinePartner(g *guard) (partnerState, error) {
 
 	partner.mu.Lock()
 	defer partner.mu.Unlock()
-	if l.intact(partner) {
+	if l.intact(partner, true) {
 		return partnerState{intact: true}, nil
 	}
 	found, err := l.examine(partner)
@@ -204,13 +206,18 @@ func (l *Log) distrustSnapshots(found *inventory) error {
 	return nil
 }
 
-// neededFiles returns the files that a restart loads from dir, the open segment first.
-func (l *Log) neededFiles(dir string) (files []fileID) {
+// neededFiles returns the files that a restart loads from dir, the open segment first. thorough is
+// as for CheckDirectory.
+func (l *Log) neededFiles(dir string, thorough bool) (files []fileID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	z := l.newestSnapshot()
 	if dir == l.opts.Dir {
-		for _, s := range slices.Backward(l.segments[l.coveredSegments(z):]) {
+		first := max(len(l.segments)-1, 0)
+		if thorough {
+			first = l.coveredSegments(z)
+		}
+		for _, s := range slices.Backward(l.segments[first:]) {
 			files = append(files, fileID{segment: s.sequence})
 		}
 	}
@@ -220,8 +227,8 @@ func (l *Log) neededFiles(dir string) (files []fileID) {
 	return files
 }
 
-func (l *Log) missingFiles(dir string) []fileID {
-	return slices.DeleteFunc(l.neededFiles(dir), func(id fileID) bool {
+func (l *Log) missingFiles(dir string, thorough bool) []fileID {
+	return slices.DeleteFunc(l.neededFiles(dir, thorough), func(id fileID) bool {
 		if id.segment != 0 {
 			return !l.displaced(l.fs, id)
 		}
@@ -241,7 +248,7 @@ func (l *Log) displaced(disk vfs.FS, id fileID) bool {
 
 // reportMissing schedules the repair of the files that are missing from g's directory.
 func (l *Log) reportMissing(g *guard, c Check) {
-	for _, id := range l.missingFiles(g.dir) {
+	for _, id := range l.missingFiles(g.dir, true) {
 		_, gone := l.fs.Stat(l.pathOf(id))
 		why := cmp.Or(gone, errOtherFile)
 

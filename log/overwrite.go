@@ -4,6 +4,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
+	"slices"
 )
 
 // cp writes into a file that exists, so an older copy can replace the open segment without changing
@@ -39,7 +40,7 @@ func (l *Log) detectOverwrite(g *guard) {
 	samples := []blockSample{g.sample, l.lastBlock}
 	g.sample = l.lastBlock
 	l.mu.Unlock()
-	for _, s := range samples {
+	for _, s := range slices.Compact(samples) {
 		if s.changed() {
 			s.segment.overwritten.Store(true)
 		}

@@ -47,7 +47,7 @@ func (l *Log) examine(g *guard) (occupant, error) {
 	}
 	found := occupant{inventory: inv}
 	if g.dir == l.opts.Dir {
-		open := l.neededFiles(g.dir)[0]
+		open := l.neededFiles(g.dir, false)[0]
 		found.copied = slices.ContainsFunc(inv.segments, func(sequence uint64) bool {
 			id := fileID{segment: sequence}
 			return sequence <= open.segment && (!l.knows(id) || l.displaced(vfs.OS(), id))

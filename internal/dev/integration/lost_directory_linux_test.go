@@ -29,6 +29,7 @@ type site struct {
 	server       *server.Server
 	session      *client.Client
 	acknowledged []string
+	noSnapshots  bool
 	older        string // an image from before the open segment
 }
 
@@ -54,10 +55,14 @@ func (s *site) metric(name string) float64 {
 
 func (s *site) start() (err error) {
 	host := memnet.New().Host("127.0.0.1")
-	s.server, err = server.Start(s.Context(), quoll.Config{
+	cfg := quoll.Config{
 		DataDir: s.path("data"), DataLogDir: s.path(s.logDir), ClientAddress: "127.0.0.1:2181", Network: host,
 		PreAllocSize: siteSegment, SnapSizeLimit: siteSegment,
-	})
+	}
+	if s.noSnapshots {
+		cfg.SnapSizeLimit = 1 << 30
+	}
+	s.server, err = server.Start(s.Context(), cfg)
 	if err != nil {
 		return err
 	}
@@ -403,6 +408,17 @@ func TestLostFilesAreRepairedPromptly(t *testing.T) {
 			time.Sleep(12 * time.Second)
 			require.True(s, s.restarts())
 		}
+	})
+	inSite(t, "closed segment", func(s *site) {
+		s.stop()
+		s.noSnapshots = true
+		require.NoError(s, s.start())
+		s.fill()
+		segments := s.glob(s.path("data"), "log.*")
+		s.remove(segments[len(segments)-3])
+		require.False(s, s.restarts())
+		time.Sleep(time.Second + 100*time.Millisecond)
+		require.True(s, s.restarts())
 	})
 	inSite(t, "planned stop after the alarm", func(s *site) {
 		s.stop()

@@ -127,16 +127,18 @@ func (d *Directories) AwaitExit(cause error) {
 	}
 }
 
-// check fails if no file may be created in dir. It updates the alarm, after the log has marked what
-// is at that path.
-func (d *Directories) check(dir string) (err error) {
+// check fails if no file may be created in dir. Its cost does not depend on the length of the log.
+func (d *Directories) check(dir string) error { return d.inspect(dir, false) }
+
+// inspect updates the alarm for dir, after the log has marked what is at that path.
+func (d *Directories) inspect(dir string, thorough bool) (err error) {
 	if d == nil {
 		return nil
 	}
 	dir = d.lockedAs(dir)
 	if s := d.scrub.Load(); s != nil {
 		var adopted bool
-		adopted, err = s.log.CheckDirectory(dir, s.check(nil))
+		adopted, err = s.log.CheckDirectory(dir, thorough, s.check(nil))
 		if adopted {
 			d.adopted.Store(true)
 			d.logger.Warn("directory or its LOCK file was deleted: this server has locked it again, and rewrites "+
@@ -174,7 +176,7 @@ func (d *Directories) checkAll() bool {
 	}
 	inPlace := true
 	for _, dir := range d.locked() {
-		inPlace = d.check(dir) == nil && inPlace
+		inPlace = d.inspect(dir, true) == nil && inPlace
 	}
 	return inPlace
 }
