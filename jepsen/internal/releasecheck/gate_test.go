@@ -209,11 +209,17 @@ func TestPlan(t *testing.T) {
 func TestNewestGo(t *testing.T) {
 	steps, err := choose(plan(scope{}), []string{"newest-go"})
 	require.NoError(t, err)
-	for lookup, want := range map[string]string{"echo go1.99.0": "test with go1.99.0\n", "false": ""} {
-		fakes := `go() { [ "$1" != list ] || ` + lookup + `; }; make() { echo "$1 with $(printenv GOTOOLCHAIN)"; }; `
+	for _, c := range []struct{ named, lookup, want string }{
+		{"", "echo go1.99.0", "test with go1.99.0\n"},
+		{"", "false", ""},
+		{"go1.98.0", "false", "test with go1.98.0\n"},
+	} {
+		t.Setenv("NEWEST_GO", c.named)
+		fakes := `go() { [ "$1" != list ] || ` + c.lookup + `; }; ` +
+			`make() { echo "$1 with $(printenv GOTOOLCHAIN)"; }; `
 		out, failed := exec.CommandContext(t.Context(), "sh", "-c", fakes+steps[0].command).Output()
-		require.Equal(t, want, string(out))
-		require.Equal(t, want == "", failed != nil)
+		require.Equal(t, c.want, string(out))
+		require.Equal(t, c.want == "", failed != nil)
 	}
 }
 

@@ -54,7 +54,8 @@ func plan(s scope) (steps []step) {
 	const (
 		upgrade = "make build build/released && bin/quoll jepsen --upgrade-from build/released --rate 150 --for 90s " +
 			"--nemesis default,power-loss,power-loss-all,downgrade --out build/jepsen"
-		newestGo  = "GOTOOLCHAIN=$(go list -m -f 'go{{.Version}}' go@latest) && export GOTOOLCHAIN && go version && "
+		newestGo = "GOTOOLCHAIN=${NEWEST_GO:-$(go list -m -f 'go{{.Version}}' go@latest)} && " +
+			"export GOTOOLCHAIN && go version && "
 		runs      = `\d+ runs?, \d+ invalid, \d+ inconclusive`
 		scenarios = `against \S+: \d+ scenarios.*`
 	)
