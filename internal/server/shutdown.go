@@ -16,7 +16,7 @@ import (
 
 const (
 	// maxStopWait bounds all waiting, within the ten seconds that Docker allows. Two thirds of it are
-	// for a leader's followers, and one third for the clients. A repair may take half of it first.
+	// for a repair and a leader's followers, and one third for the clients.
 	maxStopWait = 6 * time.Second
 	// maxMoveWait is how much of what is left a leader waits for sessions that are moving.
 	maxMoveWait = 500 * time.Millisecond
@@ -53,14 +53,19 @@ func prepareStop(ctx context.Context, s *Server) {
 	defer context.AfterFunc(s.ctx, cancel)()
 	leads := func() bool { return s.role.Load().State == zab.Leading }
 
-	if s.store.CorruptFiles() > 0 { // memory may hold the only copy
-		s.turns.await(ctx, budget/2, func() bool { return !s.store.RewritesDeletedFiles() })
+	drainBy := time.Now().Add(budget * 2 / 3)
+	if s.store.RepairPending() { // memory may hold the only copy
+		expedite := sync.OnceFunc(s.store.ExpediteRepair)
+		s.turns.await(ctx, budget/2, func() bool {
+			expedite()
+			return !s.store.RepairPending()
+		})
 	}
 
 	// The next leader cannot serve before a quorum has what this one has logged.
 	logged := sync.OnceValue(func() zab.Zxid { return s.replica.Zab().LastLogged() })
 	caughtUp := func() bool { return !followersLag(s.replica.Zab(), logged()) }
-	if leads() && !s.turns.await(ctx, budget*2/3, caughtUp) {
+	if leads() && !s.turns.await(ctx, time.Until(drainBy), caughtUp) {
 		s.logger.Warn("stopping before the followers have caught up, so the next leader may take longer to serve")
 	}
 

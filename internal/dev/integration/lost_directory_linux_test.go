@@ -420,6 +420,18 @@ func TestLostFilesAreRepairedPromptly(t *testing.T) {
 		time.Sleep(time.Second + 100*time.Millisecond)
 		require.True(s, s.restarts())
 	})
+	inSite(t, "planned stop in the pause between repairs", func(s *site) {
+		for _, wait := range []time.Duration{4 * time.Second, time.Second + 100*time.Millisecond} {
+			s.write(0)
+			for _, segment := range s.glob(s.path("data"), "log.*") {
+				require.NoError(s, os.Truncate(segment, 0))
+			}
+			time.Sleep(wait)
+		}
+		require.False(s, s.restarts())
+		require.NoError(s, s.server.Shutdown(s.Context()))
+		require.True(s, s.restarts())
+	})
 	inSite(t, "planned stop after the alarm", func(s *site) {
 		s.stop()
 		require.NoError(s, os.WriteFile(s.path("data/myid"), []byte("1\n"), 0o644))

@@ -36,13 +36,16 @@ type failingLeader struct {
 	noSnapshots atomic.Bool            // none can be written
 }
 
-func withFailingLeader(t *testing.T, purge bool, test func(*failingLeader)) {
+func withFailingLeader(t *testing.T, purge bool, test func(*failingLeader), more ...func(*quoll.Config)) {
 	f := new(failingLeader)
 	var faulty atomic.Int64 // the ID of the server that the faults apply to
 	adjust := func(cfg *quoll.Config) {
 		cfg.PreAllocSize, cfg.SnapCount, cfg.MemoryLimit = 256<<10, 2, 256<<20
 		if !purge {
 			cfg.PurgeInterval = -1
+		}
+		for _, adjust := range more {
+			adjust(cfg)
 		}
 		id := int64(cfg.MyID)
 		cfg.FS = vfs.NewFault(cfg.FS, func(op vfs.Op) (e vfs.Effect) {
@@ -160,6 +163,37 @@ func TestLeaderSyncsAroundALostSnapshot(t *testing.T) {
 				f.await("the repair", func() bool { return f.numbers(f.leader)["quoll_corrupt_files"] == 0 })
 				require.Empty(f.t, fourletter.ReadDiag(f.asks(f.leader, "diag")).CorruptFiles)
 			})
+		})
+	}
+}
+
+// A stop retries a repair at once. The wait for it comes out of the followers' share, not the drain's.
+func TestStopWaitsForARepair(t *testing.T) {
+	for name, c := range map[string]struct {
+		diskFull, behind bool
+		elapsed          time.Duration
+	}{
+		"repaired":            {},
+		"disk stays full":     {diskFull: true, elapsed: 3 * time.Second},
+		"and a follower lags": {diskFull: true, behind: true, elapsed: 4 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFailingLeader(t, true, func(f *failingLeader) {
+				f.noSnapshots.Store(true)
+				snapshotLosses["unreadable"](f)
+				f.replaceDisk()
+				f.requireRejoins()
+				f.requireCounts(1, 0, 1)
+				if c.behind {
+					f.net.Block(host(f.follower()), host(f.leader))
+					_, err := f.dial(client.Options{}, f.leader).Exists(f.ctx, "/")
+					require.NoError(f.t, err)
+				}
+
+				f.noSnapshots.Store(c.diskFull)
+				require.InDelta(f.t, c.elapsed, f.shutdown(f.ctx, f.leader), float64(600*time.Millisecond))
+				require.Equal(f.t, c.diskFull, f.unreadable.Load() != nil)
+			}, func(cfg *quoll.Config) { cfg.SyncLimit = 50 })
 		})
 	}
 }

@@ -45,10 +45,17 @@ type repairSchedule struct {
 // hurry keeps the pause from growing until all is repaired. Deleted files fill no quarantine, and
 // memory may hold the only copy.
 func (r *repairSchedule) hurry() {
-	if !r.urgent && !r.rolled {
-		r.notBefore = time.Time{}
+	if !r.urgent {
+		r.skipPause()
 	}
 	r.urgent = true
+}
+
+// skipPause ends the pause after a repair, but not the delay after a rollStep.
+func (r *repairSchedule) skipPause() {
+	if !r.rolled {
+		r.notBefore = time.Time{}
+	}
 }
 
 // next returns the step that is due. applied is the zxid of the tree, and alarms counts the corrupt
@@ -114,11 +121,14 @@ func (s *Store) CorruptFiles() int64 {
 	return s.scrub.corrupt.Load() + int64(len(s.ReplacedDirectories()))
 }
 
-// RewritesDeletedFiles reports whether deleted files await a repair for which the directories are in
-// place.
-func (s *Store) RewritesDeletedFiles() bool {
-	return s.repairs.urgent && len(s.ReplacedDirectories()) == 0
+// RepairPending reports whether files await a repair for which the directories are in place. It is
+// safe for concurrent use.
+func (s *Store) RepairPending() bool {
+	return s.scrub.corrupt.Load() > 0 && len(s.ReplacedDirectories()) == 0
 }
+
+// ExpediteRepair makes the next Tick start a pending repair, however recent the last one is.
+func (s *Store) ExpediteRepair() { s.repairs.skipPause() }
 
 // roll ends the current segment if it is corrupt. If it cannot create another, it leaves that to the
 // next repair, because writes can continue in the space that the segment has reserved.
