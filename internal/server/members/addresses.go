@@ -12,14 +12,14 @@ import (
 const maxDialed = 1024
 
 // dial replaces the servers to dial. A configured address that the membership has replaced stays as
-// a fallback, since it may be the only one that this site can reach. The reverse would lead a clone
-// to its original.
+// a fallback while zoo.cfg has it, since it may be the only one that this site can reach. The reverse
+// would lead a clone to its original.
 func (t *Tracker) dial(servers []config.ServerSpec) {
 	t.dialed = servers
 	var fallbacks []config.ServerSpec
 	for _, configured := range t.Config.Servers {
 		replaces := func(s config.ServerSpec) bool { return s.ID == configured.ID && s != configured }
-		if configured.ID != t.Config.MyID && slices.ContainsFunc(servers, replaces) {
+		if !t.fileRewritten && configured.ID != t.Config.MyID && slices.ContainsFunc(servers, replaces) {
 			fallbacks = append(fallbacks, configured)
 		}
 	}

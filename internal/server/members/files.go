@@ -24,6 +24,10 @@ func (t *Tracker) record(l *membership.List) {
 	case t.replica.Wish() == l.Version, t.replica.Edit() == l.Version: // the operator has edited zoo.cfg since
 	default:
 		t.toSave.offer(list)
+		if t.toSave.lists != nil && !t.fileRewritten {
+			t.fileRewritten = true
+			t.dial(t.dialed)
+		}
 	}
 	t.remembered = &list
 	t.toRemember.offer(list)

@@ -53,7 +53,8 @@ type Tracker struct {
 	toNotes    notesWriter // writes serverlist
 	warned     warnings
 
-	remembered *config.DynamicList // the last one for lastservers, or nil
+	remembered    *config.DynamicList // the last one for lastservers, or nil
+	fileRewritten bool                // by a reconfig, so zoo.cfg no longer has Config.Servers
 }
 
 // redialMs is the time within which the members of an ensemble dial a server that has come back.

@@ -10,6 +10,7 @@ import (
 	"quoll/config"
 	"quoll/internal/data/startup"
 	"quoll/membership"
+	"quoll/replica"
 	"quoll/transport"
 	"quoll/zab"
 )
@@ -76,6 +77,27 @@ func TestOnlyReplacedAddressesAreFallbacks(t *testing.T) {
 	}}
 	tracker.dial(tracker.allServers(now))
 	require.Equal(t, []string{"file3", "moved1", "file2", "moved3", "file4", "old5"}, hosts)
+}
+
+// A host that reconfig has replaced is no longer in zoo.cfg, so it is neither dialed nor admitted.
+func TestRewrittenFileHasNoFallbacks(t *testing.T) {
+	for request, want := range map[zab.RequestID]int{{}: 4, {Boot: 1, N: 1}: 3} {
+		cfg := configOf("file", 1, 2, 3)
+		now := cfg.Membership()
+		now.Servers[2].Address = "moved3:1:2"
+		now.Version, now.Request = 1, request
+
+		var peers []config.ServerSpec
+		tracker := &Tracker{
+			Options: Options{Config: cfg, SetPeers: func(servers []config.ServerSpec) { peers = servers }},
+			replica: new(replica.Replica),
+			notes:   startup.Notes{Then: cfg.Membership()},
+			toSave:  newListWriter(func(config.DynamicList) error { return nil }, "zoo.cfg"),
+		}
+		tracker.dial(tracker.allServers(now))
+		tracker.record(now)
+		require.Len(t, peers, want)
+	}
 }
 
 func TestNewerAddressWins(t *testing.T) {
