@@ -50,7 +50,10 @@ func (l *Log) examine(g *guard) (occupant, error) {
 		open := l.neededFiles(g.dir, false)[0]
 		found.copied = slices.ContainsFunc(inv.segments, func(sequence uint64) bool {
 			id := fileID{segment: sequence}
-			return sequence <= open.segment && (!l.knows(id) || l.displaced(vfs.OS(), id))
+			if !l.knows(id) {
+				return sequence <= open.segment && (!g.pin.Held() || !l.purging(sequence))
+			}
+			return sequence <= open.segment && l.displaced(vfs.OS(), id)
 		})
 		_, absent := vfs.OS().Stat(l.pathOf(open)) // it may be newer than the listing
 		found.outdated = absent != nil && (found.copied || (g.pin.Replaced() && len(inv.snapshots) > 0))
@@ -94,6 +97,13 @@ func (l *Log) knows(id fileID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.holds(id)
+}
+
+// purging reports whether a segment has left the log, but its file has yet to be removed.
+func (l *Log) purging(sequence uint64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.toRemove, func(s *segment) bool { return s.sequence == sequence })
 }
 
 func lockedByOthers(inv *inventory) bool {
