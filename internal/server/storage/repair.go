@@ -16,6 +16,7 @@ import (
 const (
 	firstRepairPause   = 10 * time.Second
 	longestRepairPause = time.Hour
+	longestUrgentPause = time.Minute
 	repairsForgotten   = 24 * time.Hour
 )
 
@@ -42,10 +43,11 @@ type repairSchedule struct {
 	urgent    bool          // a deleted file awaits repair
 }
 
-// hurry keeps the pause from growing until all is repaired. Deleted files fill no quarantine, and
-// memory may hold the only copy.
+// hurry starts the pauses over, and keeps them short until all is repaired. Deleted files fill no
+// quarantine, and memory may hold the only copy.
 func (r *repairSchedule) hurry() {
 	if !r.urgent {
+		r.pause = 0
 		r.skipPause()
 	}
 	r.urgent = true
@@ -72,10 +74,13 @@ func (r *repairSchedule) next(now time.Time, h log.Health, applied zab.Zxid, ala
 		r.rolled, r.notBefore = true, now.Add(rollDelay)
 		return rollStep
 	}
-	if r.urgent || now.Sub(r.last) >= repairsForgotten {
+	if now.Sub(r.last) >= repairsForgotten {
 		r.pause = 0
 	}
 	r.pause = min(max(2*r.pause, firstRepairPause), longestRepairPause)
+	if r.urgent {
+		r.pause = min(r.pause, longestUrgentPause)
+	}
 	r.last = now
 	r.notBefore = now.Add(r.pause)
 	r.rolled = false

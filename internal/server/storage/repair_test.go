@@ -34,6 +34,20 @@ func TestRepairsAreRateLimited(t *testing.T) {
 	require.EqualValues(t, []time.Duration{0, 10}, []time.Duration{untilRepair(), untilRepair()})
 }
 
+// Each attempt may fill the disk, so even the repair of a deleted file backs off while it fails.
+func TestUrgentRepairBacksOffBriefly(t *testing.T) {
+	now := time.Unix(0, 0)
+	r := repairSchedule{last: now, pause: time.Hour, notBefore: now.Add(time.Hour)}
+	for _, seconds := range []time.Duration{0, 10, 20, 40, 60, 60} {
+		r.hurry()
+		began := now
+		for r.next(now, log.Health{Corrupt: 1}, 1, 1) != snapshotStep {
+			now = now.Add(time.Second)
+		}
+		require.Equal(t, seconds*time.Second, now.Sub(began))
+	}
+}
+
 // A corrupt segment with an uncommitted tail gets one snapshot at once, and the next when that can cover it.
 func TestRepairScheduleWaitsForTheTail(t *testing.T) {
 	var r repairSchedule
