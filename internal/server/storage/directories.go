@@ -96,11 +96,15 @@ func (d *Directories) Remove(name string) error {
 }
 
 // awaitOwnership blocks while name could be someone else's file. In a directory that was only moved,
-// it is still ours.
+// it is still ours. It does not wait for a file that is gone, because the caller may be the event
+// loop, or hold a view of the tree.
 func (d *Directories) awaitOwnership(op, name string) error {
 	for {
 		if err := d.check(path.Dir(name)); err == nil || errors.Is(err, vfs.ErrReplaced) {
 			return nil
+		}
+		if _, err := d.Stat(name); errors.Is(err, fs.ErrNotExist) {
+			return err
 		}
 		if sleep(d.ctx, identityInterval) != nil {
 			return &fs.PathError{Op: op, Path: name, Err: vfs.ErrReplaced}

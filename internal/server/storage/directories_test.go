@@ -3,6 +3,7 @@
 package storage
 
 import (
+	"context"
 	"log/slog"
 	"os"
 	"strings"
@@ -41,6 +42,23 @@ func TestReplacedDirectoryFailsSnapshotsAndDelaysTheExit(t *testing.T) {
 		require.NoError(t, os.Rename(dir+".moved", dir))
 		<-exited
 		require.Empty(t, s.ReplacedDirectories())
+	})
+}
+
+func TestDeletedFileIsNotWaitedFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		dir, dirs := t.TempDir(), NewDirectories(ctx, slog.New(slog.DiscardHandler))
+		l, _, err := log.Open(log.Options{FS: dirs, Dir: dir, Server: 1, SegmentBytes: 16 << 10, Autocreate: true})
+		require.NoError(t, err)
+		defer l.Close()
+		New(l, Options{Config: &config.Config{DataDir: dir}, Directories: dirs})
+
+		require.NoError(t, os.RemoveAll(dir))
+		require.ErrorIs(t, dirs.Rename(dir+"/a", dir+"/b"), os.ErrNotExist)
+		require.ErrorIs(t, dirs.Remove(dir+"/a"), os.ErrNotExist)
+		require.NoError(t, ctx.Err())
 	})
 }
 
