@@ -51,7 +51,8 @@ func (l *Log) guardDirectories(found ...*inventory) {
 // and then returns true: the caller's own files may be gone too.
 //
 // After an error, the caller must keep the log from changing dir until a later check succeeds. With
-// vfs.ErrReplaced, the original exists elsewhere, and only new files must wait.
+// vfs.ErrReplaced, the original exists elsewhere, and only new files must wait. With vfs.ErrMoved,
+// nothing need wait; see openSegmentMoved.
 //
 // Unless thorough is set, it skips the closed segments, of which there may be thousands.
 //
@@ -152,6 +153,8 @@ func (l *Log) reclaim(g *guard, partner partnerState) error {
 		err = vfs.ErrReplaced
 	case found.outdated, partner.outdated:
 		err = fmt.Errorf("%s holds a copy that lacks the log's open segment", l.opts.Dir)
+	case g.dir == l.opts.Dir && l.openSegmentMoved():
+		err = vfs.ErrMoved
 	case g.pin.Replaced() || !g.pin.Held():
 		err = l.adopt(g, found)
 	}
@@ -246,9 +249,23 @@ func (l *Log) displaced(disk vfs.FS, id fileID) bool {
 	return s != nil && (s.overwritten.Load() || vfs.Displaced(disk, l.pathOf(id), s.file))
 }
 
+// openSegmentMoved reports whether the segment being written now has its name elsewhere. The server
+// may be restarted from there, so the log stays in that file for as long as it can. A repair would
+// leave a log behind that looks complete, but lacks the later writes.
+func (l *Log) openSegmentMoved() bool {
+	l.mu.Lock()
+	s := l.current
+	l.mu.Unlock()
+	return !s.overwritten.Load() && vfs.Moved(l.fs, l.pathOf(fileID{segment: s.sequence}), s.file)
+}
+
 // reportMissing schedules the repair of the files that are missing from g's directory.
 func (l *Log) reportMissing(g *guard, c Check) {
-	for _, id := range l.missingFiles(g.dir, true) {
+	missing := l.missingFiles(g.dir, true)
+	if g.dir == l.opts.Dir && l.openSegmentMoved() {
+		return // mv was still at work when the check began
+	}
+	for _, id := range missing {
 		_, gone := l.fs.Stat(l.pathOf(id))
 		why := cmp.Or(gone, errOtherFile)
 

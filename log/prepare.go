@@ -17,7 +17,8 @@ func (l *Log) Prepare() error {
 // caller holds spareMu. failed is as for createSegment.
 func (l *Log) ensureSpare(sequence uint64, failed func(op, name string, err error) error) (err error) {
 	if l.spare != nil {
-		if !vfs.Displaced(l.fs, l.pathOf(fileID{segment: sequence}), l.spare) {
+		name := l.pathOf(fileID{segment: sequence})
+		if !vfs.Displaced(l.fs, name, l.spare) || (vfs.Moved(l.fs, name, l.spare) && l.openSegmentMoved()) {
 			return nil
 		}
 		_ = l.spare.Close() // holds no records

@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/gofrs/flock"
 )
@@ -101,6 +103,28 @@ func Displaced(disk FS, name string, f File) bool {
 	defer other.Close()
 	found := identify(other)
 	return found != nil && !os.SameFile(held, found)
+}
+
+// ErrMoved says that a file in use has left its directory, but exists elsewhere.
+var ErrMoved = errors.New("the log's open segment was moved, or has only a hard link elsewhere")
+
+// Moved is Displaced for a file that still has another name, and so will outlast f.
+func Moved(disk FS, name string, f File) bool {
+	held := identify(f)
+	if held == nil || !linked(held) || !Displaced(disk, name, f) {
+		return false
+	}
+
+	// NFS and FUSE keep a deleted file under a hidden name until it is closed.
+	dir := filepath.Dir(name)
+	names, _ := OS().List(dir) // a directory that is gone hides nothing
+	return !slices.ContainsFunc(names, func(hidden string) bool {
+		if !strings.HasPrefix(hidden, ".nfs") && !strings.HasPrefix(hidden, ".fuse_hidden") {
+			return false
+		}
+		found, err := os.Stat(filepath.Join(dir, hidden))
+		return err == nil && os.SameFile(held, found)
+	})
 }
 
 // identify returns the identity of a real file, or nil.

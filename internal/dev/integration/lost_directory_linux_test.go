@@ -368,6 +368,9 @@ func TestLostFiles(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			s.remove(s.path("data/quarantine")) // an image cannot hold the link
 		}, true},
+		"deleted on NFS": {func(s *site) {
+			require.NoError(s, os.Rename(fromEnd(s, "log.*", 2), s.path("data/.nfs0001")))
+		}, true},
 		"overwritten by cp": {func(s *site) { s.rollBack(fromEnd(s, "log.*", 2)) }, true},
 		"overwritten while busy": {func(s *site) {
 			s.rollBack(fromEnd(s, "log.*", 2))
@@ -443,6 +446,58 @@ func TestLostFilesAreRepairedPromptly(t *testing.T) {
 		require.True(s, s.restarts())
 		require.Equal(s, "1\n", s.contents(s.dirs())[s.path("data/myid")])
 	})
+}
+
+// moveFiles renames the files that match a pattern.
+func (s *site) moveFiles(from, pattern, to string) {
+	require.NoError(s, os.MkdirAll(to, 0o755))
+	for _, name := range s.glob(from, pattern) {
+		require.NoError(s, os.Rename(name, filepath.Join(to, filepath.Base(name))))
+	}
+}
+
+// An operator who moves the files before stopping the server expects every write at the new place.
+func TestMovedFiles(t *testing.T) {
+	move := func(s *site, pattern, to string) {
+		s.moveFiles(s.path("data"), pattern, to)
+		time.Sleep(time.Minute)
+		s.write(0)
+		require.Positive(s, s.metric("quoll_corrupt_files"))
+		require.False(s, s.restarts())
+	}
+	inSite(t, "all of them", func(s *site) {
+		base := s.TempDir()
+		move(s, "*", base+"/data")
+		s.write(siteSegment / 2)
+		s.write(0) // into the spare segment, which has moved too
+		_, err := vfs.OS().Lock(base + "/data/LOCK")
+		require.ErrorIs(s, err, vfs.ErrLocked)
+		require.NoError(s, s.server.Shutdown(s.Context()))
+		s.base = base
+		require.True(s, s.restarts())
+	})
+	inSite(t, "to dataLogDir", func(s *site) {
+		move(s, "log.*", s.path("log"))
+		require.NoError(s, s.server.Shutdown(s.Context()))
+		s.logDir = "log"
+		require.True(s, s.restarts())
+	})
+
+	for name, next := range map[string]func(s *site){
+		"and back":    func(s *site) { s.moveFiles(s.path("aside"), "*", s.path("data")) },
+		"and deleted": func(s *site) { s.remove(s.path("aside")) },
+		"and the log outgrows them": func(s *site) {
+			for range 3 {
+				s.write(siteSegment)
+			}
+		},
+	} {
+		inSite(t, name, func(s *site) {
+			move(s, "*", s.path("aside"))
+			next(s)
+			s.checkSurvival(s.dirs(), repaired)
+		})
+	}
 }
 
 func TestUnusableSuccessor(t *testing.T) {

@@ -132,7 +132,13 @@ func (d *Directories) AwaitExit(cause error) {
 }
 
 // check fails if no file may be created in dir. Its cost does not depend on the length of the log.
-func (d *Directories) check(dir string) error { return d.inspect(dir, false) }
+func (d *Directories) check(dir string) error {
+	err := d.inspect(dir, false)
+	if errors.Is(err, vfs.ErrMoved) && !d.Replaced(dir) {
+		return nil
+	}
+	return err
+}
 
 // inspect updates the alarm for dir, after the log has marked what is at that path.
 func (d *Directories) inspect(dir string, thorough bool) (err error) {
@@ -194,6 +200,11 @@ func (d *Directories) setAlarm(dir string, err error) {
 	switch {
 	case err != nil && locked && d.alarms[dir] != err.Error():
 		d.alarms[dir] = err.Error()
+		if errors.Is(err, vfs.ErrMoved) {
+			d.logger.Error("log was moved: this server writes to the moved file until it is full; "+stopFirst,
+				"dir", dir, "why", err, "remedy", "move the files back, or delete that file to start a repair")
+			return
+		}
 		remedy := "its data may now be only in memory, so provide an empty, writable directory before any restart"
 		if errors.Is(err, vfs.ErrReplaced) {
 			remedy = "put the original back, and if this alarm outlasts a remount, as with FUSE, restart the server"

@@ -82,7 +82,7 @@ func diskSpace(s *Server) []Finding {
 const awaitRepair = "it repairs itself with a new snapshot. If this lasts, search its log for " +
 	"\"corrupt file\", and check that it has a quorum and free disk space." + ifReplaced
 
-const ifReplaced = ` If its log says "directory was replaced", follow that message instead.`
+const ifReplaced = ` If its log says "directory was replaced" or "log was moved", follow that message instead.`
 
 func hasCorruptFiles(s *Server) bool { return diagnosed(s) && len(s.Diagnosis.CorruptFiles) > 0 }
 
