@@ -267,6 +267,9 @@ func (l *Log) check(id fileID, needed bool, c Check) (stopped error) {
 	if second == nil || stopped != nil {
 		return stopped
 	}
+	if l.displaced(l.fs, id) && l.openSegmentMoved() {
+		return nil // CheckDirectory reports it, once the log has left the moved files
+	}
 	if id.segment == 0 && !isShortage(second) {
 		l.forgetDeletedBefore(id.snapshot)
 	}

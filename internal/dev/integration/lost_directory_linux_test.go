@@ -482,6 +482,17 @@ func TestMovedFiles(t *testing.T) {
 		s.logDir = "log"
 		require.True(s, s.restarts())
 	})
+	t.Run("from both directories", func(t *testing.T) { // the lost snapshot starts a scrub
+		synctest.Test(t, func(t *testing.T) {
+			s, base := newSite(t, "log"), t.TempDir()
+			s.fill()
+			s.moveFiles(s.path("log"), "*", base+"/log")
+			move(s, "*", base+"/data")
+			s.stop()
+			s.base = base
+			require.True(t, s.restarts())
+		})
+	})
 
 	for name, next := range map[string]func(s *site){
 		"and back":    func(s *site) { s.moveFiles(s.path("aside"), "*", s.path("data")) },
