@@ -141,8 +141,9 @@ func (c *conn) releaseMemory() {
 	c.trim()
 }
 
-// receive waits for input and handles it: a TLS handshake, a four-letter word, a backup request or
-// client requests.
+// receive waits for input and dispatches it.
+//
+//go:noinline
 func (c *conn) receive() error {
 	if c.tlsFirst {
 		c.tlsFirst = false
@@ -153,8 +154,14 @@ func (c *conn) receive() error {
 	if c.drain.begun.Load() { // the handshake may have reset the deadline that beginDrain set
 		return errDraining
 	}
+	return c.dispatch(c.awaitInput())
+}
 
-	buf, err := c.awaitInput()
+// dispatch handles the result of a read: a TLS handshake, a four-letter word, a backup request or
+// client requests.
+//
+//go:noinline
+func (c *conn) dispatch(buf []byte, err error) error {
 	c.chargeInput()
 	c.sock.limitInput(false)
 	switch {
@@ -208,8 +215,6 @@ func (c *conn) receive() error {
 }
 
 // handle handles all complete requests in buf and returns the rest.
-//
-//go:noinline
 func (c *conn) handle(buf []byte) ([]byte, error) {
 	for {
 		frame, _, err := splitFrame(buf, c.requestLimit(buf))
