@@ -63,8 +63,12 @@ func (l *Log) CheckDirectory(dir string, thorough bool, c Check) (adopted bool, 
 	if g == nil || !l.onDisk() {
 		return false, nil
 	}
+
+	// Every new segment needs g.mu, so the long scan runs without it. A purge can mislead that scan,
+	// which is therefore repeated under the lock if it misses a file.
+	rescan := thorough && len(l.missingFiles(g.dir, true)) > 0
 	g.mu.Lock()
-	intact := l.intact(g, thorough) && !g.rejected
+	intact := l.intact(g, rescan) && !g.rejected
 	g.mu.Unlock()
 	if intact {
 		return false, nil

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -18,6 +19,7 @@ import (
 type observedDisk struct {
 	vfs.Pinned
 	opens        int
+	beforeOpen   func(name string) // may be nil
 	beforeRemove func(name string) // may be nil
 }
 
@@ -30,6 +32,9 @@ func (c *observedDisk) Remove(name string) error {
 
 func (c *observedDisk) Open(name string) (vfs.File, error) {
 	c.opens++
+	if c.beforeOpen != nil {
+		c.beforeOpen(name)
+	}
 	return c.Pinned.Open(name)
 }
 
@@ -61,11 +66,35 @@ func TestOnlyAThoroughCheckOpensClosedSegments(t *testing.T) {
 		return disk.opens
 	}
 	require.Equal(t, 1, opens(false))
-	require.Equal(t, segments, opens(true))
+	require.Equal(t, 1+segments, opens(true))
 
 	require.NoError(t, os.Remove(path.Join(dir, log.SegmentName(2))))
 	opens(true)
 	require.True(t, l.Health().Suspects)
+}
+
+func TestNewSegmentDoesNotWaitForAThoroughCheck(t *testing.T) {
+	l, disk, dir := guardedLog(t, 3)
+	overtaken := false
+	disk.beforeOpen = func(name string) {
+		if path.Base(name) != log.SegmentName(1) {
+			return
+		}
+		checked := make(chan error, 1)
+		go func() {
+			_, err := l.CheckDirectory(dir, false, log.Check{})
+			checked <- err
+		}()
+		select {
+		case err := <-checked:
+			overtaken = err == nil
+		case <-time.After(20 * time.Second): // it is blocked
+		}
+	}
+
+	_, err := l.CheckDirectory(dir, true, log.Check{})
+	require.NoError(t, err)
+	require.True(t, overtaken)
 }
 
 // The purge waits for the check to pass, so its segments must not be mistaken for an older copy.
