@@ -114,6 +114,7 @@ func TestReleasedRecovery(t *testing.T) {
 		"v0.5.0": "0001-20261230T224353Z-replaced-a114ceb11a8cb601-0x10000000034",
 		"v0.6.0": "0001-20270101T211701Z-replaced-a114ceb18944eb5b-0x10000000032",
 		"v0.7.0": "0001-20270102T105256Z-replaced-a114ceb1591c1843-0x10000000032",
+		"v0.8.0": "0001-20270103T102805Z-replaced-a114ceb1e2eb0769-0x10000000032",
 	} {
 		top := unpack(t, release)
 		want := clitest.ReadFile(t, top, "member.tree")
