@@ -42,3 +42,10 @@ func TestGrammarOfOneCommand(t *testing.T) {
 	}
 	require.Len(t, newParser(grammarFor([]string{"getAcl"}), &cli.Console{}).Model.Children, 1)
 }
+
+// Without a command the help is the error message.
+func TestNoArguments(t *testing.T) {
+	help := clitest.Invoke(t, "", "--help").Out
+	require.Contains(t, help, "Server commands:")
+	require.Equal(t, clitest.Result{Code: 2, Err: help}, clitest.Invoke(t, ""))
+}

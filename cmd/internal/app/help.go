@@ -19,6 +19,14 @@ func printHelp(options kong.HelpOptions, parsed *kong.Context) error {
 	return err
 }
 
+// helpAsError prints the help to standard error, and returns the exit code of a usage error.
+func helpAsError(c *cli.Console) int {
+	toErr := *c
+	toErr.Out = c.Err
+	Run([]string{"--help"}, &toErr)
+	return cli.ExitUsage
+}
+
 // examples returns the lines of a command's examples.
 func examples(node *kong.Node) []string {
 	command, ok := reflect.TypeAssert[cli.Command](node.Target.Addr())

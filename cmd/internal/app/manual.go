@@ -17,7 +17,7 @@ var environment = []struct{ name, help string }{
 	{"KRB5CCNAME", "Credential cache for --auth kerberos. Default: /tmp/krb5cc_UID."},
 	{"KRB5_CONFIG", "Kerberos configuration for --auth kerberos: files or directories, separated by colons. Default: /etc/krb5.conf."},
 	{"NOTIFY_SOCKET", "Socket on which serve reports readiness and status to systemd."},
-	{"QUOLL_SERVER", "Default for the client flag --server."},
+	{"QUOLL_SERVER", "Default for the client flag --server. The commands status, doctor, top, health, 4lw and bench ignore it, and say so unless they are given a server."},
 	{"QUOLL_AUTH", "Default for the client flag --auth, one credential per line. Unlike a flag, it does not show in the process list."},
 	{"QUOLL_TLS_CA", "Default for the client flag --tls-ca. Any TLS flag overrides this variable and the next three."},
 	{"QUOLL_TLS_CERT", "Default for the client flag --tls-cert."},
