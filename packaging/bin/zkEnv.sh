@@ -11,8 +11,23 @@ if [ -z "${ZOOCFGDIR:=${ZOO_CONF_DIR:-}}" ]; then
 	[ ! -d "$ZOOBINDIR/../conf" ] || ZOOCFGDIR=$ZOOBINDIR/../conf
 fi
 
-# unix_text FILE prints a file without its byte order mark and carriage returns.
-unix_text() { LC_ALL=C sed $'1s/^\xef\xbb\xbf//; s/\r$//' "$1"; }
+# unix_text FILE prints a file with LF line ends and without zero-width characters, such as a byte
+# order mark. No-break and other Unicode spaces become plain ones, since the shell does not split
+# at them, unless they are in a comment or between two letters or digits of a value.
+unix_text() {
+	local zero_width=$'\xef\xbb\xbf|\xe2\x80\x8b|\xe2\x81\xa0' latin1_space=$'\xa0'
+	local spaces=$'(\xc2\xa0|\xe2\x80(\x80|\x81|\x82|\x83|\x84|\x85|\x86|\x87|\x88|\x89|\x8a|\xaf)|\xe2\x81\x9f|\xe3\x80\x80)+'
+	LC_ALL=C sed $'s/\r$//' "$1" | LC_ALL=C tr '\r' '\n' | LC_ALL=C sed -E \
+		-e "s/^($zero_width)+//" -e '/^[[:space:]]*#/b' \
+		-e "s/$zero_width//g" \
+		-e "s/(^|[[:print:][:space:]])$latin1_space+/\\1 /g" \
+		-e "s/$spaces([[:space:][:punct:]]|\$)/ \\3/g" \
+		-e "s/([[:space:][:punct:]])$spaces/\\1 /g" \
+		-e :name -e "s/^([^=]*)$spaces/\\1 /" -e 't name'
+}
+
+# has_curly_quotes FILE succeeds if a value starts with a typographic quote, which quotes nothing.
+has_curly_quotes() { unix_text "$1" | LC_ALL=C grep -aE $'^[^#]*FLAGS=\xe2\x80(\x98|\x99|\x9c|\x9d|\x9e)' >/dev/null; }
 
 # A file that cannot be read whole may lose security settings, so zkServer.sh will not start a
 # server if BAD_ENV_FILE is set.
@@ -21,14 +36,14 @@ BAD_ENV_FILE=
 for file in zookeeper-env.sh java.env; do
 	file=$ZOOCFGDIR/$file
 	[ -f "$file" ] || continue
-	if [ ! -r "$file" ] || LC_ALL=C grep -qaE $'^(\xff\xfe|\xfe\xff)' "$file" ||
+	if [ ! -r "$file" ] || LC_ALL=C grep -qaE $'^(\xff\xfe|\xfe\xff)' "$file" || has_curly_quotes "$file" ||
 		! unix_text "$file" | "$BASH" -O extglob -n 2>/dev/null; then
 		BAD_ENV_FILE=$file
 	fi
-	if LC_ALL=C grep -qsE $'^\xef\xbb\xbf|\r$' "$file"; then
-		. <(unix_text "$file")
+	if [ "$(unix_text "$file")" = "$(cat "$file")" ]; then
+		. "$file" # it may use its own name
 	else
-		. "$file"
+		. <(unix_text "$file")
 	fi
 done
 

@@ -159,7 +159,23 @@ func TestEnvironmentFiles(t *testing.T) {
 		write(text)
 		require.Contains(t, h.expect(0, "zkServer.sh print-cmd"), " -Da=b ", text)
 	}
-	for _, text := range []string{"JVMFLAGS='-Da=b\n", "\xff\xfeA\x00=\x001\x00"} {
+	for _, text := range []string{
+		"# flags\rJVMFLAGS=\"-Xmx1g \\\r-Da=b\"\r",
+		"# flags\rA=1\r\r\nJVMFLAGS='-Xmx1g -Da=b'\n",
+		"JVMFLAGS='-Xmx1g\u00a0-Da=b'",
+		"JVMFLAGS='-Xmx1g\xa0-Da=b'", // Windows-1252
+		"JVMFLAGS=\"-Xmx1g\u202f\u2003-Da=b\u3000$JVMFLAGS\"\u00a0# flags",
+		"if\u00a0[\u00a0a\u00a0=\u00a0a\u00a0];\u00a0then\n\u00a0\u00a0export\u00a0JVMFLAGS='-Xmx1g -Da=b'\nfi",
+		"A=1\n\ufeffJVMFLAGS='-Xmx1g \u200b-Da=\u2060b'",
+		"# A=\u201ca\u00a0-b\u201d\n[ -f \"${BASH_SOURCE%/*}/zoo.cfg\" ] && JVMFLAGS='-Xmx1g -Da=b'",
+	} {
+		write(text)
+		require.Contains(t, h.expect(0, "zkServer.sh print-cmd"), " -Xmx1g -Da=b ", "%q", text)
+	}
+	write("JVMFLAGS='-Dpassword=\u00e0\u00a0b'; printf %s \"$JVMFLAGS\"") // U+00E0 also ends in the byte 0xa0
+	require.Contains(t, h.expect(0, "zkServer.sh print-cmd"), "-Dpassword=\u00e0\u00a0b", "a value keeps its characters")
+
+	for _, text := range []string{"JVMFLAGS='-Da=b\n", "JVMFLAGS=\u201c-Xmx1g -Da=b\u201d\n", "\xff\xfeA\x00=\x001\x00"} {
 		write(text)
 		for _, command := range []string{"start", "restart", "start-foreground"} {
 			r := h.run("zkServer.sh", command)

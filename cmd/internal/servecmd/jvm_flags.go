@@ -47,13 +47,16 @@ func MarkJVMFlags(args []string) []string {
 	return marked
 }
 
+// laterFlag matches the start of a flag after white space of any kind.
+var laterFlag = regexp.MustCompile(`[\s\p{Z}]-[XD]`)
+
 // splitQuoted undoes the quoting of a whole variable: "$JVMFLAGS" arrives as one argument, possibly
-// empty.
+// empty. So do flags with a no-break space between them, at which no shell splits.
 func splitQuoted(args []string) (split []string) {
 	for _, arg := range args {
 		switch {
 		case arg == "":
-		case strings.HasPrefix(arg, "-") && (strings.Contains(arg, " -X") || strings.Contains(arg, " -D")):
+		case strings.HasPrefix(arg, "-") && laterFlag.MatchString(arg):
 			split = append(split, strings.Fields(arg)...)
 		default:
 			split = append(split, arg)

@@ -22,6 +22,10 @@ func TestMarkJVMFlags(t *testing.T) {
 		"--add-modules=a|--illegal-access=warn|zoo.cfg":    "--jvm-flag=--add-modules=a|--jvm-flag=--illegal-access=warn|zoo.cfg",
 		"-Xmx1g -Dzookeeper.skipACL=yes||zoo.cfg":          "--jvm-flag=-Xmx1g|-Dzookeeper.skipACL=yes|zoo.cfg",
 		"--log-level|debug|--profile=/tmp|-Dx= -y|zoo.cfg": "--log-level|debug|--profile=/tmp|-Dx= -y|zoo.cfg",
+
+		"-Xmx1g\u00a0-Da=b|-Dc=d\u3000-Xms1g\r-De=f": "--jvm-flag=-Xmx1g|-Da=b|-Dc=d|--jvm-flag=-Xms1g|-De=f",
+		"-Dpassword=a\u00a0b":                        "-Dpassword=a\u00a0b",
+
 		"--|-Xmx|zoo.cfg": "--|-Xmx|zoo.cfg",
 		"-cp":             "-cp",
 	} {
