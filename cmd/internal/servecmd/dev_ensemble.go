@@ -28,7 +28,7 @@ type devEnsemble struct {
 
 	mu       sync.Mutex
 	servers  []*quoll.Server // nil while stopped
-	failover string          // describes the failover after the latest stop, if there was one
+	failover failover        // after the latest stop
 	closed   bool
 }
 
@@ -91,13 +91,14 @@ func (e *devEnsemble) control(action, server string) error {
 		return fmt.Errorf("server %d is already running", n)
 	}
 
+	wasLeader := leaderIndex(e.servers) == n-1
 	if s := e.servers[n-1]; s != nil {
-		failover := timeFailover(e.console.Ctx, e.servers, n-1)
+		timed := timeFailover(e.console.Ctx, e.servers, n-1)
 		if err := shutdown([]*quoll.Server{s}); err != nil {
 			return fmt.Errorf("cannot stop server %d: %w", n, err)
 		}
 		e.servers[n-1] = nil
-		e.failover = <-failover
+		e.failover = <-timed
 	}
 	if action != "stop" {
 		if err := e.start(n - 1); err != nil {
@@ -105,13 +106,21 @@ func (e *devEnsemble) control(action, server string) error {
 		}
 	}
 	fmt.Fprintf(e.console.Err, "server %d %s\n", n, done)
+	if wasLeader && len(e.servers) > 1 {
+		fmt.Fprintln(e.console.Err, describeSuccession(e.failover, e.servers))
+	}
 	return nil
 }
 
+// lastFailover returns the page's sentence on the failover after the latest stop, if there was one.
 func (e *devEnsemble) lastFailover() string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.failover
+	f := e.failover
+	if f.to == 0 {
+		return ""
+	}
+	return fmt.Sprintf("The failover from server %d to server %d took %d ms.", f.from, f.to, f.took.Milliseconds())
 }
 
 // snapshot returns the servers by index, with nil for those that are stopped.

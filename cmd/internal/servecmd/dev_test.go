@@ -58,6 +58,8 @@ func TestDevControls(t *testing.T) {
 	typed("stop 4", `^there is no server "4": use 1 to 3$`)
 	typed("start 1", "^server 1 is already running$")
 	old := typed("stop leader", `^server (\d) stopped$`)[1]
+	next := dev.Await(dev.Err, `^server (\d) is the new leader; the failover took \d+ ms$`)[1]
+	require.NotEqual(t, old, next)
 	survivor := hosts[(old[0]-'0')%3]
 	require.Eventually(t, func() bool {
 		r := clitest.Invoke(t, "", "status", survivor)
@@ -65,6 +67,8 @@ func TestDevControls(t *testing.T) {
 	}, time.Minute, 50*time.Millisecond)
 	code, _ := request(t, http.MethodPost, url+"dev/servers/"+old+"/start", "Sec-Fetch-Site", "same-origin")
 	require.Equal(t, http.StatusOK, code)
+	typed("start "+old, "is already running$")
+	require.Equal(t, 1, strings.Count(dev.Err.String(), "new leader"), "a start causes no failover")
 	typed("restart 2", "^server 2 restarted$")
 	require.Eventually(t, func() bool { return clitest.Invoke(t, "", "status", strings.Join(hosts, ",")).Code == 0 }, time.Minute, 50*time.Millisecond)
 }
@@ -92,6 +96,7 @@ func TestDevReportsFailover(t *testing.T) {
 	report := stop(old)
 	require.Regexp(t, `^The failover from server `+old+` to server `+find("leader")+` took \d+ ms\.$`, report)
 	require.Empty(t, stop("leader"), "two of five servers elect no leader")
+	require.Contains(t, dev.Err.String(), "there is no new leader: 2 of 5 servers are running, and a quorum is 3\n")
 }
 
 func TestDevWithBusyPort(t *testing.T) {
