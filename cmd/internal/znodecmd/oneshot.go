@@ -44,6 +44,9 @@ func (s *session) linger() error {
 		}
 		return follow(&s.target, s.Console, s.conn, s.events, lost, func() bool { return true })
 	case s.ephemeral:
+		if _, terminal := s.Err.(cli.Screen); terminal {
+			fmt.Fprintln(s.Err, "holding the ephemeral znode; press Ctrl-C to delete it and exit")
+		}
 		select {
 		case <-s.Ctx.Done():
 		case <-s.conn.Done():

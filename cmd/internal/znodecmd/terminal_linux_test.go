@@ -104,6 +104,20 @@ func TestShellOnATerminal(t *testing.T) {
 	u.end("quit\r")
 }
 
+// create -e does not return, and tells a person why. A script gets only the path.
+func TestCreateEphemeralSaysThatItHolds(t *testing.T) {
+	t.Setenv("QUOLL_SERVER", startStandalone(t))
+	u := onTerminal(t, "create", "-e", "/held")
+	u.expect("", "/held\r\n", "holding the ephemeral znode; press Ctrl-C to delete it and exit\r\n")
+	require.NoError(t, u.command.Process.Signal(os.Interrupt))
+	u.end("")
+
+	script := clitest.Begin(t, "create", "-e", "/held")
+	script.Await(script.Out, "^/held$")
+	require.Zero(t, script.End())
+	require.Empty(t, script.Err.String())
+}
+
 func TestLineEditing(t *testing.T) {
 	t.Setenv("QUOLL_HISTORY", "")
 	t.Setenv("QUOLL_SERVER", startStandalone(t))
