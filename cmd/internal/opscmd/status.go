@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -39,6 +40,10 @@ func (s *serverStatus) release() string {
 	}
 	return s.diagnosis.Release
 }
+
+// maxLatency returns the maximum latency in whole milliseconds. srvr truncates it, but not the
+// average, so it is rounded up where it would be the smaller of the two.
+func (s *serverStatus) maxLatency() float64 { return max(s.Longest, math.Ceil(s.Average)) }
 
 // Run performs the command. It fails if a server that the user named does not serve clients.
 func (s *statusCmd) Run(c *cli.Console) error {
@@ -110,7 +115,7 @@ func statusJSON(c *cli.Console, t *targets, all []serverStatus) error {
 		serving++
 		servers[i] = map[string]any{
 			"server": t.servers[i], "serving": true, "mode": s.Mode, "zxid": cli.Hex(s.Zxid), "version": s.Version,
-			"clients": s.Connections, "waiting": s.Outstanding, "znodes": s.Znodes, "avgLatencyMs": s.Average, "maxLatencyMs": s.Longest,
+			"clients": s.Connections, "waiting": s.Outstanding, "znodes": s.Znodes, "avgLatencyMs": s.Average, "maxLatencyMs": s.maxLatency(),
 		}
 	}
 	for i := range all {
@@ -149,7 +154,7 @@ func showStatus(c *cli.Console, servers []string, all []serverStatus) error {
 	for i, server := range servers {
 		if s := &all[i]; s.err == nil {
 			fmt.Fprintf(w, "%s\t%s\t%#x\t%s\t%d\t%d\t%v / %v\t%d\t%s",
-				server, printable(s.Mode), s.Zxid, behind(s.Zxid, last), s.Connections, s.Outstanding, s.Average, s.Longest, s.Znodes,
+				server, printable(s.Mode), s.Zxid, behind(s.Zxid, last), s.Connections, s.Outstanding, s.Average, s.maxLatency(), s.Znodes,
 				printable(cmp.Or(s.release(), s.Version)))
 			if network {
 				roundTrip, lag := leaderColumns(s, all)

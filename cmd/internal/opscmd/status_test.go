@@ -59,6 +59,17 @@ func TestStatus(t *testing.T) {
 	require.Equal(t, cli.ExitUsage, clitest.Invoke(t, "", "status", "http://a").Code)
 }
 
+// srvr truncates the maximum latency to whole milliseconds, but not the average.
+func TestStatusMaximumCoversAverage(t *testing.T) {
+	for reported, want := range map[string][2]string{
+		"0/0.863/0": {"0.863", "1"}, "1/1.5/1": {"1.5", "2"}, "0/0.0/0": {"0", "0"}, "1/1.0/1": {"1", "1"}, "0/0.5/7": {"0.5", "7"},
+	} {
+		server := wordServer(t, strings.Replace(follower, "0/0.9764/12", reported, 1))
+		require.Contains(t, clitest.Invoke(t, "", "status", "--no-discover", server).Out, " "+want[0]+" / "+want[1]+" ")
+		require.Regexp(t, `"maxLatencyMs": ?`+want[1]+",", clitest.Invoke(t, "", "status", "--no-discover", "--json", server).Out)
+	}
+}
+
 // A real server answers what the command reads.
 func TestStatusOfAServer(t *testing.T) {
 	server := clitest.StartServer(t)

@@ -128,7 +128,7 @@ function showServer(s, view) {
   card.number.data = rate === undefined ? '–' : count(Math.round(rate))
   draw(card)
   /** @type {Fact[]} */
-  const rows = [['Clients', count(s.clients)], ['Latency', milliseconds(s.average) + ' avg, ' + milliseconds(s.longest) + ' max'], ['Outstanding', count(s.waiting), s.waiting > 1000]]
+  const rows = [['Clients', count(s.clients)], ['Latency', milliseconds(s.average) + ' avg, ' + milliseconds(Math.max(s.longest, Math.ceil(s.average))) + ' max'], ['Outstanding', count(s.waiting), s.waiting > 1000]]
   if (view.servers.length > 1) rows.push(['Lag', s.behind < 0 ? 'an epoch or more' : s.behind ? count(s.behind) + ' txns' : 'none', s.behind < 0 || s.behind > 10000])
   rows.push(['Last zxid', s.zxid], ['Version', s.release ?? s.version.replace(/([0-9a-f]{7})[0-9a-f]{33}/, '$1'), view.servers.some(o => o.version && o.version !== s.version)])
   list(card.facts, rows)
