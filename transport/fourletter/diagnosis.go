@@ -41,6 +41,10 @@ type Diagnosis struct {
 	// ServerList compares the configured server list with the membership: "matches", "other addresses"
 	// if nothing else differs, or "differs". v0.7.0 and earlier omit it.
 	ServerList string `json:"server_list,omitempty"`
+
+	// Quarantined names the subdirectories of the quarantine that were created since the process
+	// started, oldest first. v0.8.0 and earlier omit it.
+	Quarantined []string `json:"quarantined,omitempty"`
 }
 
 // HeldBack is a voter that outranks the leader, but does not get the leadership.

@@ -62,6 +62,9 @@ func notesOn(servers []doctor.Server, skips []doctor.Skip) []string {
 	notes := slices.Concat(
 		doctor.Distances(servers), doctor.Ineffective(servers), doctor.Loopback(servers), doctor.Addresses(servers),
 	)
+	for _, note := range doctor.Quarantined(servers) {
+		notes = append(notes, locatePages(note, manualDirs()))
+	}
 	diagnoses := make([]*fourletter.Diagnosis, len(servers))
 	for i := range servers {
 		diagnoses[i] = servers[i].Diagnosis

@@ -44,10 +44,14 @@ type Event struct {
 	SnapDir, Dir string // as in log.Options; equal if only one of them exists
 
 	number int
+	stamp  string // empty for Earlier
 	last   string
 }
 
-var eventName = regexp.MustCompile(`^(\d{4,9})-\d{8}T\d{6}Z-([a-z]+)-[0-9a-f]+-(0x[0-9a-f]+)$`)
+// stampLayout is the TIME in an event's name. It sorts chronologically.
+const stampLayout = "20060102T150405Z"
+
+var eventName = regexp.MustCompile(`^(\d{4,9})-(\d{8}T\d{6}Z)-([a-z]+)-[0-9a-f]+-(0x[0-9a-f]+)$`)
 
 // Events lists the quarantine of a server, oldest first.
 func Events(o log.Options) (all []Event) {
@@ -70,12 +74,22 @@ func Events(o log.Options) (all []Event) {
 		for _, name := range names {
 			if m := eventName.FindStringSubmatch(name); m != nil {
 				number, _ := strconv.Atoi(m[1])
-				add(Event{Name: name, Reason: Reason(m[2]), number: number, last: m[3]}, path.Join(dir, name))
+				add(Event{Name: name, Reason: Reason(m[3]), number: number, stamp: m[2], last: m[4]}, path.Join(dir, name))
 			}
 		}
 	}
 	slices.SortStableFunc(all, func(a, b Event) int { return cmp.Compare(a.number, b.number) })
 	return all
+}
+
+// EventsSince returns the names of the events from the second of t on, oldest first.
+func EventsSince(o log.Options, t time.Time) (names []string) {
+	for _, e := range Events(o) {
+		if e.stamp >= t.UTC().Format(stampLayout) {
+			names = append(names, e.Name)
+		}
+	}
+	return names
 }
 
 // Path returns the name by which the data tools know the event.
@@ -145,7 +159,7 @@ func newEventName(o log.Options, why Reason, held Held) string {
 	if o.Now != nil {
 		now = o.Now
 	}
-	stamp := now().UTC().Format("20060102T150405Z")
+	stamp := now().UTC().Format(stampLayout)
 	return fmt.Sprintf("%04d-%s-%s-%x-%v", number, stamp, why, HistoryOf(held.Membership), held.Last)
 }
 

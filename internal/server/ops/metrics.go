@@ -184,6 +184,7 @@ func (s *Service) refreshMetrics(ctx context.Context) {
 	defer minute.Stop()
 	var sizes subtreeSizes
 	for {
+		s.listQuarantine()
 		sizes.measure(s)
 		all := append([]metrics.Metric{s.freeSpace(), s.mostWatches(), s.txnsAfterSnapshot()}, sizes.metrics...)
 		s.refreshed.Store(&all)

@@ -31,6 +31,9 @@ func (s *Service) Diagnosis() fourletter.Diagnosis {
 	d.Ineffective = s.cfg.Ineffective
 	d.Loopback = s.loopback.Load()
 	d.ServerList = compareList(s.cfg.Membership(), r.Members.Text)
+	if names := s.quarantined.Load(); names != nil {
+		d.Quarantined = *names
+	}
 	ensemble := s.ensembleOf(r)
 	for _, m := range ensemble.Members() {
 		if ensemble.Hierarchical() && !m.Observer {

@@ -108,6 +108,7 @@ type Service struct {
 
 	words        *admin.Words
 	refreshed    atomic.Pointer[[]metrics.Metric] // written by refreshMetrics
+	quarantined  atomic.Pointer[[]string]         // likewise
 	loopback     atomic.Bool                      // written by checkLoopback
 	lastHour     lastHour
 	snapshotPace pace

@@ -106,7 +106,7 @@ func Examine(before, now []Server) []Finding {
 	earlier := examineSample(before)
 	all := slices.DeleteFunc(examineSample(now), func(f Finding) bool { return !lasts(f, before, earlier) })
 	if len(split(now)) == 0 {
-		all = append(all, lagging(before, now)...)
+		all = slices.Concat(all, lagging(before, now), differentCounts(now))
 	} else { // the zxids and settings of two sides cannot be compared
 		all = slices.DeleteFunc(all, func(f Finding) bool { return f.Problem == SettingsDiffer })
 	}

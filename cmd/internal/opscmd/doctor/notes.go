@@ -33,6 +33,7 @@ func Skipped(servers []Server, findings []Finding) (all []Skip) {
 			return f.Problem == NoQuorum || slices.Contains(strings.Split(f.Server, ", "), s.Name)
 		})
 	})
+	unmatched := uncounted(servers)
 	servers = with(servers, (*Server).serves)
 	const allow = "To allow it, set 4lw.commands.whitelist=srvr,mntr,conf in zoo.cfg and restart."
 	add(Skip{
@@ -44,6 +45,12 @@ func Skipped(servers []Server, findings []Finding) (all []Skip) {
 	add(Skip{
 		Checks: "free disk space, certificates, clocks, the network and recent errors", Why: "Apache ZooKeeper reports less than Quoll",
 	}, func(s *Server) bool { return !s.isQuoll() })
+	add(Skip{
+		Checks: "znode counts", Why: "no other server of the same release was seen at the same zxid",
+		Remedy: "Run doctor again when writes are rare, or after one write if there is none.",
+	}, func(s *Server) bool {
+		return slices.ContainsFunc(unmatched, func(u Server) bool { return u.Name == s.Name })
+	})
 	add(Skip{
 		Checks: "preferred leaders and keys without effect", Why: "Quoll v0.5.0 and earlier report less",
 	}, func(s *Server) bool { return s.isQuoll() && s.Release() == "" })

@@ -38,6 +38,9 @@ type Server struct {
 	Latency       float64 // average, in ms
 	PendingChange string  // what a membership change is waiting for; only a leader knows
 
+	// Counts holds every reply to srvr so far, oldest first. The first two are a second apart.
+	Counts []Count
+
 	Numbers  fourletter.Numbers // from mntr; nil if it was refused
 	Settings map[string]string  // from conf; nil if it was refused
 
