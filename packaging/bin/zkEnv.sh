@@ -37,7 +37,7 @@ for file in zookeeper-env.sh java.env; do
 	file=$ZOOCFGDIR/$file
 	[ -f "$file" ] || continue
 	if [ ! -r "$file" ] || LC_ALL=C grep -qaE $'^(\xff\xfe|\xfe\xff)' "$file" || has_curly_quotes "$file" ||
-		! unix_text "$file" | "$BASH" -O extglob -n 2>/dev/null; then
+		! (set -o pipefail && unix_text "$file" | "$BASH" -O extglob -n 2>/dev/null); then
 		BAD_ENV_FILE=$file
 	fi
 	if [ "$(unix_text "$file")" = "$(cat "$file")" ]; then
