@@ -17,7 +17,8 @@ func noteIgnoredServer(c *cli.Console, parsed *kong.Context) {
 	if named == "" || named == cli.DefaultServer || !ignoresVariable(parsed) || namesServer(parsed) {
 		return
 	}
-	fmt.Fprintf(c.Err, "quoll: %s ignores QUOLL_SERVER and uses %s; to use the variable, add --server \"$QUOLL_SERVER\"\n",
+	fmt.Fprintf(c.Err,
+		"quoll: %s ignores QUOLL_SERVER and uses %s; to use the variable, add --server \"$QUOLL_SERVER\"\n",
 		c.Command, cli.DefaultServer)
 }
 

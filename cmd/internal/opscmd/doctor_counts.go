@@ -16,8 +16,8 @@ const (
 	countPause  = 25 * time.Millisecond
 )
 
-// countZnodes completes the Counts of now with those of before and, while a comparison is undecided,
-// with further replies. It gives up after --timeout.
+// countZnodes completes the Counts of now with those of before and, while a comparison is
+// undecided, with further replies. It gives up after --timeout.
 func (d *doctorCmd) countZnodes(c *cli.Console, before, now []doctor.Server) error {
 	var countable []*doctor.Server
 	for i := range now {

@@ -21,7 +21,8 @@ func Quarantined(servers []Server) (notes []string) {
 		if slices.ContainsFunc(events, func(name string) bool { return strings.Contains(name, "-abandoned-") }) {
 			note += ". It differed from the leader's, so it may hold znodes that the ensemble lacks"
 		}
-		notes = append(notes, note+`. Before you delete it, see "Get data back from quarantine" in docs/operate/BACKUP.md.`)
+		note += `. Before you delete it, see "Get data back from quarantine" in docs/operate/BACKUP.md.`
+		notes = append(notes, note)
 	}
 	return notes
 }

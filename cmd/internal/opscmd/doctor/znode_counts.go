@@ -29,7 +29,7 @@ type comparison struct {
 // Countable reports whether the server's znode count is compared with the others'.
 func (s *Server) Countable() bool { return s.serves() && !s.isQuoll() && s.Mode != "standalone" }
 
-// comparablePair excludes different releases, which differ in the znodes that they create and count.
+// comparablePair excludes different releases, which create and count different znodes.
 func comparablePair(a, b *Server) bool {
 	return a.Name != b.Name && a.Countable() && b.Countable() && a.Version == b.Version
 }
@@ -44,12 +44,12 @@ func repeated(replies []Count) (all []Count) {
 	return all
 }
 
-// quiescent reports whether nothing changed from the first sample on, that is, for at least a second.
+// quiescent reports whether nothing has changed since the first sample, a second or more ago.
 func quiescent(replies []Count) bool { return len(slices.Compact(slices.Clone(replies))) == 1 }
 
 // alignNewLeader gives a leader without a write in its epoch the zxid of its followers. It reports
-// the start of that epoch, while they report the last transaction that they share with it. A follower
-// may still belong to the previous leader, so all the other servers, and at least two, must agree.
+// the start of that epoch, while they report the last transaction that they share with it. A
+// follower may still belong to the previous leader, so all the others, at least two, must agree.
 func alignNewLeader(servers []Server) []Server {
 	still := with(servers, func(s *Server) bool { return s.Countable() && len(s.Counts) > 1 && quiescent(s.Counts) })
 	i := slices.IndexFunc(still, func(s Server) bool { return leads(&s) && s.Counts[0].Zxid&zxidCounter == 0 })
