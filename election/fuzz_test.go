@@ -79,7 +79,7 @@ func (d *driver) vote(leader zab.ServerID) election.Vote {
 // history returns the usual identity, none, another one, a token, or a history from that token.
 func (d *driver) history() uint64 {
 	token := lineage.Token()
-	return []uint64{historyName, historyName, historyName, historyName, 0, 1<<40 | 1, token, token | 4}[d.next()%8]
+	return []uint64{commonIdentity, commonIdentity, commonIdentity, commonIdentity, 0, 1<<40 | 1, token, token | 4}[d.next()%8]
 }
 
 func (d *driver) notification() election.Notification {
@@ -188,7 +188,7 @@ func TestAllocates(t *testing.T) {
 		for _, id := range []zab.ServerID{2, 3, 4} {
 			e.Receive(id, election.Notification{
 				State: election.Looking, Vote: election.Vote{Leader: id, Epoch: 1}, Round: round,
-				Ensemble: historyName,
+				Ensemble: commonIdentity,
 			}, &out)
 		}
 		e.Tick(&out)

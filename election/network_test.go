@@ -39,15 +39,15 @@ func (m mode) config(id zab.ServerID, ens *zab.Ensemble) election.Config {
 	return cfg
 }
 
-// historyName identifies the history of every server that has one.
-const historyName = 1
+// commonIdentity identifies the history of every server that has one.
+const commonIdentity = 1
 
 // identity returns what a replica tells the election about a server with or without a history. A
 // silent server has lost its disk, and must not vote.
 func identity(ens *zab.Ensemble, id zab.ServerID, hasHistory, silent bool) election.Identity {
 	s := election.Identity{Ensemble: ens, Supports: ens.IsVoter(id) && !silent}
 	if hasHistory {
-		s.Name, s.HistoryName = historyName, historyName
+		s.Name, s.HistoryName = commonIdentity, commonIdentity
 	}
 	if !ens.IsVoter(id) {
 		s.Configured = ens

@@ -10,7 +10,7 @@ import (
 // leader lacks is not necessarily uncommitted, so its server stays out rather than truncate it.
 // Servers pass the epoch on in their election notifications.
 type Forced struct {
-	History uint64
+	History uint64 // its identity
 	Epoch   zab.Epoch
 }
 
@@ -31,8 +31,8 @@ func (p *Replica) forcedEpoch() zab.Epoch {
 // hearForced handles the forced epoch in a notification. An empty server keeps it for the history
 // that it is about to join.
 func (p *Replica) hearForced(n *election.Notification) {
-	f, name := &p.hard.Forced, p.zab.Name()
-	if n.Forced != 0 && (name == 0 || name == n.Ensemble) && (f.History != n.Ensemble || f.Epoch < n.Forced) {
+	f, identity := &p.hard.Forced, p.zab.Name()
+	if n.Forced != 0 && (identity == 0 || identity == n.Ensemble) && (f.History != n.Ensemble || f.Epoch < n.Forced) {
 		*f = Forced{History: n.Ensemble, Epoch: n.Forced}
 	}
 	if p.zab.Phase() <= zab.Discovery && p.predatesForcedEpoch() {

@@ -28,7 +28,7 @@ func TestUnlistedDuringSync(t *testing.T) {
 		cfg := Config{ID: 3, Servers: configured, Ensemble: newDesiredMembership(configured).voters, TickMs: 10}
 		data := tree.New(cfg.Tree)
 		state := zab.State{AcceptedEpoch: 1, CurrentEpoch: 1, History: zab.NewHistory(0)}
-		for _, z := range []zab.Zxid{since, since + 1} { // the history has a name once its log goes on
+		for _, z := range []zab.Zxid{since, since + 1} { // the history has an identity once its log goes on
 			stored.Version = z
 			txn := tree.NewPending(data).AppendMembership(stored.Append(nil), zab.RequestID{}, z, 0, nil)
 			state.Tail = append(state.Tail, zab.Txn{Zxid: z, Data: txn})

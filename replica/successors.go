@@ -11,7 +11,7 @@ import (
 const firstContactMs = 5000
 
 // recoveredHistory is a history that `quoll recover` has started from its parent.
-type recoveredHistory struct{ name, parent uint64 }
+type recoveredHistory struct{ identity, parent uint64 }
 
 // successor is a member that has announced a recovered history.
 type successor struct {
@@ -48,10 +48,10 @@ func (s *successors) hear(from zab.ServerID, h recoveredHistory, served bool, no
 	s.all = append(s.all, next)
 }
 
-// fencing returns the members that supersede this history.
-func (s *successors) fencing(history uint64) (ids []zab.ServerID) {
+// fencing returns the members that supersede the history with this identity.
+func (s *successors) fencing(identity uint64) (ids []zab.ServerID) {
 	for _, o := range s.all {
-		if o.fences && o.parent == history {
+		if o.fences && o.parent == identity {
 			ids = append(ids, o.server)
 		}
 	}
@@ -59,15 +59,15 @@ func (s *successors) fencing(history uint64) (ids []zab.ServerID) {
 	return ids
 }
 
-// takeOutlived is called while this server serves the given history. It removes and returns the
-// successors that the history has thereby outlived.
-func (s *successors) takeOutlived(history uint64, nowMs int64) (names []uint64) {
+// takeOutlived is called while this server serves the history with this identity. It removes the
+// successors that the history has thereby outlived, and returns their identities.
+func (s *successors) takeOutlived(identity uint64, nowMs int64) (identities []uint64) {
 	s.all = slices.DeleteFunc(s.all, func(o successor) bool {
-		outlived := o.parent == history && nowMs >= o.untilMs
+		outlived := o.parent == identity && nowMs >= o.untilMs
 		if outlived {
-			names = append(names, o.name)
+			identities = append(identities, o.identity)
 		}
 		return outlived
 	})
-	return names
+	return identities
 }

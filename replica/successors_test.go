@@ -10,7 +10,7 @@ import (
 
 func TestWhichSuccessorsFence(t *testing.T) {
 	const own = 7
-	child := recoveredHistory{name: 8, parent: own}
+	child := recoveredHistory{identity: 8, parent: own}
 	for name, c := range map[string]struct {
 		announced           recoveredHistory
 		heardBefore, served bool
@@ -21,7 +21,7 @@ func TestWhichSuccessorsFence(t *testing.T) {
 		"at a first contact soon after":      {child, false, true, firstContactMs - 1, true},
 		"at a late first contact":            {child, false, true, firstContactMs, false},
 		"recovered while this server served": {child, true, true, 0, false},
-		"recovered from another history":     {recoveredHistory{name: 8, parent: 9}, false, false, 0, false},
+		"recovered from another history":     {recoveredHistory{identity: 8, parent: 9}, false, false, 0, false},
 	} {
 		var s successors
 		if c.heardBefore {
@@ -38,8 +38,8 @@ func TestWhichSuccessorsFence(t *testing.T) {
 
 func TestServingOutlivesASuccessor(t *testing.T) {
 	var s successors
-	s.hear(4, recoveredHistory{name: 8, parent: 7}, false, 0)
-	s.hear(5, recoveredHistory{name: 10, parent: 7}, true, 0)
+	s.hear(4, recoveredHistory{identity: 8, parent: 7}, false, 0)
+	s.hear(5, recoveredHistory{identity: 10, parent: 7}, true, 0)
 	require.Equal(t, []uint64{8}, s.takeOutlived(7, firstContactMs-1))
 	require.Equal(t, []zab.ServerID{5}, s.fencing(7))
 	require.Equal(t, []uint64{10}, s.takeOutlived(7, firstContactMs))

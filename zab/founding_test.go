@@ -9,30 +9,30 @@ import (
 	"quoll/zab"
 )
 
-// named reads memberships whose text is one byte: the name of the ensemble.
-type named struct{ ensemble *zab.Ensemble }
+// oneByteReader reads memberships whose text is one byte: the identity of the history.
+type oneByteReader struct{ ensemble *zab.Ensemble }
 
-func (named) InTxn([]byte) *zab.Membership { return nil }
+func (oneByteReader) InTxn([]byte) *zab.Membership { return nil }
 
-func (n named) Decode(text []byte) *zab.Membership {
+func (n oneByteReader) Decode(text []byte) *zab.Membership {
 	return &zab.Membership{Ensemble: n.ensemble, Since: z(1, 1), Name: uint64(text[0]), Text: text}
 }
 
-// memberOf returns one of three servers, with a history of the ensemble of that name, or without a history if the name is 0.
-func memberOf(t *testing.T, id zab.ServerID, name byte) *zab.Peer {
+// memberOf returns one of three servers, with a history of that identity, or with none if it is 0.
+func memberOf(t *testing.T, id zab.ServerID, identity byte) *zab.Peer {
 	ensemble, err := zab.NewEnsemble(zab.EnsembleConfig{Voters: []zab.ServerID{1, 2, 3}})
 	require.NoError(t, err)
 	state := zab.State{History: zab.NewHistory(0)}
-	if name != 0 {
+	if identity != 0 {
 		state = stateOf(1, 1)
-		state.Membership, state.Last = []byte{name}, []byte{name}
+		state.Membership, state.Last = []byte{identity}, []byte{identity}
 	}
-	return zab.New(zab.Config{ID: id, Ensemble: ensemble, Memberships: named{ensemble}, FoundTicks: 3, InitTicks: 10, SyncTicks: 4, PingTicks: 2}, state)
+	return zab.New(zab.Config{ID: id, Ensemble: ensemble, Memberships: oneByteReader{ensemble}, FoundTicks: 3, InitTicks: 10, SyncTicks: 4, PingTicks: 2}, state)
 }
 
 // greet connects such a server to server 1, which leads, on the link with its number.
-func greet(t *testing.T, leader *zab.Peer, id zab.ServerID, name byte, out *zab.Actions) {
-	learner, said := memberOf(t, id, name), new(zab.Actions)
+func greet(t *testing.T, leader *zab.Peer, id zab.ServerID, identity byte, out *zab.Actions) {
+	learner, said := memberOf(t, id, identity), new(zab.Actions)
 	learner.Follow(1, said)
 	learner.LinkUp(1, 1, true, said)
 	require.Len(t, said.AfterSync, 1)
@@ -100,7 +100,7 @@ func TestOtherEnsembleIsInvitedLast(t *testing.T) {
 }
 
 // A server with another txn at the same zxid does not count. If most have one, it is the leader whose data are wrong.
-func TestOtherHistoryUnderOneName(t *testing.T) {
+func TestOtherHistoryUnderOneIdentity(t *testing.T) {
 	leader, out := memberOf(t, 1, 7), new(zab.Actions)
 	leader.Lead(out)
 	greet(t, leader, 2, 7, out)
@@ -139,7 +139,7 @@ func TestLaterEpochWithoutWeight(t *testing.T) {
 func TestBootstrapBesideAnEmptyEpoch(t *testing.T) {
 	for _, wiped := range []zab.ServerID{0, 1, 2} {
 		ensemble := memberOf(t, 1, 0).Ensemble()
-		cfg := zab.Config{ID: 1, Ensemble: ensemble, Memberships: named{ensemble}, InitTicks: 10, SyncTicks: 4, PingTicks: 2}
+		cfg := zab.Config{ID: 1, Ensemble: ensemble, Memberships: oneByteReader{ensemble}, InitTicks: 10, SyncTicks: 4, PingTicks: 2}
 		cfg.FoundTicks = 3
 		leader, out := zab.New(cfg, zab.State{History: zab.NewHistory(0), MaybeWiped: wiped == 1}), new(zab.Actions)
 		leader.Lead(out)

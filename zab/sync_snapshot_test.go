@@ -16,7 +16,7 @@ const (
 
 // restartedLeader leads epoch 2 alone. Its log has the transactions of epoch 1 after horizon and up
 // to 100, each a chunk long, and its snapshot has all of them.
-func restartedLeader(t *testing.T, horizon Zxid, name uint64) (*Peer, *Actions) {
+func restartedLeader(t *testing.T, horizon Zxid, identity uint64) (*Peer, *Actions) {
 	e, err := NewEnsemble(EnsembleConfig{Voters: []ServerID{1}, Observers: []ServerID{2}})
 	require.NoError(t, err)
 	s := State{
@@ -28,7 +28,7 @@ func restartedLeader(t *testing.T, horizon Zxid, name uint64) (*Peer, *Actions) 
 		s.Logged = append(s.Logged, Run{Last: z, Bytes: testChunk})
 	}
 	p, out := New(Config{
-		ID: 1, Ensemble: e, Memberships: fixedMembership{Name: name, Since: MakeZxid(1, 1), Ensemble: e},
+		ID: 1, Ensemble: e, Memberships: fixedMembership{Name: identity, Since: MakeZxid(1, 1), Ensemble: e},
 		InitTicks: 10, SyncTicks: 4, PingTicks: 2, CatchUpBytes: testChunk,
 	}, s), new(Actions)
 	p.Lead(out)
@@ -41,7 +41,7 @@ func restartedLeader(t *testing.T, horizon Zxid, name uint64) (*Peer, *Actions) 
 func TestSnapshotOnlyForAPrefixThatLacksMoreThanTheTree(t *testing.T) {
 	at, own, other := MakeZxid(1, 10), []byte("own"), []byte("other")
 	token := lineage.Token()
-	name := lineage.New(token, nil, 1)
+	identity := lineage.New(token, nil, 1)
 	for _, c := range []struct {
 		name          string
 		horizon, last Zxid
@@ -63,8 +63,8 @@ func TestSnapshotOnlyForAPrefixThatLacksMoreThanTheTree(t *testing.T) {
 		{name: "ahead", last: MakeZxid(1, 101), theirs: own, tree: 1, want: Trunc},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			p, out := restartedLeader(t, c.horizon, name)
-			info := &Message{Kind: FollowerInfo, Server: 2, Observer: true, Ensemble: name, Members: 1}
+			p, out := restartedLeader(t, c.horizon, identity)
+			info := &Message{Kind: FollowerInfo, Server: 2, Observer: true, Ensemble: identity, Members: 1}
 			if c.token {
 				info.Ensemble, info.Founder = token, true
 			}

@@ -71,7 +71,7 @@ func (r *sharedReplay) observe(zxid int64) {
 // trackFrom records that w has every event from a reply on, if the server could resume it from there.
 func (w *watch) trackFrom(s *Session, zxid int64) {
 	if !w.tracked && !w.strict() && s.resumable {
-		at := replay.Position{History: s.history, Zxid: zxid}
+		at := replay.Position{History: s.identity, Zxid: zxid}
 		w.progress = progress{cursor: replay.Cursor{Position: at}, tracked: true, live: true}
 	}
 }
@@ -374,7 +374,7 @@ func (s *Session) probe() {
 func (s *Session) learn(r transport.Reply) replay.Response {
 	response, supported := replay.DecodeResponse(r.Body)
 	if r.Code == wire.OK {
-		s.resumable, s.history = supported, response.History
+		s.resumable, s.identity = supported, response.History
 	}
 	return response
 }

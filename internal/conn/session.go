@@ -33,7 +33,7 @@ type Session struct {
 	// What is known about the server of the latest connection.
 	probed    bool   // it has been asked whether it can resume watches
 	resumable bool   // it has said that it can
-	history   uint64 // the identity of its history, if so
+	identity  uint64 // of its history, if so
 
 	pages nextPages
 

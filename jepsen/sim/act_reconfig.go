@@ -88,7 +88,7 @@ func (w *World) checkMembers(txn zab.Txn) {
 		return
 	}
 	before := w.membership
-	w.membership = lastMembership{zxid: txn.Zxid, name: l.Name, voters: e.VotersDigest()}
+	w.membership = lastMembership{zxid: txn.Zxid, identity: l.Name, voters: e.VotersDigest()}
 	if before.zxid == 0 || l.Request != (zab.RequestID{}) || before.voters == w.membership.voters {
 		return
 	}
@@ -104,7 +104,7 @@ func (w *World) checkMembers(txn zab.Txn) {
 // see a leader that leaves the old voters out.
 func (w *World) checkJoint(z zab.Zxid, l *membership.List) {
 	old, err := l.Old.Ensemble()
-	if err != nil || l.Name != w.membership.name {
+	if err != nil || l.Name != w.membership.identity {
 		return
 	}
 	w.checkCounts["I-JOINT"]++
@@ -132,7 +132,7 @@ func (w *World) checkJoint(z zab.Zxid, l *membership.List) {
 
 // lastMembership is what the simulator knows of the last membership.
 type lastMembership struct {
-	zxid   zab.Zxid
-	name   uint64 // of the ensemble
-	voters uint64 // digest
+	zxid     zab.Zxid
+	identity uint64 // of the history
+	voters   uint64 // digest
 }

@@ -140,11 +140,11 @@ func (h *host) advanceMembership(w hostEnv) {
 		return
 	}
 	if p.Founding() {
-		name := m.Name
-		if name == 0 || lineage.IsToken(name) {
-			name = lineage.New(name, []byte(h.running), uint64(p.Epoch())<<8|uint64(h.id)<<4)
+		identity := m.Name
+		if identity == 0 || lineage.IsToken(identity) {
+			identity = lineage.New(identity, []byte(h.running), uint64(p.Epoch())<<8|uint64(h.id)<<4)
 		}
-		h.proposeMembership(w, votersOf(h.id, h.running), name)
+		h.proposeMembership(w, votersOf(h.id, h.running), identity)
 	} else if _, next := m.Ensemble.Change(); next != nil {
 		_, voters, _ := strings.Cut(storedVoters(m), ">")
 		h.proposeMembership(w, voters, m.Name)
@@ -169,11 +169,11 @@ func (h *host) reconfigure(w hostEnv, voters string) bool {
 	return true
 }
 
-func (h *host) proposeMembership(w hostEnv, voters string, name uint64) {
+func (h *host) proposeMembership(w hostEnv, voters string, identity uint64) {
 	z := h.peer.NextZxid()
-	text := fmt.Appendf(nil, membershipFormat, voters, z.Epoch(), z.Counter(), name)
+	text := fmt.Appendf(nil, membershipFormat, voters, z.Epoch(), z.Counter(), identity)
 	h.setup.memberships[string(text)] = zab.Membership{
-		Ensemble: h.setup.ensemble(voters), Since: z, Name: name, Alone: voters[0] == '(', Text: text,
+		Ensemble: h.setup.ensemble(voters), Since: z, Name: identity, Alone: voters[0] == '(', Text: text,
 	}
 	h.turn(w, func(p *zab.Peer, out *zab.Actions) { p.Propose(text, out) })
 }

@@ -10,7 +10,7 @@ import (
 
 // Position is a point in the sequence of one watch's events.
 type Position struct {
-	History uint64 // 0 if it is unknown
+	History uint64 // the history's identity; 0 if it is unknown
 	Zxid    int64
 	Index   int // the number of the transaction's events that precede the position; 0 means all
 }
@@ -43,7 +43,7 @@ func (p Position) String() string {
 
 // ParsePosition parses the result of String. The zxid may also be decimal.
 func ParsePosition(text string) (Position, error) {
-	rest, history, hasHistory := strings.Cut(text, "@")
+	rest, identity, hasIdentity := strings.Cut(text, "@")
 	zxid, index, hasIndex := strings.Cut(rest, ".")
 	base := 10
 	if digits, hex := strings.CutPrefix(strings.ToLower(zxid), "0x"); hex {
@@ -55,8 +55,8 @@ func ParsePosition(text string) (Position, error) {
 	if err == nil && hasIndex {
 		n, err = strconv.ParseUint(index, 10, 31)
 	}
-	if err == nil && hasHistory {
-		p.History, err = strconv.ParseUint(history, 16, 64)
+	if err == nil && hasIdentity {
+		p.History, err = strconv.ParseUint(identity, 16, 64)
 	}
 	if err != nil {
 		return Position{}, fmt.Errorf("invalid position %q: want a zxid such as 0x10000000005, or ZXID.INDEX@HISTORY", text)

@@ -85,7 +85,7 @@ func (r *Request) Decode(standard *wire.SetWatchesRequest, d *jute.Decoder) bool
 
 // Response is the result of a Request.
 type Response struct {
-	History uint64 // the server's
+	History uint64 // the identity of the server's history
 	Resumed bool   // false means "too old": some events are missing, and no watch was set
 	PageEnd int64  // the last transaction of a page that is not the last; no watch was set then
 }

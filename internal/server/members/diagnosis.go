@@ -27,8 +27,8 @@ func (t *Tracker) Diagnosis() fourletter.Diagnosis {
 		FirstStart:  t.warned.firstStart(z),
 		HeldBack:    t.heldBack(),
 	}
-	if history := r.History(); history != 0 {
-		d.History = strconv.FormatUint(history, 16)
+	if identity := r.History(); identity != 0 {
+		d.History = strconv.FormatUint(identity, 16)
 	}
 	if parent := r.Parent(); parent != 0 {
 		d.Parent = strconv.FormatUint(parent, 16)
