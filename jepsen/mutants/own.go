@@ -245,8 +245,8 @@ var own = []Mutant{
 		Profile: "late-promise",
 		Edits: []Edit{{
 			File: "zab/identity.go",
-			Old:  `m.MaybeWiped && !nothingPromised:`,
-			New:  `m.MaybeWiped && !nothingPromised && p.epoch == 1:`,
+			Old:  `m.MaybeWiped && !p.nothingPromised() {`,
+			New:  `m.MaybeWiped && !p.nothingPromised() && p.epoch == 1 {`,
 		}},
 	},
 	{
@@ -426,7 +426,7 @@ var own = []Mutant{
 	},
 	{
 		ID: "M134", Title: "restored data is kept without proof that it is the leader's", Rules: "R32", Tests: "./zab", Run: "Fingerprint",
-		Edits: []Edit{{File: "zab/identity.go", Old: "own == 0) && !p.holdsToken()", New: "own == 0)"}},
+		Edits: []Edit{{File: "zab/identity.go", Old: "missing && !p.holdsToken()", New: "missing"}},
 	},
 	{
 		ID: "M135", Title: "a client that waits for a response counts as idle", Rules: "R25", Tests: "./replica",

@@ -9,8 +9,8 @@ var rejoin = []Mutant{
 		Profile: "grown",
 		Edits: []Edit{{
 			File: "zab/rejoin.go",
-			Old:  `return p.currentEpoch <= origin.Epoch() && p.history.Last() > origin && p.firstSync()`,
-			New:  `return origin != 0 && p.history.Last() > origin && p.firstSync()`,
+			Old:  `if p.currentEpoch > origin.Epoch() {`,
+			New:  `if origin == 0 {`,
 		}},
 	},
 	{
