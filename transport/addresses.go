@@ -21,13 +21,15 @@ type addressBook struct {
 // route is how one port of a member is reached.
 type route struct {
 	primary  string
-	fallback string // "" if there is none
+	fallback string  // "" if there is none
+	member   Address // the primary addresses of all its ports
 
+	retired       bool      // a primary address has worked, so the fallback is no longer dialed
 	onFallback    bool      // the last successful dial used the fallback
 	primaryFailed time.Time // when the primary last had a chance, and did not work
 }
 
-func (r route) sameAddresses(o route) bool { return r.primary == o.primary && r.fallback == o.fallback }
+func (r route) sameAddresses(o route) bool { return r.member == o.member && r.fallback == o.fallback }
 
 func newAddressBook(members []Address, of func(Address) string) *addressBook {
 	c := &addressBook{}
@@ -40,7 +42,7 @@ func (c *addressBook) set(members []Address, of func(Address) string) {
 	routes := make(map[zab.ServerID]route, len(members))
 	for _, a := range members {
 		if earlier := routes[a.ID].primary; earlier != of(a) {
-			routes[a.ID] = route{primary: of(a), fallback: earlier}
+			routes[a.ID] = route{primary: of(a), fallback: earlier, member: a}
 		}
 	}
 
@@ -72,6 +74,20 @@ func (c *addressBook) update(id zab.ServerID, old route, change func(*route)) bo
 	change(&r)
 	c.routes[id] = r
 	return true
+}
+
+// retire gives up the fallback of a member that has responded at one of its primary addresses. It
+// returns the route, and whether that has changed.
+func (c *addressBook) retire(member Address) (route, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r := c.routes[member.ID]
+	if r.member != member || r.fallback == "" || r.retired {
+		return r, false
+	}
+	r.retired, r.onFallback = true, false
+	c.routes[member.ID] = r
+	return r, true
 }
 
 // address returns the host:port in use for a member, and "" for others.

@@ -10,8 +10,7 @@ import (
 
 // A member may have a fallback besides its primary address. Either can be wrong: the primary may
 // be internal to another site, and the fallback may be where the member used to run. So neither may
-// hold up the other, and the primary takes over whenever it works, because the handshake cannot
-// tell the member from another ensemble's server with the same ID and cluster name.
+// hold up the other, and the primary takes over for good once it works (retire.go).
 const (
 	// recheckInterval is how often the mesh tries a primary address while it uses the fallback.
 	// Probes do the same for the peer port.
@@ -34,14 +33,18 @@ func (e *endpoint) dialEither(ctx context.Context, ours hello, r route) (net.Con
 		return nil, 0, race.err(r)
 	}
 
-	onFallback := race.winner == r.fallback
-	if onFallback && !r.onFallback {
+	if race.winner == r.primary {
+		e.ports.retireFallback(r.member, race.conn)
+		return race.conn, race.version, nil
+	}
+
+	if !r.onFallback {
 		e.log.Info("reached a server at its fallback address", "port", e.channel.String(), "server", ours.target,
 			"address", r.fallback, "instead_of", r.primary)
 	}
 	e.addresses.update(ours.target, r, func(r *route) {
-		r.onFallback = onFallback
-		if onFallback && first == r.primary {
+		r.onFallback = !r.retired
+		if first == r.primary {
 			r.primaryFailed = now()
 		}
 	})
@@ -172,7 +175,7 @@ func (p *meshPeer) leaveFallback(r route, conn net.Conn, v version, ended <-chan
 		case <-ended:
 			return
 		case <-p.dialNow: // the server may have just started
-		case <-time.After(recheckInterval): // the next check is due
+		case <-time.After(recheckInterval): // or its network may have changed
 		}
 
 		// A successful check displaces conn at the server, so the next dial may begin before it returns.
@@ -181,6 +184,7 @@ func (p *meshPeer) leaveFallback(r route, conn net.Conn, v version, ended <-chan
 		}
 		check, _, err := m.dialAt(m.ctx, m.identity.hello(p.id, v), r.primary)
 		if err == nil {
+			m.ports.retireFallback(r.member, check)
 			m.conns.drop(check)
 			_ = conn.Close()
 			return

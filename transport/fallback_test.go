@@ -187,3 +187,92 @@ func TestTwoWorkingAddressesOpenOneLink(t *testing.T) {
 		}
 	})
 }
+
+// startOld starts a copy of server 1 on the host "old".
+func startOld(t *testing.T, m *memnet.Network) *node {
+	return start(t, m, 1, func(o *transport.LinksOptions) {
+		o.Network, o.Addresses = m.Host("old"), []transport.Address{at(1, "old"), at(2, "h2")}
+	})
+}
+
+func TestFallbackIsRetiredUntilTheAddressesChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := memnet.New()
+		old := startOld(t, m)
+		start(t, m, 1, nil)
+		learner := startWithFallback(t, m, "h1", "old")
+		require.False(t, learner.Status(1).FallbackRetired)
+		learner.Probe(t.Context(), 1)
+		require.True(t, learner.Status(1).FallbackRetired)
+
+		m.Partition("h2", "h1")
+		learner.Connect(1)
+		learner.SetAddresses(append(twice("h1", "old"), at(3, "h3")))
+		elapse(time.Minute)
+		require.Empty(t, old.links())
+
+		learner.SetAddresses(twice("h4", "old"))
+		elapse(5 * time.Second)
+		require.Len(t, old.links(), 1)
+	})
+}
+
+// The old host leads this server or follows it, and either port is the first to find the new host.
+func TestRetirementClosesConnectionsOnBothPorts(t *testing.T) {
+	for _, finder := range []string{"election port", "peer port"} {
+		synctest.Test(t, func(t *testing.T) {
+			m := memnet.New()
+			old, other := startOld(t, m), start(t, m, 3, nil)
+			vote(t, m.Host("old"), 1, func(o *transport.MeshOptions) { o.Addresses = []transport.Address{at(1, "old")} })
+			two := startWithFallback(t, m, "h1", "old")
+			vote(t, m.Host("h2"), 2, func(o *transport.MeshOptions) { o.Addresses, o.Links = twice("h1", "old"), two.Links })
+			two.Connect(1)
+			old.Connect(2)
+			other.Connect(2)
+			elapse(5 * time.Second)
+			require.Len(t, two.links(), 3)
+
+			if finder == "election port" {
+				vote(t, m.Host("h1"), 1, nil)
+			} else {
+				start(t, m, 1, nil)
+				two.Probe(t.Context(), 1)
+			}
+			elapse(100 * time.Millisecond)
+			require.Zero(t, m.Open("h2", "old")+m.Open("old", "h2"), finder)
+			require.NoError(t, other.down(1), "another member's link stays")
+
+			m.Partition("h2", "h1")
+			two.Connect(1)
+			elapse(time.Minute)
+			require.Zero(t, m.Open("h2", "old"), finder)
+		})
+	}
+}
+
+// lateFallback takes a second to connect to "old".
+type lateFallback struct{ transport.Network }
+
+func (n lateFallback) Dial(ctx context.Context, address string) (net.Conn, error) {
+	if strings.HasPrefix(address, "old") {
+		time.Sleep(time.Second)
+	}
+	return n.Network.Dial(ctx, address)
+}
+
+func TestRetirementEndsADialInFlight(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := memnet.New()
+		old := startOld(t, m)
+		two := start(t, m, 2, func(o *transport.LinksOptions) {
+			o.Network, o.Addresses = lateFallback{o.Network}, twice("h1", "old")
+		})
+		two.Connect(1)
+		elapse(time.Second / 2)
+
+		vote(t, m.Host("h1"), 1, nil)
+		vote(t, m.Host("h2"), 2, func(o *transport.MeshOptions) { o.Addresses, o.Links = twice("h1", "old"), two.Links })
+		elapse(time.Minute)
+		require.Empty(t, old.links())
+	})
+}

@@ -11,6 +11,9 @@ type Peer struct {
 	Quorum   Channel `json:"quorum"`
 	// LagMs is how far the peer is behind, including one round trip. Only the leader reports it.
 	LagMs *float64 `json:"lag_ms,omitempty"`
+	// StaleAddress is true if the peer has responded at the membership's address, and the server's
+	// configuration has another one. v0.8.0 and earlier omit it.
+	StaleAddress bool `json:"stale_address,omitempty"`
 }
 
 // Channel describes the connections to a peer on one port.

@@ -71,6 +71,8 @@ func describePeer(r *Role, m zab.Member, mesh, link peers.Status, now time.Time)
 		Leads:    m.ID == r.Leader,
 		Election: describeChannel(mesh, now),
 		Quorum:   describeChannel(link, now),
+
+		StaleAddress: mesh.FallbackRetired || link.FallbackRetired,
 	}
 	if !mesh.Up && !mesh.Since.IsZero() {
 		p.Election.FailedMs = now.Sub(mesh.Since).Milliseconds()

@@ -1,22 +1,41 @@
 package doctor
 
 import (
+	"fmt"
 	"slices"
 
 	"quoll/internal/peers"
 	"quoll/transport/fourletter"
 )
 
-// Addresses notes the servers whose zoo.cfg has other addresses than the membership, and that reach
-// every member. Broken connections are findings.
+// Addresses notes the servers whose zoo.cfg has other addresses than the membership. Broken
+// connections are findings.
 func Addresses(servers []Server) []string {
 	return grouped(servers, func(s *Server) []string {
+		if stale := staleLines(s); len(stale) > 0 {
+			return stale
+		}
 		if !hasOtherAddresses(s) || !reachesAll(s) {
 			return nil
 		}
 		return []string{"zoo.cfg has other addresses than /zookeeper/config, and all members are reachable. " +
-			"That is expected if addresses differ by site, or after a server has moved."}
+			"Unless addresses differ by site, correct zoo.cfg and restart."}
 	})
+}
+
+// staleLines describes the members that s reaches at the membership's address instead of its own.
+func staleLines(s *Server) (notes []string) {
+	if !diagnosed(s) {
+		return nil
+	}
+	for _, p := range s.Diagnosis.Peers {
+		if p.StaleAddress {
+			notes = append(notes, fmt.Sprintf("server %d is reached at its address in /zookeeper/config, but zoo.cfg "+
+				"has another. If it has moved, correct that line, and wipe or disable its old host: after a restart, "+
+				"a copy that runs there can count as server %[1]d, which risks two leaders and lost writes.", p.ID))
+		}
+	}
+	return notes
 }
 
 func hasOtherAddresses(s *Server) bool {

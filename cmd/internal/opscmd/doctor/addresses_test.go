@@ -38,3 +38,18 @@ func TestWorkingAddressesAreANote(t *testing.T) {
 		require.Equal(t, c.pending, pending, name)
 	}
 }
+
+func TestStaleAddressNamesTheRisk(t *testing.T) {
+	servers := ensemble(3)
+	servers[1].Diagnosis = &fourletter.Diagnosis{
+		ID: 2, ServerList: peers.ListHasOtherAddresses, Peers: []fourletter.Peer{{ID: 1}, {ID: 3}},
+	}
+	require.NotRegexp(t, "expected|two leaders", Addresses(servers)[0])
+
+	servers[1].Diagnosis.Peers[1].StaleAddress = true
+	require.Regexp(t, "^s2: server 3 .* wipe or disable its old host.*two leaders", Addresses(servers)[0])
+	require.Empty(t, examineSample(servers), "a note leaves the exit code alone")
+
+	servers[1].Diagnosis.Peers[1].Election.State = fourletter.ChannelDown // as when the old host displaces the new
+	require.Len(t, Addresses(servers), 1)
+}
