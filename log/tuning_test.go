@@ -2,6 +2,7 @@ package log_test
 
 import (
 	"syscall"
+	"runtime"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -104,4 +105,22 @@ func TestLargeBlocksAreEvictedOnceDurable(t *testing.T) {
 	}
 	require.NoError(t, l.Sync())
 	require.Len(t, evictions, 3, "small records stay cached")
+}
+
+func TestLargeBatchIsBufferedOnce(t *testing.T) {
+	const count, size = 32, 500_000
+	l, _ := openForBlocks(t, vfs.NewMem())
+	require.NoError(t, l.Sync())
+	data := make([]byte, size)
+	var batch []zab.Record
+	for i := range uint64(count) {
+		batch = append(batch, zab.Record{Kind: zab.RecordTxn, Zxid: zab.MakeZxid(1, i+1), Data: data})
+	}
+
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	require.NoError(t, l.Append(batch))
+	runtime.ReadMemStats(&after)
+	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(2*count*size))
+	require.NoError(t, l.Sync())
 }
