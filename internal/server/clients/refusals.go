@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"quoll/internal/core/refusal"
 	"quoll/metrics"
 	"quoll/replica"
 	"quoll/zab"
@@ -22,10 +23,11 @@ var (
 	refusedAddressLimit = replica.Refusal{Why: "too many connections from this address (maxClientCnxns)"}
 	refusedTotalLimit   = replica.Refusal{Why: "too many connections (maxCnxns)"}
 	refusedFiles        = replica.Refusal{Why: "the remaining file descriptors are reserved for the server: raise the limit (ulimit -n, LimitNOFILE)"}
-	refusedSilence      = replica.Refusal{Why: "no handshake received in time"}
-	refusedTLS          = replica.Refusal{Why: "the TLS handshake failed"}
+	refusedSilence      = replica.Refusal{Why: "no handshake received in time", Kind: refusal.HandshakeTimeout}
+	refusedTLS          = replica.Refusal{Why: "the TLS handshake failed", Kind: refusal.TLSHandshake}
 	refusedBackupLogin  = replica.Refusal{Why: "SASL authentication for a backup failed"}
-	refusedLength       = replica.Refusal{Why: "invalid request length"}
+	refusedLength       = replica.Refusal{Why: "invalid request length", Kind: refusal.LargeRequest}
+	refusedProtocol     = replica.Refusal{Why: "the client does not speak ZooKeeper's protocol"}
 	refusedStopping     = replica.Refusal{Why: "this server is stopping, and the client's requests did not complete in time"}
 	refusedNoResponse   = replica.Refusal{Why: "no response within the session timeout"}
 	refusedIdleSession  = replica.Refusal{Why: "the client was idle for its whole session timeout"}
@@ -33,9 +35,9 @@ var (
 	refusedEvents       = replica.Refusal{Why: "the client does not keep up with its watch events"}
 	refusedNotReading   = replica.Refusal{Why: "the client does not read its responses"}
 	refusedStalled      = replica.Refusal{Why: "the client has stopped reading or sending, and others are waiting for the memory that it holds"}
-	refusedMemory       = replica.Refusal{Why: "the server has no memory for this client: raise the memory limit, or spread the clients over more servers"}
-	refusedWatches      = replica.Refusal{Why: "the client reconnected with more watches than this server's memory limit allows"}
-	refusedBarred       = replica.Refusal{Why: "this server has no memory for the session's watches, so the session must move to another server or expire"}
+	refusedMemory       = replica.Refusal{Why: "the server has no memory for this client: raise the memory limit, or spread the clients over more servers", Kind: refusal.Memory}
+	refusedWatches      = replica.Refusal{Why: "the client reconnected with more watches than this server's memory limit allows", Kind: refusal.Memory}
+	refusedBarred       = replica.Refusal{Why: "this server has no memory for the session's watches, so the session must move to another server or expire", Kind: refusal.Memory}
 	refusedForTree      = replica.Refusal{Why: "the tree needs the memory of this client's watches and connection: raise the memory limit, or spread the clients over more servers"}
 	refusedForOthers    = replica.Refusal{Why: "the client holds the most watches, and a session that needs far less memory could not resume"}
 	refusedOldView      = replica.Refusal{Why: "the client is reading a long list so slowly that the old version of the tree no longer fits in memory"}
@@ -76,13 +78,14 @@ func (m *Manager) LogRefusal(from netip.AddrPort, r *replica.Refusal) { m.refusa
 // log logs that a client was rejected. from is invalid if the address is unknown. The caller must
 // hold no lock.
 func (l *refusals) log(from netip.AddrPort, id zab.SessionID, r *replica.Refusal) {
-	switch r.Why {
-	case refusedLength.Why:
+	switch r.Kind {
+	case refusal.LargeRequest:
 		l.metrics.LargeRequests.Add(1)
-	case refusedTLS.Why:
+	case refusal.TLSHandshake:
 		l.metrics.Handshakes.Add(1)
-	case refusedSilence.Why:
+	case refusal.HandshakeTimeout:
 		l.metrics.Silent.Add(1)
+	default: // the others have no counter of their own
 	}
 	level := slog.LevelWarn
 	if r.Ordinary {
@@ -98,7 +101,7 @@ func (l *refusals) log(from netip.AddrPort, id zab.SessionID, r *replica.Refusal
 	if id != 0 {
 		attrs = append(attrs, slog.String("session", "0x"+strconv.FormatUint(uint64(id), 16)))
 	}
-	if r.Why == refusedMemory.Why || r.Why == refusedWatches.Why || r.Why == refusedBarred.Why {
+	if r.Kind == refusal.Memory {
 		attrs = append(attrs, slog.String("largest", l.holder()))
 	}
 	l.logger.LogAttrs(context.Background(), level, "client sent away", attrs...)
@@ -151,14 +154,16 @@ func wrongLength(b []byte, limit int) replica.Refusal {
 	n := int32(binary.BigEndian.Uint32(b))
 	switch word := string(b[:4]); {
 	case b[0] == 0x16 && b[1] == 3:
-		return refusedLength.With("the client speaks TLS on a plaintext port")
+		return refusedProtocol.With("the client speaks TLS on a plaintext port")
 	case slices.Contains([]string{"GET ", "HEAD", "POST", "PUT ", "OPTI"}, word):
-		return refusedLength.With("the client speaks HTTP")
+		return refusedProtocol.With("the client speaks HTTP")
+	case b[0] == '\r' || b[0] == '\n':
+		return refusedProtocol.With("the client sends an empty line, or a load balancer's PROXY header")
 	case limit == maxKeeperRead && int(n) > limit && n < 1<<29:
 		return refusedLength.With("%d bytes exceed both jute.maxbuffer and the limit for ClickHouse's multiRead (%d)", n, limit)
 	case int(n) > limit && n < 1<<29: // so the first byte is not a letter
 		return refusedLength.With("%d bytes exceed jute.maxbuffer (%d)", n, limit)
 	default:
-		return refusedLength.With("%q is neither a request nor a four-letter word", word)
+		return refusedProtocol.With("%q is neither a request nor a four-letter word", word)
 	}
 }
