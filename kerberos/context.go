@@ -198,7 +198,8 @@ func frame(id, message []byte) ([]byte, error) {
 }
 
 // Wrap signs a message to the client.
-func (c *Context) Wrap(message []byte) ([]byte, error) {
+func (c *Context) Wrap(message []byte) (_ []byte, err error) {
+	defer contain(&err, errToken) // the client has chosen the key
 	kind, err := crypto.GetEtype(c.key.KeyType)
 	if err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package kerberos
 
 import (
 	"context"
+	"crypto/fips140"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -177,9 +178,14 @@ var (
 )
 
 // contain, when deferred, converts a panic into the given error. The library can panic on malformed
-// input, so every function that passes it any must do this.
+// input, so every function that passes it any must do this. In strict FIPS mode, it also panics on
+// the encryption types with SHA-1.
 func contain(err *error, as error) {
-	if recover() != nil {
+	switch r := recover(); {
+	case r == nil:
+	case fips140.Enforced():
+		*err = fmt.Errorf("%w, or its encryption type is one that GODEBUG=fips140=only forbids (%v)", as, r)
+	default:
 		*err = as
 	}
 }

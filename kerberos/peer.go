@@ -2,6 +2,7 @@ package kerberos
 
 import (
 	"bytes"
+	"crypto/fips140"
 	"crypto/md5"
 	"encoding/binary"
 	"errors"
@@ -32,6 +33,8 @@ const (
 	wantsProof   = 2 // the GSS-API flag for mutual authentication
 )
 
+var errBindingFIPS = errors.New("GODEBUG=fips140=only forbids the MD5 in Kerberos's channel binding")
+
 // PeerExchange is the accepting side of peer authentication.
 type PeerExchange struct {
 	service           *Service
@@ -48,6 +51,9 @@ func (s *Service) BeginPeer(connection, nonce string) *PeerExchange {
 // Next takes the peer's next token and returns the reply. A non-empty principal means that the peer
 // is authenticated and the exchange is complete.
 func (e *PeerExchange) Next(token []byte) (response []byte, principal string, err error) {
+	if fips140.Enforced() {
+		return nil, "", errBindingFIPS
+	}
 	if !e.asked {
 		e.asked = true
 		return []byte(e.nonce), "", nil
@@ -99,6 +105,9 @@ func (l *PeerLogin) Done() bool { return l.done }
 
 // Next takes the peer's message and returns the next token, or nil after the final reply.
 func (l *PeerLogin) Next(response []byte) (token []byte, err error) {
+	if fips140.Enforced() {
+		return nil, errBindingFIPS
+	}
 	if l.from.AVNO == 0 {
 		token, l.from, err = l.ticket.request(binding(l.connection, response), wantsProof)
 		return token, err

@@ -1,6 +1,7 @@
 package sasl
 
 import (
+	"crypto/fips140"
 	"crypto/subtle"
 	"errors"
 	"unicode/utf8"
@@ -26,6 +27,9 @@ func (l *Login) Done() bool { return l.done }
 
 // Next takes the server's reply and returns the next token, or nil after the final reply.
 func (l *Login) Next(reply []byte) (token []byte, err error) {
+	if fips140.Enforced() {
+		return nil, errFIPS
+	}
 	said, err := directives(reply)
 	if err != nil {
 		return nil, errors.New("the server's reply is not a DIGEST-MD5 token")

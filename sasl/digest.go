@@ -3,6 +3,7 @@ package sasl
 import (
 	"crypto/md5"
 	"encoding/hex"
+	"errors"
 	"unicode/utf8"
 )
 
@@ -13,6 +14,9 @@ const (
 	firstUse = "00000001" // the nonce count; nonces are never reused
 	quality  = "auth"     // authentication only, without integrity or confidentiality
 )
+
+// errFIPS rejects an exchange in which MD5 would panic.
+var errFIPS = errors.New("GODEBUG=fips140=only forbids the MD5 in DIGEST-MD5: authenticate with certificates")
 
 // Service identifies what a client authenticates to. Both sides hash it, so a token for one service
 // is useless at another.

@@ -1,6 +1,7 @@
 package sasl
 
 import (
+	"crypto/fips140"
 	"crypto/subtle"
 	"errors"
 	"fmt"
@@ -28,6 +29,8 @@ func (e *Exchange) Next(token []byte) (reply []byte, user string, err error) {
 	switch {
 	case e.ended:
 		return nil, "", errors.New("its SASL exchange has already ended")
+	case fips140.Enforced():
+		return nil, "", errFIPS
 	case !e.asked && len(token) > 0:
 		e.ended = true
 		return nil, "", errors.New("DIGEST-MD5 requires an empty first token: it uses another mechanism, or is replaying an old token")

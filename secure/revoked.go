@@ -92,7 +92,14 @@ func (r *revocations) checkOne(ctx context.Context, cert, issuer *x509.Certifica
 	}
 	found := false
 	for _, list := range lists {
-		if !bytes.Equal(list.RawIssuer, issuer.RawSubject) || list.CheckSignatureFrom(issuer) != nil {
+		if !bytes.Equal(list.RawIssuer, issuer.RawSubject) {
+			continue
+		}
+		if !verifiable(list.SignatureAlgorithm) {
+			why = "cannot be checked: its issuer's revocation list is signed with SHA-1, which GODEBUG=fips140=only forbids"
+			continue
+		}
+		if list.CheckSignatureFrom(issuer) != nil {
 			continue
 		}
 		if expired(list, r.now()) {

@@ -85,7 +85,8 @@ func checkType(name string) error {
 const convert = "convert it with keytool -importkeystore -srckeystore OLD -destkeystore new.p12 -deststoretype PKCS12"
 
 // parse reads a store of any type.
-func parse(data []byte, password string) (*contents, error) {
+func parse(data []byte, password string) (_ *contents, err error) {
+	defer explainFIPS(&err)
 	plain, err := properties.Text(data)
 	switch {
 	case len(data) == 0:
@@ -140,7 +141,7 @@ func (c *contents) pairs() ([]pair, error) {
 
 // issuer returns the certificate that signed cert, unless it is absent or cert is self-signed.
 func (c *contents) issuer(cert *x509.Certificate) *x509.Certificate {
-	if bytes.Equal(cert.RawIssuer, cert.RawSubject) {
+	if bytes.Equal(cert.RawIssuer, cert.RawSubject) || !verifiable(cert.SignatureAlgorithm) {
 		return nil
 	}
 	i := slices.IndexFunc(c.certs, func(other *x509.Certificate) bool {

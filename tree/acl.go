@@ -2,6 +2,7 @@ package tree
 
 import (
 	"crypto"
+	"crypto/fips140"
 	_ "crypto/md5" // linked for mustHash
 	_ "crypto/sha1"
 	_ "crypto/sha256"
@@ -221,7 +222,7 @@ func (r *Rules) Authenticate(scheme string, auth []byte) ([]zab.AuthID, bool) {
 	switch {
 	case scheme == zab.SchemeIP, scheme == zab.SchemeEnsemble:
 		return nil, true
-	case scheme == zab.SchemeDigest && r.digest && auth != nil:
+	case scheme == zab.SchemeDigest && r.digest && auth != nil && r.DigestError() == nil:
 		id := digestID(r.hash, auth)
 		ids := []zab.AuthID{{Scheme: zab.SchemeDigest, ID: id}}
 		if r.super != "" && id == r.super {
@@ -230,6 +231,16 @@ func (r *Rules) Authenticate(scheme string, auth []byte) ([]zab.AuthID, bool) {
 		return ids, true
 	}
 	return nil, false
+}
+
+// DigestError returns why this process cannot check digest credentials, or nil. Authenticate then
+// rejects them all, because the hash would panic.
+func (r *Rules) DigestError() error {
+	if r.digest && fips140.Enforced() && (r.hash == crypto.SHA1 || r.hash == crypto.MD5) {
+		return fmt.Errorf("GODEBUG=fips140=only forbids %v, which the digest scheme uses: "+
+			"set DigestAuthenticationProvider.digestAlg=SHA-256, or authenticate with certificates", r.hash)
+	}
+	return nil
 }
 
 // hashes are the JVM's digest algorithms, keyed by name in upper case without hyphens.
@@ -271,7 +282,7 @@ func mustHash(alg string) crypto.Hash {
 }
 
 // GenerateDigest returns the digest ID for the credentials "user:password", for use in ACLs and as
-// SuperDigest. It panics unless alg satisfies ValidDigestAlg.
+// SuperDigest. It panics unless alg satisfies ValidDigestAlg, and if DigestError would report it.
 func GenerateDigest(alg, credentials string) string {
 	return digestID(mustHash(alg), []byte(credentials))
 }

@@ -30,6 +30,10 @@ func (d *digestCmd) Validate() error {
 	if !tree.ValidDigestAlg(d.Algorithm) {
 		return fmt.Errorf("--algorithm %q: expected a name such as SHA1, SHA-256 or SHA3-256", d.Algorithm)
 	}
+	if tree.NewRules(tree.Options{DigestAlg: d.Algorithm}).DigestError() != nil {
+		return fmt.Errorf("GODEBUG=fips140=only forbids %s: use --algorithm SHA-256, "+
+			"and the same DigestAuthenticationProvider.digestAlg on the servers", d.Algorithm)
+	}
 	return nil
 }
 

@@ -29,6 +29,7 @@ import (
 	"quoll/metrics"
 	"quoll/secure"
 	"quoll/transport"
+	"quoll/tree"
 	"quoll/zab"
 )
 
@@ -71,6 +72,11 @@ func Open(cfg *config.Config, counters *metrics.Set, logger *slog.Logger) (*Auth
 	a.peerHosts.Store(new([]string))
 	if err := a.TLS.open(cfg, a.peerAddrs, logger); err != nil {
 		return nil, err
+	}
+
+	digests := tree.NewRules(tree.Options{DigestAlg: cfg.DigestAlg, DigestDisabled: cfg.DigestDisabled})
+	if err := digests.DigestError(); err != nil && cfg.SuperDigest != "" {
+		logger.Error("the super user cannot authenticate", "err", err)
 	}
 
 	path := cfg.Login.Path()

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"cmp"
+	"crypto/fips140"
 	"crypto/rand"
 	"log/slog"
 	"net/netip"
@@ -62,6 +63,9 @@ func openClientSASL(cfg *config.Config, f *jaasFile, logger *slog.Logger) (*clie
 		}
 		c.users = users
 		logger.Info("password authentication enabled for clients", "file", f.path, "users", users.Len())
+		if fips140.Enforced() {
+			logger.Error("the JAAS file's users cannot authenticate: GODEBUG=fips140=only forbids the MD5 in DIGEST-MD5")
+		}
 	case c.service == nil:
 		logger.Warn("clients cannot authenticate: the JAAS file defines no users", "file", f.path, "section", section.Name)
 		return nil, nil

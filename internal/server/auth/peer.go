@@ -3,7 +3,9 @@ package auth
 import (
 	"cmp"
 	"context"
+	"crypto/fips140"
 	"crypto/rand"
+	"errors"
 
 	"quoll/config"
 	"quoll/metrics"
@@ -24,6 +26,10 @@ func (a *Authenticator) openPeerSASL(cfg *config.Config, f *jaasFile, counters *
 	settings := &cfg.LinkLogin
 	if !settings.Enabled || len(cfg.Servers) == 0 {
 		return nil
+	}
+	if fips140.Enforced() && (settings.LogIn || settings.Required) {
+		return errors.New("SASL between servers needs MD5, which GODEBUG=fips140=only forbids: " +
+			"replace quorum.auth.* by sslQuorum=true, or use GODEBUG=fips140=on")
 	}
 
 	inbound, err := f.peerSection(cmp.Or(settings.Section, inboundSection), "quorum.auth.server.saslLoginContext")

@@ -41,7 +41,7 @@ type Browser struct {
 	ReadTree func(read func(*tree.Tree))                                // locks the tree for reading
 	Inspect  func([]zab.AuthID, []byte) (replica.Inspection, wire.Code) // called inside ReadTree
 	Views    replica.ViewTable
-	Rules    *tree.Rules
+	Digest   func(from netip.AddrPort, credentials string) ([]zab.AuthID, bool)
 	Subject  func(*x509.Certificate) []zab.AuthID
 	Hosts    []string // this server's names
 
@@ -134,7 +134,8 @@ func (b *Browser) ownHost(r *http.Request) bool {
 // the viewer's.
 func (b *Browser) identities(r *http.Request) (ids []zab.AuthID, ok bool) {
 	proxied := slices.ContainsFunc([]string{"X-Forwarded-For", "X-Real-Ip", "Forwarded", "Via"}, func(h string) bool { return r.Header.Get(h) != "" })
-	if from, err := netip.ParseAddrPort(r.RemoteAddr); err == nil && !proxied {
+	from, err := netip.ParseAddrPort(r.RemoteAddr)
+	if err == nil && !proxied {
 		ids = append(ids, zab.AuthID{Scheme: zab.SchemeIP, ID: from.Addr().Unmap().WithZone("").String()})
 	}
 	if r.TLS != nil && len(r.TLS.PeerCertificates) > 0 && !proxied {
@@ -144,7 +145,7 @@ func (b *Browser) identities(r *http.Request) (ids []zab.AuthID, ok bool) {
 	if !basic {
 		return ids, r.Header.Get("Authorization") == ""
 	}
-	digest, ok := b.Rules.Authenticate(zab.SchemeDigest, []byte(user+":"+password))
+	digest, ok := b.Digest(from, user+":"+password)
 	return append(ids, digest...), ok
 }
 

@@ -22,7 +22,7 @@ const diskBehind = "the server's disk lacks recent writes: use another server, a
 // superuser, and to local clients if 4lw.commands.whitelist names the command. "*" does not count,
 // because operators set it with commands in mind that expose no data.
 func (s *Service) Backup(w io.Writer, remote netip.AddrPort, digest string, proved []zab.AuthID) (err error) {
-	ids, _ := tree.NewRules(s.treeOptions).Authenticate(zab.SchemeDigest, []byte(digest))
+	ids, _ := s.authenticate(remote, digest)
 	super := slices.ContainsFunc(slices.Concat(ids, proved), func(id zab.AuthID) bool { return id.Scheme == zab.SchemeSuper })
 	switch local := remote.Addr().IsLoopback() && slices.Contains(s.cfg.FourLetterWords, backup.Word); {
 	case !super && !local:

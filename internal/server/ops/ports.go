@@ -12,7 +12,6 @@ import (
 	"quoll/metrics"
 	"quoll/secure"
 	"quoll/transport/web"
-	"quoll/tree"
 )
 
 // openPorts opens the HTTP ports. The server neither waits for them nor depends on them.
@@ -47,7 +46,7 @@ func (s *Service) adminHandler() http.Handler {
 			ReadTree: s.loop.ReadTree,
 			Inspect:  s.loop.Inspect,
 			Views:    s.views,
-			Rules:    tree.NewRules(s.treeOptions),
+			Digest:   s.authenticate,
 			Subject:  s.auth.Subject,
 			Hosts:    []string{self.Host, machine, bound},
 		}

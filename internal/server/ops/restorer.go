@@ -112,7 +112,7 @@ func (s *Service) restoreTree(ctx context.Context, job *restoreJob) (*admin.Rest
 
 // provedBy returns an operator's identities.
 func (s *Service) provedBy(who *admin.Client) []zab.AuthID {
-	return s.identities(tree.NewRules(s.treeOptions), who)
+	return s.identities(who)
 }
 
 // connectInside opens an in-process connection with the address and identities of an operator.

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"net/netip"
 	"slices"
 
 	"quoll/replica"
@@ -10,7 +11,10 @@ import (
 	"quoll/zab"
 )
 
-var refusedAction = replica.Refusal{Why: "not authorized for this admin server command"}
+var (
+	refusedAction = replica.Refusal{Why: "not authorized for this admin server command"}
+	refusedDigest = replica.Refusal{Why: "the client's password cannot be checked"}
+)
 
 // Right implements admin.Guard. As in ZooKeeper, the ACL of / decides who may run commands. But
 // ZooKeeper accepts any user and password if that ACL is open; here it must name the user.
@@ -18,7 +22,7 @@ func (s *Service) Right(c *admin.Client) admin.Right {
 	options := s.treeOptions
 	options.SkipACL = false // skipACL applies only to znodes
 	rules := tree.NewRules(options)
-	ids := s.identities(rules, c)
+	ids := s.identities(c)
 	if slices.ContainsFunc(ids, func(id zab.AuthID) bool { return id.Scheme == zab.SchemeSuper }) {
 		return admin.MayReadAll
 	}
@@ -31,12 +35,21 @@ func (s *Service) Right(c *admin.Client) admin.Right {
 }
 
 // identities authenticates an admin server client as the client port would.
-func (s *Service) identities(rules *tree.Rules, c *admin.Client) []zab.AuthID {
+func (s *Service) identities(c *admin.Client) []zab.AuthID {
 	if c.Certificate != nil {
 		return s.auth.Subject(c.Certificate)
 	}
-	ids, _ := rules.Authenticate(zab.SchemeDigest, []byte(c.Digest))
+	ids, _ := s.authenticate(c.Address, c.Digest)
 	return ids
+}
+
+// authenticate checks the digest credentials, if any, that come with a request outside a session.
+func (s *Service) authenticate(from netip.AddrPort, credentials string) (ids []zab.AuthID, ok bool) {
+	rules := tree.NewRules(s.treeOptions)
+	if err := rules.DigestError(); err != nil && credentials != "" {
+		s.clients.LogRefusal(from, new(refusedDigest.With("%v", err)))
+	}
+	return rules.Authenticate(zab.SchemeDigest, []byte(credentials))
 }
 
 func (s *Service) rootACL() (acl []wire.ACL) {
