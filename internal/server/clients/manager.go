@@ -15,6 +15,7 @@ import (
 	"quoll/replica"
 	"quoll/secure"
 	"quoll/session"
+	"quoll/zab"
 )
 
 // Options are the dependencies and settings of a Manager and its Loop.
@@ -36,6 +37,8 @@ type Options struct {
 
 	// DerivePasswords reports whether new sessions get ZooKeeper's passwords. It may be nil.
 	DerivePasswords func() bool
+	// Replayed is the last transaction in the log at startup.
+	Replayed zab.Zxid
 
 	Audit      *auditlog.Log // may be nil
 	Metrics    *metrics.Set
@@ -84,6 +87,7 @@ type Manager struct {
 	watchListing watchListing
 	authQueues   authQueues
 	refusals     refusals
+	expiries     expiryLog
 	stats        stats
 
 	started       time.Time   // the origin of clock
@@ -139,6 +143,7 @@ func New(o Options) (*Manager, *Loop) {
 	m.watchListing.turn = make(chan struct{}, 1)
 	m.authQueues.init()
 	m.refusals.holder = m.LargestHolder
+	m.expiries.init(o.Logger, o.Replayed)
 	m.table.init()
 	m.files.init(o.Limits.Servers)
 	m.gate.Init()
@@ -169,6 +174,7 @@ func (m *Manager) Start(ctx context.Context, commands Commands) {
 	for range cap(m.outbox.wake) {
 		m.wg.Go(func() { m.writeClients(ctx) })
 	}
+	m.wg.Go(func() { m.expiries.run(ctx) })
 }
 
 // Ports returns the listeners.

@@ -75,6 +75,9 @@ func (l *Loop) Reply(t replica.Ticket, r *tree.Result) {
 // Closed implements replica.Sink. It ends the connection of a closed session.
 func (l *Loop) Closed(id zab.SessionID) {
 	l.m.audit.SessionClosed(id, l.m.replica.LastResult())
+	if l.m.replica.Leads() {
+		l.m.expiries.add(l.m.replica.LastResult())
+	}
 	if c := l.m.table.bySession(id); c != nil {
 		c.mu.Lock()
 		c.NoteRefusal(refusedExpired) // not logged if the client closed the session itself
