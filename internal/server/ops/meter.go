@@ -20,7 +20,8 @@ import (
 // Meter holds the metrics of one server and counts what its event loop does. It exists before the
 // Service, because startup is measured too. Only the loop calls its methods.
 type Meter struct {
-	Memory MemoryMeter
+	Memory    MemoryMeter
+	Sequences SequenceMeter
 
 	Set    metrics.Set
 	Writes metrics.WriteTimes
@@ -38,6 +39,7 @@ func (m *Meter) Init(cfg *config.Config, logger *slog.Logger) {
 	m.Set.Slow.Threshold, m.Set.Slow.Logger = max(0, cfg.RequestWarning), logger
 	m.Writes.Init(&m.Set)
 	m.Memory.Init(cfg, logger)
+	m.Sequences.logger, m.Sequences.warnedAt = logger, map[string]time.Time{}
 	if m.member {
 		m.Set.Causes.Declare(append(slices.Sorted(maps.Values(causes)), otherCause)...)
 		m.roles.Start(&m.Set, m.started)

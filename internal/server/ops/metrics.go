@@ -63,6 +63,7 @@ func (s *Service) Metrics() []metrics.Metric {
 
 	all = append(append(all, s.comparedMetrics()...), s.quotaMetrics()...)
 	all = append(append(all, s.memoryMetrics()...), digestMetrics(r)...)
+	all = append(all, s.meter.Sequences.metric(s.loop.ReadTree))
 	if s.clients.DerivesPasswords() {
 		all = append(all, metrics.NewGauge("quoll_derived_passwords", "1 until quoll migrate finish: session passwords are guessable.", int64(1)))
 	}

@@ -204,6 +204,9 @@ var problems = []struct {
 			s[i].Version, s[i].Zxid = "3.9.4-abc", 8<<40+0xf0000000
 		}
 	}, []string{"s1: 94 % of the zxids of this epoch are used"}},
+	{"sequence numbers run out", SequencesRunOut, func(s []Server) { set(&s[2], "/lock_sequence_numbers_left", 1) }, []string{
+		`s1, s2, s3: the znode "/lock" has 1 sequence number left`,
+	}},
 	{"a large family", ManyChildren, func(s []Server) {
 		for i := range s {
 			set(&s[i], `/a\x20b/c_most_children`, 1_000_000+i)

@@ -41,6 +41,7 @@ const (
 	CertificateBroken
 	ClockSkew
 	ZxidsRunOut
+	SequencesRunOut
 	ManyChildren
 	ManyWatches
 	LoginsFail
@@ -66,6 +67,7 @@ var codes = map[Problem]string{
 	ManyChildren: "ManyChildren", ManyWatches: "ManyWatches", LoginsFail: "LoginsFail",
 	HandshakesFail: "HandshakesFail", GuessablePasswords: "GuessablePasswords", VersionsDiffer: "VersionsDiffer",
 	SettingsDiffer: "SettingsDiffer", HistoryConflict: "HistoryConflict",
+	SequencesRunOut: "SequencesRunOut",
 }
 
 // Finding is one problem.
@@ -130,7 +132,7 @@ func lasts(f Finding, before []Server, earlier []Finding) bool {
 		return slices.ContainsFunc(before, func(s Server) bool { return s.Name == f.Server && !s.serves() })
 	case ElectionWouldFail, PeerUnreachable: // more broken links may have been noticed since
 		return slices.ContainsFunc(earlier, func(e Finding) bool { return e.Problem == ElectionWouldFail || e.Problem == PeerUnreachable })
-	case SplitEnsemble, ManyElections, ManyChildren, BudgetFull: // these are about all servers
+	case SplitEnsemble, ManyElections, ManyChildren, BudgetFull, SequencesRunOut: // these are about all servers
 		return slices.ContainsFunc(earlier, func(e Finding) bool { return e.Problem == f.Problem })
 	default:
 		return slices.ContainsFunc(earlier, func(e Finding) bool { return e.Problem == f.Problem && e.Server == f.Server })
@@ -141,7 +143,7 @@ func lasts(f Finding, before []Server, earlier []Finding) bool {
 func examineSample(servers []Server) (all []Finding) {
 	all = slices.Concat(conflicts(servers), unavailable(servers), missingFollowers(servers), network(servers))
 	members := slices.DeleteFunc(slices.Clone(servers), func(s Server) bool { return !s.serves() })
-	for _, examine := range []func([]Server) []Finding{separateEnsembles, elections, clocks, versions, settings, children, budget, failoverCapacity} {
+	for _, examine := range []func([]Server) []Finding{separateEnsembles, elections, clocks, versions, settings, children, sequences, budget, failoverCapacity} {
 		all = append(all, examine(members)...)
 	}
 	for i := range members {

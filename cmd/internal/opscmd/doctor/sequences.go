@@ -1,0 +1,27 @@
+package doctor
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+)
+
+// sequences finds the znodes whose sequence numbers are running out. Only a server that has led
+// knows of them, so the finding is about all servers.
+func sequences(members []Server) (all []Finding) {
+	left := map[string]float64{}
+	for i := range members {
+		maps.Insert(left, members[i].Numbers.Labelled("sequence_numbers_left"))
+	}
+	for _, path := range slices.Sorted(maps.Keys(left)) {
+		all = append(all, Finding{
+			Problem: SequencesRunOut, Server: names(members),
+			Fact: "the znode " + strconv.Quote(path) + " has " + plural(left[path], "sequence number") + " left",
+			Meaning: "Once they are used up, every sequential child gets the same number. " +
+				"Creates then fail, or two clients hold one lock.",
+			Remedy: "delete the znode while it has no children and create it again with the same data and ACL, " +
+				"which restarts the numbers at 0, or move its clients to another path.",
+		})
+	}
+	return all
+}

@@ -1,0 +1,73 @@
+package ops
+
+import (
+	"log/slog"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"quoll/metrics"
+	"quoll/tree"
+)
+
+const (
+	sequencePeriod     = time.Hour // between two warnings about one parent
+	maxSequenceParents = 100       // within that period
+	maxSequencePath    = 200       // longer paths are truncated in the log
+)
+
+// SequenceMeter reports the parents whose sequence numbers are running out.
+type SequenceMeter struct {
+	logger *slog.Logger
+
+	mu       sync.Mutex
+	warnedAt map[string]time.Time `rest:"kept"`
+}
+
+// Warn records that a create under parent has taken a number in the last tenth.
+func (m *SequenceMeter) Warn(now time.Time, parent string) {
+	if m.due(now, parent) {
+		m.logger.Warn("sequence numbers are running out, after which locks under this znode are unsafe: "+
+			"delete it while it has no children, and create it again", "path", parent[:min(len(parent), maxSequencePath)])
+	}
+}
+
+func (m *SequenceMeter) due(now time.Time, parent string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if at, warned := m.warnedAt[parent]; warned && now.Sub(at) < sequencePeriod {
+		return false
+	}
+	if len(m.warnedAt) == maxSequenceParents {
+		maps.DeleteFunc(m.warnedAt, func(_ string, at time.Time) bool { return now.Sub(at) >= sequencePeriod })
+	}
+	if len(m.warnedAt) == maxSequenceParents {
+		return false
+	}
+	m.warnedAt[parent] = now
+	return true
+}
+
+// metric reads those parents' counters from the tree, so that one disappears once it is repaired.
+func (m *SequenceMeter) metric(readTree func(func(*tree.Tree))) metrics.Metric {
+	m.mu.Lock()
+	parents := slices.Sorted(maps.Keys(m.warnedAt))
+	m.mu.Unlock()
+
+	all := metrics.NewLabelled("quoll_sequence_numbers_left",
+		"Sequence numbers left under a znode, if at most a tenth; reported by the leader.", "path")
+	for _, parent := range parents {
+		readTree(func(t *tree.Tree) {
+			if n, exists := t.Lookup([]byte(parent)); exists {
+				stat := t.Stat(n)
+				used := uint32(stat.Cversion+stat.NumChildren) / 2 // Cversion counts creates and deletes
+				if left := math.MaxInt32 - used; left <= math.MaxInt32/10 {
+					all.Set(parent, float64(left))
+				}
+			}
+		})
+	}
+	return all
+}
