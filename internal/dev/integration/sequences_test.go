@@ -50,18 +50,18 @@ func TestSequenceNumbersDoNotRunOutUnannounced(t *testing.T) {
 
 		e.session(0).requireOK(1, wire.OpCreate, create("/plain/n", "", 0))
 		require.Empty(t, take("/lock"))
-		require.NotContains(t, e.scrape(0), "quoll_sequence_numbers_left{")
+		require.NotContains(t, e.asks(0, "mntr"), "sequence_numbers_left")
 		require.Regexp(t, `WARN.*path=/lock\n`, take("/lock")[0])
 		require.Empty(t, take("/lock"))
 		require.Len(t, take("/spent"), 1)
 		require.InDelta(t, tenth-2, e.numbers(0)["quoll_sequence_numbers_left{/lock}"], 0)
-		require.Contains(t, e.scrape(0), `quoll_sequence_numbers_left{path="/spent"} 0`)
+		require.Contains(t, e.asks(0, "mntr"), "spent_sequence_numbers_left\t0\n")
 		require.NotContains(t, e.asks(0, "diag")+e.asks(0, "srvr"), "/lock")
 
 		time.Sleep(15 * time.Second) // the children's sessions expire
 		c := e.session(0)
 		c.requireOK(1, wire.OpDelete, deletion("/lock", -1))
 		c.requireOK(2, wire.OpCreate, create("/lock", "", 0))
-		require.NotContains(t, e.scrape(0), `path="/lock"`)
+		require.NotContains(t, e.asks(0, "mntr"), "lock_sequence_numbers_left")
 	})
 }
