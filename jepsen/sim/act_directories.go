@@ -41,9 +41,16 @@ func newDisk(n *nemesis, _ *Act, s *server) {
 	})
 }
 
+// copiedServer returns the server whose data an "other disk" act copies.
+func (a *Act) copiedServer(w *World) *server { return w.servers[a.Other%len(w.servers)] }
+
+// losesCurrentLog reports whether the log that an "old log" act replaces is lost for good, so that
+// the server has to continue with the older one.
+func (a *Act) losesCurrentLog() bool { return a.Other%2 == 1 }
+
 // otherDisk gives a server the data of another one, as operators do who copy a directory and edit myid.
 func otherDisk(n *nemesis, a *Act, s *server) {
-	from := n.w.servers[a.Other%len(n.w.servers)]
+	from := a.copiedServer(n.w)
 	if from == s || from.neverUsed || from.lostDisk() {
 		return
 	}
@@ -69,7 +76,7 @@ func otherDisk(n *nemesis, a *Act, s *server) {
 }
 
 // oldLog combines a server's snapshots with an older copy of its log, as happens when dataLogDir
-// names an old directory again. If Other is odd, the current log is lost for good.
+// names an old directory again.
 func oldLog(n *nemesis, a *Act, s *server) {
 	if !n.w.plan.LogDir || s.neverUsed || s.lostDisk() {
 		return
@@ -92,7 +99,7 @@ func oldLog(n *nemesis, a *Act, s *server) {
 			}
 			n.w.cover.Add("older log is noticed")
 			// Without the marker, a log that ends too early would be quarantined.
-			if a.Other%2 == 1 && log.Mark(image, s.logDir(), log.SilentName) == nil && s.takeForeignDisk(image) {
+			if a.losesCurrentLog() && log.Mark(image, s.logDir(), log.SilentName) == nil && s.takeForeignDisk(image) {
 				n.w.cover.Add("older log goes on")
 			}
 		})

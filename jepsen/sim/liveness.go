@@ -61,9 +61,13 @@ func (w *World) heal() {
 	w.emit(0, "act", 0, 0, func() Step { return Step{Text: "healed", Type: "healed"} })
 }
 
-// extendCore makes all servers the core when that needs others than those it has: a change of the membership was begun in
-// the last moment, when the leader saw them connected, or one of the core entered the first epoch of all. Neither can be
-// taken back.
+// extendCore heals every configured server if the core is no longer a quorum. The core was one when
+// it was chosen, but two events that were in flight then can change that, and neither can be
+// undone:
+//
+//   - The leader began a membership change, counting on servers that it still saw as connected.
+//   - A core server entered the ensemble's first epoch. The other new servers then count only after
+//     their first sync.
 func (w *World) extendCore() {
 	if w.violation != nil || w.coreIsQuorum() {
 		return
