@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"quoll/jepsen/model"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/membership"
@@ -192,6 +193,6 @@ func (s *server) takeForeignDisk(disk *vfs.Mem) bool {
 	s.markerRecords = 0
 	s.snapshotHistory = snapshotHistory{}
 	s.w.checker.Restored(s.subject, st)
-	s.w.paper.Copied(s.id, st.AcceptedEpoch, st.CurrentEpoch, st.History.Last())
+	s.w.withModel(func(m *model.Zab) { m.Copied(s.id, st.AcceptedEpoch, st.CurrentEpoch, st.History.Last()) })
 	return true
 }

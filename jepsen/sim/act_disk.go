@@ -6,6 +6,7 @@ import (
 	"path"
 	"strings"
 
+	"quoll/jepsen/model"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/zab"
@@ -114,7 +115,7 @@ func (s *server) restoreDisk(rec *log.Recovery) bool {
 	s.markerRecords = 0 // records are counted anew
 	s.snapshotHistory = snapshotHistory{}
 	s.w.checker.Restored(s.subject, st)
-	s.w.paper.Restored(s.id, st.AcceptedEpoch, st.CurrentEpoch, st.History.Last())
+	s.w.withModel(func(m *model.Zab) { m.Restored(s.id, st.AcceptedEpoch, st.CurrentEpoch, st.History.Last()) })
 	return true
 }
 

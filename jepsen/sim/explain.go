@@ -89,6 +89,28 @@ var checkDescriptions = map[string]string{
 	Hang:           "The simulation looped without advancing its clock.",
 }
 
+// The explanations of a panic that is not a server's.
+const (
+	modelPanicked = "The model of the Zab paper (jepsen/model) panicked, which says nothing about the servers. " +
+		"Repair the model, or turn it off with --checks=-REFINE."
+	checkPanicked = "The code of a check panicked, not that of a server. The stack trace shows where."
+)
+
+// checkFrame matches a function of the checks in a stack trace.
+var checkFrame = regexp.MustCompile(`(?m)^quoll/(zab/zabtest\.\(\*Checker\)|jepsen/(model|check))\.`)
+
+// explainPanic says whose code panicked, given the stack trace. The checks never run a server's
+// turn, so a panic under one of their functions is theirs.
+func explainPanic(trace string) string {
+	if checkFrame.MatchString(trace) {
+		return checkPanicked
+	}
+	return checkDescriptions[panicked]
+}
+
+// inModel reports whether the violation is a panic of the model behind REFINE.
+func (v *Violation) inModel() bool { return v.Explanation == modelPanicked }
+
 // lostWrite describes a write that a client saw succeed and that a new leader lacks, or returns "".
 func (w *World) lostWrite() string {
 	for _, s := range w.servers {

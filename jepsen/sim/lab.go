@@ -97,7 +97,7 @@ func (c *camera) play(line string) (err error) {
 			err = fmt.Errorf("%v", x)
 		default: // an assertion of the server, which may have left its state inconsistent
 			text, _, _ := strings.Cut(c.w.inNotation(fmt.Sprint(x)), "\n")
-			c.w.violation = &Violation{Check: panicked, Text: text, Explanation: checkDescriptions[panicked]}
+			c.w.violation = &Violation{Check: panicked, Text: text, Explanation: explainPanic(stack())}
 			c.first = cmp.Or(c.first, c.w.violation)
 			c.Frames[len(c.Frames)-1].Fixed = true
 			c.Violations = append(c.Violations, film.Violation{Frame: len(c.Frames) - 1, Check: panicked, Text: text})
@@ -157,6 +157,9 @@ func (c *camera) afterEvent() {
 	if c.first == nil {
 		c.first = v
 		text := v.Text
+		if v.inModel() {
+			text, _, _ = strings.Cut(text, "\n") // the stack trace would fill the panel
+		}
 		if v.Server != 0 {
 			text = name(v.Server) + " " + text
 		}

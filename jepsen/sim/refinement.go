@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"fmt"
 	"strings"
 
+	"quoll/jepsen/model"
 	"quoll/zab"
 	"quoll/zab/zabtest"
 )
@@ -13,16 +15,37 @@ import (
 // durable reports each record that became durable to the model, in log order.
 func (w *World) durable(s *zabtest.Subject, r zab.Record) {
 	w.server(s.ID).neverUsed = false
-	w.failRefinement(s.ID, w.paper.Durable(s.ID, r))
+	w.refine(s.ID, func(m *model.Zab) error { return m.Durable(s.ID, r) })
 	w.addToHash(uint64(s.ID)<<56|uint64(r.Kind)<<48, uint64(r.Zxid)^uint64(r.Epoch))
 }
 
-// failRefinement reports a step that the paper's protocol does not have.
-func (w *World) failRefinement(s zab.ServerID, err error) {
-	w.checkCounts["REFINE"]++
-	if err != nil {
-		w.fail("REFINE", s, "%v", err)
+// refine takes a step of server s in the model, and fails the run if the model refuses it.
+func (w *World) refine(s zab.ServerID, step func(*model.Zab) error) {
+	w.withModel(func(m *model.Zab) {
+		w.checkCounts["REFINE"]++
+		if err := step(m); err != nil {
+			w.fail("REFINE", s, "%v", err)
+		}
+	})
+}
+
+// withModel calls use, unless the model no longer follows the run. The model is called in the middle
+// of a server's turn, so its panics are recovered here, before they can pass for that server's.
+func (w *World) withModel(use func(*model.Zab)) {
+	switch {
+	case w.violation != nil, !w.plan.checks("REFINE"):
+		return // the model is unusable once it has refused a step, whether or not that counts
+	case w.checker.suspended:
+		return // it describes one history, and a disaster has begun a second
 	}
+
+	defer func() {
+		if p := recover(); p != nil {
+			text := fmt.Sprintf("the model panicked: %v\n%s", p, stack())
+			w.endWith(&Violation{Check: "REFINE", Text: text, Explanation: modelPanicked})
+		}
+	}()
+	use(w.paper)
 }
 
 // refineTurn reports a turn's decisions to the model, before the server performs them.
@@ -36,7 +59,8 @@ func (s *server) refineTurn(records []zab.Record) {
 		switch r := &records[i]; r.Kind {
 		case zab.RecordTxn:
 			if (leads || s.leading) && r.Zxid.Epoch() == s.led { // one that it gives up in this turn included
-				w.failRefinement(s.id, w.paper.Proposes(s.id, zab.Txn{Zxid: r.Zxid, Data: r.Data}, s.logged))
+				txn := zab.Txn{Zxid: r.Zxid, Data: r.Data}
+				w.refine(s.id, func(m *model.Zab) error { return m.Proposes(s.id, txn, s.logged) })
 			}
 			s.logged = r.Zxid
 		case zab.RecordCurrentEpoch:
@@ -59,7 +83,7 @@ func (s *server) refineTurn(records []zab.Record) {
 	if c := z.Committed(); c != s.committed {
 		s.committed = c
 		if c != 0 {
-			w.failRefinement(s.id, w.paper.Commits(s.id, c))
+			w.refine(s.id, func(m *model.Zab) error { return m.Commits(s.id, c) })
 		}
 	}
 }
@@ -69,7 +93,7 @@ func (s *server) refineLeader(e zab.Epoch, last zab.Zxid) {
 	if s.led != e {
 		s.led = e
 		s.w.terms[e] = leaderTerm{leader: s, at: s.w.now}
-		s.w.failRefinement(s.id, s.w.paper.Leads(s.id, e, last))
+		s.w.refine(s.id, func(m *model.Zab) error { return m.Leads(s.id, e, last) })
 	}
 }
 

@@ -93,7 +93,7 @@ func ShrinkScenario(text string, budget time.Duration) string {
 		Over: func() bool { return !time.Now().Before(end) },
 		Fails: func(lines []string) bool {
 			v := violation(strings.Join(lines, "\n"))
-			return v != nil && v.Check == want.Check && v.LostWrite == want.LostWrite
+			return v != nil && v.Check == want.Check && v.LostWrite == want.LostWrite && v.inModel() == want.inModel()
 		},
 	}
 	search.Fewer(func(lines *[]string) int { return len(*lines) }, func(lines *[]string, from, to int) { *lines = slices.Delete(*lines, from, to) })

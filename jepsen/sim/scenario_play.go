@@ -121,7 +121,9 @@ func (sc *script) play(p *scenario, n int) (outcomes []string, err error) {
 	at := 0
 	defer func() {
 		if x := recover(); x != nil { // an assertion in the code under test, as a rule
-			err = &Violation{Check: panicked, Text: zabtest.InNotation(fmt.Sprint(x)) + "\n" + stack(), Explanation: checkDescriptions[panicked]}
+			trace := stack()
+			text := zabtest.InNotation(fmt.Sprint(x)) + "\n" + trace
+			err = &Violation{Check: panicked, Text: text, Explanation: explainPanic(trace)}
 		}
 		if err != nil {
 			outcomes = outcomes[:at+1]

@@ -54,7 +54,7 @@ func (s *shrinker) shrink() {
 	if !s.broken(first) {
 		return
 	}
-	if s.want == panicked {
+	if s.want == panicked || first.Violation.inModel() {
 		s.textPrefix, _, _ = strings.Cut(first.Violation.Text, "\n")
 	}
 	search := shrink.Search[Plan]{

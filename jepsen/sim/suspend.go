@@ -1,14 +1,12 @@
 package sim
 
 import (
-	"quoll/jepsen/model"
 	"quoll/zab"
 	"quoll/zab/zabtest"
 )
 
-// The invariant checker and the paper's protocol both describe one history. These wrappers stop
-// feeding them when a disaster (disaster.go) begins a second one.
-
+// suspendableChecker stops feeding the invariant checker, which describes one history, when a
+// disaster (disaster.go) begins a second one.
 type suspendableChecker struct {
 	*zabtest.Checker
 	suspended bool
@@ -66,51 +64,4 @@ func (c *suspendableChecker) Delivered(s *zabtest.Subject, txn zab.Txn) {
 	if !c.suspended {
 		c.Checker.Delivered(s, txn)
 	}
-}
-
-type suspendablePaper struct {
-	*model.Zab
-	suspended bool
-}
-
-func (p *suspendablePaper) Leads(id zab.ServerID, e zab.Epoch, last zab.Zxid) error {
-	if p.suspended {
-		return nil
-	}
-	return p.Zab.Leads(id, e, last)
-}
-
-func (p *suspendablePaper) Proposes(id zab.ServerID, txn zab.Txn, before zab.Zxid) error {
-	if p.suspended {
-		return nil
-	}
-	return p.Zab.Proposes(id, txn, before)
-}
-
-func (p *suspendablePaper) Commits(id zab.ServerID, z zab.Zxid) error {
-	if p.suspended {
-		return nil
-	}
-	return p.Zab.Commits(id, z)
-}
-
-func (p *suspendablePaper) Delivers(id zab.ServerID, txn zab.Txn) error {
-	if p.suspended {
-		return nil
-	}
-	return p.Zab.Delivers(id, txn)
-}
-
-func (p *suspendablePaper) Installs(id zab.ServerID, z zab.Zxid) error {
-	if p.suspended {
-		return nil
-	}
-	return p.Zab.Installs(id, z)
-}
-
-func (p *suspendablePaper) Resumes(id zab.ServerID, z zab.Zxid) error {
-	if p.suspended {
-		return nil
-	}
-	return p.Zab.Resumes(id, z)
 }

@@ -32,7 +32,7 @@ type World struct {
 	slowestUs int64  // the longest latency or fsync that a scenario has set
 
 	checker suspendableChecker
-	paper   suspendablePaper
+	paper   *model.Zab          // use it through withModel
 	digests map[zab.Zxid]uint64 // of the tree, as the first server to apply it had it
 	record  history.Recorder
 	opIndex map[request]int             // to the operation in record.Ops
@@ -155,7 +155,7 @@ func newWorld(plan Plan, tracer Tracer) *World {
 		subjects = append(subjects, s.subject)
 	}
 	w.checker.Checker = zabtest.NewChecker(ensemble, subjects)
-	w.paper.Zab = model.NewZabOf(ensemble, founders)
+	w.paper = model.NewZabOf(ensemble, founders)
 	w.checker.ApplyOnCommit, w.paper.ApplyOnCommit = !plan.ApplyWhenDurable, !plan.ApplyWhenDurable
 	w.checker.TxnBytes = w.budget.txn
 	w.checker.Members = membersIn
@@ -244,18 +244,31 @@ func (w *World) fail(check string, server zab.ServerID, format string, args ...a
 	if w.violation != nil || !w.plan.checks(check) || (w.checker.suspended && !slices.Contains(disasterChecks, check)) {
 		return
 	}
-	w.violation = &Violation{Check: check, Text: w.inNotation(fmt.Sprintf(format, args...)), At: w.now, Server: int(server), Explanation: checkDescriptions[check]}
-	if lost := w.lostWrite(); check == "I-LC" && lost != "" {
-		w.violation.Explanation, w.violation.LostWrite = lost, true
+	v := &Violation{
+		Check: check, Server: int(server), Explanation: checkDescriptions[check],
+		Text: w.inNotation(fmt.Sprintf(format, args...)),
 	}
-	w.emit(server, "violation", 0, 0, func() Step {
-		return Step{Text: w.violation.Error() + "\n" + w.violation.Explanation, Type: check}
+	if lost := w.lostWrite(); check == "I-LC" && lost != "" {
+		v.Explanation, v.LostWrite = lost, true
+	}
+	w.endWith(v)
+}
+
+// endWith ends the run with a violation.
+func (w *World) endWith(v *Violation) {
+	v.At, w.violation = w.now, v
+	w.emit(zab.ServerID(v.Server), "violation", 0, 0, func() Step {
+		return Step{Text: v.Error() + "\n" + v.Explanation, Type: v.Check}
 	})
 }
 
+// panicked records a panic that is being recovered.
 func (w *World) panicked(p any) {
-	if w.violation == nil {
-		w.fail("panic", 0, "%v\n%s", p, stack())
+	if w.violation == nil && w.plan.checks(panicked) {
+		trace := stack()
+		w.endWith(&Violation{
+			Check: panicked, Text: w.inNotation(fmt.Sprintf("%v\n%s", p, trace)), Explanation: explainPanic(trace),
+		})
 	}
 }
 
