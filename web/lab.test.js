@@ -109,6 +109,12 @@ test('the lab', async t => {
     assert.equal(await page.locator('#invariants .broken').count(), 0)
   })
 
+  await t.test('a check that is turned off is not shown as holding', async () => {
+    await visit('run=' + encodeURIComponent('ensemble checks=-I-ACK\nstart all\nrun 100ms'))
+    await finish()
+    assert.equal(await page.locator('#invariants .unchecked').count(), 1)
+  })
+
   await t.test('free play: every action, the URL and the saved file', async () => {
     await press('Free play')
     await page.getByLabel('7').check()

@@ -56,6 +56,7 @@ func Film(script string, heartbeats bool) (*film.Film, error) {
 		return nil, errors.New("the scenario declares no ensemble")
 	}
 	c.Violations = append(c.Violations, c.clientViolations()...)
+	c.Unchecked = slices.DeleteFunc(Checks(), func(name string) bool { return selects(c.p.checks, name) })
 	c.Hash = fmt.Sprintf("%016x", c.w.hash)
 	return &c.Film, nil
 }
@@ -183,7 +184,7 @@ func (c *camera) clientViolations() []film.Violation {
 	h := c.w.record.History
 	h.Commits = nil
 	for _, v := range slices.Concat(check.Monotonic(&h), check.ReadYourWrites(&h), check.Linearizable(&h)) {
-		if !v.Undecided {
+		if !v.Undecided && selects(c.p.checks, v.Check) {
 			at, evidence := v.At.At, []string{}
 			for _, op := range slices.Sorted(slices.Values(v.Ops)) {
 				if o := &h.Ops[op]; o.Known() {
@@ -253,7 +254,9 @@ func (c *camera) interrupted() []string {
 // disable turns a rule off. The comparison with the paper would fail before any invariant that
 // names the consequence, so it is turned off too.
 func (p *scenario) disable(c *command) error {
-	p.w.plan.Checks = slices.DeleteFunc(Checks(), func(name string) bool { return name == "REFINE" })
+	p.w.plan.Checks = slices.DeleteFunc(Checks(), func(name string) bool {
+		return name == "REFINE" || !selects(p.checks, name)
+	})
 	return switches.Disable(c.values["WORD"])
 }
 

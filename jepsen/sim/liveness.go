@@ -320,6 +320,7 @@ func (w *World) checkSessionsWrite() bool {
 				w.fail("L-OPS", 0,
 					"a write of session %x keeps failing on a server in the healed core\n%s",
 					c.session, w.state())
+				return false // even if L-OPS is turned off, since the retries might never end
 			}
 		}
 	}

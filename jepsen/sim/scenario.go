@@ -23,6 +23,7 @@ type scenario struct {
 	reserved map[string]bool // words that cannot be names
 	planned  bool            // the world follows a plan
 	ended    bool            // converge has run
+	checks   []string        // Plan.Checks as the script set it; a disabled rule narrows the plan's
 
 	camera           *camera // nil unless the run is filmed
 	expectsViolation bool
@@ -159,6 +160,14 @@ func (p *scenario) build(c *command) error {
 	if err := p.setQuorums(c, &plan); err != nil {
 		return err
 	}
+	if list, ok := c.values["checks"]; ok {
+		checks, err := SelectChecks(nil, strings.Split(list, ","))
+		if err != nil {
+			return err
+		}
+		plan.Checks = checks
+	}
+
 	p.enter(plan)
 	for _, s := range p.w.servers {
 		s.faults.keepDown = 1
@@ -170,7 +179,7 @@ func (p *scenario) build(c *command) error {
 
 // enter creates the scenario's world, with all servers down.
 func (p *scenario) enter(plan Plan) {
-	p.w = newWorld(plan, p.tracer)
+	p.w, p.checks = newWorld(plan, p.tracer), plan.Checks
 	p.w.traffic = newTraffic(p.w)
 	p.incarnations, p.served = map[*server]uint64{}, map[*server]bool{}
 	for _, s := range p.w.servers {
@@ -245,7 +254,12 @@ func (p *scenario) converge(*command) error {
 	if w.violation != nil {
 		return w.violation
 	}
-	p.printf("%d requests were answered, %d txns committed, and all checks hold", p.countResponses(), len(w.record.Commits))
+	which := "all"
+	if p.checks != nil {
+		which = "the selected"
+	}
+	p.printf("%d requests were answered, %d txns committed, and %s checks hold",
+		p.countResponses(), len(w.record.Commits), which)
 	return nil
 }
 

@@ -83,6 +83,8 @@ func (p *scenario) expect(words []string) error {
 		}
 	case isCheck && !checkNames[check]:
 		return fmt.Errorf("there is no check %q; docs/study/RULES.md lists them", check)
+	case isCheck && !selects(p.checks, check):
+		return fmt.Errorf("the check %s is turned off, so it cannot be violated", check)
 	case now.Misspelled(claim):
 		return errors.New("a claim starts with a server or client and a word such as is, has, shows or got, " +
 			"or it is `violated CHECK` or `lost write`; docs/study/SCENARIOS.md lists the words that can follow")

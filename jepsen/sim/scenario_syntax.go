@@ -32,7 +32,7 @@ var statements = map[string]statement{
 		"[voters=1..26] [observers=0..100] [spares=0..9] [session=200..60000] [init=10..100000] [sync=10..100000] " +
 			"[tick=100..2000] [suspect=0..100000] [weights=WEIGHTS] [election=1..26] [commit=1..26] " +
 			"[maxcounter=N] [segment=1024..100000000] [retain=1..100] [pieces=0..100000] [window=N] [waitdisk=0..1] " +
-			"[followercommit=0..1]",
+			"[followercommit=0..1] [checks=CHECKS]",
 		(*scenario).build,
 	},
 	"start":    {"SERVERS", each((*scenario).start)},
@@ -277,7 +277,7 @@ func (p *scenario) accepts(kind, word string) bool {
 		return identifier.MatchString(word)
 	case "PATH":
 		return strings.HasPrefix(word, "/")
-	case "WORD":
+	case "WORD", "CHECKS": // SelectChecks has the better message for a misspelled name
 		return true
 	case "N":
 		return p.accepts("0..2000000000", word)

@@ -61,10 +61,13 @@ function drawEvents(film, frame) {
 /** @type {(film: Film, frame: number) => void} */
 function drawInvariants(film, frame) {
   const broken = (film.violations ?? []).filter(v => v.frame <= frame)
+  const groupOf = (/** @type {string} */ check) => invariants.find(([, pattern]) => pattern.test(check))?.[0]
   const items = invariants.map(([name]) => {
-    const v = broken.find(({ check }) => invariants.find(([, pattern]) => pattern.test(check))?.[0] === name)
+    const v = broken.find(({ check }) => groupOf(check) === name)
     if (v) return html('li', 'broken', t(name), html('small', '', `${v.check}: ${v.text}`))
-    return !name.endsWith('Check') && html('li', broken.length && !(film.disabled && name === 'clientsConsistent') ? 'unchecked' : '', t(name))
+    const stopped = broken.length && !(film.disabled && name === 'clientsConsistent')
+    const turnedOff = film.unchecked?.some(check => groupOf(check) === name)
+    return !name.endsWith('Check') && html('li', stopped || turnedOff ? 'unchecked' : '', t(name))
   })
   const isBroken = (/** @type {HTMLElement | false} */ item) => !!item && item.className === 'broken'
   fill($('invariants'), ...items.filter(isBroken), ...items.filter(item => !isBroken(item)))

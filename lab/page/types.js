@@ -13,7 +13,7 @@
  *   checked: number, done: number, resume: string[]?, fixed: boolean}} Frame
  * @typedef {{frame: number, check: string, text: string}} Violation
  * @typedef {{script: string[], frames: Frame[], servers: Server[], clients: Client[], messages: Message[]?,
- *   violations: Violation[]?, disabled: string[]?, trace?: boolean, hash: string}} Film
+ *   violations: Violation[]?, disabled: string[]?, unchecked?: string[], trace?: boolean, hash: string}} Film
  * @typedef {Record<string, string>} Prose
  * @typedef {{say: Prose, ask: Prose, choices: {text: Prose, right: boolean}[]?, then: Prose, from: number,
  *   to: number, checks: string[]?, failed: string[]?, facts: string[]}} Step

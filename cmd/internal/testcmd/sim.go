@@ -35,7 +35,7 @@ type simCmd struct {
 	Observers int           `default:"2" help:"Maximum number of observers."`
 	Faults    []string      `placeholder:"NAME,..." help:"Inject exactly these kinds of fault in every run; list prints the kinds. Default: a random subset per seed."`
 	Workload  string        `placeholder:"NAME" help:"Client workload. Default: a random one per seed."`
-	Checks    []string      `placeholder:"NAME,..." help:"Count only these checks, such as I-LC,C-SESS, to see whether they catch a bug that another check reports first. Default: all."`
+	Checks    checkList     `placeholder:"NAME,..." help:"Checks to apply: names, all, or -NAME to turn one off, such as I-LC,C-SESS or -REFINE. Default: all, or those that the scenario or plan selects."`
 	For       time.Duration `placeholder:"TIME" help:"Start no new run after this long."`
 	Workers   int           `placeholder:"N" help:"Number of concurrent runs. Default: one per CPU."`
 	Stop      bool          `help:"Stop at the first failing seed."`
@@ -74,11 +74,6 @@ func (s *simCmd) Validate() error {
 			return fmt.Errorf("--faults %s: unknown kind; --faults list prints them", name)
 		}
 	}
-	for _, name := range s.Checks {
-		if !slices.Contains(sim.Checks(), name) {
-			return fmt.Errorf("--checks %s: unknown check; the checks are %s", name, strings.Join(sim.Checks(), " "))
-		}
-	}
 	if s.File != "" {
 		return s.validateScenario()
 	}
@@ -94,15 +89,19 @@ func (s *simCmd) Validate() error {
 		return errors.New("--trace requires a scenario, --seed or --plan")
 	case s.Trace && s.JSON:
 		return errors.New("--trace and --json cannot be combined; --trace already writes the steps as JSON")
-	case s.Plan != "" && (s.Servers != "" || s.Faults != nil || s.Workload != "" || s.Checks != nil):
-		return errors.New("--plan already determines the servers, faults, workload and checks")
+	case s.Plan != "" && (s.Servers != "" || s.Faults != nil || s.Workload != ""):
+		return errors.New("--plan already determines the servers, faults and workload")
 	}
 	return nil
 }
 
 // limits returns the bounds for generating plans.
 func (s *simCmd) limits() (sim.Limits, error) {
-	l := sim.Limits{Observers: s.Observers, Faults: s.Faults, Workload: s.Workload, Checks: s.Checks}
+	checks, err := sim.SelectChecks(nil, s.Checks)
+	if err != nil {
+		return sim.Limits{}, fmt.Errorf("--checks: %w", err)
+	}
+	l := sim.Limits{Observers: s.Observers, Faults: s.Faults, Workload: s.Workload, Checks: checks}
 	if s.Observers < 0 || s.Observers > 9 {
 		return l, fmt.Errorf("--observers %d: must be 0 to 9", s.Observers)
 	}
@@ -188,6 +187,9 @@ func (s *simCmd) Run(c *cli.Console) error {
 			return err
 		}
 		plan, err := sim.ReadPlan(bytes.NewReader(text))
+		if err == nil {
+			plan.Checks, err = sim.SelectChecks(plan.Checks, s.Checks)
+		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.Plan, err)
 		}
@@ -233,9 +235,14 @@ func (s *simCmd) traces() string {
 
 // replay is the command that runs a seed again, or a plan from a file.
 func (s *simCmd) replay(seed uint64, plan string) string {
-	if plan != "" {
-		return "quoll sim --plan " + plan + " --trace"
+	var checks []string
+	if s.Checks != nil {
+		checks = []string{"--checks", strings.Join(s.Checks, ",")}
 	}
+	if plan != "" {
+		return strings.Join(slices.Concat([]string{"quoll sim --plan", plan}, checks, []string{"--trace"}), " ")
+	}
+
 	words := []string{"quoll sim --seed", strconv.FormatUint(seed, 10)}
 	if s.Servers != "" {
 		words = append(words, "--servers", s.Servers)
@@ -246,9 +253,7 @@ func (s *simCmd) replay(seed uint64, plan string) string {
 	if s.Faults != nil {
 		words = append(words, "--faults", strings.Join(s.Faults, ","))
 	}
-	if s.Checks != nil {
-		words = append(words, "--checks", strings.Join(s.Checks, ","))
-	}
+	words = append(words, checks...)
 	if s.Workload != "" {
 		words = append(words, "--workload", s.Workload)
 	}

@@ -19,8 +19,8 @@ import (
 func (s *simCmd) validateScenario() error {
 	seeded := s.Seed != "" || s.Seeds != ""
 	switch {
-	case s.Plan != "" || s.Servers != "" || s.Observers != 2 || s.Faults != nil || s.Workload != "" || s.Checks != nil || s.JSON || s.Workers != 0:
-		return errors.New("--plan, --servers, --observers, --faults, --workload, --checks, --json and --workers do not apply to a scenario")
+	case s.Plan != "" || s.Servers != "" || s.Observers != 2 || s.Faults != nil || s.Workload != "" || s.JSON || s.Workers != 0:
+		return errors.New("--plan, --servers, --observers, --faults, --workload, --json and --workers do not apply to a scenario")
 	case s.Sweep != nil && (seeded || s.Trace):
 		return errors.New("--sweep cannot be combined with --seed, --seeds or --trace; use --set to look at one point")
 	case s.Plot != nil && s.Sweep == nil:
@@ -46,6 +46,9 @@ func (r *simReport) scenario() error {
 	for i := 0; i < len(r.Set) && err == nil; i++ {
 		name, value, _ := strings.Cut(r.Set[i], "=")
 		script, err = sim.SetParam(script, name, value)
+	}
+	if err == nil {
+		script, err = sim.SetChecks(script, r.Checks)
 	}
 	switch {
 	case err != nil:

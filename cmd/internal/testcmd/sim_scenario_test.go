@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll/cmd/internal/cli"
+	"quoll/jepsen/sim"
 )
 
 func scenarioFile(t *testing.T, script string) string {
@@ -118,5 +119,28 @@ func TestSimPassesDisableToTheSwitches(t *testing.T) {
 		require.Equal(t, want, code, errs)
 		require.Equal(t, "played", out)
 		require.Contains(t, errs, failure)
+	}
+}
+
+func TestSimTurnsOffACheck(t *testing.T) {
+	const loses = "ensemble election=2 commit=1\nstart all\nleader C\nclient c1 at C\nisolate C\nc1 create /x 1\nrun 2s\n"
+	file := scenarioFile(t, loses)
+	_, out, _ := doLong(t, "sim", file)
+	require.Contains(t, out, "\n  I-LC on server B")
+
+	code, out, _ := doLong(t, "sim", file, "--checks", "-I-LC")
+	require.Equal(t, cli.ExitFailure, code, "the other checks remain")
+	require.NotContains(t, out, "\n  I-LC")
+	require.Contains(t, out, "ensemble election=2 commit=1 checks=-I-LC\n", "the transcript replays without the flag")
+}
+
+func TestSimSeedsAndPlansTurnOffACheck(t *testing.T) {
+	var plan strings.Builder
+	require.NoError(t, sim.WritePlan(&plan, new(sim.Draw(1, sim.Limits{FaultUs: 100_000}))))
+	for _, run := range [][]string{{"--seed", "1", "--servers", "1"}, {"--plan", scenarioFile(t, plan.String())}} {
+		code, out, errs := doLong(t, append([]string{"sim", "--json", "--checks", "-REFINE"}, run...)...)
+		require.Zero(t, code, errs)
+		require.Contains(t, out, "judged by I-ACK")
+		require.NotContains(t, out, "judged by REFINE")
 	}
 }

@@ -10,9 +10,10 @@ type Film struct {
 	Clients    []Client    `json:"clients"` // likewise
 	Messages   []Message   `json:"messages"`
 	Violations []Violation `json:"violations"`
-	Disabled   []string    `json:"disabled"`        // the rules that the script turns off
-	Trace      bool        `json:"trace,omitempty"` // it shows a .trace file: a frame is a command, and there is no clock
-	Hash       string      `json:"hash"`            // of all events; equal on every platform
+	Disabled   []string    `json:"disabled"`            // the rules that the script turns off
+	Unchecked  []string    `json:"unchecked,omitempty"` // the checks that the script has turned off
+	Trace      bool        `json:"trace,omitempty"`     // it shows a .trace file: a frame is a command, and there is no clock
+	Hash       string      `json:"hash"`                // of all events; equal on every platform
 }
 
 // Frame is the state after an instant, or after a statement.
