@@ -75,6 +75,10 @@ type Space struct {
 	outcomes  deep.Table[outcome]
 	observed  map[observation]observationResult
 
+	// What the transitions so far have used of the bounds; see Used.
+	mostSpent [budgeted]int
+	usedEarly bool
+
 	// The transition being built.
 	from, to   globalState
 	transition Transition
@@ -160,6 +164,24 @@ func (sp *Space) capture(e *Env) (g globalState) {
 
 // Initial returns the state at the end of the script.
 func (sp *Space) Initial() []byte { return sp.initial }
+
+// Used returns the smallest bounds that allow every transition that Expand has visited. After a
+// complete search, they show which of the Space's own bounds no run has reached.
+func (sp *Space) Used() Bounds {
+	n := &sp.mostSpent
+	used := Bounds{
+		Elections: n[doLead], Writes: n[doWrite], Crashes: n[doCrash], Timeouts: n[doTimeout],
+		LostDisks: n[doWipe], Snapshots: n[doSnapshot], Syncs: n[doBarrier],
+
+		Silent:    sp.bounds.Silent && n[doWipe] > 0,
+		Early:     sp.usedEarly,
+		Forwarded: sp.bounds.Forwarded && n[doWrite] > 0,
+	}
+	if n[doReconfig] > 0 {
+		used.Reconfig = sp.bounds.Reconfig
+	}
+	return used
+}
 
 func (sp *Space) encode(b []byte, g *globalState) []byte {
 	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(g.budgets)), uint64(g.outcome))

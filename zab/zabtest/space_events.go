@@ -152,6 +152,11 @@ func (sp *Space) try(a action, i, arg int) {
 	}
 	if a < budgeted {
 		g.budgets -= 1 << (4 * a)
+		spent := sp.bounds.budgets()[a] - int(g.budgets>>(4*a)&MaxBound)
+		sp.mostSpent[a] = max(sp.mostSpent[a], spent)
+	}
+	if (a == doFollow || a == doDial) && sp.summary(arg).role != zab.Leading {
+		sp.usedEarly = true
 	}
 	t.Next = sp.encode(t.Next, g)
 	sp.visit(t)

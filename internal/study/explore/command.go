@@ -63,7 +63,7 @@ func (k *Command) Execute(ctx context.Context, out, progress io.Writer) (Verdict
 		return Complete, w.Flush()
 	}
 	names := map[Verdict][]string{}
-	var missed []string
+	var missed, findings, remedies []string
 	states := 0
 	for _, p := range profiles {
 		r, failed := k.search(ctx, out, progress, p)
@@ -81,6 +81,12 @@ func (k *Command) Execute(ctx context.Context, out, progress io.Writer) (Verdict
 			return "", ctx.Err()
 		}
 		states += r.States
+		for _, u := range r.unused {
+			if !slices.Contains(findings, u.finding) {
+				findings = append(findings, u.finding)
+			}
+			remedies = append(remedies, fmt.Sprintf("%s has %s despite %s: %s", p.Name, u.finding, u.bound, u.remedy))
+		}
 		if len(r.Missed) > 0 {
 			missed = append(missed, p.Name)
 			continue
@@ -102,7 +108,14 @@ func (k *Command) Execute(ctx context.Context, out, progress io.Writer) (Verdict
 		fmt.Fprintf(out, "inconclusive: no run of %s reaches its hard situation; check your rule\n", list)
 	}
 	if verdict == Complete {
-		fmt.Fprintln(out, "complete: no unexpected violation within the bounds")
+		caveat := ""
+		if len(findings) > 0 {
+			caveat = ", but " + strings.Join(findings, " and ")
+		}
+		fmt.Fprintf(out, "complete: no unexpected violation within the bounds%s\n", caveat)
+	}
+	for _, remedy := range remedies {
+		fmt.Fprintf(out, "  %s\n", remedy)
 	}
 	return verdict, nil
 }

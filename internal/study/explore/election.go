@@ -23,6 +23,7 @@ var electionEnsembles = map[string][]zab.ServerID{"election": {1, 2, 3}, "electi
 // interprets scripts, which consist of a key of electionEnsembles and then electionCommands.
 type electionSpace struct {
 	bounds  zabtest.Bounds
+	used    zabtest.Bounds
 	initial electionState
 
 	voters        deep.Table[voter]
@@ -145,11 +146,16 @@ func (sp *electionSpace) Expand(state []byte, visit func(*zabtest.Transition)) {
 			t.Commits = t.Commits && v.State() != election.Looking && v.Vote() == sp.voters.Values[g[0][0]].Vote()
 		}
 		if round <= uint64(sp.bounds.Elections) || t.Broken != nil {
+			sp.used.Elections = max(sp.used.Elections, int(round))
+			sp.used.Crashes = max(sp.used.Crashes, int(g[electionVoters][restartVoter]))
+			sp.used.Timeouts = max(sp.used.Timeouts, int(g[electionVoters][leaveRole]))
 			t.Next = g.encode(t.Next)
 			visit(t)
 		}
 	}
 }
+
+func (sp *electionSpace) Used() zabtest.Bounds { return sp.used }
 
 // perform applies an event to g, and reports whether it was possible.
 func (sp *electionSpace) perform(g *electionState, ev zabtest.Event) bool {

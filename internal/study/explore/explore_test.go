@@ -31,6 +31,7 @@ func TestProfiles(t *testing.T) {
 			}
 			require.Equal(t, p.Unsafe, r.Verdict == Violation)
 			require.NotEqual(t, Inconclusive, r.Verdict)
+			require.Empty(t, r.unused)
 			require.True(t, p.Unsafe || r.Progress > 0, "no run makes progress after its faults")
 		})
 	}

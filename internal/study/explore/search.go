@@ -35,6 +35,7 @@ type space interface {
 	Expand(state []byte, visit func(*zabtest.Transition))
 	Commands(path []zabtest.Event) []string
 	AfterFaults(path []zabtest.Event) bool
+	Used() zabtest.Bounds
 }
 
 // Options limits and observes a search. Its context limits the time.
@@ -52,6 +53,8 @@ type Result struct {
 	Progress int   // length of the first run that commits after its faults; 0 if none does
 	// Missed describes the situations that a complete search should have reached, but did not.
 	Missed []string
+	// unused has the bounds that no run has reached. Only a search that has visited every state knows them.
+	unused []unusedBound
 
 	Counterexample *Counterexample
 }
@@ -92,6 +95,10 @@ func Search(ctx context.Context, p *Profile, o Options) (*Result, error) {
 	visit := x.visit
 	x.Stopped = x.search.Run(ctx, sp.Initial(), func(state []byte) { sp.Expand(state, visit) })
 	x.Stats = x.search.Stats
+	if x.Counterexample == nil && x.Stopped == nil {
+		x.unused = p.unusedBounds(sp.Used())
+	}
+
 	switch {
 	case x.Counterexample != nil:
 		x.Verdict, x.Depth = Violation, x.Depth+1
