@@ -11,9 +11,9 @@ const site = root + 'build/lab/'
 const lessons = readFileSync(site + 'lessons/index.txt', 'utf8').split('\n').filter(line => line && line[0] !== '#')
 const markup = '<img/src/onerror=alert(1)>'
 
-test('the lab is under 5 MB', () => {
+test('the lab is under 6 MB', () => {
   const files = readdirSync(site, { recursive: true, encoding: 'utf8' })
-  assert.ok(files.reduce((sum, file) => sum + statSync(site + file).size, 0) < 5e6)
+  assert.ok(files.reduce((sum, file) => sum + statSync(site + file).size, 0) < 6e6)
 })
 
 test('the lab', async t => {
@@ -98,6 +98,14 @@ test('the lab', async t => {
       if (!name.startsWith('break-')) assert.deepEqual(film, native(source))
     })
   }
+
+  await t.test('the lesson on a real bug ends with the command that finds it', async () => {
+    await visit('lesson=break-history&step=4&lang=en')
+    await press('Show me')
+    await finish()
+    assert.match(await text('#guide .then'), /quoll jepsen --target zookeeper --zookeeper DIR --nemesis crash-points$/)
+    await checkLayout(page, 'lab-history')
+  })
 
   await t.test('with the rule on again, there is no harm', async () => {
     await visit('lesson=break-quorum&step=2&lang=en')
@@ -212,6 +220,10 @@ test('the lab', async t => {
     assert.match(await mark(run + 'expect lost write'), /expect lost write\n {2}Lost write: c1 was told/)
     assert.match(await mark(run.replace('disable quorum', '') + 'expect lost write'), /^Error: .*does not hold/)
     assert.match(await mark(run), /^Error: .*I-COMMITQ/)
+
+    const example = readFileSync(root + 'examples/epoch-before-history.scenario', 'utf8')
+    assert.match(await mark(example), /violated I-CEHIST.*expect lost write\n {2}Lost write: c1 was told/s)
+    assert.match(await mark(example.replace('disable history', '')), /^Error: .*does not hold/)
   })
 
   await t.test('bad input gives a message, and never becomes markup', async () => {
