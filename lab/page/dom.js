@@ -47,11 +47,17 @@ export function button(key, className, onclick, ...children) {
 }
 
 /**
+ * Sets text as code. A line never breaks inside a flag, where a browser would break after the dashes.
+ * @param {string} text
+ */
+const code = text => html('code', '', ...text.split(/(--[a-z-]+)/).map((part, i) => (i % 2 ? html('span', 'flag', part) : part)))
+
+/**
  * Splits text into nodes, with `code` and **emphasis**.
  * @param {string} text
  */
 export const rich = text =>
   text.split(/(`[^`]+`|\*\*[^*]+\*\*)/).map((part, i) => {
     if (i % 2 === 0) return part
-    return part[0] === '`' ? html('code', '', part.slice(1, -1)) : html('b', '', part.slice(2, -2))
+    return part[0] === '`' ? code(part.slice(1, -1)) : html('b', '', part.slice(2, -2))
   })
