@@ -65,5 +65,5 @@ func electionRemedy(used zabtest.Bounds) string {
 	if used.Timeouts == 0 && used.Crashes == 0 {
 		return "a server can win only after it has lost its role, so add timeouts=1 or crashes=1"
 	}
-	return "a server can win only if it may lead and has lost its role, so raise timeouts or crashes, or start more voters"
+	return "a server can win only if it may lead and has no role, so raise timeouts or crashes, or start more voters"
 }

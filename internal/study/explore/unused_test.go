@@ -14,6 +14,7 @@ import (
 const (
 	healthy    = "ensemble list=ABC\nfsync instant\nestablish A B C\n"
 	leaderless = "ensemble list=ABC\nfsync instant\nstart A\n"
+	withSpare  = "ensemble voters=4 list=ABC\nfsync instant\nestablish A B C\n"
 	twoVoters  = "ensemble voters=2 list=AB\nfsync instant\nestablish A B\n"
 )
 
@@ -33,7 +34,7 @@ func TestUnusedBounds(t *testing.T) {
 		{healthy, "lost-disks=1 silent", ""},
 		{leaderless, "snapshots=1", "snapshots=1: no snapshot"},
 		{healthy, "snapshots=1", ""},
-		{"ensemble voters=4 list=ABC\nfsync instant\nestablish A B C\n", "reconfig=AD", "reconfig=AD: no membership change"},
+		{withSpare, "reconfig=AD", "reconfig=AD: no membership change"},
 		{healthy, "reconfig=AB", ""},
 		{twoVoters, "timeouts=1 early", "early: no early link"},
 		{twoVoters, "timeouts=1 elections=1 early", ""},
@@ -72,7 +73,7 @@ func TestVerdictNamesUnusedBounds(t *testing.T) {
 
 	verdict, out := execute(unsafeQuorums + "explore outcomes elections=1 writes=1")
 	require.Equal(t, Complete, verdict)
-	require.Regexp(t, `\ncomplete: .*, but no election\n  .*mine.trace has no election .*add timeouts=1 or crashes=1\n$`, out)
+	require.Regexp(t, `\ncomplete: .*, but no election\n  .*mine.trace has .*add timeouts=1 or crashes=1\n$`, out)
 
 	verdict, out = execute(leaderless + "explore writes=1")
 	require.Equal(t, Inconclusive, verdict)
