@@ -1,5 +1,5 @@
 // Package memory shares a server's memory limit between its tree, clients and buffers, and reads
-// input of unknown size without exhausting memory. docs/operate/MEMORY.md explains the pool.
+// input of unknown size without exhausting memory. docs/design/BOUNDS.md explains the pool.
 package memory
 
 // Limit is the memory that a server may use, in bytes. Zero means no limit.

@@ -11,7 +11,7 @@ import (
 )
 
 // RequestBytes limits the writes in flight for all clients together. Further writes stay in their
-// sockets. docs/reference/LIMITS.md lists all limits.
+// sockets. docs/design/BOUNDS.md describes the queues.
 const RequestBytes = 64 << 20
 
 // MemoryBytes limits the unread responses of all clients on a server without a memory limit.
