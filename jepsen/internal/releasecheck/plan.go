@@ -63,6 +63,7 @@ func plan(s scope) (steps []step) {
 
 	add("pgo", "make pgo-check", `PASS: TestProfile\w+`)
 	add("newest-go", newestGo+"make test", `go version go\S+`)
+	add("race", "make race-long", `\d+ long integration tests passed`)
 	add("shell", fmt.Sprintf("make shell SEED=%d SEEDS=%d", s.seed, shellSeeds), `\d+ runs, \d+ failed, \d+ undecided checks`)
 	add("operator", fmt.Sprintf("make operator SEED=%d SEEDS=%d", s.seed, operatorSeeds), `seeds \d+-\d+`)
 	add("fuzz", fmt.Sprintf("make fuzz SEED=%d FUZZTIME=5s", s.seed), `\d+ fuzz targets passed`)
