@@ -1,9 +1,10 @@
-package quoll_test
+//go:build linux
+
+package main
 
 import (
 	"os/exec"
 	"regexp"
-	"runtime"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,12 +14,12 @@ import (
 // tests and fails if it is to run the one named failing. It returns the patterns that were run.
 func raceIntegration(t *testing.T, part, listed, failing string) (patterns []string, err error) {
 	t.Helper()
-	if _, missing := exec.LookPath("bash"); missing != nil || runtime.GOOS == "windows" {
+	if _, missing := exec.LookPath("bash"); missing != nil {
 		t.Skip("needs bash")
 	}
 	const goTest = `if [ "$3" = -list ]; then printf '%s\n' $1 "ok  quoll"; exit; fi
 		echo "ran $4"; ! [[ $2 =~ $4 ]]`
-	out, err := exec.CommandContext(t.Context(), "bash", ".ci/race-integration", part, "^TestExcluded$",
+	out, err := exec.CommandContext(t.Context(), "../../../.ci/race-integration", part, "^TestExcluded$",
 		"bash", "-c", goTest, "go-test", listed, failing).CombinedOutput()
 	t.Logf("%s", out)
 	for _, m := range regexp.MustCompile(`(?m)^ran (.*)$`).FindAllStringSubmatch(string(out), -1) {
