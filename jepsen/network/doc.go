@@ -48,6 +48,7 @@ type way struct {
 	cut           bool
 	delay, jitter time.Duration
 	loss          float64
+	cutAt         int64 // see CutAt; 0 means never
 }
 
 // ways holds the directions between all endpoints. Use newWays to create one.
@@ -58,13 +59,15 @@ type ways struct {
 	base []time.Duration // by direction: the delay of distance, which is no fault
 	hit  []int64         // by direction: packets or writes that were dropped, held back or delayed
 	rnd  *rand.Rand
+
+	carried []int64 // by direction: see Carried
 }
 
 func newWays(servers int) *ways {
 	n := servers + 1
 	return &ways{
 		n: n, all: make([]way, n*n), base: make([]time.Duration, n*n), hit: make([]int64, n*n),
-		rnd: rand.New(rand.NewPCG(1, uint64(servers))),
+		rnd: rand.New(rand.NewPCG(1, uint64(servers))), carried: make([]int64, n*n),
 	}
 }
 

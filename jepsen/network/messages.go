@@ -2,7 +2,7 @@ package network
 
 import "time"
 
-// Messages is the network of servers that have no sockets. The router of their messages calls Fate
+// Messages is the network of servers that have no sockets. The router of their messages calls Carry
 // for each one.
 type Messages struct{ *ways }
 
@@ -11,6 +11,12 @@ func NewMessages(servers int) *Messages { return &Messages{newWays(servers)} }
 
 // Fate decides whether a message is lost, and by how much it is delayed.
 func (m *Messages) Fate(from, to int) (lost bool, delay time.Duration) { return m.chooseFate(from, to) }
+
+// Carry is like Fate for a message of a known size, which counts towards Carried and CutAt.
+func (m *Messages) Carry(from, to, size int) (lost bool, delay time.Duration) {
+	lost, delay = m.Fate(from, to)
+	return lost || m.admit(from, to, size) < size, delay
+}
 
 // Kind implements Network.
 func (*Messages) Kind() string { return "messages on standard input and output" }

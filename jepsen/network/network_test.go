@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"strings"
 	"testing"
 	"time"
 
@@ -126,4 +127,60 @@ func TestSwitch(t *testing.T) {
 	n.Cut(0, 1)
 	ask()
 	require.True(t, answers(5*time.Second), "somebody else's way")
+
+	// A stream is cut within a packet, whose first part the kernel accepts, and continues when healed.
+	l, err := net.Listen("tcp", net.JoinHostPort(n.Host(network.Clients), "0"))
+	require.NoError(t, err)
+	defer l.Close()
+	n.CutAt(1, network.Clients, 3)
+	command = n.Within(1, []string{"bash", "-c", "printf 12345 > /dev/tcp/" + strings.Replace(l.Addr().String(), ":", "/", 1)})
+	require.NoError(t, exec.Command(command[0], command[1:]...).Run())
+	c, err := l.Accept()
+	require.NoError(t, err)
+	defer c.Close()
+	requireCutAfterThree(t, n, c)
+}
+
+// requireCutAfterThree reads a stream of five bytes.
+func requireCutAfterThree(t *testing.T, n network.Network, c net.Conn) {
+	t.Helper()
+	for range 3 {
+		require.True(t, receives(t, c, time.Minute))
+	}
+	require.False(t, receives(t, c, 100*time.Millisecond))
+	n.Heal()
+	for range 2 {
+		require.True(t, receives(t, c, time.Minute))
+	}
+}
+
+func TestProxiesCutInMidStream(t *testing.T) {
+	n := network.NewProxies(2)
+	t.Cleanup(func() { require.NoError(t, n.Close()) })
+	address, err := n.Via(1, 0, echo(t, n.Host(0)))
+	require.NoError(t, err)
+	c, err := net.Dial("tcp", address)
+	require.NoError(t, err)
+	defer c.Close()
+	n.CutAt(0, 1, 3)
+	_, err = c.Write([]byte("12345"))
+	require.NoError(t, err)
+	requireCutAfterThree(t, n, c)
+	require.EqualValues(t, 5, n.Carried(0, 1))
+}
+
+func TestMessagesAreLostWhole(t *testing.T) {
+	n := network.NewMessages(3)
+	arrives := func(from, to, size int) bool { lost, _ := n.Carry(from, to, size); return !lost }
+	for _, last := range []int{6, 7} {
+		n.ConnectOnly([]int{0, 1})
+		require.False(t, arrives(0, 2, 1))
+		require.True(t, arrives(network.Clients, 2, 1))
+		n.CutAt(0, 1, n.Carried(0, 1)+10)
+		require.True(t, arrives(0, 1, 4))
+		require.True(t, arrives(1, 0, 100))
+		require.Equal(t, last == 6, arrives(0, 1, last))
+		require.False(t, arrives(0, 1, 1))
+		require.False(t, arrives(1, 0, 1))
+	}
 }

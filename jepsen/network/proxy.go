@@ -125,13 +125,15 @@ func (p *Proxies) pump(src, dst net.Conn, from, to int) {
 	b := make([]byte, 64<<10)
 	for {
 		n, err := src.Read(b)
-		if n > 0 {
+		for rest := b[:n]; len(rest) > 0; {
 			if !p.wait(from, to) {
 				return
 			}
-			if _, werr := dst.Write(b[:n]); werr != nil {
+			part := p.admit(from, to, len(rest))
+			if _, werr := dst.Write(rest[:part]); werr != nil {
 				return
 			}
+			rest = rest[part:]
 		}
 		if err != nil {
 			_ = p.wait(from, to) // the end comes no sooner than what was before it

@@ -146,13 +146,6 @@ func openTun(space, device string) (tun *os.File, err error) {
 	return tun, err
 }
 
-// The header of IPv4: the addresses are at its end.
-const (
-	ipHeader      = 20
-	ipSource      = 12
-	ipDestination = 16
-)
-
 // carry takes the packets of one endpoint to where they go.
 func (s *Switch) carry(from int, tun *os.File) {
 	b := make([]byte, mtu+64)
@@ -169,13 +162,16 @@ func (s *Switch) carry(from int, tun *os.File) {
 			continue
 		}
 		lost, late := s.chooseFate(from, to)
+		if lost {
+			continue
+		}
 		out := s.tuns[(to+s.n)%s.n]
-		switch {
-		case lost:
+		switch packet := s.admitPacket(from, to, b[:n]); {
+		case packet == nil:
 		case late == 0:
-			_, _ = out.Write(b[:n]) // a device that is down loses packets, as wires do
+			_, _ = out.Write(packet) // a device that is down loses packets, as wires do
 		default:
-			packet := append([]byte(nil), b[:n]...)
+			packet = slices.Clone(packet)
 			time.AfterFunc(late, func() { _, _ = out.Write(packet) })
 		}
 	}

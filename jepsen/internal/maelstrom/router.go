@@ -97,7 +97,7 @@ func (r *Router) route(from int, m *message) error {
 // deliver passes a message to a node, unless a fault intervenes.
 func (r *Router) deliver(from, to int, m *message, e Entry) {
 	p := r.nodes[to]
-	lost, delay := r.network.Fate(from, to)
+	lost, delay := r.network.Carry(from, to, len(m.Body))
 	e.Dropped, e.DelayMs = p.obstacle(), delay.Milliseconds()
 	switch {
 	case lost:
