@@ -35,6 +35,10 @@ func TestMain(m *testing.M) {
 		serveNode(os.Args[2], os.Args[3])
 		return
 	}
+	if len(os.Args) == 3 && os.Args[1] == "store" {
+		serveStore(os.Args[2])
+		return
+	}
 	os.Exit(m.Run())
 }
 

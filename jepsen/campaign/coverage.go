@@ -62,7 +62,9 @@ func (r *Result) coverage(record *Record) (tested, untested []string) {
 	}
 	for _, c := range faultClasses {
 		occurred := slices.ContainsFunc(r.Faults, func(f nemesis.Fault) bool {
-			return tookEffect(&f) && slices.Contains(c.kinds, f.Kind)
+			killed := f.Crash && slices.Contains(c.kinds, "kill")
+			lostPower := f.PowerLoss && slices.Contains(c.kinds, powerLoss)
+			return tookEffect(&f) && (killed || lostPower || slices.Contains(c.kinds, f.Kind))
 		})
 		if !occurred && (!c.several || r.Options.Servers > 1) {
 			untested = append(untested, c.what+" (fault "+c.kinds[0]+")")

@@ -144,7 +144,7 @@ func (r *Record) runEvidence() map[string]int {
 	for i := range r.History.Ops {
 		if o := &r.History.Ops[i]; o.Known() {
 			replies++
-			if o.Client >= r.Clients { // the survey has one client per server
+			if inSurvey(o, r.Clients) { // the survey has one client per server
 				serving[o.Client] = true
 			}
 		}

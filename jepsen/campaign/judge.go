@@ -147,10 +147,9 @@ func (r *Record) conclude(verdicts []Verdict) (verdict.Verdict, string) {
 
 // checkRecord checks what the run has recorded.
 func (b *execution) checkRecord() {
-	r := &Record{
-		Target: b.Target.Name, Workload: b.Workload, Seed: b.Seed, Clients: b.Clients, Strict: b.Strict, History: b.res.Outcome.History,
-		Faults: b.res.Outcome.Faults, Unserved: b.serveViolations(), Excused: b.excused(), Checks: b.Checks, Doubts: b.doubts,
-	}
+	r := b.record(b.res.Outcome)
+	r.Unserved, r.Excused = b.serveViolations(), b.excused()
+	r.Doubts, r.Crashes = b.doubts, b.crashes()
 	if kv, ok := b.clients.(*kvRun); ok {
 		r.Store = &kv.details
 		r.Store.Nodes = b.nodeNames()

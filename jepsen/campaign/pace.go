@@ -32,7 +32,7 @@ func (b *execution) awaitProgress(ctx context.Context) {
 	b.upgrade.learnVersion(ctx, b.cluster)
 	successes, enough := func() int { return b.clients.Progress().OK }, 3*minSuccesses
 	if kv, ok := b.clients.(*kvRun); ok { // a store without a quorum may still serve reads
-		successes, enough = kv.successfulWrites, minSuccesses
+		successes, enough = kv.Writes, minSuccesses
 	}
 	goal := successes() + enough
 	poll(ctx, func() bool { return successes() >= goal })
@@ -61,11 +61,7 @@ const earlyCheckInterval = 5 * time.Second
 // stopAtViolation ends the workload once its history is not linearizable.
 func (r *kvRun) stopAtViolation() {
 	for pause(r.issuing, earlyCheckInterval) {
-		r.mu.Lock()
-		h := r.record.History
-		h.Ops = slices.Clone(h.Ops) // those in flight count as indeterminate
-		r.mu.Unlock()
-		_, report, err := linearizeKV(r.issuing, kvEntries(&h))
+		_, report, err := linearizeKV(r.issuing, kvEntries(r.SoFar().History))
 		if err == nil && len(report.Violations) > 0 {
 			r.stop()
 		}

@@ -30,6 +30,12 @@ type shown struct {
 	res    *history.Result
 }
 
+// inSurvey reports whether an operation is of the survey. Clients with higher numbers than its own
+// read while the workload was running.
+func inSurvey(o *history.Operation, first int) bool {
+	return o.Client >= first && o.Client < first+int(o.Server)
+}
+
 // same compares what the survey read from each server. The survey's clients, one per server, are
 // numbered from first. It examines every znode that any server returned or any client wrote. Znodes
 // that may vanish with a session or with time are left out, and so are their parents' child
@@ -45,7 +51,7 @@ func same(h *history.History, first int) (found []check.Violation, compared int)
 		default:
 			continue
 		}
-		if o.Client < first || !o.Known() {
+		if !inSurvey(o, first) || !o.Known() {
 			continue
 		}
 		if o.Result.Stat.EphemeralOwner != 0 {

@@ -34,6 +34,7 @@ func (r *Record) describe(verdicts []Verdict, violations []check.Violation) *rep
 			continue
 		}
 		x := report.Violation{Check: v.Check, Means: r.means(v.Check), At: float64(v.At.At) / 1e6, Text: v.Text}
+		x.Crashes = r.crashesBefore(&v)
 		if r.Workload == kvWorkload {
 			x.History = r.kvSubHistory(v)
 			out.Violations = append(out.Violations, x)
@@ -81,6 +82,8 @@ func (r *Result) Report(command string) (*report.Run, error) {
 	}
 	r.figures(out)
 	tested, untested := r.coverage(record)
+	crashed, spared := r.stepCoverage()
+	tested, untested = append(tested, crashed...), append(untested, spared...)
 	mixed, unmixed := r.upgradeCoverage()
 	out.Tested, out.Untested = slices.Concat(out.Tested, tested, mixed), append(untested, unmixed...)
 	out.Messages, out.ErrorReplies = r.messages, record.errorReplies(int64(out.Length*1e6))

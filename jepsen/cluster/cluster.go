@@ -465,12 +465,15 @@ func Await(ctx context.Context, what string, ok func() bool) error {
 	return nil
 }
 
+const maxProbePause = 250 * time.Millisecond
+
 // AwaitServing waits until all servers are serving, except those ended by Kill or Stop. It fails if
 // one has exited unexpectedly, because a three-server ensemble running on two looks healthy until
 // another fails.
 func (c *Cluster) AwaitServing(ctx context.Context) error {
 	for i, s := range c.servers {
 		var probe error
+		began := time.Now()
 		err := Await(ctx, "server "+strconv.Itoa(i+1)+" to serve", func() bool {
 			if !c.Running(i) {
 				return true
@@ -479,6 +482,9 @@ func (c *Cluster) AwaitServing(ctx context.Context) error {
 			// The deadline says less than the previous failure. A dial may notice it before ctx does.
 			if end, set := ctx.Deadline(); probe == nil || (ctx.Err() == nil && (!set || time.Now().Before(end))) {
 				probe = err
+			}
+			if err != nil && c.opts.Launcher != nil { // a hundred probes a second starve a slow starter
+				time.Sleep(min(time.Since(began)/10, maxProbePause))
 			}
 			return err == nil
 		})

@@ -77,12 +77,9 @@ const (
 // run is the goroutine of the client.
 func (c *client) run(ctx context.Context) {
 	defer c.done.Done()
-	end := c.r.began.Add(c.r.opts.For)
-	ctx, cancel := context.WithDeadline(ctx, end.Add(finalTimeout))
-	defer cancel()
-	for ctx.Err() == nil && (time.Now().Before(end) || c.waiting()) {
+	for ctx.Err() == nil && (time.Now().Before(c.r.end()) || c.waiting()) {
 		if err := c.connect(ctx); err == nil {
-			c.serve(ctx, end)
+			c.serve(ctx)
 			c.stayAway(ctx)
 		}
 		select {
@@ -91,7 +88,7 @@ func (c *client) run(ctx context.Context) {
 		}
 	}
 	c.hangUp(context.Cause(ctx))
-	c.countUnsent(end)
+	c.countUnsent(c.r.end())
 }
 
 // countUnsent counts what was due before the end and never left.
@@ -187,7 +184,7 @@ func (c *client) handshake(nc net.Conn, server int, req *wire.ConnectRequest) er
 }
 
 // serve uses the connection until it ends.
-func (c *client) serve(ctx context.Context, end time.Time) {
+func (c *client) serve(ctx context.Context) {
 	gone, nc := make(chan struct{}), c.nc
 	go func() {
 		defer close(gone)
@@ -211,6 +208,7 @@ func (c *client) serve(ctx context.Context, end time.Time) {
 	}
 
 	for ctx.Err() == nil {
+		end := c.r.end()
 		wake := c.next(end)
 		select {
 		case <-ctx.Done():

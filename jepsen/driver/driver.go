@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"quoll/internal/dns"
@@ -82,6 +83,9 @@ type Run struct {
 	opts  Options
 	began time.Time
 
+	length   atomic.Int64 // Options.For, unless Stop has shortened it
+	stopWait func()       // ends the wait for outstanding requests
+
 	mu      sync.Mutex
 	record  history.Recorder
 	faults  []Fault
@@ -93,6 +97,8 @@ type Run struct {
 	withdrawn       map[int]bool // by index in record.Ops
 	withdrawnWrites int
 
+	audited             int // operations that Audit has looked at
+	writes              int // that have succeeded
 	ok, failed, unknown int
 	recent              []int64 // times of the replies in the last second, µs
 }
@@ -112,7 +118,7 @@ func newRun(opts Options) *Run {
 	if opts.Session == 0 {
 		opts.Session = defaultSession
 	}
-	r := &Run{opts: opts, began: time.Now(), due: map[int]int64{}, withdrawn: map[int]bool{}}
+	r := &Run{opts: opts, began: time.Now(), due: map[int]int64{}, withdrawn: map[int]bool{}, stopWait: func() {}}
 	r.record.Now = func() int64 { return time.Since(r.began).Microseconds() }
 	return r
 }
@@ -124,6 +130,8 @@ func Start(ctx context.Context, opts Options) (*Run, error) {
 		return nil, errors.New("driver: servers, clients and a duration are required")
 	}
 	r := newRun(opts)
+	r.length.Store(int64(opts.For))
+	ctx, r.stopWait = context.WithDeadline(ctx, r.end().Add(finalTimeout))
 	const endless = 1 << 40 // operations: the time ends a run
 	gens := workload.Sized(opts.Workload, opts.Clients, endless, rand.New(rand.NewPCG(opts.Seed, 7)))
 	workload.Omit(gens, opts.Omit)
@@ -139,12 +147,29 @@ func Start(ctx context.Context, opts Options) (*Run, error) {
 	return r, nil
 }
 
+// end returns when the clients stop issuing requests.
+func (r *Run) end() time.Time { return r.began.Add(time.Duration(r.length.Load())) }
+
+// Stop ends the workload now instead of after Options.For. Call Wait afterwards.
+func (r *Run) Stop() {
+	r.length.Store(int64(min(r.opts.For, time.Since(r.began))))
+	time.AfterFunc(finalTimeout, r.stopWait)
+}
+
+// Writes returns how many of the workload's writes have succeeded so far.
+func (r *Run) Writes() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.writes
+}
+
 // Wait waits for the clients to finish, which allows outstanding requests some time to complete.
 // Survey may then add the servers' final state to the history.
 func (r *Run) Wait() {
 	for _, c := range r.clients {
 		c.done.Wait()
 	}
+	r.stopWait()
 }
 
 // Outcome finalizes the history and returns the result of the run.

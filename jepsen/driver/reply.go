@@ -82,6 +82,9 @@ func (c *client) reply(body []byte) error {
 	c.open = c.open[1:]
 	c.r.record.Return(n, h.Zxid, res)
 	c.count(h.Code)
+	if h.Code == wire.OK && c.r.record.Ops[n].Op.IsWrite() {
+		c.r.writes++
+	}
 	return c.complete(n, &res)
 }
 

@@ -127,7 +127,11 @@ func (r *Run) retrySurvey(ctx context.Context, server int, timeout time.Duration
 
 // survey opens a session with a server, has it read, and closes it.
 func (r *Run) survey(ctx context.Context, server int, timeout time.Duration, look func(a *surveyClient) error) error {
-	a := &surveyClient{r: r, id: len(r.clients) + server, timeout: timeout}
+	return (&surveyClient{r: r, id: len(r.clients) + server, timeout: timeout}).visit(ctx, server, look)
+}
+
+func (a *surveyClient) visit(ctx context.Context, server int, look func(a *surveyClient) error) error {
+	r := a.r
 	c := newClient(r, a.id, nil)
 	r.mu.Lock()
 	a.number = r.record.Dial(history.Conn{Client: a.id, Server: zab.ServerID(server + 1)})

@@ -8,6 +8,11 @@
 // until all servers serve again, because no protocol survives more (N18, N23). Any removed servers
 // rejoin the ensemble before such a fault. All other faults may occur at any time, also in pairs.
 //
+// # Crash points
+//
+// The kinds of [CrashPoints] follow a plan instead. First rounds count the steps of a recovery and
+// of ordinary load, and later ones crash one server after each step. Rounds overlap no other fault.
+//
 // Invariants: every fault is healed by the time Run returns, and Faults records every attempt and
 // its time, including those that failed or were not seen to take effect. A report must neither
 // blame a server for an injected fault nor credit it with surviving one that never happened.

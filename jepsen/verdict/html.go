@@ -2,6 +2,7 @@ package verdict
 
 import (
 	_ "embed" // for the page template
+	"fmt"
 	"html/template"
 	"io"
 	"slices"
@@ -54,7 +55,24 @@ type timeline struct {
 type bar struct {
 	Operation
 	Span        string
+	Crash       bool
 	Left, Width float64
+}
+
+// crashProcess stands for the injected faults in a timeline.
+const crashProcess = "nemesis"
+
+// withCrashes returns the operations with an instant for each crash between them.
+func withCrashes(operations []Operation, crashes []Crash) []Operation {
+	operations = slices.Clone(operations)
+	for _, c := range crashes {
+		i := slices.IndexFunc(operations, func(o Operation) bool { return o.Start > c.At })
+		if i < 0 {
+			i = len(operations)
+		}
+		operations = slices.Insert(operations, i, Operation{Process: crashProcess, Text: c.Text, Start: c.At, End: c.At})
+	}
+	return operations
 }
 
 // timeline spaces the starts and ends evenly. Only their order matters to the proof, and to scale a
@@ -62,6 +80,7 @@ type bar struct {
 func (r *Report) timeline(v Violation) timeline {
 	shown := excerpt(v.History, pageOperations)
 	t := timeline{Violation: v, Omitted: len(v.History) - len(shown)}
+	shown = withCrashes(shown, latest(v.Crashes))
 	if i := slices.IndexFunc(r.Checks, func(c Check) bool { return c.Check == v.Check }); i >= 0 {
 		t.Means = r.Checks[i].Means
 	}
@@ -84,7 +103,11 @@ func (r *Report) timeline(v Violation) timeline {
 		if !o.Indeterminate {
 			right = x(max(o.Start, o.End)) + step/8
 		}
-		t.Bars = append(t.Bars, bar{o, r.span(o), left, right - left})
+		b := bar{o, r.span(o), len(v.Crashes) > 0 && o.Process == crashProcess, left, right - left}
+		if b.Crash {
+			b.Span = fmt.Sprintf("at %.6f s", o.Start)
+		}
+		t.Bars = append(t.Bars, b)
 		if o.Culprit {
 			t.Guides = append(t.Guides, left)
 		}

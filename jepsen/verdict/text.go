@@ -4,12 +4,17 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 )
 
-const terminalOperations = 12 // per violation
+// Limits per violation.
+const (
+	terminalOperations = 12
+	shownCrashes       = 3
+)
 
 // WriteText writes the report for a terminal: the title, the first violation of each check, the
 // other checks, and the verdict on the last line.
@@ -79,6 +84,16 @@ func (r *Report) failure(c Check) string {
 	if c.Means != "" {
 		line(&b, "    Expected: %s", c.Means)
 	}
+	for i, crash := range slices.Backward(latest(first.Crashes)) {
+		label := "Before that"
+		if i == len(latest(first.Crashes))-1 {
+			label = "Preceded by"
+		}
+		line(&b, "    %s: %s, at %.1f s", label, crash.Text, crash.At)
+	}
+	if n := len(first.Crashes) - shownCrashes; n > 0 {
+		line(&b, "      (%d earlier rounds are in the JSON report)", n)
+	}
 	shown := excerpt(first.History, terminalOperations)
 	if n := len(first.History) - len(shown); n > 0 {
 		line(&b, "      (%d earlier operations are in the JSON report)", n)
@@ -92,6 +107,8 @@ func (r *Report) failure(c Check) string {
 	}
 	return b.String()
 }
+
+func latest(all []Crash) []Crash { return all[max(0, len(all)-shownCrashes):] }
 
 // line appends one line, escaping whatever a terminal would interpret.
 func line(b *strings.Builder, format string, args ...any) {

@@ -82,6 +82,13 @@ type Violation struct {
 	Check   string      `json:"check"`
 	Text    string      `json:"text"`              // one sentence
 	History []Operation `json:"history,omitempty"` // a minimal sub-history, ordered by Start
+	Crashes []Crash     `json:"crashes,omitempty"` // those before the violation, in order
+}
+
+// Crash is a crash, or another turn of a recovery, that a test has placed at a known step.
+type Crash struct {
+	At   float64 `json:"at_s"` // on the clock of the operations, in seconds
+	Text string  `json:"text"` // such as "server 2, after step 3 of 6: rename state.tmp"
 }
 
 // Report is the result of checking one history. Fill in the evidence, then call Decide.

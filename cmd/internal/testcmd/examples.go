@@ -43,6 +43,8 @@ quoll explore my.trace --set elections=1,writes=1,lost-disks=1`
 // Examples implements cli.Command.
 func (*jepsenCmd) Examples() string {
 	return `quoll jepsen --workload append,bank --nemesis all --for 2m
+# Crash a ZooKeeper release after each step of its recovery.
+quoll jepsen --target zookeeper --zookeeper . --nemesis crash-points
 # Upgrade from the previous release during the faults.
 quoll jepsen --upgrade-from ./quoll-v0.5.0
 # Test a server of your own, with results for CI.

@@ -31,7 +31,7 @@ func TestJepsenRefuses(t *testing.T) {
 		"--break x --heal y":                       "apply only to running servers",
 		"--matrix quick --for 1m":                  "--matrix quick: the runs take 3m20s, but --for is 1m0s",
 		"--workload nothing":                       "--workload nothing: must be one of append",
-		"--nemesis earthquake":                     "--nemesis earthquake: must be all, few, members, durability, partition, default, none or a list of kill",
+		"--nemesis earthquake":                     "--nemesis earthquake: must be all, few, members, durability, crash-points, partition, default, none or a list of kill",
 		"--target zookeeper":                       "requires --zookeeper DIR",
 		"--checks C-NONE":                          `--checks: unknown check "C-NONE"; valid checks are all, C-LINW`,
 		"--target-file f --target a:1":             "--target-file cannot be combined",
@@ -66,7 +66,10 @@ func TestRunsFromFlags(t *testing.T) {
 		"--target a:1":                         "register 5 30s false",
 		"--workload set,bank --repeat 2":       "set 5 1m15s false, bank 6 1m15s false, set 7 1m15s false, bank 8 1m15s false",
 		"--maelstrom x --nemesis default,kill": "lin-kv 5 1m15s true",
-		"--maelstrom x --for 9s":               "lin-kv 5 9s false",
+		"--nemesis crash-points":               "set 5 10m0s true",
+		"--nemesis crash-load,default -w bank --for 1h": "bank 5 1h0m0s false",
+		"--maelstrom x --nemesis crash-points":          "lin-kv 5 10m0s true",
+		"--maelstrom x --for 9s":                        "lin-kv 5 9s false",
 	} {
 		var c Commands
 		parser, err := kong.New(&c, kong.Bind(&cli.Console{}), Variables())
@@ -226,6 +229,7 @@ func TestAgain(t *testing.T) {
 		{"--target", "h1:1,h2:2,h3:3", "--break", "ssh h1 'kill -9 $(pidof x)'", "--heal", `echo "up" | tee`, "--for", "90s", "--clients", "3"},
 		{"--target-file", "/tmp/my server.yaml", "--checks=-C-SYNC,-SAME", "--nemesis", "default"},
 		{"--maelstrom", "python3 raft.py", "--node-count", "5", "--nemesis", "default,kill"},
+		{"--nemesis", "crash-points"},
 		{"--nemesis", "none", "--session", "2500ms", "--rate", "0", "--pipeline", "1"},
 	} {
 		parse := func(args []string) (*jepsenCmd, campaign.Options) {

@@ -1,0 +1,167 @@
+package campaign_test
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"log"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/jepsen/campaign"
+	"quoll/jepsen/report"
+	"quoll/jepsen/verdict"
+)
+
+// serveStore is a single Maelstrom node. It keeps its data in memory, in a journal, or in a file
+// that it renames before it has flushed and synced it.
+func serveStore(storage string) {
+	must := func(err error) {
+		if err != nil {
+			log.Fatal(err)
+		}
+	}
+	data := map[string]any{}
+	text, _ := os.ReadFile("state")
+	for saved := json.NewDecoder(bytes.NewReader(text)); saved.Decode(&data) == nil; {
+	}
+	save := func(key string) {
+		name, mode, content := "state", os.O_APPEND, map[string]any{key: data[key]}
+		if storage == "renames-early" {
+			name, mode, content = "state.tmp", os.O_TRUNC, data
+		}
+		f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|mode, 0o600)
+		must(err)
+		buffered := bufio.NewWriterSize(f, 1<<20)
+		must(json.NewEncoder(buffered).Encode(content))
+		if name != "state" {
+			must(os.Rename(name, "state"))
+		}
+		must(buffered.Flush())
+		must(f.Sync())
+		must(f.Close())
+	}
+
+	for in, out := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout); ; {
+		var m struct {
+			Src, Dest string
+			Body      map[string]any
+		}
+		if in.Decode(&m) != nil {
+			return
+		}
+		kind, key := m.Body["type"], fmt.Sprint(m.Body["key"])
+		reply := map[string]any{"type": fmt.Sprint(kind, "_ok"), "in_reply_to": m.Body["msg_id"]}
+		switch {
+		case kind == "init":
+		case kind != "write" && data[key] == nil:
+			reply["type"], reply["code"] = "error", 20
+		case kind == "read":
+			reply["value"] = data[key]
+		case kind == "cas" && data[key] != m.Body["from"]:
+			reply["type"], reply["code"] = "error", 22
+		default:
+			data[key] = m.Body[map[any]string{"write": "value", "cas": "to"}[kind]]
+			if storage != "memory" {
+				save(key)
+			}
+		}
+		must(out.Encode(map[string]any{"src": m.Dest, "dest": m.Src, "body": reply}))
+	}
+}
+
+func crashStore(t *testing.T, storage string) (*campaign.Result, error) {
+	t.Helper()
+	return run(t, campaign.Options{
+		Target: campaign.Maelstrom(os.Args[0] + " store " + storage), Nemesis: []string{"crash-points"},
+		For: campaign.CrashPointsDuration, StopEarly: true,
+	})
+}
+
+func TestCrashPoints(t *testing.T) {
+	if _, err := exec.LookPath("strace"); err != nil {
+		t.Skip("needs strace")
+	}
+	want := map[string]verdict.Verdict{"renames-early": verdict.Invalid, "memory": verdict.Inconclusive}
+	if !testing.Short() {
+		want["journal"] = verdict.Valid
+	}
+	each(t, want, func(t *testing.T, storage string, want verdict.Verdict) {
+		res, err := crashStore(t, storage)
+		if err != nil && strings.Contains(err.Error(), "may not attach") {
+			t.Skip(err)
+		}
+		require.NoError(t, err)
+		require.Equal(t, want, res.Verdict, "%s\n%+v\n%+v", res.Reason, res.Violations, res.Faults)
+		run, err := res.Report("")
+		require.NoError(t, err)
+
+		switch want {
+		case verdict.Inconclusive:
+			require.Contains(t, res.Reason, "crashed after no step")
+		case verdict.Valid:
+			require.Contains(t, run.Tested, "crashed after "+map[bool]string{false: "1 of 1", true: "2 of 2"}[losesPower(res)]+" steps")
+			require.Equal(t, "restart-all", res.Faults[len(res.Faults)-1].Kind)
+		default:
+			var text, page, data, saved bytes.Buffer
+			require.NoError(t, run.Summary().WriteText(&text))
+			require.NoError(t, report.HTML(&page, run))
+			require.NoError(t, report.JSON(&data, run))
+			require.NoError(t, res.Record.Write(&saved))
+			record, err := campaign.ReadRecord(&saved)
+			require.NoError(t, err)
+			again := fmt.Sprint(record.Report(time.Minute).Violations)
+			for _, output := range []string{text.String(), page.String(), data.String(), again} {
+				require.Regexp(t, `server 1, after step \d of 2: rename state.tmp`, output)
+			}
+		}
+	})
+}
+
+func losesPower(res *campaign.Result) bool {
+	for _, f := range res.Faults {
+		if f.PowerLoss {
+			return true
+		}
+	}
+	return false
+}
+
+// Without a working strace, the run is a setup error that names the remedy.
+func TestCrashPointsNeedStrace(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs a shell")
+	}
+	shell, err := exec.LookPath("sh")
+	require.NoError(t, err)
+	bin := t.TempDir()
+	require.NoError(t, os.Symlink(shell, filepath.Join(bin, "sh")))
+	t.Setenv("PATH", bin)
+	_, err = crashStore(t, "journal")
+	require.ErrorContains(t, err, "install the package strace")
+
+	const refusal = "#!/bin/sh\necho 'strace: attach: ptrace(PTRACE_SEIZE, 7): Operation not permitted' >&2; exit 1\n"
+	require.NoError(t, os.WriteFile(filepath.Join(bin, "strace"), []byte(refusal), 0o700))
+	_, err = crashStore(t, "journal")
+	require.ErrorContains(t, err, "kernel.yama.ptrace_scope=0")
+}
+
+// The groups that existing seeds depend on have no crash points.
+func TestOtherGroupsLackCrashPoints(t *testing.T) {
+	for _, group := range []string{campaign.All, campaign.Default} {
+		target := targetOf(t, "start: exec {{.Binary}} serve none {{.Host}}:{{.ClientPort}} {{.DataDir}}\nstart_timeout: 5m")
+		res, err := run(t, campaign.Options{Target: target, Workload: "set", Nemesis: []string{group}, For: time.Millisecond})
+		require.NoError(t, err)
+		require.NotEmpty(t, res.Kinds)
+		require.False(t, campaign.HasCrashPoints(res.Kinds), res.Kinds)
+		require.NotRegexp(t, "crash-|-recovery", fmt.Sprint(res.Skipped))
+	}
+}

@@ -1,0 +1,259 @@
+package nemesis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"quoll/jepsen/internal/steps"
+)
+
+// A round passes the latest writes from one bare majority to the next, which shares as few servers
+// with it as possible. What the shared server has lost is then lost for good. Only one server is
+// down at a time, and it keeps whatever it has synced, so a correct protocol loses nothing.
+
+// cast divides the servers into the three groups of a round. Any two of them are a majority if they
+// include the pivot.
+type cast struct {
+	pivot      []int // one server, or two in an even-sized ensemble; the first leads
+	late, away []int // a minority each
+}
+
+// newCast needs no leader probe: the pivot will have the newest history, and so must be elected.
+func newCast(order []int) cast {
+	minority := (len(order) - 1) / 2
+	pivot := len(order) - 2*minority
+	return cast{order[:pivot], order[pivot : pivot+minority], order[pivot+minority:]}
+}
+
+// successors returns the majority that a server forms with those that were away.
+func (c cast) successors(server int) []int {
+	all := slices.Concat([]int{server}, c.away, c.pivot[1:])
+	if slices.Contains(c.pivot[1:], server) {
+		all = append(all, c.late[0])
+	}
+	return all
+}
+
+func (a *attack) connect(groups ...[]int) { a.Network.(splitter).ConnectOnly(slices.Concat(groups...)) }
+
+// prepareRecovery lets the pivot commit writes with one minority. It then cuts every link, until
+// the servers have noticed. Meanwhile the leader logs writes that it cannot commit.
+func (a *attack) prepareRecovery(c cast, with []int) {
+	a.connect(c.pivot, with)
+	if !a.awaitWrites() {
+		a.unconfirmed = "a bare majority committed no writes"
+	}
+	a.connect()
+
+	ctx, cancel := context.WithTimeout(a.ctx, a.Election)
+	defer cancel()
+	for _, s := range slices.Concat(c.pivot, with) {
+		for a.target.Mode(ctx, s) != "" && a.sleep(ctx, 4*servingPoll) {
+		}
+	}
+}
+
+// handOver lets a server, which it restarts if need be, commit writes with those that were away.
+func (a *attack) handOver(c cast, server int) error {
+	if len(c.away) > 0 {
+		a.connect(c.successors(server))
+	}
+	if err := a.start(server); err != nil {
+		return err
+	}
+	a.awaitWrites()
+	return nil
+}
+
+// traceAll traces servers without holding them. stop returns the steps of each.
+func (a *attack) traceAll(servers ...int) (stop func() [][]steps.Step, err error) {
+	var tracers []*steps.Tracer
+	stop = func() (all [][]steps.Step) {
+		for _, t := range tracers {
+			all = append(all, t.Steps())
+		}
+		for _, t := range tracers {
+			t.Stop()
+		}
+		return all
+	}
+	for _, s := range servers {
+		t, err := a.trace(s, steps.Hold{})
+		if err != nil {
+			stop()
+			return nil, err
+		}
+		tracers = append(tracers, t)
+	}
+	return stop, nil
+}
+
+// countRecovery observes a whole recovery, which ends with the first write that succeeds.
+func (a *attack) countRecovery() error {
+	c, found := newCast(a.leaderFirst()), &a.sweep.census
+	leader, follower := c.pivot[0], a.addVictim(c.late[0])
+	a.prepareRecovery(c, c.away)
+
+	var traced []int
+	if a.sweep.wants(crashFollower, crashLeader) {
+		traced = []int{leader, follower}
+	}
+	stop, err := a.traceAll(traced...)
+	if err != nil {
+		return err
+	}
+	link := a.Network.(splitter)
+	before := link.Carried(leader, follower)
+	a.connect(c.pivot, c.late)
+	if !a.await(a.roundLimit(), nil, a.written(1)) {
+		a.unconfirmed = "the recovery did not finish"
+	}
+	found.stream = link.Carried(leader, follower) - before
+	a.detail = fmt.Sprintf("the leader sent %d bytes", found.stream)
+	if traces := stop(); traces != nil {
+		found.leader, found.follower = traces[0], traces[1]
+		a.detail += fmt.Sprintf(" and took %d steps; the follower took %d",
+			len(recoveryRounds("", found.leader, false)), len(recoveryRounds("", found.follower, false)))
+	}
+	return nil
+}
+
+// crashInRecovery crashes the leader or a lagging follower while they regain a quorum.
+func (a *attack) crashInRecovery(r *round) error {
+	c := newCast(a.leaderFirst())
+	victim := c.late[0]
+	if r.kind == crashLeader {
+		victim = c.pivot[0]
+	}
+	a.addVictim(victim)
+	a.prepareRecovery(c, c.away)
+
+	t, err := a.traceForCrash(r, victim)
+	if err != nil {
+		return err
+	}
+	defer t.Stop()
+	a.connect(c.pivot, c.late)
+	return a.crashAndHandOver(r, c, victim, t, a.written(recoveredWrites))
+}
+
+// recoveredWrites is how many writes show that a step of the recovery is not going to come. One
+// batch may hold the whole backlog of the clients.
+const recoveredWrites = 10 * phaseWrites
+
+func (a *attack) crashAndHandOver(r *round, c cast, victim int, t *steps.Tracer, over func() bool) error {
+	down, err := a.crashAfterStep(r, victim, t, over)
+	if !down {
+		return err
+	}
+	return errors.Join(err, a.handOver(c, victim))
+}
+
+// cutRecovery cuts a lagging follower off when it has received part of what the leader sends it.
+func (a *attack) cutRecovery(r *round) {
+	c, link := newCast(a.leaderFirst()), a.Network.(splitter)
+	leader, follower := c.pivot[0], a.addVictim(c.late[0])
+	a.prepareRecovery(c, c.away)
+
+	part := max(1, a.sweep.census.stream*int64(r.part)/int64(r.of))
+	total := link.Carried(leader, follower) + part
+	a.connect(c.pivot, c.late)
+	link.CutAt(leader, follower, total)
+	if !a.await(a.roundLimit(), nil, func() bool { return link.Carried(leader, follower) >= total }) {
+		a.unconfirmed = fmt.Sprintf("the leader sent less than %d bytes", part)
+		return
+	}
+	a.detail = fmt.Sprintf("cut off during its recovery, after %d of about %d bytes", part, a.sweep.census.stream)
+	a.handedOver = time.Now()
+	a.connect(c.successors(follower))
+	a.awaitWrites()
+}
+
+// relayRecovery interrupts nothing. A follower recovers, and must then pass on what it has learned
+// to servers that lag further.
+func (a *attack) relayRecovery() {
+	c := newCast(a.leaderFirst())
+	follower := a.addVictim(c.late[0])
+	a.prepareRecovery(c, c.late)
+	a.connect(c.pivot, c.late)
+	if !a.awaitWrites() {
+		a.unconfirmed = "the recovery did not finish"
+		return
+	}
+	a.detail = "recovered without a crash, and then brought lagging servers up to date"
+	a.handedOver = time.Now()
+	a.connect(c.successors(follower))
+	a.awaitWrites()
+}
+
+// SnapshotWrites is how often servers should take a snapshot, so that the crash points include its
+// steps.
+const SnapshotWrites = 100
+
+// loadWrites is how many writes it takes to see every step under load.
+const loadWrites = 5 * SnapshotWrites / 2
+
+// countLoad observes the leader and a follower under load.
+func (a *attack) countLoad() error {
+	order := a.leaderFirst()
+	stop, err := a.traceAll(order[:min(2, len(order))]...)
+	if err != nil {
+		return err
+	}
+	a.await(3*a.Election, nil, a.written(loadWrites))
+	traces, found := append(stop(), nil), &a.sweep.census
+	found.leaderLoad, found.followerLoad = traces[0], traces[1]
+	a.detail = fmt.Sprintf("%d distinct steps", len(loadRounds(found, false)))
+	return nil
+}
+
+// crashUnderLoad crashes a server that a bare majority depends on, if the network allows for one.
+func (a *attack) crashUnderLoad(r *round) error {
+	order := a.leaderFirst()
+	victim := order[0]
+	if r.follower {
+		victim = order[1]
+	}
+	a.addVictim(victim)
+	var c cast
+	if needsRecovery(a.Nemesis) == "" {
+		c = newCast(order)
+		a.connect(c.pivot, c.late)
+	}
+
+	t, err := a.traceForCrash(r, victim)
+	if err != nil {
+		return err
+	}
+	defer t.Stop()
+	return a.crashAndHandOver(r, c, victim, t, a.written(loadWrites))
+}
+
+// losePowerDuringStep holds the next step of a single server before it takes effect, and cuts the
+// power if a write is acknowledged meanwhile. Otherwise it lets the server go and tries again, until
+// it cuts the power regardless. Holding every step would stall the threads that reply, too.
+func (a *attack) losePowerDuringStep(r *round) error {
+	const tries = 6
+	victim := a.addVictim(0)
+	for try := 1; ; try++ {
+		t, err := a.trace(victim, steps.Hold{Before: 4 * crashHold})
+		if err != nil {
+			return err
+		}
+		var held []steps.Step
+		if !a.await(a.roundLimit(), t.Changed(), func() bool { held = t.InProgress(); return len(held) > 0 }) {
+			t.Stop()
+			a.unconfirmed = "the server took no step"
+			return nil
+		}
+		if a.await(2*crashHold, nil, a.written(1)) || try == tries {
+			a.detail = fmt.Sprintf("during %s (%s)", held[0], r.circumstances())
+			return errors.Join(a.crashTraced(r, victim, t), a.handOver(cast{}, victim))
+		}
+		t.Stop()
+		a.await(a.Hold, nil, a.written(1))
+	}
+}
