@@ -1,0 +1,94 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// expectation is what the runs of a row must show.
+type expectation string
+
+const (
+	required expectation = "required" // lost data in four runs of five
+	control  expectation = "control"  // a valid verdict in every run
+	goal     expectation = "goal"     // nothing: the result is only reported
+)
+
+// row is a server to test.
+type row struct {
+	name   string
+	bug    string // the public report of what it is known to lose
+	expect expectation
+	fetch  string   // the make target that provides the server, if any
+	args   []string // of quoll jepsen
+	raft   string   // the switch to apply to the example node, if any
+}
+
+const dir = "build/known-bugs"
+
+func zooKeeper(version, bug string, expect expectation) row {
+	jars := dir + "/zookeeper-" + version
+	return row{
+		name: "zookeeper-" + version, bug: bug, expect: expect, fetch: jars,
+		args: []string{"--target", "zookeeper", "--zookeeper", jars, "--network", "namespaces"},
+	}
+}
+
+func etcd(name, binary, servers, bug string, expect expectation) row {
+	return row{name: name, bug: bug, expect: expect, fetch: binary, args: []string{
+		"--target-file", "jepsen/campaign/targets/etcd.yaml", "--binary", binary, "--servers", servers,
+		"--network", "namespaces",
+	}}
+}
+
+func raftSwitch(name string) row {
+	return row{
+		name: "raft-" + name, bug: "deliberate", expect: goal, raft: name,
+		args: []string{"--maelstrom", "python3 " + raftFile(name)},
+	}
+}
+
+func raftFile(name string) string { return dir + "/raft-" + name + ".py" }
+
+func allRows() []row {
+	return []row{
+		zooKeeper("3.9.1", "ZOOKEEPER-4643", required),
+		zooKeeper("3.9.3", "ZOOKEEPER-4925", required),
+		zooKeeper("3.4.10", "ZOOKEEPER-4643, 2355, 2845", required),
+		etcd("etcd-3.4.16", dir+"/etcd-3.4.16", "1", "etcd 14370", required),
+
+		zooKeeper("3.10.0", "", control),
+		etcd("etcd", "build/etcd", "3", "", control),
+		{name: "quoll", expect: control, args: []string{"--network", "namespaces"}},
+		{name: "raft", expect: control, args: []string{"--maelstrom", "python3 examples/raft.py"}},
+
+		zooKeeper("3.6.2", "ZOOKEEPER-3911", goal),
+		etcd("etcd-3.5.2", dir+"/etcd-3.5.2", "3", "etcd 13766", goal),
+		raftSwitch("eager-truncation"),
+		raftSwitch("old-term-commit"),
+		raftSwitch("forgotten-vote"),
+	}
+}
+
+// choose returns the rows that a list selects by name or expectation. An empty one selects all.
+func choose(all []row, list string) ([]row, error) {
+	if list == "" {
+		return all, nil
+	}
+	var names []string
+	for _, r := range all {
+		names = append(names, r.name)
+	}
+	names = append(names, string(required), string(control), string(goal))
+
+	wanted := strings.Split(list, ",")
+	for _, name := range wanted {
+		if !slices.Contains(names, name) {
+			return nil, fmt.Errorf("-only %q: must be one of %s", name, strings.Join(names, ", "))
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(r row) bool {
+		return !slices.Contains(wanted, r.name) && !slices.Contains(wanted, string(r.expect))
+	}), nil
+}

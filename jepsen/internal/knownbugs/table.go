@@ -1,0 +1,123 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"quoll/jepsen/report"
+	"quoll/jepsen/verdict"
+)
+
+// tally holds the results of one row.
+type tally struct {
+	row
+	results []*report.Run
+}
+
+// loss returns the first violation that concerns the data, or nil. A server that merely fails to
+// come back has not shown the bug that it is known for.
+func loss(r *report.Run) *report.Violation {
+	var first *report.Violation
+	for i := range r.Violations {
+		if v := &r.Violations[i]; v.Check != "SERVE" && (first == nil || v.At < first.At) {
+			first = v
+		}
+	}
+	return first
+}
+
+// incidental matches the parts of a crash's description that differ between runs.
+var incidental = regexp.MustCompile(`^server \d+, |after step \d+ of \d+: |, after \d+ of about \d+ bytes`)
+
+// lastRound describes the round that precedes a violation.
+func lastRound(v *report.Violation) string {
+	if len(v.Crashes) == 0 {
+		return "no crash"
+	}
+	return incidental.ReplaceAllString(v.Crashes[len(v.Crashes)-1].Text, "")
+}
+
+// describe summarizes a run in one line.
+func describe(r *report.Run) string {
+	text := strings.TrimSuffix(fmt.Sprintf("%s after %.0f s: %s", r.Verdict, r.Length, r.Reason), ": ")
+	if v := loss(r); v != nil {
+		text += "; " + lastRound(v)
+	}
+	return text
+}
+
+// summary is a line of the table.
+type summary struct {
+	lost, valid    int
+	seconds        []float64
+	reached, steps int            // in the valid runs together
+	rounds         map[string]int // that preceded the losses
+}
+
+func (t *tally) summarize() summary {
+	s := summary{rounds: map[string]int{}}
+	for _, r := range t.results {
+		s.seconds = append(s.seconds, r.Length)
+		if v := loss(r); v != nil {
+			s.lost++
+			s.rounds[lastRound(v)]++
+		}
+		if r.Verdict != verdict.Valid {
+			continue
+		}
+		s.valid++
+		for _, line := range r.Tested {
+			var reached, steps int
+			if _, err := fmt.Sscanf(line, "crashed after %d of %d steps", &reached, &steps); err == nil {
+				s.reached += reached
+				s.steps += steps
+			}
+		}
+	}
+	slices.Sort(s.seconds)
+	return s
+}
+
+// check returns an error unless the row has all its runs and they show what is expected.
+func (t *tally) check(runs int) error {
+	switch s := t.summarize(); {
+	case len(t.results) < runs:
+		return fmt.Errorf("%s: only %d of %d runs have a verdict", t.name, len(t.results), runs)
+	case t.expect == required && 5*s.lost < 4*runs:
+		return fmt.Errorf("%s: only %d of %d runs found lost data", t.name, s.lost, runs)
+	case t.expect == control && s.valid < runs:
+		return fmt.Errorf("%s: only %d of %d runs are valid", t.name, s.valid, runs)
+	}
+	return nil
+}
+
+// writeTable prints a Markdown table, and returns the expectations that the results fail.
+func writeTable(w io.Writer, tallies []tally, runs int) (failed error) {
+	fmt.Fprintln(w, "| server | public bug | role | runs | lost data | valid | "+
+		"median time | steps reached | round before the loss |")
+	fmt.Fprintln(w, "|---|---|---|--:|--:|--:|--:|--:|---|")
+	for i := range tallies {
+		t := &tallies[i]
+		s := t.summarize()
+		median, reached := "", ""
+		if len(s.seconds) > 0 {
+			median = fmt.Sprintf("%.0f s", s.seconds[len(s.seconds)/2])
+		}
+		if s.steps > 0 {
+			reached = fmt.Sprintf("%d of %d", s.reached, s.steps)
+		}
+		var rounds []string
+		for _, round := range slices.Sorted(maps.Keys(s.rounds)) {
+			rounds = append(rounds, fmt.Sprintf("%d × %s", s.rounds[round], round))
+		}
+		fmt.Fprintf(w, "| %s | %s | %s | %d | %d | %d | %s | %s | %s |\n",
+			t.name, t.bug, t.expect, len(t.results), s.lost, s.valid, median, reached, strings.Join(rounds, "; "))
+		failed = errors.Join(failed, t.check(runs))
+	}
+	return failed
+}
