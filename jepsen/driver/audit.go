@@ -34,6 +34,7 @@ func (r *Run) Audit(ctx context.Context) {
 		all.Go(func() {
 			a := &surveyClient{r: r, id: len(r.clients) + len(r.opts.Servers) + server, timeout: auditReplyTimeout}
 			_ = a.visit(ctx, server, func(a *surveyClient) error { // the survey reports a server that stays silent
+				defer context.AfterFunc(ctx, func() { _ = a.nc.Close() })()
 				if err := a.do(history.Op{Kind: wire.OpSync, Path: "/"}); err != nil {
 					return err
 				}

@@ -206,8 +206,8 @@ var errEnded = errors.New("the run ended first")
 // play plays a round, and reports whether it did what was planned. It leaves every server running
 // and the network healed.
 func (a *attack) play(r *round) (hit bool, err error) {
-	if a.Network != nil {
-		defer a.Network.Heal()
+	if needsRecovery(a.Nemesis) == "" {
+		defer a.connect(a.shuffled())
 	}
 	switch r.kind {
 	case countLoad:

@@ -66,9 +66,11 @@ const (
 	flagFIN     = 1
 )
 
+func ipHeaderSize(packet []byte) int { return 4 * int(packet[0]&0xf) }
+
 // admitPacket returns the part of an IPv4 packet that may be delivered, or nil. It may modify it.
 func (w *ways) admitPacket(from, to int, packet []byte) []byte {
-	ip := 4 * int(packet[0]&0xf)
+	ip := ipHeaderSize(packet)
 	headers := ip
 	tcp := packet[ipProtocol] == protocolTCP && len(packet) >= ip+tcpHeader
 	if tcp {

@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -26,6 +27,9 @@ type Switch struct {
 	prefix string // of the names of devices
 	tuns   []*os.File
 	held   []*os.File // of the namespaces that exist
+
+	droppedMu sync.Mutex
+	dropped   map[flow][]byte // see remember
 }
 
 // mtu is large, so that there are few packets: all of them go through this process.
@@ -161,19 +165,54 @@ func (s *Switch) carry(from int, tun *os.File) {
 		if to < Clients || to >= s.n-1 || to == from {
 			continue
 		}
-		lost, late := s.chooseFate(from, to)
-		if lost {
-			continue
-		}
-		out := s.tuns[(to+s.n)%s.n]
-		switch packet := s.admitPacket(from, to, b[:n]); {
-		case packet == nil:
-		case late == 0:
-			_, _ = out.Write(packet) // a device that is down loses packets, as wires do
-		default:
-			packet = slices.Clone(packet)
-			time.AfterFunc(late, func() { _, _ = out.Write(packet) })
-		}
+		s.forward(from, to, b[:n])
+	}
+}
+
+// forward delivers a packet, unless a fault intervenes.
+func (s *Switch) forward(from, to int, packet []byte) {
+	lost, late := s.chooseFate(from, to)
+	if lost {
+		s.remember(from, to, packet)
+		return
+	}
+	out := s.tuns[(to+s.n)%s.n]
+	switch packet = s.admitPacket(from, to, packet); {
+	case packet == nil:
+	case late == 0:
+		_, _ = out.Write(packet) // a device that is down loses packets, as wires do
+	default:
+		packet = slices.Clone(packet)
+		time.AfterFunc(late, func() { _, _ = out.Write(packet) })
+	}
+}
+
+// flow is one direction of a TCP connection.
+type flow struct {
+	from, to int
+	ports    [4]byte
+}
+
+// remember keeps the last dropped packet of each flow, once ConnectOnly is in use.
+func (s *Switch) remember(from, to int, packet []byte) {
+	s.droppedMu.Lock()
+	defer s.droppedMu.Unlock()
+	if ports := ipHeaderSize(packet); s.dropped != nil && packet[ipProtocol] == protocolTCP && len(packet) >= ports+4 {
+		s.dropped[flow{from, to, [4]byte(packet[ports:])}] = slices.Clone(packet)
+	}
+}
+
+// ConnectOnly heals the links among the given servers and cuts all other links between servers. On
+// a healed link, the last packet that each connection has lost arrives late. TCP would otherwise
+// wait for about as long again as the link was cut.
+func (s *Switch) ConnectOnly(servers []int) {
+	s.ways.ConnectOnly(servers)
+	s.droppedMu.Lock()
+	dropped := s.dropped
+	s.dropped = map[flow][]byte{}
+	s.droppedMu.Unlock()
+	for f, packet := range dropped {
+		s.forward(f.from, f.to, packet)
 	}
 }
 
