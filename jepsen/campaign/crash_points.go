@@ -115,5 +115,9 @@ func (r *Result) stepCoverage() (tested, untested []string) {
 			untested = append(untested, c.What+" after "+strings.Join(c.Missed, ", "))
 		}
 	}
+	inRecovery := func(c nemesis.Coverage) bool { return c.InRecovery }
+	if r.Options.Servers > 1 && !slices.ContainsFunc(r.steps, inRecovery) {
+		untested = append(untested, "a crash during a recovery (fault crash-follower; needs three servers and a network)")
+	}
 	return tested, untested
 }

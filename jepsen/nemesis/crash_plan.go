@@ -177,6 +177,8 @@ type Coverage struct {
 	What    string   // such as "kill of a recovering follower"
 	Reached []string // the steps after which a server crashed
 	Missed  []string
+
+	InRecovery bool // rather than under load
 }
 
 // crashID is what two rounds share if they try the same crash.
@@ -197,7 +199,7 @@ func coverage(plan []round, reached map[crashID]bool) (all []Coverage) {
 		listed[r.id()] = true
 		i := slices.IndexFunc(all, func(c Coverage) bool { return c.What == r.circumstances() })
 		if i < 0 {
-			i, all = len(all), append(all, Coverage{What: r.circumstances()})
+			i, all = len(all), append(all, Coverage{What: r.circumstances(), InRecovery: r.kind != crashLoad})
 		}
 		if reached[r.id()] {
 			all[i].Reached = append(all[i].Reached, r.point.class)

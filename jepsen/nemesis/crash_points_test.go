@@ -47,7 +47,8 @@ func TestPlan(t *testing.T) {
 
 	plan := planRounds([]string{crashFollower}, found, false, 3)
 	require.Equal(t, []Coverage{{
-		What: "kill of a recovering follower", Reached: []string{"fsync epoch"}, Missed: slices.Repeat([]string{"fsync log.*"}, 4),
+		What: "kill of a recovering follower", InRecovery: true,
+		Reached: []string{"fsync epoch"}, Missed: slices.Repeat([]string{"fsync log.*"}, 4),
 	}}, coverage(plan, map[crashID]bool{plan[1].id(): true}))
 }
 
