@@ -26,8 +26,12 @@ unix_text() {
 		-e :name -e "s/^([^=]*)$spaces/\\1 /" -e 't name'
 }
 
-# has_curly_quotes FILE succeeds if a value starts with a typographic quote, which quotes nothing.
-has_curly_quotes() { unix_text "$1" | LC_ALL=C grep -aE $'^[^#]*FLAGS=\xe2\x80(\x98|\x99|\x9c|\x9d|\x9e)' >/dev/null; }
+# has_curly_quotes FILE succeeds if flags start with a typographic quote, which quotes nothing. It may
+# be in UTF-8 or Windows-1252.
+has_curly_quotes() {
+	local quote=$'(\xe2\x80(\x98|\x99|\x9c|\x9d|\x9e)|\xc2?(\xab|\xbb)|\x84|\x91|\x92|\x93|\x94)'
+	unix_text "$1" | LC_ALL=C grep -aE "^[^#]*FLAGS=$quote|^[^#=]*=$quote-[DX]" >/dev/null
+}
 
 # A file that cannot be read whole may lose security settings, so zkServer.sh will not start a
 # server if BAD_ENV_FILE is set.

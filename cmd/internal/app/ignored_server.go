@@ -18,7 +18,7 @@ func noteIgnoredServer(c *cli.Console, parsed *kong.Context) {
 		return
 	}
 	fmt.Fprintf(c.Err,
-		"quoll: %s ignores QUOLL_SERVER and uses %s; to use the variable, add --server \"$QUOLL_SERVER\"\n",
+		"quoll: %s ignores QUOLL_SERVER and uses %s; choose another with --server\n",
 		c.Command, cli.DefaultServer)
 }
 

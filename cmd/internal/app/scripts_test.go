@@ -175,7 +175,10 @@ func TestEnvironmentFiles(t *testing.T) {
 	write("JVMFLAGS='-Dpassword=\u00e0\u00a0b'; printf %s \"$JVMFLAGS\"") // U+00E0 also ends in the byte 0xa0
 	require.Contains(t, h.expect(0, "zkServer.sh print-cmd"), "-Dpassword=\u00e0\u00a0b", "a value keeps its characters")
 
-	for _, text := range []string{"JVMFLAGS='-Da=b\n", "JVMFLAGS=\u201c-Xmx1g -Da=b\u201d\n", "\xff\xfeA\x00=\x001\x00"} {
+	for _, text := range []string{
+		"JVMFLAGS='-Da=b\n", "JVMFLAGS=\u201c-Xmx1g -Da=b\u201d\n", "\xff\xfeA\x00=\x001\x00",
+		"JVMFLAGS=\x93-Xmx1g -Da=b\x94\n", "A=\u00ab-Xmx1g -Da=b\u00bb\nJVMFLAGS=$A\n",
+	} {
 		write(text)
 		for _, command := range []string{"start", "restart", "start-foreground"} {
 			r := h.run("zkServer.sh", command)

@@ -1,6 +1,7 @@
 package servecmd
 
 import (
+	"crypto/fips140"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -57,6 +58,10 @@ func (c *certsCmd) Run(console *cli.Console) error {
 
 // make writes all files and returns the names in the server certificate.
 func (c *certsCmd) make() (names []string, until time.Time, err error) {
+	if fips140.Enforced() {
+		return nil, until, errors.New("the key stores for Java need SHA-1, which GODEBUG=fips140=only forbids: " +
+			"run this command with GODEBUG=fips140=on; the PEM files that it writes work in both modes")
+	}
 	err = os.MkdirAll(c.Dir, 0o755)
 	if err != nil {
 		return nil, until, err

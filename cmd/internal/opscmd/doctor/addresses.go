@@ -19,7 +19,7 @@ func Addresses(servers []Server) []string {
 			return nil
 		}
 		return []string{"zoo.cfg has other addresses than /zookeeper/config, and all members are reachable. " +
-			"Unless addresses differ by site, correct zoo.cfg and restart."}
+			"Unless addresses differ by site, give every zoo.cfg the same list, and restart where it has changed."}
 	})
 }
 
@@ -36,6 +36,14 @@ func staleLines(s *Server) (notes []string) {
 		}
 	}
 	return notes
+}
+
+// ifMoved qualifies the advice to start a server, whose address may come from an outdated list.
+func ifMoved(servers []Server) string {
+	if len(with(servers, hasOtherAddresses)) == 0 {
+		return ""
+	}
+	return " But if its server has moved to another host, leave this one stopped: two copies of a voter can lose writes."
 }
 
 func hasOtherAddresses(s *Server) bool {

@@ -53,3 +53,12 @@ func TestStaleAddressNamesTheRisk(t *testing.T) {
 	servers[1].Diagnosis.Peers[1].Election.State = fourletter.ChannelDown // as when the old host displaces the new
 	require.Len(t, Addresses(servers), 1)
 }
+
+func TestOldHostIsNotToBeStarted(t *testing.T) {
+	servers := ensemble(3)
+	servers[2].State = Unreachable
+	require.NotContains(t, unavailable(servers)[0].Remedy, "moved")
+
+	servers[0].Diagnosis = &fourletter.Diagnosis{ID: 1, ServerList: peers.ListHasOtherAddresses}
+	require.Contains(t, unavailable(servers)[0].Remedy, "leave this one stopped")
+}

@@ -81,7 +81,7 @@ func unavailable(servers []Server) (all []Finding) {
 			all = append(all, Finding{
 				ServerUnreachable, s.Name, "cannot be reached: " + s.Why, meaning,
 				"start it (systemctl start quoll); if it exits, its log says why. " +
-					"If it is running, check clientPort or secureClientPort in its zoo.cfg, and the firewall.",
+					"If it is running, check clientPort or secureClientPort in its zoo.cfg, and the firewall." + ifMoved(servers),
 			})
 		case Silent:
 			all = append(all, silent(s, meaning))
