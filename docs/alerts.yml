@@ -23,7 +23,7 @@ groups:
         expr: 'quoll_history_conflict == 1'
         for: 0s
         labels: {severity: critical}
-        annotations: {summary: '{{ $labels.instance }}: The server keeps its files and stays out; run quoll doctor. Back it up before you restart it.'}
+        annotations: {summary: '{{ $labels.instance }}: The server has a history conflict and serves no clients; run quoll doctor. Back it up before you restart it.'}
       - alert: QuollTreesDiffer
         expr: 'increase(digest_mismatches_count[5m]) > 0'
         for: 0s

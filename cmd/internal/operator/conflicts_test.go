@@ -47,7 +47,7 @@ func (s *site) doctorSays(servers string, texts ...string) {
 func (s *site) stayOut(hosts string) {
 	for _, h := range s.named(hosts) {
 		require.False(s.t, h.serving(), h.name)
-		require.Contains(s.t, h.process.said(), "keeps its files and stays out")
+		require.Contains(s.t, h.process.said(), "history conflict: this server keeps its data but serves no clients")
 		require.NoDirExists(s.t, h.path(dataDir+"/quarantine"))
 	}
 }

@@ -80,8 +80,8 @@ func (w *warnings) reportForeign(r *replica.Replica, logger *slog.Logger) {
 func (w *warnings) tick(r *replica.Replica, logger *slog.Logger, tick time.Duration, at time.Time) {
 	if conflict, why := r.Conflict(); conflict != replica.NoConflict {
 		if conflict != w.conflict {
-			logger.Error("this server keeps its files and stays out", "conflict", conflictMessages[conflict],
-				"why", why, "advice", conditions[conflict].Remedy())
+			logger.Error("history conflict: this server keeps its data but serves no clients",
+				"conflict", conflictMessages[conflict], "why", why, "advice", conditions[conflict].Remedy())
 		}
 		w.conflict = conflict
 		if conflict != replica.Unlisted {

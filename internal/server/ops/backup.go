@@ -41,7 +41,7 @@ func (s *Service) Backup(w io.Writer, remote netip.AddrPort, digest string, prov
 		if s.store.AwaitDurable(ctx, applied) != nil {
 			return backup.Refuse(w, diskBehind)
 		}
-		s.logger.Info("backup begins", "client", remote, "zxid", applied)
+		s.logger.Info("backup started", "client", remote, "zxid", applied)
 		err = s.sendBackup(w, applied)
 		s.logger.Info("backup ended", "client", remote, "zxid", applied, "err", err)
 	}

@@ -143,7 +143,7 @@ func (w *writer) roll(ctx context.Context) error {
 		err = w.log.Roll()
 	}
 	if err != nil && w.log.Err() == nil {
-		w.opts.Logger.Error("cannot end the corrupt file that the log is written to", "err", err)
+		w.opts.Logger.Error("failed to start a new log segment in place of a corrupt file; the next repair retries", "err", err)
 		return nil
 	}
 	if err != nil {
