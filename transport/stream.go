@@ -195,7 +195,7 @@ func (l *link) whileInstalling(r *snapshotReader, install func() error) error {
 				return
 			case <-l.done:
 				return
-			case <-ticks.C: // the next check is due
+			case <-ticks.C:
 			}
 			if r.moved.Swap(false) || r.complete.Load() {
 				l.links.handler.LinkProgress(l.id)

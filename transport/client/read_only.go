@@ -23,7 +23,7 @@ func (c *Client) leaveReadOnly(conn net.Conn, stop <-chan struct{}) {
 		select {
 		case <-stop:
 			return
-		case <-time.After(pause): // the next check is due
+		case <-time.After(pause):
 		}
 		if servers := c.servers(); c.hasLeader(servers[c.next%len(servers)]) {
 			conn.Close()

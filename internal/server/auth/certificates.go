@@ -126,7 +126,7 @@ func (c *Certificates) watch(ctx context.Context, logger *slog.Logger) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C: // the next check is due
+		case <-ticker.C:
 		}
 	}
 }

@@ -57,7 +57,7 @@ func watchKeytab(ctx context.Context, service *kerberos.Service, logger *slog.Lo
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C: // the next check is due
+		case <-ticker.C:
 		}
 		changed, err := service.Refresh()
 		if err != nil {

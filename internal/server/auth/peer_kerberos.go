@@ -202,7 +202,7 @@ func (l *peerKerberos) renew(ctx context.Context, logger *slog.Logger) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-check.C: // the next check is due
+		case <-check.C:
 		case <-l.tickets.Wanted(): // renew ahead of schedule
 		case <-prune.C:
 			l.services.prune(ctx)

@@ -196,7 +196,7 @@ func (s *Service) probePeers(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C: // the next check is due
+		case <-ticker.C:
 		}
 		ensemble := s.ensembleOf(s.loop.Role())
 		if !ensemble.IsVoter(s.cfg.MyID) && s.cfg.ObserverMasterPort != 0 { // it may be meant to reach only a relay
