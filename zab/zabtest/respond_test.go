@@ -78,9 +78,9 @@ var wrongAnswers = []wrong{
 	}},
 }
 
-// What may be answered and is: each txn that an Env delivers counts as a client's, so the other tests
-// show it for servers that are in broadcast; here are the edges.
-func TestAnswersThatMayBe(t *testing.T) {
+// The edge cases of responses that the checker must accept. Other tests cover servers in broadcast,
+// because each txn that an Env delivers counts as a client's.
+func TestCheckerAcceptsValidResponses(t *testing.T) {
 	e, a, b, _ := three(t)
 	e.checker.TxnBytes = 10
 	e.checker.Responds(&a.Subject, 0)

@@ -219,7 +219,7 @@ func TestServerWithAWrongKeytab(t *testing.T) {
 }
 
 // Everybody in the realm can get a ticket, but only servers of the ensemble are let in.
-func TestWhoIsNoServer(t *testing.T) {
+func TestKerberosRejectsPrincipalsOfNonServers(t *testing.T) {
 	r := newRealm(t)
 	principal := "zkquorum/s4"
 	adjust := func(c *quoll.Config) {

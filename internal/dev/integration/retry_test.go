@@ -75,8 +75,8 @@ func TestStartIsPatient(t *testing.T) {
 	}
 }
 
-// A server that is started while the one before it ends takes over its port and its directory.
-func TestStartWhileTheLastOneEnds(t *testing.T) {
+// A server that is started before the previous one has stopped takes over its port and its directory.
+func TestStartWaitsForThePreviousServerToStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := quoll.Config{
 			DataDir: "/data", ClientAddress: "s1:2181", FS: vfs.NewMem(), PreAllocSize: 1 << 20, Network: memnet.New().Host("s1"),
