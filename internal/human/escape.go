@@ -3,6 +3,8 @@ package human
 import (
 	"bytes"
 	"fmt"
+	"strconv"
+	"strings"
 	"unicode"
 	"unicode/utf8"
 )
@@ -26,4 +28,12 @@ func Escape(text []byte) []byte {
 		rest = rest[size:]
 	}
 	return shown
+}
+
+// Printable returns text, quoted if it contains unprintable characters or invalid UTF-8.
+func Printable(text string) string {
+	if utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return text
+	}
+	return strconv.Quote(text)
 }

@@ -5,8 +5,6 @@ import (
 	"strconv"
 	"strings"
 	"text/tabwriter"
-	"unicode"
-	"unicode/utf8"
 
 	"quoll/internal/human"
 )
@@ -81,7 +79,7 @@ func (t *table) head(columns ...string) {
 
 func (t *table) row(columns ...string) {
 	for i := range columns {
-		columns[i] = printable(columns[i])
+		columns[i] = human.Printable(columns[i])
 	}
 	_, _ = fmt.Fprintln(t.w, strings.Join(columns, "\t"))
 }
@@ -93,14 +91,6 @@ func (t *table) more(n int) {
 	if hidden := n - t.most(n); hidden > 0 {
 		_, _ = fmt.Fprintf(t.w, "and %d more\n", hidden)
 	}
-}
-
-// printable quotes a text that would not be one word on a terminal.
-func printable(text string) string {
-	if utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) {
-		return text
-	}
-	return strconv.Quote(text)
 }
 
 // amount formats a number with few enough digits to compare at a glance.
