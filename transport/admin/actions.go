@@ -9,6 +9,8 @@ import (
 	"net/netip"
 	"net/url"
 	"strings"
+
+	"quoll/internal/proxy"
 )
 
 // Right is a user's privilege level for admin commands.
@@ -98,10 +100,8 @@ func fromBrowser(r *http.Request) bool {
 // isLocal reports whether the client is on this host. A request under another host name (DNS
 // rebinding) or through a proxy that identifies itself is not local.
 func isLocal(r *http.Request, from netip.AddrPort) bool {
-	for _, proxied := range []string{"X-Forwarded-For", "X-Real-Ip", "Forwarded", "Via"} {
-		if r.Header.Get(proxied) != "" {
-			return false
-		}
+	if proxy.Forwarded(r) {
+		return false
 	}
 	asked := url.URL{Host: r.Host}
 	to, err := netip.ParseAddr(asked.Hostname())
