@@ -120,81 +120,152 @@ func partitioned(idle []Server) []Server {
 	})
 }
 
+// recoverAll is the remedy when no quorum of the disks is left.
+const recoverAll = "stop all servers, run quoll recover zoo.cfg on each and start them; it can lose acknowledged writes."
+
+// outage is a missing quorum that is to be explained.
+type outage struct {
+	idle      []Server // all have replied to diag
+	scope     scope
+	histories int    // how many different ones they hold
+	lack      string // the start of the finding's fact
+	meaning   string
+}
+
 // explainOutage names the cause of a missing quorum. All of idle have replied to diag. It reports
 // false if their replies do not show it.
-func explainOutage(idle []Server, v scope) (f Finding, ok bool) {
-	const recoverAll = "stop all servers, run quoll recover zoo.cfg on each and start them; it can lose acknowledged writes."
+func explainOutage(idle []Server, v scope) (Finding, bool) {
 	best, histories := bestData(idle)
-	lack, meaning := "no quorum: ", v.meaning()+" "+best
-	ifLost := " Only if the files are lost for good, start any missing voters, and failing that " + recoverAll
-	if v == someVoters { // a recovery while a quorum is serving would split the ensemble
-		lack, meaning = "this server has no quorum: ", v.meaning()
-		ifLost = " Then " + askOthers
+	o := outage{idle: idle, scope: v, histories: histories, lack: "no quorum: ", meaning: v.meaning() + " " + best}
+	if v == someVoters { // the others may have a quorum, and better data
+		o.lack, o.meaning = "this server has no quorum: ", v.meaning()
 		if len(idle) > 1 {
-			lack = "these servers have no quorum: "
+			o.lack = "these servers have no quorum: "
 		}
 	}
-	finding := func(about []Server, fact, remedy string) (Finding, bool) {
-		return Finding{NoQuorum, names(about), lack + fact, meaning, remedy}, true
+
+	// The first cause wins. The data comes last, because its remedies can lose writes.
+	for _, explain := range []func() (Finding, bool){o.byOwnState, o.byNetwork, o.byCorruption, o.byAbsence, o.byData} {
+		if f, ok := explain(); ok {
+			return f, true
+		}
 	}
-	misplaced, full := having(idle, fourletter.Misplaced), having(idle, fourletter.DiskFull)
-	unsynced, conflicting := having(idle, fourletter.Unsynced), with(idle, inConflict)
-	corrupt := with(idle, hasCorruptFiles)
-	cut, loopback := partitioned(idle), with(idle, onLoopback)
-	missing := missingVoters(idle)
-	evident, failed := evidentBrokenLinks(idle), brokenLinksBetween(idle, idle)
-	switch {
-	case len(conflicting) > 0:
-		return finding(conflicting, "these servers stay out", "resolve the conflict reported for them.")
-	case len(misplaced) > 0:
-		return finding(misplaced, "these servers may not vote: "+misplaced[0].Diagnosis.Why,
-			"correct myid, dataDir, dataLogDir or the mounts there, and restart them; no file has been changed."+ifLost)
-	case len(full) > 0:
-		return finding(full, "these servers may not vote: their disks are full",
+	return Finding{}, false
+}
+
+func (o *outage) finding(about []Server, fact, remedy string) (Finding, bool) {
+	return Finding{NoQuorum, names(about), o.lack + fact, o.meaning, remedy}, true
+}
+
+// byOwnState finds servers that report why they do not vote.
+func (o *outage) byOwnState() (Finding, bool) {
+	if conflicting := with(o.idle, inConflict); len(conflicting) > 0 {
+		return o.finding(conflicting, "these servers stay out", "resolve the conflict reported for them.")
+	}
+
+	if misplaced := having(o.idle, fourletter.Misplaced); len(misplaced) > 0 {
+		next := " Only if the files are lost for good, start any missing voters, and failing that " + recoverAll
+		if o.scope == someVoters { // a recovery while a quorum is serving would split the ensemble
+			next = " Then " + askOthers
+		}
+		return o.finding(misplaced, "these servers may not vote: "+misplaced[0].Diagnosis.Why,
+			"correct myid, dataDir, dataLogDir or the mounts there, and restart them; no file has been changed."+next)
+	}
+
+	if full := having(o.idle, fourletter.DiskFull); len(full) > 0 {
+		return o.finding(full, "these servers may not vote: their disks are full",
 			"free some space there; they resume by themselves.")
-	case len(loopback) > 0 && len(missing) > 0 && len(evident) == 0:
-		return finding(loopback, loopbackFact, peers.LoopbackRemedy+". Start any server that is stopped.")
-	case len(evident) > 0, len(cut) > 0 && len(failed) > 0:
-		if len(evident) > 0 {
-			failed = evident
-		}
-		servers, fact, remedy := summarize(failed)
-		return Finding{NoQuorum, servers, lack + fact, meaning, remedy}, true
-	case len(cut) > 0:
-		return finding(cut, fmt.Sprintf("server %d cannot reach servers %v", cut[0].Diagnosis.ID, cut[0].Diagnosis.Unreachable), checkPorts)
-	case len(corrupt) > 0 && couldElect(idle): // such a leader may be unable to sync its followers
-		return finding(corrupt[:1], "this server "+cannotRead(&corrupt[0]),
-			"start any voter that is down. Do not restart this one: "+awaitRepair)
-	case len(missing) > 0:
-		fact := fmt.Sprintf("the voters %v cannot be reached", missing)
-		if len(unsynced) > 0 && histories > 0 {
-			fact += ", and " + names(unsynced) + " cannot vote until synced by a leader"
-		}
-		if v == someVoters {
-			return finding(idle, fact, askOthers+" Start those that are stopped.")
-		}
-		const startThem = "start the servers that do not respond. If they are running, pass them to doctor too."
-		if len(unsynced) > 0 && mayBeNew(idle) {
-			return finding(idle, fact, startThem+" "+emptyRemedy(idle))
-		}
-		return finding(idle, fact, startThem+lastResort)
-	case v == someVoters, len(idle) < len(idle[0].Diagnosis.Voters), couldElect(idle):
-		return f, false
-	case histories > 1:
-		return finding(idle, "the servers hold different histories",
-			"choose one. Stop the servers that hold another, run quoll rejoin zoo.cfg on each and start them, which loses their writes.")
-	case len(unsynced) > 0 && histories > 0:
-		return finding(unsynced, "these servers may not vote: "+unsynced[0].Diagnosis.Why,
+	}
+	return Finding{}, false
+}
+
+// byNetwork finds voters that are running but cannot connect to each other.
+func (o *outage) byNetwork() (Finding, bool) {
+	brokenLinks := func(links []brokenLink) (Finding, bool) {
+		servers, fact, remedy := summarize(links)
+		return Finding{NoQuorum, servers, o.lack + fact, o.meaning, remedy}, true
+	}
+	if evident := evidentBrokenLinks(o.idle); len(evident) > 0 {
+		return brokenLinks(evident)
+	}
+
+	// A local proxy may forward to a loopback address, so that is a cause only if a voter is missing.
+	if loopback := with(o.idle, onLoopback); len(loopback) > 0 && len(missingVoters(o.idle)) > 0 {
+		return o.finding(loopback, loopbackFact, peers.LoopbackRemedy+". Start any server that is stopped.")
+	}
+
+	// Both ends have replied, so neither is stopped. The links' own errors say most, if there are any.
+	cut := partitioned(o.idle)
+	if len(cut) == 0 {
+		return Finding{}, false
+	}
+	if failed := brokenLinksBetween(o.idle, o.idle); len(failed) > 0 {
+		return brokenLinks(failed)
+	}
+	d := cut[0].Diagnosis
+	return o.finding(cut, fmt.Sprintf("server %d cannot reach servers %v", d.ID, d.Unreachable), checkPorts)
+}
+
+// byCorruption finds a server that could be elected, but may be unable to sync its followers.
+func (o *outage) byCorruption() (Finding, bool) {
+	corrupt := with(o.idle, hasCorruptFiles)
+	if len(corrupt) == 0 || !couldElect(o.idle) {
+		return Finding{}, false
+	}
+	return o.finding(corrupt[:1], "this server "+cannotRead(&corrupt[0]),
+		"start any voter that is down. Do not restart this one: "+awaitRepair)
+}
+
+// byAbsence finds voters that cannot be reached, and may simply be stopped.
+func (o *outage) byAbsence() (Finding, bool) {
+	missing, unsynced := missingVoters(o.idle), having(o.idle, fourletter.Unsynced)
+	if len(missing) == 0 {
+		return Finding{}, false
+	}
+	fact := fmt.Sprintf("the voters %v cannot be reached", missing)
+	if len(unsynced) > 0 && o.histories > 0 {
+		fact += ", and " + names(unsynced) + " cannot vote until synced by a leader"
+	}
+
+	const startThem = "start the servers that do not respond. If they are running, pass them to doctor too."
+	switch {
+	case o.scope == someVoters:
+		return o.finding(o.idle, fact, askOthers+" Start those that are stopped.")
+	case len(unsynced) > 0 && mayBeNew(o.idle):
+		return o.finding(o.idle, fact, startThem+" "+emptyRemedy(o.idle))
+	default:
+		return o.finding(o.idle, fact, startThem+lastResort)
+	}
+}
+
+// byData finds that the voters' disks allow no quorum.
+func (o *outage) byData() (Finding, bool) {
+	if o.scope == someVoters || len(o.idle) < len(o.idle[0].Diagnosis.Voters) {
+		return Finding{}, false // a voter that was not heard may have what is missing
+	}
+	if couldElect(o.idle) {
+		return Finding{}, false // the data is not the problem
+	}
+
+	unsynced := having(o.idle, fourletter.Unsynced)
+	switch {
+	case o.histories > 1:
+		return o.finding(o.idle, "the servers hold different histories",
+			"choose one. Stop the servers that hold another, run quoll rejoin zoo.cfg on each and start them, "+
+				"which loses their writes.")
+	case len(unsynced) == 0:
+		return Finding{}, false
+	case o.histories > 0:
+		return o.finding(unsynced, "these servers may not vote: "+unsynced[0].Diagnosis.Why,
 			"unless their disks can be brought back, "+recoverAll)
-	case len(unsynced) > 0 && mayBeNew(idle):
-		return finding(unsynced, "no server has a history",
-			"find out whether the disks are missing or the ensemble is new. "+emptyRemedy(idle))
-	case len(unsynced) > 0:
-		return finding(unsynced, "no server has a history, but this is not a first start",
+	case mayBeNew(o.idle):
+		return o.finding(unsynced, "no server has a history",
+			"find out whether the disks are missing or the ensemble is new. "+emptyRemedy(o.idle))
+	default:
+		return o.finding(unsynced, "no server has a history, but this is not a first start",
 			"mount the disks or correct dataDir, and restart. "+
 				"If quoll recover --dry-run finds quarantined data, "+recoverAll+" If the data is lost, use quoll restore.")
 	}
-	return f, false
 }
 
 // missingVoters returns the voters that some server cannot reach.
