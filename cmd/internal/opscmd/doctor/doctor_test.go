@@ -103,7 +103,7 @@ var problems = []struct {
 	{"one server stays out", HistoryConflict, func(s []Server) {
 		lost(&s[1], Idle, "")
 		s[1].Diagnosis = &fourletter.Diagnosis{Condition: fourletter.LostWrites, Why: "proof"}
-	}, []string{"s2: keeps its files and stays out: proof"}},
+	}, []string{"s2: has a history conflict and serves no clients: proof"}},
 	{"the followers are cut off from each other", ElectionWouldFail, func(s []Server) {
 		copy(s, connected(3, 0))
 		cut(s, "timeout", 2, 3)

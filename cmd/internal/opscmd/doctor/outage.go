@@ -54,7 +54,7 @@ func conflicts(servers []Server) (all []Finding) {
 	for _, s := range out { // the one with the most to lose comes first
 		d := s.Diagnosis
 		all = append(all,
-			Finding{HistoryConflict, s.Name, "keeps its files and stays out: " + d.Why, best, d.Condition.Remedy() + "."})
+			Finding{HistoryConflict, s.Name, "has a history conflict and serves no clients: " + d.Why, best, d.Condition.Remedy() + "."})
 	}
 	return all
 }
@@ -160,7 +160,7 @@ func (o *outage) finding(about []Server, fact, remedy string) (Finding, bool) {
 // byOwnState finds servers that report why they do not vote.
 func (o *outage) byOwnState() (Finding, bool) {
 	if conflicting := with(o.idle, inConflict); len(conflicting) > 0 {
-		return o.finding(conflicting, "these servers stay out", "resolve the conflict reported for them.")
+		return o.finding(conflicting, "these servers have a history conflict", "resolve the conflict reported for them.")
 	}
 
 	if misplaced := having(o.idle, fourletter.Misplaced); len(misplaced) > 0 {
