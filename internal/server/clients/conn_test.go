@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"quoll/internal/core/refusal"
 	_ "quoll/internal/dev/proptest"
 	"quoll/metrics"
 	"quoll/replica"
@@ -94,4 +95,16 @@ func TestLevelOfRefusals(t *testing.T) {
 		l.tick(time.Now().Add(refusalPeriod))
 		require.Equal(t, 2, strings.Count(text.String(), level))
 	}
+}
+
+// Neither the line of a refusal nor the summary has the text of replica.TooMuchToRead.
+func TestLargeResponsesAreLoggedPlainly(t *testing.T) {
+	var text strings.Builder
+	l := refusals{logger: slog.New(slog.NewTextHandler(&text, nil))}
+	for range 2 {
+		l.log(netip.AddrPort{}, 0, &replica.Refusal{Why: replica.TooMuchToRead, Kind: refusal.LargeResponses})
+	}
+	l.tick(time.Now().Add(refusalPeriod))
+	require.Equal(t, 2, strings.Count(text.String(), largeResponses))
+	require.NotContains(t, text.String(), replica.TooMuchToRead)
 }

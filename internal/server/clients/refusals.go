@@ -47,6 +47,9 @@ var (
 	refusedInstall      = replica.Refusal{Why: "the server is installing a snapshot from the leader, so watches must be set again", Ordinary: true}
 )
 
+// largeResponses is logged in place of replica.TooMuchToRead, whose text is released and must stay.
+const largeResponses = "the responses to the client's pipelined reads need more memory than a connection may use"
+
 const (
 	refusalPeriod = time.Minute
 	refusalLines  = 10 // per reason and period; the rest are only counted
@@ -91,10 +94,14 @@ func (l *refusals) log(from netip.AddrPort, id zab.SessionID, r *replica.Refusal
 	if r.Ordinary {
 		level = slog.LevelInfo
 	}
-	if !l.due(from.Addr(), level, r.Why) {
+	why := r.Why
+	if r.Kind == refusal.LargeResponses {
+		why = largeResponses
+	}
+	if !l.due(from.Addr(), level, why) {
 		return
 	}
-	attrs := []slog.Attr{slog.String("address", from.String()), slog.String("why", r.Why)}
+	attrs := []slog.Attr{slog.String("address", from.String()), slog.String("why", why)}
 	if r.Detail != "" {
 		attrs = append(attrs, slog.String("detail", r.Detail))
 	}
