@@ -283,8 +283,8 @@ func (a *attack) crashAfterStep(r *round, victim int, t *steps.Tracer, over func
 
 // crashTraced crashes a server, and ends its trace.
 func (a *attack) crashTraced(r *round, victim int, t *steps.Tracer) (err error) {
+	a.handedOver = time.Now() // Kill also waits for the thread that is being held
 	a.target.Kill(victim)
-	a.handedOver = time.Now()
 	t.Stop()
 	if r.powerLoss {
 		err = a.Disks[victim].LosePower()
