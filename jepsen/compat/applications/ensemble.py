@@ -1,4 +1,4 @@
-"""Three Quoll servers on loopback, with the timeouts of ZooKeeper's sample configuration."""
+"""Three servers on loopback, with the timeouts of ZooKeeper's sample configuration."""
 import re
 import socket
 import subprocess
@@ -15,21 +15,32 @@ class Ensemble:
         self.quoll = quoll
         self.running = {}
         for i in self.IDS:
+            self.configure("quoll", i)
+
+    def configure(self, system, i):
+        """Creates a server's zoo.cfg and its empty dataDir, both named after the system."""
+        (WORK / f"{system}{i}").mkdir()
+        write_properties(f"{system}{i}.cfg", {
+            "tickTime": 2000,
+            "initLimit": 10,
+            "syncLimit": 5,
+            "dataDir": WORK / f"{system}{i}",
+            "clientPort": self.ports[i],
+            "4lw.commands.whitelist": "*",
+            **{f"server.{j}": f"127.0.0.1:{2280 + j}:{2380 + j}" for j in self.IDS},
+        })
+
+    def bootstrap(self):
+        for i in self.IDS:
             write_file(f"quoll{i}/myid", str(i))
-            write_properties(f"quoll{i}.cfg", {
-                "tickTime": 2000,
-                "initLimit": 10,
-                "syncLimit": 5,
-                "dataDir": WORK / f"quoll{i}",
-                "clientPort": self.ports[i],
-                "4lw.commands.whitelist": "*",
-                **{f"server.{j}": f"127.0.0.1:{2280 + j}:{2380 + j}" for j in self.IDS},
-            })
         self.start(*self.IDS)
+
+    def launch(self, i):
+        return Process(f"quoll{i}", self.quoll, "serve", f"quoll{i}.cfg")
 
     def start(self, *ids):
         for i in ids:
-            self.running[i] = Process(f"quoll{i}", self.quoll, "serve", f"quoll{i}.cfg")
+            self.running[i] = self.launch(i)
         self.leader()
 
     def kill(self, i):

@@ -45,6 +45,12 @@
           <artifactId>kafka_2.13</artifactId><version>3.9.2</version></dependency>
       </dependencies>
     </profile>
+    <profile><id>pulsar</id>
+      <dependencies>
+        <dependency><groupId>org.apache.pulsar</groupId>
+          <artifactId>pulsar-broker</artifactId><version>4.0.7</version></dependency>
+      </dependencies>
+    </profile>
     <profile><id>solr</id>
       <dependencies>
         <dependency><groupId>org.apache.solr</groupId>

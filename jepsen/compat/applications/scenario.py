@@ -6,8 +6,10 @@ import subprocess
 import sys
 import threading
 import time
+from pathlib import Path
 
 from ensemble import Ensemble
+from migration import Migration
 from support import expect, wait_for, write_file
 
 
@@ -45,8 +47,8 @@ class Workload(threading.Thread):
             expect("the stored numbers", sorted(map(int, self.app.stored())), list(range(self.completed)))
 
 
-def scenario(ensemble, app):
-    """Yields the name of each step that has passed."""
+def scenario(ensemble, app, moves):
+    """Yields the name of each step that has passed. moves are the steps of a migration, if any."""
     steps = itertools.count(1)
     app.start()
     workload = Workload(app, 0)
@@ -56,8 +58,14 @@ def scenario(ensemble, app):
 
     def await_recovery():
         if app.keeps_sessions:
-            wait_for("every session is connected again", lambda: sessions <= ensemble.connected())
+            wait_for("every session is connected again, and has ephemeral znodes",
+                     lambda: sessions <= ensemble.connected() & ensemble.owners())
         workload.await_progress()
+
+    for move in moves:
+        await_recovery()
+        app.coordinate(next(steps))
+        yield move
 
     leader = ensemble.leader()
     ensemble.kill(leader)
@@ -82,13 +90,21 @@ def scenario(ensemble, app):
     yield f"application failover, {workload.completed} operations in all"
 
 
-def main(name, quoll):
+def main(name, quoll, zookeeper_jars=None):
     began = time.monotonic()
     subprocess.check_call(["ip", "link", "set", "lo", "up"])
     write_file("hosts", f"127.0.0.1 localhost {socket.gethostname()}\n")
 
     ensemble = Ensemble(quoll)
-    for step in scenario(ensemble, importlib.import_module(f"apps.{name}").App(ensemble)):
+    if zookeeper_jars:
+        migration = Migration(ensemble, Path(zookeeper_jars))
+        migration.start_zookeeper()
+        moves = migration.moves()
+    else:
+        ensemble.bootstrap()
+        moves = []
+
+    for step in scenario(ensemble, importlib.import_module(f"apps.{name}").App(ensemble), moves):
         print(f"{name}: {time.monotonic() - began:3.0f} s: passed: {step}", flush=True)
 
 
