@@ -3,7 +3,7 @@ import re
 import socket
 import subprocess
 
-from support import TIMEOUT, WORK, Process, expect, wait_for, write_file, write_properties
+from support import SESSION_MS, TIMEOUT, WORK, Process, expect, wait_for, write_file, write_properties
 
 
 class Ensemble:
@@ -24,6 +24,7 @@ class Ensemble:
             "tickTime": 2000,
             "initLimit": 10,
             "syncLimit": 5,
+            "maxSessionTimeout": max(SESSION_MS, 40000),  # the default, unless SESSION needs more
             "dataDir": WORK / f"{system}{i}",
             "clientPort": self.ports[i],
             "4lw.commands.whitelist": "*",

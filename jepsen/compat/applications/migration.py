@@ -1,4 +1,6 @@
 """Moves an ensemble between ZooKeeper and Quoll, with the steps of docs/operate/MIGRATING.md."""
+import json
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 from support import JVM_FLAGS, TIMEOUT, WORK, Process, expect, write_file
@@ -37,9 +39,21 @@ class Migration:
         yield "move in, all hosts at once, and finish"
 
     def check(self):
+        self.check_replicas()
         for i in self.ensemble.IDS:
             report = self.quoll("migrate", "check", f"zookeeper{i}.cfg", f"quoll{i}.cfg")
             expect(f"the voters of host {i}", report.logged(r"ok +voters: (.*)"), ["server.1 server.2 server.3"])
+
+    def check_replicas(self):
+        """Runs doctor, but ignores its other findings, which a busy machine can cause."""
+        command = [self.ensemble.quoll, "doctor", self.ensemble.hosts, "--json"]
+        with (WORK / "doctor.log").open("a") as log:
+            output = subprocess.run(command, stdout=subprocess.PIPE, stderr=log, text=True).stdout
+            log.write(output)
+
+        report = json.loads(output)
+        expect("diverged replicas", [found for found in report["findings"] if found["code"] == "Diverged"], [])
+        expect("quarantined data", [note for note in report["notes"] if "quarantine/" in note], [])
 
     def move_in_one_by_one(self):
         """While both systems run, ensemble.running holds only the servers that have a quorum."""
@@ -59,6 +73,7 @@ class Migration:
         quolls[last] = self.move_in(last, zookeepers.pop(last))
         self.ensemble.leader()
         self.quoll("status", "--server", self.ensemble.hosts)
+        self.check_replicas()
         yield "move in, the last host"
 
     def move_all_at_once(self, move):

@@ -11,7 +11,7 @@ import urllib.request
 from pathlib import Path
 
 TIMEOUT = int(os.environ.get("TIMEOUT", 300))
-SESSION_MS = 30000  # long enough for a JVM on a busy machine
+SESSION_MS = 1000 * int(os.environ.get("SESSION", 30))  # long enough for a JVM on a busy machine
 WORK = Path.cwd()
 JVM_FLAGS = [
     "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-Djava.net.preferIPv4Stack=true",
