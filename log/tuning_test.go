@@ -1,8 +1,8 @@
 package log_test
 
 import (
-	"syscall"
 	"runtime"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"

@@ -111,10 +111,10 @@ func TestSwitch(t *testing.T) {
 	t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
 	answers := func(within time.Duration) bool {
 		require.NoError(t, r.SetReadDeadline(time.Now().Add(within)))
-		_, err := r.Read(make([]byte, 1))
-		return err == nil
+		_, readErr := r.Read(make([]byte, 1))
+		return readErr == nil
 	}
-	ask := func() { _, err := in.Write([]byte("x\n")); require.NoError(t, err) }
+	ask := func() { _, writeErr := in.Write([]byte("x\n")); require.NoError(t, writeErr) }
 	ask()
 	require.True(t, answers(5*time.Second))
 	for _, way := range [][2]int{{network.Clients, 0}, {0, network.Clients}} {
