@@ -58,6 +58,7 @@ func TestDocumentedCommands(t *testing.T) {
 	require.Greater(t, len(lines), 100, "the walk has missed the manual")
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.MkdirAll("build/zookeeper", 0o755)) // what `make` has put there
+	require.NoError(t, os.Mkdir("DIR", 0o755))                // a directory of the reader's choice
 	for _, line := range lines {
 		_, err := parse(words(line), &cli.Console{})
 		require.NoError(t, err, line)

@@ -61,7 +61,7 @@ func TestCommands(t *testing.T) {
 
 func TestCommandLineErrors(t *testing.T) {
 	for args, want := range map[string]string{
-		"":                      "expected one of",
+		"":                      "Usage: quoll <command>",
 		"frobnicate":            "unexpected argument frobnicate",
 		"get":                   "<path>",
 		"ls -o xml":             "--output",
