@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"quoll/internal/platform"
 )
 
 // Switch is a Network of namespaces between which this process forwards packets.
@@ -73,7 +75,9 @@ func (s *Switch) space(server int) string { return namespaceName(os.Getpid(), se
 
 // ip runs the command of that name.
 func ip(args ...string) error {
-	if out, err := exec.Command("ip", args...).CombinedOutput(); err != nil {
+	cmd := exec.Command("ip", args...)
+	cmd.SysProcAttr = platform.ProcessGroup(true) // a second Ctrl-C must not end the cleanup
+	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("network: ip %s: %w: %s", strings.Join(args, " "), err, strings.TrimSpace(string(out)))
 	}
 	return nil

@@ -286,7 +286,9 @@ func (w *World) server(id zab.ServerID) *server { return w.servers[id-1] }
 
 func (w *World) result() *Result {
 	for name, n := range w.checkCounts {
-		w.cover[checkedPrefix+name] = n
+		if selects(w.plan.Checks, name) { // one that is off could not have failed
+			w.cover[checkedPrefix+name] = n
+		}
 	}
 	ops := 0
 	for i := range w.record.Ops {

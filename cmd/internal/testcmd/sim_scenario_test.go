@@ -138,9 +138,10 @@ func TestSimSeedsAndPlansTurnOffACheck(t *testing.T) {
 	var plan strings.Builder
 	require.NoError(t, sim.WritePlan(&plan, new(sim.Draw(1, sim.Limits{FaultUs: 100_000}))))
 	for _, run := range [][]string{{"--seed", "1", "--servers", "1"}, {"--plan", scenarioFile(t, plan.String())}} {
-		code, out, errs := doLong(t, append([]string{"sim", "--json", "--checks", "-REFINE"}, run...)...)
+		code, out, errs := doLong(t, append([]string{"sim", "--json", "--checks", "-REFINE,-I-LC"}, run...)...)
 		require.Zero(t, code, errs)
 		require.Contains(t, out, "judged by I-ACK")
 		require.NotContains(t, out, "judged by REFINE")
+		require.NotContains(t, out, "judged by I-LC")
 	}
 }
