@@ -157,7 +157,7 @@ func (s *site) doctorSeesTwoSides() {
 var conflicts = map[string]func(*site){
 	"the volumes come back one at a time": func(s *site) {
 		displace(s)
-		s.doctorSays(allAddresses, "zoo1:2181: keeps its files", "began with empty disks")
+		s.doctorSays(allAddresses, "zoo1:2181: has a history conflict", "began with empty disks")
 		require.Contains(s.t, s.hosts[1].process.said()+s.hosts[2].process.said(), "hold another history and stay out")
 		for _, h := range s.named("zoo2, zoo3") {
 			h.stop()
@@ -177,7 +177,7 @@ var conflicts = map[string]func(*site){
 	"the recovered history is chosen": func(s *site) {
 		supersede(s)
 		s.write()
-		s.doctorSays(allAddresses, "zoo2:2181: keeps its files", "was recovered from")
+		s.doctorSays(allAddresses, "zoo2:2181: has a history conflict", "was recovered from")
 		s.on("zoo1", stop)
 		s.stayOut("zoo2, zoo3")
 		s.on("zoo1", start)
@@ -281,7 +281,7 @@ var conflicts = map[string]func(*site){
 		s.on("zoo1", start)
 		s.on("zoo2, zoo3", start)
 		s.stayOut(three)
-		s.doctorSays(bothSites, "zoo1:2181: keeps its files", "was recovered from", "quoll rejoin")
+		s.doctorSays(bothSites, "zoo1:2181: has a history conflict", "was recovered from", "quoll rejoin")
 		undoFailover(s)
 	},
 	"the first site elects a leader before it hears of the recovery": func(s *site) {
