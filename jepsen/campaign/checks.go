@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"quoll/internal/harness/checklist"
 )
 
 // holdName is the check that Quoll passes and ZooKeeper does not.
@@ -32,25 +34,13 @@ func selectChecks(base, list []string) ([]string, error) {
 	if len(list) == 0 {
 		return base, nil
 	}
-	all, on := CheckNames(), map[string]bool{}
-	for _, name := range base {
-		on[name] = strings.HasPrefix(list[0], "-")
+	all := CheckNames()
+	selected, unknown := checklist.Apply(all, base, list)
+	if len(unknown) > 0 {
+		return nil, fmt.Errorf("unknown check %q; valid checks are all, %s", unknown[0], strings.Join(all, ", "))
 	}
-	for _, item := range list {
-		name, remove := strings.CutPrefix(item, "-")
-		known := false
-		for _, c := range all {
-			if name == All || strings.EqualFold(name, c) {
-				on[c], known = !remove, true
-			}
-		}
-		if !known {
-			return nil, fmt.Errorf("unknown check %q; valid checks are all, %s", name, strings.Join(all, ", "))
-		}
-	}
-	all = slices.DeleteFunc(all, func(c string) bool { return !on[c] })
-	if len(all) == 0 {
+	if len(selected) == 0 {
 		return nil, errors.New("the list selects no check")
 	}
-	return all, nil
+	return selected, nil
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"quoll/internal/harness/checklist"
 )
 
 // SelectChecks evaluates a list of check names from left to right, and returns a value for
@@ -15,28 +17,21 @@ func SelectChecks(base, list []string) ([]string, error) {
 	if len(list) == 0 {
 		return base, nil
 	}
-	all, on := Checks(), map[string]bool{}
-	if strings.HasPrefix(list[0], "-") {
-		for _, name := range all {
-			on[name] = selects(base, name)
+	all := Checks()
+	if base == nil {
+		base = all
+	}
+
+	selected, unknown := checklist.Apply(all, base, list)
+	if len(unknown) > 0 {
+		return nil, fmt.Errorf("unknown check %q; the checks are all %s", unknown[0], strings.Join(all, " "))
+	}
+	for _, fatal := range []string{panicked, Hang} {
+		if slices.ContainsFunc(list, func(item string) bool { return strings.EqualFold(item, "-"+fatal) }) {
+			return nil, fmt.Errorf("%s cannot be turned off, because a run cannot continue after one", fatal)
 		}
 	}
 
-	for _, item := range list {
-		name, remove := strings.CutPrefix(item, "-")
-		named := slices.DeleteFunc(Checks(), func(c string) bool { return name != "all" && !strings.EqualFold(name, c) })
-		switch {
-		case len(named) == 0:
-			return nil, fmt.Errorf("unknown check %q; the checks are all %s", name, strings.Join(all, " "))
-		case remove && len(named) == 1 && (named[0] == panicked || named[0] == Hang):
-			return nil, fmt.Errorf("%s cannot be turned off, because a run cannot continue after one", named[0])
-		}
-		for _, c := range named {
-			on[c] = !remove
-		}
-	}
-
-	selected := slices.DeleteFunc(Checks(), func(c string) bool { return !on[c] })
 	switch len(selected) {
 	case 0:
 		return nil, errors.New("the list selects no check")

@@ -286,7 +286,7 @@ func (w *World) server(id zab.ServerID) *server { return w.servers[id-1] }
 
 func (w *World) result() *Result {
 	for name, n := range w.checkCounts {
-		if selects(w.plan.Checks, name) { // one that is off could not have failed
+		if w.plan.checks(name) { // one that is off could not have failed
 			w.cover[checkedPrefix+name] = n
 		}
 	}
