@@ -63,7 +63,7 @@ func (s *Service) restoreFailed(who *admin.Client, err error) {
 	s.restorer.pace.forget()
 	s.meter.Set.RestoreErrors.Add(1)
 	s.logger.Warn("restore failed", "client", who.Address, "user", who.User(), "err", err)
-	s.audit.Restored(who.Address.Addr(), s.provedBy(who), audit.Failure)
+	s.audit.Restored(who.Address.Addr(), s.identities(who), audit.Failure)
 }
 
 // restoreTree makes the ensemble's tree equal to the one in job.
@@ -106,18 +106,13 @@ func (s *Service) restoreTree(ctx context.Context, job *restoreJob) (*admin.Rest
 	s.meter.Set.Restores.Time(took, 1)
 	s.logger.Info("restore ended", "client", who.Address, "user", who.User(), "of", job.tree.Applied(), "created", result.Created,
 		"overwritten", result.Overwritten, "deleted", result.Deleted, "notes", restored.Notes, "took", took)
-	s.audit.Restored(who.Address.Addr(), s.provedBy(who), audit.Success)
+	s.audit.Restored(who.Address.Addr(), s.identities(who), audit.Success)
 	return restored, nil
-}
-
-// provedBy returns an operator's identities.
-func (s *Service) provedBy(who *admin.Client) []zab.AuthID {
-	return s.identities(who)
 }
 
 // connectInside opens an in-process connection with the address and identities of an operator.
 func (s *Service) connectInside(who *admin.Client) net.Conn {
-	ids := s.provedBy(who)
+	ids := s.identities(who)
 	for _, scheme := range s.cfg.RequireAuth { // the admin server has already authenticated the operator
 		ids = append(ids, zab.AuthID{Scheme: scheme, ID: auth.SuperName})
 	}
