@@ -62,8 +62,8 @@ func (k *Command) Execute(ctx context.Context, out, progress io.Writer) (Verdict
 		}
 		return Complete, w.Flush()
 	}
-	names := map[Verdict][]string{}
-	var missed, findings, remedies []string
+
+	results := summary{names: map[Verdict][]string{}}
 	states := 0
 	for _, p := range profiles {
 		r, failed := k.search(ctx, out, progress, p)
@@ -81,43 +81,11 @@ func (k *Command) Execute(ctx context.Context, out, progress io.Writer) (Verdict
 			return "", ctx.Err()
 		}
 		states += r.States
-		for _, u := range r.unused {
-			if !slices.Contains(findings, u.finding) {
-				findings = append(findings, u.finding)
-			}
-			remedies = append(remedies, fmt.Sprintf("%s has %s despite %s: %s", p.Name, u.finding, u.bound, u.remedy))
-		}
-		if len(r.Missed) > 0 {
-			missed = append(missed, p.Name)
-			continue
-		}
-		names[r.Verdict] = append(names[r.Verdict], p.Name)
+		results.add(p, r)
 	}
+
 	k.printCoverage(out, profiles, states)
-	verdict := Complete
-	if list := strings.Join(names[Incomplete], ", "); list != "" {
-		verdict = Incomplete
-		fmt.Fprintf(out, "incomplete: %s; raise --for or --memory, or lower the bounds\n", list)
-	}
-	if list := strings.Join(names[Inconclusive], ", "); list != "" {
-		verdict = Inconclusive
-		fmt.Fprintf(out, "inconclusive: no run of %s commits a write; check the script, the bounds and your rule\n", list)
-	}
-	if list := strings.Join(missed, ", "); list != "" {
-		verdict = Inconclusive
-		fmt.Fprintf(out, "inconclusive: no run of %s reaches its hard situation; check your rule\n", list)
-	}
-	if verdict == Complete {
-		caveat := ""
-		if len(findings) > 0 {
-			caveat = ", but " + strings.Join(findings, " and ")
-		}
-		fmt.Fprintf(out, "complete: no unexpected violation within the bounds%s\n", caveat)
-	}
-	for _, remedy := range remedies {
-		fmt.Fprintf(out, "  %s\n", remedy)
-	}
-	return verdict, nil
+	return results.conclude(out), nil
 }
 
 // printCoverage says what the verdict covers, and what it does not.
