@@ -11,11 +11,29 @@ import (
 // maxDialed bounds how many servers Found may add.
 const maxDialed = 1024
 
-// dial replaces the servers to dial. A configured address that the membership has replaced stays as
-// a fallback while zoo.cfg has it, since it may be the only one that this site can reach. The reverse
-// would lead a clone to its original.
+// FirstPeers returns the servers to dial at startup, in the form of SetPeers. The stored membership
+// applies from the first dial on, because a connection outlives its address, and one to the old host
+// of a moved member can complete a quorum.
+func (t *Tracker) FirstPeers() []config.ServerSpec {
+	m := t.replica.Zab().Membership()
+	l, err := membership.Parse(m.Text)
+	if m.Since == 0 || err != nil || t.notes.Copy {
+		return t.Config.Servers
+	}
+	t.notes.Adopt(l, t.Config.MyID)
+	return t.withFallbacks(t.allServers(l))
+}
+
+// dial replaces the servers to dial.
 func (t *Tracker) dial(servers []config.ServerSpec) {
 	t.dialed = servers
+	t.SetPeers(t.withFallbacks(servers))
+}
+
+// withFallbacks prepends the configured addresses that the membership has replaced. Each stays as a
+// fallback while zoo.cfg has it, since it may be the only one that this site can reach. The reverse
+// would lead a clone to its original.
+func (t *Tracker) withFallbacks(servers []config.ServerSpec) []config.ServerSpec {
 	var fallbacks []config.ServerSpec
 	for _, configured := range t.Config.Servers {
 		replaces := func(s config.ServerSpec) bool { return s.ID == configured.ID && s != configured }
@@ -23,7 +41,7 @@ func (t *Tracker) dial(servers []config.ServerSpec) {
 			fallbacks = append(fallbacks, configured)
 		}
 	}
-	t.SetPeers(append(fallbacks, servers...))
+	return append(fallbacks, servers...)
 }
 
 // Found dials a leader whose address another server has reported, until the next membership says
