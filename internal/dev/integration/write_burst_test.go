@@ -149,3 +149,36 @@ func TestDiskThatHangsInALargeBatchReleasesItsClients(t *testing.T) {
 		})
 	}
 }
+
+// A raised jute.maxbuffer allows batches beyond the size that earns time.
+func TestTimeForABatchIsLimited(t *testing.T) {
+	if testing.Short() {
+		t.Skip("writes hundreds of megabytes")
+	}
+	var victim atomic.Int64 // its ID
+	var hung chan time.Time
+	var release chan struct{}
+	adjust := func(c *quoll.Config) {
+		id := int64(c.MyID)
+		c.TickTime, c.MaxBuffer = 2*time.Second, 64<<20
+		c.FS = pacedDisk{c.FS, func(int) {
+			if victim.CompareAndSwap(id, 0) {
+				hung <- time.Now()
+				<-release
+			}
+		}}
+	}
+	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
+		hung, release = make(chan time.Time, 1), make(chan struct{}) // channels of the bubble
+		defer close(release)
+		e.settle()
+		slow := e.follower()
+		idle := e.sessionOf(slow, time.Minute)
+		victim.Store(int64(slow + 1))
+		e.sessionOf(e.leader(), time.Minute).requireOK(1, wire.OpSetData, setData("/", strings.Repeat("x", 50<<20), -1))
+
+		closed := idle.untilClosed()
+		began := <-hung
+		require.WithinRange(t, closed, began.Add(4500*time.Millisecond), began.Add(5*time.Second))
+	})
+}
