@@ -23,14 +23,14 @@ func Addresses(servers []Server) []string {
 	})
 }
 
-// staleLines describes the members that s reaches at the membership's address instead of its own.
+// staleLines describes the members that s has reached at the membership's address instead of its own.
 func staleLines(s *Server) (notes []string) {
 	if !diagnosed(s) {
 		return nil
 	}
 	for _, p := range s.Diagnosis.Peers {
 		if p.StaleAddress {
-			notes = append(notes, fmt.Sprintf("server %d is reached at its address in /zookeeper/config, but zoo.cfg "+
+			notes = append(notes, fmt.Sprintf("server %d has responded at its address in /zookeeper/config, but zoo.cfg "+
 				"has another. If it has moved, correct that line, and wipe or disable its old host: after a restart, "+
 				"a copy that runs there can count as server %[1]d, which risks two leaders and lost writes.", p.ID))
 		}
