@@ -106,44 +106,56 @@ func TestBurstOnEqualDisksDropsNobody(t *testing.T) {
 	}
 }
 
-// One disk pauses, so that its next batch is as large as the backlog allows, and hangs within that.
+// hangingDisk makes one server's disk hang in its first write of at least minBytes. Smaller writes
+// are slow, so that the next batch is as large as the backlog allows.
+type hangingDisk struct {
+	minBytes int
+	victim   atomic.Int64   // its ID
+	hung     chan time.Time // when it began to hang
+	release  chan struct{}
+}
+
+func (d *hangingDisk) configure(c *quoll.Config) {
+	id := int64(c.MyID)
+	c.TickTime = 2 * time.Second
+	c.FS = pacedDisk{c.FS, func(bytes int) {
+		switch {
+		case d.victim.Load() != id:
+		case bytes < d.minBytes:
+			time.Sleep(400 * time.Millisecond)
+		default:
+			d.victim.Store(0)
+			d.hung <- time.Now()
+			<-d.release
+		}
+	}}
+}
+
+// arm selects the server. It must be called in the bubble, and the caller must close release.
+func (d *hangingDisk) arm(server int) {
+	d.hung, d.release = make(chan time.Time, 1), make(chan struct{})
+	d.victim.Store(int64(server + 1))
+}
+
 func TestDiskThatHangsInALargeBatchReleasesItsClients(t *testing.T) {
 	if testing.Short() {
 		t.Skip("writes hundreds of megabytes")
 	}
 	for _, role := range []string{"leader", "follower"} {
-		var victim atomic.Int64 // its ID
-		var hung chan time.Time
-		var release chan struct{}
-		adjust := func(c *quoll.Config) {
-			id := int64(c.MyID)
-			c.TickTime = 2 * time.Second
-			c.FS = pacedDisk{c.FS, func(bytes int) {
-				switch {
-				case victim.Load() != id:
-				case bytes < 28<<20:
-					time.Sleep(400 * time.Millisecond)
-				default:
-					victim.Store(0)
-					hung <- time.Now()
-					<-release
-				}
-			}}
-		}
-		inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
-			hung, release = make(chan time.Time, 1), make(chan struct{}) // channels of the bubble
-			defer close(release)
+		disk := hangingDisk{minBytes: 28 << 20}
+		inEnsemble(t, 3, 0, disk.configure, func(e *ensemble) {
 			e.settle()
 			slow, other := e.leader(), e.follower()
 			if role == "follower" {
 				slow, other = other, slow
 			}
 			idle := e.sessionOf(slow, time.Minute)
-			victim.Store(int64(slow + 1))
+			disk.arm(slow)
+			defer close(disk.release)
 			wait := e.burst(48, other)
 
 			closed := idle.untilClosed()
-			began := <-hung
+			began := <-disk.hung
 			require.WithinRange(t, closed, began.Add(3*time.Second), began.Add(5*time.Second), role)
 			wait()
 		})
@@ -155,30 +167,21 @@ func TestTimeForABatchIsLimited(t *testing.T) {
 	if testing.Short() {
 		t.Skip("writes hundreds of megabytes")
 	}
-	var victim atomic.Int64 // its ID
-	var hung chan time.Time
-	var release chan struct{}
+	var disk hangingDisk
 	adjust := func(c *quoll.Config) {
-		id := int64(c.MyID)
-		c.TickTime, c.MaxBuffer = 2*time.Second, 64<<20
-		c.FS = pacedDisk{c.FS, func(int) {
-			if victim.CompareAndSwap(id, 0) {
-				hung <- time.Now()
-				<-release
-			}
-		}}
+		disk.configure(c)
+		c.MaxBuffer = 64 << 20
 	}
 	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
-		hung, release = make(chan time.Time, 1), make(chan struct{}) // channels of the bubble
-		defer close(release)
 		e.settle()
 		slow := e.follower()
 		idle := e.sessionOf(slow, time.Minute)
-		victim.Store(int64(slow + 1))
+		disk.arm(slow)
+		defer close(disk.release)
 		e.sessionOf(e.leader(), time.Minute).requireOK(1, wire.OpSetData, setData("/", strings.Repeat("x", 50<<20), -1))
 
 		closed := idle.untilClosed()
-		began := <-hung
+		began := <-disk.hung
 		require.WithinRange(t, closed, began.Add(4500*time.Millisecond), began.Add(5*time.Second))
 	})
 }
