@@ -102,6 +102,13 @@ func (d *dialRace) attempt(ctx context.Context, address string) {
 		return
 	}
 
+	// The dial may have outlasted the retirement, which closes only the connections that it finds.
+	if r := e.addresses.route(d.ours.target); r.retired && address == r.fallback {
+		e.conns.drop(conn)
+		d.fail(address, errRetired)
+		return
+	}
+
 	select {
 	case d.turn <- struct{}{}:
 		release := sync.OnceFunc(func() { <-d.turn })

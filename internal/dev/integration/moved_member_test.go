@@ -1,12 +1,8 @@
 package integration
 
 import (
-	"context"
 	"fmt"
-	"net"
 	"slices"
-	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,7 +10,6 @@ import (
 
 	"quoll"
 	"quoll/log/vfs"
-	"quoll/transport"
 	"quoll/transport/client"
 	"quoll/transport/wire"
 )
@@ -77,40 +72,57 @@ func TestOldHostOfAMovedMemberCompletesNoQuorum(t *testing.T) {
 	}
 }
 
-// dialsToHost counts the dials to one host.
-type dialsToHost struct {
-	transport.Network
-	host  string
-	dials *atomic.Int32
+// requireNeverServes watches one server for ten seconds.
+func (e *ensemble) requireNeverServes(i int) {
+	for range 200 {
+		require.False(e.t, e.status(i).Serving, "%s is in a quorum", host(i))
+		time.Sleep(50 * time.Millisecond)
+	}
 }
 
-func (n dialsToHost) Dial(ctx context.Context, address string) (net.Conn, error) {
-	if strings.HasPrefix(address, n.host+":") {
-		n.dials.Add(1)
-	}
-	return n.Network.Dial(ctx, address)
-}
-
-// One connection to the old host is enough for an election, even without a partition. So the stale
-// server must know the stored membership's addresses before its first dial.
-func TestRestartedServerDoesNotDialTheOldHostOfAMovedMember(t *testing.T) {
-	var dials atomic.Int32
-	adjust := func(c *quoll.Config) {
-		configureMove(c)
-		if c.MyID == staleServer+1 {
-			c.Network = dialsToHost{c.Network, host(oldHost), &dials}
-		}
-	}
-	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
+// One connection to the old host is enough for an election, even without a partition.
+func TestRestartedServerDoesNotCountTheOldHostOfAMovedMember(t *testing.T) {
+	inEnsemble(t, 3, 0, configureMove, func(e *ensemble) {
 		e.moveAndBootOldHost(0)
-		require.Positive(t, dials.Swap(0), "the dials before the move")
-
 		for range 10 {
 			e.kill(staleServer)
 			e.start(staleServer)
-			time.Sleep(500 * time.Millisecond)
-			require.Zero(t, dials.Load())
+			e.requireNeverServes(oldHost)
+			require.True(t, e.status(staleServer).Serving)
+			require.False(t, e.peer(staleServer, oldHost).Election.Failing, "the leader has confirmed the new host")
 		}
 		e.requireNoLeaderWithOldHost()
 	})
+}
+
+// The member moves back while the stale server is down, whose file is then right, and its log wrong.
+func TestServerThatMissedAMoveBackDoesNotCountTheAbandonedHost(t *testing.T) {
+	for _, firstRuns := range []bool{true, false} {
+		inEnsemble(t, 3, 0, configureMove, func(e *ensemble) {
+			e.moveAndBootOldHost(0)
+			e.stop(staleServer)
+			e.stop(newHost)
+			e.kill(0) // so that it dials the address in its file again
+			e.start(0)
+			e.settle()
+			_, _, err := e.dial(client.Options{}, 0).Reconfig(e.ctx, joining("server.3=s3:2888:3888:participant;2181"))
+			require.NoError(t, err)
+			e.session(0).requireOK(1, wire.OpCreate, create("/lock", "", 0))
+
+			if !firstRuns {
+				e.stop(0)
+			}
+			e.start(newHost)
+			e.start(staleServer)
+			e.requireNeverServes(newHost)
+			if !firstRuns {
+				require.Equal(t, "two copies", e.peer(staleServer, oldHost).Election.Cause)
+				e.stop(newHost)
+				e.kill(staleServer)
+				e.start(staleServer)
+				e.settle()
+			}
+			e.session(staleServer).requireOK(1, wire.OpExists, plain("/lock"))
+		})
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"quoll/config"
@@ -34,7 +35,8 @@ type Options struct {
 	Fail  func(error)
 }
 
-// Tracker follows the membership of one server. Only the event loop calls its methods, except Run.
+// Tracker follows the membership of one server. Only the event loop calls its methods, except Run
+// and CaughtUp.
 type Tracker struct {
 	Options
 	replica *replica.Replica
@@ -47,6 +49,7 @@ type Tracker struct {
 	adopted   zab.Zxid // the last membership whose addresses were taken
 	committed zab.Zxid // the last one that was known to be committed
 	dialed    []config.ServerSpec
+	caughtUp  atomic.Bool
 
 	toSave     listWriter  // writes zoo.cfg
 	toRemember listWriter  // writes lastservers
@@ -144,8 +147,12 @@ func (t *Tracker) AfterTurn() {
 	if m.Since != t.committed && m.Since <= min(r.Tree().Applied(), r.Zab().LastDurable()) && r.Serving() {
 		t.committed = m.Since
 		t.commit(m)
+		t.caughtUp.Store(true)
 	}
 }
+
+// CaughtUp reports whether a leader has confirmed this server's membership since it started.
+func (t *Tracker) CaughtUp() bool { return t.caughtUp.Load() }
 
 // adopt starts to use the addresses of a membership as soon as it is in the log.
 func (t *Tracker) adopt(m *zab.Membership) {

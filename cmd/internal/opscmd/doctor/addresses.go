@@ -31,7 +31,7 @@ func staleLines(s *Server) (notes []string) {
 	for _, p := range s.Diagnosis.Peers {
 		if p.StaleAddress {
 			notes = append(notes, fmt.Sprintf("server %d has responded at its address in /zookeeper/config, but zoo.cfg "+
-				"has another. If it has moved, correct that line, and wipe or disable its old host: after a restart, "+
+				"has another. If it has moved, correct that line, and disable its old host: after a restart, "+
 				"a copy that runs there can count as server %[1]d, which risks two leaders and lost writes.", p.ID))
 		}
 	}

@@ -47,7 +47,7 @@ func TestStaleAddressNamesTheRisk(t *testing.T) {
 	require.NotRegexp(t, "expected|two leaders", Addresses(servers)[0])
 
 	servers[1].Diagnosis.Peers[1].StaleAddress = true
-	require.Regexp(t, "^s2: server 3 .* wipe or disable its old host.*two leaders", Addresses(servers)[0])
+	require.Regexp(t, "^s2: server 3 .* disable its old host.*two leaders", Addresses(servers)[0])
 	require.Empty(t, examineSample(servers), "a note leaves the exit code alone")
 
 	servers[1].Diagnosis.Peers[1].Election.State = fourletter.ChannelDown // as when the old host displaces the new

@@ -152,6 +152,7 @@ func TestStoppedServerIsOneFinding(t *testing.T) {
 func TestRefusalsAreNamed(t *testing.T) {
 	for cause, remedy := range map[string]string{
 		"expired certificate": "^renew", "wrong cluster": "quoll.clusterName", "authentication": "JAAS",
+		"two copies": "old host",
 	} {
 		s := connected(3, 0)
 		cut(s, cause, 1, 3)

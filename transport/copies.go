@@ -1,0 +1,103 @@
+package transport
+
+import (
+	"errors"
+	"fmt"
+	"net"
+
+	"quoll/zab"
+)
+
+// A primary address comes from the log, which is outdated if the member has moved back to its
+// fallback while this server was down. So if a copy of the member runs at each address, a server
+// that has not caught up cannot tell which is the old one, and uses neither.
+//
+// A server keeps only the newest election connection from each peer, and closes the previous one
+// before it echoes a heartbeat. Two addresses therefore lead to two processes exactly if a
+// connection to the first outlives an echo from the second.
+
+// copiesError is the error of a dial that has found a process at both addresses of a member.
+type copiesError struct{ route route }
+
+func (e copiesError) Error() string {
+	return fmt.Sprintf("a server %d runs both at %s and at %s, and either may be an old copy: "+
+		"stop the old one, correct zoo.cfg and restart this server", e.route.member.ID, e.route.primary, e.route.fallback)
+}
+
+// RefusalCause names the cause for the operators' tools.
+func (copiesError) RefusalCause() string { return "two copies" }
+
+// copyCheck dials the election port of one member, unless two copies of it are running.
+type copyCheck struct {
+	mesh   *Mesh
+	server zab.ServerID
+	done   bool // there was no second copy; a dead fallback must not delay every dial
+}
+
+// connect is endpoint.connect with that check.
+func (c *copyCheck) connect() (net.Conn, version, error) {
+	m, r := c.mesh, c.mesh.addresses.route(c.server)
+	witness := c.dialFallback(r)
+	if witness == nil {
+		c.done = true
+		return m.connect(m.ctx, c.server)
+	}
+	defer m.conns.drop(witness)
+
+	began := now()
+	conn, v, err := m.connect(m.ctx, c.server)
+	if err != nil || m.conns.snapshot()[conn].dialed == r.fallback {
+		return conn, v, err // the primary has not responded, but may at the next dial
+	}
+
+	err = m.echo(conn)
+	m.conns.drop(conn) // echo may have consumed other frames
+	switch {
+	case err != nil:
+		return nil, 0, err
+	case m.echo(witness) == nil:
+		return nil, 0, copiesError{r}
+	case now().Sub(began) >= m.idleTimeout(): // a copy would have closed the witness too
+		return nil, 0, fmt.Errorf("timed out while checking that %s and %s are one server", r.primary, r.fallback)
+	}
+
+	c.done = true
+	return m.connect(m.ctx, c.server)
+}
+
+// dialFallback returns a connection that the process at the fallback has echoed on. It returns nil
+// if none responds, or if no check is needed. The connection carries no notifications, so it is
+// exempt from the fallback's retirement.
+func (c *copyCheck) dialFallback(r route) net.Conn {
+	m := c.mesh
+	if c.done || r.fallback == "" || m.caughtUp == nil || m.caughtUp() {
+		return nil
+	}
+	conn, _, err := m.dialAt(m.ctx, m.identity.hello(c.server, m.channel.newest()), r.fallback)
+	if err != nil {
+		return nil
+	}
+	if !m.conns.add(conn, farEnd{}) || m.echo(conn) != nil {
+		m.conns.drop(conn)
+		return nil
+	}
+	return conn
+}
+
+// echo sends a heartbeat on a dialed connection, and discards all frames up to its echo.
+func (m *Mesh) echo(conn net.Conn) error {
+	if err := writeWithin(conn, m.heartbeatFrame, m.idleTimeout()); err != nil {
+		return err
+	}
+	echoed := errors.New("echoed")
+	err := m.readFrames(conn, func(kind uint8, _ int, _ *decoder) error {
+		if kind == kindHeartbeat {
+			return echoed
+		}
+		return nil
+	})
+	if errors.Is(err, echoed) {
+		return nil
+	}
+	return err
+}
