@@ -21,11 +21,17 @@ type copiesError struct{ route route }
 
 func (e copiesError) Error() string {
 	return fmt.Sprintf("a server %d runs both at %s and at %s, and either may be an old copy: "+
-		"stop the old one, correct zoo.cfg and restart this server", e.route.member.ID, e.route.primary, e.route.fallback)
+		"stop the old one, check zoo.cfg and restart this server", e.route.member.ID, e.route.primary, e.route.fallback)
 }
 
 // RefusalCause names the cause for the operators' tools.
 func (copiesError) RefusalCause() string { return "two copies" }
+
+// hasCopies reports whether the last dial has found two copies of a member.
+func (m *Mesh) hasCopies(id zab.ServerID) bool {
+	s := m.table.Status(id)
+	return s.Failing && errors.As(s.Err, new(copiesError))
+}
 
 // copyCheck dials the election port of one member, unless two copies of it are running.
 type copyCheck struct {

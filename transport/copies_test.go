@@ -52,6 +52,7 @@ func TestNeitherOfTwoCopiesIsUsedUntilTheDoubtEnds(t *testing.T) {
 			require.Zero(t, two.journal.count("election connection up"))
 			require.ErrorContains(t, two.Status(1).Err, "runs both at h1:3888 and at other:3888")
 			require.InDelta(t, 2*60, dials.Load(), 4, "each address is dialed once a second")
+			require.Less(t, two.journal.count("inbound election connection closed"), 3)
 
 			if end == "caught up" {
 				caughtUp.Store(true)
@@ -64,6 +65,7 @@ func TestNeitherOfTwoCopiesIsUsedUntilTheDoubtEnds(t *testing.T) {
 			one.stop(t)
 			elapse(time.Minute)
 			require.Equal(t, 1, two.journal.count("election connection up"), "the fallback is retired")
+			require.ErrorContains(t, two.Status(1).Err, "configured address other:3888, restart this server")
 		})
 	}
 }

@@ -31,8 +31,9 @@ func staleLines(s *Server) (notes []string) {
 	for _, p := range s.Diagnosis.Peers {
 		if p.StaleAddress {
 			notes = append(notes, fmt.Sprintf("server %d has responded at its address in /zookeeper/config, but zoo.cfg "+
-				"has another. If it has moved, correct that line, and disable its old host: after a restart, "+
-				"a copy that runs there can count as server %[1]d, which risks two leaders and lost writes.", p.ID))
+				"has another. If that line is outdated, correct it, and disable its old host: after a restart, "+
+				"a copy that runs there can count as server %[1]d, which risks two leaders and lost writes. "+
+				"If the line is right, restart this server.", p.ID))
 		}
 	}
 	return notes

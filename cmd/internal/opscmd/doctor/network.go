@@ -49,7 +49,7 @@ var refusalRemedies = map[string]string{
 	"authentication":      "correct the JAAS files or the quorum.auth settings; the rejecting server's log has details.",
 	"wrong server":        "make the server.N lines and each server's myid agree.",
 	"duplicate id":        "give each server its own myid.",
-	"two copies":          "stop the server on the old host; then correct its line in zoo.cfg and restart.",
+	"two copies":          "disable the old host, unless another ensemble uses it; then check zoo.cfg and restart.",
 	"unknown id":          "give all servers the same server.N lines.",
 	"membership mismatch": "give all servers the same server.N, group.N and weight.N lines.",
 	"wrong port":          "correct the order of the ports in the server.N lines: the peer port comes first, then the election port.",
