@@ -1,9 +1,11 @@
 package transport
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 
 	"quoll/zab"
 )
@@ -21,7 +23,8 @@ type copiesError struct{ route route }
 
 func (e copiesError) Error() string {
 	return fmt.Sprintf("a server %d runs both at %s and at %s, and either may be an old copy: "+
-		"stop the old one, check zoo.cfg and restart this server", e.route.member.ID, e.route.primary, e.route.fallback)
+		"disable the old host, unless another ensemble uses it; then check zoo.cfg and restart this server",
+		e.route.member.ID, e.route.primary, e.route.fallback)
 }
 
 // RefusalCause names the cause for the operators' tools.
@@ -49,8 +52,9 @@ func (c *copyCheck) connect() (net.Conn, version, error) {
 		return m.connect(m.ctx, c.server)
 	}
 	defer m.conns.drop(witness)
+	stopKeepAlive := m.keepAlive(witness) // on a slow link, the next dial outlasts the idle timeout
+	defer stopKeepAlive()
 
-	began := now()
 	conn, v, err := m.connect(m.ctx, c.server)
 	if err != nil || m.conns.snapshot()[conn].dialed == r.fallback {
 		return conn, v, err // the primary has not responded, but may at the next dial
@@ -58,13 +62,11 @@ func (c *copyCheck) connect() (net.Conn, version, error) {
 
 	err = m.echo(conn)
 	m.conns.drop(conn) // echo may have consumed other frames
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, 0, err
-	case m.echo(witness) == nil:
+	}
+	if alive := stopKeepAlive(); alive && m.echo(witness) == nil {
 		return nil, 0, copiesError{r}
-	case now().Sub(began) >= m.idleTimeout(): // a copy would have closed the witness too
-		return nil, 0, fmt.Errorf("timed out while checking that %s and %s are one server", r.primary, r.fallback)
 	}
 
 	c.done = true
@@ -88,6 +90,24 @@ func (c *copyCheck) dialFallback(r route) net.Conn {
 		return nil
 	}
 	return conn
+}
+
+// keepAlive sends heartbeats on a dialed connection until stop is called, which reports whether all
+// of them were echoed.
+func (m *Mesh) keepAlive(conn net.Conn) (stop func() bool) {
+	ctx, cancel := context.WithCancel(m.ctx)
+	alive := make(chan bool, 1)
+	go func() {
+		var err error
+		for err == nil && sleep(ctx, m.heartbeat) {
+			err = m.echo(conn)
+		}
+		alive <- err == nil
+	}()
+	return sync.OnceValue(func() bool {
+		cancel()
+		return <-alive
+	})
 }
 
 // echo sends a heartbeat on a dialed connection, and discards all frames up to its echo.

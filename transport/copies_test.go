@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -85,26 +86,51 @@ func TestCopyThatStartsLaterAtThePrimaryIsNotUsed(t *testing.T) {
 	})
 }
 
-// The copy at the fallback closes a connection that has been idle for three seconds.
-func TestSlowPrimaryDoesNotHideACopy(t *testing.T) {
-	for delay, want := range map[time.Duration]string{2900: "runs both", 3100: "timed out"} {
-		synctest.Test(t, func(t *testing.T) {
-			m := memnet.New()
-			otherCopy(t, m)
-			vote(t, m.Host("h1"), 1, nil)
-			var slow atomic.Bool
-			two, _ := restarted(t, hookedDials{m.Host("h2"), func(address string) string {
-				if slow.Load() && strings.HasPrefix(address, "h1") {
-					time.Sleep(delay * time.Millisecond)
+// slowLink delays each dial, and then the first message, as the round trips of a login would.
+type slowLink struct {
+	transport.Network
+	delay time.Duration
+}
+
+func (n slowLink) Dial(ctx context.Context, address string) (net.Conn, error) {
+	time.Sleep(n.delay)
+	conn, err := n.Network.Dial(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	return &slowHello{conn, sync.OnceFunc(func() { time.Sleep(n.delay) })}, nil
+}
+
+type slowHello struct {
+	net.Conn
+	wait func()
+}
+
+func (c *slowHello) Write(b []byte) (int, error) {
+	c.wait()
+	return c.Conn.Write(b)
+}
+
+// The check holds one connection while it opens another, which may take longer than the idle
+// timeout of three seconds.
+func TestSlowLinkChangesNoVerdict(t *testing.T) {
+	for _, delay := range []time.Duration{1400 * time.Millisecond, 1900 * time.Millisecond} {
+		for fallback, copied := range map[string]bool{"other": true, "h1": false} {
+			synctest.Test(t, func(t *testing.T) {
+				m := memnet.New()
+				otherCopy(t, m)
+				vote(t, m.Host("h1"), 1, nil)
+				resolver := hookedDials{m.Host("h2"), strings.NewReplacer("other", fallback).Replace}
+				two, _ := restarted(t, slowLink{resolver, delay})
+				elapse(time.Minute)
+				if copied {
+					require.Zero(t, two.journal.count("election connection up"))
+					require.ErrorContains(t, two.Status(1).Err, "runs both")
+				} else {
+					require.True(t, two.sees(1), "with a delay of %v: %v", delay, two.Status(1).Err)
 				}
-				return address
-			}})
-			synctest.Wait()
-			slow.Store(true)
-			elapse(time.Minute)
-			require.Zero(t, two.journal.count("election connection up"))
-			require.ErrorContains(t, two.Status(1).Err, want)
-		})
+			})
+		}
 	}
 }
 

@@ -29,7 +29,8 @@ func staleLines(s *Server) (notes []string) {
 		return nil
 	}
 	for _, p := range s.Diagnosis.Peers {
-		if p.StaleAddress {
+		// With two copies, the membership's address may be the old one; their finding has the remedy.
+		if p.StaleAddress && p.Election.Cause != causeTwoCopies {
 			notes = append(notes, fmt.Sprintf("server %d has responded at its address in /zookeeper/config, but zoo.cfg "+
 				"has another. If that line is outdated, correct it, and disable its old host: after a restart, "+
 				"a copy that runs there can count as server %[1]d, which risks two leaders and lost writes. "+

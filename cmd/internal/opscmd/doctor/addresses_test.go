@@ -52,6 +52,9 @@ func TestStaleAddressNamesTheRisk(t *testing.T) {
 
 	servers[1].Diagnosis.Peers[1].Election.State = fourletter.ChannelDown // as when the old host displaces the new
 	require.Len(t, Addresses(servers), 1)
+
+	servers[1].Diagnosis.Peers[1].Election.Cause = "two copies"
+	require.Empty(t, Addresses(servers), "either address may be the old one")
 }
 
 func TestOldHostIsNotToBeStarted(t *testing.T) {

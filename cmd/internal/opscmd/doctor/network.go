@@ -41,6 +41,9 @@ func (f brokenLink) String() string {
 		f.from.Diagnosis.ID, port, f.to, f.channel.LastError())
 }
 
+// causeTwoCopies means that different processes respond at the two addresses of a member.
+const causeTwoCopies = "two copies"
+
 // refusalRemedies holds the causes that prove that the network works, and how to fix each.
 var refusalRemedies = map[string]string{
 	"expired certificate": "renew the quorum certificates, which the servers reload by themselves, and check the clocks.",
@@ -49,7 +52,7 @@ var refusalRemedies = map[string]string{
 	"authentication":      "correct the JAAS files or the quorum.auth settings; the rejecting server's log has details.",
 	"wrong server":        "make the server.N lines and each server's myid agree.",
 	"duplicate id":        "give each server its own myid.",
-	"two copies":          "disable the old host, unless another ensemble uses it; then check zoo.cfg and restart.",
+	causeTwoCopies:        "disable the old host, unless another ensemble uses it; then check zoo.cfg and restart.",
 	"unknown id":          "give all servers the same server.N lines.",
 	"membership mismatch": "give all servers the same server.N, group.N and weight.N lines.",
 	"wrong port":          "correct the order of the ports in the server.N lines: the peer port comes first, then the election port.",
