@@ -115,6 +115,7 @@ func TestReleasedRecovery(t *testing.T) {
 		"v0.6.0": "0001-20270101T211701Z-replaced-a114ceb18944eb5b-0x10000000032",
 		"v0.7.0": "0001-20270102T105256Z-replaced-a114ceb1591c1843-0x10000000032",
 		"v0.8.0": "0001-20270103T102805Z-replaced-a114ceb1e2eb0769-0x10000000032",
+		"v0.9.0": "0001-20270104T093435Z-replaced-a114ceb1710e696f-0x10000000032",
 	} {
 		top := unpack(t, release)
 		want := clitest.ReadFile(t, top, "member.tree")
