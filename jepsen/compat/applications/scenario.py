@@ -92,7 +92,7 @@ def scenario(ensemble, app, moves):
 
 def main(name, quoll, zookeeper_jars=None):
     began = time.monotonic()
-    subprocess.check_call(["ip", "link", "set", "lo", "up"])
+    subprocess.check_call(["ip", "link", "set", "lo", "up", "mtu", "1500"])  # Ethernet's packet size
     write_file("hosts", f"127.0.0.1 localhost {socket.gethostname()}\n")
 
     ensemble = Ensemble(quoll)
