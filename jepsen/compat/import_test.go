@@ -214,7 +214,7 @@ func (h *history) write(addrs []string, kill func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var writers sync.WaitGroup
 	for range 2 + h.IntN(6) {
-		w := writer{Rand: rand.New(rand.NewPCG(h.Uint64(), 0)), addrs: addrs, types: h.version >= "3.5"}
+		w := writer{Rand: rand.New(rand.NewPCG(h.Uint64(), 0)), addrs: addrs, types: !olderThan(h.version, 3, 5)}
 		writers.Go(func() { w.run(ctx) })
 	}
 	time.Sleep(time.Duration(20+h.IntN(*most)) * time.Millisecond) // the moment is meant to be any
@@ -429,7 +429,7 @@ func (h *history) judge(t *testing.T, want, got map[string]shownZnode, context s
 		switch {
 		case ok && w.Broken:
 			broken = append(broken, p)
-		case p == "/zookeeper/config", p == "/zookeeper" && h.version < "3.5": // where there was no list
+		case p == "/zookeeper/config", p == "/zookeeper" && olderThan(h.version, 3, 5): // where there was no list
 		case !ok:
 			fault("%s is missing", p)
 		case fmt.Sprintf("%#v", w) != fmt.Sprintf("%#v", g):

@@ -388,7 +388,7 @@ func (m *migration) checkWorkloads() (operations int) {
 		require.NoError(m.t, run.Survey(m.ctx, patiently))
 		out := run.Outcome()
 		r := campaign.Record{Target: "zookeeper", Workload: name, Clients: workloadClients, History: out.History, Faults: out.Faults}
-		if m.version < "3.9" { // these checks need the zxid in each event, which older servers omit
+		if olderThan(m.version, 3, 9) { // these checks need the zxid in each event, which older servers omit
 			require.NoError(m.t, r.Select([]string{"-C-WATCH2", "-C-WATCH3"}))
 		}
 		verdicts, violations := r.Judge(patiently)
