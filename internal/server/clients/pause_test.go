@@ -95,6 +95,10 @@ func TestInputThatWaitedDuringAPauseIsReported(t *testing.T) {
 			r.m.gate.Set(false) // holds the reader until the end of the next turn
 			c.send(c.request(wire.OpPing, nil))
 		}, true},
+		"read ahead": {func(r *rig, _ *client, k *socket) {
+			k.ahead.queue = &aheadQueue{mem: &r.m.mem}
+			k.ahead.charge(1)
+		}, true},
 		"from a client that does not read": {func(_ *rig, _ *client, k *socket) {
 			k.raw = unread
 			k.writeStall.Store(1)
