@@ -38,7 +38,8 @@ func TestMain(m *testing.M) {
 		os.Exit(enterSandbox())
 	}
 	must(syscall.Mount("tmpfs", work, "tmpfs", 0, "mode=755"))
-	must(run("sh", "-ec", "ip link set lo up; ip link add pods up type bridge; ip link set pods address 02:00:00:00:00:01; ip addr add "+gateway+"/16 dev pods"))
+	must(run("sh", "-ec", "ip link set lo up mtu 1500; ip link add pods up type bridge; "+
+		"ip link set pods address 02:00:00:00:00:01; ip addr add "+gateway+"/16 dev pods"))
 	startAPIServer()
 	if flag.Parse(); !testing.Short() {
 		startNodes()

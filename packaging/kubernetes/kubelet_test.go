@@ -80,7 +80,8 @@ func (p *pod) live(ctx context.Context) {
 	p.pause.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWUTS}
 	must(p.pause.Start())
 	must(run("sh", "-ec", fmt.Sprintf(`ip link add pod%d master pods up type veth peer name eth0 netns %d
-		nsenter -t %[2]d -n -u sh -ec 'hostname %s; ip link set lo up; ip link set eth0 up; ip addr add %s/16 dev eth0'`,
+		nsenter -t %[2]d -n -u sh -ec 'hostname %s; ip link set lo up mtu 1500; ip link set eth0 up
+			ip addr add %s/16 dev eth0'`,
 		p.number, p.pause.Process.Pid, p.Name, p.ip)))
 	for _, c := range slices.Concat(p.Spec.InitContainers, p.Spec.Containers) {
 		p.mount(&c)

@@ -48,7 +48,7 @@ func configure(t *testing.T, namespace string, commands ...string) {
 func newNetwork(t *testing.T, shared bool, hosts ...string) *network {
 	n := &network{hostsFile: "127.0.0.1 localhost\n", namespaces: map[string]string{}}
 	hub := newNamespace(t)
-	configure(t, hub, "link set lo up", "link add name hub up type bridge")
+	configure(t, hub, "link set lo up mtu 1500", "link add name hub up type bridge")
 	// Some deployments listen on ports such as 42888, which an outgoing connection must not take.
 	shell(t, "", `nsenter -t "$1" -n sh -c 'echo 49152 60999 >/proc/sys/net/ipv4/ip_local_port_range'`, hub)
 	for i, host := range hosts {
@@ -59,7 +59,7 @@ func newNetwork(t *testing.T, shared bool, hosts ...string) *network {
 			own := newNamespace(t)
 			n.namespaces[host] = own
 			configure(t, hub, fmt.Sprintf("link add name port%d up master hub type veth peer name eth0 netns %s", i, own))
-			configure(t, own, "link set lo up", "address add "+address+"/24 dev eth0", "link set eth0 up")
+			configure(t, own, "link set lo up mtu 1500", "address add "+address+"/24 dev eth0", "link set eth0 up")
 		}
 		n.hostsFile += address + " " + host + "\n"
 	}

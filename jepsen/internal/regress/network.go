@@ -108,7 +108,7 @@ func (r *router) join(machine int) (err error) {
 	}
 	r.tuns[machine] = os.NewFile(uintptr(fd), "tun")
 	cmd := exec.Command("ip", "-batch", "-")
-	cmd.Stdin = strings.NewReader("link set lo up\nlink set wan up mtu 1500 txqueuelen 20000\n" +
+	cmd.Stdin = strings.NewReader("link set lo up mtu 1500\nlink set wan up mtu 1500 txqueuelen 20000\n" +
 		"addr add " + address(machine) + "/32 dev wan\nroute add 10.0.0.0/24 dev wan congctl cubic\n")
 	if out, failed := cmd.CombinedOutput(); failed != nil {
 		return fmt.Errorf("ip: %w: %s", failed, out)
