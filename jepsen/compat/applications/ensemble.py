@@ -9,10 +9,16 @@ from support import SESSION_MS, TIMEOUT, WORK, Process, expect, wait_for, write_
 class Ensemble:
     IDS = (1, 2, 3)
     ports = {i: 2180 + i for i in IDS}
-    hosts = ",".join(f"127.0.0.1:{port}" for port in ports.values())
+    election_ports = {i: 2380 + i for i in IDS}
 
-    def __init__(self, quoll):
+    def __init__(self, quoll, security):
+        """security is None for an ensemble without TLS and authentication."""
         self.quoll = quoll
+        self.security = security
+        self.properties = security.kerberos_properties() if security else []
+        self.command_flags = security.command_flags() if security else []
+        host = "localhost" if security else "127.0.0.1"  # as in the servers' Kerberos principal
+        self.hosts = ",".join(f"{host}:{port}" for port in self.ports.values())
         self.running = {}
         for i in self.IDS:
             self.configure("quoll", i)
@@ -26,9 +32,9 @@ class Ensemble:
             "syncLimit": 5,
             "maxSessionTimeout": max(SESSION_MS, 40000),  # the default, unless SESSION needs more
             "dataDir": WORK / f"{system}{i}",
-            "clientPort": self.ports[i],
+            **(self.security.server_settings(self.ports[i]) if self.security else {"clientPort": self.ports[i]}),
             "4lw.commands.whitelist": "*",
-            **{f"server.{j}": f"127.0.0.1:{2280 + j}:{2380 + j}" for j in self.IDS},
+            **{f"server.{j}": f"127.0.0.1:{2280 + j}:{self.election_ports[j]}" for j in self.IDS},
         })
 
     def bootstrap(self):
@@ -37,7 +43,7 @@ class Ensemble:
         self.start(*self.IDS)
 
     def launch(self, i):
-        return Process(f"quoll{i}", self.quoll, "serve", f"quoll{i}.cfg")
+        return Process(f"quoll{i}", self.quoll, "serve", *self.properties, f"quoll{i}.cfg")
 
     def start(self, *ids):
         for i in ids:
@@ -73,10 +79,14 @@ class Ensemble:
         """Sends a four-letter word to all running servers, and returns (ID, match) pairs."""
         found = []
         for i in self.running:
-            with socket.create_connection(("127.0.0.1", self.ports[i]), TIMEOUT) as conn:
+            with self.connect(i) as conn:
                 conn.sendall(word.encode())
                 found += [(i, match) for match in re.findall(pattern, conn.makefile().read())]
         return found
+
+    def connect(self, i):
+        conn = socket.create_connection(("127.0.0.1", self.ports[i]), TIMEOUT)
+        return self.security.wrap(conn, self.security.certificate) if self.security else conn
 
     def get(self, path):
         return self.command("get", path)
@@ -85,5 +95,5 @@ class Ensemble:
         return self.command("ls", path).split()
 
     def command(self, *args):
-        return subprocess.check_output([self.quoll, *args, "--server", self.hosts],
+        return subprocess.check_output([self.quoll, *args, "--server", self.hosts, *self.command_flags],
                                        stderr=subprocess.DEVNULL, errors="replace")

@@ -33,7 +33,7 @@ class Migration:
         yield "move back, all hosts at once"
 
         self.move_all_at_once(self.move_in)
-        self.quoll("status", "--server", self.ensemble.hosts)
+        self.check_status()
         for i in self.ensemble.IDS:
             self.quoll("migrate", "finish", f"quoll{i}.cfg")
         yield "move in, all hosts at once, and finish"
@@ -41,12 +41,15 @@ class Migration:
     def check(self):
         self.check_replicas()
         for i in self.ensemble.IDS:
-            report = self.quoll("migrate", "check", f"zookeeper{i}.cfg", f"quoll{i}.cfg")
+            report = self.quoll("migrate", "check", *self.ensemble.properties, f"zookeeper{i}.cfg", f"quoll{i}.cfg")
             expect(f"the voters of host {i}", report.logged(r"ok +voters: (.*)"), ["server.1 server.2 server.3"])
+
+    def check_status(self):
+        self.quoll("status", "--server", self.ensemble.hosts, *self.ensemble.command_flags)
 
     def check_replicas(self):
         """Runs doctor, but ignores its other findings, which a busy machine can cause."""
-        command = [self.ensemble.quoll, "doctor", self.ensemble.hosts, "--json"]
+        command = [self.ensemble.quoll, "doctor", self.ensemble.hosts, "--json", *self.ensemble.command_flags]
         with (WORK / "doctor.log").open("a") as log:
             output = subprocess.run(command, stdout=subprocess.PIPE, stderr=log, text=True).stdout
             log.write(output)
@@ -72,7 +75,7 @@ class Migration:
 
         quolls[last] = self.move_in(last, zookeepers.pop(last))
         self.ensemble.leader()
-        self.quoll("status", "--server", self.ensemble.hosts)
+        self.check_status()
         self.check_replicas()
         yield "move in, the last host"
 
@@ -101,8 +104,8 @@ class Migration:
 
     def launch_zookeeper(self, i):
         return Process(f"zookeeper{i}", "java", "-Xmx200m", *JVM_FLAGS, "-Dzookeeper.admin.enableServer=false",
-                       "-cp", f"{self.jars}/*", "org.apache.zookeeper.server.quorum.QuorumPeerMain",
-                       WORK / f"zookeeper{i}.cfg")
+                       *self.ensemble.properties, "-cp", f"{self.jars}/*",
+                       "org.apache.zookeeper.server.quorum.QuorumPeerMain", WORK / f"zookeeper{i}.cfg")
 
     def quoll(self, command, *args):
         """Runs a command that must succeed."""

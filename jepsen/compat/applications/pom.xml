@@ -27,6 +27,9 @@
       <dependencies>
         <dependency><groupId>org.apache.hbase</groupId>
           <artifactId>hbase-server</artifactId><version>2.6.4</version></dependency>
+        <!-- Hadoop's older netty-all would shadow the Netty that ZooKeeper's client needs for TLS. -->
+        <dependency><groupId>io.netty</groupId>
+          <artifactId>netty-all</artifactId><version>4.1.105.Final</version></dependency>
       </dependencies>
     </profile>
     <profile><id>hdfs</id>

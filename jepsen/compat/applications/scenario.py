@@ -8,9 +8,16 @@ import threading
 import time
 from pathlib import Path
 
+from enforcement import check_enforcement
 from ensemble import Ensemble
 from migration import Migration
-from support import expect, wait_for, write_file
+from security import Security
+from support import SESSION_MS, expect, wait_for, write_file
+
+BATCH = 5  # the operations that show progress
+
+# A client that overlooks a response finds it at its next ping, a third of a session timeout later.
+STALL_SECONDS = SESSION_MS / 1000 / 4
 
 
 class Workload(threading.Thread):
@@ -20,6 +27,7 @@ class Workload(threading.Thread):
         super().__init__(daemon=True)
         self.app = app
         self.completed = first
+        self.durations = []
         self.stopping = threading.Event()
         self.error = None
         self.start()
@@ -27,15 +35,24 @@ class Workload(threading.Thread):
     def run(self):
         try:
             while not self.stopping.wait(0.2):
+                began = time.monotonic()
                 self.app.operate(self.completed)
+                self.durations.append(time.monotonic() - began)
                 self.completed += 1
         except Exception as error:
             self.error = error
 
     def await_progress(self):
-        goal = self.completed + 5
+        goal = self.completed + BATCH
         wait_for("the workload progresses", lambda: self.completed >= goal or self.error)
         expect("the workload's error", self.error, None)
+
+    def check_stalls(self):
+        """Times a batch of operations. The application must be warm, and all servers running."""
+        self.await_progress()
+        if (slowest := max(self.durations[-BATCH:])) > STALL_SECONDS:
+            raise AssertionError(f"an operation stalled for {slowest:.1f} s without a fault, and the limit is "
+                                 f"{STALL_SECONDS:.1f} s; if the machine is busy, raise SESSION")
 
     def finish(self):
         """Stops, and checks that the application has every acknowledged write."""
@@ -53,6 +70,7 @@ def scenario(ensemble, app, moves):
     app.start()
     workload = Workload(app, 0)
     workload.await_progress()
+    workload.check_stalls()
     sessions = wait_for("the application has ephemeral znodes", ensemble.owners)
     yield "start"
 
@@ -80,8 +98,9 @@ def scenario(ensemble, app, moves):
         ensemble.start(server)
     app.coordinate(next(steps))
     await_recovery()
+    workload.check_stalls()
     workload.finish()
-    yield "rolling restart"
+    yield f"rolling restart; the slowest warm operation took {max(workload.durations[BATCH:]):.1f} s"
 
     app.fail_over()
     app.coordinate(next(steps))
@@ -89,13 +108,23 @@ def scenario(ensemble, app, moves):
     workload.finish()
     yield f"application failover, {workload.completed} operations in all"
 
+    if ensemble.security:
+        check_enforcement(ensemble, app)
+        yield "the servers require mutual TLS" + (" and SASL" if app.sasl_user else "")
 
-def main(name, quoll, zookeeper_jars=None):
+
+def main(name, quoll, mode, zookeeper_jars=None):
     began = time.monotonic()
     subprocess.check_call(["ip", "link", "set", "lo", "up", "mtu", "1500"])  # Ethernet's packet size
     write_file("hosts", f"127.0.0.1 localhost {socket.gethostname()}\n")
 
-    ensemble = Ensemble(quoll)
+    App = importlib.import_module(f"apps.{name}").App
+    security = Security(quoll, App.sasl_user) if mode == "secure" else None
+    ensemble = Ensemble(quoll, security)
+    app = App(ensemble)
+    if security:
+        app.secure(security)
+
     if zookeeper_jars:
         migration = Migration(ensemble, Path(zookeeper_jars))
         migration.start_zookeeper()
@@ -104,7 +133,7 @@ def main(name, quoll, zookeeper_jars=None):
         ensemble.bootstrap()
         moves = []
 
-    for step in scenario(ensemble, importlib.import_module(f"apps.{name}").App(ensemble), moves):
+    for step in scenario(ensemble, app, moves):
         print(f"{name}: {time.monotonic() - began:3.0f} s: passed: {step}", flush=True)
 
 

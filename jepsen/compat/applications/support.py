@@ -34,8 +34,19 @@ class Application(abc.ABC):
     # In a data store, a method that returns the numbers that operate has written.
     stored = None
 
+    # In a secure run, the name in its Kerberos principal, or None if it does not support SASL.
+    sasl_user = "app"
+
+    # In a secure run, a znode whose ACL it restricts to sasl_user, if it sets such ACLs.
+    protected = None
+
     def __init__(self, ensemble):
         self.ensemble = ensemble
+        self.settings = {}  # what secure adds to the application's configuration
+
+    def secure(self, security):
+        """Precedes start in a secure run. By default, it configures ZooKeeper's client directly."""
+        Java.flags = security.tls_properties() + security.kerberos_properties()
 
     @abc.abstractmethod
     def start(self):
@@ -100,8 +111,11 @@ class Process(subprocess.Popen):
 
 
 class Java(Process):
+    flags = []  # added to every JVM of the application
+
     def __init__(self, name, *args):
-        super().__init__(name, "java", "-Xmx600m", *JVM_FLAGS, "-cp", f"{WORK}/classes:{WORK.parent}/jars/*", *args)
+        super().__init__(name, "java", "-Xmx600m", *JVM_FLAGS, *self.flags,
+                         "-cp", f"{WORK}/classes:{WORK.parent}/jars/*", *args)
 
 
 class Driver(Java):

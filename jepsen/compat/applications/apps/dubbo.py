@@ -3,8 +3,17 @@ from support import SESSION_MS, Application, Driver, Java, wait_for
 
 
 class App(Application):
+    protected = "/dubbo/mapping"
+    login = ""
+
+    def secure(self, security):
+        """With digest credentials, Dubbo restricts its znodes to their creator's identities."""
+        super().secure(security)
+        self.login = f"dubbo:{security.password}@"
+
     def start(self):
-        self.registry = f"zookeeper://{self.ensemble.hosts.replace(',', '?backup=', 1)}&session={SESSION_MS}"
+        hosts = self.ensemble.hosts.replace(",", "?backup=", 1)
+        self.registry = f"zookeeper://{self.login}{hosts}&session={SESSION_MS}"
         self.providers = {}
         self.add_provider("20880")
         self.driver = Driver("DubboNode", self.registry)

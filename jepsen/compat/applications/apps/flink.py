@@ -2,6 +2,7 @@
 import os
 import subprocess
 
+from security import NETTY_CLIENT
 from support import SESSION_MS, TIMEOUT, WORK, Application, Java, expect, wait_for, write_properties
 
 JOB_MANAGER = "org.apache.flink.runtime.entrypoint.StandaloneSessionClusterEntrypoint"
@@ -11,6 +12,21 @@ OUTPUT = WORK / "numbers"
 
 
 class App(Application):
+    protected = "/flink/default/leader/dispatcher/connection_info"
+
+    def secure(self, security):
+        """Flink logs in without a JAAS file. It relocates ZooKeeper's classes."""
+        Java.flags = [flag.replace(NETTY_CLIENT, f"org.apache.flink.shaded.zookeeper3.{NETTY_CLIENT}")
+                           for flag in security.tls_properties()]
+        Java.flags.append(f"-Djava.security.krb5.conf={os.environ['KRB5_CONFIG']}")
+        self.settings = {
+            "high-availability.zookeeper.client.acl": "creator",
+            "security.kerberos.login.contexts": "Client",
+            "security.kerberos.login.keytab": security.keytab,
+            "security.kerberos.login.principal": security.principal,
+            "security.kerberos.login.use-ticket-cache": "false",
+        }
+
     def start(self):
         write_properties("config.yaml", {
             "high-availability.type": "zookeeper",
@@ -31,6 +47,7 @@ class App(Application):
             **{f"taskmanager.memory.{key}": "64m" for key in """
                 task.heap.size task.off-heap.size framework.heap.size framework.off-heap.size managed.size
                 jvm-metaspace.size jvm-overhead.min jvm-overhead.max network.min network.max""".split()},
+            **self.settings,
         }, separator=": ")
         self.managers = [Java(f"jobmanager{i}", JOB_MANAGER, "--configDir", WORK) for i in (1, 2)]
         Java("taskmanager", TASK_MANAGER, "--configDir", WORK).await_log("Successful registration")

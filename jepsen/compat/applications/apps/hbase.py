@@ -6,6 +6,21 @@ ACTIVE = "Master has completed initialization"
 
 
 class App(Application):
+    protected = "/hbase/master"
+
+    def secure(self, security):
+        """HBase sets ACLs only if its own RPCs use Kerberos too."""
+        Java.flags = [*security.kerberos_properties(), "--add-exports=java.security.jgss/sun.security.krb5=ALL-UNNAMED"]
+        write_site("core", {"hadoop.security.authentication": "kerberos"})
+        self.settings = {
+            **security.client_settings("hbase.zookeeper.property."),
+            "hbase.security.authentication": "kerberos",
+            "hbase.master.kerberos.principal": security.principal,
+            "hbase.regionserver.kerberos.principal": security.principal,
+            "hbase.client.keytab.principal": security.principal,
+            **{f"hbase.{role}.keytab.file": security.keytab for role in ("master", "regionserver", "client")},
+        }
+
     def start(self):
         write_site("hbase", {
             "hbase.zookeeper.quorum": self.ensemble.hosts,
@@ -22,6 +37,7 @@ class App(Application):
             "hbase.unsafe.stream.capability.enforce": "false",
             "hbase.wal.provider": "filesystem",
             "fs.file.impl": "org.apache.hadoop.fs.RawLocalFileSystem",
+            **self.settings,
         })
         self.masters = [Java(f"master{i}", f"-Did={i}", f"{HBASE}.master.HMaster", "start") for i in (1, 2)]
         self.servers = [Java(f"region{i}", f"-Did={i}", f"{HBASE}.regionserver.HRegionServer", "start") for i in (3, 4)]

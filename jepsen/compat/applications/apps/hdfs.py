@@ -11,6 +11,16 @@ ZKFC = f"{HDFS}.tools.DFSZKFailoverController"
 
 
 class App(Application):
+    def secure(self, security):
+        Java.flags = security.kerberos_properties()
+        self.settings = {
+            "dfs.ha.zkfc.client.ssl.enabled": "true",
+            "hadoop.zk.ssl.keystore.location": security.keystore,
+            "hadoop.zk.ssl.keystore.password": security.password,
+            "hadoop.zk.ssl.truststore.location": security.truststore,
+            "hadoop.zk.ssl.truststore.password": security.password,
+        }
+
     def start(self):
         digest = base64.b64encode(hashlib.sha1(b"hdfs:test").digest()).decode()
         write_site("core", {"fs.defaultFS": "hdfs://c", "hadoop.tmp.dir": WORK / "node${id}"})
@@ -30,6 +40,7 @@ class App(Application):
             **{f"dfs.namenode.rpc-address.c.n{i}": f"127.0.0.1:802{i}" for i in (1, 2)},
             **{f"dfs.namenode.http-address.c.n{i}": f"127.0.0.1:987{i}" for i in (1, 2)},
             **{f"dfs.ha.zkfc.port.c.n{i}": f"801{i}" for i in (1, 2)},
+            **self.settings,
         })
         for directory in "edits", "classes/webapps/hdfs", "classes/webapps/datanode", "classes/webapps/static":
             (WORK / directory).mkdir(parents=True)

@@ -1,10 +1,25 @@
 """Kafka in ZooKeeper mode, under a chroot: two brokers and a replicated topic."""
 import json
 
+from security import NETTY_CLIENT
 from support import SESSION_MS, WORK, Application, Driver, Java, wait_for, write_properties
 
 
 class App(Application):
+    protected = "/kafka/controller"
+
+    def secure(self, security):
+        Java.flags = security.kerberos_properties()
+        self.settings = {
+            "zookeeper.set.acl": "true",
+            "zookeeper.clientCnxnSocket": NETTY_CLIENT,
+            "zookeeper.ssl.client.enable": "true",
+            "zookeeper.ssl.keystore.location": security.keystore,
+            "zookeeper.ssl.keystore.password": security.password,
+            "zookeeper.ssl.truststore.location": security.truststore,
+            "zookeeper.ssl.truststore.password": security.password,
+        }
+
     def start(self):
         self.brokers = {}
         for i in 1, 2:
@@ -15,6 +30,7 @@ class App(Application):
                 "auto.create.topics.enable": "false",
                 "zookeeper.connect": f"{self.ensemble.hosts}/kafka",
                 "zookeeper.session.timeout.ms": SESSION_MS,
+                **self.settings,
             })
             self.brokers[i] = Java(f"broker{i}", "kafka.Kafka", f"broker{i}.properties")
         for broker in self.brokers.values():

@@ -20,12 +20,20 @@ SCHEMA = """<schema name="numbers" version="1.6">
 
 
 class App(Application):
+    sasl_user = "solr"  # the user that SaslZkACLProvider names by default
+    protected = "/overseer_elect/leader"
+
+    def secure(self, security):
+        super().secure(security)
+        self.settings = {"zkACLProvider": "org.apache.solr.common.cloud.SaslZkACLProvider"}
+
     def start(self):
+        settings = "".join(f'<str name="{key}">{value}</str>' for key, value in self.settings.items())
         self.nodes = {}
         for port in 8981, 8982:
             write_file(f"solr{port}/solr.xml", f"""<solr><solrcloud>
               <str name="host">127.0.0.1</str><int name="hostPort">{port}</int><str name="hostContext">solr</str>
-              <int name="zkClientTimeout">{SESSION_MS}</int>
+              <int name="zkClientTimeout">{SESSION_MS}</int>{settings}
             </solrcloud></solr>""")
             self.nodes[port] = Java(f"solr{port}", "-Djetty.testMode=true", f"-DzkHost={self.ensemble.hosts}",
                                     "SolrNode", WORK / f"solr{port}", str(port))
