@@ -448,4 +448,14 @@ var own = []Mutant{
 		Edits: []Edit{{File: "internal/server/storage/snapshot_writer.go", Old: "await(ctx, view.Zxid())", New: "await(ctx, 0)"}},
 		Tests: "./internal/server/storage",
 	},
+	{
+		ID: "M181", Title: "a change of the voters overrides the right addresses in other servers' lists", Rules: "R12",
+		Edits: []Edit{{File: "internal/server/members/baseline.go", Old: "t.notes.Then = change"}},
+		Tests: "./cmd/internal/operator", Run: "CarelessAddresses",
+	},
+	{
+		ID: "M182", Title: "the old address of a moved member stays in use", Rules: "R14",
+		Edits: []Edit{{File: "transport/fallback.go", Old: "e.ports.retireFallback(r.member, race.conn)"}},
+		Tests: "./cmd/internal/operator", Run: "CarelessAddresses",
+	},
 }

@@ -34,6 +34,7 @@ type lab struct {
 	t     *testing.T
 	root  string
 	net   *memnet.Network
+	sites *sites // nil if each host has only its name, which always works
 	hosts []*host
 	began time.Time
 	// quickParser parses each command line with the grammar of its own command. Building that of
@@ -131,12 +132,18 @@ func (h *host) serverLine() string { return fmt.Sprintf("server.%d=%s:2888:3888"
 
 // Listen implements transport.Network.
 func (h *host) Listen(addr string) (net.Listener, error) {
+	if h.lab.sites != nil {
+		addr = h.lab.sites.local(h, addr)
+	}
 	return h.lab.net.Host(h.name).Listen(h.resolve(addr))
 }
 
 // Dial implements transport.Network.
 func (h *host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	time.Sleep(time.Millisecond)
+	if h.lab.sites != nil {
+		return h.lab.sites.dial(ctx, h, h.resolve(addr))
+	}
 	return h.lab.net.Host(h.name).Dial(ctx, h.resolve(addr))
 }
 
