@@ -19,19 +19,24 @@ import (
 // Connect opens a connection as a Client would, with TLS if configured. It is for programs that
 // speak the protocol themselves.
 func (o *Options) Connect(ctx context.Context, server string) (net.Conn, error) {
-	return o.open(ctx, server, server)
+	conn, err := o.dial(ctx, server)
+	if err != nil {
+		return nil, err
+	}
+	return o.secure(ctx, conn, server)
 }
 
-// open connects to addr, which is one of server's addresses. Certificates must name the server.
-func (o *Options) open(ctx context.Context, server, addr string) (conn net.Conn, err error) {
+func (o *Options) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if o.Dial != nil {
-		conn, err = o.Dial(ctx, addr)
-	} else {
-		conn, err = dns.Dial(ctx, new(net.Dialer), addr)
+		return o.Dial(ctx, addr)
 	}
+	return dns.Dial(ctx, new(net.Dialer), addr)
+}
+
+// secure adds TLS to conn if that is configured, and closes conn on failure. Certificates must name
+// the server, whichever of its addresses conn leads to.
+func (o *Options) secure(ctx context.Context, conn net.Conn, server string) (net.Conn, error) {
 	switch {
-	case err != nil:
-		return nil, err
 	case o.TLS != nil:
 		return o.TLS.Connect(ctx, conn, server)
 	case o.TLSConfig == nil:
@@ -42,8 +47,7 @@ func (o *Options) open(ctx context.Context, server, addr string) (conn net.Conn,
 		config.ServerName, _, _ = net.SplitHostPort(server)
 	}
 	secured := tls.Client(conn, config)
-	err = secured.HandshakeContext(ctx)
-	if err != nil {
+	if err := secured.HandshakeContext(ctx); err != nil {
 		conn.Close()
 		return nil, err
 	}
