@@ -128,7 +128,13 @@ func (s *server) send(slot int, requests []request) []shown {
 		out = append(out, s.frame(&requests[i])...)
 	}
 	c.pending = append(c.pending, requests...)
-	c.Write(out)
+	if requests[len(requests)-1].ends {
+		// ZooKeeper rejects an oversized frame by closing only its own direction, and reads no more.
+		// The write then blocks until we have seen that end and closed the connection.
+		go c.Write(out)
+	} else {
+		c.Write(out)
+	}
 	return s.settle(slot)[0]
 }
 
