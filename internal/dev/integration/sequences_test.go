@@ -51,7 +51,7 @@ func TestSequenceNumbersDoNotRunOutUnannounced(t *testing.T) {
 		e.session(0).requireOK(1, wire.OpCreate, create("/plain/n", "", 0))
 		require.Empty(t, take("/lock"))
 		require.NotContains(t, e.asks(0, "mntr"), "sequence_numbers_left")
-		require.Regexp(t, `WARN.*path=/lock\n`, take("/lock")[0])
+		require.Regexp(t, `WARN.*only if it is a lock or an election.*ClickHouse.*path=/lock\n`, take("/lock")[0])
 		require.Empty(t, take("/lock"))
 		require.Len(t, take("/spent"), 1)
 		require.InDelta(t, tenth-2, e.numbers(0)["quoll_sequence_numbers_left{/lock}"], 0)
