@@ -31,8 +31,21 @@ func metered(c *cli.Console, doing string, m *source.Meter, f func() error) erro
 	return showProgress(c.Err, doing, m, f)
 }
 
+const clearLine = "\r\x1b[K"
+
+// overProgress writes whole lines to a stream that may be showing the progress line, which they
+// replace.
+type overProgress struct{ w io.Writer }
+
+func (o overProgress) Write(line []byte) (int, error) {
+	if !isTerminal(o.w) {
+		return o.w.Write(line)
+	}
+	n, err := io.WriteString(o.w, clearLine+string(line))
+	return max(n-len(clearLine), 0), err
+}
+
 func showProgress(w io.Writer, doing string, m *source.Meter, f func() error) error {
-	const clearLine = "\r\x1b[K"
 	done := make(chan error)
 	go func() { done <- f() }()
 	ticker := time.NewTicker(progressEvery)

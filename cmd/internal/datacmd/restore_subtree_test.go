@@ -1,6 +1,7 @@
 package datacmd
 
 import (
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -118,4 +119,33 @@ func TestRestoreUnreadable(t *testing.T) {
 	s.Must("set /app/changed 2")
 	require.Contains(t, clitest.Invoke(t, "", "restore", backup, "--path", "/app", "--server", s.Server).Err,
 		"1 unchanged, 1 kept although they differ from the backup (see --overwrite), 3 kept without comparison")
+}
+
+func TestRestoreWarnsOfSequenceNumbersBeforeItWrites(t *testing.T) {
+	from, dir := standalone(t)
+	for _, line := range []string{"create /app", "create /app/busy", "create /app/quiet", "create -s /app/quiet/n-"} {
+		from.Must(line)
+	}
+	// Each load advances the counter by as much as it may.
+	for _, creates := range []int{100_000, 150_000} {
+		dump := `{"format":"quoll-dump","version":1,"root":"/app/busy"}` + "\n" +
+			fmt.Sprintf(`{"path":"/app/busy","cversion":%d}`, 2*creates) + "\n" + `{"znodes":1}` + "\n"
+		require.Zero(t, clitest.Invoke(t, dump, "load", "--overwrite", "--server", from.Server).Code)
+	}
+	to, _ := standalone(t)
+	restore := func(code int, flags ...string) {
+		t.Helper()
+		args := append([]string{"restore", dir, "--path", "/app", "--server", to.Server}, flags...)
+		r := clitest.Invoke(t, "", args...)
+		require.Equal(t, code, r.Code, r.Err)
+		require.Contains(t, r.Err, "sequence numbers may repeat: /app/busy continues at 0, but had reached 150000\n")
+		require.Equal(t, 1, strings.Count(r.Err, "continues at"), r.Err)
+	}
+
+	restore(0, "--dry-run")
+	to.Must("setAcl / world:anyone:ra") // the first write fails
+	restore(1)
+	require.Equal(t, "zookeeper\n", to.Must("ls /"))
+	to.Must("setAcl / world:anyone:cdrwa")
+	restore(0)
 }

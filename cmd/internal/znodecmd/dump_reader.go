@@ -116,7 +116,8 @@ func (d *dump) znode(z *cli.Znode) error {
 	case z.ACL != nil && len(z.ACL) == 0:
 		return fmt.Errorf("the ACL of %s is empty; it needs at least one entry", z.Path)
 	}
-	stored := tree.Znode{Path: []byte(z.Path), ACL: openACL, Creates: max((z.Cversion+z.NumChildren)/2, 0)}
+	creates := uint32(z.Cversion+z.NumChildren) / 2 // cversion also counts deletes, and wraps around
+	stored := tree.Znode{Path: []byte(z.Path), ACL: openACL, Creates: int32(creates)}
 	if z.Data != nil && z.Data.Text != nil {
 		stored.Data = []byte(*z.Data.Text)
 	} else if z.Data != nil {
