@@ -45,6 +45,45 @@ func (e *ensemble) numbers(i int) numbers {
 	return all
 }
 
+// A restart replays the log, whose transactions have been measured before.
+func TestReplayIsNotMeasured(t *testing.T) {
+	for _, size := range []int{1, 3} {
+		inEnsemble(t, size, 0, nil, func(e *ensemble) {
+			e.settle()
+			leader := 0 // a standalone server does not call itself one
+			if size > 1 {
+				leader = e.leader()
+			}
+			c := e.dial(client.Options{SessionTimeout: 2 * time.Second}, leader)
+			_, err := c.Create(e.ctx, "/app", nil, nil, persistent)
+			require.NoError(t, err)
+			c.Abandon()
+			e.await("an expired session", func() bool { return e.numbers(leader)["stale_sessions_expired"] == 1 })
+			e.converge()
+			for i := range size {
+				e.stop(i)
+			}
+			time.Sleep(time.Hour)
+			for i := range size {
+				e.start(i)
+			}
+			e.settle()
+			time.Sleep(time.Second) // each server publishes its counts with its next tick
+
+			for i := range size {
+				after := e.numbers(i)
+				for _, name := range []string{
+					"stale_sessions_expired", "propagation_latency_count", "commit_count", "learner_commit_received_count",
+				} {
+					require.Zero(t, after[name], "%s on server %d of %d", name, i, size)
+				}
+			}
+			e.dial(client.Options{}, 0)
+			e.await("a new measurement", func() bool { return e.numbers(0)["propagation_latency_count"] == 1 })
+		})
+	}
+}
+
 // Each number counts what its name says, on each server of an ensemble.
 func TestMetricsCount(t *testing.T) {
 	inEnsemble(t, 3, 1, nil, func(e *ensemble) {
