@@ -168,6 +168,11 @@ func TestEnvironmentFiles(t *testing.T) {
 		"if\u00a0[\u00a0a\u00a0=\u00a0a\u00a0];\u00a0then\n\u00a0\u00a0export\u00a0JVMFLAGS='-Xmx1g -Da=b'\nfi",
 		"A=1\n\ufeffJVMFLAGS='-Xmx1g \u200b-Da=\u2060b'",
 		"# A=\u201ca\u00a0-b\u201d\n[ -f \"${BASH_SOURCE%/*}/zoo.cfg\" ] && JVMFLAGS='-Xmx1g -Da=b'",
+		// A file that has to be rewritten still knows its own name.
+		"[ -f \"$(dirname \"${BASH_SOURCE[0]}\")/zoo.cfg\" ] && JVMFLAGS='-Xmx1g -Da=b' # note\u00a0: optional",
+		"[ -f \"${BASH_SOURCE%/*}/zoo.cfg\" ] && [ -f $BASH_SOURCE ] && JVMFLAGS='-Xmx1g -Da=b'\r\n",
+		"\ufeff[ \"${BASH_SOURCE[1]##*/}\" = zkEnv.sh ] && JVMFLAGS='-Xmx1g -Da=b'",
+		"BASH_SOURCE_DIR=b\r\nJVMFLAGS=\"-Xmx1g -Da=$BASH_SOURCE_DIR\"\r\n",
 	} {
 		write(text)
 		require.Contains(t, h.expect(0, "zkServer.sh print-cmd"), " -Xmx1g -Da=b ", "%q", text)
