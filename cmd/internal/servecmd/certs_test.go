@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
 	"quoll/secure"
 )
@@ -78,6 +79,61 @@ func TestCertificatesKeepTheirNames(t *testing.T) {
 	client, err := tls.LoadX509KeyPair(filepath.Join(dir, "client.pem"), filepath.Join(dir, "client.pem"))
 	require.NoError(t, err)
 	require.Equal(t, []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}, client.Leaf.ExtKeyUsage, "it cannot be a peer's")
+}
+
+func TestCertificatesForHostsAsZooCfgSpellsThem(t *testing.T) {
+	for _, c := range []struct{ given, names, address string }{
+		{"[fd77::2]", "fd77::2", "'[fd77::2]:2281'"},
+		{"fd77::2", "fd77::2", "'[fd77::2]:2281'"},
+		{"[fe80::2%eth0]", "fe80::2", "'[fe80::2]:2281'"},
+		{"zoo1,zoo2, [fd77::2],zoo1,", "zoo1 zoo2 fd77::2", "zoo1:2281"},
+		{"zoo_1,*.example.org", "zoo_1 *.example.org", "zoo_1:2281"},
+	} {
+		dir := t.TempDir()
+		r := clitest.Invoke(t, "", "certs", dir, c.given)
+		require.Zero(t, r.Code, r.Err)
+		require.Contains(t, r.Err, "certificates for "+c.names+" localhost ")
+		require.Equal(t, 2, strings.Count(r.Out, "-server "+c.address+" "), r.Out)
+		for name := range strings.FieldsSeq(c.names) {
+			require.NoError(t, serverCertificate(t, dir).VerifyHostname(name))
+		}
+	}
+}
+
+func serverCertificate(t *testing.T, dir string) *x509.Certificate {
+	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "server.pem"), filepath.Join(dir, "server.pem"))
+	require.NoError(t, err)
+	return pair.Leaf
+}
+
+// Earlier releases certified such names as they were given.
+func TestCertificatesWithMalformedNamesRenew(t *testing.T) {
+	dir := t.TempDir()
+	old := certsCmd{Days: 1, Dir: dir}
+	authority, err := old.authority(time.Now())
+	require.NoError(t, err)
+	names := []string{"[fd77::2]", "zoo1,zoo2", "10.0.0.1:2888:3888"}
+	server, err := authority.Issue("quoll server", names, time.Now(), time.Now().Add(time.Hour))
+	require.NoError(t, err)
+	require.NoError(t, old.writeIdentity("server", server, authority, "password"))
+
+	r := clitest.Invoke(t, "", "certs", dir)
+	require.Zero(t, r.Code, r.Err)
+	require.Equal(t, []string{"zoo1", "zoo2", "10.0.0.1:2888:3888", "localhost"}, serverCertificate(t, dir).DNSNames)
+	require.NoError(t, serverCertificate(t, dir).VerifyHostname("fd77::2"))
+}
+
+func TestCertificatesRefuseWhatIsNoHost(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "keys")
+	for _, given := range []string{
+		"10.0.0.1:2888:3888", "[fd77::2]:2181", "zoo1,zoo2:2181", "zoo1;2181", "server.1=zoo1", "zoo1|zoo2", "[fd77::2", "a b",
+	} {
+		r := clitest.Invoke(t, "", "certs", dir, given)
+		require.Equal(t, cli.ExitUsage, r.Code, given)
+		require.Contains(t, r.Err, "invalid host name")
+		require.NoDirExists(t, dir)
+	}
+	require.Contains(t, clitest.Invoke(t, "", "certs", dir, ",", "--replace").Err, "requires the new names")
 }
 
 func TestCertificatesRefused(t *testing.T) {
