@@ -258,6 +258,14 @@ func TestPlainManifest(t *testing.T) {
 	}
 	require.Contains(t, set.Template.Spec.Containers[0].Env, core.EnvVar{Name: "ZOO_SERVERS", Value: strings.Join(servers, " ")})
 
+	// It allows the same four-letter words as the chart, which are those that quoll doctor needs.
+	values, err := os.ReadFile(chart + "/values.yaml")
+	require.NoError(t, err)
+	_, words, _ := strings.Cut(string(values), "4lw.commands.whitelist: ")
+	words, _, _ = strings.Cut(words, "\n")
+	require.Contains(t, words, "mntr")
+	require.Contains(t, set.Template.Spec.Containers[0].Env, core.EnvVar{Name: "ZOO_4LW_COMMANDS_WHITELIST", Value: words})
+
 	// Validation finds a field that is misspelled, misplaced or of the wrong type.
 	for right, wrong := range map[string]string{
 		"podManagementPolicy": "podManagmentPolicy",
