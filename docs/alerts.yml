@@ -68,7 +68,7 @@ groups:
         expr: '(quoll_data_budget_bytes > bool 0) * quoll_data_bytes / (quoll_data_budget_bytes + 1) > 0.8'
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: '{{ $labels.instance }}: The data is above 80% of its budget. Delete znodes or add memory before writes fail.'}
+        annotations: {summary: '{{ $labels.instance }}: The data is above 80% of its budget. Delete unneeded znodes or add memory before writes fail.'}
       - alert: QuollNoMemoryForFailover
         expr: |
           quoll_client_state_bytes + quoll_client_room_bytes - on (job, namespace, service, ensemble) group_left () (

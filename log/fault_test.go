@@ -115,7 +115,7 @@ func TestFullDisk(t *testing.T) {
 					return
 				}
 				require.ErrorAs(t, err, new(*log.FullError))
-				require.ErrorContains(t, err, "free some")
+				require.ErrorContains(t, err, "free some disk space, but never delete log.* or snapshot.*")
 				fulls++
 				// Time passes: somebody else changes the disk.
 				require.NoError(t, d.fault.SyncDir("/"))

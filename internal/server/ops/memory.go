@@ -94,7 +94,7 @@ func (m *MemoryMeter) observe(now time.Time, b replica.DataBudget, used int64, o
 	}
 
 	next := now.Add(memoryRepeat)
-	const remedy = ": delete znodes, or raise the memory limit or quoll.dataBudget"
+	const remedy = ": delete znodes that no application needs, or raise the memory limit or quoll.dataBudget"
 	if n := m.writesRejected.Load(); n > m.logged.writes && !now.Before(m.quiet.writes) {
 		m.quiet.writes = next
 		m.logger.Warn("the data budget is full, so writes that add data fail with QuotaExceeded"+remedy,

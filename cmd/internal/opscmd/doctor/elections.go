@@ -68,5 +68,5 @@ var advices = map[string]string{
 	"quorum_lost":   "the usual cause was that the leader lost its followers. Check the network and look for stalled machines (swapping, an overloaded host). A higher syncLimit in zoo.cfg tolerates longer pauses.",
 	"leader_gone":   "the usual cause was that the leader exited or its connection broke. Check its log and journalctl -u quoll.",
 	"disk_hangs":    "the usual cause was a slow disk. Give the log a dedicated disk with dataLogDir in zoo.cfg.",
-	"disk_full":     "a disk was full. Free some space, or check autopurge.snapRetainCount in zoo.cfg.",
+	"disk_full":     "a disk was full. Free some space, or check autopurge.snapRetainCount in zoo.cfg." + keepDataFiles,
 }

@@ -34,7 +34,8 @@ func budget(members []Server) []Finding {
 	return []Finding{{
 		Problem: BudgetFull, Server: names(members), Fact: fact,
 		Meaning: "At the budget, writes that add data fail with QuotaExceeded. Reads, deletes and sessions continue.",
-		Remedy:  "delete znodes (quoll du shows the largest subtrees), or " + raiseBudget(members, used, limit),
+		Remedy: "delete znodes that no application needs (quoll du shows the largest subtrees), or " +
+			raiseBudget(members, used, limit),
 	}}
 }
 

@@ -174,7 +174,7 @@ func (o *outage) byOwnState() (Finding, bool) {
 
 	if full := having(o.idle, fourletter.DiskFull); len(full) > 0 {
 		return o.finding(full, "these servers may not vote: their disks are full",
-			"free some space there; they resume by themselves.")
+			"free some space there; they resume by themselves."+keepDataFiles)
 	}
 	return Finding{}, false
 }
