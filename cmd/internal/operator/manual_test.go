@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -123,6 +124,10 @@ func (s *site) execute(h *host, line string) {
 		s.systemctl(h, words[1:])
 	case "chown": // the lab has one user
 		require.DirExists(s.t, words[len(words)-1])
+	case "scp": // OPTIONS HOST:DIRECTORY PARENT
+		name, dir, _ := strings.Cut(words[2], ":")
+		s.notef("%v$ %s", h, line)
+		s.copyDir(filepath.Join(words[3], filepath.Base(dir)), s.named(name)[0].path(dir))
 	default:
 		require.NotRegexp(s.t, `\s/`, strings.ReplaceAll(line, h.path(""), "."), "a path outside the host")
 		s.notef("%v$ %s", h, line)

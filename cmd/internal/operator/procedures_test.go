@@ -50,7 +50,10 @@ var procedures = map[string]procedure{
 	"Replace a machine":                  {before: threeWithout("zoo3"), live: true, voters: "zoo1, zoo2, zoo4"},
 	"Replace all machines":               {before: threeRunning, live: true, voters: "zoo4 to zoo6"},
 	"Change addresses":                   {before: threeRunning, voters: three, after: publishes("server.3=zoo3:2889:3889")},
-	"Add observers":                      {before: threeRunning, live: true, voters: three, after: publishes("server.4=zoo4:2888:3888:observer")},
+	"Move a server with its data": {
+		before: threeRunning, live: true, voters: "zoo1, zoo2, zoo4", after: onlyTheNewHostRuns,
+	},
+	"Add observers": {before: threeRunning, live: true, voters: three, after: publishes("server.4=zoo4:2888:3888:observer")},
 	"Dynamic reconfiguration": {live: true, voters: "zoo1, zoo4", before: func(s *site) {
 		hash := sha1.Sum([]byte("super:PASSWORD"))
 		s.running(three, "", "reconfigEnabled=true", "DigestAuthenticationProvider.superDigest=super:"+base64.StdEncoding.EncodeToString(hash[:]))
@@ -82,6 +85,17 @@ func logHasMoved(s *site, _ *view) {
 		require.NotContains(s.t, h.process.said(), "synced it", "%v did not resume from its own log", h)
 		require.FileExists(s.t, h.path(logDir+"/log.0000000001"))
 	}
+}
+
+func onlyTheNewHostRuns(s *site, v *view) {
+	require.Contains(s.t, v.config, "server.3=zoo4:2888:3888")
+	require.NotRegexp(s.t, `zoo4\| .*"data loaded" zxid=0x0 `, s.text(), "the new host has started without the data")
+	said, _ := s.named("zoo1")[0].quoll("doctor", "zoo1:2181,zoo2:2181,zoo4:2181")
+	require.NotContains(s.t, said, "address")
+
+	old := s.named("zoo3")[0]
+	old.start()
+	require.False(s.t, old.running(), "the old host can still start")
 }
 
 func quorumLost(s *site) {
