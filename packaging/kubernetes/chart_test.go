@@ -264,7 +264,8 @@ func TestPlainManifest(t *testing.T) {
 	_, words, _ := strings.Cut(string(values), "4lw.commands.whitelist: ")
 	words, _, _ = strings.Cut(words, "\n")
 	require.Contains(t, words, "mntr")
-	require.Contains(t, set.Template.Spec.Containers[0].Env, core.EnvVar{Name: "ZOO_4LW_COMMANDS_WHITELIST", Value: words})
+	whitelist := core.EnvVar{Name: "ZOO_4LW_COMMANDS_WHITELIST", Value: words}
+	require.Contains(t, set.Template.Spec.Containers[0].Env, whitelist)
 
 	// Validation finds a field that is misspelled, misplaced or of the wrong type.
 	for right, wrong := range map[string]string{

@@ -32,7 +32,8 @@ func (b expectedBudget) check(used int64) (warning string, full bool) {
 	if full {
 		effect = "writes that add data would fail with QuotaExceeded"
 	}
-	return fmt.Sprintf("the tree takes %s of a data budget of %s (%s), so %s: %s, or delete znodes that no application needs",
+	return fmt.Sprintf("the tree takes %s of a data budget of %s (%s), so %s: %s, "+
+		"or delete znodes that no application needs",
 		human.Bytes(used), human.Bytes(budget), origin, effect, remedy), full
 }
 

@@ -126,7 +126,8 @@ func TestCertificatesWithMalformedNamesRenew(t *testing.T) {
 func TestCertificatesRefuseWhatIsNoHost(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "keys")
 	for _, given := range []string{
-		"10.0.0.1:2888:3888", "[fd77::2]:2181", "zoo1,zoo2:2181", "zoo1;2181", "server.1=zoo1", "zoo1|zoo2", "[fd77::2", "a b",
+		"10.0.0.1:2888:3888", "[fd77::2]:2181", "zoo1,zoo2:2181", "zoo1;2181",
+		"server.1=zoo1", "zoo1|zoo2", "[fd77::2", "a b",
 	} {
 		r := clitest.Invoke(t, "", "certs", dir, given)
 		require.Equal(t, cli.ExitUsage, r.Code, given)

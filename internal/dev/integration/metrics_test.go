@@ -73,7 +73,8 @@ func TestReplayIsNotMeasured(t *testing.T) {
 			for i := range size {
 				after := e.numbers(i)
 				for _, name := range []string{
-					"stale_sessions_expired", "propagation_latency_count", "commit_count", "learner_commit_received_count",
+					"stale_sessions_expired", "propagation_latency_count",
+					"commit_count", "learner_commit_received_count",
 				} {
 					require.Zero(t, after[name], "%s on server %d of %d", name, i, size)
 				}

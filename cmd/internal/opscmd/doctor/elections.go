@@ -4,7 +4,7 @@ package doctor
 const fewElections = 3
 
 // startedWithinHour reports whether the server's elections of the last hour are all that it has
-// had, including the one at its start. mntr has no start time, and the hourly count omits transfers.
+// had, including the one at its start. mntr has no start time. The hourly count omits transfers.
 func startedWithinHour(s *Server) bool {
 	var total float64
 	for cause, n := range s.Numbers.Labelled("elections_total") {
@@ -57,16 +57,25 @@ func elections(members []Server) []Finding {
 		remedy = advice
 	}
 	return []Finding{{
-		ManyElections, worst.Name, plural(worst.Numbers["elections_last_hour"], "election") + " in the last hour", "No client can write during an election.", remedy,
+		ManyElections, worst.Name, plural(worst.Numbers["elections_last_hour"], "election") + " in the last hour",
+		"No client can write during an election.", remedy,
 	}}
 }
 
 // advices maps the most frequent cause of elections, by its name in mntr, to a remedy.
 var advices = map[string]string{
-	"leader_silent": "the usual cause was a leader timeout. Check the network and look for a stalled machine (swapping, an overloaded host). A higher syncLimit in zoo.cfg tolerates longer pauses.",
-	"abandoned":     "the usual cause was that a quorum lost contact with the leader. Check the network and look for a stalled machine (swapping, an overloaded host). quoll.fastFailover=false in zoo.cfg tolerates longer pauses.",
-	"quorum_lost":   "the usual cause was that the leader lost its followers. Check the network and look for stalled machines (swapping, an overloaded host). A higher syncLimit in zoo.cfg tolerates longer pauses.",
-	"leader_gone":   "the usual cause was that the leader exited or its connection broke. Check its log and journalctl -u quoll.",
-	"disk_hangs":    "the usual cause was a slow disk. Give the log a dedicated disk with dataLogDir in zoo.cfg.",
-	"disk_full":     "a disk was full. Free some space, or check autopurge.snapRetainCount in zoo.cfg." + keepDataFiles,
+	"leader_silent": "the usual cause was a leader timeout. " +
+		"Check the network and look for a stalled machine (swapping, an overloaded host). " +
+		"A higher syncLimit in zoo.cfg tolerates longer pauses.",
+	"abandoned": "the usual cause was that a quorum lost contact with the leader. " +
+		"Check the network and look for a stalled machine (swapping, an overloaded host). " +
+		"quoll.fastFailover=false in zoo.cfg tolerates longer pauses.",
+	"quorum_lost": "the usual cause was that the leader lost its followers. " +
+		"Check the network and look for stalled machines (swapping, an overloaded host). " +
+		"A higher syncLimit in zoo.cfg tolerates longer pauses.",
+	"leader_gone": "the usual cause was that the leader exited or its connection broke. " +
+		"Check its log and journalctl -u quoll.",
+	"disk_hangs": "the usual cause was a slow disk. " +
+		"Give the log a dedicated disk with dataLogDir in zoo.cfg.",
+	"disk_full": "a disk was full. Free some space, or check autopurge.snapRetainCount in zoo.cfg." + keepDataFiles,
 }
