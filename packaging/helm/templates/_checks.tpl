@@ -85,13 +85,13 @@ cluster (helm template), and helm rollback renders nothing.
       {{- fail (printf "this would stop voters before the ensemble has removed them: upgrade with voters=%v,retiring=%d first, then with retiring=0" $v.voters (sub $voters $v.voters)) }}
     {{- end }}
     {{- if and (lt $pods (int .spec.replicas)) (not $rolledOut) }}
-      {{- fail (printf "the retiring servers may still be voters: wait for kubectl rollout status statefulset/%s, or use helm rollback" .metadata.name) }}
+      {{- fail (printf "the retiring servers may still be voters: wait for kubectl rollout status statefulset/%s and then for minReadySeconds, or use helm rollback" .metadata.name) }}
     {{- end }}
     {{- if gt (mul $distance $distance) 1 }}
       {{- fail (printf "quorum TLS cannot go from %s to %s in one rolling restart: take one step per upgrade, in the order none (no tls.quorum.secretName), accept, prefer, require" $from $to) }}
     {{- end }}
     {{- if and $distance (not $rolledOut) }}
-      {{- fail (printf "some servers may not have reached tls.quorum.mode=%s: wait for kubectl rollout status statefulset/%s, or use helm rollback" $from .metadata.name) }}
+      {{- fail (printf "some servers may not have reached tls.quorum.mode=%s: wait for kubectl rollout status statefulset/%s and then for minReadySeconds, or use helm rollback" $from .metadata.name) }}
     {{- end }}
 
     {{- /* A rollout starts at the highest ordinal, and ignores the health of the pods below it. */}}
