@@ -1,4 +1,4 @@
-"""Zuul: two schedulers and a merger, with all state in the ensemble. Each commit gets one build."""
+"""Zuul: two schedulers and a merger, with all state in the ensemble, which build each commit."""
 import os
 import subprocess
 
@@ -11,12 +11,13 @@ CONFIG = """
 TENANT = """
 - tenant: {name: t, source: {local: {config-projects: [config], untrusted-projects: [numbers, steps]}}}
 """
-BUILT_COMMITS = """
-SELECT ref.newrev FROM zuul_ref ref
+BUILDS = """
+SELECT buildset.id FROM zuul_ref ref
 JOIN zuul_buildset_ref link ON link.ref_id = ref.id
 JOIN zuul_buildset buildset ON buildset.id = link.buildset_id
-WHERE buildset.result = 'SUCCESS' AND ref.project = '{}'
+WHERE buildset.result = 'SUCCESS' AND ref.newrev = '{}'
 """
+POLL = "Walk through projects refs"
 
 
 class App(Application):
@@ -38,7 +39,7 @@ class App(Application):
             git(project, "add", ".")
             git(project, "commit", "--message=start")
 
-        self.launch("merger", "merger")
+        self.merger = self.launch("merger", "merger")
         self.schedulers = [self.launch("scheduler", f"scheduler{i}") for i in (1, 2)]
         for scheduler in self.schedulers:
             scheduler.await_log("Config priming complete")
@@ -64,20 +65,32 @@ class App(Application):
         return Process(name, WORK.parent / f"venv/bin/zuul-{component}", "-f", "-d", "-c", f"{name}.conf")
 
     def poller(self):
-        """Waits until the elected scheduler has polled. It builds only commits made after that."""
-        [poller] = wait_for("a scheduler polls both projects", lambda: [
-            scheduler for scheduler in self.schedulers
-            if scheduler.logged("refs for project numbers") and scheduler.logged("refs for project steps")])
+        """Returns the elected scheduler after a whole poll. Its first poll triggers no build."""
+        before = {scheduler: len(scheduler.logged(POLL)) for scheduler in self.schedulers}
+        [poller] = wait_for("a scheduler polls", lambda: [
+            scheduler for scheduler in self.schedulers if len(scheduler.logged(POLL)) >= before[scheduler] + 2])
         return poller
 
-    def operate(self, number):
-        build("numbers", number)
+    def build(self, project, message):
+        """Commits again after an interrupted request, as Zuul then drops the event in progress."""
+        while True:
+            before = self.interruptions()
+            git(project, "commit", "--allow-empty", f"--message={message}")
+            commit = git(project, "rev-parse", "HEAD")
+            wait_for(f"commit {message} of {project} is built",
+                     lambda: is_built(commit) or self.interruptions() > before)
+            if is_built(commit):
+                return
+            self.poller()
 
-    def stored(self):
-        return [git("numbers", "show", "--format=%s", commit) for commit in built("numbers")]
+    def interruptions(self):
+        return sum(len(process.logged("exceptions.ConnectionLoss")) for process in [self.merger, *self.schedulers])
+
+    def operate(self, number):
+        self.build("numbers", number)
 
     def coordinate(self, step):
-        build("steps", step)
+        self.build("steps", step)
 
     def fail_over(self):
         old = self.poller()
@@ -96,16 +109,9 @@ def start_database():
             "--dynamic_shared_memory_type=mmap").await_log("ready to accept connections")
 
 
-def build(project, message):
-    git(project, "commit", "--allow-empty", f"--message={message}")
-    commit = git(project, "rev-parse", "HEAD")
-    wait_for(f"commit {message} of {project} is built", lambda: commit in built(project))
-
-
-def built(project):
-    return subprocess.check_output(["psql", "--no-psqlrc", "--no-align", "--tuples-only", "--command",
-                                    BUILT_COMMITS.format(project), "postgresql://zuul@127.0.0.1/postgres"],
-                                   text=True).split()
+def is_built(commit):
+    psql = ["psql", "--no-psqlrc", "--no-align", "--tuples-only", "postgresql://zuul@127.0.0.1/postgres"]
+    return bool(subprocess.check_output([*psql, "--command", BUILDS.format(commit)]).strip())
 
 
 def git(project, *args):
