@@ -15,8 +15,7 @@ def check_enforcement(ensemble, app):
         if security.user:
             check_sasl(ensemble, port)
     for port in ensemble.election_ports.values():
-        with connect(port) as conn:
-            security.wrap(conn, TLS / "server.pem").close()  # the handshake fails without sslQuorum
+        check_quorum_tls(security, port)
 
     if app.protected:
         acl = ensemble.command("getAcl", app.protected)
@@ -28,6 +27,13 @@ def check_mutual_tls(security, port):
     expect(f"port {port} responds to a certificate", responds(security.wrap(connect(port), security.certificate)), True)
     expect(f"port {port} responds without a certificate", responds(security.wrap(connect(port), None)), False)
     expect(f"port {port} responds to plaintext", responds(connect(port)), False)
+
+
+def check_quorum_tls(security, port):
+    try:
+        security.wrap(connect(port), TLS / "server.pem").close()
+    except OSError as error:
+        raise AssertionError(f"election port {port} completed no TLS handshake; check sslQuorum: {error}") from None
 
 
 def check_sasl(ensemble, port):
