@@ -21,8 +21,6 @@ type node struct {
 
 	ownLine string           // how its zoo.cfg names itself: byName, byIP or byWildcard
 	lines   map[*node]string // the addresses in its zoo.cfg
-
-	statesClientPort bool // on its own line
 }
 
 // The ways to write an address in zoo.cfg.
