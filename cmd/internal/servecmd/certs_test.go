@@ -87,6 +87,7 @@ func TestCertificatesForHostsAsZooCfgSpellsThem(t *testing.T) {
 		{"fd77::2", "fd77::2", "'[fd77::2]:2281'"},
 		{"[fe80::2%eth0]", "fe80::2", "'[fe80::2]:2281'"},
 		{"zoo1,zoo2, [fd77::2],zoo1,", "zoo1 zoo2 fd77::2", "zoo1:2281"},
+		{"zoo1\r\nzoo2\n", "zoo1 zoo2", "zoo1:2281"},
 		{"zoo_1,*.example.org", "zoo_1 *.example.org", "zoo_1:2281"},
 	} {
 		dir := t.TempDir()
@@ -112,14 +113,15 @@ func TestCertificatesWithMalformedNamesRenew(t *testing.T) {
 	old := certsCmd{Days: 1, Dir: dir}
 	authority, err := old.authority(time.Now())
 	require.NoError(t, err)
-	names := []string{"[fd77::2]", "zoo1,zoo2", "10.0.0.1:2888:3888"}
+	names := []string{"10.0.0.1:2888:3888", "[fd77::2]", "zoo1,zoo2"}
 	server, err := authority.Issue("quoll server", names, time.Now(), time.Now().Add(time.Hour))
 	require.NoError(t, err)
 	require.NoError(t, old.writeIdentity("server", server, authority, "password"))
 
 	r := clitest.Invoke(t, "", "certs", dir)
 	require.Zero(t, r.Code, r.Err)
-	require.Equal(t, []string{"zoo1", "zoo2", "10.0.0.1:2888:3888", "localhost"}, serverCertificate(t, dir).DNSNames)
+	require.NotContains(t, r.Out, "2888", "the commands name a host")
+	require.Equal(t, []string{"10.0.0.1:2888:3888", "zoo1", "zoo2", "localhost"}, serverCertificate(t, dir).DNSNames)
 	require.NoError(t, serverCertificate(t, dir).VerifyHostname("fd77::2"))
 }
 
