@@ -67,7 +67,7 @@ func TestFindStep(t *testing.T) {
 	require.False(t, overshot(trace, 0), "another thread had begun it")
 }
 
-// Whoever crashes, it ends up in a bare majority with all those that were away.
+// Whoever crashes, it ends up in a bare majority with all the witnesses.
 func TestCast(t *testing.T) {
 	for size := 3; size <= 10; size++ {
 		var order []int
@@ -75,12 +75,12 @@ func TestCast(t *testing.T) {
 			order = append(order, s)
 		}
 		c := newCast(order)
-		require.Len(t, slices.Concat(c.pivot, c.late), size/2+1)
-		require.Len(t, slices.Concat(c.pivot, c.away), size/2+1)
-		for _, victim := range []int{order[0], order[1], c.late[0]} {
+		require.Len(t, slices.Concat(c.pivot, c.laggards), size/2+1)
+		require.Len(t, slices.Concat(c.pivot, c.witnesses), size/2+1)
+		for _, victim := range []int{order[0], order[1], c.laggards[0]} {
 			next := slices.Compact(slices.Sorted(slices.Values(c.successors(victim))))
 			require.Len(t, next, size/2+1)
-			require.Subset(t, next, append([]int{victim}, c.away...))
+			require.Subset(t, next, append([]int{victim}, c.witnesses...))
 		}
 	}
 }
