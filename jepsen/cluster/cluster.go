@@ -349,24 +349,6 @@ func (c *Cluster) recordExit(i int) {
 	c.servers[i].process = nil
 }
 
-// Kill sends SIGKILL to server i to simulate a crash.
-func (c *Cluster) Kill(i int) { c.signal(i, syscall.SIGKILL, true) }
-
-// KillTogether sends SIGKILL to all the servers before it waits for any of them.
-func (c *Cluster) KillTogether(servers []int) {
-	var killed []*server
-	for _, i := range servers {
-		c.signal(i, syscall.SIGKILL, false)
-		if s := c.servers[i]; s.process != nil {
-			killed = append(killed, s)
-		}
-	}
-	for _, s := range killed {
-		<-s.process.exited
-		s.process = nil
-	}
-}
-
 // Stop sends SIGTERM to server i and waits for it to exit. It kills a server that does not.
 func (c *Cluster) Stop(i int) { c.signal(i, syscall.SIGTERM, true) }
 

@@ -13,10 +13,10 @@ import (
 )
 
 // wrapper is a Launcher whose server is the grandchild of a shell.
-type wrapper struct{}
+type wrapper struct{ prefix string }
 
-func (wrapper) Prepare(*Node) ([]string, error) {
-	return []string{"sh", "-c", `sh -c 'sleep 1000 & echo $! > p; mv p pid; wait'; exit`}, nil
+func (w wrapper) Prepare(*Node) ([]string, error) {
+	return []string{"sh", "-c", w.prefix + ` sh -c 'sleep 1000 & echo $! > p; mv p pid; wait'; exit`}, nil
 }
 
 func (wrapper) Ready(_ context.Context, n *Node) error {
@@ -26,17 +26,23 @@ func (wrapper) Ready(_ context.Context, n *Node) error {
 
 func (wrapper) Leads(context.Context, *Node) bool { return true }
 
-// Signals reach a server that its start script does not exec.
-func TestProcessGroup(t *testing.T) {
+func startWrapped(t *testing.T, w wrapper) (c *Cluster, pid int) {
+	t.Helper()
 	dir := t.TempDir()
-	c, err := Start(Options{Dir: dir, Size: 1, Launcher: wrapper{}})
+	c, err := Start(Options{Dir: dir, Size: 1, Launcher: w})
 	t.Cleanup(c.Close)
 	require.NoError(t, err)
 	require.NoError(t, c.AwaitServing(t.Context()))
 	text, err := os.ReadFile(filepath.Join(dir, "s1", "pid"))
 	require.NoError(t, err)
-	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
+	pid, err = strconv.Atoi(strings.TrimSpace(string(text)))
 	require.NoError(t, err)
+	return c, pid
+}
+
+// Signals reach a server that its start script does not exec.
+func TestProcessGroup(t *testing.T) {
+	c, pid := startWrapped(t, wrapper{})
 	require.Contains(t, c.Pids(0), pid)
 	group := c.Pid(0)
 
@@ -49,4 +55,24 @@ func TestProcessGroup(t *testing.T) {
 	c.Kill(0)
 	require.False(t, alive(pid, group))
 	require.NoError(t, c.Failed())
+}
+
+// A child in a session of its own is traced and killed with the server.
+func TestChildLeavesGroup(t *testing.T) {
+	c, pid := startWrapped(t, wrapper{prefix: "setsid"})
+	child, live := readStatus(pid)
+	require.True(t, live)
+	t.Cleanup(child.kill)
+	require.NotEqual(t, c.Pid(0), child.group)
+	require.Contains(t, c.Pids(0), pid)
+
+	c.Kill(0)
+	require.False(t, alive(pid, child.group))
+}
+
+func TestFamily(t *testing.T) {
+	table := []status{{3, 90, 3}, {50, 1, 50}, {51, 50, 50}, {60, 1, 60}, {61, 60, 61}, {90, 51, 90}}
+	members, strays := family(table, 50)
+	require.Equal(t, []int{50, 51}, members)
+	require.Equal(t, []status{{90, 51, 90}, {3, 90, 3}}, strays)
 }
