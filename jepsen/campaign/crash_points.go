@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"quoll/jepsen/check"
@@ -77,47 +76,4 @@ func (b *execution) crashes() (all []verdict.Crash) {
 // crashesBefore returns the crashes that precede a violation.
 func (r *Record) crashesBefore(v *check.Violation) []verdict.Crash {
 	return slices.DeleteFunc(slices.Clone(r.Crashes), func(c verdict.Crash) bool { return c.At > float64(v.At.At)/1e6 })
-}
-
-// stepCounts returns after how many steps a server crashed, and how many there are.
-func (r *Result) stepCounts() (reached, total int) {
-	for _, c := range r.steps {
-		reached += len(c.Reached)
-		total += len(c.Reached) + len(c.Missed)
-	}
-	return reached, total
-}
-
-// stepless returns the reason, if any, why a run with the group crash-points proves nothing.
-func (r *Result) stepless() []string {
-	switch reached, total := r.stepCounts(); {
-	case reached > 0 || !slices.Contains(r.Options.Nemesis, crashPoints):
-		return nil
-	case total > 0:
-		return []string{fmt.Sprintf("crashed after 0 of %d steps: increase --for, or leave it out", total)}
-	}
-	return []string{"crashed after no step: none was counted, because the run was too short or the servers " +
-		"made no fsync, rename, truncation or deletion in their data directories"}
-}
-
-// stepCoverage says after which steps a server crashed, and after which none did.
-func (r *Result) stepCoverage() (tested, untested []string) {
-	reached, total := r.stepCounts()
-	if total == 0 {
-		return nil, nil
-	}
-	tested = []string{fmt.Sprintf("crashed after %d of %d steps", reached, total)}
-	for _, c := range r.steps {
-		if c.Reached != nil {
-			tested = append(tested, c.What+" after "+strings.Join(c.Reached, ", "))
-		}
-		if c.Missed != nil {
-			untested = append(untested, c.What+" after "+strings.Join(c.Missed, ", "))
-		}
-	}
-	inRecovery := func(c nemesis.Coverage) bool { return c.InRecovery }
-	if r.Options.Servers > 1 && !slices.ContainsFunc(r.steps, inRecovery) {
-		untested = append(untested, "a crash during a recovery (fault crash-follower; needs three servers and a network)")
-	}
-	return tested, untested
 }

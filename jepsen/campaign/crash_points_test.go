@@ -109,6 +109,7 @@ func TestCrashPoints(t *testing.T) {
 			require.Contains(t, res.Reason, "crashed after no step")
 		case verdict.Valid:
 			require.Contains(t, run.Tested, "crashed after "+map[bool]string{false: "1 of 1", true: "2 of 2"}[losesPower(res)]+" steps")
+			require.Contains(t, run.Tested, run.Reason, "the verdict's line has the count")
 			require.Equal(t, "restart-all", res.Faults[len(res.Faults)-1].Kind)
 		default:
 			var text, page, data, saved bytes.Buffer

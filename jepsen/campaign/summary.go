@@ -7,6 +7,7 @@ import (
 
 	"quoll/jepsen/check"
 	"quoll/jepsen/report"
+	"quoll/jepsen/verdict"
 )
 
 // provenBy is how many operations of a violation the JSON report also describes in prose.
@@ -61,6 +62,9 @@ func (r *Result) Report(command string) (*report.Run, error) {
 		record = &Record{Target: o.Target.Name, Workload: o.Workload, Seed: o.Seed, Clients: o.Clients, History: r.Outcome.History}
 	}
 	out, began := record.describe(r.Verdicts, r.Violations), r.Outcome.Began
+	if out.Verdict == verdict.Valid { // it may have tried only a part of the steps
+		out.Reason = r.stepSummary()
+	}
 	out.Version = r.Version
 	out.Servers = r.Options.Servers
 	out.Network = r.NetworkIs

@@ -3,6 +3,7 @@ package nemesis
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -40,7 +41,7 @@ func TestPlan(t *testing.T) {
 	require.Equal(t, map[string]int{crashLoad: 6 + triesDuring}, count([]string{crashLoad}, true, 1))
 
 	for _, powerLoss := range []bool{false, true} {
-		rounds := loadRounds(found, powerLoss)
+		rounds := found.loadRounds(powerLoss)
 		require.Equal(t, []bool{powerLoss, false, true}, []bool{rounds[0].follower, rounds[1].follower, rounds[2].follower},
 			"the victim has a role that takes the step")
 	}
@@ -49,22 +50,99 @@ func TestPlan(t *testing.T) {
 	require.Equal(t, []Coverage{{
 		What: "kill of a recovering follower", InRecovery: true,
 		Reached: []string{"fsync epoch"}, Missed: slices.Repeat([]string{"fsync log.*"}, 4),
-	}}, coverage(plan, map[crashID]bool{plan[1].id(): true}))
+	}}, coverage(plan, map[crashID]outcome{plan[0].id(): missed, plan[1].id(): hit}))
+}
+
+// Each distinct step has had a kill and a power loss before the plan repeats any, and a round that
+// needs another attempt does not wait for the repeats.
+func TestDistinctStepsComeFirst(t *testing.T) {
+	for seed := range uint64(100) {
+		rnd := rand.New(rand.NewPCG(seed, 0))
+		trace := func() []steps.Step {
+			var files []string
+			for range 1 + rnd.IntN(8) {
+				files = append(files, string(rune('m'+rnd.IntN(6))))
+			}
+			return traceOf(strings.Join(files, " "))
+		}
+		found := &census{follower: trace(), leader: trace(), leaderLoad: trace(), followerLoad: trace()}
+		plan := planRounds([]string{crashFollower, crashLeader, crashLoad}, found, true, 3)
+
+		var crashes []string
+		for _, r := range requeue(slices.Clone(plan[1:]), &plan[0]) {
+			crashes = append(crashes, fmt.Sprint(r.point.class, r.powerLoss))
+		}
+		all := slices.Compact(slices.Sorted(slices.Values(crashes)))
+		require.ElementsMatch(t, all, crashes[:len(all)], "seed %d", seed)
+	}
 }
 
 func TestFindStep(t *testing.T) {
-	r := recoveryRounds(crashFollower, traceOf("log.1 epoch log.1"), false)[2]
-	require.Equal(t, -1, r.find(traceOf("log.7 epoch other")))
-	require.Equal(t, 3, r.find(traceOf("vote log.7 epoch log.8 log.8")), "an extra step does not shift it")
+	found := &census{follower: traceOf("log.1 epoch log.1")}
+	r := found.recoveryRounds(crashFollower, found.follower, false)[2]
+	require.Equal(t, -1, r.find(found.names(nil), traceOf("log.7 epoch other")))
+	require.Equal(t, 3, r.find(found.names(nil), traceOf("vote log.7 epoch log.8 log.8")), "a step is added")
 	require.Equal(t, "after step 3 of 3: fsync log.8 (kill of a recovering follower)", r.describe(traceOf("log.8")[0]))
-	r.retry = true
-	require.Equal(t, 2, r.find(traceOf("log.7 epoch other")))
 
-	trace := traceOf("a b")
-	require.True(t, overshot(trace, 0))
-	require.False(t, overshot(trace, 1))
-	trace[1].Preceding = 0
-	require.False(t, overshot(trace, 0), "another thread had begun it")
+	renamed := func(file string) []steps.Step { return []steps.Step{{Call: steps.Rename, File: file, To: "vote"}} }
+	found = &census{follower: renamed("vote.QwErTy")}
+	r = found.recoveryRounds(crashFollower, found.follower, false)[0]
+	require.Equal(t, -1, r.find(found.names(nil), renamed("vote.AsDfGh")))
+	require.Equal(t, 0, r.find(found.names(renamed("vote.AsDfGh")), renamed("vote.ZxCvBn")), "the second attempt")
+}
+
+func TestLateCrash(t *testing.T) {
+	at := func(ms int64) time.Time { return time.UnixMilli(ms) }
+	step := steps.Step{Call: steps.Truncate, File: "journal", Began: at(900), Ended: at(1000)}
+	concurrent := steps.Step{Call: steps.Fsync, File: "other", Began: at(950), Ended: at(1010)}
+	next := steps.Step{Call: steps.Fsync, File: "journal", Preceding: 1, Began: at(2000), Ended: at(2300)}
+	for name, c := range map[string]struct {
+		round             round
+		done, interrupted []steps.Step
+		sent              int64
+		want              string
+	}{
+		"kill within the hold":     {sent: 1240},
+		"kill after the hold":      {sent: 1260, want: "after its hold"},
+		"longer hold after a miss": {round: round{misses: 1}, sent: 1490},
+		"concurrent step":          {done: []steps.Step{concurrent}, sent: 1100},
+		"kill after the next step": {done: []steps.Step{next}, sent: 2400, want: "after fsync journal"},
+
+		"power loss of an idle server": {round: round{powerLoss: true}, sent: 9000},
+		"power loss within the hold":   {round: round{powerLoss: true}, interrupted: []steps.Step{next}, sent: 2240},
+		"power loss after the hold": {
+			round: round{powerLoss: true}, interrupted: []steps.Step{next}, sent: 2260, want: "during fsync journal",
+		},
+	} {
+		seen := &crash{done: append([]steps.Step{step}, c.done...), interrupted: c.interrupted, sent: at(c.sent)}
+		require.Equal(t, c.want, c.round.late(seen), name)
+	}
+}
+
+func TestAttempts(t *testing.T) {
+	for _, c := range []struct {
+		attempts   []outcome
+		wantMissed int
+	}{
+		{[]outcome{hit}, 0},
+		{[]outcome{absent, absent}, 0},
+		{[]outcome{absent, unplayed, absent}, 0},
+		{[]outcome{missed, missed, missed, hit}, 0},
+		{[]outcome{missed, missed, missed, missed}, 1},
+		{[]outcome{absent, missed, absent, absent}, 1},
+	} {
+		plan := new(census).recoveryRounds(crashFollower, traceOf("log"), false)
+		n := &Nemesis{sweep: sweep{stage: playing, queue: slices.Clone(plan), results: map[crashID]outcome{}}}
+		s := &n.sweep
+		for _, result := range c.attempts {
+			require.Len(t, s.queue, 1, "%v", c.attempts)
+			r := s.queue[0]
+			s.queue = nil
+			s.settle(&r, result, "")
+		}
+		require.Empty(t, s.queue, "%v", c.attempts)
+		require.Equal(t, c.wantMissed, n.Gaps().Missed, "%v", c.attempts)
+	}
 }
 
 // Whoever crashes, it ends up in a bare majority with all the witnesses.
@@ -132,6 +210,46 @@ func TestSweepEnds(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A run that is cut short says how long it needs, and a run of that length is complete.
+func TestSweepCutShort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		needs := func(limit time.Duration) time.Duration {
+			n := sweepOf(t, newEnsemble(t, 3), Options{Once: true})
+			ctx, cancel := context.WithTimeout(t.Context(), limit)
+			defer cancel()
+			require.NoError(t, n.Run(ctx))
+			return n.Gaps().Needs
+		}
+		for _, limit := range []time.Duration{time.Second, 20 * time.Second} { // while counting, and later
+			longer := needs(limit)
+			require.Greater(t, longer, limit)
+			require.Zero(t, needs(longer))
+		}
+	})
+}
+
+func TestBypassedNetworkIsNotCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := sweepOf(t, newEnsemble(t, 3), Options{Once: true})
+		n.Network = network.NewMessages(3) // which carries nothing
+		require.NoError(t, n.Run(t.Context()))
+		require.Len(t, n.Gaps().Uncounted, 1)
+		require.Contains(t, n.Gaps().Uncounted[0], "count-recovery: no traffic passed between the servers")
+	})
+}
+
+// Counting waits for the writes of a snapshot however slow they are, but not for a server that hangs.
+func TestSlowWritesAreAwaited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for most, want := range map[int]bool{loadWrites: true, loadWrites - 1: false} {
+			began := time.Now()
+			writes := func() int { return min(most, int(time.Since(began)/time.Second)) }
+			a := &attack{Nemesis: &Nemesis{Options: Options{Hold: time.Second, Writes: writes}}, ctx: t.Context()}
+			require.Equal(t, want, a.awaitWhileWriting(nil, a.written(loadWrites)))
+		}
+	})
 }
 
 func TestSweepRepeatsBetweenOtherFaults(t *testing.T) {

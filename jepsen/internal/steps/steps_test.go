@@ -13,8 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// escaped writes the paths in a trace as strace -xx does.
+// escaped writes the paths in a trace as strace -xx does, and gives each line the time of began.
 func escaped(trace string) string {
+	trace = regexp.MustCompile(`(?m)^\d+ `).ReplaceAllString(trace, "${0}100.000007 ")
 	return regexp.MustCompile(`</[^>]*>|"[^"]*"`).ReplaceAllStringFunc(trace, func(path string) string {
 		text := path[:1]
 		for _, b := range []byte(path[1 : len(path)-1]) {
@@ -23,6 +24,8 @@ func escaped(trace string) string {
 		return text + path[len(path)-1:]
 	})
 }
+
+var began = time.Unix(100, 7000)
 
 func newParser() *parser {
 	return &parser{dirs: []string{"/s/data"}, cwd: func(string) string { return "/s" }, unfinished: map[string]Step{}}
@@ -33,34 +36,44 @@ const sample = `7 fsync(5</s/data/a b) = 0>) = 0
 7 fdatasync(5</s/data/log> <unfinished ...>
 8 rename("data/x.tmp", "data/x") = 0 (DELAYED)
 9 +++ exited with 0 +++
-7 <... fdatasync resumed>)    = 0
+7 <... fdatasync resumed>)    = 0 <1.500000>
 7 unlink("/s/data/absent") = -1 ENOENT (No such file or directory)
 7 unlink("elsewhere") = 0
 7 renameat2(AT_FDCWD</tmp>, "new", 4</s/data>, "state", 0) = 0
 7 unlinkat(4</s/data/old>, "1", 0) = 0
 7 ftruncate(5</s/data/log>, 0) = 0
 7 fsync(4</s/data>) = 0
+7 openat(AT_FDCWD</s>, "data/read", O_RDONLY) = 3</s/data/read>
+7 openat(AT_FDCWD</s>, "data/state", O_WRONLY|O_CREAT|O_TRUNC, 0666) = 3</s/data/state>
+7 creat("data/old", 0666) = 3</s/data/old>
 7 fsync(4</s/data/killed>) = ?
 `
 
 func TestParser(t *testing.T) {
 	p := newParser()
 	p.feed([]byte(escaped(sample)))
+	step := func(call, file, to string, preceding int, took time.Duration) Step {
+		return Step{call, file, to, preceding, began, began.Add(took)}
+	}
 	require.Equal(t, []Step{
-		{"fsync", "a b) = 0", 0},
-		{"rename", "x.tmp", 1},
-		{"fsync", "log", 1},
-		{"rename", "new", 3},
-		{"delete", "1", 4},
-		{"truncate", "log", 5},
-		{"fsync", "data", 6},
+		step(Fsync, "a b) = 0", "", 0, 0),
+		step(Rename, "x.tmp", "x", 1, 0),
+		step(Fsync, "log", "", 1, 1500*time.Millisecond),
+		step(Rename, "new", "state", 3, 0),
+		step(Delete, "old/1", "", 4, 0),
+		step(Truncate, "log", "", 5, 0),
+		step(Fsync, ".", "", 6, 0),
+		step(Open, "state", "", 7, 0),
+		step(Open, "old", "", 8, 0),
 	}, p.done)
+	require.Equal(t, "[fsync killed]", fmt.Sprint(p.inProgress()))
 
-	require.Empty(t, p.inProgress())
+	p = newParser()
+	held := []Step{{Call: Fsync, File: "held", Began: began}}
 	p.feed([]byte(escaped(`7 fsync(4</s/data/held>`)))
-	require.Equal(t, []Step{{"fsync", "held", 7}}, p.inProgress())
+	require.Equal(t, held, p.inProgress())
 	p.feed([]byte(escaped(" <unfinished ...>\n8 fsync(4</s/data/other>) = 0\n")))
-	require.Equal(t, []Step{{"fsync", "held", 7}}, p.inProgress())
+	require.Equal(t, held, p.inProgress())
 }
 
 // The result does not depend on how the output is divided.
@@ -77,14 +90,6 @@ func FuzzParser(f *testing.F) {
 		}
 		require.Equal(t, whole.done, pieces.done)
 	})
-}
-
-func TestClass(t *testing.T) {
-	for file, want := range map[string]string{
-		"log.1000000a1": "log.*", "snapshot.abc": "snapshot.*", "00a-01f.wal": "*-*.wal", "db": "db", "epoch.tmp": "epoch.tmp",
-	} {
-		require.Equal(t, "fsync "+want, Step{Call: "fsync", File: file}.Class())
-	}
 }
 
 func TestAttachment(t *testing.T) {
@@ -113,12 +118,13 @@ func TestStopReleases(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	tracer, err := Trace(ctx, []int{server.Process.Pid}, dir, Hold{After: 30 * time.Minute})
+	tracer, err := Trace(ctx, []int{server.Process.Pid}, dir, Options{After: 30 * time.Minute})
 	if err != nil && strings.Contains(err.Error(), "may not attach") {
 		t.Skip(err)
 	}
 	require.NoError(t, err)
 	defer tracer.Stop()
+	before := time.Now()
 	require.NoError(t, in.Close())
 	for len(tracer.Steps()) == 0 {
 		select {
@@ -128,6 +134,7 @@ func TestStopReleases(t *testing.T) {
 		}
 	}
 	require.Equal(t, "rename a", tracer.Steps()[0].String())
+	require.WithinRange(t, tracer.Steps()[0].Ended, before.Truncate(time.Microsecond), time.Now())
 	require.FileExists(t, dir+string(os.PathSeparator)+"b")
 
 	tracer.Stop()

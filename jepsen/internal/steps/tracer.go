@@ -19,8 +19,15 @@ import (
 	"quoll/jepsen/cluster"
 )
 
-// Hold says for how long a thread is held before each step takes effect, and after it.
-type Hold struct{ Before, After time.Duration }
+// Options says which calls are steps, and for how long a thread is held at each.
+type Options struct {
+	Before, After time.Duration // the holds before a step takes effect and after it, except for Open
+
+	Opens bool // opening a file with O_TRUNC is a step
+	// AfterOpen is the hold after Open. strace cannot select calls by their flags, so it delays the
+	// opening of every file, in any directory.
+	AfterOpen time.Duration
+}
 
 // Tracer is an strace that is attached to the processes of a server.
 type Tracer struct {
@@ -39,7 +46,7 @@ const (
 )
 
 // Trace returns once strace is attached. It reports the steps in dir. The caller must call Stop.
-func Trace(ctx context.Context, pids []int, dir string, hold Hold) (*Tracer, error) {
+func Trace(ctx context.Context, pids []int, dir string, opts Options) (*Tracer, error) {
 	if len(pids) == 0 {
 		return nil, errors.New("the server is not running")
 	}
@@ -48,7 +55,7 @@ func Trace(ctx context.Context, pids []int, dir string, hold Hold) (*Tracer, err
 		return nil, err
 	}
 	t := &Tracer{
-		cmd:    exec.Command("strace", arguments(pids, hold)...),
+		cmd:    exec.Command("strace", arguments(pids, opts)...),
 		exited: make(chan struct{}), changed: make(chan struct{}, 1),
 		parser: parser{dirs: []string{dir, resolved}, cwd: workingDirectories(), unfinished: map[string]Step{}},
 	}
@@ -71,18 +78,33 @@ func Trace(ctx context.Context, pids []int, dir string, hold Hold) (*Tracer, err
 	return t, nil
 }
 
-func arguments(pids []int, hold Hold) []string {
-	set := "?" + strings.Join(slices.Sorted(maps.Keys(calls)), ",?") // no architecture has all of them
-	args := []string{"-f", "-y", "-xx", "-o", "/dev/stdout", "-e", "signal=none", "-e", "trace=" + set}
-	delays := ""
-	if hold.Before > 0 {
-		delays += fmt.Sprint(":delay_enter=", hold.Before.Microseconds())
+func arguments(pids []int, opts Options) []string {
+	var opens, others []string
+	for _, name := range slices.Sorted(maps.Keys(calls)) {
+		optional := "?" + name // no architecture has all of them
+		switch {
+		case calls[name] != Open:
+			others = append(others, optional)
+		case opts.Opens:
+			opens = append(opens, optional)
+		}
 	}
-	if hold.After > 0 {
-		delays += fmt.Sprint(":delay_exit=", hold.After.Microseconds())
+
+	args := []string{
+		"-f", "-y", "-xx", "-ttt", "-T", "-o", "/dev/stdout", "-e", "signal=none",
+		"-e", "trace=" + strings.Join(slices.Concat(others, opens), ","),
 	}
-	if delays != "" {
-		args = append(args, "-e", "inject="+set+delays)
+	hold := func(set []string, phase string, d time.Duration) string {
+		if d == 0 || set == nil {
+			return ""
+		}
+		return fmt.Sprintf(":delay_%s=%d", phase, d.Microseconds())
+	}
+	if delays := hold(others, "enter", opts.Before) + hold(others, "exit", opts.After); delays != "" {
+		args = append(args, "-e", "inject="+strings.Join(others, ",")+delays)
+	}
+	if delay := hold(opens, "exit", opts.AfterOpen); delay != "" {
+		args = append(args, "-e", "inject="+strings.Join(opens, ",")+delay)
 	}
 	for _, pid := range pids {
 		args = append(args, "-p", strconv.Itoa(pid))
@@ -170,7 +192,7 @@ func (t *Tracer) Steps() []Step {
 	return slices.Clip(t.parser.done)
 }
 
-// InProgress returns the steps that have begun but not ended.
+// InProgress returns the steps that have begun but not ended, also those that a kill interrupted.
 func (t *Tracer) InProgress() []Step {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -1,0 +1,52 @@
+package campaign
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"quoll/jepsen/nemesis"
+)
+
+func TestStepDoubts(t *testing.T) {
+	some := []nemesis.Coverage{{Reached: []string{"fsync log"}, Missed: []string{"rename a", "rename b"}}}
+	none := []nemesis.Coverage{{Missed: []string{"fsync log"}}}
+	cutShort := nemesis.Gaps{Needs: 18 * time.Minute}
+	for name, c := range map[string]struct {
+		steps    []nemesis.Coverage
+		gaps     nemesis.Gaps
+		explicit bool // --for
+		want     string
+	}{
+		"steps that never came": {some, nemesis.Gaps{}, false, "^$"},
+		"no step came":          {none, nemesis.Gaps{}, false, "^crashed after 0 of 1 steps: none of them came again$"},
+		"default limit": {
+			some, cutShort, false, "^crashed after 1 of 3 steps before the time limit: --for 21m should suffice$",
+		},
+		"explicit limit":         {some, cutShort, true, "^$"},
+		"explicit limit, no hit": {none, cutShort, true, "^crashed after 0 of 1 steps before the time limit"},
+		"still counting":         {nil, cutShort, true, "^counted no step before the time limit"},
+		"only missed":            {some, nemesis.Gaps{Missed: 1}, true, "^crashed after 1 of 3 steps, and missed 1 in"},
+		"not counted":            {some, nemesis.Gaps{Uncounted: []string{"x: y"}}, true, "could not be counted in x: y$"},
+		"stateless":              {nil, nemesis.Gaps{}, false, "^crashed after no step: .* --nemesis power-loss-all"},
+	} {
+		r := &Result{steps: c.steps, gaps: c.gaps}
+		r.Options = Options{Nemesis: []string{crashPoints}, For: CrashPointsDuration, StopEarly: !c.explicit}
+		require.Regexp(t, c.want, strings.Join(r.stepDoubts(), "; "), name)
+	}
+	require.Empty(t, new(Result).stepDoubts(), "a run without crash points")
+}
+
+func TestUntestedStepsAreShort(t *testing.T) {
+	r := &Result{steps: []nemesis.Coverage{{What: "kill", Missed: strings.Fields("a b a c d e f g h a")}}}
+	_, untested := r.stepCoverage()
+	require.Len(t, untested, 2)
+	require.Equal(t, "kill after a (3 times), b, c, d, e, f and 2 more", untested[0])
+	require.Contains(t, untested[1], "try --nemesis power-loss-all")
+
+	r.steps[0].Reached = []string{"fsync log"}
+	_, untested = r.stepCoverage()
+	require.Len(t, untested, 1)
+}

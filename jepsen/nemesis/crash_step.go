@@ -1,0 +1,132 @@
+package nemesis
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"quoll/jepsen/internal/steps"
+)
+
+// crashHold is how long a thread is held at each step. The harness must react within that time,
+// and a much longer one would make the recovery time out.
+const crashHold = 250 * time.Millisecond
+
+// holds says where the victim is held, which is where the round's crash loses the most. A kill comes
+// right after the step, before the next write. A power loss leaves the same disk at any time until
+// the next step takes effect, so it comes just before that, when the server has promised the most.
+func (r *round) holds() steps.Options {
+	slower := time.Duration(1) << min(r.misses, 2) // for a harness that has been late before
+	if r.powerLoss {
+		return steps.Options{Before: slower * crashHold}
+	}
+	return steps.Options{After: slower * crashHold}
+}
+
+// following returns those of the steps that began after the one at an index had ended.
+func following(trace []steps.Step, index int) []steps.Step {
+	return slices.DeleteFunc(slices.Clone(trace), func(s steps.Step) bool { return s.Preceding <= index })
+}
+
+// crash is what a trace shows of a crash that was meant for the step at an index.
+type crash struct {
+	done, interrupted []steps.Step
+	index             int
+	sent              time.Time // the kill, at the latest
+}
+
+// late says what the server did between the round's step and its crash, or returns "" if the crash
+// hit the step.
+func (r *round) late(c *crash) string {
+	if later := following(c.done, c.index); len(later) > 0 {
+		return "after " + later[len(later)-1].String()
+	}
+	holds := r.holds()
+	if !r.powerLoss {
+		if c.sent.After(c.done[c.index].Ended.Add(holds.After)) {
+			return "after its hold" // plain writes may have followed, which the trace does not show
+		}
+		return ""
+	}
+	for _, next := range following(c.interrupted, c.index) {
+		if c.sent.After(next.Began.Add(holds.Before)) {
+			return "during " + next.String() // it may have taken effect
+		}
+	}
+	return ""
+}
+
+func (a *attack) trace(server int, opts steps.Options) (*steps.Tracer, error) {
+	ctx, cancel := context.WithTimeout(a.ctx, a.serveLimit())
+	defer cancel()
+	return steps.Trace(ctx, a.pids(server), a.target.DataDir(server), opts)
+}
+
+// crashAfterStep waits for the round's step and crashes the victim, unless over returns true first.
+// It reports whether the victim is down.
+func (a *attack) crashAfterStep(r *round, victim int, t *steps.Tracer, over func() bool) (down bool, err error) {
+	// A name that was counted only once is not known to be random until an attempt has seen another.
+	names := a.sweep.census.names(r.seen)
+	index := -1
+	a.awaitWhileWriting(t.Changed(), func() bool {
+		index = r.find(names, t.Steps())
+		return index >= 0 || over()
+	})
+	if index < 0 {
+		r.seen = t.Steps()
+		a.unconfirmed = fmt.Sprintf("the server did not reach step %d of %d: %s", r.part, r.of, r.point.class)
+		return false, nil
+	}
+	if r.powerLoss {
+		a.awaitNextStep(t, index)
+	}
+
+	sent, err := a.crashTraced(r, victim, t)
+	c := &crash{done: t.Steps(), interrupted: t.InProgress(), index: index, sent: sent}
+	a.detail = r.describe(c.done[index])
+	if when := r.late(c); when != "" {
+		a.spoiled = true
+		a.detail = fmt.Sprintf("too late for step %d of %d, %s: %s (%s)",
+			r.part, r.of, c.done[index], when, r.circumstances())
+	}
+	return true, err
+}
+
+// awaitNextStep returns while the step after the one at an index is held, or if none comes soon.
+func (a *attack) awaitNextStep(t *steps.Tracer, index int) {
+	var next []steps.Step
+	begun := func() bool {
+		next = following(t.InProgress(), index)
+		return len(next) > 0
+	}
+	if a.await(a.Hold/4, t.Changed(), begun) {
+		a.sleep(a.ctx, time.Until(next[0].Began.Add(crashHold/2))) // for what the server sends meanwhile
+	}
+}
+
+// crashTraced crashes a server, and ends its trace. It returns by when the kill had been sent.
+func (a *attack) crashTraced(r *round, victim int, t *steps.Tracer) (sent time.Time, err error) {
+	a.handedOver = time.Now()
+	sent = a.timedKill(victim)
+	t.Stop()
+	if r.powerLoss {
+		err = a.Disks[victim].LosePower()
+	}
+	a.update(func(f *Fault) { f.Crash, f.PowerLoss = true, r.powerLoss })
+	a.confirmDown(victim)
+	return sent, err
+}
+
+// timedKill kills a server, and returns when it sent the signal. Target.Kill also waits for the
+// thread that is being held, so for a plain Target only the time of the call is known.
+func (a *attack) timedKill(server int) time.Time {
+	if t, ok := a.target.(interface {
+		TimedKill(servers ...int) time.Time
+	}); ok {
+		return t.TimedKill(server)
+	}
+	called := time.Now()
+	a.target.Kill(server)
+	return called
+}
