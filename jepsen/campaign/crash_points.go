@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"quoll/internal/harness/crashes"
 	"quoll/jepsen/check"
 	"quoll/jepsen/driver"
-	"quoll/jepsen/nemesis"
 	"quoll/jepsen/verdict"
 )
 
@@ -22,12 +22,26 @@ const (
 	CrashPointsDuration = 10 * time.Minute
 )
 
-// HasCrashPoints reports whether a list of faults has the group crash-points or one of its members.
+// HasCrashPoints reports whether a list of faults has the group crash-points or all-crash-points,
+// or one of their members.
 func HasCrashPoints(faults []string) bool {
-	return slices.ContainsFunc(faults, func(name string) bool { return name == crashPoints || isCrashPoint(name) })
+	return slices.ContainsFunc(faults, func(name string) bool { return isCrashGroup(name) || isCrashPoint(name) })
 }
 
-func isCrashPoint(kind string) bool { return slices.Contains(nemesis.CrashPoints(), kind) }
+func isCrashGroup(name string) bool { return name == crashPoints || name == crashes.All }
+
+func isCrashPoint(kind string) bool { return slices.Contains(groupKinds[crashes.All], kind) }
+
+// hurriedRate is the rate of requests while a laggard falls several snapshots behind.
+const hurriedRate = 300
+
+func (b *execution) hurry(on bool) {
+	if on {
+		b.clients.RaiseRate(hurriedRate)
+	} else {
+		b.clients.RaiseRate(0)
+	}
+}
 
 // auditTimeout limits the reads after a round. The final survey reads what they have missed.
 const auditTimeout = 15 * time.Second
@@ -60,8 +74,9 @@ func (b *execution) record(o *driver.Outcome) *Record {
 	}
 }
 
-// crashes lists the rounds that have crashed a server or handed its state over to another majority.
-func (b *execution) crashes() (all []verdict.Crash) {
+// crashRounds lists the rounds that have crashed a server or handed its state over to another
+// majority.
+func (b *execution) crashRounds() (all []verdict.Crash) {
 	for i := range b.res.Faults {
 		if f := &b.res.Faults[i]; !f.HandedOver.IsZero() {
 			all = append(all, verdict.Crash{

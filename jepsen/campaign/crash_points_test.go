@@ -21,33 +21,52 @@ import (
 	"quoll/jepsen/verdict"
 )
 
-// serveStore is a single Maelstrom node. It keeps its data in memory, in a journal, or in a file
-// that it renames before it has flushed and synced it.
-func serveStore(storage string) {
-	must := func(err error) {
-		if err != nil {
-			log.Fatal(err)
-		}
+func must(err error) {
+	if err != nil {
+		log.Fatal(err)
 	}
+}
+
+// writeState writes data to a file and syncs it. beforeFlush may be nil.
+func writeState(name string, mode int, data map[string]any, beforeFlush func()) {
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|mode, 0o600)
+	must(err)
+	buffered := bufio.NewWriterSize(f, 1<<20)
+	must(json.NewEncoder(buffered).Encode(data))
+	if beforeFlush != nil {
+		beforeFlush()
+	}
+	must(buffered.Flush())
+	must(f.Sync())
+	must(f.Close())
+}
+
+// serveStore is a single Maelstrom node that keeps its data in memory, in a journal, or in one of
+// these ways:
+//
+//   - renames-early renames a file before it has flushed and synced it.
+//   - in-place rewrites its only file.
+//   - compacts-badly deletes its journal at startup, before the compacted one has its name.
+func serveStore(storage string) {
 	data := map[string]any{}
 	text, _ := os.ReadFile("state")
 	for saved := json.NewDecoder(bytes.NewReader(text)); saved.Decode(&data) == nil; {
 	}
+	install := func() { must(os.Rename("state.tmp", "state")) }
+	if storage == "compacts-badly" && len(data) > 0 {
+		writeState("state.tmp", os.O_TRUNC, data, nil)
+		must(os.Remove("state"))
+		install()
+	}
 	save := func(key string) {
-		name, mode, content := "state", os.O_APPEND, map[string]any{key: data[key]}
-		if storage == "renames-early" {
-			name, mode, content = "state.tmp", os.O_TRUNC, data
+		switch storage {
+		case "renames-early":
+			writeState("state.tmp", os.O_TRUNC, data, install)
+		case "in-place":
+			writeState("state", os.O_TRUNC, data, nil)
+		default:
+			writeState("state", os.O_APPEND, map[string]any{key: data[key]}, nil)
 		}
-		f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|mode, 0o600)
-		must(err)
-		buffered := bufio.NewWriterSize(f, 1<<20)
-		must(json.NewEncoder(buffered).Encode(content))
-		if name != "state" {
-			must(os.Rename(name, "state"))
-		}
-		must(buffered.Flush())
-		must(f.Sync())
-		must(f.Close())
 	}
 
 	for in, out := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout); ; {
@@ -78,28 +97,35 @@ func serveStore(storage string) {
 	}
 }
 
-func crashStore(t *testing.T, storage string) (*campaign.Result, error) {
+func crashStore(t *testing.T, storage, fault string) (*campaign.Result, error) {
 	t.Helper()
 	return run(t, campaign.Options{
-		Target: campaign.Maelstrom(os.Args[0] + " store " + storage), Nemesis: []string{"crash-points"},
+		Target: campaign.Maelstrom(os.Args[0] + " store " + storage), Nemesis: []string{fault},
 		For: campaign.CrashPointsDuration, StopEarly: true,
 	})
 }
 
-func TestCrashPoints(t *testing.T) {
+// traceStore is crashStore for a test that needs a working strace.
+func traceStore(t *testing.T, storage, fault string) *campaign.Result {
+	t.Helper()
 	if _, err := exec.LookPath("strace"); err != nil {
 		t.Skip("needs strace")
 	}
+	res, err := crashStore(t, storage, fault)
+	if err != nil && strings.Contains(err.Error(), "may not attach") {
+		t.Skip(err)
+	}
+	require.NoError(t, err)
+	return res
+}
+
+func TestCrashPoints(t *testing.T) {
 	want := map[string]verdict.Verdict{"renames-early": verdict.Invalid, "memory": verdict.Inconclusive}
 	if !testing.Short() {
 		want["journal"] = verdict.Valid
 	}
 	each(t, want, func(t *testing.T, storage string, want verdict.Verdict) {
-		res, err := crashStore(t, storage)
-		if err != nil && strings.Contains(err.Error(), "may not attach") {
-			t.Skip(err)
-		}
-		require.NoError(t, err)
+		res := traceStore(t, storage, "crash-points")
 		require.Equal(t, want, res.Verdict, "%s\n%+v\n%+v", res.Reason, res.Violations, res.Faults)
 		run, err := res.Report("")
 		require.NoError(t, err)
@@ -127,6 +153,23 @@ func TestCrashPoints(t *testing.T) {
 	})
 }
 
+// These servers lose data only at steps that crash-points does not have.
+func TestAllCrashPoints(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs real processes in real time")
+	}
+	type bug struct{ fault, crash string }
+	each(t, map[string]bug{
+		"compacts-badly": {"crash-start", `delete state \(kill of a starting server\)`},
+		// On rare occasions, the kill that precedes the counted start hits the same gap.
+		"in-place": {"all-crash-points", `open state \(kill of a|^\[\{[^}]*killed, and took[^}]*\}\]$`},
+	}, func(t *testing.T, storage string, want bug) {
+		res := traceStore(t, storage, want.fault)
+		require.Equal(t, verdict.Invalid, res.Verdict, "%s\n%+v", res.Reason, res.Faults)
+		require.Regexp(t, want.crash, fmt.Sprint(res.Record.Crashes))
+	})
+}
+
 func losesPower(res *campaign.Result) bool {
 	for _, f := range res.Faults {
 		if f.PowerLoss {
@@ -146,12 +189,12 @@ func TestCrashPointsNeedStrace(t *testing.T) {
 	bin := t.TempDir()
 	require.NoError(t, os.Symlink(shell, filepath.Join(bin, "sh")))
 	t.Setenv("PATH", bin)
-	_, err = crashStore(t, "journal")
+	_, err = crashStore(t, "journal", "crash-points")
 	require.ErrorContains(t, err, "install the package strace")
 
 	const refusal = "#!/bin/sh\necho 'strace: attach: ptrace(PTRACE_SEIZE, 7): Operation not permitted' >&2; exit 1\n"
 	require.NoError(t, os.WriteFile(filepath.Join(bin, "strace"), []byte(refusal), 0o700))
-	_, err = crashStore(t, "journal")
+	_, err = crashStore(t, "journal", "crash-points")
 	require.ErrorContains(t, err, "kernel.yama.ptrace_scope=0")
 }
 

@@ -149,7 +149,7 @@ func (r *Record) conclude(verdicts []Verdict) (verdict.Verdict, string) {
 func (b *execution) checkRecord() {
 	r := b.record(b.res.Outcome)
 	r.Unserved, r.Excused = b.serveViolations(), b.excused()
-	r.Doubts, r.Crashes = b.doubts, b.crashes()
+	r.Doubts, r.Crashes = b.doubts, b.crashRounds()
 	if kv, ok := b.clients.(*kvRun); ok {
 		r.Store = &kv.details
 		r.Store.Nodes = b.nodeNames()

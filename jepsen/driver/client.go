@@ -273,7 +273,7 @@ func (c *client) plan() {
 	}
 	c.planned = true
 	if c.r.opts.Rate > 0 {
-		mean := float64(c.r.opts.Clients) / c.r.opts.Rate
+		mean := float64(c.r.opts.Clients) / max(c.r.opts.Rate, float64(c.r.raisedRate.Load()))
 		c.due = c.due.Add(time.Duration(c.arrivals.ExpFloat64() * mean * float64(time.Second)))
 	} else if op, thinks, ok := c.nextOp(); ok {
 		c.thought, c.due = &op, time.Now().Add(thinks)

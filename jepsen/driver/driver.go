@@ -83,8 +83,9 @@ type Run struct {
 	opts  Options
 	began time.Time
 
-	length   atomic.Int64 // Options.For, unless Stop has shortened it
-	stopWait func()       // ends the wait for outstanding requests
+	length     atomic.Int64 // Options.For, unless Stop has shortened it
+	raisedRate atomic.Int64 // see RaiseRate
+	stopWait   func()       // ends the wait for outstanding requests
 
 	mu      sync.Mutex
 	record  history.Recorder
@@ -155,6 +156,10 @@ func (r *Run) Stop() {
 	r.length.Store(int64(min(r.opts.For, time.Since(r.began))))
 	time.AfterFunc(finalTimeout, r.stopWait)
 }
+
+// RaiseRate makes the clients send at least so many requests per second, until it is called with 0.
+// It has no effect if the workload sets the pace.
+func (r *Run) RaiseRate(rate int) { r.raisedRate.Store(int64(rate)) }
 
 // Writes returns how many of the workload's writes have succeeded so far.
 func (r *Run) Writes() int {

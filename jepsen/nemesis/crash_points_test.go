@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/internal/harness/crashes"
 	"quoll/jepsen/internal/steps"
 	"quoll/jepsen/network"
 )
@@ -39,6 +40,10 @@ func TestPlan(t *testing.T) {
 		count(CrashPoints(), false, 3))
 	require.Equal(t, map[string]int{crashFollower: 10, crashLoad: 6}, count([]string{crashFollower, crashLoad}, true, 3))
 	require.Equal(t, map[string]int{crashLoad: 6 + triesDuring}, count([]string{crashLoad}, true, 1))
+
+	found.deposed, found.behind, found.start = traceOf("log.1"), traceOf("snapshot.1 epoch"), traceOf("a b lock")
+	require.Equal(t, map[string]int{crashes.Deposed: 2, crashes.Behind: 4, crashes.Start: 6},
+		count(crashes.Faults(), true, 3))
 
 	for _, powerLoss := range []bool{false, true} {
 		rounds := found.loadRounds(powerLoss)
@@ -95,6 +100,7 @@ func TestLateCrash(t *testing.T) {
 	at := func(ms int64) time.Time { return time.UnixMilli(ms) }
 	step := steps.Step{Call: steps.Truncate, File: "journal", Began: at(900), Ended: at(1000)}
 	concurrent := steps.Step{Call: steps.Fsync, File: "other", Began: at(950), Ended: at(1010)}
+	open := steps.Step{Call: steps.Open, File: "state", Preceding: 1}
 	next := steps.Step{Call: steps.Fsync, File: "journal", Preceding: 1, Began: at(2000), Ended: at(2300)}
 	for name, c := range map[string]struct {
 		round             round
@@ -102,12 +108,14 @@ func TestLateCrash(t *testing.T) {
 		sent              int64
 		want              string
 	}{
-		"kill within the hold":     {sent: 1240},
-		"kill after the hold":      {sent: 1260, want: "after its hold"},
-		"longer hold after a miss": {round: round{misses: 1}, sent: 1490},
-		"concurrent step":          {done: []steps.Step{concurrent}, sent: 1100},
-		"kill after the next step": {done: []steps.Step{next}, sent: 2400, want: "after fsync journal"},
+		"kill within the hold":           {sent: 1240},
+		"kill after the hold":            {sent: 1260, want: "after its hold"},
+		"longer hold after a miss":       {round: round{misses: 1}, sent: 1490},
+		"concurrent step":                {done: []steps.Step{concurrent}, sent: 1100},
+		"kill after the next step":       {done: []steps.Step{next}, sent: 2400, want: "after fsync journal"},
+		"kill after the hold of an open": {round: round{sample: open}, sent: 1060, want: "after its hold"},
 
+		"power loss after an open":     {round: round{powerLoss: true}, done: []steps.Step{open}, sent: 1100},
 		"power loss of an idle server": {round: round{powerLoss: true}, sent: 9000},
 		"power loss within the hold":   {round: round{powerLoss: true}, interrupted: []steps.Step{next}, sent: 2240},
 		"power loss after the hold": {
@@ -250,6 +258,28 @@ func TestSlowWritesAreAwaited(t *testing.T) {
 			require.Equal(t, want, a.awaitWhileWriting(nil, a.written(loadWrites)))
 		}
 	})
+}
+
+// Each sort of laggard is cut off while the others commit: the leader itself, or a follower for long.
+func TestLaggards(t *testing.T) {
+	for size := 3; size <= 6; size++ {
+		synctest.Test(t, func(t *testing.T) {
+			e := newEnsemble(t, size)
+			var hurried []int // the writes at each change of pace
+			a := &attack{Nemesis: sweepOf(t, e, Options{}), ctx: t.Context()}
+			a.Hurry = func(bool) { hurried = append(hurried, a.Writes()) }
+			leader, err := e.Leader(t.Context())
+			require.NoError(t, err)
+
+			require.Equal(t, leader, a.prepareRecovery(crashFollower).pivot[0])
+			require.Equal(t, leader, a.prepareRecovery(crashes.Deposed).laggards[0])
+			require.Empty(t, hurried)
+			require.Equal(t, leader, a.prepareRecovery(crashes.Behind).pivot[0])
+			require.Len(t, hurried, 2)
+			require.Greater(t, hurried[1]-hurried[0], 5*SnapshotWrites)
+			require.False(t, a.spoiled)
+		})
+	}
 }
 
 func TestSweepRepeatsBetweenOtherFaults(t *testing.T) {

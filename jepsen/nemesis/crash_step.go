@@ -1,6 +1,7 @@
 package nemesis
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,20 +14,34 @@ import (
 // and a much longer one would make the recovery time out.
 const crashHold = 250 * time.Millisecond
 
+// openHold is the hold after an open. It is short, because strace applies it to every file that the
+// server opens, and a start opens hundreds.
+const openHold = 50 * time.Millisecond
+
 // holds says where the victim is held, which is where the round's crash loses the most. A kill comes
 // right after the step, before the next write. A power loss leaves the same disk at any time until
 // the next step takes effect, so it comes just before that, when the server has promised the most.
-func (r *round) holds() steps.Options {
-	slower := time.Duration(1) << min(r.misses, 2) // for a harness that has been late before
+func (r *round) holds(opens bool) steps.Options {
+	opts := steps.Options{Opens: opens}
+	hold := crashHold << min(r.misses, 2) // longer for a harness that has been late before
 	if r.powerLoss {
-		return steps.Options{Before: slower * crashHold}
+		opts.Before = hold
+		return opts
 	}
-	return steps.Options{After: slower * crashHold}
+	opts.After = hold
+	if r.sample.Call == steps.Open {
+		opts.AfterOpen = openHold << r.misses
+	}
+	return opts
 }
 
-// following returns those of the steps that began after the one at an index had ended.
-func following(trace []steps.Step, index int) []steps.Step {
-	return slices.DeleteFunc(slices.Clone(trace), func(s steps.Step) bool { return s.Preceding <= index })
+// following returns those of the steps that began after the one at an index had ended, and that the
+// round's crash has to precede.
+func (r *round) following(trace []steps.Step, index int) []steps.Step {
+	return slices.DeleteFunc(slices.Clone(trace), func(s steps.Step) bool {
+		undone := r.powerLoss && s.Call == steps.Open // like a plain write, it is not durable by itself
+		return s.Preceding <= index || undone
+	})
 }
 
 // crash is what a trace shows of a crash that was meant for the step at an index.
@@ -39,17 +54,18 @@ type crash struct {
 // late says what the server did between the round's step and its crash, or returns "" if the crash
 // hit the step.
 func (r *round) late(c *crash) string {
-	if later := following(c.done, c.index); len(later) > 0 {
+	if later := r.following(c.done, c.index); len(later) > 0 {
 		return "after " + later[len(later)-1].String()
 	}
-	holds := r.holds()
+	holds := r.holds(true)
 	if !r.powerLoss {
-		if c.sent.After(c.done[c.index].Ended.Add(holds.After)) {
+		hold := cmp.Or(holds.AfterOpen, holds.After)
+		if c.sent.After(c.done[c.index].Ended.Add(hold)) {
 			return "after its hold" // plain writes may have followed, which the trace does not show
 		}
 		return ""
 	}
-	for _, next := range following(c.interrupted, c.index) {
+	for _, next := range r.following(c.interrupted, c.index) {
 		if c.sent.After(next.Began.Add(holds.Before)) {
 			return "during " + next.String() // it may have taken effect
 		}
@@ -71,7 +87,7 @@ func (a *attack) crashAfterStep(r *round, victim int, t *steps.Tracer, over func
 	index := -1
 	a.awaitWhileWriting(t.Changed(), func() bool {
 		index = r.find(names, t.Steps())
-		return index >= 0 || over()
+		return index >= 0 || over() || !a.target.Running(victim)
 	})
 	if index < 0 {
 		r.seen = t.Steps()
@@ -79,7 +95,7 @@ func (a *attack) crashAfterStep(r *round, victim int, t *steps.Tracer, over func
 		return false, nil
 	}
 	if r.powerLoss {
-		a.awaitNextStep(t, index)
+		a.awaitNextStep(r, t, index)
 	}
 
 	sent, err := a.crashTraced(r, victim, t)
@@ -94,10 +110,10 @@ func (a *attack) crashAfterStep(r *round, victim int, t *steps.Tracer, over func
 }
 
 // awaitNextStep returns while the step after the one at an index is held, or if none comes soon.
-func (a *attack) awaitNextStep(t *steps.Tracer, index int) {
+func (a *attack) awaitNextStep(r *round, t *steps.Tracer, index int) {
 	var next []steps.Step
 	begun := func() bool {
-		next = following(t.InProgress(), index)
+		next = r.following(t.InProgress(), index)
 		return len(next) > 0
 	}
 	if a.await(a.Hold/4, t.Changed(), begun) {
