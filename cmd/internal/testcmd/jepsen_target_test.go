@@ -37,14 +37,23 @@ func TestJepsenLeavesATargetAsItWas(t *testing.T) {
 	require.Equal(t, "precious", s.Must("get /r0"))
 }
 
-// An interrupt leaves nothing behind.
+// An interrupt leaves nothing behind on the servers, but checks and keeps the history.
 func TestJepsenInterrupted(t *testing.T) {
 	s := &clitest.Shell{T: t, Server: clitest.StartServer(t)}
-	c := clitest.Begin(t, "jepsen", "--target", s.Server, "--workload", "mixed", "--for", "1m", "--out", t.TempDir())
+	out := t.TempDir()
+	c := clitest.Begin(t, "jepsen", "--target", s.Server, "--workload", "mixed", "--for", "1m", "--out", out)
 	require.Eventually(t, func() bool { return strings.Count(s.Run("ls -R /").Out, "/quoll-jepsen-") > 5 }, 30*time.Second, 10*time.Millisecond)
 	c.Stop()
 	require.Equal(t, verdict.Inconclusive.ExitCode(), <-c.Code)
 	require.Equal(t, "zookeeper\n", s.Must("ls /"))
+
+	require.Contains(t, c.Out.String(), "verdict: inconclusive: the run was interrupted")
+	histories, err := filepath.Glob(filepath.Join(out, "*", "history.json.gz"))
+	require.NoError(t, err)
+	require.Len(t, histories, 1)
+	code, text, errs := clitest.Do(t, "jepsen", "--judge", histories[0])
+	require.Equal(t, verdict.Inconclusive.ExitCode(), code, errs)
+	require.Contains(t, text, "the run was interrupted")
 }
 
 // Where nobody listens is said at once, whichever server it is, and no report is written.
