@@ -54,7 +54,7 @@ func plan(s scope) (steps []step) {
 	const (
 		upgrade = "make build build/released && bin/quoll jepsen --upgrade-from build/released --rate 150 --for 90s " +
 			"--nemesis default,power-loss,power-loss-all,downgrade --out build/jepsen"
-		crashPoints = "make build && bin/quoll jepsen --nemesis crash-points --out build/jepsen"
+		crashPoints = "make build && bin/quoll jepsen --nemesis all-crash-points --out build/jepsen"
 		newestGo    = "GOTOOLCHAIN=${NEWEST_GO:-$(go list -m -f 'go{{.Version}}' go@latest)} && " +
 			"export GOTOOLCHAIN && go version && "
 		runs      = `\d+ runs?, \d+ invalid, \d+ inconclusive`
@@ -74,7 +74,7 @@ func plan(s scope) (steps []step) {
 	add("upgrade/5-servers", fmt.Sprint(upgrade, " --workload append,bank --servers 5 --seed ", s.seed), runs)
 	for _, servers := range []int{3, 5} {
 		command := fmt.Sprintf("%s --servers %d --seed %d", crashPoints, servers, s.seed)
-		add(fmt.Sprintf("crash-points/%d-servers", servers), command, `crashed after \d+ of \d+ steps`)
+		add(fmt.Sprintf("crash-points/%d-servers", servers), command, `valid: crashed after \d+ of \d+ steps`)
 	}
 	add("archives", "packaging/test/reproducible", `\d+ files have the same checksums`)
 	for i := range uint64(simSeeds / seedsPerStep) {
