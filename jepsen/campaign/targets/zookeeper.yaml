@@ -4,8 +4,9 @@ binary: ../../../build/zookeeper # the jars, from `make build/zookeeper`
 # Only a first start may create an empty database. A wiped server must sync before it votes.
 init: touch data/initialize
 # The first snapshot is never synced. Without trust.empty, a server that has lost it refuses to start.
+# The two -XX flags make a start cheaper.
 start: >-
-  exec java -Xmx2g -cp {{.Binary}}/'*'
+  exec java -Xmx2g -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp {{.Binary}}/'*'
   -Dzookeeper.snapshot.trust.empty=true
   -Dorg.slf4j.simpleLogger.showDateTime=true
   "-Dorg.slf4j.simpleLogger.dateTimeFormat=yyyy-MM-dd'T'HH:mm:ss.SSS"

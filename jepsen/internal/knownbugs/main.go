@@ -1,11 +1,12 @@
-// Command knownbugs runs quoll jepsen --nemesis crash-points on releases of other servers that are
-// known to lose data, and on correct servers, and prints a table. Run it with make known-bugs.
+// Command knownbugs runs the crash points of quoll jepsen on releases of other servers that have
+// known bugs, and on correct servers, and prints a table. Run it with make known-bugs.
 //
 // Each verdict is saved in build/known-bugs/results, and a later call makes only the missing runs.
 package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -178,9 +179,6 @@ func prepare(ctx context.Context, r *row) error {
 	return nil
 }
 
-// javaOptions make the many restarts cheaper, so that several runs can share a small machine.
-const javaOptions = "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
-
 // runOne runs the harness, and saves its report if it has reached a verdict.
 func (o *options) runOne(ctx context.Context, r *row, seed uint64) (outcome string, err error) {
 	name := resultFile(r, seed)
@@ -191,11 +189,12 @@ func (o *options) runOne(ctx context.Context, r *row, seed uint64) (outcome stri
 	defer func() { _ = log.Close() }() // the harness has written it
 
 	cmd := exec.CommandContext(ctx, o.binary, slices.Concat([]string{"jepsen"}, r.args, []string{
-		"--nemesis", "crash-points", "--seed", strconv.FormatUint(seed, 10), "--json", "--out", dir + "/runs/" + r.name,
+		"--nemesis", cmp.Or(r.faults, "crash-points"), "--seed", strconv.FormatUint(seed, 10),
+		"--json", "--out", dir + "/runs/" + r.name,
 	})...)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, log
-	cmd.Env = append([]string{javaOptions}, os.Environ()...)
+	cmd.Env = append(os.Environ(), r.env...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // so that it cleans up
 	exit := cmd.Run()
 
@@ -206,5 +205,5 @@ func (o *options) runOne(ctx context.Context, r *row, seed uint64) (outcome stri
 	if err := os.WriteFile(name+".tmp", out.Bytes(), 0o600); err != nil {
 		return "", err
 	}
-	return describe(&result), os.Rename(name+".tmp", name)
+	return r.describe(&result), os.Rename(name+".tmp", name)
 }

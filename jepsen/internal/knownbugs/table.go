@@ -19,12 +19,13 @@ type tally struct {
 	results []*report.Run
 }
 
-// loss returns the first violation that concerns the data, or nil. A server that merely fails to
-// come back has not shown the bug that it is known for.
-func loss(r *report.Run) *report.Violation {
+// finding returns the first violation of the sort that a row is known for, or nil. A server that
+// merely fails to come back has not shown a loss of data, and the reverse.
+func (r *row) finding(run *report.Run) *report.Violation {
 	var first *report.Violation
-	for i := range r.Violations {
-		if v := &r.Violations[i]; v.Check != "SERVE" && (first == nil || v.At < first.At) {
+	for i := range run.Violations {
+		v := &run.Violations[i]
+		if (v.Check == "SERVE") == r.failsStart && (first == nil || v.At < first.At) {
 			first = v
 		}
 	}
@@ -32,7 +33,7 @@ func loss(r *report.Run) *report.Violation {
 }
 
 // incidental matches the parts of a crash's description that differ between runs.
-var incidental = regexp.MustCompile(`^server \d+, |after step \d+ of \d+: |, after \d+ of about \d+ bytes`)
+var incidental = regexp.MustCompile(`^server \d+, |after step \d+ of \d+: |, after \d+ of about \d+ bytes|; then .*`)
 
 // lastRound describes the round that precedes a violation.
 func lastRound(v *report.Violation) string {
@@ -43,9 +44,9 @@ func lastRound(v *report.Violation) string {
 }
 
 // describe summarizes a run in one line.
-func describe(r *report.Run) string {
-	text := strings.TrimSuffix(fmt.Sprintf("%s after %.0f s: %s", r.Verdict, r.Length, r.Reason), ": ")
-	if v := loss(r); v != nil {
+func (r *row) describe(run *report.Run) string {
+	text := strings.TrimSuffix(fmt.Sprintf("%s after %.0f s: %s", run.Verdict, run.Length, run.Reason), ": ")
+	if v := r.finding(run); v != nil {
 		text += "; " + lastRound(v)
 	}
 	return text
@@ -53,18 +54,20 @@ func describe(r *report.Run) string {
 
 // summary is a line of the table.
 type summary struct {
-	lost, valid    int
+	found, valid    int
 	seconds        []float64
-	reached, steps int            // in the valid runs together
-	rounds         map[string]int // that preceded the losses
+	steps []stepCount // of each valid run
+	rounds         map[string]int // that preceded the findings
 }
+
+type stepCount struct{ reached, total int }
 
 func (t *tally) summarize() summary {
 	s := summary{rounds: map[string]int{}}
 	for _, r := range t.results {
 		s.seconds = append(s.seconds, r.Length)
-		if v := loss(r); v != nil {
-			s.lost++
+		if v := t.finding(r); v != nil {
+			s.found++
 			s.rounds[lastRound(v)]++
 		}
 		if r.Verdict != verdict.Valid {
@@ -72,14 +75,14 @@ func (t *tally) summarize() summary {
 		}
 		s.valid++
 		for _, line := range r.Tested {
-			var reached, steps int
-			if _, err := fmt.Sscanf(line, "crashed after %d of %d steps", &reached, &steps); err == nil {
-				s.reached += reached
-				s.steps += steps
+			var c stepCount
+			if _, err := fmt.Sscanf(line, "crashed after %d of %d steps", &c.reached, &c.total); err == nil {
+				s.steps = append(s.steps, c)
 			}
 		}
 	}
 	slices.Sort(s.seconds)
+	slices.SortFunc(s.steps, func(a, b stepCount) int { return a.reached - b.reached })
 	return s
 }
 
@@ -88,8 +91,8 @@ func (t *tally) check(runs int) error {
 	switch s := t.summarize(); {
 	case len(t.results) < runs:
 		return fmt.Errorf("%s: only %d of %d runs have a verdict", t.name, len(t.results), runs)
-	case t.expect == required && 5*s.lost < 4*runs:
-		return fmt.Errorf("%s: only %d of %d runs found lost data", t.name, s.lost, runs)
+	case t.expect == required && 5*s.found < 4*runs:
+		return fmt.Errorf("%s: only %d of %d runs found the bug", t.name, s.found, runs)
 	case t.expect == control && s.valid < runs:
 		return fmt.Errorf("%s: only %d of %d runs are valid", t.name, s.valid, runs)
 	}
@@ -98,8 +101,8 @@ func (t *tally) check(runs int) error {
 
 // writeTable prints a Markdown table, and returns the expectations that the results fail.
 func writeTable(w io.Writer, tallies []tally, runs int) (failed error) {
-	fmt.Fprintln(w, "| server | public bug | role | runs | lost data | valid | "+
-		"median time | steps reached | round before the loss |")
+	fmt.Fprintln(w, "| server | public bug | role | runs | found | valid | "+
+		"median time | steps in the median run | round before the violation |")
 	fmt.Fprintln(w, "|---|---|---|--:|--:|--:|--:|--:|---|")
 	for i := range tallies {
 		t := &tallies[i]
@@ -108,15 +111,16 @@ func writeTable(w io.Writer, tallies []tally, runs int) (failed error) {
 		if len(s.seconds) > 0 {
 			median = fmt.Sprintf("%.0f s", s.seconds[len(s.seconds)/2])
 		}
-		if s.steps > 0 {
-			reached = fmt.Sprintf("%d of %d", s.reached, s.steps)
+		if len(s.steps) > 0 {
+			c := s.steps[len(s.steps)/2]
+			reached = fmt.Sprintf("%d of %d", c.reached, c.total)
 		}
 		var rounds []string
 		for _, round := range slices.Sorted(maps.Keys(s.rounds)) {
 			rounds = append(rounds, fmt.Sprintf("%d × %s", s.rounds[round], round))
 		}
 		fmt.Fprintf(w, "| %s | %s | %s | %d | %d | %d | %s | %s | %s |\n",
-			t.name, t.bug, t.expect, len(t.results), s.lost, s.valid, median, reached, strings.Join(rounds, "; "))
+			t.name, t.bug, t.expect, len(t.results), s.found, s.valid, median, reached, strings.Join(rounds, "; "))
 		failed = errors.Join(failed, t.check(runs))
 	}
 	return failed

@@ -28,19 +28,24 @@ func TestTable(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, text, "| x |  | required | 5 | 4 | 1 | 7 s | 2 of 3 | 4 × rename a |")
 	_, err = table(required, lost, 3, valid, down)
-	require.EqualError(t, err, "x: only 3 of 5 runs found lost data")
-	_, err = table(control, valid, 5)
+	require.EqualError(t, err, "x: only 3 of 5 runs found the bug")
+	text, err = table(control, valid, 5)
 	require.NoError(t, err)
+	require.Contains(t, text, "| 9 s | 2 of 3 |", "the steps are those of one run")
 	_, err = table(control, valid, 4, down)
 	require.EqualError(t, err, "x: only 4 of 5 runs are valid")
 	_, err = table(goal, valid, 4)
 	require.EqualError(t, err, "x: only 4 of 5 runs have a verdict")
+
+	failsStart := &row{failsStart: true}
+	require.NotNil(t, failsStart.finding(down))
+	require.Nil(t, failsStart.finding(lost))
 }
 
 func TestChoose(t *testing.T) {
 	rows, err := choose(allRows(), "required,quoll")
 	require.NoError(t, err)
-	require.Len(t, rows, 5)
+	require.Len(t, rows, 7)
 	_, err = choose(allRows(), "quol")
-	require.ErrorContains(t, err, "must be one of zookeeper-3.9.1")
+	require.ErrorContains(t, err, "must be one of zookeeper-3.10.0-deposed, zookeeper-3.9.1")
 }
