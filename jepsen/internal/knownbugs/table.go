@@ -54,10 +54,10 @@ func (r *row) describe(run *report.Run) string {
 
 // summary is a line of the table.
 type summary struct {
-	found, valid    int
-	seconds        []float64
-	steps []stepCount // of each valid run
-	rounds         map[string]int // that preceded the findings
+	found, valid int
+	seconds      []float64
+	steps        []stepCount    // of each valid run
+	rounds       map[string]int // that preceded the findings
 }
 
 type stepCount struct{ reached, total int }
