@@ -88,7 +88,11 @@ func (c *client) run(ctx context.Context) {
 		}
 	}
 	c.hangUp(context.Cause(ctx))
-	c.countUnsent(c.r.end())
+	end := c.r.end()
+	if now := time.Now(); now.Before(end) { // an interrupt
+		end = now
+	}
+	c.countUnsent(end)
 }
 
 // countUnsent counts what was due before the end and never left.
