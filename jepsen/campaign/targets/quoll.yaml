@@ -21,6 +21,9 @@ files:
     {{- with .SnapCount}}
     snapCount={{.}}
     autopurge.purgeInterval=1
+    {{- if le . 100}}{{/* Crash points: a purge must reach the log, or no laggard would get a snapshot. */}}
+    preAllocSize=16
+    {{- end}}
     {{- end}}
     {{- if gt (len .Servers) 1}}
     {{- range .Servers}}
