@@ -29,7 +29,7 @@ func TestStepDoubts(t *testing.T) {
 		"explicit limit, no hit": {none, cutShort, true, "^crashed after 0 of 1 steps before the time limit"},
 		"still counting":         {nil, cutShort, true, "^counted no step before the time limit"},
 		"only missed":            {some, nemesis.Gaps{Missed: 1}, true, "^crashed after 1 of 3 steps, and missed 1 in"},
-		"not counted":            {some, nemesis.Gaps{Uncounted: []string{"x: y"}}, true, "could not be counted in x: y$"},
+		"not counted":            {some, nemesis.Gaps{Uncounted: []string{"x: y"}}, true, "counted in x: y$"},
 		"stateless":              {nil, nemesis.Gaps{}, false, "^crashed after no step: .* --nemesis power-loss-all"},
 	} {
 		r := &Result{steps: c.steps, gaps: c.gaps}

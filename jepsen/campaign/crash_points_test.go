@@ -153,6 +153,23 @@ func TestCrashPoints(t *testing.T) {
 	})
 }
 
+// No machine counts the steps and tries them in a second, so that limit ends the run.
+func TestCrashPointsTimeLimit(t *testing.T) {
+	if _, err := exec.LookPath("strace"); err != nil {
+		t.Skip("needs strace")
+	}
+	res, err := run(t, campaign.Options{
+		Target: campaign.Maelstrom(os.Args[0] + " store journal"), Nemesis: []string{"crash-points"},
+		For: time.Second, StopEarly: true,
+	})
+	if err != nil && strings.Contains(err.Error(), "may not attach") {
+		t.Skip(err)
+	}
+	require.NoError(t, err)
+	require.Equal(t, verdict.Inconclusive, res.Verdict)
+	require.Regexp(t, `before the time limit: --for \d+m should suffice`, res.Reason)
+}
+
 // These servers lose data only at steps that crash-points does not have.
 func TestAllCrashPoints(t *testing.T) {
 	if testing.Short() {

@@ -11,13 +11,14 @@ import (
 // snapshots' worth of their log for those that lag less.
 const behindWrites = 6 * SnapshotWrites
 
-// prepareRecovery lets the pivot and the witnesses commit writes, and then cuts every link. The kind
-// of the round says what sort of laggard that leaves.
+// prepareRecovery lets the pivot and the witnesses commit writes, and then cuts every link. The
+// kind of the round says what sort of laggard that leaves.
 func (a *attack) prepareRecovery(kind string) cast {
 	order, writes := a.leaderFirst(), phaseWrites
 	switch kind {
 	case countDeposed, crashes.Deposed:
-		// Its clients still reach the leader once it is cut off, so it logs writes that nobody else has.
+		// Its clients still reach the leader once it is cut off, so it logs writes that nobody else
+		// has.
 		a.ensureLeads(order)
 		order = withLaggingLeader(order)
 	case countBehind, crashes.Behind:
@@ -64,8 +65,8 @@ func (a *attack) commit(writes int) {
 	}
 }
 
-// breakUp cuts every link, until the servers of a majority have noticed. Meanwhile their leader logs
-// writes that it cannot commit.
+// breakUp cuts every link, until the servers of a majority have noticed. Meanwhile their leader
+// logs writes that it cannot commit.
 func (a *attack) breakUp(majority ...[]int) {
 	a.cutAll()
 	ctx, cancel := context.WithTimeout(a.ctx, a.Election)

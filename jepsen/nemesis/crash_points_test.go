@@ -248,7 +248,8 @@ func TestBypassedNetworkIsNotCounted(t *testing.T) {
 	})
 }
 
-// Counting waits for the writes of a snapshot however slow they are, but not for a server that hangs.
+// Counting waits for the writes of a snapshot however slow they are, but not for a server that
+// hangs.
 func TestSlowWritesAreAwaited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for most, want := range map[int]bool{loadWrites: true, loadWrites - 1: false} {
@@ -260,7 +261,8 @@ func TestSlowWritesAreAwaited(t *testing.T) {
 	})
 }
 
-// Each sort of laggard is cut off while the others commit: the leader itself, or a follower for long.
+// Each sort of laggard is cut off while the others commit: the leader itself, or a follower for
+// long.
 func TestLaggards(t *testing.T) {
 	for size := 3; size <= 6; size++ {
 		synctest.Test(t, func(t *testing.T) {

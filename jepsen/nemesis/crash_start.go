@@ -80,7 +80,8 @@ func (a *attack) countStart() error {
 	}
 	defer t.Stop()
 
-	// Until the server serves, a write that succeeds may be one that it acknowledged before the kill.
+	// Until the server serves, a write that succeeds may be one that it acknowledged before the
+	// kill.
 	serves := func() bool { return !a.target.Running(victim) || a.target.Mode(a.ctx, victim) != "" }
 	if !a.await(a.serveLimit(), nil, serves) || !a.await(a.roundLimit(), nil, a.written(1)) {
 		a.unconfirmed = "the start did not finish"

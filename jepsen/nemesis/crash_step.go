@@ -18,9 +18,10 @@ const crashHold = 250 * time.Millisecond
 // server opens, and a start opens hundreds.
 const openHold = 50 * time.Millisecond
 
-// holds says where the victim is held, which is where the round's crash loses the most. A kill comes
-// right after the step, before the next write. A power loss leaves the same disk at any time until
-// the next step takes effect, so it comes just before that, when the server has promised the most.
+// holds says where the victim is held, which is where the round's crash loses the most. A kill
+// comes right after the step, before the next write. A power loss leaves the same disk at any time
+// until the next step takes effect, so it comes just before that, when the server has promised the
+// most.
 func (r *round) holds(opens bool) steps.Options {
 	opts := steps.Options{Opens: opens}
 	hold := crashHold << min(r.misses, 2) // longer for a harness that has been late before
@@ -82,7 +83,8 @@ func (a *attack) trace(server int, opts steps.Options) (*steps.Tracer, error) {
 // crashAfterStep waits for the round's step and crashes the victim, unless over returns true first.
 // It reports whether the victim is down.
 func (a *attack) crashAfterStep(r *round, victim int, t *steps.Tracer, over func() bool) (down bool, err error) {
-	// A name that was counted only once is not known to be random until an attempt has seen another.
+	// A name that was counted only once is not known to be random until an attempt has seen
+	// another.
 	names := a.sweep.census.names(r.seen)
 	index := -1
 	a.awaitWhileWriting(t.Changed(), func() bool {

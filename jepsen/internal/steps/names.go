@@ -64,7 +64,8 @@ func NewClassifier(traces ...[]Step) Classifier {
 			continue
 		}
 		for t, word := range templates(name) {
-			// Words that fold to the same text need no template, which would only hide their fixed part.
+			// Words that fold to the same text need no template, which would only hide their fixed
+			// part.
 			if other, seen := words[t]; seen && other != fold(word) {
 				c.random[t] = true
 			}
@@ -72,8 +73,8 @@ func NewClassifier(traces ...[]Step) Classifier {
 		}
 	}
 
-	// A trace may end between the fsync of a temporary file and its rename, so a name that was never
-	// removed proves to be fixed only by recurring.
+	// A trace may end between the fsync of a temporary file and its rename, so a name that was
+	// never removed proves to be fixed only by recurring.
 	uses := map[Step]int{}
 	for _, trace := range traces {
 		for _, step := range trace {

@@ -32,7 +32,8 @@ func classes(c Classifier, trace []Step) (all []string) {
 }
 
 func TestRandomNamesAreOneStep(t *testing.T) {
-	const python, libc = "abcdefghijklmnopqrstuvwxyz0123456789_", "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+	const common = "abcdefghijklmnopqrstuvwxyz0123456789"
+	const python, libc = common + "_", common + "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 	for _, scheme := range []struct {
 		prefix, alphabet string
 		length           int
@@ -55,7 +56,8 @@ func TestRandomNamesAreOneStep(t *testing.T) {
 				return trace
 			}
 			c := NewClassifier(saves("state", 60))
-			want := []string{"fsync " + scheme.want, "rename " + scheme.want + " to state", "rename " + scheme.want + " to vote"}
+			rename := "rename " + scheme.want
+			want := []string{"fsync " + scheme.want, rename + " to state", rename + " to vote"}
 			require.Equal(t, want, classes(c, append(saves("state", 60), saves("vote", 1)...)), "seed %d", seed)
 		}
 	}
