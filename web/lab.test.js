@@ -103,7 +103,7 @@ test('the lab', async t => {
     await visit('lesson=break-history&step=4&lang=en')
     await press('Show me')
     await finish()
-    assert.match(await text('#guide .then'), /quoll jepsen --target zookeeper --zookeeper DIR --nemesis crash-points$/)
+    assert.match(await text('#guide .then'), /quoll jepsen --target zookeeper --zookeeper \S+ --nemesis crash-points$/)
     await checkLayout(page, 'lab-history')
   })
 

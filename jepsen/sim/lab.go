@@ -183,7 +183,8 @@ func (c *camera) clientViolations() []film.Violation {
 	c.w.record.End = c.w.record.Moment()
 	h := c.w.record.History
 	h.Commits = nil
-	for _, v := range slices.Concat(check.Monotonic(&h), check.ReadYourWrites(&h), check.Linearizable(&h)) {
+	found := slices.Concat(check.Monotonic(&h), check.ReadYourWrites(&h), check.Linearizable(&h), check.Durable(&h))
+	for _, v := range found {
 		if !v.Undecided && selects(c.p.checks, v.Check) {
 			at, evidence := v.At.At, []string{}
 			for _, op := range slices.Sorted(slices.Values(v.Ops)) {

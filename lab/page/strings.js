@@ -63,6 +63,7 @@ export const strings = {
   'off.recency': ['Elect without comparing logs', '로그를 비교하지 않고 선출하기'],
   'off.epoch': ['Compare logs without the epoch', '에포크 없이 로그 비교하기'],
   'off.history': ['Save the epoch before the history', '히스토리보다 에포크를 먼저 저장하기'],
+  'off.newleader': ['Acknowledge a new leader before fsync', 'fsync 전에 새 리더에게 ACK 보내기'],
   'off.truncation': ['Never truncate a log', '로그를 잘라 내지 않기'],
   'off.confirmation': ['Complete sync without a quorum', '쿼럼 확인 없이 sync 끝내기'],
   'off.catch-up': ['Accept a client that has seen more', '더 앞선 상태를 본 클라이언트 받기'],

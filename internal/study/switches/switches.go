@@ -10,7 +10,9 @@ import (
 )
 
 // Names lists the rules.
-var Names = []string{"fsync", "quorum", "recency", "epoch", "history", "truncation", "confirmation", "catch-up"}
+var Names = []string{
+	"fsync", "quorum", "recency", "epoch", "history", "newleader", "truncation", "confirmation", "catch-up",
+}
 
 // Off holds the rules that are turned off. The lab plays one run at a time.
 var Off = map[string]bool{}
