@@ -59,6 +59,7 @@ func TestDocumentedCommands(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.MkdirAll("build/zookeeper", 0o755)) // what `make` has put there
 	require.NoError(t, os.Mkdir("DIR", 0o755))                // a directory of the reader's choice
+	require.NoError(t, os.MkdirAll("build/known-bugs/zookeeper-3.9.1", 0o755))
 	for _, line := range lines {
 		_, err := parse(words(line), &cli.Console{})
 		require.NoError(t, err, line)
