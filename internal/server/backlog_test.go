@@ -97,7 +97,10 @@ func (e *trio) reportToStalledLeader(t *testing.T, stall time.Duration) time.Tim
 // A leader's ticks run fast after a stall. What it promises meanwhile must last in real time, and
 // no longer than without the stall.
 func TestLeaderThatMakesUpTicksExpiresNoSessionEarly(t *testing.T) {
-	for _, stall := range []time.Duration{0, maxDelay - 5*tick, maxDelay} {
+	// The control makes up no tick. With no stall at all, the leader's tick and the report would come at
+	// the same instant, in either order.
+	const control = time.Millisecond
+	for _, stall := range []time.Duration{control, maxDelay - 5*tick, maxDelay} {
 		for _, cutOff := range []bool{true, false} {
 			t.Run(fmt.Sprintf("stall=%v,cutOff=%v", stall, cutOff), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
