@@ -261,6 +261,30 @@ func TestSlowWritesAreAwaited(t *testing.T) {
 	})
 }
 
+// A round stops waiting for its step after many writes, or many steps that follow a few. The steps of
+// a long recovery do not count.
+func TestRecoveryIsOver(t *testing.T) {
+	var writes, taken int
+	a := &attack{Nemesis: &Nemesis{Options: Options{Writes: func() int { return writes }}}}
+	trace := func() []steps.Step { return make([]steps.Step, taken) }
+
+	over := a.recovered(trace)
+	writes, taken = phaseWrites-1, 10*recoveredSteps
+	require.False(t, over())
+	writes++
+	require.False(t, over())
+	taken += recoveredSteps - 1
+	require.False(t, over())
+	taken++
+	require.True(t, over())
+
+	over = a.recovered(trace)
+	writes += recoveredWrites - 1
+	require.False(t, over())
+	writes++
+	require.True(t, over())
+}
+
 // Each sort of laggard is cut off while the others commit: the leader itself, or a follower for
 // long.
 func TestLaggards(t *testing.T) {

@@ -106,5 +106,5 @@ func (a *attack) crashInStart(r *round) error {
 	a.await(a.serveLimit(), t.Changed(), func() bool {
 		return r.find(names, t.Steps()) >= 0 || firstWrite() || !a.target.Running(victim)
 	})
-	return a.crashAndHandOver(r, c, victim, t, a.written(recoveredWrites))
+	return a.crashAndHandOver(r, c, victim, t, a.recovered(t.Steps))
 }
