@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/internal/harness/crashes"
 	"quoll/jepsen/nemesis"
 )
 
@@ -41,6 +42,7 @@ func TestStepDoubts(t *testing.T) {
 
 func TestUntestedStepsAreShort(t *testing.T) {
 	r := &Result{steps: []nemesis.Coverage{{What: "kill", Missed: strings.Fields("a b a c d e f g h a")}}}
+	r.Options.Nemesis = []string{crashes.All}
 	_, untested := r.stepCoverage()
 	require.Len(t, untested, 2)
 	require.Equal(t, "kill after a (3 times), b, c, d, e, f and 2 more", untested[0])
@@ -49,4 +51,19 @@ func TestUntestedStepsAreShort(t *testing.T) {
 	r.steps[0].Reached = []string{"fsync log"}
 	_, untested = r.stepCoverage()
 	require.Len(t, untested, 1)
+
+	r.Options.Nemesis = []string{crashPoints}
+	_, untested = r.stepCoverage()
+	require.Len(t, untested, 2)
+	require.Contains(t, untested[1], crashes.All)
+}
+
+// A longer run does not help a fault that has no steps to try.
+func TestFaultWithoutSteps(t *testing.T) {
+	r := &Result{Kinds: []string{crashes.Start}, Options: Options{Nemesis: []string{crashes.Start}}}
+	require.Regexp(t, "^the fault crash-start never took effect: the server made no fsync", r.unconfirmed()[0])
+	r.gaps.Uncounted = []string{"count-start: the start did not finish"}
+	require.Regexp(t, "could not be counted$", r.unconfirmed()[0])
+	r.gaps.Needs = time.Minute
+	require.Regexp(t, "the run was too short$", r.unconfirmed()[0])
 }

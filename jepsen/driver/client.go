@@ -245,7 +245,7 @@ func (c *client) next(end time.Time) time.Time {
 		c.write(wire.AppendRequest(nil, wire.XidPing, wire.OpPing, nil))
 		ping = now.Add(c.ownTimeout / 3)
 	}
-	for now.Before(end) && !c.over {
+	for now.Before(end) && !c.over && !c.r.paused.Load() {
 		c.plan()
 		if now.Before(c.due) {
 			return earlier(ping, c.due)

@@ -85,7 +85,8 @@ type Run struct {
 
 	length     atomic.Int64 // Options.For, unless Stop has shortened it
 	raisedRate atomic.Int64 // see RaiseRate
-	stopWait   func()       // ends the wait for outstanding requests
+	paused     atomic.Bool
+	stopWait   func() // ends the wait for outstanding requests
 
 	mu      sync.Mutex
 	record  history.Recorder
@@ -160,6 +161,10 @@ func (r *Run) Stop() {
 // RaiseRate makes the clients send at least so many requests per second, until it is called with 0.
 // It has no effect if the workload sets the pace.
 func (r *Run) RaiseRate(rate int) { r.raisedRate.Store(int64(rate)) }
+
+// Pause makes the clients hold back the workload's requests, or send them again. They keep their
+// sessions meanwhile.
+func (r *Run) Pause(on bool) { r.paused.Store(on) }
 
 // Writes returns how many of the workload's writes have succeeded so far.
 func (r *Run) Writes() int {

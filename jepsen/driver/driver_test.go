@@ -215,6 +215,35 @@ func TestOpenLoop(t *testing.T) {
 }
 
 // A frame is as long as it says, within reason.
+// A pause that outlasts the session timeout sends no request, and keeps every connection.
+func TestPause(t *testing.T) {
+	withFakes(t, func(t *testing.T, n *fakes) {
+		server := n.falseServer(func(h wire.RequestHeader) ([]byte, bool) {
+			if h.Xid == wire.XidPing {
+				return replyFrame(h.Xid, 0, wire.OK, nil), true
+			}
+			return replyFrame(h.Xid, 0, wire.NoNode, nil), true
+		})
+		r, err := Start(t.Context(), Options{
+			Servers: []string{server}, Dial: n.dial, Workload: "register", Clients: 2, Rate: 30, For: 10 * time.Second,
+		})
+		require.NoError(t, err)
+
+		time.Sleep(time.Second)
+		r.Pause(true)
+		synctest.Wait()
+		before := r.SoFar().History
+		time.Sleep(5 * time.Second)
+		after := r.SoFar().History
+		require.Len(t, after.Ops, len(before.Ops))
+		require.Len(t, after.Conns, len(before.Conns))
+
+		r.Pause(false)
+		r.Wait()
+		require.Greater(t, len(r.Outcome().History.Ops), 5*len(before.Ops))
+	})
+}
+
 func TestReadFrame(t *testing.T) {
 	a, b := net.Pipe()
 	defer a.Close()

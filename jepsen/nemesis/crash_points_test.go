@@ -42,7 +42,7 @@ func TestPlan(t *testing.T) {
 	require.Equal(t, map[string]int{crashLoad: 6 + triesDuring}, count([]string{crashLoad}, true, 1))
 
 	found.deposed, found.behind, found.start = traceOf("log.1"), traceOf("snapshot.1 epoch"), traceOf("a b lock")
-	require.Equal(t, map[string]int{crashes.Deposed: 2, crashes.Behind: 4, crashes.Start: 6},
+	require.Equal(t, map[string]int{crashes.Deposed: 2, crashes.Behind: 4, crashes.Start: 6, crashes.CutLeader: 4},
 		count(crashes.Faults(), true, 3))
 
 	for _, powerLoss := range []bool{false, true} {
@@ -306,6 +306,21 @@ func TestLaggards(t *testing.T) {
 			require.False(t, a.spoiled)
 		})
 	}
+}
+
+// The clients pause from the cut until the leader has rejoined its successor, and only then.
+func TestCutLeaderPausesClients(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var pauses []bool
+		opts := Options{Once: true, Kinds: []string{crashes.CutLeader}}
+		opts.Pause = func(on bool) { pauses = append(pauses, on) }
+		n := sweepOf(t, newEnsemble(t, 5), opts)
+		require.NoError(t, n.Run(t.Context()))
+
+		rounds := slices.DeleteFunc(outcomes(n), func(outcome string) bool { return outcome != crashes.CutLeader })
+		require.Len(t, rounds, streamParts-1)
+		require.Equal(t, slices.Repeat([]bool{true, false}, len(rounds)), pauses)
+	})
 }
 
 func TestSweepRepeatsBetweenOtherFaults(t *testing.T) {

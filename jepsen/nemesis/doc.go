@@ -10,7 +10,7 @@
 //
 // # Crash points
 //
-// The kinds of [CrashPoints], crash-deposed, crash-behind and crash-start follow a plan instead.
+// The kinds of [CrashPoints], and those that the group all-crash-points adds, follow a plan instead.
 // First rounds count the steps of each recovery and of ordinary load, and later ones crash one
 // server after each step. Rounds overlap no other fault.
 //

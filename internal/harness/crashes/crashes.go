@@ -9,9 +9,10 @@ import (
 
 // The faults, and the group that has them.
 const (
-	Deposed = "crash-deposed"
-	Behind  = "crash-behind"
-	Start   = "crash-start"
+	Deposed   = "crash-deposed"
+	Behind    = "crash-behind"
+	Start     = "crash-start"
+	CutLeader = "cut-leader"
 
 	All = "all-crash-points"
 )
@@ -20,7 +21,7 @@ const (
 const TimeLimit = 45 * time.Minute
 
 // Faults returns the names of the faults.
-func Faults() []string { return []string{Deposed, Behind, Start} }
+func Faults() []string { return []string{Deposed, Behind, Start, CutLeader} }
 
 // AnyIn reports whether a list of faults has one of them, or their group.
 func AnyIn(faults []string) bool {
