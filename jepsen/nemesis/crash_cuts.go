@@ -25,7 +25,7 @@ func (a *attack) cutStream(r *round, c cast) bool {
 
 // cutRecovery cuts a lagging follower off when it has received part of what the leader sends it.
 func (a *attack) cutRecovery(r *round) {
-	c := a.prepareRecovery(r.kind)
+	c := a.prepareRecovery(r)
 	follower := a.addVictim(c.laggards[0])
 	if a.cutStream(r, c) {
 		a.connect(c.successors(follower))
@@ -43,7 +43,7 @@ func (a *attack) cutRecovery(r *round) {
 // The pause leaves A merely ahead of the successor. Once their histories diverge, a leader may send
 // a snapshot instead of having A truncate its log.
 func (a *attack) cutLeader(r *round) {
-	c := a.prepareRecovery(r.kind)
+	c := a.prepareRecovery(r)
 	leader := a.addVictim(c.pivot[0])
 	if !a.cutStream(r, c) {
 		return

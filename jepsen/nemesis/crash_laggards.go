@@ -3,6 +3,7 @@ package nemesis
 import (
 	"context"
 	"slices"
+	"time"
 
 	"quoll/internal/harness/crashes"
 )
@@ -11,11 +12,15 @@ import (
 // snapshots' worth of their log for those that lag less.
 const behindWrites = 6 * SnapshotWrites
 
+// behindTime is how long it lags before that, if its step did not come in the last attempt. A leader
+// may keep its whole log for a while after it has sent a snapshot.
+const behindTime = 35 * time.Second
+
 // prepareRecovery lets the pivot and the witnesses commit writes, and then cuts every link. The
 // kind of the round says what sort of laggard that leaves.
-func (a *attack) prepareRecovery(kind string) cast {
+func (a *attack) prepareRecovery(r *round) cast {
 	order, writes := a.leaderFirst(), phaseWrites
-	switch kind {
+	switch r.kind {
 	case countDeposed, crashes.Deposed:
 		// Its clients still reach the leader once it is cut off, so it logs writes that nobody else
 		// has.
@@ -27,6 +32,9 @@ func (a *attack) prepareRecovery(kind string) cast {
 
 	c := newCast(order)
 	a.connect(c.pivot, c.witnesses)
+	if r.kind == crashes.Behind && r.absences > 0 {
+		a.sleep(a.ctx, behindTime)
+	}
 	a.commit(writes)
 	a.breakUp(c.pivot, c.witnesses)
 	return c

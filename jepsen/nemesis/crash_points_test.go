@@ -102,6 +102,7 @@ func TestLateCrash(t *testing.T) {
 	concurrent := steps.Step{Call: steps.Fsync, File: "other", Began: at(950), Ended: at(1010)}
 	open := steps.Step{Call: steps.Open, File: "state", Preceding: 1}
 	next := steps.Step{Call: steps.Fsync, File: "journal", Preceding: 1, Began: at(2000), Ended: at(2300)}
+	overtaking := steps.Step{Call: steps.Rename, File: "other", Preceding: 1, Began: at(1001)}
 	for name, c := range map[string]struct {
 		round             round
 		done, interrupted []steps.Step
@@ -114,6 +115,11 @@ func TestLateCrash(t *testing.T) {
 		"concurrent step":                {done: []steps.Step{concurrent}, sent: 1100},
 		"kill after the next step":       {done: []steps.Step{next}, sent: 2400, want: "after fsync journal"},
 		"kill after the hold of an open": {round: round{sample: open}, sent: 1060, want: "after its hold"},
+
+		"next step held after a miss": {round: round{misses: 1}, interrupted: []steps.Step{overtaking}, sent: 1240},
+		"kill after that hold": {
+			round: round{misses: 1}, interrupted: []steps.Step{overtaking}, sent: 1260, want: "during rename other",
+		},
 
 		"power loss after an open":     {round: round{powerLoss: true}, done: []steps.Step{open}, sent: 1100},
 		"power loss of an idle server": {round: round{powerLoss: true}, sent: 9000},
@@ -297,13 +303,19 @@ func TestLaggards(t *testing.T) {
 			leader, err := e.Leader(t.Context())
 			require.NoError(t, err)
 
-			require.Equal(t, leader, a.prepareRecovery(crashFollower).pivot[0])
-			require.Equal(t, leader, a.prepareRecovery(crashes.Deposed).laggards[0])
+			require.Equal(t, leader, a.prepareRecovery(&round{kind: crashFollower}).pivot[0])
+			require.Equal(t, leader, a.prepareRecovery(&round{kind: crashes.Deposed}).laggards[0])
 			require.Empty(t, hurried)
-			require.Equal(t, leader, a.prepareRecovery(crashes.Behind).pivot[0])
+			began := time.Now()
+			require.Equal(t, leader, a.prepareRecovery(&round{kind: crashes.Behind}).pivot[0])
+			first := time.Since(began)
 			require.Len(t, hurried, 2)
 			require.Greater(t, hurried[1]-hurried[0], 5*SnapshotWrites)
 			require.False(t, a.spoiled)
+
+			began = time.Now()
+			a.prepareRecovery(&round{kind: crashes.Behind, absences: 1})
+			require.InDelta(t, first+behindTime, time.Since(began), float64(time.Second), "the second attempt")
 		})
 	}
 }

@@ -30,6 +30,9 @@ func (r *round) holds(opens bool) steps.Options {
 		return opts
 	}
 	opts.After = hold
+	if r.misses > 0 {
+		opts.Before = crashHold // another thread may have been released just in time for its next step
+	}
 	if r.sample.Call == steps.Open {
 		opts.AfterOpen = openHold << r.misses
 	}
@@ -64,6 +67,8 @@ func (r *round) late(c *crash) string {
 		if c.sent.After(c.done[c.index].Ended.Add(hold)) {
 			return "after its hold" // plain writes may have followed, which the trace does not show
 		}
+	}
+	if holds.Before == 0 {
 		return ""
 	}
 	for _, next := range r.following(c.interrupted, c.index) {
