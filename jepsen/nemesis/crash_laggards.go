@@ -12,8 +12,8 @@ import (
 // snapshots' worth of their log for those that lag less.
 const behindWrites = 6 * SnapshotWrites
 
-// behindTime is how long it lags before that, if its step did not come in the last attempt. A leader
-// may keep its whole log for a while after it has sent a snapshot.
+// behindTime is how long it lags before that, if its step did not come in the last attempt. A
+// leader may keep its whole log for a while after it has sent a snapshot.
 const behindTime = 35 * time.Second
 
 // prepareRecovery lets the pivot and the witnesses commit writes, and then cuts every link. The

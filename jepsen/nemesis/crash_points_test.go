@@ -267,8 +267,8 @@ func TestSlowWritesAreAwaited(t *testing.T) {
 	})
 }
 
-// A round stops waiting for its step after many writes, or many steps that follow a few. The steps of
-// a long recovery do not count.
+// A round stops waiting for its step after many writes, or many steps that follow a few. The steps
+// of a long recovery do not count.
 func TestRecoveryIsOver(t *testing.T) {
 	var writes, taken int
 	a := &attack{Nemesis: &Nemesis{Options: Options{Writes: func() int { return writes }}}}

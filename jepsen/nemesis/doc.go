@@ -10,9 +10,9 @@
 //
 // # Crash points
 //
-// The kinds of [CrashPoints], and those that the group all-crash-points adds, follow a plan instead.
-// First rounds count the steps of each recovery and of ordinary load, and later ones crash one
-// server after each step. Rounds overlap no other fault.
+// The kinds of [CrashPoints], and those that the group all-crash-points adds, follow a plan
+// instead. First rounds count the steps of each recovery and of ordinary load, and later ones crash
+// one server after each step. Rounds overlap no other fault.
 //
 // Invariants: every fault is healed by the time Run returns, and Faults records every attempt and
 // its time, including those that failed or were not seen to take effect. A report must neither
