@@ -109,13 +109,14 @@ func TestReleasedData(t *testing.T) {
 // A directory that a release has recovered is readable, and so is its quarantine.
 func TestReleasedRecovery(t *testing.T) {
 	for release, event := range map[string]string{
-		"v0.3.0": "earlier",
-		"v0.4.0": "0001-20261230T042412Z-replaced-c7071b1599963995-0x10000000032",
-		"v0.5.0": "0001-20261230T224353Z-replaced-a114ceb11a8cb601-0x10000000034",
-		"v0.6.0": "0001-20270101T211701Z-replaced-a114ceb18944eb5b-0x10000000032",
-		"v0.7.0": "0001-20270102T105256Z-replaced-a114ceb1591c1843-0x10000000032",
-		"v0.8.0": "0001-20270103T102805Z-replaced-a114ceb1e2eb0769-0x10000000032",
-		"v0.9.0": "0001-20270104T093435Z-replaced-a114ceb1710e696f-0x10000000032",
+		"v0.3.0":  "earlier",
+		"v0.4.0":  "0001-20261230T042412Z-replaced-c7071b1599963995-0x10000000032",
+		"v0.5.0":  "0001-20261230T224353Z-replaced-a114ceb11a8cb601-0x10000000034",
+		"v0.6.0":  "0001-20270101T211701Z-replaced-a114ceb18944eb5b-0x10000000032",
+		"v0.7.0":  "0001-20270102T105256Z-replaced-a114ceb1591c1843-0x10000000032",
+		"v0.8.0":  "0001-20270103T102805Z-replaced-a114ceb1e2eb0769-0x10000000032",
+		"v0.9.0":  "0001-20270104T093435Z-replaced-a114ceb1710e696f-0x10000000032",
+		"v0.10.0": "0001-20270104T220011Z-replaced-f6827bfa5d05e08f-0x10000000032",
 	} {
 		top := unpack(t, release)
 		want := clitest.ReadFile(t, top, "member.tree")
