@@ -45,13 +45,14 @@ func (c *conn) beginStall() (end func()) {
 	var timer *time.Timer
 	pause, ended := minStall, false
 	timer = time.AfterFunc(pause, func() {
+		limit := c.aheadLimit()
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		if ended {
 			return
 		}
 		pause = min(2*pause, longestAheadPause)
-		for c.readPieceAhead() {
+		for c.readPieceAhead(limit) {
 			pause = shortestAheadPause
 		}
 		timer.Reset(pause)
@@ -64,13 +65,19 @@ func (c *conn) beginStall() (end func()) {
 	}
 }
 
+// aheadLimit returns how much the connection may hold ahead. The caller must not hold readAhead.mu:
+// an eviction closes the socket under conn.mu, which waits for a reader that needs readAhead.mu.
+func (c *conn) aheadLimit() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return connPipeBytes - c.Waiting()
+}
+
 // readPieceAhead reports whether it has taken input from the kernel. The caller holds readAhead.mu.
-func (c *conn) readPieceAhead() bool {
+func (c *conn) readPieceAhead(limit int) bool {
 	a := &c.sock.ahead
 	held := int(a.charged.Load())
-	c.mu.Lock()
-	space := connPipeBytes - c.Waiting() - held - pieceOverhead
-	c.mu.Unlock()
+	space := limit - held - pieceOverhead
 	if a.off || space <= 0 || !c.m.mem.allowsReadAhead(held) {
 		return false
 	}

@@ -56,9 +56,10 @@ func readPiece(c *conn) bool {
 	for query(&c.sock, platform.Unread) == 0 {
 		runtime.Gosched()
 	}
+	limit := c.aheadLimit()
 	c.sock.ahead.mu.Lock()
 	defer c.sock.ahead.mu.Unlock()
-	return c.readPieceAhead()
+	return c.readPieceAhead(limit)
 }
 
 // readAllAhead reads ahead until a limit forbids it, and returns what the connection then holds.
