@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// A server puts each message into its own TLS record, and crypto/tls returns one record per Read.
+// A server may put each message into its own TLS record, and crypto/tls returns one record per Read.
 // Replies would then be delivered one by one, and each request that their callbacks send would take
 // its own system call.
 

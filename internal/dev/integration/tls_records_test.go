@@ -16,10 +16,10 @@ import (
 	"quoll/zab"
 )
 
-// recordChecker is a TLS client that fails its test if a record continues after the end of a message.
+// recordChecker is a TLS client that notes whether its latest record holds bytes of several messages.
 type recordChecker struct {
 	*tls.Conn
-	t       *testing.T
+	shared  bool
 	message []byte // as far as it has arrived
 	unread  bytes.Buffer
 }
@@ -33,12 +33,14 @@ func (c *recordChecker) Read(b []byte) (int, error) {
 		}
 		c.unread.Write(record[:n])
 		c.message = append(c.message, record[:n]...)
-		if len(c.message) >= wire.LengthSize {
+		c.shared = false
+		for len(c.message) >= wire.LengthSize {
 			size := wire.LengthSize + int(binary.BigEndian.Uint32(c.message))
-			require.LessOrEqual(c.t, len(c.message), size, "a record continues after the end of a message")
-			if len(c.message) == size {
-				c.message = nil
+			if len(c.message) < size {
+				break
 			}
+			c.message = c.message[size:]
+			c.shared = c.shared || len(c.message) > 0
 		}
 	}
 	return c.unread.Read(b)
@@ -73,10 +75,12 @@ func withSecureServer(t *testing.T, f func(t *testing.T, dial func() *tls.Conn))
 	}
 }
 
-// kazoo and the C client overlook a message that starts in a record which they have already read.
-func TestTLSRecordEndsWithItsMessage(t *testing.T) {
+// kazoo and the C client overlook a message that starts in a record which they have already read,
+// unless another record keeps their socket readable.
+func TestLastTLSRecordHoldsOneMessage(t *testing.T) {
 	withSecureServer(t, func(t *testing.T, dial func() *tls.Conn) {
-		c := &rawConn{t: t, nc: &recordChecker{Conn: dial(), t: t}}
+		records := &recordChecker{Conn: dial()}
+		c := &rawConn{t: t, nc: records}
 		c.greet(wire.ConnectRequest{TimeoutMs: 600_000, HasReadOnly: true})
 		values := map[string][]byte{"/small": {1}, "/record": make([]byte, 16<<10), "/large": make([]byte, 1_000_000)}
 		for path, data := range values {
@@ -96,10 +100,12 @@ func TestTLSRecordEndsWithItsMessage(t *testing.T) {
 		for range pipeline {
 			require.Equal(t, wire.OK, c.reply().Code)
 		}
+		require.False(t, records.shared, "the last record of a pipeline holds several messages")
 
 		// An event and the response to the write that caused it.
 		c.send(request(3, wire.OpSetData, (&wire.SetDataRequest{Path: []byte("/small"), Version: wire.AnyVersion}).Append))
 		c.fires(wire.EventNodeDataChanged, "/small")
 		require.Equal(t, zab.Xid(3), c.reply().Xid)
+		require.False(t, records.shared, "the response shares its record with the event")
 	})
 }
