@@ -22,6 +22,7 @@ func (k *keepAlive) due(now time.Time) bool {
 
 // progressed is called between the steps of Apply and of the ticks.
 func (s *host) progressed() {
+	s.turns.watchdog.reset()
 	if s.peers.links != nil && s.replica.Leads() && s.peers.keepAlive.due(time.Now()) {
 		s.peers.links.KeepAlive()
 	}

@@ -100,7 +100,8 @@ func startWriters(t *testing.T, ctx, writing context.Context, c *cluster.Cluster
 	var writers []*writer
 	var wg sync.WaitGroup
 	for i := range 6 {
-		opts := client.Options{Servers: append(slices.Clone(servers[i%3:]), servers[:i%3]...), SessionTimeout: 20 * time.Second}
+		first := i % len(servers)
+		opts := client.Options{Servers: slices.Concat(servers[first:], servers[:first]), SessionTimeout: 20 * time.Second}
 		session, err := client.Dial(ctx, opts)
 		require.NoError(t, err)
 		t.Cleanup(session.Abandon)

@@ -266,6 +266,8 @@ func parseView(response string, err error) (v serverView) {
 		return serverView{State: stateLooking, Why: fourletter.DiskBehind}
 	case fourletter.Idle(response) && strings.Contains(response, fourletter.LeaseRefuses):
 		return serverView{State: stateLooking, Why: fourletter.LeaseRefuses}
+	case fourletter.Idle(response) && strings.Contains(response, fourletter.LoopStuck):
+		return serverView{State: stateLooking, Why: fourletter.LoopStuck}
 	case fourletter.Idle(response):
 		return serverView{State: stateLooking}
 	default:
@@ -338,6 +340,8 @@ func (o *overview) assessHealth() {
 			without = append(without, fmt.Sprintf("Server %d has a slow disk.", s.ID))
 		case s.Why == fourletter.LeaseRefuses:
 			without = append(without, fmt.Sprintf("Server %d cannot renew its lease in time.", s.ID))
+		case s.Why == fourletter.LoopStuck:
+			without = append(without, fmt.Sprintf("Server %d is stuck.", s.ID))
 		default:
 			without = append(without, fmt.Sprintf("Server %d has no leader.", s.ID))
 		}
@@ -348,9 +352,9 @@ func (o *overview) assessHealth() {
 	case here.Why == fourletter.DiskBehind:
 		o.Health = unavailable
 		o.Text = "This server's disk is behind the quorum's, so it turns clients away until the disk recovers."
-	case here.Why == fourletter.LeaseRefuses:
+	case here.Why == fourletter.LeaseRefuses, here.Why == fourletter.LoopStuck:
 		o.Health = unavailable
-		o.Text = "This server turns clients away. " + fourletter.LeaseRefuses + "."
+		o.Text = "This server turns clients away. " + here.Why + "."
 	case here.State == string(ModeReadOnly) || !here.serves():
 		o.Health = unavailable
 		o.Text = fmt.Sprintf("This server has no leader, so it accepts no writes. It can reach %d of %d voters, including itself.", voting, voters)

@@ -135,6 +135,17 @@ func TestOverview(t *testing.T) {
 		time.Sleep(time.Second)
 		o, _ = look(t, h)
 		require.Contains(t, o.Text, "This server's disk is behind the quorum's")
+
+		s.status.LoopStuck = true
+		time.Sleep(time.Second)
+		o, _ = look(t, h)
+		require.Contains(t, o.Text, "The event loop is stuck")
+
+		s.status.Serving, s.status.Mode, s.status.DiskBehind, s.status.LoopStuck = true, admin.ModeFollower, false, false
+		s.answers[2] = waiting + fourletter.LoopStuck + "\n"
+		time.Sleep(time.Second)
+		o, _ = look(t, h)
+		require.Equal(t, "1 of 2 servers are serving clients. Server 2 is stuck.", o.Text)
 	})
 }
 

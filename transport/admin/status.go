@@ -122,6 +122,8 @@ type Status struct {
 	DiskBehind bool
 	// LeaseRefuses means that it has a leader, but is not Serving because its lease is overdue.
 	LeaseRefuses bool
+	// LoopStuck means that it is not Serving because its event loop has stopped making progress.
+	LoopStuck bool
 
 	Latency     Latency
 	Received    int64 // packets from clients

@@ -76,6 +76,9 @@ const DiskBehind = "The log's disk is behind the quorum's"
 // lease is not renewed in time.
 const LeaseRefuses = "The lease is not renewed in time: check the network, and that tickTime exceeds the longest round trip"
 
+// LoopStuck is the second line from one whose event loop has stopped making progress.
+const LoopStuck = "The event loop is stuck: read the server's log before you restart it"
+
 // Refused reports whether a reply says that the word is not in the server's whitelist.
 func Refused(response string) bool {
 	return strings.HasSuffix(strings.TrimSpace(response), " is not executed because it is not in the whitelist.")

@@ -55,6 +55,8 @@ type Role struct {
 type Loop struct {
 	// Role returns the last published role, without blocking.
 	Role func() *Role
+	// Stuck reports whether the loop has stopped making progress, which makes Role out of date.
+	Stuck func() bool
 	// Expiries returns when each session expires. Only a running leader knows; otherwise it is nil.
 	Expiries func() map[zab.SessionID]time.Time
 	// Snapshot waits for a snapshot of everything applied so far, and returns its zxid.

@@ -67,7 +67,10 @@ func newRig(t *testing.T, cfg config.Config) *rig {
 	})
 	r.Service = New(Options{
 		Log: wal, Config: cfg, Ensemble: ensemble, Tree: options, Meter: meter, Logger: logger,
-		Loop:    Loop{Role: func() *Role { return &Role{} }, ReadTree: func(read func(*tree.Tree)) { read(r.tree) }},
+		Loop: Loop{
+			Role: func() *Role { return &Role{} }, Stuck: func() bool { return false },
+			ReadTree: func(read func(*tree.Tree)) { read(r.tree) },
+		},
 		Clients: manager,
 		Auth:    new(auth.Authenticator), Store: storage.New(nil, storage.Options{Config: &cfg}),
 	})

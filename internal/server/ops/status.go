@@ -28,6 +28,7 @@ func (s *Service) Status() admin.Status {
 	st := admin.Status{
 		Serving:       mode != "",
 		Mode:          mode,
+		LoopStuck:     mode == "" && s.loop.Stuck(),
 		DiskBehind:    r.DiskBehind,
 		LeaseRefuses:  mode == "" && r.Serving && s.clients.LeaseRefuses(),
 		Latency:       c.Latency,
@@ -82,7 +83,7 @@ func describeTree(t *tree.Tree, st *admin.Status) {
 
 func (s *Service) mode(r *Role) admin.Mode {
 	switch {
-	case s.clients.Draining():
+	case s.clients.Draining(), s.loop.Stuck():
 		return ""
 	case !r.Serving && s.clients.ServesReaders():
 		return admin.ModeReadOnly
@@ -144,6 +145,9 @@ func (s *Service) quorum(r *Role, st *admin.Status) {
 func (s *Service) Ready(fresh time.Duration) error {
 	if s.clients.Draining() {
 		return errors.New("the server is stopping")
+	}
+	if s.loop.Stuck() {
+		return errors.New("the event loop is stuck")
 	}
 	if s.loop.Role().DiskBehind {
 		return errors.New("the log's disk is slower than the quorum's")

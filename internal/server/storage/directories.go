@@ -34,6 +34,7 @@ type Directories struct {
 
 	scrub   atomic.Pointer[scrubber] // nil until the log is open
 	adopted atomic.Bool              // see log.CheckDirectory; cleared by Store.Tick
+	exiting atomic.Bool              // see AwaitsExit
 
 	mu     sync.Mutex
 	mounts map[string]string // the mount point of each directory when it was locked
@@ -126,10 +127,14 @@ func (d *Directories) Await() error {
 // on the wrong disk.
 func (d *Directories) AwaitExit(cause error) {
 	if d != nil && d.ctx.Err() == nil && !d.checkAll() {
+		d.exiting.Store(true)
 		d.logger.Error("this server cannot continue, but does not exit until its directory is back", "err", cause)
 		_ = d.Await() // the operator has stopped the server
 	}
 }
+
+// AwaitsExit reports whether AwaitExit has begun to wait.
+func (d *Directories) AwaitsExit() bool { return d != nil && d.exiting.Load() }
 
 // check fails if no file may be created in dir. Its cost does not depend on the length of the log.
 func (d *Directories) check(dir string) error {

@@ -118,6 +118,11 @@ var problems = []struct {
 	{"one server has a slow disk", NotServing, func(s []Server) { lost(&s[1], Idle, ""); s[1].DiskBehind = true }, []string{
 		"s2: is not serving clients: its disk is behind the quorum's",
 	}},
+	{"one server is stuck", NotServing, func(s []Server) {
+		lost(&s[1], Idle, "")
+		s[1].LoopStuck = true
+		set(&s[0], "synced_followers", 1)
+	}, []string{"s2: is not serving clients: its event loop is stuck"}},
 	{"one server only serves readers", NotServing, func(s []Server) { s[1].Mode = "read-only"; set(&s[0], "synced_followers", 1) }, []string{
 		"s2: is running but not serving clients: it cannot find the leader",
 	}},

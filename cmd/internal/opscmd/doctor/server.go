@@ -26,6 +26,7 @@ type Server struct {
 	Unresolved bool // it is Unreachable because its name did not resolve, so it may be healthy
 	Plaintext  bool // it did not respond to the first word, sent without TLS, so the port may expect TLS
 	DiskBehind bool // it is Idle because its disk is behind the quorum's
+	LoopStuck  bool // it is Idle because its event loop makes no progress
 	// LeaseRefuses means that it is Idle although it has a leader.
 	LeaseRefuses bool
 
