@@ -45,9 +45,12 @@ func TestAnalyze(t *testing.T) {
 			[]string{"cycle: a -> b -> a", "cycle: b -> c -> b"},
 		},
 
-		"locks of tests":       {[]string{"test > a", "a > test", "test/same > test"}, nil},
-		"nested":               {[]string{"log/vfs.Overlay.mu > log/vfs.Overlay.mu"}, nil},
-		"nested and recursive": {[]string{"log/vfs.Overlay.mu/same > log/vfs.Overlay.mu"}, []string{"recursive lock: log/vfs.Overlay.mu"}},
+		"locks of tests": {[]string{"test > a", "a > test", "test/same > test"}, nil},
+		"nested":         {[]string{"log/vfs.Overlay.mu > log/vfs.Overlay.mu"}, nil},
+		"nested and recursive": {
+			[]string{"log/vfs.Overlay.mu/same > log/vfs.Overlay.mu"},
+			[]string{"recursive lock: log/vfs.Overlay.mu"},
+		},
 		"nested and inverted": {
 			[]string{"log/vfs.Overlay.mu > a", "a > log/vfs.Overlay.mu"},
 			[]string{"cycle: a -> log/vfs.Overlay.mu -> a"},

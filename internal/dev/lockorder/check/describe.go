@@ -23,14 +23,14 @@ func (g graph) describe(e edge) string {
 }
 
 func (g graph) describeCycle(cycle []edge) string {
-	title := "cycle: " + cycle[0].held
+	classes := []string{cycle[0].held}
 	var steps []string
 	for _, e := range cycle {
-		title += " -> " + e.wanted
+		classes = append(classes, e.wanted)
 		steps = append(steps, g.describe(e))
 	}
-	return fmt.Sprintf("%s\n%s\n  Take these locks in one order. If the goroutines can never meet, say why in %s.",
-		title, strings.Join(steps, "\n"), exceptionsFile)
+	return fmt.Sprintf("cycle: %s\n%s\n  Take these locks in one order. If their holders never meet, say why in %s.",
+		strings.Join(classes, " -> "), strings.Join(steps, "\n"), exceptionsFile)
 }
 
 func (g graph) describeRecursion(e edge) string {

@@ -1,6 +1,6 @@
 package check
 
-// This file holds all that the check assumes instead of observing it. Each entry says why it is safe.
+// This file holds what the check assumes instead of observing it. Each entry says why it is safe.
 
 import (
 	"slices"
@@ -45,9 +45,9 @@ var nested = []string{
 	"log/vfs.Overlay.mu",
 }
 
-// jsonEncoderOnce begins the class of the sync.OnceValue that builds the encoder of a type. It nests
-// for the types of fields. A type that is already being built is not waited for: encoding/json uses
-// a placeholder for it.
+// jsonEncoderOnce begins the class of the sync.OnceValue that builds the encoder of a type. It
+// nests for the types of fields. A type that is already being built is not waited for, because
+// encoding/json uses a placeholder for it.
 const jsonEncoderOnce = "encoding/json.typeEncoder.OnceValue"
 
 // countsAsHeld reports whether edges may start at a lock.
@@ -76,7 +76,7 @@ func edgesOf(r *record, held *lock) []edge {
 
 	// Apply locks the watches before a connection, and readers lock them after it. The two cannot
 	// meet, because both hold the tree lock, and Apply for writing. Instead of trusting that, the
-	// graph gives Apply a class of its own, for which only goroutines without the tree lock can wait.
+	// graph gives Apply its own class, for which only goroutines without the tree lock can wait.
 	if from == watchesLock && r.holds(treeLock, exclusive) {
 		from = watchesInApply
 	}

@@ -26,6 +26,9 @@ type sourcePackage struct {
 	info   *types.Info
 }
 
+// typedPackages holds the packages that have been type-checked, by import path.
+type typedPackages map[string]*types.Package
+
 // ours reports whether the package is part of the module that is checked.
 func (p *sourcePackage) ours() bool { return p.Module != nil && p.Module.Main }
 
@@ -36,7 +39,7 @@ func loadPackages(positions *token.FileSet, root string, dirs []string) ([]*sour
 	if err != nil {
 		return nil, err
 	}
-	checked := map[string]*types.Package{"unsafe": types.Unsafe}
+	checked := typedPackages{"unsafe": types.Unsafe}
 	for _, p := range listed { // dependencies come first
 		if checked[p.ImportPath] != nil {
 			continue
@@ -57,7 +60,7 @@ func listPackages(root string, dirs []string) ([]*sourcePackage, error) {
 	list.Env = append(os.Environ(), "CGO_ENABLED=0")
 	out, err := list.Output()
 	if err != nil {
-		return nil, fmt.Errorf("cannot find the source of the recorded locks: go list: %w\n%s%s", err, &stderr, sameSource)
+		return nil, fmt.Errorf("cannot find the source of the locks: go list: %w\n%s%s", err, &stderr, sameSource)
 	}
 	var packages []*sourcePackage
 	for decoder := json.NewDecoder(bytes.NewReader(out)); decoder.More(); {
@@ -71,7 +74,7 @@ func listPackages(root string, dirs []string) ([]*sourcePackage, error) {
 	return packages, nil
 }
 
-func (p *sourcePackage) typeCheck(positions *token.FileSet, checked map[string]*types.Package) (*types.Package, error) {
+func (p *sourcePackage) typeCheck(positions *token.FileSet, checked typedPackages) (*types.Package, error) {
 	for _, name := range p.GoFiles {
 		file, err := parser.ParseFile(positions, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
 		if err != nil {
@@ -91,7 +94,7 @@ func (p *sourcePackage) typeCheck(positions *token.FileSet, checked map[string]*
 
 // importer resolves the imports of one package.
 type importer struct {
-	checked  map[string]*types.Package
+	checked  typedPackages
 	vendored map[string]string
 }
 

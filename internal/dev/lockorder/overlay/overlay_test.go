@@ -41,7 +41,8 @@ func TestChangedSourceIsExplained(t *testing.T) {
 
 func TestUnsupportedToolchains(t *testing.T) {
 	cache := filepath.Join("go", "mod")
-	require.NoError(t, toolchain{GOOS: "linux", GOARCH: "arm64", GOROOT: cache + "ern", GOMODCACHE: cache}.checkSupported())
+	supported := toolchain{GOOS: "linux", GOARCH: "arm64", GOROOT: cache + "ern", GOMODCACHE: cache}
+	require.NoError(t, supported.checkSupported())
 	for advice, tools := range map[string]toolchain{
 		"use Linux":          {GOOS: "darwin", GOARCH: "arm64"},
 		"use amd64 or arm64": {GOOS: "linux", GOARCH: "386"},

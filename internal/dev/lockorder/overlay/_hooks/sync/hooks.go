@@ -14,7 +14,7 @@ const (
 
 type unhookedMutex = isync.Mutex
 
-// A method that takes a lock is never inlined, because the runtime skips its frame to find the site.
+// A method that takes a lock is never inlined: the runtime skips its frame to find the site.
 
 //go:noinline
 func (m *Mutex) Lock() {
