@@ -96,7 +96,8 @@ func TestDevReportsFailover(t *testing.T) {
 	report := stop(old)
 	require.Regexp(t, `^The failover from server `+old+` to server `+find("leader")+` took \d+ ms\.$`, report)
 	require.Empty(t, stop("leader"), "two of five servers elect no leader")
-	require.Contains(t, dev.Err.String(), "there is no new leader: 2 of 5 servers are running, and a quorum is 3\n")
+	succession := dev.Await(dev.Err, `^there is no new leader.*`)[0] // the output passes through a queue
+	require.Equal(t, "there is no new leader: 2 of 5 servers are running, and a quorum is 3", succession)
 }
 
 func TestDevWithBusyPort(t *testing.T) {
