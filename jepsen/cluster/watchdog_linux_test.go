@@ -17,7 +17,8 @@ func TestPausedOrStarvedServerIsNotStuck(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs real processes in real time")
 	}
-	const paused, starved, length = 0, 1, 35 * time.Second
+	const paused, starved = 0, 1
+	const length = 35 * time.Second
 	command := cluster.Quoll(quollBinary(t))
 	servers := make([]*operation, 2)
 	for i := range servers {

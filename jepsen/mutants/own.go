@@ -458,4 +458,12 @@ var own = []Mutant{
 		Edits: []Edit{{File: "transport/fallback.go", Old: "e.ports.retireFallback(r.member, race.conn)"}},
 		Tests: "./cmd/internal/operator", Run: "CarelessAddresses",
 	},
+	{
+		ID: "M183", Title: "reading ahead waits for the connection's lock, and deadlocks with an eviction", Rules: "R29",
+		Edits: []Edit{
+			{File: "internal/server/clients/read_ahead.go", Old: "limit := c.aheadLimit()"},
+			{File: "internal/server/clients/read_ahead.go", Old: "c.readPieceAhead(limit)", New: "c.readPieceAhead(c.aheadLimit())"},
+		},
+		Tests: "./internal/dev/stress",
+	},
 }

@@ -186,6 +186,7 @@ func TestPlan(t *testing.T) {
 	full := scope{full: true}
 	require.Regexp(t, `^.* 1-5000\n.* 5001-10000\n$`, commands("sim", scope{limit: time.Minute}))
 	require.Regexp(t, `^.* 20m0s'\n.*=20m0s\n$`, commands("regress,soak", scope{}))
+	require.Regexp(t, `^make stress .*=20m0s\n$`, commands("stress", scope{}))
 	require.Regexp(t, `^.*30m0s -jobs 1.*zookeeper\n.*1h30m0s\n$`, commands("soak,regress/zookeeper", full))
 	require.Regexp(t, `^.*30m0s.*\n.*30m0s.*\n.*=1h0m0s\n$`, commands("regress,soak", scope{full: true, limit: time.Hour}))
 	for _, bad := range []string{"si", "sim,", "sim/3"} {
@@ -193,7 +194,7 @@ func TestPlan(t *testing.T) {
 		require.Error(t, err, bad)
 	}
 	for _, s := range plan(scope{full: true, limit: fullRegressTime}) {
-		require.Equal(t, s.name == "soak/full", s.shortened, s.name)
+		require.Equal(t, s.name == "soak/full" || s.name == "stress/full", s.shortened, s.name)
 	}
 	require.NotEqual(t, firstSeed("44ad4d26"), firstSeed("1031e6f3"))
 

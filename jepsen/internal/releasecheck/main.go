@@ -42,7 +42,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		return nil
 	})
 	var limit time.Duration
-	flags.Func("for", "shorten make regress and the soak to at most this `time`", func(text string) (err error) {
+	flags.Func("for", "shorten the stress test, make regress and the soak to at most this `time`", func(text string) (err error) {
 		limit, err = time.ParseDuration(text)
 		if err != nil || limit <= 0 {
 			return errors.New("expected a positive time with a unit, such as 20m")

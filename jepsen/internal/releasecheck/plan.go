@@ -39,6 +39,7 @@ const (
 	mutantsPerStep = 50
 
 	usualTime       = 20 * time.Minute
+	fullStressTime  = time.Hour
 	fullRegressTime = 30 * time.Minute
 	fullSoakTime    = 90 * time.Minute
 )
@@ -83,6 +84,7 @@ func plan(s scope) (steps []step) {
 		add(fmt.Sprint("sim/", i+1), command, `\d+ steps, .* \d+ failed`)
 	}
 
+	steps = append(steps, s.timed("stress", "make stress SEED=%d STRESS=%v", `\d+ rounds passed.*`, fullStressTime))
 	steps = append(steps, s.timed("regress/release", "make regress SEED=%d REGRESS='-for %v'", scenarios, fullRegressTime))
 	if s.full {
 		// Two ensembles of JVMs overload a small machine, and then no scenario is informative.

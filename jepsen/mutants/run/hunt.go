@@ -95,6 +95,8 @@ func (h *hunt) one(ctx context.Context, m *mutants.Mutant) (v verdict, err error
 	case searched && m.Profile != "":
 		v.Run = "TestProfiles/^" + regexp.QuoteMeta(m.Profile) + "$"
 		err = h.test(ctx, &v, overlay, "./internal/study/explore", "-all")
+	case m.Tests == stressPackage:
+		err = h.stress(ctx, &v, overlay)
 	case h.tests:
 		err = h.test(ctx, &v, overlay, v.Tests)
 	default:

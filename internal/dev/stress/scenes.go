@@ -1,0 +1,358 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"quoll/transport/jute"
+	"quoll/transport/wire"
+)
+
+const (
+	sceneRoot = "/scenes"
+
+	// fillValues of the largest size bring the tree near its budget, which leaves little memory to lend.
+	fillValues = 30
+
+	longSession = 30 * time.Second
+)
+
+// scene is one attempt to provoke an eviction. A restart of the server may cut it short.
+type scene struct {
+	*round
+	ctx    context.Context // ends with the scene, which closes its connections
+	random *rand.Rand
+	prefix string // of its znodes
+	admin  *conn  // for the requests that prepare it
+	actors sync.WaitGroup
+}
+
+// playScene removes the znodes of earlier scenes, and calls provoke.
+func (r *round) playScene(ctx context.Context, random *rand.Rand, number int, provoke func(*scene) error) (err error) {
+	s := &scene{round: r, random: random, prefix: fmt.Sprint(sceneRoot, "/", number, "-")}
+	defer s.actors.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	s.ctx = ctx
+
+	s.admin, err = r.connect(ctx, connOptions{timeout: longSession})
+	if err != nil {
+		return err
+	}
+	m, err := s.admin.call(wire.OpGetChildren, (&wire.PathWatchRequest{Path: []byte(sceneRoot)}).Append)
+	if err != nil {
+		return err
+	}
+	d := jute.NewDecoder(m.body)
+	for _, name := range wire.DecodeStrings(&d) {
+		err = remove(s.admin, []byte(sceneRoot+"/"+name))
+		if err != nil {
+			return err
+		}
+	}
+	return provoke(s)
+}
+
+// act runs one of the scene's clients concurrently.
+func (s *scene) act(actor func(random *rand.Rand) error) {
+	random := fork(s.random)
+	s.actors.Go(func() { s.report(actor(random)) })
+}
+
+// fill grows the tree nearly to its budget.
+func (s *scene) fill() (values []*znode, err error) {
+	for i := range fillValues {
+		z, err := createZnode(s.admin, fmt.Sprint(s.prefix, i), randomValue(s.random, largestValue))
+		if errors.Is(err, errRefused) && len(values) > 0 {
+			break // the other clients have taken the rest
+		}
+		if err != nil {
+			return nil, err
+		}
+		values = append(values, z)
+	}
+	return values, nil
+}
+
+// floodWatchers sends large events to watchers that are busy sending a request, and so read nothing, as
+// kazoo does. The server keeps trying to read ahead of their stuck events until it evicts them.
+func (s *scene) floodWatchers() error {
+	const (
+		waves    = 4
+		watchers = 40  // in each wave
+		changes  = 100 // at most, in each wave
+	)
+	z, err := createZnode(s.admin, s.prefix+strings.Repeat("e", 400_000), nil)
+	if err != nil {
+		return err
+	}
+	_, err = s.fill()
+	if err != nil {
+		return err
+	}
+
+	for range waves {
+		var ready sync.WaitGroup
+		gone := make(chan struct{}, watchers)
+		for range watchers {
+			ready.Add(1)
+			s.act(func(random *rand.Rand) error {
+				defer func() { gone <- struct{}{} }()
+				return s.watchWhileSending(random, z.path, sync.OnceFunc(ready.Done))
+			})
+		}
+		ready.Wait()
+		pace := between(s.random, time.Millisecond, 40*time.Millisecond)
+		for i := 0; i < changes && len(gone) < watchers && sleep(s.ctx, pace); i++ {
+			err = z.write(s.admin, nil)
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// watchWhileSending watches a znode, and sends a request byte by byte until it is disconnected. It then
+// checks the events that have arrived.
+func (s *scene) watchWhileSending(random *rand.Rand, path []byte, ready func()) error {
+	defer ready()
+	sleep(s.ctx, between(random, 0, 50*time.Millisecond))
+	c, err := s.connect(s.ctx, stalling(random, longSession))
+	if err != nil {
+		return err
+	}
+	watch := wire.AddWatchRequest{Path: []byte(sceneRoot), Mode: wire.AddWatchPersistentRecursive}
+	err = c.expect(wire.OpAddWatch, watch.Append, (&wire.ErrorResponse{}).Append(nil))
+	if err != nil {
+		return err
+	}
+	ready()
+
+	request := c.request(wire.OpExists, (&wire.PathWatchRequest{Path: path[:15_000]}).Append)
+	for i := 0; err == nil && i < len(request)-1 && sleep(s.ctx, between(random, 0, 20*time.Millisecond)); i++ {
+		_, err = c.Write(request[i : i+1])
+	}
+	if !tolerated(err) {
+		return err
+	}
+
+	for want := changeEvent(path); ; {
+		m, err := c.receive()
+		if err != nil {
+			return err
+		}
+		s.tally.add(eventsRead, 1)
+		err = m.match(wire.XidNotification, wire.OK, want)
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// stallTransfers has more clients stop within a large request, or before large responses, than the
+// buffers have memory for.
+func (s *scene) stallTransfers() error {
+	const clients, timeout = 24, 4 * time.Second
+	values, err := s.fill()
+	if err != nil {
+		return err
+	}
+	for range clients {
+		s.act(func(random *rand.Rand) error {
+			c, err := s.connect(s.ctx, stalling(random, timeout))
+			if err != nil {
+				return err
+			}
+			var p pipeline
+			for range random.IntN(4) {
+				p.get(c, oneOf(random, values...), false)
+			}
+			write := wire.SetDataRequest{Path: []byte("/missing"), Data: randomValue(random, largestValue)}
+			request := c.request(wire.OpSetData, write.Append)
+			_, err = c.Write(slices.Concat(p.requests, request[:1+random.IntN(len(request)-1)]))
+			if !tolerated(err) {
+				return err
+			}
+
+			sleep(s.ctx, between(random, timeout/4, timeout/2))
+			for _, check := range p.checks {
+				if err := check(); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	sleep(s.ctx, timeout*3/4) // a request is overdue after a quarter of its session timeout
+	return nil
+}
+
+// outdateLists rewrites the tree while clients are stuck in long lists, each of which retains another
+// version of it.
+func (s *scene) outdateLists() error {
+	const versions = 3
+	values, err := s.fill()
+	if err != nil {
+		return err
+	}
+
+	var checks []func() error
+	for i := range versions {
+		check, err := s.beginLongList(fmt.Sprint(s.prefix, "list", i, "-"))
+		if err != nil {
+			return err
+		}
+		checks = append(checks, check)
+		for _, z := range values {
+			err = z.write(s.admin, randomValue(s.random, largestValue))
+			if err != nil {
+				return err
+			}
+		}
+	}
+
+	for _, check := range checks {
+		s.report(check())
+	}
+	return nil
+}
+
+// beginLongList asks for a list that the server streams from a frozen view, and reads nothing until check
+// is called. A list of ephemerals qualifies at a much smaller size than one of children.
+func (s *scene) beginLongList(prefix string) (check func() error, err error) {
+	c, err := s.connect(s.ctx, stalling(s.random, longSession))
+	if err != nil {
+		return nil, err
+	}
+	var paths []string
+	for i := range 8 {
+		path := fmt.Sprint(prefix, i, strings.Repeat("l", 100_000))
+		create := wire.CreateRequest{Path: []byte(path), ACL: wire.OpenACL, Flags: wire.Ephemeral}
+		err = c.expect(wire.OpCreate, create.Append, (&wire.PathResponse{Path: create.Path}).Append(nil))
+		if err != nil {
+			return nil, err
+		}
+		paths = append(paths, path)
+	}
+
+	// The first response shows the order.
+	list := wire.PathRequest{Path: []byte(prefix)}
+	first, err := c.call(wire.OpGetEphemerals, list.Append)
+	if err != nil {
+		return nil, err
+	}
+	d := jute.NewDecoder(first.body)
+	if !slices.Equal(slices.Sorted(slices.Values(wire.DecodeStrings(&d))), paths) || d.Len() > 0 {
+		return nil, fmt.Errorf("%w: the list of ephemerals differs from those created", errWrongByte)
+	}
+
+	_, err = c.Write(c.request(wire.OpGetEphemerals, list.Append))
+	return func() error {
+		m, err := c.receive()
+		if err != nil {
+			return err
+		}
+		return m.match(c.xid, wire.OK, first.body)
+	}, err
+}
+
+// growIntoWatches fills the memory with one client's watches, and then grows the tree.
+func (s *scene) growIntoWatches() error {
+	if err := s.hoardWatches(); err != nil {
+		return err
+	}
+	_, err := s.fill()
+	return err
+}
+
+// resumeBesideWatches fills the memory with one client's watches, and then resumes a session whose
+// watches do not fit.
+func (s *scene) resumeBesideWatches() error {
+	options := randomOptions(s.random, longSession)
+	c, err := s.connect(s.ctx, options)
+	if err != nil {
+		return err
+	}
+	err = s.hoardWatches()
+	if err != nil {
+		return err
+	}
+	c, err = s.resume(s.ctx, options, c.session)
+	if err != nil {
+		return err
+	}
+	err = setWatches(c, s.prefix+"resumed", allWatches)
+	sleep(s.ctx, 300*time.Millisecond) // the server looks for memory every 50 ms
+	return err
+}
+
+// hoardWatches connects a client that sets as many watches as the server allows.
+func (s *scene) hoardWatches() error {
+	c, err := s.connect(s.ctx, connOptions{timeout: longSession})
+	if err != nil {
+		return err
+	}
+	return setWatches(c, s.prefix+"hoarded", allWatches)
+}
+
+// allWatches is more than setWatches can fit into the server's memory.
+const allWatches = 1000
+
+// setWatches watches up to n long paths that do not exist. It stops when the server has no memory for more.
+func setWatches(c *conn, prefix string, n int) error {
+	padding := strings.Repeat("w", 200_000)
+	for i := range n {
+		m, err := c.call(wire.OpExists, (&wire.PathWatchRequest{Path: fmt.Append(nil, prefix, i, padding), Watch: true}).Append)
+		if err != nil {
+			return err
+		}
+		if m.Code == wire.QuotaExceeded {
+			return m.match(c.xid, m.Code, nil)
+		}
+		err = m.match(c.xid, wire.NoNode, nil)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stallListing has two clients ask for a listing of the watches, and read nothing. The first is evicted
+// once the second has waited for ten seconds.
+func (r *round) stallListing(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	watcher, err := r.connect(ctx, connOptions{timeout: longSession})
+	if err != nil {
+		return err
+	}
+	err = setWatches(watcher, "/listed", 4)
+	if err != nil {
+		return err
+	}
+	for range 2 {
+		c, err := r.dial(ctx, connOptions{receiveBuffer: smallBuffer})
+		if err != nil {
+			return err
+		}
+		_, err = c.Write([]byte("wchp"))
+		if err != nil {
+			return err
+		}
+	}
+
+	// The pings notice a restart, after which the next attempt can begin.
+	for i := 0; i < 100 && err == nil && sleep(ctx, 200*time.Millisecond); i++ {
+		err = watcher.ping(wire.XidPing)
+	}
+	return err
+}
