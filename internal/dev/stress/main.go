@@ -33,7 +33,7 @@ type options struct {
 func main() {
 	var o options
 	flag.Uint64Var(&o.seed, "seed", 1, "seed of the first round; each further round takes the next")
-	flag.DurationVar(&o.length, "for", roundTime, "length of the campaign, in rounds of a minute")
+	flag.DurationVar(&o.length, "for", roundTime, "start new rounds, of about a minute each, for this `time`")
 	flag.StringVar(&o.out, "out", "build/stress", "`directory` for the server and the files of a failed round")
 	flag.StringVar(&o.overlay, "overlay", "", "`file` for go build -overlay with further changes, such as a mutant's")
 	flag.Parse()
@@ -62,12 +62,12 @@ func campaign(ctx context.Context, o options) error {
 		return err
 	}
 
-	rounds := uint64((o.length + roundTime - 1) / roundTime)
 	var total tally
-	for seed := o.seed; seed < o.seed+rounds; seed++ {
+	seed := o.seed
+	for end := time.Now().Add(o.length); time.Now().Before(end); seed++ {
 		begin := time.Now()
-		r := &round{seed: seed, dir: filepath.Join(out, fmt.Sprint("seed-", seed))}
-		err = r.run(ctx, program, o.length/time.Duration(rounds))
+		r := newRound(seed, filepath.Join(out, fmt.Sprint("seed-", seed)))
+		err = r.run(ctx, program, min(o.length, roundTime))
 		if ctx.Err() != nil {
 			return errors.Join(fmt.Errorf("interrupted; -seed %d continues the campaign", seed), os.RemoveAll(r.dir))
 		}
@@ -88,7 +88,7 @@ func campaign(ctx context.Context, o options) error {
 			return err
 		}
 	}
-	fmt.Printf("%d rounds passed: %v\n", rounds, &total)
+	fmt.Printf("%d rounds passed: %v\n", seed-o.seed, &total)
 	return nil
 }
 

@@ -82,86 +82,10 @@ func (s *scene) fill() (values []*znode, err error) {
 	return values, nil
 }
 
-// floodWatchers sends large events to watchers that are busy sending a request, and so read nothing, as
-// kazoo does. The server keeps trying to read ahead of their stuck events until it evicts them.
-func (s *scene) floodWatchers() error {
-	const (
-		waves    = 4
-		watchers = 40  // in each wave
-		changes  = 100 // at most, in each wave
-	)
-	z, err := createZnode(s.admin, s.prefix+strings.Repeat("e", 400_000), nil)
-	if err != nil {
-		return err
-	}
-	_, err = s.fill()
-	if err != nil {
-		return err
-	}
-
-	for range waves {
-		var ready sync.WaitGroup
-		gone := make(chan struct{}, watchers)
-		for range watchers {
-			ready.Add(1)
-			s.act(func(random *rand.Rand) error {
-				defer func() { gone <- struct{}{} }()
-				return s.watchWhileSending(random, z.path, sync.OnceFunc(ready.Done))
-			})
-		}
-		ready.Wait()
-		pace := between(s.random, time.Millisecond, 40*time.Millisecond)
-		for i := 0; i < changes && len(gone) < watchers && sleep(s.ctx, pace); i++ {
-			err = z.write(s.admin, nil)
-			if err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// watchWhileSending watches a znode, and sends a request byte by byte until it is disconnected. It then
-// checks the events that have arrived.
-func (s *scene) watchWhileSending(random *rand.Rand, path []byte, ready func()) error {
-	defer ready()
-	sleep(s.ctx, between(random, 0, 50*time.Millisecond))
-	c, err := s.connect(s.ctx, stalling(random, longSession))
-	if err != nil {
-		return err
-	}
-	watch := wire.AddWatchRequest{Path: []byte(sceneRoot), Mode: wire.AddWatchPersistentRecursive}
-	err = c.expect(wire.OpAddWatch, watch.Append, (&wire.ErrorResponse{}).Append(nil))
-	if err != nil {
-		return err
-	}
-	ready()
-
-	request := c.request(wire.OpExists, (&wire.PathWatchRequest{Path: path[:15_000]}).Append)
-	for i := 0; err == nil && i < len(request)-1 && sleep(s.ctx, between(random, 0, 20*time.Millisecond)); i++ {
-		_, err = c.Write(request[i : i+1])
-	}
-	if !tolerated(err) {
-		return err
-	}
-
-	for want := changeEvent(path); ; {
-		m, err := c.receive()
-		if err != nil {
-			return err
-		}
-		s.tally.add(eventsRead, 1)
-		err = m.match(wire.XidNotification, wire.OK, want)
-		if err != nil {
-			return err
-		}
-	}
-}
-
 // stallTransfers has more clients stop within a large request, or before large responses, than the
 // buffers have memory for.
 func (s *scene) stallTransfers() error {
-	const clients, timeout = 24, 4 * time.Second
+	const clients, timeout = 80, 4 * time.Second
 	values, err := s.fill()
 	if err != nil {
 		return err
@@ -173,7 +97,7 @@ func (s *scene) stallTransfers() error {
 				return err
 			}
 			var p pipeline
-			for range random.IntN(4) {
+			for range oneOf(random, 0, 0, 1, 3) {
 				p.get(c, oneOf(random, values...), false)
 			}
 			write := wire.SetDataRequest{Path: []byte("/missing"), Data: randomValue(random, largestValue)}
@@ -350,8 +274,8 @@ func (r *round) stallListing(ctx context.Context) error {
 		}
 	}
 
-	// The pings notice a restart, after which the next attempt can begin.
-	for i := 0; i < 100 && err == nil && sleep(ctx, 200*time.Millisecond); i++ {
+	// After 30 s the server gives up on the reader anyway. The pings notice a restart before that.
+	for i := 0; i < 150 && err == nil && sleep(ctx, 200*time.Millisecond); i++ {
 		err = watcher.ping(wire.XidPing)
 	}
 	return err

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -43,7 +44,8 @@ admin.enableServer=false
 forceSync=no
 `
 
-// server is the standalone server of a round. Only one goroutine at a time may control it.
+// server is the standalone server of a round. Any goroutine may pause it, but only one at a time may
+// start or stop it.
 type server struct {
 	plain, secure string // its addresses
 	clientTLS     *tls.Config
@@ -52,7 +54,7 @@ type server struct {
 
 	command      []string
 	releasePorts func()
-	process      *exec.Cmd
+	process      atomic.Pointer[exec.Cmd]
 	exited       chan struct{} // closed once process has ended
 }
 
@@ -104,12 +106,13 @@ func (s *server) start(delaySeed uint64) error {
 		_ = process.Wait() // ProcessState has the result
 		close(exited)
 	}()
-	s.process, s.exited = process, exited
+	s.process.Store(process)
+	s.exited = exited
 	return nil
 }
 
 func (s *server) signal(sig syscall.Signal) {
-	_ = s.process.Process.Signal(sig) // crashed reports a process that has ended
+	_ = s.process.Load().Process.Signal(sig) // crashed reports a process that has ended
 }
 
 func (s *server) pause(ctx context.Context, d time.Duration) {
@@ -122,7 +125,7 @@ func (s *server) pause(ctx context.Context, d time.Duration) {
 func (s *server) crashed() error {
 	select {
 	case <-s.exited:
-		return fmt.Errorf("the server has crashed: %v", s.process.ProcessState)
+		return fmt.Errorf("the server has crashed: %v", s.process.Load().ProcessState)
 	default:
 		return nil
 	}
@@ -136,8 +139,8 @@ func (s *server) awaitStop() error {
 	case <-time.After(stopTimeout):
 		return fmt.Errorf("%w: it has not exited %v after SIGTERM", errHang, stopTimeout)
 	}
-	if !s.process.ProcessState.Success() {
-		return errors.New("the server failed while it stopped: " + s.process.ProcessState.String())
+	if !s.process.Load().ProcessState.Success() {
+		return errors.New("the server failed while it stopped: " + s.process.Load().ProcessState.String())
 	}
 	return nil
 }
@@ -149,7 +152,7 @@ func (s *server) kill() {
 
 // close ends a process that still runs, and has it write the stacks of all goroutines to its log.
 func (s *server) close() {
-	if s.process != nil {
+	if s.process.Load() != nil {
 		s.signal(syscall.SIGABRT)
 		select {
 		case <-s.exited:
