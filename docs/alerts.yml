@@ -13,7 +13,7 @@ groups:
         expr: '(quoll_role{role="looking"} unless ignoring(role) quoll_disk_behind == 1) == 1'
         for: 30s
         labels: {severity: critical}
-        annotations: {summary: '{{ $labels.instance }}: No leader, so clients are not served. Check that a majority of servers are up and can reach each other.'}
+        annotations: {summary: '{{ $labels.instance }}: No leader, or a stuck event loop, so clients are not served. Run quoll doctor, and check that a majority of servers are up and can reach each other.'}
       - alert: QuollDiskBehind
         expr: 'quoll_disk_behind == 1'
         for: 30s

@@ -53,7 +53,7 @@ func (w *watchdog) run(ctx context.Context, logger *slog.Logger, awaitsExit func
 		w.idle.Add(1)
 		stuck := w.stuck()
 		if stuck && !reported {
-			logger.Error(stuckAdvice, "for", stuckAfter, "stacks", shortenStacks(goroutineProfile()))
+			logger.Error(stuckAdvice, "seconds", stuckAfter.Seconds(), "stacks", shortenStacks(goroutineProfile()))
 		}
 		if !stuck && reported {
 			logger.Info("the event loop runs again")

@@ -134,8 +134,8 @@ type outage struct {
 
 // explainOutage names the cause of a missing quorum. All of idle have replied to diag. It reports
 // false if their replies do not show it.
-func explainOutage(idle []Server, v scope) (Finding, bool) {
-	best, histories := bestData(idle)
+func explainOutage(servers, idle []Server, v scope) (Finding, bool) {
+	best, histories := bestData(servers) // one whose disk is behind is not among the idle
 	o := outage{idle: idle, scope: v, histories: histories, lack: "no quorum: ", meaning: v.meaning() + " " + best}
 	if v == someVoters { // the others may have a quorum, and better data
 		o.lack, o.meaning = "this server has no quorum: ", v.meaning()

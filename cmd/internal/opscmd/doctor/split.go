@@ -98,7 +98,8 @@ func split(servers []Server) []Finding {
 	if len(histories) > 1 {
 		facts = append(facts, several(len(histories), "histories"))
 	} else {
-		remedy = "a deposed leader steps down within syncLimit, so run doctor again. If the finding remains: " + remedy
+		remedy = "a deposed leader steps down within syncLimit, and a stuck one says so after 30 s, so wait for both and " +
+			"run doctor again. If the finding remains: " + remedy
 	}
 	if len(histories) == 1 && len(with(firsts, diagnosed)) == len(firsts) {
 		facts = append(facts, several(len(all), "branches of one history"))
