@@ -46,6 +46,14 @@ func (o *outage) breakAnyFor(us int64) {
 	}
 }
 
+// moveLeader transfers the leadership, and lets the ensemble settle.
+func (o *outage) moveLeader(to int) {
+	o.play("client operator%d at A\nrun 1s", to) // the request needs a session
+	o.transfer(1, to)
+	o.play("run 1s")
+	require.EqualValues(o.t, to, o.w.leader().id)
+}
+
 func lastingFaultNamed(name string) lastingFault {
 	return lastingFaults[slices.IndexFunc(lastingFaults, func(f lastingFault) bool { return f.name == name })]
 }
@@ -126,8 +134,7 @@ func TestBootstrapBesideAClosedPeerPort(t *testing.T) {
 // reach. It answers every ping and commits nothing.
 func TestLeaderThatCommitsNothingIsReplaced(t *testing.T) {
 	o := newOutage(t, "voters=5", "")
-	o.transfer(1, 5)
-	o.play("run 100ms")
+	o.moveLeader(5)
 	m, rest := o.breakMinority()
 	for _, s := range o.w.servers[:2] {
 		m.block(s, rest[1], both...)
