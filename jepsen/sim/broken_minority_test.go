@@ -66,8 +66,7 @@ func (o *outage) requireNoViolation(ok bool) {
 	require.True(o.t, ok)
 }
 
-// The seeded runs have short timeouts. Here initLimit is 20 s and syncLimit 10 s, so waiting for
-// either is a failure.
+// Here initLimit is 20 s and syncLimit 10 s, and no wait for either is excused.
 func TestHealthyQuorumServesInTime(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs a campaign")

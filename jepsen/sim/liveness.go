@@ -14,13 +14,23 @@ import (
 // off, and the core must make progress alone. The checks of this have names that begin with L.
 
 // Bounds of what a healed core may take, in µs of virtual time. They are far above what it needs
-// (an election is a few ticks, an init window a second), and fixed.
+// (an election is a few ticks, an init window a second).
 const (
 	electUs  = 30_000_000
 	settleUs = 20_000_000
 	workUs   = 600_000
 	pollUs   = 20_000
 )
+
+// joinUs returns the bound of L-JOIN. The usual limits do not fit into electUs, and three waits can
+// follow each other: for a leader that is gone, for a candidate that cannot lead, and for the next
+// epoch, if a server has promised a later one (D3).
+func (p *Plan) joinUs() int64 {
+	if !p.hasUsualLimits() {
+		return electUs
+	}
+	return electUs + int64(p.SyncTicks+2*p.InitTicks)*p.TickUs
+}
 
 // heal ends the faults and chooses the core.
 func (w *World) heal() {
@@ -203,13 +213,13 @@ func (w *World) state() string {
 // converge checks what must happen once the core is healed, and what must hold for sessions when no
 // request is open any more.
 func (w *World) converge(ofSessions ...func() bool) {
-	if !w.await(electUs, "L-JOIN", "all core servers serve under one leader", w.oneLeader) {
+	if !w.await(w.joinUs, "L-JOIN", "all core servers serve under one leader", w.oneLeader) {
 		return
 	}
 	// Earlier faults may show only now: a link that broke unnoticed, a leader that no server
 	// follows any more. After that there is no reason left for another election.
 	w.until(w.now + w.detectionUs())
-	if !w.await(electUs, "L-JOIN", "all core servers serve under one leader", w.oneLeader) {
+	if !w.await(w.joinUs, "L-JOIN", "all core servers serve under one leader", w.oneLeader) {
 		return
 	}
 	epoch := w.leader().peer.Zab().Epoch()

@@ -66,6 +66,12 @@ type end struct {
 	lastAt  int64 // when the last byte so far arrives
 }
 
+// unnoticedCut is a link to a leader that has been reset without the learner's knowledge.
+type unnoticedCut struct {
+	incarnation uint64 // of the learner
+	until       int64
+}
+
 // item is what waits to be written: a message, or a stream from the log or a snapshot.
 type item struct {
 	msg     *zab.Message
@@ -435,6 +441,9 @@ func (n *network) cut(l *link) {
 			n.w.cover.Add("half-open link")
 			late += n.w.between(0, n.w.plan.TickUs*int64(n.w.plan.SyncTicks)/2)
 			n.recordOutage(l, n.w.now+late)
+			if e.side == 0 {
+				e.s.unnoticedCut = unnoticedCut{e.s.peer.Zab().Incarnation(), n.w.now + late}
+			}
 		}
 		e.shut()
 		e.down = !n.w.chance(500) // half of the time something that is in flight still arrives

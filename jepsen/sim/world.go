@@ -41,6 +41,7 @@ type World struct {
 	budget      budget
 	faultsOver  bool    // the faults are over
 	core        zab.Set // servers that are healed for good then
+	joinUs      int64   // the bound of L-JOIN
 	pausedUntil int64   // until when something is put off by a pause of a process
 
 	terms map[zab.Epoch]leaderTerm
@@ -124,7 +125,7 @@ func newWorld(plan Plan, tracer Tracer) *World {
 		plan: plan, rnd: rand.New(rand.NewPCG(plan.Seed, 0x51a0)), tracer: tracer, hash: 14695981039346656037,
 		digests: map[zab.Zxid]uint64{}, opIndex: map[request]int{}, ended: map[zab.Zxid]history.Moment{}, cover: Coverage{},
 		terms: map[zab.Epoch]leaderTerm{}, checkCounts: map[string]int{}, configuredLists: map[uint64]zab.Zxid{},
-		listsRead: map[string]listRead{},
+		listsRead: map[string]listRead{}, joinUs: electUs,
 	}
 	w.record.Now = func() int64 { return w.now }
 	founders, err := zab.NewEnsemble(plan.ensemble())
@@ -170,6 +171,7 @@ func newWorld(plan Plan, tracer Tracer) *World {
 
 // run is the whole life of the world.
 func (w *World) run() {
+	w.joinUs = w.plan.joinUs()
 	w.resumers.start(w)
 	w.begin()
 	w.finish()
@@ -193,7 +195,7 @@ func (w *World) begin() {
 // finish runs the rest of the fault phase, heals the core and checks the history.
 func (w *World) finish() {
 	w.until(max(w.now, w.plan.FaultUs))
-	w.checkQuorumServes()
+	w.checkQuorumServes(w.plan.excusedWaits())
 	w.heal()
 	w.converge(w.checkSessionsWrite, w.checkPace, w.checkSessionsExpire, w.checkEmptyQueues)
 	w.resumers.finish()
