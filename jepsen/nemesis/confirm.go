@@ -24,19 +24,26 @@ func (a *attack) confirmUp(server int) {
 // downTimeout is how long a server that should be down gets to prove that it is not.
 const downTimeout = 250 * time.Millisecond
 
-// confirmDown checks that a killed or paused server no longer responds. It would if the signal
-// reached only a wrapper, such as docker run.
+// confirmDown checks that a killed or paused server no longer responds.
 func (a *attack) confirmDown(server int) {
+	if why := a.survived(server); why != "" {
+		a.unconfirmed = why
+	}
+}
+
+// survived returns "" unless a killed or paused server still responds. It would if the signal
+// reached only a wrapper, such as docker run.
+func (a *attack) survived(server int) string {
 	for range 4 { // on a busy machine, SIGSTOP takes a while to stop every thread
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(a.ctx), downTimeout)
 		down := a.target.Mode(ctx, server) == ""
 		cancel()
 		if down {
-			return
+			return ""
 		}
 		a.sleep(a.ctx, servingPoll)
 	}
-	a.unconfirmed = fmt.Sprintf("server %d still passed its readiness probe", server+1)
+	return fmt.Sprintf("server %d still passed its readiness probe", server+1)
 }
 
 // confirmData checks that a server keeps its data where the disk faults are injected.

@@ -6,8 +6,8 @@ import (
 )
 
 // cutStream lets the leader begin to synchronize a laggard, and breaks their link after the round's
-// part of the stream. It reports whether the stream got that far.
-func (a *attack) cutStream(r *round, c cast) bool {
+// part of the stream. The result is a hit if the stream got that far.
+func (a *attack) cutStream(r *round, c cast) result {
 	link := a.Network.(splitter)
 	leader, follower := c.pivot[0], c.laggards[0]
 	part := max(1, a.sweep.census.stream*int64(r.part)/int64(r.of))
@@ -15,22 +15,25 @@ func (a *attack) cutStream(r *round, c cast) bool {
 	a.connect(c.pivot, c.laggards)
 	link.CutAt(leader, follower, total)
 	if !a.await(a.roundLimit(), nil, func() bool { return link.Carried(leader, follower) >= total }) {
-		a.unconfirmed = fmt.Sprintf("the leader sent less than %d bytes", part)
-		return false
+		return notReached(fmt.Sprintf("the leader sent less than %d bytes", part))
 	}
 	a.detail = fmt.Sprintf("cut off during its recovery, after %d of about %d bytes", part, a.sweep.census.stream)
-	a.handedOver = time.Now()
-	return true
+	return result{outcome: hit, handedOver: time.Now()}
 }
 
 // cutRecovery cuts a lagging follower off when it has received part of what the leader sends it.
-func (a *attack) cutRecovery(r *round) {
-	c := a.prepareRecovery(r)
+func (a *attack) cutRecovery(r *round) result {
+	c, ok := a.prepareRecovery(r)
+	if !ok {
+		return tooFewWrites
+	}
 	follower := a.addVictim(c.laggards[0])
-	if a.cutStream(r, c) {
+	res := a.cutStream(r, c)
+	if res.outcome == hit {
 		a.connect(c.successors(follower))
 		a.awaitWrites()
 	}
+	return res
 }
 
 // cutLeader makes a server discard writes after it was elected with them:
@@ -42,11 +45,15 @@ func (a *attack) cutRecovery(r *round) {
 //
 // The pause leaves A merely ahead of the successor. Once their histories diverge, a leader may send
 // a snapshot instead of having A truncate its log.
-func (a *attack) cutLeader(r *round) {
-	c := a.prepareRecovery(r)
+func (a *attack) cutLeader(r *round) result {
+	c, ok := a.prepareRecovery(r)
+	if !ok {
+		return tooFewWrites
+	}
 	leader := a.addVictim(c.pivot[0])
-	if !a.cutStream(r, c) {
-		return
+	res := a.cutStream(r, c)
+	if res.outcome != hit {
+		return res
 	}
 	a.detail += "; then it rejoined an idle successor"
 
@@ -56,12 +63,13 @@ func (a *attack) cutLeader(r *round) {
 		a.sleep(a.ctx, a.Election)
 	}
 	if !a.awaitServing(c.witnesses[0]) {
-		a.unconfirmed = "the others elected no successor"
+		res.outcome, res.unconfirmed = missed, "the others elected no successor"
 	}
 	a.connect(c.pivot, c.laggards, c.witnesses)
 	a.awaitServing(leader)
 	a.pauseClients(false)
 	a.awaitWrites()
+	return res
 }
 
 func (a *attack) pauseClients(on bool) {

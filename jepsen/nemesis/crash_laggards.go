@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 	"time"
-
-	"quoll/internal/harness/crashes"
 )
 
 // behindWrites is how many writes a laggard misses in order to get a snapshot. Servers keep a few
@@ -16,61 +14,75 @@ const behindWrites = 6 * SnapshotWrites
 // leader may keep its whole log for a while after it has sent a snapshot.
 const behindTime = 35 * time.Second
 
-// prepareRecovery lets the pivot and the witnesses commit writes, and then cuts every link. The
-// kind of the round says what sort of laggard that leaves.
-func (a *attack) prepareRecovery(r *round) cast {
-	order, writes := a.leaderFirst(), phaseWrites
-	switch r.kind {
-	case countDeposed, crashes.Deposed:
-		// Its clients still reach the leader once it is cut off, so it logs writes that nobody else
-		// has.
-		a.ensureLeads(order)
+// laggard says what the laggards of a recovery have missed.
+type laggard struct {
+	writes   int
+	retryLag time.Duration // how much longer they lag if the step did not come in the last attempt
+	// led means that the first of them was the leader. Its clients still reach it once it is cut
+	// off, so it logs writes that nobody else has.
+	led bool
+}
+
+var (
+	briefLaggard   = laggard{writes: phaseWrites}
+	deposedLaggard = laggard{writes: phaseWrites, led: true}
+	distantLaggard = laggard{writes: behindWrites, retryLag: behindTime}
+)
+
+// prepareRecovery lets the pivot and the witnesses commit writes, and then cuts every link. It
+// reports whether they committed enough.
+func (a *attack) prepareRecovery(r *round) (c cast, ok bool) {
+	order, lag := a.leaderFirst(), r.kind.laggard
+	if lag.led {
+		if !a.ensureLeads(order) {
+			return cast{}, false
+		}
 		order = withLaggingLeader(order)
-	case countBehind, crashes.Behind:
-		writes = behindWrites
 	}
 
-	c := newCast(order)
+	c = newCast(order)
 	a.connect(c.pivot, c.witnesses)
-	if r.kind == crashes.Behind && r.absences > 0 {
-		a.sleep(a.ctx, behindTime)
+	if r.absences > 0 {
+		a.sleep(a.ctx, lag.retryLag)
 	}
-	a.commit(writes)
+	if !a.commit(lag.writes) {
+		return cast{}, false
+	}
 	a.breakUp(c.pivot, c.witnesses)
-	return c
+	return c, true
 }
 
 // withLaggingLeader returns an order in whose cast the first server is the first laggard.
 func withLaggingLeader(order []int) []int {
 	order = slices.Clone(order)
-	laggard := len(newCast(order).pivot)
-	order[0], order[laggard] = order[laggard], order[0]
+	first := len(newCast(order).pivot)
+	order[0], order[first] = order[first], order[0]
 	return order
 }
 
 // ensureLeads makes the first server the leader, unless a probe has found that it is. Without one,
-// it takes a recovery in which only the pivot has the newest history.
-func (a *attack) ensureLeads(order []int) {
+// it takes a recovery in which only the pivot has the newest history. It reports success.
+func (a *attack) ensureLeads(order []int) bool {
 	if leader, err := a.target.Leader(a.ctx); err == nil && leader == order[0] {
-		return
+		return true
 	}
 	c := newCast(order)
 	a.connect(c.pivot, c.witnesses)
-	a.commit(phaseWrites)
+	if !a.commit(phaseWrites) {
+		return false
+	}
 	a.breakUp(c.pivot, c.witnesses)
 	a.connect(c.pivot, c.laggards)
-	a.commit(phaseWrites)
+	return a.commit(phaseWrites)
 }
 
-// commit waits until the servers that are connected have committed some writes.
-func (a *attack) commit(writes int) {
+// commit reports whether the servers that are connected commit some writes.
+func (a *attack) commit(writes int) bool {
 	if writes > phaseWrites && a.Hurry != nil {
 		a.Hurry(true)
 		defer a.Hurry(false)
 	}
-	if !a.awaitWhileWriting(nil, a.written(writes)) {
-		a.unconfirmed, a.spoiled = "a bare majority committed too few writes", true
-	}
+	return a.awaitWhileWriting(nil, a.written(writes))
 }
 
 // breakUp cuts every link, until the servers of a majority have noticed. Meanwhile their leader

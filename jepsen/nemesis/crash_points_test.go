@@ -24,15 +24,42 @@ func traceOf(text string) (all []steps.Step) {
 	return all
 }
 
+type traces = map[string][]steps.Step
+
+func row(name string) *crashKind { return crashKindsIn(name)[0] }
+
+// followerRounds returns the kills of a follower whose recovery has a trace.
+func followerRounds(trace []steps.Step) (*census, []round) {
+	found := &census{traces: traces{crashFollower: trace}}
+	return found, found.stepRounds(row(crashFollower), false)
+}
+
+// Each row belongs to a group, and gets its rounds once its counter has found something.
+func TestEveryKindIsPlanned(t *testing.T) {
+	found := &census{traces: traces{}, leaderLoad: traceOf("log"), stream: 1000}
+	var names, counters []string
+	for _, k := range crashKinds {
+		names, found.traces[k.name] = append(names, k.name), traceOf("log")
+		require.NotEmpty(t, planRounds([]*crashKind{k}, found, false, 3), k.name)
+	}
+	require.ElementsMatch(t, slices.Concat(CrashPoints(), crashes.Faults()), names)
+
+	for _, r := range countingRounds(crashKinds) {
+		counters = append(counters, r.fault())
+	}
+	require.Equal(t, strings.Fields("count-load count-recovery count-deposed count-start count-behind"), counters)
+}
+
 func TestPlan(t *testing.T) {
 	found := &census{
-		follower: traceOf("log.1 log.1 epoch log.2 log.2 log.2"), leader: traceOf("epoch"), stream: 1000,
+		traces:     traces{crashFollower: traceOf("log.1 log.1 epoch log.2 log.2 log.2"), crashLeader: traceOf("epoch")},
+		stream:     1000,
 		leaderLoad: traceOf("log.1 log.1 snapshot.5"), followerLoad: traceOf("log.1 marker"),
 	}
 	count := func(kinds []string, powerLoss bool, servers int) map[string]int {
 		rounds := map[string]int{}
-		for _, r := range planRounds(kinds, found, powerLoss, servers) {
-			rounds[r.kind]++
+		for _, r := range planRounds(crashKindsIn(kinds...), found, powerLoss, servers) {
+			rounds[r.fault()]++
 		}
 		return rounds
 	}
@@ -41,17 +68,18 @@ func TestPlan(t *testing.T) {
 	require.Equal(t, map[string]int{crashFollower: 10, crashLoad: 6}, count([]string{crashFollower, crashLoad}, true, 3))
 	require.Equal(t, map[string]int{crashLoad: 6 + triesDuring}, count([]string{crashLoad}, true, 1))
 
-	found.deposed, found.behind, found.start = traceOf("log.1"), traceOf("snapshot.1 epoch"), traceOf("a b lock")
+	found.traces[crashes.Deposed], found.traces[crashes.Start] = traceOf("log.1"), traceOf("a b lock")
+	found.traces[crashes.Behind] = traceOf("snapshot.1 epoch")
 	require.Equal(t, map[string]int{crashes.Deposed: 2, crashes.Behind: 4, crashes.Start: 6, crashes.CutLeader: 4},
 		count(crashes.Faults(), true, 3))
 
 	for _, powerLoss := range []bool{false, true} {
-		rounds := found.loadRounds(powerLoss)
+		rounds := found.loadRounds(row(crashLoad), powerLoss)
 		require.Equal(t, []bool{powerLoss, false, true}, []bool{rounds[0].follower, rounds[1].follower, rounds[2].follower},
 			"the victim has a role that takes the step")
 	}
 
-	plan := planRounds([]string{crashFollower}, found, false, 3)
+	plan := planRounds(crashKindsIn(crashFollower), found, false, 3)
 	require.Equal(t, []Coverage{{
 		What: "kill of a recovering follower", InRecovery: true,
 		Reached: []string{"fsync epoch"}, Missed: slices.Repeat([]string{"fsync log.*"}, 4),
@@ -70,8 +98,10 @@ func TestDistinctStepsComeFirst(t *testing.T) {
 			}
 			return traceOf(strings.Join(files, " "))
 		}
-		found := &census{follower: trace(), leader: trace(), leaderLoad: trace(), followerLoad: trace()}
-		plan := planRounds([]string{crashFollower, crashLeader, crashLoad}, found, true, 3)
+		found := &census{
+			traces: traces{crashFollower: trace(), crashLeader: trace()}, leaderLoad: trace(), followerLoad: trace(),
+		}
+		plan := planRounds(crashKindsIn(crashFollower, crashLeader, crashLoad), found, true, 3)
 
 		var crashes []string
 		for _, r := range requeue(slices.Clone(plan[1:]), &plan[0]) {
@@ -83,15 +113,15 @@ func TestDistinctStepsComeFirst(t *testing.T) {
 }
 
 func TestFindStep(t *testing.T) {
-	found := &census{follower: traceOf("log.1 epoch log.1")}
-	r := found.recoveryRounds(crashFollower, found.follower, false)[2]
+	found, rounds := followerRounds(traceOf("log.1 epoch log.1"))
+	r := rounds[2]
 	require.Equal(t, -1, r.find(found.names(nil), traceOf("log.7 epoch other")))
 	require.Equal(t, 3, r.find(found.names(nil), traceOf("vote log.7 epoch log.8 log.8")), "a step is added")
 	require.Equal(t, "after step 3 of 3: fsync log.8 (kill of a recovering follower)", r.describe(traceOf("log.8")[0]))
 
 	renamed := func(file string) []steps.Step { return []steps.Step{{Call: steps.Rename, File: file, To: "vote"}} }
-	found = &census{follower: renamed("vote.QwErTy")}
-	r = found.recoveryRounds(crashFollower, found.follower, false)[0]
+	found, rounds = followerRounds(renamed("vote.QwErTy"))
+	r = rounds[0]
 	require.Equal(t, -1, r.find(found.names(nil), renamed("vote.AsDfGh")))
 	require.Equal(t, 0, r.find(found.names(renamed("vote.AsDfGh")), renamed("vote.ZxCvBn")), "the second attempt")
 }
@@ -145,14 +175,14 @@ func TestAttempts(t *testing.T) {
 		{[]outcome{missed, missed, missed, missed}, 1},
 		{[]outcome{absent, missed, absent, absent}, 1},
 	} {
-		plan := new(census).recoveryRounds(crashFollower, traceOf("log"), false)
+		_, plan := followerRounds(traceOf("log"))
 		n := &Nemesis{sweep: sweep{stage: playing, queue: slices.Clone(plan), results: map[crashID]outcome{}}}
 		s := &n.sweep
-		for _, result := range c.attempts {
+		for _, o := range c.attempts {
 			require.Len(t, s.queue, 1, "%v", c.attempts)
 			r := s.queue[0]
 			s.queue = nil
-			s.settle(&r, result, "")
+			s.settle(&r, result{outcome: o})
 		}
 		require.Empty(t, s.queue, "%v", c.attempts)
 		require.Equal(t, c.wantMissed, n.Gaps().Missed, "%v", c.attempts)
@@ -217,7 +247,7 @@ func TestSweepEnds(t *testing.T) {
 				e := newEnsemble(t, 5)
 				n := sweepOf(t, e, c.opts)
 				require.NoError(t, n.Run(t.Context()))
-				require.Equal(t, slices.Concat([]string{countRecovery}, c.want, []string{"restart-all"}), outcomes(n))
+				require.Equal(t, slices.Concat([]string{recoveryCounter.name}, c.want, []string{"restart-all"}), outcomes(n))
 				for s := range e.Size() {
 					require.Contains(t, e.done, fmt.Sprint("start ", s))
 				}
@@ -302,19 +332,23 @@ func TestLaggards(t *testing.T) {
 			a.Hurry = func(bool) { hurried = append(hurried, a.Writes()) }
 			leader, err := e.Leader(t.Context())
 			require.NoError(t, err)
+			prepare := func(kind string, absences int) cast {
+				c, ok := a.prepareRecovery(&round{kind: row(kind), absences: absences})
+				require.True(t, ok)
+				return c
+			}
 
-			require.Equal(t, leader, a.prepareRecovery(&round{kind: crashFollower}).pivot[0])
-			require.Equal(t, leader, a.prepareRecovery(&round{kind: crashes.Deposed}).laggards[0])
+			require.Equal(t, leader, prepare(crashFollower, 0).pivot[0])
+			require.Equal(t, leader, prepare(crashes.Deposed, 0).laggards[0])
 			require.Empty(t, hurried)
 			began := time.Now()
-			require.Equal(t, leader, a.prepareRecovery(&round{kind: crashes.Behind}).pivot[0])
+			require.Equal(t, leader, prepare(crashes.Behind, 0).pivot[0])
 			first := time.Since(began)
 			require.Len(t, hurried, 2)
 			require.Greater(t, hurried[1]-hurried[0], 5*SnapshotWrites)
-			require.False(t, a.spoiled)
 
 			began = time.Now()
-			a.prepareRecovery(&round{kind: crashes.Behind, absences: 1})
+			prepare(crashes.Behind, 1)
 			require.InDelta(t, first+behindTime, time.Since(began), float64(time.Second), "the second attempt")
 		})
 	}

@@ -19,15 +19,9 @@ import (
 //
 // A start ends with the first write that needs the server.
 
-func needsTracedStart(n *Nemesis) string {
-	if n.Launch == nil {
-		return "the run does not control how servers are started"
-	}
-	return needsTracer(n)
-}
-
-// killBeforeStart kills a follower that a bare majority depends on, or else any server.
-func (a *attack) killBeforeStart() (c cast, victim int) {
+// killBeforeStart kills a follower that a bare majority depends on, or else any server. It
+// does so only if they commit writes first.
+func (a *attack) killBeforeStart() (c cast, victim int, ok bool) {
 	order := a.leaderFirst()
 	victim = order[len(order)-1]
 	if a.canPartition() {
@@ -35,9 +29,11 @@ func (a *attack) killBeforeStart() (c cast, victim int) {
 		victim = c.laggards[0]
 		a.connect(c.pivot, c.laggards)
 	}
-	a.commit(phaseWrites)
+	if !a.commit(phaseWrites) {
+		return cast{}, 0, false
+	}
 	a.target.Kill(a.addVictim(victim))
-	return c, victim
+	return c, victim, true
 }
 
 // stopBeforeExec is a command prefix that stops its process before the server's first instruction.
@@ -71,12 +67,16 @@ func isStopped(pid int) bool {
 }
 
 // countStart observes a start after a kill.
-func (a *attack) countStart() error {
-	_, victim := a.killBeforeStart()
-	a.handedOver = time.Now() // so that a report names this kill if it loses data
+func (a *attack) countStart(r *round) result {
+	_, victim, ok := a.killBeforeStart()
+	if !ok {
+		return tooFewWrites
+	}
+	res := result{outcome: hit, handedOver: time.Now()} // so that a report names this kill if it loses data
 	t, err := a.startTraced(victim, steps.Options{Opens: true})
 	if err != nil {
-		return err
+		res.outcome, res.err = missed, err
+		return res
 	}
 	defer t.Stop()
 
@@ -84,20 +84,23 @@ func (a *attack) countStart() error {
 	// kill.
 	serves := func() bool { return !a.target.Running(victim) || a.target.Mode(a.ctx, victim) != "" }
 	if !a.await(a.serveLimit(), nil, serves) || !a.await(a.roundLimit(), nil, a.written(1)) {
-		a.unconfirmed = "the start did not finish"
+		res.outcome, res.unconfirmed = missed, "the start did not finish"
 	}
 	found := &a.sweep.census
-	found.start = t.Steps()
-	a.detail = fmt.Sprintf("killed, and took %d steps to start", found.count(found.start))
-	return nil
+	found.traces[r.kind.name] = t.Steps()
+	a.detail = fmt.Sprintf("killed, and took %d steps to start", found.count(found.traces[r.kind.name]))
+	return res
 }
 
 // crashInStart crashes a server that is starting after a kill.
-func (a *attack) crashInStart(r *round) error {
-	c, victim := a.killBeforeStart()
+func (a *attack) crashInStart(r *round) result {
+	c, victim, ok := a.killBeforeStart()
+	if !ok {
+		return tooFewWrites
+	}
 	t, err := a.startTraced(victim, r.holds(a.sweep.opens))
 	if err != nil {
-		return err
+		return failed(err)
 	}
 	defer t.Stop()
 

@@ -86,8 +86,8 @@ func (a *attack) trace(server int, opts steps.Options) (*steps.Tracer, error) {
 }
 
 // crashAfterStep waits for the round's step and crashes the victim, unless over returns true first.
-// It reports whether the victim is down.
-func (a *attack) crashAfterStep(r *round, victim int, t *steps.Tracer, over func() bool) (down bool, err error) {
+// The victim is down unless the outcome is absent.
+func (a *attack) crashAfterStep(r *round, victim int, t *steps.Tracer, over func() bool) result {
 	// A name that was counted only once is not known to be random until an attempt has seen
 	// another.
 	names := a.sweep.census.names(r.seen)
@@ -98,22 +98,21 @@ func (a *attack) crashAfterStep(r *round, victim int, t *steps.Tracer, over func
 	})
 	if index < 0 {
 		r.seen = t.Steps()
-		a.unconfirmed = fmt.Sprintf("the server did not reach step %d of %d: %s", r.part, r.of, r.point.class)
-		return false, nil
+		return notReached(fmt.Sprintf("the server did not reach step %d of %d: %s", r.part, r.of, r.point.class))
 	}
 	if r.powerLoss {
 		a.awaitNextStep(r, t, index)
 	}
 
-	sent, err := a.crashTraced(r, victim, t)
+	res, sent := a.crashTraced(r, victim, t)
 	c := &crash{done: t.Steps(), interrupted: t.InProgress(), index: index, sent: sent}
 	a.detail = r.describe(c.done[index])
 	if when := r.late(c); when != "" {
-		a.spoiled = true
+		res.outcome = missed
 		a.detail = fmt.Sprintf("too late for step %d of %d, %s: %s (%s)",
 			r.part, r.of, c.done[index], when, r.circumstances())
 	}
-	return true, err
+	return res
 }
 
 // awaitNextStep returns while the step after the one at an index is held, or if none comes soon.
@@ -128,17 +127,20 @@ func (a *attack) awaitNextStep(r *round, t *steps.Tracer, index int) {
 	}
 }
 
-// crashTraced crashes a server, and ends its trace. It returns by when the kill had been sent.
-func (a *attack) crashTraced(r *round, victim int, t *steps.Tracer) (sent time.Time, err error) {
-	a.handedOver = time.Now()
+// crashTraced crashes a server, and ends its trace. It also returns by when the kill had been sent.
+func (a *attack) crashTraced(r *round, victim int, t *steps.Tracer) (res result, sent time.Time) {
+	res = result{outcome: hit, handedOver: time.Now()}
 	sent = a.timedKill(victim)
 	t.Stop()
 	if r.powerLoss {
-		err = a.Disks[victim].LosePower()
+		res.err = a.Disks[victim].LosePower()
 	}
 	a.update(func(f *Fault) { f.Crash, f.PowerLoss = true, r.powerLoss })
-	a.confirmDown(victim)
-	return sent, err
+	res.unconfirmed = a.survived(victim)
+	if res.why() != "" {
+		res.outcome = missed
+	}
+	return res, sent
 }
 
 // timedKill kills a server, and returns when it sent the signal. Target.Kill also waits for the

@@ -20,8 +20,8 @@ const (
 // TimeLimit is the default limit of a run with any of them.
 const TimeLimit = 45 * time.Minute
 
-// Faults returns the names of the faults.
-func Faults() []string { return []string{Deposed, Behind, Start, CutLeader} }
+// Faults returns the names of the faults, in the order in which their rounds are played.
+func Faults() []string { return []string{Deposed, Start, Behind, CutLeader} }
 
 // AnyIn reports whether a list of faults has one of them, or their group.
 func AnyIn(faults []string) bool {
