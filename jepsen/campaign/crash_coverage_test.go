@@ -1,6 +1,8 @@
 package campaign
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -66,4 +68,21 @@ func TestFaultWithoutSteps(t *testing.T) {
 	require.Regexp(t, "could not be counted$", r.unconfirmed()[0])
 	r.gaps.Needs = time.Minute
 	require.Regexp(t, "the run was too short$", r.unconfirmed()[0])
+}
+
+// What --steps leaves out is listed as not tested, and does not make the run inconclusive.
+func TestStepsLeftOut(t *testing.T) {
+	kinds := []string{crashes.Start, crashes.CutLeader}
+	r := &Result{
+		Options: Options{Nemesis: kinds, Steps: regexp.MustCompile("cut")}, Kinds: kinds,
+		Faults: []nemesis.Fault{{Kind: crashes.CutLeader}},
+		steps:  []nemesis.Coverage{{What: "kill", Missed: []string{"fsync log"}}},
+		plan:   []crashes.Round{{Fault: crashes.Start, Crashes: true}, {Fault: crashes.CutLeader, Selected: true}},
+	}
+	require.Empty(t, slices.Concat(r.stepDoubts(), r.unconfirmed(), r.NeverDone()))
+	_, untested := r.stepCoverage()
+	require.Equal(t, []string{"crash-start: --steps selects no round", "kill after fsync log"}, untested)
+
+	r.plan[0].Selected = true
+	require.Equal(t, []string{"crashed after 0 of 1 steps: none of them came again"}, r.stepDoubts())
 }

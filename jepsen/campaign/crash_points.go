@@ -63,7 +63,8 @@ func (b *execution) audit(ctx context.Context) bool {
 	began := time.Now()
 	violations, _ := b.record(b.clients.SoFar()).violations(b.Search)
 	b.nextCheck = time.Now().Add(checkPause * time.Since(began))
-	return slices.ContainsFunc(violations, func(v check.Violation) bool { return !v.Undecided })
+	b.violated = slices.ContainsFunc(violations, func(v check.Violation) bool { return !v.Undecided })
+	return b.violated
 }
 
 // record returns the part of the run's record that the clients have observed.

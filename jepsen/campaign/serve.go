@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"quoll/internal/harness/crashes"
 	"quoll/jepsen/check"
 	"quoll/jepsen/history"
 	"quoll/jepsen/nemesis"
@@ -20,8 +21,12 @@ const serveName = "SERVE"
 // the servers.
 func (b *execution) recovered(err error) error {
 	var gone *nemesis.NotServingError
+	var unmatched *crashes.NoMatchError
 	switch {
 	case err == nil:
+	case errors.As(err, &unmatched) && b.violated: // what the counting has found matters more
+	case errors.As(err, &unmatched):
+		return fmt.Errorf("campaign: %w", err)
 	case errors.As(err, &gone):
 		b.lost = append(b.lost, err)
 	default:

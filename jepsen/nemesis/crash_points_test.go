@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -388,5 +389,26 @@ func TestServeLimitGrowsWithStartup(t *testing.T) {
 		var gone *NotServingError
 		require.ErrorAs(t, sweepOf(t, e, Options{Startup: 20 * time.Second}).Run(t.Context()), &gone)
 		require.Equal(t, 260*time.Second, gone.After)
+	})
+}
+
+func TestSelectedRounds(t *testing.T) {
+	play := func(t *testing.T, pattern string) ([]string, *crashes.Journal, error) {
+		n, journal := sweepOf(t, newEnsemble(t, 3), Options{Once: true}), &crashes.Journal{}
+		journal.Select(regexp.MustCompile(pattern))
+		err := n.Run(crashes.WithJournal(t.Context(), journal))
+		return outcomes(n), journal, err
+	}
+	synctest.Test(t, func(t *testing.T) {
+		played, journal, err := play(t, "^relay")
+		require.NoError(t, err)
+		require.Equal(t, []string{recoveryCounter.name, relayRecovery, relayRecovery, "restart-all"}, played)
+		require.Equal(t, []string{cutRecovery, relayRecovery}, crashes.Steps(journal.Plan()))
+		require.Equal(t, []string{"", relayRecovery}, []string{journal.Attempt(0).Step, journal.Attempt(1).Step})
+	})
+	synctest.Test(t, func(t *testing.T) {
+		played, _, err := play(t, "fsync")
+		require.ErrorContains(t, err, "choose among these:\n  cut-recovery\n  relay-recovery")
+		require.Equal(t, []string{recoveryCounter.name}, played)
 	})
 }

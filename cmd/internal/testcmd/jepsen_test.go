@@ -48,6 +48,8 @@ func TestJepsenRefuses(t *testing.T) {
 		"--upgrade-from no-such-binary":            "no-such-binary",
 		"--upgrade-from x --target a:1":            "only to servers that the test starts",
 		"--upgrade-from a;b --maelstrom x":         "--upgrade-from: --maelstrom takes one command",
+		"--steps fsync":                            "--steps chooses among crash points",
+		"--nemesis crash-load --steps (":           "missing closing )",
 		"--repeat 0":                               "between 1 and 10000",
 		"--repeat 2 --matrix full":                 "cannot be combined",
 		"--for 0s":                                 "must be positive",
