@@ -86,3 +86,12 @@ func TestStepsLeftOut(t *testing.T) {
 	r.plan[0].Selected = true
 	require.Equal(t, []string{"crashed after 0 of 1 steps: none of them came again"}, r.stepDoubts())
 }
+
+func TestStuckMajorityIsNamed(t *testing.T) {
+	r := &Result{
+		steps:  []nemesis.Coverage{{Reached: []string{"a", "b"}}},
+		rounds: []crashes.Attempt{{}, {Step: "kill after a"}, {Step: "kill after b", Stuck: true}, {Step: "kill after b"}},
+	}
+	require.Len(t, r.stepDoubts(), 1)
+	require.Regexp(t, `committed no writes, .*: kill after b \(in 1 of 2 attempts\)$`, r.stepDoubts()[0])
+}

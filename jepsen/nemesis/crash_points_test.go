@@ -175,6 +175,7 @@ func TestAttempts(t *testing.T) {
 		{[]outcome{missed, missed, missed, hit}, 0},
 		{[]outcome{missed, missed, missed, missed}, 1},
 		{[]outcome{absent, missed, absent, absent}, 1},
+		{[]outcome{stuck, missed, missed, missed}, 0},
 	} {
 		_, plan := followerRounds(traceOf("log"))
 		n := &Nemesis{sweep: sweep{stage: playing, queue: slices.Clone(plan), results: map[crashID]outcome{}}}
@@ -411,4 +412,29 @@ func TestSelectedRounds(t *testing.T) {
 		require.ErrorContains(t, err, "choose among these:\n  cut-recovery\n  relay-recovery")
 		require.Equal(t, []string{recoveryCounter.name}, played)
 	})
+}
+
+// A majority is stuck if its writes stop, but not if they are slow or the run ends.
+func TestStuckMajority(t *testing.T) {
+	for name, c := range map[string]struct {
+		writes int
+		limit  time.Duration
+		want   outcome
+	}{
+		"no write":     {0, time.Hour, stuck},
+		"a straggler":  {1, time.Hour, stuck},
+		"slow writes":  {phaseWrites, time.Hour, hit},
+		"the run ends": {0, time.Second, unplayed},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), c.limit)
+			defer cancel()
+			a, began := &attack{Nemesis: sweepOf(t, newEnsemble(t, 3), Options{}), ctx: ctx}, time.Now()
+			a.Writes = func() int { return min(c.writes, int(time.Since(began)/(a.roundLimit()/2))) }
+			restart := &crashKind{play: func(a *attack, _ *round) result {
+				return a.handOver(newCast([]int{0, 1, 2}), 1, result{outcome: hit, handedOver: began})
+			}}
+			require.Equal(t, c.want, a.play(&round{kind: restart}).outcome, name)
+		})
+	}
 }
