@@ -95,3 +95,21 @@ func TestStuckMajorityIsNamed(t *testing.T) {
 	require.Len(t, r.stepDoubts(), 1)
 	require.Regexp(t, `committed no writes, .*: kill after b \(in 1 of 2 attempts\)$`, r.stepDoubts()[0])
 }
+
+func TestFaultWithoutRound(t *testing.T) {
+	r := &Result{
+		Options: Options{Nemesis: []string{crashes.All}, For: time.Minute},
+		Kinds:   []string{crashLoad, crashes.Deposed, crashes.Start}, // the second has no steps
+		Faults:  []nemesis.Fault{{Kind: crashLoad}, {Kind: crashes.Start, Unconfirmed: "the run ended first"}},
+		steps:   []nemesis.Coverage{{Reached: []string{"fsync log"}}},
+		plan:    []crashes.Round{{Fault: crashLoad, Selected: true}, {Fault: crashes.Start, Selected: true}},
+		gaps:    nemesis.Gaps{Needs: 9 * time.Minute},
+	}
+	require.Equal(t, []string{"crash-start had no round before the time limit: --for 11m should suffice"}, r.stepDoubts())
+
+	r.Options.Nemesis = []string{crashPoints}
+	require.Empty(t, r.stepDoubts())
+
+	r.Options.Nemesis, r.Faults[1].Unconfirmed = []string{crashes.All}, ""
+	require.Empty(t, r.stepDoubts())
+}

@@ -51,12 +51,12 @@ const auditTimeout = 15 * time.Second
 const checkPause = 15
 
 // audit reads the latest writes from every server, before another recovery can repair a server that
-// has diverged. If the run is to stop early, it reports whether the history has a violation by now.
+// has diverged. If the history has a violation by now, it ends the faults and returns true.
 func (b *execution) audit(ctx context.Context) bool {
 	reading, cancel := context.WithTimeout(ctx, auditTimeout)
 	defer cancel()
 	b.clients.Audit(reading)
-	if !b.StopEarly || ctx.Err() != nil || time.Now().Before(b.nextCheck) {
+	if ctx.Err() != nil || time.Now().Before(b.nextCheck) {
 		return false
 	}
 
@@ -64,6 +64,9 @@ func (b *execution) audit(ctx context.Context) bool {
 	violations, _ := b.record(b.clients.SoFar()).violations(b.Search)
 	b.nextCheck = time.Now().Add(checkPause * time.Since(began))
 	b.violated = slices.ContainsFunc(violations, func(v check.Violation) bool { return !v.Undecided })
+	if b.violated {
+		b.endFaults()
+	}
 	return b.violated
 }
 

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -168,6 +169,27 @@ func TestCrashPointsTimeLimit(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, verdict.Inconclusive, res.Verdict)
 	require.Regexp(t, `before the time limit: --for \d+m should suffice`, res.Reason)
+}
+
+// A run with a time of its own, as the verdict on a short run advises, also ends at a violation.
+func TestCrashPointsWithTimeEndAtViolation(t *testing.T) {
+	if _, err := exec.LookPath("strace"); err != nil || testing.Short() {
+		t.Skip("needs strace, and runs real processes in real time")
+	}
+	const length = 5 * time.Minute
+	res, err := run(t, campaign.Options{
+		Target: campaign.Maelstrom(os.Args[0] + " store renames-early"), Nemesis: []string{"crash-load"}, For: length,
+		Steps: regexp.MustCompile("^kill .* rename"),
+	})
+	if err != nil && strings.Contains(err.Error(), "may not attach") {
+		t.Skip(err)
+	}
+	require.NoError(t, err)
+	require.Equal(t, verdict.Invalid, res.Verdict, res.Reason)
+	run, err := res.Report("")
+	require.NoError(t, err)
+	require.Less(t, run.Length, length.Seconds())
+	require.Contains(t, run.Untested, "kill of a server under load after fsync state")
 }
 
 // These servers lose data only at steps that crash-points does not have.
