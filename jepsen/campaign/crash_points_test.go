@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -48,18 +49,29 @@ func writeState(name string, mode int, data map[string]any, beforeFlush func()) 
 //   - renames-early renames a file before it has flushed and synced it.
 //   - in-place rewrites its only file.
 //   - compacts-badly deletes its journal at startup, before the compacted one has its name.
+//   - compacts-late does the same in the background, a second after its first write.
 func serveStore(storage string) {
 	data := map[string]any{}
 	text, _ := os.ReadFile("state")
 	for saved := json.NewDecoder(bytes.NewReader(text)); saved.Decode(&data) == nil; {
 	}
 	install := func() { must(os.Rename("state.tmp", "state")) }
-	if storage == "compacts-badly" && len(data) > 0 {
+	var mu sync.Mutex
+	compact := func() {
+		mu.Lock()
+		defer mu.Unlock()
 		writeState("state.tmp", os.O_TRUNC, data, nil)
 		must(os.Remove("state"))
 		install()
 	}
+	if storage == "compacts-badly" && len(data) > 0 {
+		compact()
+	}
+	compactLater := sync.OnceFunc(func() { time.AfterFunc(time.Second, compact) })
 	save := func(key string) {
+		if storage == "compacts-late" {
+			compactLater()
+		}
 		switch storage {
 		case "renames-early":
 			writeState("state.tmp", os.O_TRUNC, data, install)
@@ -80,6 +92,7 @@ func serveStore(storage string) {
 		}
 		kind, key := m.Body["type"], fmt.Sprint(m.Body["key"])
 		reply := map[string]any{"type": fmt.Sprint(kind, "_ok"), "in_reply_to": m.Body["msg_id"]}
+		mu.Lock()
 		switch {
 		case kind == "init":
 		case kind != "write" && data[key] == nil:
@@ -94,6 +107,7 @@ func serveStore(storage string) {
 				save(key)
 			}
 		}
+		mu.Unlock()
 		must(out.Encode(map[string]any{"src": m.Dest, "dest": m.Src, "body": reply}))
 	}
 }
@@ -200,6 +214,7 @@ func TestAllCrashPoints(t *testing.T) {
 	type bug struct{ fault, crash string }
 	each(t, map[string]bug{
 		"compacts-badly": {"crash-start", `delete state \(kill of a starting server\)`},
+		"compacts-late":  {"crash-start", `delete state \(kill of a starting server\)`},
 		// On rare occasions, the kill that precedes the counted start hits the same gap.
 		"in-place": {"all-crash-points", `open state \(kill of a|^\[\{[^}]*killed, and took[^}]*\}\]$`},
 	}, func(t *testing.T, storage string, want bug) {

@@ -17,7 +17,11 @@ import (
 //	B is killed. It starts, and crashes after one step.
 //	B restarts and forms a majority with C. They must still have x.
 //
-// A start ends with the first write that needs the server.
+// A start ends backgroundTime after the first write that needs the server.
+
+// backgroundTime is how long a server that serves may still be busy with its start, such as with
+// compacting what it has replayed.
+const backgroundTime = 5 * time.Second
 
 // killBeforeStart kills a follower that a bare majority depends on, or else any server. It
 // does so only if they commit writes first.
@@ -85,6 +89,10 @@ func (a *attack) countStart(r *round) result {
 	serves := func() bool { return !a.target.Running(victim) || a.target.Mode(a.ctx, victim) != "" }
 	if !a.await(a.serveLimit(), nil, serves) || !a.await(a.roundLimit(), nil, a.written(1)) {
 		res.outcome, res.unconfirmed = missed, "the start did not finish"
+	} else {
+		a.pauseClients(true) // the steps of ordinary load have their own fault
+		a.sleep(a.ctx, backgroundTime)
+		a.pauseClients(false)
 	}
 	found := &a.sweep.census
 	found.traces[r.kind.name] = t.Steps()
@@ -109,5 +117,10 @@ func (a *attack) crashInStart(r *round) result {
 	a.await(a.serveLimit(), t.Changed(), func() bool {
 		return r.find(names, t.Steps()) >= 0 || firstWrite() || !a.target.Running(victim)
 	})
-	return a.crashAndHandOver(r, c, victim, t, a.recovered(t.Steps))
+
+	// The holds of the earlier steps delay the background work too.
+	holds := r.holds(false)
+	due := time.Now().Add(2*backgroundTime + time.Duration(r.part)*(holds.Before+holds.After))
+	recovered := a.recovered(t.Steps)
+	return a.crashAndHandOver(r, c, victim, t, func() bool { return recovered() && time.Now().After(due) })
 }
