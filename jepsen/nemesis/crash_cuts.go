@@ -23,7 +23,7 @@ func (a *attack) cutStream(r *round, c cast) result {
 
 // cutRecovery cuts a lagging follower off when it has received part of what the leader sends it.
 func (a *attack) cutRecovery(r *round) result {
-	c, ok := a.prepareRecovery(r)
+	c, ok := a.prepareRecovery(r, r.kind.laggard)
 	if !ok {
 		return tooFewWrites
 	}
@@ -46,7 +46,7 @@ func (a *attack) cutRecovery(r *round) result {
 // The pause leaves A merely ahead of the successor. Once their histories diverge, a leader may send
 // a snapshot instead of having A truncate its log.
 func (a *attack) cutLeader(r *round) result {
-	c, ok := a.prepareRecovery(r)
+	c, ok := a.prepareRecovery(r, r.kind.laggard)
 	if !ok {
 		return tooFewWrites
 	}

@@ -1,6 +1,7 @@
 package nemesis
 
 import (
+	"fmt"
 	"slices"
 
 	"quoll/internal/harness/crashes"
@@ -25,9 +26,10 @@ type crashKind struct {
 	laggard laggard
 	opens   bool // opening a file with O_TRUNC is a step in every round of a run with this kind
 
-	counter counter
-	rounds  func(c *census, k *crashKind, powerLoss bool) []round
-	play    func(a *attack, r *round) result
+	counters []counter
+	rounds   func(c *census, k *crashKind, powerLoss bool) []round
+	play     func(a *attack, r *round) result
+	untested func(c *census) string // what its rounds will not test after all, if anything; may be nil
 }
 
 // counter is a round that fills the census for the rounds of one or more kinds.
@@ -42,27 +44,27 @@ var recoveryCounter = counter{"count-recovery", (*attack).countRecovery}
 var crashKinds = []*crashKind{
 	{
 		name: crashLoad, what: "a server crashes after each distinct step under load", needs: needsTracer,
-		victim:  "a server under load",
-		counter: counter{"count-load", (*attack).countLoad},
-		rounds:  (*census).loadRounds, play: (*attack).crashUnderLoad,
+		victim:   "a server under load",
+		counters: []counter{{"count-load", (*attack).countLoad}},
+		rounds:   (*census).loadRounds, play: (*attack).crashUnderLoad,
 	},
 	{
 		name: crashFollower, what: "a follower crashes after each step of its recovery", needs: needsTracedRecovery,
 		victim: "a recovering follower", laggard: briefLaggard,
-		counter: recoveryCounter,
-		rounds:  (*census).stepRounds, play: (*attack).crashLaggard,
+		counters: []counter{recoveryCounter},
+		rounds:   (*census).stepRounds, play: (*attack).crashLaggard,
 	},
 	{
 		name: crashLeader, what: "a leader crashes after each step of regaining a quorum", needs: needsTracedRecovery,
 		victim: "a recovering leader", laggard: briefLaggard,
-		counter: recoveryCounter,
-		rounds:  (*census).stepRounds, play: (*attack).crashPivot,
+		counters: []counter{recoveryCounter},
+		rounds:   (*census).stepRounds, play: (*attack).crashPivot,
 	},
 	{
 		name: cutRecovery, what: "a follower is cut off in the middle of its synchronization", needs: needsRecovery,
-		laggard: briefLaggard,
-		counter: recoveryCounter,
-		rounds:  (*census).cutRounds, play: (*attack).cutRecovery,
+		laggard:  briefLaggard,
+		counters: []counter{recoveryCounter},
+		rounds:   (*census).cutRounds, play: (*attack).cutRecovery,
 	},
 	{
 		name: relayRecovery, what: "a follower recovers, and then synchronizes lagging servers", needs: needsRecovery,
@@ -71,27 +73,27 @@ var crashKinds = []*crashKind{
 	{
 		name: crashes.Deposed, what: "a former leader crashes after each step of rejoining", needs: needsTracedRecovery,
 		victim: "a deposed leader", laggard: deposedLaggard, opens: true,
-		counter: counter{"count-deposed", (*attack).countLaggard},
-		rounds:  (*census).stepRounds, play: (*attack).crashLaggard,
+		counters: []counter{{"count-deposed", (*attack).countLaggard}},
+		rounds:   (*census).stepRounds, play: (*attack).crashLaggard,
 	},
 	{
 		name: crashes.Start, what: "a server crashes after each step of its start", needs: needsTracedStart,
 		victim: "a starting server", opens: true,
-		counter: counter{"count-start", (*attack).countStart},
-		rounds:  (*census).stepRounds, play: (*attack).crashInStart,
+		counters: []counter{{"count-start", (*attack).countStart}},
+		rounds:   (*census).stepRounds, play: (*attack).crashInStart,
 	},
 	{
 		name: crashes.Behind, what: "a follower crashes after each step of getting a snapshot",
 		needs:  needsTracedRecovery,
-		victim: "a follower that is far behind", laggard: distantLaggard, opens: true,
-		counter: counter{"count-behind", (*attack).countLaggard},
-		rounds:  (*census).stepRounds, play: (*attack).crashLaggard,
+		victim: fmt.Sprintf("a follower that missed %d writes", behindWrites), laggard: distantLaggard, opens: true,
+		counters: []counter{recoveryCounter, {"count-behind", (*attack).countLaggard}},
+		rounds:   (*census).stepRounds, play: (*attack).crashLaggard, untested: (*census).missingSnapshot,
 	},
 	{
 		name: crashes.CutLeader, what: "a new leader is cut off, and rejoins an idle successor", needs: needsRecovery,
-		laggard: briefLaggard,
-		counter: recoveryCounter,
-		rounds:  (*census).cutRounds, play: (*attack).cutLeader,
+		laggard:  briefLaggard,
+		counters: []counter{recoveryCounter},
+		rounds:   (*census).cutRounds, play: (*attack).cutLeader,
 	},
 }
 

@@ -31,8 +31,8 @@ var (
 
 // prepareRecovery lets the pivot and the witnesses commit writes, and then cuts every link. It
 // reports whether they committed enough.
-func (a *attack) prepareRecovery(r *round) (c cast, ok bool) {
-	order, lag := a.leaderFirst(), r.kind.laggard
+func (a *attack) prepareRecovery(r *round, lag laggard) (c cast, ok bool) {
+	order := a.leaderFirst()
 	if lag.led {
 		if !a.ensureLeads(order) {
 			return cast{}, false

@@ -335,7 +335,7 @@ func TestLaggards(t *testing.T) {
 			leader, err := e.Leader(t.Context())
 			require.NoError(t, err)
 			prepare := func(kind string, absences int) cast {
-				c, ok := a.prepareRecovery(&round{kind: row(kind), absences: absences})
+				c, ok := a.prepareRecovery(&round{absences: absences}, row(kind).laggard)
 				require.True(t, ok)
 				return c
 			}
@@ -436,5 +436,25 @@ func TestStuckMajority(t *testing.T) {
 			}}
 			require.Equal(t, c.want, a.play(&round{kind: restart}).outcome, name)
 		})
+	}
+}
+
+func TestSnapshotIsNotClaimed(t *testing.T) {
+	behind := row(crashes.Behind)
+	require.Equal(t, recoveryCounter.name, countingRounds([]*crashKind{behind})[0].fault(), "to compare with")
+
+	found := &census{traces: traces{crashFollower: traceOf("vote log.1")}}
+	require.Empty(t, behind.untested(found), "not counted")
+	found.traces[crashes.Behind] = traceOf("log.1 log.1 log.2")
+	require.Contains(t, behind.untested(found), "only the steps of an ordinary recovery")
+	found.traces[crashes.Behind] = traceOf("snapshot.7 log.8")
+	require.Empty(t, behind.untested(found))
+	require.Equal(t, "kill of a follower that missed 600 writes after fsync snapshot.*",
+		behind.rounds(found, behind, false)[0].step())
+
+	for file, want := range map[string]bool{"vote.tmp": false, "snapshot.7.tmp": true} {
+		both := []steps.Step{{Call: steps.Rename, File: file}}
+		found.traces = traces{crashFollower: both, crashes.Behind: both}
+		require.Equal(t, want, behind.untested(found) == "", file)
 	}
 }

@@ -31,6 +31,7 @@ type Journal struct {
 	mu       sync.Mutex
 	pattern  *regexp.Regexp
 	plan     []Round
+	untested []string
 	attempts map[int]Attempt // by the index of the fault
 }
 
@@ -75,6 +76,22 @@ func (j *Journal) Plan() []Round {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.plan
+}
+
+// NoteUntested records something that the rounds will not test. It ignores "" and repeats.
+func (j *Journal) NoteUntested(what string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if what != "" && !slices.Contains(j.untested, what) {
+		j.untested = append(j.untested, what)
+	}
+}
+
+// Untested returns what NoteUntested has recorded.
+func (j *Journal) Untested() []string {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return slices.Clone(j.untested)
 }
 
 // Record sets the attempt that the fault at an index stands for.
