@@ -458,3 +458,29 @@ func TestSnapshotIsNotClaimed(t *testing.T) {
 		require.Equal(t, want, behind.untested(found) == "", file)
 	}
 }
+
+// The crash that precedes a violation has been tried, although its round could not finish.
+func TestStepOfAViolationIsTried(t *testing.T) {
+	for name, c := range map[string]struct {
+		violated, sulks bool
+		reached         int
+	}{
+		"no violation":    {},
+		"lost data":       {violated: true, reached: 1},
+		"does not return": {sulks: true, reached: 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			e, crashed := newEnsemble(t, 3), false
+			n := sweepOf(t, e, Options{Once: true, Audit: func(context.Context) bool { return c.violated && crashed }})
+			k := *row(crashFollower)
+			k.play = func(*attack, *round) result {
+				crashed, e.sulks = true, c.sulks
+				return result{outcome: stuck, handedOver: time.Now()}
+			}
+			n.sweep.kinds, n.sweep.queue = []*crashKind{&k}, nil
+			n.sweep.census.traces[k.name] = traceOf("log")
+			require.Equal(t, c.sulks, n.Run(t.Context()) != nil, name)
+			require.Len(t, n.Coverage()[0].Reached, c.reached, name)
+		})
+	}
+}
