@@ -6,8 +6,14 @@ import (
 )
 
 var (
+	// uuid is one random part, although it has five words.
+	uuid = regexp.MustCompile(`[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}`)
+	// chain matches three or more variable parts in a row.
+	chain = regexp.MustCompile(`\*([-_]\*){2,}`)
 	// serial matches the parts of a file name that may be a counter or a hash.
 	serial = regexp.MustCompile(`[[:alnum:]]*\d[[:alnum:]]*|\b[a-f]{3,}\b`)
+	// checksum matches the extensions that only look like that.
+	checksum = regexp.MustCompile(`^(md5|sha1|sha256|crc32)$`)
 	// temporary matches the names that Python's and Rust's libraries give to temporary files.
 	temporary = regexp.MustCompile(`\btmp\w{6,8}\b`)
 	// longWord matches what may be random in any other name. mkstemp(3) generates six characters.
@@ -16,7 +22,14 @@ var (
 
 // fold replaces the parts of a name that can be recognized as variable from that name alone.
 func fold(name string) string {
-	return serial.ReplaceAllString(temporary.ReplaceAllString(name, "tmp*"), "*")
+	name = temporary.ReplaceAllString(uuid.ReplaceAllString(name, "*"), "tmp*")
+	name = serial.ReplaceAllStringFunc(name, func(word string) string {
+		if checksum.MatchString(word) {
+			return word
+		}
+		return "*"
+	})
+	return chain.ReplaceAllString(name, "*")
 }
 
 // template is a file name with one of its words left open.
@@ -27,6 +40,7 @@ type template struct {
 
 // templates yields the templates that a name fits, each with the word that it leaves open.
 func templates(name string) iter.Seq2[template, string] {
+	name = uuid.ReplaceAllString(name, "*") // or its words would be left open one at a time
 	return func(yield func(template, string) bool) {
 		for _, at := range longWord.FindAllStringIndex(name, -1) {
 			from, to := at[0], at[1]

@@ -12,6 +12,8 @@ func TestClass(t *testing.T) {
 	for file, want := range map[string]string{
 		"log.1000000a1": "log.*", "snapshot.abc": "snapshot.*", "00a-01f.wal": "*-*.wal", "db": "db",
 		"epoch.tmp": "epoch.tmp", "wal/7/index": "wal/*/index", "tmpq_xyzw_v": "tmp*", ".tmpAbCdEf": ".tmp*",
+		"00000000-0000-0000-0000-000000000001/sm/snapshot.1_600.md5":   "*/sm/snapshot.*_*.md5",
+		"tmp/snapshot_deadbeef-0a1b-4c2d-9e3f-a0b1c2d3e4f5/part-7-8-9": "tmp/snapshot_*/part-*",
 	} {
 		require.Equal(t, "fsync "+want, Classifier{}.Class(Step{Call: Fsync, File: file}))
 	}
