@@ -76,7 +76,8 @@ func (r *Result) coverage(record *Record) (tested, untested []string) {
 	case why != "":
 		untested = append(untested, "a reply that precedes its fsync, because "+why)
 	}
-	return tested, untested
+	cached, uncached := r.cacheCoverage()
+	return append(tested, cached...), append(untested, uncached...)
 }
 
 // steadyLatency says when messages between servers had a constant delay, or returns "".

@@ -81,7 +81,15 @@ func serveStore(storage string) {
 			writeState("state", os.O_APPEND, map[string]any{key: data[key]}, nil)
 		}
 	}
+	if storage == "memory" {
+		save = func(string) {}
+	}
+	serveData(data, &mu, save)
+}
 
+// serveData serves requests until the end of the input. It calls save, with mu, before it
+// acknowledges a change.
+func serveData(data map[string]any, mu *sync.Mutex, save func(key string)) {
 	for in, out := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout); ; {
 		var m struct {
 			Src, Dest string
@@ -103,9 +111,7 @@ func serveStore(storage string) {
 			reply["type"], reply["code"] = "error", 22
 		default:
 			data[key] = m.Body[map[any]string{"write": "value", "cas": "to"}[kind]]
-			if storage != "memory" {
-				save(key)
-			}
+			save(key)
 		}
 		mu.Unlock()
 		must(out.Encode(map[string]any{"src": m.Dest, "dest": m.Src, "body": reply}))

@@ -281,7 +281,7 @@ func TestPowerLoss(t *testing.T) {
 		t.Skip("runs real processes in real time")
 	}
 	each(t, map[string]verdict.Verdict{"none": verdict.Invalid, "redis": verdict.Valid}, func(t *testing.T, name string, want verdict.Verdict) {
-		d, err := disk.Mount(t.TempDir(), "test", 64<<20)
+		d, err := disk.Mount(t.TempDir(), disk.Options{Name: "test", Size: 64 << 20})
 		if err != nil {
 			t.Skip(err)
 		}

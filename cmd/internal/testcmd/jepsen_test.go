@@ -50,6 +50,8 @@ func TestJepsenRefuses(t *testing.T) {
 		"--upgrade-from a;b --maelstrom x":         "--upgrade-from: --maelstrom takes one command",
 		"--steps fsync":                            "--steps chooses among crash points",
 		"--nemesis crash-load --steps (":           "missing closing )",
+		"--disk-cache keep":                        "--disk-cache must be one of",
+		"--disk-cache lose --matrix full":          "--disk-cache cannot be combined",
 		"--repeat 0":                               "between 1 and 10000",
 		"--repeat 2 --matrix full":                 "cannot be combined",
 		"--for 0s":                                 "must be positive",

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,15 +14,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Mount mounts a new disk on dir, which must be an empty directory. Name reports its name.
-func Mount(dir, name string, size int64) (*Disk, error) {
+var errNoFUSE = errors.New("it needs FUSE (load the module fuse, or give a container the device /dev/fuse)")
+
+// Mount mounts a new disk on dir, which must be an empty directory.
+func Mount(dir string, opts Options) (*Disk, error) {
 	if os.Geteuid() != 0 {
-		return nil, errors.New("it needs root on Linux")
+		return nil, errNeedsRoot
 	}
-	d := &Disk{dir: dir, name: name, size: size}
-	err := d.mount(format)
+	d := &Disk{opts: opts, dir: dir, seeds: rand.New(rand.NewPCG(opts.Seed, 0xd15c))}
+	err := d.mountNew(format)
 	if err == nil { // some servers insist on an empty directory
 		err = errors.Join(os.Remove(filepath.Join(dir, "lost+found")), d.Sync())
+	}
+	if errors.Is(err, errNoFUSE) {
+		return nil, errors.Join(err, d.Close())
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("it needs loop devices and mkfs.ext4: %w", err), d.Close())
@@ -29,11 +35,17 @@ func Mount(dir, name string, size int64) (*Disk, error) {
 	return d, nil
 }
 
+// cachedPrefix begins the name of the FUSE file of a disk with a cache.
+const cachedPrefix = "cached:"
+
 // Name returns the name of the disk that backs a device such as /dev/loop0, or "" if there is none.
 func Name(device string) string {
 	text, _ := os.ReadFile("/sys/block/" + filepath.Base(device) + "/loop/backing_file")
-	if name, ok := strings.CutPrefix(string(text), "/memfd:"); ok {
-		return strings.TrimSuffix(name, " (deleted)\n")
+	file := strings.TrimSuffix(strings.TrimSuffix(string(text), "\n"), " (deleted)")
+	for _, prefix := range []string{"/memfd:", "/" + cachedPrefix} {
+		if name, ok := strings.CutPrefix(file, prefix); ok {
+			return name
+		}
 	}
 	return ""
 }
@@ -48,8 +60,22 @@ func format(image *os.File) error {
 	return nil
 }
 
-// mount creates an image, fills it and mounts it.
-func (d *Disk) mount(fill func(image *os.File) error) error {
+// mountNew creates an image, fills it and mounts it.
+func (d *Disk) mountNew(fill func(image *os.File) error) error {
+	fd, err := unix.MemfdCreate(d.opts.Name, unix.MFD_CLOEXEC|unix.MFD_ALLOW_SEALING)
+	if err != nil {
+		return os.NewSyscallError("memfd_create", err)
+	}
+	d.image = os.NewFile(uintptr(fd), d.opts.Name)
+	err = errors.Join(d.image.Truncate(d.opts.Size), fill(d.image))
+	if err != nil {
+		return err
+	}
+	return d.mount()
+}
+
+// mount mounts the image, with an empty cache if the disk has one.
+func (d *Disk) mount() error {
 	dir, err := os.OpenFile(d.dir, os.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
 	if err != nil {
 		return err
@@ -59,16 +85,15 @@ func (d *Disk) mount(fill func(image *os.File) error) error {
 	if !errors.Is(err, io.EOF) {
 		return fmt.Errorf("%s is not empty", d.dir)
 	}
-	fd, err := unix.MemfdCreate(d.name, unix.MFD_CLOEXEC|unix.MFD_ALLOW_SEALING)
-	if err != nil {
-		return os.NewSyscallError("memfd_create", err)
+	backing := d.image
+	if d.opts.Cache != NoCache {
+		d.device, backing, err = startDevice(d.image, cachedPrefix+d.opts.Name)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = backing.Close() }() // the loop device has its own reference
 	}
-	d.image = os.NewFile(uintptr(fd), d.name)
-	err = errors.Join(d.image.Truncate(d.size), fill(d.image))
-	if err != nil {
-		return err
-	}
-	d.loop, err = attach(d.image)
+	d.loop, err = attach(backing)
 	if err != nil {
 		return err
 	}
@@ -128,16 +153,19 @@ func (d *Disk) errGone() error {
 	return fmt.Errorf("%s is no longer on the disk that the run created", d.dir)
 }
 
-// LosePower discards all data that has not reached the device. Close repeats any error, because the
-// directory may then lack durable data too.
+// LosePower discards all data that has not reached the device, and what its cache loses. Close
+// repeats any error but ErrRemount, because the directory may then lack durable data too.
 func (d *Disk) LosePower() (err error) {
 	defer func() {
-		if err != nil && d.failure == nil {
+		if err != nil && !errors.Is(err, ErrRemount) && d.failure == nil {
 			d.failure = fmt.Errorf("simulate a power loss: %w", err)
 		}
 	}()
 	if !d.Mounted() {
 		return d.errGone()
+	}
+	if d.opts.Cache != NoCache {
+		return d.loseCache()
 	}
 	old := d.image
 	_, err = unix.FcntlInt(old.Fd(), unix.F_ADD_SEALS, unix.F_SEAL_WRITE)
@@ -148,7 +176,27 @@ func (d *Disk) LosePower() (err error) {
 	if err != nil {
 		return err
 	}
-	return errors.Join(d.mount(func(image *os.File) error { return copySparse(image, old) }), old.Close())
+	return errors.Join(d.mountNew(func(image *os.File) error { return copySparse(image, old) }), old.Close())
+}
+
+// loseCache is LosePower for a disk with a cache.
+func (d *Disk) loseCache() error {
+	if d.opts.Cache == Tear {
+		if err := d.device.tearAtNextFlush(d.seeds.Uint64()); err != nil {
+			return err
+		}
+		// The kernel may write dirty pages back at any time, so let it do that now. Otherwise a
+		// server's ordinary writes would reach the cache only together with their flush, and never
+		// be torn. The power fails at the first flush, and so this does.
+		_ = d.Sync()
+	}
+	if err := errors.Join(d.device.stop(), d.unmount()); err != nil {
+		return err
+	}
+	if err := d.mount(); err != nil {
+		return fmt.Errorf("%w: %w", ErrRemount, err)
+	}
+	return nil
 }
 
 func copySparse(to, from *os.File) error {
@@ -183,5 +231,5 @@ func (d *Disk) unmount() error {
 // Close unmounts and discards the disk.
 func (d *Disk) Close() error {
 	_ = d.image.Close() // it may be nil
-	return errors.Join(d.failure, d.unmount())
+	return errors.Join(d.failure, d.unmount(), d.device.stop())
 }

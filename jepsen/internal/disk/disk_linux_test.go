@@ -11,7 +11,7 @@ import (
 
 func mounted(t *testing.T, dir string) *Disk {
 	t.Helper()
-	d, err := Mount(dir, "test", 64<<20)
+	d, err := Mount(dir, Options{Name: "test", Size: 64 << 20})
 	if err != nil {
 		t.Skip(err)
 	}
@@ -57,7 +57,7 @@ func TestOtherFileSystemsAreLeftAlone(t *testing.T) {
 	require.ErrorContains(t, d.LosePower(), "no longer on the disk")
 	require.ErrorContains(t, d.Close(), "no longer on the disk")
 	for _, dir := range []string{other.dir, link} {
-		_, err := Mount(dir, "test", 64<<20)
+		_, err := Mount(dir, Options{Name: "test", Size: 64 << 20})
 		require.Error(t, err)
 	}
 	require.True(t, other.Mounted())

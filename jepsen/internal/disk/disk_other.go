@@ -4,8 +4,10 @@ package disk
 
 import "errors"
 
+type device struct{}
+
 // Mount fails: only Linux has loop devices.
-func Mount(_, _ string, _ int64) (*Disk, error) { return nil, errors.New("it needs root on Linux") }
+func Mount(string, Options) (*Disk, error) { return nil, errNeedsRoot }
 
 // Name returns "".
 func Name(string) string { return "" }

@@ -84,7 +84,7 @@ func (e *ensemble) addresses(port int) (all []string) {
 func (e *ensemble) Prepare(n *cluster.Node) ([]string, error) {
 	i, s := n.ID-1, e.Scenario
 	if e.disks[i] == nil {
-		d, err := disk.Mount(n.DataDir, "regress", diskSize)
+		d, err := disk.Mount(n.DataDir, disk.Options{Name: "regress", Size: diskSize})
 		if err != nil {
 			return nil, fmt.Errorf("mount a disk: %w", err)
 		}
