@@ -55,7 +55,7 @@ func plan(s scope) (steps []step) {
 	const (
 		upgrade = "make build build/released && bin/quoll jepsen --upgrade-from build/released --rate 150 --for 90s " +
 			"--nemesis default,power-loss,power-loss-all,downgrade --out build/jepsen"
-		crashPoints = "make build && bin/quoll jepsen --nemesis all-crash-points --out build/jepsen"
+		crashPoints = "make build && bin/quoll jepsen --nemesis all-crash-points --disk-cache tear --out build/jepsen"
 		newestGo    = "GOTOOLCHAIN=${NEWEST_GO:-$(go list -m -f 'go{{.Version}}' go@latest)} && " +
 			"export GOTOOLCHAIN && go version && "
 		runs      = `\d+ runs?, \d+ invalid, \d+ inconclusive`
