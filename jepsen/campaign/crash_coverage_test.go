@@ -89,8 +89,10 @@ func TestStepsLeftOut(t *testing.T) {
 
 func TestStuckMajorityIsNamed(t *testing.T) {
 	r := &Result{
-		steps:  []nemesis.Coverage{{Reached: []string{"a", "b"}}},
-		rounds: []crashes.Attempt{{}, {Step: "kill after a"}, {Step: "kill after b", Stuck: true}, {Step: "kill after b"}},
+		steps: []nemesis.Coverage{{Reached: []string{"a", "b"}}},
+		rounds: []crashes.Attempt{
+			{}, {Step: "kill after a"}, {Step: "kill after b", Stuck: true}, {Step: "kill after b"},
+		},
 	}
 	require.Len(t, r.stepDoubts(), 1)
 	require.Regexp(t, `committed no writes, .*: kill after b \(in 1 of 2 attempts\)$`, r.stepDoubts()[0])
@@ -105,7 +107,8 @@ func TestFaultWithoutRound(t *testing.T) {
 		plan:    []crashes.Round{{Fault: crashLoad, Selected: true}, {Fault: crashes.Start, Selected: true}},
 		gaps:    nemesis.Gaps{Needs: 9 * time.Minute},
 	}
-	require.Equal(t, []string{"crash-start had no round before the time limit: --for 11m should suffice"}, r.stepDoubts())
+	require.Equal(t, []string{"crash-start had no round before the time limit: --for 11m should suffice"},
+		r.stepDoubts())
 
 	r.Options.Nemesis = []string{crashPoints}
 	require.Empty(t, r.stepDoubts())

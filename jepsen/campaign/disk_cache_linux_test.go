@@ -157,9 +157,13 @@ func TestCrashPointsTearWrites(t *testing.T) {
 	t.Parallel()
 	opts := slotOptions(t.TempDir(), "wide+fsync", "tear", campaign.CrashPointsDuration)
 	opts.Nemesis, opts.Steps, opts.Rate = []string{"crash-load"}, regexp.MustCompile("^power loss"), 100
+	opts.StopEarly = false
 	res, err := campaign.Run(t.Context(), opts, nil)
 	require.NoError(t, err)
 	require.Equal(t, verdict.Invalid, res.Verdict, "%s\n%+v", res.Reason, res.Faults)
+	run, err := res.Report("")
+	require.NoError(t, err)
+	require.Less(t, run.Length, opts.For.Seconds(), "a server that cannot start ends the run")
 }
 
 // The server must not start on the empty directory, and be blamed for the loss.

@@ -53,7 +53,9 @@ func TestEveryKindIsPlanned(t *testing.T) {
 
 func TestPlan(t *testing.T) {
 	found := &census{
-		traces:     traces{crashFollower: traceOf("log.1 log.1 epoch log.2 log.2 log.2"), crashLeader: traceOf("epoch")},
+		traces: traces{
+			crashFollower: traceOf("log.1 log.1 epoch log.2 log.2 log.2"), crashLeader: traceOf("epoch"),
+		},
 		stream:     1000,
 		leaderLoad: traceOf("log.1 log.1 snapshot.5"), followerLoad: traceOf("log.1 marker"),
 	}
@@ -249,7 +251,8 @@ func TestSweepEnds(t *testing.T) {
 				e := newEnsemble(t, 5)
 				n := sweepOf(t, e, c.opts)
 				require.NoError(t, n.Run(t.Context()))
-				require.Equal(t, slices.Concat([]string{recoveryCounter.name}, c.want, []string{"restart-all"}), outcomes(n))
+				want := slices.Concat([]string{recoveryCounter.name}, c.want, []string{"restart-all"})
+				require.Equal(t, want, outcomes(n))
 				for s := range e.Size() {
 					require.Contains(t, e.done, fmt.Sprint("start ", s))
 				}
