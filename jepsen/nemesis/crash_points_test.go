@@ -408,7 +408,7 @@ func TestSelectedRounds(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, []string{recoveryCounter.name, relayRecovery, relayRecovery, "restart-all"}, played)
 		require.Equal(t, []string{cutRecovery, relayRecovery}, crashes.Steps(journal.Plan()))
-		require.Equal(t, []string{"", relayRecovery}, []string{journal.Attempt(0).Step, journal.Attempt(1).Step})
+		require.Equal(t, relayRecovery, journal.Attempt(1).Step)
 	})
 	synctest.Test(t, func(t *testing.T) {
 		played, _, err := play(t, "fsync")
@@ -486,4 +486,21 @@ func TestStepOfAViolationIsTried(t *testing.T) {
 			require.Len(t, n.Coverage()[0].Reached, c.reached, name)
 		})
 	}
+}
+
+// The round that counts a start restarts a server too, so its majority can be stuck.
+func TestEndOfACountedStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newEnsemble(t, 3)
+		a := &attack{Nemesis: sweepOf(t, e, Options{}), ctx: t.Context()}
+		end := func() outcome {
+			o, _ := a.awaitStart(0)
+			return o
+		}
+		require.Equal(t, hit, end())
+		a.Writes = func() int { return 0 }
+		require.Equal(t, stuck, end())
+		e.Kill(0)
+		require.Equal(t, missed, end())
+	})
 }

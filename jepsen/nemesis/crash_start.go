@@ -84,20 +84,28 @@ func (a *attack) countStart(r *round) result {
 	}
 	defer t.Stop()
 
-	// Until the server serves, a write that succeeds may be one that it acknowledged before the
-	// kill.
-	serves := func() bool { return !a.target.Running(victim) || a.target.Mode(a.ctx, victim) != "" }
-	if !a.await(a.serveLimit(), nil, serves) || !a.await(a.roundLimit(), nil, a.written(1)) {
-		res.outcome, res.unconfirmed = missed, "the start did not finish"
-	} else {
-		a.pauseClients(true) // the steps of ordinary load have their own fault
-		a.sleep(a.ctx, backgroundTime)
-		a.pauseClients(false)
-	}
+	res.outcome, res.unconfirmed = a.awaitStart(victim)
 	found := &a.sweep.census
 	found.traces[r.kind.name] = t.Steps()
 	a.detail = fmt.Sprintf("killed, and took %d steps to start", found.count(found.traces[r.kind.name]))
 	return res
+}
+
+// awaitStart returns at the end of a server's start. Unless that is a hit, it says why.
+func (a *attack) awaitStart(server int) (o outcome, why string) {
+	// Until the server serves, a write that succeeds may be one that it acknowledged before the
+	// kill.
+	serves := func() bool { return !a.target.Running(server) || a.target.Mode(a.ctx, server) != "" }
+	if a.await(a.serveLimit(), nil, serves) && a.await(a.roundLimit(), nil, a.written(1)) {
+		a.pauseClients(true) // the steps of ordinary load have their own fault
+		a.sleep(a.ctx, backgroundTime)
+		a.pauseClients(false)
+		return hit, ""
+	}
+	if !a.target.Running(server) {
+		return missed, "the server exited during its start"
+	}
+	return stuck, "the start did not finish"
 }
 
 // crashInStart crashes a server that is starting after a kill.

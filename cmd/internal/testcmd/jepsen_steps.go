@@ -64,7 +64,7 @@ func firstViolation(res *campaign.Result) time.Time {
 func failingStep(faults []nemesis.Fault, journal *crashes.Journal, violation time.Time) string {
 	if violation.IsZero() {
 		for i := range faults {
-			if attempt := journal.Attempt(i); attempt.Stuck {
+			if attempt := journal.Attempt(i); attempt.Stuck && faults[i].Round > 0 {
 				return attempt.Step
 			}
 		}
@@ -75,10 +75,13 @@ func failingStep(faults []nemesis.Fault, journal *crashes.Journal, violation tim
 		if f.From.After(violation) {
 			continue
 		}
-		if f.Round > 0 && (f.HandedOver.IsZero() || f.HandedOver.After(violation)) {
+		if f.Round == 0 {
+			return "" // another fault came in between, such as the restart before the final read
+		}
+		if f.HandedOver.IsZero() || f.HandedOver.After(violation) {
 			continue // this round had not crashed or cut off anything by then
 		}
-		return journal.Attempt(i).Step // "" for another fault, such as the restart before the final read
+		return journal.Attempt(i).Step
 	}
 	return ""
 }

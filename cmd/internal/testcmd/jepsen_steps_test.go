@@ -48,6 +48,7 @@ func TestCommandRepeatsTheFailingStep(t *testing.T) {
 		},
 	}
 	journal := &crashes.Journal{}
+	journal.Record(0, crashes.Attempt{Step: "count-start", Stuck: true}) // which --steps cannot select
 	for i, step := range []string{"fsync log.*", "absent", "rename (a)"} {
 		journal.Record(i+1, crashes.Attempt{Step: step})
 	}

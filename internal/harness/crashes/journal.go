@@ -20,7 +20,7 @@ type Round struct {
 
 // Attempt is one attempt at a round.
 type Attempt struct {
-	Step  string // as in Round; "" for a fault that is no round of the plan
+	Step  string // as in Round; the name of a counting round; "" for any other fault
 	Stuck bool   // the victim restarted, but its majority committed no writes
 }
 
