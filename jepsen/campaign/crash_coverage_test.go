@@ -91,7 +91,11 @@ func TestStuckMajorityIsNamed(t *testing.T) {
 	r := &Result{
 		steps: []nemesis.Coverage{{Reached: []string{"a", "b"}}},
 		rounds: []crashes.Attempt{
-			{}, {Step: "kill after a"}, {Step: "kill after b", Stuck: true}, {Step: "kill after b"},
+			{},
+			{Step: "kill after a", Hit: true},
+			{Step: "kill after b", Stuck: true},
+			{Step: "kill after b", Hit: true},
+			{Step: "kill after b"},
 		},
 	}
 	require.Len(t, r.stepDoubts(), 1)

@@ -21,6 +21,7 @@ type Round struct {
 // Attempt is one attempt at a round.
 type Attempt struct {
 	Step  string // as in Round; the name of a counting round; "" for any other fault
+	Hit   bool   // the round was played to its end, as it was meant to be
 	Stuck bool   // the victim restarted, but its majority committed no writes
 }
 
