@@ -114,7 +114,7 @@ func TestPlayer(t *testing.T) {
 		f.Close()
 		require.NotNil(t, r, "the run was given up: see above")
 		if len(r.Failures) == 0 && !j.Keep {
-			require.NoError(t, os.Remove(j.Transcript))
+			require.NoError(t, os.RemoveAll(j.Transcript)) // a concurrent make test may have removed it
 		}
 		require.NoError(t, results.Encode(r))
 	}
