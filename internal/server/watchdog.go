@@ -21,10 +21,11 @@ const (
 		"servers have a quorum, or if this one's files are intact; otherwise its memory may hold the only copy of the data"
 )
 
-// watchdog reports an event loop that makes no progress. It takes no lock, and never ends the process.
+// watchdog reports an event loop that makes no progress. It takes no lock, and never ends the
+// process.
 //
-// It counts its own wake-ups instead of reading a clock. A pause of the process therefore counts as one
-// interval, and whatever starves the loop of processor time slows the count too.
+// It counts its own wake-ups instead of reading a clock. A pause of the process therefore counts as
+// one interval, and whatever starves the loop of processor time slows the count too.
 type watchdog struct {
 	idle atomic.Int32 // wake-ups since the loop's last progress
 }
@@ -32,8 +33,8 @@ type watchdog struct {
 // reset records that the loop has made progress.
 func (w *watchdog) reset() { w.idle.Store(0) }
 
-// stuck reports whether the loop has made no progress for stuckAfter. The first wake-up may follow the
-// last progress at once, so it does not count.
+// stuck reports whether the loop has made no progress for stuckAfter. The first wake-up may follow
+// the last progress at once, so it does not count.
 func (w *watchdog) stuck() bool { return time.Duration(w.idle.Load()-1)*watchdogInterval >= stuckAfter }
 
 // run logs when the loop gets stuck and when it runs again, until ctx ends.
@@ -62,7 +63,8 @@ func (w *watchdog) run(ctx context.Context, logger *slog.Logger, awaitsExit func
 	}
 }
 
-// goroutineProfile lists each distinct stack once, the most common first, with empty lines between them.
+// goroutineProfile lists each distinct stack once, the most common first, with empty lines between
+// them.
 func goroutineProfile() string {
 	var profile strings.Builder
 	_ = pprof.Lookup("goroutine").WriteTo(&profile, 1) // a Builder never fails
@@ -70,8 +72,8 @@ func goroutineProfile() string {
 	return stacks
 }
 
-// shortenStacks fits a goroutineProfile into maxStackBytes. The event loop comes first, then the rarest
-// stacks, because few goroutines cause a deadlock and many queue behind it.
+// shortenStacks fits a goroutineProfile into maxStackBytes. The event loop comes first, then the
+// rarest stacks, because few goroutines cause a deadlock and many queue behind it.
 func shortenStacks(profile string) string {
 	addresses := regexp.MustCompile(`@( 0x[0-9a-f]+)+|#\t0x[0-9a-f]+\t|\+0x[0-9a-f]+\t*`)
 	var loop, others []string

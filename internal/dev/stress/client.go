@@ -16,7 +16,8 @@ import (
 // maxUnreadSend is the most that a client sends without reading. The server reads 4 MiB ahead.
 const maxUnreadSend = 3 << 20
 
-// client sends random pipelines on one connection after another, in all the ways that real clients do.
+// client sends random pipelines on one connection after another, in all the ways that real clients
+// do.
 type client struct {
 	round  *round
 	name   string

@@ -159,7 +159,9 @@ func (r *round) resume(ctx context.Context, o connOptions, session wire.ConnectR
 	if err != nil {
 		return nil, err
 	}
-	request := wire.ConnectRequest{TimeoutMs: int32(o.timeout.Milliseconds()), SessionID: session.SessionID, Password: session.Password}
+	request := wire.ConnectRequest{
+		TimeoutMs: int32(o.timeout.Milliseconds()), SessionID: session.SessionID, Password: session.Password,
+	}
 	_, err = c.Write(wire.EndFrame(request.Append(wire.BeginFrame(nil)), 0))
 	if err != nil {
 		return nil, err
@@ -174,7 +176,9 @@ func (r *round) resume(ctx context.Context, o connOptions, session wire.ConnectR
 	if c.session.SessionID == 0 && session.SessionID != 0 {
 		return nil, errRefused
 	}
-	want := wire.ConnectResponse{TimeoutMs: request.TimeoutMs, SessionID: c.session.SessionID, Password: c.session.Password}
+	want := wire.ConnectResponse{
+		TimeoutMs: request.TimeoutMs, SessionID: c.session.SessionID, Password: c.session.Password,
+	}
 	return c, compare("the handshake", frame, want.Append(nil))
 }
 
@@ -199,7 +203,8 @@ func (c *conn) call(op wire.Op, body func([]byte) []byte) (*message, error) {
 	return m, m.cut
 }
 
-// expect is like call, for a request that must succeed with a known response, unless memory is short.
+// expect is like call, for a request that must succeed with a known response, unless memory is
+// short.
 func (c *conn) expect(op wire.Op, body func([]byte) []byte, want []byte) error {
 	m, err := c.call(op, body)
 	if err != nil {
@@ -222,8 +227,8 @@ func (c *conn) ping(xid zab.Xid) error {
 	return m.match(wire.XidPing, wire.OK, nil)
 }
 
-// readFrame returns a frame and its length. If the connection ends within it, it returns the part that
-// has arrived.
+// readFrame returns a frame and its length. If the connection ends within it, it returns the part
+// that has arrived.
 func (c *conn) readFrame() (frame []byte, length int, err error) {
 	var prefix [wire.LengthSize]byte
 	_, err = io.ReadFull(c, prefix[:])

@@ -28,7 +28,8 @@ var evictions = []eviction{
 // summary matches the line that counts the evictions that the server has not logged one by one.
 var summary = regexp.MustCompile(`more clients sent away.* connections=(\d+)`)
 
-// count returns how often the log shows this eviction. The server may have stopped before it logged some.
+// count returns how often the log shows this eviction. The server may have stopped before it logged
+// some.
 func (e *eviction) count(log string) (n int) {
 	for line := range strings.Lines(log) {
 		if !strings.Contains(line, e.why) {

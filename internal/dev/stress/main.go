@@ -1,8 +1,8 @@
 //go:build linux
 
 // Command stress is the campaign behind make stress. It runs a real server with little memory and
-// random delays around its locks, under clients that misbehave and check every byte. It must run in the
-// root of the repository. See README.md.
+// random delays around its locks, under clients that misbehave and check every byte. It must run in
+// the root of the repository. See README.md.
 package main
 
 import (
@@ -10,6 +10,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -43,7 +44,7 @@ func main() {
 	}
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := campaign(ctx, o)
+	err := campaign(ctx, o, os.Stdout)
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "stress:", err)
@@ -52,7 +53,7 @@ func main() {
 }
 
 // campaign runs rounds until one fails.
-func campaign(ctx context.Context, o options) error {
+func campaign(ctx context.Context, o options, progress io.Writer) error {
 	out, err := filepath.Abs(o.out)
 	if err != nil {
 		return err
@@ -81,14 +82,14 @@ func campaign(ctx context.Context, o options) error {
 				return fmt.Errorf("seed %d: %w", seed, err)
 			}
 		}
-		fmt.Printf("seed %d passed in %.0f s: %v\n", seed, time.Since(begin).Seconds(), &r.tally)
+		fmt.Fprintf(progress, "seed %d passed in %.0f s: %v\n", seed, time.Since(begin).Seconds(), &r.tally)
 		total.merge(&r.tally)
 		err = os.RemoveAll(r.dir)
 		if err != nil {
 			return err
 		}
 	}
-	fmt.Printf("%d rounds passed: %v\n", seed-o.seed, &total)
+	fmt.Fprintf(progress, "%d rounds passed: %v\n", seed-o.seed, &total)
 	return nil
 }
 

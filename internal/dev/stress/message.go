@@ -22,7 +22,7 @@ type message struct {
 func (m *message) match(xid zab.Xid, code wire.Code, body []byte) error {
 	if m.Xid != xid || m.Code != code || m.length != len(body) {
 		return fmt.Errorf("%w: got xid %d, code %d and %d bytes, want xid %d, code %d and %d bytes",
-			errWrongByte, m.Xid, m.Code, m.length, xid, code, len(body))
+			errWrongByte, m.Xid, int32(m.Code), m.length, xid, int32(code), len(body))
 	}
 	if err := compare(fmt.Sprint("the message with xid ", xid), m.body, body[:len(m.body)]); err != nil {
 		return err

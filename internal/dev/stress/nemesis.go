@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// injectFaults pauses the server until playing ends, and restarts it now and then. It always leaves the
-// server running. After end it restarts no more than is required, so that the slowest scene can finish.
+// injectFaults pauses the server until playing ends, and restarts it now and then. It always leaves
+// the server running. After end it restarts no more than is required, so that the slowest scene can
+// finish.
 func (r *round) injectFaults(ctx, playing context.Context, random *rand.Rand, end time.Time) error {
 	for restarts := 0; playing.Err() == nil; restarts++ {
 		restartAt := time.Now().Add(between(random, 5*time.Second, 25*time.Second))
@@ -34,7 +35,8 @@ func (r *round) injectFaults(ctx, playing context.Context, random *rand.Rand, en
 	return nil
 }
 
-// pauseLength is mostly short, and sometimes so long that all of the server's timers are due at once.
+// pauseLength is mostly short, and sometimes so long that all of the server's timers are due at
+// once.
 func pauseLength(random *rand.Rand) time.Duration {
 	return between(random, 0, oneOf(random, 20*time.Millisecond, 400*time.Millisecond, 1200*time.Millisecond))
 }

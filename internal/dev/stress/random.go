@@ -10,7 +10,8 @@ import (
 
 const largestValue = 1_000_000
 
-// noise is the source of all values. Each is a random slice of it, so a byte from elsewhere stands out.
+// noise is the source of all values. Each is a random slice of it, so a byte from elsewhere stands
+// out.
 var noise = func() []byte {
 	b := make([]byte, 4*largestValue)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(b) // never fails
@@ -22,7 +23,8 @@ func randomValue(random *rand.Rand, size int) []byte {
 	return noise[at : at+size]
 }
 
-// randomSize favours the sizes at which the server takes another path: small, a TLS record, the largest.
+// randomSize favours the sizes at which the server takes another path: small, a TLS record, the
+// largest.
 func randomSize(random *rand.Rand) int {
 	return oneOf(random, random.IntN(100), 16<<10-120+random.IntN(240), random.IntN(70_000),
 		random.IntN(largestValue), largestValue-random.IntN(100))

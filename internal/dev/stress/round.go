@@ -18,7 +18,8 @@ import (
 const (
 	clients = 6
 
-	// overtime is how much longer a round may take until everything has happened in it, as on a busy machine.
+	// overtime is how much longer a round may take until everything has happened in it, as on a busy
+	// machine.
 	overtime = 4 * time.Minute
 
 	retryPause = 50 * time.Millisecond
@@ -40,7 +41,8 @@ func newRound(seed uint64, dir string) *round {
 	return &round{seed: seed, dir: dir, fittingEvents: 20}
 }
 
-// run plays the round for its planned length, and then until everything that is required has happened.
+// run plays the round for its planned length, and then until everything that is required has
+// happened.
 func (r *round) run(ctx context.Context, program string, length time.Duration) error {
 	defer r.server.close()
 	ctx, r.fail = context.WithCancelCause(ctx)
@@ -150,7 +152,8 @@ func (r *round) missing() (names []string, err error) {
 	return names, nil
 }
 
-// awaitSession returns a connection with a new session, which is a write that the event loop has committed.
+// awaitSession returns a connection with a new session, which is a write that the event loop has
+// committed.
 func (r *round) awaitSession(ctx context.Context) (*conn, error) {
 	for range hangTimeout / retryPause {
 		c, err := r.connect(ctx, connOptions{timeout: longSession})

@@ -12,14 +12,15 @@ import (
 )
 
 const (
-	waves            = 5
+	waves            = 8
 	maxPausedChanges = 20 // in one wave
 	waveWatchers     = 100
 	tricklePause     = 40 * time.Millisecond // the longest between two bytes of a watcher's request
 )
 
-// floodWatchers sends large events to watchers that are busy sending a request, and so read nothing, as
-// kazoo does. The server keeps trying to read ahead of their stuck events until it evicts them.
+// floodWatchers sends large events to watchers that are busy sending a request, and so read
+// nothing, as kazoo does. The server keeps trying to read ahead of their stuck events until it
+// evicts them.
 func (s *scene) floodWatchers() error {
 	z, err := createZnode(s.admin, s.prefix+strings.Repeat("e", 900_000), nil)
 	if err != nil {
@@ -32,8 +33,9 @@ func (s *scene) floodWatchers() error {
 	return err
 }
 
-// floodWave changes z until the server has evicted a wave of watchers. It pauses the server during the
-// change that it expects to do that, so that the evictions meet timers that are due and input that waits.
+// floodWave changes z until the server has evicted a wave of watchers. It pauses the server during
+// the change that it expects to do that, so that the evictions meet timers that are due and input
+// that waits.
 func (s *scene) floodWave(z *znode) error {
 	var ready sync.WaitGroup
 	gone := make(chan struct{}, waveWatchers)
@@ -74,8 +76,8 @@ func (s *scene) floodWave(z *znode) error {
 	return nil
 }
 
-// watchWhileSending watches a znode, and sends a request byte by byte until it is disconnected. It then
-// checks the events that have arrived.
+// watchWhileSending watches a znode, and sends a request byte by byte until it is disconnected. It
+// then checks the events that have arrived.
 func (s *scene) watchWhileSending(random *rand.Rand, path []byte, ready func()) error {
 	defer ready()
 	sleep(s.ctx, between(random, 0, 50*time.Millisecond))

@@ -19,7 +19,8 @@ import (
 const (
 	sceneRoot = "/scenes"
 
-	// fillValues of the largest size bring the tree near its budget, which leaves little memory to lend.
+	// fillValues of the largest size bring the tree near its budget, which leaves little memory to
+	// lend.
 	fillValues = 30
 
 	longSession = 30 * time.Second
@@ -120,8 +121,8 @@ func (s *scene) stallTransfers() error {
 	return nil
 }
 
-// outdateLists rewrites the tree while clients are stuck in long lists, each of which retains another
-// version of it.
+// outdateLists rewrites the tree while clients are stuck in long lists, each of which retains
+// another version of it.
 func (s *scene) outdateLists() error {
 	const versions = 3
 	values, err := s.fill()
@@ -150,8 +151,8 @@ func (s *scene) outdateLists() error {
 	return nil
 }
 
-// beginLongList asks for a list that the server streams from a frozen view, and reads nothing until check
-// is called. A list of ephemerals qualifies at a much smaller size than one of children.
+// beginLongList asks for a list that the server streams from a frozen view, and reads nothing until
+// check is called. A list of ephemerals qualifies at a much smaller size than one of children.
 func (s *scene) beginLongList(prefix string) (check func() error, err error) {
 	c, err := s.connect(s.ctx, stalling(s.random, longSession))
 	if err != nil {
@@ -181,9 +182,9 @@ func (s *scene) beginLongList(prefix string) (check func() error, err error) {
 
 	_, err = c.Write(c.request(wire.OpGetEphemerals, list.Append))
 	return func() error {
-		m, err := c.receive()
-		if err != nil {
-			return err
+		m, failed := c.receive()
+		if failed != nil {
+			return failed
 		}
 		return m.match(c.xid, wire.OK, first.body)
 	}, err
@@ -231,11 +232,13 @@ func (s *scene) hoardWatches() error {
 // allWatches is more than setWatches can fit into the server's memory.
 const allWatches = 1000
 
-// setWatches watches up to n long paths that do not exist. It stops when the server has no memory for more.
+// setWatches watches up to n long paths that do not exist. It stops when the server has no memory
+// for more.
 func setWatches(c *conn, prefix string, n int) error {
 	padding := strings.Repeat("w", 200_000)
 	for i := range n {
-		m, err := c.call(wire.OpExists, (&wire.PathWatchRequest{Path: fmt.Append(nil, prefix, i, padding), Watch: true}).Append)
+		watch := wire.PathWatchRequest{Path: fmt.Append(nil, prefix, i, padding), Watch: true}
+		m, err := c.call(wire.OpExists, watch.Append)
 		if err != nil {
 			return err
 		}
@@ -250,8 +253,8 @@ func setWatches(c *conn, prefix string, n int) error {
 	return nil
 }
 
-// stallListing has two clients ask for a listing of the watches, and read nothing. The first is evicted
-// once the second has waited for ten seconds.
+// stallListing has two clients ask for a listing of the watches, and read nothing. The first is
+// evicted once the second has waited for ten seconds.
 func (r *round) stallListing(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -264,7 +267,8 @@ func (r *round) stallListing(ctx context.Context) error {
 		return err
 	}
 	for range 2 {
-		c, err := r.dial(ctx, connOptions{receiveBuffer: smallBuffer})
+		var c *conn
+		c, err = r.dial(ctx, connOptions{receiveBuffer: smallBuffer})
 		if err != nil {
 			return err
 		}

@@ -24,7 +24,8 @@ const (
 	host        = "127.0.0.1"
 	memoryLimit = "128MiB" // the smallest that the pool distinguishes
 
-	// stopTimeout is three times the longest drain. After 20 s the server exits by itself, without stacks.
+	// stopTimeout is three times the longest drain. After 20 s the server exits by itself, without
+	// stacks.
 	stopTimeout = 18 * time.Second
 )
 
@@ -44,8 +45,8 @@ admin.enableServer=false
 forceSync=no
 `
 
-// server is the standalone server of a round. Any goroutine may pause it, but only one at a time may
-// start or stop it.
+// server is the standalone server of a round. Any goroutine may pause it, but only one at a time
+// may start or stop it.
 type server struct {
 	plain, secure string // its addresses
 	clientTLS     *tls.Config

@@ -66,7 +66,8 @@ func reply(xid zab.Xid, zxid int64, body []byte) []byte {
 	return wire.EndFrame(append(header.Append(wire.BeginFrame(nil)), body...), 0)
 }
 
-// exchange returns what a correct server responds to a pipeline, and a function that checks a stream.
+// exchange returns what a correct server responds to a pipeline, and a function that checks a
+// stream.
 func exchange() (stream []byte, check func(stream []byte) error) {
 	path, old, next := []byte("/z"), []byte("old value"), []byte("the next value")
 	before := wire.Stat{Czxid: 3, Mzxid: 5, Pzxid: 3, Ctime: 100, Mtime: 200, Version: 1, DataLength: int32(len(old))}

@@ -12,7 +12,8 @@ import (
 	"quoll/zab"
 )
 
-// znode is the model of a znode that only one connection writes, which makes each response predictable.
+// znode is the model of a znode that only one connection writes, which makes each response
+// predictable.
 type znode struct {
 	path    []byte
 	data    []byte
@@ -121,8 +122,8 @@ func (z *znode) checkSet(c *conn, xid zab.Xid) error {
 	return nil
 }
 
-// checkSurvival reads the znode on a later connection. It must have its last acknowledged value, or that
-// of a later write.
+// checkSurvival reads the znode on a later connection. It must have its last acknowledged value, or
+// that of a later write.
 func (z *znode) checkSurvival(c *conn) error {
 	m, err := c.call(wire.OpGetData, z.get(false))
 	if err != nil {
@@ -137,7 +138,8 @@ func (z *znode) checkSurvival(c *conn) error {
 	if later := int(got.Stat.Version - z.stat.Version); later > 0 {
 		candidates := z.unacknowledged[min(later-1, len(z.unacknowledged)):]
 		if !slices.ContainsFunc(candidates, func(value []byte) bool { return bytes.Equal(value, got.Data) }) {
-			return fmt.Errorf("%w: version %d of %s has a value that was not written to it", errWrongByte, got.Stat.Version, z.path)
+			return fmt.Errorf("%w: version %d of %s has a value that was not written to it",
+				errWrongByte, got.Stat.Version, z.path)
 		}
 		want.Data, want.Stat.DataLength = got.Data, int32(len(got.Data))
 		want.Stat.Version = got.Stat.Version

@@ -9,7 +9,8 @@ import (
 	"strconv"
 )
 
-// stressPackage in Mutant.Tests stands for its campaign, which must hang the server within stressTime.
+// stressPackage in Mutant.Tests stands for its campaign, which must hang the server within
+// stressTime.
 const (
 	stressPackage = "./internal/dev/stress"
 	stressTime    = "10m"

@@ -1,13 +1,13 @@
 package doctor
 
-// This file explains servers whose event loops make no progress. What they report about their data is
-// as old as their last turn.
+// This file explains servers whose event loops make no progress. What they report about their data
+// is as old as their last turn.
 
 const whenRestartIsSafe = "a restart is safe if the other servers have a quorum, or if its files are intact " +
 	"(quoll fsck zoo.cfg exits with 0)."
 
-// stuckLoop describes such a server. othersServe means that another voter serves clients, and so has a
-// quorum.
+// stuckLoop describes such a server. othersServe means that another voter serves clients, and so
+// has a quorum.
 func stuckLoop(s *Server, othersServe bool, meaning string) Finding {
 	const check = "check its disks (dmesg), and keep the stacks from its log for a bug report. "
 	f := Finding{NotServing, s.Name, "is not serving clients: its event loop is stuck", meaning, ""}
