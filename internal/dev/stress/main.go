@@ -67,7 +67,7 @@ func campaign(ctx context.Context, o options, progress io.Writer) error {
 	seed := o.seed
 	for end := time.Now().Add(o.length); time.Now().Before(end); seed++ {
 		begin := time.Now()
-		r := newRound(seed, filepath.Join(out, fmt.Sprint("seed-", seed)))
+		r := &round{seed: seed, dir: filepath.Join(out, fmt.Sprint("seed-", seed))}
 		err = r.run(ctx, program, min(o.length, roundTime))
 		if ctx.Err() != nil {
 			return errors.Join(fmt.Errorf("interrupted; -seed %d continues the campaign", seed), os.RemoveAll(r.dir))

@@ -32,13 +32,7 @@ type round struct {
 	server server
 	tally  tally
 
-	fittingEvents int // how many the last wave of watchers survived; see floodWave
-
 	fail context.CancelCauseFunc
-}
-
-func newRound(seed uint64, dir string) *round {
-	return &round{seed: seed, dir: dir, fittingEvents: 20}
 }
 
 // run plays the round for its planned length, and then until everything that is required has

@@ -6,16 +6,19 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"quoll/transport/wire"
 )
 
 const (
-	waves            = 8
-	maxPausedChanges = 20 // in one wave
-	waveWatchers     = 100
-	tricklePause     = 40 * time.Millisecond // the longest between two bytes of a watcher's request
+	waves        = 8
+	waveChanges  = 60 // at most
+	waveWatchers = 100
+	tricklePause = 40 * time.Millisecond // the longest between two bytes of a watcher's request
 )
 
 // floodWatchers sends large events to watchers that are busy sending a request, and so read
@@ -33,52 +36,36 @@ func (s *scene) floodWatchers() error {
 	return err
 }
 
-// floodWave changes z until the server has evicted a wave of watchers. It pauses the server during
-// the change that it expects to do that, so that the evictions meet timers that are due and input
-// that waits.
+// floodWave changes z until the server evicts a wave of watchers. It pauses the server after the
+// first of them, so that the other evictions meet timers that are due and input that waits.
 func (s *scene) floodWave(z *znode) error {
+	var evicted atomic.Bool
+	pause := between(s.random, 250*time.Millisecond, 600*time.Millisecond)
+	onReset := sync.OnceFunc(func() {
+		s.server.pause(s.ctx, pause)
+		evicted.Store(true)
+	})
+
 	var ready sync.WaitGroup
-	gone := make(chan struct{}, waveWatchers)
 	for range waveWatchers {
 		ready.Add(1)
 		s.act(func(random *rand.Rand) error {
-			defer func() { gone <- struct{}{} }()
-			return s.watchWhileSending(random, z.path, sync.OnceFunc(ready.Done))
+			return s.watchWhileSending(random, z.path, sync.OnceFunc(ready.Done), onReset)
 		})
 	}
 	ready.Wait()
-	evicted := func() bool { return !sleep(s.ctx, 2*tricklePause) || len(gone) > waveWatchers/2 }
 
-	for range s.fittingEvents {
+	for i := 0; i < waveChanges && !evicted.Load(); i++ {
 		if err := z.write(s.admin, nil); err != nil {
 			return err
 		}
-	}
-	if evicted() {
-		s.fittingEvents = max(0, s.fittingEvents-2)
-		return nil
-	}
-
-	for range maxPausedChanges {
-		if _, err := s.admin.Write(s.admin.request(wire.OpSetData, z.set(nil))); err != nil {
-			return err
-		}
-		sleep(s.ctx, between(s.random, 0, 5*time.Millisecond))
-		s.server.pause(s.ctx, between(s.random, 250*time.Millisecond, 600*time.Millisecond))
-		if err := z.checkSet(s.admin, s.admin.xid); err != nil {
-			return err
-		}
-		if evicted() {
-			return nil
-		}
-		s.fittingEvents++
 	}
 	return nil
 }
 
 // watchWhileSending watches a znode, and sends a request byte by byte until it is disconnected. It
 // then checks the events that have arrived.
-func (s *scene) watchWhileSending(random *rand.Rand, path []byte, ready func()) error {
+func (s *scene) watchWhileSending(random *rand.Rand, path []byte, ready, onReset func()) error {
 	defer ready()
 	sleep(s.ctx, between(random, 0, 50*time.Millisecond))
 	c, err := s.connect(s.ctx, stalling(random, longSession))
@@ -90,6 +77,11 @@ func (s *scene) watchWhileSending(random *rand.Rand, path []byte, ready func()) 
 	if err != nil {
 		return err
 	}
+	s.actors.Go(func() {
+		if c.awaitReset() {
+			onReset()
+		}
+	})
 	ready()
 
 	request := c.request(wire.OpExists, (&wire.PathWatchRequest{Path: path[:15_000]}).Append)
@@ -111,4 +103,19 @@ func (s *scene) watchWhileSending(random *rand.Rand, path []byte, ready func()) 
 			return err
 		}
 	}
+}
+
+// awaitReset waits until the server has reset the connection, without reading from it. It reports
+// false if the client closes it first.
+func (c *conn) awaitReset() bool {
+	raw, err := c.socket.SyscallConn()
+	if err != nil {
+		return false
+	}
+	_ = c.socket.SetReadDeadline(time.Time{}) // the wait fails too
+	err = raw.Read(func(fd uintptr) bool {
+		n, _ := unix.Poll([]unix.PollFd{{Fd: int32(fd)}}, 0) // which always reports a hangup
+		return n > 0
+	})
+	return err == nil
 }
