@@ -186,7 +186,7 @@ func TestCoverage(t *testing.T) {
 	}}
 	tested, untested := res.coverage(&Record{History: &h.History})
 	require.Regexp(t, `^\[faults: isolate \(3\), power-loss \(1\) server 1 cut off`, fmt.Sprint(tested))
-	require.Regexp(t, `^\[server 2, server 3 cut off.* pauses .*lost messages \(fault loss\) a reply .* strace\]`, fmt.Sprint(untested))
+	require.Regexp(t, `^\[server 2, server 3 cut off.* pauses .*lost messages \(fault loss\) a reply .* strace the disk.s cache, .* \(--disk-cache\)\]`, fmt.Sprint(untested))
 
 	require.Contains(t, untested, "steady latency (fault latency, or --sites)")
 	slow := nemesis.Fault{Kind: latency, From: began.Add(-time.Second), To: began}
