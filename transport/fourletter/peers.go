@@ -14,6 +14,9 @@ type Peer struct {
 	// StaleAddress is true if the peer has responded at the membership's address, and the server's
 	// configuration has another one. v0.8.0 and earlier omit it.
 	StaleAddress bool `json:"stale_address,omitempty"`
+	// Copies is set while two hosts connect with this ID. It holds their IP addresses, which diag
+	// leaves empty unless conf is in the whitelist. v0.10.0 and earlier omit it.
+	Copies *[2]string `json:"copies,omitempty"`
 }
 
 // Channel describes the connections to a peer on one port.

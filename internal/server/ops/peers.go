@@ -73,6 +73,7 @@ func describePeer(r *Role, m zab.Member, mesh, link peers.Status, now time.Time)
 		Quorum:   describeChannel(link, now),
 
 		StaleAddress: mesh.FallbackRetired || link.FallbackRetired,
+		Copies:       mesh.Rivals.Hosts(now),
 	}
 	if !mesh.Up && !mesh.Since.IsZero() {
 		p.Election.FailedMs = now.Sub(mesh.Since).Milliseconds()
