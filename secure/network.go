@@ -66,7 +66,7 @@ func (c *Credentials) explainServer(err error) string {
 	case errors.As(err, &plain):
 		return "it responded without TLS: is this its TLS port?"
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
-		return "it closed the connection during the handshake: is this its TLS port?"
+		return "it closed the connection during the handshake: is this its TLS port? It may also be at a connection limit"
 	default:
 		return c.Explain(err)
 	}

@@ -2,8 +2,10 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"syscall"
 )
 
 // maxWordResponse limits the response to a four-letter word, in bytes. Those of dump and cons grow
@@ -27,19 +29,30 @@ func (o *Options) FourLetterWord(ctx context.Context, addr, word string) (string
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	_, err = io.WriteString(conn, word)
-	if err != nil {
-		return "", fmt.Errorf("client: %s to %s: %w", word, addr, err)
+
+	var response []byte
+	if _, err = io.WriteString(conn, word); err == nil {
+		response, err = io.ReadAll(io.LimitReader(conn, maxWordResponse))
 	}
-	response, err := io.ReadAll(io.LimitReader(conn, maxWordResponse))
-	if ctx.Err() != nil {
+	switch {
+	case len(response) > 0:
+		return string(response), nil
+	case ctx.Err() != nil:
 		err = context.Cause(ctx)
+	case err == nil:
+		err = noResponseError{io.EOF}
+	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+		err = noResponseError{err}
 	}
-	if err != nil && len(response) == 0 {
-		return "", fmt.Errorf("client: %s to %s: %w", word, addr, err)
-	}
-	if len(response) == 0 {
-		return "", fmt.Errorf("client: %s to %s: connection closed without a response; the server does not know the word", word, addr)
-	}
-	return string(response), nil
+	return "", fmt.Errorf("client: %s to %s: %w", word, addr, err)
 }
+
+// noResponseError is a connection that was closed or reset before any response. The causes look alike.
+type noResponseError struct{ cause error }
+
+func (noResponseError) Error() string {
+	return "connection closed without a response; possible causes: this address has reached maxClientCnxns, " +
+		"the port expects TLS, a proxy has no server behind it, or the server does not know the word"
+}
+
+func (e noResponseError) Unwrap() error { return e.cause }

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"strings"
 	"sync"
@@ -18,6 +19,9 @@ type node struct {
 	site     int
 	ip       string
 	isolated bool // it is in the minority of a partition
+	// sources is the number of addresses that its connections on one route come from in turn, as
+	// with IPv4 and IPv6, or behind a pool of NAT addresses. 0 means one.
+	sources, dials int
 
 	ownLine string           // how its zoo.cfg names itself: byName, byIP or byWildcard
 	lines   map[*node]string // the addresses in its zoo.cfg
@@ -52,10 +56,11 @@ type sites struct {
 type route struct {
 	from    *node
 	address string
+	via     int // which of the host's sources
 }
 
 // source is the route's own end in memnet, which can thus block it apart from the others.
-func (r route) source() string { return r.from.name + "-to-" + r.address }
+func (r route) source() string { return fmt.Sprintf("%s-%d-to-%s", r.from.name, r.via, r.address) }
 
 // owner returns the host that has an address now, or nil.
 func (s *sites) owner(address string) *node {
@@ -85,7 +90,7 @@ func (s *sites) works(r route, to *node) bool {
 func (s *sites) reaches(from, to *node) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := route{from, from.lines[to]}
+	r := route{from: from, address: from.lines[to]}
 	return from == to || (s.owner(r.address) == to && s.works(r, to))
 }
 
@@ -120,7 +125,9 @@ func (s *sites) local(h *host, addr string) string {
 func (s *sites) dial(ctx context.Context, from *host, addr string) (net.Conn, error) {
 	name, port, _ := net.SplitHostPort(addr)
 	s.mu.Lock()
-	r, to := route{s.owner(from.name), name}, s.owner(name)
+	n, to := s.owner(from.name), s.owner(name)
+	n.dials++
+	r := route{n, name, n.dials % max(n.sources, 1)}
 	if to != nil {
 		s.routes[r] = to
 		s.apply(r)

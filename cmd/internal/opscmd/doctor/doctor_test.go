@@ -104,6 +104,15 @@ var problems = []struct {
 		lost(&s[1], Idle, "")
 		s[1].Diagnosis = &fourletter.Diagnosis{Condition: fourletter.LostWrites, Why: "proof"}
 	}, []string{"s2: has a history conflict and serves no clients: proof"}},
+	{"a voter runs on two hosts, which breaks its connections", DuplicateID, func(s []Server) {
+		copy(s, connected(3, 0))
+		cut(s, "closed", 2, 3)
+		view(s, 1, 3).Copies, view(s, 2, 3).Copies = &[2]string{"a", "b"}, &[2]string{"a", "b"}
+	}, []string{"s1: server 3 runs on two hosts: it connects to this server both from a and from b"}},
+	{"the same without conf", DuplicateID, func(s []Server) {
+		copy(s, connected(3, 0))
+		view(s, 2, 3).Copies = new([2]string)
+	}, []string{`s2: server 3 runs on two hosts: search this server's log for "two hosts" to see which`}},
 	{"the followers are cut off from each other", ElectionWouldFail, func(s []Server) {
 		copy(s, connected(3, 0))
 		cut(s, "timeout", 2, 3)
@@ -353,6 +362,7 @@ func TestClocks(t *testing.T) {
 	all = ensemble(1)
 	all[0].Asked -= 3
 	require.Equal(t, []string{"s1: its clock is 3.2 seconds ahead"}, found(Examine(all, all)))
+	require.Contains(t, Examine(all, all)[0].Remedy, "on both", "either clock may be the wrong one")
 	all[0].Uncertainty = 4
 	require.Empty(t, found(Examine(all, all)), "the answer took too long to say")
 }

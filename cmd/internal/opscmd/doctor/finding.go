@@ -11,6 +11,7 @@ type Problem uint8
 // The kinds of problem.
 const (
 	HistoryConflict Problem = iota
+	DuplicateID
 	NoQuorum
 	SplitEnsemble
 	ServerUnreachable
@@ -67,7 +68,7 @@ var codes = map[Problem]string{
 	ManyChildren: "ManyChildren", ManyWatches: "ManyWatches", LoginsFail: "LoginsFail",
 	HandshakesFail: "HandshakesFail", GuessablePasswords: "GuessablePasswords", VersionsDiffer: "VersionsDiffer",
 	SettingsDiffer: "SettingsDiffer", HistoryConflict: "HistoryConflict",
-	SequencesRunOut: "SequencesRunOut",
+	SequencesRunOut: "SequencesRunOut", DuplicateID: "DuplicateID",
 }
 
 // Finding is one problem.
@@ -86,8 +87,8 @@ var causes = map[Problem][]Problem{
 	FollowerMissing: {SlowDisk, DiskSpace}, // the leader drops a follower whose disk stalls
 	SlowWrites:      {SlowDisk, DiskSpace, Lag},
 
-	ElectionWouldFail: {SplitEnsemble},
-	PeerUnreachable:   {SplitEnsemble},
+	ElectionWouldFail: {SplitEnsemble, DuplicateID},
+	PeerUnreachable:   {SplitEnsemble, DuplicateID},
 }
 
 // Settled reports whether another sample is pointless: no server changed state or may be about to
@@ -132,7 +133,7 @@ func lasts(f Finding, before []Server, earlier []Finding) bool {
 		return slices.ContainsFunc(before, func(s Server) bool { return s.Name == f.Server && !s.serves() })
 	case ElectionWouldFail, PeerUnreachable: // more broken links may have been noticed since
 		return slices.ContainsFunc(earlier, func(e Finding) bool { return e.Problem == ElectionWouldFail || e.Problem == PeerUnreachable })
-	case SplitEnsemble, ManyElections, ManyChildren, BudgetFull, SequencesRunOut: // these are about all servers
+	case DuplicateID, SplitEnsemble, ManyElections, ManyChildren, BudgetFull, SequencesRunOut: // these are about all servers
 		return slices.ContainsFunc(earlier, func(e Finding) bool { return e.Problem == f.Problem })
 	default:
 		return slices.ContainsFunc(earlier, func(e Finding) bool { return e.Problem == f.Problem && e.Server == f.Server })
@@ -141,7 +142,7 @@ func lasts(f Finding, before []Server, earlier []Finding) bool {
 
 // examineSample returns the findings of one sample.
 func examineSample(servers []Server) (all []Finding) {
-	all = slices.Concat(conflicts(servers), unavailable(servers), missingFollowers(servers), network(servers))
+	all = slices.Concat(conflicts(servers), copies(servers), unavailable(servers), missingFollowers(servers), network(servers))
 	members := slices.DeleteFunc(slices.Clone(servers), func(s Server) bool { return !s.serves() })
 	for _, examine := range []func([]Server) []Finding{separateEnsembles, elections, clocks, versions, settings, children, sequences, budget, failoverCapacity} {
 		all = append(all, examine(members)...)

@@ -92,7 +92,8 @@ func clients(s *Server) (all []Finding) {
 		all = append(all, Finding{
 			Problem: ClientsRefused, Fact: plural(n, "connection") + " refused in the last hour because of connection limits",
 			Meaning: "A client cannot connect." + inTheLog,
-			Remedy:  "raise maxClientCnxns (per address) or maxCnxns (total) in zoo.cfg, and find out why the client opens so many connections.",
+			Remedy: "raise maxClientCnxns (per address) or maxCnxns (total) in zoo.cfg. Clients behind a proxy share its " +
+				"address; otherwise find out why the client opens so many connections.",
 		})
 	}
 	if n := last("large_requests"); n > 0 {

@@ -72,7 +72,7 @@ func scopeOf(servers []Server) scope {
 	known := with(servers, diagnosed)
 	if len(known) == 0 { // nothing names the voters, so a list is taken to be complete
 		switch {
-		case len(servers) == 1:
+		case len(servers) == 1, 2*len(with(servers, unexamined)) > len(servers):
 			return someVoters
 		case 2*len(with(servers, func(s *Server) bool { return s.State > Idle })) > len(servers):
 			return triedVoters
@@ -88,7 +88,7 @@ func scopeOf(servers []Server) scope {
 	}
 	// The IDs of servers without a reply to diag are unknown. They are taken to be voters.
 	idle := len(with(servers, func(s *Server) bool { return !diagnosed(s) && s.State <= Idle }))
-	silent := len(with(servers, func(s *Server) bool { return s.State > Idle && !s.Unresolved }))
+	silent := len(with(servers, func(s *Server) bool { return s.State > Idle && !unexamined(s) }))
 	quorumWithout := func(n int) bool { return 2*(others.Len()-n) > len(d.Voters) }
 	ensemble, err := ensembleOf(d)
 	switch {

@@ -56,11 +56,14 @@ func TestOutageNeedsEnoughWitnesses(t *testing.T) {
 		return []fourletter.Weight{{ID: 1, Group: 1, Weight: 2}, {ID: 2, Group: 1, Weight: own}, {ID: 3, Group: 1, Weight: 2}}
 	}
 	light[0].Diagnosis.Weights, heavy[0].Diagnosis.Weights = weights(3), weights(4)
-	unresolved, down := Server{Name: "x", State: Unreachable, Unresolved: true}, Server{Name: "y", State: Unreachable}
+	unresolved, down := Server{Name: "x", State: Unreachable, Obstacle: NameUnresolved}, Server{Name: "y", State: Unreachable}
+	closed := Server{Name: "z", State: Unreachable, Obstacle: ConnectionClosed}
 	for name, s := range map[string][]Server{
 		"one of three": alone(3, 2), "two of five": alone(5, 2, 3), "with an observer": alone(3, 2, 4),
 		"misplaced": misplaced, "light": light, "a misspelt name": append(alone(3, 2), unresolved),
 		"an earlier release": {{Name: "s1", State: Idle}},
+		"full servers":       append(alone(3, 2), closed, closed),
+		"full ZooKeepers":    {{Name: "s1", State: Idle}, closed, closed},
 	} {
 		f := Examine(s, s)[0]
 		require.Equal(t, NoQuorum, f.Problem, name)

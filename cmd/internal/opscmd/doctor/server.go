@@ -23,7 +23,8 @@ type Server struct {
 	State State
 	Why   string // the error, if the server did not respond
 
-	Unresolved bool // it is Unreachable because its name did not resolve, so it may be healthy
+	Obstacle Obstacle
+
 	Plaintext  bool // it did not respond to the first word, sent without TLS, so the port may expect TLS
 	DiskBehind bool // it is Idle because its disk is behind the quorum's
 	LoopStuck  bool // it is Idle because its event loop makes no progress
