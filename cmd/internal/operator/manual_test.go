@@ -122,6 +122,10 @@ func (s *site) execute(h *host, line string) {
 		require.True(s.t, ok, "%v: %s", h, line)
 	case "systemctl":
 		s.systemctl(h, words[1:])
+	case "sleep": // in simulated time
+		wait, err := time.ParseDuration(words[1] + "s")
+		require.NoError(s.t, err)
+		time.Sleep(wait)
 	case "chown": // the lab has one user
 		require.DirExists(s.t, words[len(words)-1])
 	case "scp": // OPTIONS HOST:DIRECTORY PARENT

@@ -24,6 +24,11 @@ type procedure struct {
 
 func threeRunning(s *site) { s.running(three, "") }
 
+func reconfigurable(s *site) {
+	hash := sha1.Sum([]byte("super:PASSWORD"))
+	s.running(three, "", "reconfigEnabled=true", "DigestAuthenticationProvider.superDigest=super:"+base64.StdEncoding.EncodeToString(hash[:]))
+}
+
 func threeWithout(lost string) func(*site) {
 	return func(s *site) {
 		threeRunning(s)
@@ -53,12 +58,10 @@ var procedures = map[string]procedure{
 	"Move a server with its data": {
 		before: threeRunning, live: true, voters: "zoo1, zoo2, zoo4", after: onlyTheNewHostRuns,
 	},
-	"Add observers": {before: threeRunning, live: true, voters: three, after: publishes("server.4=zoo4:2888:3888:observer")},
-	"Dynamic reconfiguration": {live: true, voters: "zoo1, zoo4", before: func(s *site) {
-		hash := sha1.Sum([]byte("super:PASSWORD"))
-		s.running(three, "", "reconfigEnabled=true", "DigestAuthenticationProvider.superDigest=super:"+base64.StdEncoding.EncodeToString(hash[:]))
-	}},
-	"Replace a disk": {before: threeWithout("zoo3"), live: true, voters: three},
+	"Add observers":               {before: threeRunning, live: true, voters: three, after: publishes("server.4=zoo4:2888:3888:observer")},
+	"Move a server to a new host": {before: reconfigurable, live: true, voters: "zoo1, zoo2, zoo4"},
+	"Dynamic reconfiguration":     {before: reconfigurable, live: true, voters: "zoo1, zoo3"},
+	"Replace a disk":              {before: threeWithout("zoo3"), live: true, voters: three},
 	"Seed a server from a copy": {live: true, voters: three, before: func(s *site) {
 		threeWithout("zoo3")(s)
 		s.copyDir(s.named("zoo3")[0].path("/mnt/zoo1-snapshot"), s.named("zoo1")[0].path(dataDir))
