@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -151,4 +152,26 @@ func TestProcedures(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A server keeps a wrong line from an edit of the voters, so the procedure's last step must find it.
+func TestDoctorFindsAWrongLineAfterAnEdit(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/operate/MEMBERSHIP.md")
+	require.NoError(t, err)
+	lines := commandBlocks(t, string(page))["Add servers"]
+	edit, commands, doctor := lines[:6], lines[6:len(lines)-1], strings.Fields(lines[len(lines)-1])
+	require.Equal(t, []string{"quoll", "doctor"}, doctor[:2])
+
+	inLab(t, func(l *lab) {
+		s := &site{lab: l}
+		threeRunning(s)
+		s.follow(edit)
+		careless := s.named("zoo2")[0]
+		careless.write(zooCfg, strings.Replace(careless.read(zooCfg), "=zoo4:", "=zoo44:", 1))
+		s.follow(commands)
+
+		said, healthy := s.named("zoo1")[0].quoll(doctor[1:]...)
+		require.False(t, healthy, said)
+		require.Contains(t, said, "server 2 cannot connect to the election port of server 4")
+	})
 }
