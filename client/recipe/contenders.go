@@ -3,6 +3,7 @@ package recipe
 import (
 	"cmp"
 	"context"
+	"math"
 	"path"
 	"slices"
 
@@ -71,5 +72,10 @@ func (b *base) contenders(ctx context.Context) (queue, others []Contender, err e
 	}
 	slices.SortFunc(queue, byArrival)
 	slices.SortFunc(others, byArrival)
+	if err == nil && len(queue) > 0 {
+		if _, lowest := parseContender(queue[0].Path); lowest > math.MaxInt32 {
+			return nil, nil, b.exhausted()
+		}
+	}
 	return queue, others, err
 }

@@ -56,14 +56,17 @@ func (e *Election) Leader(ctx context.Context) (Leader, error) {
 
 // first reads the earliest candidate. If it still exists, it is the leader.
 func (e *Election) first(ctx context.Context, candidates map[string]Znode) (Leader, error) {
-	first, lowest := "", int64(math.MaxInt64)
+	first, lowest := "", int64(0)
 	for p := range candidates {
-		if r, sequence := parseContender(p); r != nil && sequence >= 0 && sequence < lowest {
+		if r, sequence := parseContender(p); r != nil && sequence >= 0 && (first == "" || sequence < lowest) {
 			first, lowest = p, sequence
 		}
 	}
 	if first == "" {
 		return Leader{}, ErrNoLeader
+	}
+	if lowest > math.MaxInt32 {
+		return Leader{}, e.base.exhausted()
 	}
 	id, stat, err := e.base.client.Get(ctx, first)
 	return Leader{string(id), int64(stat.Czxid)}, err

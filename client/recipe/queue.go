@@ -50,7 +50,31 @@ func parseContender(name string) (*role, int64) {
 			}
 		}
 	}
+	return parseBeyond32Bits(path.Base(name))
+}
+
+// parseBeyond32Bits is parseContender for a server whose counter does not overflow, such as
+// ClickHouse Keeper. Such a number could also be a timestamp in an unrelated name, so it counts
+// only in a name that a known library makes.
+func parseBeyond32Bits(name string) (*role, int64) {
+	prefix := strings.TrimRight(name, "0123456789")
+	sequence, _ := strconv.ParseInt(name[len(prefix):], 10, 64) // 0 without digits; it saturates
+	if sequence <= math.MaxInt32 {
+		return nil, 0
+	}
+	for _, r := range roles {
+		known := r.family == kazooWriter.family || strings.HasPrefix(prefix, "_c_")
+		if known && strings.HasSuffix(prefix, r.marker) {
+			return r, sequence
+		}
+	}
 	return nil, 0
+}
+
+// exhausted is the error for a path whose counter has reached the end of ZooKeeper's range. There
+// it sticks, wraps around or outgrows other libraries, so it no longer orders contenders.
+func (b *base) exhausted() error {
+	return fmt.Errorf("recipe: %s has run out of sequence numbers; delete it while it has no children", b.path)
 }
 
 // as returns the role that stands for a Curator role in the recipe's layout.
@@ -68,6 +92,10 @@ func (b *base) as(r *role) *role {
 // blocker returns the contender that the znode named own must wait for, or "" if it holds the lock.
 func (b *base) blocker(names []string, own string) (blocker string, err error) {
 	mine, place := parseContender(own)
+	if mine == nil {
+		return "", fmt.Errorf("recipe: %s does not end with a sequence number of %d digits, so contenders cannot "+
+			"be ordered; use a server that numbers znodes as ZooKeeper does", path.Join(b.path, own), sequenceDigits)
+	}
 	present, last := false, int64(-1)
 	for _, name := range names {
 		r, sequence := parseContender(name)
@@ -78,9 +106,8 @@ func (b *base) blocker(names []string, own string) (blocker string, err error) {
 		}
 		switch {
 		case r == nil: // not a contender
-		case sequence < 0 || place == math.MaxInt32:
-			// The counter sticks at its maximum or wraps around, so it no longer orders contenders.
-			return "", fmt.Errorf("recipe: %s has run out of sequence numbers; delete it while it has no children", b.path)
+		case sequence < 0 || place >= math.MaxInt32:
+			return "", b.exhausted()
 		case sequence < place && sequence > last && (!r.shared || !mine.shared):
 			blocker, last = name, sequence
 		}
