@@ -101,6 +101,25 @@ func TestCertificatesForHostsAsZooCfgSpellsThem(t *testing.T) {
 	}
 }
 
+// Java drops a host's final dot before it compares names, and some other clients keep it.
+func TestCertificatesForNameWithFinalDot(t *testing.T) {
+	for given, want := range map[string]string{
+		"zoo1.example.":              "zoo1.example. zoo1.example localhost",
+		"zoo1.,zoo1,zoo1.,localhost": "zoo1. zoo1 localhost",
+		"localhost.":                 "localhost. localhost",
+		"zoo1,.,zoo2..":              "zoo1 . zoo2.. localhost",
+	} {
+		dir := t.TempDir()
+		first, _, _ := strings.Cut(given, ",")
+		for _, args := range [][]string{{"certs", dir, given}, {"certs", dir}} {
+			r := clitest.Invoke(t, "", args...)
+			require.Zero(t, r.Code, r.Err)
+			require.Equal(t, want, strings.Join(serverCertificate(t, dir).DNSNames, " "))
+			require.Equal(t, 2, strings.Count(r.Out, "-server "+first+":2281 "), r.Out)
+		}
+	}
+}
+
 func serverCertificate(t *testing.T, dir string) *x509.Certificate {
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "server.pem"), filepath.Join(dir, "server.pem"))
 	require.NoError(t, err)
@@ -113,7 +132,7 @@ func TestCertificatesWithMalformedNamesRenew(t *testing.T) {
 	old := certsCmd{Days: 1, Dir: dir}
 	authority, err := old.authority(time.Now())
 	require.NoError(t, err)
-	names := []string{"10.0.0.1:2888:3888", "[fd77::2]", "zoo1,zoo2"}
+	names := []string{"10.0.0.1:2888:3888", "[fd77::2]", "zoo1,zoo2."}
 	server, err := authority.Issue("quoll server", names, time.Now(), time.Now().Add(time.Hour))
 	require.NoError(t, err)
 	require.NoError(t, old.writeIdentity("server", server, authority, "password"))
@@ -121,7 +140,8 @@ func TestCertificatesWithMalformedNamesRenew(t *testing.T) {
 	r := clitest.Invoke(t, "", "certs", dir)
 	require.Zero(t, r.Code, r.Err)
 	require.NotContains(t, r.Out, "2888", "the commands name a host")
-	require.Equal(t, []string{"10.0.0.1:2888:3888", "zoo1", "zoo2", "localhost"}, serverCertificate(t, dir).DNSNames)
+	require.Equal(t, []string{"10.0.0.1:2888:3888", "zoo1", "zoo2.", "zoo2", "localhost"},
+		serverCertificate(t, dir).DNSNames)
 	require.NoError(t, serverCertificate(t, dir).VerifyHostname("fd77::2"))
 }
 
