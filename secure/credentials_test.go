@@ -185,6 +185,12 @@ func TestHandshakes(t *testing.T) {
 			// The client is told, and so knows as much.
 			clientSays: "none of the enabled TLS versions", serverSays: "it supports none of the enabled TLS versions: see ssl.enabledProtocols",
 		},
+		"no certificate in TLS 1.2": { // whose alert is the same as for the cipher suites
+			client:     with(stores("", "ours"), func(s *Settings) { s.Protocol = "TLSv1.2" }),
+			server:     stores("server.pem", "ours"),
+			clientSays: "requires a client certificate (see ssl.keyStore.location)",
+			serverSays: "presented no certificate",
+		},
 		"no common suite": {
 			client:     with(stores("client.pem", "ours"), func(s *Settings) { s.CipherSuites = "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256" }),
 			server:     stores("server.pem", "ours"), // whose key is not RSA

@@ -152,8 +152,11 @@ func (c *Credentials) Explain(err error) string {
 		return "it presented no certificate: give it one, or set " + key("clientAuth") + "=want"
 	case strings.Contains(text, "unsupported versions"), strings.Contains(text, "protocol version not supported"):
 		return "it supports none of the enabled TLS versions: see " + key("enabledProtocols")
-	case strings.Contains(text, "no cipher suite supported"), strings.Contains(text, "handshake failure"):
+	case strings.Contains(text, "no cipher suite supported"):
 		return "there is no cipher suite that both sides allow: see " + key("ciphersuites")
+	case strings.Contains(text, "handshake failure"): // TLS 1.2 has one alert for both causes
+		return "it ended the handshake: there is no cipher suite that both sides allow (see " + key("ciphersuites") +
+			"), or it requires a client certificate (see " + key("keyStore.location") + ")"
 	case strings.Contains(text, "certificate required"):
 		return "it requires a client certificate, and received none that it trusts: see " + key("keyStore.location")
 	case errors.As(err, &alert), errors.As(err, &operated) && operated.Op == "remote error":
