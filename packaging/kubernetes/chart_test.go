@@ -106,6 +106,9 @@ func checkManifests(t *testing.T, text string) *manifests {
 			require.True(t, labels.SelectorFromSet(service.Spec.Selector).Matches(pod), service.Name)
 			for _, port := range service.Spec.Ports {
 				require.Equal(t, port.Port, ports[port.Name], port.Name)
+				if port.Name != "metrics" { // a service mesh would wait to detect the protocol
+					require.Equal(t, new("tcp"), port.AppProtocol, port.Name)
+				}
 			}
 		}
 		headless := m.services[set.Spec.ServiceName]

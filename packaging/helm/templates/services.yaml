@@ -1,10 +1,11 @@
-{{- /* Takes the client values of tls, and the node ports. */}}
+{{- /* Takes the client values of tls, and the node ports. Without appProtocol, a service mesh holds a
+connection back until it has detected the protocol. */}}
 {{- define "quoll.clientPorts" }}
 {{- if .tls.plaintext }}
-    - {name: client, port: 2181{{ with .nodePorts.client }}, nodePort: {{ . }}{{ end }}}
+    - {name: client, appProtocol: tcp, port: 2181{{ with .nodePorts.client }}, nodePort: {{ . }}{{ end }}}
 {{- end }}
 {{- if .tls.secretName }}
-    - {name: client-tls, port: 2281{{ with .nodePorts.clientTLS }}, nodePort: {{ . }}{{ end }}}
+    - {name: client-tls, appProtocol: tcp, port: 2281{{ with .nodePorts.clientTLS }}, nodePort: {{ . }}{{ end }}}
 {{- end }}
 {{- end }}
 {{- /* helm upgrade --reuse-values from an earlier chart has no such values. */}}
@@ -41,8 +42,8 @@ spec:
   selector: {{- include "quoll.serverLabels" . | nindent 4 }}
   ports:
     {{- include "quoll.clientPorts" (dict "tls" .Values.tls.client "nodePorts" dict) }}
-    - {name: quorum, port: 2888}
-    - {name: election, port: 3888}
+    - {name: quorum, appProtocol: tcp, port: 2888}
+    - {name: election, appProtocol: tcp, port: 3888}
     {{- if .Values.metrics.enabled }}
     - {name: metrics, port: 7000}
     {{- end }}
