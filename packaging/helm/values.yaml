@@ -19,6 +19,7 @@ observers: 0
 #   true          if the first majority of the voters is empty; a first start of v0.4.0 or earlier needs it
 bootstrap: null
 # OnDelete updates only the pods that you delete, for an upgrade that repairs a pod that is down.
+# If Helm 4 then reports that rollingUpdate is invalid, add --server-side=false to that upgrade.
 updateStrategy: RollingUpdate
 
 # Run the pods without their servers, for quoll restore, recover and fsck.

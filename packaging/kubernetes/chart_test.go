@@ -17,6 +17,7 @@ import (
 	policy "k8s.io/api/policy/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/yaml"
 )
 
@@ -154,6 +155,35 @@ func TestChart(t *testing.T) {
 			require.Equal(t, "quoll", service.Labels[monitor.JobLabel])
 			require.Contains(t, service.Spec.Ports, core.ServicePort{Name: monitor.Endpoints[0].Port, Port: 7000})
 		}
+	}
+}
+
+// Server-side apply can switch to OnDelete only if the chart owns every field of rollingUpdate. A
+// server that drops maxUnavailable must not be sent it, or the release would never appear synced.
+func TestChartOwnsMaxUnavailableWhereItHasADefault(t *testing.T) {
+	t.Parallel()
+	for version, owned := range map[string]bool{
+		"1.34.3": false, "1.36.9": false, "1.37.0": true, "v1.37.0-eks-1a2b3c4": true, "1.38.1+k3s1": true,
+	} {
+		text, err := render("--kube-version", version, "--set=observers=1")
+		require.NoError(t, err, text)
+		want := &apps.RollingUpdateStatefulSetStrategy{Partition: new(int32(0))}
+		if owned {
+			want.MaxUnavailable = new(intstr.FromInt32(1))
+		}
+		for _, set := range checkManifests(t, text).sets {
+			require.Equal(t, want, set.Spec.UpdateStrategy.RollingUpdate, version)
+		}
+	}
+}
+
+// The chart cannot own a default that an earlier chart, or an earlier Kubernetes, has left.
+func TestRescueAdviceNamesClientSideApply(t *testing.T) {
+	t.Parallel()
+	for _, file := range []string{"values.yaml", "templates/_checks.tpl"} {
+		text, err := os.ReadFile(chart + "/" + file)
+		require.NoError(t, err)
+		require.Regexp(t, `(?s)OnDelete.{0,250}--server-side=false`, string(text), file)
 	}
 }
 

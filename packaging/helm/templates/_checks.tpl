@@ -109,7 +109,7 @@ cluster (helm template), and helm rollback renders nothing.
       {{- if $up }}{{ $ready = add1 $ready }}{{ $overtaken = $down }}{{ else }}{{ $down = $name }}{{ end }}
     {{- end }}
     {{- if and $overtaken (gt (mul 2 $ready) $voters) (ne $v.updateStrategy "OnDelete") }}
-      {{- fail (printf "%s is not ready, and a rollout would stop a second voter: wait for it; or, if this upgrade repairs it, add --set updateStrategy=OnDelete, delete that pod, and upgrade with updateStrategy=RollingUpdate once it is ready" $overtaken) }}
+      {{- fail (printf "%s is not ready, and a rollout would stop a second voter: wait for it; or, if this upgrade repairs it, add --set updateStrategy=OnDelete (and --server-side=false if Helm 4 reports that rollingUpdate is invalid), delete that pod, and upgrade with updateStrategy=RollingUpdate once it is ready" $overtaken) }}
     {{- end }}
   {{- end }}
 {{- end }}
