@@ -46,6 +46,27 @@ func TestDirectoryNotWritable(t *testing.T) {
 	}
 }
 
+func TestDirectoryErrorsHaveTheirOwnRemedy(t *testing.T) {
+	for _, kind := range []vfs.OpKind{vfs.OpLock, vfs.OpMkdir} {
+		for cause, remedy := range map[error]string{
+			syscall.EROFS: "mount it read-write", syscall.ENOSPC: "free some", syscall.EDQUOT: "free some",
+			syscall.ENOTDIR: "correct the path", syscall.EIO: "check the disk", syscall.EMFILE: "",
+		} {
+			opts := options()
+			opts.FS = vfs.NewFault(vfs.NewMem(), func(op vfs.Op) vfs.Effect {
+				if op.Kind == kind {
+					return vfs.Effect{Err: cause}
+				}
+				return vfs.Effect{}
+			})
+			_, _, err := log.Open(opts)
+			require.ErrorIs(t, err, cause)
+			require.ErrorContains(t, err, remedy)
+			require.NotContains(t, err.Error(), "writable")
+		}
+	}
+}
+
 func touch(t *testing.T, disk vfs.FS, name string) {
 	f, err := disk.Create(name)
 	require.NoError(t, err)

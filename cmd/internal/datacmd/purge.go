@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 	"slices"
 
@@ -13,6 +14,7 @@ import (
 	"quoll/internal/data/layout"
 	"quoll/internal/data/source"
 	"quoll/internal/data/startup"
+	"quoll/internal/remedy"
 	"quoll/internal/server/storage"
 	"quoll/log"
 	"quoll/log/vfs"
@@ -55,7 +57,7 @@ func (p *purgeCmd) Run(c *cli.Console) error {
 	}
 	old, err := obsolete(at.Place, p.Keep)
 	if err != nil {
-		return fmt.Errorf("nothing was removed: %w; run quoll fsck %s", err, datadir.Quoted(p.Dir))
+		return fmt.Errorf("nothing was removed: %w", p.advise(err))
 	}
 	for _, name := range old { // each removal is durable before the next, so a crash leaves no gap
 		err = c.Printf("Removing file: %s\n", name)
@@ -68,6 +70,20 @@ func (p *purgeCmd) Run(c *cli.Console) error {
 		}
 	}
 	return nil
+}
+
+// advise adds a remedy to an error from reading the data. fsck cannot help with files that are
+// inaccessible, and the error for misplaced ones has its own advice.
+func (p *purgeCmd) advise(err error) error {
+	corruption, corrupt := errors.AsType[*log.CorruptError](err)
+	_, inaccessible := errors.AsType[*fs.PathError](err)
+	switch {
+	case corrupt && !corruption.Damaged():
+		return err
+	case inaccessible && !corrupt:
+		return remedy.Add(err, "run this command as the server's user")
+	}
+	return fmt.Errorf("%w; run quoll fsck %s", err, datadir.Quoted(p.Dir))
 }
 
 // request leaves the purge to a running server.

@@ -18,6 +18,7 @@ import (
 	"quoll/internal/data/startup"
 	"quoll/internal/dns"
 	"quoll/internal/platform"
+	"quoll/internal/remedy"
 	"quoll/internal/server/auth"
 	"quoll/internal/server/members"
 	"quoll/log"
@@ -94,7 +95,8 @@ func usableDir(key, dir string) error {
 	}
 	segments, err := log.Segments(vfs.OS(), dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return &config.Error{Key: key, Text: fmt.Sprintf("%v: give the directory to the server's user", errors.Unwrap(err))}
+		err = remedy.Add(errors.Unwrap(err), "give the directory to the server's user")
+		return &config.Error{Key: key, Text: err.Error()}
 	}
 	snapshots, _ := log.SnapshotFiles(vfs.OS(), dir) // it lists the same directory
 
@@ -155,8 +157,9 @@ func writableAuditFile(file string, logger *slog.Logger) error {
 
 func writable(key, name string) error {
 	if err := platform.CheckWritable(name); err != nil {
-		text := fmt.Sprintf("cannot write to %s (%v): correct the path, or give it to the server's user", name, err)
-		return &config.Error{Key: key, Text: text}
+		err = fmt.Errorf("cannot write to %s (%w)", name, err)
+		err = remedy.Add(err, "correct the path, or give it to the server's user")
+		return &config.Error{Key: key, Text: err.Error()}
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ func (d *devCmd) Run(c *cli.Console) (err error) {
 		var remove func()
 		dir, remove, err = cli.Temporary()
 		if err != nil {
-			return err
+			return fmt.Errorf("cannot set up a temporary directory (--dir names another): %w", err)
 		}
 		defer remove()
 	}

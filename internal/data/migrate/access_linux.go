@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"quoll/internal/core/datafiles"
+	"quoll/internal/remedy"
 	"quoll/log"
 )
 
@@ -35,7 +36,7 @@ func (h *Host) CheckAccess(u *user.User) error {
 			return cmp.Or(access(at, unix.R_OK|unix.W_OK|unix.X_OK), access(path.Join(dir, log.LockName), unix.R_OK|unix.W_OK),
 				access(path.Join(dir, datafiles.MyID), unix.R_OK))
 		}); err != nil {
-			return fmt.Errorf("%s cannot use %s: %w; correct the owner or the permissions", who, dir, err)
+			return fmt.Errorf("%s cannot use %s: %w", who, dir, remedy.Add(err, "correct the owner or the permissions"))
 		}
 	}
 	return nil

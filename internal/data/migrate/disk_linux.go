@@ -7,6 +7,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"quoll/internal/remedy"
 )
 
 func exchange(a, b string) error {
@@ -23,7 +25,8 @@ func exchange(a, b string) error {
 // canExchange checks what it can without changing anything.
 func canExchange(dir, name string) error {
 	if err := unix.Access(dir, unix.W_OK); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("cannot seal ZooKeeper in %s: %w; run this command as a user who may write there", dir, err)
+		err = remedy.Add(err, "run this command as a user who may write there")
+		return fmt.Errorf("cannot seal ZooKeeper in %s: %w", dir, err)
 	}
 	var st unix.Statx_t
 	if unix.Statx(unix.AT_FDCWD, name, unix.AT_SYMLINK_NOFOLLOW, 0, &st) == nil && st.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0 {

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path"
 
+	"quoll/internal/remedy"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/membership"
@@ -32,7 +33,8 @@ func list(o log.Options) (listing, error) {
 	for _, dir := range directories(o) {
 		names, err := o.FS.List(dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("directory %s: %w; make it readable and writable for this user", dir, err)
+			err = remedy.Add(err, "make it readable and writable for this user")
+			return nil, fmt.Errorf("directory %s: %w", dir, err)
 		}
 		for _, name := range names {
 			found[name] = path.Join(dir, name)
@@ -83,7 +85,7 @@ func Lock(o log.Options) (unlock func(), err error) {
 			return nil, fmt.Errorf("directory %s: %w; stop the other server or give this one its own directory", dir, err)
 		case !errors.Is(err, fs.ErrNotExist):
 			unlock()
-			return nil, fmt.Errorf("directory %s: %w; make it writable for this user", dir, err)
+			return nil, remedy.Add(fmt.Errorf("directory %s: %w", dir, err), "make it writable for this user")
 		}
 	}
 	return unlock, nil

@@ -3,6 +3,7 @@ package startup
 import (
 	"context"
 	"path"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -161,6 +162,28 @@ func TestRunningServerIsLeftAlone(t *testing.T) {
 	require.ErrorIs(t, err, vfs.ErrLocked)
 	_, err = Install(t.Context(), o.Log, Seed{Token: lineage.Token(), Position: 1}, running.Tree.Content(), true)
 	require.ErrorIs(t, err, vfs.ErrLocked)
+}
+
+func TestDirectoryErrorsHaveTheirOwnRemedy(t *testing.T) {
+	for _, kind := range []vfs.OpKind{vfs.OpLock, vfs.OpList} {
+		for cause, remedy := range map[error]string{
+			syscall.EACCES: "writable for this user$", syscall.EIO: "check the disk[^;]*$",
+			syscall.ENOTDIR: "correct the path$",
+		} {
+			o := options(vfs.NewFault(diskOf(t, three), func(op vfs.Op) vfs.Effect {
+				if op.Kind == kind {
+					return vfs.Effect{Err: cause}
+				}
+				return vfs.Effect{}
+			}))
+			_, err := list(withDefaults(o.Log))
+			if kind == vfs.OpLock {
+				_, err = Lock(o.Log)
+			}
+			require.ErrorIs(t, err, cause)
+			require.Regexp(t, remedy, err.Error())
+		}
+	}
 }
 
 // After a crash at any point of Install, a server starts with all of the old data or with the seed.
