@@ -76,7 +76,8 @@ func (b *backupCmd) ask(ctx context.Context, server string, credentials *secure.
 	}
 	t, err := datadir.Receive(ctx, timed, digest)
 	if errors.Is(err, io.EOF) {
-		err = fmt.Errorf("the server closed the connection: is it a Quoll server? (%w)", err)
+		err = fmt.Errorf("the server closed the connection (%w): it is not a Quoll server, "+
+			"has too many connections from this host, or expects TLS on this port (--tls-ca)", err)
 	}
 	return t, err
 }
