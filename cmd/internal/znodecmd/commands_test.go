@@ -25,7 +25,9 @@ func TestCommands(t *testing.T) {
 		{args: "ls", want: clitest.Result{Out: "zookeeper\n"}},
 		{args: "create /a hello", want: clitest.Result{Out: "/a\n"}},
 		{args: "create /a", want: clitest.Result{Code: 1, Err: "quoll: create /a: znode already exists\n"}},
-		{args: "create /x/y", want: clitest.Result{Code: 1, Err: "quoll: create /x/y: parent znode /x does not exist\n"}},
+		{args: "create /x/y", want: clitest.Result{
+			Code: 1, Err: "quoll: create /x/y: parent znode /x does not exist; use -p to create missing ancestors\n",
+		}},
 		{args: "create -s /a/q-", want: clitest.Result{Out: "/a/q-0000000007\n"}},
 		{args: "create -s /a/", want: clitest.Result{Out: "/a/0000000007\n"}},
 		{args: "create -c /a/c", want: clitest.Result{Out: "/a/c\n"}},

@@ -1,6 +1,7 @@
 package znodecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -139,7 +140,7 @@ func (s *session) runLine(ctx context.Context, line string) error {
 
 	e, ok := findVerb(words[0])
 	if !ok {
-		return cli.WithCode("Usage", fmt.Errorf("unknown command %q; help lists the commands", words[0]))
+		return cli.WithCode("Usage", unknownVerb(words[0]))
 	}
 	if len(words) == 2 && (words[1] == "--help" || words[1] == "-h") {
 		return (&helpCmd{Verb: e.Name}).run(ctx, s)
@@ -157,6 +158,11 @@ func (s *session) runLine(ctx context.Context, line string) error {
 		return cli.ExplainAs("interrupted; a write may still take effect", err)
 	}
 	return s.Explain(&s.target, err)
+}
+
+// unknownVerb returns the error for a name that findVerb does not know.
+func unknownVerb(name string) error {
+	return cmp.Or(cli.Misnamed(name), fmt.Errorf("unknown command %q; help lists the commands", name))
 }
 
 // addAuthCmd adds credentials.
@@ -288,7 +294,7 @@ func (cmd *helpCmd) run(_ context.Context, s *session) error {
 	}
 	e, ok := findVerb(cmd.Verb)
 	if !ok {
-		return fmt.Errorf("unknown command %q; help lists the commands", cmd.Verb)
+		return unknownVerb(cmd.Verb)
 	}
 	_, parser := e.parser(&cli.OutputFlags{}, kong.Writers(s.Out, s.Err))
 	traced, err := kong.Trace(parser, nil)
