@@ -6,10 +6,21 @@ import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { checkLayout, newPage, quoll, start } from './harness.js'
 
+/** @import { Film, Lesson, Violation } from '../lab/page/types.js' */
+
 const root = fileURLToPath(new URL('..', import.meta.url))
 const site = root + 'build/lab/'
 const lessons = readFileSync(site + 'lessons/index.txt', 'utf8').split('\n').filter(line => line && line[0] !== '#')
 const markup = '<img/src/onerror=alert(1)>'
+/** The steps whose point is that nothing happens. Every other step must make a check come true. */
+const uneventful = ['discovery step 2']
+
+/**
+ * Splits each step of a lesson in two, so that its checks are evaluated before its `do` lines.
+ * @param {string} source
+ */
+const checkFirst = source => source.replace(/^---\n(?:(?!---).*\n)*/gm, step =>
+  `${step.replace(/^do:.*\n/gm, '')}---\nsay: -\n${step.match(/^do:.*\n/gm)?.join('') ?? ''}`)
 
 test('the lab is under 6 MB', () => {
   const files = readdirSync(site, { recursive: true, encoding: 'utf8' })
@@ -67,8 +78,8 @@ test('the lab', async t => {
   })
 
   for (const [i, name] of lessons.entries()) {
+    const source = readFileSync(`${site}lessons/${name}.lesson`, 'utf8')
     await t.test('lesson ' + name, async () => {
-      const source = readFileSync(`${site}lessons/${name}.lesson`, 'utf8')
       const { lesson, film } = await inBrowser(source)
       const language = i % 2 ? 'ko' : 'en'
       await visit(`lesson=${name}&lang=${language}`)
@@ -97,6 +108,24 @@ test('the lab', async t => {
       assert.equal(broken.some(line => line.startsWith('C-')), name.startsWith('break-'))
       if (!name.startsWith('break-')) assert.deepEqual(film, native(source))
     })
+
+    await t.test(`lesson ${name} shows what it checks`, async () => {
+      /** @type {{lesson: Lesson, film: Film}} */
+      const { lesson, film } = await inBrowser(checkFirst(source))
+      /** @type {Violation[]} */
+      const watched = []
+      for (let n = 0; n < lesson.steps.length; n += 2) {
+        const [{ checks, failed }, { from, to }] = lesson.steps.slice(n, n + 2)
+        const step = `step ${n / 2 + 1}`
+        assert.equal(!failed, uneventful.includes(`${name} ${step}`), `${step}: do all checks hold before it runs?`)
+        const violations = film.violations?.filter(v => from < v.frame && v.frame <= to) ?? []
+        const claimed = checks?.filter(check => check.startsWith('violated')) ?? []
+        const seen = violations.map(v => 'violated ' + v.check)
+        assert.deepEqual(claimed, seen, `${step} claims [${claimed}], but the student watches [${seen}] happen`)
+        watched.push(...violations)
+      }
+      assert.deepEqual(film.violations ?? [], watched, 'a violation happens in a setup')
+    })
   }
 
   await t.test('the lesson on a real bug ends with the command that finds it', async () => {
@@ -121,6 +150,21 @@ test('the lab', async t => {
     await visit('run=' + encodeURIComponent('ensemble checks=-I-ACK\nstart all\nrun 100ms'))
     await finish()
     assert.equal(await page.locator('#invariants .unchecked').count(), 1)
+  })
+
+  await t.test('free play opens without a violation, whichever rules are off', async t => {
+    t.after(() => page.reload().then(idle)) // clears the switches
+    await press('Free play')
+    const switches = await page.locator('#switches input').all()
+    for (const box of switches) await box.check()
+    await press('Start')
+    assert.equal((await script()).match(/^disable /gm)?.length, switches.length)
+    await finish()
+    assert.equal(await page.locator('#invariants .broken').count(), 0)
+    await select('c1')
+    await press('Write')
+    await finish()
+    assert.equal(await page.locator('#invariants .broken').count(), 1)
   })
 
   await t.test('free play: every action, the URL and the saved file', async () => {
