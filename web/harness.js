@@ -53,6 +53,7 @@ export async function newPage(t) {
   const browser = await chromium.launch({
     executablePath: execFileSync('sh', ['-c', 'command -v "$0"', process.env.CHROMIUM || 'chromium'], { encoding: 'utf8' }).trim(),
     args: ['--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update', '--disable-sync'],
+    ignoreDefaultArgs: ['--hide-scrollbars'], // they take room from a user's text
   })
   /** @type {string[]} */
   const errors = []

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { checkLayout, newPage, quoll, start } from './harness.js'
 
-/** @import { Film, Lesson, Violation } from '../lab/page/types.js' */
+/** @import { Film, Lesson, Step, Violation } from '../lab/page/types.js' */
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 const site = root + 'build/lab/'
@@ -21,6 +21,43 @@ const uneventful = ['discovery step 2']
  */
 const checkFirst = source => source.replace(/^---\n(?:(?!---).*\n)*/gm, step =>
   `${step.replace(/^do:.*\n/gm, '')}---\nsay: -\n${step.match(/^do:.*\n/gm)?.join('') ?? ''}`)
+
+/**
+ * Runs in the page. It goes through the open lesson in both languages, answers each question
+ * wrongly, and returns what the student would have to scroll to. Only the text that has been read
+ * may leave the window, and in full screen not even that.
+ * @param {Step[]} steps
+ */
+function hiddenTexts(steps) {
+  const click = (/** @type {string} */ selector) => document.querySelector(selector)?.dispatchEvent(new Event('click'))
+  /** @type {string[]} */
+  const hidden = []
+  /** @type {(where: string, selector: string) => void} */
+  const look = (where, selector) => {
+    for (const element of document.querySelectorAll(selector)) {
+      const box = element.getBoundingClientRect()
+      const panel = (element.closest('.prose, .card') ?? document.body).getBoundingClientRect()
+      const cut = Math.round(Math.max(panel.top - box.top, box.bottom - panel.bottom))
+      if (cut > 0) hidden.push(`${where}: ${cut} pixels of "${element.textContent?.slice(0, 30)}"`)
+    }
+  }
+  for (const _ of ['en', 'ko']) {
+    while (click('[data-key=previous]'));
+    for (const [n, { choices }] of steps.entries()) {
+      if (n > 0) click('[data-key=onward]')
+      look(`step ${n + 1}`, '.prose > *')
+      click(`[data-key=${choices ? 'choice' + choices.findIndex(choice => !choice.right) : 'onward'}]`)
+      click('[data-key=onward]') // skips to the explanation
+      look(`step ${n + 1}`, '.then, #invariants .broken')
+      document.body.style.height = '768px' // much faster than resizing the window
+      look(`step ${n + 1} in full screen`, '.prose > *')
+      document.body.style.height = ''
+    }
+    click('#language')
+  }
+  if (document.documentElement.scrollHeight > innerHeight) hidden.push('the bottom of the page')
+  return hidden
+}
 
 test('the lab is under 6 MB', () => {
   const files = readdirSync(site, { recursive: true, encoding: 'utf8' })
@@ -79,8 +116,8 @@ test('the lab', async t => {
 
   for (const [i, name] of lessons.entries()) {
     const source = readFileSync(`${site}lessons/${name}.lesson`, 'utf8')
+    const { lesson, film } = await inBrowser(source)
     await t.test('lesson ' + name, async () => {
-      const { lesson, film } = await inBrowser(source)
       const language = i % 2 ? 'ko' : 'en'
       await visit(`lesson=${name}&lang=${language}`)
       assert.equal(await text('h1'), lesson.title[language])
@@ -107,6 +144,11 @@ test('the lab', async t => {
       const broken = await page.locator('#invariants .broken small').allInnerTexts()
       assert.equal(broken.some(line => line.startsWith('C-')), name.startsWith('break-'))
       if (!name.startsWith('break-')) assert.deepEqual(film, native(source))
+    })
+
+    await t.test(`lesson ${name} fits a screen of 1366 by 768`, async () => {
+      await page.setViewportSize({ width: 1366, height: 657 }) // what the browser's own bars leave
+      assert.deepEqual(await page.evaluate(hiddenTexts, lesson.steps), [])
     })
 
     await t.test(`lesson ${name} shows what it checks`, async () => {

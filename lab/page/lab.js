@@ -262,7 +262,8 @@ for (const rule of switches) {
 
 $('start').onclick = () => {
   const chosen = (/** @type {string} */ id) => [...$(id).querySelectorAll('input')].filter(input => input.checked).map(input => input.value)
-  const script = [`ensemble voters=${chosen('sizes')}`, 'start all', 'run 100ms', 'client c1 at A', 'client c2 at B', 'run 1ms']
+  const script = [`ensemble voters=${chosen('sizes')}`, 'start all', 'run 100ms']
+  script.push('client c1 at A', 'client c2 at B', 'run 1ms')
   // The rules go off last, or the start of the ensemble would already violate an invariant.
   script.push(...chosen('switches').map(rule => 'disable ' + rule))
   origin = ''
