@@ -50,6 +50,7 @@ func writeState(name string, mode int, data map[string]any, beforeFlush func()) 
 //   - in-place rewrites its only file.
 //   - compacts-badly deletes its journal at startup, before the compacted one has its name.
 //   - compacts-late does the same in the background, a second after its first write.
+//   - compacts-again does it at startup from its second restart on.
 func serveStore(storage string) {
 	data := map[string]any{}
 	text, _ := os.ReadFile("state")
@@ -65,6 +66,9 @@ func serveStore(storage string) {
 		install()
 	}
 	if storage == "compacts-badly" && len(data) > 0 {
+		compact()
+	}
+	if storage == "compacts-again" && len(data) > 0 && os.Mkdir("restarted", 0o700) != nil {
 		compact()
 	}
 	compactLater := sync.OnceFunc(func() { time.AfterFunc(time.Second, compact) })
@@ -220,9 +224,10 @@ func TestAllCrashPoints(t *testing.T) {
 	type bug struct{ fault, crash string }
 	each(t, map[string]bug{
 		"compacts-badly": {"crash-start", `delete state \(kill of a starting server\)`},
+		"compacts-again": {"crash-start", `delete state \(kill of a starting server\)`},
 		"compacts-late":  {"crash-start", `delete state \(kill of a starting server\)`},
-		// On rare occasions, the kill that precedes the counted start hits the same gap.
-		"in-place": {"all-crash-points", `open state \(kill of a|^\[\{[^}]*killed, and took[^}]*\}\]$`},
+		// On rare occasions, the kill that precedes a counted start hits the same gap.
+		"in-place": {"all-crash-points", `open state \(kill of a|killed, and took[^}]*\}\]$`},
 	}, func(t *testing.T, storage string, want bug) {
 		res := traceStore(t, storage, want.fault)
 		require.Equal(t, verdict.Invalid, res.Verdict, "%s\n%+v", res.Reason, res.Faults)

@@ -79,7 +79,8 @@ var crashKinds = []*crashKind{
 	{
 		name: crashes.Start, what: "a server crashes after each step of its start", needs: needsTracedStart,
 		victim: "a starting server", opens: true,
-		counters: []counter{{"count-start", (*attack).countStart}},
+		// The second count replaces the first, since a start may delete what the previous one has left.
+		counters: []counter{{"count-start", (*attack).countStart}, {"count-restart", (*attack).countStart}},
 		rounds:   (*census).stepRounds, play: (*attack).crashInStart,
 	},
 	{

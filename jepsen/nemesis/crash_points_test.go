@@ -48,7 +48,8 @@ func TestEveryKindIsPlanned(t *testing.T) {
 	for _, r := range countingRounds(crashKinds) {
 		counters = append(counters, r.fault())
 	}
-	require.Equal(t, strings.Fields("count-load count-recovery count-deposed count-start count-behind"), counters)
+	require.Equal(t,
+		strings.Fields("count-load count-recovery count-deposed count-start count-restart count-behind"), counters)
 }
 
 func TestPlan(t *testing.T) {
