@@ -72,7 +72,8 @@ func failingStep(faults []nemesis.Fault, journal *crashes.Journal, violation tim
 	}
 	for i := len(faults) - 1; i >= 0; i-- {
 		f := &faults[i]
-		if f.From.After(violation) {
+		foundEarlier := journal.Attempt(i - 1).Violated // although a later read is shown as the evidence
+		if f.From.After(violation) || foundEarlier {
 			continue
 		}
 		if f.Round == 0 {

@@ -62,6 +62,10 @@ func TestCommandRepeatsTheFailingStep(t *testing.T) {
 		require.Equal(t, want, stepsToRepeat(res, journal).String(), "a violation at %d s", second)
 	}
 
+	journal.Record(3, crashes.Attempt{Step: "rename (a)", Violated: true})
+	res.Violations = []check.Violation{{At: history.Moment{At: 45e6}}}
+	require.Equal(t, last, stepsToRepeat(res, journal).String(), "it was found before the final restart")
+
 	res.Violations = nil
 	journal.Record(3, crashes.Attempt{Step: "rename (a)", Stuck: true})
 	res.Options.Steps = stepsToRepeat(res, journal)

@@ -23,6 +23,8 @@ type Attempt struct {
 	Step  string // as in Round; the name of a counting round; "" for any other fault
 	Hit   bool   // the round was played to its end, as it was meant to be
 	Stuck bool   // the victim restarted, but its majority committed no writes
+
+	Violated bool // the check that followed it found a violation
 }
 
 // Journal records the plan of one run and the attempts at its rounds. The nemesis writes it, and
@@ -58,11 +60,12 @@ func (j *Journal) Select(pattern *regexp.Regexp) {
 	j.pattern = pattern
 }
 
-// Selects reports whether the run is to try a step.
+// Selects reports whether the run is to try a step. A name selects its own step, although its
+// wildcards mean something else in a pattern.
 func (j *Journal) Selects(step string) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.pattern == nil || j.pattern.MatchString(step)
+	return j.pattern == nil || j.pattern.MatchString(step) || j.pattern.String() == step
 }
 
 // SetPlan records the plan, which the caller must not change afterwards.
@@ -126,6 +129,9 @@ type NoMatchError struct{ Steps []string }
 
 // Error implements error.
 func (e *NoMatchError) Error() string {
-	return "--steps matches none of the steps that were counted; choose among these:\n  " +
-		strings.Join(e.Steps, "\n  ")
+	list := "\n  " + strings.Join(e.Steps, "\n  ")
+	if strings.Contains(list, "\n  kill ") && !strings.Contains(list, "\n  power loss ") {
+		list += "\nthe steps of a power loss need root and loop devices"
+	}
+	return "--steps matches none of the steps that were counted; choose among these:" + list
 }
