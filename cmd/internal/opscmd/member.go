@@ -204,7 +204,7 @@ func (cmd *memberCmd) Run(c *cli.Console) error {
 
 // show prints the members with the mode that each one reports, and any change that is waiting.
 func (cmd *memberCmd) show(c *cli.Console, all *members) error {
-	statuses, err := askAll(c, all.list, func(m member) serverStatus { return cmd.status(c, &m) })
+	statuses, err := cmd.settledStatuses(c, all)
 	if err != nil {
 		return err
 	}
@@ -243,6 +243,25 @@ func (cmd *memberCmd) show(c *cli.Console, all *members) error {
 		fmt.Fprintf(w, "\n%v\n", &held[i])
 	}
 	return w.Flush()
+}
+
+// settleTime is how long the members get to report the outcome of a change.
+const settleTime = 3 * time.Second
+
+// settledStatuses returns the members' replies to srvr. Right after a change they may be electing a
+// leader, or report the lists that they had before, so it then waits for that to pass.
+func (cmd *memberCmd) settledStatuses(c *cli.Console, all *members) ([]serverStatus, error) {
+	for deadline := time.Now().Add(settleTime); ; {
+		statuses, err := askAll(c, all.list, func(m member) serverStatus { return cmd.status(c, &m) })
+		unsettled := slices.ContainsFunc(statuses, func(s serverStatus) bool { return s.idle || s.PendingChange != "" })
+		if err != nil || !unsettled || cmd.Action == "list" || time.Now().After(deadline) {
+			return statuses, err
+		}
+		select {
+		case <-c.Ctx.Done():
+		case <-time.After(200 * time.Millisecond): // polling interval
+		}
+	}
 }
 
 // heldBack returns the preferred leaders that are held back, and marks them in all. statuses are the
