@@ -175,3 +175,65 @@ func TestDoctorFindsAWrongLineAfterAnEdit(t *testing.T) {
 		require.Contains(t, said, "server 2 cannot connect to the election port of server 4")
 	})
 }
+
+// The table that ends a successful change must not show the election that the change has caused.
+func TestMemberShowsTheSettledEnsemble(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/operate/MEMBERSHIP.md")
+	require.NoError(t, err)
+	lines := commandBlocks(t, string(page))["Move a server to a new host"]
+	add := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "quoll member add") })
+
+	for _, leader := range []string{"1", "2", "3"} {
+		inLab(t, func(l *lab) {
+			s := &site{lab: l}
+			reconfigurable(s)
+			s.follow([]string{"# On zoo1", "quoll member lead " + leader + " --auth digest:super:PASSWORD"})
+			s.follow(lines[:add-1])
+			time.Sleep(time.Second)
+
+			said, ok := s.named("zoo1")[0].quoll(strings.Fields(lines[add])[1:]...)
+			require.True(t, ok, said)
+			require.NotRegexp(t, "does not serve|is waiting", said, "with leader %s", leader)
+		})
+	}
+}
+
+// One server's list becomes the membership, so its typo outlives the correction of its file.
+func TestRemedyForAWrongLineInTheMembership(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/operate/MEMBERSHIP.md")
+	require.NoError(t, err)
+	lines := commandBlocks(t, string(page))["Add servers"]
+	edit, commands := lines[:6], lines[6:len(lines)-1]
+	commands[slices.Index(commands, "systemctl restart quoll")] += " --no-block" // the typo can keep a server out
+	restartAll := []string{"# On zoo1 to zoo5", "systemctl restart quoll", "# On zoo1", "sleep 10"}
+
+	published := 0
+	for _, name := range []string{"zoo1", "zoo2", "zoo3", "zoo4"} {
+		inLab(t, func(l *lab) {
+			s := &site{lab: l}
+			threeRunning(s)
+			s.follow(edit)
+			careless := s.named(name)[0]
+			careless.write(zooCfg, strings.Replace(careless.read(zooCfg), "=zoo5:", "=zoo55:", 1))
+			s.follow(commands)
+			s.follow(slices.Concat(edit, restartAll))
+			hasTypo := func() bool {
+				v, failure := careless.view()
+				require.NoError(t, failure)
+				return strings.Contains(v.config, "zoo55")
+			}
+			if !hasTypo() {
+				return
+			}
+			published++
+			said, _ := careless.quoll("doctor", "zoo1:2181,zoo2:2181,zoo3:2181,zoo4:2181,zoo5:2181")
+			require.Contains(t, said, "Correct a line in the membership")
+
+			s.follow(slices.Concat(edit, []string{"server.9=zoo1:2889:3889:observer"}, restartAll))
+			s.follow(slices.Concat(edit, restartAll))
+			require.False(t, hasTypo())
+			s.follow([]string{"# On zoo1", "quoll doctor zoo1:2181"})
+		})
+	}
+	require.NotZero(t, published)
+}

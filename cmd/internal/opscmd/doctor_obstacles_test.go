@@ -85,6 +85,7 @@ func TestToolsNameTheConnectionLimit(t *testing.T) {
 		r := clitest.Invoke(t, "", append(command, "--timeout=30s", "--server", server)...)
 		require.Equal(t, cli.ExitFailure, r.Code, command)
 		require.Contains(t, r.Out+r.Err, "maxClientCnxns", command)
+		require.NotContains(t, r.Err, "0 of 1 servers are serving", command)
 	}
 	require.NoError(t, user.Close(t.Context()))
 }

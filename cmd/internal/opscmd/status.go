@@ -31,6 +31,8 @@ type serverStatus struct {
 	err       error                 // nil: the server serves clients
 	idle      bool                  // it responds, but does not serve
 	diagnosis *fourletter.Diagnosis // only for the status command; may be nil
+
+	unexamined bool // err does not show that it is down
 }
 
 // release returns the server's release of Quoll, or "" if it does not name one.
@@ -64,7 +66,7 @@ func (s *statusCmd) Run(c *cli.Console) error {
 	}
 	for i := range all {
 		all[i].diagnosis = diagnoses[i]
-		if cli.LookupFailure(all[i].err) != "" {
+		if all[i].unexamined {
 			t.unknown++
 		}
 	}
@@ -96,7 +98,8 @@ func (s *statusCmd) Run(c *cli.Console) error {
 func (s *severalServers) status(c *cli.Console, server string) serverStatus {
 	response, err := s.ask(c, server, "srvr")
 	if err != nil {
-		return serverStatus{err: cli.ExplainAs(withFailure(doctor.Server{}, err, s.Timeout).Why, err)}
+		failed := withFailure(doctor.Server{}, err, s.Timeout)
+		return serverStatus{err: cli.ExplainAs(failed.Why, err), unexamined: failed.Obstacle != doctor.NoObstacle}
 	}
 	status := serverStatus{Srvr: fourletter.ReadSrvr(response), idle: fourletter.Idle(response)}
 	if status.Mode == "" {

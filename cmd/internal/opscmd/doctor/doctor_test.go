@@ -109,9 +109,10 @@ var problems = []struct {
 		cut(s, "closed", 2, 3)
 		view(s, 1, 3).Copies, view(s, 2, 3).Copies = &[2]string{"a", "b"}, &[2]string{"a", "b"}
 	}, []string{"s1: server 3 runs on two hosts: it connects to this server both from a and from b"}},
-	{"the same without conf", DuplicateID, func(s []Server) {
+	{"the same without conf, and one copy does not serve", DuplicateID, func(s []Server) {
 		copy(s, connected(3, 0))
 		view(s, 2, 3).Copies = new([2]string)
+		s[2].State = Idle // it may be the old host, which must not be helped to join
 	}, []string{`s2: server 3 runs on two hosts: search this server's log for "two hosts" to see which`}},
 	{"the followers are cut off from each other", ElectionWouldFail, func(s []Server) {
 		copy(s, connected(3, 0))

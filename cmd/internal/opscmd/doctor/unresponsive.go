@@ -25,7 +25,8 @@ var obstacles = map[Obstacle]struct{ meaning, remedy string }{
 	ConnectionClosed: {
 		"It may be serving other clients. This machine's address, or that of a proxy, may have reached " +
 			"maxClientCnxns, or doctor and the port may disagree about TLS. Behind a proxy, it may also be down.",
-		`search its log for "client sent away", or run doctor on its host, with --config zoo.cfg.`,
+		`search its log for "client sent away" (ZooKeeper: "Too many connections"), or run doctor on its host, ` +
+			"with --config zoo.cfg.",
 	},
 	HandshakeFailed: {
 		"Something is running there, and may be serving other clients.",
@@ -53,6 +54,8 @@ func stateOfOthers(servers []Server) string {
 		return "The state of some other servers is unknown."
 	case len(serving) > 0 && (len(servers) < n || weighted):
 		return "Other servers are serving clients, but their quorum may not survive another failure."
+	case len(serving) > 0 && votes <= n/2:
+		return "A server is serving clients, which takes a quorum, so some may only be out of this machine's reach."
 	case len(serving) > 0:
 		return "The other servers are serving clients, but one more failure would lose the quorum."
 	case len(servers) == 1:
@@ -69,19 +72,21 @@ func unreachable(s *Server, servers []Server, meaning string) Finding {
 	if o, ok := obstacles[s.Obstacle]; ok {
 		return Finding{ServerUnreachable, s.Name, "was not examined: " + s.Why, o.meaning, o.remedy}
 	}
-	if slices.ContainsFunc(servers, hasAllFollowers) {
-		meaning += " But the leader still has all its followers, so this server may only be out of this machine's reach."
-	}
 	return Finding{
-		ServerUnreachable, s.Name, "cannot be reached: " + s.Why, meaning,
+		ServerUnreachable, s.Name, "cannot be reached: " + s.Why, meaning + leadersView(servers),
 		"start it (systemctl start quoll); if it exits, its log says why. " +
 			"If it is running, check clientPort or secureClientPort in its zoo.cfg, and the firewall." + ifMoved(servers),
 	}
 }
 
-func hasAllFollowers(s Server) bool {
-	synced, ok := s.Numbers["synced_followers"]
-	return leads(&s) && ok && synced > 0 && synced == s.Numbers["quorum_size"]-1
+// leadersView qualifies the report of a missing server if the leader misses none.
+func leadersView(servers []Server) string {
+	for _, s := range with(servers, leads) {
+		if synced := s.Numbers["synced_followers"]; synced > 0 && synced == s.Numbers["quorum_size"]-1 {
+			return " But the leader still has all its followers, so this server may only be out of this machine's reach."
+		}
+	}
+	return ""
 }
 
 // silent explains a server that accepts connections but does not respond.
@@ -89,10 +94,11 @@ func silent(s *Server, servers []Server, meaning string) Finding {
 	remedy := "check the machine for memory pressure, disk errors (dmesg) and a stopped process (kill -CONT PID), " +
 		"then restart the server. If its log says that the event loop is stuck, " + whenRestartIsSafe
 	if slices.ContainsFunc(servers, func(other Server) bool { return other.State != Silent }) {
-		meaning += " The process or its machine is stalled."
+		meaning += leadersView(servers) + " If this is its client port, and no proxy holds the connection back, " +
+			"the process or its machine is stalled."
 	} else {
 		meaning = "No server responded, so a proxy that waits to detect the protocol, such as Istio's, may be in " +
-			"front of healthy servers. Without one, the process or its machine is stalled."
+			"front of healthy servers. Without one, the process or its machine is stalled, or this is no client port."
 		remedy = "before any restart, run doctor on the server's own host or in its pod. If it responds there, declare " +
 			"the port as plain TCP in the proxy (appProtocol: tcp in a Kubernetes Service). If not, " + remedy
 	}

@@ -32,6 +32,10 @@ func TestMeaningOfALostServerIsOnlyWhatWasSeen(t *testing.T) {
 		"three of five were asked": {down(ensemble(5), 3, 2)[:3], unknown},
 		"weights":                  {down(weighted, 1, 2), unknown},
 		"a firewall before all":    {down(ensemble(3), 2, 0, 1, 2), "No other server is serving this machine either."},
+		"a firewall before two": {
+			down(ensemble(3), 2, 0, 1),
+			"A server is serving clients, which takes a quorum, so some may only be out of this machine's reach.",
+		},
 		"a firewall before one": {
 			down(ensemble(3), 2, 2),
 			lastSpare + " But the leader still has all its followers, so this server may only be out of this machine's reach.",
@@ -41,13 +45,13 @@ func TestMeaningOfALostServerIsOnlyWhatWasSeen(t *testing.T) {
 	}
 }
 
-func TestProxyIsSuspectedOnlyIfAllServersAreSilent(t *testing.T) {
+func TestProxyIsSuspectedFirstIfAllServersAreSilent(t *testing.T) {
 	servers := ensemble(3)
 	for i := range servers {
 		lost(&servers[i], Silent, "no response")
 		f := unavailable(servers)[0]
 		if i < len(servers)-1 {
-			require.NotContains(t, f.Meaning+f.Remedy, "proxy")
+			require.Regexp(t, "^check the machine", f.Remedy)
 		} else {
 			require.Contains(t, f.Meaning, "proxy")
 			require.Regexp(t, "^before any restart", f.Remedy)
