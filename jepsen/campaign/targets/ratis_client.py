@@ -1,4 +1,4 @@
-"""Translates the harness's requests for the server in the directory ratis: ratis_client.py HOST PORT."""
+"""Translates the harness's requests for the servers in ratis and raftwal: ratis_client.py HOST PORT."""
 import json
 import socket
 import sys
