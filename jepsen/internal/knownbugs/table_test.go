@@ -45,7 +45,7 @@ func TestTable(t *testing.T) {
 func TestChoose(t *testing.T) {
 	rows, err := choose(allRows(), "required,quoll")
 	require.NoError(t, err)
-	require.Len(t, rows, 10)
+	require.Len(t, rows, 11)
 	_, err = choose(allRows(), "quol")
 	require.ErrorContains(t, err, "must be one of zookeeper-3.10.0-deposed, zookeeper-3.10.0-cut")
 }
