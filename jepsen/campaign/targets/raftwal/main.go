@@ -138,10 +138,10 @@ func forward(address, request string) string {
 		return unavailable + err.Error()
 	}
 	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
+	if err = conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return unavailable + err.Error()
 	}
-	if _, err := fmt.Fprintln(conn, forwarded+request); err != nil {
+	if _, err = fmt.Fprintln(conn, forwarded+request); err != nil {
 		return unknown + err.Error()
 	}
 	response, err := readLine(conn)
