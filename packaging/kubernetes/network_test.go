@@ -59,7 +59,8 @@ func TestServiceOptions(t *testing.T) {
 	clients, servers := m.services["quoll"], m.services["quoll-servers"]
 	require.Equal(t, core.ServiceTypeLoadBalancer, clients.Spec.Type)
 	require.Equal(t, []string{"10.0.0.0/8"}, clients.Spec.LoadBalancerSourceRanges)
-	require.Equal(t, []core.ServicePort{{Name: "client-tls", Port: 2281, NodePort: 32281}}, clients.Spec.Ports)
+	port := core.ServicePort{Name: "client-tls", AppProtocol: new("tcp"), Port: 2281, NodePort: 32281}
+	require.Equal(t, []core.ServicePort{port}, clients.Spec.Ports)
 	require.Equal(t, "a", clients.Annotations["note"])
 	require.Equal(t, "a", clients.Labels["team"])
 	require.Empty(t, servers.Spec.Type)
