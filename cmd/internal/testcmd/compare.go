@@ -19,7 +19,7 @@ type compareCmd struct {
 	Etcd      string        `type:"existingfile" placeholder:"FILE" help:"The etcd binary. Without it, etcd's column is empty."`
 	EtcdLoad  string        `type:"existingfile" placeholder:"FILE" help:"The load generator for etcd."`
 	LockLoad  string        `type:"existingdir" placeholder:"DIR" help:"Directory with the load generators for locks. Without it, the lock rows are empty."`
-	Baseline  string        `type:"existingfile" placeholder:"FILE" help:"Another quoll binary to compare this one with, in alternating rounds of the plain read, write and session rows."`
+	Baseline  string        `type:"existingfile" placeholder:"FILE" help:"Another quoll binary to compare this one with, in alternating rounds of the read, write and session rows, also on TLS."`
 	Only      []string      `placeholder:"NAME,..." help:"Rows to measure: ${compare_rows}."`
 	Quick     bool          `help:"Use small sizes and short runs as a smoke test; the results are not meaningful."`
 	Duration  time.Duration `help:"How long to measure each workload. Default: 10s, or 2s with --quick."`

@@ -257,3 +257,13 @@ func TestBaselineNeedsARow(t *testing.T) {
 	_, err := Run(t.Context(), Options{Baseline: "old", Only: []string{"empty"}})
 	require.ErrorContains(t, err, "--baseline applies to none")
 }
+
+// With a baseline, the TLS rows get enough rounds for a confidence interval.
+func TestTLSRounds(t *testing.T) {
+	o := Options{}
+	o.setDefaults()
+	require.Equal(t, 3, o.tlsRounds(false))
+	require.Equal(t, 5, o.tlsRounds(true))
+	o.Baseline = "old"
+	require.Equal(t, 7, o.tlsRounds(false))
+}

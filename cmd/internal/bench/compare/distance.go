@@ -52,19 +52,11 @@ func (c *comparison) distantWrites(row distantRow, repeat int) error {
 	if !c.wants(row.name) {
 		return nil
 	}
-	var systems []table.System
-	running := map[table.System]*ensemble{}
-	for _, e := range c.ensembles {
-		systems, running[e.system] = append(systems, e.system), e
-	}
+	systems, running := c.running()
 	reports, err := alternate(repeat, systems, func(system table.System) (*measure.Report, error) {
 		return c.writeAtFollower(running[system], row.writers)
 	})
-	for _, system := range systems {
-		if all := reports[system]; len(all) > 0 {
-			c.addRun(row.name, system, all...)
-		}
-	}
+	c.addRounds(row.name, systems, reports)
 	c.result.SetRounds(row.name, reports, func(r *measure.Report) float64 { return r.Total.Latency.P50 })
 	if err != nil {
 		return fmt.Errorf("row %s: %w", row.name, err)
@@ -77,18 +69,12 @@ func (c *comparison) writeAtFollower(e *ensemble, writers int) (*measure.Report,
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", e.system, err)
 	}
-	var heals []func() error
-	for i := range e.disks {
-		heals = append(heals, e.disks[i].slow(func() time.Duration { return distantFsync }))
-	}
+	heal := e.slowAll(distantFsync)
 	report, err := c.load(e, load.Options{
 		Servers: e.Servers()[follower : follower+1], Mix: "set=100", Conns: writers, Inflight: 1, Size: 100, Keys: writers,
 		Duration: c.Duration, Warmup: c.Warmup,
 	})
-	for _, heal := range heals {
-		err = errors.Join(err, heal())
-	}
-	return report, err
+	return report, errors.Join(err, heal())
 }
 
 // copyDelayed copies until either side fails, and holds each piece back for delay from its own

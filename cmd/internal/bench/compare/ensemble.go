@@ -151,6 +151,12 @@ func (c *comparison) load(e *ensemble, o load.Options) (*measure.Report, error) 
 	return withServerCPU(e.pids(), func() (*measure.Report, error) { return c.loadNow(e, o) })
 }
 
+// loadAndSettle is like load, for a run that another system's run follows.
+func (c *comparison) loadAndSettle(e *ensemble, o load.Options) (*measure.Report, error) {
+	defer c.awaitSnapshot(e)
+	return c.load(e, o)
+}
+
 // pids returns the process IDs of the servers.
 func (e *ensemble) pids() (all []int) {
 	for i := range e.Size() {

@@ -49,6 +49,20 @@ func (d *disk) slow(delay func() time.Duration) (heal func() error) {
 	}
 }
 
+// slowAll adds delay to every fsync of every server, like disk.slow.
+func (e *ensemble) slowAll(delay time.Duration) (heal func() error) {
+	var heals []func() error
+	for i := range e.disks {
+		heals = append(heals, e.disks[i].slow(func() time.Duration { return delay }))
+	}
+	return func() (err error) {
+		for _, heal := range heals {
+			err = errors.Join(err, heal())
+		}
+		return err
+	}
+}
+
 var errNoFsync = errors.New("the server called no fsync while its disk was slow")
 
 // next returns the delay of an fsync that starts now, and a context that cuts it short.

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"quoll/cmd/internal/bench/table"
 )
 
 const (
@@ -65,4 +67,11 @@ func processorTime(stat string) (total, idle float64) {
 		}
 	}
 	return total, idle
+}
+
+// awaitSnapshot gives Quoll time to start the snapshot that follows a load, so that awaitQuiet sees it.
+func (c *comparison) awaitSnapshot(e *ensemble) {
+	if (e.system == table.Quoll || e.system == table.Baseline) && !c.Quick {
+		_ = pause(c.ctx, snapshotDelay) // the next run reports an interruption
+	}
 }

@@ -34,6 +34,24 @@ func alternate(rounds int, systems []table.System, once func(table.System) (*mea
 	return all, nil
 }
 
+// running returns the systems of the current stage, in their order, and the ensemble of each.
+func (c *comparison) running() (systems []table.System, ensembles map[table.System]*ensemble) {
+	ensembles = map[table.System]*ensemble{}
+	for _, e := range c.ensembles {
+		systems, ensembles[e.system] = append(systems, e.system), e
+	}
+	return systems, ensembles
+}
+
+// addRounds adds the reports from alternate to the result, as one run for each system that has any.
+func (c *comparison) addRounds(row string, systems []table.System, reports map[table.System]table.Rounds) {
+	for _, system := range systems {
+		if all := reports[system]; len(all) > 0 {
+			c.addRun(row, system, all...)
+		}
+	}
+}
+
 // alternateTimes measures a time in ms on all ensembles, in alternating rounds, and fills a row with
 // the medians. A system that fails gets no figure, and is left out of the remaining rounds.
 func (c *comparison) alternateTimes(row string, rounds int, once func(*ensemble) (ms float64, err error)) (err error) {

@@ -87,6 +87,12 @@ var rows = slices.Concat(
 		{Name: "herd-data", What: "1,000 clients reread 900 KB, server CPU", Unit: "s", Lower: true, Goal: ratio(1)},
 		{Name: "herd-list", What: "1,000 clients list 20,000 children, server CPU", Unit: "s", Lower: true, Goal: ratio(1)},
 	}),
+	group("How fast can one session load data?", []table.Row{
+		{Name: "bulk-10ms", What: "writes of 1 MB, fsyncs of 10 ms", Unit: "MB/s", Goal: ratio(1)},
+		{Name: "bulk-10ms-wait", What: "another client's write p50, fsyncs of 10 ms", Unit: "ms", Lower: true, Goal: ratio(1)},
+		{Name: "bulk-50ms", What: "writes of 1 MB, fsyncs of 50 ms", Unit: "MB/s", Goal: ratio(1)},
+		{Name: "bulk-50ms-wait", What: "another client's write p50, fsyncs of 50 ms", Unit: "ms", Lower: true, Goal: ratio(1)},
+	}),
 	group("How much memory does it need?", []table.Row{
 		{Name: "empty", What: "empty server, RSS", Unit: "MB", Lower: true, Goal: value(25), Stretch: value(15)},
 		{Name: "heap", What: "live heap per znode", Unit: "B", Lower: true, Goal: value(250), Stretch: value(220)},

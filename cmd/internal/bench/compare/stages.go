@@ -55,6 +55,8 @@ func (c *comparison) stages() []stage {
 			// An election leaves ZooKeeper with code that is not compiled yet, so the worst faults come last.
 			steps: []func() error{c.cloudDisks, c.slowDisks, c.stalls, c.grayFailures},
 		},
+		c.bulkStage("bulk-10ms", 10*time.Millisecond),
+		c.bulkStage("bulk-50ms", 50*time.Millisecond),
 		{name: "resync", rows: []string{"resync"}, etcd: true, configure: configureResync, steps: []func() error{c.resyncs}},
 		c.dnsStage(),
 		c.distantStage("regions", 40*time.Millisecond, distantRow{"regions", 1}, distantRow{"regions-12", 12}),
@@ -66,7 +68,7 @@ func (c *comparison) stages() []stage {
 		{name: "rolling", rows: rollingRows, setup: c.warmUpBriefly, steps: []func() error{c.rollingRestarts}},
 		{
 			name: "tls", rows: []string{"tls-writes", "tls-writes-share", "tls-reads", "tls-reads-share", "tls-one-read", "tls-idle"}, tls: true,
-			steps: []func() error{c.tlsIdle, c.tlsWorkloads},
+			baseline: true, steps: []func() error{c.tlsIdle, c.tlsWorkloads},
 		},
 		{
 			name: "full", rows: full,

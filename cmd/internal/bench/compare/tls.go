@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"quoll/cmd/internal/bench/load"
+	"quoll/cmd/internal/bench/measure"
 	"quoll/cmd/internal/bench/table"
 	"quoll/secure"
 	"quoll/transport/client"
@@ -46,8 +46,7 @@ func (c *comparison) tlsIdle() error {
 // tlsPairs limits the runs with and without TLS. The ratio of a single pair is mostly noise.
 const tlsPairs = 5
 
-// tlsWorkloads measures load over TLS 1.3. Quoll's runs alternate with plaintext runs, so that the
-// machine's noise affects both.
+// tlsWorkloads measures load over TLS 1.3.
 func (c *comparison) tlsWorkloads() error {
 	warm := false
 	for _, w := range workloads {
@@ -61,45 +60,49 @@ func (c *comparison) tlsWorkloads() error {
 			}
 			warm = true
 		}
-		for _, e := range c.ensembles {
-			var all, shares []float64
-			runs, paired := c.Repeat, e.system == table.Quoll && c.result.Row(share) != nil
-			if paired {
-				runs = max(runs, min(c.Rounds, tlsPairs))
-			}
-			for range runs {
-				value, err := c.loadValue(w, row, e, load.Options{Servers: e.SecureServers(), Access: client.Options{TLS: c.credentials}})
-				if err != nil {
-					return fmt.Errorf("row %s: %w", row, err)
-				}
-				all = append(all, value)
-				if !paired {
-					continue
-				}
-				plain, err := c.loadValue(w, share, e, load.Options{})
-				if err != nil {
-					return fmt.Errorf("row %s: %w", share, err)
-				}
-				shares = append(shares, 100*value/plain)
-			}
-			c.result.Set(row, e.system, median(all))
-			if shares != nil {
-				c.result.Set(share, e.system, median(shares))
-				c.result.Note(share, "median of %.0f", shares)
-			}
+		if err := c.tlsWorkload(w, row, share); err != nil {
+			return fmt.Errorf("row %s: %w", row, err)
 		}
 	}
 	return nil
 }
 
-// loadValue runs a workload on one system and returns its figure. where says at which servers, and how to connect.
-func (c *comparison) loadValue(w workload, row string, e *ensemble, where load.Options) (float64, error) {
-	o := c.workloadOptions(w, 0)
-	o.Servers, o.Access = where.Servers, where.Access
-	report, err := c.load(e, o)
-	if err != nil {
-		return 0, err
+// tlsWorkload measures the systems in alternating rounds. For the row share, a plaintext run follows
+// each of Quoll's runs, so that the machine's noise affects both.
+func (c *comparison) tlsWorkload(w workload, row, share string) error {
+	paired := c.result.Row(share) != nil
+	systems, running := c.running()
+	var plain table.Rounds
+	reports, err := alternate(c.tlsRounds(paired), systems, func(system table.System) (*measure.Report, error) {
+		e, o := running[system], c.workloadOptions(w, 0)
+		o.Servers, o.Access = e.SecureServers(), client.Options{TLS: c.credentials}
+		report, err := c.loadAndSettle(e, o)
+		if err != nil || !paired || system != table.Quoll {
+			return report, err
+		}
+		plainReport, err := c.loadAndSettle(e, c.workloadOptions(w, 0))
+		if err == nil {
+			plain = append(plain, plainReport)
+		}
+		return report, err
+	})
+
+	c.addRounds(row, systems, reports)
+	c.result.SetRounds(row, reports, w.value)
+	if len(plain) > 0 {
+		c.addRun(share, table.Quoll, plain...)
+		c.result.Set(share, table.Quoll, 100*reports[table.Quoll].Relative(plain, w.value).Median)
 	}
-	c.addRun(row, e.system, report)
-	return w.value(report), nil
+	return err
+}
+
+// tlsRounds returns the number of rounds of a TLS row.
+func (o *Options) tlsRounds(paired bool) int {
+	switch {
+	case o.Baseline != "": // two builds differ so little that the ratio needs a confidence interval
+		return o.Rounds
+	case paired:
+		return max(o.Repeat, min(o.Rounds, tlsPairs))
+	}
+	return o.Repeat
 }

@@ -156,26 +156,19 @@ func (c *comparison) loadAll(w workload, rate float64, skip func(table.System) b
 			o.Mix = w.zooKeeperMix
 		}
 		if e := running[system]; e != nil {
-			report, err = c.load(e, o)
+			report, err = c.loadAndSettle(e, o)
 		} else {
 			report, err = c.loadNull(o, system)
 			if err != nil {
 				err = fmt.Errorf("%s: %w", system, err)
 			}
 		}
-		if (system == table.Quoll || system == table.Baseline) && !c.Quick {
-			_ = pause(c.ctx, snapshotDelay) // the next run reports an interruption
-		}
 		if err == nil && rounds > 1 {
 			c.progress("%s, %s: %.0f op/s, p99 %.2f ms, %d failed", w.row, system, report.Total.Rate, report.Total.Latency.P99, report.Total.Failed)
 		}
 		return report, err
 	})
-	for _, system := range systems {
-		if all := reports[system]; len(all) > 0 {
-			c.addRun(w.row, system, all...)
-		}
-	}
+	c.addRounds(w.row, systems, reports)
 	return reports, err
 }
 
