@@ -307,6 +307,9 @@ func (w *World) checkSessionsWrite() bool {
 		if !w.await(electUs, "L-LEADER", "a server leads", func() bool { return w.leader() != nil }) { // an operator may just have removed the leader
 			return false
 		}
+		if !w.await(electUs, "L-OPS", "a client's server has a lease from the leader", c.hasCurrentLease) {
+			return false
+		}
 		epoch, lateReads := w.leader().peer.Zab().Epoch(), c.lateReads
 		for try := 1; w.violation == nil; try++ {
 			idle := func() bool { return c.session == 0 || (c.joined && len(c.open) == 0) } // it may be closing
@@ -335,6 +338,16 @@ func (w *World) checkSessionsWrite() bool {
 		}
 	}
 	return w.violation == nil
+}
+
+// hasCurrentLease reports whether the last change of the leader can no longer disconnect the client.
+// Until the new leader grants its server a lease, the old lease may run out.
+func (c *client) hasCurrentLease() bool {
+	l := c.w.leader()
+	if l == nil || c.session == 0 {
+		return l != nil
+	}
+	return c.conn != nil && c.conn.alive() && c.conn.s.gate && c.conn.s.peer.Zab().Epoch() == l.peer.Zab().Epoch()
 }
 
 // abandonedHandshake reports whether an attempt to resume the session has had no response.
