@@ -35,6 +35,9 @@ var knownWaits = []knownWait{
 		}
 		return !s.peer.Zab().Serving() && slices.ContainsFunc(s.w.servers, s.isMisledBy)
 	}},
+	{"leader may be bootstrapping", initTicks, func(s *server) bool {
+		return s.hasBadLeader() && s.awaitsBootstrap()
+	}},
 	{"failed snapshot", func(p *Plan) int { return p.InitTicks / 2 }, (*server).awaitsFailedSnapshot},
 }
 
@@ -151,6 +154,14 @@ func (s *server) isDeposedUnawares() bool {
 		}
 	}
 	return !z.Ensemble().Quorum(following) && !z.Ensemble().Elects(heard)
+}
+
+// awaitsBootstrap reports whether this learner has no history and has reached its leader, and allows
+// that leader longer than initLimit to wait for absent voters.
+func (s *server) awaitsBootstrap() bool {
+	z := s.peer.Zab()
+	linked := slices.ContainsFunc(s.w.net.links, func(l *link) bool { return l.ends[0].s == s && l.ends[0].alive() })
+	return z.Founding() && !z.Serving() && linked && s.bootstrapTicks() >= s.w.plan.InitTicks
 }
 
 // awaitsFailedSnapshot reports whether this learner's sync waits for a new snapshot, which its

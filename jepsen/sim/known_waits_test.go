@@ -114,6 +114,24 @@ func deposedLeaderHearsOneVoter(t *testing.T) *brokenMinority {
 	return m
 }
 
+// B has lost its disk and joins E, which freezes. The others elect a successor without B.
+func leaderFreezesWhileEmptyServerJoins(t *testing.T) *brokenMinority {
+	o := newOutage(t, "voters=5", "latency all all 5ms")
+	o.moveLeader(5)
+	b, e := o.w.server(2), o.w.server(5)
+	o.play("crash B\nwipe B")
+	b.config.mustJoin = true
+	o.play("start B")
+	o.reaches(1000, "B has promised", func() bool { return b.peer.Zab().Epoch() != 0 })
+	m, _ := o.breakMinority()
+	o.w.core.Add(4)
+	m.inject(lastingFaultNamed("frozen"), e)
+	for _, s := range o.w.servers[:4] {
+		m.block(e, s, meshLane) // so that no server is misled by its claim
+	}
+	return m
+}
+
 // The log that C lacks is longer than a snapshot, but A's last attempt to write one has failed.
 func leaderHasFailedToSnapshot(t *testing.T) *brokenMinority {
 	o := newOutage(t, "window=500", "")
@@ -147,6 +165,7 @@ func TestKnownWaits(t *testing.T) {
 		{"empty voter", emptyVoterElectsHungCandidate, "too few pre-votes while joining", usualInitUs},
 		{"no notification", unannouncedLeaderFreezes, "no notification from the leader", usualSyncUs},
 		{"deposed leader", deposedLeaderHearsOneVoter, "deposed leader", usualSyncUs},
+		{"empty learner", leaderFreezesWhileEmptyServerJoins, "leader may be bootstrapping", usualInitUs},
 		{"failed snapshot", leaderHasFailedToSnapshot, "failed snapshot", usualInitUs / 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
