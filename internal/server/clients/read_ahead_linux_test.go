@@ -121,37 +121,53 @@ func TestNothingIsReadAheadWhileTheReaderWaits(t *testing.T) {
 	require.False(t, readPiece(c))
 }
 
+// readAheadFully lets some clients take all that they may, and returns what each holds.
+func readAheadFully(a *accountant, clients int) []int {
+	held := make([]int, clients)
+	for progress := true; progress; {
+		progress = false
+		for i := range held {
+			if held[i]+readBuffer <= connPipeBytes && a.allowsReadAhead(held[i]) {
+				held[i] += readBuffer
+				a.ahead.Add(readBuffer)
+				a.pool.Add(memory.Requests, readBuffer)
+				progress = true
+			}
+		}
+	}
+	return held
+}
+
 // However many clients send without reading, and however full the server is, they do not throttle
-// the others. And if memory is free, the last one that got some can complete its requests.
+// the others, apart from the weakness in the next test. And if memory is free, the last one that got
+// some can complete its requests.
 func TestReadAheadLeavesMemoryForOthers(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		limit := rapid.SampledFrom([]memory.Limit{0, smallLimit, 256 << 20, 1 << 30, 8 << 30}).Draw(t, "limit")
+		limit := rapid.SampledFrom([]memory.Limit{0, smallLimit, 192 << 20, 256 << 20, 1 << 30, 8 << 30}).Draw(t, "limit")
 		a := &managerWithLimit(limit).mem
 		tree := rapid.Int64Range(0, int64(limit)/2).Draw(t, "tree")
 		a.pool.Set(memory.Tree, tree)
-		take := func(held *int) bool {
-			if *held+readBuffer > connPipeBytes || !a.allowsReadAhead(*held) {
-				return false
-			}
-			*held += readBuffer
-			a.ahead.Add(readBuffer)
-			a.pool.Add(memory.Requests, readBuffer)
-			return true
-		}
 
-		held := make([]int, rapid.IntRange(1, 1000).Draw(t, "clients"))
-		for progress := true; progress; {
-			progress = false
-			for i := range held {
-				progress = take(&held[i]) || progress
-			}
+		held := readAheadFully(a, rapid.IntRange(1, 1000).Draw(t, "clients"))
+		if knownWeakness := limit == smallLimit && tree > int64(limit)/4 && tree < int64(limit)/3; !knownWeakness {
+			require.False(t, a.pool.Tight(memory.Requests))
 		}
-		require.False(t, a.pool.Tight(memory.Requests))
 		require.LessOrEqual(t, a.ahead.Load(), a.pool.Share(memory.Requests)/4+connPipeBytes)
 		if tree <= int64(limit)/8 {
 			require.Contains(t, held, connPipeBytes)
 		}
 	})
+}
+
+// With the smallest limit, one connection's pipeline is the whole share of requests. Beside a large
+// tree, that leaves nothing to borrow at once. RELEASES.md lists this as a known weakness.
+func TestReadAheadCanMakeASmallPoolTight(t *testing.T) {
+	for tree, tight := range map[int64]bool{smallLimit / 4: false, smallLimit * 3 / 10: true, smallLimit / 3: false} {
+		a := &managerWithLimit(smallLimit).mem
+		a.pool.Set(memory.Tree, tree)
+		readAheadFully(a, 1)
+		require.Equal(t, tight, a.pool.Tight(memory.Requests), "tree of %d bytes", tree)
+	}
 }
 
 func TestNothingIsReadAheadWhileMemoryIsTight(t *testing.T) {
