@@ -38,7 +38,7 @@ type Options struct {
 	Program  string    // the quoll that is measured: its commands serve, ls, idle and null are run
 	Version  string    // of Program
 	Command  string    // the command line that asked for the comparison, which the result repeats
-	Progress io.Writer // gets a few lines for each run, since a comparison takes an hour
+	Progress io.Writer // gets a few lines for each run, since a comparison takes hours
 
 	expiryRounds, reconnectRounds int // Rounds, with other defaults
 }
