@@ -7,7 +7,7 @@ import (
 )
 
 // release is the release that this source is, or will become. packaging/version reads this line.
-const release = "v0.11.0"
+const release = "v0.12.0"
 
 // These are empty unless the Makefile has passed them. Only main sets them, before anything else
 // runs.

@@ -117,6 +117,7 @@ func TestReleasedRecovery(t *testing.T) {
 		"v0.8.0":  "0001-20270103T102805Z-replaced-a114ceb1e2eb0769-0x10000000032",
 		"v0.9.0":  "0001-20270104T093435Z-replaced-a114ceb1710e696f-0x10000000032",
 		"v0.10.0": "0001-20270104T220011Z-replaced-f6827bfa5d05e08f-0x10000000032",
+		"v0.11.0": "0001-20270105T210946Z-replaced-f6827bfabb350c75-0x10000000032",
 	} {
 		top := unpack(t, release)
 		want := clitest.ReadFile(t, top, "member.tree")
