@@ -45,6 +45,11 @@ type Options struct {
 	// collisions. No output depends on it, and it may differ between servers. Zero is a valid seed.
 	HashSeed uint64
 
+	// ScaleDown halves the thresholds for compaction this many times, and those from which a replica
+	// shares or streams its output. Tests set it so that small trees take the paths of large ones. No
+	// result depends on it.
+	ScaleDown uint8
+
 	// Go runs f on another goroutine. Restore uses it to build a large tree on two CPUs, with the
 	// same result. If it is nil, Restore runs on the calling goroutine alone.
 	Go func(f func())

@@ -156,12 +156,14 @@ func (b *Browser) read(ids []zab.AuthID, path, prefix, after string) (z *znode, 
 	defer b.listing.Unlock()
 	var found replica.Inspection
 	var view *tree.View
+	var children tree.List
 	z = &znode{Children: []string{}, Queue: []contender{}}
 	b.ReadTree(func(t *tree.Tree) {
 		found, code = b.Inspect(ids, []byte(path))
-		z.Data, z.Readable = newContent(found.Data, maxData), found.Node != 0
+		z.Data, z.Readable = newContent(found.Data, maxData), found.Readable
 		if z.Readable && found.Stat.NumChildren > 0 {
 			view = b.Views.Take(t)
+			children = view.Children([]byte(path), wire.ListAll)
 		}
 	})
 	if code != wire.OK {
@@ -172,7 +174,7 @@ func (b *Browser) read(ids []zab.AuthID, path, prefix, after string) (z *znode, 
 		z.ACL = append(z.ACL, entry.Text())
 	}
 	if view != nil {
-		z.list(view, found.Node, []byte(prefix), []byte(after))
+		z.list(children, []byte(prefix), []byte(after))
 		b.Views.Drop(view)
 		b.describeQueue(ids, path, z.Queue)
 	}

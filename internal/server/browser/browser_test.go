@@ -50,7 +50,7 @@ func newParent(t require.TestingT, names []string) *parent {
 	}
 	p.Inspect = func(_ []zab.AuthID, path []byte) (replica.Inspection, wire.Code) {
 		n, _ := tr.Lookup(path)
-		return replica.Inspection{Node: n, Stat: tr.Stat(n)}, wire.OK
+		return replica.Inspection{Readable: true, Stat: tr.Stat(n)}, wire.OK
 	}
 	return p
 }

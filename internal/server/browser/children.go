@@ -62,15 +62,15 @@ func keepFirst(page [][]byte, name []byte, order func(a, b []byte) int) [][]byte
 // list selects a page of children and the head of the lock queue, in one pass and constant memory.
 // A page starts after a name rather than at an offset, so concurrent changes neither repeat nor
 // hide other children.
-func (z *znode) list(view *tree.View, parent tree.NodeID, prefix, after []byte) {
+func (z *znode) list(children tree.List, prefix, after []byte) {
 	var page, queue [][]byte
-	view.EachChild(parent, func(name []byte) {
+	for name := range children.All {
 		if markerOf(name) != nil {
 			z.Contenders++
 			queue = keepFirst(queue, name, bySequence)
 		}
 		if !bytes.HasPrefix(name, prefix) {
-			return
+			continue
 		}
 		z.Matches++
 		if bytes.Compare(name, after) <= 0 {
@@ -78,7 +78,7 @@ func (z *znode) list(view *tree.View, parent tree.NodeID, prefix, after []byte) 
 		} else {
 			page = keepFirst(page, name, bytes.Compare)
 		}
-	})
+	}
 	for _, name := range page {
 		z.Children = append(z.Children, string(name))
 	}
