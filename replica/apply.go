@@ -41,7 +41,7 @@ func (p *Replica) Apply(txn zab.Txn, sink Sink) {
 		p.checkBootstrapTxn(txn)
 	}
 
-	if len(r.Changes) >= burstChanges {
+	if len(r.Changes) >= max(2, p.scale().of(burstChanges)) {
 		p.event.burst, _ = sink.(BurstSink)
 	}
 	for i := range r.Changes {

@@ -18,3 +18,5 @@ type frontend struct {
 	real     realTime
 	features featureState
 }
+
+func (p *frontend) scale() scaleDown { return scaleDown(p.cfg.Tree.ScaleDown) }

@@ -20,7 +20,7 @@ func (w *Watches) slabBytes() int64 {
 // Fragmented reports whether a compaction is due or in progress.
 func (w *Watches) Fragmented() bool {
 	live := w.paths.Used()*pathBytes + w.watches.Used()*watchBytes + w.text.Held()
-	return w.sweep != 0 || w.slabBytes() > live+live/8+toleratedWaste
+	return w.sweep != 0 || w.slabBytes() > live+live/8+toleratedWaste>>w.ScaleDown
 }
 
 // Compact does a bounded part of a compaction, if one is due, and reports whether it did.
@@ -31,7 +31,7 @@ func (w *Watches) Compact() bool {
 	if w.sweep == 0 {
 		w.sweep = w.paths.Len() - 1
 	}
-	for steps := compactSteps; steps > 0 && w.sweep != 0; w.sweep-- {
+	for steps := max(1, compactSteps>>w.ScaleDown); steps > 0 && w.sweep != 0; w.sweep-- {
 		steps--
 		if w.paths.Taken(w.sweep) {
 			steps -= stepsPerRecord * w.compactPath(w.sweep)

@@ -98,4 +98,40 @@ var trees = []Mutant{
 `,
 		}},
 	},
+	{
+		ID:     "M184",
+		Title:  "readers at one zxid share a view across a compaction",
+		Rules:  "R17",
+		Expect: []string{"C-READ", "panic"},
+		Faults: []string{"memory"},
+		Edits: []Edit{{
+			File: "tree/view.go",
+			Old:  ` && v.retired == t.gen.Retired()`,
+			New:  ``,
+		}},
+	},
+	{
+		ID:     "M185",
+		Title:  "a read that fails after its list was frozen never releases the view",
+		Rules:  "R29",
+		Expect: []string{"L-MEM"},
+		Faults: []string{"memory"},
+		Edits: []Edit{{
+			File: "replica/read.go",
+			Old:  `wire.FailReply(c.Out, start, code), dropGaps(c.gaps, gaps)`,
+			New:  `wire.FailReply(c.Out, start, code), c.gaps[:gaps]`,
+		}},
+	},
+	{
+		ID:     "M186",
+		Title:  "compaction moves a watched path without reindexing it",
+		Rules:  "R29",
+		Expect: []string{"C-WATCH1", "C-WATCH2", "C-WATCH3", "panic"},
+		Faults: []string{"memory"},
+		Edits: []Edit{{
+			File: "session/watch_compact.go",
+			Old:  `w.byPath.Insert(to, hash)`,
+			New:  ``,
+		}},
+	},
 }

@@ -38,6 +38,12 @@ var requiredOfAny = []string{
 	"harm is refused", "harm is survived",
 	"fault: new disk", "fault: other disk", "fault: old log", "fault: client stall", "fault: fade", "fault: close elsewhere",
 	"fault: half-open", "fault: read errors", "fault: file vanishes", "fault: no descriptors",
+	"fault: large deletion", "fault: memory shortage", "fault: planned stop", "stop: connection drained",
+	"compaction moves a znode", "compaction moves a watched path", "watches removed in steps", "watch history trimmed",
+	"view: shared", "view: outlives a transaction", "view: replaced after a compaction",
+	"response is shared", "list encoded from a view", "list streamed", "filtered list streamed", "ephemerals streamed",
+	"multiRead streams its values", "event frame is shared", "burst of events",
+	"read waits for memory", "watch refused for memory", "client evicted", "reader evicted during a stream",
 }
 
 // requiredOfTwo is the coverage that needs a second voter.

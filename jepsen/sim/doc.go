@@ -10,7 +10,8 @@
 // (with transport's guarantees: FIFO, whole messages, no gap unless the link closes), the disk
 // (log/vfs), clients, and the goroutines around a Replica. The event loop, log writer, snapshotter
 // and connections are tasks whose order the seed decides: server.go mirrors the server's event
-// loop, disk.go its log writer and snapshotter, and conn.go its client connections.
+// loop, reclaim.go the loop's work between transactions, disk.go its log writer and snapshotter, and
+// conn.go and memory.go its client connections. README.md lists what a server does that a run does not.
 //
 // # Phases of a run
 //

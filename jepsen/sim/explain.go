@@ -84,7 +84,7 @@ var checkDescriptions = map[string]string{
 	"L-SESS":       "An abandoned session did not expire, or a live one did.",
 	"L-NOLIVELOCK": "A server's event loop never finished a turn.",
 	"L-FLOW":       "One slow voter slowed down a quorum that did not need it.",
-	"L-MEM":        "Work remained in a server's queues after every request had its response.",
+	"L-MEM":        "Work or a view of the tree remained in a server after every request had its response.",
 	panicked:       "A server stopped because one of its own assertions failed.",
 	Hang:           "The simulation looped without advancing its clock.",
 }

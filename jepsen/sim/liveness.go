@@ -137,6 +137,9 @@ func (s *server) hasJoinedEpoch() bool {
 // recoverMachine ends all faults of the machine and starts a process if none runs.
 func (s *server) recoverMachine() {
 	s.faults = machineFaults{wallMs: s.faults.wallMs, restarting: s.faults.restarting, corrupted: s.faults.corrupted}
+	if s.draining { // a stop cannot be called off
+		s.crash(false)
+	}
 	if s.up {
 		s.disk.startSync()
 		return

@@ -77,6 +77,7 @@ func (p *Plan) check() error {
 	for _, rank := range p.Ranks {
 		want(rank >= 0 && rank <= math.MaxUint8, "ranks %d: must be 0 to %d", rank, math.MaxUint8)
 	}
+	want(p.ScaleDown <= maxScaleDown, "scale_down %d: must be 0 to %d", p.ScaleDown, maxScaleDown)
 	want(p.PreferTicks >= 0, "prefer_ticks %d: must not be negative", p.PreferTicks)
 	want(p.JavaRetryUs == 0 || (p.JavaRetryUs >= 1000 && p.JavaRetryUs <= maxFaultUs),
 		"java_retry_us %d: must be 0, or 1000 to %d", p.JavaRetryUs, int64(maxFaultUs))

@@ -79,13 +79,14 @@ func (r *resumers) finish() {
 	r.all = nil
 }
 
-// event passes a live event to the watcher that it is for, if any.
-func (r *resumers) event(id session.ConnID, e wire.EventType, path []byte, z zab.Zxid, acl []wire.ACL) {
+// conn returns the connection with this ID if it is a watcher's, and otherwise nil.
+func (r *resumers) conn(id session.ConnID) *replica.Conn {
 	for _, f := range r.all {
 		if f.s != nil && f.conn.ID == id {
-			f.s.peer.Event(f.conn, e, path, z, acl)
+			return f.conn
 		}
 	}
+	return nil
 }
 
 // leave disconnects the watchers of a server that is about to install a snapshot.
@@ -132,6 +133,7 @@ func (f *resumer) connect(s *server) {
 	f.conns++
 	f.s, f.process = s, s.process
 	f.conn = &replica.Conn{ID: firstResumerConn + f.conns, ReadOnly: true, OutLimit: 1 + f.rnd.IntN(400)}
+	f.conn.Account = &account{pool: s.pool, watchLimit: ampleBytes}
 	hello := wire.ConnectRequest{Password: make([]byte, wire.PasswordSize), ReadOnly: true, HasReadOnly: true}
 	s.peer.Handle(f.conn, hello.Append(nil))
 	f.conn.Discard() // the response

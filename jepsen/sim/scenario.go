@@ -8,7 +8,6 @@ import (
 
 	"quoll/log"
 	"quoll/session"
-	"quoll/tree"
 	"quoll/zab"
 	"quoll/zab/zabtest"
 )
@@ -18,7 +17,7 @@ type scenario struct {
 	w        *World
 	tracer   Tracer
 	clients  map[string]*scriptClient
-	frozen   map[*server]*tree.View // snapshots that are begun
+	frozen   map[*server]*snapshotView // snapshots that are begun
 	params   map[string]string
 	reserved map[string]bool // words that cannot be names
 	planned  bool            // the world follows a plan
@@ -48,7 +47,8 @@ type scenario struct {
 
 func newScenario(tracer Tracer) *scenario {
 	p := &scenario{
-		tracer: tracer, clients: map[string]*scriptClient{}, frozen: map[*server]*tree.View{}, params: map[string]string{},
+		tracer: tracer, clients: map[string]*scriptClient{}, params: map[string]string{},
+		frozen:   map[*server]*snapshotView{},
 		reserved: map[string]bool{"param": true, "plan": true, "each": true, "all": true, "leader": true},
 	}
 	for name := range statements {
@@ -243,7 +243,7 @@ func (p *scenario) await(c *command) error {
 func (p *scenario) converge(*command) error {
 	w := p.w
 	for _, view := range p.frozen {
-		view.Release()
+		view.drop()
 	}
 	p.ended = true
 	if p.planned {

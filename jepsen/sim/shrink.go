@@ -111,6 +111,8 @@ var simplifications = []func(p *Plan) bool{
 	func(p *Plan) bool { return shrink.Zero(&p.MaxCounter) },
 	func(p *Plan) bool { return shrink.Zero(&p.Auth) },
 	func(p *Plan) bool { return shrink.Zero(&p.JavaRetryUs) },
+	func(p *Plan) bool { return shrink.Zero(&p.KeeperExtensions) },
+	func(p *Plan) bool { return shrink.Zero(&p.ScaleDown) },
 	func(p *Plan) bool {
 		changed := len(p.Ranks) > 0
 		p.Ranks, p.PreferTicks = nil, 0

@@ -22,6 +22,7 @@ type World struct {
 	servers  []*server
 	clients  []*client
 	resumers resumers
+	readers  readers
 	net      network
 	oracle   oracle
 	nemesis  nemesis
@@ -182,6 +183,7 @@ func (w *World) begin() {
 	for i, s := range w.servers {
 		w.after(int64(i)*w.between(0, 20_000), s.boot)
 	}
+	w.readers.start(w)
 	w.net.start()
 	w.nemesis.start(w)
 	if slices.ContainsFunc(w.plan.DriftUs, func(us int64) bool { return us != 0 }) {
@@ -196,6 +198,7 @@ func (w *World) begin() {
 func (w *World) finish() {
 	w.until(max(w.now, w.plan.FaultUs))
 	w.checkQuorumServes(w.plan.excusedWaits())
+	w.readers.finish()
 	w.heal()
 	w.converge(w.checkSessionsWrite, w.checkPace, w.checkSessionsExpire, w.checkEmptyQueues)
 	w.resumers.finish()
@@ -221,6 +224,7 @@ func (w *World) next() {
 	w.steps++
 	e.do()
 	w.resumers.step()
+	w.readers.step()
 	w.camera.afterEvent()
 }
 
