@@ -111,7 +111,7 @@ func (s *server) queuesEmpty() bool {
 	bytes, asks := s.peer.Backlog()
 	proposed, _ := s.peer.Zab().Outstanding()
 	held := bytes + asks + s.peer.Open() + proposed + len(s.writes) + len(s.staged) + len(s.dirty)
-	held += s.views.Live() + s.pool.references + len(s.watches.leaving)
+	held += s.views.Live() + s.pool.references
 	for _, c := range s.conns {
 		held += c.Waiting() + c.Unread() + len(c.frames)
 	}
