@@ -1,13 +1,12 @@
 package ops
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"io"
 	"net"
 	"strconv"
 
+	"quoll/internal/words"
 	"quoll/transport/admin"
 )
 
@@ -38,16 +37,11 @@ func (s *Service) ask(ctx context.Context, m *admin.MemberStatus, word admin.Wor
 		return "", err
 	}
 	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	_, err = io.WriteString(conn, string(word))
-	if err != nil {
-		return "", err
+	response, err := words.Ask(ctx, conn, string(word), maxResponseBytes)
+	if _, silent := errors.AsType[*words.NoResponseError](err); silent {
+		return "", errors.New("the server closed the connection without responding")
 	}
-	response, err := io.ReadAll(io.LimitReader(conn, maxResponseBytes))
-	if len(response) == 0 {
-		return "", cmp.Or(ctx.Err(), err, errors.New("the server closed the connection without responding"))
-	}
-	return string(response), nil
+	return response, err
 }
 
 // needsTLS reports whether a member's client address is a TLS port. Server lines normally name
