@@ -30,19 +30,30 @@ func (c *conn) fourLetterWord(buf []byte) bool {
 	}
 	c.m.stats.received.Add(1)
 	c.m.metrics.BytesReceived.Add(int64(len(word)))
-	if word == admin.Wchc || word == admin.Wchp || word == admin.Dump {
-		c.streamListing(word)
-		return true
+
+	// A response has no length, so only a reset shows the client that it was cut short. Arranging
+	// that first covers every way in which the connection can end, including a crash.
+	c.sock.resetOnClose(true)
+	if c.respondToWord(word, buf[4:]) == nil {
+		c.sock.resetOnClose(false)
+		c.sock.endTLS()
 	}
-	response := c.m.runWord(word, buf[4:])
+	return true
+}
+
+// respondToWord writes the response to a four-letter word. It fails if the client is gone or too
+// slow, or if the server has closed the connection.
+func (c *conn) respondToWord(word admin.Word, arg []byte) error {
+	if word == admin.Wchc || word == admin.Wchp || word == admin.Dump {
+		return c.streamListing(word)
+	}
+	response := c.m.runWord(word, arg)
 	c.mu.Lock()
 	c.usage.sending = cap(response)
 	c.updateUsage()
 	c.mu.Unlock()
 	c.m.stats.sent.Add(1)
-	_ = c.sock.write(response, c) // fails only if the client is gone
-	c.sock.endTLS()
-	return true
+	return c.sock.write(response, c)
 }
 
 // runWord executes a four-letter word. Those that visit connections or files take turns. Health

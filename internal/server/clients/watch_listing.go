@@ -39,7 +39,7 @@ type listingDelay struct {
 }
 
 // streamListing responds to wchc, wchp or dump.
-func (c *conn) streamListing(word admin.Word) {
+func (c *conn) streamListing(word admin.Word) error {
 	l := &c.m.watchListing
 	l.waiting.Add(1)
 	l.turn <- struct{}{}
@@ -51,10 +51,10 @@ func (c *conn) streamListing(word admin.Word) {
 		c.mu.Unlock()
 	}
 	c.m.stats.sent.Add(1)
-	_ = c.m.commands.StreamWord(clientWriter{c}, word) // fails only if the client is gone
+	err := c.m.commands.StreamWord(clientWriter{c}, word)
 	l.current.Store(nil)
 	<-l.turn
-	c.sock.endTLS()
+	return err
 }
 
 // reclaimListing disconnects the reader of a listing if others have waited too long for it. Only
