@@ -35,6 +35,11 @@ func TestDoctorClaimsNoOutageBehindAnObstacle(t *testing.T) {
 	}{
 		"closed": {func(conn net.Conn) { readWord(conn) }, "maxClientCnxns"},
 		"reset":  {func(conn net.Conn) { readWord(conn); _ = conn.(*net.TCPConn).SetLinger(0) }, "maxClientCnxns"},
+		"cut": {func(conn net.Conn) {
+			readWord(conn)
+			_, _ = io.WriteString(conn, "Zookeeper version: 3.9.3\nMode: lea")
+			_ = conn.(*net.TCPConn).SetLinger(0)
+		}, "began to respond"},
 		"another protocol": {func(conn net.Conn) {
 			readWord(conn)
 			_, _ = io.WriteString(conn, "HTTP/1.1 400 Bad Request\r\n\r\n")

@@ -4,10 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/human"
+	"quoll/internal/words"
 	"quoll/secure"
 	"quoll/transport/client"
 	"quoll/transport/fourletter"
@@ -15,7 +19,7 @@ import (
 
 // fourLetterCmd sends a four-letter word to a server.
 type fourLetterCmd struct {
-	Timeout time.Duration `default:"10s" help:"Timeout for the query."`
+	Timeout time.Duration `default:"10s" help:"Timeout for connecting, and for each wait for more of the response."`
 	Word    string        `arg:"" help:"Word to send: ruok, srvr, stat, mntr, conf, cons, dump, envi, wchs, isro and others."`
 	Server  string        `arg:"" optional:"" default:"127.0.0.1:2181" placeholder:"HOST:PORT" help:"Server to query, as HOST:PORT."`
 	At      string        `name:"server" placeholder:"HOST:PORT" help:"Same as the argument."`
@@ -52,13 +56,95 @@ func (f *fourLetterCmd) Validate() error {
 	return err
 }
 
+// Help is shown by the command-line parser.
+func (*fourLetterCmd) Help() string {
+	return "It prints the response as it arrives, whatever its size. " +
+		"If the response is cut short, it says so and exits with 1."
+}
+
 // Run performs the command.
 func (f *fourLetterCmd) Run(c *cli.Console) error {
-	response, err := f.ask(c)
+	server, credentials, err := f.target()
 	if err != nil {
 		return err
 	}
-	return c.Printf("%s\n", response)
+	c.AwaitLookup(server, f.Timeout)
+	ctx, cancel := context.WithTimeout(c.Ctx, f.Timeout)
+	defer cancel()
+	conn, err := (&client.Options{TLS: credentials, Dial: c.Dialer()}).Connect(ctx, server)
+	if err != nil {
+		return f.explain(c, server, fmt.Errorf("%s: connect to %s: %w", f.Word, server, err))
+	}
+	defer conn.Close()
+
+	out := responsePrinter{console: c}
+	err = words.Copy(c.Ctx, &out, idleConn{conn, f.Timeout}, f.Word)
+	response := strings.TrimSuffix(string(out.held), "\n")
+	switch {
+	case out.err != nil:
+		return out.err
+	case err != nil:
+		if len(out.held) > 0 && c.Terminal() { // the error starts on its own line
+			out.held = []byte(response + "\n")
+		}
+		_ = c.Printf("%s", out.held) // err matters more
+		return f.explain(c, server, fmt.Errorf("%s to %s: %w", f.Word, server, err))
+	case !out.begun && fourletter.Refused(response):
+		return fmt.Errorf("%s: %s %w", server, response, errWordRefused)
+	default:
+		return c.Printf("%s\n", response)
+	}
+}
+
+// idleConn limits each read to timeout. The time that the output takes between reads is not limited.
+type idleConn struct {
+	net.Conn
+	timeout time.Duration
+}
+
+// Read implements io.Reader.
+func (c idleConn) Read(b []byte) (int, error) {
+	_ = c.SetReadDeadline(time.Now().Add(c.timeout)) // an error surfaces in the read
+	return c.Conn.Read(b)
+}
+
+// shortResponse is how much of a response is held back in case it is a refusal, in bytes.
+const shortResponse = 256
+
+// responsePrinter prints a response in pieces. It always holds back the last character, and never
+// splits a character or a CRLF, which a cli.Screen would show as escapes.
+type responsePrinter struct {
+	console *cli.Console
+	held    []byte
+	begun   bool  // something has been printed
+	err     error // from printing
+}
+
+// Write implements io.Writer.
+func (p *responsePrinter) Write(b []byte) (int, error) {
+	p.held = append(p.held, b...)
+	if len(p.held) <= shortResponse {
+		return len(b), nil
+	}
+	n := len(p.held) - 1
+	for n > len(p.held)-utf8.UTFMax && !utf8.RuneStart(p.held[n]) {
+		n--
+	}
+	if p.held[n-1] == '\r' {
+		n--
+	}
+	p.begun, p.err = true, p.console.Printf("%s", p.held[:n])
+	p.held = append(p.held[:0], p.held[n:]...)
+	return len(b), p.err
+}
+
+// explain rewords a failed query in terms of the command line.
+func (f *fourLetterCmd) explain(c *cli.Console, server string, err error) error {
+	if cut, ok := errors.AsType[*words.IncompleteError](err); ok && cut.Timeout() {
+		return cli.ExplainAs(fmt.Sprintf("%s to %s: the response is incomplete after %s: "+
+			"the rest did not arrive within %v; raise --timeout", f.Word, server, human.Bytes(cut.Bytes), f.Timeout), err)
+	}
+	return c.Unreached("--server", []string{server}, f.Timeout, f.Named(err))
 }
 
 // target returns the server to query and the credentials for it.
@@ -78,7 +164,7 @@ func (f *fourLetterCmd) target() (server string, credentials *secure.Credentials
 	return server, credentials, err
 }
 
-// ask returns the server's reply.
+// ask returns the server's whole response, which must arrive within the timeout.
 func (f *fourLetterCmd) ask(c *cli.Console) (string, error) {
 	server, credentials, err := f.target()
 	if err != nil {
@@ -89,7 +175,7 @@ func (f *fourLetterCmd) ask(c *cli.Console) (string, error) {
 	defer cancel()
 	response, err := (&client.Options{TLS: credentials, Dial: c.Dialer()}).FourLetterWord(ctx, server, f.Word)
 	if err != nil {
-		return "", c.Unreached("--server", []string{server}, f.Timeout, f.Named(err))
+		return "", f.explain(c, server, err)
 	}
 	response = strings.TrimSuffix(response, "\n")
 	if fourletter.Refused(response) {

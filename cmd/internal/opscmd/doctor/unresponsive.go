@@ -15,12 +15,17 @@ const (
 	ConnectionClosed                 // the connection was accepted, and closed without a response
 	HandshakeFailed                  // TLS failed
 	OtherProtocol                    // the response was not ZooKeeper's
+	ResponseCut                      // the connection ended within the response
 )
 
 var obstacles = map[Obstacle]struct{ meaning, remedy string }{
 	NameUnresolved: {
 		"Its host name could not be resolved here, so its state is unknown.",
 		"check the spelling, the DNS record and this machine's name servers, or pass doctor IP addresses.",
+	},
+	ResponseCut: {
+		"It began to respond, so it was running. It may have stopped since, or a proxy may have ended the connection.",
+		"run doctor again, on its host if there is a proxy.",
 	},
 	ConnectionClosed: {
 		"It may be serving other clients. This machine's address, or that of a proxy, may have reached " +
