@@ -7,7 +7,6 @@ import (
 	"encoding/asn1"
 	"encoding/pem"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"quoll/internal/dns"
+	"quoll/internal/memory"
 )
 
 const (
@@ -212,5 +212,5 @@ func fetch(ctx context.Context, point string) ([]byte, error) {
 	if response.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("HTTP status %s", response.Status)
 	}
-	return io.ReadAll(io.LimitReader(response.Body, maxList))
+	return memory.ReadAll(response.Body, maxList)
 }
