@@ -16,6 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"quoll/internal/dns"
+	"quoll/internal/human"
 )
 
 // probe tests a condition on a server, in exactly one of three ways.
@@ -27,8 +28,11 @@ type probe struct {
 	timeout time.Duration
 }
 
-// maxResponse is how much of a response a probe reads.
-const maxResponse = 64 << 10
+// How much of a response a probe reads.
+const (
+	maxResponse = 64 << 10
+	maxPage     = 1 << 20 // over HTTP; metrics pages are long
+)
 
 func readProbe(to **probe) setter {
 	return func(n *yaml.Node) error {
@@ -56,16 +60,23 @@ func (p *probe) run(ctx context.Context, v *variables) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, p.timeout)
 	defer cancel()
 	var response []byte
+	var cut bool
 	switch {
 	case p.send != nil:
 		response, err = p.exchange(ctx, v)
+		cut = len(response) == maxResponse
 	case p.http != nil:
 		response, err = p.get(ctx, v)
+		cut = len(response) == maxPage
 	default:
 		response, err = v.run(ctx, p.command)
 	}
 	if err == nil && !p.matches(response) {
 		err = fmt.Errorf("the response %.200q does not match %q", response, p.expect)
+		if cut {
+			err = fmt.Errorf("%w in its first %s, and a probe reads no more; request a shorter one",
+				err, human.Bytes(len(response)))
+		}
 	}
 	return err
 }
@@ -124,5 +135,5 @@ func (p *probe) get(ctx context.Context, v *variables) ([]byte, error) {
 	if response.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("GET %s: %s", url, response.Status)
 	}
-	return io.ReadAll(io.LimitReader(response.Body, 16*maxResponse)) // metrics pages are long
+	return io.ReadAll(io.LimitReader(response.Body, maxPage))
 }
