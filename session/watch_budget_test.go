@@ -9,12 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/stretchr/testify/require"
-
-	"quoll/tree/slab"
 )
-
-// Freed blocks are poisoned in every test of this package.
-func init() { slab.PoisonFreed = true }
 
 // Size depends on these.
 func TestWatchSizes(t *testing.T) {

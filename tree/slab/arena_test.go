@@ -12,9 +12,6 @@ import (
 	_ "quoll/internal/dev/proptest"
 )
 
-// Freed blocks are poisoned in every test of this package.
-func init() { PoisonFreed = true }
-
 func TestClassesCoverAllSizes(t *testing.T) {
 	last := -1
 	for n := 1; n <= maxSmall; n++ {

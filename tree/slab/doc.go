@@ -10,4 +10,6 @@
 // They grow by one chunk or bucket at a time, so no single operation has to copy or rehash
 // everything. A Generation implements copy-on-write: views share chunks, which are copied on the
 // first write after a freeze. Nothing here is safe for concurrent use while any goroutine writes.
+//
+// A build with the tag poison overwrites freed blocks, and chunks that no view shares any more.
 package slab

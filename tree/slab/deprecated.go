@@ -1,0 +1,6 @@
+package slab
+
+// PoisonFreed has no effect.
+//
+// Deprecated: Build with the tag poison instead.
+var PoisonFreed = false
