@@ -7,6 +7,7 @@ import (
 
 	"quoll/transport/wire"
 	"quoll/tree"
+	"quoll/tree/poison"
 	"quoll/zab"
 )
 
@@ -24,6 +25,7 @@ func (t *Txn) describe(txn zab.Txn) (err error) {
 	t.Zxid = txn.Zxid
 	t.Epoch = uint32(txn.Zxid.Epoch())
 	t.Bytes = len(txn.Data)
+	poison.Clear(t.Ops)
 	t.Ops = t.Ops[:0]
 	t.Header, err = tree.DescribeTxn(txn.Data, func(op *tree.TxnOp) { t.Ops = append(t.Ops, *op) })
 	return err

@@ -26,6 +26,7 @@ func (w *Watches) Fragmented() bool {
 // Compact does a bounded part of a compaction, if one is due, and reports whether it did.
 func (w *Watches) Compact() bool {
 	if !w.Fragmented() {
+		w.poisonSlots()
 		return false
 	}
 	if w.sweep == 0 {

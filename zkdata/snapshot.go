@@ -8,6 +8,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"quoll/tree/poison"
 )
 
 // A snapshot, in the primitives of jute:
@@ -189,7 +191,7 @@ func (x *snapshotReader) readZnodes() {
 		if x.err != nil {
 			break
 		}
-		x.path = append(x.path[:0], path...) // the next read invalidates path
+		x.path = append(poison.Move(x.path[:0]), path...) // the next read invalidates path
 		id := x.znode(parent)
 		x.family = append(x.family, ancestor{id: id, pathLen: len(path)})
 	}

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"quoll/transport/jute"
+	"quoll/tree/poison"
 )
 
 const streamBuffer = 256 << 10
@@ -62,9 +63,13 @@ func (s *stream) fill() {
 	if s.at > 0 {
 		parsed := s.buf[s.summed:s.at]
 		s.summing.Wait()
+		if poison.Enabled {
+			parsed = slices.Clone(parsed)
+		}
 		s.summing.Go(func() { s.sum.Write(parsed) })
 		s.past += int64(s.at)
 		s.buf, s.previous = append(slices.Grow(s.previous[:0], streamBuffer), s.buf[s.at:]...), s.buf
+		poison.Fill(s.previous)
 		s.at, s.summed = 0, 0
 	}
 	if len(s.buf) == cap(s.buf) {
