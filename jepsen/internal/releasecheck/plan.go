@@ -36,6 +36,7 @@ const (
 	seedsPerStep   = 5_000
 	shellSeeds     = 300
 	operatorSeeds  = 200
+	poisonSeeds    = 2_000
 	mutantsPerStep = 50
 
 	usualTime       = 20 * time.Minute
@@ -68,6 +69,7 @@ func plan(s scope) (steps []step) {
 	add("race", "make race-long", `\d+ long integration tests passed`)
 	add("shell", fmt.Sprintf("make shell SEED=%d SEEDS=%d", s.seed, shellSeeds), `\d+ runs, \d+ failed, \d+ undecided checks`)
 	add("operator", fmt.Sprintf("make operator SEED=%d SEEDS=%d", s.seed, operatorSeeds), `seeds \d+-\d+`)
+	add("poison", fmt.Sprintf("make poison SEED=%d SEEDS=%d", s.seed, poisonSeeds), `\d+ (steps|runs), .*\d+ failed`)
 	add("fuzz", fmt.Sprintf("make fuzz SEED=%d FUZZTIME=5s", s.seed), `\d+ fuzz targets passed`)
 	add("explore", "make explore-all", `\d+ profiles, \d+ states`)
 	add("upgrade/older", "packaging/test/upgrade "+strings.Join(s.releases, " "), `upgraded from \d+ releases`)
