@@ -46,6 +46,9 @@ type Mutant struct {
 	// ordinary seeds miss the mutant.
 	Faults []string
 
+	// Poison builds it with the tag poison, without which a stale reference rarely shows.
+	Poison bool
+
 	// Tests is a package whose tests catch what the simulator may miss, such as a slow election.
 	// They run if the first seeds miss the mutant.
 	Tests string
@@ -63,7 +66,7 @@ type Mutant struct {
 // All returns every mutant, ordered by ID.
 func All() []Mutant {
 	all := slices.Concat(broadcast, synchronization, roles, elections, storage, trees, clients, rejoin, own, histories,
-		quorums, followerCommit, leases, replays, refinement)
+		quorums, followerCommit, leases, replays, refinement, aliases)
 	slices.SortFunc(all, func(a, b Mutant) int {
 		return cmp.Or(cmp.Compare(a.Number(), b.Number()), strings.Compare(a.ID, b.ID))
 	})

@@ -49,9 +49,14 @@ func (h *hunt) known(ctx context.Context) (verdicts []verdict, err error) {
 	} else if h.explore {
 		chosen = slices.DeleteFunc(chosen, func(m mutants.Mutant) bool { return m.Profile == "" })
 	} else if !h.bare {
-		err = h.original(ctx)
-		if err != nil {
-			return nil, err
+		for _, poisoned := range []bool{false, true} {
+			if !slices.ContainsFunc(chosen, func(m mutants.Mutant) bool { return m.Poison == poisoned }) {
+				continue
+			}
+			err = h.original(ctx, poisoned)
+			if err != nil {
+				return nil, err
+			}
 		}
 	}
 	for i := range chosen {
@@ -66,10 +71,10 @@ func (h *hunt) known(ctx context.Context) (verdicts []verdict, err error) {
 
 // original demands that what is not mutated survives: or a mutant would be caught by what has nothing
 // to do with it.
-func (h *hunt) original(ctx context.Context) error {
+func (h *hunt) original(ctx context.Context, poisoned bool) error {
 	begin := time.Now()
 	binary := filepath.Join(h.dir, "original", "quoll")
-	if err := h.build(ctx, h.simulator(), binary, ""); err != nil {
+	if err := h.build(ctx, h.simulator(), binary, "", tags(poisoned)...); err != nil {
 		return err
 	}
 	f, err := h.simulate(ctx, binary, h.seeds, nil)
@@ -117,7 +122,7 @@ const firstSeeds = 40
 // tryAll tries the cheapest checks first: a few seeds, the tests that the mutant names, all seeds.
 func (h *hunt) tryAll(ctx context.Context, v *verdict, overlay string) error {
 	begin, binary := time.Now(), filepath.Join(h.dir, v.ID, "quoll")
-	err := h.build(ctx, h.simulator(), binary, overlay)
+	err := h.build(ctx, h.simulator(), binary, overlay, tags(v.Poison)...)
 	if err != nil {
 		return err
 	}
@@ -153,8 +158,16 @@ func (h *hunt) simulator() string {
 	return "./jepsen/mutants/internal/seeds"
 }
 
+// tags returns the flags of the go command for a value of Mutant.Poison.
+func tags(poisoned bool) []string {
+	if poisoned {
+		return []string{"-tags=poison"}
+	}
+	return nil
+}
+
 // build makes a program, with files replaced if there is an overlay.
-func (h *hunt) build(ctx context.Context, program, binary, overlay string) error {
+func (h *hunt) build(ctx context.Context, program, binary, overlay string, flags ...string) error {
 	args := []string{"build", "-pgo=off", "-ldflags=-s -w", "-o", binary} // without what only debuggers want
 	if program != wholeProgram {
 		args = append(args, "-gcflags=quoll/...=-dwarf=false -l -c=1") // compiling takes longer than running
@@ -162,7 +175,7 @@ func (h *hunt) build(ctx context.Context, program, binary, overlay string) error
 	if overlay != "" {
 		args = append(args, "-overlay", overlay)
 	}
-	build := exec.CommandContext(ctx, "go", append(args, program)...)
+	build := exec.CommandContext(ctx, "go", slices.Concat(args, flags, []string{program})...)
 	build.Dir = h.root
 	build.Env = append(os.Environ(), "GOGC=800") // makes the compiler faster
 	if out, err := build.CombinedOutput(); err != nil {
@@ -242,7 +255,7 @@ func (h *hunt) test(ctx context.Context, v *verdict, overlay, tests string, flag
 	if prefix := bounds(); prefix != nil {
 		command = append(command, "-exec", strings.Join(prefix, " "))
 	}
-	test := exec.CommandContext(ctx, "go", slices.Concat(command, []string{tests}, flags)...)
+	test := exec.CommandContext(ctx, "go", slices.Concat(command, tags(v.Poison), []string{tests}, flags)...)
 	test.Dir = h.root
 	out, err := test.CombinedOutput()
 	switch found := failedTest.FindSubmatch(out); {
