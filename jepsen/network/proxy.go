@@ -2,6 +2,7 @@ package network
 
 import (
 	"errors"
+	"io"
 	"net"
 	"sync"
 	"time"
@@ -36,7 +37,20 @@ func (p *Proxies) Within(_ int, command []string) []string { return command }
 
 // Via implements Network.
 func (p *Proxies) Via(from, to int, address string) (string, error) {
-	l, err := net.Listen("tcp", net.JoinHostPort(loopback, "0"))
+	return p.Forward(from, to, net.JoinHostPort(loopback, "0"), address, nil)
+}
+
+// Filter returns the writer for the bytes that one endpoint sends to another on a connection. It
+// passes them on to dst, and may tamper with both. An error of the writer ends the connection.
+type Filter func(from, to int, dst *net.TCPConn) io.Writer
+
+// Forward is like Via, but listens at the given address. A filter that is not nil applies to both
+// directions of every connection.
+func (p *Proxies) Forward(from, to int, listen, address string, filter Filter) (string, error) {
+	if filter == nil {
+		filter = func(_, _ int, dst *net.TCPConn) io.Writer { return dst }
+	}
+	l, err := net.Listen("tcp", listen)
 	if err != nil {
 		return "", err
 	}
@@ -49,7 +63,7 @@ func (p *Proxies) Via(from, to int, address string) (string, error) {
 			if err != nil {
 				return // it is closed
 			}
-			p.running.Go(func() { p.serve(a, from, to, address) })
+			p.running.Go(func() { p.serve(a, from, to, address, filter) })
 		}
 	})
 	return l.Addr().String(), nil
@@ -97,7 +111,7 @@ func (p *Proxies) wait(from, to int) bool {
 
 // serve joins a connection with one to the server. While the way is cut the other end is not dialed:
 // the server must not see the connection.
-func (p *Proxies) serve(a net.Conn, from, to int, address string) {
+func (p *Proxies) serve(a net.Conn, from, to int, address string, filter Filter) {
 	if !p.track(a) {
 		return
 	}
@@ -113,15 +127,16 @@ func (p *Proxies) serve(a net.Conn, from, to int, address string) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		p.pump(b, a, to, from)
+		p.pump(b, a, to, from, filter)
 	}()
-	p.pump(a, b, from, to)
+	p.pump(a, b, from, to, filter)
 	<-done
 }
 
 // pump carries bytes one way until that ends; then both ways end.
-func (p *Proxies) pump(src, dst net.Conn, from, to int) {
+func (p *Proxies) pump(src, dst net.Conn, from, to int, filter Filter) {
 	defer func() { _, _ = src.Close(), dst.Close() }()
+	out := filter(from, to, dst.(*net.TCPConn))
 	b := make([]byte, 64<<10)
 	for {
 		n, err := src.Read(b)
@@ -130,7 +145,7 @@ func (p *Proxies) pump(src, dst net.Conn, from, to int) {
 				return
 			}
 			part := p.admit(from, to, len(rest))
-			if _, werr := dst.Write(rest[:part]); werr != nil {
+			if _, werr := out.Write(rest[:part]); werr != nil {
 				return
 			}
 			rest = rest[part:]
