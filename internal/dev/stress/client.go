@@ -19,7 +19,7 @@ const maxUnreadSend = 3 << 20
 // client sends random pipelines on one connection after another, in all the ways that real clients
 // do.
 type client struct {
-	round  *round
+	round  *standalone
 	name   string
 	random *rand.Rand
 
@@ -33,7 +33,7 @@ func (cl *client) session(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	timeout := oneOf(cl.random, 4*time.Second, 10*time.Second)
-	c, err := cl.round.connect(ctx, randomOptions(cl.random, timeout))
+	c, err := cl.round.server.connect(ctx, randomOptions(cl.random, timeout))
 	if err != nil {
 		return err
 	}

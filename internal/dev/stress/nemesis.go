@@ -12,7 +12,7 @@ import (
 // injectFaults pauses the server until playing ends, and restarts it now and then. It always leaves
 // the server running. After end it restarts no more than is required, so that the slowest scene can
 // finish.
-func (r *round) injectFaults(ctx, playing context.Context, random *rand.Rand, end time.Time) error {
+func (r *standalone) injectFaults(ctx, playing context.Context, random *rand.Rand, end time.Time) error {
 	for restarts := 0; playing.Err() == nil; restarts++ {
 		restartAt := time.Now().Add(between(random, 5*time.Second, 25*time.Second))
 		due := func() bool { return time.Now().After(restartAt) && (restarts == 0 || time.Now().Before(end)) }
@@ -41,8 +41,8 @@ func pauseLength(random *rand.Rand) time.Duration {
 	return between(random, 0, oneOf(random, 20*time.Millisecond, 400*time.Millisecond, 1200*time.Millisecond))
 }
 
-func (r *round) restart(ctx context.Context, random *rand.Rand, kill bool) error {
-	if err := r.checkAlive(ctx); err != nil { // or the restart would hide a hang
+func (r *standalone) restart(ctx context.Context, random *rand.Rand, kill bool) error {
+	if err := r.server.checkAlive(ctx); err != nil { // or the restart would hide a hang
 		return err
 	}
 	if kill {
@@ -61,5 +61,5 @@ func (r *round) restart(ctx context.Context, random *rand.Rand, kill bool) error
 	if err := r.server.start(random.Uint64()); err != nil {
 		return err
 	}
-	return r.checkAlive(ctx)
+	return r.server.checkAlive(ctx)
 }

@@ -68,7 +68,7 @@ func (s *scene) floodWave(z *znode) error {
 func (s *scene) watchWhileSending(random *rand.Rand, path []byte, ready, onReset func()) error {
 	defer ready()
 	sleep(s.ctx, between(random, 0, 50*time.Millisecond))
-	c, err := s.connect(s.ctx, stalling(random, longSession))
+	c, err := s.server.connect(s.ctx, stalling(random, longSession))
 	if err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ const (
 
 // scene is one attempt to provoke an eviction. A restart of the server may cut it short.
 type scene struct {
-	*round
+	*standalone
 	ctx    context.Context // ends with the scene, which closes its connections
 	random *rand.Rand
 	prefix string // of its znodes
@@ -37,14 +37,16 @@ type scene struct {
 }
 
 // playScene removes the znodes of earlier scenes, and calls provoke.
-func (r *round) playScene(ctx context.Context, random *rand.Rand, number int, provoke func(*scene) error) (err error) {
-	s := &scene{round: r, random: random, prefix: fmt.Sprint(sceneRoot, "/", number, "-")}
+func (r *standalone) playScene(
+	ctx context.Context, random *rand.Rand, number int, provoke func(*scene) error,
+) (err error) {
+	s := &scene{standalone: r, random: random, prefix: fmt.Sprint(sceneRoot, "/", number, "-")}
 	defer s.actors.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s.ctx = ctx
 
-	s.admin, err = r.connect(ctx, connOptions{timeout: longSession})
+	s.admin, err = r.server.connect(ctx, connOptions{timeout: longSession})
 	if err != nil {
 		return err
 	}
@@ -93,7 +95,7 @@ func (s *scene) stallTransfers() error {
 	}
 	for range clients {
 		s.act(func(random *rand.Rand) error {
-			c, err := s.connect(s.ctx, stalling(random, timeout))
+			c, err := s.server.connect(s.ctx, stalling(random, timeout))
 			if err != nil {
 				return err
 			}
@@ -154,7 +156,7 @@ func (s *scene) outdateLists() error {
 // beginLongList asks for a list that the server streams from a frozen view, and reads nothing until
 // check is called. A list of ephemerals qualifies at a much smaller size than one of children.
 func (s *scene) beginLongList(prefix string) (check func() error, err error) {
-	c, err := s.connect(s.ctx, stalling(s.random, longSession))
+	c, err := s.server.connect(s.ctx, stalling(s.random, longSession))
 	if err != nil {
 		return nil, err
 	}
@@ -203,7 +205,7 @@ func (s *scene) growIntoWatches() error {
 // watches do not fit.
 func (s *scene) resumeBesideWatches() error {
 	options := randomOptions(s.random, longSession)
-	c, err := s.connect(s.ctx, options)
+	c, err := s.server.connect(s.ctx, options)
 	if err != nil {
 		return err
 	}
@@ -211,7 +213,7 @@ func (s *scene) resumeBesideWatches() error {
 	if err != nil {
 		return err
 	}
-	c, err = s.resume(s.ctx, options, c.session)
+	c, err = s.server.resume(s.ctx, options, c.session)
 	if err != nil {
 		return err
 	}
@@ -222,7 +224,7 @@ func (s *scene) resumeBesideWatches() error {
 
 // hoardWatches connects a client that sets as many watches as the server allows.
 func (s *scene) hoardWatches() error {
-	c, err := s.connect(s.ctx, connOptions{timeout: longSession})
+	c, err := s.server.connect(s.ctx, connOptions{timeout: longSession})
 	if err != nil {
 		return err
 	}
@@ -255,10 +257,10 @@ func setWatches(c *conn, prefix string, n int) error {
 
 // stallListing has two clients ask for a listing of the watches, and read nothing. The first is
 // evicted once the second has waited for ten seconds.
-func (r *round) stallListing(ctx context.Context) error {
+func (r *standalone) stallListing(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	watcher, err := r.connect(ctx, connOptions{timeout: longSession})
+	watcher, err := r.server.connect(ctx, connOptions{timeout: longSession})
 	if err != nil {
 		return err
 	}
@@ -268,7 +270,7 @@ func (r *round) stallListing(ctx context.Context) error {
 	}
 	for range 2 {
 		var c *conn
-		c, err = r.dial(ctx, connOptions{receiveBuffer: smallBuffer})
+		c, err = r.server.dial(ctx, connOptions{receiveBuffer: smallBuffer})
 		if err != nil {
 			return err
 		}

@@ -3,6 +3,8 @@
 package main
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -15,9 +17,7 @@ import (
 	"time"
 
 	"quoll/internal/dev/lockorder/overlay"
-	"quoll/jepsen/certificates"
 	"quoll/jepsen/cluster"
-	"quoll/secure"
 )
 
 const (
@@ -29,60 +29,26 @@ const (
 	stopTimeout = 18 * time.Second
 )
 
-// zooCfg omits fsync, which only a power loss would notice.
-const zooCfg = `dataDir=%[1]s
-clientPortAddress=%[2]s
-clientPort=%[3]d
-secureClientPortAddress=%[2]s
-secureClientPort=%[4]d
-client.portUnification=true
-ssl.keyStore.location=%[5]s
-ssl.trustStore.location=%[6]s
-tickTime=2000
-maxClientCnxns=0
-admin.enableServer=false
-4lw.commands.whitelist=*
-forceSync=no
-`
-
-// server is the standalone server of a round. Any goroutine may pause it, but only one at a time
-// may start or stop it.
+// server is a server of a round. Any goroutine may pause it or connect to it, but only one at a
+// time may start or stop it.
 type server struct {
 	plain, secure string // its addresses
 	clientTLS     *tls.Config
+	tally         *tally // of its clients
 	logFile       string
 	edgesFile     string // see overlay.EdgesVariable
 
-	command      []string
-	releasePorts func()
-	process      atomic.Pointer[exec.Cmd]
-	exited       chan struct{} // closed once process has ended
+	command []string
+	process atomic.Pointer[exec.Cmd]
+	exited  chan struct{} // closed once process has ended
 }
 
-// configure writes the server's files to dir. The caller must call close.
-func (s *server) configure(program, dir string) error {
-	s.logFile, s.edgesFile = filepath.Join(dir, "server.log"), filepath.Join(dir, "edges")
-	settings, err := certificates.Write(filepath.Join(dir, "certificates"), []string{host}, time.Now())
-	if err != nil {
-		return err
-	}
-	credentials, err := secure.Open(settings, secure.ForClient, secure.World{Now: time.Now})
-	if err != nil {
-		return err
-	}
-	s.clientTLS = credentials.Client(host)
-
-	ports, release, err := cluster.TakePorts(2)
-	if err != nil {
-		return err
-	}
-	s.releasePorts = release
-	s.plain, s.secure = fmt.Sprint(host, ":", ports[0]), fmt.Sprint(host, ":", ports[1])
-
+// configure writes the server's zoo.cfg to dir, which gets its log too.
+func (s *server) configure(r *round, dir, zooCfg string) error {
 	file := filepath.Join(dir, "zoo.cfg")
-	s.command = []string{program, "serve", file}
-	return os.WriteFile(file, fmt.Appendf(nil, zooCfg, filepath.Join(dir, "data"), host, ports[0], ports[1],
-		settings.KeyStore.Location, settings.TrustStore.Location), 0o600)
+	s.tally, s.command = &r.tally, []string{r.program, "serve", file}
+	s.logFile, s.edgesFile = filepath.Join(dir, "server.log"), r.edgesFile()
+	return errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(file, []byte(zooCfg), 0o600))
 }
 
 // start starts the process, with a seed for its delays.
@@ -132,6 +98,38 @@ func (s *server) crashed() error {
 	}
 }
 
+// awaitSession returns a connection with a new session, which is a write that the event loop has
+// committed.
+func (s *server) awaitSession(ctx context.Context) (c *conn, err error) {
+	err = persist(ctx, "accepted no session", func() error {
+		c, err = s.connect(ctx, connOptions{timeout: longSession})
+		return cmp.Or(s.crashed(), err)
+	})
+	return c, err
+}
+
+// checkAlive fails if the server has crashed or hangs.
+func (s *server) checkAlive(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	_, err := s.awaitSession(ctx)
+	return err
+}
+
+// stop drains the server, and returns its log.
+func (s *server) stop() (log string, err error) {
+	s.signal(syscall.SIGTERM)
+	err = s.awaitStop()
+	if err != nil {
+		return "", err
+	}
+	text, err := os.ReadFile(s.logFile)
+	if bytes.Contains(text, []byte("the event loop is stuck")) {
+		return "", fmt.Errorf("%w: it has reported a stuck event loop", errHang)
+	}
+	return string(text), err
+}
+
 // awaitStop waits for a process that has received SIGTERM. That waits for all of its goroutines, so
 // this also finds one that hangs without affecting the others.
 func (s *server) awaitStop() error {
@@ -160,8 +158,5 @@ func (s *server) close() {
 		case <-time.After(stopTimeout):
 			s.kill()
 		}
-	}
-	if s.releasePorts != nil {
-		s.releasePorts()
 	}
 }

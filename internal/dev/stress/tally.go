@@ -31,8 +31,11 @@ const (
 	kills        = "kills"
 )
 
-// required is what every round must do, besides the evictions. Otherwise it has not tested enough.
-var required = []string{bytesChecked, tlsMessages, eventsRead, stalls, halfDuplex, halfCloses, resets, pauses, drains}
+// requiredOfStandalone is what every standalone round must do, besides the evictions. Otherwise it
+// has not tested enough.
+var requiredOfStandalone = []string{
+	bytesChecked, tlsMessages, eventsRead, stalls, halfDuplex, halfCloses, resets, pauses, drains,
+}
 
 func (t *tally) add(name string, n int) {
 	t.mu.Lock()
@@ -47,6 +50,12 @@ func (t *tally) snapshot() map[string]int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return maps.Clone(t.counts)
+}
+
+// missing returns those of the names that have not been counted.
+func (t *tally) missing(names []string) []string {
+	counts := t.snapshot()
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return counts[name] > 0 })
 }
 
 func (t *tally) merge(other *tally) {

@@ -9,7 +9,7 @@ import (
 	"strconv"
 )
 
-// stressPackage in Mutant.Tests stands for its campaign, which must hang the server within
+// stressPackage in Mutant.Tests stands for its standalone rounds, which must hang the server within
 // stressTime.
 const (
 	stressPackage = "./internal/dev/stress"
@@ -18,10 +18,10 @@ const (
 
 var stressHang = regexp.MustCompile(`seed \d+ failed .*the server hangs.*`)
 
-// stress runs that campaign on a mutant. Any failure other than a hang is an error.
+// stress runs those rounds on a mutant. Any failure other than a hang is an error.
 func (h *hunt) stress(ctx context.Context, v *verdict, overlay string) error {
 	campaign := exec.CommandContext(ctx, "go", "run", "-pgo=off", stressPackage, "-seed", strconv.FormatUint(h.from, 10),
-		"-for", stressTime, "-overlay", overlay, "-out", filepath.Join(h.dir, v.ID, "stress"))
+		"-kind", "standalone", "-for", stressTime, "-overlay", overlay, "-out", filepath.Join(h.dir, v.ID, "stress"))
 	campaign.Dir = h.root
 	out, err := campaign.CombinedOutput()
 	switch hang := stressHang.Find(out); {
