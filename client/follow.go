@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"quoll/internal/conn"
-	"quoll/internal/core/replay"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
+	"quoll/transport/wire/replay"
 )
 
 // ErrTooOld means that Follow cannot report every change after a position: the server no longer has

@@ -1,7 +1,7 @@
 package config
 
 import (
-	"quoll/properties"
+	"quoll/internal/properties"
 	"quoll/secure"
 )
 

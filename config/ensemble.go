@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"quoll/membership"
 	"quoll/zab"
+	"quoll/zab/membership"
 )
 
 // ServerSpec is one server.N line: an ensemble member and its addresses.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"quoll/properties"
+	"quoll/internal/properties"
 	"quoll/sasl"
 	"quoll/zab"
 )

@@ -6,7 +6,7 @@ import (
 	"math"
 	"strings"
 
-	"quoll/properties"
+	"quoll/internal/properties"
 	"quoll/secure"
 )
 

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"quoll/internal/memory"
-	"quoll/membership"
-	"quoll/properties"
+	"quoll/internal/properties"
 	"quoll/transport/admin"
 	"quoll/transport/backup"
+	"quoll/zab/membership"
 )
 
 // limits says how a key interprets zero and negative numbers.

@@ -40,6 +40,6 @@
 // Each rule has a script and its transcript in testdata/*.trace. Start with first_boot,
 // leader_death and rejoin.
 //
-// From this module the package imports only zab and internal/core/lineage. It uses no clock, randomness,
+// From this module the package imports only zab and zab/lineage. It uses no clock, randomness,
 // goroutines or locks.
 package election

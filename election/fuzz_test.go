@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll/election"
-	"quoll/internal/core/lineage"
 	"quoll/zab"
+	"quoll/zab/lineage"
 )
 
 // FuzzElection drives one server, in each mode, with anything that others may say, honest or not,

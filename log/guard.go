@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"quoll/internal/core/datafiles"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"syscall"
 
-	"quoll/internal/core/datafiles"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/zab"
 )

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"quoll/internal/core/datafiles"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/zab"
 )

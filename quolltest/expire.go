@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"quoll"
-	"quoll/internal/harness/handshake"
 	"quoll/transport"
+	"quoll/transport/handshake"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
 	"quoll/zab"

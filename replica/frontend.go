@@ -1,7 +1,7 @@
 package replica
 
 import (
-	"quoll/internal/core/changelog"
+	"quoll/replica/changelog"
 	"quoll/tree"
 )
 

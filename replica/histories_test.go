@@ -5,10 +5,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/membership"
 	"quoll/session"
 	"quoll/tree"
 	"quoll/zab"
+	"quoll/zab/membership"
 )
 
 // A server that replaces a corrupt log receives the membership before it decodes its history again.

@@ -3,7 +3,6 @@ package replica
 import (
 	"slices"
 
-	"quoll/internal/core/zkpass"
 	"quoll/session"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
@@ -75,7 +74,7 @@ func (p *Replica) openLocally(t Ticket, create *zab.Request, out *Actions) {
 	p.requests.lastN++ // all IDs of this process come from one sequence
 	id := sessionPrefix(p.cfg.ID) | localSessionBit | zab.SessionID(p.cfg.Boot+p.requests.lastN)&(localSessionBit-1)
 	if d.Bool() { // Conn.DerivePassword
-		derived := zkpass.Derive(int64(id))
+		derived := tree.DerivePassword(int64(id))
 		password = derived[:]
 	}
 	copy(s.password[:], password)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"quoll/properties"
+	"quoll/internal/properties"
 )
 
 // clientPrefix is the prefix of the TLS keys in a ZooKeeper client's properties.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"quoll/properties"
+	"quoll/internal/properties"
 )
 
 // Settings holds the ssl.* or ssl.quorum.* keys of a zoo.cfg, or the zookeeper.ssl.* keys of a

@@ -49,5 +49,5 @@
 // # Dependencies
 //
 // The protocol is the bottom layer. It must not use clocks, randomness, the disk, the network,
-// locks or goroutines, and the only package of this module that it imports is internal/core/lineage.
+// locks or goroutines, and the only package of this module that it imports is zab/lineage.
 package zab

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/internal/core/lineage"
+	"quoll/zab/lineage"
 )
 
 // Restored trees can differ at equal zxids, so their holder keeps its own only on proof that it is

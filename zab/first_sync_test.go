@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/internal/core/lineage"
+	"quoll/zab/lineage"
 )
 
 // Restored data may have replaced a disk of the history that started from it, so part of that

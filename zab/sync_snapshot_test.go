@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"quoll/internal/core/lineage"
+	"quoll/zab/lineage"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"math"
 	"slices"
 
-	"quoll/internal/core/replay"
 	transport "quoll/transport/client"
 	"quoll/transport/wire"
+	"quoll/transport/wire/replay"
 )
 
 // This file resumes watches on a new connection. Every request is harmless on a server that cannot

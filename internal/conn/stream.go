@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"quoll/internal/core/replay"
 	transport "quoll/transport/client"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
+	"quoll/transport/wire/replay"
 )
 
 // Change is an event with the position that follows it.

@@ -5,9 +5,9 @@ import (
 	"quoll/internal/server/clients"
 	"quoll/internal/server/ops"
 	"quoll/internal/server/storage"
-	"quoll/metrics"
 	"quoll/replica"
 	"quoll/transport/admin"
+	"quoll/transport/metrics"
 	"quoll/zab"
 )
 

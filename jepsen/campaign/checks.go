@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"quoll/internal/harness/checklist"
+	"quoll/jepsen/internal/checklist"
 )
 
 // holdName is the check that Quoll passes and ZooKeeper does not.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/internal/harness/crashes"
 	"quoll/jepsen/nemesis"
+	"quoll/jepsen/nemesis/crashes"
 )
 
 func TestStepDoubts(t *testing.T) {

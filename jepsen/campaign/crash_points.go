@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"quoll/internal/harness/crashes"
 	"quoll/jepsen/check"
 	"quoll/jepsen/driver"
+	"quoll/jepsen/nemesis/crashes"
 	"quoll/jepsen/verdict"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"quoll/jepsen/internal/disk"
+	"quoll/jepsen/disk"
 	"quoll/jepsen/nemesis"
 )
 

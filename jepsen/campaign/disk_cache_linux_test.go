@@ -22,8 +22,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"quoll/jepsen/campaign"
+	"quoll/jepsen/disk"
 	"quoll/jepsen/driver"
-	"quoll/jepsen/internal/disk"
 	"quoll/jepsen/nemesis"
 	"quoll/jepsen/verdict"
 )

@@ -20,7 +20,7 @@ import (
 
 	"quoll/internal/platform"
 	"quoll/jepsen/cluster"
-	"quoll/jepsen/internal/disk"
+	"quoll/jepsen/disk"
 )
 
 // variables are what the templates of a target file can use.

@@ -17,7 +17,7 @@ import (
 
 	"quoll/jepsen/campaign"
 	"quoll/jepsen/defects"
-	"quoll/jepsen/internal/disk"
+	"quoll/jepsen/disk"
 	"quoll/jepsen/report"
 	"quoll/jepsen/verdict"
 )

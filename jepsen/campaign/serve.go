@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"quoll/internal/harness/crashes"
 	"quoll/jepsen/check"
 	"quoll/jepsen/history"
 	"quoll/jepsen/nemesis"
+	"quoll/jepsen/nemesis/crashes"
 )
 
 // serveName is the check that servers stay available: none exits by itself, and all serve requests

@@ -39,7 +39,7 @@ var servers = flag.Int("servers", 1, "servers of the ZooKeeper that is killed")
 
 var most = flag.Int("most", 1500, "ms that clients write before the kill, at most")
 
-// golden is how the directories in zkdata/testdata were made.
+// golden is how the directories in internal/data/zkdata/testdata were made.
 var golden = flag.String("golden", "", "a directory that gets the files of the last ZooKeeper, and what it showed")
 
 // newStart is after how many histories the ZooKeeper begins with an empty tree: starts on old data are what is tested, and

@@ -13,9 +13,9 @@ import (
 	"sync"
 	"time"
 
-	"quoll/internal/harness/handshake"
 	"quoll/jepsen/history"
 	"quoll/jepsen/workload"
+	"quoll/transport/handshake"
 	"quoll/transport/wire"
 	"quoll/zab"
 )

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"time"
 
-	"quoll/internal/goodbye"
 	"quoll/jepsen/history"
 	"quoll/transport/wire"
+	"quoll/transport/wire/goodbye"
 	"quoll/zab"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/internal/goodbye"
 	"quoll/transport/wire"
+	"quoll/transport/wire/goodbye"
 )
 
 // A client that asked for a goodbye repeats its unanswered request, and the history has it once.

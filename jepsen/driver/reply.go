@@ -6,10 +6,10 @@ import (
 	"net"
 	"time"
 
-	"quoll/internal/goodbye"
 	"quoll/jepsen/history"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
+	"quoll/transport/wire/goodbye"
 )
 
 // readFrames handles frames until the connection ends.

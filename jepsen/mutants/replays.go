@@ -7,12 +7,12 @@ const followTests = "./jepsen/workload/follow"
 var replays = []Mutant{
 	{
 		ID: "M167", Title: "the history of changes still claims those that it has discarded", Rules: "R29",
-		Edits:  []Edit{{File: "internal/core/changelog/history.go", Old: "h.zxids.Rebase(c.last)", New: ""}},
+		Edits:  []Edit{{File: "replica/changelog/history.go", Old: "h.zxids.Rebase(c.last)", New: ""}},
 		Expect: []string{"C-WATCH3"},
 	},
 	{
 		ID: "M168", Title: "a replay repeats the transaction after which it starts", Rules: "R29",
-		Edits:  []Edit{{File: "internal/core/changelog/history.go", Old: "if !inclusive {", New: "if false {"}},
+		Edits:  []Edit{{File: "replica/changelog/history.go", Old: "if !inclusive {", New: "if false {"}},
 		Expect: []string{"C-WATCH2"},
 	},
 	{
@@ -27,8 +27,8 @@ var replays = []Mutant{
 	{
 		ID: "M170", Title: "a watch resumes after the transaction in which it stopped", Rules: "R29",
 		Edits: []Edit{
-			{File: "internal/core/replay/cursor.go", Old: "Inclusive: p.Index > 0", New: "Inclusive: false"},
-			{File: "internal/core/replay/cursor.go", Old: "func (c *Cursor) Rewind() { c.repeated, c.repeatedSum = 0, 0 }", New: "func (c *Cursor) Rewind() {}"},
+			{File: "transport/wire/replay/cursor.go", Old: "Inclusive: p.Index > 0", New: "Inclusive: false"},
+			{File: "transport/wire/replay/cursor.go", Old: "func (c *Cursor) Rewind() { c.repeated, c.repeatedSum = 0, 0 }", New: "func (c *Cursor) Rewind() {}"},
 		},
 		Expect: []string{"C-WATCH3"},
 	},

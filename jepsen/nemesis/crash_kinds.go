@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"quoll/internal/harness/crashes"
+	"quoll/jepsen/nemesis/crashes"
 )
 
 // The faults of the group crash-points. Package crashes names those that all-crash-points adds.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/internal/harness/crashes"
 	"quoll/jepsen/internal/steps"
+	"quoll/jepsen/nemesis/crashes"
 	"quoll/jepsen/network"
 )
 

@@ -106,7 +106,7 @@ func measured(t reflect.Type) bool {
 	}
 	pkg := t.PkgPath() + "/"
 	within := func(dir string) bool { return strings.HasPrefix(pkg, dir+"/") }
-	outside := []string{"quoll/jepsen", "quoll/transport/memnet", "quoll/log/vfs", "quoll/metrics"}
+	outside := []string{"quoll/jepsen", "quoll/transport/memnet", "quoll/log/vfs", "quoll/transport/metrics"}
 	return within("sync/atomic") || (within("quoll") && !slices.ContainsFunc(outside, within))
 }
 

@@ -9,7 +9,7 @@ import (
 	"quoll/jepsen/model"
 	"quoll/log"
 	"quoll/log/vfs"
-	"quoll/membership"
+	"quoll/zab/membership"
 )
 
 // Acts in which an operator changes a server's directories, within the fault budget. The server

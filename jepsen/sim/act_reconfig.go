@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"quoll/membership"
 	"quoll/replica"
 	"quoll/transport/wire"
 	"quoll/tree"
 	"quoll/zab"
+	"quoll/zab/membership"
 )
 
 // operatorSeq marks the tickets of an operator, who borrows a client's connection and reads no responses.

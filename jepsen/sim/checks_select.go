@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"quoll/internal/harness/checklist"
+	"quoll/jepsen/internal/checklist"
 )
 
 // SelectChecks evaluates a list of check names from left to right, and returns a value for

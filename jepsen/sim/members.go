@@ -3,9 +3,9 @@ package sim
 import (
 	"fmt"
 
-	"quoll/membership"
 	"quoll/tree"
 	"quoll/zab"
+	"quoll/zab/membership"
 )
 
 // The lists of servers: what each machine has in its configuration, and which members its log names.

@@ -6,9 +6,9 @@ import (
 	"quoll/internal/data/startup"
 	"quoll/log"
 	"quoll/log/vfs"
-	"quoll/membership"
 	"quoll/replica"
 	"quoll/zab"
+	"quoll/zab/membership"
 )
 
 // notesFile is the task that writes a process's serverlist file, as package members does. The file

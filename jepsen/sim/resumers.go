@@ -4,12 +4,12 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 
-	"quoll/internal/core/replay"
 	"quoll/jepsen/history"
 	"quoll/replica"
 	"quoll/session"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
+	"quoll/transport/wire/replay"
 	"quoll/zab"
 )
 

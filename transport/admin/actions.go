@@ -10,7 +10,7 @@ import (
 	"net/url"
 	"strings"
 
-	"quoll/internal/proxy"
+	"quoll/transport/web"
 )
 
 // Right is a user's privilege level for admin commands.
@@ -100,7 +100,7 @@ func fromBrowser(r *http.Request) bool {
 // isLocal reports whether the client is on this host. A request under another host name (DNS
 // rebinding) or through a proxy that identifies itself is not local.
 func isLocal(r *http.Request, from netip.AddrPort) bool {
-	if proxy.Forwarded(r) {
+	if web.Forwarded(r) {
 		return false
 	}
 	asked := url.URL{Host: r.Host}

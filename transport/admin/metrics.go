@@ -1,6 +1,6 @@
 package admin
 
-import "quoll/metrics"
+import "quoll/transport/metrics"
 
 // Metrics returns the values of s under ZooKeeper's metric names, in the order that mntr prints
 // them.

@@ -1,8 +1,8 @@
 package admin
 
 import (
-	"quoll/metrics"
 	"quoll/transport/fourletter"
+	"quoll/transport/metrics"
 )
 
 // mntr prints ZooKeeper's keys, without those of Netty and the JVM.

@@ -15,10 +15,10 @@ import (
 	"syscall"
 	"time"
 
-	"quoll/internal/peers"
 	"quoll/internal/stamp"
-	"quoll/metrics"
 	"quoll/transport/fourletter"
+	"quoll/transport/metrics"
+	"quoll/transport/peers"
 )
 
 // Neighbour is a Source that can query the other servers of its ensemble.

@@ -19,9 +19,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll/internal/stamp"
-	"quoll/metrics"
 	"quoll/transport/admin"
 	"quoll/transport/fourletter"
+	"quoll/transport/metrics"
 )
 
 // friendly is a server with neighbours: their answers by number, or errors.

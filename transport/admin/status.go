@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"time"
 
-	"quoll/metrics"
 	"quoll/transport/fourletter"
+	"quoll/transport/metrics"
 )
 
 // Source is the server's side of this package. Its methods must be safe for concurrent use, and the

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"quoll/internal/goodbye"
 	"quoll/transport/wire"
+	"quoll/transport/wire/goodbye"
 )
 
 // This file implements Options.Goodbye.

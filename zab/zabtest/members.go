@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"quoll/internal/core/lineage"
 	"quoll/zab"
+	"quoll/zab/lineage"
 )
 
 // standalone is the list of a server whose configuration names no servers.

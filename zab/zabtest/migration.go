@@ -5,8 +5,8 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
-	"quoll/internal/core/lineage"
 	"quoll/zab"
+	"quoll/zab/lineage"
 )
 
 // system is what a host runs during a migration. ZooKeeper is modeled as Zab with a fixed membership.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"quoll/internal/core/lineage"
 	"quoll/zab"
+	"quoll/zab/lineage"
 )
 
 // Stopped is called when the process of s has exited. Records that were not durable may or may not

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"quoll/internal/dns"
-	"quoll/membership"
+	"quoll/zab/membership"
 )
 
 // LookupFailure describes a failed host name lookup. It returns "" for any other error.

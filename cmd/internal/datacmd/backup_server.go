@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"quoll/cmd/internal/cli"
-	"quoll/datadir"
+	"quoll/internal/data/datadir"
 	"quoll/internal/data/source"
 	"quoll/internal/dns"
 	"quoll/sasl"

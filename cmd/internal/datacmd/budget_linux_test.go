@@ -10,10 +10,10 @@ import (
 	"pgregory.net/rapid"
 
 	"quoll/cmd/internal/clitest"
+	"quoll/internal/data/restore"
 	"quoll/internal/data/source"
 	_ "quoll/internal/dev/proptest"
 	"quoll/internal/memory"
-	"quoll/restore"
 )
 
 func TestFollowingTheAdviceEndsTheBudgetWarning(t *testing.T) {

@@ -17,10 +17,10 @@ import (
 	"quoll"
 	"quoll/cmd/internal/clitest"
 	"quoll/internal/data/source"
+	"quoll/internal/data/zkdata"
 	"quoll/transport/client"
 	"quoll/transport/wire"
 	"quoll/zab"
-	"quoll/zkdata"
 )
 
 func lastZxid(t *testing.T, name string) zab.Zxid {

@@ -10,14 +10,14 @@ import (
 	"strings"
 
 	"quoll/cmd/internal/cli"
-	"quoll/internal/core/datafiles"
 	"quoll/internal/data/layout"
 	"quoll/internal/data/source"
 	"quoll/internal/data/startup"
+	"quoll/internal/data/zkdata"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/tree"
-	"quoll/zkdata"
 )
 
 // importCmd converts ZooKeeper's data. It only reads the source.

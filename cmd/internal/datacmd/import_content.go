@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/data/zkdata"
 	"quoll/tree"
 	"quoll/zab"
-	"quoll/zkdata"
 )
 
 // closeSessions closes those of ZooKeeper's sessions that are not converted, or all of them.

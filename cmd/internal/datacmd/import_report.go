@@ -9,9 +9,9 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/internal/data/startup"
+	"quoll/internal/data/zkdata"
 	"quoll/internal/human"
 	"quoll/zab"
-	"quoll/zkdata"
 )
 
 // importReport describes an import.

@@ -11,8 +11,8 @@ import (
 
 	"quoll/internal/data/layout"
 	"quoll/internal/data/source"
+	"quoll/internal/data/zkdata"
 	"quoll/log/vfs"
-	"quoll/zkdata"
 )
 
 // runningOn returns evidence that ZooKeeper is running on the files, or "" if there is none.

@@ -14,18 +14,19 @@ import (
 	"quoll"
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
-	"quoll/datadir"
+	"quoll/internal/data/datadir"
+	"quoll/internal/data/restore"
 	"quoll/internal/data/source"
 	"quoll/internal/data/startup"
+	"quoll/internal/data/zkdata"
 	"quoll/log"
 	"quoll/log/vfs"
-	"quoll/restore"
 	"quoll/transport/client"
-	"quoll/zkdata"
+	"quoll/tree"
 )
 
 // realData is what a ZooKeeper 3.9.5 left behind.
-const realData = "../../../zkdata/testdata/3.9.5-12"
+const realData = "../../../internal/data/zkdata/testdata/3.9.5-12"
 
 // zooKeeper returns a dataDir as a ZooKeeper has it.
 func zooKeeper(t *testing.T) string {
@@ -225,7 +226,7 @@ func TestSettling(t *testing.T) {
 		if !drop {
 			s, ok := to.Session(5)
 			require.True(t, ok)
-			require.Equal(t, zkdata.Password(5), s.Password)
+			require.Equal(t, tree.DerivePassword(5), s.Password)
 			require.Contains(t, r.text(), "1 znode may be used by clients that have authenticated with sasl")
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"quoll/cmd/internal/cli"
-	"quoll/datadir"
+	"quoll/internal/data/datadir"
 	"quoll/internal/data/source"
 	"quoll/tree"
 	"quoll/zab"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"quoll/cmd/internal/cli"
-	"quoll/datadir"
+	"quoll/internal/data/datadir"
 	"quoll/internal/human"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"quoll/cmd/internal/cli"
-	"quoll/datadir"
+	"quoll/internal/data/datadir"
 	"quoll/internal/data/source"
 	"quoll/zab"
 )

@@ -22,7 +22,7 @@ import (
 	"quoll/internal/server/auth"
 	"quoll/log"
 	"quoll/log/vfs"
-	"quoll/metrics"
+	"quoll/transport/metrics"
 	"quoll/zab"
 )
 

@@ -18,13 +18,13 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/config"
-	"quoll/internal/core/datafiles"
 	"quoll/internal/data/migrate"
 	"quoll/internal/data/source"
 	"quoll/internal/data/startup"
 	"quoll/internal/dns"
+	"quoll/internal/properties"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
-	"quoll/properties"
 	"quoll/transport/client"
 )
 

@@ -22,11 +22,12 @@ import (
 	"quoll/cmd/internal/clitest"
 	"quoll/config"
 	"quoll/internal/data/source"
+	"quoll/internal/data/zkdata"
 	"quoll/jepsen/cluster"
 	"quoll/transport/client"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
-	"quoll/zkdata"
+	"quoll/tree"
 )
 
 // machine is a host with the files of a stopped ZooKeeper.
@@ -216,7 +217,7 @@ func TestRunbookForSystemd(t *testing.T) {
 	require.Contains(t, must(t, "migrate", "in", first.zooKeeper, first.quoll), "already moved")
 	require.Contains(t, clitest.Invoke(t, "", "migrate", "out", first.quoll, first.zooKeeper).Err, "stop Quoll on this host first")
 	id, password := b.hold("/lock")
-	require.Equal(t, zkdata.Password(id), password)
+	require.Equal(t, tree.DerivePassword(id), password)
 	require.Contains(t, must(t, "4lw", "mntr", "--server", first.client), "derived_passwords\t1")
 
 	require.NotContains(t, b.run(b.section("Move back")...), cli.Hex(uint64(id)))
@@ -228,7 +229,7 @@ func TestRunbookForSystemd(t *testing.T) {
 	require.Contains(t, b.run(b.section("Move in")...), "restored")
 	b.run(b.section("Finish")...)
 	id, password = b.hold("/later")
-	require.NotEqual(t, zkdata.Password(id), password)
+	require.NotEqual(t, tree.DerivePassword(id), password)
 	require.NotContains(t, must(t, "4lw", "mntr", "--server", first.client), "derived_passwords")
 	require.Contains(t, b.run(b.section("Move back")...), "expires     session "+cli.Hex(uint64(id)))
 	require.Equal(t, map[string]bool{"With Kubernetes": true}, b.unused, "these procedures are not tested")

@@ -12,7 +12,7 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/config"
-	"quoll/datadir"
+	"quoll/internal/data/datadir"
 	"quoll/internal/data/layout"
 	"quoll/internal/data/startup"
 	"quoll/log"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"quoll/datadir"
+	"quoll/internal/data/datadir"
 	"quoll/internal/data/source"
 	"quoll/internal/data/startup"
 	"quoll/log"

@@ -17,7 +17,7 @@ import (
 	"quoll"
 	"quoll/cmd/internal/clitest"
 	"quoll/internal/data/source"
-	"quoll/internal/harness/releases"
+	"quoll/internal/dev/releases"
 	"quoll/tree"
 )
 

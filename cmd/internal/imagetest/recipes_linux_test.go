@@ -193,7 +193,7 @@ func TestRootTarget(t *testing.T) {
 func TestRootTargetOnZooKeepersVolume(t *testing.T) {
 	s := alone(t, "root", anonymous).mount("/bitnami/zookeeper/data:1001")
 	data := s.mounts["/bitnami/zookeeper/data"]
-	shell(t, repository, `cp -r zkdata/testdata/3.9.5-12 "$1/version-2"; chown -R 1001 "$1"`, data)
+	shell(t, repository, `cp -r internal/data/zkdata/testdata/3.9.5-12 "$1/version-2"; chown -R 1001 "$1"`, data)
 	s.refuses("set QUOLL_MIGRATE=in")
 	shell(t, data, `[ -z "$(find . ! -user 1001)" ]`)
 	s.env = append(s.env, "QUOLL_MIGRATE=in")
@@ -219,7 +219,7 @@ func TestMoveIn(t *testing.T) {
 			s.refuses("holds no data to convert")
 			data := s.mounts[c.data]
 			log := s.mounts[c.log]
-			shell(t, repository+"zkdata/testdata/3.9.5-12", `mkdir -p "$1/version-2" "$2/version-2"
+			shell(t, repository+"internal/data/zkdata/testdata/3.9.5-12", `mkdir -p "$1/version-2" "$2/version-2"
 				cp snapshot.* "$1/version-2"; cp log.* "$2/version-2"; chown -R "$3" "$1" "$2"`, data, log, c.user)
 
 			s.env = s.env[:1]

@@ -329,7 +329,7 @@ func (w *world) restore(e *ensemble, victims group) {
 
 // importZooKeeper imports a ZooKeeper's data, into a wiped directory or over existing data.
 func (w *world) importZooKeeper(_ *ensemble, victims group) {
-	source, err := filepath.Abs("../../../zkdata/testdata/3.9.5-12")
+	source, err := filepath.Abs("../../../internal/data/zkdata/testdata/3.9.5-12")
 	require.NoError(w.t, err)
 	w.offline(victims, func(m *machine) {
 		if !w.oneIn(3) {

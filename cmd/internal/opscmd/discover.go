@@ -13,9 +13,9 @@ import (
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/opscmd/doctor"
 	"quoll/config"
-	"quoll/membership"
 	"quoll/transport/client"
 	"quoll/transport/fourletter"
+	"quoll/zab/membership"
 )
 
 // contact is a server that the user has named. Only it gets a session and the --auth credentials.

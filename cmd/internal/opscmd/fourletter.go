@@ -11,10 +11,10 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/internal/human"
-	"quoll/internal/words"
 	"quoll/secure"
 	"quoll/transport/client"
 	"quoll/transport/fourletter"
+	"quoll/transport/words"
 )
 
 // fourLetterCmd sends a four-letter word to a server.

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"quoll/cmd/internal/cli"
-	"quoll/membership"
 	"quoll/transport/client"
 	"quoll/transport/fourletter"
 	"quoll/transport/wire"
+	"quoll/zab/membership"
 )
 
 // memberCmd lists and changes the members of a running ensemble. Each change is a reconfig request;

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"quoll/cmd/internal/cli"
-	"quoll/internal/peers"
 	"quoll/transport/fourletter"
+	"quoll/transport/peers"
 )
 
 // diagnosis returns a server's reply to diag, or nil. known is true if some server has shown that it

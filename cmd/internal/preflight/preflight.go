@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 
 	"quoll/config"
-	"quoll/internal/core/datafiles"
 	"quoll/internal/data/startup"
 	"quoll/internal/dns"
 	"quoll/internal/platform"
@@ -22,9 +21,10 @@ import (
 	"quoll/internal/server/auth"
 	"quoll/internal/server/members"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
-	"quoll/metrics"
 	"quoll/transport"
+	"quoll/transport/metrics"
 )
 
 // Settings checks cfg, and the certificates, JAAS file and keytabs that it names. Warnings go to

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"quoll/cmd/internal/cli"
-	"quoll/internal/harness/crashes"
 	"quoll/jepsen/campaign"
 	"quoll/jepsen/check"
 	"quoll/jepsen/nemesis"
+	"quoll/jepsen/nemesis/crashes"
 )
 
 func (j *jepsenCmd) validateSteps() error {

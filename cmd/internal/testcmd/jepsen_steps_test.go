@@ -8,12 +8,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/internal/harness/crashes"
 	"quoll/jepsen/campaign"
 	"quoll/jepsen/check"
 	"quoll/jepsen/driver"
 	"quoll/jepsen/history"
 	"quoll/jepsen/nemesis"
+	"quoll/jepsen/nemesis/crashes"
 )
 
 func TestProgressNamesSteps(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/internal/memory"
-	"quoll/properties"
+	"quoll/internal/properties"
 	"quoll/transport/client"
 	"quoll/transport/jute"
 	"quoll/transport/wire"

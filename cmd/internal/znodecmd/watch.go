@@ -10,9 +10,9 @@ import (
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/recipecmd"
 	"quoll/internal/conn"
-	"quoll/internal/core/replay"
 	"quoll/transport/client"
 	"quoll/transport/wire"
+	"quoll/transport/wire/replay"
 )
 
 // eventQueue buffers a session's events for the command that prints them, so that the session never

@@ -7,8 +7,8 @@ import (
 	"path"
 	"time"
 
-	"quoll/internal/core/datafiles"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/zab"
 )

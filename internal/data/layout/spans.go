@@ -6,8 +6,8 @@ import (
 	"path"
 	"slices"
 
-	"quoll/internal/core/datafiles"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/zab"
 )

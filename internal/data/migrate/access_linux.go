@@ -13,9 +13,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"quoll/internal/core/datafiles"
 	"quoll/internal/remedy"
 	"quoll/log"
+	"quoll/log/datafiles"
 )
 
 // CheckAccess returns an error unless a server that runs as u could use the files that this process

@@ -7,15 +7,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/datadir"
+	"quoll/internal/data/datadir"
+	"quoll/internal/data/restore"
 	"quoll/internal/data/source"
 	"quoll/internal/data/startup"
+	"quoll/internal/data/zkdata"
 	"quoll/internal/data/zkexport"
 	"quoll/log"
 	"quoll/log/vfs"
-	"quoll/restore"
 	"quoll/transport/wire"
-	"quoll/zkdata"
 )
 
 // BenchmarkPause does what takes time while writes are paused: it converts a ZooKeeper snapshot, and

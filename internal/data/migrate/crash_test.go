@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/datadir"
+	"quoll/internal/data/datadir"
 	"quoll/internal/data/migrate"
 	"quoll/internal/data/startup"
 	"quoll/log"

@@ -9,14 +9,14 @@ import (
 	"path"
 	"slices"
 
-	"quoll/internal/core/datafiles"
+	"quoll/internal/data/restore"
 	"quoll/internal/data/source"
 	"quoll/internal/data/startup"
+	"quoll/internal/data/zkdata"
 	"quoll/log"
-	"quoll/restore"
+	"quoll/log/datafiles"
 	"quoll/tree"
 	"quoll/zab"
-	"quoll/zkdata"
 )
 
 // Arrival is the plan for moving a host to Quoll.

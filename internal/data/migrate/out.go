@@ -9,15 +9,15 @@ import (
 	"slices"
 	"strconv"
 
-	"quoll/datadir"
+	"quoll/internal/data/datadir"
 	"quoll/internal/data/layout"
 	"quoll/internal/data/startup"
 	"quoll/internal/data/zkexport"
 	"quoll/log"
 	"quoll/log/vfs"
-	"quoll/membership"
 	"quoll/tree"
 	"quoll/zab"
+	"quoll/zab/membership"
 )
 
 // Departure describes the move of a host to ZooKeeper.

@@ -14,9 +14,9 @@ import (
 	"quoll/internal/data/zkexport"
 	"quoll/log"
 	"quoll/log/vfs"
-	"quoll/membership"
 	"quoll/tree"
 	"quoll/zab"
+	"quoll/zab/membership"
 )
 
 // small is a disk with little free space.

@@ -17,8 +17,8 @@ import (
 	"quoll/transport/jute"
 	"quoll/transport/memnet"
 	"quoll/transport/wire"
+	"quoll/tree"
 	"quoll/zab"
-	"quoll/zkdata"
 )
 
 func never() int { return 0 }
@@ -79,7 +79,7 @@ func TestPasswords(t *testing.T) {
 			}
 			runQuoll(nodes, never, func(network *memnet.Network) {
 				time.Sleep(time.Second)
-				inherited := zkdata.Password(lockOwner)
+				inherited := tree.DerivePassword(lockOwner)
 				require.EqualValues(t, lockOwner, handshake(t, network, "host1", lockOwner, inherited[:]).SessionID)
 				for i, host := range []string{"host1", "host2", "host3"} {
 					for _, finished := range []bool{false, true} {
@@ -87,7 +87,7 @@ func TestPasswords(t *testing.T) {
 							require.NoError(t, migrate.Finish(noSync{vfs.OS()}, nodes[i].DataDir, nodes[i].LogDir))
 						}
 						s := handshake(t, network, host, 0, make([]byte, wire.PasswordSize))
-						require.Equal(t, !finished, [16]byte(s.Password) == zkdata.Password(int64(s.SessionID)), host)
+						require.Equal(t, !finished, [16]byte(s.Password) == tree.DerivePassword(int64(s.SessionID)), host)
 						require.Equal(t, s.SessionID, handshake(t, network, host, s.SessionID, s.Password).SessionID)
 					}
 				}

@@ -22,13 +22,13 @@ import (
 	"quoll"
 	"quoll/internal/data/migrate"
 	"quoll/internal/data/startup"
+	"quoll/internal/data/zkdata"
 	"quoll/internal/data/zkexport"
 	"quoll/log/vfs"
 	"quoll/transport/memnet"
 	"quoll/transport/wire"
 	"quoll/tree"
 	"quoll/zab"
-	"quoll/zkdata"
 )
 
 // The tests run the shipped conversions and real Quoll servers on real directories, in virtual time.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"quoll/datadir"
+	"quoll/internal/data/datadir"
 	"quoll/internal/data/layout"
 	"quoll/log"
 	"quoll/log/vfs"

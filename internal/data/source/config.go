@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"quoll/config"
-	"quoll/properties"
+	"quoll/internal/properties"
 )
 
 // Config is a zoo.cfg as the data tools read it; see config.NeedDirectories.

@@ -11,10 +11,10 @@ import (
 	"regexp"
 	"strings"
 
-	"quoll/datadir"
-	"quoll/internal/core/datafiles"
+	"quoll/internal/data/datadir"
 	"quoll/internal/data/layout"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"quoll/datadir"
+	"quoll/internal/data/datadir"
 	"quoll/zab"
 )
 

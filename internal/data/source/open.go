@@ -12,13 +12,13 @@ import (
 	"os"
 	"path/filepath"
 
-	"quoll/datadir"
+	"quoll/internal/data/datadir"
 	"quoll/internal/data/layout"
+	"quoll/internal/data/zkdata"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/tree"
 	"quoll/zab"
-	"quoll/zkdata"
 )
 
 // Options control Open.

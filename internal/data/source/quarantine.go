@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"quoll/datadir"
+	"quoll/internal/data/datadir"
 	"quoll/internal/data/layout"
 	"quoll/internal/data/startup"
 	"quoll/log"

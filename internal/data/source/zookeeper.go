@@ -9,12 +9,12 @@ import (
 	"os"
 	"slices"
 
-	"quoll/datadir"
-	"quoll/restore"
+	"quoll/internal/data/datadir"
+	"quoll/internal/data/restore"
+	"quoll/internal/data/zkdata"
 	"quoll/transport/wire"
 	"quoll/tree"
 	"quoll/zab"
-	"quoll/zkdata"
 )
 
 // ZooKeeper is data that Apache ZooKeeper wrote: its directories, a snapshot or a log.
@@ -223,7 +223,7 @@ func ContentOf(t *zkdata.Tree) *tree.Content {
 	sessions := t.Sessions()
 	for _, id := range slices.Sorted(maps.Keys(sessions)) {
 		if zkdata.Ephemeral(id) {
-			c.Sessions = append(c.Sessions, tree.Session{ID: zab.SessionID(id), TimeoutMs: sessions[id], Password: zkdata.Password(id)})
+			c.Sessions = append(c.Sessions, tree.Session{ID: zab.SessionID(id), TimeoutMs: sessions[id], Password: tree.DerivePassword(id)})
 		} else {
 			t.CloseSession(id)
 		}

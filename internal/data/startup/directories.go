@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"quoll/config"
-	"quoll/internal/core/datafiles"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 )
 

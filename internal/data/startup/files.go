@@ -10,7 +10,7 @@ import (
 	"quoll/internal/remedy"
 	"quoll/log"
 	"quoll/log/vfs"
-	"quoll/membership"
+	"quoll/zab/membership"
 )
 
 // maxNote bounds the small text files in the data directory: two server lists and a few lines.

@@ -12,13 +12,13 @@ import (
 	"strconv"
 	"strings"
 
-	"quoll/internal/core/datafiles"
-	"quoll/internal/core/lineage"
+	"quoll/internal/data/zkdata"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/tree"
 	"quoll/zab"
-	"quoll/zkdata"
+	"quoll/zab/lineage"
 )
 
 // importName, in the data directory, holds the Import that the data came from, as JSON.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/internal/data/zkdata"
 	"quoll/tree"
-	"quoll/zkdata"
 )
 
 // Positions are in the order of ZooKeeper's votes, and above every zxid that a client can have seen.

@@ -15,11 +15,11 @@ import (
 
 	"quoll/config"
 	"quoll/internal/atomicfile"
-	"quoll/internal/core/datafiles"
-	"quoll/internal/core/lineage"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/tree"
 	"quoll/zab"
+	"quoll/zab/lineage"
 )
 
 // seedPrefix, followed by the seed's epoch, names a complete snapshot that is about to replace all

@@ -10,8 +10,8 @@ import (
 	"path"
 	"sync/atomic"
 
-	"quoll/internal/core/datafiles"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/zab"
 )

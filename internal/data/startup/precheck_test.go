@@ -11,8 +11,8 @@ import (
 
 	"quoll/log"
 	"quoll/log/vfs"
-	"quoll/membership"
 	"quoll/zab"
+	"quoll/zab/membership"
 )
 
 func touch(t *testing.T, disk vfs.FS, name string) {

@@ -11,11 +11,11 @@ import (
 	"strconv"
 	"time"
 
-	"quoll/internal/core/datafiles"
-	"quoll/internal/core/lineage"
 	"quoll/log"
-	"quoll/membership"
+	"quoll/log/datafiles"
 	"quoll/zab"
+	"quoll/zab/lineage"
+	"quoll/zab/membership"
 )
 
 // QuarantineName is the directory, in the data and in the log directory, for files that were

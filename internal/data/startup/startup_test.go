@@ -9,14 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"quoll/internal/core/lineage"
 	_ "quoll/internal/dev/proptest"
 	"quoll/log"
 	"quoll/log/vfs"
-	"quoll/membership"
 	"quoll/replica"
 	"quoll/tree"
 	"quoll/zab"
+	"quoll/zab/lineage"
+	"quoll/zab/membership"
 )
 
 var three = &membership.List{Name: 7, Version: zab.MakeZxid(1, 1), Servers: []membership.Server{

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"quoll/membership"
-	"quoll/properties"
+	"quoll/internal/properties"
+	"quoll/zab/membership"
 )
 
 // VotersOf lists the voters, groups and weights among the settings of a zoo.cfg, in a form that is

@@ -18,10 +18,10 @@ import (
 	"slices"
 	"strings"
 
+	"quoll/internal/data/zkdata"
 	"quoll/transport/wire"
 	"quoll/tree"
 	"quoll/zab"
-	"quoll/zkdata"
 )
 
 // ErrUnsupported reports that the target would not preserve a part of the tree.
@@ -67,7 +67,7 @@ func Prepare(t *tree.Tree, to Target) (*Export, error) {
 	e.Sessions = len(e.content.Sessions)
 	for _, s := range e.content.Sessions {
 		// A tree that was read from ZooKeeper's files has no passwords.
-		if s.Password != zkdata.Password(int64(s.ID)) && s.Password != [16]byte{} {
+		if s.Password != tree.DerivePassword(int64(s.ID)) && s.Password != [16]byte{} {
 			e.Expiring = append(e.Expiring, s.ID)
 		}
 	}

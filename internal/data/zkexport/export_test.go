@@ -12,14 +12,14 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"quoll/internal/data/restore"
+	"quoll/internal/data/zkdata"
 	_ "quoll/internal/dev/proptest"
 	"quoll/log/vfs"
-	"quoll/restore"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
 	"quoll/tree"
 	"quoll/zab"
-	"quoll/zkdata"
 )
 
 // The flags of a create request.
@@ -208,7 +208,7 @@ func TestWhatTheTargetWouldLose(t *testing.T) {
 func TestSessionsWithOtherPasswordsAreListed(t *testing.T) {
 	h := newHistory()
 	const id = 1<<56 | 77
-	h.open(id, zkdata.Password(id))
+	h.open(id, tree.DerivePassword(id))
 	e, err := Prepare(h.Tree, Target{})
 	require.NoError(t, err)
 	require.Equal(t, 2, e.Sessions)

@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"strings"
 
+	"quoll/internal/data/zkdata"
 	"quoll/transport/wire"
 	"quoll/tree"
 	"quoll/zab"
-	"quoll/zkdata"
 )
 
 // Target describes the ZooKeeper that will read an export, and how to convert what it does not

@@ -9,12 +9,12 @@ import (
 	"path"
 	"strings"
 
+	"quoll/internal/data/zkdata"
 	"quoll/log/vfs"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
 	"quoll/tree"
 	"quoll/zab"
-	"quoll/zkdata"
 )
 
 const (

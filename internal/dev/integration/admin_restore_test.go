@@ -210,7 +210,7 @@ func TestAdminRestoreRefuses(t *testing.T) {
 
 // A snapshot of Apache ZooKeeper can be restored, also compressed.
 func TestAdminRestoreFromZooKeeper(t *testing.T) {
-	file, err := os.ReadFile("../../../restore/testdata/snapshot.17.snappy") // of a ZooKeeper 3.9.5
+	file, err := os.ReadFile("../../data/restore/testdata/snapshot.17.snappy") // of a ZooKeeper 3.9.5
 	require.NoError(t, err)
 	inEnsemble(t, 3, 0, withRestore, func(e *ensemble) {
 		c := e.dial(client.Options{}, e.leader())

@@ -18,7 +18,7 @@ import (
 
 	"quoll"
 	"quoll/config"
-	"quoll/datadir"
+	"quoll/internal/data/datadir"
 	"quoll/transport/client"
 )
 

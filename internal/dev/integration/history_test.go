@@ -9,8 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll"
-	"quoll/datadir"
-	"quoll/internal/core/lineage"
+	"quoll/internal/data/datadir"
 	"quoll/internal/data/startup"
 	"quoll/log"
 	"quoll/log/vfs"
@@ -18,6 +17,7 @@ import (
 	"quoll/transport/wire"
 	"quoll/tree"
 	"quoll/zab"
+	"quoll/zab/lineage"
 )
 
 // treeWith returns the tree of a server that has created these znodes.

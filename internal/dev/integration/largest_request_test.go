@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll"
-	"quoll/datadir"
+	"quoll/internal/data/datadir"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/transport/client"

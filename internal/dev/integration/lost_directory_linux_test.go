@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll"
-	"quoll/datadir"
+	"quoll/internal/data/datadir"
 	"quoll/internal/server"
 	"quoll/log/vfs"
 	"quoll/transport/client"

@@ -10,8 +10,8 @@ import (
 
 	"quoll"
 	"quoll/log/vfs"
-	"quoll/metrics"
 	"quoll/transport/client"
+	"quoll/transport/metrics"
 	"quoll/transport/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll"
-	"quoll/datadir"
+	"quoll/internal/data/datadir"
 	"quoll/internal/data/startup"
 	"quoll/internal/server"
 	"quoll/log"

@@ -17,10 +17,10 @@ import (
 
 	"quoll"
 	"quoll/internal/server"
-	"quoll/metrics"
 	"quoll/transport/admin"
 	"quoll/transport/client"
 	"quoll/transport/fourletter"
+	"quoll/transport/metrics"
 	"quoll/transport/wire"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll/internal/stamp"
-	"quoll/metrics"
 	"quoll/transport/fourletter"
+	"quoll/transport/metrics"
 )
 
 func TestServerNamesItsRelease(t *testing.T) {

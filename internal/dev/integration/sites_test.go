@@ -14,11 +14,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll"
-	"quoll/internal/peers"
 	"quoll/log/vfs"
 	"quoll/transport"
 	"quoll/transport/client"
 	"quoll/transport/fourletter"
+	"quoll/transport/peers"
 	"quoll/transport/wire"
 )
 

@@ -32,7 +32,7 @@ func TestEveryTestIsSeeded(t *testing.T) {
 		switch {
 		case err != nil:
 			return err
-		case name == ".git" && d.IsDir(), name == "build", name == "web/node_modules":
+		case name == ".git" && d.IsDir(), name == "build", name == "internal/dev/web/node_modules":
 			return fs.SkipDir
 		case !strings.HasSuffix(name, "_test.go"):
 			return nil

@@ -9,8 +9,8 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"quoll/internal/goodbye"
 	"quoll/transport/wire"
+	"quoll/transport/wire/goodbye"
 )
 
 // maxUnreadSend is the most that a client sends without reading. The server reads 4 MiB ahead.

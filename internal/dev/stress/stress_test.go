@@ -17,8 +17,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/internal/goodbye"
 	"quoll/transport/wire"
+	"quoll/transport/wire/goodbye"
 	"quoll/zab"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/audit"
+	"quoll/internal/server/audit"
 	"quoll/replica"
 	"quoll/session"
 	"quoll/transport/wire"

@@ -3,7 +3,7 @@ package auditlog
 import (
 	"strings"
 
-	"quoll/audit"
+	"quoll/internal/server/audit"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
 	"quoll/zab"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/audit"
+	"quoll/internal/server/audit"
 	"quoll/transport/wire"
 	"quoll/transport/wire/wiretest"
 )

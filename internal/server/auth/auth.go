@@ -26,9 +26,9 @@ import (
 
 	"quoll/config"
 	"quoll/internal/dns"
-	"quoll/metrics"
 	"quoll/secure"
 	"quoll/transport"
+	"quoll/transport/metrics"
 	"quoll/tree"
 	"quoll/zab"
 )

@@ -18,11 +18,11 @@ import (
 	"quoll/config"
 	"quoll/jepsen/certificates"
 	"quoll/kerberos/kdctest"
-	"quoll/metrics"
 	"quoll/sasl"
 	"quoll/secure"
 	"quoll/transport"
 	"quoll/transport/memnet"
+	"quoll/transport/metrics"
 	"quoll/zab"
 )
 

@@ -8,9 +8,9 @@ import (
 	"errors"
 
 	"quoll/config"
-	"quoll/metrics"
 	"quoll/sasl"
 	"quoll/transport"
+	"quoll/transport/metrics"
 	"quoll/zab"
 )
 

@@ -22,8 +22,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"quoll/internal/proxy"
 	"quoll/replica"
+	"quoll/transport/web"
 	"quoll/transport/wire"
 	"quoll/tree"
 	"quoll/zab"
@@ -134,7 +134,7 @@ func (b *Browser) ownHost(r *http.Request) bool {
 // identities authenticates a viewer as the client port would. A proxy's address does not count as
 // the viewer's.
 func (b *Browser) identities(r *http.Request) (ids []zab.AuthID, ok bool) {
-	proxied := proxy.Forwarded(r)
+	proxied := web.Forwarded(r)
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err == nil && !proxied {
 		ids = append(ids, zab.AuthID{Scheme: zab.SchemeIP, ID: from.Addr().Unmap().WithZone("").String()})

@@ -11,10 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"quoll/internal/core/refusal"
 	_ "quoll/internal/dev/proptest"
-	"quoll/metrics"
 	"quoll/replica"
+	"quoll/transport/metrics"
 	"quoll/transport/wire"
 )
 
@@ -102,7 +101,7 @@ func TestLargeResponsesAreLoggedPlainly(t *testing.T) {
 	var text strings.Builder
 	l := refusals{logger: slog.New(slog.NewTextHandler(&text, nil))}
 	for range 2 {
-		l.log(netip.AddrPort{}, 0, &replica.Refusal{Why: replica.TooMuchToRead, Kind: refusal.LargeResponses})
+		l.log(netip.AddrPort{}, 0, &replica.Refusal{Why: replica.TooMuchToRead, Kind: replica.RefusedLargeResponses})
 	}
 	l.tick(time.Now().Add(refusalPeriod))
 	require.Equal(t, 2, strings.Count(text.String(), largeResponses))

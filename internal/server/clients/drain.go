@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"quoll/internal/goodbye"
 	"quoll/replica"
 	"quoll/transport/wire"
+	"quoll/transport/wire/goodbye"
 )
 
 // This file ends the connections of a server that stops on purpose, so that every request either

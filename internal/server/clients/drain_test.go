@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/internal/goodbye"
 	"quoll/transport/wire"
+	"quoll/transport/wire/goodbye"
 )
 
 // beginDrain starts a drain, and returns the channel that receives its result.

@@ -8,11 +8,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/internal/core/replay"
 	"quoll/internal/memory"
 	"quoll/replica"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
+	"quoll/transport/wire/replay"
 )
 
 func inReplayRig(t *testing.T, changes int, optIn bool, test func(r *rig)) {

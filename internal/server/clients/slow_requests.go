@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"time"
 
-	"quoll/metrics"
 	"quoll/replica"
+	"quoll/transport/metrics"
 	"quoll/transport/wire"
 	"quoll/tree"
 	"quoll/zab"

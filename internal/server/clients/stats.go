@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"quoll/metrics"
 	"quoll/replica"
 	"quoll/transport/admin"
+	"quoll/transport/metrics"
 	"quoll/transport/wire"
 	"quoll/tree"
 	"quoll/zab"

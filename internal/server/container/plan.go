@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"quoll/internal/data/startup"
-	"quoll/properties"
+	"quoll/internal/properties"
 )
 
 // migrateVariable asks for the conversion of ZooKeeper's files.

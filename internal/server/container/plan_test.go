@@ -13,8 +13,8 @@ import (
 	"quoll/internal/data/startup"
 	"quoll/log"
 	"quoll/log/vfs"
-	"quoll/membership"
 	"quoll/zab"
+	"quoll/zab/membership"
 )
 
 // scene is a container of the image, whose own volumes are anonymous unless they are mounted.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"quoll/internal/core/datafiles"
+	"quoll/log/datafiles"
 )
 
 // zooKeeperFiles is the directory of ZooKeeper's data, or the link that seals it.

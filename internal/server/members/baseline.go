@@ -1,8 +1,8 @@
 package members
 
 import (
-	"quoll/membership"
 	"quoll/zab"
+	"quoll/zab/membership"
 )
 
 // A server's baseline is the membership that it had when it read its list (startup.Notes.Then). An

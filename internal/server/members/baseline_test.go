@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/membership"
 	"quoll/zab"
+	"quoll/zab/membership"
 )
 
 func TestOnlyItsOwnEditOfTheVotersIsABaseline(t *testing.T) {

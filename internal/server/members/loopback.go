@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"quoll/config"
-	"quoll/internal/peers"
+	"quoll/transport/peers"
 )
 
 // WarnOfLoopback logs a warning and returns true if the peer ports are bound to a loopback address

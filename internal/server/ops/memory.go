@@ -11,8 +11,8 @@ import (
 	"quoll/config"
 	"quoll/internal/human"
 	"quoll/internal/memory"
-	"quoll/metrics"
 	"quoll/replica"
+	"quoll/transport/metrics"
 	"quoll/tree"
 	"quoll/zab"
 )

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	_ "quoll/internal/dev/proptest"
-	"quoll/metrics"
+	"quoll/transport/metrics"
 	"quoll/zab"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"quoll/metrics"
+	"quoll/transport/metrics"
 	"quoll/tree"
 	"quoll/zab"
 )

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"quoll/metrics"
 	"quoll/transport/fourletter"
+	"quoll/transport/metrics"
 	"quoll/zab"
 )
 

@@ -6,8 +6,8 @@ import (
 	"net"
 	"strconv"
 
-	"quoll/internal/words"
 	"quoll/transport/admin"
+	"quoll/transport/words"
 )
 
 // maxResponseBytes exceeds the size of any response to srvr, and to diag from an ensemble of 255.

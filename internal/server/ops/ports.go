@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"quoll/internal/server/browser"
-	"quoll/metrics"
 	"quoll/secure"
+	"quoll/transport/metrics"
 	"quoll/transport/web"
 )
 

@@ -8,9 +8,9 @@ import (
 	"net/http"
 	"runtime/metrics"
 
+	"quoll/internal/data/restore"
 	"quoll/internal/human"
 	"quoll/internal/memory"
-	"quoll/restore"
 	"quoll/transport/admin"
 	"quoll/tree"
 )

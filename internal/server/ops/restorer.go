@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"quoll/audit"
+	"quoll/internal/data/restore"
+	"quoll/internal/server/audit"
 	"quoll/internal/server/auth"
-	"quoll/restore"
 	"quoll/transport/admin"
 	"quoll/transport/client"
 	"quoll/tree"

@@ -3,8 +3,8 @@ package ops
 import (
 	"strings"
 
-	"quoll/internal/peers"
-	"quoll/membership"
+	"quoll/transport/peers"
+	"quoll/zab/membership"
 )
 
 // compareList returns fourletter.Diagnosis.ServerList for a configured list and the text of the

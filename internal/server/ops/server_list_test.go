@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/internal/peers"
-	"quoll/membership"
+	"quoll/transport/peers"
+	"quoll/zab/membership"
 )
 
 func TestCompareList(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 	"sync"
 	"time"
 
-	"quoll/internal/core/datafiles"
 	"quoll/internal/flow"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/zab"
 )

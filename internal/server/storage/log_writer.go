@@ -12,7 +12,7 @@ import (
 	"quoll/internal/flow"
 	"quoll/internal/memory"
 	"quoll/log"
-	"quoll/metrics"
+	"quoll/transport/metrics"
 	"quoll/zab"
 )
 

@@ -32,8 +32,8 @@ import (
 
 	"quoll/config"
 	"quoll/log"
-	"quoll/metrics"
 	"quoll/replica"
+	"quoll/transport/metrics"
 	"quoll/tree"
 	"quoll/zab"
 )

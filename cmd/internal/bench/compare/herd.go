@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"quoll/cmd/internal/bench/table"
-	"quoll/internal/harness/handshake"
+	"quoll/transport/handshake"
 	"quoll/transport/wire"
 )
 

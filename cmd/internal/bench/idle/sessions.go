@@ -12,9 +12,9 @@ import (
 	"syscall"
 	"time"
 
-	"quoll/internal/harness/handshake"
 	"quoll/secure"
 	"quoll/transport/client"
+	"quoll/transport/handshake"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
 	"quoll/zab"

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"quoll/cmd/internal/bench/measure"
-	"quoll/internal/harness/handshake"
+	"quoll/transport/handshake"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
 	"quoll/zab"

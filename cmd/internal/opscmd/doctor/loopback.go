@@ -1,6 +1,6 @@
 package doctor
 
-import "quoll/internal/peers"
+import "quoll/transport/peers"
 
 const loopbackFact = "the peer ports listen only on loopback, where members on other hosts cannot reach them"
 

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"quoll/internal/peers"
 	"quoll/transport/fourletter"
+	"quoll/transport/peers"
 	"quoll/zab"
 )
 

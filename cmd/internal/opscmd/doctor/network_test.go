@@ -5,8 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll/internal/peers"
 	"quoll/transport/fourletter"
+	"quoll/transport/peers"
 )
 
 // connected is ensemble with replies to diag. Server 1 leads, and the last ones are observers.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"quoll/internal/peers"
 	"quoll/transport/fourletter"
+	"quoll/transport/peers"
 	"quoll/zab"
 )
 

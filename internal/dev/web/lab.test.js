@@ -1,0 +1,336 @@
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { test } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { checkLayout, newPage, quoll, start } from './harness.js'
+
+/** @import { Film, Lesson, Step, Violation } from '../../../lab/page/types.js' */
+
+const root = fileURLToPath(new URL('..', import.meta.url))
+const site = root + 'build/lab/'
+const lessons = readFileSync(site + 'lessons/index.txt', 'utf8').split('\n').filter(line => line && line[0] !== '#')
+const markup = '<img/src/onerror=alert(1)>'
+/** The steps whose point is that nothing happens. Every other step must make a check come true. */
+const uneventful = ['discovery step 2']
+
+/**
+ * Splits each step of a lesson in two, so that its checks are evaluated before its `do` lines.
+ * @param {string} source
+ */
+const checkFirst = source => source.replace(/^---\n(?:(?!---).*\n)*/gm, step =>
+  `${step.replace(/^do:.*\n/gm, '')}---\nsay: -\n${step.match(/^do:.*\n/gm)?.join('') ?? ''}`)
+
+/**
+ * Runs in the page. It goes through the open lesson in both languages, answers each question
+ * wrongly, and returns what the student would have to scroll to. Only the text that has been read
+ * may leave the window, and in full screen not even that.
+ * @param {Step[]} steps
+ */
+function hiddenTexts(steps) {
+  const click = (/** @type {string} */ selector) => document.querySelector(selector)?.dispatchEvent(new Event('click'))
+  /** @type {string[]} */
+  const hidden = []
+  /** @type {(where: string, selector: string) => void} */
+  const look = (where, selector) => {
+    for (const element of document.querySelectorAll(selector)) {
+      const box = element.getBoundingClientRect()
+      const panel = (element.closest('.prose, .card') ?? document.body).getBoundingClientRect()
+      const cut = Math.round(Math.max(panel.top - box.top, box.bottom - panel.bottom))
+      if (cut > 0) hidden.push(`${where}: ${cut} pixels of "${element.textContent?.slice(0, 30)}"`)
+    }
+  }
+  for (const _ of ['en', 'ko']) {
+    while (click('[data-key=previous]'));
+    for (const [n, { choices }] of steps.entries()) {
+      if (n > 0) click('[data-key=onward]')
+      look(`step ${n + 1}`, '.prose > *')
+      click(`[data-key=${choices ? 'choice' + choices.findIndex(choice => !choice.right) : 'onward'}]`)
+      click('[data-key=onward]') // skips to the explanation
+      look(`step ${n + 1}`, '.then, #invariants .broken')
+      document.body.style.height = '768px' // much faster than resizing the window
+      look(`step ${n + 1} in full screen`, '.prose > *')
+      document.body.style.height = ''
+    }
+    click('#language')
+  }
+  if (document.documentElement.scrollHeight > innerHeight) hidden.push('the bottom of the page')
+  return hidden
+}
+
+test('the lab is under 6 MB', () => {
+  const files = readdirSync(site, { recursive: true, encoding: 'utf8' })
+  assert.ok(files.reduce((sum, file) => sum + statSync(site + file).size, 0) < 6e6)
+})
+
+test('the lab', async t => {
+  const dir = mkdtempSync(tmpdir() + '/quoll-lab-')
+  t.after(() => rmSync(dir, { recursive: true }))
+  execFileSync('go', ['build', '-o', dir + '/engine', './lab/engine'], { cwd: root })
+  /** The film of a native build without the overlay. @param {string} text */
+  const native = text => JSON.parse(execFileSync(dir + '/engine', { input: JSON.stringify({ text }), encoding: 'utf8', maxBuffer: 1 << 28 })).film
+
+  const opened = dir + '/opened'
+  writeFileSync(opened, '')
+  const [url] = await start(t, ['lab', opened], /http:[^#\s]+/)
+  const page = await newPage(t)
+  await page.setViewportSize({ width: 1280, height: 800 })
+  /** @type {string[]} */
+  const foreign = []
+  page.context().on('request', request => request.url().startsWith(url) || request.url().startsWith('blob:') || foreign.push(request.url()))
+
+  const idle = () => page.locator('body[aria-busy=false]').waitFor()
+  const visit = (/** @type {string} */ fragment) =>
+    page.evaluate(hash => new Promise(resolve => {
+      addEventListener('hashchange', () => resolve(0), { once: true })
+      history.replaceState(null, '', '#')
+      location.hash = hash
+    }), fragment).then(idle)
+  const press = (/** @type {string} */ name) => page.getByRole('button', { name, exact: true }).click().then(idle)
+  const select = (/** @type {string} */ name) => page.locator(`#stage [aria-label^="${name}"]`).first().press('Enter')
+  const seek = (/** @type {number} */ frame) => page.locator('#scrub').fill(String(frame))
+  const text = (/** @type {string} */ selector) => page.locator(selector).innerText()
+  const script = () => page.locator('#script').inputValue()
+  const finish = () => page.keyboard.press('End')
+  /** @type {(source: string) => Promise<any>} */
+  const inBrowser = source => page.evaluate(async ([path, text]) => (await import(path)).engine({ text }), ['./engine.js', source])
+
+  await page.goto(url)
+  await idle()
+  t.diagnostic(`interactive after ${Math.round(await page.evaluate(() => performance.now()))} ms`)
+
+  await t.test('a step plays to its end, and steps back', async () => {
+    const before = await text('#state')
+    const frame = Number(await page.locator('#scrub').inputValue())
+    await page.locator('#speed').selectOption('16')
+    await press('Show me')
+    await page.locator('#guide[data-stage=explain]').waitFor()
+    assert.match(await text('#clients'), /create \/x: ok at 1:3/)
+    for (let i = Number(await page.locator('#scrub').inputValue()); i > frame; i--) await page.keyboard.press('ArrowLeft')
+    await page.waitForFunction(to => /** @type {HTMLInputElement} */ (document.getElementById('scrub')).valueAsNumber === to, frame)
+    assert.equal(await text('#state'), before)
+    await page.locator('#speed').selectOption('0.5')
+    await checkLayout(page, 'lab')
+  })
+
+  for (const [i, name] of lessons.entries()) {
+    const source = readFileSync(`${site}lessons/${name}.lesson`, 'utf8')
+    const { lesson, film } = await inBrowser(source)
+    await t.test('lesson ' + name, async () => {
+      const language = i % 2 ? 'ko' : 'en'
+      await visit(`lesson=${name}&lang=${language}`)
+      assert.equal(await text('h1'), lesson.title[language])
+      for (const [n, step] of lesson.steps.entries()) {
+        assert.ok(step.checks.length > 0)
+        assert.equal(step.failed, null, step.facts.join('\n'))
+        const right = step.choices?.findIndex((/** @type {any} */ choice) => choice.right)
+        await page.locator(`#guide[data-step="${n + 1}"][data-stage=predict] [data-key=${step.choices ? 'choice' + right : 'onward'}]`).press('Enter')
+        // Draw every frame of the step, and collect any text that was not filled in.
+        assert.deepEqual(await page.evaluate(({ from, to }) => {
+          const scrub = /** @type {HTMLInputElement} */ (document.getElementById('scrub'))
+          const gaps = []
+          for (let frame = from; frame <= to; frame++) {
+            scrub.valueAsNumber = frame
+            scrub.dispatchEvent(new Event('input'))
+            gaps.push(...(document.querySelector('main')?.textContent?.match(/\b(did|is|off)\.[a-z]\w+|undefined|NaN|\{\d\}|(R\d+)\2/g) ?? []))
+          }
+          return gaps
+        }, { from: step.from, to: step.to }), [])
+        assert.equal(await page.locator('#guide[data-stage=explain] .then').count(), 1)
+        if (n + 1 < lesson.steps.length) await page.locator('[data-key=onward]').press('Enter')
+      }
+      // A broken rule violates an invariant or more, and always ends in harm that clients can see.
+      const broken = await page.locator('#invariants .broken small').allInnerTexts()
+      assert.equal(broken.some(line => line.startsWith('C-')), name.startsWith('break-'))
+      if (!name.startsWith('break-')) assert.deepEqual(film, native(source))
+    })
+
+    await t.test(`lesson ${name} fits a screen of 1366 by 768`, async () => {
+      await page.setViewportSize({ width: 1366, height: 657 }) // what the browser's own bars leave
+      assert.deepEqual(await page.evaluate(hiddenTexts, lesson.steps), [])
+    })
+
+    await t.test(`lesson ${name} shows what it checks`, async () => {
+      /** @type {{lesson: Lesson, film: Film}} */
+      const { lesson, film } = await inBrowser(checkFirst(source))
+      /** @type {Violation[]} */
+      const watched = []
+      for (let n = 0; n < lesson.steps.length; n += 2) {
+        const [{ checks, failed }, { from, to }] = lesson.steps.slice(n, n + 2)
+        const step = `step ${n / 2 + 1}`
+        assert.equal(!failed, uneventful.includes(`${name} ${step}`), `${step}: do all checks hold before it runs?`)
+        const violations = film.violations?.filter(v => from < v.frame && v.frame <= to) ?? []
+        const claimed = checks?.filter(check => check.startsWith('violated')) ?? []
+        const seen = violations.map(v => 'violated ' + v.check)
+        assert.deepEqual(claimed, seen, `${step} claims [${claimed}], but the student watches [${seen}] happen`)
+        watched.push(...violations)
+      }
+      assert.deepEqual(film.violations ?? [], watched, 'a violation happens in a setup')
+    })
+  }
+
+  await t.test('the lesson on a real bug ends with the command that finds it', async () => {
+    await visit('lesson=break-history&step=4&lang=en')
+    await press('Show me')
+    await finish()
+    assert.match(await text('#guide .then'), /quoll jepsen --target zookeeper --zookeeper \S+ --nemesis crash-points$/)
+    await checkLayout(page, 'lab-history')
+  })
+
+  await t.test('with the rule on again, there is no harm', async () => {
+    await visit('lesson=break-quorum&step=2&lang=en')
+    await press('Show me')
+    await finish()
+    await press('With the rule on')
+    await finish()
+    assert.doesNotMatch(await script(), /disable/)
+    assert.equal(await page.locator('#invariants .broken').count(), 0)
+  })
+
+  await t.test('a check that is turned off is not shown as holding', async () => {
+    await visit('run=' + encodeURIComponent('ensemble checks=-I-ACK\nstart all\nrun 100ms'))
+    await finish()
+    assert.equal(await page.locator('#invariants .unchecked').count(), 1)
+  })
+
+  await t.test('free play opens without a violation, whichever rules are off', async t => {
+    t.after(() => page.reload().then(idle)) // clears the switches
+    await press('Free play')
+    const switches = await page.locator('#switches input').all()
+    for (const box of switches) await box.check()
+    await press('Start')
+    assert.equal((await script()).match(/^disable /gm)?.length, switches.length)
+    await finish()
+    assert.equal(await page.locator('#invariants .broken').count(), 0)
+    await select('c1')
+    await press('Write')
+    await finish()
+    assert.equal(await page.locator('#invariants .broken').count(), 1)
+  })
+
+  await t.test('free play: every action, the URL and the saved file', async () => {
+    await press('Free play')
+    await page.getByLabel('7').check()
+    await press('Start')
+    assert.equal(await page.locator('#servers .server').count(), 7)
+    await checkLayout(page, 'lab-free')
+    await select('c1')
+    await press('Write')
+    await finish()
+    const { messages } = native(await script())
+    await seek(messages.findLast((/** @type {any} */ m) => m.kind === 'Proposal').sent)
+    await select('G → B: Proposal')
+    assert.match(await text('#actions'), /create \/x=1/)
+    await press('Delay 10 ms')
+    await finish()
+    await seek(messages.findLast((/** @type {any} */ m) => m.kind === 'Proposal').sent + 1)
+    await select('G → C: Proposal')
+    await press('Drop (resets the link)')
+    for (const [who, ...actions] of [
+      ['c2', 'Watch', 'Lock', 'Sync + read'], ['c1', 'Write', 'Read', 'Lock'], ['c2', 'Unlock', '→ C'],
+      ['D,', 'Hold fsync', 'Release fsync', 'Pause 1 s', 'Isolate', 'Heal the network', 'with E', 'Heal the network'],
+      ['G,', 'Power off', 'Restart', 'Add client'], ['F,', 'Crash'], ['c2', 'Freeze', 'Wake'],
+    ]) {
+      await finish()
+      await select(who)
+      for (const action of actions) {
+        await press(action)
+        assert.equal(await page.locator('#error').isVisible(), false, await text('#error'))
+        await finish()
+      }
+    }
+    assert.match(await script(), /delay G B Proposal.*\n(.*\n)*drop G C Proposal/)
+    assert.equal(await page.locator('#stage [aria-label=c1]').textContent(), 'c1lock')
+    assert.match(await text('#clients'), /c2 session ended/)
+    assert.equal(await text('#hash'), native(await script()).hash)
+
+    await seek(150)
+    const shown = [await text('#state'), await text('#hash'), await text('#clock')]
+    await page.waitForURL(/&at=150$/)
+    await page.reload()
+    await idle()
+    assert.deepEqual([await text('#state'), await text('#hash'), await text('#clock')], shown)
+
+    const [download] = await Promise.all([page.waitForEvent('download'), press('Save')])
+    await download.saveAs(opened)
+    assert.match(quoll('sim', opened), /c1 holds the lock/)
+    await visit('file')
+    assert.equal(await text('#hash'), shown[1])
+  })
+
+  await t.test('a plan and a scenario in UTF-16 open from a file', async () => {
+    const plan = readFileSync(root + 'jepsen/sim/testdata/plans/stale-vote.plan.json', 'utf8')
+    writeFileSync(opened, plan)
+    await visit('file')
+    await finish()
+    assert.equal(await text('#hash'), native(plan).hash)
+
+    const scenario = readFileSync(root + 'jepsen/sim/testdata/zk-2845.scenario', 'utf8')
+    await page.locator('#file').setInputFiles({ name: 'a.scenario', mimeType: 'text/plain', buffer: Buffer.from('\ufeff' + scenario.replaceAll('\n', '\r\n'), 'utf16le') })
+    await page.getByText(native(scenario).hash).waitFor()
+  })
+
+  await t.test('a shrunken failure ends at its violation', async () => {
+    const shrunk = dir + '/shrunk'
+    assert.throws(() => quoll('sim', root + 'docs/studies/unsafe.scenario', '--seeds', '1-20', '--shrink', '--out', shrunk))
+    writeFileSync(opened, readFileSync(`${shrunk}/${readdirSync(shrunk).find(name => name.endsWith('.scenario'))}`))
+    await visit('file')
+    assert.equal(await page.locator('#invariants .broken').count(), 0)
+    await finish()
+    assert.ok((await page.locator('#invariants .broken').count()) > 0)
+  })
+
+  await t.test('a counterexample of the explorer plays to its violation', async () => {
+    assert.throws(() => quoll('explore', 'unsafe-quorums', '--out', dir))
+    const trace = readFileSync(dir + '/unsafe-quorums-violation.trace', 'utf8')
+    for (const source of ['election\ndeliver A B\ndeliver B A', trace]) {
+      writeFileSync(opened, source)
+      await visit('file')
+      assert.equal(await text('#hash'), native(source).hash)
+      assert.equal(await page.locator('#invariants .broken').count(), 0)
+      for (const frame of native(source).frames.keys()) {
+        await seek(frame)
+        assert.doesNotMatch(await text('main'), /\bdid\.[a-z]|undefined|NaN/)
+      }
+    }
+    assert.match(await text('#invariants .broken'), /I-LC: B leads epoch 2 without 1:2/)
+    await checkLayout(page, 'lab-trace')
+  })
+
+  await t.test('a scenario that loses a write passes only with the rule off', async () => {
+    /** @type {(source: string) => Promise<string>} */
+    const mark = source => page.evaluate(async ([path, text]) =>
+      (await import(path)).engine({ text, transcript: true }).then((/** @type {any} */ response) => response.transcript, String), ['./engine.js', source])
+    const run = 'ensemble\ndisable quorum\nstart all\nleader C\nclient c1 at C\nisolate C\nc1 create /x 1\nrun 2s\n'
+    assert.match(await mark(run + 'expect lost write'), /expect lost write\n {2}Lost write: c1 was told/)
+    assert.match(await mark(run.replace('disable quorum', '') + 'expect lost write'), /^Error: .*does not hold/)
+    assert.match(await mark(run), /^Error: .*I-COMMITQ/)
+
+    const example = readFileSync(root + 'examples/epoch-before-history.scenario', 'utf8')
+    assert.match(await mark(example), /violated I-CEHIST.*expect lost write\n {2}Lost write: c1 was told/s)
+    assert.match(await mark(example.replace('disable history', '')), /^Error: .*does not hold/)
+  })
+
+  await t.test('bad input gives a message, and never becomes markup', async () => {
+    const run = (/** @type {string} */ source) => 'run=' + encodeURIComponent(source)
+    writeFileSync(opened, Buffer.from([0x89, 0x50, 0xc3, 0x28]))
+    for (const [fragment, message] of [
+      [run('ensemble\n' + markup), `line 2: "${markup}"`], ['run=%E0%A4%A', 'line 1'], ['run=', 'empty'], [run('{"voters":'), 'plan'],
+      ['lesson=' + markup, `no lesson “${markup}”`], ['at=x', 'must be a number'], ['nonsense', 'unknown part'], ['file', 'not text'],
+    ]) {
+      await visit(fragment)
+      assert.ok((await page.locator('#error:visible').innerText()).includes(message), fragment)
+    }
+    await visit(run(`title: ${markup}\n---\nsay: **${markup}**\nsetup: ensemble\nsetup: start all\nsetup: run 1s\nsetup: client c1 at A\n` +
+      'do: c1 create /<img> <img>\ncheck: ' + markup))
+    await press('Show me')
+    await finish()
+    assert.equal(await text('h1'), markup)
+    assert.match(await text('#servers'), /create \/<img>=<img>/)
+    assert.ok((await text('#guide .warning')).includes(markup))
+    assert.equal(await page.locator('img').count(), 0)
+  })
+
+  assert.deepEqual(foreign, [])
+})

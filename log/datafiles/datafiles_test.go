@@ -1,0 +1,31 @@
+package datafiles
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestEveryFileIsDocumented(t *testing.T) {
+	manual, err := os.ReadFile("../../docs/design/FORMATS.md")
+	require.NoError(t, err)
+	for _, f := range Table {
+		row := fmt.Sprintf("| `%s`%s | %s |", f.Name, map[bool]string{true: " †"}[f.OfHistory], f.Dir)
+		require.True(t, strings.Contains(string(manual), row), "docs/design/FORMATS.md lacks the row %s", row)
+	}
+}
+
+func TestMyIDAsEditorsSaveIt(t *testing.T) {
+	for _, text := range []string{"7", " 07 \r\nrest", "7\r", "\xef\xbb\xbf7\n", "\xff\xfe7\x00\n\x00", "\xfe\xff\x007"} {
+		id, err := ParseMyID([]byte(text))
+		require.NoError(t, err, "%q", text)
+		require.EqualValues(t, 7, id.Number())
+	}
+	for _, text := range []string{"", "\n7", "-1", "7 8"} {
+		_, err := ParseMyID([]byte(text))
+		require.Error(t, err, "%q", text)
+	}
+}
