@@ -77,9 +77,9 @@ func (d *driver) vote(leader zab.ServerID) election.Vote {
 }
 
 // history returns the usual identity, none, another one, a token, or a history from that token.
-func (d *driver) history() uint64 {
+func (d *driver) history() lineage.ID {
 	token := lineage.Token()
-	return []uint64{commonIdentity, commonIdentity, commonIdentity, commonIdentity, 0, 1<<40 | 1, token, token | 4}[d.next()%8]
+	return []lineage.ID{commonIdentity, commonIdentity, commonIdentity, commonIdentity, 0, 1<<40 | 1, token, token | 4}[d.next()%8]
 }
 
 func (d *driver) notification() election.Notification {
@@ -90,8 +90,8 @@ func (d *driver) notification() election.Notification {
 	if d.oneIn(3) {
 		n.Vote = d.Vote()
 	}
-	n.Ensemble, n.Successor = d.history(), d.server()
-	for _, flag := range []*bool{&n.Founding, &n.MaybeWiped, &n.Serves, &n.Suspects, &n.StandsBack, &n.ByRank} {
+	n.HistoryID, n.Successor = d.history(), d.server()
+	for _, flag := range []*bool{&n.Unestablished, &n.MaybeWiped, &n.Serves, &n.Suspects, &n.StandsBack, &n.ByRank} {
 		*flag = d.oneIn(4)
 	}
 	return n
@@ -99,13 +99,13 @@ func (d *driver) notification() election.Notification {
 
 func (d *driver) start() {
 	if d.mode.identifies {
-		s := election.Identity{Ensemble: d.ens, HistoryName: d.history(), Supports: !d.oneIn(4)}
+		s := election.Identity{Ensemble: d.ens, HistoryID: d.history(), Supports: !d.oneIn(4)}
 		if !d.oneIn(3) {
-			s.Name = s.HistoryName
+			s.EstablishedID = s.HistoryID
 		}
 		s.MaybeWiped, s.Bootstrapping = d.oneIn(4), d.oneIn(4)
 		s.Intact = d.oneIn(4)
-		s.Fellows.Add(1 + d.server())
+		s.FormerVoters.Add(1 + d.server())
 		d.SetIdentity(s)
 	}
 	if d.mode.name == shipped.name && d.oneIn(3) {
@@ -188,7 +188,7 @@ func TestAllocates(t *testing.T) {
 		for _, id := range []zab.ServerID{2, 3, 4} {
 			e.Receive(id, election.Notification{
 				State: election.Looking, Vote: election.Vote{Leader: id, Epoch: 1}, Round: round,
-				Ensemble: commonIdentity,
+				HistoryID: commonIdentity,
 			}, &out)
 		}
 		e.Tick(&out)

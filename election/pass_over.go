@@ -54,7 +54,7 @@ func (e *Election) setSetback(id zab.ServerID, s setback) {
 func (e *Election) candidacy() Vote {
 	// Only its vote shows that a server without an identity holds data, which keeps empty servers
 	// from bootstrapping.
-	dataWithoutIdentity := e.cfg.AcceptNonMembers && e.identity.HistoryName == 0 && e.history.Zxid != 0
+	dataWithoutIdentity := e.cfg.AcceptNonMembers && e.identity.HistoryID == 0 && e.history.Zxid != 0
 	if e.setbacks[e.cfg.ID].ticksLeft > 0 && !dataWithoutIdentity {
 		return Vote{}
 	}

@@ -260,7 +260,7 @@ func (w *network) say(p pair, f []string) (err error) {
 		return err
 	}
 	if w.mode.identifies {
-		n.Ensemble = commonIdentity
+		n.HistoryID = commonIdentity
 	}
 	w.hear(p, n)
 	return nil

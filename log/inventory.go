@@ -29,7 +29,7 @@ type inventory struct {
 }
 
 // abandonedName is the file that startup.Abandon leaves in the data directory.
-const abandonedName = datafiles.PutAside
+const abandonedName = datafiles.Quarantined
 
 // zookeeperDir is the subdirectory of dataDir and dataLogDir in which ZooKeeper keeps its files.
 const zookeeperDir = "version-2"

@@ -14,10 +14,10 @@ func ReplaceFile(disk vfs.FS, dir, name string, text []byte) error {
 	return replaceFile(disk, dir, name, text)
 }
 
-// PutAside moves all of the log's files to a quarantine directory and returns their new paths.
+// QuarantineAll moves all of the log's files to a quarantine directory and returns their new paths.
 // Unlike Quarantine, it leaves the next Open with a new server without data, which can join another
 // ensemble.
-func PutAside(opts Options) ([]string, error) {
+func QuarantineAll(opts Options) ([]string, error) {
 	moved, err := Quarantine(opts)
 	if err != nil {
 		return moved, err

@@ -21,7 +21,7 @@
 //		case n := <-synced: // the first n records are durable
 //			r.Durable(n, &actions)
 //		}
-//		r.Turn(host, &actions) // Send, Persist, Answer, Apply, Close
+//		r.Turn(host, &actions) // Send, Persist, Respond, Apply, Close
 //	}
 //
 // The host must run this loop on a single goroutine, write records to disk in order, and hold back

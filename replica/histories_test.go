@@ -18,7 +18,7 @@ func TestUnlistedDuringSync(t *testing.T) {
 	stored, err := membership.Parse([]byte(voters))
 	require.NoError(t, err)
 	since := zab.MakeZxid(1, 1)
-	stored.Name = 5
+	stored.HistoryID = 5
 	for list, want := range map[string]Conflict{
 		voters + "\nserver.3=c:1:2:observer":                     NoConflict,
 		"server.3=c:1:2:participant\nserver.4=d:1:2:participant": Unlisted,

@@ -105,10 +105,10 @@ func (p *Replica) writeLocally(t Ticket, r *zab.Request, s *localSession, out *A
 	switch op := wire.Op(r.Op); {
 	case op == wire.OpCloseSession:
 		p.locals.remove(r.Session)
-		out.Answers = append(out.Answers, Answer{Ticket: t, Xid: r.Xid, Closed: true})
+		out.Responses = append(out.Responses, Response{Ticket: t, Xid: r.Xid, Closed: true})
 		return true
 	case !p.cfg.LocalUpgrades && tree.CreatesEphemeral(op, r.Body):
-		out.Answers = append(out.Answers, Answer{Ticket: t, Xid: r.Xid, Code: wire.EphemeralOnLocalSession})
+		out.Responses = append(out.Responses, Response{Ticket: t, Xid: r.Xid, Code: wire.EphemeralOnLocalSession})
 		return true
 	}
 	p.locals.remove(r.Session)
@@ -156,7 +156,7 @@ func (p *Replica) fenceLocalSession(a *leaderQuery, out *Actions) bool {
 		ms := max(p.cfg.MaxSessionMs, int32(2*int64(p.cfg.SyncTicks)*p.cfg.TickMs))
 		p.createSessionWithID(a.Ticket, v.Session, fenceXid, ms, make([]byte, wire.PasswordSize))
 	case string(s.Password[:]) == string(v.Password): // upgraded in the meantime, so the client must retry
-		out.Answers = append(out.Answers, Answer{Ticket: a.Ticket, Code: wire.SessionMoved})
+		out.Responses = append(out.Responses, Response{Ticket: a.Ticket, Code: wire.SessionMoved})
 	default:
 		return false
 	}

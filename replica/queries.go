@@ -20,8 +20,8 @@ type leaderQuery struct {
 	at           zab.Zxid // once confirmed, respond when this zxid is applied
 }
 
-// Answer is the outcome of a request that did not become a transaction.
-type Answer struct {
+// Response is the outcome of a request that did not become a transaction.
+type Response struct {
 	Ticket
 	Xid  zab.Xid // set for a rejected write
 	Code wire.Code
@@ -116,7 +116,7 @@ func (p *Replica) completeQueries(out *Actions) bool {
 		if a.confirmed && a.at <= applied && p.requests.completed(a.after) && !p.fenceUndecided(&a) {
 			fenced := p.fenceLocalSession(&a, out)
 			if !fenced {
-				out.Answers = append(out.Answers, Answer{Ticket: a.Ticket, Revalidation: a.revalidation})
+				out.Responses = append(out.Responses, Response{Ticket: a.Ticket, Revalidation: a.revalidation})
 			}
 			if a.revalidation != nil {
 				p.finishResumption(a.Ticket, a.revalidation, fenced, out)

@@ -26,7 +26,7 @@ func TestRecommitIsOnlyForReadOnlyMode(t *testing.T) {
 	} {
 		state := zab.State{AcceptedEpoch: 1, CurrentEpoch: 1, History: zab.NewHistory(0), Tail: []zab.Txn{{Zxid: z}}, Silent: c.silent}
 		state.History.Append(z)
-		cfg := Config{ID: 1, Ensemble: ensemble, ReaderTicks: c.readerTicks, Anew: c.anew}
+		cfg := Config{ID: 1, Ensemble: ensemble, ReaderTicks: c.readerTicks, NewEnsemble: c.anew}
 		var out Actions
 		New(cfg, state, tree.New(tree.Options{}), session.NewWatches(1), nil).Recommit(z, &out)
 		require.Len(t, out.Deliver, c.delivered, name)

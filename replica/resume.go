@@ -54,7 +54,7 @@ func (p *Replica) beginResumption(id zab.SessionID) {
 func (p *Replica) interceptSuperseded(t Ticket, req *zab.Request, out *Actions) bool {
 	switch r := p.resumptions.sessions[req.Session]; {
 	case r != nil && r.owner != 0 && r.owner != t.Conn:
-		out.Answers = append(out.Answers, Answer{Ticket: t, Xid: req.Xid, Code: wire.SessionMoved})
+		out.Responses = append(out.Responses, Response{Ticket: t, Xid: req.Xid, Code: wire.SessionMoved})
 	case r != nil && r.pending > 0:
 		r.held = append(r.held, request{Ticket: t, Request: *req})
 	default:

@@ -82,7 +82,7 @@ func TestMoveSurvivesElections(t *testing.T) {
 // A handshake that the client has abandoned moves its session back. It must not overtake a write from
 // the older connection in the follower's queue or in the leader's.
 func TestHandshakeDoesNotOvertakeWrite(t *testing.T) {
-	large := body(wire.OpSetData, setData("/", strings.Repeat("x", replica.FlyingBytes/16), -1))
+	large := body(wire.OpSetData, setData("/", strings.Repeat("x", replica.MaxInFlightBytes/16), -1))
 	for _, backlog := range []int{0, 3, 20} {
 		w := newAllocWorld(t, 3, func(c *replica.Config) { c.LeadBytes = 1 })
 		leader, follower := w.leader()

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"quoll/zab"
+	"quoll/zab/lineage"
 )
 
 // firstContactMs is how long after its start a server may still be making its first connection to
@@ -11,7 +12,7 @@ import (
 const firstContactMs = 5000
 
 // recoveredHistory is a history that `quoll recover` has started from its parent.
-type recoveredHistory struct{ identity, parent uint64 }
+type recoveredHistory struct{ identity, parent lineage.ID }
 
 // successor is a member that has announced a recovered history.
 type successor struct {
@@ -49,7 +50,7 @@ func (s *successors) hear(from zab.ServerID, h recoveredHistory, served bool, no
 }
 
 // fencing returns the members that supersede the history with this identity.
-func (s *successors) fencing(identity uint64) (ids []zab.ServerID) {
+func (s *successors) fencing(identity lineage.ID) (ids []zab.ServerID) {
 	for _, o := range s.all {
 		if o.fences && o.parent == identity {
 			ids = append(ids, o.server)
@@ -61,7 +62,7 @@ func (s *successors) fencing(identity uint64) (ids []zab.ServerID) {
 
 // takeOutlived is called while this server serves the history with this identity. It removes the
 // successors that the history has thereby outlived, and returns their identities.
-func (s *successors) takeOutlived(identity uint64, nowMs int64) (identities []uint64) {
+func (s *successors) takeOutlived(identity lineage.ID, nowMs int64) (identities []lineage.ID) {
 	s.all = slices.DeleteFunc(s.all, func(o successor) bool {
 		outlived := o.parent == identity && nowMs >= o.untilMs
 		if outlived {

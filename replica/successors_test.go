@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll/zab"
+	"quoll/zab/lineage"
 )
 
 func TestWhichSuccessorsFence(t *testing.T) {
@@ -40,8 +41,8 @@ func TestServingOutlivesASuccessor(t *testing.T) {
 	var s successors
 	s.hear(4, recoveredHistory{identity: 8, parent: 7}, false, 0)
 	s.hear(5, recoveredHistory{identity: 10, parent: 7}, true, 0)
-	require.Equal(t, []uint64{8}, s.takeOutlived(7, firstContactMs-1))
+	require.Equal(t, []lineage.ID{8}, s.takeOutlived(7, firstContactMs-1))
 	require.Equal(t, []zab.ServerID{5}, s.fencing(7))
-	require.Equal(t, []uint64{10}, s.takeOutlived(7, firstContactMs))
+	require.Equal(t, []lineage.ID{10}, s.takeOutlived(7, firstContactMs))
 	require.Empty(t, s.fencing(7))
 }

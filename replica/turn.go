@@ -5,17 +5,17 @@ import "quoll/zab"
 // Host is the environment of a Replica: a real server, a simulated one or a test. Turn calls it to
 // perform the effects of the inputs.
 type Host interface {
-	// PutAside is called when this server holds another ensemble's data. The host must quarantine
+	// Quarantine is called when this server holds another ensemble's data. The host must quarantine
 	// the data. The rest of the turn is skipped.
-	PutAside(why string)
+	Quarantine(why string)
 	// Send performs Send, Votes, Renewals, Disconnect and Connect. They promise nothing that is not
 	// yet durable, so they come first, which lets all the disks of the ensemble work in parallel.
 	Send(a *Actions)
 	// Persist appends Persist to the log, and sends AfterSync once everything appended so far is
 	// durable. It also begins to store HardState.
 	Persist(a *Actions)
-	// Answer delivers Answers, which reflect the state before this turn's transactions.
-	Answer(a *Actions)
+	// Respond delivers Responses, which reflect the state before this turn's transactions.
+	Respond(a *Actions)
 	// Apply installs the snapshot in Install, if any, and applies Deliver.
 	Apply(a *Actions)
 	// Close closes the links in Close, and reports whether the process should continue.
@@ -30,13 +30,13 @@ func (p *Replica) Turn(h Host, a *Actions) {
 	for {
 		p.Flush(a)
 		if a.OtherHistory != "" {
-			h.PutAside(a.OtherHistory)
+			h.Quarantine(a.OtherHistory)
 			a.Reset()
 			return
 		}
 		h.Send(a)
 		h.Persist(a)
-		h.Answer(a)
+		h.Respond(a)
 		h.Apply(a)
 		if !h.Close(a) {
 			return

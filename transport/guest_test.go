@@ -295,12 +295,12 @@ func TestGuestLinks(t *testing.T) {
 		leader.Send(zab.Envelope{Link: 1, Msg: &zab.Message{Kind: zab.Diff, Zxid: 1, Sum: 7}})
 		leader.storage.snapshots[7] = []byte("abc")
 		leader.Send(zab.Envelope{Link: 1, Msg: &zab.Message{Kind: zab.Snap, Zxid: 7, Membership: []byte("server.1=a")}})
-		learner.Send(zab.Envelope{Link: 1, Msg: &zab.Message{Kind: zab.Wish, Membership: []byte("server.1=b")}})
+		learner.Send(zab.Envelope{Link: 1, Msg: &zab.Message{Kind: zab.DesiredMembership, Membership: []byte("server.1=b")}})
 		synctest.Wait()
 		require.Equal(t, []*zab.Message{
 			{Kind: zab.Diff, Zxid: 1, Sum: 7}, {Kind: zab.Snap, Zxid: 7, Membership: []byte("server.1=a")},
 		}, learner.received(1))
-		require.Equal(t, []*zab.Message{{Kind: zab.Wish, Membership: []byte("server.1=b")}}, leader.received(1))
+		require.Equal(t, []*zab.Message{{Kind: zab.DesiredMembership, Membership: []byte("server.1=b")}}, leader.received(1))
 		learner.SetAddresses(nil)
 		time.Sleep(time.Second)
 		require.NoError(t, learner.down(1), "an open link stays")

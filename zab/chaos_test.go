@@ -57,7 +57,7 @@ func runChaos(t *rapid.T, ensembles []zabtest.Options, seen map[string]int) {
 	c := &chaos{t: t}
 	opts := ensembles[c.pick("ensemble", len(ensembles))]
 	opts.Init, opts.Sync, opts.Ping = 30, 10, 3
-	opts.FoundTicks = []int{12, 0}[c.pick("wait for founders", 2)] // a server waits, except after a migration
+	opts.BootstrapTicks = []int{12, 0}[c.pick("wait for founders", 2)] // a server waits, except after a migration
 	opts.MaxCounter = []uint64{0, 3, 10}[c.pick("max counter", 3)]
 	opts.WindowBytes = []int{1, 200, 0}[c.pick("window", 3)]
 	opts.CatchUpBytes = []int{1, 200, 0}[c.pick("catch-up", 3)]

@@ -15,7 +15,7 @@ func TestRestoredDataNeedsAFingerprint(t *testing.T) {
 	require.NoError(t, err)
 	at, token, text := MakeZxid(1, 1), lineage.Token([]byte("backup")), []byte("origin")
 	started := lineage.New(token, nil, 2)
-	holder, member := Membership{Name: token, Origin: at, Text: text}, Membership{Name: started, Since: at, Ensemble: three}
+	holder, member := Membership{HistoryID: token, Origin: at, Text: text}, Membership{HistoryID: started, Since: at, Ensemble: three}
 	for name, c := range map[string]struct {
 		own   Membership
 		sum   uint64
@@ -24,7 +24,7 @@ func TestRestoredDataNeedsAFingerprint(t *testing.T) {
 		"holder, same tree":              {holder, sumOf(text), true},
 		"holder, another tree":           {holder, sumOf([]byte("other")), false},
 		"holder, aged leader":            {holder, 0, false},
-		"holder without own fingerprint": {Membership{Name: token}, sumOf(text), false},
+		"holder without own fingerprint": {Membership{HistoryID: token}, sumOf(text), false},
 		"aged member":                    {member, sumOf(text), true},
 		"aged member, aged leader":       {member, 0, true},
 	} {
@@ -33,7 +33,7 @@ func TestRestoredDataNeedsAFingerprint(t *testing.T) {
 		var out Actions
 		p.Follow(2, &out)
 		p.LinkUp(1, 2, true, &out)
-		p.Receive(1, &Message{Kind: LeaderInfo, Epoch: 2, Ensemble: started}, &out)
+		p.Receive(1, &Message{Kind: LeaderInfo, Epoch: 2, HistoryID: started}, &out)
 		require.Equal(t, Following, p.Role(), name)
 		p.Receive(1, &Message{Kind: Diff, Zxid: at, Sum: c.sum}, &out)
 		require.Equal(t, c.keeps, p.Role() == Following, name)

@@ -14,7 +14,7 @@ func TestRestoredDataRecoversLikeAnEmptyDisk(t *testing.T) {
 	three, err := NewEnsemble(EnsembleConfig{Voters: []ServerID{1, 2, 3}})
 	require.NoError(t, err)
 	at, next := MakeZxid(1, 1), MakeZxid(2, 1)
-	cfg := Config{ID: 1, Ensemble: three, Memberships: fixedMembership{Name: lineage.Token(), Origin: at}}
+	cfg := Config{ID: 1, Ensemble: three, Memberships: fixedMembership{HistoryID: lineage.Token(), Origin: at}}
 	s := State{AcceptedEpoch: 2, CurrentEpoch: 1, Snapshot: at, Horizon: at, History: NewHistory(at), Membership: []byte{1}}
 	require.True(t, New(cfg, s).MayLead())
 	s.History.Append(next)
@@ -33,12 +33,12 @@ func TestAllVotersCountOnlyWithTheLeadersList(t *testing.T) {
 	require.NoError(t, err)
 	at := MakeZxid(1, 1)
 	for list, epoch := range map[*Ensemble]Epoch{three: 2, five: 0} {
-		p, out := New(Config{ID: 1, Ensemble: three, Memberships: fixedMembership{Name: 7, Since: at, Ensemble: three}}, State{
+		p, out := New(Config{ID: 1, Ensemble: three, Memberships: fixedMembership{HistoryID: 7, Since: at, Ensemble: three}}, State{
 			AcceptedEpoch: 1, CurrentEpoch: 1, Snapshot: at, Horizon: at, History: NewHistory(at), Membership: []byte{1},
 		}), new(Actions)
 		p.Lead(out)
 		for _, id := range []ServerID{2, 3} {
-			info := Message{Kind: FollowerInfo, Server: id, Founder: true, MaybeWiped: true, Members: list.VotersDigest()}
+			info := Message{Kind: FollowerInfo, Server: id, Unestablished: true, MaybeWiped: true, Members: list.VotersDigest()}
 			p.LinkUp(LinkID(id), id, false, out)
 			p.Receive(LinkID(id), &info, out)
 		}

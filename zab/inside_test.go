@@ -262,7 +262,7 @@ func TestTallyFindsWhatAQuorumReached(t *testing.T) {
 // TestEveryKindIsAccountedFor keeps the tables complete: a new kind of message gets a name, and
 // each kind of the protocol has somebody who handles it.
 func TestEveryKindIsAccountedFor(t *testing.T) {
-	server := map[Kind]bool{Requests: true, Touch: true, Revalidate: true, RevalidateReply: true, Wish: true, Digest: true}
+	server := map[Kind]bool{Requests: true, Touch: true, Revalidate: true, RevalidateReply: true, DesiredMembership: true, Digest: true}
 	for k := FollowerInfo; k < numKinds; k++ {
 		require.NotEmpty(t, kindNames[k], "kind %d", k)
 		handled := false

@@ -16,7 +16,7 @@ const (
 
 // restartedLeader leads epoch 2 alone. Its log has the transactions of epoch 1 after horizon and up
 // to 100, each a chunk long, and its snapshot has all of them.
-func restartedLeader(t *testing.T, horizon Zxid, identity uint64) (*Peer, *Actions) {
+func restartedLeader(t *testing.T, horizon Zxid, identity lineage.ID) (*Peer, *Actions) {
 	e, err := NewEnsemble(EnsembleConfig{Voters: []ServerID{1}, Observers: []ServerID{2}})
 	require.NoError(t, err)
 	s := State{
@@ -28,7 +28,7 @@ func restartedLeader(t *testing.T, horizon Zxid, identity uint64) (*Peer, *Actio
 		s.Logged = append(s.Logged, Run{Last: z, Bytes: testChunk})
 	}
 	p, out := New(Config{
-		ID: 1, Ensemble: e, Memberships: fixedMembership{Name: identity, Since: MakeZxid(1, 1), Ensemble: e},
+		ID: 1, Ensemble: e, Memberships: fixedMembership{HistoryID: identity, Since: MakeZxid(1, 1), Ensemble: e},
 		InitTicks: 10, SyncTicks: 4, PingTicks: 2, CatchUpBytes: testChunk,
 	}, s), new(Actions)
 	p.Lead(out)
@@ -64,9 +64,9 @@ func TestSnapshotOnlyForAPrefixThatLacksMoreThanTheTree(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p, out := restartedLeader(t, c.horizon, identity)
-			info := &Message{Kind: FollowerInfo, Server: 2, Observer: true, Ensemble: identity, Members: 1}
+			info := &Message{Kind: FollowerInfo, Server: 2, Observer: true, HistoryID: identity, Members: 1}
 			if c.token {
-				info.Ensemble, info.Founder = token, true
+				info.HistoryID, info.Unestablished = token, true
 			}
 			p.LinkUp(1, 2, false, out)
 			p.Receive(1, info, out)
@@ -131,7 +131,7 @@ func TestSyncAvoidsALostSnapshot(t *testing.T) {
 			p.members[0].Since = max(c.since, at(1))
 			p.AvoidSnapshot(c.lost, c.fallback)
 			p.LinkUp(1, 2, false, out)
-			p.Receive(1, &Message{Kind: FollowerInfo, Server: 2, Observer: true, Ensemble: 7, Members: 1}, out)
+			p.Receive(1, &Message{Kind: FollowerInfo, Server: 2, Observer: true, HistoryID: 7, Members: 1}, out)
 			out.Reset()
 			p.OfferSnapshot(1)
 			p.Receive(1, &Message{Kind: AckEpoch}, out)

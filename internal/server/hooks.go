@@ -44,8 +44,8 @@ func (s *Server) ClientBytes() int { return int(s.clients.Stats().Memory) }
 
 // The limits.
 const (
-	RequestBytes  = clients.RequestBytes
-	UnsyncedBytes = storage.MaxUnsynced
-	ClientBytes   = clients.MemoryBytes
-	FlyingBytes   = replica.FlyingBytes
+	RequestBytes     = clients.RequestBytes
+	UnsyncedBytes    = storage.MaxUnsynced
+	ClientBytes      = clients.MemoryBytes
+	MaxInFlightBytes = replica.MaxInFlightBytes
 )

@@ -15,7 +15,7 @@ func TestLargestTxnFitsTheLogAndTheLinks(t *testing.T) {
 	for buffer, want := range map[int]int{1: 4 << 20, 63<<20 - 1: log.MaxData - 1, 63<<20 + 1: log.MaxData} {
 		c := &Config{MaxBuffer: buffer}
 		require.Equal(t, want, treeOptions(c, 0).MaxTxnBytes)
-		require.Greater(t, linkBytes(c), replica.FlyingBytes+want, "a ping after it must not close the link")
+		require.Greater(t, linkBytes(c), replica.MaxInFlightBytes+want, "a ping after it must not close the link")
 	}
 }
 

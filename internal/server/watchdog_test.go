@@ -168,7 +168,7 @@ func TestLargeTransactionIsProgress(t *testing.T) {
 func TestServerThatAwaitsItsDirectoryIsNotStuck(t *testing.T) {
 	for name, wait := range map[string]func(*Server){
 		"disk error": func(s *Server) { s.diskFailed(errors.New("input/output error")) },
-		"quarantine": func(s *Server) { (*host)(s).PutAside("another history") },
+		"quarantine": func(s *Server) { (*host)(s).Quarantine("another history") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "data")

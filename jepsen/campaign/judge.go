@@ -80,7 +80,7 @@ func (r *Record) znodeViolations(search time.Duration) (all []check.Violation, e
 	limits.Search = search
 	limits.Strict = r.Strict
 	limits.Checks = r.Checks
-	limits.Judged = r.runEvidence()
+	limits.Examined = r.runEvidence()
 	own := r.Target == "quoll"
 	limits.Writes = own // ZooKeeper's leader waits for the reports of servers
 	limits.SyncByReads = !own
@@ -93,8 +93,8 @@ func (r *Record) znodeViolations(search time.Duration) (all []check.Violation, e
 		all = append(all, check.Violation{Check: protocolName, Text: f.Text, At: f.At})
 	}
 	differences, compared := same(r.History, r.Clients)
-	limits.Judged[sameName] = compared
-	return slices.Concat(all, differences, r.Unserved), limits.Judged // SERVE last: what clients saw says more
+	limits.Examined[sameName] = compared
+	return slices.Concat(all, differences, r.Unserved), limits.Examined // SERVE last: what clients saw says more
 }
 
 // Judge runs the checks on the record. search is the time limit for C-LINW.

@@ -89,12 +89,12 @@ func TestViolationsHaveEvidence(t *testing.T) {
 		b := newBuild()
 		s.tell(b)
 		h, limits := b.done(), check.DefaultLimits
-		limits.Judged = map[string]int{}
+		limits.Examined = map[string]int{}
 		for _, v := range check.AllWithin(h, limits) {
 			if h.Commits != nil { // the harness has none
 				continue
 			}
-			assert.Positive(t, limits.Judged[v.Check], "%s in %q", v.Check, s.name)
+			assert.Positive(t, limits.Examined[v.Check], "%s in %q", v.Check, s.name)
 			steps := check.SubHistory(h, v)
 			assert.True(t, slices.ContainsFunc(steps, func(o verdict.Operation) bool { return o.Culprit }), "%s in %q", v.Check, s.name)
 			assert.LessOrEqual(t, len(steps), 4, "%s in %q", v.Check, s.name)
@@ -112,11 +112,11 @@ func TestEvidence(t *testing.T) {
 	b.call(c, set("/a", "2", anyVersion))
 	b.alone()
 	limits := check.DefaultLimits
-	limits.Judged = map[string]int{}
+	limits.Examined = map[string]int{}
 	require.Empty(t, check.AllWithin(b.done(), limits))
 	require.Equal(t, map[string]int{
 		"C-LINW": 2, "C-DUR": 2, "C-ONCE": 1, "C-ZXIDORD": 1, "C-FIFO": 2, "C-RYW": 1, "C-READ": 1, "C-SESS": 1,
-	}, limits.Judged)
+	}, limits.Examined)
 }
 
 // An empty history is a good one, and so is one of which nothing is known but the commits.

@@ -331,9 +331,9 @@ var own = []Mutant{
 		Faults: []string{"reconfig"},
 		Edits: []Edit{{
 			File: "replica/desired_membership.go",
-			Old: `		p.hard.WishSince = max(m.Since, beforeBootstrap)
+			Old: `		p.hard.VotersBase = max(m.Since, beforeBootstrap)
 		p.awaitsBootstrap = m.Since == 0`,
-			New: `		p.hard.WishSince = m.Since`,
+			New: `		p.hard.VotersBase = m.Since`,
 		}, {
 			File: "replica/desired_membership.go", Old: "if !o.unedited {", New: "if o != nil {",
 		}},
@@ -407,7 +407,7 @@ var own = []Mutant{
 	},
 	{
 		ID: "M130", Title: "a desired membership takes effect without a quorum of the old voters", Rules: "R14",
-		Edits:  []Edit{{File: "replica/membership.go", Old: "next.Name, next.Old = l.Name, l", New: "next.Name, next.Old = l.Name, next"}},
+		Edits:  []Edit{{File: "replica/membership.go", Old: "next.HistoryID, next.Old = l.HistoryID, l", New: "next.HistoryID, next.Old = l.HistoryID, next"}},
 		Expect: []string{"I-JOINT"},
 	},
 	{
@@ -450,7 +450,7 @@ var own = []Mutant{
 	},
 	{
 		ID: "M181", Title: "a change of the voters overrides the right addresses in other servers' lists", Rules: "R12",
-		Edits: []Edit{{File: "internal/server/members/baseline.go", Old: "t.notes.Then = change"}},
+		Edits: []Edit{{File: "internal/server/members/baseline.go", Old: "t.listState.Baseline = change"}},
 		Tests: "./cmd/internal/operator", Run: "CarelessAddresses",
 	},
 	{

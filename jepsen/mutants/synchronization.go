@@ -38,8 +38,8 @@ var synchronization = []Mutant{
 		Profile: "discovery",
 		Edits: []Edit{{
 			File: "zab/leader.go",
-			Old:  `	out.afterSync(ln.link, &Message{Kind: LeaderInfo, Epoch: p.epoch, Ensemble: p.announcedIdentity()})`,
-			New:  `	out.send(ln.link, &Message{Kind: LeaderInfo, Epoch: p.epoch, Ensemble: p.announcedIdentity()})`,
+			Old:  `	out.afterSync(ln.link, &Message{Kind: LeaderInfo, Epoch: p.epoch, HistoryID: p.announcedIdentity()})`,
+			New:  `	out.send(ln.link, &Message{Kind: LeaderInfo, Epoch: p.epoch, HistoryID: p.announcedIdentity()})`,
 		}},
 	},
 	{

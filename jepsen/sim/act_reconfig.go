@@ -9,6 +9,7 @@ import (
 	"quoll/transport/wire"
 	"quoll/tree"
 	"quoll/zab"
+	"quoll/zab/lineage"
 	"quoll/zab/membership"
 )
 
@@ -88,7 +89,7 @@ func (w *World) checkMembers(txn zab.Txn) {
 		return
 	}
 	before := w.membership
-	w.membership = lastMembership{zxid: txn.Zxid, identity: l.Name, voters: e.VotersDigest()}
+	w.membership = lastMembership{zxid: txn.Zxid, identity: l.HistoryID, voters: e.VotersDigest()}
 	if before.zxid == 0 || l.Request != (zab.RequestID{}) || before.voters == w.membership.voters {
 		return
 	}
@@ -104,7 +105,7 @@ func (w *World) checkMembers(txn zab.Txn) {
 // see a leader that leaves the old voters out.
 func (w *World) checkJoint(z zab.Zxid, l *membership.List) {
 	old, err := l.Old.Ensemble()
-	if err != nil || l.Name != w.membership.identity {
+	if err != nil || l.HistoryID != w.membership.identity {
 		return
 	}
 	w.checkCounts["I-JOINT"]++
@@ -133,6 +134,6 @@ func (w *World) checkJoint(z zab.Zxid, l *membership.List) {
 // lastMembership is what the simulator knows of the last membership.
 type lastMembership struct {
 	zxid     zab.Zxid
-	identity uint64 // of the history
-	voters   uint64 // digest
+	identity lineage.ID // of the history
+	voters   uint64     // digest
 }

@@ -40,7 +40,7 @@ func (w *World) checkHistory() {
 	}
 	limits := check.DefaultLimits
 	limits.Moves = false // leaders are deposed all the time
-	limits.Judged = w.checkCounts
+	limits.Examined = w.checkCounts
 	limits.Answered = 666 // a partitioned server still responds for a third of the timeout; checkLifetime is stricter
 	for _, v := range check.AllWithin(&w.record.History, limits) {
 		if v.Undecided { // no real time was left, and real time must not decide anything here

@@ -200,7 +200,7 @@ func TestTransferIsGivenUp(t *testing.T) {
 		{"", 9, "not a voter"},
 		{"crash B\nrun 10ms", 2, "not connected"},
 		{"hang B\nrun 50ms", 2, "did not catch up"},
-		{"fsync B 500ms\nrun 3s", 2, "server 2 did not respond, has a slow disk"},
+		{"fsync B 500ms\nrun 3s", 2, "server 2 did not respond or has a slow disk"},
 		{"pause C 5s", 2, "server 3 did not respond"},
 	} {
 		o := newOutage(t, "observers=1", "")

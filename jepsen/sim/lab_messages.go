@@ -120,7 +120,7 @@ func (c *camera) routine(p *packet) bool {
 	case zab.Revalidate, zab.RevalidateReply:
 		return m.Revalidation.Session == 0
 	default:
-		return m.Kind == zab.Touch || m.Kind == zab.Wish || m.Kind == zab.Digest
+		return m.Kind == zab.Touch || m.Kind == zab.DesiredMembership || m.Kind == zab.Digest
 	}
 }
 

@@ -200,7 +200,7 @@ func (w *World) state() string {
 			fmt.Fprintf(&b, " %v/%v epoch=%d leader=%d accepted=%d current=%d logged=%v committed=%v delivered=%v silent=%v looking=%v round=%d serving=%v open=%d",
 				z.Role(), z.Phase(), z.Epoch(), z.Leader(), z.AcceptedEpoch(), z.CurrentEpoch(), z.LastLogged(), z.Committed(), z.Delivered(),
 				z.Silent(), s.peer.Looking(), s.round, s.peer.Serving(), s.peer.Open())
-			fmt.Fprintf(&b, " founding=%v blank=%v members=%v since %v", z.Founding(), z.MaybeWiped(), z.Ensemble().Voters(), z.Membership().Since)
+			fmt.Fprintf(&b, " founding=%v blank=%v members=%v since %v", z.NeedsBootstrap(), z.MaybeWiped(), z.Ensemble().Voters(), z.Membership().Since)
 			if old, next := z.Ensemble().Change(); next != nil {
 				fmt.Fprintf(&b, ", %v become %v", old.Voters(), next.Voters())
 			}

@@ -113,7 +113,7 @@ func (d *reader) connect() {
 	hello := wire.ConnectRequest{SessionID: id, Password: make([]byte, wire.PasswordSize)}
 	h := s.peer.Handle(d.conn, hello.Append(nil))
 	h.Revalidation.Valid = true
-	s.peer.Settle(d.conn, &replica.Answer{Ticket: h.Ticket, Revalidation: &h.Revalidation})
+	s.peer.Settle(d.conn, &replica.Response{Ticket: h.Ticket, Revalidation: &h.Revalidation})
 	if d.w.plan.KeeperExtensions && !s.pool.short() {
 		flags := wire.PathWatchRequest{Path: []byte("/keeper/feature_flags")}
 		d.send(wire.OpGetData, flags.Append)

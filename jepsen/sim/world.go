@@ -162,10 +162,10 @@ func newWorld(plan Plan, tracer Tracer) *World {
 	w.checker.TxnBytes = w.budget.txn
 	w.checker.Members = membersIn
 	w.paper.Members = membersIn
-	w.checker.Founders = founders
+	w.checker.BootstrapList = founders
 	w.checker.OnDurable = w.durable
 	w.checker.Heeds = plan.checks
-	w.checker.Judged = w.checkCounts
+	w.checker.Examined = w.checkCounts
 	w.startClients()
 	return w
 }

@@ -13,12 +13,12 @@ import (
 // The file names. Earlier releases read these files, so none may change.
 const (
 	ServerList       = "serverlist"
-	PutAside         = "putaside"
+	Quarantined      = "putaside"
 	LastServers      = "lastservers"
 	NewEnsemble      = "newensemble"
 	Silent           = "silent"
 	Initialize       = "initialize"
-	Mending          = "mending"
+	Repairing        = "mending"
 	Directories      = "directories"
 	MyID             = "myid"
 	Lock             = "LOCK"
@@ -50,12 +50,12 @@ var Table = []struct {
 	OfHistory bool // a new history removes it
 }{
 	{ServerList, Data, true},
-	{PutAside, Data, true},
+	{Quarantined, Data, true},
 	{LastServers, Data, true},
 	{NewEnsemble, Data, true},
 	{Silent, Both, true},
 	{Initialize, Both, true},
-	{Mending, Data, true},
+	{Repairing, Data, true},
 	{Directories, Both, true},
 	{MyID, Data, false},
 	{Lock, Both, false},

@@ -14,6 +14,7 @@ import (
 	"quoll/tree"
 	"quoll/tree/poison"
 	"quoll/zab"
+	"quoll/zab/lineage"
 )
 
 const (
@@ -36,7 +37,7 @@ type History struct {
 	capacity int   // changes to keep
 	limit    int64 // bytes that the host allows
 
-	identity uint64
+	identity lineage.ID
 	zxids    zab.History // of the transactions since the base, also those that changed nothing
 
 	chunks []chunk
@@ -60,7 +61,7 @@ func (c *chunk) size() int64 { return int64(cap(c.records) + chunkOverhead) }
 func New(capacity int) *History { return &History{capacity: capacity, limit: math.MaxInt64} }
 
 // Reset empties the history. It continues after base, in the replicated history with this identity.
-func (h *History) Reset(identity uint64, base zab.Zxid) {
+func (h *History) Reset(identity lineage.ID, base zab.Zxid) {
 	*h = History{
 		capacity: h.capacity, limit: h.limit, identity: identity, zxids: zab.NewHistory(base),
 		first: h.next() + 1, // invalidates all readers
@@ -70,12 +71,12 @@ func (h *History) Reset(identity uint64, base zab.Zxid) {
 // next returns the number of the next chunk.
 func (h *History) next() uint64 { return h.first + uint64(len(h.chunks)) }
 
-// Identity returns the identity of the replicated history, or 0 if it has none yet.
-func (h *History) Identity() uint64 { return h.identity }
+// HistoryID returns the identity of the replicated history, or 0 if it has none yet.
+func (h *History) HistoryID() lineage.ID { return h.identity }
 
-// SetIdentity records the identity as of the latest transaction. If it replaces another, the earlier
+// SetHistoryID records the identity as of the latest transaction. If it replaces another, the earlier
 // zxids may also exist in a different history, so nothing can resume from them.
-func (h *History) SetIdentity(identity uint64) {
+func (h *History) SetHistoryID(identity lineage.ID) {
 	if h.identity != 0 && h.identity != identity {
 		h.Reset(identity, h.zxids.Last())
 	}

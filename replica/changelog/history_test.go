@@ -13,6 +13,7 @@ import (
 	"quoll/transport/wire"
 	"quoll/tree"
 	"quoll/zab"
+	"quoll/zab/lineage"
 )
 
 func readAll(r *changelog.Reader) (all []string) {
@@ -93,7 +94,7 @@ func TestNewIdentityEndsTheHistory(t *testing.T) {
 	h.Reset(0, 0)
 	for i, identity := range []uint64{5, 5, 7} {
 		h.Record(z+zab.Zxid(i), nil)
-		h.SetIdentity(identity)
+		h.SetHistoryID(lineage.ID(identity))
 		_, found := h.After(0, false)
 		require.Equal(t, identity == 5, found)
 	}

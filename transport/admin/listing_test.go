@@ -52,7 +52,7 @@ func TestLongListingsAreStreamed(t *testing.T) {
 	for _, word := range []admin.Word{admin.Wchc, admin.Wchp, admin.Dump} {
 		var out strings.Builder
 		require.NoError(t, words.Stream(&out, word, nil))
-		require.Equal(t, string(words.Answer(word, nil)), out.String())
+		require.Equal(t, string(words.Respond(word, nil)), out.String())
 		require.Less(t, allocated(func() { require.NoError(t, words.Stream(io.Discard, word, nil)) }), out.Len()/4, word)
 		_, closed := io.Pipe()
 		closed.Close()

@@ -25,8 +25,8 @@ type Batch struct {
 // Begin returns a Batch for requests that arrived at now.
 func (s *Set) Begin(now time.Time) Batch { return Batch{set: s, now: now} }
 
-// Answer records the size of a response.
-func (b *Batch) Answer(size int) {
+// AddResponse records the size of a response.
+func (b *Batch) AddResponse(size int) {
 	if size == 0 {
 		return
 	}
@@ -96,7 +96,7 @@ func (b *Batch) End() (slow *SlowRequest, op uint8) {
 		}
 	}
 	if b.last > 0 {
-		b.set.Answers.Add(b.last, b.least, b.most)
+		b.set.ResponseSizes.Add(b.last, b.least, b.most)
 	}
 	return slow, b.readOp
 }

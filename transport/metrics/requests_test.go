@@ -19,7 +19,7 @@ func TestBatch(t *testing.T) {
 			for range rapid.IntRange(0, 20).Draw(t, "requests") {
 				op := rapid.Uint8Range(0, 3).Draw(t, "op")
 				path := rapid.SampledFrom([]string{"/", "/a", "/a/b", "/ab", "/b"}).Draw(t, "path")
-				b.Answer(10)
+				b.AddResponse(10)
 				b.Request(100, op)
 				b.Read([]byte(path), 10, true)
 				ops[op]++
@@ -68,7 +68,7 @@ func TestCountingAllocatesNothing(t *testing.T) {
 	require.Zero(t, testing.AllocsPerRun(1000, func() {
 		now := time.Now()
 		b := set.Begin(now)
-		b.Answer(100)
+		b.AddResponse(100)
 		b.Request(50, 4)
 		b.Read(path, 100, !client.Wait(1, true, now))
 		b.End()

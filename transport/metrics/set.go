@@ -62,8 +62,8 @@ type Set struct {
 	// Time from the end of an election until a follower or observer is synchronized.
 	Synced, ObserverSynced Histogram
 
-	Watches [Changes]Histogram // events that one txn has triggered
-	Answers Sizes              // response sizes in bytes
+	Watches       [Changes]Histogram // events that one txn has triggered
+	ResponseSizes Sizes              // response sizes in bytes
 
 	BytesReceived, ResponseBytes, WatchBytes atomic.Int64
 	ConnectRequests, Revalidations           atomic.Int64

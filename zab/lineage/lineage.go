@@ -21,21 +21,24 @@ import (
 	"fmt"
 )
 
-const tokenMask = uint64(1<<32-1) << 32
+// ID is the identity of a history, or a token. Zero means none.
+type ID uint64
+
+const tokenMask = ID(1<<32-1) << 32
 
 // Token derives a token from what its holders have in common.
-func Token(parts ...[]byte) uint64 {
+func Token(parts ...[]byte) ID {
 	h := sha256.New()
 	for _, part := range parts {
 		h.Write(binary.BigEndian.AppendUint64(nil, uint64(len(part))))
 		h.Write(part)
 	}
-	return max(binary.BigEndian.Uint64(h.Sum(nil))&tokenMask, 1<<32)
+	return max(ID(binary.BigEndian.Uint64(h.Sum(nil)))&tokenMask, 1<<32)
 }
 
 // Of returns the token that an identity descends from, or 0 if it descends from none. A token
 // descends from itself.
-func Of(identity uint64) uint64 {
+func Of(identity ID) ID {
 	if identity&1 != 0 {
 		return 0
 	}
@@ -43,38 +46,38 @@ func Of(identity uint64) uint64 {
 }
 
 // IsToken reports whether identity is a token, so that its history has not started yet.
-func IsToken(identity uint64) bool { return identity != 0 && Of(identity) == identity }
+func IsToken(identity ID) bool { return identity != 0 && Of(identity) == identity }
 
 // New generates the identity of a history that starts from token. If token is 0 it starts from
 // empty disks, with a server list that all its first members have in common, or nil.
-func New(token uint64, list []byte, random uint64) uint64 {
-	low := uint64(max(uint32(random^random>>32)&^1, 4))
+func New(token ID, list []byte, random uint64) ID {
+	low := ID(max(uint32(random^random>>32)&^1, 4))
 	switch {
 	case token != 0:
 		return token | low
 	case list != nil:
 		return Token(list) | low | 1
 	default:
-		return random | 1
+		return ID(random) | 1
 	}
 }
 
 // Intact returns what the holder of a token announces if it has lost no promise or ack. New never
 // generates it, and earlier releases take it for a failed bootstrap.
-func Intact(token uint64) uint64 { return token | 2 }
+func Intact(token ID) ID { return token | 2 }
 
 // Siblings reports whether two identities were generated for the same bootstrap, which happens when
 // its first leader fails before the identity is committed.
-func Siblings(a, b uint64) bool {
+func Siblings(a, b ID) bool {
 	return (a^b)&(tokenMask|1) == 0 && !IsToken(a) && !IsToken(b)
 }
 
 // Origin takes the place of the membership in a tree whose history has not started yet.
 type Origin struct {
-	Token    uint64
+	Token    ID
 	Position uint64 // zxid of the snapshot; the holder with the highest one leads
 	Digest   uint64 // of the tree, so that holders at equal positions can compare their data
-	From     uint64 // identity of the history that was recovered; the token for other data
+	From     ID     // identity of the history that was recovered; the token for other data
 }
 
 // originFormat has only comment lines, which clients are not shown.

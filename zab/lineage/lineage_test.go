@@ -13,7 +13,7 @@ func TestIdentityRemembersItsToken(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		token, random := Token(rapid.SliceOf(rapid.Byte()).Draw(t, "source")), rapid.Uint64().Draw(t, "random")
 		require.True(t, IsToken(token))
-		for _, from := range []uint64{0, token} {
+		for _, from := range []ID{0, token} {
 			identity := New(from, []byte("list"), random)
 			require.True(t, Siblings(identity, New(from, []byte("list"), random+2)))
 			require.False(t, Siblings(identity, New(0, []byte("other"), random)) || Siblings(identity, token))

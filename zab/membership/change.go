@@ -22,7 +22,7 @@ type Change struct {
 
 // Change returns the result of applying c to l, or an error that explains why c is invalid.
 func (l *List) Change(c Change) (*List, error) {
-	next := &List{Name: l.Name}
+	next := &List{HistoryID: l.HistoryID}
 	var err error
 	switch {
 	case c.Members != nil:

@@ -28,9 +28,9 @@ func TestWholeListAsShown(t *testing.T) {
 		if rapid.Bool().Draw(t, "commas") {
 			text = []byte(strings.ReplaceAll(string(text), "\n", ", "))
 		}
-		got, err := (&membership.List{Name: 7}).Change(membership.Change{Members: text, Joining: []byte("not read")})
+		got, err := (&membership.List{HistoryID: 7}).Change(membership.Change{Members: text, Joining: []byte("not read")})
 		require.NoError(t, err)
-		l.Name = 7
+		l.HistoryID = 7
 		require.Equal(t, l, got)
 	})
 }

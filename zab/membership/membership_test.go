@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"quoll/zab"
+	"quoll/zab/lineage"
 	"quoll/zab/membership"
 )
 
@@ -43,7 +44,7 @@ func drawList(t *rapid.T) *membership.List {
 func TestRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := drawList(t)
-		l.Name, l.Version = rapid.Uint64().Draw(t, "name"), zab.Zxid(rapid.Uint64Min(1).Draw(t, "version"))
+		l.HistoryID, l.Version = lineage.ID(rapid.Uint64().Draw(t, "name")), zab.Zxid(rapid.Uint64Min(1).Draw(t, "version"))
 		if rapid.Bool().Draw(t, "changing") {
 			l.Old = drawList(t)
 		}
@@ -67,11 +68,11 @@ func TestRoundTrip(t *testing.T) {
 // What clients see is what ZooKeeper has there, and nothing of a server that stands alone.
 func TestShown(t *testing.T) {
 	l := &membership.List{
-		Servers: []membership.Server{{ID: 1, Address: "a:2888:3888", Client: "0.0.0.0:2181"}, {ID: 2, Address: "b:2888:3888", Observer: true}},
-		Name:    0xabc, Version: 0x500000007, Old: &membership.List{Alone: 1},
+		Servers:   []membership.Server{{ID: 1, Address: "a:2888:3888", Client: "0.0.0.0:2181"}, {ID: 2, Address: "b:2888:3888", Observer: true}},
+		HistoryID: 0xabc, Version: 0x500000007, Old: &membership.List{Alone: 1},
 	}
 	require.Equal(t, "server.1=a:2888:3888:participant;0.0.0.0:2181\nserver.2=b:2888:3888:observer\nversion=500000007", string(membership.Shown(l.Append(nil))))
-	require.Empty(t, membership.Shown((&membership.List{Alone: 7, Name: 1}).Append(nil)))
+	require.Empty(t, membership.Shown((&membership.List{Alone: 7, HistoryID: 1}).Append(nil)))
 	require.Equal(t, "server.1=a", string(membership.Shown([]byte("server.1=a"))))
 }
 
@@ -96,7 +97,7 @@ func FuzzParse(f *testing.F) {
 		again, err := membership.Parse(l.Append(nil))
 		require.NoError(t, err)
 		require.Equal(t, l.Servers, again.Servers)
-		require.Equal(t, l.Name, again.Name)
+		require.Equal(t, l.HistoryID, again.HistoryID)
 		require.ElementsMatch(t, slices.Collect(maps.Keys(l.Groups)), slices.Collect(maps.Keys(again.Groups)))
 	})
 }

@@ -15,7 +15,7 @@ type Options struct {
 	Groups               map[int][]zab.ServerID
 	Weights              map[zab.ServerID]int
 	Init, Sync, Ping     int    // in ticks; the defaults are 50, 20 and 5
-	FoundTicks           int    // as in zab.Config; it needs List
+	BootstrapTicks       int    // as in zab.Config; it needs List
 	MaxCounter           uint64 // 0: as in zab.Config
 	CatchUpBytes         int    // as in zab.Config
 	TreeBytes            int    // if not 0, the argument of zab.Peer.OfferSnapshot
@@ -87,7 +87,7 @@ func New(opts Options) *Env {
 	e.checker = NewChecker(e.ensemble, subjects)
 	e.checker.ApplyOnCommit = opts.ApplyOnCommit
 	if shared.dynamic() {
-		e.checker.Founders = shared.ensemble(opts.List)
+		e.checker.BootstrapList = shared.ensemble(opts.List)
 		e.checker.Members = func(data []byte) *zab.Ensemble { return shared.memberships[string(data)].Ensemble }
 	}
 	return e
@@ -137,7 +137,7 @@ func (e *Env) step(servers ...*Server) {
 		case p == nil:
 		case n > 0 && tree[n-1].Zxid != p.Delivered():
 			e.fail(s, "I-TREE", "has a tree at %s, but has delivered up to %s", Z(tree[n-1].Zxid), Z(p.Delivered()))
-		case !p.Founding() && !p.Recovering() && !p.Membership().Alone && p.Ensemble() != e.checker.Holds(&s.Subject):
+		case !p.NeedsBootstrap() && !p.Recovering() && !p.Membership().Alone && p.Ensemble() != e.checker.Holds(&s.Subject):
 			e.fail(s, "I-JOINT", "acts on a membership that is not the last one in its log")
 		}
 	}
@@ -184,7 +184,7 @@ func (e *Env) Start(s *Server, silent bool) {
 	s.Life++
 	e.checker.Recovered(&s.Subject, &state)
 	s.Peer, s.shown = s.host.peer, view{}
-	if m := s.Peer.Membership(); m.Alone && s.Peer.Founding() && m.Ensemble == e.checker.Ensemble() {
+	if m := s.Peer.Membership(); m.Alone && s.Peer.NeedsBootstrap() && m.Ensemble == e.checker.Ensemble() {
 		e.checker.leaveStandalone(s.Peer.Ensemble())
 	}
 	e.logf("%s starts: accepted=%d current=%d last=%s", Name(s.ID), state.AcceptedEpoch,
@@ -276,7 +276,7 @@ func (e *Env) Propose(s *Server, data ...string) []zab.Zxid {
 
 // ProposeFor is Propose for writes that these followers have forwarded, and may commit first.
 func (e *Env) ProposeFor(s *Server, followers zab.Set, data ...string) []zab.Zxid {
-	if s.Peer.Founding() || s.Peer.Bootstrapping() {
+	if s.Peer.NeedsBootstrap() || s.Peer.Bootstrapping() {
 		e.logf("%s cannot propose before the first membership is committed", Name(s.ID))
 		return nil
 	}

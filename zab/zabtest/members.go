@@ -98,7 +98,7 @@ func (s *setup) config(id zab.ServerID, list string) zab.Config {
 	cfg.CatchUpBytes = s.CatchUpBytes
 	if s.dynamic() {
 		cfg.Memberships, cfg.PacePings = s, true
-		cfg.GuardBootstrap, cfg.FoundTicks = s.Guarded, s.FoundTicks
+		cfg.GuardBootstrap, cfg.BootstrapTicks = s.Guarded, s.BootstrapTicks
 	}
 	return cfg
 }
@@ -128,7 +128,7 @@ func storedVoters(m *zab.Membership) string { return string(bytes.Fields(m.Text)
 // mayPropose reports whether the host is a leader that accepts writes.
 func (h *host) mayPropose() bool {
 	p := h.peer
-	return p.Role() == zab.Leading && p.Serving() && !p.Founding() && !p.Bootstrapping()
+	return p.Role() == zab.Leading && p.Serving() && !p.NeedsBootstrap() && !p.Bootstrapping()
 }
 
 // advanceMembership does what package replica does on a leader: it proposes the first membership,
@@ -139,15 +139,15 @@ func (h *host) advanceMembership(w hostEnv) {
 	if !h.setup.dynamic() || p.Role() != zab.Leading || !p.Serving() || m.Since > p.Delivered() {
 		return
 	}
-	if p.Founding() {
-		identity := m.Name
+	if p.NeedsBootstrap() {
+		identity := m.HistoryID
 		if identity == 0 || lineage.IsToken(identity) {
 			identity = lineage.New(identity, []byte(h.running), uint64(p.Epoch())<<8|uint64(h.id)<<4)
 		}
 		h.proposeMembership(w, votersOf(h.id, h.running), identity)
 	} else if _, next := m.Ensemble.Change(); next != nil {
 		_, voters, _ := strings.Cut(storedVoters(m), ">")
-		h.proposeMembership(w, voters, m.Name)
+		h.proposeMembership(w, voters, m.HistoryID)
 	}
 }
 
@@ -165,15 +165,15 @@ func (h *host) reconfigure(w hostEnv, voters string) bool {
 	if !h.mayPropose() || m.Alone || m.Since > h.peer.Delivered() || !h.setup.ensemble(voters).Quorum(inSync) {
 		return false
 	}
-	h.proposeMembership(w, storedVoters(m)+">"+voters, m.Name)
+	h.proposeMembership(w, storedVoters(m)+">"+voters, m.HistoryID)
 	return true
 }
 
-func (h *host) proposeMembership(w hostEnv, voters string, identity uint64) {
+func (h *host) proposeMembership(w hostEnv, voters string, identity lineage.ID) {
 	z := h.peer.NextZxid()
 	text := fmt.Appendf(nil, membershipFormat, voters, z.Epoch(), z.Counter(), identity)
 	h.setup.memberships[string(text)] = zab.Membership{
-		Ensemble: h.setup.ensemble(voters), Since: z, Name: identity, Alone: voters[0] == '(', Text: text,
+		Ensemble: h.setup.ensemble(voters), Since: z, HistoryID: identity, Alone: voters[0] == '(', Text: text,
 	}
 	h.turn(w, func(p *zab.Peer, out *zab.Actions) { p.Propose(text, out) })
 }

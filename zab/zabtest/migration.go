@@ -26,7 +26,7 @@ func (h *host) migrate(cfg *zab.Config, st *zab.State) {
 	case h.disk.system == converted && st.Membership == nil:
 		const token = 1 << 32
 		text := lineage.Origin{Token: token, Position: uint64(st.Snapshot)}.Text()
-		h.setup.memberships[string(text)] = zab.Membership{Name: token, Origin: st.Snapshot, Text: text}
+		h.setup.memberships[string(text)] = zab.Membership{HistoryID: token, Origin: st.Snapshot, Text: text}
 		st.Membership, cfg.Intact = text, true
 	}
 }

@@ -26,11 +26,11 @@ func broken(name, format string, args ...any) *Broken {
 
 // countCheck records that the named invariants are being evaluated.
 func (c *Checker) countCheck(names ...string) {
-	if c.Judged == nil {
+	if c.Examined == nil {
 		return
 	}
 	for _, name := range names {
-		c.Judged[name]++
+		c.Examined[name]++
 	}
 }
 

@@ -86,6 +86,6 @@ func (p *recoveryPlan) choose(o log.Options, from string) (err error) {
 
 // lastBelongedTo reports whether a server without data remembers no other history than that of t.
 func lastBelongedTo(o log.Options, t *tree.Tree) bool {
-	l := startup.ReadNotes(o.FS, o.SnapDir).Then
-	return l == nil || l.Name == startup.HistoryOf(t.Membership())
+	l := startup.ReadListState(o.FS, o.SnapDir).Baseline
+	return l == nil || l.HistoryID == startup.HistoryOf(t.Membership())
 }

@@ -100,7 +100,7 @@ func TestOutRefuses(t *testing.T) {
 		require.NoError(t, err)
 		z := found.State.History.Last() + 1
 		servers := []membership.Server{{ID: 1, Address: "a:1:2"}, {ID: 2, Address: "b:1:2"}, {ID: 3, Address: "c:1:2"}}
-		joint := membership.List{Servers: servers, Old: &membership.List{Servers: servers[:2]}, Name: 1, Version: z}
+		joint := membership.List{Servers: servers, Old: &membership.List{Servers: servers[:2]}, HistoryID: 1, Version: z}
 		txn := tree.NewPending(tree.New(tree.Options{})).AppendMembership(joint.Append(nil), zab.RequestID{}, z, 0, nil)
 		require.NoError(t, l.Append([]zab.Record{{Kind: zab.RecordTxn, Zxid: z, Data: txn}}))
 		require.NoError(t, l.Sync())

@@ -21,17 +21,17 @@ func configOf(site string, ids ...zab.ServerID) *config.Config {
 }
 
 func TestOnlyAnEditedListIsDesired(t *testing.T) {
-	var notes Notes
+	var notes ListState
 	// starts reports whether the voters and the whole list count as edited, then lets the server serve.
 	starts := func(cfg *config.Config) [2]bool {
 		voters, err := cfg.Ensemble()
 		require.NoError(t, err)
 		core := replica.Config{Servers: cfg.Membership(), Ensemble: voters}
 		notes.Configure(&core, Start{Written: cfg.Written, Empty: true})
-		notes.Founders = core.Servers
-		edited := [2]bool{core.HardState.WishSince == 0, core.HardState.EditSince == 0}
-		if notes.WishSince != replica.NoWish {
-			notes.WishSince, notes.EditSince = 5, 5
+		notes.BootstrapList = core.Servers
+		edited := [2]bool{core.HardState.VotersBase == 0, core.HardState.ListBase == 0}
+		if notes.VotersBase != replica.NoWish {
+			notes.VotersBase, notes.ListBase = 5, 5
 		}
 		return edited
 	}

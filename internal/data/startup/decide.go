@@ -20,7 +20,7 @@ const (
 // Facts is everything that the decision depends on.
 type Facts struct {
 	Log LogState
-	// Peers is true if the configuration, the readable data or the stored Notes name another voter.
+	// Peers is true if the configuration, the readable data or the stored ListState name another voter.
 	Peers bool
 	// Standalone is true if the configuration has no server lines.
 	Standalone bool

@@ -45,8 +45,8 @@ func (l listing) seed() (file string, epoch zab.Epoch, ok bool) {
 	return "", 0, false
 }
 
-// ensembleNotes returns the files that describe the ensemble which the data has belonged to.
-func ensembleNotes() []string { return []string{notesName, awaitAllName, config.LastServersName} }
+// ensembleFiles returns the files that describe the ensemble which the data has belonged to.
+func ensembleFiles() []string { return []string{listStateName, awaitAllName, config.LastServersName} }
 
 // Install makes content the only data in the directories, as the seed of a new history. The content's
 // own zxid is ignored. Data that is already there is quarantined if replace is true; otherwise the

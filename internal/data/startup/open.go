@@ -285,9 +285,9 @@ func Abandon(o log.Options) (moved []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	err = remove(o, log.InitializeName, log.MendingName, anewName, notesName, config.LastServersName)
+	err = remove(o, log.InitializeName, log.MendingName, newEnsembleName, listStateName, config.LastServersName)
 	if err != nil {
 		return nil, err
 	}
-	return log.PutAside(WithEvent(o, Abandoned))
+	return log.QuarantineAll(WithEvent(o, Abandoned))
 }

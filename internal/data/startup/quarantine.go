@@ -114,7 +114,7 @@ func RepairEvent(o log.Options, z zab.Zxid) func() (string, error) {
 	o = withDefaults(o)
 	return lazyEvent(o, func() string {
 		held := Held{Last: z}
-		if noted := ReadNotes(o.FS, o.SnapDir).Then; noted != nil {
+		if noted := ReadListState(o.FS, o.SnapDir).Baseline; noted != nil {
 			held.Membership = noted.Append(nil)
 		}
 		return newEventName(o, Repaired, held)
@@ -183,9 +183,9 @@ type Held struct {
 }
 
 // HistoryOf returns the identity or token in the text of a membership, or 0.
-func HistoryOf(text []byte) uint64 {
+func HistoryOf(text []byte) lineage.ID {
 	if l, err := membership.Parse(text); err == nil {
-		return l.Name
+		return l.HistoryID
 	}
 	origin, _ := lineage.ParseOrigin(text)
 	return origin.Token

@@ -19,7 +19,7 @@ import (
 	"quoll/zab/membership"
 )
 
-var three = &membership.List{Name: 7, Version: zab.MakeZxid(1, 1), Servers: []membership.Server{
+var three = &membership.List{HistoryID: 7, Version: zab.MakeZxid(1, 1), Servers: []membership.Server{
 	{ID: 1, Address: "a:1:2"}, {ID: 2, Address: "b:1:2"}, {ID: 3, Address: "c:1:2"},
 }}
 
@@ -85,7 +85,7 @@ func TestHarmedMemberRejoinsAndSoleVoterRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			disk := diskOf(t, three)
 			if c.state == Missing { // the membership is gone with the log
-				require.NoError(t, (&Notes{HardState: replica.HardState{Founders: three}, Peers: true}).Write(disk, "/data"))
+				require.NoError(t, (&ListState{HardState: replica.HardState{BootstrapList: three}, Peers: true}).Write(disk, "/data"))
 			}
 			o := options(disk)
 			c.harm(t, &o)
@@ -253,22 +253,22 @@ func TestRecoverySeeds(t *testing.T) {
 }
 
 func FuzzNotes(f *testing.F) {
-	want := Notes{Voters: 1, Edited: 3, List: 5, Then: three, Peers: true, Copy: true}
+	want := ListState{Voters: 1, Edited: 3, List: 5, Baseline: three, Peers: true, Copy: true}
 	want.HardState = replica.HardState{
-		Founders: three, WishSince: 2, EditSince: 4, Forced: replica.Forced{History: 6, Epoch: 7}, Ignored: []uint64{8, 10},
+		BootstrapList: three, VotersBase: 2, ListBase: 4, Forced: replica.Forced{HistoryID: 6, Epoch: 7}, Ignored: []lineage.ID{8, 10},
 		KeeperExtensions: true,
 	}
 	want.UneditedVoters, want.UneditedList = true, true
-	require.Equal(f, want, parseNotes(want.Text()))
+	require.Equal(f, want, parseListState(want.Text()))
 	released := "read=1\nsince=2\nserver.1=a:1:2:participant\nversion=0\n#ensemble=0\n#config=5" +
 		"\n#then.server.1=a:1:2:participant\n#then.version=9\n#then.#ensemble=7"
-	got := parseNotes(released)
-	require.Equal(f, []uint64{1, 2, 5, 5, 9}, []uint64{got.Voters, uint64(got.WishSince), got.List, got.Edited, uint64(got.EditSince)})
+	got := parseListState(released)
+	require.Equal(f, []uint64{1, 2, 5, 5, 9}, []uint64{got.Voters, uint64(got.VotersBase), got.List, got.Edited, uint64(got.ListBase)})
 	f.Add(want.Text())
 	f.Add(released)
 	f.Fuzz(func(t *testing.T, text string) {
-		if n := parseNotes(text); n.Founders != nil {
-			require.Equal(t, n.Voters, parseNotes(n.Text()).Voters)
+		if n := parseListState(text); n.BootstrapList != nil {
+			require.Equal(t, n.Voters, parseListState(n.Text()).Voters)
 		}
 	})
 }

@@ -26,7 +26,7 @@ func TestLongListsBesideWrites(t *testing.T) {
 			writer.requireOK(xid, wire.OpMulti, multi(ops...))
 			xid++
 		}
-		for i := range replica.DefaultListMost / 1000 {
+		for i := range replica.DefaultViewThreshold / 1000 {
 			change(wire.OpCreate, 1000*i, 1000*i+1000)
 		}
 		for i := range zab.Xid(10) {
@@ -42,7 +42,7 @@ func TestLongListsBesideWrites(t *testing.T) {
 			r.Decode(&d)
 			require.NoError(t, d.Err())
 			require.Len(t, r.Children, int(r.Stat.NumChildren))
-			require.GreaterOrEqual(t, len(r.Children), replica.DefaultListMost)
+			require.GreaterOrEqual(t, len(r.Children), replica.DefaultViewThreshold)
 			require.Zero(t, len(r.Children)%100, "of every multi all or nothing")
 		}
 	})

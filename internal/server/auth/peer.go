@@ -54,7 +54,7 @@ func (a *Authenticator) openPeerSASL(cfg *config.Config, f *jaasFile, counters *
 		a.peers.LogIn = nil
 	}
 	a.peers.Required = settings.Required
-	a.peers.Judged = func(accepted bool) {
+	a.peers.OnResult = func(accepted bool) {
 		if accepted {
 			counters.ServerLogins.Add(1)
 		} else {

@@ -230,7 +230,7 @@ func TestRepeatedScansAreBounded(t *testing.T) {
 		writer.changeLongPath(120)
 		half := r.zxid()
 		writer.changeLongPath(120) // 2.4 MB
-		complete := replay.Response{History: r.replica.Changes().Identity(), Resumed: true}
+		complete := replay.Response{History: uint64(r.replica.Changes().HistoryID()), Resumed: true}
 
 		require.Equal(r, complete, c.resumeQuiet(start, false), "one pass may exceed the budget")
 		require.False(r, c.resumeQuiet(half, false).Resumed)

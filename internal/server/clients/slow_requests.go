@@ -46,7 +46,7 @@ func changedPath(r *tree.Result) []byte {
 }
 
 // requestedOp returns the operation of a request that produced no transaction.
-func requestedOp(a *replica.Answer) wire.Op {
+func requestedOp(a *replica.Response) wire.Op {
 	switch {
 	case a.Revalidation != nil:
 		return wire.OpCreateSession

@@ -242,7 +242,7 @@ func (o *outputMeter) count(set *metrics.Set, part []byte) []byte {
 		default:
 			responses += int64(size)
 		}
-		sizes.Answer(size)
+		sizes.AddResponse(size)
 	}
 	o.rest = max(0, at-len(part))
 	sizes.End()

@@ -189,8 +189,8 @@ func TestMembership(t *testing.T) {
 	killedEarly := func(voters ...zab.ServerID) map[string]string {
 		ensemble, err := zab.NewEnsemble(zab.EnsembleConfig{Voters: voters})
 		require.NoError(t, err)
-		notes := startup.Notes{Voters: ensemble.VotersDigest()}
-		notes.Founders = &membership.List{Alone: 1}
+		notes := startup.ListState{Voters: ensemble.VotersDigest()}
+		notes.BootstrapList = &membership.List{Alone: 1}
 		files := ran("1", false)
 		files["/data/serverlist"] = notes.Text()
 		return files

@@ -5,14 +5,14 @@ import (
 	"quoll/zab/membership"
 )
 
-// A server's baseline is the membership that it had when it read its list (startup.Notes.Then). An
+// A server's baseline is the membership that it had when it read its list (startup.ListState.Baseline). An
 // address that differs from the baseline is a move, and overrides the list. But a change of the
 // voters copies all addresses from one server's list, so it moves nobody.
 
 // advanceBaseline makes the change that this server's own edit asks for its baseline. The change must
 // directly follow the old baseline in the log, so that no move before or after it is forgotten.
 func (t *Tracker) advanceBaseline() {
-	then := t.notes.Then
+	then := t.listState.Baseline
 	if t.editedAt == 0 && then != nil && then.Version >= t.stored {
 		t.editedAt = then.Version // it stays, because a new leader may have to repeat the change
 	}
@@ -22,10 +22,10 @@ func (t *Tracker) advanceBaseline() {
 	}
 
 	change, err := membership.Parse(m.Text)
-	edit := voterEdit{t.Config.MyID, t.Config.Membership(), t.replica.Wish(), t.notes.UneditedVoters}
+	edit := voterEdit{t.Config.MyID, t.Config.Membership(), t.replica.VotersBase(), t.listState.UneditedVoters}
 	if err == nil && edit.asksFor(change, t.editedAt) {
 		change.Old = nil
-		t.notes.Then = change
+		t.listState.Baseline = change
 	}
 }
 
@@ -33,7 +33,7 @@ func (t *Tracker) advanceBaseline() {
 type voterEdit struct {
 	self      zab.ServerID
 	list      *membership.List
-	since     zab.Zxid // see replica.HardState.WishSince
+	since     zab.Zxid // see replica.HardState.VotersBase
 	firstSeen bool     // the list was first read on an empty disk
 }
 

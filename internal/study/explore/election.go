@@ -230,7 +230,7 @@ func (sp *electionSpace) execute(in voterInput) (step *voterStep) {
 			ID: own.Leader, Ensemble: sp.ensemble, AcceptNonMembers: true, Heartbeats: true,
 			FinalizeTicks: 1, ResendTicks: 1, MaxResendTicks: 1,
 		})
-		v.SetIdentity(election.Identity{Ensemble: sp.ensemble, Name: 1, HistoryName: 1, Supports: true})
+		v.SetIdentity(election.Identity{Ensemble: sp.ensemble, EstablishedID: 1, HistoryID: 1, Supports: true})
 		for _, id := range sp.ensemble.Voters()[:electionVoters] {
 			v.Connected(id, out)
 		}

@@ -11,12 +11,12 @@ import (
 	"quoll/zab/membership"
 )
 
-// notesFile is the task that writes a process's serverlist file, as package members does. The file
+// listStateFile is the task that writes a process's serverlist file, as package members does. The file
 // is on the simulated disk, so every disk fault and every crash point reaches it.
-type notesFile struct {
+type listStateFile struct {
 	s       *server
 	used    bool // false if the membership is static
-	notes   startup.Notes
+	notes   startup.ListState
 	adopted zab.Zxid // the last membership that the notes have seen
 	due     bool     // a write is scheduled
 	served  bool     // the process has served
@@ -33,13 +33,13 @@ type listRead struct {
 }
 
 // open reads the file and completes the configuration.
-func (f *notesFile) open(s *server, cfg *replica.Config, rec *log.Recovery) {
-	*f = notesFile{s: s, used: cfg.Servers != nil}
+func (f *listStateFile) open(s *server, cfg *replica.Config, rec *log.Recovery) {
+	*f = listStateFile{s: s, used: cfg.Servers != nil}
 	if !f.used {
 		return
 	}
-	f.notes = startup.ReadNotes(s.mem, dataDir)
-	found := f.notes.Founders != nil
+	f.notes = startup.ReadListState(s.mem, dataDir)
+	found := f.notes.BootstrapList != nil
 	if found {
 		f.list = s.w.listsRead[f.notes.Text()]
 	}
@@ -53,7 +53,7 @@ func (f *notesFile) open(s *server, cfg *replica.Config, rec *log.Recovery) {
 }
 
 // attach stores the state with which the replica starts.
-func (f *notesFile) attach() error {
+func (f *listStateFile) attach() error {
 	if !f.used {
 		return nil
 	}
@@ -61,20 +61,20 @@ func (f *notesFile) attach() error {
 	return f.write()
 }
 
-func (f *notesFile) write() error {
+func (f *listStateFile) write() error {
 	f.s.w.listsRead[f.notes.Text()] = listRead{f.list.voters, f.list.unedited, f.list.served || f.served}
 	return f.notes.Write(f.s.fault, dataDir)
 }
 
 // save begins to store h, unless it is nil.
-func (f *notesFile) save(h *replica.HardState) {
+func (f *listStateFile) save(h *replica.HardState) {
 	if h != nil && f.used {
 		f.notes.HardState = *h
 		f.schedule(0)
 	}
 }
 
-func (f *notesFile) afterTurn() {
+func (f *listStateFile) afterTurn() {
 	s := f.s
 	if !f.used {
 		return
@@ -93,7 +93,7 @@ func (f *notesFile) afterTurn() {
 }
 
 // schedule has the newest notes written after a delay and one fsync.
-func (f *notesFile) schedule(delayUs int64) {
+func (f *listStateFile) schedule(delayUs int64) {
 	if f.due {
 		return
 	}
@@ -103,7 +103,7 @@ func (f *notesFile) schedule(delayUs int64) {
 	s.w.after(delayUs, s.alive(f.flush))
 }
 
-func (f *notesFile) flush() {
+func (f *listStateFile) flush() {
 	s := f.s
 	f.due = false
 	if s.faults.hungDisk {

@@ -18,7 +18,7 @@ import (
 
 // notesRig runs a notesWriter whose disk fails with the errors that the test queues, one per write.
 type notesRig struct {
-	notesWriter
+	listStateWriter
 	mem     *vfs.Mem
 	errs    chan error
 	reports chan zab.Zxid
@@ -37,9 +37,9 @@ func inNotesRig(t *testing.T, f func(r *notesRig, stop func())) {
 			}
 			return vfs.Effect{}
 		})
-		r.notesWriter = notesWriter{
-			disk: disk, dir: "/data", logger: slog.New(slog.DiscardHandler), queued: make(chan startup.Notes, 1),
-			saved: func(h *replica.HardState) { r.reports <- h.WishSince }, fail: func(err error) { r.failure <- err },
+		r.listStateWriter = listStateWriter{
+			disk: disk, dir: "/data", logger: slog.New(slog.DiscardHandler), queued: make(chan startup.ListState, 1),
+			saved: func(h *replica.HardState) { r.reports <- h.VotersBase }, fail: func(err error) { r.failure <- err },
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		go r.run(ctx)
@@ -52,11 +52,11 @@ func inNotesRig(t *testing.T, f func(r *notesRig, stop func())) {
 }
 
 func (r *notesRig) save(wish zab.Zxid) {
-	r.offer(startup.Notes{HardState: replica.HardState{Founders: configOf("a", 1).Membership(), WishSince: wish}})
+	r.offer(startup.ListState{HardState: replica.HardState{BootstrapList: configOf("a", 1).Membership(), VotersBase: wish}})
 	synctest.Wait()
 }
 
-func (r *notesRig) stored() zab.Zxid { return startup.ReadNotes(r.mem, "/data").WishSince }
+func (r *notesRig) stored() zab.Zxid { return startup.ReadListState(r.mem, "/data").VotersBase }
 
 func TestNotesWaitForAFullDisk(t *testing.T) {
 	inNotesRig(t, func(r *notesRig, _ func()) {

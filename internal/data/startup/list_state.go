@@ -15,20 +15,21 @@ import (
 	"quoll/log/vfs"
 	"quoll/replica"
 	"quoll/zab"
+	"quoll/zab/lineage"
 	"quoll/zab/membership"
 )
 
 const (
-	notesName = datafiles.ServerList // in the data directory; see Notes
+	listStateName = datafiles.ServerList // in the data directory; see ListState
 	// awaitAllName, in the data directory, says that another voter may hold data that this server
 	// lacks, so that it must hear all of them before it starts a history.
-	awaitAllName = datafiles.PutAside
+	awaitAllName = datafiles.Quarantined
 )
 
-// Notes is what a server remembers between starts about the server list in its configuration and
+// ListState is what a server remembers between starts about the server list in its configuration and
 // about its ensemble. A list is a desired membership only if it was edited since it was last read,
 // so a stale file never reverts a change.
-type Notes struct {
+type ListState struct {
 	replica.HardState
 
 	Voters uint64 // digest of the voters in the list that was read last
@@ -37,15 +38,15 @@ type Notes struct {
 	UneditedVoters, UneditedList bool // see replica.Config
 
 	List uint64 // digest of the whole list that was read last, whoever wrote it
-	// Then is the membership at the time when the list was read, or nil if not known yet. It shows
+	// Baseline is the membership at the time when the list was read, or nil if not known yet. It shows
 	// whether a configured address is newer than one that a client has set since.
-	Then *membership.List
+	Baseline *membership.List
 
 	Peers bool // the last membership had another voter; this outlives a corrupt log
 	Copy  bool // the directory was copied from another server, and has not joined an ensemble since
 }
 
-// Start describes a start to Notes.Configure.
+// Start describes a start to ListState.Configure.
 type Start struct {
 	Written  config.Written // whether the server itself wrote the configured list
 	Empty    bool           // the server has no history
@@ -53,9 +54,9 @@ type Start struct {
 }
 
 // Configure records the list in core, and completes core with what the server remembers.
-func (n *Notes) Configure(core *replica.Config, s Start) {
+func (n *ListState) Configure(core *replica.Config, s Start) {
 	// Another member's notes say no more about this server's file than an empty disk does.
-	firstSeen := (s.Empty && n.Founders == nil) || (s.TookOver && n.Peers)
+	firstSeen := (s.Empty && n.BootstrapList == nil) || (s.TookOver && n.Peers)
 	n.noteList(core.Servers, core.Ensemble, s.Written, firstSeen)
 	core.HardState = n.HardState
 	core.UneditedVoters, core.UneditedList = n.UneditedVoters, n.UneditedList
@@ -63,41 +64,41 @@ func (n *Notes) Configure(core *replica.Config, s Start) {
 
 // noteList records which parts of the configured list were edited since the previous start.
 // firstSeen means that this server has no record of one.
-func (n *Notes) noteList(list *membership.List, voters *zab.Ensemble, written config.Written, firstSeen bool) {
+func (n *ListState) noteList(list *membership.List, voters *zab.Ensemble, written config.Written, firstSeen bool) {
 	h := fnv.New64a()
 	h.Write(list.Append(nil))
 	if n.List != h.Sum64() {
-		n.List, n.Then = h.Sum64(), nil
+		n.List, n.Baseline = h.Sum64(), nil
 	}
 	if written.Version != 0 && !written.Changed {
 		// The server wrote this list. The operator's last one stays known, in case it comes back.
-		n.WishSince, n.EditSince = replica.NoWish, replica.NoWish
+		n.VotersBase, n.ListBase = replica.NoWish, replica.NoWish
 		return
 	}
 	// The version makes an edit of a written list new even if it restores the operator's last list.
 	if digest := voters.VotersDigest() ^ uint64(written.Version); n.Voters != digest {
 		n.Voters = digest
-		n.WishSince = 0
+		n.VotersBase = 0
 		n.UneditedVoters = firstSeen
 	}
 	if digest := n.List ^ uint64(written.Version); n.Edited != digest {
 		n.Edited = digest
-		n.EditSince = 0
+		n.ListBase = 0
 		n.UneditedList = firstSeen
 	}
 }
 
 // Adopt records a membership that has reached the log of the server self. It modifies nothing that
 // a copy of n shares.
-func (n *Notes) Adopt(l *membership.List, self zab.ServerID) {
-	n.Then = new(*cmp.Or(n.Then, l))
-	n.Then.Name = l.Name // the first membership may have been a failed bootstrap
+func (n *ListState) Adopt(l *membership.List, self zab.ServerID) {
+	n.Baseline = new(*cmp.Or(n.Baseline, l))
+	n.Baseline.HistoryID = l.HistoryID // the first membership may have been a failed bootstrap
 	n.Peers = HasPeers(l, self)
 }
 
 // RanAlone reports whether the server self last ran without another voter.
-func (n *Notes) RanAlone(self zab.ServerID) bool {
-	if n.Peers || n.Then != nil {
+func (n *ListState) RanAlone(self zab.ServerID) bool {
+	if n.Peers || n.Baseline != nil {
 		return !n.Peers
 	}
 	// A server can acknowledge writes before Then is durable, but it stores Voters before it starts.
@@ -105,15 +106,15 @@ func (n *Notes) RanAlone(self zab.ServerID) bool {
 	return err == nil && n.Voters == sole.VotersDigest()
 }
 
-// thenPrefix starts the lines of Notes.Then, which membership.Parse takes for comments.
+// thenPrefix starts the lines of ListState.Baseline, which membership.Parse takes for comments.
 const thenPrefix = "\n#then."
 
 // Text returns the content of the file. Released servers skip the comment lines before "#config".
-func (n *Notes) Text() string {
+func (n *ListState) Text() string {
 	text := fmt.Sprintf("read=%x\nsince=%x\n%s\n#edited=%x\n#edit=%x\n#peers=%t\n#copy=%t",
-		n.Voters, uint64(n.WishSince), n.Founders.Append(nil), n.Edited, uint64(n.EditSince), n.Peers, n.Copy)
+		n.Voters, uint64(n.VotersBase), n.BootstrapList.Append(nil), n.Edited, uint64(n.ListBase), n.Peers, n.Copy)
 	if n.Forced.Epoch != 0 {
-		text += fmt.Sprintf("\n#forced=%x %d", n.Forced.History, n.Forced.Epoch)
+		text += fmt.Sprintf("\n#forced=%x %d", n.Forced.HistoryID, n.Forced.Epoch)
 	}
 	if len(n.Ignored) > 0 {
 		text += "\n#ignored=" + strings.Trim(fmt.Sprintf("%x", n.Ignored), "[]")
@@ -122,37 +123,37 @@ func (n *Notes) Text() string {
 		text += "\n#keeper=true"
 	}
 	text += fmt.Sprintf("\n#uneditedvoters=%t\n#uneditedlist=%t\n#config=%x", n.UneditedVoters, n.UneditedList, n.List)
-	if n.Then != nil {
-		text += thenPrefix + strings.ReplaceAll(string(n.Then.Append(nil)), "\n", thenPrefix)
+	if n.Baseline != nil {
+		text += thenPrefix + strings.ReplaceAll(string(n.Baseline.Append(nil)), "\n", thenPrefix)
 	}
 	return text
 }
 
 // Write durably replaces the file in the data directory. It needs no space if nothing has changed.
-func (n *Notes) Write(disk vfs.FS, dir string) error {
+func (n *ListState) Write(disk vfs.FS, dir string) error {
 	text := n.Text()
-	if stored, _ := readNote(disk, path.Join(dir, notesName)); string(stored) == text {
+	if stored, _ := readNote(disk, path.Join(dir, listStateName)); string(stored) == text {
 		return disk.SyncDir(dir) // the last process may have died just after the rename
 	}
-	return log.ReplaceFile(disk, dir, notesName, []byte(text))
+	return log.ReplaceFile(disk, dir, listStateName, []byte(text))
 }
 
-// ReadNotes returns the zero Notes if the file is missing or corrupt.
-func ReadNotes(disk vfs.FS, dir string) Notes {
-	text, _ := readNote(disk, path.Join(dir, notesName))
-	return parseNotes(string(text))
+// ReadListState returns the zero ListState if the file is missing or corrupt.
+func ReadListState(disk vfs.FS, dir string) ListState {
+	text, _ := readNote(disk, path.Join(dir, listStateName))
+	return parseListState(string(text))
 }
 
-func parseNotes(text string) (n Notes) {
+func parseListState(text string) (n ListState) {
 	read, rest, _ := strings.Cut(text, "\n")
 	since, rest, _ := strings.Cut(rest, "\n")
 	voters, err1 := strconv.ParseUint(strings.TrimPrefix(read, "read="), 16, 64)
 	zxid, err2 := strconv.ParseUint(strings.TrimPrefix(since, "since="), 16, 64)
-	founders, err := membership.Parse([]byte(rest))
+	bootstrapList, err := membership.Parse([]byte(rest))
 	if errors.Join(err, err1, err2) != nil {
-		return Notes{}
+		return ListState{}
 	}
-	n = Notes{Voters: voters, HardState: replica.HardState{WishSince: zab.Zxid(zxid), Founders: founders}}
+	n = ListState{Voters: voters, HardState: replica.HardState{VotersBase: zab.Zxid(zxid), BootstrapList: bootstrapList}}
 	value := func(key string) string {
 		_, after, _ := strings.Cut(rest, "\n#"+key+"=")
 		line, _, _ := strings.Cut(after, "\n")
@@ -161,21 +162,21 @@ func parseNotes(text string) (n Notes) {
 	n.List, _ = strconv.ParseUint(value("config"), 16, 64)
 	n.Peers, n.Copy = value("peers") == "true", value("copy") == "true"
 	n.KeeperExtensions = value("keeper") == "true"
-	_, _ = fmt.Sscanf(value("forced"), "%x %d", &n.Forced.History, &n.Forced.Epoch) // usually absent
+	_, _ = fmt.Sscanf(value("forced"), "%x %d", &n.Forced.HistoryID, &n.Forced.Epoch) // usually absent
 	for field := range strings.FieldsSeq(value("ignored")) {
 		if history, err := strconv.ParseUint(field, 16, 64); err == nil {
-			n.Ignored = append(n.Ignored, history)
+			n.Ignored = append(n.Ignored, lineage.ID(history))
 		}
 	}
 	n.UneditedVoters, n.UneditedList = value("uneditedvoters") == "true", value("uneditedlist") == "true"
 	if _, then, ok := strings.Cut(rest, thenPrefix); ok {
-		n.Then, _ = membership.Parse([]byte(strings.ReplaceAll(then, thenPrefix, "\n")))
+		n.Baseline, _ = membership.Parse([]byte(strings.ReplaceAll(then, thenPrefix, "\n")))
 	}
 	if edit, err := strconv.ParseUint(value("edit"), 16, 64); err == nil {
-		n.EditSince = zab.Zxid(edit)
+		n.ListBase = zab.Zxid(edit)
 		n.Edited, _ = strconv.ParseUint(value("edited"), 16, 64)
-	} else if n.Then != nil { // written by a released server
-		n.Edited, n.EditSince = n.List, n.Then.Version
+	} else if n.Baseline != nil { // written by a released server
+		n.Edited, n.ListBase = n.List, n.Baseline.Version
 	}
 	return n
 }

@@ -17,22 +17,22 @@ import (
 // diskFullRetry is the interval between attempts to write the notes to a full disk.
 const diskFullRetry = time.Second
 
-// notesWriter writes the serverlist file off the event loop. It waits for a full disk or a deleted
+// listStateWriter writes the serverlist file off the event loop. It waits for a full disk or a deleted
 // directory, and any other error stops the server, as for the log (R20).
-type notesWriter struct {
+type listStateWriter struct {
 	disk   vfs.FS
 	dir    string
 	logger *slog.Logger
 	saved  func(*replica.HardState)
 	fail   func(error)
 
-	queued  chan startup.Notes // holds only the newest
-	offered string             // text of the last offer; used only by the event loop
-	unsaved *startup.Notes     // taken from queued, and not written yet
+	queued  chan startup.ListState // holds only the newest
+	offered string                 // text of the last offer; used only by the event loop
+	unsaved *startup.ListState     // taken from queued, and not written yet
 }
 
 // offer never blocks: notes that are still waiting are replaced.
-func (w *notesWriter) offer(n startup.Notes) {
+func (w *listStateWriter) offer(n startup.ListState) {
 	text := n.Text()
 	if text == w.offered {
 		return
@@ -45,7 +45,7 @@ func (w *notesWriter) offer(n startup.Notes) {
 	w.queued <- n
 }
 
-func (w *notesWriter) run(ctx context.Context) {
+func (w *listStateWriter) run(ctx context.Context) {
 	var retry <-chan time.Time // nil unless the last write failed
 	for {
 		select {
@@ -76,7 +76,7 @@ func (w *notesWriter) run(ctx context.Context) {
 }
 
 // flush writes what is still waiting after run has returned.
-func (w *notesWriter) flush() {
+func (w *listStateWriter) flush() {
 	select {
 	case n := <-w.queued:
 		w.unsaved = &n
