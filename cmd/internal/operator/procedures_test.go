@@ -205,6 +205,10 @@ func TestRemedyForAWrongLineInTheMembership(t *testing.T) {
 	lines := commandBlocks(t, string(page))["Add servers"]
 	edit, commands := lines[:6], lines[6:len(lines)-1]
 	commands[slices.Index(commands, "systemctl restart quoll")] += " --no-block" // the typo can keep a server out
+	// The list of the earliest learner wins, so zoo5, which cannot have the typo, must not race zoo4.
+	both := slices.Index(commands, "# On zoo4 and zoo5")
+	commands = slices.Concat(commands[:both], []string{"# On zoo4", commands[both+1], "sleep 10", "# On zoo5"},
+		commands[both+1:])
 	restartAll := []string{"# On zoo1 to zoo5", "systemctl restart quoll", "# On zoo1", "sleep 10"}
 
 	published := 0
