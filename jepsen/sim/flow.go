@@ -111,7 +111,10 @@ func (s *server) queuesEmpty() bool {
 	bytes, asks := s.peer.Backlog()
 	proposed, _ := s.peer.Zab().Outstanding()
 	held := bytes + asks + s.peer.Open() + proposed + len(s.writes) + len(s.staged) + len(s.dirty)
-	held += s.views.Live() + s.pool.references
+	held += s.pool.references
+	if views := s.views.held; views > 1 || !s.snaps.busy { // a snapshot may hold one
+		held += views
+	}
 	for _, c := range s.conns {
 		held += c.Waiting() + c.Unread() + len(c.frames)
 	}

@@ -47,6 +47,7 @@ type viewTable struct {
 	cover   Coverage
 	newest  *tree.View
 	users   int // of newest
+	held    int // views that were taken and not yet dropped
 	dropped []*tree.View
 }
 
@@ -65,11 +66,15 @@ func (v *viewTable) Take(t *tree.Tree) *tree.View {
 		v.newest, v.users = view, 0
 	}
 	v.users++
+	v.held++
 	return view
 }
 
 // Drop implements replica.ViewTable.
-func (v *viewTable) Drop(view *tree.View) { v.dropped = append(v.dropped, view) }
+func (v *viewTable) Drop(view *tree.View) {
+	v.held--
+	v.dropped = append(v.dropped, view)
+}
 
 func (v *viewTable) sweep() {
 	for _, view := range v.dropped {
