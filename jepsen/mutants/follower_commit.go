@@ -59,7 +59,7 @@ var followerCommit = []Mutant{
 	},
 	{
 		ID:     "M160",
-		Title:  "a leader sends its ack to a follower of an earlier release",
+		Title:  "a leader sends its ack to a follower that has not offered to accept it",
 		Rules:  "R32",
 		Expect: []string{"I-CONN"},
 		Tests:  "./jepsen/sim",

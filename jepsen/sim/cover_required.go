@@ -54,7 +54,7 @@ var requiredOfTwo = []string{
 	"half-open link", "silent death", "oracle decides", "notification lost", "notification repeated",
 	"failover beside a half-open client connection",
 	"transfer by rank",
-	"follower commits first", "follower commits first beside an earlier release",
+	"follower commits first", "follower commits first in a mixed ensemble",
 }
 
 // requiredOfThree is the coverage that needs a quorum with one voter absent.

@@ -139,7 +139,7 @@ func TestTimeoutAdapts(t *testing.T) {
 	o.reaches(1000, "another server leads", o.replaced)
 }
 
-// One server without fast failover stands for an older release: as leader it announces no
+// One server has fast failover turned off: as leader it announces no
 // heartbeats, and as follower it never suspects.
 func TestMixedEnsembleWaitsForSyncLimit(t *testing.T) {
 	for _, old := range []zab.ServerID{1, 2} {
@@ -347,7 +347,7 @@ func TestDisksThatAreNotBehind(t *testing.T) {
 	}
 }
 
-// The leader does not wait for a voter that ignores the nomination, as an earlier release would.
+// The leader does not wait for a voter that ignores the nomination.
 func TestFailingLeaderStepsDownInAnyCase(t *testing.T) {
 	o := newSmallOutage(t, "voters=5")
 	o.play("load B rate=100 size=1000\npause E 20s\nhang A")

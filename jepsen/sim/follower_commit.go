@@ -7,10 +7,10 @@ import (
 )
 
 // commitsAtFollower reports whether the server's present process has that feature. In a mixed
-// ensemble, a restart may be an upgrade or a downgrade.
+// ensemble, a restart may change the setting.
 func (s *server) commitsAtFollower() bool {
 	p := &s.w.plan
-	return p.CommitAtFollower && (!p.MixedReleases || (p.Seed+uint64(s.id)+uint64(s.process))%3 != 0)
+	return p.CommitAtFollower && (!p.MixedCommit || (p.Seed+uint64(s.id)+uint64(s.process))%3 != 0)
 }
 
 // checkUnderstood checks that only processes with that feature exchange a LeaderAck (I-CONN).
@@ -33,6 +33,6 @@ func (s *server) coverFollowerCommit() {
 	}
 	s.w.cover.Add("follower commits first")
 	if slices.ContainsFunc(s.w.servers, func(o *server) bool { return o.up && !o.commitsAtFollower() }) {
-		s.w.cover.Add("follower commits first beside an earlier release")
+		s.w.cover.Add("follower commits first in a mixed ensemble")
 	}
 }

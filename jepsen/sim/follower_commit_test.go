@@ -48,10 +48,10 @@ func TestFollowerCommitNeedsBothServers(t *testing.T) {
 	for old, want := range map[zab.ServerID]int64{1: 2, 2: 2, 3: 1} {
 		o := &outage{scenario: newScenario(nil), t: t}
 		o.play("ensemble tick=2000 session=10000 followercommit=1\nlatency all all 20ms")
-		o.w.plan.MixedReleases, o.w.plan.Seed = true, uint64(5-old)
+		o.w.plan.MixedCommit, o.w.plan.Seed = true, uint64(5-old)
 		o.play("start all\nleader A\nrun 1500ms")
 		require.False(t, o.w.server(old).commitsAtFollower())
-		require.Equal(t, want, o.roundTrips("B"), "server %d is old", old)
+		require.Equal(t, want, o.roundTrips("B"), "server %d lacks it", old)
 	}
 }
 

@@ -9,22 +9,12 @@ import (
 
 // The host's part of the lease, as in internal/server/clients/lease.go, and the express renewals.
 
-// earlier reports whether this server treats the lease as releases before express renewals do: it
-// exchanges none, and closes a connection instead of withholding its output. The renewals on the
-// link are the same in all releases.
-func (s *server) earlier() bool { return s.w.plan.EarlierLease>>(s.id-1)&1 == 1 }
-
 // holds reports whether the published lease lets a connection stay open.
-func (s *server) holds(c *conn) bool {
-	if s.earlier() {
-		return s.lease.Keeps(c.TimeoutMs, s.clock())
-	}
-	return s.lease.Holds(c.TimeoutMs, s.clock())
-}
+func (s *server) holds(c *conn) bool { return s.lease.Holds(c.TimeoutMs, s.clock()) }
 
 // withholds reports whether the output of c must wait for a renewal.
 func (s *server) withholds(c *conn) bool {
-	c.withheld = !s.earlier() && c.Session != 0 && c.Unread() > 0 && !s.lease.Keeps(c.TimeoutMs, s.clock())
+	c.withheld = c.Session != 0 && c.Unread() > 0 && !s.lease.Keeps(c.TimeoutMs, s.clock())
 	if c.withheld {
 		s.w.cover.Add("output is withheld")
 	}
@@ -48,9 +38,7 @@ func (s *server) publishLease() {
 	if lease == s.lease {
 		return
 	}
-	if !s.earlier() {
-		s.closeExpelled()
-	}
+	s.closeExpelled()
 	s.lease = lease
 	s.checkExpressGrant()
 	for _, c := range slices.Clone(s.conns) {
@@ -86,7 +74,7 @@ func (s *server) checkExpressGrant() {
 // renew sends an express renewal over the mesh, where it may be lost, late or repeated.
 func (n *network) renew(s *server, r replica.Renewal) {
 	to := n.w.server(r.To)
-	if s.earlier() || to.earlier() || n.direction(s.id, to.id).dropsVotes > 0 || n.w.chance(n.w.plan.VoteLoss) {
+	if n.direction(s.id, to.id).dropsVotes > 0 || n.w.chance(n.w.plan.VoteLoss) {
 		return
 	}
 	n.w.meter.sent(s, "Renewal", messageBytes)

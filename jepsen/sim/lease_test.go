@@ -58,31 +58,20 @@ func (s *server) has(path string) bool {
 	return ok
 }
 
-// mixes are the values of Plan.EarlierLease that the tests try: no earlier release, the leader,
-// the others.
-var mixes = []uint64{0, 0b1, 0b1110}
-
 func TestCutOffClientIsDisconnectedJustInTime(t *testing.T) {
-	for _, earlier := range mixes {
-		for _, at := range []string{"A", "B", "D"} {
-			o := newOutage(t, "observers=1", "latency all all 15ms")
-			o.w.plan.EarlierLease = earlier
-			c := o.reader(at)
-			conn, session := c.conn, c.session
-			o.play("run 2500ms\nisolate %s\nrun 100ms", at)
-			c.partners = []zab.ServerID{3}
-			since := conn.s.lease.SinceMs
-			o.reaches(10_000, "the connection closes", func() bool { return conn.closed })
-			want := closedAfterMs
-			if conn.s.earlier() {
-				want = silentAfterMs
-			}
-			require.InDelta(t, want, o.w.now/1000-since, 10, "closed at %s", at)
-			require.InDelta(t, silentAfterMs-100, c.receivedUs/1000-since, 101, "the last response at %s", at)
-			o.play("run 12s")
-			require.True(t, c.joined)
-			require.Equal(t, session, c.session, "the client has moved in time")
-		}
+	for _, at := range []string{"A", "B", "D"} {
+		o := newOutage(t, "observers=1", "latency all all 15ms")
+		c := o.reader(at)
+		conn, session := c.conn, c.session
+		o.play("run 2500ms\nisolate %s\nrun 100ms", at)
+		c.partners = []zab.ServerID{3}
+		since := conn.s.lease.SinceMs
+		o.reaches(10_000, "the connection closes", func() bool { return conn.closed })
+		require.InDelta(t, closedAfterMs, o.w.now/1000-since, 10, "closed at %s", at)
+		require.InDelta(t, silentAfterMs-100, c.receivedUs/1000-since, 101, "the last response at %s", at)
+		o.play("run 12s")
+		require.True(t, c.joined)
+		require.Equal(t, session, c.session, "the client has moved in time")
 	}
 }
 
@@ -151,16 +140,13 @@ func TestWithheldEventArrivesAfterTheRenewal(t *testing.T) {
 }
 
 func TestShortOutageDisconnectsNobody(t *testing.T) {
-	for _, earlier := range mixes {
-		// After 5 s without a network, TCP takes up to 6.3 s to retransmit.
-		for _, ms := range []int{5000, 6300, 7500} {
-			o := newOutage(t, "observers=1", "latency all all 1ms")
-			o.w.plan.EarlierLease = earlier
-			conns := []*conn{o.reader("A").conn, o.reader("B").conn, o.reader("C").conn, o.reader("D").conn}
-			o.play("run 2900ms\nisolate A B C D\nrun %dms\nheal\nrun 3s", ms)
-			for _, c := range conns {
-				require.True(t, !c.closed || c.s.earlier(), "server %d after %d ms, earlier %b", c.s.id, ms, earlier)
-			}
+	// After 5 s without a network, TCP takes up to 6.3 s to retransmit.
+	for _, ms := range []int{5000, 6300, 7500} {
+		o := newOutage(t, "observers=1", "latency all all 1ms")
+		conns := []*conn{o.reader("A").conn, o.reader("B").conn, o.reader("C").conn, o.reader("D").conn}
+		o.play("run 2900ms\nisolate A B C D\nrun %dms\nheal\nrun 3s", ms)
+		for _, c := range conns {
+			require.False(t, c.closed, "server %d after %d ms", c.s.id, ms)
 		}
 	}
 }
@@ -185,9 +171,9 @@ func TestRenewalsOvertakeBulkData(t *testing.T) {
 }
 
 // Without express renewals the responses pause, but withholding still saves the connection.
-func TestBurstUnderAnEarlierLeaderDisconnectsNobody(t *testing.T) {
+func TestBurstWithLostRenewalsDisconnectsNobody(t *testing.T) {
 	o := newOutage(t, "observers=1", "bandwidth A D 2Mbit")
-	o.w.plan.EarlierLease = 1
+	o.w.net.direction(1, 4).dropsVotes++
 	o.play("client w at A")
 	reader := o.reader("D")
 	conn := reader.conn
@@ -282,27 +268,24 @@ func TestLateGrantRevivesNoConnection(t *testing.T) {
 }
 
 func TestDistantServersAdmitSessions(t *testing.T) {
-	for _, earlier := range mixes {
-		o := &outage{scenario: newScenario(nil), t: t}
-		o.play("ensemble tick=500 session=10000 observers=1\nlatency all all 100ms\nstart all\nleader A\nrun 2s")
-		o.w.plan.EarlierLease = earlier
-		refuses := func() bool {
-			for _, s := range o.w.servers {
-				if !s.gate || !s.lease.Admits(s.clock()) {
-					return true
-				}
+	o := &outage{scenario: newScenario(nil), t: t}
+	o.play("ensemble tick=500 session=10000 observers=1\nlatency all all 100ms\nstart all\nleader A\nrun 2s")
+	refuses := func() bool {
+		for _, s := range o.w.servers {
+			if !s.gate || !s.lease.Admits(s.clock()) {
+				return true
 			}
-			return false
 		}
-		o.within(5_000_000, refuses)
-		require.False(t, refuses(), "earlier %b", earlier)
-
-		s := o.w.server(2)
-		o.play("isolate B")
-		o.reaches(2000, "a server that is cut off refuses", refuses)
-		require.InDelta(t, 460, s.lease.RenewalMs, 60, "two round trips, and the wait for a ping")
-		require.InDelta(t, 500+2*s.lease.RenewalMs, s.clock()-s.lease.SinceMs, 20, "G and two renewals")
+		return false
 	}
+	o.within(5_000_000, refuses)
+	require.False(t, refuses())
+
+	s := o.w.server(2)
+	o.play("isolate B")
+	o.reaches(2000, "a server that is cut off refuses", refuses)
+	require.InDelta(t, 460, s.lease.RenewalMs, 60, "two round trips, and the wait for a ping")
+	require.InDelta(t, 500+2*s.lease.RenewalMs, s.clock()-s.lease.SinceMs, 20, "G and two renewals")
 }
 
 // A follower's acks wait behind its own requests, so the commits that stall are not the leader's fault.

@@ -52,7 +52,6 @@ type serverConfig struct {
 
 	rank        uint8 // see replica.Config
 	preferTicks int
-	noProbes    bool // like an earlier release, it does not probe the peer ports
 }
 
 // members returns the committed membership.

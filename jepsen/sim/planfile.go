@@ -28,16 +28,19 @@ func WritePlan(w io.Writer, p *Plan) error {
 
 // ReadPlan reads and validates a plan.
 func ReadPlan(r io.Reader) (Plan, error) {
-	var p Plan
+	var file struct {
+		Plan
+		EarlierLease uint64 `json:"earlier_lease"` // in plans that v0.11.0 or earlier stored; it has no effect
+	}
 	d := json.NewDecoder(r)
 	d.DisallowUnknownFields()
-	if err := d.Decode(&p); err != nil {
+	if err := d.Decode(&file); err != nil {
 		return Plan{}, fmt.Errorf("read a plan: %w", err)
 	}
-	if err := p.check(); err != nil {
+	if err := file.check(); err != nil {
 		return Plan{}, fmt.Errorf("invalid plan: %w", err)
 	}
-	return p, nil
+	return file.Plan, nil
 }
 
 // The most that a plan may ask for, so that a slip in a file does not fill the memory.

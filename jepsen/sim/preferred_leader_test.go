@@ -3,6 +3,7 @@ package sim
 import (
 	"flag"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"testing"
 
@@ -83,7 +84,7 @@ func TestSecondRankStandsInForTheFirst(t *testing.T) {
 	o.reaches(500, "A leads", o.leads(1))
 }
 
-// Each server reads its own rank from its own zoo.cfg. An earlier release announces none.
+// Each server reads its own rank from its own zoo.cfg. One without a rank announces none.
 func TestDifferingRanksSettle(t *testing.T) {
 	for _, c := range []struct {
 		ranks     []uint8
@@ -139,7 +140,6 @@ func TestFavouriteThatWouldStrandAVoterGetsNoTransfer(t *testing.T) {
 
 func TestProbesDoNotDelayATransfer(t *testing.T) {
 	for name, change := range map[string]func(o ranked){
-		"an earlier release sends none": func(o ranked) { o.w.servers[1].config.noProbes = true },
 		"the other direction is closed": func(o ranked) { o.w.net.direction(3, 2).refused = true },
 		"one is lost": func(o ranked) {
 			o.play("run 200ms")
@@ -158,8 +158,10 @@ func TestProbesDoNotDelayATransfer(t *testing.T) {
 func TestFavouriteThatCannotWinGetsTwoAttempts(t *testing.T) {
 	o := newRanked(t, "", 0, 0, 1)
 	m, rest := o.breakMinority()
-	for _, s := range o.w.servers { // or they would notice
-		s.config.noProbes = true
+	favourite := o.w.server(3)
+	favourite.probedUs = map[zab.ServerID]int64{}
+	for _, s := range o.w.servers { // as if each probe had arrived just before the port closed
+		favourite.probedUs[s.id] = math.MaxInt64
 	}
 	m.inject(lastingFaultNamed("closed peer port"), rest[0])
 	require.Equal(t, 1, o.transfersIn(20))

@@ -23,7 +23,7 @@ func (s *server) reportProbes() {
 		}
 		open := n.reachable(linkLane, from, s) && !n.direction(from.id, s.id).refused
 		arrives := ageUs >= intervalUs && open && from.faults.pausedUntil <= s.w.now
-		if arrives || from == s || from.config.noProbes {
+		if arrives || from == s {
 			s.probedUs[from.id], ageUs = s.w.now, 0
 		}
 		s.peer.SetProbeAge(from.id, ageUs/1000)

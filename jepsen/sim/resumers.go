@@ -24,7 +24,7 @@ const firstResumerConn = session.ConnID(1) << 40
 // fullHistory is a Config.WatchHistory that no run exceeds.
 const fullHistory = 100_000
 
-// watchHistory returns this process's Config.WatchHistory. Without one, it acts like an earlier release.
+// watchHistory returns this process's Config.WatchHistory, which may be small or 0.
 func (s *server) watchHistory() int {
 	return [...]int{0, 12, fullHistory, fullHistory, fullHistory}[(s.w.plan.Seed+s.bootID>>32)%5]
 }
