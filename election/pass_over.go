@@ -9,8 +9,8 @@ import (
 // The best vote wins only if a quorum can reach its candidate, and the winner leads only if its peer
 // port and its disk work. This file keeps a candidate that fails in either way from blocking the
 // others. It is passed over until a quorum has been looking for a while without electing another.
-// Every server keeps its own account, because a candidate that is frozen, keeps crashing or runs an
-// earlier release does not. A server that passes itself over stands back: it only votes for others.
+// Every server keeps its own account, because a candidate that is frozen or keeps crashing does
+// not. A server that passes itself over stands back: it only votes for others.
 
 // setback is what a server holds against a candidate since it last served.
 type setback struct {

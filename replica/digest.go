@@ -9,8 +9,7 @@ import (
 
 // The leader compares each learner's tree with its own. A lease grant names the leader's last
 // logged zxid, which neither of them can have passed yet. Both note their digest when they reach
-// it, and the learner reports its own. Earlier releases neither name a zxid nor report, so they are
-// not compared.
+// it, and the learner reports its own.
 
 // digestSample is the digest of this server's tree at a zxid.
 type digestSample struct {

@@ -33,7 +33,7 @@ import (
 // An expiry after the end of a lease is still fenced, because the response to a handshake may be
 // stuck on the link.
 //
-// Earlier releases take no part, and lose nothing: the renewals on the link continue regardless.
+// The renewals on the link continue regardless.
 
 // Renewal is an express renewal message for the host to send over an election connection.
 type Renewal struct {

@@ -8,7 +8,7 @@ type features uint8
 
 const (
 	featureKeeper   features = 1 << iota // Config.KeeperExtensions
-	featureTLSPorts                      // membership.Server.Secure
+	featureTLSPorts                      // always set: a leader of v0.11.0 accepts TLS ports only if all members report it
 )
 
 // featureState is a server's knowledge of the members' features. It outlives roles, so that an

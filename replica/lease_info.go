@@ -5,8 +5,8 @@ import (
 	"quoll/zab"
 )
 
-// leaseInfo is what a lease request or grant carries in its password field. Earlier releases send
-// and read only a prefix of it, so new fields go at the end.
+// leaseInfo is what a lease request or grant carries in its password field. v0.11.0 reads the
+// same layout and ignores what follows it, so new fields go at the end.
 type leaseInfo struct {
 	mark     byte
 	bytes    int64 // in a request, the sender's capacity; in a grant, the budget
@@ -16,9 +16,9 @@ type leaseInfo struct {
 	own, common features // of the sender, and of all members
 }
 
-// The marks differ because the first release echoes the field.
+// The first byte says which of the two it is.
 const (
-	grantMark   = 1 // also announces that the leader accepts given session IDs (local.go)
+	grantMark   = 1
 	requestMark = 2
 )
 

@@ -61,11 +61,6 @@ func (l *localSessions) remove(id zab.SessionID) {
 // LocalSessions returns the number of sessions that only this server knows.
 func (p *Replica) LocalSessions() int { return len(p.locals.byID) }
 
-// opensLocally reports whether new sessions are local.
-func (p *Replica) opensLocally() bool { return p.cfg.LocalSessions && p.leaderTakesIDs() }
-
-func (p *Replica) leaderTakesIDs() bool { return p.Leads() || p.lease.leaderTakesIDs }
-
 // openLocally creates a local session for the client waiting on t, from its createSession request.
 func (p *Replica) openLocally(t Ticket, create *zab.Request, out *Actions) {
 	d := jute.NewDecoder(create.Body)
@@ -135,19 +130,11 @@ func (p *Replica) recordUpgradeOwner(r *zab.Request) {
 	}
 }
 
-// fenceUndecided reports whether the response to a handshake has to wait, because the leader has
-// rejected a local session's ID but has not said yet whether it can fence it. The first lease says
-// so.
-func (p *Replica) fenceUndecided(a *leaderQuery) bool {
-	v := a.revalidation
-	return v != nil && !v.Valid && isLocal(v.Session) && !p.leaderTakesIDs() && !p.Assured()
-}
-
 // fenceLocalSession handles a handshake that tries to resume a local session that the leader has
 // rejected. It returns true if it has replaced or deferred the response to the client.
 func (p *Replica) fenceLocalSession(a *leaderQuery, out *Actions) bool {
 	v := a.revalidation
-	if v == nil || v.Valid || !isLocal(v.Session) || p.locals.byID[v.Session] != nil || !p.leaderTakesIDs() {
+	if v == nil || v.Valid || !isLocal(v.Session) || p.locals.byID[v.Session] != nil {
 		return false
 	}
 	switch s, known := p.tree.Session(v.Session); {

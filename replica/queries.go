@@ -113,7 +113,7 @@ func (p *Replica) completeQueries(out *Actions) bool {
 	applied := p.tree.Applied()
 	kept := p.queries[:0]
 	for _, a := range p.queries {
-		if a.confirmed && a.at <= applied && p.requests.completed(a.after) && !p.fenceUndecided(&a) {
+		if a.confirmed && a.at <= applied && p.requests.completed(a.after) {
 			fenced := p.fenceLocalSession(&a, out)
 			if !fenced {
 				out.Responses = append(out.Responses, Response{Ticket: a.Ticket, Revalidation: a.revalidation})
