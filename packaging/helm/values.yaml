@@ -16,7 +16,7 @@ observers: 0
 # When servers with empty volumes may start an empty tree:
 #   whenAllEmpty  if all voters are running and none has data; the default, except for helm upgrade
 #   false         never; the default for helm upgrade
-#   true          if the first majority of the voters is empty; a first start of v0.4.0 or earlier needs it
+#   true          if the first majority of the voters is empty
 bootstrap: null
 # OnDelete updates only the pods that you delete, for an upgrade that repairs a pod that is down.
 # If Helm 4 then reports that rollingUpdate is invalid, add --server-side=false to that upgrade.

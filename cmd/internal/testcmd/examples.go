@@ -46,7 +46,7 @@ func (*jepsenCmd) Examples() string {
 # Crash a ZooKeeper release after each step of its recovery.
 quoll jepsen --target zookeeper --zookeeper . --nemesis crash-points
 # Upgrade from the previous release during the faults.
-quoll jepsen --upgrade-from ./quoll-v0.5.0
+quoll jepsen --upgrade-from ./quoll-v0.11.0
 # Test a server of your own, with results for CI.
 quoll jepsen --target-file myserver.yaml --junit junit.xml
 # Test a node that was written for Maelstrom.
