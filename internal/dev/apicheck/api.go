@@ -10,13 +10,31 @@ import (
 
 // api is the exported surface of some packages.
 type api struct {
-	text    string            // lines of the form "package Name: feature"
-	aliases map[string]string // the type that each exported alias stands for
+	features []feature
+	aliases  map[string]string // the type that each exported alias stands for
+}
+
+// feature is one fact about an exported name that its users can rely on.
+type feature struct {
+	pkg, name string
+	member    string // the field or method that it is about, if any
+	text      string
+}
+
+// String returns the feature's line in api.txt.
+func (f feature) String() string { return fmt.Sprintf("%s %s: %s\n", f.pkg, f.name, f.text) }
+
+// String returns the features in the format of api.txt.
+func (a api) String() string {
+	var text strings.Builder
+	for _, f := range a.features {
+		text.WriteString(f.String())
+	}
+	return text.String()
 }
 
 func describe(packages []*types.Package) api {
-	var text strings.Builder
-	aliases := map[string]string{}
+	a := api{aliases: map[string]string{}}
 	for _, p := range packages {
 		for _, name := range p.Scope().Names() {
 			o := p.Scope().Lookup(name)
@@ -24,14 +42,15 @@ func describe(packages []*types.Package) api {
 				continue
 			}
 			if t, ok := o.(*types.TypeName); ok && t.IsAlias() {
-				aliases[p.Name()+"."+name] = typeString(t.Type())
+				a.aliases[p.Name()+"."+name] = typeString(t.Type())
 			}
 			for _, f := range features(o) {
-				fmt.Fprintf(&text, "%s %s: %s\n", p.Path(), name, f)
+				f.pkg, f.name = p.Path(), name
+				a.features = append(a.features, f)
 			}
 		}
 	}
-	return api{text.String(), aliases}
+	return a
 }
 
 var qualifiedName = regexp.MustCompile(`\w+\.\w+`)
@@ -39,8 +58,8 @@ var qualifiedName = regexp.MustCompile(`\w+\.\w+`)
 // missing returns the lines of an older API that a no longer has.
 func (a api) missing(old string) (lost []string) {
 	has := map[string]bool{}
-	for line := range strings.Lines(a.text) {
-		has[line] = true
+	for _, f := range a.features {
+		has[f.String()] = true
 	}
 	for line := range strings.Lines(old) {
 		moved := qualifiedName.ReplaceAllStringFunc(line, func(name string) string {
@@ -57,48 +76,49 @@ func (a api) missing(old string) (lost []string) {
 }
 
 // features lists what a user of o can rely on. Adding a feature breaks nobody.
-func features(o types.Object) []string {
+func features(o types.Object) []feature {
 	switch o := o.(type) {
 	case *types.Const:
 		if o.Val().Kind() == constant.String { // often a message, which may be reworded
-			return []string{"const " + typeString(o.Type())}
+			return []feature{{text: "const " + typeString(o.Type())}}
 		}
-		return []string{"const " + typeString(o.Type()) + " = " + o.Val().ExactString()}
+		return []feature{{text: "const " + typeString(o.Type()) + " = " + o.Val().ExactString()}}
 	case *types.Var:
-		return []string{"var " + typeString(o.Type())}
+		return []feature{{text: "var " + typeString(o.Type())}}
 	case *types.TypeName:
 		return typeFeatures(o.Type())
 	default:
-		return []string{typeString(o.Type())}
+		return []feature{{text: typeString(o.Type())}}
 	}
 }
 
-func typeFeatures(t types.Type) (all []string) {
+func typeFeatures(t types.Type) (all []feature) {
 	switch u := t.Underlying().(type) {
 	case *types.Interface: // one feature, because a new method breaks its implementations
+		var methods []string
 		for m := range u.Methods() {
-			all = append(all, method(m))
+			methods = append(methods, method(m))
 		}
-		return []string{"interface{" + strings.Join(all, "; ") + "}"}
+		return []feature{{text: "interface{" + strings.Join(methods, "; ") + "}"}}
 	case *types.Struct:
-		all = append(all, "struct")
+		all = append(all, feature{text: "struct"})
 		if types.Comparable(t) {
-			all = append(all, "comparable")
+			all = append(all, feature{text: "comparable"})
 		}
 		for f := range u.Fields() {
 			if f.Exported() {
-				all = append(all, "field "+f.Name()+" "+typeString(f.Type()))
+				all = append(all, feature{member: f.Name(), text: "field " + f.Name() + " " + typeString(f.Type())})
 			}
 		}
 	default:
-		all = append(all, "type "+typeString(u))
+		all = append(all, feature{text: "type " + typeString(u)})
 	}
 	byValue := types.NewMethodSet(t)
 	for m := range types.NewMethodSet(types.NewPointer(t)).Methods() {
 		if o := m.Obj(); o.Exported() {
-			all = append(all, "method "+method(o))
+			all = append(all, feature{member: o.Name(), text: "method " + method(o)})
 			if byValue.Lookup(o.Pkg(), o.Name()) != nil {
-				all = append(all, "value has "+o.Name())
+				all = append(all, feature{member: o.Name(), text: "value has " + o.Name()})
 			}
 		}
 	}

@@ -49,7 +49,7 @@ func TestOnlyIncompatibleChangesAreReported(t *testing.T) {
 		{"type I interface{ M() }", "type I interface{ M(); N() }", true},
 		{"const C = 1", "const C = 2", true},
 	} {
-		lost := apiOf(c.after).missing(apiOf(c.before).text)
+		lost := apiOf(c.after).missing(apiOf(c.before).String())
 		require.Equal(t, c.breaks, len(lost) > 0, "%s -> %s: %v", c.before, c.after, lost)
 	}
 }
