@@ -4,8 +4,8 @@
 // in the last release, one per line. paths.txt lists the files that the manual has its readers edit
 // or run. Run from the module root:
 //
-//	go run ./internal/dev/apicheck          # report what is gone or changed
-//	go run ./internal/dev/apicheck -list    # print the promised API; at a release, save it as api.txt
+//	go run ./internal/dev/apicheck        # report what is gone or changed
+//	go run ./internal/dev/apicheck -list  # print the promised API, for api.txt at a release
 //
 // make api also runs the programs in the directory documented, which use these names from another
 // module.
