@@ -21,24 +21,24 @@ func configOf(site string, ids ...zab.ServerID) *config.Config {
 }
 
 func TestOnlyAnEditedListIsDesired(t *testing.T) {
-	var notes ListState
+	var state ListState
 	// starts reports whether the voters and the whole list count as edited, then lets the server serve.
 	starts := func(cfg *config.Config) [2]bool {
 		voters, err := cfg.Ensemble()
 		require.NoError(t, err)
 		core := replica.Config{Servers: cfg.Membership(), Ensemble: voters}
-		notes.Configure(&core, Start{Written: cfg.Written, Empty: true})
-		notes.BootstrapList = core.Servers
+		state.Configure(&core, Start{Written: cfg.Written, Empty: true})
+		state.BootstrapList = core.Servers
 		edited := [2]bool{core.HardState.VotersBase == 0, core.HardState.ListBase == 0}
-		if notes.VotersBase != replica.NoWish {
-			notes.VotersBase, notes.ListBase = 5, 5
+		if state.VotersBase != replica.NoWish {
+			state.VotersBase, state.ListBase = 5, 5
 		}
 		return edited
 	}
 	require.Equal(t, [2]bool{true, true}, starts(configOf("a", 1, 2, 3)))
 	require.Equal(t, [2]bool{false, false}, starts(configOf("a", 1, 2, 3)), "a restart")
 	require.Equal(t, [2]bool{false, true}, starts(configOf("b", 1, 2, 3)), "new addresses do not renew stale voters")
-	require.Equal(t, [2]bool{true, false}, [2]bool{notes.UneditedVoters, notes.UneditedList}, "nor consent to them")
+	require.Equal(t, [2]bool{true, false}, [2]bool{state.UneditedVoters, state.UneditedList}, "nor consent to them")
 
 	written := configOf("b", 1, 2, 3, 4)
 	written.Written.Version = 9
@@ -48,5 +48,5 @@ func TestOnlyAnEditedListIsDesired(t *testing.T) {
 	edited := configOf("b", 1, 2, 3)
 	edited.Written = config.Written{Version: 9, Changed: true}
 	require.Equal(t, [2]bool{true, true}, starts(edited), "the operator edits the server's file")
-	require.False(t, notes.UneditedVoters)
+	require.False(t, state.UneditedVoters)
 }

@@ -13,16 +13,16 @@ import (
 	"quoll/zab/membership"
 )
 
-// maxNote bounds the small text files in the data directory: two server lists and a few lines.
-const maxNote = 4 * membership.MaxText
+// maxSmallFile bounds the small text files in the data directory: two server lists and a few lines.
+const maxSmallFile = 4 * membership.MaxText
 
-func readNote(disk vfs.FS, name string) ([]byte, error) {
+func readSmallFile(disk vfs.FS, name string) ([]byte, error) {
 	f, err := disk.Open(name)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	return io.ReadAll(io.NewSectionReader(f, 0, maxNote))
+	return io.ReadAll(io.NewSectionReader(f, 0, maxSmallFile))
 }
 
 // listing maps the names in the data directory and the log directory to one of their paths.

@@ -66,7 +66,7 @@ func (i *Import) Seed() Seed {
 // ReadEpochs reads the epochs from SnapDir. A standalone ZooKeeper has none.
 func (i *Import) ReadEpochs(disk vfs.FS) error {
 	for name, epoch := range map[string]*uint32{"currentEpoch": &i.CurrentEpoch, "acceptedEpoch": &i.AcceptedEpoch} {
-		text, err := readNote(disk, path.Join(i.SnapDir, name))
+		text, err := readSmallFile(disk, path.Join(i.SnapDir, name))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		} else if err != nil {
@@ -107,7 +107,7 @@ func (i *Import) Install(ctx context.Context, o log.Options, content *tree.Conte
 // prove nothing.
 func overtaken(o log.Options) (untouched bool, err error) {
 	var then Import
-	text, _ := readNote(o.FS, path.Join(o.SnapDir, importName))
+	text, _ := readSmallFile(o.FS, path.Join(o.SnapDir, importName))
 	if json.Unmarshal(text, &then) != nil || then.SnapDir == "" {
 		return false, nil
 	}

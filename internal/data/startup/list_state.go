@@ -54,85 +54,85 @@ type Start struct {
 }
 
 // Configure records the list in core, and completes core with what the server remembers.
-func (n *ListState) Configure(core *replica.Config, s Start) {
-	// Another member's notes say no more about this server's file than an empty disk does.
-	firstSeen := (s.Empty && n.BootstrapList == nil) || (s.TookOver && n.Peers)
-	n.noteList(core.Servers, core.Ensemble, s.Written, firstSeen)
-	core.HardState = n.HardState
-	core.UneditedVoters, core.UneditedList = n.UneditedVoters, n.UneditedList
+func (s *ListState) Configure(core *replica.Config, start Start) {
+	// Another member's state says no more about this server's file than an empty disk does.
+	firstSeen := (start.Empty && s.BootstrapList == nil) || (start.TookOver && s.Peers)
+	s.recordList(core.Servers, core.Ensemble, start.Written, firstSeen)
+	core.HardState = s.HardState
+	core.UneditedVoters, core.UneditedList = s.UneditedVoters, s.UneditedList
 }
 
-// noteList records which parts of the configured list were edited since the previous start.
+// recordList records which parts of the configured list were edited since the previous start.
 // firstSeen means that this server has no record of one.
-func (n *ListState) noteList(list *membership.List, voters *zab.Ensemble, written config.Written, firstSeen bool) {
+func (s *ListState) recordList(list *membership.List, voters *zab.Ensemble, written config.Written, firstSeen bool) {
 	h := fnv.New64a()
 	h.Write(list.Append(nil))
-	if n.List != h.Sum64() {
-		n.List, n.Baseline = h.Sum64(), nil
+	if s.List != h.Sum64() {
+		s.List, s.Baseline = h.Sum64(), nil
 	}
 	if written.Version != 0 && !written.Changed {
 		// The server wrote this list. The operator's last one stays known, in case it comes back.
-		n.VotersBase, n.ListBase = replica.NoWish, replica.NoWish
+		s.VotersBase, s.ListBase = replica.NoWish, replica.NoWish
 		return
 	}
 	// The version makes an edit of a written list new even if it restores the operator's last list.
-	if digest := voters.VotersDigest() ^ uint64(written.Version); n.Voters != digest {
-		n.Voters = digest
-		n.VotersBase = 0
-		n.UneditedVoters = firstSeen
+	if digest := voters.VotersDigest() ^ uint64(written.Version); s.Voters != digest {
+		s.Voters = digest
+		s.VotersBase = 0
+		s.UneditedVoters = firstSeen
 	}
-	if digest := n.List ^ uint64(written.Version); n.Edited != digest {
-		n.Edited = digest
-		n.ListBase = 0
-		n.UneditedList = firstSeen
+	if digest := s.List ^ uint64(written.Version); s.Edited != digest {
+		s.Edited = digest
+		s.ListBase = 0
+		s.UneditedList = firstSeen
 	}
 }
 
 // Adopt records a membership that has reached the log of the server self. It modifies nothing that
-// a copy of n shares.
-func (n *ListState) Adopt(l *membership.List, self zab.ServerID) {
-	n.Baseline = new(*cmp.Or(n.Baseline, l))
-	n.Baseline.HistoryID = l.HistoryID // the first membership may have been a failed bootstrap
-	n.Peers = HasPeers(l, self)
+// a copy of s shares.
+func (s *ListState) Adopt(l *membership.List, self zab.ServerID) {
+	s.Baseline = new(*cmp.Or(s.Baseline, l))
+	s.Baseline.HistoryID = l.HistoryID // the first membership may have been a failed bootstrap
+	s.Peers = HasPeers(l, self)
 }
 
 // RanAlone reports whether the server self last ran without another voter.
-func (n *ListState) RanAlone(self zab.ServerID) bool {
-	if n.Peers || n.Baseline != nil {
-		return !n.Peers
+func (s *ListState) RanAlone(self zab.ServerID) bool {
+	if s.Peers || s.Baseline != nil {
+		return !s.Peers
 	}
-	// A server can acknowledge writes before Then is durable, but it stores Voters before it starts.
+	// A server can acknowledge writes before Baseline is durable, but it stores Voters before it starts.
 	sole, err := zab.NewEnsemble(zab.EnsembleConfig{Voters: []zab.ServerID{self}})
-	return err == nil && n.Voters == sole.VotersDigest()
+	return err == nil && s.Voters == sole.VotersDigest()
 }
 
 // thenPrefix starts the lines of ListState.Baseline, which membership.Parse takes for comments.
 const thenPrefix = "\n#then."
 
 // Text returns the content of the file. Released servers skip the comment lines before "#config".
-func (n *ListState) Text() string {
+func (s *ListState) Text() string {
 	text := fmt.Sprintf("read=%x\nsince=%x\n%s\n#edited=%x\n#edit=%x\n#peers=%t\n#copy=%t",
-		n.Voters, uint64(n.VotersBase), n.BootstrapList.Append(nil), n.Edited, uint64(n.ListBase), n.Peers, n.Copy)
-	if n.Forced.Epoch != 0 {
-		text += fmt.Sprintf("\n#forced=%x %d", n.Forced.HistoryID, n.Forced.Epoch)
+		s.Voters, uint64(s.VotersBase), s.BootstrapList.Append(nil), s.Edited, uint64(s.ListBase), s.Peers, s.Copy)
+	if s.Forced.Epoch != 0 {
+		text += fmt.Sprintf("\n#forced=%x %d", s.Forced.HistoryID, s.Forced.Epoch)
 	}
-	if len(n.Ignored) > 0 {
-		text += "\n#ignored=" + strings.Trim(fmt.Sprintf("%x", n.Ignored), "[]")
+	if len(s.Ignored) > 0 {
+		text += "\n#ignored=" + strings.Trim(fmt.Sprintf("%x", s.Ignored), "[]")
 	}
-	if n.KeeperExtensions {
+	if s.KeeperExtensions {
 		text += "\n#keeper=true"
 	}
-	text += fmt.Sprintf("\n#uneditedvoters=%t\n#uneditedlist=%t\n#config=%x", n.UneditedVoters, n.UneditedList, n.List)
-	if n.Baseline != nil {
-		text += thenPrefix + strings.ReplaceAll(string(n.Baseline.Append(nil)), "\n", thenPrefix)
+	text += fmt.Sprintf("\n#uneditedvoters=%t\n#uneditedlist=%t\n#config=%x", s.UneditedVoters, s.UneditedList, s.List)
+	if s.Baseline != nil {
+		text += thenPrefix + strings.ReplaceAll(string(s.Baseline.Append(nil)), "\n", thenPrefix)
 	}
 	return text
 }
 
 // Write durably replaces the file in the data directory. It needs no space if nothing has changed.
-func (n *ListState) Write(disk vfs.FS, dir string) error {
-	text := n.Text()
-	if stored, _ := readNote(disk, path.Join(dir, listStateName)); string(stored) == text {
+func (s *ListState) Write(disk vfs.FS, dir string) error {
+	text := s.Text()
+	if stored, _ := readSmallFile(disk, path.Join(dir, listStateName)); string(stored) == text {
 		return disk.SyncDir(dir) // the last process may have died just after the rename
 	}
 	return log.ReplaceFile(disk, dir, listStateName, []byte(text))
@@ -140,11 +140,11 @@ func (n *ListState) Write(disk vfs.FS, dir string) error {
 
 // ReadListState returns the zero ListState if the file is missing or corrupt.
 func ReadListState(disk vfs.FS, dir string) ListState {
-	text, _ := readNote(disk, path.Join(dir, listStateName))
+	text, _ := readSmallFile(disk, path.Join(dir, listStateName))
 	return parseListState(string(text))
 }
 
-func parseListState(text string) (n ListState) {
+func parseListState(text string) (s ListState) {
 	read, rest, _ := strings.Cut(text, "\n")
 	since, rest, _ := strings.Cut(rest, "\n")
 	voters, err1 := strconv.ParseUint(strings.TrimPrefix(read, "read="), 16, 64)
@@ -153,32 +153,32 @@ func parseListState(text string) (n ListState) {
 	if errors.Join(err, err1, err2) != nil {
 		return ListState{}
 	}
-	n = ListState{Voters: voters, HardState: replica.HardState{VotersBase: zab.Zxid(zxid), BootstrapList: bootstrapList}}
+	s = ListState{Voters: voters, HardState: replica.HardState{VotersBase: zab.Zxid(zxid), BootstrapList: bootstrapList}}
 	value := func(key string) string {
 		_, after, _ := strings.Cut(rest, "\n#"+key+"=")
 		line, _, _ := strings.Cut(after, "\n")
 		return line
 	}
-	n.List, _ = strconv.ParseUint(value("config"), 16, 64)
-	n.Peers, n.Copy = value("peers") == "true", value("copy") == "true"
-	n.KeeperExtensions = value("keeper") == "true"
-	_, _ = fmt.Sscanf(value("forced"), "%x %d", &n.Forced.HistoryID, &n.Forced.Epoch) // usually absent
+	s.List, _ = strconv.ParseUint(value("config"), 16, 64)
+	s.Peers, s.Copy = value("peers") == "true", value("copy") == "true"
+	s.KeeperExtensions = value("keeper") == "true"
+	_, _ = fmt.Sscanf(value("forced"), "%x %d", &s.Forced.HistoryID, &s.Forced.Epoch) // usually absent
 	for field := range strings.FieldsSeq(value("ignored")) {
 		if history, err := strconv.ParseUint(field, 16, 64); err == nil {
-			n.Ignored = append(n.Ignored, lineage.ID(history))
+			s.Ignored = append(s.Ignored, lineage.ID(history))
 		}
 	}
-	n.UneditedVoters, n.UneditedList = value("uneditedvoters") == "true", value("uneditedlist") == "true"
+	s.UneditedVoters, s.UneditedList = value("uneditedvoters") == "true", value("uneditedlist") == "true"
 	if _, then, ok := strings.Cut(rest, thenPrefix); ok {
-		n.Baseline, _ = membership.Parse([]byte(strings.ReplaceAll(then, thenPrefix, "\n")))
+		s.Baseline, _ = membership.Parse([]byte(strings.ReplaceAll(then, thenPrefix, "\n")))
 	}
 	if edit, err := strconv.ParseUint(value("edit"), 16, 64); err == nil {
-		n.ListBase = zab.Zxid(edit)
-		n.Edited, _ = strconv.ParseUint(value("edited"), 16, 64)
-	} else if n.Baseline != nil { // written by a released server
-		n.Edited, n.ListBase = n.List, n.Baseline.Version
+		s.ListBase = zab.Zxid(edit)
+		s.Edited, _ = strconv.ParseUint(value("edited"), 16, 64)
+	} else if s.Baseline != nil { // written by a released server
+		s.Edited, s.ListBase = s.List, s.Baseline.Version
 	}
-	return n
+	return s
 }
 
 // AwaitAllVoters makes the server wait, without a timeout, for all its voters before it starts a

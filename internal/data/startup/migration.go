@@ -52,7 +52,7 @@ type Conversion struct {
 // ReadMigration returns nil if the host has never moved.
 func ReadMigration(disk vfs.FS, dir string) (*Migration, error) {
 	name := path.Join(dir, migrationName)
-	text, err := readNote(disk, name)
+	text, err := readSmallFile(disk, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	} else if err != nil {

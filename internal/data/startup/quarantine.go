@@ -114,8 +114,8 @@ func RepairEvent(o log.Options, z zab.Zxid) func() (string, error) {
 	o = withDefaults(o)
 	return lazyEvent(o, func() string {
 		held := Held{Last: z}
-		if noted := ReadListState(o.FS, o.SnapDir).Baseline; noted != nil {
-			held.Membership = noted.Append(nil)
+		if baseline := ReadListState(o.FS, o.SnapDir).Baseline; baseline != nil {
+			held.Membership = baseline.Append(nil)
 		}
 		return newEventName(o, Repaired, held)
 	})

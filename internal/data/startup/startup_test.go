@@ -252,7 +252,7 @@ func TestRecoverySeeds(t *testing.T) {
 	})
 }
 
-func FuzzNotes(f *testing.F) {
+func FuzzListState(f *testing.F) {
 	want := ListState{Voters: 1, Edited: 3, List: 5, Baseline: three, Peers: true, Copy: true}
 	want.HardState = replica.HardState{
 		BootstrapList: three, VotersBase: 2, ListBase: 4, Forced: replica.Forced{HistoryID: 6, Epoch: 7}, Ignored: []lineage.ID{8, 10},
@@ -267,8 +267,8 @@ func FuzzNotes(f *testing.F) {
 	f.Add(want.Text())
 	f.Add(released)
 	f.Fuzz(func(t *testing.T, text string) {
-		if n := parseListState(text); n.BootstrapList != nil {
-			require.Equal(t, n.Voters, parseListState(n.Text()).Voters)
+		if s := parseListState(text); s.BootstrapList != nil {
+			require.Equal(t, s.Voters, parseListState(s.Text()).Voters)
 		}
 	})
 }

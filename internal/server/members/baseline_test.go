@@ -17,7 +17,7 @@ func TestOnlyItsOwnEditOfTheVotersIsABaseline(t *testing.T) {
 	}{
 		"its own edit":                {func(*voterEdit, *membership.List) {}, true},
 		"made while it was down":      {func(e *voterEdit, _ *membership.List) { e.since = 0 }, true},
-		"noted after the change":      {func(e *voterEdit, _ *membership.List) { e.since = replaced + 1 }, true},
+		"recorded after the change":   {func(e *voterEdit, _ *membership.List) { e.since = replaced + 1 }, true},
 		"a stale list that matches":   {func(e *voterEdit, _ *membership.List) { e.since = replaced - 1 }, false},
 		"a new server":                {func(e *voterEdit, _ *membership.List) { e.self, e.firstSeen = 4, true }, true},
 		"a voter with a new disk":     {func(e *voterEdit, _ *membership.List) { e.firstSeen = true }, false},

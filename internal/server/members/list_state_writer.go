@@ -14,7 +14,7 @@ import (
 	"quoll/replica"
 )
 
-// diskFullRetry is the interval between attempts to write the notes to a full disk.
+// diskFullRetry is the interval between attempts to write the list state to a full disk.
 const diskFullRetry = time.Second
 
 // listStateWriter writes the serverlist file off the event loop. It waits for a full disk or a deleted
@@ -31,18 +31,18 @@ type listStateWriter struct {
 	unsaved *startup.ListState     // taken from queued, and not written yet
 }
 
-// offer never blocks: notes that are still waiting are replaced.
-func (w *listStateWriter) offer(n startup.ListState) {
-	text := n.Text()
+// offer never blocks: it replaces a state that is still waiting.
+func (w *listStateWriter) offer(state startup.ListState) {
+	text := state.Text()
 	if text == w.offered {
 		return
 	}
 	w.offered = text
 	select {
-	case <-w.queued: // discard the older notes
+	case <-w.queued: // discard the older state
 	default: // nothing is waiting
 	}
-	w.queued <- n
+	w.queued <- state
 }
 
 func (w *listStateWriter) run(ctx context.Context) {
@@ -51,8 +51,8 @@ func (w *listStateWriter) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case n := <-w.queued:
-			w.unsaved = &n
+		case state := <-w.queued:
+			w.unsaved = &state
 		case <-retry: // try again
 		}
 		switch err := w.unsaved.Write(w.disk, w.dir); {
@@ -78,8 +78,8 @@ func (w *listStateWriter) run(ctx context.Context) {
 // flush writes what is still waiting after run has returned.
 func (w *listStateWriter) flush() {
 	select {
-	case n := <-w.queued:
-		w.unsaved = &n
+	case state := <-w.queued:
+		w.unsaved = &state
 	default: // nothing newer is queued
 	}
 	if w.unsaved == nil {

@@ -16,8 +16,9 @@ import (
 	"quoll/zab"
 )
 
-// notesRig runs a notesWriter whose disk fails with the errors that the test queues, one per write.
-type notesRig struct {
+// listStateRig runs a listStateWriter whose disk fails with the errors that the test queues, one
+// per write.
+type listStateRig struct {
 	listStateWriter
 	mem     *vfs.Mem
 	errs    chan error
@@ -25,9 +26,9 @@ type notesRig struct {
 	failure chan error
 }
 
-func inNotesRig(t *testing.T, f func(r *notesRig, stop func())) {
+func inListStateRig(t *testing.T, f func(r *listStateRig, stop func())) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &notesRig{
+		r := &listStateRig{
 			mem: vfs.NewMem(), errs: make(chan error, 9), reports: make(chan zab.Zxid, 9), failure: make(chan error, 1),
 		}
 		require.NoError(t, r.mem.MkdirAll("/data"))
@@ -51,15 +52,15 @@ func inNotesRig(t *testing.T, f func(r *notesRig, stop func())) {
 	})
 }
 
-func (r *notesRig) save(wish zab.Zxid) {
-	r.offer(startup.ListState{HardState: replica.HardState{BootstrapList: configOf("a", 1).Membership(), VotersBase: wish}})
+func (r *listStateRig) save(base zab.Zxid) {
+	r.offer(startup.ListState{HardState: replica.HardState{BootstrapList: configOf("a", 1).Membership(), VotersBase: base}})
 	synctest.Wait()
 }
 
-func (r *notesRig) stored() zab.Zxid { return startup.ReadListState(r.mem, "/data").VotersBase }
+func (r *listStateRig) stored() zab.Zxid { return startup.ReadListState(r.mem, "/data").VotersBase }
 
-func TestNotesWaitForAFullDisk(t *testing.T) {
-	inNotesRig(t, func(r *notesRig, _ func()) {
+func TestListStateWaitsForAFullDisk(t *testing.T) {
+	inListStateRig(t, func(r *listStateRig, _ func()) {
 		r.errs <- vfs.ErrFull
 		r.errs <- vfs.ErrFull
 		r.save(1)
@@ -72,8 +73,8 @@ func TestNotesWaitForAFullDisk(t *testing.T) {
 	})
 }
 
-func TestFailedWriteOfNotesStopsTheServer(t *testing.T) {
-	inNotesRig(t, func(r *notesRig, _ func()) {
+func TestFailedWriteOfListStateStopsTheServer(t *testing.T) {
+	inListStateRig(t, func(r *listStateRig, _ func()) {
 		broken := errors.New("input/output error")
 		r.errs <- broken
 		r.save(1)
@@ -82,8 +83,8 @@ func TestFailedWriteOfNotesStopsTheServer(t *testing.T) {
 	})
 }
 
-func TestShutdownWritesTheLastNotes(t *testing.T) {
-	inNotesRig(t, func(r *notesRig, stop func()) {
+func TestShutdownWritesTheLastListState(t *testing.T) {
+	inListStateRig(t, func(r *listStateRig, stop func()) {
 		stop()
 		r.save(3)
 		r.flush()
