@@ -4,7 +4,7 @@ package mutants
 var histories = []Mutant{
 	{
 		ID: "M148", Title: "a forced epoch is forgotten at a restart", Rules: "R33",
-		Edits:  []Edit{{File: "internal/data/startup/list_state.go", Old: "if s.Forced.Epoch != 0 {", New: "if false {"}},
+		Edits:  []Edit{{File: "internal/data/startup/list_state_file.go", Old: "if s.Forced.Epoch != 0 {", New: "if false {"}},
 		Expect: []string{"I-FORK"}, Faults: []string{"unmount"},
 	},
 	{

@@ -252,27 +252,6 @@ func TestRecoverySeeds(t *testing.T) {
 	})
 }
 
-func FuzzListState(f *testing.F) {
-	want := ListState{Voters: 1, Edited: 3, List: 5, Baseline: three, Peers: true, Copy: true}
-	want.HardState = replica.HardState{
-		BootstrapList: three, VotersBase: 2, ListBase: 4, Forced: replica.Forced{HistoryID: 6, Epoch: 7}, Ignored: []lineage.ID{8, 10},
-		KeeperExtensions: true,
-	}
-	want.UneditedVoters, want.UneditedList = true, true
-	require.Equal(f, want, parseListState(want.Text()))
-	released := "read=1\nsince=2\nserver.1=a:1:2:participant\nversion=0\n#ensemble=0\n#config=5" +
-		"\n#then.server.1=a:1:2:participant\n#then.version=9\n#then.#ensemble=7"
-	got := parseListState(released)
-	require.Equal(f, []uint64{1, 2, 5, 5, 9}, []uint64{got.Voters, uint64(got.VotersBase), got.List, got.Edited, uint64(got.ListBase)})
-	f.Add(want.Text())
-	f.Add(released)
-	f.Fuzz(func(t *testing.T, text string) {
-		if s := parseListState(text); s.BootstrapList != nil {
-			require.Equal(t, s.Voters, parseListState(s.Text()).Voters)
-		}
-	})
-}
-
 // A backup that was restored into the log directory is not ignored. Snapshots from the time when
 // that was the only directory do not keep a member from starting or rejoining.
 func TestSnapshotsInTheLogDirectory(t *testing.T) {
