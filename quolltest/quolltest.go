@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"quoll"
-	"quoll/jepsen/cluster"
+	"quoll/internal/freeport"
 	"quoll/transport/admin"
 	"quoll/zab"
 )
@@ -52,7 +52,7 @@ func Start(t testing.TB, servers int, configure ...func(*quoll.Config)) *Ensembl
 		t.Fatalf("quolltest: %d servers requested: must be 1 to %d", servers, maxServers)
 	}
 	// The ports stay reserved, so that a stopped server can have them back.
-	ports, release, err := cluster.TakePorts(3 * servers)
+	ports, release, err := freeport.Take(3 * servers)
 	if err != nil {
 		t.Fatalf("quolltest: %v", err)
 	}

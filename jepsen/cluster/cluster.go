@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"quoll/internal/freeport"
 	"quoll/internal/platform"
 	"quoll/jepsen/certificates"
 	"quoll/jepsen/network"
@@ -93,7 +94,8 @@ func (o *Options) via(from, to int, address string) (string, error) {
 type Cluster struct {
 	opts     Options
 	launcher launcher
-	ports    *portBlock // nil: there were none
+	ports    []int
+	release  func() // frees ports; nil if there were none
 	servers  []*server
 
 	keyStore, trustStore string // for LinkTLS
@@ -135,7 +137,7 @@ func Start(opts Options) (c *Cluster, err error) {
 	if opts.Launcher != nil {
 		c.launcher = customLauncher{opts.Launcher}
 	}
-	c.ports, err = takePorts(portsPerServer * opts.Size)
+	c.ports, c.release, err = freeport.Take(portsPerServer * opts.Size)
 	if err != nil {
 		return c, err
 	}
@@ -200,7 +202,7 @@ const (
 	portsPerServer
 )
 
-func (c *Cluster) port(server, which int) int { return c.ports.port(portsPerServer*server + which) }
+func (c *Cluster) port(server, which int) int { return c.ports[portsPerServer*server+which] }
 
 // Renew terminates server i and deletes all its state, so that it next starts as a new server.
 func (c *Cluster) Renew(i int) error {
@@ -366,8 +368,8 @@ func (c *Cluster) Close() {
 	for i := range c.servers {
 		c.Kill(i)
 	}
-	if c.ports != nil {
-		c.ports.release()
+	if c.release != nil {
+		c.release()
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll"
-	"quoll/jepsen/cluster"
+	"quoll/internal/freeport"
 	"quoll/secure"
 	"quoll/transport/backup"
 	"quoll/zab"
@@ -22,7 +22,7 @@ import (
 // FreePort returns a port that stays reserved until the test ends.
 func FreePort(t *testing.T) int {
 	t.Helper()
-	ports, release, err := cluster.TakePorts(1)
+	ports, release, err := freeport.Take(1)
 	require.NoError(t, err)
 	t.Cleanup(release)
 	return ports[0]
@@ -112,7 +112,7 @@ func ReadFile(t *testing.T, dir, name string) string {
 // the test ends. A single server is standalone.
 func Ensemble(t *testing.T, n int, dir string) []quoll.Config {
 	t.Helper()
-	ports, release, err := cluster.TakePorts(2 * n)
+	ports, release, err := freeport.Take(2 * n)
 	require.NoError(t, err)
 	t.Cleanup(release)
 	specs, configs := make([]quoll.ServerSpec, n), make([]quoll.Config, n)

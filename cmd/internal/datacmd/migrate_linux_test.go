@@ -23,7 +23,7 @@ import (
 	"quoll/config"
 	"quoll/internal/data/source"
 	"quoll/internal/data/zkdata"
-	"quoll/jepsen/cluster"
+	"quoll/internal/freeport"
 	"quoll/transport/client"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
@@ -39,7 +39,7 @@ type machine struct {
 }
 
 func newMachines(t *testing.T, n int) (all []*machine) {
-	ports, release, err := cluster.TakePorts(3 * n)
+	ports, release, err := freeport.Take(3 * n)
 	require.NoError(t, err)
 	t.Cleanup(release)
 	lines := "extendedTypesEnabled=true\ntickTime=1000\ninitLimit=30\nsyncLimit=30\nmaxSessionTimeout=600000\npreAllocSize=64\nadmin.enableServer=false\n4lw.commands.whitelist=*\n"

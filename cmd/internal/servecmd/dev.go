@@ -13,7 +13,7 @@ import (
 
 	"quoll"
 	"quoll/cmd/internal/cli"
-	"quoll/jepsen/cluster"
+	"quoll/internal/freeport"
 	"quoll/secure"
 	"quoll/transport/backup"
 	"quoll/zab"
@@ -179,7 +179,7 @@ func (d *devCmd) configs(dir string, ports []int) []quoll.Config {
 // takePorts reserves three ports for each server. Ephemeral ports will not do, because the kernel
 // could reassign one before the server listens on it.
 func (d *devCmd) takePorts() (ports []int, release func(), err error) {
-	ports, release, err = cluster.TakePorts(3 * d.Servers)
+	ports, release, err = freeport.Take(3 * d.Servers)
 	if err != nil {
 		return nil, nil, fmt.Errorf("no free ports for the servers: %w", err)
 	}

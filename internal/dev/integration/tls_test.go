@@ -19,8 +19,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll"
+	"quoll/internal/freeport"
 	"quoll/internal/server"
-	"quoll/jepsen/cluster"
 	"quoll/log/vfs"
 	"quoll/secure"
 	"quoll/transport/client"
@@ -271,7 +271,7 @@ func TestEmptySubjectSatisfiesEnforceAuth(t *testing.T) {
 }
 
 func freePort(t testing.TB) int {
-	ports, release, err := cluster.TakePorts(1)
+	ports, release, err := freeport.Take(1)
 	require.NoError(t, err)
 	t.Cleanup(release)
 	return ports[0]

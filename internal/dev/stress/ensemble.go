@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"quoll/jepsen/cluster"
+	"quoll/internal/freeport"
 	"quoll/jepsen/network"
 	"quoll/transport/wire"
 )
@@ -37,7 +37,7 @@ type step struct {
 // runEnsemble plays a round for its planned length, and then until everything that is required has
 // happened.
 func runEnsemble(ctx context.Context, base *round) error {
-	ports, release, err := cluster.TakePorts(4)
+	ports, release, err := freeport.Take(4)
 	if err != nil {
 		return err
 	}

@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"quoll/internal/freeport"
 	"quoll/jepsen/certificates"
-	"quoll/jepsen/cluster"
 	"quoll/secure"
 )
 
@@ -46,7 +46,7 @@ type standalone struct {
 // runStandalone plays a round for its planned length, and then until everything that is required
 // has happened.
 func runStandalone(ctx context.Context, base *round) error {
-	ports, release, err := cluster.TakePorts(2)
+	ports, release, err := freeport.Take(2)
 	if err != nil {
 		return err
 	}

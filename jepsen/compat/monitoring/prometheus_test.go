@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quoll/internal/freeport"
 	"quoll/jepsen/certificates"
 	"quoll/jepsen/cluster"
 )
@@ -46,7 +47,7 @@ func startPrometheus(t *testing.T, c *cluster.Cluster) prometheus {
 	require.NoError(t, os.WriteFile(dir+"/config.yml", []byte(config), 0o600))
 	out, err := exec.Command("promtool", "check", "config", dir+"/config.yml").CombinedOutput() // and the rules in it
 	require.NoError(t, err, "%s", out)
-	ports, release, err := cluster.TakePorts(1)
+	ports, release, err := freeport.Take(1)
 	require.NoError(t, err)
 	t.Cleanup(release)
 	address := fmt.Sprintf("127.0.0.1:%d", ports[0])

@@ -1,4 +1,11 @@
-package cluster
+// Package freeport reserves loopback ports for servers that may stop and start again.
+//
+// A Listen on port 0 will not do. It takes a port from the kernel's ephemeral range, which any
+// outgoing connection may be given while the server is down. So the ports come from below or above
+// that range, in blocks on a fixed grid, which makes two blocks the same or disjoint. The first
+// port of a block is its lock: the holder listens on it until it releases the block, so that other
+// processes, too, stay away from ports whose servers are down.
+package freeport
 
 import (
 	"errors"
@@ -11,13 +18,9 @@ import (
 	"syscall"
 )
 
-// Ports of servers must not come from the kernel's ephemeral range, as those that a Listen on port
-// 0 gets do: between two lives of a server, any outgoing connection on the machine may be given
-// its port, and then it cannot start. So they come from below or above that range, in blocks on a
-// fixed grid, which makes two blocks the same or disjoint. The first port of a block is its lock:
-// an ensemble listens on it from before it looks at the others until it is closed, so that
-// ensembles of other processes, too, stay away from ports whose servers are down.
 const (
+	loopback = "127.0.0.1"
+
 	blockPorts = 64 // one is the lock
 
 	// Below are the ports of services that may be started later.
@@ -28,6 +31,19 @@ const (
 	ephemeralFirst = 32768
 	ephemeralLast  = 60999
 )
+
+// Take reserves n consecutive free loopback ports. No other caller on this machine gets them until
+// release is called. The port before the first one is held as a lock.
+func Take(n int) (ports []int, release func(), err error) {
+	b, err := takeBlock(n)
+	if err != nil {
+		return nil, nil, err
+	}
+	for i := range n {
+		ports = append(ports, b.port(i))
+	}
+	return ports, b.release, nil
+}
 
 // portBlock is a block of the grid that is held by its lock.
 type portBlock struct {
@@ -41,11 +57,11 @@ func (b *portBlock) port(i int) int { return b.first + 1 + i }
 // release lets others have the block.
 func (b *portBlock) release() { _ = b.lock.Close() }
 
-// takePorts finds a block that is not locked and whose first n ports are free. It begins at a random
-// place, so that what a test has just used is not what the next one gets.
-func takePorts(n int) (*portBlock, error) {
+// takeBlock finds a block that is not locked and whose first n ports are free. It begins at a
+// random place, so that what a test has just used is not what the next one gets.
+func takeBlock(n int) (*portBlock, error) {
 	if n >= blockPorts {
-		return nil, fmt.Errorf("cluster: %d ports requested, but the limit per ensemble is %d",
+		return nil, fmt.Errorf("freeport: %d ports requested, but the limit per ensemble is %d",
 			n, blockPorts-1)
 	}
 	low, high := ephemeralPorts()
@@ -58,11 +74,11 @@ func takePorts(n int) (*portBlock, error) {
 		}
 		// Windows has error numbers of its own, so any failure there counts as a port in use.
 		if !errors.Is(err, syscall.EADDRINUSE) && !errors.Is(err, syscall.EACCES) && runtime.GOOS != "windows" {
-			return nil, fmt.Errorf("cluster: look for free ports: %w", err)
+			return nil, fmt.Errorf("freeport: look for free ports: %w", err)
 		}
 	}
 	return nil, fmt.Errorf(
-		"cluster: no block of %d free ports from %d to %d outside the ephemeral range %d to %d",
+		"freeport: no block of %d free ports from %d to %d outside the ephemeral range %d to %d",
 		n, firstPort, lastPort, low, high)
 }
 
@@ -118,18 +134,4 @@ func parsePortRange(text string) (low, high int) {
 		return ephemeralFirst, ephemeralLast
 	}
 	return low, high
-}
-
-// TakePorts reserves n consecutive free loopback ports for servers that Start cannot run. No other
-// ensemble on this machine uses them until release is called. The port before the first one is held
-// as a lock.
-func TakePorts(n int) (ports []int, release func(), err error) {
-	b, err := takePorts(n)
-	if err != nil {
-		return nil, nil, err
-	}
-	for i := range n {
-		ports = append(ports, b.port(i))
-	}
-	return ports, b.release, nil
 }

@@ -1,4 +1,4 @@
-package cluster
+package freeport
 
 import (
 	"net"
@@ -34,14 +34,14 @@ func TestParsePortRange(t *testing.T) {
 
 // A block is nobody else's until it is released, although none of its ports but the lock is bound.
 func TestBlockIsHeld(t *testing.T) {
-	b, err := takePorts(9)
+	b, err := takeBlock(9)
 	require.NoError(t, err)
 	_, err = hold(b.first, 9)
 	require.Error(t, err)
 	firsts := map[int]bool{b.first: true}
 	for range 20 {
 		var other *portBlock
-		other, err = takePorts(9)
+		other, err = takeBlock(9)
 		require.NoError(t, err)
 		require.False(t, firsts[other.first])
 		firsts[other.first] = true
@@ -55,7 +55,7 @@ func TestBlockIsHeld(t *testing.T) {
 
 // A block with a port in use is not taken, and not kept locked.
 func TestPortInUse(t *testing.T) {
-	b, err := takePorts(9)
+	b, err := takeBlock(9)
 	require.NoError(t, err)
 	l, err := net.Listen("tcp", net.JoinHostPort(loopback, strconv.Itoa(b.port(8))))
 	require.NoError(t, err)
@@ -69,6 +69,6 @@ func TestPortInUse(t *testing.T) {
 }
 
 func TestTooManyPorts(t *testing.T) {
-	_, err := takePorts(blockPorts)
+	_, _, err := Take(blockPorts)
 	require.ErrorContains(t, err, "the limit per ensemble")
 }
