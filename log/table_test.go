@@ -1,6 +1,7 @@
 package log
 
 import (
+	"reflect"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -47,6 +48,34 @@ func TestVerdicts(t *testing.T) {
 	middle := segmentCondition{header: headerGood, corrupt: true}
 	require.Equal(t, "corruption of durable records", middle.rule().name)
 	require.Equal(t, "lost header", (segmentCondition{}).rule().name)
+}
+
+// Any startCondition has exactly one row, and each row some condition. TestEveryStart checks what
+// the rows do.
+func TestStartRulesCoverEverything(t *testing.T) {
+	var f startCondition
+	facts := []*bool{
+		&f.hasLog, &f.initialize, &f.mustSync, &f.alone, &f.autocreate, &f.misplaced, &f.snapshots, &f.zookeeper,
+		&f.endLost, &f.otherLog, &f.otherOwner, &f.ranAlone, &f.wasSilent,
+	}
+	require.Len(t, facts, reflect.TypeOf(f).NumField()-1, "list every fact but former")
+	used := map[string]bool{}
+	for f.former = range numFormerLogDirs {
+		for bits := range 1 << len(facts) {
+			for i, fact := range facts {
+				*fact = bits>>i&1 != 0
+			}
+			var names []string
+			for _, rule := range startRules {
+				if rule.matches(f) {
+					names = append(names, rule.name)
+				}
+			}
+			require.Equal(t, []string{f.rule().name}, names, "%+v", f)
+			used[names[0]] = true
+		}
+	}
+	require.Len(t, used, len(startRules))
 }
 
 func drawFold(t *rapid.T) *replayState {

@@ -145,9 +145,9 @@ var own = []Mutant{
 		Faults: []string{"directories"},
 		Tests:  "./log",
 		Edits: []Edit{{
-			File: "log/adopt.go",
-			Old:  `	silent := r.mustSync() && !l.opts.Alone && !r.hasInitialize()`,
-			New:  `	silent := false`,
+			File: "log/adopt_rules.go",
+			Old:  `	if f.mustSync && !f.alone {`,
+			New:  `	if false {`,
 		}},
 	},
 	{
@@ -159,9 +159,9 @@ var own = []Mutant{
 		Tests:  "./log",
 		Run:    "LogDirectoryExchanged",
 		Edits: []Edit{{
-			File: "log/adopt.go",
-			Old:  `	case exchanged, r.fromSnapDir.missed(first):`,
-			New:  `	case exchanged && false:`,
+			File: "log/adopt_rules.go",
+			Old:  `	f.otherLog = exchanged || r.fromSnapDir.missed(first)`,
+			New:  `	f.otherLog = exchanged && false`,
 		}},
 	},
 	{
@@ -270,9 +270,9 @@ var own = []Mutant{
 		Tests:  "./log",
 		Run:    "LostEnd",
 		Edits: []Edit{{
-			File: "log/adopt.go",
-			Old:  `	case r.fromLogDir.missed(first):`,
-			New:  `	case false:`,
+			File: "log/adopt_rules.go",
+			Old:  `	f.endLost = r.fromLogDir.missed(first)`,
+			New:  `	f.endLost = false`,
 		}},
 	},
 	{

@@ -180,9 +180,9 @@ var storage = []Mutant{
 		Faults: []string{"wipe", "power"},
 		Tests:  "./log",
 		Edits: []Edit{{
-			File: "log/adopt.go",
-			Old:  `		silent:     !r.hasInitialize() && (r.mustSync() || !l.opts.Autocreate),`,
-			New:  `		silent: false,`,
+			File: "log/adopt_rules.go",
+			Old:  `		return f.mustSync || !f.autocreate`,
+			New:  `		return f.mustSync && !f.alone`,
 		}},
 	},
 }
