@@ -114,7 +114,7 @@ func (e *IncompleteError) Error() string {
 		return text + "the rest did not arrive in time; allow a longer timeout"
 	case isReset(e.cause), errors.Is(e.cause, io.EOF), errors.Is(e.cause, io.ErrUnexpectedEOF):
 		return text + "the server or a proxy ended the connection, as a server does when it stops or when " +
-			"its response is read too slowly; try again, and save a long listing to a file"
+			"its response is read too slowly; try again"
 	default:
 		return text + e.cause.Error()
 	}

@@ -58,7 +58,7 @@ func (f *fourLetterCmd) Validate() error {
 
 // Help is shown by the command-line parser.
 func (*fourLetterCmd) Help() string {
-	return "It prints the response as it arrives, whatever its size. " +
+	return "It prints a response of any size. " +
 		"If the response is cut short, it says so and exits with 1."
 }
 
@@ -75,10 +75,14 @@ func (f *fourLetterCmd) Run(c *cli.Console) error {
 	if err != nil {
 		return f.explain(c, server, fmt.Errorf("%s: connect to %s: %w", f.Word, server, err))
 	}
-	defer conn.Close()
 
 	out := responsePrinter{console: c}
-	err = words.Copy(c.Ctx, &out, idleConn{conn, f.Timeout}, f.Word)
+	received := spool{out: &out} // a server cuts a slow reader, which meanwhile delays other listings
+	err = words.Copy(c.Ctx, &received, idleConn{conn, f.Timeout}, f.Word)
+	conn.Close()
+	if failure := received.flush(); failure != nil {
+		return failure
+	}
 	response := strings.TrimSuffix(string(out.held), "\n")
 	switch {
 	case out.err != nil:
@@ -122,6 +126,10 @@ type responsePrinter struct {
 
 // Write implements io.Writer.
 func (p *responsePrinter) Write(b []byte) (int, error) {
+	if p.begun && p.console.Ctx.Err() != nil {
+		p.err = p.console.Ctx.Err()
+		return 0, p.err
+	}
 	p.held = append(p.held, b...)
 	if len(p.held) <= shortResponse {
 		return len(b), nil

@@ -2,8 +2,14 @@ package opscmd
 
 import (
 	"bytes"
+	"context"
+	"fmt"
+	"hash"
+	"hash/crc32"
 	"io"
 	"net"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,11 +19,17 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
+	"quoll/transport"
 	"quoll/transport/memnet"
 )
 
 // wordConsole returns a console whose default server responds to every word by calling respond.
 func wordConsole(t *testing.T, out io.Writer, respond func(net.Conn)) *cli.Console {
+	return &cli.Console{Ctx: t.Context(), Out: out, Network: wordHost(t, func(_ string, conn net.Conn) { respond(conn) })}
+}
+
+// wordHost returns a host whose default server responds to each word by calling respond.
+func wordHost(t *testing.T, respond func(word string, conn net.Conn)) transport.Network {
 	host := memnet.New().Host("127.0.0.1")
 	l, err := host.Listen(cli.DefaultServer)
 	require.NoError(t, err)
@@ -28,39 +40,74 @@ func wordConsole(t *testing.T, out io.Writer, respond func(net.Conn)) *cli.Conso
 			if err != nil {
 				return
 			}
-			readWord(conn)
-			respond(conn)
+			word := make([]byte, 4)
+			_, _ = io.ReadFull(conn, word)
+			respond(string(word), conn)
 			conn.Close()
 		}
 	}()
-	return &cli.Console{Ctx: t.Context(), Out: out, Network: host}
+	return host
 }
 
 func listWatches(c *cli.Console) error {
 	return (&fourLetterCmd{Timeout: time.Second, Word: "wchp", Server: cli.DefaultServer}).Run(c)
 }
 
-// slowCounter counts what is written to it, and takes a minute for each write.
-type slowCounter int
+// pager keeps a checksum of what is written to it, and takes a minute for each write.
+type pager struct{ hash.Hash32 }
 
-func (c *slowCounter) Write(b []byte) (int, error) {
+func (p pager) Write(b []byte) (int, error) {
 	time.Sleep(time.Minute)
-	*c += slowCounter(len(b))
-	return len(b), nil
+	return p.Hash32.Write(b)
 }
 
 func TestListingHasNoLimitOnSizeOrDuration(t *testing.T) {
+	for name, c := range map[string]struct {
+		mebibytes   int
+		tempDir     string
+		serverWaits bool
+	}{
+		"in a file":     {70, ".", false},
+		"in memory":     {63, "missing", false},
+		"beyond memory": {70, "missing", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			t.Setenv("TMPDIR", filepath.Join(dir, c.tempDir))
+			synctest.Test(t, func(t *testing.T) {
+				sent, printed := crc32.NewIEEE(), pager{crc32.NewIEEE()}
+				var waited time.Duration
+				var files []os.DirEntry
+				require.NoError(t, listWatches(wordConsole(t, printed, func(conn net.Conn) {
+					out := io.MultiWriter(sent, conn)
+					for i := range c.mebibytes {
+						time.Sleep(time.Second - 1)
+						start := time.Now()
+						_, _ = fmt.Fprintf(out, "/%02d%s\n", i, strings.Repeat("a", 1<<20-4))
+						waited += time.Since(start)
+					}
+					files, _ = os.ReadDir(dir)
+					_, _ = io.WriteString(out, "\n")
+				})))
+				require.Equal(t, sent.Sum32(), printed.Sum32())
+				require.Equal(t, c.serverWaits, waited > 0, "the server waited for %v", waited)
+				require.Empty(t, files, "a killed command would leave them behind")
+			})
+		})
+	}
+}
+
+func TestInterruptEndsTheOutputOfAListing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var printed slowCounter
-		piece := []byte(strings.Repeat("a", 1<<20-1) + "\n")
-		require.NoError(t, listWatches(wordConsole(t, &printed, func(conn net.Conn) {
-			for range 65 {
-				time.Sleep(time.Second - 1)
-				_, _ = conn.Write(piece)
-			}
-			_, _ = io.WriteString(conn, "\n")
-		})))
-		require.EqualValues(t, 65<<20+1, printed)
+		c := wordConsole(t, pager{crc32.NewIEEE()}, func(conn net.Conn) {
+			_, _ = io.WriteString(conn, strings.Repeat("/a\n\t0x1\n", 100_000))
+		})
+		ctx, cancel := context.WithCancel(c.Ctx)
+		time.AfterFunc(time.Second, cancel)
+		c.Ctx = ctx
+		start := time.Now()
+		require.ErrorIs(t, listWatches(c), context.Canceled)
+		require.Equal(t, time.Minute, time.Since(start), "only the write in progress completes")
 	})
 }
 
