@@ -16,14 +16,22 @@ import (
 	"quoll/internal/human"
 )
 
-// Ask sends word and returns the complete response, which may have at most limit bytes.
+// Ask sends word and returns the complete response. A response of more than limit bytes is an
+// *IncompleteError, like one that is cut short.
 func Ask(ctx context.Context, conn net.Conn, word string, limit int) (string, error) {
 	response := boundedText{word: word, limit: limit}
-	if err := Copy(ctx, &response, conn, word); err != nil {
+	err := Copy(ctx, &response, conn, word)
+	text := response.text.String()
+	if cut, ok := errors.AsType[*IncompleteError](err); ok {
+		cut.Lines = text[:strings.LastIndexByte(text, '\n')+1]
+	}
+	if err != nil {
 		return "", err
 	}
-	return response.text.String(), nil
+	return text, nil
 }
+
+var errTooLarge = errors.New("the response is larger than the limit")
 
 // boundedText collects a response up to a limit.
 type boundedText struct {
@@ -34,11 +42,12 @@ type boundedText struct {
 
 // Write implements io.Writer.
 func (t *boundedText) Write(b []byte) (int, error) {
-	if t.text.Len()+len(b) > t.limit {
-		return 0, fmt.Errorf("the response is larger than the limit of %s; save it to a file with quoll 4lw %s",
-			human.Bytes(t.limit), t.word)
+	n, _ := t.text.Write(b[:min(len(b), t.limit-t.text.Len())]) // it never fails
+	if n < len(b) {
+		cause := fmt.Errorf("%w of %s; save it to a file with quoll 4lw %s", errTooLarge, human.Bytes(t.limit), t.word)
+		return n, &IncompleteError{Bytes: int64(t.limit), cause: cause}
 	}
-	return t.text.Write(b)
+	return n, nil
 }
 
 // Copy sends word and writes the response to w as it arrives. It returns an *IncompleteError if w
@@ -97,9 +106,13 @@ func (e *NoResponseError) Unwrap() error { return e.cause }
 
 // IncompleteError is a response of which only the start has arrived.
 type IncompleteError struct {
-	Bytes int64 // received
+	Bytes int64  // received
+	Lines string // the whole lines among them; only Ask sets it
 	cause error
 }
+
+// TooLarge reports whether the client stopped reading at its limit on size.
+func (e *IncompleteError) TooLarge() bool { return errors.Is(e.cause, errTooLarge) }
 
 // Timeout reports whether the client gave up waiting for the rest.
 func (e *IncompleteError) Timeout() bool {
@@ -110,6 +123,8 @@ func (e *IncompleteError) Timeout() bool {
 func (e *IncompleteError) Error() string {
 	text := "the response is incomplete after " + human.Bytes(e.Bytes) + ": "
 	switch {
+	case e.TooLarge():
+		return e.cause.Error()
 	case e.Timeout():
 		return text + "the rest did not arrive in time; allow a longer timeout"
 	case isReset(e.cause), errors.Is(e.cause, io.EOF), errors.Is(e.cause, io.ErrUnexpectedEOF):
@@ -120,5 +135,5 @@ func (e *IncompleteError) Error() string {
 	}
 }
 
-// Unwrap returns the error that ended the connection.
+// Unwrap returns the error that ended the response.
 func (e *IncompleteError) Unwrap() error { return e.cause }

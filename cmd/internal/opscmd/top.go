@@ -35,6 +35,7 @@ type topReading struct {
 	top.Reading
 	err     error    // nil: it serves clients
 	refused []string // words
+	cuts    []string // why responses were not read to their end
 }
 
 // Run performs the command.
@@ -140,7 +141,13 @@ func (t *topCmd) look(c *cli.Console, servers []string) ([]topReading, error) {
 		}
 		for _, w := range words {
 			response, err := t.ask(c, server, w.word)
+			part, isPartial := t.partialResponse(w.word, err)
 			switch {
+			case isPartial && r.Mode != "":
+				r.Partial, r.cuts = true, append(r.cuts, part.why)
+				if w.word != "wchc" { // a part of it would understate the counts
+					w.take(part.lines)
+				}
 			case errors.Is(err, errWordRefused):
 				r.refused = append(r.refused, w.word)
 				continue
@@ -177,12 +184,15 @@ func serving(all []topReading) (n int) {
 	return n
 }
 
-// notes lists the servers that did not reply and the words that they refused.
+// notes lists the servers that did not respond, and the responses that are missing or incomplete.
 func (t *topCmd) notes(all []topReading) (notes []string) {
 	for i := range all {
 		r := &all[i]
 		if r.err != nil {
 			notes = append(notes, fmt.Sprintf("%s: %s", r.Server, cli.Printable(cli.Plain(r.err))))
+		}
+		for _, why := range r.cuts {
+			notes = append(notes, fmt.Sprintf("%s: %s, so the output is incomplete", r.Server, why))
 		}
 		if len(r.refused) > 0 {
 			notes = append(notes, fmt.Sprintf("%s: refuses %s, so the output is incomplete: extend 4lw.commands.whitelist in its zoo.cfg",

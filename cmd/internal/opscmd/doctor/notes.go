@@ -39,6 +39,13 @@ func Skipped(servers []Server, findings []Finding) (all []Skip) {
 	add(Skip{
 		Checks: "disks, memory, certificates, clocks, clients and settings", Why: "mntr is not in the whitelist", Remedy: allow,
 	}, func(s *Server) bool { return s.Numbers == nil })
+	var cuts []string
+	for i := range servers {
+		if why := servers[i].NumbersCut; why != "" && !slices.Contains(cuts, why) {
+			cuts = append(cuts, why)
+			add(Skip{Checks: "the remaining metrics", Why: why}, func(s *Server) bool { return s.NumbersCut == why })
+		}
+	}
 	add(Skip{
 		Checks: "individual settings", Why: "conf is not in the whitelist", Remedy: allow,
 	}, func(s *Server) bool { return s.Numbers != nil && s.Settings == nil })

@@ -19,6 +19,8 @@ type Reading struct {
 	Connections map[string]Connection // by client address; nil if cons was refused
 	Numbers     map[string]float64    // from mntr, without the zk_ prefix; nil if it was refused
 	Watches     map[string]float64    // by session; nil if not requested
+
+	Partial bool // some response was not read to its end, so a missing counter is unknown, not 0
 }
 
 // Connection is one client connection.

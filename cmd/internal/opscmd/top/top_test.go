@@ -232,3 +232,14 @@ OPERATION  REQUESTS/s
 read       1
 `, "\n"), u.Table(2))
 }
+
+func TestCounterBeyondACutHasNoRate(t *testing.T) {
+	before, now := Reading{Server: "a", Mode: "leader", Partial: true}, Reading{Server: "a", Mode: "leader", At: 1}
+	before.Mntr("zk_cnt_x_read_per_namespace\t10\n")
+	before.Cons("")
+	now.Mntr("zk_cnt_x_read_per_namespace\t15\nzk_cnt_y_read_per_namespace\t1000\n")
+	now.Cons(" /10.0.0.1:4000[1](recved=1000,sid=0x1)\n")
+	u := Compare([]Reading{before}, []Reading{now})
+	require.Equal(t, Subtree{Name: "/x", Reads: 5}, u.Subtrees[0])
+	require.Zero(t, u.Clients[0].Requests)
+}

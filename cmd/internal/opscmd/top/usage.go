@@ -128,7 +128,7 @@ func (s *span) rate(before, now float64) float64 {
 
 // number returns the growth per second of a counter in mntr.
 func (s *span) number(name string) float64 {
-	if s.before.Numbers == nil {
+	if _, known := s.before.Numbers[name]; s.before.Numbers == nil || (s.before.Partial && !known) {
 		return 0
 	}
 	return s.rate(s.before.Numbers[name], s.now.Numbers[name])
@@ -163,8 +163,8 @@ func (s *span) clients() (all []Client) {
 			continue // a connection without a session, such as our own four-letter word
 		}
 		before, known := s.before.Connections[address]
-		if s.before.Connections == nil {
-			before = c // cons was refused in the earlier reading
+		if s.before.Connections == nil || (s.before.Partial && !known) {
+			before = c // cons was refused or cut in the earlier reading
 		} else if known && before.Session != c.Session && before.Session != "" {
 			before = Connection{} // another client has got the same port
 		}
