@@ -25,30 +25,6 @@ type Saved struct {
 	Digest uint64
 }
 
-// Backup writes the tree of a server, which may be running, to a file. The newest snapshot and the
-// log after it yield the state after the last txn that is not later than at. See Save for the file.
-func Backup(ctx context.Context, p Place, at zab.Zxid, disk vfs.FS, file string) (*Saved, error) {
-	p, err := p.resolved()
-	if err != nil {
-		return nil, err
-	}
-	s, err := Open(p)
-	if err != nil {
-		return nil, err
-	}
-	defer s.Close()
-	if errors.Is(s.Refusal, log.ErrLogGone) { // an old snapshot alone would pass for a backup
-		return nil, fmt.Errorf("%w; name the log directory with --log-dir", s.Refusal)
-	} else if s.Refusal != nil {
-		return nil, fmt.Errorf("%w; quoll fsck %s reports what can be saved", s.Refusal, Quoted(p.Dir))
-	}
-	t, err := s.Tree(at)
-	if err != nil {
-		return nil, err
-	}
-	return Save(ctx, t, disk, file)
-}
-
 // Save writes a tree to a backup file, which gets its name once it is durable and has been read
 // back. An existing file is an error. If file is a directory, the backup gets a snapshot's name in
 // it. Save consumes the tree: it needs the memory to verify the file. On vfs.OS, only the owner can

@@ -1,5 +1,5 @@
-// Package datadir reads, checks, backs up, archives and restores the data directories of servers.
-// It implements quoll inspect, fsck, backup, archive and restore.
+// Package datadir reads, checks, backs up and archives the data directories of servers. It
+// implements quoll inspect, fsck, backup and archive, and reads the source of quoll restore.
 //
 // A directory is opened with log.Open, as the server opens it, but on a disk that keeps all changes
 // in memory (log.Freeze). The rules for what a log holds and when it is refused therefore exist
@@ -7,9 +7,8 @@
 //
 // Invariants:
 //
-//   - Only Repair and Restore write to a data directory. After a crash at any step, a server either
-//     refuses the directory or starts with the old or the intended data, and the same call completes
-//     the work.
+//   - Only Repair writes to a data directory. After a crash at any step, a server either refuses the
+//     directory or starts with the old or the intended data, and the same call completes the work.
 //   - No data are deleted. Replaced files are moved to quarantine/, as the server does.
 //   - A backup is an ordinary snapshot file.
 //   - Find returns exactly the moment that was asked for, or fails. A moment that an archive once

@@ -19,7 +19,7 @@ func TestCopiesAreForTheirOwnerOnly(t *testing.T) {
 	disk, top := vfs.NewMem(), t.TempDir()
 	w := newWriter(t, disk)
 	w.create("/secret", "hello", 0)
-	_, err := datadir.Backup(t.Context(), place(disk), w.last(), vfs.OS(), top+"/backup")
+	_, err := backUp(t.Context(), place(disk), w.last(), vfs.OS(), top+"/backup")
 	require.NoError(t, err)
 	_, err = (&datadir.Archive{From: place(disk), Dir: top + "/archive"}).Copy(t.Context())
 	require.NoError(t, err)

@@ -12,6 +12,9 @@ import (
 	"pgregory.net/rapid"
 
 	"quoll/internal/data/datadir"
+	"quoll/internal/data/layout"
+	"quoll/internal/data/source"
+	"quoll/internal/data/startup"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/tree"
@@ -27,6 +30,41 @@ func newDisk(t require.TestingT, dirs ...string) *vfs.Mem {
 		require.NoError(t, disk.SyncDir(path.Dir(dir)))
 	}
 	return disk
+}
+
+// backUp does what quoll backup does once it has found the directories.
+func backUp(ctx context.Context, from datadir.Place, at zab.Zxid, disk vfs.FS, file string) (*datadir.Saved, error) {
+	found, err := datadir.Look(from)
+	if err != nil {
+		return nil, err
+	}
+	defer found.Close()
+	t, err := (&source.Source{Source: found, Zxid: min(at, found.Last())}).Load()
+	if err != nil {
+		return nil, err
+	}
+	return datadir.Save(ctx, t, disk, file)
+}
+
+// restore does what quoll restore does with a backup on its standard input. Only the installation
+// is subject to ctx.
+func restore(ctx context.Context, backup []byte, at zab.Zxid, disk vfs.FS, aside bool) error {
+	o := source.Options{Stdin: bytes.NewReader(backup)}
+	if at != latest {
+		o.At.Zxid = at
+	}
+	from, err := source.Open(context.Background(), source.Stdio, o)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	r := startup.Restore{Skip: startup.SkipEpochs, Replace: aside}
+	r.Tree, err = from.Load()
+	if err != nil {
+		return err
+	}
+	_, err = r.Install(ctx, log.Options{FS: disk, SnapDir: dataDir, Dir: logDir})
+	return err
 }
 
 // Any history, any zxid: what a server has after a backup and a restore is the tree at that zxid. A crash anywhere in
@@ -48,7 +86,7 @@ func TestRestored(t *testing.T) {
 		store.Close()
 		want := w.at(at)
 		backups := newDisk(t, "/backup")
-		saved, err := datadir.Backup(ctx, place(disk), at, backups, "/backup")
+		saved, err := backUp(ctx, place(disk), at, backups, "/backup")
 		if at == 0 {
 			return
 		}
@@ -66,13 +104,10 @@ func TestRestored(t *testing.T) {
 			require.NoError(t, v.log.Close())
 			old = v.at(latest)
 		}
-		from := datadir.Place{FS: backups, Dir: saved.File}
-		restore := func(disk vfs.FS) error {
-			_, _, rerr := datadir.Restore(ctx, from, latest, place(disk), aside)
-			return rerr
-		}
+		backup := bytesOf(t, backups, saved.File)
+		restoreTo := func(disk vfs.FS) error { return restore(ctx, backup, latest, disk, aside) }
 		probe := vfs.NewFault(other.Kill(), nil)
-		require.NoError(t, restore(probe))
+		require.NoError(t, restoreTo(probe))
 		started, err := w.starts(probe)
 		require.NoError(t, err)
 		restored := started.Digest()
@@ -82,7 +117,7 @@ func TestRestored(t *testing.T) {
 
 		crashed := other.Kill()
 		k := rapid.IntRange(1, probe.Changes()).Draw(t, "crash")
-		_ = restore(vfs.NewFault(crashed, vfs.CrashAt(k, rapid.Bool().Draw(t, "after"))))
+		_ = restoreTo(vfs.NewFault(crashed, vfs.CrashAt(k, rapid.Bool().Draw(t, "after"))))
 		crashed = crashed.PowerLoss(rapid.Uint64().Draw(t, "seed"))
 		if names, lerr := crashed.List(dataDir); lerr == nil && len(names) > 0 {
 			opts := w.opts
@@ -93,7 +128,7 @@ func TestRestored(t *testing.T) {
 			}
 			require.False(t, aside && serr == nil && half.Applied() == 0, "nothing is left after a crash at change %d", k)
 		}
-		require.NoError(t, restore(crashed))
+		require.NoError(t, restoreTo(crashed))
 		started, err = w.starts(crashed)
 		require.NoError(t, err)
 		require.Equal(t, restored, started.Digest())
@@ -118,9 +153,9 @@ func TestRestoreRefuses(t *testing.T) {
 	w.create("/a", "b", 0)
 	ctx := t.Context()
 	backups := newDisk(t, "/backup")
-	saved, err := datadir.Backup(ctx, place(disk), latest, backups, "/backup/one")
+	saved, err := backUp(ctx, place(disk), latest, backups, "/backup/one")
 	require.NoError(t, err)
-	_, err = datadir.Backup(ctx, place(disk), latest, backups, "/backup/one")
+	_, err = backUp(ctx, place(disk), latest, backups, "/backup/one")
 	require.ErrorContains(t, err, "exists already")
 	good := bytesOf(t, backups, saved.File)
 
@@ -128,15 +163,10 @@ func TestRestoreRefuses(t *testing.T) {
 		"it ends":           func(b []byte) []byte { return b[:len(b)/2] },
 		"checksum":          func(b []byte) []byte { b[len(b)-1]++; return b },
 		"version 2":         func(b []byte) []byte { b[8]++; return b },
-		"neither a data di": func([]byte) []byte { return []byte("notes") },
+		"is not a backup": func([]byte) []byte { return []byte("notes") },
 	} {
-		name := "/backup/" + what
-		f, ferr := backups.Create(name)
-		require.NoError(t, ferr)
-		_, ferr = f.WriteAt(change(bytes.Clone(good)), 0)
-		require.NoError(t, ferr)
 		target := newDisk(t, "/var", dataDir, logDir)
-		_, _, err = datadir.Restore(ctx, datadir.Place{FS: backups, Dir: name}, latest, place(target), false)
+		err = restore(ctx, change(bytes.Clone(good)), latest, target, false)
 		require.ErrorContains(t, err, what)
 		if errors.Is(err, log.ErrBadSnapshot) {
 			require.ErrorContains(t, err, "use an intact copy of this backup, or another backup")
@@ -144,39 +174,41 @@ func TestRestoreRefuses(t *testing.T) {
 		require.Empty(t, names(t, target))
 	}
 
-	from := datadir.Place{FS: backups, Dir: saved.File}
-	_, _, err = datadir.Restore(ctx, from, latest, place(disk), false)
+	err = restore(ctx, good, latest, disk, false)
 	require.ErrorContains(t, err, "stop the other server")
 	require.NoError(t, w.log.Close())
 	before := files(t, disk)
-	_, _, err = datadir.Restore(ctx, from, latest, place(disk), false)
+	err = restore(ctx, good, latest, disk, false)
 	require.ErrorContains(t, err, "holds data already")
 	require.Equal(t, before, files(t, disk))
-	_, _, err = datadir.Restore(ctx, from, saved.Zxid-1, place(newDisk(t, "/var")), false)
+	err = restore(ctx, good, saved.Zxid-1, newDisk(t, "/var"), false)
 	require.ErrorContains(t, err, "nothing older")
 
 	w.open()
 	w.snapshot()
 	w.create("/later", "", 0)
-	later, err := datadir.Backup(ctx, datadir.Place{FS: disk, Dir: dataDir}, latest, backups, "/backup/later")
+	found := datadir.Place{FS: disk}
+	found.Dir, found.LogDir, err = layout.Resolve(disk, dataDir)
+	require.NoError(t, err)
+	later, err := backUp(ctx, found, latest, backups, "/backup/later")
 	require.NoError(t, err)
 	require.Equal(t, w.last(), later.Zxid, "the log directory is found")
-	_, err = datadir.Backup(ctx, datadir.Place{FS: disk, Dir: dataDir, LogDir: dataDir}, latest, backups, "/backup/old")
+	_, err = backUp(ctx, datadir.Place{FS: disk, Dir: dataDir, LogDir: dataDir}, latest, backups, "/backup/old")
 	require.ErrorIs(t, err, log.ErrLogGone)
 
 	full := vfs.NewFault(newDisk(t, "/var", dataDir, logDir), vfs.FullWhile(func() bool { return true }))
-	_, _, err = datadir.Restore(ctx, from, latest, place(full), false)
+	err = restore(ctx, good, latest, full, false)
 	require.ErrorIs(t, err, vfs.ErrFull)
-	_, err = datadir.Backup(ctx, place(disk), latest, full, "/var/backup")
+	_, err = backUp(ctx, place(disk), latest, full, "/var/backup")
 	require.ErrorIs(t, err, vfs.ErrFull)
 
 	stopped, cancel := context.WithCancel(ctx)
 	cancel()
 	target := newDisk(t, "/var", dataDir, logDir)
-	_, _, err = datadir.Restore(stopped, from, latest, place(target), false)
+	err = restore(stopped, good, latest, target, false)
 	require.ErrorIs(t, err, context.Canceled)
 	require.Empty(t, names(t, target))
-	_, err = datadir.Backup(stopped, place(disk), latest, backups, "/backup/two")
+	_, err = backUp(stopped, place(disk), latest, backups, "/backup/two")
 	require.ErrorIs(t, err, context.Canceled)
 	_, err = backups.Stat("/backup/two")
 	require.Error(t, err)

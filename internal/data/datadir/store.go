@@ -27,15 +27,6 @@ func (p *Place) options() log.Options {
 	return log.Options{FS: cmp.Or(p.FS, vfs.OS()), Dir: cmp.Or(p.LogDir, p.Dir), SnapDir: p.Dir, Autocreate: true}
 }
 
-// resolved fills in the log directory that the server recorded, unless the caller named one.
-func (p *Place) resolved() (r Place, err error) {
-	r = *p
-	if _, notDirectory := p.options().FS.List(p.Dir); notDirectory == nil && p.LogDir == "" {
-		r.Dir, r.LogDir, err = layout.Resolve(p.options().FS, p.Dir)
-	}
-	return r, err
-}
-
 // ErrNoData reports that a directory holds neither snapshots nor a log.
 var ErrNoData = errors.New("no Quoll data found")
 

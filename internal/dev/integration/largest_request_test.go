@@ -12,6 +12,7 @@ import (
 	"quoll"
 	"quoll/internal/data/datadir"
 	"quoll/log"
+	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/transport/client"
 	"quoll/transport/wire"
@@ -92,9 +93,7 @@ func testLargestRequest(t *testing.T, size int, refusal error, limits func(*quol
 
 		e.stop(0)
 		e.disks[0] = vfs.NewMem()
-		from, to := datadir.Place{FS: backups, Dir: "/backup"}, datadir.Place{FS: e.disks[0], Dir: "/data"}
-		_, _, err = datadir.Restore(e.ctx, from, math.MaxUint64, to, false)
-		require.NoError(e.t, err)
+		restoreOffline(e.t, datadir.Place{FS: backups, Dir: "/backup"}, log.Options{FS: e.disks[0], SnapDir: "/data", Dir: "/data"})
 		e.start(0)
 		e.awaitServing()
 		requireData(e, 0)

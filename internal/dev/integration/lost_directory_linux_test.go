@@ -3,7 +3,6 @@ package integration
 import (
 	"fmt"
 	"io/fs"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"quoll"
 	"quoll/internal/data/datadir"
 	"quoll/internal/server"
+	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/transport/client"
 	"quoll/transport/memnet"
@@ -230,12 +230,9 @@ var successors = []struct {
 		return clone.base
 	}},
 	{"restore", leftAlone, func(s *site) string {
-		place := func(base string) datadir.Place {
-			return datadir.Place{Dir: filepath.Join(base, "data"), LogDir: filepath.Join(base, s.logDir)}
-		}
-		image := s.with()
-		_, _, err := datadir.Restore(s.Context(), place(s.image()), math.MaxUint64, place(image), false)
-		require.NoError(s, err)
+		image, from := s.with(), s.image()
+		restoreOffline(s, datadir.Place{FS: vfs.OS(), Dir: filepath.Join(from, "data"), LogDir: filepath.Join(from, s.logDir)},
+			log.Options{FS: vfs.OS(), SnapDir: filepath.Join(image, "data"), Dir: filepath.Join(image, s.logDir)})
 		return image
 	}},
 	{"another server", leftAlone, func(s *site) string {
