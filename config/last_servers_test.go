@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"quoll/log/datafiles"
 )
 
 // A member whose configuration names no servers goes on with those that it remembers, unless it is not the same server any more.
@@ -44,20 +46,20 @@ func TestLastServers(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, cfg.Servers, 1, "the operator's list counts")
 
-	text := fileText(t, filepath.Join(dir, LastServersName))
+	text := fileText(t, filepath.Join(dir, datafiles.LastServers))
 	for now, then := range map[string]string{
 		"myid=2": "myid=1", `host="`: `host="x`, `dataDir="`: `dataDir="/x`, "sslQuorum=false": "sslQuorum=true", "Sasl=false": "Sasl=true",
 	} {
-		write(LastServersName, strings.Replace(text, now, then, 1))
+		write(datafiles.LastServers, strings.Replace(text, now, then, 1))
 		_, _, err = with("")
 		require.ErrorContains(t, err, then)
 	}
-	write(LastServersName, text[:len(text)-3])
+	write(datafiles.LastServers, text[:len(text)-3])
 	alone("a damaged file does not count")
 	_, warnings, _ := with("standaloneEnabled=false")
 	require.Contains(t, fmt.Sprint(warnings), "is not as the server wrote it")
 
-	write(LastServersName, text)
+	write(datafiles.LastServers, text)
 	anew := write("newensemble", "")
 	alone("the operator wants it")
 	require.NoError(t, os.Remove(anew))

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quoll/internal/memory"
+	"quoll/log/datafiles"
 )
 
 // Need is the part of a configuration that a tool depends on.
@@ -78,9 +79,9 @@ func (z *zooCfg) affects(e *Error, syntax bool, need Need) bool {
 	}
 }
 
-// withoutLastServers reads any file but LastServersName.
+// withoutLastServers reads any file but datafiles.LastServers.
 func withoutLastServers(name string) ([]byte, error) {
-	if filepath.Base(name) == LastServersName {
+	if filepath.Base(name) == datafiles.LastServers {
 		return nil, os.ErrNotExist
 	}
 	return memory.ReadFile(name)

@@ -3,6 +3,8 @@ package log
 import (
 	"cmp"
 	"fmt"
+
+	"quoll/log/datafiles"
 )
 
 // startCondition holds the facts that decide whether recovery creates, continues, adopts or refuses
@@ -71,7 +73,7 @@ func (r *recovery) startCondition() startCondition {
 }
 
 // recordedDirectories returns the snapshot directory's file, or else the log directory's, or nil.
-func (r *recovery) recordedDirectories() *directories {
+func (r *recovery) recordedDirectories() *datafiles.Pairing {
 	return cmp.Or(r.snaps.recorded, r.logs.recorded)
 }
 

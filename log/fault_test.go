@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/zab"
 )
@@ -273,7 +274,7 @@ func TestUnreadableDirectory(t *testing.T) {
 // Whichever step of the disk fails, the caller hears of it, and with the disk's own error: a full disk is no damaged snapshot.
 func TestErrorsOfTheDiskAreReturned(t *testing.T) {
 	for name, do := range map[string]func(d *driver) error{
-		"mark":     func(d *driver) error { return log.Mark(d.opts.FS, d.opts.Dir, log.SilentName) },
+		"mark":     func(d *driver) error { return log.Mark(d.opts.FS, d.opts.Dir, datafiles.Silent) },
 		"replace":  func(d *driver) error { return log.ReplaceFile(d.opts.FS, d.opts.Dir, "note", []byte("text")) },
 		"receive":  func(d *driver) error { return d.receive(zx(2, 100)) },
 		"snapshot": func(d *driver) error { return d.snapshot(zx(1, 1)) },

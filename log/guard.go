@@ -183,7 +183,7 @@ func (l *Log) reclaim(g *guard, partner partnerState) error {
 
 // adopt locks the directory at g's path, and restores its myid.
 func (l *Log) adopt(g *guard, found occupant) error {
-	if g.dir == l.opts.Dir && !g.pin.Replaced() && slices.Contains(found.names, lockName) {
+	if g.dir == l.opts.Dir && !g.pin.Replaced() && slices.Contains(found.names, datafiles.Lock) {
 		l.mu.Lock()
 		l.current.overwritten.Store(true) // whoever created that lock may have appended to it
 		l.mu.Unlock()

@@ -25,11 +25,8 @@ type inventory struct {
 	silent     string   // path of the marker that makes this server sync before it votes, if any
 	zookeeper  string   // directory that holds ZooKeeper's data, if any
 	abandoned  bool     // the server quarantined its own data here to adopt the ensemble's
-	recorded   *directories
+	recorded   *datafiles.Pairing
 }
-
-// abandonedName is the file that startup.Abandon leaves in the data directory.
-const abandonedName = datafiles.Quarantined
 
 // zookeeperDir is the subdirectory of dataDir and dataLogDir in which ZooKeeper keeps its files.
 const zookeeperDir = "version-2"
@@ -59,13 +56,13 @@ func takeInventory(disk vfs.FS, dir string) (*inventory, error) {
 		}
 
 		switch name {
-		case initializeName:
+		case datafiles.Initialize:
 			inv.initialize = at
-		case silentName:
+		case datafiles.Silent:
 			inv.silent = at
-		case abandonedName:
+		case datafiles.Quarantined:
 			inv.abandoned = true
-		case directoriesName:
+		case datafiles.Directories:
 			inv.recorded, err = readDirectories(disk, dir)
 			if err != nil {
 				return nil, err

@@ -107,10 +107,10 @@ func (l *Log) purging(sequence uint64) bool {
 }
 
 func lockedByOthers(inv *inventory) bool {
-	if !slices.Contains(inv.names, lockName) {
+	if !slices.Contains(inv.names, datafiles.Lock) {
 		return false
 	}
-	lock, err := vfs.OS().Lock(path.Join(inv.dir, lockName))
+	lock, err := vfs.OS().Lock(path.Join(inv.dir, datafiles.Lock))
 	if err == nil {
 		_ = lock.Close() // it was only a probe
 	}
@@ -120,9 +120,9 @@ func lockedByOthers(inv *inventory) bool {
 // holdsNewHistory reports whether restore, import, recover or fsck has written to a directory. An
 // operator's initialize file is empty, unlike theirs.
 func holdsNewHistory(inv *inventory) bool {
-	size, _ := vfs.OS().Stat(path.Join(inv.dir, initializeName)) // 0 if there is none
+	size, _ := vfs.OS().Stat(path.Join(inv.dir, datafiles.Initialize)) // 0 if there is none
 	return size > 0 || slices.ContainsFunc(inv.names, func(name string) bool {
-		return name == MendingName || strings.HasPrefix(name, datafiles.SeedPrefix)
+		return name == datafiles.Repairing || strings.HasPrefix(name, datafiles.SeedPrefix)
 	})
 }
 

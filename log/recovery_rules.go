@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"quoll/log/datafiles"
 	"quoll/zab"
 )
 
@@ -107,7 +108,8 @@ func (r *recovery) keepSegment(s *segment, t *scanResult) error {
 	s.end = t.end()
 	r.log.segments = append(r.log.segments, s)
 	r.log.current = s
-	r.log.durable = position{Segment: s.sequence, Offset: t.validEnd, Chain: r.chain} // true once makeDurable has synced it
+	// It is durable once makeDurable has synced it.
+	r.log.durable = datafiles.Position{Segment: s.sequence, Offset: t.validEnd, Chain: r.chain}
 	r.Bytes += t.validEnd
 	return nil
 }

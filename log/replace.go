@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path"
 
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 )
 
@@ -25,7 +26,7 @@ func QuarantineAll(opts Options) ([]string, error) {
 	opts.setDefaults()
 	l := &Log{opts: opts}
 	for _, dir := range l.dirs() {
-		for _, name := range []string{silentName, directoriesName} { // they would imply lost data
+		for _, name := range []string{datafiles.Silent, datafiles.Directories} { // they would imply lost data
 			err = opts.FS.Remove(path.Join(dir, name))
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return moved, fmt.Errorf("log: remove marker: %w", err)

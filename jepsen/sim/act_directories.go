@@ -8,6 +8,7 @@ import (
 
 	"quoll/jepsen/model"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/zab/membership"
 )
@@ -100,7 +101,7 @@ func oldLog(n *nemesis, a *Act, s *server) {
 			}
 			n.w.cover.Add("older log is noticed")
 			// Without the marker, a log that ends too early would be quarantined.
-			if a.losesCurrentLog() && log.Mark(image, s.logDir(), log.SilentName) == nil && s.takeForeignDisk(image) {
+			if a.losesCurrentLog() && log.Mark(image, s.logDir(), datafiles.Silent) == nil && s.takeForeignDisk(image) {
 				n.w.cover.Add("older log goes on")
 			}
 		})

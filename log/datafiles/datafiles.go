@@ -10,27 +10,48 @@ import (
 	"quoll/zab"
 )
 
-// The file names. Earlier releases read these files, so none may change.
+// The file names. They are part of the stored data, so none may change.
 const (
-	ServerList       = "serverlist"
-	Quarantined      = "putaside"
-	LastServers      = "lastservers"
-	NewEnsemble      = "newensemble"
-	Silent           = "silent"
-	Initialize       = "initialize"
-	Repairing        = "mending"
-	Directories      = "directories"
-	MyID             = "myid"
-	Lock             = "LOCK"
-	Committed        = "committed"
-	Imported         = "imported"
-	Migration        = "migration"
+	// ServerList holds a startup.ListState.
+	ServerList = "serverlist"
+	// Quarantined says that another voter may hold data that this server lacks, so that it must hear
+	// all of them before it starts a history.
+	Quarantined = "putaside"
+	// LastServers holds a member's last server list, for a configuration that lists none. It is used
+	// only to reach the ensemble; the log determines who votes.
+	LastServers = "lastservers"
+	// NewEnsemble makes the server do at startup what quoll recover does.
+	NewEnsemble = "newensemble"
+	// Silent, from a quarantine or the operator, says that the server must sync before it votes.
+	Silent = "silent"
+	// Initialize says that the server may vote with this data, even if there is none.
+	Initialize = "initialize"
+	// Repairing holds the name and digest of the snapshot chosen by a repair in progress. No server
+	// starts while it exists.
+	Repairing = "mending"
+	// Directories holds a Pairing.
+	Directories = "directories"
+	// MyID holds the server's ID.
+	MyID = "myid"
+	// Lock is the file that a running server keeps locked.
+	Lock = "LOCK"
+	// Committed holds a hint at the last committed transaction.
+	Committed = "committed"
+	// Imported holds the startup.Import that the data came from, as JSON.
+	Imported = "imported"
+	// Migration holds a startup.Migration.
+	Migration = "migration"
+	// DerivedPasswords gives new sessions the passwords that ZooKeeper would derive, so that they
+	// survive a move back.
 	DerivedPasswords = "derivedpasswords"
-	Purge            = "purge"
-	Checked          = "checked"
+	// Purge requests one purge. It holds the number of snapshots to keep.
+	Purge = "purge"
+	// Checked holds the layout.Reach of a run of an archive.
+	Checked = "checked"
 )
 
-// SeedPrefix starts the name of a snapshot that is about to replace all data.
+// SeedPrefix, followed by the seed's epoch, names a complete snapshot that is about to replace all
+// data. Renaming a file to it is the commit point of startup.Install.
 const SeedPrefix = "seed."
 
 // Dir says which directories may hold a file.

@@ -17,6 +17,7 @@ import (
 	"quoll/internal/remedy"
 	"quoll/internal/server/storage"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 )
 
@@ -46,7 +47,7 @@ func (p *purgeCmd) Run(c *cli.Console) error {
 		return fmt.Errorf("%s does not lead to the data of a Quoll server; nothing was removed", p.Dir)
 	}
 	for _, dir := range slices.Compact([]string{at.LogDir, at.Dir}) {
-		lock, lerr := disk.Lock(path.Join(dir, log.LockName))
+		lock, lerr := disk.Lock(path.Join(dir, datafiles.Lock))
 		if errors.Is(lerr, vfs.ErrLocked) {
 			return p.request(c, at.Dir)
 		}

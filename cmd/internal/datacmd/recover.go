@@ -16,6 +16,7 @@ import (
 	"quoll/internal/data/layout"
 	"quoll/internal/data/startup"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 )
 
@@ -247,7 +248,7 @@ func (p *recoveryPlan) perform(c *cli.Console, o startup.Options) (err error) {
 	} else {
 		p.Moved, err = startup.Abandon(o.Log)
 		if err == nil && !o.Log.Autocreate {
-			err = log.Mark(disk, dir, log.InitializeName) // or it would not vote
+			err = log.Mark(disk, dir, datafiles.Initialize) // or it would not vote
 		}
 	}
 	p.Done = err == nil

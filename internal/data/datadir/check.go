@@ -144,7 +144,7 @@ func startOnce(o startup.Options) ([]string, error) {
 // resumeRepair completes the report for a repair that was interrupted after it had chosen the tree at z.
 func (r *Report) resumeRepair(z zab.Zxid) {
 	r.Verdict, r.Zxid = Mendable, z
-	r.Refusal = &log.CorruptError{Segment: path.Join(r.opts.SnapDir, log.MendingName), Err: log.ErrRepairing}
+	r.Refusal = &log.CorruptError{Segment: path.Join(r.opts.SnapDir, datafiles.Repairing), Err: log.ErrRepairing}
 	r.repair = func() ([]string, error) { return repair(r.opts) }
 	r.Remedies = []Remedy{{Effect: fmt.Sprintf("resumes the interrupted repair, which continues from the tree at %v", z)}}
 }

@@ -12,6 +12,7 @@ import (
 	"quoll/internal/atomicfile"
 	"quoll/internal/data/startup"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/tree"
 	"quoll/zab"
@@ -58,7 +59,7 @@ func repair(opts log.Options) (moved []string, err error) {
 		moved = append(moved, to)
 	}
 	if err == nil {
-		err = log.Mark(opts.FS, opts.SnapDir, log.InitializeName)
+		err = log.Mark(opts.FS, opts.SnapDir, datafiles.Initialize)
 	}
 	if err == nil {
 		err = removeRepairMarker(opts)
@@ -98,7 +99,7 @@ func snapshotLastTree(opts log.Options) error {
 	if err != nil {
 		return err
 	}
-	if err := log.ReplaceFile(opts.FS, opts.SnapDir, log.MendingName, []byte(repairMarker(t))); err != nil {
+	if err := log.ReplaceFile(opts.FS, opts.SnapDir, datafiles.Repairing, []byte(repairMarker(t))); err != nil {
 		return err
 	}
 	return ensureSnapshot(opts, t)
@@ -112,7 +113,7 @@ func repairMarker(t *tree.Tree) string {
 
 // removeRepairMarker removes the repair marker, if there is one.
 func removeRepairMarker(opts log.Options) error {
-	if err := opts.FS.Remove(path.Join(opts.SnapDir, log.MendingName)); err != nil {
+	if err := opts.FS.Remove(path.Join(opts.SnapDir, datafiles.Repairing)); err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}
@@ -124,7 +125,7 @@ func removeRepairMarker(opts log.Options) error {
 // chosenTree returns the zxid of the tree that an interrupted repair chose, provided that its
 // snapshot is valid.
 func chosenTree(opts log.Options) (zab.Zxid, bool) {
-	f, err := opts.FS.Open(path.Join(opts.SnapDir, log.MendingName))
+	f, err := opts.FS.Open(path.Join(opts.SnapDir, datafiles.Repairing))
 	if err != nil {
 		return 0, false
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/zab"
 )
@@ -18,7 +19,7 @@ func salvage(opts log.Options, reason error) (openedLog, error) {
 	}
 	opts.Alone = true // no other server is consulted
 	opts.FS = vfs.NewOverlay(opts.FS)
-	if err := log.Mark(opts.FS, opts.SnapDir, log.InitializeName); err != nil {
+	if err := log.Mark(opts.FS, opts.SnapDir, datafiles.Initialize); err != nil {
 		return openedLog{}, err
 	}
 	var best openedLog

@@ -90,7 +90,7 @@ func HasLog(disk vfs.FS, dir string) bool {
 
 // InUse reports whether a server has used dir, or a restore has prepared it for one.
 func InUse(disk vfs.FS, dir string) bool {
-	return HasLog(disk, dir) || has(disk, dir, datafiles.Directories, log.InitializeName)
+	return HasLog(disk, dir) || has(disk, dir, datafiles.Directories, datafiles.Initialize)
 }
 
 // has reports whether dir holds a file with any of the names.

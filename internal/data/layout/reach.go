@@ -13,9 +13,6 @@ import (
 	"quoll/zab"
 )
 
-// checkedName is the file in a run that holds its Reach.
-const checkedName = datafiles.Checked
-
 // reachFormat is the content of that file: Until, Segment and End.
 const reachFormat = "%s\n%s %d\n"
 
@@ -40,11 +37,12 @@ func SetReach(disk vfs.FS, run string, r Reach) error {
 	if r.End == 0 {
 		r.Segment = log.SegmentName(0)
 	}
-	return log.ReplaceFile(disk, run, checkedName, fmt.Appendf(nil, reachFormat, r.Until.UTC().Format(time.RFC3339Nano), r.Segment, r.End))
+	text := fmt.Appendf(nil, reachFormat, r.Until.UTC().Format(time.RFC3339Nano), r.Segment, r.End)
+	return log.ReplaceFile(disk, run, datafiles.Checked, text)
 }
 
 func readReach(disk vfs.FS, run string) (r Reach, err error) {
-	text, err := readSmall(disk, path.Join(run, checkedName))
+	text, err := readSmall(disk, path.Join(run, datafiles.Checked))
 	if err != nil {
 		return r, err
 	} else if text == nil {
@@ -56,15 +54,15 @@ func readReach(disk vfs.FS, run string) (r Reach, err error) {
 		r.Until, err = time.Parse(time.RFC3339Nano, until)
 	}
 	if err != nil || text[len(text)-1] != '\n' {
-		return Reach{}, truncated(path.Join(run, checkedName), nil, "the record of where the run ends is incomplete")
+		return Reach{}, truncated(path.Join(run, datafiles.Checked), nil, "the record of where the run ends is incomplete")
 	}
 	return r, nil
 }
 
 // IsRun reports whether dir is a run of an archive, or a renamed copy of one.
 func IsRun(disk vfs.FS, dir string) bool {
-	return (runNumber(path.Base(dir)) > 0 || has(disk, dir, checkedName)) &&
-		!has(disk, dir, datafiles.Directories, log.LockName)
+	return (runNumber(path.Base(dir)) > 0 || has(disk, dir, datafiles.Checked)) &&
+		!has(disk, dir, datafiles.Directories, datafiles.Lock)
 }
 
 // Checked returns the time up to which a run is known to be complete, or the zero time. If the run

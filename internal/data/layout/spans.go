@@ -110,7 +110,7 @@ func (s Span) View(disk vfs.FS, dataDir, logDir string) (*vfs.Overlay, error) {
 	names = slices.DeleteFunc(names, func(name string) bool { return s.First <= name && name <= s.Last })
 	// These files name a position that the span may not reach.
 	names = append(names, path.Join(dataDir, datafiles.Directories), path.Join(logDir, datafiles.Directories),
-		path.Join(logDir, checkedName))
+		path.Join(logDir, datafiles.Checked))
 	for _, name := range names {
 		if rerr := view.Remove(name); !errors.Is(rerr, fs.ErrNotExist) {
 			err = errors.Join(err, rerr)

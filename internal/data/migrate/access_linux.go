@@ -14,7 +14,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"quoll/internal/remedy"
-	"quoll/log"
 	"quoll/log/datafiles"
 )
 
@@ -33,7 +32,7 @@ func (h *Host) CheckAccess(u *user.User) error {
 			return fmt.Errorf("%s does not own %s, so it could not use the converted files: make %s a directory that it owns", who, at, dir)
 		}
 		if err := AsUser(u, func() error {
-			return cmp.Or(access(at, unix.R_OK|unix.W_OK|unix.X_OK), access(path.Join(dir, log.LockName), unix.R_OK|unix.W_OK),
+			return cmp.Or(access(at, unix.R_OK|unix.W_OK|unix.X_OK), access(path.Join(dir, datafiles.Lock), unix.R_OK|unix.W_OK),
 				access(path.Join(dir, datafiles.MyID), unix.R_OK))
 		}); err != nil {
 			return fmt.Errorf("%s cannot use %s: %w", who, dir, remedy.Add(err, "correct the owner or the permissions"))

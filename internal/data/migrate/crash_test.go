@@ -15,6 +15,7 @@ import (
 	"quoll/internal/data/migrate"
 	"quoll/internal/data/startup"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/zab"
 )
@@ -97,7 +98,7 @@ func (n *node) state() string {
 	}
 	view, err := datadir.Copy(datadir.Place{Dir: n.DataDir, LogDir: n.LogDir})
 	if err != nil {
-		require.FileExists(n.t, filepath.Join(n.DataDir, log.SilentName))
+		require.FileExists(n.t, filepath.Join(n.DataDir, datafiles.Silent))
 		return "Quoll: no vote"
 	}
 	defer view.Close()

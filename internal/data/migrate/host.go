@@ -14,6 +14,7 @@ import (
 	"quoll/internal/data/layout"
 	"quoll/internal/data/startup"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 )
 
@@ -153,7 +154,7 @@ func Finish(disk vfs.FS, dataDir, logDir string) error {
 	case !m.Serves:
 		return fmt.Errorf("%s is sealed, because this host has moved back to ZooKeeper or its move is incomplete: run `quoll migrate in` first", dataDir)
 	}
-	if err := disk.Remove(path.Join(dataDir, startup.PasswordsName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := disk.Remove(path.Join(dataDir, datafiles.DerivedPasswords)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return disk.SyncDir(dataDir)

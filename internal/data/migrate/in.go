@@ -243,14 +243,14 @@ func (a *Arrival) prepare(ctx context.Context, content *tree.Content) (c *startu
 			_, err = startup.Abandon(h.options())
 		}
 		if err == nil {
-			err = log.Mark(h.Disk, h.DataDir, log.SilentName)
+			err = log.Mark(h.Disk, h.DataDir, datafiles.Silent)
 		}
 	}
 	if myid := path.Join(h.DataDir, datafiles.MyID); err == nil && h.MyID != "" && isAbsent(myid) {
 		err = log.ReplaceFile(h.Disk, h.DataDir, datafiles.MyID, []byte(h.MyID+"\n"))
 	}
 	if err == nil {
-		err = log.ReplaceFile(h.Disk, h.DataDir, startup.PasswordsName, []byte("removed by quoll migrate finish\n"))
+		err = log.ReplaceFile(h.Disk, h.DataDir, datafiles.DerivedPasswords, []byte("removed by quoll migrate finish\n"))
 	}
 	return c, err
 }

@@ -14,6 +14,7 @@ import (
 	"quoll/internal/data/startup"
 	"quoll/internal/data/zkexport"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/tree"
 	"quoll/zab"
@@ -82,7 +83,7 @@ func (h *Host) Out(to zkexport.Target) (*Departure, error) {
 	return d, h.unseal(next.Files)
 }
 
-func lacksLock(dir string) bool { return isAbsent(path.Join(dir, log.LockName)) }
+func lacksLock(dir string) bool { return isAbsent(path.Join(dir, datafiles.Lock)) }
 
 // NeverMoved reports whether ZooKeeper can start from its own data, and Quoll has none.
 func (h *Host) NeverMoved() bool {
@@ -192,7 +193,7 @@ func (d *Departure) read(to zkexport.Target) error {
 	return err
 }
 
-func isSilent(dir string) bool { return !isAbsent(path.Join(dir, log.SilentName)) }
+func isSilent(dir string) bool { return !isAbsent(path.Join(dir, datafiles.Silent)) }
 
 func (d *Departure) keptFilesExist() bool {
 	return !slices.ContainsFunc(d.host.ZooKeeper, func(dir string) bool { return isAbsent(path.Join(dir, d.record.Files)) })

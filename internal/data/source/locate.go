@@ -128,7 +128,7 @@ func CheckArchive(dir string) error {
 	disk := vfs.OS()
 	runs, _ := layout.Runs(disk, dir)
 	marked := exists(filepath.Join(dir, datafiles.MyID)) || exists(filepath.Join(dir, "version-2")) ||
-		exists(filepath.Join(dir, log.LockName))
+		exists(filepath.Join(dir, datafiles.Lock))
 	if layout.InUse(disk, dir) || (marked && len(runs) == 0) {
 		return fmt.Errorf("%s is a data directory: the archive needs a directory of its own", dir)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"quoll/internal/remedy"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/zab/membership"
 )
@@ -76,7 +77,7 @@ func Lock(o log.Options) (unlock func(), err error) {
 		}
 	}
 	for _, dir := range directories(o) {
-		l, err := o.FS.Lock(path.Join(dir, log.LockName))
+		l, err := o.FS.Lock(path.Join(dir, datafiles.Lock))
 		switch {
 		case err == nil:
 			locks = append(locks, l)

@@ -21,9 +21,6 @@ import (
 	"quoll/zab/lineage"
 )
 
-// importName, in the data directory, holds the Import that the data came from, as JSON.
-const importName = datafiles.Imported
-
 // Import describes one host's copy of a ZooKeeper history. Hosts with the same Voters get the same
 // token, so each host of an ensemble can convert its own files.
 type Import struct {
@@ -95,7 +92,7 @@ func (i *Import) Install(ctx context.Context, o log.Options, content *tree.Conte
 	if err != nil {
 		return moved, err
 	}
-	err = log.ReplaceFile(o.FS, o.SnapDir, importName, append(text, '\n'))
+	err = log.ReplaceFile(o.FS, o.SnapDir, datafiles.Imported, append(text, '\n'))
 	if err != nil {
 		return moved, err
 	}
@@ -107,7 +104,7 @@ func (i *Import) Install(ctx context.Context, o log.Options, content *tree.Conte
 // prove nothing.
 func overtaken(o log.Options) (untouched bool, err error) {
 	var then Import
-	text, _ := readSmallFile(o.FS, path.Join(o.SnapDir, importName))
+	text, _ := readSmallFile(o.FS, path.Join(o.SnapDir, datafiles.Imported))
 	if json.Unmarshal(text, &then) != nil || then.SnapDir == "" {
 		return false, nil
 	}
@@ -126,7 +123,7 @@ func overtaken(o log.Options) (untouched bool, err error) {
 func staleImport(o log.Options) error {
 	if untouched, err := overtaken(o); untouched {
 		return fmt.Errorf("%w: stop ZooKeeper and run `quoll import --aside` again; or remove %s to start without those writes, which loses them",
-			err, path.Join(o.SnapDir, importName))
+			err, path.Join(o.SnapDir, datafiles.Imported))
 	}
 	return nil
 }

@@ -13,7 +13,6 @@ import (
 	"strings"
 	"sync"
 
-	"quoll/config"
 	"quoll/internal/atomicfile"
 	"quoll/log"
 	"quoll/log/datafiles"
@@ -22,12 +21,8 @@ import (
 	"quoll/zab/lineage"
 )
 
-// seedPrefix, followed by the seed's epoch, names a complete snapshot that is about to replace all
-// data. Renaming a file to it is the commit point of Install.
-const seedPrefix = datafiles.SeedPrefix
-
 func parseSeedName(name string) (zab.Epoch, bool) {
-	number, ok := strings.CutPrefix(name, seedPrefix)
+	number, ok := strings.CutPrefix(name, datafiles.SeedPrefix)
 	e, err := strconv.ParseUint(number, 10, zab.EpochBits)
 	if !ok || err != nil {
 		return 0, false
@@ -46,7 +41,9 @@ func (l listing) seed() (file string, epoch zab.Epoch, ok bool) {
 }
 
 // ensembleFiles returns the files that describe the ensemble which the data has belonged to.
-func ensembleFiles() []string { return []string{listStateName, awaitAllName, config.LastServersName} }
+func ensembleFiles() []string {
+	return []string{datafiles.ServerList, datafiles.Quarantined, datafiles.LastServers}
+}
 
 // Install makes content the only data in the directories, as the seed of a new history. The content's
 // own zxid is ignored. Data that is already there is quarantined if replace is true; otherwise the
@@ -160,7 +157,7 @@ func install(ctx context.Context, o log.Options, seed Seed, write func(io.Writer
 		return nil, errors.Join(err, remove(o, temporary))
 	}
 	epoch := max(seed.Epoch, seed.Position.Epoch())
-	committed := path.Join(o.SnapDir, seedPrefix+strconv.Itoa(int(epoch)))
+	committed := path.Join(o.SnapDir, datafiles.SeedPrefix+strconv.Itoa(int(epoch)))
 	if err := atomicfile.Publish(o.FS, file, committed); err != nil {
 		return nil, err
 	}
@@ -214,7 +211,7 @@ func rollForward(o log.Options, file string, epoch zab.Epoch, z zab.Zxid) (moved
 		return nil, err
 	}
 	there, err := dataFiles(o)
-	if err == nil && names.has(migrationName) {
+	if err == nil && names.has(datafiles.Migration) {
 		err = forgetConversion(o)
 	}
 	if err != nil {
@@ -230,7 +227,7 @@ func rollForward(o log.Options, file string, epoch zab.Epoch, z zab.Zxid) (moved
 	}
 	err = remove(o, datafiles.OfHistory()...)
 	if err == nil {
-		err = log.ReplaceFile(o.FS, o.SnapDir, log.InitializeName, fmt.Appendf(nil, minEpochFormat, epoch))
+		err = log.ReplaceFile(o.FS, o.SnapDir, datafiles.Initialize, fmt.Appendf(nil, minEpochFormat, epoch))
 	}
 	if err == nil {
 		err = atomicfile.Publish(o.FS, file, path.Join(o.SnapDir, log.SnapshotName(z)))

@@ -24,23 +24,20 @@ import (
 //
 // membership.Parse takes the last two parts for comments. A reader ignores unknown keys, so a new
 // one does not prevent a rollback. It must come before Baseline, which extends to the end.
-const (
-	listStateName  = datafiles.ServerList // in the data directory
-	baselinePrefix = "\n#then."
-)
+const baselinePrefix = "\n#then."
 
 // Write durably replaces the file in the data directory. It needs no space if nothing has changed.
 func (s *ListState) Write(disk vfs.FS, dir string) error {
 	text := s.Text()
-	if stored, _ := readSmallFile(disk, path.Join(dir, listStateName)); string(stored) == text {
+	if stored, _ := readSmallFile(disk, path.Join(dir, datafiles.ServerList)); string(stored) == text {
 		return disk.SyncDir(dir) // the last process may have died just after the rename
 	}
-	return log.ReplaceFile(disk, dir, listStateName, []byte(text))
+	return log.ReplaceFile(disk, dir, datafiles.ServerList, []byte(text))
 }
 
 // ReadListState returns the zero ListState if the file is missing or corrupt.
 func ReadListState(disk vfs.FS, dir string) ListState {
-	text, _ := readSmallFile(disk, path.Join(dir, listStateName))
+	text, _ := readSmallFile(disk, path.Join(dir, datafiles.ServerList))
 	return parseListState(string(text))
 }
 

@@ -16,13 +16,6 @@ import (
 	"quoll/zab"
 )
 
-const (
-	migrationName = datafiles.Migration // in the data directory; see Migration
-	// PasswordsName is the file in the data directory that gives new sessions the passwords that
-	// ZooKeeper would derive, so that they survive a move back.
-	PasswordsName = datafiles.DerivedPasswords
-)
-
 // Migration records which system may run on a host that package migrate has moved. Writing it is
 // the commit point of a move in either direction.
 type Migration struct {
@@ -51,7 +44,7 @@ type Conversion struct {
 
 // ReadMigration returns nil if the host has never moved.
 func ReadMigration(disk vfs.FS, dir string) (*Migration, error) {
-	name := path.Join(dir, migrationName)
+	name := path.Join(dir, datafiles.Migration)
 	text, err := readSmallFile(disk, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -72,7 +65,7 @@ func (m *Migration) Write(disk vfs.FS, dir string) error {
 	if err != nil {
 		return err
 	}
-	return log.ReplaceFile(disk, dir, migrationName, append(text, '\n'))
+	return log.ReplaceFile(disk, dir, datafiles.Migration, append(text, '\n'))
 }
 
 // forgetConversion records that the data is being replaced, so it no longer equals the other system's.
@@ -106,11 +99,11 @@ func checkMigration(o *Options) error {
 	return nil
 }
 
-// WatchPasswords returns a function that reports whether the file PasswordsName still exists, so
+// WatchPasswords returns a function that reports whether the file derivedpasswords still exists, so
 // that removing it takes effect without a restart. It is nil if there is no such file, and safe for
 // concurrent use.
 func WatchPasswords(disk vfs.FS, dir string, logger *slog.Logger) func() bool {
-	name := path.Join(dir, PasswordsName)
+	name := path.Join(dir, datafiles.DerivedPasswords)
 	if _, err := disk.Stat(name); err != nil {
 		return nil
 	}

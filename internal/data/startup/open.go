@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"quoll/config"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/tree"
 	"quoll/zab"
@@ -154,7 +154,7 @@ func Apply(ctx context.Context, o Options, in *Inspection) (*Data, error) {
 				"If myid, dataDir or dataLogDir is wrong, or a disk is not mounted, correct that and restart", "why", in.Problem)
 		}
 	case Quarantine:
-		err = remove(opts, log.InitializeName)
+		err = remove(opts, datafiles.Initialize)
 		if err == nil {
 			moved, err = log.Quarantine(WithEvent(opts, CorruptLog))
 		}
@@ -285,7 +285,8 @@ func Abandon(o log.Options) (moved []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	err = remove(o, log.InitializeName, log.MendingName, newEnsembleName, listStateName, config.LastServersName)
+	err = remove(o, datafiles.Initialize, datafiles.Repairing, datafiles.NewEnsemble,
+		datafiles.ServerList, datafiles.LastServers)
 	if err != nil {
 		return nil, err
 	}

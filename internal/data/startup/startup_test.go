@@ -11,6 +11,7 @@ import (
 
 	_ "quoll/internal/dev/proptest"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/replica"
 	"quoll/tree"
@@ -265,7 +266,7 @@ func TestSnapshotsInTheLogDirectory(t *testing.T) {
 	restore(o.Log.FS, "/log")
 	_, err := Open(t.Context(), o)
 	require.ErrorContains(t, err, "is in dataLogDir")
-	require.NoError(t, o.Log.FS.Remove("/log/"+log.InitializeName))
+	require.NoError(t, o.Log.FS.Remove("/log/"+datafiles.Initialize))
 	_, err = Open(t.Context(), o)
 	require.ErrorContains(t, err, "is in dataLogDir", "copied by hand")
 	restore(o.Log.FS, "/data")

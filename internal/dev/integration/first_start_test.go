@@ -9,6 +9,7 @@ import (
 	"quoll"
 	"quoll/internal/data/startup"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/transport/client"
 	"quoll/transport/wire"
@@ -86,7 +87,7 @@ func TestGuardedServersDoNotBootstrapBesideData(t *testing.T) {
 		"a silent file, which the first process removes": func(e *ensemble, i int) {
 			e.disks[i] = vfs.NewMem()
 			require.NoError(e.t, e.disks[i].MkdirAll("/data"))
-			require.NoError(e.t, log.Mark(e.disks[i], "/data", log.SilentName))
+			require.NoError(e.t, log.Mark(e.disks[i], "/data", datafiles.Silent))
 			e.start(i)
 			e.stop(i)
 		},

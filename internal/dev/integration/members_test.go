@@ -15,6 +15,7 @@ import (
 	"quoll/internal/data/startup"
 	"quoll/internal/server"
 	"quoll/log"
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/transport/client"
 	"quoll/transport/wire"
@@ -45,10 +46,10 @@ func TestRefusedStartAloneChangesNothing(t *testing.T) {
 		silent      bool
 		refused     error
 	}{
-		{name: "old data still do not vote", marker: log.SilentName, alone: 2, then: 2, silent: true},
+		{name: "old data still do not vote", marker: datafiles.Silent, alone: 2, then: 2, silent: true},
 		{name: "myid was lost, too", then: 2},
 		{name: "a copy is still known as one", alone: 3, then: 3, refused: log.ErrOtherServer},
-		{name: "a copy may still begin an ensemble", marker: log.InitializeName, alone: 2, then: 3},
+		{name: "a copy may still begin an ensemble", marker: datafiles.Initialize, alone: 2, then: 3},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			inEnsemble(t, 3, 0, nil, func(e *ensemble) {
@@ -103,7 +104,7 @@ func TestFirstServerOfAGrownEnsemble(t *testing.T) {
 		e.stop(0)
 		e.stop(1)
 
-		require.NoError(e.t, log.Mark(old, "/data", log.SilentName))
+		require.NoError(e.t, log.Mark(old, "/data", datafiles.Silent))
 		e.disks[0] = old
 		e.start(0)
 		e.start(2)
@@ -119,7 +120,7 @@ func TestFirstServerOfAGrownEnsemble(t *testing.T) {
 			e.stop(2)
 			e.disks[0] = disk()
 			require.NoError(e.t, e.disks[0].MkdirAll("/data"))
-			require.NoError(e.t, log.Mark(e.disks[0], "/data", log.SilentName))
+			require.NoError(e.t, log.Mark(e.disks[0], "/data", datafiles.Silent))
 			e.start(0)
 			ctx, cancel := context.WithTimeout(e.ctx, time.Minute)
 			defer cancel()

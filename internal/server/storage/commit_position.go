@@ -30,7 +30,6 @@ import (
 // truncated, replaced or restored: it counts only while the log holds that exact transaction, whose
 // bytes include its time and the random ID of the process that requested it.
 const (
-	commitFile = datafiles.Committed
 	// commitDelay batches updates and leaves the other half of a second for the write.
 	commitDelay = 500 * time.Millisecond
 	zxidDigits  = 16
@@ -47,7 +46,7 @@ func commitLine(txn zab.Txn) []byte {
 
 // WriteCommitted durably records in dir that txn, and so everything before it, is committed.
 func WriteCommitted(disk vfs.FS, dir string, txn zab.Txn) error {
-	name := path.Join(dir, commitFile)
+	name := path.Join(dir, datafiles.Committed)
 	file, err := disk.OpenReadWrite(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		file, err = disk.Create(name)
@@ -89,7 +88,7 @@ func CommittedIn(disk vfs.FS, dir string, l *log.Log) zab.Zxid {
 }
 
 func readCommitted(disk vfs.FS, dir string, find func(zab.Zxid) zab.Txn) zab.Zxid {
-	file, err := disk.Open(path.Join(dir, commitFile))
+	file, err := disk.Open(path.Join(dir, datafiles.Committed))
 	if err != nil {
 		return 0
 	}

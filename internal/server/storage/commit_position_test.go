@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/zab"
 )
@@ -54,7 +55,7 @@ func TestCommitPositionIsFlushedAtShutdown(t *testing.T) {
 
 func TestFailedCommitPositionIsRetried(t *testing.T) {
 	withStore(t, func(f *fixture) {
-		f.failOn(vfs.OpWrite, commitFile, errDisk)
+		f.failOn(vfs.OpWrite, datafiles.Committed, errDisk)
 		f.commit(1)
 		time.Sleep(time.Minute)
 		require.Empty(t, f.failed)
@@ -91,7 +92,7 @@ func FuzzReadCommitted(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		disk := vfs.NewMem()
-		file, err := disk.Create("/" + commitFile)
+		file, err := disk.Create("/" + datafiles.Committed)
 		require.NoError(t, err)
 		_, err = file.WriteAt(text, 0)
 		require.NoError(t, err)
