@@ -160,7 +160,7 @@ func TestWatchResyncsOnlyBeyondTheHistory(t *testing.T) {
 	}, keeps(16))
 }
 
-// A server without a history ignores the extension, as ZooKeeper and earlier releases do.
+// A server without a history ignores the extension, as ZooKeeper does.
 func TestServerWithoutHistory(t *testing.T) {
 	clienttest.Simulate(t, 1, func(t *testing.T, w *world) {
 		c, link := w.Connect()

@@ -8,7 +8,7 @@ import (
 // SharedHash returns a checksum of the settings that should be the same on every server of an
 // ensemble. It excludes secrets and per-host settings such as directories and ports.
 func (c *Config) SharedHash() uint32 {
-	var later []byte // settings that earlier releases lack count only if they are set
+	var later []byte // these count only if they are set, as in v0.11.0
 	if c.DataBudget != 0 {
 		later = fmt.Append(later, c.DataBudget)
 	}

@@ -13,7 +13,7 @@ import (
 
 const (
 	// announcePrefix starts the ALPN entry in which a dialing server announces its host. No server
-	// selects that entry, so earlier releases ignore it.
+	// selects that entry.
 	announcePrefix = "quoll-host/"
 	maxProtocol    = 255 // bytes of an ALPN entry
 	lookupTime     = 2 * time.Second

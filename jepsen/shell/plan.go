@@ -25,7 +25,7 @@ type Plan struct {
 	Local     bool // read-only sessions are local
 	TLS       bool // between the servers
 	Relays    bool // followers feed the observers
-	Mixed     bool // every other process lacks commit at the follower, as one of an earlier release does
+	Mixed     bool // every other process runs with quoll.commitAtFollower=false
 
 	SnapCount    int   // as Config.SnapCount
 	SegmentBytes int64 // approximate size of a log segment

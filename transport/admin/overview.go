@@ -87,7 +87,7 @@ type serverView struct {
 	Longest  int64   `json:"longest"`  // ms
 	Znodes   int64   `json:"znodes"`
 	Version  string  `json:"version,omitempty"`
-	Release  string  `json:"release,omitempty"` // v0.5.0 and earlier do not name theirs
+	Release  string  `json:"release,omitempty"` // empty for ZooKeeper
 
 	zxid uint64
 }
@@ -228,7 +228,7 @@ func (w *Words) ownView(s *Status) serverView {
 // releaseOf returns the release of another server with this version, or "" if it names none.
 func (w *Words) releaseOf(ctx context.Context, m *MemberStatus, version string) string {
 	inquirer, ok := w.source.(Inquirer)
-	if !ok || !fourletter.KnowsDiag(version) {
+	if !ok || !fourletter.IsQuoll(version) {
 		return ""
 	}
 	response, _ := inquirer.AskDiag(ctx, m) // without it the page shows the version

@@ -23,7 +23,7 @@ func Exchange(conn io.ReadWriter, token []byte) ([]byte, error) {
 	}
 	var head [1 + 4]byte
 	if _, err := io.ReadFull(conn, head[:]); err != nil {
-		return nil, fmt.Errorf("backup: no response to SASL, which older releases do not accept for backups: %w", err)
+		return nil, fmt.Errorf("backup: no response to SASL; the server may not support backups: %w", err)
 	}
 	n := binary.BigEndian.Uint32(head[1:])
 	switch {

@@ -19,31 +19,29 @@ type Diagnosis struct {
 	Unreachable []uint64  `json:"unreachable,omitempty"` // voters that it is not connected to
 	Foreign     []uint64  `json:"foreign,omitempty"`     // connected servers with another history
 
-	FirstStart FirstStart `json:"first_start,omitempty"` // only without data; earlier releases omit it
+	FirstStart FirstStart `json:"first_start,omitempty"` // only without data
 
-	Peers   []Peer   `json:"peers,omitempty"`   // the other members; earlier releases omit them
+	Peers   []Peer   `json:"peers,omitempty"`   // the other members
 	Weights []Weight `json:"weights,omitempty"` // only with hierarchical quorums
 
-	// CorruptFiles are the paths of corrupt, unreadable or missing files that await repair. Earlier
-	// releases omit them.
+	// CorruptFiles are the paths of corrupt, unreadable or missing files that await repair.
 	CorruptFiles []string `json:"corrupt_files,omitempty"`
 
-	// v0.5.0 and earlier omit the rest.
 	Release     string     `json:"release,omitempty"`     // as quoll version prints it
 	HeldBack    []HeldBack `json:"held_back,omitempty"`   // on a follower, at most itself
 	Settings    []Setting  `json:"settings,omitempty"`    // only if mntr or conf is in the whitelist
 	Ineffective []string   `json:"ineffective,omitempty"` // keys that need a second one; only with conf
 
 	// Loopback is true if the peer ports are bound to a loopback address while another member's
-	// address is not one. v0.6.0 and earlier omit it.
+	// address is not one.
 	Loopback bool `json:"loopback,omitempty"`
 
 	// ServerList compares the configured server list with the membership: "matches", "other addresses"
-	// if nothing else differs, or "differs". v0.7.0 and earlier omit it.
+	// if nothing else differs, or "differs".
 	ServerList string `json:"server_list,omitempty"`
 
 	// Quarantined names the subdirectories of the quarantine that were created since the process
-	// started, oldest first. v0.8.0 and earlier omit it.
+	// started, oldest first.
 	Quarantined []string `json:"quarantined,omitempty"`
 }
 

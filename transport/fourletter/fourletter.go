@@ -65,6 +65,10 @@ func ReadSrvr(response string) (s Srvr) {
 	return s
 }
 
+// IsQuoll reports whether a version in a response to srvr is Quoll's. Other servers lack the word
+// diag, and ZooKeeper logs it as an oversized request.
+func IsQuoll(version string) bool { return strings.Contains(version, "-quoll") }
+
 // Idle reports whether a reply says that the server is not serving clients.
 func Idle(response string) bool { return strings.Contains(response, "not currently serving requests") }
 

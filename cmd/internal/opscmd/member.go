@@ -273,7 +273,7 @@ func (cmd *memberCmd) heldBack(c *cli.Console, all *members, statuses []serverSt
 	}
 	diagnoses, err := askAll(c, all.list, func(m member) *fourletter.Diagnosis {
 		i := slices.IndexFunc(all.list, func(other member) bool { return other.Number == m.Number })
-		if !fourletter.KnowsDiag(statuses[i].Version) {
+		if !fourletter.IsQuoll(statuses[i].Version) {
 			return nil
 		}
 		response, _ := cmd.queries().ask(c, m.at, "diag") // without it only the note is missing

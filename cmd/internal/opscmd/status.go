@@ -57,7 +57,7 @@ func (s *statusCmd) Run(c *cli.Console) error {
 	if err != nil {
 		return err
 	}
-	known := slices.ContainsFunc(all, func(s serverStatus) bool { return fourletter.KnowsDiag(s.Version) })
+	known := slices.ContainsFunc(all, func(s serverStatus) bool { return fourletter.IsQuoll(s.Version) })
 	diagnoses, err := askAll(c, t.servers, func(server string) *fourletter.Diagnosis {
 		return s.diagnosis(c, server, &all[slices.Index(t.servers, server)], known)
 	})

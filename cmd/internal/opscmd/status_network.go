@@ -16,7 +16,7 @@ import (
 // diagnosis returns a server's reply to diag, or nil. known is true if some server has shown that it
 // knows the word; one that is not serving does not state its version.
 func (s *statusCmd) diagnosis(c *cli.Console, server string, status *serverStatus, known bool) *fourletter.Diagnosis {
-	if !fourletter.KnowsDiag(status.Version) && (!status.idle || (!known && !s.Network)) {
+	if !fourletter.IsQuoll(status.Version) && (!status.idle || (!known && !s.Network)) {
 		return nil
 	}
 	response, _ := s.ask(c, server, "diag") // without it the network is not shown

@@ -47,14 +47,10 @@ func TestStatusShowsTheNetwork(t *testing.T) {
 	require.Contains(t, clitest.Invoke(t, "", "status", "--json", leader+","+learner).Out, `"lag_ms"`)
 }
 
-// They would log the word as an oversized request, which doctor then reports.
-func TestEarlierServersGetNoDiag(t *testing.T) {
+// It would log the word as an oversized request.
+func TestZooKeeperGetsNoDiag(t *testing.T) {
 	var asked atomic.Int64
-	var servers []string
-	for _, version := range []string{"3.9.5-quoll-", "3.9.7-"} {
-		servers = append(servers, diagServer(t, strings.Replace(follower, "3.9.5-", version, 1), "", &asked))
-	}
-	r := clitest.Invoke(t, "", "status", "--network", strings.Join(servers, ","))
+	r := clitest.Invoke(t, "", "status", "--network", "--no-discover", diagServer(t, follower, "", &asked))
 	require.Zero(t, r.Code, r.Err)
 	require.Contains(t, r.Err, "does not report its connections")
 	require.Zero(t, asked.Load())

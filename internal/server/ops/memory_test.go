@@ -50,7 +50,7 @@ func TestMemoryTooSmall(t *testing.T) {
 		{300, 0, 101, true, true},
 		{300, 0, 0, true, true},
 		{300, -1, 0, true, false},
-		{300, 0, 0, false, false}, // the leader runs an earlier release
+		{300, 0, 0, false, false}, // the leader has announced no budget
 		{300, 150, 150, true, false},
 		{300, 151, 151, false, true},
 	} {

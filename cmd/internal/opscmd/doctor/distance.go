@@ -35,7 +35,7 @@ func distanceOf(s *Server, members []Server) (d distance) {
 		return d
 	}
 	if p := peerOf(&leaders[0], s.Diagnosis.ID); p != nil && p.LagMs != nil {
-		d.toLeader = max(d.toLeader, p.Election.RoundTripMs) // s may run an earlier release
+		d.toLeader = max(d.toLeader, p.Election.RoundTripMs) // s may have no measurement yet
 		d.backlog = *p.LagMs - d.toLeader
 	}
 	return d

@@ -8,7 +8,7 @@ import (
 
 func TestTakeover(t *testing.T) {
 	servers := ensemble(3)
-	require.Empty(t, failoverCapacity(servers), "older servers do not report their room")
+	require.Empty(t, failoverCapacity(servers), "ZooKeeper does not report its capacity")
 	for i := range servers {
 		set(&servers[i], "quorum_size", 3)
 		set(&servers[i], "client_state_bytes", 100<<20)

@@ -22,12 +22,9 @@ func emptyRemedy(idle []Server) string {
 	starting := func(how fourletter.FirstStart) []Server {
 		return with(voters, func(s *Server) bool { return s.Diagnosis.FirstStart == how })
 	}
-	earlier, disabled := starting(""), starting(fourletter.StartDisabled)
+	disabled := starting(fourletter.StartDisabled)
 	remedy := "If the ensemble has served before, mount the disks or correct dataDir, and restart. If it is new, "
 	switch {
-	case len(earlier) > 0:
-		remedy += "upgrade " + names(earlier) + ": an earlier release cannot take part in a first start with " +
-			"quoll.bootstrapWhenAllEmpty. Or create the file initialize in the dataDir of every voter, and restart them."
 	case len(disabled) > 0:
 		remedy += "set quoll.bootstrapWhenAllEmpty=true on " + names(disabled) + " (with Helm: bootstrap=whenAllEmpty) " +
 			"and restart; it then starts once all voters are running."
@@ -38,10 +35,6 @@ func emptyRemedy(idle []Server) string {
 	default:
 		remedy += "all voters need the same server.N lines, and no observer may hold data " +
 			"(search the logs for \"no quorum\")."
-	}
-	if len(earlier) > 0 { // its reply does not show a quarantine
-		return remedy + " Only if data is lost for good, see whether quoll recover --dry-run finds it in a quarantine, " +
-			"or use quoll restore."
 	}
 	return remedy + " Only if data is lost for good, use quoll restore."
 }

@@ -14,7 +14,7 @@ func TestAdviceForEmptyServers(t *testing.T) {
 	const (
 		guarded, strict = fourletter.StartsWithAllVoters, fourletter.StartDisabled
 		plain, hadData  = fourletter.StartsWithQuorum, fourletter.StartRuledOut
-		earlier, down   = fourletter.FirstStart(""), fourletter.FirstStart("down")
+		down            = fourletter.FirstStart("down")
 		ifNew           = "served before, mount the disks.* If it is new, "
 	)
 	for _, c := range []struct {
@@ -25,7 +25,6 @@ func TestAdviceForEmptyServers(t *testing.T) {
 		{[3]fourletter.FirstStart{plain, down, down}, ifNew + ".*a majority", "recover"},
 		{[3]fourletter.FirstStart{strict, strict, strict}, ifNew + "set .* on zoo1, zoo2, zoo3 .*restart.*restore", "recover"},
 		{[3]fourletter.FirstStart{guarded, strict, guarded}, ifNew + "set .* on zoo2 ", "recover"},
-		{[3]fourletter.FirstStart{guarded, guarded, earlier}, ifNew + "upgrade zoo3: ", "=true"},
 		{[3]fourletter.FirstStart{guarded, guarded, guarded}, ifNew + ".*no observer may hold data", "=true"},
 		{[3]fourletter.FirstStart{guarded, guarded, hadData}, "^mount the disks.*quoll recover", "is new"},
 		{[3]fourletter.FirstStart{guarded, hadData, down}, "^start .*quoll recover", "is new"},

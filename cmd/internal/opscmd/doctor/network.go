@@ -87,7 +87,7 @@ func (f brokenLink) remedy() string {
 	}
 }
 
-// peersOf returns a server's views of its peers; earlier releases have none.
+// peersOf returns a server's views of its peers, if it has responded to diag.
 func peersOf(s *Server) []fourletter.Peer {
 	if !diagnosed(s) {
 		return nil
@@ -189,7 +189,7 @@ func electionBroken(s *Server, p *fourletter.Peer, other *Server) bool {
 	back := peerOf(other, id)
 	switch {
 	case back == nil:
-		return s.Mode == "observer" || slices.Contains(other.Diagnosis.Unreachable, id)
+		return s.Mode == "observer"
 	case back.Election.FailedMs < peers.LastingFailureMs:
 		return false
 	case p.Election.Failing != back.Election.Failing:

@@ -97,10 +97,6 @@ func TestLatentFaults(t *testing.T) {
 			blockPeerPort(s, 3, 2)
 			blockPeerPort(s, 2, 3)
 		}, ElectionWouldFail, "peer port"},
-		{"an earlier release", 3, func(s []Server) {
-			cut(s, "timeout", 2, 3)
-			s[2].Diagnosis.Peers, s[2].Diagnosis.Unreachable = nil, []uint64{2}
-		}, ElectionWouldFail, "server 2 cannot connect"},
 		{"weights", 5, func(s []Server) {
 			cut(s, "timeout", 2, 3)
 			for i, weight := range []int{1, 1, 1, 0, 0} {
@@ -125,14 +121,14 @@ func TestNoFalseAlarms(t *testing.T) {
 			cut(s, "connection refused", 2, 3)
 			view(s, 3, 2).Election.FailedMs = peers.LastingFailureMs - 1
 		},
-		"an earlier release that has just restarted": func(s []Server) {
+		"a peer that does not know the server yet": func(s []Server) {
 			cut(s, "connection refused", 2, 3)
 			s[2].Diagnosis.Peers = nil
 		},
 		"one failed probe": func(s []Server) {
 			view(s, 2, 3).Quorum = failing(fourletter.ChannelBlocked, "timeout", peers.LastingFailureMs-1)
 		},
-		"earlier releases": func(s []Server) { s[0].Diagnosis, s[1].Diagnosis.Peers = nil, nil },
+		"no diagnosis": func(s []Server) { s[0].Diagnosis = nil },
 	} {
 		s := connected(3, 2)
 		change(s)

@@ -3,6 +3,8 @@ package doctor
 import (
 	"slices"
 	"strings"
+
+	"quoll/transport/fourletter"
 )
 
 // This file has the notes: what the operator should know, but what does not make an ensemble fail.
@@ -51,22 +53,17 @@ func Skipped(servers []Server, findings []Finding) (all []Skip) {
 	}, func(s *Server) bool { return s.Numbers != nil && s.Settings == nil })
 	add(Skip{
 		Checks: "free disk space, certificates, clocks, the network and recent errors", Why: "Apache ZooKeeper reports less than Quoll",
-	}, func(s *Server) bool { return !s.isQuoll() })
+	}, func(s *Server) bool { return !fourletter.IsQuoll(s.Version) })
 	add(Skip{
 		Checks: "znode counts", Why: "no other server of the same release was seen at the same zxid",
 		Remedy: "Run doctor again when writes are rare, or after one write if there is none.",
 	}, func(s *Server) bool {
 		return slices.ContainsFunc(unmatched, func(u Server) bool { return u.Name == s.Name })
 	})
-	add(Skip{
-		Checks: "preferred leaders and keys without effect", Why: "Quoll v0.5.0 and earlier report less",
-	}, func(s *Server) bool { return s.isQuoll() && s.Release() == "" })
 	return all
 }
 
-func (s *Server) isQuoll() bool { return strings.Contains(s.Version, "-quoll") }
-
-// Release returns the server's release of Quoll, or "" if it does not name one.
+// Release returns the server's release of Quoll, or "" if it has not responded to diag.
 func (s *Server) Release() string {
 	if !diagnosed(s) {
 		return ""

@@ -23,7 +23,6 @@ func TestEveryGapIsReported(t *testing.T) {
 		"^s2: mntr is not in the whitelist, so disks.*certificates.*=srvr,mntr,conf": func(s *Server) { s.Numbers, s.Settings = nil, nil },
 		"^s2: conf is not in the whitelist, so individual settings":                  func(s *Server) { s.Settings = nil },
 		"^s2: Apache ZooKeeper .* free disk space":                                   func(s *Server) { s.Version, s.Diagnosis = "3.9.4-abc", nil },
-		"^s2: Quoll v0.5.0 .* preferred leaders":                                     func(s *Server) { s.Diagnosis.Release = "" },
 		"^s2: it was not serving":                                                    func(s *Server) { lost(s, Idle, "") },
 	} {
 		all := current(3)

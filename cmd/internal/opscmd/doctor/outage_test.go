@@ -61,9 +61,9 @@ func TestOutageNeedsEnoughWitnesses(t *testing.T) {
 	for name, s := range map[string][]Server{
 		"one of three": alone(3, 2), "two of five": alone(5, 2, 3), "with an observer": alone(3, 2, 4),
 		"misplaced": misplaced, "light": light, "a misspelt name": append(alone(3, 2), unresolved),
-		"an earlier release": {{Name: "s1", State: Idle}},
-		"full servers":       append(alone(3, 2), closed, closed),
-		"full ZooKeepers":    {{Name: "s1", State: Idle}, closed, closed},
+		"a ZooKeeper":     {{Name: "s1", State: Idle}},
+		"full servers":    append(alone(3, 2), closed, closed),
+		"full ZooKeepers": {{Name: "s1", State: Idle}, closed, closed},
 	} {
 		f := Examine(s, s)[0]
 		require.Equal(t, NoQuorum, f.Problem, name)

@@ -11,15 +11,6 @@ import (
 // sharedSettings are those that conf shows and that should be the same on all servers.
 var sharedSettings = []string{"tickTime", "initLimit", "syncLimit", "minSessionTimeout", "maxSessionTimeout", membership}
 
-// hashedKeys are the keys covered by the settings hash of v0.5.0, which reports nothing more
-// precise.
-const hashedKeys = "tickTime, initLimit, syncLimit, minSessionTimeout, maxSessionTimeout, jute.maxbuffer, " +
-	"quoll.dataBudget, quoll.fastFailover, quoll.keeperExtensions, quoll.preferredLeaders, extendedTypesEnabled, " +
-	"enforceQuota, reconfigEnabled, localSessionsEnabled, localSessionsUpgradingEnabled, skipACL, " +
-	"sessionRequireClientSASLAuth, enforce.auth.enabled, enforce.auth.schemes, DigestAuthenticationProvider.enabled, " +
-	"DigestAuthenticationProvider.digestAlg, kerberos.removeHostFromPrincipal, kerberos.removeRealmFromPrincipal " +
-	"and security.auth_to_local"
-
 // difference is a setting in which a server differs from the majority.
 type difference struct{ key, text string }
 
@@ -52,7 +43,7 @@ func settings(servers []Server) (all []Finding) {
 	}
 	for _, i := range odd {
 		f := differs(hashed[i].Name, "its zoo.cfg differs in a setting that all servers should share")
-		f.Remedy += " The servers do not report which one. Compare " + hashedKeys + "."
+		f.Remedy += " The servers did not report which one, so compare the files."
 		all = append(all, f)
 	}
 	return all

@@ -27,7 +27,7 @@ func TestSettingsThatDifferAreNamed(t *testing.T) {
 		"s2: has different settings: syncLimit=7, others have 5; skipACL=yes, others have no",
 		"s3: has different settings: another value of security.auth_to_local",
 	}, found(settings(all)))
-	require.NotContains(t, settings(all)[1].Remedy, "enforceQuota")
+	require.NotContains(t, settings(all)[1].Remedy, "compare the files")
 
 	for i := range all { // without conf
 		all[i].Settings = nil
@@ -37,10 +37,10 @@ func TestSettingsThatDifferAreNamed(t *testing.T) {
 	}
 	require.Equal(t, "s2: has different settings: another value of syncLimit; another value of skipACL", found(settings(all))[0])
 
-	for i := range all { // v0.5.0
-		all[i].Diagnosis.Settings = nil
+	for i := range all { // diag has failed
+		all[i].Diagnosis = nil
 	}
-	require.Contains(t, settings(all)[0].Remedy, hashedKeys)
+	require.Contains(t, settings(all)[0].Remedy, "compare the files")
 }
 
 func TestLargeRequestMayBeFromClickHouse(t *testing.T) {

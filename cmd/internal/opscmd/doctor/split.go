@@ -41,7 +41,7 @@ func sides(servers []Server) (all [][]Server) {
 		case best >= 0:
 			all[best] = append(all[best], s)
 		case !slices.ContainsFunc(all, func(side []Server) bool { return !diagnosed(&side[0]) }):
-			all = append(all, []Server{s}) // otherwise it may follow a leader of an earlier release
+			all = append(all, []Server{s}) // otherwise it may follow a leader without a diagnosis
 		}
 	}
 	return all

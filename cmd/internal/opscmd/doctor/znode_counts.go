@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"slices"
+
+	"quoll/transport/fourletter"
 )
 
 // This file finds replicas of Apache ZooKeeper that have diverged. Quoll compares digests itself.
@@ -27,7 +29,9 @@ type comparison struct {
 }
 
 // Countable reports whether the server's znode count is compared with the others'.
-func (s *Server) Countable() bool { return s.serves() && !s.isQuoll() && s.Mode != "standalone" }
+func (s *Server) Countable() bool {
+	return s.serves() && !fourletter.IsQuoll(s.Version) && s.Mode != "standalone"
+}
 
 // comparablePair excludes different releases, which create and count different znodes.
 func comparablePair(a, b *Server) bool {
