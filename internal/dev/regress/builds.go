@@ -147,8 +147,7 @@ func (w *workshop) make(ctx context.Context, name string) (b build, err error) {
 	return b, nil
 }
 
-// checkOut extracts a commit, and adds today's fleet to it. That needs the recipes of the Go
-// client, which v0.3.0 introduced.
+// checkOut extracts a commit, and adds today's fleet to it.
 func (w *workshop) checkOut(ctx context.Context, name string) (dir, source string, err error) {
 	released, err := releases.Read(w.root)
 	if err != nil {

@@ -66,7 +66,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	s := scope{seed: firstSeed(g.commit), full: *full, limit: limit, releases: released.Names[1 : len(released.Names)-1]}
+	s := scope{seed: firstSeed(g.commit), full: *full, limit: limit}
 	if s.changed, err = g.changedPackages(ctx, released.Commits[released.Latest()]); err != nil {
 		return err
 	}

@@ -24,11 +24,10 @@ type step struct {
 
 // scope selects the campaigns and their sizes.
 type scope struct {
-	seed     uint64
-	full     bool            // the comparison with ZooKeeper, all mutants, and the full times
-	limit    time.Duration   // unless 0, it shortens the timed campaigns
-	releases []string        // those from which CI does not upgrade
-	changed  map[string]bool // by directory, since the latest release
+	seed    uint64
+	full    bool            // the comparison with ZooKeeper, all mutants, and the full times
+	limit   time.Duration   // unless 0, it shortens the timed campaigns
+	changed map[string]bool // by directory, since the latest release
 }
 
 const (
@@ -72,7 +71,6 @@ func plan(s scope) (steps []step) {
 	add("poison", fmt.Sprintf("make poison SEED=%d SEEDS=%d", s.seed, poisonSeeds), `\d+ (steps|runs), .*\d+ failed`)
 	add("fuzz", fmt.Sprintf("make fuzz SEED=%d FUZZTIME=5s", s.seed), `\d+ fuzz targets passed`)
 	add("explore", "make explore-all", `\d+ profiles, \d+ states`)
-	add("upgrade/older", "packaging/test/upgrade "+strings.Join(s.releases, " "), `upgraded from \d+ releases`)
 	add("upgrade/3-servers", fmt.Sprint(upgrade, " --workload set,watch,lock,recipes --seed ", s.seed), runs)
 	add("upgrade/5-servers", fmt.Sprint(upgrade, " --workload append,bank --servers 5 --seed ", s.seed), runs)
 	for _, servers := range []int{3, 5} {

@@ -1,5 +1,5 @@
 // Command fleet is the Go member of the differential campaign's fleet. The campaign copies this file
-// into the source tree of each release and builds it there, so it may use only the API that v0.3.0
+// into the source tree of each release and builds it there, so it may use only the API that v0.11.0
 // has. Fleet.java and fleet.py are the other members.
 //
 // The arguments are the servers, the number of sessions, the timeout of the even ones in
