@@ -160,9 +160,9 @@ func TestRestoreRefuses(t *testing.T) {
 	good := bytesOf(t, backups, saved.File)
 
 	for what, change := range map[string]func([]byte) []byte{
-		"it ends":           func(b []byte) []byte { return b[:len(b)/2] },
-		"checksum":          func(b []byte) []byte { b[len(b)-1]++; return b },
-		"version 2":         func(b []byte) []byte { b[8]++; return b },
+		"unexpected EOF":  func(b []byte) []byte { return b[:len(b)/2] },
+		"checksum":        func(b []byte) []byte { b[len(b)-1]++; return b },
+		"version 2":       func(b []byte) []byte { b[8]++; return b },
 		"is not a backup": func([]byte) []byte { return []byte("notes") },
 	} {
 		target := newDisk(t, "/var", dataDir, logDir)
@@ -182,7 +182,7 @@ func TestRestoreRefuses(t *testing.T) {
 	require.ErrorContains(t, err, "holds data already")
 	require.Equal(t, before, files(t, disk))
 	err = restore(ctx, good, saved.Zxid-1, newDisk(t, "/var"), false)
-	require.ErrorContains(t, err, "nothing older")
+	require.ErrorContains(t, err, "other moments need a data directory")
 
 	w.open()
 	w.snapshot()
