@@ -50,8 +50,8 @@ const (
 	Checked = "checked"
 )
 
-// SeedPrefix, followed by the seed's epoch, names a complete snapshot that is about to replace all
-// data. Renaming a file to it is the commit point of startup.Install.
+// SeedPrefix is followed by an epoch in the name of a complete snapshot that is about to replace
+// all data. Renaming a file to it is the commit point of startup.Install.
 const SeedPrefix = "seed."
 
 // Dir says which directories may hold a file.

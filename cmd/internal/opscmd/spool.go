@@ -70,7 +70,7 @@ func (s *spool) flush() error {
 
 func (s *spool) discard() {
 	if s.file != nil {
-		s.file.Close()
+		_ = s.file.Close() // its contents are no longer needed
 		if !s.unlinked {
 			_ = os.Remove(s.file.Name()) // at worst it stays in the temporary directory
 		}

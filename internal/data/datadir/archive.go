@@ -46,7 +46,7 @@ type Progress struct {
 // resumes. Corruption in the server's files is an error, but Copy still archives all that it can
 // reach.
 func (a *Archive) Copy(ctx context.Context) (p Progress, err error) {
-	began := time.Now() //nolint:forbidigo // compared with the times of txns, which are those of the wall clock
+	began := time.Now() // compared with the times of txns, which are those of the wall clock
 	a.FS = vfs.Private(cmp.Or(a.FS, vfs.OS()))
 	opts := a.From.options()
 	segments, err := log.Segments(opts.FS, opts.Dir)

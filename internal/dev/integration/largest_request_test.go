@@ -12,7 +12,6 @@ import (
 	"quoll"
 	"quoll/internal/data/datadir"
 	"quoll/log"
-	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/transport/client"
 	"quoll/transport/wire"
