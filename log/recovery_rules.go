@@ -74,7 +74,7 @@ var recoveryRules = []recoveryRule{
 	{
 		"other version",
 		func(f segmentCondition) bool { return f.header == headerUnknown },
-		rejectHeader(fmt.Errorf("%w: run the newer release that wrote it", ErrVersion)),
+		rejectHeader(fmt.Errorf("%w: run the newer release that wrote it", errVersion)),
 	},
 	{
 		"wrong place",

@@ -227,7 +227,7 @@ func (e *bareEnsemble) request(i int) {
 			op, body = wire.OpCreate, create("/e-", "", wire.EphemeralSequential)
 		}
 		s.frame(c.conn, request(c.xid, op, body)[wire.LengthSize:])
-		s.peer.Touch([]zab.SessionID{c.conn.Session}, &s.act)
+		s.peer.Report([]zab.SessionID{c.conn.Session}, 0, &s.act)
 	}
 	s.turn()
 }

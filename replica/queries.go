@@ -36,8 +36,8 @@ func (p *Replica) Sync(t Ticket, out *Actions) {
 	p.startQuery(leaderQuery{Ticket: t, after: p.resumptions.lastMove}, out)
 }
 
-// Revalidate asks the leader to move a session to this server (R27).
-func (p *Replica) Revalidate(t Ticket, r zab.Revalidation, out *Actions) {
+// revalidate asks the leader to move a session to this server (R27).
+func (p *Replica) revalidate(t Ticket, r zab.Revalidation, out *Actions) {
 	p.beginResumption(r.Session)
 	p.startQuery(leaderQuery{Ticket: t, revalidation: &r}, out)
 }

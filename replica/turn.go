@@ -42,7 +42,7 @@ func (p *Replica) Turn(h Host, a *Actions) {
 			return
 		}
 		a.Reset()
-		if !p.Caught(a) && !p.reportAllClients(h, a) {
+		if !p.caught(a) && !p.reportAllClients(h, a) {
 			return
 		}
 	}

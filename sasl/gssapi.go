@@ -73,6 +73,6 @@ func (e *TicketExchange) choose(token []byte) (reply []byte, user string, err er
 	case len(message) < 4 || message[0] != noLayer:
 		return nil, "", errors.New("it requests a SASL security layer, which is not supported: use TLS instead")
 	}
-	user, err = e.names.User(e.principal)
+	user, err = e.names.user(e.principal)
 	return nil, user, err
 }

@@ -96,9 +96,9 @@ func replacement(java string) string {
 	return b.String()
 }
 
-// User returns the name by which ACLs refer to a principal. A principal that matches no rule keeps
+// user returns the name by which ACLs refer to a principal. A principal that matches no rule keeps
 // its full name.
-func (n *Names) User(principal string) (string, error) {
+func (n *Names) user(principal string) (string, error) {
 	m := principalSyntax.FindStringSubmatch(principal)
 	if m == nil {
 		return "", fmt.Errorf("the principal %.100q has more than two components", principal)

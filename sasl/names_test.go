@@ -29,7 +29,7 @@ func TestNames(t *testing.T) {
 		n.DefaultRealm = "HERE"
 		for i, want := range []string{c.full, c.noHost, c.bare} {
 			n.RemoveHost, n.RemoveRealm = i > 0, i > 1
-			got, err := n.User(c.principal)
+			got, err := n.user(c.principal)
 			require.NoError(t, err)
 			require.Equal(t, want, got, "%q of %s, %d parts removed", c.rules, c.principal, i)
 		}
@@ -37,7 +37,7 @@ func TestNames(t *testing.T) {
 	n, err := ParseNames("")
 	require.NoError(t, err)
 	for _, principal := range []string{"a/b/c@HERE", "a@b@c", "a"} {
-		_, err = n.User(principal)
+		_, err = n.user(principal)
 		require.ErrorContains(t, err, "has more than two components")
 	}
 	for _, rules := range []string{"nonsense", "DEFAULT RULE:[1:$2]", "RULE:[1:$]", "RULE:[1:$1]([)", "RULE:[1:$1](a(?!b))"} {

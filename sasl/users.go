@@ -43,9 +43,9 @@ func (s *Section) Users() (*Users, error) {
 			switch {
 			case !isUser:
 			case name == "":
-				return nil, &FileError{o.Line, `"user_" is not followed by a user name: write it as user_bob="secret"`}
+				return nil, &fileError{o.Line, `"user_" is not followed by a user name: write it as user_bob="secret"`}
 			case o.Value == "":
-				return nil, &FileError{o.Line, fmt.Sprintf("%q has no password, so anyone could authenticate as %q", o.Key, name)}
+				return nil, &fileError{o.Line, fmt.Sprintf("%q has no password, so anyone could authenticate as %q", o.Key, name)}
 			default:
 				u.passwords[name] = o.Value
 			}
@@ -67,7 +67,7 @@ func (s *Section) User() (name, password string, err error) {
 		}
 	}
 	if name == "" || password == "" {
-		return "", "", &FileError{Text: fmt.Sprintf("the section %q has no user name and password: add username=\"NAME\" password=\"PASSWORD\"", s.Name)}
+		return "", "", &fileError{Text: fmt.Sprintf("the section %q has no user name and password: add username=\"NAME\" password=\"PASSWORD\"", s.Name)}
 	}
 	return name, password, Check(name, password)
 }

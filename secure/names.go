@@ -8,14 +8,14 @@ import (
 	"strings"
 )
 
-// NameError reports a certificate that was issued for a different host.
-type NameError struct {
+// nameError reports a certificate that was issued for a different host.
+type nameError struct {
 	Names []string // names in the certificate
 	Hosts []string // acceptable names
 }
 
 // Error implements error.
-func (e *NameError) Error() string {
+func (e *nameError) Error() string {
 	return fmt.Sprintf("the certificate is for %q, not for %q", strings.Join(e.Names, " "), strings.Join(e.Hosts, " "))
 }
 
@@ -28,7 +28,7 @@ func isFor(cert *x509.Certificate, hosts ...string) error {
 			return nil
 		}
 	}
-	return &NameError{Names: namesOf(names), Hosts: hosts}
+	return &nameError{Names: namesOf(names), Hosts: hosts}
 }
 
 // parseIP parses an address that may have brackets or a zone. It returns nil for a host name.

@@ -24,14 +24,14 @@ const (
 	listRefresh = 10 * time.Minute // refetch interval; a CRL stays in use while it is valid
 )
 
-// RevokedError reports a certificate that is revoked, or whose revocation status is unknown.
-type RevokedError struct {
+// revokedError reports a certificate that is revoked, or whose revocation status is unknown.
+type revokedError struct {
 	Subject string
 	Why     string
 }
 
 // Error implements error.
-func (e *RevokedError) Error() string {
+func (e *revokedError) Error() string {
 	return fmt.Sprintf("the certificate of %q %s", e.Subject, e.Why)
 }
 
@@ -110,11 +110,11 @@ func (r *revocations) checkOne(ctx context.Context, cert, issuer *x509.Certifica
 		if slices.ContainsFunc(list.RevokedCertificateEntries, func(e x509.RevocationListEntry) bool {
 			return e.SerialNumber.Cmp(cert.SerialNumber) == 0
 		}) {
-			return &RevokedError{cert.Subject.String(), "is revoked by its issuer"}
+			return &revokedError{cert.Subject.String(), "is revoked by its issuer"}
 		}
 	}
 	if !found {
-		return &RevokedError{cert.Subject.String(), why}
+		return &revokedError{cert.Subject.String(), why}
 	}
 	return nil
 }

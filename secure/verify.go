@@ -123,10 +123,10 @@ func (c *Credentials) Explain(err error) string {
 	var (
 		unknown  x509.UnknownAuthorityError
 		invalid  x509.CertificateInvalidError
-		name     *NameError
+		name     *nameError
 		plain    tls.RecordHeaderError
 		alert    tls.AlertError
-		revoked  *RevokedError
+		revoked  *revokedError
 		operated *net.OpError
 	)
 	text := err.Error()

@@ -21,23 +21,23 @@ type Epoch uint32
 type Zxid uint64
 
 const (
-	// CounterBits is the width of the counter.
-	CounterBits = 40
+	// counterBits is the width of the counter.
+	counterBits = 40
 	// EpochBits is the width of the epoch.
-	EpochBits = 64 - CounterBits
+	EpochBits = 64 - counterBits
 	// MaxCounter is the last counter of an epoch; Config may set a lower one.
-	MaxCounter = 1<<CounterBits - 1
+	MaxCounter = 1<<counterBits - 1
 	// MaxEpoch is the last epoch. A server that would exceed it stops.
 	MaxEpoch Epoch = 1<<EpochBits - 1
 )
 
 // MakeZxid combines an epoch and a counter, which must fit their widths.
 func MakeZxid(e Epoch, counter uint64) Zxid {
-	return Zxid(uint64(e)<<CounterBits | counter)
+	return Zxid(uint64(e)<<counterBits | counter)
 }
 
 // Epoch returns the epoch of the leader that proposed z.
-func (z Zxid) Epoch() Epoch { return Epoch(z >> CounterBits) }
+func (z Zxid) Epoch() Epoch { return Epoch(z >> counterBits) }
 
 // Counter returns the position of z in its epoch, starting at 1.
 func (z Zxid) Counter() uint64 { return uint64(z) & MaxCounter }

@@ -5,7 +5,6 @@ import (
 	"quoll/internal/server/clients"
 	"quoll/internal/server/ops"
 	"quoll/internal/server/storage"
-	"quoll/replica"
 	"quoll/transport/admin"
 	"quoll/transport/metrics"
 	"quoll/zab"
@@ -44,8 +43,7 @@ func (s *Server) ClientBytes() int { return int(s.clients.Stats().Memory) }
 
 // The limits.
 const (
-	RequestBytes     = clients.RequestBytes
-	UnsyncedBytes    = storage.MaxUnsynced
-	ClientBytes      = clients.MemoryBytes
-	MaxInFlightBytes = replica.MaxInFlightBytes
+	RequestBytes  = clients.RequestBytes
+	UnsyncedBytes = storage.MaxUnsynced
+	ClientBytes   = clients.MemoryBytes
 )

@@ -482,8 +482,8 @@ func (c *Cluster) AwaitServing(ctx context.Context) error {
 	return nil
 }
 
-// ErrNoLeader is returned by Leader when no server reports that it is the leader.
-var ErrNoLeader = errors.New("cluster: no leader")
+// errNoLeader is returned by Leader when no server reports that it is the leader.
+var errNoLeader = errors.New("cluster: no leader")
 
 // Leader returns the index of the leader, or of the only server.
 func (c *Cluster) Leader(ctx context.Context) (int, error) {
@@ -492,7 +492,7 @@ func (c *Cluster) Leader(ctx context.Context) (int, error) {
 			return i, nil
 		}
 	}
-	return 0, ErrNoLeader
+	return 0, errNoLeader
 }
 
 // Resident returns the resident memory of server i in bytes, as Linux reports it.

@@ -473,7 +473,7 @@ func (m *Zab) commit(t *txn, by zab.Epoch) error {
 		added = append(added, t)
 	}
 	if len(added) > 0 && t != m.canon.last() {
-		return &Broken{"agreement", fmt.Sprintf(
+		return &broken{"agreement", fmt.Sprintf(
 			"%v and %v are both committed, and neither history extends the other",
 			added[0].Zxid, m.canon.last().Zxid)}
 	}

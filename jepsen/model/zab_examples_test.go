@@ -265,14 +265,14 @@ func TestStories(t *testing.T) {
 		}, "delivered"},
 	} {
 		_, err := told.tell(t)
-		var r *Refusal
+		var r *refusal
 		require.ErrorAs(t, err, &r)
 		require.Equal(t, g.String(), r.Guard)
 
 		s, err := told.tell(t, g)
 		require.NoError(t, err)
 		told.goesOn(s)
-		var b *Broken
+		var b *broken
 		require.ErrorAs(t, s.x.check(), &b)
 		require.Equal(t, told.breaks, b.Invariant, b.Text)
 	}
@@ -414,7 +414,7 @@ func TestRefusals(t *testing.T) {
 			continue
 		}
 		err := step(broadcasting(t))
-		var r *Refusal
+		var r *refusal
 		require.ErrorAs(t, err, &r, "%v", g)
 		require.Equal(t, g.String(), r.Guard, "%v", r)
 	}

@@ -111,14 +111,14 @@ var guards = [numGuards]string{
 // String describes the guard.
 func (g guard) String() string { return guards[g] }
 
-// Refusal is a step that Zab does not allow: the server's behavior does not refine the protocol.
-type Refusal struct {
+// refusal is a step that Zab does not allow: the server's behavior does not refine the protocol.
+type refusal struct {
 	Step  string // the step and its arguments, in the model's terms
 	Guard string // the condition that should have held
 	State string // the server's state
 }
 
-func (r *Refusal) Error() string {
+func (r *refusal) Error() string {
 	return fmt.Sprintf("%s violates the rule that %s; %s", r.Step, r.Guard, r.State)
 }
 
@@ -131,7 +131,7 @@ func (m *Zab) refuse(s *server, g guard, format string, args ...any) error {
 	if s.staged != nil {
 		staged = fmt.Sprintf(", staged up to %v", s.staged.last().Zxid)
 	}
-	return &Refusal{
+	return &refusal{
 		Step:  fmt.Sprintf("server %d: ", s.id) + fmt.Sprintf(format, args...),
 		Guard: g.String(),
 		State: fmt.Sprintf("accepted epoch %d, current epoch %d, history up to %v%s, delivered "+

@@ -8,11 +8,11 @@ import (
 	"quoll/zab/zabtest"
 )
 
-// Broken is a violated protocol invariant. This package's tests explore sequences of guarded steps
+// broken is a violated protocol invariant. This package's tests explore sequences of guarded steps
 // to show that none can occur.
-type Broken struct{ Invariant, Text string }
+type broken struct{ Invariant, Text string }
 
-func (b *Broken) Error() string { return b.Invariant + ": " + b.Text }
+func (b *broken) Error() string { return b.Invariant + ": " + b.Text }
 
 // Check searches the whole state for a violated invariant. It walks every history, so it is meant
 // for tests and for the end of a run.
@@ -32,7 +32,7 @@ func (m *Zab) Check() error {
 func (m *Zab) checkLeaders() error {
 	for e := range m.highest + 1 {
 		if ep := m.epochs[e]; ep != nil && ep.led > 1 {
-			return &Broken{"one leader per epoch", fmt.Sprintf("epoch %d was led %d times, last by %d", e, ep.led, ep.leader)}
+			return &broken{"one leader per epoch", fmt.Sprintf("epoch %d was led %d times, last by %d", e, ep.led, ep.leader)}
 		}
 	}
 	return nil
@@ -43,7 +43,7 @@ func (m *Zab) checkLeaders() error {
 func (m *Zab) checkChains() error {
 	for i, t := range m.canon.txns[1:] {
 		if t.before != m.canon.txns[i] || m.canon.by[i+1] < m.canon.by[i] {
-			return &Broken{"chain", fmt.Sprintf("the committed sequence has %v after %v", t.Zxid, m.canon.txns[i].Zxid)}
+			return &broken{"chain", fmt.Sprintf("the committed sequence has %v after %v", t.Zxid, m.canon.txns[i].Zxid)}
 		}
 	}
 	for _, member := range m.ensemble.Members() {
@@ -51,7 +51,7 @@ func (m *Zab) checkChains() error {
 		before := m.canon.txns[s.history.shared-1]
 		for _, t := range s.history.tail {
 			if t.before != before || !before.Zxid.Precedes(t.Zxid) {
-				return &Broken{"chain", fmt.Sprintf("server %d has %v after %v", s.id, t.Zxid, before.Zxid)}
+				return &broken{"chain", fmt.Sprintf("server %d has %v after %v", s.id, t.Zxid, before.Zxid)}
 			}
 			before = t
 		}
@@ -67,14 +67,14 @@ func (m *Zab) checkAdopted() error {
 		ep := m.epoch(s.current)
 		switch {
 		case s.current > s.accepted:
-			return &Broken{"epochs", fmt.Sprintf("server %d adopted %d and promised %d", s.id, s.current, s.accepted)}
+			return &broken{"epochs", fmt.Sprintf("server %d adopted %d and promised %d", s.id, s.current, s.accepted)}
 		case s.current == s.accepted && s.current != 0 && !s.history.has(ep.initial.last()):
-			return &Broken{"adopted history", fmt.Sprintf(
+			return &broken{"adopted history", fmt.Sprintf(
 				"server %d has current epoch %d but lacks its initial history",
 				s.id, s.current)}
 		}
 		if z := m.committedBefore(s.current); s.voter && !s.history.has(z) {
-			return &Broken{"adopted history", fmt.Sprintf(
+			return &broken{"adopted history", fmt.Sprintf(
 				"server %d has current epoch %d but lacks %v, which was committed earlier", s.id, s.current, z.Zxid)}
 		}
 	}
@@ -98,14 +98,14 @@ func (m *Zab) checkCompleteness() error {
 			continue
 		}
 		if z := m.committedBefore(e); !ep.initial.has(z) {
-			return &Broken{"leader completeness", fmt.Sprintf(
+			return &broken{"leader completeness", fmt.Sprintf(
 				"the leader of epoch %d lacks %v, which is committed", e, z.Zxid)}
 		}
 		if !zabtest.Quorum(ep.initial.last().members, ep.adopted) {
 			continue
 		}
 		if before != nil && !ep.initial.has(before) {
-			return &Broken{"initial histories", fmt.Sprintf("I[%d] does not extend I[%d]", e, beforeEpoch)}
+			return &broken{"initial histories", fmt.Sprintf("I[%d] does not extend I[%d]", e, beforeEpoch)}
 		}
 		before, beforeEpoch = ep.initial.last(), e
 	}
@@ -123,7 +123,7 @@ func (m *Zab) checkDurability() error {
 		}
 	}
 	if !zabtest.Quorum(last.members, holders) {
-		return &Broken{"durability", fmt.Sprintf("%v is committed but is on only %d disks", last.Zxid, holders.Len())}
+		return &broken{"durability", fmt.Sprintf("%v is committed but is on only %d disks", last.Zxid, holders.Len())}
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func (m *Zab) checkDurability() error {
 func (m *Zab) checkDelivered() error {
 	for _, member := range m.ensemble.Members() {
 		if s := m.servers[member.ID]; !m.mayShow(s, s.delivered) {
-			return &Broken{"delivered", fmt.Sprintf(
+			return &broken{"delivered", fmt.Sprintf(
 				"server %d has delivered %v, but its log ends at %v",
 				s.id, s.delivered.Zxid, s.history.last().Zxid)}
 		}

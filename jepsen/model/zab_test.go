@@ -66,7 +66,7 @@ func newExplorer(pick func(int) int, waived ...guard) *explorer {
 
 // try reports whether a step was taken. What is neither taken nor refused has broken something.
 func (x *explorer) try(step string, err error) (bool, error) {
-	var refusal *Refusal
+	var refusal *refusal
 	switch {
 	case err == nil:
 		kind, _, _ := strings.Cut(step, " ")
@@ -299,7 +299,7 @@ func (x *explorer) install() (bool, error) {
 		return taken, err
 	}
 	if before := x.trees[s.id]; len(file) < len(before) {
-		return true, &Broken{"monotony", fmt.Sprintf("%d showed %v, now %v", s.id, before, file)}
+		return true, &broken{"monotony", fmt.Sprintf("%d showed %v, now %v", s.id, before, file)}
 	}
 	x.trees[s.id] = slices.Clone(file)
 	return true, nil
@@ -333,7 +333,7 @@ func (x *explorer) properties() error {
 		for _, b := range x.all[i+1:] {
 			n := min(len(x.trees[a]), len(x.trees[b]))
 			if !slices.Equal(x.trees[a][:n], x.trees[b][:n]) {
-				return &Broken{"total order", fmt.Sprintf("%d delivered %v, %d delivered %v", a, x.trees[a], b, x.trees[b])}
+				return &broken{"total order", fmt.Sprintf("%d delivered %v, %d delivered %v", a, x.trees[a], b, x.trees[b])}
 			}
 		}
 		if err := x.order(a); err != nil {
@@ -342,11 +342,11 @@ func (x *explorer) properties() error {
 	}
 	for z := range x.known {
 		if t := x.m.txns[z]; !x.m.canon.has(t) {
-			return &Broken{"integrity", fmt.Sprintf("%v was delivered and is not committed", z)}
+			return &broken{"integrity", fmt.Sprintf("%v was delivered and is not committed", z)}
 		}
 		for e, proposals := range x.proposed {
 			if e > z.Epoch() && len(proposals) > 0 && !x.m.epochs[e].initial.has(x.m.txns[z]) {
-				return &Broken{"primary integrity", fmt.Sprintf("the leader of %d proposes without %v", e, z)}
+				return &broken{"primary integrity", fmt.Sprintf("the leader of %d proposes without %v", e, z)}
 			}
 		}
 	}
@@ -358,19 +358,19 @@ func (x *explorer) order(s zab.ServerID) error {
 	places := make(map[zab.Zxid]int)
 	for i, z := range x.trees[s] {
 		if _, twice := places[z]; twice || !slices.Contains(x.proposed[z.Epoch()], z) {
-			return &Broken{"integrity", fmt.Sprintf("%d delivers %v, twice or never proposed", s, z)}
+			return &broken{"integrity", fmt.Sprintf("%d delivers %v, twice or never proposed", s, z)}
 		}
 		places[z] = i
 	}
 	for b, at := range places {
 		for _, a := range x.proposed[b.Epoch()] {
 			if i, delivered := places[a]; a < b && (!delivered || i > at) {
-				return &Broken{"local primary order", fmt.Sprintf("%d delivers %v and not %v before it", s, b, a)}
+				return &broken{"local primary order", fmt.Sprintf("%d delivers %v and not %v before it", s, b, a)}
 			}
 		}
 		for a, i := range places {
 			if a.Epoch() < b.Epoch() && i > at {
-				return &Broken{"global primary order", fmt.Sprintf("%d delivers %v before %v", s, b, a)}
+				return &broken{"global primary order", fmt.Sprintf("%d delivers %v before %v", s, b, a)}
 			}
 		}
 	}

@@ -95,7 +95,7 @@ func (w *world) checkQuorumServes(ctx context.Context, clients *driver.Run) {
 	}
 	w.keepsServing(ctx, clients, healthy, flap)
 	// A killed process leaves at once, but the shutdown that stands for that here waits for its disk.
-	if leader := w.machine(Leader); !leader.hung.Load() {
+	if leader := w.machine(leader); !leader.hung.Load() {
 		w.tracef("***     restart of server %d", leader.id)
 		leader.stop((*vfs.Mem).Kill)
 		leader.restart()

@@ -89,7 +89,7 @@ var kinds = []kind{
 		return nil
 	}},
 	{"leader comes last", func(w *world, a *Act, _, _ *machine) func() { // what only its disk held was never acknowledged
-		leader := w.machine(Leader)
+		leader := w.machine(leader)
 		w.allDown(func(i int) func(*vfs.Mem) *vfs.Mem { return w.powerLoss(a.N + i) })
 		for _, m := range w.machines {
 			if m != leader {

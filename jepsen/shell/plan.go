@@ -56,8 +56,8 @@ type Act struct {
 	N      int // a number of bytes, or another parameter of the fault
 }
 
-// Leader is the Server of an Act that selects whichever server is leading at that time.
-const Leader = -1
+// leader is the Server of an Act that selects whichever server is leading at that time.
+const leader = -1
 
 // Draw generates the plan for a seed.
 func Draw(seed uint64) Plan {
@@ -98,7 +98,7 @@ func Draw(seed uint64) Plan {
 			ForMs: r.IntN(3000), N: r.IntN(10_000),
 		}
 		if r.IntN(3) == 0 {
-			a.Server = Leader
+			a.Server = leader
 		}
 		p.Acts = append(p.Acts, a)
 	}
@@ -108,7 +108,7 @@ func Draw(seed uint64) Plan {
 	if r.IntN(10) == 0 { // tests that acknowledged writes are on a quorum of disks
 		p.Voters, p.SyncUs = 3, 10_000+r.IntN(20_000)
 		for range 3 {
-			p.Acts = append(p.Acts, Act{AtMs: r.IntN(p.ForMs), Kind: "leader comes last", Server: Leader, ForMs: r.IntN(1500), N: r.IntN(10_000)})
+			p.Acts = append(p.Acts, Act{AtMs: r.IntN(p.ForMs), Kind: "leader comes last", Server: leader, ForMs: r.IntN(1500), N: r.IntN(10_000)})
 		}
 	}
 	p.Local = r.IntN(4) == 0

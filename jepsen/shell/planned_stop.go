@@ -16,7 +16,7 @@ const (
 func drawStops(r *rand.Rand, p *Plan) (acts []Act) {
 	add := func(kind string, atMs int) {
 		acts = append(acts, Act{
-			AtMs: min(max(atMs, 0), p.ForMs), Kind: kind, Server: pick(r, Leader, r.IntN(p.servers())),
+			AtMs: min(max(atMs, 0), p.ForMs), Kind: kind, Server: pick(r, leader, r.IntN(p.servers())),
 			Other: r.IntN(p.servers()), ForMs: r.IntN(3000), N: r.IntN(10_000),
 		})
 	}

@@ -247,7 +247,7 @@ func (w *world) converge() bool {
 
 // machine returns the machine that an act refers to.
 func (w *world) machine(i int) *machine {
-	if i == Leader {
+	if i == leader {
 		for _, m := range w.machines {
 			if m.server != nil && m.server.Err() == nil && m.server.Status().Mode == admin.ModeLeader {
 				return m

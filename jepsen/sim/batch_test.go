@@ -94,7 +94,7 @@ func TestSlowRunIsNoHang(t *testing.T) {
 	}{{1, 0.01}, {100, 1}} {
 		synctest.Test(t, func(t *testing.T) {
 			sum := RunBatch(t.Context(), Batch{From: 1, To: 100, Workers: c.workers, cpuTime: busy(c.share), play: func(p Plan) *Result {
-				time.Sleep(10 * HangTime) // the bubble's clock
+				time.Sleep(10 * hangTime) // the bubble's clock
 				return fine(p)
 			}})
 			require.Empty(t, sum.Failures)
@@ -117,7 +117,7 @@ func TestBatchHang(t *testing.T) {
 		require.Len(t, sum.Failures, 1)
 		require.EqualValues(t, 2, sum.Failures[0].Plan.Seed)
 		require.Equal(t, &Violation{Check: Hang, Text: "the run did not finish within 1m0s of CPU time", Explanation: checkDescriptions[Hang]}, sum.Failures[0].Violation)
-		require.GreaterOrEqual(t, sum.Wall, HangTime)
+		require.GreaterOrEqual(t, sum.Wall, hangTime)
 	})
 }
 

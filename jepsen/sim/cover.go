@@ -12,7 +12,7 @@ import (
 	"quoll/zab"
 )
 
-// Coverage counts events by name. A batch that never reaches one of the Required events tests less
+// Coverage counts events by name. A batch that never reaches one of the required events tests less
 // than it appears to, and fails.
 type Coverage map[string]int
 

@@ -7,13 +7,13 @@ import (
 )
 
 // RequiredSeeds is the number of seeds, with all faults enabled, from which a batch must cover
-// everything in Required.
+// everything in requiredOfAll.
 const RequiredSeeds = 1500
 
-// Required lists the events that such a batch must cover to be meaningful: every synchronization
+// requiredOfAll lists the events that such a batch must cover to be meaningful: every synchronization
 // mode, every reason for leaving a role, the states that recovery finds, and every kind of fault.
 // Each occurs at least ten times in RequiredSeeds seeds.
-var Required = slices.Concat(requiredOfAny, requiredOfTwo, requiredOfThree)
+var requiredOfAll = slices.Concat(requiredOfAny, requiredOfTwo, requiredOfThree)
 
 // requiredOfAny is the coverage required of any ensemble, even a single voter.
 var requiredOfAny = []string{
@@ -85,5 +85,5 @@ func (l *Limits) Required() []string {
 	case 2:
 		return slices.Concat(requiredOfAny, requiredOfTwo)
 	}
-	return Required
+	return requiredOfAll
 }

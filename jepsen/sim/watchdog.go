@@ -9,10 +9,10 @@ import (
 	"quoll/internal/platform"
 )
 
-// HangTime is the CPU time after which a run is abandoned. A run normally takes a fraction of a
+// hangTime is the CPU time after which a run is abandoned. A run normally takes a fraction of a
 // second, so one that exceeds the limit is looping without advancing virtual time. Time spent
 // waiting for a processor does not count, so a loaded machine fails no run.
-const HangTime = 60 * time.Second
+const hangTime = 60 * time.Second
 
 // watchdog abandons runs that loop. It divides the process's CPU time among the runs in flight, and
 // does nothing on a platform that does not report that time.
@@ -43,7 +43,7 @@ func (d *watchdog) run(plan Plan, play func(Plan) *Result) *Result {
 	poll := time.NewTicker(time.Second)
 	defer poll.Stop()
 	var used time.Duration
-	for last := cpuTime(); used < HangTime; {
+	for last := cpuTime(); used < hangTime; {
 		select {
 		case r := <-end:
 			return r
@@ -53,5 +53,5 @@ func (d *watchdog) run(plan Plan, play func(Plan) *Result) *Result {
 		used += (now - last) / time.Duration(max(d.running.Load(), 1))
 		last = now
 	}
-	return failed(plan, Hang, fmt.Sprintf("the run did not finish within %v of CPU time", HangTime))
+	return failed(plan, Hang, fmt.Sprintf("the run did not finish within %v of CPU time", hangTime))
 }

@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// BytesPerChange bounds the average memory of a change, with its path and ACLs. A History holds
+	// bytesPerChange bounds the average memory of a change, with its path and ACLs. A History holds
 	// fewer changes than its capacity if they are larger.
-	BytesPerChange = 512
+	bytesPerChange = 512
 
 	chunkBytes    = 32 << 10
 	chunkOverhead = 128 // its entry in History.chunks, which is up to half empty
@@ -93,7 +93,7 @@ func (h *History) HasHostACL() bool { return h.acls.hosts > 0 }
 func (h *History) SetLimit(bytes int64) { h.limit = bytes }
 
 func (h *History) maxBytes() int64 {
-	return max(0, min(h.limit, int64(h.capacity)*BytesPerChange+2*chunkBytes))
+	return max(0, min(h.limit, int64(h.capacity)*bytesPerChange+2*chunkBytes))
 }
 
 // Oversized reports whether Trim has work to do.

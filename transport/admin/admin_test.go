@@ -292,8 +292,6 @@ func TestReset(t *testing.T) {
 
 func TestTraceMask(t *testing.T) {
 	words := admin.NewWords(leader(), built, []string{"*"})
-	require.Equal(t, 8, admin.Stmk.ArgumentBytes())
-	require.Zero(t, admin.Gtmk.ArgumentBytes())
 	require.Equal(t, "258", string(words.Respond(admin.Stmk, []byte{0, 0, 0, 0, 0, 0, 1, 2, 99})))
 	require.Equal(t, "258", string(words.Respond(admin.Gtmk, nil)))
 	require.Equal(t, "0", string(words.Respond(admin.Stmk, nil)), "missing bytes are zero")

@@ -116,7 +116,7 @@ func (q *query) isReadOnly() (object, error) {
 }
 
 func (q *query) lastSnapshot() (object, error) {
-	if m, ok := q.words.source.(Member); ok {
+	if m, ok := q.words.source.(member); ok {
 		if zxid, at := m.LastSnapshot(); !at.IsZero() {
 			return object{"zxid": strconv.FormatUint(zxid, 16), "timestamp": at.Unix()}, nil
 		}
@@ -125,7 +125,7 @@ func (q *query) lastSnapshot() (object, error) {
 }
 
 func (q *query) members() []MemberStatus {
-	if m, ok := q.words.source.(Member); ok {
+	if m, ok := q.words.source.(member); ok {
 		return m.Members()
 	}
 	return nil

@@ -9,12 +9,12 @@ import (
 	"strconv"
 )
 
-// Property is one line of envi.
-type Property struct{ Name, Value string }
+// property is one line of envi.
+type property struct{ Name, Value string }
 
 // hostProperties describes the process under the names that ZooKeeper 3.9 prints. The java.*
 // properties carry their Go equivalents.
-func hostProperties() []Property {
+func hostProperties() []property {
 	hostName, _ := os.Hostname()
 	workDir, _ := os.Getwd()
 	program, _ := os.Executable()
@@ -23,7 +23,7 @@ func hostProperties() []Property {
 		userName, home = u.Username, u.HomeDir
 	}
 	free, total := memory()
-	return []Property{
+	return []property{
 		{"host.name", hostName},
 		{"java.version", runtime.Version()},
 		{"java.vendor", "Quoll, no JVM"},

@@ -51,7 +51,7 @@ func (a *response) envi() {
 // listed after its last watch has fired.
 func (w *Words) watchesBySession() map[uint64][]string {
 	all := map[uint64][]string{}
-	if l, ok := w.source.(WatcherLister); ok {
+	if l, ok := w.source.(watcherLister); ok {
 		for _, session := range l.Watchers() {
 			all[session] = []string{}
 		}
@@ -102,8 +102,8 @@ func (c copiedWatches) WatchesBySession(yield func(uint64, iter.Seq[string]) boo
 	}
 }
 
-func (w *Words) watchStreamer() WatchStreamer {
-	if s, ok := w.source.(WatchStreamer); ok {
+func (w *Words) watchStreamer() watchStreamer {
+	if s, ok := w.source.(watchStreamer); ok {
 		return s
 	}
 	return copiedWatches{w}

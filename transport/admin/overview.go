@@ -23,7 +23,7 @@ import (
 
 // Neighbour is a Source that can query the other servers of its ensemble.
 type Neighbour interface {
-	Member
+	member
 	// Ask sends srvr to a server's client port and returns the response.
 	Ask(ctx context.Context, m *MemberStatus) (string, error)
 }

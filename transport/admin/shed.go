@@ -6,15 +6,15 @@ import (
 	"net/http"
 )
 
-// Shedder is an optional part of a Source.
-type Shedder interface {
+// shedder is an optional part of a Source.
+type shedder interface {
 	// Shed closes a random percentage of the client connections, and returns their number.
 	Shed(percent int) int
 }
 
 // shed serves shed_connections. The clients keep their sessions, and reconnect to any server.
 func (w *Words) shed(out http.ResponseWriter, r *http.Request) error {
-	source, ok := w.source.(Shedder)
+	source, ok := w.source.(shedder)
 	if !ok {
 		return Refuse(http.StatusNotImplemented, "this server cannot shed connections")
 	}

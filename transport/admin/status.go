@@ -41,15 +41,15 @@ type Diagnoser interface {
 	Diagnosis() fourletter.Diagnosis
 }
 
-// WatcherLister is a Source that remembers sessions whose watches have all fired.
-type WatcherLister interface {
+// watcherLister is a Source that remembers sessions whose watches have all fired.
+type watcherLister interface {
 	// Watchers lists the sessions that have set a data watch on their current connection.
 	Watchers() []uint64
 }
 
-// WatchStreamer is a Source that can list its data watches without copying them all (wchp, wchc).
+// watchStreamer is a Source that can list its data watches without copying them all (wchp, wchc).
 // A watch that is set or removed meanwhile may or may not be listed.
-type WatchStreamer interface {
+type watchStreamer interface {
 	// WatchesByPath iterates over the watches, grouped by path.
 	WatchesByPath(yield func(Watch) bool)
 	// WatchesBySession iterates over the sessions that have set a data watch on their current
@@ -57,8 +57,8 @@ type WatchStreamer interface {
 	WatchesBySession(yield func(session uint64, paths iter.Seq[string]) bool)
 }
 
-// Member is a Source with the information that only HTTP commands and probes need.
-type Member interface {
+// member is a Source with the information that only HTTP commands and probes need.
+type member interface {
 	// Ready returns nil if the server is serving clients, and the reason otherwise. If fresh is
 	// positive, the server must also have heard within that time from a quorum, or from a leader
 	// that has.

@@ -72,13 +72,3 @@ func ParseWord(name string) (Word, bool) {
 	_, ok := wordRules[Word(name)]
 	return Word(name), ok
 }
-
-// ArgumentBytes returns the length of the argument that follows the word: eight bytes for stmk, a
-// big-endian trace mask, and none otherwise. Further bytes, such as the newline from echo, are
-// ignored.
-func (w Word) ArgumentBytes() int {
-	if w == Stmk {
-		return 8
-	}
-	return 0
-}

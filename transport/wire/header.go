@@ -163,8 +163,8 @@ func AppendReply(b []byte, h ReplyHeader) []byte {
 	return EndFrame(h.Append(BeginFrame(b)), start)
 }
 
-// PatchCode overwrites the code in an encoded reply. frame must start at the length prefix.
-func PatchCode(frame []byte, code Code) {
+// patchCode overwrites the code in an encoded reply. frame must start at the length prefix.
+func patchCode(frame []byte, code Code) {
 	binary.BigEndian.PutUint32(frame[LengthSize+12:], uint32(code))
 }
 
@@ -172,7 +172,7 @@ func PatchCode(frame []byte, code Code) {
 // code. A reply never has both an error code and a body.
 func FailReply(b []byte, start int, code Code) []byte {
 	b = b[:start+LengthSize+replyHeaderSize]
-	PatchCode(b[start:], code)
+	patchCode(b[start:], code)
 	return EndFrame(b, start)
 }
 

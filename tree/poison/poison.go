@@ -8,14 +8,14 @@
 // The package imports nothing, so that any other may use it.
 package poison
 
-// Byte is the value of overwritten memory. As part of a length it is negative or huge, and a run of
+// pattern is the value of overwritten memory. As part of a length it is negative or huge, and a run of
 // it is not valid UTF-8.
-const Byte = 0xdb
+const pattern = 0xdb
 
 // Fill overwrites b.
 func Fill(b []byte) {
 	if Enabled {
-		for n := copy(b, []byte{Byte}); n < len(b); n *= 2 {
+		for n := copy(b, []byte{pattern}); n < len(b); n *= 2 {
 			copy(b[n:], b[:n])
 		}
 	}

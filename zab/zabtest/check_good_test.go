@@ -179,7 +179,7 @@ func TestCheckerAllows(t *testing.T) {
 		t.Run(good.name, func(t *testing.T) {
 			e := good.do(t)
 			require.NoError(t, e.Err())
-			require.Positive(t, e.checker.Seen()[good.seen])
+			require.Positive(t, e.checker.timesSeen()[good.seen])
 			require.NoError(t, e.Converge())
 		})
 	}
@@ -310,14 +310,14 @@ func TestExpendable(t *testing.T) {
 	require.True(t, e.checker.Expendable(&c.Subject))
 	syncing(t, e, b, c)
 	require.False(t, e.checker.Expendable(&c.Subject), "A could go on in epoch 1")
-	require.Equal(t, 3, e.checker.Covers(&c.Subject))
+	require.Equal(t, 3, e.checker.covers(&c.Subject))
 }
 
 // Anything can be asked about Canon.
 func TestCanon(t *testing.T) {
 	e, a, b, _ := three(t)
 	c := e.checker
-	place, ok := c.InCanon(zxid(1, 2))
+	place, ok := c.inCanon(zxid(1, 2))
 	require.Equal(t, 1, place)
 	require.True(t, ok)
 	require.Equal(t, "y", string(c.Data(zxid(1, 2))))

@@ -42,7 +42,7 @@ var wrongMessages = []wrong{
 		e.Crash(b, 0)
 		e.checker.Wiped(&b.Subject)
 		e.checker.Recovered(&b.Subject, &zab.State{Silent: true})
-		e.checker.Voted(&b.Subject, zxid(1, 2), 1)
+		e.checker.voted(&b.Subject, zxid(1, 2), 1)
 		return e
 	}},
 	{"I-PROMISE", "a server does not know that it has lost its disk (M37)", func(t *testing.T) *Env {
@@ -83,7 +83,7 @@ var wrongMessages = []wrong{
 		b.Blocked = true
 		e.Propose(a, "z")
 		e.Run()
-		e.checker.Voted(&b.Subject, zxid(1, 3), 1)
+		e.checker.voted(&b.Subject, zxid(1, 3), 1)
 		return e
 	}},
 	{"I-ZXIDREAL", "a promise names what was delivered (ZOOKEEPER-2845, M15)", func(t *testing.T) *Env {
@@ -156,7 +156,7 @@ var wrongMessages = []wrong{
 	}},
 	{"C-SYNC", "a barrier is answered with the past", func(t *testing.T) *Env {
 		e, _, b, _ := three(t)
-		e.checker.Asked(&b.Subject, 7)
+		e.checker.asked(&b.Subject, 7)
 		e.checker.Answered(&b.Subject, zab.BarrierDone{ID: 7, Zxid: zxid(1, 1)})
 		return e
 	}},

@@ -30,9 +30,9 @@ var situations = [numSituations]string{
 	followerFirst:   "follower committed first",
 }
 
-// Seen counts the rare situations that have occurred, by name. The result includes every name, so a
+// timesSeen counts the rare situations that have occurred, by name. The result includes every name, so a
 // test that aims for full coverage can look for zeros.
-func (c *Checker) Seen() map[string]int {
+func (c *Checker) timesSeen() map[string]int {
 	seen := make(map[string]int, numSituations)
 	for i, n := range c.seen {
 		seen[situations[i]] = n

@@ -80,8 +80,8 @@ func (c *Checker) setApplied(s *server, n int) {
 	}
 }
 
-// Asked is called when s receives a barrier request.
-func (c *Checker) Asked(s *Subject, id uint64) {
+// asked is called when s receives a barrier request.
+func (c *Checker) asked(s *Subject, id uint64) {
 	sv := c.byID[s.ID]
 	if sv.barriers == nil {
 		sv.barriers = make(map[uint64]zab.Zxid)

@@ -117,7 +117,7 @@ func (e *Env) Err() error {
 }
 
 // Situations counts the rare situations that the Checker has seen.
-func (e *Env) Situations() map[string]int { return e.checker.Seen() }
+func (e *Env) Situations() map[string]int { return e.checker.timesSeen() }
 
 // fail reports an invariant that only an Env can check, because it has the trees and the snapshot files.
 func (e *Env) fail(s *Server, name, format string, args ...any) {
@@ -149,7 +149,7 @@ func (e *Env) step(servers ...*Server) {
 // checkSnapshot compares a snapshot that became the tree with the committed txns (I-SNAP).
 func (e *Env) checkSnapshot(s *Server, z zab.Zxid) {
 	canon := e.checker.Canon()
-	if i, ok := e.checker.InCanon(z); z != 0 && (!ok || len(s.host.tree) != i+1) {
+	if i, ok := e.checker.inCanon(z); z != 0 && (!ok || len(s.host.tree) != i+1) {
 		e.fail(s, "I-SNAP", "has a snapshot at %s with %d transactions", Z(z), len(s.host.tree))
 		return
 	}
@@ -302,7 +302,7 @@ func (e *Env) Reconfigure(s *Server, voters string) bool { return s.host.reconfi
 
 // Barrier requests a barrier from a server.
 func (e *Env) Barrier(s *Server, id uint64) {
-	e.checker.Asked(&s.Subject, id)
+	e.checker.asked(&s.Subject, id)
 	e.turn(s, func(p *zab.Peer, out *zab.Actions) { p.Barrier(id, out) })
 }
 

@@ -128,8 +128,8 @@ func (e *Env) hangUp(l *Link, i int) {
 	s.host.linkDown(s, l.ends[i].id)
 }
 
-// Pending reports whether Deliver has something for end i of a link.
-func (l *Link) Pending(i int) bool {
+// pending reports whether Deliver has something for end i of a link.
+func (l *Link) pending(i int) bool {
 	return l.ends[i].open && (len(l.ends[i].inbox) > 0 || l.ends[i].eof)
 }
 

@@ -29,7 +29,7 @@ func (e *Env) round() bool {
 				e.Deliver(l, i)
 				some = true
 			}
-			if l.Pending(i) {
+			if l.pending(i) {
 				some = e.Deliver(l, i) || some
 			}
 		}

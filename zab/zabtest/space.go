@@ -13,7 +13,7 @@ import (
 
 // Limits of a Space.
 const (
-	MaxServers = 7
+	maxServers = 7
 	MaxBound   = 15 // of each budget in Bounds
 
 	maxScriptTxns = 100
@@ -63,7 +63,7 @@ type Space struct {
 	bounds  Bounds
 	setup   *setup
 	n       int // servers
-	cut     [MaxServers][MaxServers]bool
+	cut     [maxServers][maxServers]bool
 	initial []byte
 	script  map[zab.Zxid]bool // the transactions that the script proposed
 
@@ -87,9 +87,9 @@ type Space struct {
 
 // globalState indexes servers from 0.
 type globalState struct {
-	hosts [MaxServers]uint32
+	hosts [maxServers]uint32
 	// inbox[i][j] is the end that i has of its link to j. A Peer keeps at most one per server.
-	inbox   [MaxServers][MaxServers]queue
+	inbox   [maxServers][maxServers]queue
 	outcome uint32
 	budgets uint32 // four bits for each budgeted action
 }
@@ -100,8 +100,8 @@ func NewSpace(s *Script, b Bounds) (*Space, error) {
 	switch {
 	case e == nil || !slices.ContainsFunc(e.servers, func(s *Server) bool { return s.Peer != nil }):
 		return nil, errors.New("no server is running at the end of the script: add a line such as `establish A B C`")
-	case len(e.servers) > MaxServers:
-		return nil, fmt.Errorf("the ensemble has %d servers; a search supports at most %d", len(e.servers), MaxServers)
+	case len(e.servers) > maxServers:
+		return nil, fmt.Errorf("the ensemble has %d servers; a search supports at most %d", len(e.servers), maxServers)
 	case len(e.checker.txns) > maxScriptTxns:
 		return nil, fmt.Errorf("the script has more than %d transactions, which is too many to search", maxScriptTxns)
 	case b.Reconfig != "":

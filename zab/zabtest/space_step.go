@@ -97,7 +97,7 @@ type recorder struct {
 }
 
 // newLink is the ID of an accepted link until Normalize renames it.
-const newLink = MaxServers + 1
+const newLink = maxServers + 1
 
 func (r *recorder) execute(in input) {
 	defer func() {

@@ -79,7 +79,7 @@ func (h *Host) checkStillSealed() error {
 
 // checkDestination refuses directories that belong to another Quoll server.
 func (h *Host) checkDestination(m *startup.Migration) error {
-	if err := cmp.Or(h.CheckSeal(), h.CheckAccess(nil)); err != nil {
+	if err := cmp.Or(h.checkSeal(), h.CheckAccess(nil)); err != nil {
 		return err
 	}
 	if text, err := os.ReadFile(path.Join(h.DataDir, datafiles.MyID)); err == nil && h.MyID != "" && ParseID(text) != h.MyID {

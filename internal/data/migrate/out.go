@@ -46,7 +46,7 @@ func (h *Host) Out(to zkexport.Target) (*Departure, error) {
 		return &Departure{Outcome: NeverMoved}, nil
 	}
 	m, err := h.Record()
-	err = cmp.Or(err, h.CheckSeal(), h.checkReturn(m))
+	err = cmp.Or(err, h.checkSeal(), h.checkReturn(m))
 	if err != nil {
 		return nil, err
 	}

@@ -111,8 +111,8 @@ func (h *Host) unseal(kept string) error {
 	return nil
 }
 
-// CheckSeal returns an error if ZooKeeper's directories evidently cannot be sealed.
-func (h *Host) CheckSeal() error {
+// checkSeal returns an error if ZooKeeper's directories evidently cannot be sealed.
+func (h *Host) checkSeal() error {
 	for _, dir := range h.ZooKeeper {
 		if err := canExchange(dir, path.Join(dir, liveName)); err != nil {
 			return err

@@ -12,9 +12,9 @@ import (
 
 // Errors for input that Read cannot start on.
 var (
-	ErrEmpty   = errors.New("it is empty")
+	errEmpty   = errors.New("it is empty")
 	ErrSize    = errors.New("a backup is verified against its size, which was not given")
-	ErrUnknown = errors.New("it is neither a backup nor a ZooKeeper snapshot")
+	errUnknown = errors.New("it is neither a backup nor a ZooKeeper snapshot")
 )
 
 // Read reads and verifies a whole backup, or an Apache ZooKeeper snapshot that may be compressed,
@@ -23,7 +23,7 @@ func Read(r io.Reader, size int64) (t *tree.Tree, err error) {
 	in := bufio.NewReaderSize(r, 256<<10)
 	head, err := in.Peek(log.SnapshotHead)
 	if len(head) == 0 && errors.Is(err, io.EOF) {
-		return nil, ErrEmpty
+		return nil, errEmpty
 	}
 	if len(head) == 0 {
 		return nil, err
@@ -39,7 +39,7 @@ func Read(r io.Reader, size int64) (t *tree.Tree, err error) {
 		})
 		return t, err
 	case !zkdata.BeginsSnapshot(head):
-		return nil, ErrUnknown
+		return nil, errUnknown
 	}
 	from, _, err := zkdata.LoadSnapshot(in)
 	if err != nil {

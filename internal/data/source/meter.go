@@ -60,8 +60,8 @@ func (f meteredFile) WriteAt(b []byte, at int64) (int, error) {
 	return n, err
 }
 
-// Reader returns a metered view of r.
-func (m *Meter) Reader(ctx context.Context, r io.Reader) io.Reader { return meteredReader{r, ctx, m} }
+// reader returns a metered view of r.
+func (m *Meter) reader(ctx context.Context, r io.Reader) io.Reader { return meteredReader{r, ctx, m} }
 
 type meteredReader struct {
 	r     io.Reader

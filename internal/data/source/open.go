@@ -132,7 +132,7 @@ func (o *opener) stream(name string, r io.Reader) (*Source, error) {
 	if o.LogDir != "" {
 		return nil, fmt.Errorf("%s is a file: --log-dir only applies to a data directory", name)
 	}
-	in := bufio.NewReader(o.Meter.Reader(o.ctx, r))
+	in := bufio.NewReader(o.Meter.reader(o.ctx, r))
 	first, err := in.Peek(headBytes)
 	if bytes.HasPrefix(first, []byte(gzipMagic)) {
 		plain, gerr := gzip.NewReader(in)

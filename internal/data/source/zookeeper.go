@@ -138,7 +138,7 @@ func (s *ZooKeeper) log(path string, f func(*datadir.Txn) error) error {
 		return err
 	}
 	defer func() { _ = file.Close() }()
-	log := zkdata.NewLogReader(s.meter.Reader(s.ctx, file))
+	log := zkdata.NewLogReader(s.meter.reader(s.ctx, file))
 	var txn datadir.Txn
 	for before := log.Offset(); ; before = log.Offset() {
 		from, err := log.Next()

@@ -30,7 +30,7 @@ func TestOnlyAnEditedListIsDesired(t *testing.T) {
 		state.Configure(&core, Start{Written: cfg.Written, Empty: true})
 		state.BootstrapList = core.Servers
 		edited := [2]bool{core.HardState.VotersBase == 0, core.HardState.ListBase == 0}
-		if state.VotersBase != replica.NoWish {
+		if state.VotersBase != replica.NeverDesired {
 			state.VotersBase, state.ListBase = 5, 5
 		}
 		return edited

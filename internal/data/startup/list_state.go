@@ -56,7 +56,7 @@ func (s *ListState) recordList(list *membership.List, voters *zab.Ensemble, writ
 	}
 	if written.Version != 0 && !written.Changed {
 		// The server wrote this list. The operator's last one stays known, in case it comes back.
-		s.VotersBase, s.ListBase = replica.NoWish, replica.NoWish
+		s.VotersBase, s.ListBase = replica.NeverDesired, replica.NeverDesired
 		return
 	}
 	// The version makes an edit of a written list new even if it restores the operator's last list.
@@ -77,7 +77,7 @@ func (s *ListState) recordList(list *membership.List, voters *zab.Ensemble, writ
 func (s *ListState) Adopt(l *membership.List, self zab.ServerID) {
 	s.Baseline = new(*cmp.Or(s.Baseline, l))
 	s.Baseline.HistoryID = l.HistoryID // the first membership may have been a failed bootstrap
-	s.Peers = HasPeers(l, self)
+	s.Peers = hasPeers(l, self)
 }
 
 // RanAlone reports whether the server self last ran without another voter.

@@ -6,25 +6,25 @@ import (
 )
 
 var (
-	// ErrDamaged reports that a file is corrupt.
-	ErrDamaged = errors.New("corrupt")
-	// ErrVersion reports that a file has an unknown format version.
-	ErrVersion = errors.New("written by a newer ZooKeeper release than 3.9")
+	// errDamaged reports that a file is corrupt.
+	errDamaged = errors.New("corrupt")
+	// errVersion reports that a file has an unknown format version.
+	errVersion = errors.New("written by a newer ZooKeeper release than 3.9")
 )
 
-// FileError locates an error in a file.
-type FileError struct {
+// fileError locates an error in a file.
+type fileError struct {
 	Path   string
 	Offset int64 // in the uncompressed data
 	Err    error
 }
 
 // Error implements error.
-func (e *FileError) Error() string { return fmt.Sprintf("%s, byte %d: %v", e.Path, e.Offset, e.Err) }
+func (e *fileError) Error() string { return fmt.Sprintf("%s, byte %d: %v", e.Path, e.Offset, e.Err) }
 
 // Unwrap returns the cause.
-func (e *FileError) Unwrap() error { return e.Err }
+func (e *fileError) Unwrap() error { return e.Err }
 
 func corruptf(format string, args ...any) error {
-	return fmt.Errorf("%w: "+format, append([]any{ErrDamaged}, args...)...)
+	return fmt.Errorf("%w: "+format, append([]any{errDamaged}, args...)...)
 }

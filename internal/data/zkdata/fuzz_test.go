@@ -53,7 +53,7 @@ func FuzzSnapshot(f *testing.F) {
 			require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(8<<20+1000*len(b)))
 		}
 		if err != nil {
-			require.True(t, errors.Is(err, ErrDamaged) || errors.Is(err, ErrVersion), err)
+			require.True(t, errors.Is(err, errDamaged) || errors.Is(err, errVersion), err)
 			return
 		}
 		use(t, tree)
@@ -85,7 +85,7 @@ func FuzzLog(f *testing.F) {
 				break
 			}
 			if err != nil {
-				require.True(t, errors.Is(err, ErrDamaged) || errors.Is(err, ErrVersion), err)
+				require.True(t, errors.Is(err, errDamaged) || errors.Is(err, errVersion), err)
 				break
 			}
 			require.NoError(t, tree.Apply(txn))
@@ -117,7 +117,7 @@ func FuzzTxn(f *testing.F) {
 		for _, entry := range [][]byte{first, second} {
 			var txn Txn
 			if err := txn.decode(entry); err != nil {
-				require.True(t, errors.Is(err, ErrDamaged) || errors.Is(err, ErrVersion), err)
+				require.True(t, errors.Is(err, errDamaged) || errors.Is(err, errVersion), err)
 				continue
 			}
 			require.NoError(t, tree.Apply(&txn))

@@ -136,7 +136,7 @@ func (l *loader) readSnapshot() error {
 			}
 			return nil
 		}
-		if !errors.Is(err, ErrDamaged) {
+		if !errors.Is(err, errDamaged) {
 			return err
 		}
 		l.report.Skipped = append(l.report.Skipped, err.Error())
@@ -180,7 +180,7 @@ func (l *loader) replay() error {
 func (l *loader) readLiveLog(file File) error {
 	for suspect := int64(-1); ; {
 		err := l.readLog(file) // skips the txns that were already applied
-		failure, ok := errors.AsType[*FileError](err)
+		failure, ok := errors.AsType[*fileError](err)
 		if !ok || failure.Offset == suspect {
 			return err
 		}
@@ -199,13 +199,13 @@ func (l *loader) readLog(file File) error {
 		txn, err := log.Next()
 		switch {
 		case errors.Is(err, io.EOF):
-			if log.Torn() {
+			if log.isTorn() {
 				l.report.Torn = file.Path
 			}
 			return nil
-		case err != nil && (errors.Is(err, ErrDamaged) || errors.Is(err, ErrVersion)):
+		case err != nil && (errors.Is(err, errDamaged) || errors.Is(err, errVersion)):
 			return fmt.Errorf("%w; the last good txn is %v: import the data of another server of the ensemble, or of a copy"+
-				" from which you have removed everything after it, which loses those txns", &FileError{Path: file.Path, Offset: log.Offset(), Err: err}, l.tree.Last)
+				" from which you have removed everything after it, which loses those txns", &fileError{Path: file.Path, Offset: log.Offset(), Err: err}, l.tree.Last)
 		case err != nil:
 			return err
 		case txn.Zxid <= l.tree.Last:

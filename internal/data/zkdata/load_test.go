@@ -162,7 +162,7 @@ func foreign(lines []string) string {
 	return strings.TrimSpace(strings.Join(lines, ""))
 }
 
-func asShown(z *Znode) string {
+func asShown(z *znode) string {
 	s := wire.Stat{
 		Czxid: zab.Zxid(z.Stat.Czxid), Mzxid: zab.Zxid(z.Stat.Mzxid), Pzxid: zab.Zxid(z.Stat.Pzxid),
 		Ctime: z.Stat.Ctime, Mtime: z.Stat.Mtime,
@@ -280,5 +280,5 @@ func TestLogThatIsBeingWritten(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, want, got)
 	_, err = load(overlapped)
-	require.ErrorIs(t, err, ErrDamaged)
+	require.ErrorIs(t, err, errDamaged)
 }

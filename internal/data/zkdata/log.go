@@ -30,7 +30,7 @@ func (s *stream) header(magic string) {
 	case !bytes.HasPrefix(b, []byte(magic)):
 		s.fail(corruptf("it does not begin with %s", magic))
 	case b[7] != fileVersion || b[4]|b[5]|b[6] != 0:
-		s.fail(ErrVersion)
+		s.fail(errVersion)
 	}
 }
 
@@ -71,8 +71,8 @@ func (l *LogReader) Next() (*Txn, error) {
 	return &l.txn, l.txn.decode(b[:n])
 }
 
-// Torn reports whether the log ended in the middle of an entry.
-func (l *LogReader) Torn() bool { return l.torn }
+// isTorn reports whether the log ended in the middle of an entry.
+func (l *LogReader) isTorn() bool { return l.torn }
 
 // Offset returns how many bytes have been read.
 func (l *LogReader) Offset() int64 { return l.s.offset() }

@@ -70,7 +70,7 @@ func (s *snappyReader) block() error {
 	s.plain, err = snappy.Decode(s.plain[:cap(s.plain)], packed)
 	s.at = 0
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrDamaged, err)
+		return fmt.Errorf("%w: %w", errDamaged, err)
 	}
 	return nil
 }

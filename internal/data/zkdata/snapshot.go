@@ -90,12 +90,12 @@ func (u *unpacker) Read(b []byte) (int, error) {
 
 func (u *unpacker) classify(err error) error {
 	switch {
-	case err == nil, err == io.EOF, errors.Is(err, ErrDamaged): //nolint:errorlint // a wrapped io.EOF is not a clean end
+	case err == nil, err == io.EOF, errors.Is(err, errDamaged): //nolint:errorlint // a wrapped io.EOF is not a clean end
 		return err
 	case u.err != nil:
 		return u.err
 	}
-	return fmt.Errorf("%w: %w", ErrDamaged, err)
+	return fmt.Errorf("%w: %w", errDamaged, err)
 }
 
 // ReadSnapshot reads a whole snapshot. The file name gives its compression and the txn after which
@@ -129,7 +129,7 @@ func packing(head []byte) string {
 func readSnapshot(name string, z Zxid, r io.Reader) (*Tree, error) {
 	plain, err := unpacked(name, r)
 	if err != nil {
-		return nil, &FileError{Path: name, Err: err}
+		return nil, &fileError{Path: name, Err: err}
 	}
 	x := snapshotReader{stream: newStream(plain), tree: newTree(), lists: map[int64]uint32{}}
 	x.tree.Last = z
@@ -142,7 +142,7 @@ func readSnapshot(name string, z Zxid, r io.Reader) (*Tree, error) {
 		x.err = corruptf("it is truncated")
 	}
 	if x.err != nil {
-		return nil, &FileError{Path: name, Offset: x.offset(), Err: x.err}
+		return nil, &fileError{Path: name, Offset: x.offset(), Err: x.err}
 	}
 	return x.tree, nil
 }

@@ -45,7 +45,7 @@ func TestLargeSnapshotIsIndexed(t *testing.T) {
 	}
 	for _, at := range []int{2, 2 * slab.IndexerBatch, len(paths)} {
 		_, err = ReadSnapshot("snapshot.1", snapshotOf(slices.Insert(slices.Clone(paths), at, "/n0")))
-		require.ErrorIs(t, err, ErrDamaged)
+		require.ErrorIs(t, err, errDamaged)
 		require.ErrorContains(t, err, `"/n0" occurs twice`)
 	}
 }

@@ -61,8 +61,8 @@ type Stat struct {
 	Children            int
 }
 
-// Znode is a znode of a Tree. Its byte slices alias the tree and are valid for one step of a walk.
-type Znode struct {
+// znode is a znode of a Tree. Its byte slices alias the tree and are valid for one step of a walk.
+type znode struct {
 	Path []byte // "/" for the root
 	Data []byte // nil: null
 	ACL  []byte // a jute vector, for DecodeACL; nil if only a txn after the snapshot has it

@@ -33,8 +33,8 @@ var typeNames = map[int32]string{
 	TypeCreateSession: "createSession", TypeCloseSession: "closeSession",
 }
 
-// TypeName returns the name of a txn type, or "" for an unknown one.
-func TypeName(t int32) string { return typeNames[t] }
+// typeName returns the name of a txn type, or "" for an unknown one.
+func typeName(t int32) string { return typeNames[t] }
 
 // Txn is a log entry: the changes of one request. Its byte slices are valid until the reader's next
 // call.
@@ -100,10 +100,10 @@ func (t *Txn) decode(entry []byte) error {
 		t.TreeDigest = uint64(d.Long())
 	}
 	switch err := d.Err(); {
-	case errors.Is(err, ErrVersion):
+	case errors.Is(err, errVersion):
 		return fmt.Errorf("txn %v of type %d: %w", t.Zxid, t.Type, err)
 	case err != nil:
-		return corruptf("txn %v, a %s: %w", t.Zxid, TypeName(t.Type), err)
+		return corruptf("txn %v, a %s: %w", t.Zxid, typeName(t.Type), err)
 	}
 	return nil
 }
@@ -141,7 +141,7 @@ func (t *Txn) decodeOp(op *Op, d *jute.Decoder) {
 		op.ACL = wire.RawACLs(d)
 		op.Version = d.Int()
 	default:
-		d.Fail(ErrVersion)
+		d.Fail(errVersion)
 	}
 	t.Ops = append(t.Ops, *op)
 }

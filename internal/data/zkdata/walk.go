@@ -9,8 +9,8 @@ import (
 
 // Znodes walks the tree: parents before their children, and siblings from newest to oldest. Two
 // servers with the same state thus give the same walk, although their files differ in order.
-func (t *Tree) Znodes() iter.Seq[*Znode] {
-	return func(yield func(*Znode) bool) {
+func (t *Tree) Znodes() iter.Seq[*znode] {
+	return func(yield func(*znode) bool) {
 		w := walk{tree: t, yield: yield}
 		if !t.unsorted {
 			w.order = t.sorted()
@@ -138,9 +138,9 @@ func (s *store) warm(ids []uint32) (sum byte) {
 type walk struct {
 	tree  *Tree
 	order *siblingOrder // nil means unsorted
-	yield func(*Znode) bool
+	yield func(*znode) bool
 	path  []byte
-	znode Znode
+	znode znode
 }
 
 func (w *walk) visit(id uint32) bool {
@@ -150,7 +150,7 @@ func (w *walk) visit(id uint32) bool {
 	if n.acl != 0 {
 		acl = t.lists.raw[n.acl-1]
 	}
-	w.znode = Znode{
+	w.znode = znode{
 		Path: w.path, Data: t.data(n), ACL: acl,
 		Stat: Stat{
 			Czxid: Zxid(n.czxid), Mzxid: Zxid(n.mzxid), Pzxid: Zxid(n.pzxid), Ctime: n.ctime, Mtime: n.mtime,

@@ -24,8 +24,8 @@ import (
 	"quoll/zab"
 )
 
-// ErrUnsupported reports that the target would not preserve a part of the tree.
-var ErrUnsupported = errors.New("ZooKeeper would not preserve this tree")
+// errUnsupported reports that the target would not preserve a part of the tree.
+var errUnsupported = errors.New("ZooKeeper would not preserve this tree")
 
 const (
 	// defaultMaxBuffer is ZooKeeper's default for jute.maxbuffer, which also limits what it loads.
@@ -117,7 +117,7 @@ func Prepare(t *tree.Tree, to Target) (*Export, error) {
 	report(mapped, true, "znodes with host ACL entries", "now have ip entries instead", "")
 	report(large, true, "znodes of 1 MiB or more", "need a higher jute.maxbuffer in ZooKeeper too, or it will not start", "")
 	if len(refusals) > 0 {
-		return nil, fmt.Errorf("%w:\n  %s", ErrUnsupported, strings.Join(refusals, "\n  "))
+		return nil, fmt.Errorf("%w:\n  %s", errUnsupported, strings.Join(refusals, "\n  "))
 	}
 	return e, nil
 }

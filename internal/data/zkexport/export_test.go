@@ -174,7 +174,7 @@ func TestWhatTheTargetWouldLose(t *testing.T) {
 		{target(t, "3.9.6", Target{}, "example.com=10.0.0.1"), []string{"/ttl"}},
 	} {
 		_, err := Prepare(h.Tree, c.to)
-		require.ErrorIs(t, err, ErrUnsupported)
+		require.ErrorIs(t, err, errUnsupported)
 		for _, path := range []string{"/container", "/ttl", "/host", "/x509"} {
 			if slices.Contains(c.refused, path) {
 				require.ErrorContains(t, err, path)

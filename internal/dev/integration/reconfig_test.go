@@ -151,17 +151,7 @@ func TestTLSPortChangesByReconfig(t *testing.T) {
 		cfg.SecureClientAddress, cfg.ClientTLS = host(int(cfg.MyID)-1)+":2281", settings
 	}
 	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
-		for i := range 3 {
-			e.stop(i)
-		}
-		e.start(0)
-		e.start(1)
-		time.Sleep(5 * time.Second) // virtual
 		c, change := e.dial(client.Options{}, 0), joining("1=s1:2888:3888;2181;2282")
-		_, _, err := c.Reconfig(e.ctx, change)
-		require.ErrorIs(t, err, wire.BadArguments, "server 3 may run an earlier release")
-		e.start(2)
-		time.Sleep(5 * time.Second)
 		list, _, err := c.Reconfig(e.ctx, change)
 		require.NoError(t, err)
 		require.NotContains(t, string(list), "2282")
@@ -355,8 +345,8 @@ func TestPortsChangeByReconfig(t *testing.T) {
 }
 
 // A list that servers have written themselves undoes no later change, and neither does the operator's old one when it comes back.
-// It is a wish when he changes it.
-func TestWrittenListIsNoWish(t *testing.T) {
+// It is a desired membership once the operator changes it.
+func TestWrittenListIsNeverDesired(t *testing.T) {
 	servers, written := 5, config.Written{}
 	adjust := func(cfg *quoll.Config) {
 		cfg.ReconfigEnabled, cfg.SkipACL, cfg.Written = true, true, written

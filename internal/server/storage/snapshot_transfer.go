@@ -11,8 +11,8 @@ import (
 	"quoll/zab"
 )
 
-// LoadTree builds the tree of a snapshot. read must pass the snapshot's contents to restore.
-func LoadTree(opts tree.Options, read func(restore func(io.Reader) error) error) (t *tree.Tree, err error) {
+// loadTree builds the tree of a snapshot. read must pass the snapshot's contents to restore.
+func loadTree(opts tree.Options, read func(restore func(io.Reader) error) error) (t *tree.Tree, err error) {
 	err = read(func(file io.Reader) error {
 		return log.ReadAhead(file, func(r io.Reader) (err error) {
 			t, err = tree.Restore(opts, r)
@@ -50,7 +50,7 @@ func (r *receiver) ReceiveSnapshot(z zab.Zxid, size int64, from io.Reader) error
 	if err := r.opts.Directories.check(r.opts.Config.DataDir); err != nil {
 		return err // waiting would leave a link behind with each attempt to sync
 	}
-	t, err := LoadTree(r.opts.Tree, func(restore func(io.Reader) error) error {
+	t, err := loadTree(r.opts.Tree, func(restore func(io.Reader) error) error {
 		return r.log.ReceiveSnapshot(z, size, from, restore)
 	})
 	if err != nil {

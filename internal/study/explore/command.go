@@ -150,24 +150,24 @@ func (k *Command) readProfile(name string) (*Profile, error) {
 // progressInterval is how often a running search prints its size.
 const progressInterval = 5 * time.Second
 
-func (k *Command) search(ctx context.Context, out, progress io.Writer, p *Profile) (*Result, error) {
+func (k *Command) search(ctx context.Context, out, progress io.Writer, p *Profile) (*result, error) {
 	bounds, omitted := p.Scope()
 	fmt.Fprintf(out, "%s: %s\n  start:  %s\n  bounds: %s\n  omits:  %s\n", p.Name, p.Title, p.Start(), bounds, omitted)
 	if own := p.ownInvariants(); len(own) > 0 {
 		fmt.Fprintf(out, "  checks: also %s\n", strings.Join(own, ", "))
 	}
-	if line := p.Deviation(); line != 0 {
+	if line := p.deviation(); line != 0 {
 		fmt.Fprintf(out, "  Warning: line %d does not match its transcript; did another build record it?\n", line)
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, k.For, errors.New("the time limit was reached"))
 	defer cancel()
-	size := func(r *Result) string {
+	size := func(r *result) string {
 		return fmt.Sprintf("depth %d, %d states, %d transitions, %v, %s",
 			r.Depth, r.States, r.Transitions, r.Elapsed.Round(10*time.Millisecond), human.Bytes(r.Memory))
 	}
 	limit, _ := memory.ParseBudget(k.Memory)
 	due := progressInterval
-	r, err := Search(ctx, p, Options{Memory: limit, Progress: func(r *Result) {
+	r, err := runSearch(ctx, p, options{Memory: limit, Progress: func(r *result) {
 		if r.Elapsed >= due {
 			due = r.Elapsed + progressInterval
 			fmt.Fprintf(progress, "  ... %s\n", size(r))
@@ -187,26 +187,26 @@ func (k *Command) search(ctx context.Context, out, progress io.Writer, p *Profil
 	case r.Verdict == Inconclusive:
 		fmt.Fprintln(out, "  No run commits a write, so the search shows nothing about lost writes.")
 	case r.Progress == 0:
-		fmt.Fprintf(out, "  Warning: found no run that %s after its faults; the bounds may be too small.\n", p.Goal())
+		fmt.Fprintf(out, "  Warning: found no run that %s after its faults; the bounds may be too small.\n", p.goal())
 	default:
 		fmt.Fprintf(out, "  A run %s after its faults in %d steps. Chance of a hash collision: %.0e.\n",
-			p.Goal(), r.Progress, r.CollisionChance())
+			p.goal(), r.Progress, r.CollisionChance())
 	}
 	return r, nil
 }
 
 // report prints a counterexample and saves its script, unless the user's script is the whole run.
-func (k *Command) report(out io.Writer, p *Profile, run *Counterexample) error {
+func (k *Command) report(out io.Writer, p *Profile, run *counterexample) error {
 	fmt.Fprintln(out, "\nWhat happens:")
-	run.Explain(out)
+	run.explain(out)
 	fmt.Fprintln(out, "\nEvery event, with each message drawn when it arrives:")
-	run.Diagram(out)
+	run.diagram(out)
 	fmt.Fprintf(out, "\nviolation: %v\n", run.Broken)
 	if run.Setup == 0 {
 		return nil
 	}
 	name := filepath.Join(k.Out, strings.TrimSuffix(filepath.Base(p.Name), ".trace")+"-violation.trace")
-	if err := errors.Join(os.MkdirAll(k.Out, 0o777), os.WriteFile(name, []byte(run.Script()), 0o666)); err != nil {
+	if err := errors.Join(os.MkdirAll(k.Out, 0o777), os.WriteFile(name, []byte(run.script()), 0o666)); err != nil {
 		return fmt.Errorf("the script was not saved; choose another --out: %w", err)
 	}
 	fmt.Fprintf(out, "Replay it with the same build: %s %s\n", k.Program, name)

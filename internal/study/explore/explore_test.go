@@ -23,11 +23,11 @@ func TestProfiles(t *testing.T) {
 				require.NoError(t, err)
 				return
 			}
-			r, err := Search(t.Context(), p, Options{})
+			r, err := runSearch(t.Context(), p, options{})
 			require.NoError(t, err)
 			t.Logf("%d states, %d replays, depth %d", r.States, r.Replays, r.Depth)
 			if c := r.Counterexample; c != nil && !p.Unsafe {
-				t.Fatalf("violation: %v\n%s", c.Broken, c.Script())
+				t.Fatalf("violation: %v\n%s", c.Broken, c.script())
 			}
 			require.Equal(t, p.Unsafe, r.Verdict == Violation)
 			require.NotEqual(t, Inconclusive, r.Verdict)
@@ -37,33 +37,33 @@ func TestProfiles(t *testing.T) {
 	}
 }
 
-func run(ctx context.Context, text string, o Options) (*Result, error) {
+func run(ctx context.Context, text string, o options) (*result, error) {
 	p, err := Parse("test", []byte(text))
 	if err != nil {
 		return nil, err
 	}
-	return Search(ctx, p, o)
+	return runSearch(ctx, p, o)
 }
 
 const unsafeQuorums = "ensemble list=ABC election=2 commit=1\nfsync instant\nestablish A B C\n"
 
 func TestCounterexampleIsShortestAndReplays(t *testing.T) {
-	r, err := run(t.Context(), unsafeQuorums+"explore outcomes elections=1 writes=1 timeouts=2", Options{})
+	r, err := run(t.Context(), unsafeQuorums+"explore outcomes elections=1 writes=1 timeouts=2", options{})
 	require.NoError(t, err)
 	// The write, two lost links, an election, a follower and the three messages of discovery.
 	require.Equal(t, 8, r.Depth)
 	found := r.Counterexample
 	require.Regexp(t, `^lost write: . serves as the leader of epoch 2 without 1:2 "a"`, found.Broken.Error())
 
-	r, err = run(t.Context(), "\ufeff"+strings.ReplaceAll(found.Script(), "\n", "\r\n"), Options{})
+	r, err = run(t.Context(), "\ufeff"+strings.ReplaceAll(found.script(), "\n", "\r\n"), options{})
 	require.NoError(t, err)
 	require.Equal(t, Violation, r.Verdict)
 	require.Equal(t, found.Steps, r.Counterexample.Steps)
 	require.Equal(t, "I-LC", r.Counterexample.Broken.Name)
 
 	var text strings.Builder
-	found.Explain(&text)
-	found.Diagram(&text)
+	found.explain(&text)
+	found.diagram(&text)
 	require.Contains(t, text.String(), "B has a quorum of promises for epoch 2.")
 	require.Contains(t, text.String(), "│   ○───▶  B→C LeaderInfo epoch=2")
 }
@@ -74,7 +74,7 @@ func TestGuarantees(t *testing.T) {
 		"stale sync":  unsafeQuorums + "hold A B\nhold A C\nestablish B C\npropose B x\nexplore outcomes syncs=1",
 		"lost write":  unsafeQuorums + "establish B C\npropose B x\nexplore outcomes writes=1",
 	} {
-		r, err := run(t.Context(), script, Options{})
+		r, err := run(t.Context(), script, options{})
 		require.NoError(t, err)
 		require.Equal(t, name, r.Counterexample.Broken.Name)
 	}
@@ -84,7 +84,7 @@ func TestLimits(t *testing.T) {
 	const huge = "ensemble list=ABC\nestablish A B C\nexplore elections=9 writes=9 crashes=9"
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	r, err := run(ctx, huge, Options{Progress: func(r *Result) {
+	r, err := run(ctx, huge, options{Progress: func(r *result) {
 		if r.Depth > 0 {
 			cancel()
 		}
@@ -93,7 +93,7 @@ func TestLimits(t *testing.T) {
 	require.Equal(t, Incomplete, r.Verdict)
 	require.Positive(t, r.Depth)
 
-	r, err = run(t.Context(), huge, Options{Memory: 1 << 20})
+	r, err = run(t.Context(), huge, options{Memory: 1 << 20})
 	require.NoError(t, err)
 	require.Equal(t, Incomplete, r.Verdict)
 	require.Equal(t, search.ErrMemory, r.Stopped)
@@ -127,7 +127,7 @@ func TestInvalidScripts(t *testing.T) {
 		"election\nexplore writes=1":             "only the bounds",
 		"election\ndeliver A B\ndeliver A B":     "test:3",
 	} {
-		_, err := run(t.Context(), script, Options{})
+		_, err := run(t.Context(), script, options{})
 		require.ErrorContains(t, err, want, script)
 	}
 }
@@ -139,10 +139,10 @@ func FuzzScript(f *testing.F) {
 	stopped, stop := context.WithCancel(f.Context())
 	stop()
 	f.Fuzz(func(t *testing.T, script string) {
-		if r, err := run(stopped, script, Options{}); err == nil && r.Verdict == Violation {
+		if r, err := run(stopped, script, options{}); err == nil && r.Verdict == Violation {
 			require.NotEqual(t, "panic", r.Counterexample.Broken.Name, r.Counterexample.Broken)
-			r.Counterexample.Explain(io.Discard)
-			r.Counterexample.Diagram(io.Discard)
+			r.Counterexample.explain(io.Discard)
+			r.Counterexample.diagram(io.Discard)
 		}
 	})
 }
@@ -151,6 +151,6 @@ func TestAnOutdatedTranscriptIsNoticed(t *testing.T) {
 	for epoch, line := range map[string]int{"1": 0, "2": 2} {
 		p, err := Parse("t", []byte("ensemble\nestablish A B\n----\nA leads epoch "+epoch+", with it: B\n"))
 		require.NoError(t, err)
-		require.Equal(t, line, p.Deviation())
+		require.Equal(t, line, p.deviation())
 	}
 }

@@ -47,7 +47,7 @@ func (p *Profile) Film() (*film.Film, error) {
 	r := &recording{Film: film.Film{Trace: true, Clients: []film.Client{}}, flights: map[int]int{}}
 	in := p.interpreter()
 	hash := fnv.New64a()
-	deviation := p.Deviation()
+	deviation := p.deviation()
 	for _, l := range p.script {
 		step, err := in.Run(strings.TrimSuffix(l.text, " quiet"))
 		var broken *zabtest.Broken

@@ -26,9 +26,9 @@ func filmOf(t *testing.T, text string) *film.Film {
 }
 
 func TestACounterexampleBecomesAFilm(t *testing.T) {
-	r, err := run(t.Context(), unsafeQuorums+"explore outcomes elections=1 writes=1 timeouts=2", Options{})
+	r, err := run(t.Context(), unsafeQuorums+"explore outcomes elections=1 writes=1 timeouts=2", options{})
 	require.NoError(t, err)
-	f := filmOf(t, r.Counterexample.Script())
+	f := filmOf(t, r.Counterexample.script())
 	last := len(f.Frames) - 1
 	require.Len(t, f.Violations, 1)
 	require.Equal(t, "I-LC", f.Violations[0].Check)

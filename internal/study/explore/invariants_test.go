@@ -18,7 +18,7 @@ func TestASearchWithoutACommitIsInconclusive(t *testing.T) {
 		healthy + "propose A a\nrun\ncut A B\ncut A C\nexplore writes=1":    Inconclusive,
 		healthy + "cut A B\ncut A C\nexplore writes=1 elections=1 outcomes": Complete,
 	} {
-		r, err := run(t.Context(), script, Options{})
+		r, err := run(t.Context(), script, options{})
 		require.NoError(t, err)
 		require.Equal(t, want, r.Verdict, script)
 	}
@@ -26,8 +26,8 @@ func TestASearchWithoutACommitIsInconclusive(t *testing.T) {
 
 func TestOwnInvariants(t *testing.T) {
 	t.Cleanup(func() { clear(invariants) })
-	search := func(script string) *Result {
-		r, err := run(t.Context(), script, Options{})
+	search := func(script string) *result {
+		r, err := run(t.Context(), script, options{})
 		require.NoError(t, err)
 		return r
 	}
@@ -43,7 +43,7 @@ func TestOwnInvariants(t *testing.T) {
 	found := search(script)
 	require.EqualError(t, found.Counterexample.Broken, "leader logs first: B is ahead of A")
 	require.Equal(t, 3, found.Depth, "the write, its delivery and an fsync")
-	replayed := search(found.Counterexample.Script())
+	replayed := search(found.Counterexample.script())
 	require.Equal(t, found.Counterexample.Broken, replayed.Counterexample.Broken)
 	require.Equal(t, Complete, search("ensemble\nfsync instant\nestablish A B C\nexplore writes=1").Verdict)
 	require.Equal(t, Complete, search("election\nexplore elections=0").Verdict)

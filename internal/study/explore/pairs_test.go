@@ -69,7 +69,7 @@ func TestWeakFeatureMakesItsPairsInconclusive(t *testing.T) {
 		reconfig.script[lastLogged] = strings.ReplaceAll(reconfig.script[lastLogged], "voters=B", "voters="+voters)
 		p := pair{starts[0], reconfig, observer}.profile()
 		p.Writes = 0
-		r, err := Search(t.Context(), p, Options{})
+		r, err := runSearch(t.Context(), p, options{})
 		require.NoError(t, err)
 		require.Equal(t, want, r.Verdict, voters)
 		require.Equal(t, want == Inconclusive, slices.Contains(r.Missed, situations[0].text), voters)

@@ -11,8 +11,8 @@ import (
 	"quoll/zab/zabtest"
 )
 
-// Counterexample is a run that violates an invariant.
-type Counterexample struct {
+// counterexample is a run that violates an invariant.
+type counterexample struct {
 	Broken *zabtest.Broken
 	Steps  []zabtest.Step
 	Setup  int // the number of Steps that come from the profile's script
@@ -22,8 +22,8 @@ type Counterexample struct {
 	FirstStep int // counted from the end of the setup
 }
 
-// Script returns a .trace file that replays the run.
-func (c *Counterexample) Script() string {
+// script returns a .trace file that replays the run.
+func (c *counterexample) script() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %v\n", c.Broken)
 	for _, s := range c.Steps {
@@ -45,8 +45,8 @@ var milestones = [][2]string{
 	{"starts", "restarts%s"},
 }
 
-// Explain describes the run in sentences.
-func (c *Counterexample) Explain(w io.Writer) {
+// explain describes the run in sentences.
+func (c *counterexample) explain(w io.Writer) {
 	for i, s := range c.Steps[c.Setup:] {
 		say := func(format string, args ...any) { fmt.Fprintf(w, "%4d  %s.\n", i+1, fmt.Sprintf(format, args...)) }
 		switch words := strings.Fields(s.Command); {
@@ -74,8 +74,8 @@ func (c *Counterexample) Explain(w io.Writer) {
 	}
 }
 
-// Diagram draws the run with a lane for each server.
-func (c *Counterexample) Diagram(w io.Writer) {
+// diagram draws the run with a lane for each server.
+func (c *counterexample) diagram(w io.Writer) {
 	steps := make([]search.Step, len(c.Steps))
 	for i, s := range c.Steps {
 		steps[i] = search.Step(s)
@@ -150,8 +150,8 @@ func (p *Profile) Scope() (bounds, omitted string) {
 	return bounds, strings.Join(unset, ", ")
 }
 
-// Goal describes the progress that Result.Progress refers to.
-func (p *Profile) Goal() string {
+// goal describes the progress that Result.Progress refers to.
+func (p *Profile) goal() string {
 	if p.isElection() {
 		return "agrees on a leader"
 	}

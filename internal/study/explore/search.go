@@ -38,14 +38,14 @@ type space interface {
 	Used() zabtest.Bounds
 }
 
-// Options limits and observes a search. Its context limits the time.
-type Options struct {
+// options limits and observes a search. Its context limits the time.
+type options struct {
 	Memory   int64         // bytes that the process may use; 0 means no limit
-	Progress func(*Result) // called many times a second
+	Progress func(*result) // called many times a second
 }
 
-// Result describes a search.
-type Result struct {
+// result describes a search.
+type result struct {
 	search.Stats
 	Verdict  Verdict
 	Stopped  error // why it is incomplete
@@ -56,12 +56,12 @@ type Result struct {
 	// unused has the bounds that no run has reached. Only a search that has visited every state knows them.
 	unused []unusedBound
 
-	Counterexample *Counterexample
+	Counterexample *counterexample
 }
 
 // explorer checks the transitions of one search.
 type explorer struct {
-	Result
+	result
 	profile *Profile
 	space   space
 	search  search.Search[zabtest.Event]
@@ -71,11 +71,11 @@ type explorer struct {
 	err     error
 }
 
-// Search runs a profile. It returns an error only if the profile is invalid.
-func Search(ctx context.Context, p *Profile, o Options) (*Result, error) {
+// runSearch runs a profile. It returns an error only if the profile is invalid.
+func runSearch(ctx context.Context, p *Profile, o options) (*result, error) {
 	sp, err := p.start()
 	if errors.As(err, new(*zabtest.Broken)) {
-		return &Result{Verdict: Violation, Counterexample: p.counterexample(nil, nil)}, nil
+		return &result{Verdict: Violation, Counterexample: p.counterexample(nil, nil)}, nil
 	} else if err != nil {
 		return nil, err
 	}
@@ -83,13 +83,13 @@ func Search(ctx context.Context, p *Profile, o Options) (*Result, error) {
 	if broken := x.checkOwn(sp.Initial()); broken != nil {
 		c := p.counterexample(nil, nil)
 		c.Broken = broken
-		return &Result{Verdict: Violation, Counterexample: c}, nil
+		return &result{Verdict: Violation, Counterexample: c}, nil
 	}
 	x.search.MaxMemory = o.Memory
 	if o.Progress != nil {
 		x.search.Progress = func() {
 			x.Stats = x.search.Stats
-			o.Progress(&x.Result)
+			o.Progress(&x.result)
 		}
 	}
 	visit := x.visit
@@ -114,7 +114,7 @@ func Search(ctx context.Context, p *Profile, o Options) (*Result, error) {
 	default:
 		x.Verdict = Complete
 	}
-	return new(x.Result), x.err
+	return new(x.result), x.err
 }
 
 func (x *explorer) visit(t *zabtest.Transition) {

@@ -25,7 +25,7 @@ func TestAWriteWithoutFaultsIsNoHardSituation(t *testing.T) {
 	p, err := Parse("test", []byte("ensemble list=ABC observers=1\nfsync instant\nestablish A B C D\nexplore writes=1"))
 	require.NoError(t, err)
 	p.situations = situations
-	r, err := Search(t.Context(), p, Options{})
+	r, err := runSearch(t.Context(), p, options{})
 	require.NoError(t, err)
 	require.Equal(t, Inconclusive, r.Verdict)
 	require.Len(t, r.Missed, len(situations))
@@ -35,7 +35,7 @@ func TestProfileMustReachItsSituation(t *testing.T) {
 	profiles := Profiles()
 	p := profiles[slices.IndexFunc(profiles, func(p *Profile) bool { return p.Name == "sync" })]
 	search := func() Verdict {
-		r, err := Search(t.Context(), p, Options{})
+		r, err := runSearch(t.Context(), p, options{})
 		require.NoError(t, err)
 		return r.Verdict
 	}

@@ -15,7 +15,7 @@ type summary struct {
 	findings, remedies []string // on bounds that no run has used
 }
 
-func (s *summary) add(p *Profile, r *Result) {
+func (s *summary) add(p *Profile, r *result) {
 	for _, u := range r.unused {
 		if !slices.Contains(s.findings, u.finding) {
 			s.findings = append(s.findings, u.finding)

@@ -42,7 +42,7 @@ func TestUnusedBounds(t *testing.T) {
 		{"election voters=5\n", "elections=1", ""},
 	} {
 		script := c[0] + "explore outcomes " + c[1]
-		r, err := run(t.Context(), script, Options{})
+		r, err := run(t.Context(), script, options{})
 		require.NoError(t, err, script)
 		var got []string
 		for _, u := range r.unused {
@@ -54,7 +54,7 @@ func TestUnusedBounds(t *testing.T) {
 
 // A search that ends early might have used its bounds later.
 func TestUnfinishedSearchReportsNoUnusedBound(t *testing.T) {
-	r, err := run(t.Context(), healthy+"explore elections=15 writes=15 crashes=15", Options{Memory: 1 << 20})
+	r, err := run(t.Context(), healthy+"explore elections=15 writes=15 crashes=15", options{Memory: 1 << 20})
 	require.NoError(t, err)
 	require.Equal(t, Incomplete, r.Verdict)
 	require.Empty(t, r.unused)

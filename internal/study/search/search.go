@@ -29,7 +29,7 @@ func (s *Stats) CollisionChance() float64 { return math.Pow(float64(s.States), 2
 // The limits that end a search early. Its context can end it too.
 var (
 	ErrMemory = errors.New("the memory limit was reached")
-	ErrStates = errors.New("the limit on the number of states was reached")
+	errStates = errors.New("the limit on the number of states was reached")
 )
 
 const mostStates = 4e9 // their numbers have 32 bits
@@ -114,7 +114,7 @@ func (s *Search[E]) checkLimits(ctx context.Context) error {
 	case limit > 0 && (live > limit/10*8 || s.Memory > limit/100*97): // the collector needs the rest
 		return ErrMemory
 	case int64(s.States) > mostStates, s.MaxStates > 0 && s.States > s.MaxStates:
-		return ErrStates
+		return errStates
 	}
 	return context.Cause(ctx)
 }

@@ -12,9 +12,9 @@ import (
 	"quoll/transport/wire"
 )
 
-// Failover lets sessions survive the loss of one server. A session that loses its connection
+// failover lets sessions survive the loss of one server. A session that loses its connection
 // resumes on one of the other servers, which are used in turn, and sets its watch again.
-type Failover struct {
+type failover struct {
 	victim    string
 	survivors []string
 	onDone    func() // all sessions of the victim have resumed or expired
@@ -26,12 +26,12 @@ type Failover struct {
 }
 
 // newFailover returns the Failover for n sessions that Open spreads over servers.
-func newFailover(servers []string, victim string, n int, onDone, onExpiry func()) (*Failover, error) {
+func newFailover(servers []string, victim string, n int, onDone, onExpiry func()) (*failover, error) {
 	at := slices.Index(servers, victim)
 	if at < 0 || at >= n || len(servers) < 2 {
 		return nil, fmt.Errorf("--failover=%s: must be one of several --servers, and get a session", victim)
 	}
-	f := &Failover{
+	f := &failover{
 		victim: victim, survivors: slices.Delete(slices.Clone(servers), at, at+1),
 		onDone: onDone, onExpiry: onExpiry, slots: make(chan struct{}, dialers),
 	}
@@ -40,7 +40,7 @@ func newFailover(servers []string, victim string, n int, onDone, onExpiry func()
 }
 
 // resume moves a session that has lost its connection, and reports whether it has a new one.
-func (s *Sessions) resume(ctx context.Context, one *session) bool {
+func (s *sessions) resume(ctx context.Context, one *session) bool {
 	f, from := s.Failover, one.server
 	one.disconnect()
 	giveUp := time.Now().Add(2 * s.Timeout)
@@ -70,7 +70,7 @@ func (s *Sessions) resume(ctx context.Context, one *session) bool {
 }
 
 // tryResume tries the next server, for as long as ZooKeeper's Java client would.
-func (s *Sessions) tryResume(ctx context.Context, one *session) error {
+func (s *sessions) tryResume(ctx context.Context, one *session) error {
 	f := s.Failover
 	f.slots <- struct{}{}
 	defer func() { <-f.slots }()

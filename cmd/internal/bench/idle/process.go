@@ -40,7 +40,7 @@ func Hold(ctx context.Context, o Options, in io.Reader, out io.Writer) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var events atomic.Int64
-	s := &Sessions{Timeout: o.Timeout, Watch: o.Watch, TLS: o.TLS, Ephemerals: o.Ephemerals, Dial: o.Dial, OnLoss: cancel}
+	s := &sessions{Timeout: o.Timeout, Watch: o.Watch, TLS: o.TLS, Ephemerals: o.Ephemerals, Dial: o.Dial, OnLoss: cancel}
 	s.OnEvent = func() {
 		if events.Add(1) == int64(o.Sessions) {
 			_, _ = io.WriteString(out, "told\n") // the reader may have gone

@@ -23,9 +23,9 @@ import (
 // dialers is how many sessions are opened at the same time. More would only fill the backlog of the listener.
 const dialers = 32
 
-// Sessions is a set of sessions that only ping. Ping runs from before Open until Close or Abandon;
+// sessions is a set of sessions that only ping. Ping runs from before Open until Close or Abandon;
 // the other methods must not be called concurrently.
-type Sessions struct {
+type sessions struct {
 	Timeout time.Duration       // of the sessions, each of which pings three times in it
 	Watch   string              // path of a znode that every session watches; "": none
 	TLS     *secure.Credentials // nil: the connections are plain
@@ -34,7 +34,7 @@ type Sessions struct {
 	OnLoss  func(error)         // is called for each session that has lost its connection for good
 
 	Ephemerals string    // parent under which every session creates an ephemeral; "": none
-	Failover   *Failover // nil: sessions end with their connections
+	Failover   *failover // nil: sessions end with their connections
 
 	closing atomic.Bool // connections may end
 
@@ -52,21 +52,21 @@ type session struct {
 }
 
 // snapshot returns the sessions that have been opened so far.
-func (s *Sessions) snapshot() []*session {
+func (s *sessions) snapshot() []*session {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.all
 }
 
 // Len returns how many sessions there are.
-func (s *Sessions) Len() int {
+func (s *sessions) Len() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.all)
 }
 
 // Open opens n sessions, spread over servers.
-func (s *Sessions) Open(ctx context.Context, servers []string, n int) error {
+func (s *sessions) Open(ctx context.Context, servers []string, n int) error {
 	jobs := make(chan string) // a server for each session
 	failed := make(chan error, dialers)
 	var dials sync.WaitGroup
@@ -109,7 +109,7 @@ const refusedPause = 100 * time.Millisecond
 
 // openWithRetries opens one session. A busy server refuses new sessions until it has renewed its
 // lease, so this retries for one session timeout, as clients do.
-func (s *Sessions) openWithRetries(ctx context.Context, server string) error {
+func (s *sessions) openWithRetries(ctx context.Context, server string) error {
 	for end := time.Now().Add(s.Timeout); ; time.Sleep(refusedPause) {
 		err := s.open(ctx, server)
 		if err == nil || ctx.Err() != nil || time.Now().After(end) || !refused(err) {
@@ -128,7 +128,7 @@ func refused(err error) bool {
 var errNoSession = errors.New("the server refused the session")
 
 // open opens one session and starts the goroutine that reads what the server sends to it.
-func (s *Sessions) open(ctx context.Context, server string) error {
+func (s *sessions) open(ctx context.Context, server string) error {
 	one := &session{
 		hello: wire.ConnectRequest{TimeoutMs: int32(s.Timeout.Milliseconds()), HasReadOnly: true},
 		in:    bufio.NewReaderSize(nil, 64),
@@ -160,7 +160,7 @@ func (s *Sessions) open(ctx context.Context, server string) error {
 }
 
 // connect opens or resumes a session on a server, and runs setup on the new connection.
-func (s *Sessions) connect(
+func (s *sessions) connect(
 	ctx context.Context, one *session, server string, timeout time.Duration, setup func(net.Conn) error,
 ) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -190,7 +190,7 @@ func (s *Sessions) connect(
 }
 
 // read reads what servers send to a session, until the session ends.
-func (s *Sessions) read(ctx context.Context, one *session) {
+func (s *sessions) read(ctx context.Context, one *session) {
 	for {
 		h, err := one.next()
 		switch {
@@ -249,7 +249,7 @@ const pingParts = 50
 
 // Ping pings all open sessions until ctx is canceled. Start it before Open, so that the first
 // sessions do not expire while the rest are opened.
-func (s *Sessions) Ping(ctx context.Context) error {
+func (s *sessions) Ping(ctx context.Context) error {
 	frame := wire.AppendRequest(nil, wire.XidPing, wire.OpPing, nil)
 	ticker := time.NewTicker(s.Timeout / 3 / pingParts)
 	defer ticker.Stop()
@@ -274,7 +274,7 @@ func (s *Sessions) Ping(ctx context.Context) error {
 }
 
 // Close closes every session that has a connection.
-func (s *Sessions) Close() error {
+func (s *sessions) Close() error {
 	s.closing.Store(true)
 	frame := wire.AppendRequest(nil, 3, wire.OpCloseSession, nil)
 	for _, one := range s.all {
@@ -290,7 +290,7 @@ func (s *Sessions) Close() error {
 }
 
 // Abandon closes the connections that are still open, but not their sessions.
-func (s *Sessions) Abandon() {
+func (s *sessions) Abandon() {
 	s.closing.Store(true)
 	for _, one := range s.all {
 		one.disconnect()

@@ -29,7 +29,7 @@ func TestOpenRetriesOnlyRefusals(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			dials := 0
-			s := &Sessions{Timeout: time.Second}
+			s := &sessions{Timeout: time.Second}
 			s.Dial = func(context.Context, string) (net.Conn, error) {
 				near, far := net.Pipe()
 				if dials++; dials == 1 {

@@ -28,7 +28,7 @@ func (r *Result) disruptionGrid() grid {
 			continue
 		}
 		line := []string{row.What}
-		for _, s := range Systems {
+		for _, s := range systems {
 			switch d, ok := row.Disruptions[s]; {
 			case !ok:
 				line = append(line, "-")

@@ -87,7 +87,7 @@ func (r Ratio) String() string {
 // SetRounds records each system's median of m in a row, and Quoll's Ratios to ZooKeeper and the
 // baseline if there were several rounds. It ignores rows that were not selected.
 func (r *Result) SetRounds(name string, all map[System]Rounds, m Metric) {
-	for _, s := range append([]System{Baseline}, Systems...) {
+	for _, s := range append([]System{Baseline}, systems...) {
 		if len(all[s]) > 0 {
 			r.Set(name, s, all[s].Median(m))
 		}

@@ -34,7 +34,7 @@ func (r *Result) sweepCurves() (all []curve) {
 		ZooKeeper: {name: "ZooKeeper", colour: zooKeeperColour, dashes: "7 4"},
 		Etcd:      {name: "etcd", colour: "#666666", dashes: "2 3"},
 	}
-	for _, system := range Systems {
+	for _, system := range systems {
 		c := styles[system]
 		for _, run := range r.Runs {
 			if t := &run.Report.Total; run.Row == SweepRow && run.System == system && t.Rate > 0 && t.Latency.P99 > 0 {

@@ -37,14 +37,14 @@ const NullServer System = "null server"
 // Baseline is another build of Quoll. It has a table of its own instead of a column.
 const Baseline System = "baseline"
 
-// NullEnsembles lists the null ensembles.
-var NullEnsembles = []System{NullWithTree, NullAppending, NullOverwriting}
+// nullEnsembles lists the null ensembles.
+var nullEnsembles = []System{NullWithTree, NullAppending, NullOverwriting}
 
 // IsNull reports whether s is a null ensemble or the null server.
-func (s System) IsNull() bool { return s == NullServer || slices.Contains(NullEnsembles, s) }
+func (s System) IsNull() bool { return s == NullServer || slices.Contains(nullEnsembles, s) }
 
-// Systems lists the systems that have columns.
-var Systems = []System{Quoll, ZooKeeper, Etcd}
+// systems lists the systems that have columns.
+var systems = []System{Quoll, ZooKeeper, Etcd}
 
 // Row is one line of the table.
 type Row struct {

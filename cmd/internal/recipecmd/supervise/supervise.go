@@ -25,8 +25,8 @@ import (
 
 // Exit codes for a command that cannot be started, as in a shell.
 const (
-	ExitCannotRun = 126
-	ExitNotFound  = 127
+	exitCannotRun = 126
+	exitNotFound  = 127
 )
 
 // feature names this package's job on a system that cannot support it.
@@ -52,15 +52,15 @@ var ErrDeadline = errors.New("the command's deadline was not renewed in time")
 func Check(program string) (code int, err error) {
 	err = platform.RequireUnix(feature)
 	if err != nil {
-		return ExitCannotRun, err
+		return exitCannotRun, err
 	}
 	_, err = exec.LookPath(program)
 	if err == nil {
 		return 0, nil
 	}
-	code = ExitCannotRun
+	code = exitCannotRun
 	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
-		code = ExitNotFound
+		code = exitNotFound
 	}
 	return code, fmt.Errorf("cannot run %q: %w", program, errors.Unwrap(err))
 }

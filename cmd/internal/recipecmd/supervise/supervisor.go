@@ -43,7 +43,7 @@ func init() {
 	_, err := fmt.Sscan(os.Args[1], &fd, &s.reports, &group, &s.grace, &deadline)
 	if err == nil && deadline <= monotonic() {
 		s.reportExpiry()
-		os.Exit(ExitCannotRun)
+		os.Exit(exitCannotRun)
 	}
 	if err == nil {
 		s.expiry = time.NewTimer(time.Duration(deadline - monotonic()))
@@ -51,7 +51,7 @@ func init() {
 	}
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "quoll: cannot run %q: %v\n", os.Args[2], err)
-		os.Exit(ExitCannotRun)
+		os.Exit(exitCannotRun)
 	}
 	os.Exit(s.run())
 }
