@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"github.com/stretchr/testify/require"
 
 	"quoll/cmd/internal/bench/measure"
@@ -54,19 +55,25 @@ func TestRows(t *testing.T) {
 }
 
 func TestFileSystem(t *testing.T) {
-	mounts := "rootfs / rootfs rw 0 0\n/dev/sda1 / ext4 rw 0 0\ntmpfs /tmp tmpfs rw 0 0\n/dev/sdb /tmp/disk xfs rw 0 0\nbroken\n"
+	mounts := []*procfs.MountInfo{
+		{MountPoint: "/", FSType: "rootfs"},
+		{MountPoint: "/", FSType: "ext4"},
+		{MountPoint: "/tmp", FSType: "tmpfs"},
+		{MountPoint: "/tmp/disk", FSType: "xfs"},
+	}
 	for dir, want := range map[string]string{"/home": "ext4", "/tmp/a": "tmpfs", "/tmpfile": "ext4", "/tmp/disk": "xfs", "/tmp/disk/b": "xfs"} {
 		require.Equal(t, want, fileSystem(mounts, dir), dir)
 	}
-	require.Equal(t, "unknown", fileSystem("", "/"))
+	require.Equal(t, "unknown", fileSystem(nil, "/"))
 }
 
 func TestBusyShare(t *testing.T) {
-	const before = "cpu  100 0 50 800 50 0 0 0 0 0\ncpu0 1 2 3\n"
-	require.InDelta(t, 0.25, busyShare(before, "cpu  110 5 60 860 50 0 0 15 0 0\n"), 1e-9)
-	require.InDelta(t, 0.5, busyShare(before, "cpu  100 0 50 850 100 0 0 0 0 0\n"), 1e-9, "waiting for the disk")
+	before := procfs.CPUStat{User: 100, System: 50, Idle: 800, Iowait: 50}
+	stolen := procfs.CPUStat{User: 110, Nice: 5, System: 60, Idle: 860, Iowait: 50, Steal: 15}
+	require.InDelta(t, 0.25, busyShare(before, stolen), 1e-9)
+	waiting := procfs.CPUStat{User: 100, System: 50, Idle: 850, Iowait: 100}
+	require.InDelta(t, 0.5, busyShare(before, waiting), 1e-9)
 	require.Zero(t, busyShare(before, before))
-	require.Zero(t, busyShare("", "cpu  a b\n"))
 }
 
 // A row has a note if operations failed.
@@ -160,8 +167,6 @@ func TestFlat(t *testing.T) {
 
 // Only the samples within the load's window count.
 func TestServerCores(t *testing.T) {
-	require.Equal(t, 1230*time.Millisecond, processTime("7 (a) b) S 1 7 7 0 -1 4194304 90 0 0 0 100 23 5 6 20 0 1\n"))
-	require.Zero(t, processTime(""))
 	at := func(s int64) time.Time { return time.Unix(s, 0) }
 	samples := cpuSamples{{at(0), 0}, {at(1), 2 * time.Second}, {at(3), 3 * time.Second}, {at(4), 5 * time.Second}}
 	require.InDelta(t, 0.5, samples.cores(at(1), 2*time.Second), 1e-9)
@@ -234,11 +239,6 @@ func TestDNSIsSkippedWithoutNamespaces(t *testing.T) {
 	c := &comparison{ctx: t.Context(), dir: t.TempDir(), result: &table.Result{Rows: selectRows([]string{"dns"})}}
 	require.NoError(t, c.isolateDNS())
 	require.Contains(t, c.result.Row("dns").Note, "skipped: a private network needs root")
-}
-
-func TestFileLimit(t *testing.T) {
-	require.Equal(t, 20000, fileLimit("Max processes  10  10  processes\nMax open files  1024  20000  files\n"))
-	require.Greater(t, fileLimit(""), 1_000_000)
 }
 
 func TestReconnectSessions(t *testing.T) {

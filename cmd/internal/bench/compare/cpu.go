@@ -1,12 +1,10 @@
 package compare
 
 import (
-	"fmt"
-	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
+
+	"github.com/prometheus/procfs"
 
 	"quoll/cmd/internal/bench/measure"
 )
@@ -37,19 +35,14 @@ func withServerCPU(pids []int, run func() (*measure.Report, error)) (*measure.Re
 // sampleCPU samples the servers' CPU time until stop is called. Only the load generator's report
 // shows which samples fall between its setup and its cleanup. Without /proc, the time is always 0.
 func sampleCPU(pids []int) (stop func() cpuSamples) {
-	var files []string
-	for _, pid := range pids {
-		files = append(files, fmt.Sprintf("/proc/%d/stat", pid))
-	}
 	result := make(chan cpuSamples)
 	stopping := make(chan struct{})
 	go func() {
 		var all cpuSamples
 		for {
 			sample := cpuSample{at: time.Now()}
-			for _, file := range files {
-				stat, _ := os.ReadFile(file) // the stage reports a server that has died
-				sample.used += processTime(string(stat))
+			for _, pid := range pids {
+				sample.used += processTime(pid) // the stage reports a server that has died
 			}
 			all = append(all, sample)
 			select {
@@ -66,18 +59,14 @@ func sampleCPU(pids []int) (stop func() cpuSamples) {
 	}
 }
 
-// processTime returns the user and system time in /proc/PID/stat, or 0 if it is malformed.
-func processTime(stat string) (used time.Duration) {
-	const utime = 11 // counted from the field after the program's name, which may contain spaces
-	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
-	if len(fields) < utime+2 {
+// processTime returns the user and system time of a process, or 0 if /proc does not list it.
+func processTime(pid int) time.Duration {
+	process, err := procfs.NewProc(pid)
+	if err != nil {
 		return 0
 	}
-	for _, field := range fields[utime : utime+2] {
-		ticks, _ := strconv.ParseInt(field, 10, 64)
-		used += time.Duration(ticks) * clockTick
-	}
-	return used
+	stat, _ := process.Stat() // zero after an exit
+	return time.Duration(stat.UTime+stat.STime) * clockTick
 }
 
 // cores returns how many cores were busy on average in a window, or 0 if it has too few samples.

@@ -8,10 +8,11 @@ import (
 	"io"
 	"math"
 	"net"
-	"os"
 	"slices"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"quoll/cmd/internal/bench/table"
 	"quoll/transport/handshake"
@@ -51,15 +52,13 @@ func (h herd) close() {
 	}
 }
 
-// each calls f for all sessions concurrently, and returns one of the errors.
+// each calls f for all sessions concurrently, and returns the first error.
 func (h herd) each(f func(net.Conn) error) error {
-	errs := make([]error, len(h))
-	var wg sync.WaitGroup
-	for i, c := range h {
-		wg.Go(func() { errs[i] = f(c) })
+	var sessions errgroup.Group
+	for _, c := range h {
+		sessions.Go(func() error { return f(c) })
 	}
-	wg.Wait()
-	return cmp.Or(errs...)
+	return sessions.Wait()
 }
 
 // call has every session send the requests, one at a time. All must succeed.
@@ -246,17 +245,14 @@ func (c *comparison) measureHerd(e *ensemble, leader int, r *largeRun, p *probes
 	if l.wait == "" {
 		p = &probes{setup: p.setup} // they would add to the CPU time
 	}
-	used := func() time.Duration {
-		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", e.Pid(leader))) // Resident reports a missing /proc
-		return processTime(string(stat))
-	}
+	pid := e.Pid(leader)
 	_, epoch, err := e.leadership(c.ctx)
 	if err != nil {
 		return fmt.Errorf("row %s: %w", row, err)
 	}
-	before := used()
+	before := processTime(pid) // Resident reports a missing /proc
 	waits, took, err := p.during(c.ctx, do)
-	cpu := max(used()-before, clockTick)
+	cpu := max(processTime(pid)-before, clockTick)
 	rss, failed := e.Resident(leader)
 	err = errors.Join(err, c.addDisruption(l.wait, e, epoch, int(p.disconnects.Swap(0))))
 	if now, _ := e.Leader(c.ctx); now != leader {

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/prometheus/procfs"
+
 	"quoll/cmd/internal/bench/table"
 )
 
@@ -20,8 +22,8 @@ func (c *comparison) describeMachine() error {
 	if err != nil {
 		return err
 	}
-	if mounts, failed := os.ReadFile("/proc/mounts"); failed == nil { // there is one on Linux only
-		facts = append(facts, table.Fact{Name: "file system of the servers", Value: fileSystem(string(mounts), c.dir)})
+	if mounts, failed := procfs.GetMounts(); failed == nil { // there is one on Linux only
+		facts = append(facts, table.Fact{Name: "file system of the servers", Value: fileSystem(mounts, c.dir)})
 	}
 	facts = append(append(facts, disk...), table.Fact{Name: "Quoll", Value: c.Version})
 	if c.Baseline != "" {
@@ -39,17 +41,22 @@ func (c *comparison) describeMachine() error {
 
 // machineFacts describes this machine. Some facts are available only on Linux.
 func machineFacts(goVersion string) []table.Fact {
-	facts := []table.Fact{{Name: "system", Value: strings.TrimSpace(runtime.GOOS + "/" + runtime.GOARCH + " " + firstLine("/proc/sys/kernel/osrelease"))}}
+	release, _ := os.ReadFile("/proc/sys/kernel/osrelease")
+	system := strings.TrimSpace(runtime.GOOS + "/" + runtime.GOARCH + " " + string(release))
 	cores := strconv.Itoa(runtime.NumCPU()) + " cores"
-	if model := fieldOf("/proc/cpuinfo", "model name"); model != "" {
+	if model := processorModel(); model != "" {
 		cores += ", " + model
 	}
-	facts = append(facts, table.Fact{Name: "processor", Value: cores})
-	if kB, err := strconv.ParseFloat(strings.TrimSuffix(fieldOf("/proc/meminfo", "MemTotal"), " kB"), 64); err == nil {
-		facts = append(facts, table.Fact{Name: "memory", Value: fmt.Sprintf("%.1f GB", kB*1024/1e9)})
-	}
-	if load := firstLine("/proc/loadavg"); load != "" {
-		facts = append(facts, table.Fact{Name: "load average at the start", Value: strings.Join(strings.Fields(load)[:3], " ")})
+	facts := []table.Fact{{Name: "system", Value: system}, {Name: "processor", Value: cores}}
+	if proc, err := procfs.NewDefaultFS(); err == nil {
+		if memory, err := proc.Meminfo(); err == nil && memory.MemTotalBytes != nil {
+			size := fmt.Sprintf("%.1f GB", float64(*memory.MemTotalBytes)/1e9)
+			facts = append(facts, table.Fact{Name: "memory", Value: size})
+		}
+		if load, err := proc.LoadAvg(); err == nil {
+			averages := fmt.Sprintf("%.2f %.2f %.2f", load.Load1, load.Load5, load.Load15)
+			facts = append(facts, table.Fact{Name: "load average at the start", Value: averages})
+		}
 	}
 	facts = append(facts, table.Fact{Name: "Go", Value: goVersion})
 	if text, err := exec.Command("java", "-version").CombinedOutput(); err == nil {
@@ -59,43 +66,15 @@ func machineFacts(goVersion string) []table.Fact {
 	return facts
 }
 
-// firstLine returns a file's first line, or "" if it cannot be read.
-func firstLine(file string) string {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return ""
-	}
-	line, _, _ := strings.Cut(string(text), "\n")
-	return line
-}
-
-// fieldOf returns the value of the first "name : value" of a file; empty when there is none.
-func fieldOf(file, name string) string {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return ""
-	}
-	for line := range strings.Lines(string(text)) {
-		if key, value, ok := strings.Cut(line, ":"); ok && strings.TrimSpace(key) == name {
-			return strings.TrimSpace(value)
-		}
-	}
-	return ""
-}
-
-// fileSystem returns the type of the file system that a directory is on, by the lines of /proc/mounts. The reader of the
-// table must know it, since an fsync costs nothing where files are kept in memory.
-func fileSystem(mounts, dir string) string {
+// fileSystem returns the type of the file system that a directory is on. The reader of the table
+// must know it, since an fsync costs nothing where files are kept in memory.
+func fileSystem(mounts []*procfs.MountInfo, dir string) string {
 	kind, longest := "unknown", 0
-	for line := range strings.Lines(mounts) {
-		fields := strings.Fields(line)
-		if len(fields) < 3 {
-			continue
-		}
-		at := fields[1]
+	for _, mount := range mounts {
+		at := mount.MountPoint
 		within := at == "/" || dir == at || strings.HasPrefix(dir, at+"/")
 		if within && len(at) >= longest { // of two at the same place, the later one covers the other
-			kind, longest = fields[2], len(at)
+			kind, longest = mount.FSType, len(at)
 		}
 	}
 	return kind

@@ -1,11 +1,10 @@
 package compare
 
 import (
-	"os"
 	"os/exec"
-	"strconv"
-	"strings"
 	"time"
+
+	"github.com/prometheus/procfs"
 
 	"quoll/cmd/internal/bench/table"
 )
@@ -27,22 +26,25 @@ func (c *comparison) awaitQuiet() {
 		return
 	}
 	_ = exec.CommandContext(c.ctx, "sync").Run() // not every system has this program
+	proc, err := procfs.NewDefaultFS()
+	if err != nil {
+		return
+	}
 	for until := time.Now().Add(quietTimeout); time.Now().Before(until); {
-		before, err := os.ReadFile("/proc/stat")
+		before, err := proc.Stat()
 		if err != nil || pause(c.ctx, quietWindow) != nil {
 			return
 		}
-		after, err := os.ReadFile("/proc/stat")
-		if err != nil || busyShare(string(before), string(after)) <= quietShare {
+		after, err := proc.Stat()
+		if err != nil || busyShare(before.CPUTotal, after.CPUTotal) <= quietShare {
 			return
 		}
 	}
 	c.progress("the machine was still busy after %v", quietTimeout)
 }
 
-// busyShare returns which part of the processors' time was used between two readings of /proc/stat; 0 if they cannot be
-// read.
-func busyShare(before, after string) float64 {
+// busyShare returns which part of the processors' time was used between two readings.
+func busyShare(before, after procfs.CPUStat) float64 {
 	totalBefore, idleBefore := processorTime(before)
 	totalAfter, idleAfter := processorTime(after)
 	if totalAfter <= totalBefore {
@@ -51,22 +53,11 @@ func busyShare(before, after string) float64 {
 	return 1 - (idleAfter-idleBefore)/(totalAfter-totalBefore)
 }
 
-// processorTime reads the first line of /proc/stat: "cpu", then the ticks that all processors together have spent on user,
-// nice, system, idle, waiting for the disk, interrupts, soft interrupts and other virtual machines. Only
-// the last also counts as idle: a purge can keep the disk busy without using a processor.
-func processorTime(stat string) (total, idle float64) {
-	line, _, _ := strings.Cut(stat, "\n")
-	for i, field := range strings.Fields(strings.TrimPrefix(line, "cpu")) {
-		ticks, err := strconv.ParseFloat(field, 64)
-		if err != nil {
-			return 0, 0
-		}
-		total += ticks
-		if i == 3 || i == 7 {
-			idle += ticks
-		}
-	}
-	return total, idle
+// processorTime returns all time and the idle part, including what other virtual machines took.
+// Waiting for the disk is not idle: a purge can keep the disk busy without using a processor.
+func processorTime(s procfs.CPUStat) (total, idle float64) {
+	idle = s.Idle + s.Steal
+	return idle + s.User + s.Nice + s.System + s.Iowait + s.IRQ + s.SoftIRQ + s.Guest + s.GuestNice, idle
 }
 
 // awaitSnapshot gives Quoll time to start the snapshot that follows a load, so that awaitQuiet sees it.

@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"os"
-	"strings"
 	"time"
 
 	"quoll/cmd/internal/bench/idle"
@@ -33,8 +30,7 @@ func (c *comparison) reconnect() error {
 		c.result.Note("reconnect", format, args...)
 		c.result.Note("reconnect-expired", format, args...)
 	}
-	limits, _ := os.ReadFile("/proc/self/limits") // only Linux has it
-	wanted, limit := max(c.Large/tenth, c.Servers), fileLimit(string(limits))
+	wanted, limit := max(c.Large/tenth, c.Servers), fileLimit()
 	n, err := reconnectSessions(wanted, c.Servers, limit)
 	if err != nil && len(c.Only) > 0 {
 		return fmt.Errorf("row reconnect: %w", err)
@@ -81,16 +77,6 @@ func reconnectSessions(wanted, servers, limit int) (int, error) {
 		return 0, fmt.Errorf("it needs more than %d file descriptors; raise ulimit -Hn from %d", spareFiles, limit)
 	}
 	return n, nil
-}
-
-// fileLimit returns the hard limit of open files in /proc/PID/limits, or a large number if it has none.
-func fileLimit(limits string) int {
-	_, line, _ := strings.Cut(limits, "Max open files")
-	var soft, hard int
-	if _, err := fmt.Sscan(line, &soft, &hard); err != nil {
-		return math.MaxInt32
-	}
-	return hard
 }
 
 // reconnectOnce opens n sessions that watch root and have an ephemeral under it, and kills a

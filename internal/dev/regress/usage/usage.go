@@ -5,62 +5,50 @@ package usage
 
 import (
 	"fmt"
-	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
-)
 
-func read(pid int, name string) string {
-	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, name))
-	return string(text)
-}
+	"github.com/prometheus/procfs"
+)
 
 // CPU returns the user and system time of a process.
 func CPU(pid int) time.Duration {
-	// see proc_pid_stat(5)
-	const (
-		user   = 11
-		system = 12
-		tick   = 10 * time.Millisecond
-	)
-	stat := read(pid, "stat")
-	f := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
-	if len(f) <= system {
+	process, err := procfs.NewProc(pid)
+	if err != nil {
 		return 0
 	}
-	u, _ := strconv.Atoi(f[user])
-	s, _ := strconv.Atoi(f[system])
-	return time.Duration(u+s) * tick
+	stat, _ := process.Stat() // zero after an exit
+	return time.Duration(stat.CPUTime() * float64(time.Second))
 }
 
 // Memory returns what a container would be charged for a process: its resident memory plus the
 // bytes queued in the sockets of the given local ports, or its peak resident memory if that is more.
 func Memory(pid int, ports ...int) int64 {
-	status := read(pid, "status")
-	field := func(name string) (kib int64) {
-		_, rest, _ := strings.Cut(status, name)
-		_, _ = fmt.Sscan(rest, &kib)
-		return kib << 10
+	process, err := procfs.NewProc(pid)
+	if err != nil {
+		return 0
 	}
+	status, _ := process.NewStatus() // zero after an exit
 	if len(ports) == 0 {
-		return field("VmHWM:")
+		return int64(status.VmHWM)
 	}
-	total := field("VmRSS:")
-	for line := range strings.Lines(read(pid, "net/tcp") + read(pid, "net/tcp6")) {
-		f := strings.Fields(line)
-		if len(f) < 5 {
-			continue
-		}
-		_, hex, _ := strings.Cut(f[1], ":")
-		if port, _ := strconv.ParseInt(hex, 16, 32); !slices.Contains(ports, int(port)) {
-			continue
-		}
-		for queue := range strings.SplitSeq(f[4], ":") {
-			n, _ := strconv.ParseInt(queue, 16, 64)
-			total += n
+	return int64(max(status.VmRSS+queued(pid, ports), status.VmHWM))
+}
+
+// queued returns the bytes in the TCP sockets of some local ports, in pid's network namespace.
+//
+//nolint:staticcheck // procfs recommends netlink, which shows only the caller's namespace
+func queued(pid int, ports []int) (total uint64) {
+	fs, err := procfs.NewFS(fmt.Sprint("/proc/", pid))
+	if err != nil {
+		return 0
+	}
+	v4, _ := fs.NetTCP()  // empty after an exit
+	v6, _ := fs.NetTCP6() // also empty without IPv6
+	for _, socket := range slices.Concat(v4, v6) {
+		if slices.Contains(ports, int(socket.LocalPort)) {
+			total += socket.TxQueue + socket.RxQueue
 		}
 	}
-	return max(total, field("VmHWM:"))
+	return total
 }
