@@ -9,8 +9,9 @@ import (
 	"reflect"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"quoll/client"
 	"quoll/internal/conn"
@@ -262,18 +263,15 @@ func observe[T any](ctx context.Context, b *base, s scope, view func(map[string]
 	}
 }
 
+// maxPipelined is the number of concurrent calls of each.
+const maxPipelined = 64
+
 // each calls f for 0 to n-1 concurrently, so that their requests are pipelined. It stops at an error.
 func each(n int, f func(i int) error) error {
-	var next atomic.Int64
-	var workers sync.WaitGroup
-	errs := make([]error, min(n, 64))
-	for w := range errs {
-		workers.Go(func() {
-			for i := int(next.Add(1)) - 1; i < n && errs[w] == nil; i = int(next.Add(1)) - 1 {
-				errs[w] = f(i)
-			}
-		})
+	calls, failed := errgroup.WithContext(context.Background())
+	calls.SetLimit(maxPipelined)
+	for i := 0; i < n && failed.Err() == nil; i++ {
+		calls.Go(func() error { return f(i) })
 	}
-	workers.Wait()
-	return cmp.Or(errs...)
+	return calls.Wait()
 }

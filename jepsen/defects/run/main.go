@@ -18,10 +18,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"text/tabwriter"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"quoll/jepsen/campaign"
 	"quoll/jepsen/check"
@@ -96,17 +97,16 @@ func run(ctx context.Context, args []string, out, progress io.Writer) (int, erro
 		return exitTrouble, err
 	}
 	found := make([]finding, len(chosen))
-	slots := make(chan struct{}, max(1, o.parallel))
-	var all sync.WaitGroup
+	var all errgroup.Group
+	all.SetLimit(max(1, o.parallel))
 	for i, d := range chosen {
-		slots <- struct{}{}
-		all.Go(func() {
-			defer func() { <-slots }()
+		all.Go(func() error {
 			found[i] = test(ctx, &d, &o, root, filepath.Join(dir, d.Name))
 			fmt.Fprintln(progress, found[i].line())
+			return nil
 		})
 	}
-	all.Wait()
+	_ = all.Wait() // each finding holds its own error
 	code := 0
 	if len(found) > 0 {
 		code = report(out, found)

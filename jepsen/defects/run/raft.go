@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"quoll/jepsen/campaign"
 	"quoll/jepsen/defects"
 	"quoll/jepsen/verdict"
@@ -63,23 +65,22 @@ func measure(
 			return nil, err
 		}
 	}
-	slots := make(chan struct{}, max(1, o.nodeParallel))
 	var mu sync.Mutex
-	var all sync.WaitGroup
+	var all errgroup.Group
+	all.SetLimit(max(1, o.nodeParallel))
 	for n := 0; n < o.seeds*len(rates) && ctx.Err() == nil; n++ {
 		r, seed := &rates[n%len(rates)], o.seed+uint64(n/len(rates))
-		slots <- struct{}{}
-		all.Go(func() {
-			defer func() { <-slots }()
+		all.Go(func() error {
 			began := time.Now()
 			command := fmt.Sprintf("'%s' -S '%s.py'", python, filepath.Join(dir, r.Name))
 			res, err := runNode(ctx, command, r.Persistence, seed, filepath.Join(dir, fmt.Sprint(r.Name, seed)))
 			mu.Lock()
 			defer mu.Unlock()
 			fmt.Fprintf(progress, "%-16s seed %d: %s\n", r.Name, seed, r.add(res, err, time.Since(began)))
+			return nil
 		})
 	}
-	all.Wait()
+	_ = all.Wait() // the rates count the runs that failed
 	return rates, ctx.Err()
 }
 

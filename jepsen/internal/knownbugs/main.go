@@ -23,6 +23,8 @@ import (
 	"sync"
 	"syscall"
 
+	"golang.org/x/sync/errgroup"
+
 	"quoll/jepsen/defects"
 	"quoll/jepsen/report"
 )
@@ -113,7 +115,7 @@ func (o *options) runMissing(ctx context.Context, rows []row, progress io.Writer
 		return err
 	}
 	var (
-		running sync.WaitGroup
+		running errgroup.Group
 		mu      sync.Mutex
 		failed  []error
 	)
@@ -126,7 +128,7 @@ func (o *options) runMissing(ctx context.Context, rows []row, progress io.Writer
 		fmt.Fprintf(progress, "%s: %s\n", what, outcome)
 	}
 
-	slots := make(chan struct{}, o.parallel)
+	running.SetLimit(o.parallel)
 	for _, r := range rows {
 		missing := slices.DeleteFunc(o.seeds(), func(seed uint64) bool {
 			_, err := os.Stat(resultFile(&r, seed))
@@ -140,18 +142,16 @@ func (o *options) runMissing(ctx context.Context, rows []row, progress io.Writer
 			continue
 		}
 		for _, seed := range missing {
-			slots <- struct{}{}
-			if ctx.Err() != nil {
-				break
-			}
-			running.Go(func() {
-				defer func() { <-slots }()
-				outcome, err := o.runOne(ctx, &r, seed)
-				note(fmt.Sprintf("%s, seed %d", r.name, seed), outcome, err)
+			running.Go(func() error {
+				if ctx.Err() == nil { // it may have ended during the wait for a free slot
+					outcome, err := o.runOne(ctx, &r, seed)
+					note(fmt.Sprintf("%s, seed %d", r.name, seed), outcome, err)
+				}
+				return nil
 			})
 		}
 	}
-	running.Wait()
+	_ = running.Wait() // failed holds every error, not only the first
 	return errors.Join(append(failed, ctx.Err())...)
 }
 

@@ -8,8 +8,9 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"quoll/jepsen/mutants"
 	"quoll/jepsen/mutants/draw"
@@ -123,23 +124,16 @@ func (h *hunt) try(ctx context.Context, m *mutants.Mutant, checks []*check) (v v
 	return v, nil
 }
 
-// inParallel calls do with 0 to n-1, as many at a time as there are processors, until ctx ends or a call fails.
+// inParallel calls do with 0 to n-1, as many at a time as there are processors, until ctx ends or a
+// call fails.
 func inParallel(ctx context.Context, n int, do func(i int) error) error {
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	var running sync.WaitGroup
-	slots := make(chan struct{}, runtime.NumCPU())
-	for i := 0; i < n && ctx.Err() == nil; i++ {
-		slots <- struct{}{}
-		running.Go(func() {
-			if err := do(i); err != nil {
-				fail(err)
-			}
-			<-slots
-		})
+	calls, stopped := errgroup.WithContext(ctx)
+	calls.SetLimit(runtime.NumCPU())
+	for i := 0; i < n && stopped.Err() == nil; i++ {
+		calls.Go(func() error { return do(i) })
 	}
-	running.Wait()
-	return context.Cause(ctx)
+	err := calls.Wait()
+	return cmp.Or(context.Cause(ctx), err)
 }
 
 // say prints a progress message.
