@@ -4,6 +4,8 @@ package human
 import (
 	"fmt"
 	"math"
+
+	"github.com/dustin/go-humanize"
 )
 
 // Bytes formats a size in binary units, with at most one decimal, or two from 1 GiB.
@@ -19,6 +21,9 @@ func Bytes[N ~int | ~int64 | ~float64](n N) string {
 		}
 	}
 }
+
+// Number formats the whole number nearest to n, with commas.
+func Number(n float64) string { return humanize.Comma(int64(math.RoundToEven(n))) }
 
 // Count returns a number, which may be formatted already, and a regular noun that agrees with it.
 func Count[N int | string](n N, noun string) string {

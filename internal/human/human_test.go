@@ -16,6 +16,12 @@ func TestBytes(t *testing.T) {
 	}
 }
 
+func TestNumber(t *testing.T) {
+	for n, want := range map[float64]string{0: "0", 2.5: "2", 999.6: "1,000", 1234567: "1,234,567", -123: "-123"} {
+		require.Equal(t, want, Number(n))
+	}
+}
+
 func TestCount(t *testing.T) {
 	require.Equal(t, "0 znodes", Count(0, "znode"))
 	require.Equal(t, "1 znode", Count(1, "znode"))

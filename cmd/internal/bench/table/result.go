@@ -11,6 +11,8 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"quoll/cmd/internal/bench/measure"
 )
 
@@ -180,7 +182,7 @@ func (r *Result) costGrid(nullEnsembles bool) grid {
 			null, share = figure(rate), short(100*all.Median(Rate)/rate)+"%"
 		}
 		g = append(g, []string{
-			fmt.Sprintf("%d × %d, %s B", p.Conns, p.Inflight, thousands(int64(p.Size))), run.System.title(),
+			fmt.Sprintf("%d × %d, %s B", p.Conns, p.Inflight, humanize.Comma(int64(p.Size))), run.System.title(),
 			figure(all.Median(Rate)), all.Relative(r.roundsOf(ZooKeeper, run), Rate).String(),
 			figure(all.Median(P99)), servers, figure(all.Median(clientCPU)), null, share,
 		})
@@ -220,10 +222,10 @@ func (r *Result) runGrid() grid {
 		loop := "closed"
 		lowest := "-"
 		if run.Row == SweepRow {
-			run.Row += " " + thousands(int64(run.Report.Conns))
+			run.Row += " " + humanize.Comma(int64(run.Report.Conns))
 		}
 		if run.Report.OpenLoop > 0 {
-			loop = "open, " + thousands(int64(run.Report.OpenLoop)) + "/s"
+			loop = "open, " + humanize.Comma(int64(run.Report.OpenLoop)) + "/s"
 		}
 		if t.LowestSecond != nil {
 			lowest = figure(float64(*t.LowestSecond))

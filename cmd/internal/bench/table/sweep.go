@@ -5,6 +5,8 @@ import (
 	"math"
 	"strings"
 
+	"github.com/dustin/go-humanize"
+
 	"quoll/cmd/internal/bench/measure"
 )
 
@@ -100,5 +102,5 @@ func tickText(v float64) string {
 	if v < 1 {
 		return fmt.Sprintf("%.1g", v)
 	}
-	return thousands(int64(math.Round(v)))
+	return humanize.Comma(int64(math.Round(v)))
 }

@@ -6,7 +6,8 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
+
+	"github.com/dustin/go-humanize"
 )
 
 // System names a measured system.
@@ -136,7 +137,7 @@ func short(v float64) string {
 func figure(v float64) string {
 	switch {
 	case v >= 1000:
-		return thousands(int64(math.Round(v)))
+		return humanize.Comma(int64(math.Round(v)))
 	case v >= 100:
 		return fmt.Sprintf("%.0f", v)
 	case v >= 10:
@@ -153,16 +154,5 @@ func Count(n int) string {
 	if n > 0 && n%1e6 == 0 {
 		return strconv.Itoa(n/1e6) + "M"
 	}
-	return thousands(int64(n))
-}
-
-// thousands writes n, which is not negative, in groups of three digits.
-func thousands(n int64) string {
-	digits := strconv.FormatInt(n, 10)
-	var groups []string
-	for len(digits) > 3 {
-		groups = append([]string{digits[len(digits)-3:]}, groups...)
-		digits = digits[:len(digits)-3]
-	}
-	return strings.Join(append([]string{digits}, groups...), ",")
+	return humanize.Comma(int64(n))
 }

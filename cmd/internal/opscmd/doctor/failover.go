@@ -31,7 +31,7 @@ func failoverCapacity(members []Server) (all []Finding) {
 			f.Remedy = "raise the memory limit of every server, add observers, or set fewer watches."
 		case n["num_alive_connections"] > slots:
 			f.Fact = fmt.Sprintf("it has %s, but the other servers accept only %s more",
-				plural(n["num_alive_connections"], "connection"), digits(slots))
+				plural(n["num_alive_connections"], "connection"), human.Number(slots))
 			f.Remedy = "raise maxCnxns and the file descriptor limit (LimitNOFILE) of every server, or add observers."
 		default:
 			continue

@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"strconv"
+
+	"quoll/internal/human"
 )
 
 const (
@@ -32,7 +34,8 @@ func slowWrites(s *Server, d distance) []Finding {
 		return nil
 	}
 	f := Finding{
-		Problem: SlowWrites, Fact: fmt.Sprintf("requests are queuing: %s; outstanding now: %s", fact, digits(s.Outstanding)),
+		Problem: SlowWrites,
+		Fact:    fmt.Sprintf("requests are queuing: %s; outstanding now: %s", fact, human.Number(s.Outstanding)),
 		Meaning: "Clients are slow, and will lose their sessions if it gets worse.",
 		Remedy:  "reduce the load, or batch writes with multi. quoll status shows which server has the most clients and requests.",
 	}
@@ -135,13 +138,13 @@ func watches(s *Server) (all []Finding) {
 	}
 	for client, n := range s.Numbers.Labelled("most_watches") {
 		if n >= tooManyWatches {
-			f.Fact = "the client " + strconv.Quote(client) + " has " + digits(n) + " watches"
+			f.Fact = "the client " + strconv.Quote(client) + " has " + human.Number(n) + " watches"
 			all = append(all, f)
 		}
 	}
 	connections := s.Numbers["num_alive_connections"]
 	if average := s.Numbers["watch_count"] / max(connections, 1); len(all) == 0 && average >= tooManyWatches { // Apache ZooKeeper names no client
-		f.Fact = "a client has " + digits(average) + " watches" + " on average"
+		f.Fact = "a client has " + human.Number(average) + " watches on average"
 		all = append(all, f)
 	}
 	return all
@@ -161,7 +164,8 @@ func children(members []Server) []Finding {
 		return nil
 	}
 	return []Finding{{
-		ManyChildren, names(members), "the znode " + strconv.Quote(path) + " has " + digits(most) + " children",
+		ManyChildren, names(members),
+		"the znode " + strconv.Quote(path) + " has " + human.Number(most) + " children",
 		"Listing them returns all names in one reply, and Java clients reject replies above 1 MB (jute.maxbuffer).",
 		"delete the children that are no longer needed, or spread them over several parents.",
 	}}
