@@ -98,13 +98,15 @@ func OfHistory() (names []string) {
 	return names
 }
 
-// ParseMyID parses the first line of the file MyID.
+// ParseMyID parses the first line of the file MyID. Like ZooKeeper, it ignores the others.
 func ParseMyID(text []byte) (zab.ServerID, error) {
 	decoded, err := textfile.Decode(text)
 	if err != nil {
 		return 0, err
 	}
-	return zab.ParseServerID(strings.TrimSpace(textfile.Lines(decoded)[0]))
+	line := textfile.Lines(decoded)[0]
+	id, err := zab.ParseServerID(strings.TrimSpace(line))
+	return id, textfile.Explain(err, line)
 }
 
 // Pairing is the content of Directories. A server's snapshots and log belong together, so each

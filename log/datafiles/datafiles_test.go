@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"quoll/internal/dev/texttest"
+	"quoll/internal/textfile"
 )
 
 func TestEveryFileIsDocumented(t *testing.T) {
@@ -27,5 +30,25 @@ func TestMyIDAsEditorsSaveIt(t *testing.T) {
 	for _, text := range []string{"", "\n7", "-1", "7 8"} {
 		_, err := ParseMyID([]byte(text))
 		require.Error(t, err, "%q", text)
+	}
+}
+
+func TestMyIDInTheWrongEncoding(t *testing.T) {
+	for _, file := range texttest.Unmarked("7\n") {
+		_, err := ParseMyID([]byte(file))
+		require.ErrorIs(t, err, textfile.ErrBinary)
+	}
+	for _, file := range texttest.Appended("1", "23") {
+		_, err := ParseMyID([]byte(file))
+		require.ErrorContains(t, err, "is not a server ID")
+	}
+	for _, file := range texttest.Appended("1", "# zoo1") {
+		_, err := ParseMyID([]byte(file))
+		require.ErrorContains(t, err, textfile.Advice)
+	}
+	for _, file := range texttest.Appended("7\r\n", "# zoo7") { // later lines count in no encoding
+		id, err := ParseMyID([]byte(file))
+		require.NoError(t, err)
+		require.EqualValues(t, 7, id.Number())
 	}
 }

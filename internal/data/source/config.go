@@ -11,6 +11,7 @@ import (
 
 	"quoll/config"
 	"quoll/internal/properties"
+	"quoll/internal/textfile"
 )
 
 // Config is a zoo.cfg as the data tools read it; see config.NeedDirectories.
@@ -34,6 +35,9 @@ func readConfig(name string) (*Config, error) {
 	p, err := config.ReadFor(name, nil, config.NeedDirectories) // no property sets a directory
 	c := &Config{Path: name, DataDir: p.Keys["dataDir"], DataLogDir: p.Keys["dataLogDir"], Keys: p.Keys}
 	if _, unreadable := errors.AsType[*os.PathError](err); c.DataDir == "" && !unreadable {
+		if e, ok := errors.AsType[*config.Error](err); ok && e.Text == textfile.ErrBinary.Error() {
+			return nil, fmt.Errorf("%s: %w: %w", name, errNoConfig, textfile.ErrBinary)
+		}
 		return nil, fmt.Errorf("%s: %w", name, errNoConfig)
 	}
 	return c, err

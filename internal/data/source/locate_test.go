@@ -9,6 +9,8 @@ import (
 
 	"quoll/internal/data/datadir"
 	"quoll/internal/data/layout"
+	"quoll/internal/dev/texttest"
+	"quoll/internal/textfile"
 	"quoll/log"
 )
 
@@ -61,4 +63,11 @@ func TestLocate(t *testing.T) {
 		_, err = Destination(name, "")
 		require.Error(t, err)
 	}
+}
+
+func TestZooCfgWithoutByteOrderMark(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "zoo.cfg")
+	require.NoError(t, os.WriteFile(name, []byte(texttest.Unmarked("dataDir=/data\n")[0]), 0o600))
+	_, err := Locate(name, "")
+	require.ErrorIs(t, err, textfile.ErrBinary)
 }

@@ -15,6 +15,7 @@ import (
 	"quoll/internal/data/datadir"
 	"quoll/internal/data/layout"
 	"quoll/internal/data/zkdata"
+	"quoll/internal/textfile"
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/tree"
@@ -109,7 +110,8 @@ func (o *opener) open(name string) (*Source, error) {
 			return o.zooKeeperLog(name, info.Size())
 		case !zkdata.BeginsSnapshot(first):
 			s, derr := o.directories(name)
-			if errors.Is(derr, errNoConfig) {
+			misencoded := errors.Is(derr, textfile.ErrBinary) && meansConfig(name)
+			if errors.Is(derr, errNoConfig) && !misencoded {
 				derr = errFormat(name)
 			}
 			return s, derr
