@@ -9,6 +9,9 @@ import (
 
 	"github.com/jcmturner/gokrb5/v8/config"
 	"github.com/stretchr/testify/require"
+
+	"quoll/internal/dev/texttest"
+	"quoll/internal/textfile"
 )
 
 // writeFiles writes the files, in which DIR stands for their directory, and returns it.
@@ -141,4 +144,20 @@ func FuzzProfile(f *testing.F) {
 		c, err := loadFiles(t, map[string]string{"krb5.conf": text})
 		require.NotEqual(t, c == nil, err == nil)
 	})
+}
+
+func TestProfileInTheWrongEncoding(t *testing.T) {
+	const more = "\n[libdefaults]\n permitted_enctypes = aes256-cts\n"
+	for _, before := range []string{
+		"# before any section\n", "[libdefaults]\n", "[logging]\n", "[logging]", "[realms]\nHERE = {\n kdc = a\n}",
+	} {
+		for _, file := range texttest.Appended(before, more) {
+			_, err := loadFiles(t, map[string]string{"krb5.conf": file})
+			require.ErrorIs(t, err, textfile.ErrStrayLine, before)
+		}
+	}
+	for _, file := range texttest.Unmarked(more) {
+		_, err := loadFiles(t, map[string]string{"krb5.conf": file})
+		require.ErrorIs(t, err, textfile.ErrBinary)
+	}
 }

@@ -2,6 +2,7 @@ package secure
 
 import (
 	"bytes"
+	"cmp"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -17,6 +18,8 @@ import (
 
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
 	"software.sslmate.com/src/go-pkcs12"
+
+	"quoll/internal/textfile"
 )
 
 // Authority is a private certificate authority (CA), for deployments that have none.
@@ -98,7 +101,12 @@ func (id Identity) PEM() (cert, key []byte, err error) {
 
 // ParseAuthority loads a CA from the output of PEM.
 func ParseAuthority(cert, key []byte) (*Authority, error) {
-	pair, err := tls.X509KeyPair(cert, key)
+	certText, certErr := textfile.Decode(cert)
+	keyText, keyErr := textfile.Decode(key)
+	if err := cmp.Or(certErr, keyErr); err != nil {
+		return nil, err
+	}
+	pair, err := tls.X509KeyPair([]byte(certText), []byte(keyText))
 	if err != nil {
 		return nil, err
 	}

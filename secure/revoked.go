@@ -11,11 +11,13 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"quoll/internal/dns"
 	"quoll/internal/memory"
+	"quoll/internal/textfile"
 )
 
 const (
@@ -155,10 +157,20 @@ func (r *revocations) load(ctx context.Context, point string) (*x509.RevocationL
 	if err != nil {
 		return nil, err
 	}
-	if block, _ := pem.Decode(data); block != nil {
-		data = block.Bytes
+	return parseListFile(data)
+}
+
+// parseListFile parses a CRL in DER, or the first one in PEM.
+func parseListFile(data []byte) (*x509.RevocationList, error) {
+	text, binary := textfile.Decode(data)
+	if block, _ := pem.Decode([]byte(strings.Join(textfile.Lines(text), "\n"))); block != nil {
+		return parseList(block.Bytes)
 	}
-	return parseList(data)
+	list, err := parseList(data)
+	if err != nil && binary != nil {
+		return nil, fmt.Errorf("%w; as PEM: %w", err, binary)
+	}
+	return list, textfile.Explain(err, text)
 }
 
 // parseList parses a CRL. crypto/x509 reads only version 2; version 1, which openssl writes without

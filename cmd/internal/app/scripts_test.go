@@ -182,6 +182,7 @@ func TestEnvironmentFiles(t *testing.T) {
 
 	for _, text := range []string{
 		"JVMFLAGS='-Da=b\n", "JVMFLAGS=\u201c-Xmx1g -Da=b\u201d\n", "\xff\xfeA\x00=\x001\x00",
+		"A\x00=\x001\x00", "\xff\xfeJVMFLAGS=-Da=b\n", // UTF-16 without its mark, and with appended UTF-8
 		"JVMFLAGS=\x93-Xmx1g -Da=b\x94\n", "A=\u00ab-Xmx1g -Da=b\u00bb\nJVMFLAGS=$A\n",
 	} {
 		write(text)

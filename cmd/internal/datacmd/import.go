@@ -14,6 +14,7 @@ import (
 	"quoll/internal/data/source"
 	"quoll/internal/data/startup"
 	"quoll/internal/data/zkdata"
+	"quoll/internal/textfile"
 	"quoll/log"
 	"quoll/log/datafiles"
 	"quoll/log/vfs"
@@ -150,6 +151,7 @@ func copyMyID(snapDir, dir string, r *importReport) error {
 	} else if err != nil {
 		return err
 	}
-	r.Myid = strings.TrimSpace(string(text))
+	decoded, _ := textfile.Decode(text) // the server reports an invalid file
+	r.Myid = strings.TrimSpace(decoded)
 	return log.ReplaceFile(vfs.OS(), dir, name, text)
 }

@@ -23,6 +23,7 @@ import (
 	"quoll/internal/data/startup"
 	"quoll/internal/dns"
 	"quoll/internal/properties"
+	"quoll/internal/textfile"
 	"quoll/log/datafiles"
 	"quoll/log/vfs"
 	"quoll/transport/client"
@@ -84,7 +85,9 @@ func openHost(zooCfg, quoll string, back bool) (*movingHost, error) {
 			return nil, fmt.Errorf("%s is missing: check dataDir in %s or, if the disk was replaced, "+
 				"write this server's ID into that file", myid, zooCfg)
 		}
-		return nil, fmt.Errorf("%s does not name a server of %s: %w", myid, zooCfg, cmp.Or(err, fmt.Errorf("it holds %.20q", text)))
+		decoded, binary := textfile.Decode(text)
+		cause := cmp.Or(err, binary, textfile.Explain(fmt.Errorf("it holds %.20q", decoded), decoded))
+		return nil, fmt.Errorf("%s does not name a server of %s: %w", myid, zooCfg, cause)
 	}
 	return h, nil
 }

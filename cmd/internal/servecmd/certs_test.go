@@ -14,6 +14,7 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
+	"quoll/internal/dev/texttest"
 	"quoll/secure"
 )
 
@@ -170,5 +171,16 @@ func TestCertificatesRefused(t *testing.T) {
 		r := clitest.Invoke(t, "", append([]string{"certs"}, args...)...)
 		require.NotZero(t, r.Code)
 		require.Contains(t, r.Err, want)
+	}
+}
+
+// The stores must get the password that a server reads from the same file.
+func TestCertsPasswordEncodings(t *testing.T) {
+	c := certsCmd{Dir: t.TempDir()}
+	for _, file := range texttest.Saved("secret\r\n") {
+		require.NoError(t, os.WriteFile(c.file("password"), []byte(file), 0o600))
+		password, err := c.password()
+		require.NoError(t, err)
+		require.Equal(t, "secret", password)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/textfile"
 	"quoll/tree"
 )
 
@@ -22,8 +23,10 @@ type digestCmd struct {
 	Algorithm string `default:"SHA1" help:"The servers' DigestAuthenticationProvider.digestAlg."`
 }
 
-// maxPassword bounds the input, in bytes.
-const maxPassword = 1024
+const (
+	maxPassword      = 1024            // bytes of UTF-8
+	maxPasswordInput = 3 * maxPassword // bytes, enough for UTF-16 with a byte order mark and a line end
+)
 
 // Validate is called by the command line's parser.
 func (d *digestCmd) Validate() error {
@@ -68,7 +71,8 @@ func holdsText(out io.Writer) bool {
 func readPassword(c *cli.Console) ([]byte, error) {
 	keyboard, ok := c.In.(*os.File)
 	if !ok || !term.IsTerminal(int(keyboard.Fd())) {
-		return unlessInterrupted(c, func() ([]byte, error) { return io.ReadAll(io.LimitReader(c.In, 2*maxPassword)) })
+		in := io.LimitReader(c.In, maxPasswordInput)
+		return unlessInterrupted(c, func() ([]byte, error) { return io.ReadAll(in) })
 	}
 	fd := int(keyboard.Fd())
 	before, err := term.MakeRaw(fd) // before the prompt, so that nothing typed after it is echoed
@@ -120,9 +124,12 @@ func unlessInterrupted(c *cli.Console, read func() ([]byte, error)) ([]byte, err
 
 // parsePassword removes what an editor adds around a line. Its errors do not quote the input.
 func parsePassword(input []byte) (string, error) {
-	password := strings.TrimRight(strings.TrimPrefix(string(input), "\uFEFF"), "\r\n")
+	text, err := textfile.DecodeValue(input)
+	password := strings.TrimRight(text, "\r\n")
 	switch {
-	case len(password) > maxPassword || len(input) >= 2*maxPassword:
+	case err != nil:
+		return "", fmt.Errorf("the password cannot be read: %w", err)
+	case len(password) > maxPassword || len(input) >= maxPasswordInput:
 		return "", fmt.Errorf("the password is longer than %d bytes", maxPassword)
 	case password == "":
 		return "", errors.New("the password is empty: type it on a terminal, or pass it on standard input")

@@ -12,18 +12,24 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
+	"quoll/internal/dev/texttest"
 )
 
 func TestDigest(t *testing.T) {
 	// printf super:test | openssl dgst -sha1 -binary | base64
 	const line = "DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=\n"
-	for _, input := range []string{"test", "test\n", "test\r\n", "\uFEFFtest\r\n\r\n"} {
+	for _, input := range append(texttest.Saved("test\r\n"), "test", "test\n", "test\r\n\r\n") {
 		require.Equal(t, clitest.Result{Out: line}, clitest.Invoke(t, input, "digest"), "%q", input)
 	}
 	longest := strings.Repeat("x", maxPassword)
-	require.Zero(t, clitest.Invoke(t, longest+"\r\n", "digest").Code)
+	for _, input := range texttest.Saved(longest + "\r\n") {
+		require.Zero(t, clitest.Invoke(t, input, "digest").Code)
+	}
+	require.Contains(t, clitest.Invoke(t, texttest.Unmarked("test")[0], "digest").Err, "byte order mark")
+	require.Contains(t, clitest.Invoke(t, texttest.Appended("old\n", "secret")[0], "digest").Err, "UTF-8 was probably")
 	for _, input := range []string{
-		"", "\n", "secret\nsecret\n", "secret \n", "\xff\xfes\x00", longest + "x", "secret" + strings.Repeat("\n", 3*maxPassword) + "x",
+		"", "\n", "secret\nsecret\n", "secret \n", "secr\xe9t", longest + "x",
+		"secret" + strings.Repeat("\n", 3*maxPassword) + "x",
 	} {
 		r := clitest.Invoke(t, input, "digest")
 		require.Equal(t, cli.ExitFailure, r.Code, "%q", input)
