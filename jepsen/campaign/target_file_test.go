@@ -15,6 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/internal/dev/texttest"
+	"quoll/internal/textfile"
 	"quoll/jepsen/cluster"
 	"quoll/jepsen/nemesis"
 )
@@ -228,4 +230,17 @@ func TestUnconfirmed(t *testing.T) {
 	require.Empty(t, r.unconfirmed())
 	r.Faults = append(r.Faults, nemesis.Fault{Kind: commandKind, Unconfirmed: "exit status 127"})
 	require.Equal(t, []string{"the break command failed 1 of 2 times: exit status 127"}, r.unconfirmed())
+}
+
+func TestTargetFileInTheWrongEncoding(t *testing.T) {
+	for _, text := range []string{"start: server\r\n", "start: |\n  server\n"} {
+		for _, file := range texttest.Appended(text, "name: other") {
+			_, err := parseDefinition([]byte(file))
+			require.ErrorIs(t, err, textfile.ErrStrayLine)
+		}
+		for _, file := range texttest.Unmarked(text) {
+			_, err := parseDefinition([]byte(file))
+			require.ErrorIs(t, err, textfile.ErrBinary)
+		}
+	}
 }

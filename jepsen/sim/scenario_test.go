@@ -13,6 +13,8 @@ import (
 	_ "github.com/cockroachdb/datadriven" // for its flag -rewrite
 	"github.com/stretchr/testify/require"
 
+	"quoll/internal/dev/texttest"
+	"quoll/internal/textfile"
 	"quoll/jepsen/sim"
 )
 
@@ -173,11 +175,16 @@ func TestScenarioIsTraced(t *testing.T) {
 // Files work as editors save them, and a word that looks like a server can be data.
 func TestScenarioFiles(t *testing.T) {
 	const script = "param data=A\nensemble # three voters\nstart all\nrun 1s\nclient c1 at leader\nc1 create /a $data\nc1 get /a"
-	wide := []byte{0xff, 0xfe}
-	for _, r := range script {
-		wide = append(wide, byte(r), 0)
+	for _, file := range texttest.Unmarked(script) {
+		_, err := sim.ReadScenario([]byte(file))
+		require.ErrorIs(t, err, textfile.ErrBinary)
 	}
-	for _, file := range []string{script, "\ufeff" + strings.ReplaceAll(script, "\n", "\r\n"), strings.ReplaceAll(script, "\n", "\r"), string(wide)} {
+	for _, file := range texttest.Appended(script+"\n", "kill leader") {
+		_, err := sim.ReadScenario([]byte(file))
+		require.ErrorIs(t, err, textfile.ErrStrayLine)
+	}
+	windows := texttest.Saved(strings.ReplaceAll(script, "\n", "\r\n"))
+	for _, file := range append(windows, script, strings.ReplaceAll(script, "\n", "\r")) {
 		text, err := sim.ReadScenario([]byte(file))
 		require.NoError(t, err)
 		transcript, err := sim.Play(text, nil)

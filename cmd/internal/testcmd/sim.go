@@ -1,7 +1,7 @@
 package testcmd
 
 import (
-	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -15,6 +15,7 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/internal/memory"
+	"quoll/internal/textfile"
 	"quoll/jepsen/sim"
 	"quoll/jepsen/workload"
 )
@@ -182,11 +183,11 @@ func (s *simCmd) Run(c *cli.Console) error {
 		return r.scenario()
 	}
 	if s.Plan != "" {
-		text, err := memory.ReadFile(s.Plan)
+		file, err := memory.ReadFile(s.Plan)
 		if err != nil {
 			return err
 		}
-		plan, err := sim.ReadPlan(bytes.NewReader(text))
+		plan, err := parsePlan(file)
 		if err == nil {
 			plan.Checks, err = sim.SelectChecks(plan.Checks, s.Checks)
 		}
@@ -258,4 +259,16 @@ func (s *simCmd) replay(seed uint64, plan string) string {
 		words = append(words, "--workload", s.Workload)
 	}
 	return strings.Join(append(words, "--trace"), " ")
+}
+
+// parsePlan parses the file of --plan.
+func parsePlan(file []byte) (sim.Plan, error) {
+	text, err := textfile.Decode(file)
+	if err = cmp.Or(err, textfile.CheckLastLine(text)); err != nil {
+		return sim.Plan{}, err
+	}
+	if strings.TrimSpace(text) == "" {
+		return sim.Plan{}, errors.New("the file is empty; expected a plan in JSON")
+	}
+	return sim.ReadPlan(strings.NewReader(text))
 }

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"quoll/cmd/internal/cli"
+	"quoll/internal/textfile"
 	"quoll/transport/wire"
 	"quoll/tree"
 )
@@ -36,6 +37,8 @@ func readDump(in io.Reader) (*dump, error) {
 			err = errors.New("the input is empty; expected the output of quoll dump")
 		case errors.Is(err, io.EOF):
 			err = errors.New(`the dump is truncated: its last line, {"znodes":N}, is missing`)
+		case errors.Is(err, textfile.ErrBinary):
+			err = fmt.Errorf("%w; if the dump is compressed, decompress it first", err)
 		case err == nil && strings.TrimSpace(line) != "":
 			err = d.add(line)
 		}
@@ -71,7 +74,7 @@ func (d *dump) add(line string) error {
 	case err != nil:
 		return err
 	case strings.TrimSpace(line[decoder.InputOffset():]) != "":
-		return errors.New("expected one JSON object per line")
+		return textfile.Explain(errors.New("expected one JSON object per line"), line[decoder.InputOffset():])
 	case record.Znodes == nil:
 		return d.znode(&record.Znode)
 	case *record.Znodes != len(d.ephemeral) || len(d.ephemeral) == 0:
@@ -89,7 +92,8 @@ func (d *dump) header(line string) error {
 	case h.Format != dumpFormat:
 		return fmt.Errorf(`not the output of quoll dump, whose first line is {"format":%q,...}`, dumpFormat)
 	case err != nil:
-		return err
+		return fmt.Errorf(`expected a header such as {"format":%q,"version":%d,"root":"/a"}: %w`,
+			dumpFormat, dumpVersion, err)
 	case h.Version != dumpVersion:
 		return fmt.Errorf("the dump has version %d, but this release reads only version %d", h.Version, dumpVersion)
 	case !tree.ValidatePath([]byte(h.Root)):

@@ -1,18 +1,18 @@
 package znodecmd
 
 import (
-	"encoding/binary"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-	"unicode/utf16"
 
 	"github.com/stretchr/testify/require"
 
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
+	"quoll/internal/dev/texttest"
+	"quoll/internal/textfile"
 )
 
 func (r run) script(text string) string {
@@ -167,9 +167,7 @@ func TestMalformedDump(t *testing.T) {
 func TestDumpAsEditorsSaveIt(t *testing.T) {
 	want, err := readDump(strings.NewReader(smallDump))
 	require.NoError(t, err)
-	wide, err := binary.Append(nil, binary.LittleEndian, utf16.Encode([]rune("\ufeff"+smallDump)))
-	require.NoError(t, err)
-	texts := []string{string(wide), "\ufeff" + smallDump, strings.TrimSpace(smallDump)}
+	texts := append(texttest.Saved(smallDump), strings.TrimSpace(smallDump))
 	for _, ending := range []string{"\r\n", "\r", " \n\n"} {
 		texts = append(texts, strings.ReplaceAll(smallDump, "\n", ending))
 	}
@@ -177,6 +175,24 @@ func TestDumpAsEditorsSaveIt(t *testing.T) {
 		got, err := readDump(strings.NewReader(text))
 		require.NoError(t, err, "%q", text)
 		require.Equal(t, want, got)
+	}
+}
+
+func TestDumpWithAnEditedHeader(t *testing.T) {
+	_, err := readDump(strings.NewReader(strings.Replace(smallDump, `"version":1`, `"version":"1"`, 1)))
+	require.ErrorContains(t, err, `line 1: expected a header such as {"format":"quoll-dump","version":1,`)
+}
+
+func TestDumpInTheWrongEncoding(t *testing.T) {
+	for _, before := range []string{smallDump, strings.TrimSpace(smallDump)} {
+		for _, file := range texttest.Appended(before, smallDump) {
+			_, err := readDump(strings.NewReader(file))
+			require.ErrorContains(t, err, textfile.Advice)
+		}
+	}
+	for _, file := range texttest.Unmarked(smallDump) {
+		_, err := readDump(strings.NewReader(file))
+		require.ErrorIs(t, err, textfile.ErrBinary)
 	}
 }
 

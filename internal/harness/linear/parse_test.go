@@ -8,7 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/internal/dev/texttest"
 	"quoll/internal/harness/linear"
+	"quoll/internal/textfile"
 	"quoll/jepsen/verdict"
 )
 
@@ -119,5 +121,25 @@ func TestMemory(t *testing.T) {
 		r, err := h.Check(t.Context(), "")
 		require.NoError(t, err)
 		require.Equal(t, want, r.Verdict, factor)
+	}
+}
+
+// A verdict on a history without its appended operations would be worthless.
+func TestHistoryEncodings(t *testing.T) {
+	for _, text := range []string{
+		"0 :invoke :read nil\n0 :ok :read nil\n",
+		"{:process 0 :type :invoke :f :read}\n{:process 0 :type :ok :f :read :value nil}\n",
+		`{"process":0,"type":"invoke","f":"read"} {"process":0,"type":"ok","f":"read","value":null}` + "\n",
+	} {
+		for _, file := range texttest.Saved(text) {
+			_, err := linear.Read("h", strings.NewReader(file), "register")
+			require.NoError(t, err)
+		}
+		for _, file := range texttest.Unmarked(text) {
+			require.Contains(t, outcomeOf(t, "register", file), "UTF-16 without a byte order mark")
+		}
+		for _, file := range texttest.Appended(text, text) {
+			require.Contains(t, outcomeOf(t, "register", file), textfile.Advice)
+		}
 	}
 }

@@ -9,7 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/internal/dev/texttest"
 	"quoll/internal/study/search"
+	"quoll/internal/textfile"
 )
 
 var all = flag.Bool("all", false, "also run the profiles that are not quick")
@@ -152,5 +154,19 @@ func TestAnOutdatedTranscriptIsNoticed(t *testing.T) {
 		p, err := Parse("t", []byte("ensemble\nestablish A B\n----\nA leads epoch "+epoch+", with it: B\n"))
 		require.NoError(t, err)
 		require.Equal(t, line, p.deviation())
+	}
+}
+
+func TestProfileInTheWrongEncoding(t *testing.T) {
+	const script = "ensemble voters=3 list=ABC\n"
+	for _, before := range []string{script, script + "----\nok\n"} {
+		for _, file := range texttest.Appended(before, "\nexplore crashes=1") {
+			_, err := Parse("p", []byte(file))
+			require.ErrorIs(t, err, textfile.ErrStrayLine)
+		}
+	}
+	for _, file := range texttest.Unmarked(script) {
+		_, err := Parse("p", []byte(file))
+		require.ErrorIs(t, err, textfile.ErrBinary)
 	}
 }
