@@ -12,6 +12,7 @@ import (
 	"quoll/config"
 	"quoll/internal/dev/texttest"
 	"quoll/internal/properties"
+	"quoll/internal/textfile"
 )
 
 // Neither the server nor a tool that needs the members goes on without the appended lines.
@@ -51,5 +52,15 @@ func TestWrittenListInAnyEncoding(t *testing.T) {
 		})
 		require.NoError(t, err)
 		require.Equal(t, config.Written{Version: 5}, cfg.Written)
+	}
+}
+
+// If the UTF-16 part lacks its final newline, the appended setting would continue the last comment.
+func TestUTF8AppendedToAnOpenLineIsRejected(t *testing.T) {
+	for _, file := range texttest.UTF16("dataDir=/d\r\nclientPort=2181\r\n# end") {
+		zooCfg := filepath.Join(t.TempDir(), "zoo.cfg")
+		require.NoError(t, os.WriteFile(zooCfg, []byte(file+"\nenforce.auth.enabled=true\n"), 0o600))
+		_, _, err := config.Read(zooCfg, nil)
+		require.ErrorContains(t, err, textfile.ErrLineEnd.Error())
 	}
 }

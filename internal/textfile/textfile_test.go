@@ -1,6 +1,7 @@
 package textfile
 
 import (
+	"io"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -63,4 +64,26 @@ func TestDecodeValue(t *testing.T) {
 func TestLines(t *testing.T) {
 	require.Equal(t, []string{"a", "b", "c", "", "d", ""}, Lines("a\nb\rc\r\r\nd\r\n"))
 	require.Equal(t, []string{""}, Lines(""))
+}
+
+// Without a final newline in the UTF-16 part, appended text joins a comment or a value, where no
+// rule of syntax can find it.
+func TestDecodeRejectsALostLineEnd(t *testing.T) {
+	for _, before := range []string{"a=1\r\n# end", "dataDir=/d", "a=1\r\n", ""} {
+		for _, file := range texttest.UTF16(before) {
+			for _, more := range []string{"b=2\n", "b=23\n", "\nb=2\r\n", "\n"} {
+				_, err := Decode([]byte(file + more))
+				require.ErrorIs(t, err, ErrLineEnd, "%q", file+more)
+				_, err = io.ReadAll(NewReader(iotest.OneByteReader(strings.NewReader(file + more))))
+				require.ErrorIs(t, err, ErrLineEnd, "%q", file+more)
+			}
+		}
+	}
+	for _, text := range []string{"# 設定", "a=ü", "# 以上\n", "# ગુજરાતી\r\n"} {
+		for _, file := range texttest.Saved(text) {
+			got, err := Decode([]byte(file))
+			require.NoError(t, err)
+			require.Equal(t, text, got)
+		}
+	}
 }

@@ -3,6 +3,7 @@ package texttest
 
 import (
 	"encoding/binary"
+	"strings"
 	"unicode/utf16"
 )
 
@@ -25,10 +26,12 @@ func Unmarked(text string) (files []string) {
 func Saved(text string) []string { return append(UTF16(text), text, "\ufeff"+text) }
 
 // Appended returns UTF-16 files of text to which a shell's >> has added more in UTF-8, with an even
-// and with an odd number of bytes.
+// and with an odd number of bytes. They lack a final newline, for which textfile would reject them
+// before the format's syntax is checked.
 func Appended(text, more string) (files []string) {
+	more = strings.TrimRight(more, "\r\n")
 	for _, file := range UTF16(text) {
-		files = append(files, file+more, file+more+"\n")
+		files = append(files, file+more, file+more+" ")
 	}
 	return files
 }
