@@ -21,7 +21,7 @@ type AccessFlags struct {
 
 // FromEnvironment fills in the credentials that no flag has set.
 func (f *AccessFlags) FromEnvironment() (err error) {
-	f.TLSFlags.fromEnvironment()
+	f.fromEnvironment()
 	if len(f.Auth) > 0 {
 		return nil
 	}
