@@ -13,7 +13,7 @@ import (
 // candidates for the last word of a command line, one per line, each followed by a tab and a
 // description. Empty output tells the shell to complete a file name.
 type completeCmd struct {
-	Words []string `arg:"" optional:"" help:"Arguments after the program name, up to and including the word being completed."`
+	Words []string `arg:"" optional:"" allowempty:"" help:"Arguments after the program name, up to and including the word being completed."`
 }
 
 // Run performs the command.

@@ -39,6 +39,7 @@ Results go to standard output; progress, warnings and errors go to standard erro
 command failed or was refused, and 2 for an invalid command line; ´jepsen´ and ´check´ exit with their
 [verdict](../harness/HARNESS.md#results). As in ZooKeeper's shell, the client flags may precede the
 command, and ´-server´, ´-timeout´ and ´-client-configuration´ also work with one dash. Arguments after ´--´ are never flags.
+[Empty values are refused](../develop/SHELL.md#arguments), and so is a final slash in the path of a write.
 ´quoll help´ lists the commands with a line about each.
 `
 

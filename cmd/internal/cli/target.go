@@ -64,6 +64,15 @@ func (t *Target) Validate() error {
 	return err
 }
 
+// CheckChroot applies CheckFinalSlash to the chroot. Commands that write call it.
+func (t *Target) CheckChroot() error {
+	_, chroot, _ := strings.Cut(strings.Join(t.Server, ","), "/")
+	if err := CheckFinalSlash("/" + strings.TrimSpace(chroot)); err != nil {
+		return fmt.Errorf("--server: the chroot %w", err)
+	}
+	return nil
+}
+
 // With runs f in a new session and closes it afterwards. --timeout limits the whole call.
 func (t *Target) With(c *Console, f func(ctx context.Context, s *client.Client) error) error {
 	return t.Within(c, t.Timeout, f)

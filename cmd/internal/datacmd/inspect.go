@@ -15,14 +15,14 @@ import (
 
 // inspectCmd shows what a server's files hold.
 type inspectCmd struct {
-	LogDir  string       `type:"path" placeholder:"DIR" help:"The server's dataLogDir, if it cannot be found automatically."`
-	Path    *subtreePath `placeholder:"PATH" help:"List the txns of this subtree. With --at or --data, show the subtree itself."`
-	Session hexadecimal  `placeholder:"0xID" help:"List the txns of this session."`
-	At      *bareMoment  `placeholder:"0xZXID|TIME" help:"Show the tree as it was after this txn, or at this time."`
-	Data    bool         `help:"Print only the data of the znode that --path names."`
-	Top     int          `default:"10" help:"How many of the largest subtrees and families to list."`
-	JSON    bool         `name:"json" help:"Print JSON: one document, or one line per txn or znode."`
-	File    string       `arg:"" type:"path" name:"file" help:"A zoo.cfg, data directory, archive, log segment, snapshot or backup, of Quoll or ZooKeeper; - reads standard input. The server may be running."`
+	LogDir  string         `type:"path" placeholder:"DIR" help:"The server's dataLogDir, if it cannot be found automatically."`
+	Path    *cli.ZnodePath `readonly:"" placeholder:"PATH" help:"List the txns of this subtree. With --at or --data, show the subtree itself."`
+	Session hexadecimal    `placeholder:"0xID" help:"List the txns of this session."`
+	At      *bareMoment    `placeholder:"0xZXID|TIME" help:"Show the tree as it was after this txn, or at this time."`
+	Data    bool           `help:"Print only the data of the znode that --path names."`
+	Top     int            `default:"10" help:"How many of the largest subtrees and families to list."`
+	JSON    bool           `name:"json" help:"Print JSON: one document, or one line per txn or znode."`
+	File    string         `arg:"" type:"path" name:"file" help:"A zoo.cfg, data directory, archive, log segment, snapshot or backup, of Quoll or ZooKeeper; - reads standard input. The server may be running."`
 	cli.Properties
 }
 

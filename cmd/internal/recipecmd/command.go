@@ -19,8 +19,7 @@ import (
 // Argv is the command after "--". Its field needs the tag passthrough:"partial".
 type Argv []string
 
-// Decode is called by the command line's parser. Unlike the parser's own decoder, it preserves
-// arguments that are not UTF-8.
+// Decode is called by the command line's parser. It requires the "--".
 func (a *Argv) Decode(ctx *kong.DecodeContext) error {
 	if first := ctx.Scan.Pop(); first.Value != "--" {
 		return fmt.Errorf("unexpected argument %q; put -- before a command", first)
@@ -35,13 +34,13 @@ func (a *Argv) Decode(ctx *kong.DecodeContext) error {
 }
 
 // validate catches what an unset shell variable or a forgotten argument leads to: the root as the
-// path, or the command taken for another argument.
+// path, as in "/$UNSET", or the command taken for another argument.
 func validate(parsed *kong.Context, path cli.ZnodePath, argv Argv) error {
 	switch {
 	case len(argv) == 0 && slices.Contains(parsed.Args, "--"):
 		return errors.New("an argument is missing before --, or the command after it")
 	case path == "/":
-		return errors.New("the path is empty or /; name a znode that is used for nothing else")
+		return errors.New("the path is /; name a znode that is used for nothing else")
 	}
 	return nil
 }

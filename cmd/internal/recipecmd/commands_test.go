@@ -236,7 +236,7 @@ func TestBadCommandLines(t *testing.T) {
 		"lock /a --":                   {2, "expected a command"},
 		"lock -- true":                 {2, "an argument is missing"},
 		"register /a -- true":          {2, "an argument is missing"},
-		"lock / -- true":               {2, "the path is empty"},
+		"lock / -- true":               {2, "the path is /"},
 		"lock /a --limit 0":            {2, "must be at least 1"},
 		"lock /a --limit 2 --shared":   {2, "can't be used together"},
 		"lock /a --wait=-1s":           {2, "must not be negative"},

@@ -14,7 +14,7 @@ import (
 // holdersCmd lists the contenders of a lock, semaphore or election.
 type holdersCmd struct {
 	cli.Target
-	Path cli.ZnodePath `arg:"" help:"Path of the lock, semaphore or election."`
+	Path cli.ZnodePath `arg:"" readonly:"" help:"Path of the lock, semaphore or election."`
 }
 
 // contender is a line of the output.

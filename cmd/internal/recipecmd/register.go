@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/alecthomas/kong"
 
@@ -18,18 +19,18 @@ import (
 // registerCmd keeps an ephemeral znode alive, in one session after another, while a command runs.
 type registerCmd struct {
 	cli.Target
-	Data    string        `help:"Data of the member's znode, such as its address."`
+	Data    string        `allowempty:"" help:"Data of the member's znode, such as its address."`
 	Path    cli.ZnodePath `arg:"" help:"Znode of the group. It is created if necessary."`
 	Name    string        `arg:"" help:"Name of the member. If it is taken, wait until it is free."`
-	Command Argv          `arg:"" optional:"" passthrough:"partial" help:"Command to run, after --. Without one, print the znode's path and stay until interrupted."`
+	Command Argv          `arg:"" optional:"" allowempty:"" passthrough:"partial" help:"Command to run, after --. Without one, print the znode's path and stay until interrupted."`
 }
 
 // Validate is called by the command line's parser.
 func (r *registerCmd) Validate(parsed *kong.Context) error {
-	if r.Name == "" || r.Name == "." || r.Name == ".." || strings.Contains(r.Name, "/") {
-		return fmt.Errorf("invalid member name %q: it must be the name of a znode, without slashes", r.Name)
+	if r.Name == "." || r.Name == ".." || strings.Contains(r.Name, "/") || !utf8.ValidString(r.Name) {
+		return fmt.Errorf("invalid member name %q: it must be the name of a znode, in UTF-8 and without slashes", r.Name)
 	}
-	return cmp.Or(validate(parsed, r.Path, r.Command), r.Target.Validate())
+	return cmp.Or(validate(parsed, r.Path, r.Command), r.Target.Validate(), r.CheckChroot())
 }
 
 // Run performs the command. Closing the session leaves the group.

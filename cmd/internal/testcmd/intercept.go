@@ -7,7 +7,7 @@ import (
 
 // interceptCmd runs a server whose fsyncs quoll compare can delay.
 type interceptCmd struct {
-	Command []string `arg:"" passthrough:"" help:"The server's command line."`
+	Command []string `arg:"" allowempty:"" passthrough:"" help:"The server's command line."`
 }
 
 // Run performs the command.

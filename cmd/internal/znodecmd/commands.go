@@ -3,7 +3,7 @@ package znodecmd
 // Commands are the commands of this package, in the order of the help.
 type Commands struct {
 	Shell      shellCmd               `cmd:"" help:"Run znode commands interactively, in one session."`
-	ZKCli      zkcliCmd               `cmd:"" name:"zkcli" aliases:"zkCli" help:"Run commands with the syntax, output and exit codes of zkCli.sh."`
+	ZKCli      zkcliCmd               `cmd:"" name:"zkcli" aliases:"zkCli" help:"Run commands with the syntax and output of zkCli.sh."`
 	Ls         oneShot[lsCmd]         `cmd:"" help:"List the children of a znode."`
 	Tree       oneShot[treeCmd]       `cmd:"" help:"Draw a subtree."`
 	Du         oneShot[duCmd]         `cmd:"" help:"Sum up the znodes and data in a subtree."`

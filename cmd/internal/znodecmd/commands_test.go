@@ -32,7 +32,7 @@ func TestCommands(t *testing.T) {
 		{args: "create -s /a/", want: clitest.Result{Out: "/a/0000000007\n"}},
 		{args: "create -c /a/c", want: clitest.Result{Out: "/a/c\n"}},
 		{args: "create --ttl=1m /a/c/t", want: clitest.Result{Out: "/a/c/t\n"}},
-		{args: "create -t 60000 a/c/u/ data world:anyone:cdrwa", want: clitest.Result{Out: "/a/c/u\n"}},
+		{args: "create -t 60000 a/c/u data world:anyone:cdrwa", want: clitest.Result{Out: "/a/c/u\n"}},
 		{args: "get /a", want: clitest.Result{Out: "hello"}},
 		{args: "set /a world", want: clitest.Result{}},
 		{args: "set -v 7 /a again", want: clitest.Result{Code: 1, Err: "quoll: set /a: the version does not match --version; quoll stat shows the current one\n"}},

@@ -108,7 +108,7 @@ func (cmd *reconfigCmd) prepare(*session) (err error) {
 	r := &cmd.request
 	*r = wire.ReconfigRequest{Joining: list(cmd.Add), Leaving: list(cmd.Remove), NewMembers: list(cmd.Members), ConfigID: -1}
 	if cmd.Add+cmd.Remove+cmd.Members+cmd.File == "" {
-		return &zkError{error: errors.New("expected --add, --remove, --members or --file"), text: zkUsage("reconfig"), code: 1}
+		return &zkError{error: errors.New("expected --add, --remove, --members or --file"), text: zkUsage("reconfig")}
 	}
 	if cmd.Version != "" {
 		r.ConfigID, err = strconv.ParseInt(cmd.Version, 16, 64)

@@ -6,7 +6,7 @@
 //
 //   - quoll VERB opens a session for one verb (oneshot.go).
 //   - quoll shell keeps a session open and reads verbs from a terminal or a script (shell.go).
-//   - quoll zkcli does the same with the syntax, output and exit codes of zkCli.sh (zkcli*.go).
+//   - quoll zkcli does the same with the syntax and output of zkCli.sh (zkcli*.go).
 //
 // A oneShot field in Commands makes a verb available in all three.
 package znodecmd

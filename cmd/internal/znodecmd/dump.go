@@ -42,7 +42,7 @@ const dumpBatch = 64
 // dumpCmd exports a subtree.
 type dumpCmd struct {
 	NoACL bool          `name:"no-acl" help:"Leave out the ACLs."`
-	Path  cli.ZnodePath `arg:"" default:"/" help:"Root of the subtree."`
+	Path  cli.ZnodePath `arg:"" readonly:"" default:"/" help:"Root of the subtree."`
 	File  string        `arg:"" default:"-" help:"File to create; - is standard output."`
 }
 

@@ -205,6 +205,9 @@ func (e *editor) readLine(prompt string) (string, error) {
 	case tooLong:
 		fmt.Fprintf(e, "not run: a typed line must be shorter than %d characters; pipe longer ones to standard input\n", maxTyped)
 		return "", nil
+	case strings.ContainsRune(line, utf8.RuneError): // the editor works on characters, so the bytes are lost
+		fmt.Fprintln(e, "not run: the line is not UTF-8; change the terminal's encoding, or pipe it to standard input")
+		return "", nil
 	}
 	e.history.Add(line)
 	return line, nil

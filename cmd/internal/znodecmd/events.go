@@ -148,7 +148,7 @@ func (s *session) zkEvent(state, kind, path string, zxid int64) {
 // followCmd is the watch command of a shell, which does not wait.
 type followCmd struct {
 	Recursive bool          `short:"R" aliases:"r" help:"Also watch all descendants."`
-	Path      cli.ZnodePath `arg:"" help:"Path of the znode, which need not exist yet."`
+	Path      cli.ZnodePath `arg:"" readonly:"" help:"Path of the znode, which need not exist yet."`
 }
 
 func (cmd *followCmd) run(ctx context.Context, s *session) error {
@@ -166,13 +166,13 @@ func (cmd *followCmd) run(ctx context.Context, s *session) error {
 // addWatchCmd is ZooKeeper's spelling of followCmd.
 type addWatchCmd struct {
 	Mode string        `short:"m" default:"PERSISTENT_RECURSIVE" help:"PERSISTENT or PERSISTENT_RECURSIVE."`
-	Path cli.ZnodePath `arg:"" help:"Path of the znode, which need not exist yet."`
+	Path cli.ZnodePath `arg:"" readonly:"" help:"Path of the znode, which need not exist yet."`
 }
 
 func (cmd *addWatchCmd) run(ctx context.Context, s *session) error {
 	mode := strings.ToUpper(cmd.Mode)
 	if mode != "PERSISTENT" && mode != "PERSISTENT_RECURSIVE" {
-		return &zkError{error: errors.New("--mode: expected PERSISTENT or PERSISTENT_RECURSIVE"), text: zkUsage("addWatch"), code: 1}
+		return &zkError{error: errors.New("--mode: expected PERSISTENT or PERSISTENT_RECURSIVE"), text: zkUsage("addWatch")}
 	}
 	return (&followCmd{Recursive: mode != "PERSISTENT", Path: cmd.Path}).run(ctx, s)
 }
@@ -185,7 +185,7 @@ type removeWatchesCmd struct {
 	Recursive  bool          `short:"r" aliases:"R" xor:"type" help:"Only the recursive watch."`
 	Any        bool          `short:"a" xor:"type" help:"All watches, which is the default."`
 	Local      bool          `short:"l" help:"Succeed even if no server can be reached."`
-	Path       cli.ZnodePath `arg:"" help:"Path of the znode."`
+	Path       cli.ZnodePath `arg:"" readonly:"" help:"Path of the znode."`
 }
 
 func (cmd *removeWatchesCmd) run(ctx context.Context, s *session) error {

@@ -20,7 +20,7 @@ type lsCmd struct {
 	Recursive bool `short:"R" aliases:"r" help:"List the whole subtree, with full paths."`
 	Stat      bool `short:"s" help:"Also print the znode's metadata."`
 	watchFlag
-	Path cli.ZnodePath `arg:"" default:"/" help:"Path of the znode."`
+	Path cli.ZnodePath `arg:"" readonly:"" default:"/" help:"Path of the znode."`
 }
 
 // Validate is called by the command line's parser.
@@ -168,7 +168,7 @@ type getCmd struct {
 	watchFlag
 	Base64 bool          `short:"b" name:"base64" xor:"format" help:"Print the data in base64."`
 	Hex    bool          `short:"x" xor:"format" help:"Print a hex dump of the data."`
-	Path   cli.ZnodePath `arg:"" help:"Path of the znode."`
+	Path   cli.ZnodePath `arg:"" readonly:"" help:"Path of the znode."`
 }
 
 // run adds a newline to the data, unless a file or pipe receives nothing else.
@@ -218,7 +218,7 @@ func hexDump(data []byte) string {
 // statCmd prints a Stat.
 type statCmd struct {
 	watchFlag
-	Path cli.ZnodePath `arg:"" help:"Path of the znode."`
+	Path cli.ZnodePath `arg:"" readonly:"" help:"Path of the znode."`
 }
 
 func (cmd *statCmd) run(ctx context.Context, s *session) error {
@@ -247,7 +247,7 @@ func (s *session) showStat(path cli.ZnodePath, stat wire.Stat, wanted bool) erro
 
 // syncCmd brings a server up to date.
 type syncCmd struct {
-	Path cli.ZnodePath `arg:"" default:"/" help:"Path of any znode."`
+	Path cli.ZnodePath `arg:"" readonly:"" default:"/" help:"Path of any znode."`
 }
 
 func (cmd *syncCmd) run(ctx context.Context, s *session) error {
@@ -280,7 +280,7 @@ func (*whoamiCmd) run(ctx context.Context, s *session) error {
 // ephemeralsCmd lists ephemeral znodes with their owners. zkCli.sh lists only those of its own
 // session, but a one-shot command never has any.
 type ephemeralsCmd struct {
-	Path cli.ZnodePath `arg:"" default:"/" help:"Root of the subtree."`
+	Path cli.ZnodePath `arg:"" readonly:"" default:"/" help:"Root of the subtree."`
 }
 
 func (*ephemeralsCmd) walks() bool { return true }
@@ -318,7 +318,7 @@ func (cmd *ephemeralsCmd) run(ctx context.Context, s *session) error {
 
 // countCmd prints the number of descendants of a znode.
 type countCmd struct {
-	Path cli.ZnodePath `arg:"" default:"/" help:"Root of the subtree."`
+	Path cli.ZnodePath `arg:"" readonly:"" default:"/" help:"Root of the subtree."`
 }
 
 func (cmd *countCmd) run(ctx context.Context, s *session) error {

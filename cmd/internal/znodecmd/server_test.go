@@ -97,7 +97,7 @@ func TestLogIn(t *testing.T) {
 func TestRootOfACommand(t *testing.T) {
 	all := &clitest.Shell{T: t, Server: clitest.StartServer(t)}
 	all.Must("create /app")
-	app := &clitest.Shell{T: t, Server: " " + all.Server + ", /app/"}
+	app := &clitest.Shell{T: t, Server: " " + all.Server + ", /app"}
 	require.Equal(t, "/x\n", app.Must("create /x data"))
 	require.Equal(t, "/x/0000000000\n", app.Must("create -s /x/"))
 	require.Equal(t, "data", all.Must("get /app/x"))

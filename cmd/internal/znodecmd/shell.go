@@ -61,7 +61,8 @@ type shellState struct {
 	lost     bool     // the connection is broken
 	closed   bool     // by the close verb
 	quitting bool
-	exitCode int // of zkcli's latest verb
+	exitCode int  // of zkcli's latest verb
+	failed   bool // a verb of zkcli has failed, other than by a routine error
 }
 
 // readLines passes each nonempty line of input to run, until the input ends, run fails or a verb
@@ -176,15 +177,16 @@ func (cmd *addAuthCmd) run(ctx context.Context, s *session) error {
 	if !errors.Is(err, wire.AuthFailed) {
 		return err
 	}
+	err = fmt.Errorf("addauth %s: the server rejected these credentials", cmd.Scheme)
 	if s.zk { // Java's client reports an event, and gives up the session
 		s.zkEvent("AuthFailed", "None", "null", -1)
 		s.conn.Abandon()
 		s.conn = nil
 		s.events = newEventQueue()
 		s.closed = true
-		return nil
+		return &zkError{error: err, text: err.Error()}
 	}
-	return fmt.Errorf("addauth %s: the server rejected these credentials", cmd.Scheme)
+	return err
 }
 
 // connectCmd replaces the session.

@@ -95,6 +95,7 @@ func TestShellOnATerminal(t *testing.T) {
 	s.Must("set /apple green")
 	u.expect("", "NodeDataChanged /apple\r\n", prompt, "cou")
 	u.expect("\x15 set /apple "+strings.Repeat("x", maxTyped)+"\r", "not run", prompt)
+	u.expect("set /apple gr\xfcn\r", "not UTF-8", prompt)
 	u.end("\x04")
 	require.Equal(t, "getAllChildrenNumber /apple\nget '/apricot/a b/c'\nget /none\nwhoami\nget -w /apple\n", clitest.ReadFile(t, "", file))
 

@@ -101,8 +101,8 @@ type watchCmd struct {
 	Recursive bool           `short:"R" aliases:"r" help:"Also watch all descendants."`
 	Since     *string        `placeholder:"ZXID" help:"First print the changes after this zxid, or after a position from the JSON output. Fail rather than miss a change. Not with a command or in the shell."`
 	Progress  bool           `help:"Also print the position when it advances without a change, so that a stored one stays recent. Not with a command or in the shell."`
-	Path      cli.ZnodePath  `arg:"" help:"Path of the znode, which need not exist yet."`
-	Command   recipecmd.Argv `arg:"" optional:"" passthrough:"partial" help:"Command to run at the start and after each change, after --. It reads the znode's data from standard input."`
+	Path      cli.ZnodePath  `arg:"" readonly:"" help:"Path of the znode, which need not exist yet."`
+	Command   recipecmd.Argv `arg:"" optional:"" allowempty:"" passthrough:"partial" help:"Command to run at the start and after each change, after --. It reads the znode's data from standard input."`
 }
 
 // Validate checks the flags.

@@ -87,5 +87,5 @@ func TestWatchSince(t *testing.T) {
 	}
 	code, _, errs := clitest.Do(t, "watch", "--server="+s.Server, "--since", "", "/a")
 	require.Equal(t, 2, code, "an empty file of positions must not mean now")
-	require.Contains(t, errs, "invalid position")
+	require.Contains(t, errs, "the value is empty")
 }

@@ -21,7 +21,7 @@ type zkcliCmd struct {
 	Wait     bool         `name:"waitforconnection" help:"Keep trying to connect until the timeout."`
 	cli.OutputFlags
 	cli.AccessFlags
-	Command []string `arg:"" optional:"" passthrough:"partial" help:"A command and its arguments. Without one, commands are read from standard input."`
+	Command []string `arg:"" optional:"" allowempty:"" passthrough:"partial" help:"A command and its arguments. Without one, commands are read from standard input."`
 }
 
 // AfterApply is called by the command line's parser.
@@ -39,7 +39,8 @@ func (cmd *zkcliCmd) target() cli.Target {
 	}
 }
 
-// Run performs the command. Its exit code is that of the last verb.
+// Run performs the command. Its exit code is that of the last verb, unless an earlier one of a script
+// has failed.
 func (cmd *zkcliCmd) Run(c *cli.Console) error {
 	if slices.Contains(cmd.Command, "--json") {
 		cmd.Output, c.JSONErrors = "json", true
@@ -52,10 +53,15 @@ func (cmd *zkcliCmd) Run(c *cli.Console) error {
 	} else {
 		_ = s.close() // the session has no ephemeral znodes to keep
 	}
-	if err == nil && s.exitCode != 0 {
+	switch {
+	case err != nil:
+		return err
+	case s.exitCode != 0:
 		return cli.ExitCode(s.exitCode)
+	case s.failed && !isTerminal(s.In):
+		return errors.New("zkcli: an earlier command of the script failed")
 	}
-	return err
+	return nil
 }
 
 func (cmd *zkcliCmd) session(s *session) error {
@@ -124,47 +130,71 @@ func (s *session) runZK(ctx context.Context, words []string) error {
 	if err == nil {
 		err = s.execute(ctx, v)
 	}
-	if _, redone := v.(*redoCmd); err == nil && !redone && !s.quitting && s.ended() && zkSyntax[s.Command].builtin {
-		err = errNotConnected
-	}
-	if err == nil {
-		if !s.quitting {
-			s.exitCode = 0
-		}
+	_, redone := v.(*redoCmd) // the repeated verb has set the exit code
+	switch {
+	case err != nil:
+	case redone || s.quitting:
+		return nil
+	case s.ended() && zkSyntax[s.Command].builtin:
+		err = &zkError{error: errNotConnected, out: errNotConnected.out, benign: true}
+	default:
+		s.exitCode = 0
 		return nil
 	}
 	failure, ok := errors.AsType[*zkError](err)
 	if !ok {
-		failure = &zkError{text: s.zkText(err, path), code: 1}
+		failure = &zkError{text: s.zkText(err, path)}
 	}
-	s.exitCode = failure.code
+	s.exitCode = failure.exitCode()
+	s.failed = s.failed || (s.exitCode != 0 && !routine(s.Command, err))
 	switch {
 	case failure.fatal || s.Ctx.Err() != nil:
 		s.exitCode = 1
 		return err
 	case s.JSONErrors:
 		s.Report("", cli.ExplainAs(failure.text+failure.out, err))
-	case failure.out == "":
-		fmt.Fprintln(s.Err, failure.text)
-	default:
+	case failure.out != "":
 		return s.Printf("%s\n", failure.out)
+	case failure.text != "":
+		fmt.Fprintln(s.Err, failure.text)
 	}
 	return nil
 }
 
-// zkError is an error, and how zkCli.sh reports it.
+// routine reports whether a script may go on to succeed after this error of a verb. Scripts for
+// zkCli.sh have no conditions, so they create what may exist, and read or delete what may not. They
+// also have comments, which are unknown commands.
+func routine(verb string, err error) bool {
+	needsZnode := writes(verb) && verb != "delete" && verb != "deleteall"
+	return strings.HasPrefix(verb, "#") || errors.Is(err, wire.NodeExists) || (errors.Is(err, wire.NoNode) && !needsZnode)
+}
+
+// zkError is an error, and how zkCli.sh reports it. Without text and out, that has already happened.
 type zkError struct {
 	error
-	text  string // for standard error
-	out   string // for standard output, instead of text
-	code  int    // zkCli.sh exits with 0 after some failures
-	fatal bool   // zkCli.sh ends with an uncaught exception; zkcli ends with the error itself
+	text    string // for standard error
+	out     string // for standard output, instead of text
+	unknown bool   // there is no such verb
+	benign  bool   // nothing was left undone, and zkCli.sh exits with 0
+	fatal   bool   // zkCli.sh ends with an uncaught exception; zkcli ends with the error itself
+}
+
+// exitCode is that of zkCli.sh, except that no failure has 0.
+func (e *zkError) exitCode() int {
+	const commandNotFound = 127
+	switch {
+	case e.benign:
+		return 0
+	case e.unknown:
+		return commandNotFound
+	}
+	return cli.ExitFailure
 }
 
 // Unwrap returns the error that Quoll's own syntax reports.
 func (e *zkError) Unwrap() error { return e.error }
 
-func zkRefusal(text string) error { return &zkError{error: errors.New(text), text: text, code: 1} }
+func zkRefusal(text string) error { return &zkError{error: errors.New(text), text: text} }
 
 func zkFatal(err error) error { return &zkError{error: err, fatal: true} }
 

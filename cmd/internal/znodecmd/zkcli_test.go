@@ -104,6 +104,23 @@ func transcript(t *testing.T, client zkClient, name, server string, names *strin
 	return recorded, got
 }
 
+// withFailures adds the exit code 1 to the failures after which zkCli exits with 0.
+func withFailures(recorded string) string {
+	for _, ending := range []string{
+		"$ redo 2\n2 Node already exists: /a\n",
+		"BadVersion for /r/a/x/deep (no newline)\n",
+		"2 Failed to delete some node(s) in the subtree!\n",
+		"2 cannot set a quota under the path: /zookeeper/quota\n",
+		"2 the num quota must be greater than zero\n",
+		"2 the bytes quota must be greater than or equal to zero\n",
+		"2 NumberFormatException happens when parsing the option value\n",
+		"$ ls /\n1 Not connected\n",
+	} {
+		recorded = strings.ReplaceAll(recorded, ending, ending+"? 1\n")
+	}
+	return recorded
+}
+
 func startStandalone(t *testing.T) string {
 	return clitest.StartServer(t, func(c *quoll.Config) { c.ExtendedTypes, c.EnforceQuota, c.MaxSessionTimeout = true, true, time.Hour })
 }
@@ -122,7 +139,7 @@ func startEnsemble(t *testing.T) (string, *strings.Replacer) {
 
 func TestZKCliTranscript(t *testing.T) {
 	want, got := transcript(t, ourClient, "zkcli.txt", startStandalone(t), strings.NewReplacer())
-	require.Equal(t, want, got)
+	require.Equal(t, withFailures(want), got)
 }
 
 func TestZKCliEnsembleTranscript(t *testing.T) {

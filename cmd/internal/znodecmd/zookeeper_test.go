@@ -78,7 +78,7 @@ func TestJavaServer(t *testing.T) {
 	t.Run("zkCli", func(t *testing.T) { requireRecorded(t, "zkcli.txt", server, strings.NewReplacer()) })
 	t.Run("quoll zkcli", func(t *testing.T) {
 		want, got := transcript(t, ourClient, "zkcli.txt", server, strings.NewReplacer())
-		require.Equal(t, want, got)
+		require.Equal(t, withFailures(want), got)
 	})
 	t.Run("dump and load", func(t *testing.T) {
 		testCopy(t, server, startStandalone(t), "/there")
