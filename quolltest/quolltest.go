@@ -3,6 +3,8 @@
 //	e := quolltest.Start(t, 3)
 //	// Connect to e.ConnectString(), then call e.Expire(session), e.Stop(e.Leader()), ...
 //
+// A [Link] cuts one client off, or loses one of its requests or responses.
+//
 // The servers listen on free loopback ports, keep their data in a temporary directory without
 // fsync, and stop when the test ends. A method that fails calls Fatal, so call the methods from the
 // test's goroutine.

@@ -2,6 +2,7 @@ package recipe
 
 import (
 	"context"
+	"slices"
 
 	"quoll/client"
 )
@@ -12,7 +13,7 @@ import (
 // It notices changes to ACLs only when it reloads, which it does in each new session.
 type Cache struct{ mirror *mirror }
 
-// Znode is a cached znode. Do not modify its Data.
+// Znode is a copy of a znode.
 type Znode struct {
 	Data []byte
 	Stat client.Stat // as of the last read; its fields about children are not kept up to date
@@ -29,17 +30,22 @@ func NewCache(ctx context.Context, c *client.Client, path string) (*Cache, error
 	return &Cache{m}, nil
 }
 
-// Get returns the znode with this full path.
+// Get returns a copy of the znode with this full path.
 func (c *Cache) Get(path string) (z Znode, ok bool) {
 	c.mirror.mu.RLock()
 	defer c.mirror.mu.RUnlock()
 	z, ok = c.mirror.znodes[path]
+	z.Data = slices.Clone(z.Data)
 	return z, ok
 }
 
 // All returns a copy of the contents, by full path.
 func (c *Cache) All() map[string]Znode {
 	znodes, _ := c.mirror.snapshot()
+	for p, z := range znodes {
+		z.Data = slices.Clone(z.Data)
+		znodes[p] = z
+	}
 	return znodes
 }
 

@@ -1,10 +1,9 @@
 package recipe
 
 import (
-	"cmp"
 	"context"
-	"math"
-	"path"
+	"fmt"
+	"maps"
 	"slices"
 
 	"quoll/client"
@@ -19,63 +18,48 @@ type Contender struct {
 }
 
 // Contenders lists the holders and then the waiters of the recipe at p, in either layout. The result is
-// for diagnosis: it is not a snapshot, and can be out of date at any time.
+// for diagnosis: it is not a snapshot, and can be out of date at any time. It is empty if the znodes
+// at p belong to no such recipe.
 func Contenders(ctx context.Context, c *client.Client, p string) ([]Contender, error) {
-	curator, kazoo := NewSemaphore(c, p, 1), NewSemaphore(c, p, 1, WithKazooLayout())
-	all, others, err := kazoo.slots.contenders(ctx) // the children of p
+	b := newBase(c, p, nil)
+	found, err := b.survey(ctx)
+	return slices.Concat(found[:]...), err
+}
+
+// survey reads the znodes that any kind of recipe would have at b.path, and returns its contenders.
+func (b *base) survey(ctx context.Context) (found [kinds][]Contender, err error) {
+	data, _, err := b.client.Get(ctx, b.path)
 	if err != nil {
-		return nil, err
+		return found, ignore(err, client.ErrNoNode)
 	}
-	for i := range all {
-		all[i].Holds = i == 0 || (all[i].Shared && all[i-1].Shared && all[i-1].Holds)
+	znodes := map[string]Znode{}
+	for _, p := range recipeParents(b.path) {
+		parent := newBase(b.client, p, nil)
+		loaded, err := parent.load(ctx, children)
+		if err != nil {
+			return found, err
+		}
+		maps.Copy(znodes, loaded)
 	}
-	const kazooSlot = 32 // the length of its name
-	others = slices.DeleteFunc(others, func(c Contender) bool { return len(path.Base(c.Path)) != kazooSlot })
-	_, slots, err1 := curator.slots.contenders(ctx)
-	gate, _, err2 := curator.gate.contenders(ctx)
-	kazooGate, _, err3 := kazoo.gate.contenders(ctx)
-	if err := cmp.Or(err1, err2, err3); err != nil {
-		return nil, err
+	if all, ordered := contendersAmong(b.path, data, znodes); ordered {
+		return all, nil
 	}
-	return slices.Concat(all, semaphoreContenders(slots, gate), semaphoreContenders(others, kazooGate)), nil
+	return found, b.exhausted()
 }
 
-// semaphoreContenders lists each contender once, although the first waiter already has a slot's znode.
-func semaphoreContenders(slots, gate []Contender) []Contender {
-	if n := len(slots) - 1; n >= 0 && len(gate) > 0 {
-		if last, first := slots[n].Stat, gate[0].Stat; last.EphemeralOwner == first.EphemeralOwner &&
-			last.Czxid > first.Czxid {
-			slots = slots[:n]
-		}
+// refuseRivals fails if b.path has a contender of another kind than own, since neither would wait for
+// the other. names are the path's children. Each contender lists them after it has created its own
+// znode, so at least one of two rivals sees the other.
+func (b *base) refuseRivals(ctx context.Context, own kind, names []string) error {
+	suspicious := func(name string) bool { k := suggestedKind(name); return k != own && k != noKind }
+	if !slices.ContainsFunc(names, suspicious) {
+		return nil
 	}
-	for i := range slots {
-		slots[i].Holds = true
+	found, err := b.survey(ctx)
+	found[own] = nil
+	if rivals := slices.Concat(found[:]...); len(rivals) > 0 {
+		return fmt.Errorf("recipe: %s is in use as another kind of lock, by %q; a lock and a semaphore, or semaphores "+
+			"in different layouts, do not exclude each other, so give each a path of its own", b.path, rivals[0].Path)
 	}
-	return append(slots, gate...)
-}
-
-// contenders returns the children of the recipe's path that form a queue, and the other ephemeral
-// ones, both in order of arrival.
-func (b *base) contenders(ctx context.Context) (queue, others []Contender, err error) {
-	znodes, err := b.load(ctx, children)
-	for p, z := range znodes {
-		if r, _ := parseContender(p); r != nil {
-			queue = append(queue, Contender{Znode: z, Path: p, Shared: r.shared})
-		} else if z.Stat.EphemeralOwner != 0 {
-			others = append(others, Contender{Znode: z, Path: p})
-		}
-	}
-	byArrival := func(a, b Contender) int {
-		_, x := parseContender(a.Path)
-		_, y := parseContender(b.Path)
-		return cmp.Or(cmp.Compare(x, y), cmp.Compare(a.Stat.Czxid, b.Stat.Czxid))
-	}
-	slices.SortFunc(queue, byArrival)
-	slices.SortFunc(others, byArrival)
-	if err == nil && len(queue) > 0 {
-		if _, lowest := parseContender(queue[0].Path); lowest > math.MaxInt32 {
-			return nil, nil, b.exhausted()
-		}
-	}
-	return queue, others, err
+	return err
 }

@@ -3,6 +3,7 @@ package recipe
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"math"
 
@@ -69,6 +70,10 @@ func (e *Election) first(ctx context.Context, candidates map[string]Znode) (Lead
 		return Leader{}, e.base.exhausted()
 	}
 	id, stat, err := e.base.client.Get(ctx, first)
+	if err == nil && stat.EphemeralOwner == 0 {
+		return Leader{}, fmt.Errorf("recipe: election %s: %q is persistent, and so is no candidate; "+
+			"use a path that has no other znodes", e.base.path, first)
+	}
 	return Leader{string(id), int64(stat.Czxid)}, err
 }
 

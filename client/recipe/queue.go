@@ -152,6 +152,9 @@ func (b *base) queue(ctx context.Context, s *conn.Session, r *role, wait waitFun
 	n := &node{base: b, session: s, prefix: b.uniquePrefix() + b.as(r).marker, mode: wire.EphemeralSequential}
 	return n.hold(ctx, func(names []string) (admitted bool, err error) {
 		blocker, err := b.blocker(names, n.name)
+		if err == nil && blocker == "" {
+			err = b.refuseRivals(ctx, lockKind, names)
+		}
 		if err != nil || blocker == "" {
 			return err == nil, err
 		}

@@ -379,6 +379,12 @@ func TestCounter(t *testing.T) {
 			{counter, 1, "\x7f\xff\xff\xff", "\x7f\xff\xff\xff", "overflows"},
 			{kazoo, math.MaxInt64, "1", "1", "overflows"},
 			{counter, 1, "12", "12", "not a number"},
+			{counter, 10, "1000", "1000", "not a number"},
+			{counter, 10, "100\n", "100\n", "not a number"},
+			{counter, 10, "10000000", "10000000", "not a number"},
+			{kazoo, 10, "100\n", "110", ""},
+			{counter, 1, "100/", "100/", "could not be read back"},
+			{counter, 11, "100/", "100:", ""},
 		} {
 			must(c.Set(ctx, "/a/n", []byte(step.before), client.AnyVersion))
 			if _, err = step.counter.Add(ctx, step.delta); step.err != "" {

@@ -2,6 +2,7 @@ package recipe_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -29,4 +30,31 @@ func TestExpiryEndsLease(t *testing.T) {
 	next, err := recipe.NewMutex(c, "/lock").Lock(ctx)
 	require.NoError(t, err)
 	require.Greater(t, next.Token(), lease.Token())
+}
+
+// submitBlindly has a mistake: the create that it repeats may have taken effect.
+func submitBlindly(ctx context.Context, c *client.Client, job []byte) error {
+	for {
+		_, err := c.Create(ctx, "/jobs/job-", job, client.Sequential())
+		if !errors.Is(err, client.ErrConnectionLoss) {
+			return err
+		}
+	}
+}
+
+// The guide shows this test.
+func TestLostResponseRevealsABlindRetry(t *testing.T) {
+	ctx := t.Context()
+	link := quolltest.Start(t, 1).Link()
+	c, err := client.Connect(ctx, link.ConnectString())
+	require.NoError(t, err)
+	defer c.Close(ctx)
+	_, err = c.Create(ctx, "/jobs", nil)
+	require.NoError(t, err)
+
+	link.LoseResponse()
+	require.NoError(t, submitBlindly(ctx, c, []byte("pay invoice 17")))
+	jobs, err := c.Children(ctx, "/jobs")
+	require.NoError(t, err)
+	require.Len(t, jobs, 2) // the invoice is paid twice; your test would require 1
 }
