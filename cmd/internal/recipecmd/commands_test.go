@@ -63,7 +63,7 @@ func TestSharedAndLimit(t *testing.T) {
 	}
 }
 
-func TestWarnsOnlyOfUnsafeUse(t *testing.T) {
+func TestReportsOnlyUnsafeUse(t *testing.T) {
 	r := newRig(t)
 	holder := r.start("lock /a --shared", "")
 	holder.line()
@@ -73,7 +73,7 @@ func TestWarnsOnlyOfUnsafeUse(t *testing.T) {
 		stderr string
 	}{
 		{"lock /a --wait 0", 124, `^quoll: lock /a: not acquired[^\n]*\n$`},
-		{"lock /a --limit 1", 0, "--limit does not wait for a lock without --limit"},
+		{"lock /a --limit 1", 1, "in use as another kind of lock"},
 		{"lock /b --limit 1 --grace 4s", 0, "^$"},
 		{"elect /c --grace 5s", 0, "raise --timeout to 1m15s"},
 	} {
