@@ -28,6 +28,7 @@ var harmlessIfEmpty = map[string]string{
 	"watch command":     "these are another program's arguments; an empty program cannot be run",
 	"intercept command": "these are another program's arguments; an empty program cannot be run",
 	"zkcli command":     "the verb checks its own values",
+	"backup auth":       "without credentials, the server grants less",
 	"complete words":    "the word being completed may be empty",
 	"jepsen matrix":     "it is one of the listed choices, and the default",
 	"jepsen disk-cache": "it is one of the listed choices, and the default",
