@@ -13,7 +13,8 @@ import (
 )
 
 // Link is a proxy between one client and the servers, on which a test can inject network faults.
-// Other clients are not affected. It works with any client that connects only to the link's addresses.
+// Other clients are not affected. It works with any client that connects only to the link's
+// addresses.
 type Link struct {
 	ensemble *Ensemble
 	addrs    []string
@@ -81,9 +82,10 @@ func (l *Link) Reconnect() {
 	l.cut = false
 }
 
-// LoseRequest breaks the connection instead of delivering the client's next request, which therefore
-// has no effect. The client can reconnect at once. Pings, authentication and the requests that restore
-// watches do not count. A link has one pending loss, which the next call replaces, and must not use TLS.
+// LoseRequest breaks the connection instead of delivering the client's next request, which
+// therefore has no effect. The client can reconnect at once. Pings, authentication and the requests
+// that restore watches do not count. A link has one pending loss, which the next call replaces, and
+// must not use TLS.
 func (l *Link) LoseRequest(opts ...LossOption) {
 	l.ensemble.t.Helper()
 	l.arm(&loss{}, opts)
@@ -102,8 +104,8 @@ type LossOption func(*loss)
 // Skip lets n requests pass first. A loop over n tries every point at which an operation can fail.
 func Skip(n int) LossOption { return func(l *loss) { l.skip = n } }
 
-// Meanwhile calls f at the moment of the loss, before the client learns of it, so that other clients
-// can act in between. f runs in another goroutine, and must not wait for the link's client.
+// Meanwhile calls f at the moment of the loss, before the client learns of it, so that other
+// clients can act in between. f runs in another goroutine, and must not wait for the link's client.
 func Meanwhile(f func()) LossOption { return func(l *loss) { l.meanwhile = f } }
 
 type loss struct {

@@ -76,7 +76,8 @@ func (r *relay) passResponse(d *jute.Decoder) bool {
 	return !doomed
 }
 
-// copyFrames copies frames until an error, or until pass rejects the header of one after the handshake.
+// copyFrames copies frames until an error, or until pass rejects the header of one after the
+// handshake.
 func copyFrames(to io.Writer, from *bufio.Reader, pass func(*jute.Decoder) bool) {
 	const longestHeader = 4 + 8 + 4 // of a response
 	out := bufio.NewWriter(to)

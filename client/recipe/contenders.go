@@ -18,8 +18,8 @@ type Contender struct {
 }
 
 // Contenders lists the holders and then the waiters of the recipe at p, in either layout. The result is
-// for diagnosis: it is not a snapshot, and can be out of date at any time. It is empty if the znodes
-// at p belong to no such recipe.
+// for diagnosis: it is not a snapshot, and can be out of date at any time. It is empty if the
+// znodes at p belong to no such recipe.
 func Contenders(ctx context.Context, c *client.Client, p string) ([]Contender, error) {
 	b := newBase(c, p, nil)
 	found, err := b.survey(ctx)
@@ -47,9 +47,9 @@ func (b *base) survey(ctx context.Context) (found [kinds][]Contender, err error)
 	return found, b.exhausted()
 }
 
-// refuseRivals fails if b.path has a contender of another kind than own, since neither would wait for
-// the other. names are the path's children. Each contender lists them after it has created its own
-// znode, so at least one of two rivals sees the other.
+// refuseRivals fails if b.path has a contender of another kind than own, since neither would wait
+// for the other. names are the path's children. Each contender lists them after it has created its
+// own znode, so at least one of two rivals sees the other.
 func (b *base) refuseRivals(ctx context.Context, own kind, names []string) error {
 	suspicious := func(name string) bool { k := suggestedKind(name); return k != own && k != noKind }
 	if !slices.ContainsFunc(names, suspicious) {

@@ -33,7 +33,8 @@ const (
 var (
 	curatorSlot = regexp.MustCompile(`(^|-)lease--?\d{10,}$`)
 	kazooSlot   = regexp.MustCompile(`^[0-9a-f]{32}$`)
-	// partOfAWord matches a name that only happens to end like a contender's, such as block-0000000000.
+	// partOfAWord matches a name that only happens to end like a contender's, such as
+	// block-0000000000.
 	partOfAWord = regexp.MustCompile(`\pL(lock|latch)--?\d+$`)
 )
 
@@ -103,7 +104,8 @@ func childrenOf(parent string, znodes map[string]Znode) (all []Contender) {
 }
 
 // queueAmong returns the siblings that form a queue, or nil unless one of them is certainly a
-// contender. That one waits for every earlier znode that is named like one, even if it is persistent.
+// contender. That one waits for every earlier znode that is named like one, even if it is
+// persistent.
 func queueAmong(siblings []Contender) (queue []Contender) {
 	certain := false
 	for _, c := range siblings {
@@ -119,8 +121,8 @@ func queueAmong(siblings []Contender) (queue []Contender) {
 	return queue
 }
 
-// semaphoreContenders lists each contender once, although the first waiter may already have a slot's
-// znode. Without slots, the gate is some other lock.
+// semaphoreContenders lists each contender once, although the first waiter may already have a
+// slot's znode. Without slots, the gate is some other lock.
 func semaphoreContenders(slots, gate []Contender) []Contender {
 	if len(slots) == 0 {
 		return nil

@@ -111,8 +111,8 @@ func (x *trial) write(m model) {
 }
 
 // Every call gives the model's result, or says that its outcome is unknown, whichever request or
-// response is lost. It takes effect at most once, even if another client has undone it meanwhile, and
-// it shares no memory with its caller.
+// response is lost. It takes effect at most once, even if another client has undone it meanwhile,
+// and it shares no memory with its caller.
 func TestEveryCallUnderEveryLoss(t *testing.T) {
 	clienttest.Simulate(t, 1, func(t *testing.T, w *world) {
 		link := w.Link()
@@ -125,7 +125,8 @@ func TestEveryCallUnderEveryLoss(t *testing.T) {
 						root := must(admin.Create(t.Context(), "/trial-", nil, client.Sequential()))
 						x := newTrial(t, w, link, root)
 						name := fmt.Sprintf("%s: %s %d is lost, undo=%t", s.calls, what, skip, undo)
-						lost = x.check(t, name, s, undo, func(f func()) { lose(quolltest.Skip(skip), quolltest.Meanwhile(f)) })
+						arm := func(f func()) { lose(quolltest.Skip(skip), quolltest.Meanwhile(f)) }
+						lost = x.check(t, name, s, undo, arm)
 						require.True(t, lost || skip > 0, "%s: nothing was lost", name)
 					}
 				}

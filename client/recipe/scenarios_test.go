@@ -54,10 +54,11 @@ func sessionScenarios() []scenario {
 
 func writeScenarios() []scenario {
 	create := func(calls, p, created string, opts ...client.CreateOption) scenario {
-		return scenario{calls: calls, after: model{created: "x"}, once: true, want: created, run: func(x *trial) (any, error) {
+		run := func(x *trial) (any, error) {
 			name, err := x.c.Create(x.ctx, p, x.data("x"), opts...)
 			return uniqueParts.ReplaceAllString(name, "*"), err
-		}}
+		}
+		return scenario{calls: calls, after: model{created: "x"}, once: true, want: created, run: run}
 	}
 	return []scenario{
 		create("Client.Create Parents", "/dir/a", "/dir/a", client.Parents()),
@@ -155,7 +156,8 @@ func readScenarios() []scenario {
 			},
 		},
 		{
-			calls: "Client.ChildrenWithPosition Client.FollowWithProgress", before: one, after: two, want: "[] Created /a/b",
+			calls:  "Client.ChildrenWithPosition Client.FollowWithProgress",
+			before: one, after: two, want: "[] Created /a/b",
 			run: func(x *trial) (any, error) {
 				names, at, err := x.c.ChildrenWithPosition(x.ctx, "/a")
 				must(x.other.Create(x.ctx, "/a/b", []byte("y")))
@@ -216,9 +218,12 @@ func leaseScenarios() (all []scenario) {
 	add("RWMutex.RunShared RWMutex.RLock", "*__READ__*", reader, func(l locks) runner { return l.rw.RunShared })
 	add("RWMutex.TryRLock", "*__READ__*", reader, func(l locks) runner { return using(l.rw.TryRLock) })
 	add("RWMutex.Downgrade", "*__READ__*", reader, func(l locks) runner {
-		return using(func(ctx context.Context) (*recipe.Lease, error) { return l.rw.Downgrade(ctx, must(l.rw.Lock(ctx))) })
+		return using(func(ctx context.Context) (*recipe.Lease, error) {
+			return l.rw.Downgrade(ctx, must(l.rw.Lock(ctx)))
+		})
 	})
-	add("NewSemaphore Semaphore.Run Semaphore.Acquire", "leases/*lease-*", "*", func(l locks) runner { return l.semaphore.Run })
+	add("NewSemaphore Semaphore.Run Semaphore.Acquire", "leases/*lease-*", "*",
+		func(l locks) runner { return l.semaphore.Run })
 	add("Semaphore.TryAcquire", "leases/*lease-*", "*", func(l locks) runner { return using(l.semaphore.TryAcquire) })
 	add("NewElection Election.Run Election.Campaign", "*latch-*", writer, func(l locks) runner {
 		return func(ctx context.Context, work recipe.Work) error { return l.election.Run(ctx, "id", work) }
@@ -231,6 +236,7 @@ func leaseScenarios() (all []scenario) {
 
 func recipeScenarios() []scenario {
 	const seven, nine = "\x00\x00\x00\x07", "\x00\x00\x00\x09"
+	const two = "\x00\x00\x00\x00\x00\x00\x00\x02"
 	set, members := model{"/dir/b": ""}, model{"/p/a": "x"}
 	add := func(x *trial) (any, error) { return recipe.NewCounter(x.c, "/dir/n").Add(x.ctx, 2) }
 	return []scenario{
@@ -245,13 +251,17 @@ func recipeScenarios() []scenario {
 			err := recipe.NewBarrier(x.c, "/dir/b").Wait(x.ctx)
 			return x.read(model{}, "/"), err
 		}},
-		{calls: "NewCounter Counter.Add", before: model{"/dir/n": seven}, after: model{"/dir/n": nine}, once: true, want: "9", run: add},
-		{calls: "Counter.Add", after: model{"/dir/n": "\x00\x00\x00\x00\x00\x00\x00\x02"}, once: true, want: "2", run: add},
+		{
+			calls:  "NewCounter Counter.Add",
+			before: model{"/dir/n": seven}, after: model{"/dir/n": nine}, once: true, want: "9", run: add,
+		},
+		{calls: "Counter.Add", after: model{"/dir/n": two}, once: true, want: "2", run: add},
 		{calls: "Counter.Get", before: model{"/n": seven}, want: "7", run: func(x *trial) (any, error) {
 			return recipe.NewCounter(x.c, "/n").Get(x.ctx)
 		}},
 		{
-			calls: "Election.Leader Election.Observe Contenders", after: model{"/p/*latch-*": "id"}, want: "id id id true",
+			calls: "Election.Leader Election.Observe Contenders",
+			after: model{"/p/*latch-*": "id"}, want: "id id id true",
 			run: func(x *trial) (any, error) {
 				must(recipe.NewElection(x.other, "/p").Campaign(x.ctx, "id"))
 				e, all := recipe.NewElection(x.c, "/p"), must(recipe.Contenders(x.ctx, x.c, "/p"))

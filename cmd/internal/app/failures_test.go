@@ -39,7 +39,8 @@ var writers = []string{
 // reconfigurers are like writers, for the membership. Server 4 is an observer that does not run.
 var reconfigurers = []string{"reconfig --remove 4", "zkcli reconfig -remove 4", "member remove 4"}
 
-// others are the commands, apart from the readers, that do not change a running ensemble for their user.
+// others are the commands, apart from the readers, that do not change a running ensemble for their
+// user.
 var others = strings.Fields(`serve dev certs digest container config whoami status health doctor top 4lw zkserver
 	backup archive import export migrate fsck purge recover rejoin version manual complete help
 	bench compare sim explore lab course jepsen check edn idle null intercept`)
@@ -78,8 +79,8 @@ func (f writerFunc) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// run returns the exit code and the resulting state. For a command that holds an ephemeral znode until
-// it is interrupted, that is the state at which it reports success.
+// run returns the exit code and the resulting state. For a command that holds an ephemeral znode
+// until it is interrupted, that is the state at which it reports success.
 func (b *bench) run(line string, network *failingNetwork) (code int, state string) {
 	b.reset()
 	line, stdin, _ := strings.Cut(line, "<")
@@ -98,7 +99,8 @@ func (b *bench) run(line string, network *failingNetwork) (code int, state strin
 	return code, state
 }
 
-// check fails each request of each command in turn. Exit code 0 requires the state of a run without failure.
+// check fails each request of each command in turn. Exit code 0 requires the state of a run without
+// failure.
 func (b *bench) check(lines []string) {
 	for _, line := range lines {
 		b.reset()
@@ -122,8 +124,8 @@ func (b *bench) check(lines []string) {
 	}
 }
 
-// znodes describes /t and the quotas, without the parts of names that differ between runs. Gates are
-// left out, since a semaphore leaves its own in the background.
+// znodes describes /t and the quotas, without the parts of names that differ between runs. Gates
+// are left out, since a semaphore leaves its own in the background.
 func (b *bench) znodes() string {
 	var all []string
 	paths, _, _ := b.admin.Subtree(b.t.Context(), "/")

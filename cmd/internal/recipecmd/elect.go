@@ -25,13 +25,16 @@ func (e *electCmd) Validate(parsed *kong.Context) error {
 	if e.Observe && e.Wait != nil {
 		return errors.New("--observe and --wait cannot be combined")
 	}
-	return e.Holder.Validate(parsed)
+	if err := e.Holder.Validate(parsed); err != nil || e.Observe {
+		return err
+	}
+	return e.checkFinalSlashes()
 }
 
 // Run performs the command.
 func (e *electCmd) Run(c *cli.Console) error {
 	return session(c, &e.Target, e.Command, func(s *client.Client) error {
-		election := recipe.NewElection(s, e.Path.String(), e.options()...)
+		election := recipe.NewElection(s, e.znode, e.options()...)
 		if e.Observe {
 			return e.observe(c, election)
 		}

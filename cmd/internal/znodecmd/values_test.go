@@ -59,8 +59,10 @@ func TestAnUnsetVariableChangesNothing(t *testing.T) {
 			require.NotZero(t, clitest.Invoke(t, line, frontEnd).Code, "%s: %s", frontEnd, line)
 		}
 	}
-	for _, line := range []string{"delete /a", "zkcli deleteall /", "shell", "txn", "lock --wait=0 /b", "register /b c"} {
-		r := clitest.Invoke(t, "delete /a", append([]string{"--server=" + s.Server + "/tenants/"}, strings.Fields(line)...)...)
+	for _, line := range []string{
+		"delete /a", "zkcli deleteall /", "shell", "txn", "lock --wait=0 /b", "register /b c",
+	} {
+		r := clitest.Invoke(t, "delete /a", strings.Fields("--server="+s.Server+"/tenants/ "+line)...)
 		require.NotZero(t, r.Code, line)
 		require.Contains(t, r.Err, `the chroot "/tenants/" ends in a slash`, line)
 	}

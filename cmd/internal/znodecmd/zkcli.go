@@ -39,8 +39,8 @@ func (cmd *zkcliCmd) target() cli.Target {
 	}
 }
 
-// Run performs the command. Its exit code is that of the last verb, unless an earlier one of a script
-// has failed.
+// Run performs the command. Its exit code is that of the last verb, unless an earlier one of a
+// script has failed.
 func (cmd *zkcliCmd) Run(c *cli.Console) error {
 	if slices.Contains(cmd.Command, "--json") {
 		cmd.Output, c.JSONErrors = "json", true
@@ -166,10 +166,12 @@ func (s *session) runZK(ctx context.Context, words []string) error {
 // also have comments, which are unknown commands.
 func routine(verb string, err error) bool {
 	needsZnode := writes(verb) && verb != "delete" && verb != "deleteall"
-	return strings.HasPrefix(verb, "#") || errors.Is(err, wire.NodeExists) || (errors.Is(err, wire.NoNode) && !needsZnode)
+	comment := strings.HasPrefix(verb, "#")
+	return comment || errors.Is(err, wire.NodeExists) || (errors.Is(err, wire.NoNode) && !needsZnode)
 }
 
-// zkError is an error, and how zkCli.sh reports it. Without text and out, that has already happened.
+// zkError is an error, and how zkCli.sh reports it. Without text and out, that has already
+// happened.
 type zkError struct {
 	error
 	text    string // for standard error
