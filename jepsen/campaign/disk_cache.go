@@ -37,8 +37,7 @@ type faultDisk struct {
 func (d faultDisk) LosePower() error {
 	err := d.Disk.LosePower()
 	if errors.Is(err, disk.ErrRemount) {
-		d.b.unmountable = fmt.Errorf("server %d: %w; that is no fault of the server, see the kernel's log",
-			d.server+1, err)
+		d.b.unmountable = fmt.Errorf("server %d: %w; the server is not to blame", d.server+1, err)
 		d.b.abort(d.b.unmountable)
 	}
 	return err

@@ -63,3 +63,16 @@ func TestOtherFileSystemsAreLeftAlone(t *testing.T) {
 	require.True(t, other.Mounted())
 	require.DirExists(t, empty)
 }
+
+// A container's /dev is a copy, which lacks the loop devices that the kernel creates later.
+func TestContainerWithoutNewLoopDevices(t *testing.T) {
+	d := mounted(t, t.TempDir())
+	defer func(prefix string) { loopPrefix = prefix }(loopPrefix)
+	loopPrefix = filepath.Join(t.TempDir(), "loop")
+	_, err := Mount(t.TempDir(), Options{Name: "test", Size: 64 << 20})
+	for _, err := range []error{err, d.LosePower()} {
+		require.ErrorContains(t, err, "as in a container")
+		require.ErrorContains(t, err, "-v /dev:/dev")
+		require.NotContains(t, err.Error(), "mkfs")
+	}
+}
