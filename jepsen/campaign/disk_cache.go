@@ -3,26 +3,75 @@ package campaign
 import (
 	"errors"
 	"fmt"
+	"os"
 	"slices"
+	"strconv"
 
 	"quoll/jepsen/disk"
 	"quoll/jepsen/nemesis"
 )
 
+// noCache is the Options.DiskCache for disks that keep every write that has reached them.
+const noCache = "none"
+
+// diskCache is the write cache that the disks of a run have.
+type diskCache struct {
+	kind        disk.Cache
+	unavailable error // why the default could not be had
+	toreAppends bool  // see disk.Disk.ToreAppends
+}
+
 // checkDiskCache refuses an Options.DiskCache that is unknown or would have no effect.
 func (b *execution) checkDiskCache() error {
-	cache := disk.Cache(b.DiskCache)
-	if cache == disk.NoCache {
+	switch b.DiskCache {
+	case "":
 		return nil
-	}
-	if cache != disk.Lose && cache != disk.Tear {
-		return fmt.Errorf("campaign: unknown disk cache %q: use %s or %s", cache, disk.Lose, disk.Tear)
+	case string(disk.Lose), string(disk.Tear), noCache:
+	default:
+		return fmt.Errorf("campaign: unknown disk cache %q: use %s, %s or %s", b.DiskCache, disk.Lose, disk.Tear, noCache)
 	}
 	if !b.cutsPower() {
 		return errors.New("campaign: a disk's cache matters only when the power fails: " +
 			"add the fault power-loss or power-loss-all, or crash points")
 	}
 	return nil
+}
+
+// mountDisk gives a server a disk that can lose power. By default it has a cache if the first disk
+// could get one, because a server that never flushes passes without it.
+func (b *execution) mountDisk(server int, size int64) (*disk.Disk, error) {
+	cache := &b.res.cache
+	mount := func(kind disk.Cache) (*disk.Disk, error) {
+		d, err := disk.Mount(b.dataDir(server), disk.Options{
+			Name: mountName + strconv.Itoa(os.Getpid()), Size: size, Cache: kind, Seed: b.Seed<<8 + uint64(server),
+		})
+		if err == nil {
+			cache.kind = kind
+		}
+		return d, err
+	}
+	switch {
+	case server > 0:
+		return mount(cache.kind)
+	case b.DiskCache == noCache:
+		return mount(disk.NoCache)
+	case b.DiskCache != "":
+		return mount(disk.Cache(b.DiskCache))
+	}
+	d, err := mount(disk.Lose)
+	if err != nil {
+		cache.unavailable = err
+		return mount(disk.NoCache)
+	}
+	return d, nil
+}
+
+// flushCaveat qualifies the verdict of a run that was to cut the power, but had no caches to empty.
+func (b *execution) flushCaveat() string {
+	if b.cutsPower() && (b.res.cache.kind == disk.NoCache || b.noDisks != "") {
+		return "flushes were not tested"
+	}
+	return ""
 }
 
 // faultDisk is a server's disk as the nemesis sees it.
@@ -50,14 +99,21 @@ func (r *Result) cacheCoverage() (tested, untested []string) {
 	}) {
 		return nil, nil // the verdict lists power loss itself as not tested
 	}
-	switch disk.Cache(r.Options.DiskCache) {
-	case disk.Lose:
+	const (
+		torn      = "power loss that tears and reorders the writes in the disk's cache"
+		unflushed = "the disk's cache, which loses writes that were never flushed, as with O_DIRECT or sync_file_range"
+	)
+	switch c := r.cache; {
+	case c.kind == disk.Lose:
 		return []string{"power loss that empties the disk's cache"},
 			[]string{"torn and reordered writes (--disk-cache tear)"}
-	case disk.Tear:
-		return []string{"power loss that tears and reorders the writes in the disk's cache"}, nil
+	case c.kind == disk.Tear && c.toreAppends:
+		return []string{torn, "power loss that tears unsynced appends"}, nil
+	case c.kind == disk.Tear:
+		return []string{torn}, []string{"torn appends, which only half of the power losses cause (increase --for)"}
+	case c.unavailable != nil:
+		return nil, []string{unflushed + ", because " + c.unavailable.Error()}
 	default:
-		return nil, []string{"the disk's cache, which loses writes that were never flushed, " +
-			"as with O_DIRECT or sync_file_range (--disk-cache)"}
+		return nil, []string{unflushed + " (--disk-cache)"}
 	}
 }

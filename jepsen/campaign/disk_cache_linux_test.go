@@ -49,6 +49,7 @@ func init() {
 //   - direct opens the journal with O_DIRECT.
 //   - range calls sync_file_range after each write, and fsync calls fsync.
 //   - wide has records of several sectors, and takes any slot that is not empty for a whole one.
+//   - append does not preallocate the journal.
 //   - wary discards a record that is incomplete.
 func serveSlots(traits []string) {
 	size, flags := 4096, os.O_WRONLY
@@ -59,7 +60,11 @@ func serveSlots(traits []string) {
 		flags |= unix.O_DIRECT
 	}
 	if _, err := os.Stat("journal"); err != nil {
-		must(os.WriteFile("journal", make([]byte, 500*size), 0o600))
+		slots := 500
+		if slices.Contains(traits, "append") {
+			slots = 0
+		}
+		must(os.WriteFile("journal", make([]byte, slots*size), 0o600))
 		dir, err := os.Open(".")
 		must(err)
 		must(unix.Syncfs(int(dir.Fd())))
@@ -70,7 +75,9 @@ func serveSlots(traits []string) {
 	data, end := map[string]any{}, 0
 	for slot := range slices.Chunk(text, size) {
 		zeros := bytes.Count(slot, []byte{0})
-		if zeros == size || (zeros > 0 && slices.Contains(traits, "wary")) {
+		unused := zeros == size && !slices.Contains(traits, "append")
+		incomplete := zeros > 0 || len(slot) < size
+		if unused || (incomplete && slices.Contains(traits, "wary")) {
 			break
 		}
 		must(json.Unmarshal(slot, &data))
@@ -123,7 +130,8 @@ func TestDiskCache(t *testing.T) {
 	}
 	needDiskCache(t)
 	each(t, map[string]verdict.Verdict{
-		"direct lose": verdict.Invalid, "direct tear": verdict.Invalid, "direct ": verdict.Valid,
+		"direct lose": verdict.Invalid, "direct tear": verdict.Invalid, "direct ": verdict.Invalid,
+		"direct none": verdict.Valid, "wide+append+fsync tear": verdict.Invalid, "wide+append+wary+fsync tear": verdict.Valid,
 		"range lose": verdict.Invalid, "range tear": verdict.Invalid,
 		"direct+fsync lose": verdict.Valid, "direct+fsync tear": verdict.Valid,
 		"range+fsync lose": verdict.Valid, "range+fsync tear": verdict.Valid,
@@ -133,8 +141,12 @@ func TestDiskCache(t *testing.T) {
 		var res *campaign.Result
 		// A busy machine may need longer for enough writes and power losses.
 		for length := 12 * time.Second; length < 2*time.Minute; length *= 2 {
+			opts := slotOptions(t.TempDir(), traits, cache, length)
+			if strings.Contains(traits, "append") {
+				opts.Seed = 4 // the first two power losses tear appends
+			}
 			var err error
-			res, err = campaign.Run(t.Context(), slotOptions(t.TempDir(), traits, cache, length), nil)
+			res, err = campaign.Run(t.Context(), opts, nil)
 			require.NoError(t, err)
 			if res.Verdict == want || res.Verdict == verdict.Invalid {
 				break
@@ -144,8 +156,9 @@ func TestDiskCache(t *testing.T) {
 
 		run, err := res.Report("")
 		require.NoError(t, err)
-		require.Equal(t, cache != "", strings.Contains(fmt.Sprint(run.Tested), "the disk's cache"))
-		require.Equal(t, cache == "", strings.Contains(fmt.Sprint(run.Untested), "the disk's cache"))
+		require.Equal(t, cache != "none", strings.Contains(fmt.Sprint(run.Tested), "the disk's cache"))
+		require.Equal(t, cache == "none", strings.Contains(fmt.Sprint(run.Untested), "the disk's cache"))
+		require.Equal(t, cache == "none", run.Summary().Caveat == "flushes were not tested")
 	})
 }
 

@@ -150,6 +150,7 @@ func (b *execution) checkRecord() {
 	r := b.record(b.res.Outcome)
 	r.Unserved, r.Excused = b.serveViolations(), b.excused()
 	r.Doubts, r.Crashes = b.doubts, b.crashRounds()
+	r.Caveat = b.flushCaveat()
 	if kv, ok := b.clients.(*kvRun); ok {
 		r.Store = &kv.details
 		r.Store.Nodes = b.nodeNames()

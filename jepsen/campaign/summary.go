@@ -22,7 +22,7 @@ func (r *Record) Report(search time.Duration) *report.Run {
 
 func (r *Record) describe(verdicts []Verdict, violations []check.Violation) *report.Run {
 	h := r.History
-	out := &report.Run{Target: r.Target, Workload: r.Workload, Seed: r.Seed}
+	out := &report.Run{Target: r.Target, Workload: r.Workload, Seed: r.Seed, Caveat: r.Caveat}
 	out.Verdict, out.Reason = r.conclude(verdicts)
 	out.Nodes, out.Tested = r.details().Nodes, []string{r.successes()}
 	for _, v := range verdicts {

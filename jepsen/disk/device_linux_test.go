@@ -72,6 +72,52 @@ func TestCacheKeepsWhatWasFlushed(t *testing.T) {
 	}
 }
 
+// A torn append is shorter than what was written or has zeros in it, and nothing before it suffers.
+func TestTearLeavesAppendsIncomplete(t *testing.T) {
+	if testing.Short() {
+		t.Skip("mounts many file systems")
+	}
+	synced, appended := bytes.Repeat([]byte{1}, sectorSize), bytes.Repeat([]byte{2}, 3*sectorSize)
+	d, seen := cached(t, Tear), map[string]bool{}
+	require.False(t, d.ToreAppends())
+	for loss := 0; loss < 20 && len(seen) < 4; loss++ {
+		var names []string
+		for i := range 16 {
+			names = append(names, filepath.Join(d.dir, fmt.Sprint(loss, "-", i)))
+			require.NoError(t, os.WriteFile(names[i], synced, 0o600))
+		}
+		require.NoError(t, d.Sync())
+		for _, name := range names {
+			f, err := os.OpenFile(name, os.O_WRONLY|os.O_APPEND, 0)
+			require.NoError(t, err)
+			_, err = f.Write(appended)
+			require.NoError(t, errors.Join(err, f.Close()))
+		}
+
+		require.NoError(t, d.LosePower())
+		for _, name := range names {
+			data, err := os.ReadFile(name)
+			require.NoError(t, err)
+			tail, intact := bytes.CutPrefix(data, synced)
+			require.True(t, intact)
+			zeros, kept := bytes.Count(tail, []byte{0}), bytes.Count(tail, []byte{2})
+			require.Len(t, tail, zeros+kept)
+			switch {
+			case len(tail) == 0:
+				seen["lost"] = true
+			case len(tail) < len(appended):
+				seen["short"] = true
+			case kept == 0:
+				seen["zeros"] = true
+			case zeros > 0:
+				seen["gaps"] = true
+			}
+		}
+	}
+	require.Equal(t, map[string]bool{"lost": true, "short": true, "zeros": true, "gaps": true}, seen)
+	require.True(t, d.ToreAppends())
+}
+
 func TestHostWithoutFUSE(t *testing.T) {
 	mounted(t, t.TempDir()).Close()
 	defer func(name string) { fuseDevice = name }(fuseDevice)

@@ -21,10 +21,11 @@ var pageSource string
 func (r *Report) WriteHTML(w io.Writer, appendix template.HTML) error {
 	data := struct {
 		*Report
+		Headline  string
 		Timelines []timeline
 		Omitted   int
 		Appendix  template.HTML
-	}{Report: r, Appendix: appendix}
+	}{Report: r, Headline: r.headline(), Appendix: appendix}
 	// Every violated check gets a timeline before any gets a second one.
 	var first, rest []Violation
 	for _, v := range r.Violations {

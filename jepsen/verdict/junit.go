@@ -62,6 +62,11 @@ func (r *Report) suite() junitSuite {
 		}
 		s.Cases = append(s.Cases, one)
 	}
+	if caveat := r.caveat(""); caveat != "" {
+		s.Cases = append(s.Cases, junitCase{Name: "caveat", Class: r.Title, Skipped: &junitMessage{Message: caveat}})
+		s.Tests++
+		s.Skipped++
+	}
 	last := junitCase{Name: "verdict", Class: r.Title}
 	switch r.Verdict {
 	case Valid:

@@ -20,7 +20,7 @@ const (
 // other checks, and the verdict on the last line.
 func (r *Report) WriteText(w io.Writer) error {
 	var b strings.Builder
-	line(&b, "%s", r.Title)
+	line(&b, "%s%s", r.Title, r.caveat("; "))
 	var passed, idle []string
 	for _, c := range r.Checks {
 		switch c.Outcome {
@@ -65,9 +65,9 @@ func (r *Report) WriteJSON(w io.Writer) error { return json.NewEncoder(w).Encode
 
 func (r *Report) conclusion() string {
 	if r.Reason == "" {
-		return string(r.Verdict)
+		return r.headline()
 	}
-	return string(r.Verdict) + ": " + r.Reason
+	return r.headline() + ": " + r.Reason
 }
 
 // failure describes a check that is violated or undecided, with its first violation.

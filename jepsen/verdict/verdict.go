@@ -107,6 +107,26 @@ type Report struct {
 	// of any verdict but Invalid.
 	Tested   []string `json:"tested,omitempty"`
 	Untested []string `json:"not_tested,omitempty"`
+
+	// Caveat is a gap in the test that its options do not suggest, such as "flushes were not tested".
+	// Every format shows it together with any verdict but Invalid.
+	Caveat string `json:"caveat,omitempty"`
+}
+
+// caveat returns the Caveat after a separator, unless there is none or a violation makes it moot.
+func (r *Report) caveat(separator string) string {
+	if r.Caveat == "" || r.Verdict == Invalid {
+		return ""
+	}
+	return separator + r.Caveat
+}
+
+// headline returns the verdict with its caveat.
+func (r *Report) headline() string {
+	if r.Verdict == Valid {
+		return string(r.Verdict) + r.caveat(", but ")
+	}
+	return string(r.Verdict) + r.caveat(", and ")
 }
 
 // Decide sets the verdict and its reason from the checks. Each doubt is a reason why the absence of
