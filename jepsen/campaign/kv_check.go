@@ -60,7 +60,7 @@ func kvEntries(h *history.History) (all []kvEntry) {
 }
 
 func linearizeKV(ctx context.Context, entries []kvEntry) (*linear.History, *verdict.Report, error) {
-	text, _ := json.Marshal(entries) // only strings and numbers
+	text, _ := json.Marshal(entries) // only strings and numbers; in one line, so a proof counts entries
 	var r *verdict.Report
 	parsed, err := linear.Read("history", bytes.NewReader(text), "cas-register")
 	if err == nil {

@@ -59,8 +59,8 @@ func TestCheckWritesLinearization(t *testing.T) {
 	dir := t.TempDir()
 	args := []string{"check", "--model", "register", "--linearization", filepath.Join(dir, "order"), "-"}
 	clitest.Invoke(t, history+"1", args...)
-	require.Equal(t, `{"entry":2,"process":"1","text":"write 1"}
-{"entry":1,"process":"0","text":"read → 1"}
+	require.Equal(t, `{"entry":2,"line":2,"process":"1","text":"write 1"}
+{"entry":1,"line":1,"process":"0","text":"read → 1"}
 `, clitest.ReadFile(t, dir, "order"))
 	piped := clitest.Invoke(t, history+"1", "check", "--model", "register", "--linearization", "-", "-")
 	require.Equal(t, clitest.ReadFile(t, dir, "order"), piped.Out)

@@ -27,7 +27,7 @@ func (h *History) interpret(text string) error {
 		return err
 	}
 	h.objects = p.objects
-	h.calls = p.calls
+	h.calls, h.index = p.calls, p.lines
 	h.memory -= p.size()
 	at := func(offset int, message string) error { return locate(h.name, text, edn.Errorf(offset, "%s", message)) }
 	in := func(d dialect) func() ([]*object, error) {

@@ -62,7 +62,7 @@ func TestBlame(t *testing.T) {
 				blamed := slices.DeleteFunc(slices.Clone(v.History), func(o verdict.Operation) bool { return !o.Culprit })
 				require.Len(t, blamed, 1, text)
 				o, end := blamed[0], int(blamed[0].End)
-				require.Contains(t, v.Text, fmt.Sprintf("At entry %d, %s completed %s", end, o.Process, o.Text), text)
+				require.Contains(t, v.Text, fmt.Sprintf("At line %d, %s completed %s", end, o.Process, o.Text), text)
 				require.True(t, linearizable(end-1), "%s\n%s", v.Text, text)
 				require.False(t, linearizable(end), "%s\n%s", v.Text, text)
 				if !strings.Contains(w.mix, "drain") { // its parts are shown one by one

@@ -33,7 +33,7 @@ func (h *History) Check(ctx context.Context, initial string) (*verdict.Report, e
 		Check: checkName, Outcome: verdict.Holds,
 		Means: "Every operation takes effect on the " + h.model.noun + " at one instant between its invocation and its completion.",
 	}
-	r := &verdict.Report{Title: fmt.Sprintf("%s: %d operations", h.name, h.calls), Unit: "entry"}
+	r := &verdict.Report{Title: fmt.Sprintf("%s: %d operations", h.name, h.calls), Unit: h.index.unit()}
 	var doubts []string
 	if h.memory < 0 {
 		r.Title, c.Why = h.name, outOfMemory

@@ -53,11 +53,11 @@ func (h *History) explain(s search, x *object, proof []operation, culprit int32)
 			shown.Text += " (other elements omitted)"
 		}
 		if shown.Culprit {
-			v.Text = fmt.Sprintf("At entry %d, %s completed %s%s, but %s.", h.entry(x, o.end), shown.Process,
-				shown.Text, onKey(x.key), why)
+			v.Text = fmt.Sprintf("At %s %d, %s completed %s%s, but %s.", h.index.unit(), h.place(x, o.end),
+				shown.Process, shown.Text, onKey(x.key), why)
 		}
 		if h.records {
-			shown.Text += fmt.Sprintf(", entry %d", h.entry(x, o.start))
+			shown.Text += fmt.Sprintf(", %s %d", h.index.unit(), h.place(x, o.start))
 		}
 		v.History = append(v.History, shown)
 	}
@@ -78,7 +78,7 @@ func (h *History) shownAt(x *object, position int32) float64 {
 	if h.records {
 		return float64(position)
 	}
-	return float64(h.entry(x, position))
+	return float64(h.place(x, position))
 }
 
 // imbalance explains a mutex's violation by counting, if it can: acquires and releases alternate.
@@ -199,13 +199,17 @@ func (h *History) WriteLinearization(w io.Writer) error {
 	for n, x := range h.linearized.objects {
 		for _, i := range h.linearized.orders[n] {
 			o := &x.ops[i]
+			entry := h.entry(x, o.start)
 			if err := lines.Encode(struct {
 				Key           string `json:"key,omitempty"`
 				Entry         int32  `json:"entry"`
+				Line          int32  `json:"line"`
 				Process       string `json:"process"`
 				Text          string `json:"text"`
 				Indeterminate bool   `json:"indeterminate,omitempty"`
-			}{x.key, h.entry(x, o.start), h.symbols.text[o.process], h.describe(o), !o.completed()}); err != nil {
+			}{
+				x.key, entry, h.index.lines[entry-1], h.symbols.text[o.process], h.describe(o), !o.completed(),
+			}); err != nil {
 				return err
 			}
 		}

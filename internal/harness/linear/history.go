@@ -131,17 +131,6 @@ type object struct {
 	positions   []int32 // if the entries have been sorted by time: the original of each position
 }
 
-// entry returns the number of the entry in the file that is at a position of an object's history.
-func (h *History) entry(x *object, position int32) int32 {
-	if x.positions != nil {
-		position = x.positions[position]
-	}
-	if h.records {
-		return (position + 1) / 2
-	}
-	return position
-}
-
 // ProcessOrder says how to read two operations of one process if the entries are whole operations,
 // and one starts at the time when the other ends. Any value but these two means both ways.
 type ProcessOrder string
@@ -160,6 +149,7 @@ type History struct {
 	model   *model
 	symbols symbols
 	objects []*object // by key
+	index   lineIndex
 	calls   int
 	memory  int // bytes left for searches; negative if the history itself did not fit
 

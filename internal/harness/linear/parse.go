@@ -30,6 +30,7 @@ type parser struct {
 	spare   []*call
 	invalid error // the first value that makes no sense, unless the history turns out to have tuples
 
+	lines                lineIndex
 	position             int32
 	calls, ops, elements int
 	index                int     // the last :index
@@ -58,7 +59,11 @@ func (h *History) parse(text string, d dialect) (*parser, error) {
 	p.lateAmount = -1
 	p.locks = lockValues{user: map[id]id{}, last: map[id]id{}}
 	p.busyUntil, p.clock.unordered = map[id]float64{}, map[id]bool{}
-	if err := eachEntry(text, p.add); err != nil {
+	add := func(e *entry) error {
+		p.lines.add(text, e.offset)
+		return p.add(e)
+	}
+	if err := eachEntry(text, add); err != nil {
 		return p, err
 	}
 	for _, process := range slices.Sorted(maps.Keys(p.open)) {

@@ -66,11 +66,11 @@ func TestTimesThatTouch(t *testing.T) {
 		{[]span{{0, "write", 1, 1, 2}, {0, "read", "null", 3, 4}}, invalid, invalid},
 		{ // the proof does not depend on the order within a process either
 			[]span{{0, "write", 1, 1, 2}, {0, "read", "null", 2, 3}, {2, "read", 7, 8, 9}},
-			"At entry 4, process 0 completed read → nil", "At entry 3, process 2 completed read → 7",
+			"At line 4, process 0 completed read → nil", "At line 3, process 2 completed read → 7",
 		},
 		{ // the proof is the real violation, not the first apparent one
 			[]span{{0, "write", 1, 1, 2}, {1, "read", "null", 2, 3}, {2, "read", 7, 8, 9}},
-			"At entry 6, process 2 completed read → 7", "At entry 3, process 2 completed read → 7",
+			"At line 6, process 2 completed read → 7", "At line 3, process 2 completed read → 7",
 		},
 	} {
 		require.Contains(t, outcomeOf(t, "register", asEvents(c.spans)), c.events, c.spans)
@@ -156,7 +156,7 @@ func TestRecords(t *testing.T) {
 	for text, want := range map[string]string{
 		put + fmt.Sprintf(get, 5, `{"Value":"a"}`):                                                valid,
 		put + fmt.Sprintf(get, 5, `"a"`):                                                          valid,
-		put + fmt.Sprintf(get, 5, `{"Value":""}`):                                                 `put "a", entry 1 (step 1 to step 2)`,
+		put + fmt.Sprintf(get, 5, `{"Value":""}`):                                                 `put "a", line 1 (step 1 to step 2)`,
 		put + fmt.Sprintf(get, 2, `{"Value":""}`):                                                 valid,
 		put + fmt.Sprintf(get, 5, `{"Value":"","Version":2}`):                                     "h:2:1: this output has fields other than",
 		put + fmt.Sprintf(get, 10, `"a"`):                                                         "h:2:1: this operation ends before it starts",
