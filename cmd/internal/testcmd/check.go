@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"quoll/cmd/internal/cli"
@@ -38,11 +39,8 @@ func (k *checkCmd) Validate() error {
 		return errors.New("only one of --html, --junit and --linearization can write to standard output")
 	}
 	for _, name := range k.Files {
-		in, _ := os.Stat(name)
-		for _, report := range []string{k.HTML, k.JUnit, k.Linearization} {
-			if out, err := os.Stat(report); err == nil && report != "-" && os.SameFile(in, out) {
-				return fmt.Errorf("the report would overwrite the history %s", name)
-			}
+		if in, err := os.Stat(name); err == nil && k.overwrites(in) {
+			return fmt.Errorf("the report would overwrite the history %s", name)
 		}
 	}
 	return nil
@@ -50,7 +48,7 @@ func (k *checkCmd) Validate() error {
 
 func (k *checkCmd) Run(c *cli.Console) error {
 	c, stdout := divert(c, k.HTML, k.JUnit, k.Linearization)
-	if err := writeJUnit(io.Discard, k.JUnit, nil, errUnfinished); err != nil {
+	if err := k.discardEarlierOutput(c.In); err != nil {
 		return exitWith(c, "", err)
 	}
 	reports, err := k.checkAll(c, stdout)
@@ -62,10 +60,36 @@ func (k *checkCmd) Run(c *cli.Console) error {
 	if err == nil && len(reports) > 1 && !k.JSON {
 		fmt.Fprintf(c.Out, "%d histories: %s\n", len(reports), result)
 	}
-	if err == nil {
-		err = writeOutput(stdout, k.HTML, func(w io.Writer) error { return reports[0].WriteHTML(w, "") })
-	}
+	err = errors.Join(err, k.writePage(stdout, reports, err))
 	return exitWith(c, result, errors.Join(err, writeJUnit(stdout, k.JUnit, reports, err)))
+}
+
+// discardEarlierOutput leaves no earlier result in the output files, even if this run is killed.
+func (k *checkCmd) discardEarlierOutput(stdin io.Reader) error {
+	if f, isFile := stdin.(*os.File); isFile && slices.Contains(k.Files, "-") {
+		if in, err := f.Stat(); err == nil && in.Mode().IsRegular() && k.overwrites(in) {
+			return errors.New("the report would overwrite the history on standard input")
+		}
+	}
+	return errors.Join(emptyOutput(k.HTML), emptyOutput(k.Linearization), writeJUnit(io.Discard, k.JUnit, nil, errUnfinished))
+}
+
+// overwrites reports whether a history is also an output file.
+func (k *checkCmd) overwrites(history os.FileInfo) bool {
+	return slices.ContainsFunc([]string{k.HTML, k.JUnit, k.Linearization}, func(name string) bool {
+		out, err := os.Stat(name)
+		return err == nil && name != "-" && os.SameFile(history, out)
+	})
+}
+
+// writePage writes the --html file: the report, or why there is none.
+func (k *checkCmd) writePage(stdout io.Writer, reports []*verdict.Report, failure error) error {
+	return writeOutput(stdout, k.HTML, func(w io.Writer) error {
+		if failure != nil {
+			return setupReport(failure).WriteHTML(w, "")
+		}
+		return reports[0].WriteHTML(w, "")
+	})
 }
 
 // checkAll prints a report for each history. One that cannot be read does not hide the others.

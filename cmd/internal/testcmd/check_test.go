@@ -75,3 +75,21 @@ func TestProcessOrder(t *testing.T) {
 		require.Equal(t, code, got.Code, order)
 	}
 }
+
+func TestNoOutputOutlivesItsRun(t *testing.T) {
+	const valid = "0 :invoke :write 1\n0 :ok :write 1\n0 :invoke :read nil\n0 :ok :read 1"
+	t.Chdir(t.TempDir())
+	const command = "check --model register --html page --linearization order "
+	for failing, page := range map[string]string{
+		"-": "a value is missing", "missing.edn": "missing.edn", "--junit page/junit.xml -": "^$",
+	} {
+		require.Zero(t, clitest.Invoke(t, valid, strings.Fields(command+"-")...).Code)
+		require.Contains(t, clitest.ReadFile(t, ".", "page"), "<title>valid")
+		require.NotEmpty(t, clitest.ReadFile(t, ".", "order"))
+
+		require.Equal(t, 2, clitest.Invoke(t, strings.TrimSuffix(valid, " :read 1"), strings.Fields(command+failing)...).Code)
+		require.NotContains(t, clitest.ReadFile(t, ".", "page"), "<title>valid")
+		require.Regexp(t, page, clitest.ReadFile(t, ".", "page"))
+		require.Empty(t, clitest.ReadFile(t, ".", "order"))
+	}
+}

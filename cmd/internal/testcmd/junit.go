@@ -35,15 +35,28 @@ func writeOutput(stdout io.Writer, name string, content func(io.Writer) error) e
 	return writeFile(name, content)
 }
 
+// emptyOutput empties the file that a flag names, if it exists. A pipe or device holds no earlier result.
+func emptyOutput(name string) error {
+	if info, err := os.Stat(name); err == nil && name != "-" && info.Mode().IsRegular() {
+		return os.Truncate(name, 0)
+	}
+	return nil
+}
+
+// setupReport is the report of a command that has failed.
+func setupReport(failure error) *verdict.Report {
+	r := &verdict.Report{Title: "setup"}
+	r.Decide(cli.Plain(failure))
+	return r
+}
+
 // writeJUnit writes the --junit file, unless name is empty: the reports, and the setup error, if any.
 func writeJUnit(stdout io.Writer, name string, reports []*verdict.Report, failure error) error {
 	if name == "" {
 		return nil
 	}
 	if failure != nil {
-		setup := &verdict.Report{Title: "setup"}
-		setup.Decide(cli.Plain(failure))
-		reports = append(slices.Clip(reports), setup)
+		reports = append(slices.Clip(reports), setupReport(failure))
 	}
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		return err
