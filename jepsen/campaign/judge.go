@@ -59,8 +59,8 @@ func (r *Record) writesOnly() bool {
 	return r.Target == "zookeeper" && r.excluded("C-SYNC") != "" && !r.Strict
 }
 
-// checkedHistory returns the history without the syncs that the checks must not rely on.
-func (r *Record) checkedHistory() *history.History {
+// CheckedHistory returns the history without the syncs that the checks must not rely on.
+func (r *Record) CheckedHistory() *history.History {
 	h := r.History
 	if r.writesOnly() {
 		h = new(*h)
@@ -88,7 +88,7 @@ func (r *Record) znodeViolations(search time.Duration) (all []check.Violation, e
 	if own {
 		limits.Answered = 666 // a partitioned server still responds for a third of the timeout
 	}
-	all = check.AllWithin(r.checkedHistory(), limits)
+	all = check.AllWithin(r.CheckedHistory(), limits)
 	for _, f := range r.Faults {
 		all = append(all, check.Violation{Check: protocolName, Text: f.Text, At: f.At})
 	}

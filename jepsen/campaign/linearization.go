@@ -28,7 +28,7 @@ func (r *Record) WriteLinearization(w io.Writer, search time.Duration) error {
 		}
 		return parsed.WriteLinearization(w)
 	}
-	orders, err := check.Linearization(r.checkedHistory(), check.Limits{Search: search, Strict: r.Strict})
+	orders, err := check.Linearization(r.CheckedHistory(), check.Limits{Search: search, Strict: r.Strict})
 	if err != nil {
 		return err
 	}

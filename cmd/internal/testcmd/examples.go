@@ -63,7 +63,10 @@ quoll check --model kv --html report.html history.jsonl.gz`
 }
 
 // Examples implements cli.Command.
-func (*ednCmd) Examples() string { return `quoll edn --for elle history.json.gz` }
+func (*ednCmd) Examples() string {
+	return `quoll edn --path /r0 history.json.gz
+quoll edn --for elle history.json.gz`
+}
 
 // Examples implements cli.Command.
 func (*interceptCmd) Examples() string { return `quoll intercept quoll serve zoo.cfg` }

@@ -16,54 +16,14 @@ import (
 
 // exported is one operation of a Quoll history in Jepsen's terms.
 type exported struct {
+	path          string
 	call, done    history.Moment // done is zero if the outcome is unknown
 	failed        bool
 	f             string
 	request, seen string // the values of the invocation and of a successful completion
 }
 
-// WriteKnossos writes each persistent znode of h as a register for Knossos's cas-register model,
-// with values as jepsen.independent tuples; or only the znode at path, with plain values. It returns
-// the number of operations written.
-func WriteKnossos(w io.Writer, h *history.History, path string) (int, error) {
-	deleted := map[string]bool{}
-	for _, o := range h.Ops {
-		deleted[o.Op.Path] = deleted[o.Op.Path] || o.Op.Kind == wire.OpDelete
-	}
-	type version struct {
-		path   string
-		number int32
-	}
-	values := map[version]string{} // a version identifies a value unless the znode was re-created
-	for _, o := range h.Ops {
-		if o.Known() && o.Result.Code == wire.OK && o.Op.Kind == wire.OpGetData && !deleted[o.Op.Path] {
-			values[version{o.Op.Path, o.Result.Stat.Version}] = quote(o.Result.Data)
-		}
-	}
-	return export(w, h, func(o *history.Operation) (f, request, seen string) {
-		f, request = "write", quote(o.Op.Data)
-		switch old, known := values[version{o.Op.Path, o.Op.Version}]; {
-		case path != "" && o.Op.Path != path:
-			return "", "", ""
-		case o.Op.Kind == wire.OpGetData && o.Result.Code == wire.OK:
-			f = "read"
-			request = "nil"
-			seen = quote(o.Result.Data)
-		case o.Op.Kind == wire.OpGetData:
-			f, request = "read", "nil"
-		case o.Op.Kind == wire.OpDelete:
-			request = "nil"
-		case o.Op.Kind == wire.OpSetData && known:
-			f, request = "cas", "["+old+" "+request+"]"
-		}
-		seen = cmp.Or(seen, request)
-		if path == "" {
-			key := quote([]byte(o.Op.Path))
-			request, seen = "["+key+" "+request+"]", "["+key+" "+seen+"]"
-		}
-		return f, request, seen
-	})
-}
+func (e *exported) succeeded() bool { return !e.done.IsZero() && !e.failed }
 
 // WriteElle writes a history of the append workload as transactions for Elle's list-append checker,
 // with keys and elements numbered. It returns the number of operations written.
@@ -73,7 +33,7 @@ func WriteElle(w io.Writer, h *history.History) (int, error) {
 		numbers[name] = cmp.Or(numbers[name], len(numbers)+1)
 		return numbers[name]
 	}
-	return export(w, h, func(o *history.Operation) (f, request, seen string) {
+	ops, err := export(h, false, func(o *history.Operation) (f, request, seen string) {
 		switch written := strings.Fields(string(o.Op.Data)); {
 		case o.Op.Kind == wire.OpSetData && len(written) > 0:
 			request = fmt.Sprintf("[[:append %d %d]]", number(o.Op.Path), number(written[len(written)-1]))
@@ -88,6 +48,10 @@ func WriteElle(w io.Writer, h *history.History) (int, error) {
 			return "", "", ""
 		}
 	})
+	if err != nil {
+		return 0, err
+	}
+	return len(ops), writeEntries(w, ops)
 }
 
 // quote returns data as an EDN string with one character per byte.
@@ -99,15 +63,15 @@ func quote(data []byte) string {
 	return edn.Value{Kind: edn.String, Text: string(text)}.String()
 }
 
-// export writes the writes and linearizable reads of plain znodes, as convert translates them; it
-// skips those for which convert returns no f. Only the first read after a successful sync is
-// linearizable, and it begins when that sync was sent.
-func export(w io.Writer, h *history.History, convert func(*history.Operation) (f, request, seen string)) (int, error) {
+// export returns the writes and linearizable reads of plain znodes, as convert translates them; it
+// skips those for which convert returns no f. Without plainReads, only the first read after a successful
+// sync is linearizable, and it begins when that sync was sent.
+func export(h *history.History, plainReads bool, convert func(*history.Operation) (f, request, seen string)) ([]exported, error) {
 	var ops []exported
 	plain, synced := plainZnodes(h), map[int]history.Moment{}
 	for i := range h.Ops {
 		o := &h.Ops[i]
-		e := exported{call: o.Call, done: o.Return, failed: o.Result.Code != wire.OK}
+		e := exported{path: o.Op.Path, call: o.Call, done: o.Return, failed: o.Result.Code != wire.OK}
 		switch o.Op.Kind {
 		case wire.OpSync:
 			if o.Known() && !e.failed {
@@ -115,7 +79,10 @@ func export(w io.Writer, h *history.History, convert func(*history.Operation) (f
 			}
 			continue
 		case wire.OpGetData:
-			e.call, e.failed = synced[o.Conn], e.failed && o.Result.Code != wire.NoNode
+			e.failed = e.failed && o.Result.Code != wire.NoNode
+			if !plainReads {
+				e.call = synced[o.Conn]
+			}
 			delete(synced, o.Conn)
 		case wire.OpCreate, wire.OpCreate2, wire.OpSetData, wire.OpDelete:
 		default:
@@ -130,9 +97,9 @@ func export(w io.Writer, h *history.History, convert func(*history.Operation) (f
 		}
 	}
 	if len(ops) == 0 {
-		return 0, errors.New("no operations to export; check --path, and use the register, registers, counter or append workload")
+		return nil, errors.New("no operations to export; use the register, registers, counter or append workload")
 	}
-	return len(ops), writeEntries(w, ops)
+	return ops, nil
 }
 
 // plainZnodes returns the paths that h creates as persistent znodes and never changes in a multi.

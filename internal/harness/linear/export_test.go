@@ -18,7 +18,12 @@ func TestKnossosExportOfSimulatedRuns(t *testing.T) {
 	for seed, workload := range []string{"register", "append", "mixed"} {
 		plan := sim.Draw(uint64(seed+1), sim.Limits{Workload: workload})
 		var text strings.Builder
-		_, err := linear.WriteKnossos(&text, sim.Run(plan, nil).History, "")
+		registers, err := linear.NewRegisters(sim.Run(plan, nil).History, false)
+		require.NoError(t, err, workload)
+		for _, path := range registers.Paths() {
+			require.True(t, knossosAccepts(t, registers, path), "%s %s", workload, path)
+		}
+		_, err = registers.WriteIndependent(&text)
 		require.NoError(t, err, workload)
 		r := check(t, "cas-register", text.String())
 		require.NotEqual(t, verdict.Invalid, r.Verdict, "%s: %v", workload, r.Violations)
@@ -49,7 +54,10 @@ func TestExportOfStaleRead(t *testing.T) {
 {:index 4, :time 1000, :process 0, :type :ok, :f :txn, :value [[:r 1 []]]}
 {:index 5, :time 1000, :process 1, :type :info, :f :txn, :value [[:append 1 3]]}
 `, elle.String())
-	_, err = linear.WriteKnossos(&knossos, &r.History, "/list")
+	registers, err := linear.NewRegisters(&r.History, false)
+	require.NoError(t, err)
+	require.False(t, knossosAccepts(t, registers, "/list"))
+	_, err = registers.WriteKnossos(&knossos, "/list")
 	require.NoError(t, err)
 	require.Contains(t, knossos.String(), `:type :ok, :f :cas, :value ["" "a "]}`)
 	require.Equal(t, verdict.Invalid, check(t, "cas-register", knossos.String()).Verdict)
