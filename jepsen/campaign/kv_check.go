@@ -123,13 +123,13 @@ func (r *Record) describeKV(op int) string {
 	case code == wire.NoNode, o.Op.Kind == wire.OpGetData && len(o.Result.Data) == 0:
 		what = "found no value in"
 	case o.Op.Kind == wire.OpGetData:
-		what = fmt.Sprintf("read %.60q from", o.Result.Data)
+		what = fmt.Sprintf("read %q from", o.Result.Data)
 	case code == wire.BadVersion && len(o.Op.Ops) > 0:
-		what = fmt.Sprintf("refused a swap because it did not find %.60q in", o.Op.Ops[0].Data)
+		what = fmt.Sprintf("refused a swap because it did not find %q in", o.Op.Ops[0].Data)
 	case code != wire.OK:
 		what = fmt.Sprintf("reported a definite failure to write %q to", o.Op.Data)
 	case len(o.Op.Ops) > 0:
-		what = fmt.Sprintf("swapped %.60q for %q in", o.Op.Ops[0].Data, o.Op.Data)
+		what = fmt.Sprintf("swapped %q for %q in", o.Op.Ops[0].Data, o.Op.Data)
 	}
 	text := fmt.Sprintf("%s %s key %s", r.serverName(int(o.Server)), what, o.Op.Path)
 	if e, ok := r.details().Errors[op]; ok {

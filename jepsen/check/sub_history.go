@@ -24,7 +24,11 @@ func SubHistory(h *history.History, v Violation) (all []verdict.Operation) {
 		all = append(all, o)
 	}
 	for _, i := range slices.Compact(slices.Sorted(slices.Values(v.Ops))) {
-		add(h.Ops[i].Conn, exchange(&h.Ops[i]), h.Ops[i].Call, h.Ops[i].Return)
+		o := &h.Ops[i]
+		add(o.Conn, exchange(o), o.Call, o.Return)
+		if len(o.Result.Children) > 0 { // the text only counts them
+			all[len(all)-1].Whole = fmt.Sprintf("%s → %q", requestText(&o.Op), o.Result.Children)
+		}
 	}
 	for _, e := range h.Events {
 		if e.At == v.At {

@@ -142,7 +142,31 @@ func unequalNames(got, want []string) string {
 	if slices.Equal(got, want) {
 		return ""
 	}
-	return unequal("children", fmt.Sprintf("%q", got), fmt.Sprintf("%q", want))
+	const short = 8 // names that a reader can compare
+	if max(len(got), len(want)) <= short {
+		return unequal("children", fmt.Sprintf("%q", got), fmt.Sprintf("%q", want))
+	}
+	text := fmt.Sprintf("%d children where %d were expected", len(got), len(want))
+	if missing := surplus(want, got); missing != nil {
+		text += fmt.Sprintf(", without %q", missing)
+	}
+	if extra := surplus(got, want); extra != nil {
+		text += fmt.Sprintf(", with %q in addition", extra)
+	}
+	return text
+}
+
+// surplus returns the names that one sorted list has more often than another.
+func surplus(names, others []string) (all []string) {
+	for _, name := range names {
+		i, found := slices.BinarySearch(others, name)
+		if found {
+			others = others[i+1:]
+		} else {
+			all = append(all, name)
+		}
+	}
+	return all
 }
 
 func unequalParts(got, want []history.Result) string {

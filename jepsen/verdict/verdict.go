@@ -70,7 +70,8 @@ type Check struct {
 // Operation is one step of the sub-history that proves a violation. Times are in the report's Unit.
 type Operation struct {
 	Process       string  `json:"process"`
-	Text          string  `json:"text"` // the request and its result
+	Text          string  `json:"text"`            // the request and its result
+	Whole         string  `json:"whole,omitempty"` // the same with nothing left out, if Text shortens a value
 	Start         float64 `json:"start"`
 	End           float64 `json:"end"`                     // meaningless if Indeterminate
 	Indeterminate bool    `json:"indeterminate,omitempty"` // it may take effect later, or never

@@ -38,11 +38,16 @@ func (h *History) explain(s search, x *object, proof []operation, culprit int32)
 	case len(proof) == 1:
 		why = "no earlier operation accounts for that"
 	}
+	missing := s.missing(x.ops, proof, &last)
+	short := h.shortener(proof, missing)
 	for i, o := range proof {
 		shown := verdict.Operation{
-			Process: "process " + abbreviate(s.text[o.process]), Text: h.describe(&o), Start: h.shownAt(x, o.start),
-			Indeterminate: !o.completed(),
-			Culprit:       o == last && !slices.Contains(proof[i+1:], o), // parts of a drain
+			Process: "process " + abbreviate(s.text[o.process]), Start: h.shownAt(x, o.start),
+			Text: h.describe(&o, short.shorten), Indeterminate: !o.completed(),
+			Culprit: o == last && !slices.Contains(proof[i+1:], o), // parts of a drain
+		}
+		if whole := h.whole(x, o); whole != shown.Text+onKey(x.key) {
+			shown.Whole = whole
 		}
 		if o.completed() {
 			shown.End = h.shownAt(x, o.end)
@@ -62,6 +67,7 @@ func (h *History) explain(s search, x *object, proof []operation, culprit int32)
 		v.History = append(v.History, shown)
 	}
 	slices.SortStableFunc(v.History, func(a, b verdict.Operation) int { return cmp.Compare(a.Start, b.Start) })
+	v.Text += listMissing(missing, short.shorten)
 	if source == nil && len(proof) == 1 {
 		v.Text += s.otherType(x, &last)
 	}
@@ -70,6 +76,32 @@ func (h *History) explain(s search, x *object, proof []operation, culprit int32)
 	}
 	v.Text += h.hints(s, x, proof)
 	return v
+}
+
+// shortener returns the shortener for the values of a proof, and for those that its culprit lacks.
+func (h *History) shortener(proof []operation, missing []string) shortener {
+	values, appended := slices.Clone(missing), []string(nil)
+	for i := range proof {
+		h.describe(&proof[i], func(value string) string {
+			values = append(values, value)
+			return value
+		})
+		if proof[i].action == extend {
+			appended = append(appended, strings.Trim(h.symbols.text[proof[i].value], `"`))
+		}
+	}
+	return newShortener(values, appended)
+}
+
+// whole describes an operation of a proof with nothing left out.
+func (h *History) whole(x *object, o operation) string {
+	if i, found := slices.BinarySearchFunc(x.ops, o, byStart); found && o.action == enumerate {
+		o.set = x.ops[i].set // the proof has only the elements that matter
+	}
+	if x.key == "" {
+		return h.describe(&o, unshortened)
+	}
+	return h.describe(&o, unshortened) + " on key " + x.key
 }
 
 // shownAt returns where a position is on the timeline of a report. Entries that are whole operations
@@ -208,7 +240,7 @@ func (h *History) WriteLinearization(w io.Writer) error {
 				Text          string `json:"text"`
 				Indeterminate bool   `json:"indeterminate,omitempty"`
 			}{
-				x.key, entry, h.index.lines[entry-1], h.symbols.text[o.process], h.describe(o), !o.completed(),
+				x.key, entry, h.index.lines[entry-1], h.symbols.text[o.process], h.describe(o, unshortened), !o.completed(),
 			}); err != nil {
 				return err
 			}
@@ -217,9 +249,9 @@ func (h *History) WriteLinearization(w io.Writer) error {
 	return out.Flush()
 }
 
-// describe returns an operation and its result as text.
-func (h *History) describe(o *operation) string {
-	text := func(v id) string { return abbreviate(h.symbols.text[v]) }
+// describe returns an operation and its result as text, with each value as show returns it.
+func (h *History) describe(o *operation, show func(value string) string) string {
+	text := func(v id) string { return show(h.symbols.text[v]) }
 	switch name := text(o.name); {
 	case o.action == mismatch:
 		return name + " " + text(o.expected) + " to " + text(o.value) + " → mismatch"
@@ -236,7 +268,7 @@ func (h *History) describe(o *operation) string {
 		for _, e := range o.elements() {
 			all = append(all, h.symbols.text[e])
 		}
-		return name + " → #{" + abbreviate(strings.Join(all, " ")) + "}"
+		return name + " → #{" + show(strings.Join(all, " ")) + "}"
 	default:
 		return name + " → " + text(o.value)
 	}
@@ -247,13 +279,4 @@ func onKey(key string) string {
 		return ""
 	}
 	return " on key " + abbreviate(key)
-}
-
-// abbreviate keeps both ends of a long value.
-func abbreviate(text string) string {
-	const keep = 40
-	if r := []rune(text); len(r) > 2*keep {
-		return string(r[:keep]) + "…" + string(r[len(r)-keep:])
-	}
-	return text
 }

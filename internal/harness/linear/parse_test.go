@@ -79,7 +79,7 @@ func TestProofsAndHints(t *testing.T) {
 		{"register", "0 read nil ok 0; 0 write 1 ok 1; 0 read nil ok 0", "accounts for that.\n"},
 		{"register", "0 write 1 ok 1; 0 read nil ok nil", "Knossos would accept"},
 		{"register", "0 write 1 ok 1; 0 read nil ok nil; 0 read nil ok 2", "allows that.\n"},
-		{"kv", `0 append "a" ok "a"; 0 read nil ok ""`, "allows that.\n"},
+		{"kv", `0 append "a" ok "a"; 0 read nil ok ""`, "allows that. What it observed lacks \"a\".\n"},
 		{"kv", `0 append "a" ok "a"; 0 append "a" ok "a"; 0 put "b" ok "b"; 0 read nil ok "a"`, `put "b"`},
 		{
 			"kv", `0 append "a" ok "a"; 0 append "b" ok "b"; 0 append "c" ok "c"; 0 read nil ok "abc"; 0 read nil ok "a"`,
