@@ -46,6 +46,7 @@ func (b *execution) serveViolations() (all []check.Violation) {
 		at := history.Moment{At: b.cluster.WhenEnded(i).Sub(b.res.Outcome.Began).Microseconds(), Seq: h.End.Seq}
 		all = append(all, check.Violation{Check: serveName, Text: strings.TrimPrefix(ended.Error(), "cluster: "), At: at})
 	}
+	exits := len(all)
 	for _, err := range b.lost {
 		text := strings.TrimPrefix(strings.TrimPrefix(err.Error(), "nemesis: "), "driver: ")
 		for _, v := range all { // what was said above needs no repetition
@@ -55,6 +56,9 @@ func (b *execution) serveViolations() (all []check.Violation) {
 	}
 	for i := range all {
 		all[i].Text = b.withNodeNames(all[i].Text)
+		if i < exits {
+			all[i].Text = fmt.Sprintf("at %.3f s, %s", float64(all[i].At.At)/1e6, all[i].Text)
+		}
 	}
 	return all
 }

@@ -11,11 +11,25 @@ import (
 
 // HTML writes the report of a run as a single page.
 func HTML(w io.Writer, r *Run) error {
-	var b strings.Builder
-	if err := appendix.Execute(&b, r); err != nil {
+	rest, err := render("run", r)
+	if err != nil {
 		return err
 	}
-	return r.Summary().WriteHTML(w, template.HTML(b.String())) // escaped by the template
+	summary := r.Summary()
+	for i, v := range r.Violations {
+		summary.Violations[i].Context, err = render("context", r.contextOf(v))
+		if err != nil {
+			return err
+		}
+	}
+	return summary.WriteHTML(w, rest)
+}
+
+// render executes a template of run.html.
+func render(name string, data any) (template.HTML, error) {
+	var b strings.Builder
+	err := appendix.ExecuteTemplate(&b, name, data)
+	return template.HTML(b.String()), err // escaped by the template
 }
 
 //go:embed run.html
@@ -57,13 +71,17 @@ const (
 // chart is an SVG under construction.
 type chart struct {
 	b       strings.Builder
+	run     *Run
 	seconds float64
 }
 
 func (c *chart) x(s float64) float64 { return 100 * s / c.seconds }
 
 func newChart(r *Run, label string) *chart {
-	c := &chart{seconds: math.Max(1, float64(len(r.Seconds)))}
+	c := &chart{run: r, seconds: math.Max(1, float64(len(r.Seconds)))}
+	for _, v := range r.Violations { // the final reads follow the workload
+		c.seconds = math.Max(c.seconds, math.Floor(v.At)+1)
+	}
 	fmt.Fprintf(&c.b, `<svg class="chart" width="100%%" height="%.0f" role="img" aria-label="%s">`, chartHeight+axisHeight, label)
 	for _, f := range r.Faults {
 		if f.Failed {
@@ -83,7 +101,21 @@ func (c *chart) gridLine(y, value float64) {
 	fmt.Fprintf(&c.b, `<line class="grid" x2="100%%" y1="%.1f" y2="%.1f"/><text y="%.1f">%.0f</text>`, y, y, y-3, value)
 }
 
+// markViolations draws a line at each violation, or one for several that it could not tell apart.
+func (c *chart) markViolations() {
+	marked := map[string]bool{}
+	for _, v := range c.run.Violations {
+		x := fmt.Sprintf("%.1f%%", c.x(math.Max(0, v.At)))
+		if !marked[x] {
+			marked[x] = true
+			fmt.Fprintf(&c.b, `<line class="mark" x1="%s" x2="%[1]s" y2="%.0f"><title>%s violated at %.3f s</title></line>`,
+				x, chartHeight, template.HTMLEscapeString(v.Check), v.At)
+		}
+	}
+}
+
 func (c *chart) done() template.HTML {
+	c.markViolations()
 	c.b.WriteString("</svg>")
 	return template.HTML(c.b.String()) // made of numbers and of text that is escaped above
 }

@@ -1,4 +1,4 @@
-/** Shows only the log lines from a second on that contain a text. */
+/** Shows only the log lines from a second on that contain a text. A violation's link sets that second. */
 function filterLogs() {
   const from = /** @type {HTMLInputElement} */ (document.getElementById('from'))
   const only = /** @type {HTMLInputElement} */ (document.getElementById('with'))
@@ -7,6 +7,15 @@ function filterLogs() {
     for (const row of [...rows]) row.hidden = Number(row.dataset.at) < Number(from.value) || !row.textContent.includes(only.value)
   }
   from.oninput = only.oninput = filter
+  const links = /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll('[data-logs-from]'))
+  for (const link of [...links]) {
+    link.onclick = () => {
+      from.value = link.dataset.logsFrom ?? ''
+      only.value = ''
+      filter()
+      document.getElementById('logs')?.scrollTo(0, 0)
+    }
+  }
   filter()
 }
 

@@ -6,6 +6,7 @@ import (
 	"encoding/xml"
 	"errors"
 	"io"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -58,7 +59,7 @@ func TestHTML(t *testing.T) {
 	wrong, before := strings.Index(page, "client 3 read v17"), strings.Index(page, "client 1 &amp; 2")
 	require.True(t, first < before && before < wrong && wrong < command, "the sub-history follows the sentence, in order")
 	require.Equal(t, 2, strings.Count(page, "Writes happen one by one."), "at the violation and in the list of checks")
-	require.Contains(t, page, `type="number" value="1"`, "logs begin shortly before it")
+	require.Contains(t, page, `type="number" value="0"`, "logs begin shortly before it")
 	for _, want := range []string{"<title>invalid", "94b5365", "client 1 &amp; 2", "not applicable", "undecided", "no netem", "clock: no time namespaces", "Never took effect in this run: loss: tried 1 times", "700.0 ms", "clock: at an offset", "Enabled faults: kill loss", "12 opened, 5 expired", "6 sent late, 4 due but never sent", "1 NoNode"} {
 		require.Contains(t, page, want)
 	}
@@ -89,11 +90,31 @@ func TestCharts(t *testing.T) {
 				break
 			}
 			require.NoError(t, err)
-			if e, ok := token.(xml.StartElement); ok && e.Name.Local == "title" {
+			if e, ok := token.(xml.StartElement); ok && e.Name.Local == "rect" && e.Attr[0].Value == "fault" {
 				bands++
 			}
 		}
 		require.Equal(t, 2, bands)
+	}
+}
+
+// A violation links to the faults that began before it and to the logs, and the charts reach its time.
+func TestViolationInItsRun(t *testing.T) {
+	r := sample()
+	r.Violations = []report.Violation{{Check: "C-LINW", At: 19.5}, {Check: "SERVE", At: 10}}
+	r.Faults = append(r.Faults, report.Fault{Kind: "halves", From: 12, To: 13})
+	require.InDelta(t, 5, r.Begins(), 0, "the earliest violation need not be the first")
+	var b bytes.Buffer
+	require.NoError(t, report.HTML(&b, r))
+	sections := strings.Split(b.String(), `<section class="violation">`)
+	links := func(section string) []string {
+		return regexp.MustCompile(`#fault-\d+|logs-from="\d+`).FindAllString(section, -1)
+	}
+	require.Equal(t, []string{`logs-from="14`, "#fault-0", "#fault-2", "#fault-3"}, links(sections[1]))
+	require.Equal(t, []string{`logs-from="5`, "#fault-0", "#fault-2"}, links(sections[2]))
+	require.Regexp(t, `id="fault-3">12.000 s to 13.000 s</dt><dd>halves`, b.String())
+	for _, x := range []string{"97.5%", "50.0%"} {
+		require.Equal(t, 2, strings.Count(b.String(), `class="mark" x1="`+x))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"html/template"
 	"io"
 	"slices"
+	"strings"
 )
 
 const (
@@ -40,7 +41,18 @@ func (r *Report) WriteHTML(w io.Writer, appendix template.HTML) error {
 	}
 	data.Omitted = len(r.Violations) - len(data.Timelines)
 	// Parsed here, because a package variable would link the parser into the lab.
-	return template.Must(template.New("page").Parse(pageSource)).Execute(w, data)
+	page := template.New("page").Funcs(template.FuncMap{"firstLine": firstLine, "otherLines": otherLines})
+	return template.Must(page.Parse(pageSource)).Execute(w, data)
+}
+
+func firstLine(text string) string {
+	first, _, _ := strings.Cut(text, "\n")
+	return first
+}
+
+func otherLines(text string) string {
+	_, others, _ := strings.Cut(text, "\n")
+	return strings.TrimRight(others, "\n")
 }
 
 // timeline is a violation laid out as one bar per operation.

@@ -7,6 +7,7 @@ package verdict
 
 import (
 	"fmt"
+	"html/template"
 	"slices"
 	"strings"
 )
@@ -81,9 +82,11 @@ type Operation struct {
 // Violation is the proof that a guarantee does not hold.
 type Violation struct {
 	Check   string      `json:"check"`
-	Text    string      `json:"text"`              // one sentence
+	Text    string      `json:"text"`              // one sentence, which may introduce the lines of a log
 	History []Operation `json:"history,omitempty"` // a minimal sub-history, ordered by Start
 	Crashes []Crash     `json:"crashes,omitempty"` // those before the violation, in order
+
+	Context template.HTML `json:"-"` // for the page: when it occurred, with links into the appendix
 }
 
 // Crash is a crash, or another turn of a recovery, that a test has placed at a known step.
