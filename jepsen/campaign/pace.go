@@ -38,6 +38,16 @@ func (b *execution) awaitProgress(ctx context.Context) {
 	poll(ctx, func() bool { return successes() >= goal })
 }
 
+// imageAge is how long all servers go on before a disk is rolled back. No server can detect a rollback
+// unless it has learned, and stored, that the disk got further.
+const imageAge = 8 * time.Second
+
+// caughtUp reports whether a server can open a session or read a key, for which it needs the current
+// state. A Maelstrom node that ignores clients cannot show that.
+func (b *execution) caughtUp(ctx context.Context, server int) bool {
+	return b.silent || b.Target.serves(ctx, b.cluster.Servers()[server]) == nil
+}
+
 // poll waits until done returns true or ctx ends.
 func poll(ctx context.Context, done func() bool) {
 	for !done() {

@@ -3,10 +3,11 @@
 //
 // # Fault budget
 //
-// A fault that destroys a server's data (a wiped directory, flipped or missing bytes) is injected
-// only while all servers are serving, and never together with another fault. The next fault waits
-// until all servers serve again, because no protocol survives more (N18, N23). Any removed servers
-// rejoin the ensemble before such a fault. All other faults may occur at any time, also in pairs.
+// A fault that destroys a server's data (a wiped or rolled-back directory, flipped or missing bytes)
+// is injected only while all servers are serving, and never together with another fault. The next
+// fault waits until all servers serve again, because no protocol survives more (N18, N23). Before
+// such a fault, any removed servers rejoin the ensemble, and a rolled-back one catches up. All other
+// faults may occur at any time, also in pairs.
 //
 // # Crash points
 //

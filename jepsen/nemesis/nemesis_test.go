@@ -70,7 +70,7 @@ func (e *ensemble) Restart(i int) error {
 	return nil
 }
 
-func (e *ensemble) Kill(i int)           { e.note("kill %d", i); e.up[i] = false }
+func (e *ensemble) Kill(i int)           { e.note("kill %d", i); e.up[i], e.paused[i] = false, false }
 func (e *ensemble) Stop(i int)           { e.note("stop %d", i); e.up[i] = false }
 func (e *ensemble) Pause(i int)          { e.note("pause %d", i); e.paused[i] = true }
 func (e *ensemble) Resume(i int)         { e.paused[i] = false }
