@@ -7,6 +7,7 @@ package verdict
 
 import (
 	"fmt"
+	"html/template"
 	"slices"
 	"strings"
 )
@@ -70,7 +71,8 @@ type Check struct {
 // Operation is one step of the sub-history that proves a violation. Times are in the report's Unit.
 type Operation struct {
 	Process       string  `json:"process"`
-	Text          string  `json:"text"` // the request and its result
+	Text          string  `json:"text"`            // the request and its result
+	Whole         string  `json:"whole,omitempty"` // the same with nothing left out, if Text shortens a value
 	Start         float64 `json:"start"`
 	End           float64 `json:"end"`                     // meaningless if Indeterminate
 	Indeterminate bool    `json:"indeterminate,omitempty"` // it may take effect later, or never
@@ -80,9 +82,11 @@ type Operation struct {
 // Violation is the proof that a guarantee does not hold.
 type Violation struct {
 	Check   string      `json:"check"`
-	Text    string      `json:"text"`              // one sentence
+	Text    string      `json:"text"`              // one sentence, which may introduce the lines of a log
 	History []Operation `json:"history,omitempty"` // a minimal sub-history, ordered by Start
 	Crashes []Crash     `json:"crashes,omitempty"` // those before the violation, in order
+
+	Context template.HTML `json:"-"` // for the page: when it occurred, with links into the appendix
 }
 
 // Crash is a crash, or another turn of a recovery, that a test has placed at a known step.
@@ -107,6 +111,26 @@ type Report struct {
 	// of any verdict but Invalid.
 	Tested   []string `json:"tested,omitempty"`
 	Untested []string `json:"not_tested,omitempty"`
+
+	// Caveat is a gap in the test that its options do not suggest, such as "flushes were not tested".
+	// Every format shows it together with any verdict but Invalid.
+	Caveat string `json:"caveat,omitempty"`
+}
+
+// caveat returns the Caveat after a separator, unless there is none or a violation makes it moot.
+func (r *Report) caveat(separator string) string {
+	if r.Caveat == "" || r.Verdict == Invalid {
+		return ""
+	}
+	return separator + r.Caveat
+}
+
+// headline returns the verdict with its caveat.
+func (r *Report) headline() string {
+	if r.Verdict == Valid {
+		return string(r.Verdict) + r.caveat(", but ")
+	}
+	return string(r.Verdict) + r.caveat(", and ")
 }
 
 // Decide sets the verdict and its reason from the checks. Each doubt is a reason why the absence of

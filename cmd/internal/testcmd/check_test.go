@@ -59,8 +59,8 @@ func TestCheckWritesLinearization(t *testing.T) {
 	dir := t.TempDir()
 	args := []string{"check", "--model", "register", "--linearization", filepath.Join(dir, "order"), "-"}
 	clitest.Invoke(t, history+"1", args...)
-	require.Equal(t, `{"entry":2,"process":"1","text":"write 1"}
-{"entry":1,"process":"0","text":"read → 1"}
+	require.Equal(t, `{"entry":2,"line":2,"process":"1","text":"write 1"}
+{"entry":1,"line":1,"process":"0","text":"read → 1"}
 `, clitest.ReadFile(t, dir, "order"))
 	piped := clitest.Invoke(t, history+"1", "check", "--model", "register", "--linearization", "-", "-")
 	require.Equal(t, clitest.ReadFile(t, dir, "order"), piped.Out)
@@ -73,5 +73,23 @@ func TestProcessOrder(t *testing.T) {
 	for order, code := range map[string]int{"auto": 2, "file": 1, "none": 0} {
 		got := clitest.Invoke(t, history, "check", "--model", "register", "--process-order", order, "-")
 		require.Equal(t, code, got.Code, order)
+	}
+}
+
+func TestNoOutputOutlivesItsRun(t *testing.T) {
+	const valid = "0 :invoke :write 1\n0 :ok :write 1\n0 :invoke :read nil\n0 :ok :read 1"
+	t.Chdir(t.TempDir())
+	const command = "check --model register --html page --linearization order "
+	for failing, page := range map[string]string{
+		"-": "a value is missing", "missing.edn": "missing.edn", "--junit page/junit.xml -": "^$",
+	} {
+		require.Zero(t, clitest.Invoke(t, valid, strings.Fields(command+"-")...).Code)
+		require.Contains(t, clitest.ReadFile(t, ".", "page"), "<title>valid")
+		require.NotEmpty(t, clitest.ReadFile(t, ".", "order"))
+
+		require.Equal(t, 2, clitest.Invoke(t, strings.TrimSuffix(valid, " :read 1"), strings.Fields(command+failing)...).Code)
+		require.NotContains(t, clitest.ReadFile(t, ".", "page"), "<title>valid")
+		require.Regexp(t, page, clitest.ReadFile(t, ".", "page"))
+		require.Empty(t, clitest.ReadFile(t, ".", "order"))
 	}
 }

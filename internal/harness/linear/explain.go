@@ -38,11 +38,16 @@ func (h *History) explain(s search, x *object, proof []operation, culprit int32)
 	case len(proof) == 1:
 		why = "no earlier operation accounts for that"
 	}
+	missing := s.missing(x.ops, proof, &last)
+	short := h.shortener(proof, missing)
 	for i, o := range proof {
 		shown := verdict.Operation{
-			Process: "process " + abbreviate(s.text[o.process]), Text: h.describe(&o), Start: h.shownAt(x, o.start),
-			Indeterminate: !o.completed(),
-			Culprit:       o == last && !slices.Contains(proof[i+1:], o), // parts of a drain
+			Process: "process " + abbreviate(s.text[o.process]), Start: h.shownAt(x, o.start),
+			Text: h.describe(&o, short.shorten), Indeterminate: !o.completed(),
+			Culprit: o == last && !slices.Contains(proof[i+1:], o), // parts of a drain
+		}
+		if whole := h.whole(x, o); whole != shown.Text+onKey(x.key) {
+			shown.Whole = whole
 		}
 		if o.completed() {
 			shown.End = h.shownAt(x, o.end)
@@ -53,15 +58,16 @@ func (h *History) explain(s search, x *object, proof []operation, culprit int32)
 			shown.Text += " (other elements omitted)"
 		}
 		if shown.Culprit {
-			v.Text = fmt.Sprintf("At entry %d, %s completed %s%s, but %s.", h.entry(x, o.end), shown.Process,
-				shown.Text, onKey(x.key), why)
+			v.Text = fmt.Sprintf("At %s %d, %s completed %s%s, but %s.", h.index.unit(), h.place(x, o.end),
+				shown.Process, shown.Text, onKey(x.key), why)
 		}
 		if h.records {
-			shown.Text += fmt.Sprintf(", entry %d", h.entry(x, o.start))
+			shown.Text += fmt.Sprintf(", %s %d", h.index.unit(), h.place(x, o.start))
 		}
 		v.History = append(v.History, shown)
 	}
 	slices.SortStableFunc(v.History, func(a, b verdict.Operation) int { return cmp.Compare(a.Start, b.Start) })
+	v.Text += listMissing(missing, short.shorten)
 	if source == nil && len(proof) == 1 {
 		v.Text += s.otherType(x, &last)
 	}
@@ -72,13 +78,39 @@ func (h *History) explain(s search, x *object, proof []operation, culprit int32)
 	return v
 }
 
+// shortener returns the shortener for the values of a proof, and for those that its culprit lacks.
+func (h *History) shortener(proof []operation, missing []string) shortener {
+	values, appended := slices.Clone(missing), []string(nil)
+	for i := range proof {
+		h.describe(&proof[i], func(value string) string {
+			values = append(values, value)
+			return value
+		})
+		if proof[i].action == extend {
+			appended = append(appended, strings.Trim(h.symbols.text[proof[i].value], `"`))
+		}
+	}
+	return newShortener(values, appended)
+}
+
+// whole describes an operation of a proof with nothing left out.
+func (h *History) whole(x *object, o operation) string {
+	if i, found := slices.BinarySearchFunc(x.ops, o, byStart); found && o.action == enumerate {
+		o.set = x.ops[i].set // the proof has only the elements that matter
+	}
+	if x.key == "" {
+		return h.describe(&o, unshortened)
+	}
+	return h.describe(&o, unshortened) + " on key " + x.key
+}
+
 // shownAt returns where a position is on the timeline of a report. Entries that are whole operations
 // can be in any order, so their starts and ends are counted by time.
 func (h *History) shownAt(x *object, position int32) float64 {
 	if h.records {
 		return float64(position)
 	}
-	return float64(h.entry(x, position))
+	return float64(h.place(x, position))
 }
 
 // imbalance explains a mutex's violation by counting, if it can: acquires and releases alternate.
@@ -199,13 +231,17 @@ func (h *History) WriteLinearization(w io.Writer) error {
 	for n, x := range h.linearized.objects {
 		for _, i := range h.linearized.orders[n] {
 			o := &x.ops[i]
+			entry := h.entry(x, o.start)
 			if err := lines.Encode(struct {
 				Key           string `json:"key,omitempty"`
 				Entry         int32  `json:"entry"`
+				Line          int32  `json:"line"`
 				Process       string `json:"process"`
 				Text          string `json:"text"`
 				Indeterminate bool   `json:"indeterminate,omitempty"`
-			}{x.key, h.entry(x, o.start), h.symbols.text[o.process], h.describe(o), !o.completed()}); err != nil {
+			}{
+				x.key, entry, h.index.lines[entry-1], h.symbols.text[o.process], h.describe(o, unshortened), !o.completed(),
+			}); err != nil {
 				return err
 			}
 		}
@@ -213,9 +249,9 @@ func (h *History) WriteLinearization(w io.Writer) error {
 	return out.Flush()
 }
 
-// describe returns an operation and its result as text.
-func (h *History) describe(o *operation) string {
-	text := func(v id) string { return abbreviate(h.symbols.text[v]) }
+// describe returns an operation and its result as text, with each value as show returns it.
+func (h *History) describe(o *operation, show func(value string) string) string {
+	text := func(v id) string { return show(h.symbols.text[v]) }
 	switch name := text(o.name); {
 	case o.action == mismatch:
 		return name + " " + text(o.expected) + " to " + text(o.value) + " → mismatch"
@@ -232,7 +268,7 @@ func (h *History) describe(o *operation) string {
 		for _, e := range o.elements() {
 			all = append(all, h.symbols.text[e])
 		}
-		return name + " → #{" + abbreviate(strings.Join(all, " ")) + "}"
+		return name + " → #{" + show(strings.Join(all, " ")) + "}"
 	default:
 		return name + " → " + text(o.value)
 	}
@@ -243,13 +279,4 @@ func onKey(key string) string {
 		return ""
 	}
 	return " on key " + abbreviate(key)
-}
-
-// abbreviate keeps both ends of a long value.
-func abbreviate(text string) string {
-	const keep = 40
-	if r := []rune(text); len(r) > 2*keep {
-		return string(r[:keep]) + "…" + string(r[len(r)-keep:])
-	}
-	return text
 }
