@@ -15,7 +15,8 @@ type TxnOp struct {
 	Code  wire.Code // the error, if any; a failed operation has only Op and Code
 	Path  []byte
 	Data  []byte
-	Count int32 // new version (setData), new aversion (setACL) or the parent's create count (create)
+	ACL   []byte // encoded as a jute vector (create, setACL)
+	Count int32  // new version (setData), new aversion (setACL) or the parent's create count (create)
 	Owner zab.SessionID
 }
 
@@ -60,7 +61,7 @@ func describe(op wire.Op, d *jute.Decoder, f func(*TxnOp)) {
 	var c change
 	c.decode(op, d)
 	if d.Err() == nil {
-		f(&TxnOp{Op: c.op, Code: c.code, Path: c.path, Data: c.data, Count: c.count, Owner: c.owner})
+		f(&TxnOp{Op: c.op, Code: c.code, Path: c.path, Data: c.data, ACL: c.acl, Count: c.count, Owner: c.owner})
 	}
 }
 
@@ -97,3 +98,6 @@ func TTL(owner zab.SessionID) int64 {
 // Owner returns a znode's stored owner, which is the session ID for an ephemeral znode and 0 for a
 // persistent one.
 func (t *Tree) Owner(n NodeID) zab.SessionID { return t.extra(t.at(n)).owner }
+
+// Ephemeral reports whether a znode's stored owner is a session.
+func Ephemeral(owner zab.SessionID) bool { return kindOf(owner) == ephemeral }

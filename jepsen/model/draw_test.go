@@ -93,7 +93,8 @@ func drawPath(c chooser, t *model.Tree) string {
 		t.Each(func(path string, _ []byte, _ wire.Stat, _ []wire.ACL, _ int64) { there = append(there, path) })
 		return pick(c, there...)
 	default:
-		return pick(c, "/a", "/a", "/a", "/b", "/a/a", "/a/b", "/b/a", "/a/a/a", "/a/s-", "/é")
+		return pick(c, "/a", "/a", "/a", "/b", "/a/a", "/a/b", "/b/a", "/a/a/a", "/a/s-", "/é",
+			"/a/.quoll-raise-counter-"+pick(c, "2", "700", "2147483647", "2147483648", "-1", ""))
 	}
 }
 

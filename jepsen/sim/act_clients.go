@@ -6,6 +6,7 @@ import (
 
 	"quoll/jepsen/history"
 	"quoll/transport/wire"
+	"quoll/tree"
 )
 
 // Acts of clients that ask for more than they may (N30).
@@ -106,11 +107,13 @@ func clientExceedQuota(n *nemesis, a *Act, _ *server) {
 		return history.Op{Kind: wire.OpCreate, Path: path, Data: []byte(data), Mode: mode, ACL: wire.OpenACL}
 	}
 	const quota = "/zookeeper/quota/limited"
+	raise := "/limited/" + tree.CounterPrefix + itoa(int64(1000*a.Other)) // as a restore does
 	limits := "count=-1,bytes=-1=;byteHardLimit=" + itoa(int64(20+a.Other)) + ";countHardLimit=" + itoa(int64(2+a.Other))
 	ops := []history.Op{
 		{Kind: wire.OpMulti, Ops: []history.Op{create(quota, "", 0), create(quota+"/zookeeper_limits", limits, 0), create(quota+"/zookeeper_stats", "", 0)}},
 		{Kind: wire.OpSetData, Path: quota + "/zookeeper_limits", Data: []byte(limits), Version: -1},
 		create("/limited", "", 0),
+		{Kind: wire.OpMulti, Ops: []history.Op{create(raise, "", 0), {Kind: wire.OpDelete, Path: raise, Version: -1}}},
 	}
 	for range n.w.between(1, 15) {
 		ops = append(ops, []history.Op{
