@@ -1,4 +1,4 @@
-package restore
+package client
 
 import (
 	"testing"
@@ -7,13 +7,12 @@ import (
 	"pgregory.net/rapid"
 
 	_ "quoll/internal/dev/proptest"
-	"quoll/transport/client"
 )
 
 // However large the znodes are, the data under way are bounded, and each request is sent once and in order.
-func TestPipelineIsBounded(t *testing.T) {
+func TestBulkIsBounded(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		sizes := rapid.SliceOf(rapid.IntRange(0, partBytes*3/2)).Draw(t, "sizes")
+		sizes := rapid.SliceOf(rapid.IntRange(0, BulkBytes*3/2)).Draw(t, "sizes")
 		next, underWay, count := 0, 0, 0
 		var waiting []func()
 		answer := func() {
@@ -22,19 +21,19 @@ func TestPipelineIsBounded(t *testing.T) {
 			}
 			waiting = nil
 		}
-		send := func(i int, done func(client.Reply)) {
+		send := func(i int, done func(Reply)) {
 			require.Equal(t, next, i)
 			next++
 			underWay += sizes[i]
 			count++
-			require.True(t, underWay <= partBytes || count == 1, "%d bytes in %d requests", underWay, count)
-			waiting = append(waiting, func() { done(client.Reply{}) })
-			if i+1 == len(sizes) || count == width || underWay+sizes[i+1] > partBytes {
+			require.True(t, underWay <= BulkBytes || count == 1, "%d bytes in %d requests", underWay, count)
+			waiting = append(waiting, func() { done(Reply{}) })
+			if i+1 == len(sizes) || count == BulkRequests || underWay+sizes[i+1] > BulkBytes {
 				answer()
 			}
 		}
 		judged := 0
-		require.NoError(t, pipeline(t.Context(), len(sizes), func(i int) int { return sizes[i] }, send, func(i int, _ client.Reply) error {
+		require.NoError(t, Bulk(t.Context(), len(sizes), func(i int) int { return sizes[i] }, send, func(i int, _ Reply) error {
 			underWay -= sizes[i]
 			count--
 			judged++

@@ -71,6 +71,7 @@ func Main(m *testing.M, run func(args []string, c *cli.Console) int) {
 		cli.Main(run)
 	}
 	UnsetClientDefaults()
+	_ = os.Setenv("QUOLL_RESTORE_PASSWORD", "example") // so that no test writes to the home directory
 	os.Exit(m.Run())
 }
 

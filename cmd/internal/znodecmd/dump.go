@@ -4,17 +4,16 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path"
 	"slices"
 	"strings"
-	"sync"
 	"unicode/utf8"
 
 	"quoll/cmd/internal/cli"
+	"quoll/transport/client"
 	"quoll/transport/wire"
 	"quoll/zab"
 )
@@ -36,8 +35,8 @@ type dumpTrailer struct {
 	Znodes *int `json:"znodes"`
 }
 
-// dumpBatch is how many znodes are read concurrently.
-const dumpBatch = 64
+// dumpBuffer is how many bytes of whole lines are written at once.
+const dumpBuffer = 64 << 10
 
 // dumpCmd exports a subtree.
 type dumpCmd struct {
@@ -84,53 +83,47 @@ func isSystem(path string) bool { return strings.HasPrefix(path+"/", "/zookeeper
 func (cmd *dumpCmd) write(ctx context.Context, s *session, paths []string, w io.Writer) error {
 	var buffer bytes.Buffer
 	out := cli.Console{Out: &buffer}
-	err := out.JSONLine(dumpHeader{dumpFormat, dumpVersion, paths[0]})
+	if err := out.JSONLine(dumpHeader{dumpFormat, dumpVersion, paths[0]}); err != nil {
+		return err
+	}
 	count, gone := 0, map[string]bool{}
-	for batch := range slices.Chunk(paths, dumpBatch) {
-		znodes, errs := make([]*cli.Znode, len(batch)), make([]error, len(batch))
-		var reads sync.WaitGroup
-		for i, p := range batch {
-			reads.Go(func() { znodes[i], errs[i] = cmd.read(ctx, s, p) })
+	err := s.conn.ReadAll(ctx, paths, !cmd.NoACL, func(p string, z *client.Znode) error {
+		switch {
+		case z == nil && p == paths[0]:
+			return &client.Error{Op: wire.OpGetData, Path: p, Code: wire.NoNode}
+		case z == nil || gone[path.Dir(p)]:
+			gone[p] = true
+			return nil
 		}
-		reads.Wait()
-		for i, p := range batch {
-			if p != paths[0] && (errors.Is(errs[i], wire.NoNode) || gone[path.Dir(p)]) {
-				gone[p] = true
-				continue
-			}
-			err = cmp.Or(err, errs[i])
-			if err == nil {
-				count, err = count+1, out.JSONLine(znodes[i])
-			}
-		}
-		if err == nil {
-			_, err = buffer.WriteTo(w)
-		}
-		if err != nil {
+		if err := checkDumpable(p, z.ACL); err != nil {
 			return err
 		}
+		count++
+		err := out.JSONLine(cli.NewZnode(p, z.Stat).WithData(z.Data).WithACL(z.ACL))
+		if err == nil && buffer.Len() >= dumpBuffer {
+			_, err = buffer.WriteTo(w)
+		}
+		return err
+	})
+	if err == nil {
+		err = out.JSONLine(dumpTrailer{&count})
 	}
-	return (&cli.Console{Out: w}).JSONLine(dumpTrailer{&count})
+	if err == nil {
+		_, err = buffer.WriteTo(w)
+	}
+	return err
 }
 
-func (cmd *dumpCmd) read(ctx context.Context, s *session, path string) (*cli.Znode, error) {
-	data, stat, err := s.conn.Data(ctx, path)
-	if err != nil {
-		return nil, err
-	}
-	z := cli.NewZnode(path, stat).WithData(data)
-	if cmd.NoACL {
-		return z, nil
-	}
-	acl, _, err := s.conn.ACL(ctx, path)
+// checkDumpable returns an error for an ACL that a dump could not reproduce.
+func checkDumpable(path string, acl []wire.ACL) error {
 	for _, a := range acl {
 		switch {
 		case a.Scheme == zab.SchemeDigest && a == a.Redacted():
-			return nil, fmt.Errorf("dump %s: the server hides the digests in this ACL from clients without the admin permission; "+
+			return fmt.Errorf("dump %s: the server hides the digests in this ACL from clients without the admin permission; "+
 				"authenticate with --auth, or leave out the ACLs with --no-acl", path)
 		case !utf8.ValidString(a.Text()):
-			return nil, fmt.Errorf("dump %s: the ACL entry %q is not UTF-8; replace it, or leave out the ACLs with --no-acl", path, a.Text())
+			return fmt.Errorf("dump %s: the ACL entry %q is not UTF-8; replace it, or leave out the ACLs with --no-acl", path, a.Text())
 		}
 	}
-	return z.WithACL(acl), err
+	return nil
 }

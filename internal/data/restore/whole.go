@@ -14,9 +14,8 @@ import (
 // Result describes what Whole did.
 type Result struct {
 	Created, Overwritten, Deleted int
-	Kept                          int      // znodes of the file that a live ephemeral blocks
-	LeftOut                       int      // ephemerals of the file
-	Behind                        []string // parents whose sequence numbers may repeat
+	Kept                          int // znodes of the file that a live ephemeral blocks
+	LeftOut                       int // ephemerals of the file
 }
 
 // rounds is how often Whole compares again because something came in between.
@@ -32,7 +31,7 @@ func Whole(ctx context.Context, c *client.Client, t *tree.Tree) (*Result, error)
 	result, noLimits := &Result{}, false
 	var last error
 	for range rounds {
-		s := &Subtree{Tree: t, Path: "/", Overwrite: true, exact: true, noLimits: noLimits}
+		s := &Subtree{Tree: t, Path: "/", Overwrite: true, noLimits: noLimits, w: writer{policy: exact}}
 		result.Kept, result.LeftOut = 0, 0
 		err := s.Restore(ctx, c, result.add)
 		switch {
@@ -40,14 +39,13 @@ func Whole(ctx context.Context, c *client.Client, t *tree.Tree) (*Result, error)
 			last = err
 		case err != nil:
 			return nil, err
-		case s.conflict != nil:
-			last = s.conflict
-			noLimits = noLimits || s.overQuota
+		case s.w.conflict != nil:
+			last = s.w.conflict
+			noLimits = noLimits || s.w.overQuota
 		case noLimits: // now they may come back, also one that the tree exceeds
 			noLimits = false
 		default:
-			result.Behind, err = s.Count(ctx, c)
-			return result, err
+			return result, nil
 		}
 	}
 	return nil, fmt.Errorf("other clients keep changing the znodes being restored, or the connection keeps failing: %w", last)
@@ -77,9 +75,6 @@ func (r *Result) Notes() (notes []string) {
 	}
 	if r.Kept > 0 {
 		notes = append(notes, fmt.Sprintf("%d znodes in the file were not restored: a live session's ephemeral occupies their path or an ancestor's", r.Kept))
-	}
-	for _, text := range r.Behind {
-		notes = append(notes, "sequence numbers may repeat: "+text)
 	}
 	return notes
 }

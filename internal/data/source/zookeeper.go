@@ -169,7 +169,8 @@ func describeZooKeeper(t *datadir.Txn, from *zkdata.Txn) {
 			count = op.Creates
 		}
 		t.Ops = append(t.Ops, tree.TxnOp{
-			Op: wire.Op(op.Type), Code: wire.Code(op.Code), Path: op.Path, Data: op.Data, Count: count, Owner: zab.SessionID(op.Owner),
+			Op: wire.Op(op.Type), Code: wire.Code(op.Code), Path: op.Path, Data: op.Data, ACL: op.ACL, Count: count,
+			Owner: zab.SessionID(op.Owner),
 		})
 	}
 	for _, path := range from.Closed {

@@ -85,6 +85,9 @@ func (s *Service) restoreTree(ctx context.Context, job *restoreJob) (*admin.Rest
 	defer c.Abandon()
 
 	result, err := restore.Whole(ctx, c, job.tree)
+	if _, lags := errors.AsType[*restore.LagError](err); lags {
+		return nil, admin.Refuse(http.StatusServiceUnavailable, "%v; upgrade the leader, and send the same file again", err)
+	}
 	if err != nil {
 		code := http.StatusInternalServerError
 		if errors.Is(err, client.ErrNotSent) || errors.Is(err, client.ErrConnectionLoss) || errors.Is(err, client.ErrSessionExpired) {

@@ -1,0 +1,106 @@
+package client
+
+import (
+	"context"
+	"slices"
+
+	"quoll/transport/jute"
+	"quoll/transport/wire"
+)
+
+// Znode is a znode that ReadAll has read.
+type Znode struct {
+	Data []byte
+	Stat wire.Stat // as of Data
+	ACL  []wire.ACL
+}
+
+// ReadAll calls f with each path and its znode, in order, or with nil if it does not exist. It
+// reads the sizes first, along with the ACLs if withACL is set, so that at most BulkBytes of data
+// are in flight unless znodes grow in between.
+func (c *Client) ReadAll(ctx context.Context, paths []string, withACL bool, f func(path string, z *Znode) error) error {
+	first := wire.OpExists
+	if withACL {
+		first = wire.OpGetACL
+	}
+	for batch := range slices.Chunk(paths, BulkRequests) {
+		found := make([]wire.ACLResponse, len(batch))
+		missing := make([]bool, len(batch))
+		err := c.readEach(ctx, first, batch, nil, func(i int, d *jute.Decoder) error {
+			switch {
+			case d == nil:
+				missing[i] = true
+			case withACL:
+				found[i].Decode(d)
+			default:
+				found[i].Stat.Decode(d)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		size := func(i int) int { return int(found[i].Stat.DataLength) }
+		err = c.readEach(ctx, wire.OpGetData, batch, size, func(i int, d *jute.Decoder) error {
+			if d == nil || missing[i] {
+				return f(batch[i], nil)
+			}
+			var r wire.DataResponse
+			r.Decode(d)
+			if d.Err() != nil {
+				return d.Err()
+			}
+			return f(batch[i], &Znode{Data: r.Data, Stat: r.Stat, ACL: found[i].ACL})
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Stats returns the Stat for each path, in order, with nil for a znode that does not exist.
+func (c *Client) Stats(ctx context.Context, paths []string) ([]*wire.Stat, error) {
+	stats := make([]*wire.Stat, len(paths))
+	err := c.readEach(ctx, wire.OpExists, paths, nil, func(i int, d *jute.Decoder) error {
+		if d != nil {
+			stats[i] = new(wire.Stat)
+			stats[i].Decode(d)
+		}
+		return nil
+	})
+	return stats, err
+}
+
+// readEach sends one kind of read for each path. decode receives nil for a znode that does not exist.
+func (c *Client) readEach(
+	ctx context.Context, op wire.Op, paths []string, size func(i int) int, decode func(i int, d *jute.Decoder) error,
+) error {
+	for _, p := range paths {
+		if err := c.confine(op, p); err != nil {
+			return err
+		}
+	}
+	send := func(i int, done func(Reply)) {
+		if op == wire.OpGetACL {
+			c.Do(op, (&wire.PathRequest{Path: c.fullPath(paths[i])}).Append, done)
+		} else {
+			c.Do(op, (&wire.PathWatchRequest{Path: c.fullPath(paths[i])}).Append, done)
+		}
+	}
+	return Bulk(ctx, len(paths), size, send, func(i int, r Reply) error {
+		switch {
+		case r.Err != nil:
+			return r.Err
+		case r.Code == wire.NoNode:
+			return decode(i, nil)
+		case r.Code != wire.OK:
+			return &Error{Op: op, Path: paths[i], Code: r.Code}
+		}
+		d := jute.NewDecoder(r.Body)
+		if err := decode(i, &d); err != nil {
+			return err
+		}
+		return d.Err()
+	})
+}
