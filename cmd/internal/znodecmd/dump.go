@@ -41,7 +41,7 @@ const dumpBuffer = 64 << 10
 // dumpCmd exports a subtree.
 type dumpCmd struct {
 	NoACL bool          `name:"no-acl" help:"Leave out the ACLs."`
-	Path  cli.ZnodePath `arg:"" default:"/" help:"Root of the subtree."`
+	Path  cli.ZnodePath `arg:"" readonly:"" default:"/" help:"Root of the subtree."`
 	File  string        `arg:"" default:"-" help:"File to create; - is standard output."`
 }
 
