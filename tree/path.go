@@ -2,6 +2,7 @@ package tree
 
 import (
 	"bytes"
+	"cmp"
 	"unicode/utf8"
 )
 
@@ -103,4 +104,20 @@ func Reserved(path []byte) bool {
 		return true
 	}
 	return false
+}
+
+// DepthFirst orders paths so that each znode is followed by its descendants.
+func DepthFirst(a, b string) int {
+	for i := range min(len(a), len(b)) {
+		switch {
+		case a[i] == b[i]:
+		case a[i] == '/':
+			return -1
+		case b[i] == '/':
+			return 1
+		default:
+			return cmp.Compare(a[i], b[i])
+		}
+	}
+	return cmp.Compare(len(a), len(b))
 }

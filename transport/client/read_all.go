@@ -26,7 +26,7 @@ func (c *Client) ReadAll(ctx context.Context, paths []string, withACL bool, f fu
 	for batch := range slices.Chunk(paths, BulkRequests) {
 		found := make([]wire.ACLResponse, len(batch))
 		missing := make([]bool, len(batch))
-		err := c.readEach(ctx, first, batch, nil, func(i int, d *jute.Decoder) error {
+		err := c.readEach(ctx, first, batch, wire.NoNode, nil, func(i int, d *jute.Decoder) error {
 			switch {
 			case d == nil:
 				missing[i] = true
@@ -41,7 +41,7 @@ func (c *Client) ReadAll(ctx context.Context, paths []string, withACL bool, f fu
 			return err
 		}
 		size := func(i int) int { return int(found[i].Stat.DataLength) }
-		err = c.readEach(ctx, wire.OpGetData, batch, size, func(i int, d *jute.Decoder) error {
+		err = c.readEach(ctx, wire.OpGetData, batch, wire.NoNode, size, func(i int, d *jute.Decoder) error {
 			if d == nil || missing[i] {
 				return f(batch[i], nil)
 			}
@@ -61,8 +61,17 @@ func (c *Client) ReadAll(ctx context.Context, paths []string, withACL bool, f fu
 
 // Stats returns the Stat for each path, in order, with nil for a znode that does not exist.
 func (c *Client) Stats(ctx context.Context, paths []string) ([]*wire.Stat, error) {
+	return c.stats(ctx, paths, wire.NoNode)
+}
+
+// VisibleStats is like Stats, but also has nil for a znode that the client may not read.
+func (c *Client) VisibleStats(ctx context.Context, paths []string) ([]*wire.Stat, error) {
+	return c.stats(ctx, paths, wire.NoAuth)
+}
+
+func (c *Client) stats(ctx context.Context, paths []string, absent wire.Code) ([]*wire.Stat, error) {
 	stats := make([]*wire.Stat, len(paths))
-	err := c.readEach(ctx, wire.OpExists, paths, nil, func(i int, d *jute.Decoder) error {
+	err := c.readEach(ctx, wire.OpExists, paths, absent, nil, func(i int, d *jute.Decoder) error {
 		if d != nil {
 			stats[i] = new(wire.Stat)
 			stats[i].Decode(d)
@@ -72,9 +81,11 @@ func (c *Client) Stats(ctx context.Context, paths []string) ([]*wire.Stat, error
 	return stats, err
 }
 
-// readEach sends one kind of read for each path. decode receives nil for a znode that does not exist.
+// readEach sends one kind of read for each path. decode receives nil for a znode that does not
+// exist, or whose read fails with the code absent.
 func (c *Client) readEach(
-	ctx context.Context, op wire.Op, paths []string, size func(i int) int, decode func(i int, d *jute.Decoder) error,
+	ctx context.Context, op wire.Op, paths []string, absent wire.Code, size func(i int) int,
+	decode func(i int, d *jute.Decoder) error,
 ) error {
 	for _, p := range paths {
 		if err := c.confine(op, p); err != nil {
@@ -92,7 +103,7 @@ func (c *Client) readEach(
 		switch {
 		case r.Err != nil:
 			return r.Err
-		case r.Code == wire.NoNode:
+		case r.Code == wire.NoNode, r.Code == absent:
 			return decode(i, nil)
 		case r.Code != wire.OK:
 			return &Error{Op: op, Path: paths[i], Code: r.Code}

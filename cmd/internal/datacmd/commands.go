@@ -5,6 +5,7 @@ type Commands struct {
 	Backup  backupCmd  `cmd:"" help:"Back up a server's tree to a single file; the server may be running."`
 	Archive archiveCmd `cmd:"" help:"Continuously archive a server's log for point-in-time recovery."`
 	Restore restoreCmd `cmd:"" help:"Restore a data directory from a backup, or a subtree to a running ensemble."`
+	Undo    undoCmd    `cmd:"" help:"List recent deletions and overwrites, or reverse them in a running ensemble."`
 	Import  importCmd  `cmd:"" help:"Import a ZooKeeper data directory or snapshot."`
 	Export  exportCmd  `cmd:"" help:"Write a tree as a data directory from which ZooKeeper starts."`
 	Migrate migrateCmd `cmd:"" help:"Move one host of a live ensemble from ZooKeeper to Quoll, or back."`

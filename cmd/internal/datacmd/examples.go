@@ -55,3 +55,11 @@ func (*fsckCmd) Examples() string {
 # Apply the proposed repair. Stop the server first.
 quoll fsck --repair /etc/quoll/zoo.cfg`
 }
+
+// Examples implements cli.Command.
+func (*undoCmd) Examples() string {
+	return `# List what was deleted or overwritten. This changes nothing.
+quoll undo /etc/quoll/zoo.cfg --path /app
+# Reverse one incident of that list.
+quoll undo /etc/quoll/zoo.cfg --path /app --incident 0x10000000058-0x1000000005c --server zoo1:2181`
+}

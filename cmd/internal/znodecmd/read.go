@@ -13,6 +13,7 @@ import (
 	"quoll/cmd/internal/cli"
 	"quoll/transport/client"
 	"quoll/transport/wire"
+	"quoll/tree"
 )
 
 // lsCmd lists children.
@@ -89,25 +90,9 @@ func (l *lsCmd) print(s *session, names []string, stat wire.Stat, zkText string)
 // subtree is Client.Subtree in depth-first order.
 func (s *session) subtree(ctx context.Context, root string) (paths, hidden []string, err error) {
 	paths, hidden, err = s.conn.Subtree(ctx, root)
-	slices.SortFunc(paths, depthFirst)
-	slices.SortFunc(hidden, depthFirst)
+	slices.SortFunc(paths, tree.DepthFirst)
+	slices.SortFunc(hidden, tree.DepthFirst)
 	return paths, hidden, err
-}
-
-// depthFirst orders paths so that each znode is followed by its descendants.
-func depthFirst(a, b string) int {
-	for i := range min(len(a), len(b)) {
-		switch {
-		case a[i] == b[i]:
-		case a[i] == '/':
-			return -1
-		case b[i] == '/':
-			return 1
-		default:
-			return cmp.Compare(a[i], b[i])
-		}
-	}
-	return cmp.Compare(len(a), len(b))
 }
 
 // zkOrder reorders a subtree as zkCli.sh lists it: all children of a znode before any of their
@@ -117,9 +102,9 @@ func zkOrder(paths, hidden []string) []string {
 		return nil
 	}
 	below := slices.DeleteFunc(slices.Clone(paths[1:]), func(p string) bool {
-		return len(hidden) > 0 && depthFirst(path.Dir(p), hidden[0]) > 0
+		return len(hidden) > 0 && tree.DepthFirst(path.Dir(p), hidden[0]) > 0
 	})
-	slices.SortStableFunc(below, func(a, b string) int { return depthFirst(path.Dir(a), path.Dir(b)) })
+	slices.SortStableFunc(below, func(a, b string) int { return tree.DepthFirst(path.Dir(a), path.Dir(b)) })
 	return slices.Concat(paths[:1], below)
 }
 

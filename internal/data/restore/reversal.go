@@ -91,9 +91,9 @@ func (r *Reversal) Run(ctx context.Context, c *client.Client) ([]Outcome, error)
 	return r.outcomes(), nil
 }
 
-// Written returns the zxids of the first and the last write that Run knows to have succeeded. They
+// Zxids returns the zxids of the first and the last write that Run knows to have succeeded. They
 // are all of one session.
-func (r *Reversal) Written() (first, last zab.Zxid) { return r.w.first, r.w.last }
+func (r *Reversal) Zxids() (first, last zab.Zxid) { return r.w.first, r.w.last }
 
 // decide turns the result of the comparison into actions.
 func (r *Reversal) decide() error {
