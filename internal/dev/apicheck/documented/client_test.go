@@ -232,4 +232,17 @@ func TestQuolltest(t *testing.T) {
 	leader := e.Leader()
 	e.Stop(leader)
 	e.Restart(leader)
+
+	link := e.Link()
+	linked, err := client.Connect(ctx, link.ConnectString())
+	check(t, err)
+	defer linked.Close(ctx)
+	for _, lose := range []func(...quolltest.LossOption){link.LoseRequest, link.LoseResponse} {
+		lose(quolltest.Skip(0), quolltest.Meanwhile(link.Cut))
+		if _, err = linked.Create(ctx, "/job-", nil, client.Sequential()); !errors.Is(err, client.ErrConnectionLoss) {
+			t.Error(err)
+		}
+		link.Reconnect()
+		check(t, linked.Sync(ctx))
+	}
 }
