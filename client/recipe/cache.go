@@ -41,7 +41,7 @@ func (c *Cache) Get(path string) (z Znode, ok bool) {
 
 // All returns a copy of the contents, by full path.
 func (c *Cache) All() map[string]Znode {
-	znodes, _ := c.mirror.snapshot()
+	znodes := c.mirror.snapshot()
 	for p, z := range znodes {
 		z.Data = slices.Clone(z.Data)
 		znodes[p] = z
@@ -51,11 +51,7 @@ func (c *Cache) All() map[string]Znode {
 
 // Changed returns a channel that is closed at the next update. Call it before reading the cache,
 // so that no change falls in between.
-func (c *Cache) Changed() <-chan struct{} {
-	c.mirror.mu.RLock()
-	defer c.mirror.mu.RUnlock()
-	return c.mirror.changed
-}
+func (c *Cache) Changed() <-chan struct{} { return c.mirror.nextUpdate() }
 
 // Close stops following the subtree. The last contents remain readable.
 func (c *Cache) Close() { c.mirror.close() }

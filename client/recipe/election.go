@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"math"
+	"reflect"
 
 	"quoll/client"
 )
@@ -80,8 +81,16 @@ func (e *Election) first(ctx context.Context, candidates map[string]Znode) (Lead
 // Observe yields the current leader and then each change, with the zero Leader while there is none.
 // It may skip short-lived leaders. It ends by yielding an error, at the latest when ctx is done.
 func (e *Election) Observe(ctx context.Context) iter.Seq2[Leader, error] {
-	return observe(ctx, &e.base, childNames, func(candidates map[string]Znode) (Leader, error) {
-		leader, err := e.first(ctx, candidates)
-		return leader, ignore(err, ErrNoLeader)
+	return observe(ctx, &e.base, childNames, func() func(*mirror) (Leader, bool, error) {
+		var last *Leader
+		return func(m *mirror) (Leader, bool, error) {
+			leader, err := e.first(ctx, m.snapshot())
+			err = ignore(err, ErrNoLeader)
+			if err != nil || (last != nil && reflect.DeepEqual(leader, *last)) {
+				return Leader{}, false, err
+			}
+			last = &leader
+			return leader, true, nil
+		}
 	})
 }

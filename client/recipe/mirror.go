@@ -6,12 +6,12 @@ import (
 	"iter"
 	"maps"
 	"path"
-	"reflect"
 	"slices"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"quoll/client"
 	"quoll/internal/conn"
@@ -44,7 +44,8 @@ type mirror struct {
 
 	mu      sync.RWMutex
 	znodes  map[string]Znode
-	changed chan struct{} // closed and replaced at each update
+	changed chan struct{}   // closed and replaced at each update
+	dirty   map[string]bool // the paths updated since an observer last set this; nil: all
 }
 
 // newMirror loads the znodes, and follows them until close. ctx bounds only the loading.
@@ -128,18 +129,15 @@ func (m *mirror) catchUp() error {
 		return m.reload()
 	}
 	paths := slices.Sorted(maps.Keys(events)) // parents first
-	found := make([]*Znode, len(paths))
-	err := each(len(paths), func(i int) (failure error) {
-		if events[paths[i]] != wire.EventNodeDeleted {
-			found[i], failure = m.read(m.ctx, m.scope, paths[i])
-		}
-		return failure
-	})
+	found, err := m.readAll(m.ctx, m.scope, paths, func(p string) bool { return events[p] == wire.EventNodeDeleted })
 	if err != nil || len(paths) == 0 {
 		return err
 	}
 	m.update(func() {
 		for i, p := range paths {
+			if m.dirty != nil {
+				m.dirty[p] = true
+			}
 			if _, parent := m.znodes[path.Dir(p)]; found[i] != nil && (parent || p == m.path || m.scope != subtree) {
 				m.znodes[p] = *found[i]
 			} else {
@@ -153,7 +151,7 @@ func (m *mirror) catchUp() error {
 func (m *mirror) reload() error {
 	znodes, err := m.load(m.ctx, m.scope)
 	if err == nil {
-		m.update(func() { m.znodes = znodes })
+		m.update(func() { m.znodes, m.dirty = znodes, nil })
 	}
 	return err
 }
@@ -166,11 +164,18 @@ func (m *mirror) update(change func()) {
 	m.changed = make(chan struct{})
 }
 
-// snapshot returns a copy of the contents, and a channel that is closed at the next update.
-func (m *mirror) snapshot() (map[string]Znode, <-chan struct{}) {
+// snapshot returns a copy of the contents.
+func (m *mirror) snapshot() map[string]Znode {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	return maps.Clone(m.znodes), m.changed
+	return maps.Clone(m.znodes)
+}
+
+// nextUpdate returns a channel that is closed at the next update.
+func (m *mirror) nextUpdate() <-chan struct{} {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.changed
 }
 
 // load reads the znodes in a scope, level by level, and returns them by path.
@@ -180,12 +185,15 @@ func (b *base) load(ctx context.Context, s scope) (znodes map[string]Znode, err 
 		level, err = b.list(ctx, s, b.path)
 	}
 	for err == nil && len(level) > 0 {
-		found, below := make([]*Znode, len(level)), make([][]string, len(level))
-		err = each(len(level), func(i int) (failure error) {
-			found[i], failure = b.read(ctx, s, level[i])
-			if s == subtree && found[i] != nil && found[i].Stat.NumChildren > 0 {
-				below[i], failure = b.list(ctx, s, level[i])
-			}
+		var found []*Znode
+		found, err = b.readAll(ctx, s, level, func(string) bool { return false })
+		if err != nil {
+			break
+		}
+		below := make([][]string, len(level))
+		parents := indexes(len(level), func(i int) bool { return s == subtree && found[i] != nil && found[i].Stat.NumChildren > 0 })
+		err = each(parents, func(int) int { return 0 }, func(i int) (failure error) {
+			below[i], failure = b.list(ctx, s, level[i])
 			return failure
 		})
 		for i, z := range found {
@@ -207,16 +215,35 @@ func (b *base) list(ctx context.Context, s scope, p string) ([]string, error) {
 	return paths, b.unlessOmitted(s, p, err)
 }
 
-// read returns a znode, or nil if it is to be omitted.
-func (b *base) read(ctx context.Context, s scope, p string) (*Znode, error) {
+// readAll returns the znodes at paths, with nil for those that are skipped or to be omitted. If there
+// are many, it reads their sizes first, which bounds the data in flight.
+func (b *base) readAll(ctx context.Context, s scope, paths []string, skip func(string) bool) ([]*Znode, error) {
+	found, sizes := make([]*Znode, len(paths)), make([]int, len(paths))
+	wanted := indexes(len(paths), func(i int) bool { return !skip(paths[i]) })
 	if s == childNames {
-		return new(Znode), nil
+		for _, i := range wanted {
+			found[i] = new(Znode)
+		}
+		return found, nil
 	}
-	data, stat, err := b.client.Get(ctx, p)
-	if err != nil {
-		return nil, b.unlessOmitted(s, p, err)
+	size := func(i int) int { return sizes[i] }
+	if len(wanted) > fewZnodes {
+		err := each(wanted, func(int) int { return 0 }, func(i int) error {
+			stat, err := b.client.Stat(ctx, paths[i])
+			sizes[i] = int(stat.DataLength)
+			return b.unlessOmitted(s, paths[i], err)
+		})
+		if err != nil {
+			return nil, err
+		}
 	}
-	return &Znode{data, stat}, nil
+	return found, each(wanted, size, func(i int) error {
+		data, stat, err := b.client.Get(ctx, paths[i])
+		if err == nil {
+			found[i] = &Znode{data, stat}
+		}
+		return b.unlessOmitted(s, paths[i], err)
+	})
 }
 
 // unlessOmitted drops the error for a missing znode, and for an unreadable one inside a subtree.
@@ -227,29 +254,28 @@ func (b *base) unlessOmitted(s scope, p string, err error) error {
 	return ignore(err, client.ErrNoNode)
 }
 
-// observe yields a view of the znodes in a scope, and again whenever it changes. If view fails with
-// client.ErrNoNode, the mirror is about to change, and that state is skipped.
-func observe[T any](ctx context.Context, b *base, s scope, view func(map[string]Znode) (T, error)) iter.Seq2[T, error] {
+// observe yields a view of the znodes in a scope whenever that differs from the last one. If the
+// view fails with client.ErrNoNode, the mirror is about to change, and that state is skipped.
+func observe[T any](
+	ctx context.Context, b *base, s scope, newView func() func(*mirror) (value T, differs bool, err error),
+) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		var zero T
-		var last *T
+		view := newView()
 		m, err := newMirror(ctx, b, s)
 		if err == nil {
 			defer m.close()
 		}
 
 		for err == nil {
-			znodes, changed := m.snapshot()
-			value, failure := view(znodes)
+			changed := m.nextUpdate()
+			value, differs, failure := view(m)
 			err = ignore(failure, client.ErrNoNode)
 			if err != nil {
 				break
 			}
-			if failure == nil && (last == nil || !reflect.DeepEqual(value, *last)) {
-				last = &value
-				if !yield(value, nil) {
-					return
-				}
+			if failure == nil && differs && !yield(value, nil) {
+				return
 			}
 
 			select {
@@ -263,15 +289,38 @@ func observe[T any](ctx context.Context, b *base, s scope, view func(map[string]
 	}
 }
 
-// maxPipelined is the number of concurrent calls of each.
-const maxPipelined = 64
+// Bounds on the requests in flight.
+const (
+	maxPipelined      = 1024
+	maxPipelinedBytes = 8 << 20
+	fewZnodes         = 8 // whose data fit into that, at the default limit on their size
+)
 
-// each calls f for 0 to n-1 concurrently, so that their requests are pipelined. It stops at an error.
-func each(n int, f func(i int) error) error {
+// indexes returns the numbers below n for which keep is true.
+func indexes(n int, keep func(i int) bool) (kept []int) {
+	for i := range n {
+		if keep(i) {
+			kept = append(kept, i)
+		}
+	}
+	return kept
+}
+
+// each calls f concurrently for some indexes, so that their requests are pipelined. size returns the
+// bytes that a call reads. It stops at an error.
+func each(indexes []int, size func(i int) int, f func(i int) error) error {
 	calls, failed := errgroup.WithContext(context.Background())
 	calls.SetLimit(maxPipelined)
-	for i := 0; i < n && failed.Err() == nil; i++ {
-		calls.Go(func() error { return f(i) })
+	budget := semaphore.NewWeighted(maxPipelinedBytes)
+	for _, i := range indexes {
+		bytes := int64(min(size(i), maxPipelinedBytes))
+		if budget.Acquire(failed, bytes) != nil {
+			break // Wait returns the error
+		}
+		calls.Go(func() error {
+			defer budget.Release(bytes)
+			return f(i)
+		})
 	}
 	return calls.Wait()
 }

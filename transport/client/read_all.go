@@ -87,22 +87,14 @@ func (c *Client) readEach(
 	ctx context.Context, op wire.Op, paths []string, absent wire.Code, size func(i int) int,
 	decode func(i int, d *jute.Decoder) error,
 ) error {
-	for _, p := range paths {
-		if err := c.confine(op, p); err != nil {
-			return err
-		}
-	}
-	send := func(i int, done func(Reply)) {
+	encode := func(path []byte) func([]byte) []byte {
 		if op == wire.OpGetACL {
-			c.Do(op, (&wire.PathRequest{Path: c.fullPath(paths[i])}).Append, done)
-		} else {
-			c.Do(op, (&wire.PathWatchRequest{Path: c.fullPath(paths[i])}).Append, done)
+			return (&wire.PathRequest{Path: path}).Append
 		}
+		return (&wire.PathWatchRequest{Path: path}).Append
 	}
-	return Bulk(ctx, len(paths), size, send, func(i int, r Reply) error {
+	return c.each(ctx, op, paths, encode, size, func(i int, r Reply) error {
 		switch {
-		case r.Err != nil:
-			return r.Err
 		case r.Code == wire.NoNode, r.Code == absent:
 			return decode(i, nil)
 		case r.Code != wire.OK:

@@ -23,6 +23,8 @@ var environment = []struct{ name, help string }{
 	{"QUOLL_TLS_CERT", "Default for the client flag --tls-cert."},
 	{"QUOLL_TLS_KEY", "Default for the client flag --tls-key."},
 	{"QUOLL_CLIENT_CONFIGURATION", "Default for the client flag --client-configuration."},
+	{"QUOLL_RESTORE_PASSWORD", "Protects the unfinished znodes of restore --path, load and undo without --auth. " +
+		"Default: a random one, kept in ~/.quoll_restore_password."},
 	{"QUOLL_HISTORY", "History file of shell and zkcli; empty for none. Default: ~/.quoll_history."},
 	{"QUOLL_ZOOKEEPER_PHRASES", "If true, as in the container image, serve prints one line for tools that wait for ZooKeeper's log."},
 	{"TZ", "Zone of a time that has none, such as Europe/Berlin. If it cannot be loaded, restore and inspect refuse such a time."},

@@ -65,11 +65,9 @@ func (l *lsCmd) subtree(ctx context.Context, s *session) error {
 		if err != nil {
 			return err
 		}
-		for _, p := range paths {
-			_, _, err = s.children(ctx, p, true)
-			if err != nil && !errors.Is(err, wire.NoNode) && !errors.Is(err, wire.NoAuth) {
-				return err
-			}
+		err = s.conn.WatchAllChildren(ctx, paths, func(p string) { s.watched(p, childWatch) })
+		if err != nil {
+			return err
 		}
 	}
 	zkText := ""
