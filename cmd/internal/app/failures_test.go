@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -36,6 +37,9 @@ var writers = []string{
 	"lock /t/n", "lock --limit 2 /t/n", "lock --limit 2 --kazoo /t/n", "elect /t/n", "register /t/n me",
 }
 
+// undoers are like writers. INCIDENT has deleted, overwritten and created znodes, and changed an ACL.
+var undoers = []string{"undo DATA --path /t --incident INCIDENT --remove-created"}
+
 // reconfigurers are like writers, for the membership. Server 4 is an observer that does not run.
 var reconfigurers = []string{"reconfig --remove 4", "zkcli reconfig -remove 4", "member remove 4"}
 
@@ -46,7 +50,7 @@ var others = strings.Fields(`serve dev certs digest container config whoami stat
 
 func TestEveryCommandIsAWriterOrNot(t *testing.T) {
 	known := slices.Concat(readers, others)
-	for _, line := range slices.Concat(writers, reconfigurers) {
+	for _, line := range slices.Concat(writers, undoers, reconfigurers) {
 		known = append(known, strings.Fields(line)[0])
 	}
 	for _, command := range model().Leaves(false) {
@@ -173,6 +177,30 @@ func TestWritersSucceedOnlyIfAllWasDone(t *testing.T) {
 	require.Zero(t, clitest.Invoke(t, "", "backup", data, b.files.Replace("BACKUP")).Code)
 	b.reset, b.state = func() { b.resetZnodes("now") }, b.znodes
 	b.check(writers)
+}
+
+func TestUndoSucceedsOnlyIfAllWasDone(t *testing.T) {
+	data := t.TempDir()
+	b := newBench(t, clitest.StartServer(t, func(c *quoll.Config) { c.DataDir = data }))
+	b.state = func() string {
+		stat, _ := b.admin.Exists(t.Context(), "/t/a")
+		return fmt.Sprint(b.znodes(), stat.Cversion)
+	}
+	b.reset = func() {
+		b.resetZnodes("now")
+		_, err := b.admin.Multi(t.Context(),
+			wire.MultiOp{Op: wire.OpCreate, Path: []byte("/t/a/gone"), ACL: wire.OpenACL},
+			wire.MultiOp{Op: wire.OpDelete, Path: []byte("/t/a/gone"), Version: wire.AnyVersion})
+		require.NoError(t, err)
+		_, err = b.admin.DeleteAll(t.Context(), "/t/a")
+		first := b.admin.LastZxid()
+		_, dataErr := b.admin.SetData(t.Context(), "/t/q", []byte("x"), wire.AnyVersion)
+		_, aclErr := b.admin.SetACL(t.Context(), "/t/q", []wire.ACL{{Perms: wire.PermAll, Scheme: "ip", ID: "127.0.0.1"}}, wire.AnyVersion)
+		_, createErr := b.admin.Create(t.Context(), "/t/n", nil, nil, wire.Persistent)
+		require.NoError(t, errors.Join(err, dataErr, aclErr, createErr))
+		b.files = strings.NewReplacer("DATA", data, "INCIDENT", fmt.Sprintf("%v-%v", first, b.admin.LastZxid()))
+	}
+	b.check(undoers)
 }
 
 func TestReconfigurersSucceedOnlyIfAllWasDone(t *testing.T) {

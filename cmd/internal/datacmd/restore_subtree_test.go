@@ -1,7 +1,11 @@
 package datacmd
 
 import (
+	"context"
+	"encoding/binary"
+	"errors"
 	"fmt"
+	"net"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -10,6 +14,8 @@ import (
 
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
+	"quoll/transport"
+	"quoll/transport/wire"
 )
 
 // A part of a backup comes back to a server that runs: what is missing, and with --overwrite what was changed.
@@ -121,31 +127,49 @@ func TestRestoreUnreadable(t *testing.T) {
 		"1 unchanged, 1 kept although they differ from the backup (see --overwrite), 3 kept without comparison")
 }
 
-func TestRestoreWarnsOfSequenceNumbersBeforeItWrites(t *testing.T) {
-	from, dir := standalone(t)
-	for _, line := range []string{"create /app", "create /app/busy", "create /app/quiet", "create -s /app/quiet/n-"} {
-		from.Must(line)
-	}
-	// Each load advances the counter by as much as it may.
-	for _, creates := range []int{100_000, 150_000} {
-		dump := `{"format":"quoll-dump","version":1,"root":"/app/busy"}` + "\n" +
-			fmt.Sprintf(`{"path":"/app/busy","cversion":%d}`, 2*creates) + "\n" + `{"znodes":1}` + "\n"
-		require.Zero(t, clitest.Invoke(t, dump, "load", "--overwrite", "--server", from.Server).Code)
-	}
-	to, _ := standalone(t)
-	restore := func(code int, flags ...string) {
-		t.Helper()
-		args := append([]string{"restore", dir, "--path", "/app", "--server", to.Server}, flags...)
-		r := clitest.Invoke(t, "", args...)
-		require.Equal(t, code, r.Code, r.Err)
-		require.Contains(t, r.Err, "sequence numbers may repeat: /app/busy continues at 0, but had reached 150000\n")
-		require.Equal(t, 1, strings.Count(r.Err, "continues at"), r.Err)
-	}
+// cutAtSetACL breaks a client's connections at its first setACL, so that interim ACLs remain.
+type cutAtSetACL struct{ transport.TCP }
 
-	restore(0, "--dry-run")
-	to.Must("setAcl / world:anyone:ra") // the first write fails
-	restore(1)
-	require.Equal(t, "zookeeper\n", to.Must("ls /"))
-	to.Must("setAcl / world:anyone:cdrwa")
-	restore(0)
+func (n cutAtSetACL) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	conn, err := n.TCP.Dial(ctx, addr)
+	return cuttingConn{conn}, err
+}
+
+type cuttingConn struct{ net.Conn }
+
+func (c cuttingConn) Write(b []byte) (int, error) {
+	if len(b) >= 12 && wire.Op(binary.BigEndian.Uint32(b[8:])) == wire.OpSetACL {
+		return 0, errors.Join(net.ErrClosed, c.Close())
+	}
+	return c.Conn.Write(b)
+}
+
+// An interrupted restore or undo grants nothing to a client on the same host, even one that runs the
+// same command. Only its own user can finish it.
+func TestInterruptedRestoreGrantsNothing(t *testing.T) {
+	t.Setenv("QUOLL_RESTORE_PASSWORD", "")
+	for _, command := range []string{"restore", "undo"} {
+		const owner = " --auth digest:app:example "
+		u := startUndoable(t, "create --acl auth::cdrwa"+owner+"/app secret", "create --acl auth::cdrwa"+owner+"/app/a secret")
+		want := u.Must("getAcl" + owner + "/app")
+		line := fmt.Sprintf("restore %s --path /app --to %s --server %s", u.dir, u.zxid(), u.Server)
+		u.Must("delete -r" + owner + "/app")
+		if command == "undo" {
+			line = undoCommand.FindStringSubmatch(u.list("/app"))[1]
+		}
+		run := func(home string, network transport.Network) clitest.Result {
+			t.Setenv("HOME", home)
+			t.Setenv("USERPROFILE", home)
+			return clitest.InvokeOn(t, network, "", strings.Fields(line)...)
+		}
+		operator := t.TempDir()
+		require.Contains(t, run(operator, cutAtSetACL{}).Err, "is incomplete")
+		require.Equal(t, 1, u.Run("get /app").Code)
+		run(t.TempDir(), nil)
+		require.Contains(t, u.Must("getAcl"+owner+"/app"), "quoll-restore")
+
+		r := run(operator, nil)
+		require.Zero(t, r.Code, r.Err)
+		require.Equal(t, want, u.Must("getAcl"+owner+"/app"))
+	}
 }
