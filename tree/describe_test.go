@@ -20,7 +20,7 @@ func TestDescribeTxn(t *testing.T) {
 		return all
 	}
 	s.create("/a", []byte("x"))
-	require.Equal(t, []tree.TxnOp{{Op: wire.OpCreate, Path: []byte("/a"), Data: []byte("x"), Count: 1}}, parts())
+	require.Equal(t, []tree.TxnOp{{Op: wire.OpCreate, Path: []byte("/a"), Data: []byte("x"), ACL: wire.AppendACLs(nil, wire.OpenACL), Count: 1}}, parts())
 	s.create("/a", nil)
 	require.Equal(t, []tree.TxnOp{{Op: wire.OpCreate, Code: wire.NodeExists}}, parts())
 	s.do(op{op: wire.OpCreate, path: "/e", flags: 1})

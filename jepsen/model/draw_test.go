@@ -77,6 +77,8 @@ var lists = [][]wire.ACL{
 var badPaths = []string{
 	"", "a", "a/b", "a/", "//", "//a", "/a//b", "/a/", "/.", "/..", "/a/.", "/a/../b", "/x/../y", "/\x00", "/a/\x01", "/a\x7f",
 	"/\u0085", "/\ue000", "/\ufff0", "/\U0001F600", "/a/\xff", "/zookeeper/", "/\u2028", "/...",
+	"/a/.quoll-raise-counter-2", "/a/.quoll-raise-counter-700", "/.quoll-raise-counter-2147483647",
+	"/.quoll-raise-counter-2147483648", "/a/.quoll-raise-counter--1", "/a/.quoll-raise-counter-",
 }
 
 // drawPath prefers what is there and what could be.
@@ -93,8 +95,7 @@ func drawPath(c chooser, t *model.Tree) string {
 		t.Each(func(path string, _ []byte, _ wire.Stat, _ []wire.ACL, _ int64) { there = append(there, path) })
 		return pick(c, there...)
 	default:
-		return pick(c, "/a", "/a", "/a", "/b", "/a/a", "/a/b", "/b/a", "/a/a/a", "/a/s-", "/é",
-			"/a/.quoll-raise-counter-"+pick(c, "2", "700", "2147483647", "2147483648", "-1", ""))
+		return pick(c, "/a", "/a", "/a", "/b", "/a/a", "/a/b", "/b/a", "/a/a/a", "/a/s-", "/é")
 	}
 }
 

@@ -36,7 +36,7 @@ const referenceIntro = `# Command-line reference
 <!-- Generated from the code. To update: ` + regenerate + ` -->
 
 Results go to standard output; progress, warnings and errors go to standard error. The exit code is 0 on success, 1 if the
-command failed or was refused, and 2 for an invalid command line; ´jepsen´ and ´check´ exit with their
+command failed or was refused, and 2 for an invalid command line; ´undo´ exits with 3 after a conflict, and ´jepsen´ and ´check´ exit with their
 [verdict](../harness/HARNESS.md#results). As in ZooKeeper's shell, the client flags may precede the
 command, and ´-server´, ´-timeout´ and ´-client-configuration´ also work with one dash. Arguments after ´--´ are never flags.
 [Empty values are refused](../develop/SHELL.md#arguments), and so is a final slash in the path of a write.

@@ -13,6 +13,7 @@ import (
 
 	"quoll"
 	"quoll/transport/wire"
+	"quoll/tree"
 )
 
 // auditLog makes the Config of servers that write audit logs, and returns what is in that of server i, without times, sessions and
@@ -77,6 +78,25 @@ func TestAuditLog(t *testing.T) {
 		require.Regexp(t, "^user=.*\toperation=ephemeralZNodeDeletionOnSessionCloseOrExpire\tznode=/m-0000000001\tresult=success$", all[len(all)-1])
 		require.Len(t, all, 1+7*map[bool]int{true: 1}[i == 1])
 	}
+}
+
+// The HTTP restore raises a counter in one step, under the operator's name.
+func TestAuditLogOfARaisedCounter(t *testing.T) {
+	audited, lines := auditLog(t)
+	const marker = "/a/" + tree.CounterPrefix + "2000000000"
+	inEnsemble(t, 3, 0, func(cfg *quoll.Config) { audited(cfg); withRestore(cfg) }, func(e *ensemble) {
+		c := e.session(0)
+		c.requireOK(1, wire.OpCreate, create("/a", "", wire.Persistent))
+		c.requireOK(2, wire.OpCreate, create(marker, "", wire.Persistent))
+		c.requireOK(3, wire.OpDelete, deletion(marker, -1))
+		file := e.snapshot(0)
+		c.requireOK(4, wire.OpDelete, deletion("/a", -1))
+		e.mustRestore(1, file)
+		c.requireOK(5, wire.OpCreate, create("/a/", "", wire.PersistentSequential))
+		c.requireOK(6, wire.OpExists, plain("/a/2000000000"))
+		e.converge()
+	})
+	require.Regexp(t, "user=.*super.*\toperation=create\tznode="+marker+"\t.*result=success", strings.Join(lines(1), "\n"))
 }
 
 // A client that hangs up right behind its request has asked all the same.
