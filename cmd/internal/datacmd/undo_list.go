@@ -67,6 +67,11 @@ func (u *undoCmd) list(c *cli.Console) error {
 		return err
 	}
 	defer s.Close()
+	if s.Config != nil && slices.Equal(u.Server, []string{cli.DefaultServer}) {
+		if local, err := cli.ReadLocal(s.Config.Path, nil); err == nil { // otherwise the default stays
+			u.Server = []string{local.Address()}
+		}
+	}
 	var reached reach
 	var all []undo.Incident
 	err = metered(c, "reading", meter, func() (err error) {

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net"
 	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -20,6 +22,7 @@ import (
 	"quoll"
 	"quoll/cmd/internal/clitest"
 	_ "quoll/internal/dev/proptest"
+	"quoll/transport"
 	"quoll/transport/client"
 	"quoll/transport/wire"
 	"quoll/zab"
@@ -98,6 +101,13 @@ func (u undoable) zxid() string {
 	return z.String()
 }
 
+func TestUndoOffersTheServerOfAZooCfg(t *testing.T) {
+	u := startUndoable(t, "create /app", "delete /app")
+	_, port, _ := net.SplitHostPort(u.Server)
+	cfg := clitest.ZooCfg(t, fmt.Sprintf("dataDir=%s\nclientPortAddress=127.0.0.1\nclientPort=%s\n", filepath.ToSlash(u.dir), port))
+	require.Contains(t, must(t, "undo", cfg, "--path", "/app"), "--server "+u.Server+"\n")
+}
+
 func TestUndoKeepsConflicts(t *testing.T) {
 	u := startUndoable(t, "create /app", "create /app/a 1", "create /app/b 1", "create /app/c 1")
 	require.Zero(t, clitest.Invoke(t, "set /app/a 2\nset /app/b 2\ndelete /app/c\ncreate /app/new", "txn", "--server", u.Server).Code)
@@ -109,6 +119,37 @@ func TestUndoKeepsConflicts(t *testing.T) {
 	require.Equal(t, "overwrite /app/a\nconflict /app/b: it has changed since\nconflict /app/c: it was created again since\n", r.Out)
 	require.Equal(t, "133", u.Must("get /app/a")+u.Must("get /app/b")+u.Must("get /app/c"))
 	require.Contains(t, u.latest(listing, "--remove-created").Out, "delete /app/new\n")
+}
+
+// meanwhile calls f just before a client sends its first request that contains some text.
+type meanwhile struct {
+	transport.TCP
+	net.Conn
+	text string
+	f    func()
+}
+
+func (m *meanwhile) Dial(ctx context.Context, addr string) (_ net.Conn, err error) {
+	m.Conn, err = m.TCP.Dial(ctx, addr)
+	return m, err
+}
+
+func (m *meanwhile) Write(b []byte) (int, error) {
+	if strings.Contains(string(b), m.text) {
+		m.f()
+	}
+	return m.Conn.Write(b)
+}
+
+func TestUndoKeepsWhatOthersWriteWhileItRuns(t *testing.T) {
+	u := startUndoable(t, "create /app", "create /app/a earlier", "create /app/b earlier", "create /app/b/c earlier")
+	incident := "set /app/a wrong\ndelete /app/b/c\ndelete /app/b"
+	require.Zero(t, clitest.Invoke(t, incident, "txn", "--server", u.Server).Code)
+	race := &meanwhile{text: "earlier", f: sync.OnceFunc(func() { u.do("set /app/a theirs", "create /app/b theirs") })}
+	r := clitest.InvokeOn(t, race, "", strings.Fields(undoCommand.FindStringSubmatch(u.list("/app"))[1])...)
+	require.Equal(t, exitConflicts, r.Code, r.Err)
+	require.Contains(t, r.Err, "1 created, 0 overwritten, 0 deleted, 0 unchanged, 2 conflicts")
+	require.Equal(t, "theirstheirsearlier", u.Must("get /app/a")+u.Must("get /app/b")+u.Must("get /app/b/c"))
 }
 
 func TestUndoListsAScriptAsOneIncident(t *testing.T) {
@@ -227,9 +268,11 @@ func TestUndoEqualsARunWithoutTheIncident(t *testing.T) {
 		}
 		without, counters := readZnodes(rt, others, top)
 		touched, removed := map[string]bool{}, map[string]bool{} // by the others
+		theirs := map[string]bool{}                              // data and ACLs
 		otherWrites := func() {
 			if e := draw(all...); e.perform(ctx, others) == nil {
 				without.apply(e)
+				theirs[e.data], theirs[e.acl] = true, true
 				touched[e.path], removed[e.path] = true, removed[e.path] || e.op == wire.OpDelete
 			}
 		}
@@ -277,7 +320,8 @@ func TestUndoEqualsARunWithoutTheIncident(t *testing.T) {
 			switch {
 			case conflicts[p]:
 				require.Equal(rt, before[p], after[p], p)
-			case !existed && touched[p] && before[p] == after[p]: // their write needed a parent that the incident made
+			case !existed && touched[p] && theirs[after[p][0]] && theirs[after[p][1]]:
+				// They created it under a parent that the incident made.
 			case !existed && above(path.Dir(p), removed): // they could not have deleted what the incident had deleted first
 			default:
 				require.Equal(rt, without[p], after[p], "%s\n%s", p, r.Out)
