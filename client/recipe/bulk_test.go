@@ -17,7 +17,7 @@ import (
 
 func TestCacheLoadsInFewRoundTripsOfBoundedSize(t *testing.T) {
 	clienttest.Simulate(t, 1, func(t *testing.T, w *world) {
-		counted := &triptest.Network{Network: w.Net.Host("app")}
+		counted := &triptest.Network{Host: w.Net.Host("app")}
 		writer, _ := w.Connect()
 		c := must(client.Connect(t.Context(), w.ConnectString(),
 			client.WithTransport(func(o *transport.Options) { o.Dial = counted.Dial })))
@@ -39,7 +39,7 @@ func TestCacheLoadsInFewRoundTripsOfBoundedSize(t *testing.T) {
 			return counted.Trips.Load()
 		}
 		require.LessOrEqual(t, load("/many", 1000, 9, 10), int64(100))
-		require.GreaterOrEqual(t, load("/large", 33, 0, 1_000_000), load("/small", 33, 0, 1)+4, "8 MiB at a time")
+		require.GreaterOrEqual(t, load("/large", 65, 0, 500_000), load("/small", 65, 0, 1)+3, "8 MiB at a time")
 	})
 }
 

@@ -129,7 +129,8 @@ func (m *mirror) catchUp() error {
 		return m.reload()
 	}
 	paths := slices.Sorted(maps.Keys(events)) // parents first
-	found, err := m.readAll(m.ctx, m.scope, paths, func(p string) bool { return events[p] == wire.EventNodeDeleted })
+	exists := func(i int) bool { return events[paths[i]] != wire.EventNodeDeleted }
+	found, err := m.read(m.ctx, m.scope, paths, exists, unmeasured)
 	if err != nil || len(paths) == 0 {
 		return err
 	}
@@ -186,13 +187,17 @@ func (b *base) load(ctx context.Context, s scope) (znodes map[string]Znode, err 
 	}
 	for err == nil && len(level) > 0 {
 		var found []*Znode
-		found, err = b.readAll(ctx, s, level, func(string) bool { return false })
+		var size func(int) int
+		size, err = b.sizes(ctx, s, level)
+		if err == nil {
+			found, err = b.read(ctx, s, level, every, size)
+		}
 		if err != nil {
 			break
 		}
 		below := make([][]string, len(level))
 		parents := indexes(len(level), func(i int) bool { return s == subtree && found[i] != nil && found[i].Stat.NumChildren > 0 })
-		err = each(parents, func(int) int { return 0 }, func(i int) (failure error) {
+		err = each(parents, noData, func(i int) (failure error) {
 			below[i], failure = b.list(ctx, s, level[i])
 			return failure
 		})
@@ -215,29 +220,31 @@ func (b *base) list(ctx context.Context, s scope, p string) ([]string, error) {
 	return paths, b.unlessOmitted(s, p, err)
 }
 
-// readAll returns the znodes at paths, with nil for those that are skipped or to be omitted. If there
-// are many, it reads their sizes first, which bounds the data in flight.
-func (b *base) readAll(ctx context.Context, s scope, paths []string, skip func(string) bool) ([]*Znode, error) {
-	found, sizes := make([]*Znode, len(paths)), make([]int, len(paths))
-	wanted := indexes(len(paths), func(i int) bool { return !skip(paths[i]) })
-	if s == childNames {
-		for _, i := range wanted {
+// sizes returns the bytes that reading each path is expected to take. It asks the server only if
+// there are so many that this saves round trips.
+func (b *base) sizes(ctx context.Context, s scope, paths []string) (func(i int) int, error) {
+	if s == childNames || len(paths) <= maxUnmeasured {
+		return unmeasured, nil
+	}
+	sizes := make([]int, len(paths))
+	err := each(indexes(len(paths), every), noData, func(i int) error {
+		stat, err := b.client.Stat(ctx, paths[i])
+		sizes[i] = int(stat.DataLength)
+		return b.unlessOmitted(s, paths[i], err)
+	})
+	return func(i int) int { return sizes[i] }, err
+}
+
+// read returns the znodes at paths, with nil for those that are not wanted or are to be omitted.
+func (b *base) read(
+	ctx context.Context, s scope, paths []string, wanted func(i int) bool, size func(i int) int,
+) ([]*Znode, error) {
+	found := make([]*Znode, len(paths))
+	return found, each(indexes(len(paths), wanted), size, func(i int) error {
+		if s == childNames {
 			found[i] = new(Znode)
+			return nil
 		}
-		return found, nil
-	}
-	size := func(i int) int { return sizes[i] }
-	if len(wanted) > fewZnodes {
-		err := each(wanted, func(int) int { return 0 }, func(i int) error {
-			stat, err := b.client.Stat(ctx, paths[i])
-			sizes[i] = int(stat.DataLength)
-			return b.unlessOmitted(s, paths[i], err)
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return found, each(wanted, size, func(i int) error {
 		data, stat, err := b.client.Get(ctx, paths[i])
 		if err == nil {
 			found[i] = &Znode{data, stat}
@@ -293,8 +300,12 @@ func observe[T any](
 const (
 	maxPipelined      = 1024
 	maxPipelinedBytes = 8 << 20
-	fewZnodes         = 8 // whose data fit into that, at the default limit on their size
+	maxUnmeasured     = 64 // reads of znodes whose size is unknown
 )
+
+func noData(int) int     { return 0 }
+func unmeasured(int) int { return maxPipelinedBytes / maxUnmeasured }
+func every(int) bool     { return true }
 
 // indexes returns the numbers below n for which keep is true.
 func indexes(n int, keep func(i int) bool) (kept []int) {

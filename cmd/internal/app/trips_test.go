@@ -45,7 +45,7 @@ func TestRoundTrips(t *testing.T) {
 			}
 		}
 		run := func(trips int64, line string) (out string, sent int64) {
-			counted := &triptest.Network{Network: network.Host("app")}
+			counted := &triptest.Network{Host: network.Host("app")}
 			r := clitest.InvokeOn(t, counted, "", append([]string{"--server", "s:2181"}, strings.Fields(line)...)...)
 			require.Zero(t, r.Code, "%s: %s", line, r.Err)
 			t.Logf("%d round trips: %.30s", counted.Trips.Load(), line)

@@ -88,7 +88,8 @@ func createPassword(name string) error {
 	}
 	defer func() { _ = os.Remove(f.Name()) }() // a leftover is harmless
 	_, err = fmt.Fprintln(f, rand.Text())
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+	err = errors.Join(err, f.Sync(), f.Close())
+	if err != nil {
 		return err
 	}
 	return os.Link(f.Name(), name)

@@ -68,7 +68,7 @@ func (u *undoCmd) list(c *cli.Console) error {
 	}
 	defer s.Close()
 	if s.Config != nil && slices.Equal(u.Server, []string{cli.DefaultServer}) {
-		if local, err := cli.ReadLocal(s.Config.Path, nil); err == nil { // otherwise the default stays
+		if local, lerr := cli.ReadLocal(s.Config.Path, nil); lerr == nil { // otherwise the default stays
 			u.Server = []string{local.Address()}
 		}
 	}

@@ -39,7 +39,8 @@ func ReadWitnesses(ctx context.Context, c *client.Client, top string) (*Witnesse
 		paths = append(paths, p)
 	}
 	for _, parent := range []string{"/", top} {
-		names, _, err := c.Children(ctx, parent)
+		var names []string
+		names, _, err = c.Children(ctx, parent)
 		if err != nil && !errors.Is(err, wire.NoNode) && !errors.Is(err, wire.NoAuth) {
 			return nil, err
 		}

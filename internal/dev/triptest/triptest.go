@@ -8,19 +8,23 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"quoll/transport"
 )
+
+// Host is a transport.Network, such as one of package memnet.
+type Host interface {
+	Listen(addr string) (net.Listener, error)
+	Dial(ctx context.Context, addr string) (net.Conn, error)
+}
 
 // Network counts what is written to the connections that it dials.
 type Network struct {
-	transport.Network
+	Host
 	Trips, Bytes atomic.Int64
 }
 
 // Dial implements transport.Network.
 func (n *Network) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	c, err := n.Network.Dial(ctx, addr)
+	c, err := n.Host.Dial(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
