@@ -77,6 +77,8 @@ var lists = [][]wire.ACL{
 var badPaths = []string{
 	"", "a", "a/b", "a/", "//", "//a", "/a//b", "/a/", "/.", "/..", "/a/.", "/a/../b", "/x/../y", "/\x00", "/a/\x01", "/a\x7f",
 	"/\u0085", "/\ue000", "/\ufff0", "/\U0001F600", "/a/\xff", "/zookeeper/", "/\u2028", "/...",
+	"/a/.quoll-raise-counter-2", "/a/.quoll-raise-counter-700", "/.quoll-raise-counter-2147483647",
+	"/.quoll-raise-counter-2147483648", "/a/.quoll-raise-counter--1", "/a/.quoll-raise-counter-",
 }
 
 // drawPath prefers what is there and what could be.
