@@ -41,7 +41,7 @@ func Film(script string, heartbeats bool) (*film.Film, error) {
 			continue
 		}
 		err = c.play(line)
-		if errors.Is(err, errUnexpected) {
+		if errors.Is(err, ErrUnexpected) {
 			c.done++
 			c.captureFrame(true)
 			c.Violations = append(c.Violations, film.Violation{Frame: len(c.Frames) - 1, Check: line, Text: err.Error()})
@@ -56,7 +56,6 @@ func Film(script string, heartbeats bool) (*film.Film, error) {
 		return nil, errors.New("the scenario declares no ensemble")
 	}
 	c.Violations = append(c.Violations, c.clientViolations()...)
-	c.Unchecked = slices.DeleteFunc(Checks(), func(name string) bool { return selects(c.p.checks, name) })
 	c.Hash = fmt.Sprintf("%016x", c.w.hash)
 	return &c.Film, nil
 }
@@ -122,6 +121,7 @@ func (c *camera) play(line string) (err error) {
 	}
 	if c.w == nil {
 		c.w, c.p.w.camera = c.p.w, c
+		c.Unchecked = slices.DeleteFunc(Checks(), func(name string) bool { return selects(c.p.checks, name) })
 		c.watchDisks()
 	}
 	c.afterEvent()
@@ -230,7 +230,9 @@ func (c *camera) captureFrame(ended bool) {
 	for _, n := range c.w.checkCounts {
 		f.Checked += n
 	}
-	if !ended {
+	if ended {
+		f.LostWrite = c.lostWrite()
+	} else {
 		f.Resume = c.interrupted()
 	}
 	f.Fixed = (!ended && f.Resume == nil) || c.p.ended || c.w.violation != nil

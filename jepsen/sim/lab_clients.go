@@ -87,8 +87,12 @@ func (c *camera) observeClient(cl *clientView) {
 	case cl.stopped && cl.session == 0:
 		state = "ended"
 	}
-	if d, scripted := cl.gen.(*scriptClient); scripted && d.lock != nil && d.lock.held {
-		lock = d.lock.own
+	queued := false
+	if d, scripted := cl.gen.(*scriptClient); scripted && d.lock != nil {
+		queued = !d.lock.held
+		if d.lock.held {
+			lock = d.lock.own
+		}
 	}
 	if state != cl.state && cl.index >= 0 {
 		c.event(cl.name(), state, map[string]string{"connected": "R27", "ended": "R25"}[state], letter(at))
@@ -96,13 +100,15 @@ func (c *camera) observeClient(cl *clientView) {
 	if lock != cl.lock && lock != "" {
 		c.event(cl.name(), "locked", "", lock)
 	}
-	if !cl.stale && state == cl.state && lock == cl.lock && c.Clients[cl.index].Server == letter(at) {
-		return
+	if !cl.stale && state == cl.state && lock == cl.lock {
+		if shown := &c.Clients[cl.index]; shown.Server == letter(at) && shown.Queued == queued {
+			return
+		}
 	}
 	cl.state = state
 	cl.lock = lock
 	cl.stale = false
-	d := film.Client{Name: cl.name(), Server: letter(at), State: state, Lock: lock, Last: cl.last}
+	d := film.Client{Name: cl.name(), Server: letter(at), State: state, Lock: lock, Queued: queued, Last: cl.last}
 	for _, op := range cl.waiting[:min(len(cl.waiting), maxShownNodes)] {
 		d.Waiting = append(d.Waiting, describeOp(&c.w.record.Ops[op].Op))
 	}

@@ -20,6 +20,8 @@ type scriptLock struct {
 	op   int    // the request that it is waiting for, as an index into the history
 	own  string // its znode, once it has seen it
 	held bool
+
+	abandoned bool // the client has given up before it knew its znode
 }
 
 // lockRetryUs is how often a disconnected contender checks whether it can continue.
@@ -41,15 +43,26 @@ func (d *scriptClient) acquire(path string, async bool) error {
 }
 
 func (d *scriptClient) unlock(async bool) error {
-	if d.lock == nil || d.lock.own == "" || !d.c.joined {
+	switch {
+	case d.lock == nil || !d.c.joined:
 		return errors.New("the client is not connected, or is not queued for a lock")
+	case d.lock.own == "":
+		d.lock.abandoned = true
+	default:
+		d.lock.release()
 	}
-	d.c.submit(history.Op{Kind: wire.OpDelete, Path: d.lock.own, Version: -1})
-	d.lock = nil
 	if !async {
 		d.wait()
 	}
 	return nil
+}
+
+// release leaves the queue.
+func (l *scriptLock) release() {
+	if l.own != "" {
+		l.submit(history.Op{Kind: wire.OpDelete, Path: l.own, Version: -1})
+	}
+	l.d.lock = nil
 }
 
 func (l *scriptLock) submit(op history.Op) {
@@ -93,17 +106,20 @@ func (l *scriptLock) queue(names []string) {
 	slices.SortFunc(names, func(a, b string) int { return cmp.Compare(number(a), number(b)) })
 	dir, prefix := strings.TrimSuffix(l.path, "/")+"/", l.d.name+"-"
 	i := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, prefix) })
-	if i < 0 {
+	if i >= 0 {
+		l.own = dir + names[i]
+	}
+	switch {
+	case l.abandoned:
+		l.release()
+	case i < 0:
 		l.create(dir+prefix, wire.EphemeralSequential)
-		return
-	}
-	l.own = dir + names[i]
-	if i > 0 {
+	case i > 0:
 		l.submit(history.Op{Kind: wire.OpExists, Path: dir + names[i-1], Watch: true})
-		return
+	default:
+		l.held = true
+		l.d.p.printf("%s holds the lock with %s", l.d.name, l.own)
 	}
-	l.held = true
-	l.d.p.printf("%s holds the lock with %s", l.d.name, l.own)
 }
 
 // notified continues after a watch event.

@@ -136,3 +136,24 @@ func TestLockStatement(t *testing.T) {
 	require.Regexp(t, `(?s)c2 holds the lock.*\nc2 unlock\n.*c1 holds the lock.*\nc1 away\n.*c3 holds the lock`, transcript)
 	require.Equal(t, 3, strings.Count(transcript, "holds the lock"))
 }
+
+// A contender can give up at any point of the recipe, and leaves nothing in the queue.
+func TestGivingUpALock(t *testing.T) {
+	for us := 0; us < 5000; us += 250 {
+		_, err := sim.Play(fmt.Sprintf(`ensemble
+start all
+run 100ms
+client c1 at A
+client c2 at B
+c1 lock /l
+c2 lock /l &
+run %dus
+c2 unlock
+c1 unlock
+run 10ms
+expect not c2 locked
+c1 children /l
+expect c1 got children /l: []`, us), nil)
+		require.NoError(t, err, "after %d µs", us)
+	}
+}

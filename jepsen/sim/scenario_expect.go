@@ -16,11 +16,8 @@ import (
 // Assertions. An expect statement is a claim about the facts of the lab's film, so a scenario that
 // has one is played in front of a camera.
 
-// lostWriteClaim is the one claim that is not about a fact of the film.
-const lostWriteClaim = "lost write"
-
-// errUnexpected marks a claim that does not hold.
-var errUnexpected = errors.New("the expectation does not hold")
+// ErrUnexpected marks a claim that does not hold.
+var ErrUnexpected = errors.New("the expectation does not hold")
 
 // has reports whether a statement of the script starts with one of some phrases.
 func (sc *script) has(phrases ...string) bool {
@@ -32,7 +29,7 @@ func (sc *script) has(phrases ...string) bool {
 
 // expectsViolation reports whether the script is meant to end in a violation, which is then not a
 // failure.
-func (sc *script) expectsViolation() bool { return sc.has("expect violated", "expect "+lostWriteClaim) }
+func (sc *script) expectsViolation() bool { return sc.has("expect violated", "expect "+film.LostWrite) }
 
 // prepare gives the scenario a camera if the script needs one.
 func (p *scenario) prepare(sc *script) {
@@ -58,52 +55,75 @@ func (p *scenario) perform(line string) error {
 	switch {
 	case err != nil || c.first == before:
 		return err
-	case !p.expectsViolation:
+	case !p.expectsViolation && len(c.Disabled) == 0:
 		return c.first
 	}
 	p.printf("violated %s: %s", c.first.Check, c.first.Explanation)
 	return nil
 }
 
+// conclude ends a run that has a rule turned off. As in the lab, it has continued after a
+// violation, and the clients' observations are checked last.
+func (p *scenario) conclude() error {
+	c := p.camera
+	if c == nil || len(c.Disabled) == 0 || p.expectsViolation {
+		return nil
+	}
+	if lost := c.Frames[len(c.Frames)-1].LostWrite; lost != "" {
+		p.printf("%s", lost)
+	}
+	var all []error
+	for _, v := range slices.Concat(c.Violations, c.clientViolations()) {
+		all = append(all, &Violation{Check: v.Check, Text: v.Text, At: c.Frames[v.Frame].At})
+	}
+	return errors.Join(all...)
+}
+
 // expect evaluates a claim about the present state and about all that has happened.
 func (p *scenario) expect(words []string) error {
-	claim, negated := strings.CutPrefix(strings.Join(words, " "), "not ")
 	c := p.camera
 	if c == nil || c.w == nil {
 		return errors.New("expect must follow the ensemble statement, and cannot come from a parameter")
 	}
-	now := c.Film
+	claim, now, last := strings.Join(words, " "), c.Film, len(c.Frames)-1
 	now.Violations = slices.Concat(now.Violations, c.clientViolations())
-	facts, subject := now.Facts(0, len(now.Frames)-1), strings.SplitN(claim, " ", 2)[0]
+	if lost := now.Frames[last].LostWrite; lost != "" && strings.TrimPrefix(claim, "not ") == film.LostWrite {
+		p.printf("%s", lost)
+	}
+	return CheckClaim(&now, claim, 0, last)
+}
+
+// CheckClaim evaluates the claim of an expect statement or of a lesson's check, on the state in
+// frame to and on what has happened since frame from. The error wraps ErrUnexpected if the claim is
+// false. Any other error means that it is mistyped.
+func CheckClaim(f *film.Film, claim string, from, to int) error {
+	claim, negated := strings.CutPrefix(claim, "not ")
 	switch check, isCheck := strings.CutPrefix(claim, "violated "); {
-	case claim == lostWriteClaim:
-		if lost := c.lostWrite(); lost != "" {
-			facts = append(facts, lostWriteClaim+" "+lost)
-			p.printf("%s", lost)
-		}
 	case isCheck && !checkNames[check]:
 		return fmt.Errorf("there is no check %q; docs/study/RULES.md lists them", check)
-	case isCheck && !selects(p.checks, check):
+	case isCheck && slices.Contains(f.Unchecked, check):
 		return fmt.Errorf("the check %s is turned off, so it cannot be violated", check)
-	case now.Misspelled(claim):
+	case f.Misspelled(claim):
 		return errors.New("a claim starts with a server or client and a word such as is, has, shows or got, " +
 			"or it is `violated CHECK` or `lost write`; docs/study/SCENARIOS.md lists the words that can follow")
 	}
-	holds := film.Holds(claim, slices.Concat(facts, now.Implied()))
+	facts := f.Facts(from, to)
+	holds := film.Holds(claim, slices.Concat(facts, f.Implied(to)))
 	if fact := nearMiss(claim, facts); !holds && fact != "" {
 		return fmt.Errorf("the claim differs only in case or punctuation from the fact %q", fact)
 	}
 	if holds != negated {
 		return nil
 	}
+	subject, _, _ := strings.Cut(claim, " ")
 	facts = slices.DeleteFunc(facts, func(fact string) bool { return !film.Holds(subject, []string{fact}) })
 	if verb := strings.Join(strings.Fields(claim + " .")[:2], " "); film.Holds(verb, facts) {
 		facts = slices.DeleteFunc(facts, func(fact string) bool { return !film.Holds(verb, []string{fact}) })
 	}
 	if len(facts) == 0 {
-		return errUnexpected
+		return ErrUnexpected
 	}
-	return fmt.Errorf("%w; the closest facts are: %s", errUnexpected, strings.Join(facts[max(0, len(facts)-8):], "; "))
+	return fmt.Errorf("%w; the closest facts are: %s", ErrUnexpected, strings.Join(facts[max(0, len(facts)-8):], "; "))
 }
 
 // nearMiss returns a message or a response that a claim matches apart from colons and the case of

@@ -139,12 +139,24 @@ func (sc *script) play(p *scenario, n int) (outcomes []string, err error) {
 			continue
 		}
 		err = p.perform(sc.lines[at])
+		if err == nil && sc.endsAt(at) {
+			err = p.conclude()
+		}
 		outcomes[at] = strings.Join(p.output, "\n")
 		if err != nil {
 			return outcomes, err
 		}
 	}
 	return outcomes, nil
+}
+
+// endsAt reports whether a line is the last one that is played.
+func (sc *script) endsAt(at int) bool {
+	played := func(line string) bool {
+		words := strings.Fields(uncommented(line))
+		return len(words) > 0 && words[0] != "each"
+	}
+	return played(sc.lines[at]) && !slices.ContainsFunc(sc.lines[at+1:], played)
 }
 
 // interleave writes the outcomes below their lines. Where they are not alike for all n it says which

@@ -2,10 +2,12 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -13,6 +15,7 @@ import (
 
 	"quoll/internal/study/film"
 	"quoll/internal/study/switches"
+	"quoll/jepsen/sim"
 )
 
 func lessons(t *testing.T) map[string]string {
@@ -38,7 +41,7 @@ func TestLessons(t *testing.T) {
 			res, err := open(request{Text: disabling.ReplaceAllString(text, "")})
 			require.NoError(t, err)
 			require.Empty(t, res.Film.Violations)
-			texts, spared := []prose{res.Lesson.Title, res.Lesson.Summary}, false
+			texts, spared := []prose{res.Lesson.Title, res.Lesson.Summary, res.Lesson.RuleOn}, false
 			for i, s := range res.Lesson.Steps {
 				require.NotEmpty(t, s.Checks, "step %d", i+1)
 				if !disabling.MatchString(text) {
@@ -51,6 +54,7 @@ func TestLessons(t *testing.T) {
 				}
 			}
 			require.Equal(t, disabling.MatchString(text), spared, "whether the rule changes what a client gets")
+			require.Equal(t, spared, len(res.Lesson.RuleOn) > 0, "whether the run with the rule on is explained")
 			for _, p := range texts {
 				require.Equal(t, p["en"] == "", p["ko"] == "", "not translated: %s", p["en"])
 			}
@@ -72,21 +76,59 @@ func TestEveryLessonIsListed(t *testing.T) {
 
 const begin = "title: T\n---\nsay: S\nsetup: ensemble\n"
 
-func TestFalseClaims(t *testing.T) {
-	res, err := open(request{Text: "\ufeff" + strings.ReplaceAll(begin+`do: start all
-do: run 1s
-check: C is leading
-check: A is leading
-check: C is lead
-check: not A is down
-check: not A is following
-check: not A has 1:1
-check: not A shws /x
-check: not Z has 1:1
-check: not A holds /lock`, "\n", "\r\n")})
+// check and expect agree on every row of the table of claims, on its opposite, and on mistakes.
+func TestClaims(t *testing.T) {
+	const (
+		wrote    = "ensemble\nstart all\nleader C\nclient c1 at C\nc1 get /x\nc1 create /x 1\nrun 5ms\n"
+		truncate = wrote + "isolate C\nc1 set /x 2 &\nrun 2ms\ncrash C\nrun 1s\nheal\nstart C\nrun 300ms\n"
+		loses    = "ensemble election=2 commit=1\nstart all\nleader C\nclient c1 at C\nisolate C\nc1 create /x 1\nrun 2s\n"
+	)
+	// outcome returns what a lesson and a scenario make of a claim: true, false or mistyped.
+	outcome := func(script, claim string) (check, expect string) {
+		steps := strings.ReplaceAll("\n"+strings.TrimSpace(script), "\n", "\r\ndo: ")
+		res, err := open(request{Text: "\ufefftitle: T\r\n---\r\nsay: S" + steps + "\r\ncheck: " + claim})
+		require.NoError(t, err)
+		check, expect = "mistyped", "mistyped"
+		if failed := res.Lesson.Steps[0].Failed; failed == nil || failed[0] == claim {
+			check = strconv.FormatBool(failed == nil)
+		}
+		if script == loses {
+			script += "expect violated\n"
+		}
+		if _, err = sim.Play(script+"expect "+claim, nil); err == nil || errors.Is(err, sim.ErrUnexpected) {
+			expect = strconv.FormatBool(err == nil)
+		}
+		return check, expect
+	}
+	var tested []string
+	for _, c := range []struct{ script, claims, want, opposite string }{
+		{wrote, "C is leading; A is following C; A accepted 1; A current 1; A phase broadcast", "true", "false"},
+		{wrote, "A has 1:3; A has 1:3 appended; A has 1:3 durable; C has 1:3 durable; C has 1:3 committed", "true", "false"},
+		{wrote, "A shows /x; C shows /x; A shows /x=1; c1 got create /x: ok; c1 got get /x: NoNode", "true", "false"},
+		{wrote, "A is leading; A is down; A current 2; A accepted 2; A has 1:4; A shows /x=2", "false", "true"},
+		{wrote, "C sent A Trunc; A truncates 1:2; violated; violated I-ACK; lost write", "false", "true"},
+		{truncate, "A current 2; B sent C Trunc; C truncates 1:3; B established 2", "true", "false"},
+		{wrote + "crash A\n", "A is down", "true", "false"},
+		{loses, "violated; violated I-LC; lost write", "true", "false"},
+		{wrote, "violated I-TYPO; C is lead; A shws /x; Z has 1:1; c1 got create /x: OK; lost writes", "mistyped", "mistyped"},
+		{"ensemble checks=-I-ACK\nstart all\n", "violated I-ACK", "mistyped", "mistyped"},
+	} {
+		for claim := range strings.SplitSeq(c.claims, "; ") {
+			tested = append(tested, claim)
+			for text, want := range map[string]string{claim: c.want, "not " + claim: c.opposite} {
+				check, expect := outcome(c.script, text)
+				require.Equal(t, []string{want, want}, []string{check, expect}, text)
+			}
+		}
+	}
+	manual, err := os.ReadFile("../../docs/study/SCENARIOS.md")
 	require.NoError(t, err)
-	require.Equal(t, []string{"A is leading", "C is lead", "not A is following", "not A has 1:1", "not A shws /x", "not Z has 1:1"},
-		res.Lesson.Steps[0].Failed)
+	_, table, found := strings.Cut(string(manual), "| claim | holds if |\n|---|---|\n")
+	require.True(t, found)
+	table, _, _ = strings.Cut(table, "\n\n")
+	for row := range strings.Lines(table) {
+		require.Subset(t, tested, strings.Split(strings.Trim(strings.Split(row, "|")[1], " `"), "`, `"))
+	}
 }
 
 var mistakes = map[string]string{

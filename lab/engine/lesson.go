@@ -8,12 +8,14 @@ import (
 	"strings"
 
 	"quoll/internal/study/film"
+	"quoll/jepsen/sim"
 )
 
 // lesson is a guided run. docs/study/LAB.md describes its file.
 type lesson struct {
 	Title   prose   `json:"title"`
 	Summary prose   `json:"summary"`
+	RuleOn  prose   `json:"ruleOn"` // explains the same run without its disable statements
 	Steps   []*step `json:"steps"`
 
 	script     string // the statements of all steps, each on its line of the file
@@ -32,7 +34,7 @@ type step struct {
 	From    int      `json:"from"`
 	To      int      `json:"to"`
 	Checks  []string `json:"checks"`
-	Failed  []string `json:"failed"` // the checks that do not hold
+	Failed  []string `json:"failed"` // the checks that do not hold; a mistyped one with the reason
 	Facts   []string `json:"facts"`  // everything that a check could claim
 
 	begin, end int // statements before the part that is shown, and up to its end
@@ -49,7 +51,7 @@ var lessonLine = regexp.MustCompile(`(?mi)^\s*(title\s*:|---\s*$)`)
 func isLesson(text string) bool { return lessonLine.MatchString(text) }
 
 func parseLesson(text string) (*lesson, error) {
-	l := &lesson{Title: prose{}, Summary: prose{}}
+	l := &lesson{Title: prose{}, Summary: prose{}, RuleOn: prose{}}
 	var last prose // what a translation refers to
 	var script strings.Builder
 	for i, line := range strings.Split(text, "\n") {
@@ -84,7 +86,7 @@ func parseLesson(text string) (*lesson, error) {
 
 // set stores one line, and returns its text if that can be translated.
 func (l *lesson) set(key, value string) (prose, error) {
-	texts, s := map[string]prose{"title": l.Title, "summary": l.Summary}, (*step)(nil)
+	texts, s := map[string]prose{"title": l.Title, "summary": l.Summary, "rule-on": l.RuleOn}, (*step)(nil)
 	if n := len(l.Steps); n > 0 {
 		s = l.Steps[n-1]
 		texts = map[string]prose{"say": s.Say, "ask": s.Ask, "then": s.Then}
@@ -96,7 +98,7 @@ func (l *lesson) set(key, value string) (prose, error) {
 		text["en"] = value
 		return text, nil
 	case s == nil:
-		return nil, fmt.Errorf("unknown key %.40q; before the first --- the keys are title, summary and ko", key)
+		return nil, fmt.Errorf("unknown key %.40q; before the first --- the keys are title, summary, rule-on and ko", key)
 	case key == "right" || key == "wrong":
 		text = prose{"en": value}
 		s.Choices = append(s.Choices, choice{text, key == "right"})
@@ -145,9 +147,11 @@ func (l *lesson) locate(f *film.Film) {
 		s.From, s.To = after(s.begin), after(s.end)
 		s.Facts = f.Facts(s.From, s.To)
 		for _, check := range s.Checks {
-			claim, negated := strings.CutPrefix(check, "not ")
-			if film.Holds(claim, s.Facts) == negated || (negated && f.Misspelled(claim)) {
+			switch err := sim.CheckClaim(f, check, s.From, s.To); {
+			case errors.Is(err, sim.ErrUnexpected):
 				s.Failed = append(s.Failed, check)
+			case err != nil:
+				s.Failed = append(s.Failed, fmt.Sprintf("%s (%v)", check, err))
 			}
 		}
 	}

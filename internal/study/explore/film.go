@@ -27,7 +27,9 @@ func IsTrace(text string) bool {
 		if words[0] == "client" { // and it may have one of those names
 			return false
 		}
-		found = found || (slices.Contains(own, words[0]) && !strings.HasPrefix(line, "  "))
+		command, _, _ := strings.Cut(line, "#")
+		listsVoters := words[0] == "ensemble" && strings.Contains(command, " list=")
+		found = found || listsVoters || (slices.Contains(own, words[0]) && !strings.HasPrefix(line, "  "))
 	}
 	return found
 }

@@ -55,7 +55,9 @@ func TestEveryTraceBecomesAFilm(t *testing.T) {
 			p, err := Parse(file, text)
 			require.NoError(t, err)
 			if _, err = p.start(); err == nil {
-				require.Empty(t, filmOf(t, string(text)).Violations)
+				f := filmOf(t, string(text))
+				require.Empty(t, f.Violations)
+				require.True(t, IsTrace(strings.Join(f.Script, "\n")), "its commands alone are a trace too")
 			}
 		})
 	}

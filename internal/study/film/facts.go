@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// LostWrite is the claim that holds if a frame has a lost write.
+const LostWrite = "lost write"
+
 // Facts returns what is true in frame to, and what has happened since frame from. Lessons and
 // scenarios make their claims about these.
 func (f *Film) Facts(from, to int) (all []string) {
@@ -52,13 +55,16 @@ func (f *Film) Facts(from, to int) (all []string) {
 			add("violated %s", v.Check)
 		}
 	}
+	if f.Frames[to].LostWrite != "" {
+		add(LostWrite)
+	}
 	return all
 }
 
-// Implied returns what follows from the facts of the last frame. Those name only the furthest state
+// Implied returns what follows from the facts of a frame. Those name only the furthest state
 // of a log entry, and a znode only together with its data.
-func (f *Film) Implied() (all []string) {
-	for _, i := range f.Frames[len(f.Frames)-1].Servers {
+func (f *Film) Implied(frame int) (all []string) {
+	for _, i := range f.Frames[frame].Servers {
 		s := &f.Servers[i]
 		for _, e := range s.Log {
 			add := func(state string) { all = append(all, fmt.Sprintf("%s has %s %s %s", s.Name, e.Zxid, state, e.Text)) }
@@ -105,7 +111,7 @@ func (f *Film) Misspelled(claim string) bool {
 	}
 	named := slices.ContainsFunc(f.Servers, func(s Server) bool { return s.Name == subject }) ||
 		slices.ContainsFunc(f.Clients, func(c Client) bool { return c.Name == subject })
-	return subject != "violated" && (!named || !slices.Contains(verbs, verb))
+	return subject != "violated" && claim != LostWrite && (!named || !slices.Contains(verbs, verb))
 }
 
 // Holds reports whether some fact starts with the words of a claim.

@@ -30,6 +30,10 @@ type Frame struct {
 	Done   int      `json:"done"`
 	Resume []string `json:"resume"`
 	Fixed  bool     `json:"fixed"`
+
+	// LostWrite describes a write that a client saw succeed and that a later leader lacks. It is set
+	// only at the end of a statement.
+	LostWrite string `json:"-"`
 }
 
 // Server is the state of a server. One that is down keeps what its disk holds.
@@ -65,8 +69,9 @@ type Client struct {
 	Server  string   `json:"server"`
 	State   string   `json:"state"` // connected, connecting, away or ended
 	Waiting []string `json:"waiting"`
-	Lock    string   `json:"lock"` // the znode with which it believes that it holds a lock
-	Last    string   `json:"last"` // the last response or watch event
+	Lock    string   `json:"lock"`             // the znode with which it believes that it holds a lock
+	Queued  bool     `json:"queued,omitempty"` // it waits for a lock
+	Last    string   `json:"last"`             // the last response or watch event
 }
 
 // Message is in flight from frame Sent until frame Ended, which is -1 if the run ends first.
