@@ -35,7 +35,7 @@ function clientActions(c, servers, film) {
     connected && [t('read'), own('get /x')],
     connected && [t('syncRead'), own('sync'), own('get /x')],
     connected && [t('watch'), own('exists /x watch')],
-    connected && (c.lock ? [t('unlock'), own('unlock')] : [t('lock'), own('lock /lock')]),
+    connected && (c.lock || c.queued ? [t(c.lock ? 'unlock' : 'giveUp'), own('unlock')] : [t('lock'), own('lock /lock')]),
     c.state === 'away' ? [t('comeBack'), own('back')] : [t('goAway'), `${c.name} away`],
     ...servers.filter(s => s.name !== c.server).map(s => /** @type {Action} */ (['→ ' + s.name, own('to ' + s.name)])),
   ]

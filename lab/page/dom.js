@@ -39,8 +39,12 @@ export function svg(tag, attributes, ...children) {
   return fill(element, ...children)
 }
 
-/** @type {(key: string, className: string, onclick: () => unknown, ...children: Child[]) => HTMLButtonElement} */
-export function button(key, className, onclick, ...children) {
+/**
+ * A button that acts once on a double click, whose second click would hit what has replaced it.
+ * @type {(key: string, className: string, act: () => unknown, ...children: Child[]) => HTMLButtonElement}
+ */
+export function button(key, className, act, ...children) {
+  const onclick = (/** @type {MouseEvent} */ event) => void (event.detail > 1 || act())
   const element = Object.assign(html('button', className, ...children), { type: 'button', onclick })
   element.dataset.key = key
   return element

@@ -43,6 +43,6 @@ export async function decode(file) {
  */
 export async function download(path) {
   const response = await fetch(path, { cache: 'no-cache' })
-  if (!response.ok) throw new Error(`${path}: HTTP status ${response.status}`)
+  if (!response.ok) throw new Error(`${path}: HTTP status ${response.status}`, { cause: response.status })
   return decode(await response.blob())
 }

@@ -1,5 +1,6 @@
 // The side panel: a lesson's current step, or the script of a free run.
 import { $, button, fill, html, rich } from './dom.js'
+import { box, notes } from './editor.js'
 import { local, t } from './strings.js'
 
 /** @import { Film, Lesson } from './types.js' */
@@ -49,21 +50,21 @@ export function drawLesson(lesson, place, { step: index, stage, answer }, on) {
 
 /**
  * @param {Film} film
+ * @param {string} explanation of this run, if a lesson has one
  * @param {{open(text: string): void, save(): void, back?: () => void}} on
  */
-export function drawRun(film, on) {
-  const script = Object.assign(html('textarea', ''), { id: 'script', value: film.script.join('\n'), spellcheck: false })
+export function drawRun(film, explanation, on) {
   fill($('guide'),
     html('p', 'eyebrow', t('freePlay')), html('h1', '', t('yourRun')),
     html('div', 'prose',
-      html('p', '', t(film.trace ? 'traceAbout' : 'freeAbout')),
+      explanation ? html('p', 'then', ...rich(explanation)) : html('p', '', t(film.trace ? 'traceAbout' : 'freeAbout')),
       film.frames.some(f => f.events?.some(e => e.kind === 'deviates')) && html('p', 'warning', t('did.deviates')),
       film.disabled && html('p', 'warning', t('turnedOff', film.disabled.map(rule => t('off.' + rule)).join('; '))),
-      Object.assign(html('label', '', t(film.trace ? 'trace' : 'script')), { htmlFor: 'script' }), script,
+      Object.assign(html('label', '', t(film.trace ? 'trace' : 'script')), { htmlFor: 'script' }), box, notes,
       html('p', 'hash', t('hash') + ' ', Object.assign(html('code', '', film.hash), { id: 'hash' }))),
     html('footer', 'row',
       on.back && button('lesson', '', on.back, t('backToLesson')),
-      button('run', '', () => on.open(script.value), t('runScript')), button('save', 'primary', on.save, t('save'))))
+      button('run', '', () => on.open(box.value), t('runScript')), button('save', 'primary', on.save, t('save'))))
   $('guide').dataset.stage = 'free'
-  script.scrollTop = script.scrollHeight
+  box.scrollTop = box.scrollHeight
 }

@@ -1,21 +1,28 @@
 // The lab. A run is a script, which the engine plays from its start whenever it changes. Acting on
 // a run cuts the script at the playhead and appends statements. The URL holds the script.
 import { $, fill, html } from './dom.js'
+import { showText, textToSave } from './editor.js'
 import { decode, download, engine } from './engine.js'
 import { drawLesson, drawRun } from './guide.js'
 import { Player } from './player.js'
 import { language, local, setLanguage, switches, t } from './strings.js'
 
 /** @import { Progress } from './guide.js' */
-/** @import { Film, Lesson } from './types.js' */
+/** @import { Film, Lesson, Prose } from './types.js' */
 
 /** How far a free run continues after the last action: long enough for a session to expire. */
 const lookahead = 'run 3s'
+/** The longest fragment that all browsers accept in an address. */
+const mostFragment = 1_000_000
+/** Browsers limit how often a page may change its address. */
+const rememberMs = 350
 const heartbeats = /** @type {HTMLInputElement} */ ($('heartbeats'))
 
 /**
- * What is open. source holds the URL parameters that load it.
- * @type {{source: Record<string, string>, text: string, film: Film, lesson?: Lesson} | undefined}
+ * What is open. source holds the URL parameters that load it, and served means that the text is the
+ * FILE of `quoll lab FILE`. A lesson's run with the rule on has the lesson's explanation.
+ * @type {{source: Record<string, string>, text: string, film: Film, lesson?: Lesson, served?: boolean,
+ *   explanation?: Prose} | undefined}
  */
 let current
 /** @type {Progress} */
@@ -26,22 +33,28 @@ let origin = ''
 let requests = 0
 let pending = 0 // tasks
 let remembering = 0 // a timer
+let remembered = 0 // when the address last changed
+let routed = '' // the last fragment that the page has opened or written
 
-const course = download('lessons/index.txt').then(text => text.split(/[\r\n]+/).map(line => line.trim()).filter(line => line && line[0] !== '#'))
+const breaks = (/** @type {string} */ name) => name.startsWith('break-')
+/** The names of the lessons, in the order of the menu. */
+const course = download('lessons/index.txt').then(text => text.split(/[\r\n]+/).map(line => line.trim())
+  .filter(line => line && line[0] !== '#').sort((a, b) => Number(breaks(a)) - Number(breaks(b))))
 /** @type {string[]} */
 let names = []
-const breaks = (/** @type {string} */ name) => name.startsWith('break-')
 const lessonText = (/** @type {string} */ name) => download(`lessons/${encodeURIComponent(name)}.lesson`)
 
 const player = new Player({
   act: statements => attempt(() => branch(statements)),
+  moved: remember,
   rest() {
     if (current?.lesson && progress.stage === 'watch' && player.frame === player.last) {
       setProgress({ stage: 'explain' })
       $('guide').scrollIntoView({ block: 'nearest' })
-    } else remember()
+    }
   },
   beyond(play) {
+    if (pending > 0) return // continuing the old run would discard the action that is being played
     if (!current?.lesson) {
       if (!current?.film.frames[player.last].fixed) attempt(() => branch(['run 1s']))
     } else if (progress.stage === 'predict') watch(-1, play)
@@ -59,16 +72,18 @@ const player = new Player({
 async function attempt(task) {
   pending++
   document.body.ariaBusy = 'true'
+  let failed = true
   try {
     await task()
     $('error').hidden = true
-    remember()
+    failed = false
   } catch (error) {
     fill($('error'), t('failed', error instanceof Error ? error.message : String(error))).hidden = false
     $('error').scrollIntoView({ block: 'nearest' })
   }
   $('loading').hidden = true
   document.body.ariaBusy = String(--pending > 0)
+  if (!failed) remember()
 }
 
 /**
@@ -101,46 +116,80 @@ function showRun(film, frame) {
   drawGuide()
 }
 
+const parts = ['lesson', 'run', 'file', 'unshared', 'rule-on', 'step', 'stage', 'answer', 'at', 'lang', 'heartbeats']
+
 /**
- * Opens what an address names.
+ * Opens what an address names. The browser's history holds what an address cannot say.
  * @param {string} address
  */
 async function route(address) {
-  const url = new URLSearchParams(new URL(address).hash.slice(1))
+  routed = location.hash
+  /** @type {{served?: boolean, fragment?: string}} */
+  const state = history.state ?? {}
+  const url = new URLSearchParams((state.fragment ?? new URL(address).hash).slice(1))
   if (url.has('lang')) translate(url.get('lang'))
   names = await course
   const number = (/** @type {string} */ key) => {
     if (!/^\d*$/.test(url.get(key) ?? '')) throw new Error(t('notANumber', key))
     return Number(url.get(key))
   }
-  const [step, at] = [number('step'), number('at')]
-  const unknown = [...url.keys()].find(key => !['lesson', 'run', 'file', 'step', 'at', 'lang', 'heartbeats'].includes(key))
+  const [step, at, answer] = ['step', 'at', 'answer'].map(number)
+  const unknown = [...url.keys()].find(key => !parts.includes(key))
   if (unknown !== undefined) throw new Error(t('badLink', unknown.slice(0, 40)))
+  if (url.has('unshared')) throw new Error(t('tooLongToShare'))
   heartbeats.checked = url.has('heartbeats')
   const [run, name] = [url.get('run'), url.get('lesson') ?? names[0]]
   if (!names.includes(name)) throw new Error(t('noLesson', name.slice(0, 40)))
-  let opened
-  if (run !== null) opened = await load({ run }, run)
-  else if (url.has('file')) opened = await load({ file: '' }, await download('file'))
-  else opened = await load({ lesson: name }, await lessonText(name))
+  // Reloading shows the latest edit of a served file. The address holds its text for everyone else.
+  const file = url.has('file') || state.served ? await download('file').catch(error => {
+    if (run === null) throw error.cause === 404 ? new Error(t('noFile')) : error
+    return undefined
+  }) : undefined
+  const text = file ?? run
+  const opened = await (text === null ? load({ lesson: name }, await lessonText(name)) : load({ run: text }, text))
+  if (!opened) return
+  opened.served = file !== undefined
   player.selected = null
-  if (opened?.lesson) go(Math.max(0, Math.min(opened.lesson.steps.length, step) - 1))
-  else if (opened) showRun(opened.film, at)
+  if (!opened.lesson) return showRun(opened.film, at)
+  go(Math.max(0, Math.min(opened.lesson.steps.length, step) - 1))
+  if (url.has('rule-on')) return void await playWithRuleOn(url.has('at') ? at : undefined)
+  const stage = /** @type {const} */ (['watch', 'explain']).find(name => name === url.get('stage'))
+  const { from, to } = opened.lesson.steps[progress.step]
+  player.load(opened.film, stage ? to : from, url.has('at') ? at : from)
+  if (stage) setProgress({ stage, answer: answer - 1 })
 }
 
 function fragment() {
   if (!current) return location.hash
   const url = new URLSearchParams(current.source)
-  url.set(current.lesson ? 'step' : 'at', String(current.lesson ? progress.step + 1 : player.frame))
+  if (current.lesson) {
+    url.set('step', String(progress.step + 1))
+    if (progress.stage !== 'predict') url.set('stage', progress.stage)
+    if (progress.answer >= 0) url.set('answer', String(progress.answer + 1))
+  }
+  // A link to the start of a step stays right when the lesson is edited.
+  const atStart = player.frame === current.lesson?.steps[progress.step]?.from
+  if (!atStart) url.set('at', String(player.frame))
   if (heartbeats.checked) url.set('heartbeats', '1')
-  if (language !== 'en') url.set('lang', language)
+  url.set('lang', language)
   return '#' + url
 }
 
-/** Updates the URL once things have settled, because browsers limit the rate of updates. */
+/** @param {'pushState' | 'replaceState'} how */
+function setAddress(how) {
+  const whole = fragment()
+  const fits = whole.length <= mostFragment
+  history[how]({ served: current?.served, fragment: fits ? undefined : whole }, '', fits ? whole : '#unshared')
+  $('unshared').hidden = fits
+  remembered = performance.now()
+  routed = location.hash
+}
+
+/** Updates the address as soon as the browser allows it, unless the user has just entered another. */
 function remember() {
   clearTimeout(remembering)
-  remembering = setTimeout(() => pending === 0 && history.replaceState(null, '', fragment()), 300)
+  const update = () => current && pending === 0 && location.hash === routed && setAddress('replaceState')
+  remembering = setTimeout(update, remembered + rememberMs - performance.now())
 }
 
 /**
@@ -152,7 +201,23 @@ async function open(text, statements) {
   const opened = await load({ run: text }, text)
   if (opened?.lesson) go(0)
   else if (opened) showRun(opened.film, frameAfter(opened.film, statements))
-  if (opened) history.pushState(null, '', fragment())
+  if (opened) setAddress('pushState')
+}
+
+/**
+ * Plays the open lesson as a free run in which no rule is turned off.
+ * @param {number} [frame] where to put the playhead; by default, at the start of the first step
+ */
+async function playWithRuleOn(frame) {
+  if (!current?.lesson) return undefined
+  const { film, lesson, source } = current
+  origin = fragment()
+  const opened = await load({ ...source, 'rule-on': '1' }, film.script.filter(line => !line.startsWith('disable ')).join('\n'))
+  if (!opened) return undefined
+  opened.explanation = lesson.ruleOn
+  const setup = film.frames[lesson.steps[0].from].done - (film.disabled?.length ?? 0)
+  showRun(opened.film, frame ?? frameAfter(opened.film, setup))
+  return opened
 }
 
 /**
@@ -199,17 +264,17 @@ function watch(answer, play) {
 
 function drawGuide() {
   if (!current) return
-  const { film, lesson, source } = current
+  const { film, lesson, source, text, explanation } = current
   document.title = `${lesson ? local(lesson.title) : t('freePlay')} · ${t('name')}`
   if (!lesson) {
-    drawRun(film, { open: text => attempt(() => open(text, 0)), save, back: origin ? () => location.assign(origin) : undefined })
+    showText(text, film.script)
+    drawRun(film, local(explanation ?? {}), { open: edited => attempt(() => open(edited, 0)), save, back: origin ? () => location.assign(origin) : undefined })
     return
   }
   const index = names.indexOf(source.lesson)
   const place = index < 0 ? t('ownLesson') : breaks(source.lesson) ? t('breakIt') : t('lessonOf', index + 1, names.filter(name => !breaks(name)).length)
   const mend = async () => {
-    origin = fragment()
-    await open(film.script.filter(line => !line.startsWith('disable ')).join('\n'), film.frames[lesson.steps[0].from].done - (film.disabled?.length ?? 0))
+    if (await playWithRuleOn()) setAddress('pushState')
   }
   drawLesson(lesson, place, progress, {
     go,
@@ -222,7 +287,7 @@ function drawGuide() {
 }
 
 function save() {
-  const link = Object.assign(html('a', ''), { download: current?.film.trace ? 'run.trace' : 'run.scenario', href: URL.createObjectURL(new Blob([current?.film.script.join('\n') + '\n'])) })
+  const link = Object.assign(html('a', ''), { download: current?.film.trace ? 'run.trace' : 'run.scenario', href: URL.createObjectURL(new Blob([textToSave()])) })
   link.click()
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000)
 }
@@ -295,7 +360,9 @@ $('theme').onclick = () => {
 heartbeats.onchange = () => attempt(async () => {
   if (!current) return
   const { at, done } = current.film.frames[player.frame]
-  const opened = await load(current.source, current.text)
+  const { source, text, served, explanation } = current
+  const opened = await load(source, text)
+  if (opened) Object.assign(opened, { served, explanation })
   if (opened?.lesson) go(progress.step)
   else if (opened) showRun(opened.film, opened.film.frames.findLastIndex(f => f.at <= at && f.done <= done))
 })

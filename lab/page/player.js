@@ -26,8 +26,9 @@ export class Player {
   playing = false
   #drawn = -1
   #ticking = false
+  #tabbed = false // the user has moved the focus with Tab, and has not used that control yet
 
-  /** @param {{act(statements: string[]): void, rest(): void, beyond(play: boolean): void}} on */
+  /** @param {{act(statements: string[]): void, moved(): void, rest(): void, beyond(play: boolean): void}} on */
   constructor(on) {
     this.on = on
     $('play').onclick = () => this.toggle()
@@ -35,11 +36,14 @@ export class Player {
     $('forward').onclick = () => this.step(1)
     scrub.oninput = () => this.seek(scrub.valueAsNumber)
     new ResizeObserver(() => this.draw()).observe($('time'))
+    addEventListener('click', () => { this.#tabbed = false }, { capture: true })
     addEventListener('keydown', event => {
+      if (event.key === 'Tab' || event.key === 'Enter') this.#tabbed = event.key === 'Tab'
       const within = (/** @type {string} */ selector) => event.target instanceof Element && event.target.closest(selector)
-      if (event.defaultPrevented || event.altKey || event.ctrlKey || event.metaKey || within('textarea, select, dialog')) return
+      if (event.altKey || event.ctrlKey || event.metaKey || within('textarea, select, dialog')) return
+      const pressesControl = this.#tabbed && within('button, [role=button], input[type=checkbox], summary')
       const action = {
-        ' ': !within('button, input[type=checkbox], summary') && (() => this.toggle()),
+        ' ': !pressesControl && (() => this.toggle()),
         ArrowLeft: () => this.step(-1),
         ArrowRight: () => this.step(1),
         Home: () => this.seek(0),
@@ -48,8 +52,9 @@ export class Player {
       }[event.key]
       if (!action) return
       event.preventDefault()
+      event.stopPropagation()
       action()
-    })
+    }, { capture: true })
   }
 
   get frame() {
@@ -145,5 +150,6 @@ export class Player {
     fill($('clock'), film.trace ? `${frame + 1} / ${film.frames.length}` : (film.frames[frame].at / 1000).toFixed(1) + ' ms')
     this.#drawButton()
     this.#animate()
+    this.on.moved()
   }
 }

@@ -13,7 +13,7 @@ const crowd = 8 // with more messages in flight than this, their labels are shor
 let flights = []
 
 /** @type {(text: string) => number} */
-const widthOf = text => [...text].reduce((width, c) => width + (c > '\u1100' ? 13 : 7.4), 16)
+const widthOf = text => [...text].reduce((width, c) => width + (c > '\u1100' ? 15 : 8.4), 16)
 
 /** @type {(className: string, width: number, height: number) => SVGElement} */
 const pill = (className, width, height) => svg('rect', { class: className, x: -width / 2, y: -height / 2, width, height, rx: height / 2 })
@@ -35,7 +35,7 @@ function layout(film, frame) {
   const places = new Map()
   servers.forEach((server, i) => {
     const angle = (2 * Math.PI * (i + (n % 2 ? 0 : 0.5))) / n
-    const at = { x: center.x + 165 * Math.sin(angle), y: y - (n === 3 ? 185 : 165) * Math.cos(angle), r: n > 7 ? 27 : 36 }
+    const at = { x: center.x + 165 * Math.sin(angle), y: y - (n === 3 ? 185 : 165) * Math.cos(angle), r: n > 7 ? 30 : 38 }
     places.set(server.name, at)
     const own = clients.filter(client => client.server === server.name)
     const side = at.x < center.x + 1 ? -1 : 1

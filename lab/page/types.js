@@ -5,7 +5,8 @@
  * @typedef {{name: string, role: string, phase: string, leader: string, vote: string, accepted: number,
  *   current: number, voters: string, paused: boolean, held: boolean, snapshot: string, earlier: number,
  *   log: Entry[]?, znodes: string[]?}} Server
- * @typedef {{name: string, server: string, state: string, waiting: string[]?, lock: string, last: string}} Client
+ * @typedef {{name: string, server: string, state: string, waiting: string[]?, lock: string, queued?: boolean,
+ *   last: string}} Client
  * @typedef {{from: string, to: string, kind: string, n: number, label: string, text: string, sent: number,
  *   ended: number, late: boolean, lost: boolean}} Message
  * @typedef {{who: string, kind: string, rule: string, args: string[]?}} Happening
@@ -17,7 +18,7 @@
  * @typedef {Record<string, string>} Prose
  * @typedef {{say: Prose, ask: Prose, choices: {text: Prose, right: boolean}[]?, then: Prose, from: number,
  *   to: number, checks: string[]?, failed: string[]?, facts: string[]}} Step
- * @typedef {{title: Prose, summary: Prose, steps: Step[]}} Lesson
+ * @typedef {{title: Prose, summary: Prose, ruleOn: Prose, steps: Step[]}} Lesson
  * @typedef {string | Message | null} Selection a server or client by name, or a message
  */
 

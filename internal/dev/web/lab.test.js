@@ -8,7 +8,7 @@ import { checkLayout, newPage, quoll, start } from './harness.js'
 
 /** @import { Film, Lesson, Step, Violation } from '../../../lab/page/types.js' */
 
-const root = fileURLToPath(new URL('..', import.meta.url))
+const root = fileURLToPath(new URL('../../..', import.meta.url))
 const site = root + 'build/lab/'
 const lessons = readFileSync(site + 'lessons/index.txt', 'utf8').split('\n').filter(line => line && line[0] !== '#')
 const markup = '<img/src/onerror=alert(1)>'
@@ -24,7 +24,7 @@ const checkFirst = source => source.replace(/^---\n(?:(?!---).*\n)*/gm, step =>
 
 /**
  * Runs in the page. It goes through the open lesson in both languages, answers each question
- * wrongly, and returns what the student would have to scroll to. Only the text that has been read
+ * wrongly, and returns what the student would have to scroll to, or cannot read. Only the text that has been read
  * may leave the window, and in full screen not even that.
  * @param {Step[]} steps
  */
@@ -36,9 +36,16 @@ function hiddenTexts(steps) {
   const look = (where, selector) => {
     for (const element of document.querySelectorAll(selector)) {
       const box = element.getBoundingClientRect()
-      const panel = (element.closest('.prose, .card') ?? document.body).getBoundingClientRect()
+      const panel = (element.closest('.prose, #servers, #clients, .card') ?? document.body).getBoundingClientRect()
       const cut = Math.round(Math.max(panel.top - box.top, box.bottom - panel.bottom))
       if (cut > 0) hidden.push(`${where}: ${cut} pixels of "${element.textContent?.slice(0, 30)}"`)
+    }
+  }
+  const lookAtLabels = (/** @type {string} */ where) => {
+    for (const label of document.querySelectorAll('text')) {
+      const { a, b } = label.getScreenCTM() ?? new DOMMatrix()
+      const size = Number.parseFloat(getComputedStyle(label).fontSize) * Math.hypot(a, b)
+      if (size < 10.5) hidden.push(`${where}: "${label.textContent}" is ${size.toFixed(1)} pixels high`)
     }
   }
   for (const _ of ['en', 'ko']) {
@@ -48,7 +55,8 @@ function hiddenTexts(steps) {
       look(`step ${n + 1}`, '.prose > *')
       click(`[data-key=${choices ? 'choice' + choices.findIndex(choice => !choice.right) : 'onward'}]`)
       click('[data-key=onward]') // skips to the explanation
-      look(`step ${n + 1}`, '.then, #invariants .broken')
+      look(`step ${n + 1}`, '.then, #invariants .broken, #servers .server, #clients li')
+      lookAtLabels(`step ${n + 1}`)
       document.body.style.height = '768px' // much faster than resizing the window
       look(`step ${n + 1} in full screen`, '.prose > *')
       document.body.style.height = ''
@@ -95,6 +103,16 @@ test('the lab', async t => {
   const finish = () => page.keyboard.press('End')
   /** @type {(source: string) => Promise<any>} */
   const inBrowser = source => page.evaluate(async ([path, text]) => (await import(path)).engine({ text }), ['./engine.js', source])
+
+  /** Checks that the address, once it is up to date, opens the same picture. @param {RegExp} expected */
+  const checkAddress = async expected => {
+    await page.waitForURL(expected)
+    const picture = () => Promise.all(['#guide', '#state', '#clock'].map(text))
+    const [shown, { hash }] = [await picture(), new URL(page.url())]
+    await visit('lesson=locks&lang=ko')
+    await visit(hash)
+    assert.deepEqual(await picture(), shown)
+  }
 
   await page.goto(url)
   await idle()
@@ -186,6 +204,84 @@ test('the lab', async t => {
     await finish()
     assert.doesNotMatch(await script(), /disable/)
     assert.equal(await page.locator('#invariants .broken').count(), 0)
+    assert.match(await text('#guide .then'), /c2 still finds no \/x, but now that is allowed/)
+    await checkAddress(new RegExp(`rule-on=1&at=${await page.locator('#scrub').inputValue()}&`))
+  })
+
+  await t.test('the address opens the same picture', async () => {
+    await visit('lesson=quorums&step=2&lang=ko')
+    await press('English')
+    await checkAddress(/step=2&lang=en/)
+    await press('No, it waits for A and B')
+    await page.waitForURL(/stage=watch&answer=2&at=\d+/) // while it plays
+    assert.ok(await page.locator('#play.playing').isVisible())
+    await seek(Number(await page.locator('#scrub').getAttribute('max')) - 1)
+    await checkAddress(new RegExp(`at=${await page.locator('#scrub').inputValue()}&`))
+
+    writeFileSync(opened, 'ensemble voters=4\nstart all')
+    await visit('file')
+    await page.waitForURL(/#run=ensemble/)
+    writeFileSync(opened, 'ensemble voters=2\nstart all')
+    const address = new URL(page.url()).hash
+    await page.reload().then(idle)
+    assert.equal(await page.locator('#servers .server').count(), 2, 'reloading shows the latest edit')
+    await visit(address)
+    assert.equal(await page.locator('#servers .server').count(), 4, 'the address does not depend on the file')
+
+    writeFileSync(opened, 'ensemble\n' + '#'.repeat(340_000))
+    await visit('file')
+    await page.waitForURL(/#unshared$/)
+    assert.match(await text('#unshared:visible'), /too long for an address/)
+  })
+
+  await t.test('nothing that the user wrote is lost silently', async () => {
+    const loses = 'ensemble election=2 commit=1 # unsafe\nstart all\nleader C\nclient c1 at C\nisolate C\nc1 create /x 1\nrun 2s\nheal\n'
+    const trace = readFileSync(root + 'internal/study/explore/profiles/bootstrap.trace', 'utf8')
+    for (const source of [trace, loses]) {
+      await page.locator('#script').fill(source)
+      assert.match(await text('#notes'), /before your edits/)
+      await press('한국어')
+      await press('English')
+      const [download] = await Promise.all([page.waitForEvent('download'), press('Save')])
+      assert.equal(readFileSync(await download.path(), 'utf8'), source)
+      for (const _ of ['as typed', 'unedited']) {
+        await press('Run')
+        assert.deepEqual([await script(), await text('#hash'), await page.locator('#error').isVisible()], [source, native(source).hash, false])
+      }
+    }
+    await page.locator('#script').fill(loses + '# a draft')
+    await press('Wait 1 s')
+    assert.doesNotMatch(await script(), /a draft/)
+    await press('Restore it')
+    assert.equal(await script(), loses + '# a draft')
+    assert.equal(await page.evaluate(() => dispatchEvent(new Event('beforeunload', { cancelable: true }))), false)
+    await press('Run')
+    await page.reload().then(idle)
+  })
+
+  await t.test('Space and a double click do not repeat an action', async () => {
+    await visit('lesson=quorums&lang=en')
+    await press('Show me')
+    await finish()
+    await page.getByRole('button', { name: 'Next', exact: true }).dblclick()
+    assert.equal(await page.locator('#guide[data-step="2"][data-stage=predict]').count(), 1)
+    await select('c1')
+    await press('Write')
+    const before = await script()
+    await page.keyboard.press('Space')
+    await page.locator('#play:not(.playing)').waitFor()
+    await idle()
+    assert.equal(await script(), before)
+  })
+
+  await t.test('an appended lesson is numbered as in the menu', async t => {
+    await page.route('**/index.txt', route => route.fulfill({ body: [...lessons, 'mine'].join('\n') }))
+    await page.route('**/mine.lesson', route => route.fulfill({ path: site + 'lessons/quorums.lesson' }))
+    t.after(() => page.unrouteAll())
+    await page.reload().then(idle)
+    await visit('lesson=mine')
+    assert.match(await text('.eyebrow'), /^Lesson (\d+) of \1$/)
+    await visit('lesson=quorums')
   })
 
   await t.test('a check that is turned off is not shown as holding', async () => {
@@ -228,7 +324,7 @@ test('the lab', async t => {
     await select('G → C: Proposal')
     await press('Drop (resets the link)')
     for (const [who, ...actions] of [
-      ['c2', 'Watch', 'Lock', 'Sync + read'], ['c1', 'Write', 'Read', 'Lock'], ['c2', 'Unlock', '→ C'],
+      ['c2', 'Watch', 'Lock', 'Sync + read'], ['c1', 'Write', 'Read', 'Lock', 'Give up the lock', 'Lock'], ['c2', 'Unlock', '→ C'],
       ['D,', 'Hold fsync', 'Release fsync', 'Pause 1 s', 'Isolate', 'Heal the network', 'with E', 'Heal the network'],
       ['G,', 'Power off', 'Restart', 'Add client'], ['F,', 'Crash'], ['c2', 'Freeze', 'Wake'],
     ]) {
@@ -247,7 +343,7 @@ test('the lab', async t => {
 
     await seek(150)
     const shown = [await text('#state'), await text('#hash'), await text('#clock')]
-    await page.waitForURL(/&at=150$/)
+    await page.waitForURL(/&at=150&/)
     await page.reload()
     await idle()
     assert.deepEqual([await text('#state'), await text('#hash'), await text('#clock')], shown)
@@ -305,11 +401,21 @@ test('the lab', async t => {
     const run = 'ensemble\ndisable quorum\nstart all\nleader C\nclient c1 at C\nisolate C\nc1 create /x 1\nrun 2s\n'
     assert.match(await mark(run + 'expect lost write'), /expect lost write\n {2}Lost write: c1 was told/)
     assert.match(await mark(run.replace('disable quorum', '') + 'expect lost write'), /^Error: .*does not hold/)
-    assert.match(await mark(run), /^Error: .*I-COMMITQ/)
+    assert.match(await mark(run), /^Error: line 8: .*I-COMMITQ/)
 
     const example = readFileSync(root + 'examples/epoch-before-history.scenario', 'utf8')
     assert.match(await mark(example), /violated I-CEHIST.*expect lost write\n {2}Lost write: c1 was told/s)
     assert.match(await mark(example.replace('disable history', '')), /^Error: .*does not hold/)
+  })
+
+  await t.test('with a rule off, quoll sim ends as the lab does', async () => {
+    for (const rule of ['confirmation', 'catch-up', 'quorum']) {
+      const { film } = await inBrowser(readFileSync(`${site}lessons/break-${rule}.lesson`, 'utf8'))
+      const failure = await page.evaluate(async ([path, text]) =>
+        (await import(path)).engine({ text, transcript: true }).catch(String), ['./engine.js', film.script.join('\n')])
+      const violations = film.violations.map((/** @type {Violation} */ v) => `${v.check}: ${v.text}`).join('\n')
+      assert.equal(failure, `Error: line ${film.script.length}: "${film.script.at(-1)}": ${violations}`)
+    }
   })
 
   await t.test('bad input gives a message, and never becomes markup', async () => {
@@ -318,10 +424,14 @@ test('the lab', async t => {
     for (const [fragment, message] of [
       [run('ensemble\n' + markup), `line 2: "${markup}"`], ['run=%E0%A4%A', 'line 1'], ['run=', 'empty'], [run('{"voters":'), 'plan'],
       ['lesson=' + markup, `no lesson “${markup}”`], ['at=x', 'must be a number'], ['nonsense', 'unknown part'], ['file', 'not text'],
+      ['unshared', 'too long'],
     ]) {
       await visit(fragment)
       assert.ok((await page.locator('#error:visible').innerText()).includes(message), fragment)
     }
+    rmSync(opened)
+    await visit('file')
+    assert.match(await text('#error'), /only its own quoll lab FILE can open/)
     await visit(run(`title: ${markup}\n---\nsay: **${markup}**\nsetup: ensemble\nsetup: start all\nsetup: run 1s\nsetup: client c1 at A\n` +
       'do: c1 create /<img> <img>\ncheck: ' + markup))
     await press('Show me')
