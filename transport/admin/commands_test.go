@@ -175,9 +175,9 @@ func TestCommandsPage(t *testing.T) {
 	links := regexp.MustCompile(`href="([^"]*)"`).FindAllStringSubmatch(page, -1)
 	require.Greater(t, len(links), 20)
 	for _, link := range links {
-		code, body := request(s, "10.0.0.7:4000", "http://zk:8080"+link[1])
+		code, body := request(s, "10.0.0.7:4000", "http://zk:8080/"+link[1])
 		require.Equal(t, http.StatusOK, code, link[1])
-		require.Contains(t, body, `"command": "`+strings.TrimPrefix(link[1], "/commands/")+`"`)
+		require.Contains(t, body, `"command": "`+strings.TrimPrefix(link[1], "commands/")+`"`)
 		require.NotContains(t, body, "Unknown")
 	}
 }

@@ -74,6 +74,7 @@ type overview struct {
 type serverView struct {
 	ID       int64  `json:"id"`
 	Host     string `json:"host"`
+	Port     int    `json:"client_port,omitempty"`
 	Observer bool   `json:"observer"`
 	State    string `json:"state"` // a Mode, looking, gone or unknown
 	Why      string `json:"why,omitempty"`
@@ -89,12 +90,13 @@ type serverView struct {
 	Version  string  `json:"version,omitempty"`
 	Release  string  `json:"release,omitempty"` // empty for ZooKeeper
 
-	zxid uint64
+	zxid      uint64
+	diagnosis fourletter.Diagnosis // empty unless it is Quoll, and serves clients or this page
 }
 
-func (s *serverView) serves() bool {
-	return s.State != stateUnreachable && s.State != stateLooking && s.State != stateUnknown
-}
+func (s *serverView) responds() bool { return s.State != stateUnreachable && s.State != stateUnknown }
+
+func (s *serverView) serves() bool { return s.responds() && s.State != stateLooking }
 
 // localView holds the details that are available only for this server.
 type localView struct {
@@ -163,11 +165,13 @@ func (w *Words) buildOverview() *overview {
 		m := &members[i]
 		if m.ID == o.Self {
 			o.Servers[i] = w.ownView(&status)
+			o.Peers = o.Servers[i].diagnosis.Peers
 		} else {
 			asked.Go(func() {
 				response, err := neighbour.Ask(ctx, m)
 				o.Servers[i] = parseView(response, err)
-				o.Servers[i].Release = w.releaseOf(ctx, m, o.Servers[i].Version)
+				o.Servers[i].diagnosis = w.diagnosisOf(ctx, m, o.Servers[i].Version)
+				o.Servers[i].Release = o.Servers[i].diagnosis.Release
 			})
 		}
 	}
@@ -178,18 +182,29 @@ func (w *Words) buildOverview() *overview {
 		s.ID = members[i].ID
 		s.Observer = members[i].Observer
 		s.Host, _, _ = net.SplitHostPort(members[i].QuorumAddress)
+		s.Port = clientPortOf(&members[i], s, &status)
 	}
 
 	o.computeLag()
 	o.assessHealth()
-	if d, ok := w.source.(Diagnoser); ok {
-		o.Peers = d.Diagnosis().Peers
-		o.assessNetwork()
-	}
+	o.assessNetwork()
 	if m, ok := w.source.(Meter); ok {
 		o.measure(m.Metrics())
 	}
 	return o
+}
+
+// clientPortOf returns a member's client port, or 0 if it is unknown. If its server line names
+// none, it was queried at this server's port.
+func clientPortOf(m *MemberStatus, view *serverView, here *Status) int {
+	_, text, _ := net.SplitHostPort(m.ClientAddress)
+	if port, _ := strconv.Atoi(text); port > 0 {
+		return port
+	}
+	if !view.responds() {
+		return 0
+	}
+	return cmp.Or(max(0, here.Config.ClientPort), max(0, here.Config.SecureClientPort))
 }
 
 func localViewOf(s *Status) localView {
@@ -222,20 +237,21 @@ func (w *Words) ownView(s *Status) serverView {
 		v.State = stateLooking
 	}
 	v.Why = s.whyNotServing()
+	if d, ok := w.source.(Diagnoser); ok {
+		v.diagnosis = d.Diagnosis()
+	}
 	return v
 }
 
-// releaseOf returns the release of another server with this version, or "" if it names none.
-func (w *Words) releaseOf(ctx context.Context, m *MemberStatus, version string) string {
-	inquirer, ok := w.source.(Inquirer)
-	if !ok || !fourletter.IsQuoll(version) {
-		return ""
+// diagnosisOf returns the response to diag of another server with this version, if it has one.
+func (w *Words) diagnosisOf(ctx context.Context, m *MemberStatus, version string) fourletter.Diagnosis {
+	if inquirer, ok := w.source.(Inquirer); ok && fourletter.IsQuoll(version) {
+		response, _ := inquirer.AskDiag(ctx, m) // without it the page shows the version
+		if d := fourletter.ReadDiag(response); d != nil {
+			return *d
+		}
 	}
-	response, _ := inquirer.AskDiag(ctx, m) // without it the page shows the version
-	if d := fourletter.ReadDiag(response); d != nil {
-		return d.Release
-	}
-	return ""
+	return fourletter.Diagnosis{}
 }
 
 // parseView parses a Quoll or ZooKeeper server's response to srvr.
@@ -311,8 +327,6 @@ func (o *overview) computeLag() {
 // be able to reach members that this one cannot.
 func (o *overview) assessHealth() {
 	serving := 0
-	voters := 0
-	voting := 0
 	least := ""
 	var without []string
 	var here *serverView
@@ -320,12 +334,6 @@ func (o *overview) assessHealth() {
 		s := &o.Servers[i]
 		if s.ID == o.Self {
 			here = s
-		}
-		if !s.Observer {
-			voters++
-			if s.State != stateUnreachable && s.State != stateUnknown {
-				voting++
-			}
 		}
 
 		switch {
@@ -357,7 +365,7 @@ func (o *overview) assessHealth() {
 		o.Text = "This server turns clients away. " + here.Why + "."
 	case here.State == string(ModeReadOnly) || !here.serves():
 		o.Health = unavailable
-		o.Text = fmt.Sprintf("This server has no leader, so it accepts no writes. It can reach %d of %d voters, including itself.", voting, voters)
+		o.Text = "This server has no leader, so it accepts no writes. " + o.describeReach(here)
 	case all == 1:
 		o.Health = healthy
 		o.Text = "This server is serving clients."
@@ -370,15 +378,45 @@ func (o *overview) assessHealth() {
 	}
 }
 
-// assessNetwork warns of failed connections that clients do not notice yet.
-func (o *overview) assessNetwork() {
-	for i := range o.Peers {
-		p := &o.Peers[i]
-		observers := p.Observer && slices.ContainsFunc(o.Servers, func(s serverView) bool { return s.ID == o.Self && s.Observer })
-		if o.Health == healthy && !observers && max(p.Election.FailedMs, p.Quorum.FailedMs) >= peers.LastingFailureMs {
-			o.Health = degraded
-			o.Text += fmt.Sprintf(" The connection to server %d has failed, which may prevent the next election.", p.ID)
+// describeReach says how many voters this server can form a quorum with. That takes their peer
+// ports, about which a response on the client port says nothing.
+func (o *overview) describeReach(here *serverView) string {
+	voters, reached, cutOff := 0, 0, ""
+	for i := range o.Servers {
+		s := &o.Servers[i]
+		if s.Observer {
+			continue
 		}
+		voters++
+		id := uint64(s.ID)
+		peer := slices.IndexFunc(o.Peers, func(p fourletter.Peer) bool { return p.ID == id })
+		failed := slices.Contains(here.diagnosis.Unreachable, id) ||
+			(peer >= 0 && o.Peers[peer].Quorum.State == fourletter.ChannelBlocked)
+		switch {
+		case failed && s.responds():
+			cutOff += fmt.Sprintf(" Server %d is running, but its peer ports cannot be reached.", s.ID)
+		case s.responds(), !failed && peer >= 0 && s.State == stateUnknown:
+			reached++
+		}
+	}
+	return fmt.Sprintf("It can reach %d of %d voters, including itself.%s", reached, voters, cutOff)
+}
+
+// assessNetwork warns, as quoll status does, of failed connections that clients do not notice yet.
+func (o *overview) assessNetwork() {
+	for i := range o.Servers {
+		from := &o.Servers[i]
+		matters := func(id uint64) bool {
+			return slices.ContainsFunc(o.Servers, func(to serverView) bool {
+				return uint64(to.ID) == id && to.serves() && (!from.Observer || !to.Observer)
+			})
+		}
+		failed := peers.LastingFailures(from.diagnosis.Peers, matters)
+		if o.Health == unavailable || !from.serves() || failed == nil {
+			continue
+		}
+		o.Health = degraded
+		o.Text += fmt.Sprintf(" Server %d has failed connections to servers %v.", from.ID, failed)
 	}
 }
 

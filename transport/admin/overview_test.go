@@ -210,3 +210,36 @@ func TestOverviewNamesReleases(t *testing.T) {
 	}
 	require.Equal(t, []string{stamp.Release(), "v9.0.0", "", ""}, releases)
 }
+
+// diagnosing is a server that knows the state of its peer connections.
+type diagnosing struct {
+	inquiring
+	own fourletter.Diagnosis
+}
+
+func (d *diagnosing) Diagnosis() fourletter.Diagnosis { return d.own }
+
+// A response on the client port does not show that the peer ports can be reached.
+func TestOverviewWithBlockedPeerPorts(t *testing.T) {
+	s := &diagnosing{inquiring: inquiring{friendly: &friendly{server: leader(), answers: map[int64]any{2: waiting, 3: waiting}}}}
+	text := func() string {
+		o, _ := look(t, admin.NewWords(s, built, nil).Handler())
+		return o.Health + ": " + o.Text
+	}
+	s.status.Serving, s.status.Mode = false, ""
+	s.own.Unreachable = []uint64{2}
+	s.own.Peers = []fourletter.Peer{{ID: 3, Quorum: fourletter.Channel{State: fourletter.ChannelBlocked}}}
+	require.Equal(t, "bad: This server has no leader, so it accepts no writes. It can reach 1 of 3 voters, including itself. "+
+		"Server 2 is running, but its peer ports cannot be reached. Server 3 is running, but its peer ports cannot be reached.", text())
+
+	quoll := strings.Replace(following, "3.9.3-", "3.9.7-quoll-", 1)
+	s.status.Serving, s.status.Mode = true, admin.ModeLeader
+	s.own, s.answers = fourletter.Diagnosis{}, map[int64]any{2: quoll, 3: quoll}
+	for ms, want := range map[int]string{
+		4999: "good: All 3 servers are serving clients.",
+		5000: "poor: All 3 servers are serving clients. Server 2 has failed connections to servers [3].",
+	} {
+		s.diags = map[int64]string{2: fmt.Sprintf(`{"id":2,"voters":[1],"peers":[{"id":3,"election":{"state":"down","failed_ms":%d}}]}`, ms)}
+		require.Equal(t, want, text(), "between two other servers")
+	}
+}

@@ -97,13 +97,7 @@ func warnOfChannels(c *cli.Console, servers []string, all []serverStatus) {
 		return slices.ContainsFunc(all, func(s serverStatus) bool { return s.err == nil && s.diagnosis != nil && s.diagnosis.ID == id })
 	}
 	for i := range all {
-		var failed []uint64
-		for _, p := range all[i].peers() {
-			if all[i].err == nil && serves(p.ID) && max(p.Election.FailedMs, p.Quorum.FailedMs) >= peers.LastingFailureMs {
-				failed = append(failed, p.ID)
-			}
-		}
-		if failed != nil {
+		if failed := peers.LastingFailures(all[i].peers(), serves); all[i].err == nil && failed != nil {
 			fmt.Fprintf(c.Err, "%s: has failed connections to servers %v; --network shows why\n", servers[i], failed)
 		}
 	}

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { checkLayout, newPage, quoll, start } from './harness.js'
+import { checkLayout, newPage, quoll, start, txn } from './harness.js'
 
 test('the admin page of quoll dev', async t => {
   const [, first, url] = await start(t, ['dev', '--client-port=0'], /^(?=.*?^(127[^,]+),)(?=.*(http:\S+)\n)/ms)
@@ -17,6 +17,7 @@ test('the admin page of quoll dev', async t => {
     await click('Load')
     await shows('#crumbs', path.slice(path.lastIndexOf('/') + 1))
   }
+  const scrolled = () => page.locator('#children').evaluate(list => list.scrollTop)
   await page.goto(url)
   await shows('h1', 'All 3 servers are serving clients.')
   const server = '--server=' + first // the page reads from it too, so it sees every write at once
@@ -24,7 +25,6 @@ test('the admin page of quoll dev', async t => {
   await t.test('names and data stay text', async () => {
     const name = '<img src=x onerror=alert(1)> #%41?\u202e'
     quoll('create', server, '/' + name, '</pre><script>alert(2)</script>\n\x1b[2J')
-    await click('Load')
     await page.getByRole('link', { name: '<img src=x' }).click()
     await shows('#data', 'alert(2)')
     assert.deepEqual(await texts('#data'), ['</pre><script>alert(2)</script>\n\\u{1b}[2J'])
@@ -37,10 +37,18 @@ test('the admin page of quoll dev', async t => {
     await load('/secret')
     await shows('#problem', 'does not allow you to read it')
     await page.getByLabel('Digest user').fill('zoë')
+    await page.getByLabel('Password').fill('wrong')
+    await click('Sign in')
+    await shows('#problem', 'These credentials do not open this znode')
+    await load('/zookeeper')
+    await shows('#notice', 'does not show whether the password is right')
+    await load('/secret')
+    await click('Sign out zoë')
     await page.getByLabel('Password').fill('sécret')
     await click('Sign in')
     await shows('#data', 'the plans')
     assert.deepEqual(await texts('#acl li'), ['digest:zoë:x:r'])
+    assert.ok(await page.locator('#notice').isHidden())
     await click('Sign out zoë')
     await shows('#problem', 'does not allow you to read it')
     assert.ok(await page.locator('#data').isHidden())
@@ -62,23 +70,51 @@ test('the admin page of quoll dev', async t => {
   })
 
   await t.test('children come in pages', async () => {
-    quoll('create', server, '/many')
-    for (let i = 100; i <= 201; i++) quoll('create', server, '/many/n' + i)
+    txn(server, ['create /many', ...Array.from({ length: 160 }, (_, i) => `create /many/n${100 + i}`)])
     await load('/many')
-    await shows('#range', '1–100 of 102')
+    await shows('#range', '1–100 of 160')
     await checkLayout(page, 'children')
-    await click('Next')
-    await shows('#range', '101–102 of 102')
-    assert.deepEqual(await texts('#children a'), ['n200', 'n201'])
-    await click('Previous')
-    await shows('#range', '1–100 of 102')
     await page.getByLabel('Filter by prefix').fill('n15')
     await shows('#range', '1–10 of 10')
+    await page.getByLabel('Filter by prefix').fill('n')
+    await shows('#range', '1–100 of 160')
+    await page.getByRole('link', { name: 'n199' }).focus()
+    await click('Next')
+    await shows('#range', '101–160 of 160')
+    assert.equal((await texts('#children a'))[0], 'n200')
+    assert.equal(await scrolled(), 0, 'a page is shown from its first row')
   })
+
+  await t.test('going back from a child keeps the page, the filter and the focus', async () => {
+    for (const back of [() => page.goBack(), () => page.locator('#crumbs').getByText('many').click()]) {
+      await page.locator('#children').getByText('n250').focus()
+      const before = await scrolled()
+      await page.keyboard.press('Enter')
+      await shows('#range', 'none')
+      await back()
+      await shows('#range', '101–160 of 160')
+      assert.equal(await page.getByLabel('Filter by prefix').inputValue(), 'n')
+      assert.deepEqual([await texts(':focus'), await scrolled()], [['n250'], before])
+    }
+  })
+
+  await t.test('a znode follows changes, and the reader keeps their place', async () => {
+    const before = await scrolled()
+    quoll('create', server, '/many/n999')
+    quoll('set', server, '/many', '\x01\x02')
+    await shows('#data', '00000000  01 02')
+    await shows('#range', '101–161 of 161')
+    assert.deepEqual([await texts(':focus'), await scrolled()], [['n250'], before])
+    await click('Previous')
+    await shows('#range', '1–100 of 161')
+  })
+
+  await t.test('cards show their client port', () => shows('.server .host', 'client port ' + first.split(':')[1]))
 
   await t.test('stopping the leader causes a failover', async () => {
     const old = (await page.locator('.server.leader h2').innerText()).slice(-1)
     await click('Stop server ' + old)
+    await page.getByRole('button', { name: 'Start server ' + old }).dispatchEvent('click', { detail: 2 }) // of a double click
     await shows('h1', `Server ${old} is not responding.`)
     await page.locator('.server.leader').filter({ hasNotText: 'Server ' + old }).waitFor()
     await shows('#failover', `The failover from server ${old} to server`)
@@ -98,7 +134,6 @@ test('the admin page of quoll dev', async t => {
     await shows('#problem', 'All servers are stopped.')
     for (const n of [1, 2]) await click('Start server ' + n)
     await shows('h1', '2 of 3 servers are serving clients.')
-    await click('Load')
-    await shows('#range', 'of 102')
+    await shows('#range', 'of 161')
   })
 })

@@ -19,11 +19,18 @@ const timeout = 60_000 // generous, so that only a hang reaches it
 export const quoll = (...args) => execFileSync(binary, args, { encoding: 'utf8', timeout })
 
 /**
+ * Applies the lines of `quoll txn`, which is much faster than a command for each.
+ * @param {string} server the --server flag
+ * @param {string[]} lines
+ */
+export const txn = (server, lines) => execFileSync(binary, ['txn', server], { input: lines.join('\n'), timeout })
+
+/**
  * Starts a quoll command that keeps running, and waits until its stdout or stderr matches ready.
  * @param {TestContext} t
  * @param {string[]} args
  * @param {RegExp} ready
- * @returns {Promise<RegExpExecArray>}
+ * @returns {Promise<RegExpExecArray & {child: import('node:child_process').ChildProcess}>}
  */
 export function start(t, args, ready) {
   const child = spawn(binary, args)
@@ -38,7 +45,7 @@ export function start(t, args, ready) {
       stream.on('data', chunk => {
         output += chunk
         const match = ready.exec(output)
-        if (match) resolve(match)
+        if (match) resolve(Object.assign(match, { child }))
       })
     }
   })

@@ -9,6 +9,7 @@
 package browser
 
 import (
+	"bytes"
 	"crypto/x509"
 	"encoding/hex"
 	"encoding/json"
@@ -20,6 +21,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 	"unicode/utf8"
 
 	"quoll/replica"
@@ -56,6 +58,7 @@ type znode struct {
 	Owner    string      `json:"owner"` // the session of an ephemeral znode
 	Readable bool        `json:"readable"`
 	Data     content     `json:"data"`
+	Notice   string      `json:"notice,omitempty"` // about the credentials
 
 	Children   []string    `json:"children"`
 	Matches    int         `json:"matches"` // children with the prefix
@@ -68,18 +71,28 @@ type znode struct {
 // content is the beginning of a znode's data.
 type content struct {
 	Text   string `json:"text"`
-	Binary bool   `json:"binary"` // Text is a hex dump
+	Binary bool   `json:"binary"` // Text is in hexadecimal
 	Size   int    `json:"size"`
 	Shown  int    `json:"shown"`
 }
 
-func newContent(data []byte, limit int) content {
+// isBinary also recognizes data that happens to be valid UTF-8, such as a small big-endian number.
+func isBinary(data []byte) bool {
+	const controlsInText = "\t\n\r\x1b"
+	return !utf8.Valid(data) ||
+		bytes.ContainsFunc(data, func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune(controlsInText, r) })
+}
+
+// hexLine formats binary data for a row of a list.
+func hexLine(data []byte) string { return fmt.Sprintf("%#x", data) }
+
+func newContent(data []byte, limit int, toHex func([]byte) string) content {
 	n := min(len(data), limit)
 	for n < len(data) && n > limit-utf8.UTFMax && !utf8.RuneStart(data[n]) {
 		n--
 	}
-	if !utf8.Valid(data[:n]) {
-		return content{Text: hex.Dump(data[:n]), Binary: true, Size: len(data), Shown: n}
+	if isBinary(data[:n]) {
+		return content{Text: toHex(data[:n]), Binary: true, Size: len(data), Shown: n}
 	}
 	return content{Text: string(data[:n]), Size: len(data), Shown: n}
 }
@@ -98,7 +111,8 @@ func (b *Browser) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (b *Browser) respond(r *http.Request) (z *znode, status int, reason string) {
-	ids, ok := b.identities(r)
+	ambient := b.ambientIdentities(r)
+	digest, ok := b.credentials(r)
 	switch {
 	case new(http.CrossOriginProtection).Check(r) != nil:
 		return nil, http.StatusForbidden, "Other web sites may not read znodes."
@@ -111,12 +125,21 @@ func (b *Browser) respond(r *http.Request) (z *znode, status int, reason string)
 	case !b.Serving():
 		return nil, http.StatusServiceUnavailable, "This server serves no reads: it has no leader, or its disk is behind the quorum's."
 	}
-	switch z, code := b.read(ids, r.Form.Get("path"), r.Form.Get("prefix"), r.Form.Get("after")); code {
+	path := r.Form.Get("path")
+	switch z, code := b.read(slices.Concat(ambient, digest), path, r.Form.Get("prefix"), r.Form.Get("after")); code {
 	case wire.OK:
+		// Like ZooKeeper, the digest scheme accepts any password, so only an ACL can tell a wrong one.
+		if digest != nil && b.readable(ambient, path) {
+			z.Notice = "This znode is readable without signing in, so it does not show whether the password is right."
+		}
 		return z, http.StatusOK, ""
 	case wire.NoNode:
 		return nil, http.StatusNotFound, "This znode does not exist."
 	case wire.NoAuth:
+		if digest != nil {
+			return nil, http.StatusForbidden,
+				"These credentials do not open this znode: the password is wrong, or its ACL does not let this user read it."
+		}
 		return nil, http.StatusForbidden, "The ACL of this znode does not allow you to read it. Sign in as a user that it names."
 	default:
 		return nil, http.StatusUnauthorized, "This server requires authentication. Sign in, or present a client certificate; SASL is not available here."
@@ -131,9 +154,9 @@ func (b *Browser) ownHost(r *http.Request) bool {
 	return r.TLS != nil || err == nil || host == "localhost" || slices.ContainsFunc(b.Hosts, func(own string) bool { return strings.EqualFold(own, host) })
 }
 
-// identities authenticates a viewer as the client port would. A proxy's address does not count as
-// the viewer's.
-func (b *Browser) identities(r *http.Request) (ids []zab.AuthID, ok bool) {
+// ambientIdentities returns what the client port would give a viewer who has not signed in. A
+// proxy's address does not count as the viewer's.
+func (b *Browser) ambientIdentities(r *http.Request) (ids []zab.AuthID) {
 	proxied := web.Forwarded(r)
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err == nil && !proxied {
@@ -142,12 +165,25 @@ func (b *Browser) identities(r *http.Request) (ids []zab.AuthID, ok bool) {
 	if r.TLS != nil && len(r.TLS.PeerCertificates) > 0 && !proxied {
 		ids = append(ids, b.Subject(r.TLS.PeerCertificates[0])...)
 	}
+	return ids
+}
+
+// credentials returns the identities of a viewer who has signed in.
+func (b *Browser) credentials(r *http.Request) (ids []zab.AuthID, ok bool) {
 	user, password, basic := r.BasicAuth()
 	if !basic {
-		return ids, r.Header.Get("Authorization") == ""
+		return nil, r.Header.Get("Authorization") == ""
 	}
-	digest, ok := b.Digest(from, user+":"+password)
-	return append(ids, digest...), ok
+	from, _ := netip.ParseAddrPort(r.RemoteAddr) // it is only logged
+	return b.Digest(from, user+":"+password)
+}
+
+func (b *Browser) readable(ids []zab.AuthID, path string) (ok bool) {
+	b.ReadTree(func(*tree.Tree) {
+		found, _ := b.Inspect(ids, []byte(path)) // empty on failure
+		ok = found.Readable
+	})
+	return ok
 }
 
 // read lists the children from a frozen view, after it has released the tree lock.
@@ -160,7 +196,7 @@ func (b *Browser) read(ids []zab.AuthID, path, prefix, after string) (z *znode, 
 	z = &znode{Children: []string{}, Queue: []contender{}}
 	b.ReadTree(func(t *tree.Tree) {
 		found, code = b.Inspect(ids, []byte(path))
-		z.Data, z.Readable = newContent(found.Data, maxData), found.Readable
+		z.Data, z.Readable = newContent(found.Data, maxData, hex.Dump), found.Readable
 		if z.Readable && found.Stat.NumChildren > 0 {
 			view = b.Views.Take(t)
 			children = view.Children([]byte(path), wire.ListAll)

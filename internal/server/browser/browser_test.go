@@ -2,6 +2,7 @@ package browser
 
 import (
 	"bytes"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
@@ -105,11 +106,13 @@ func TestQueue(t *testing.T) {
 }
 
 func TestContent(t *testing.T) {
-	require.Equal(t, content{Text: "abc", Size: 7, Shown: 3}, newContent([]byte("abc😀"), 6), "a character is not cut in two")
-	require.Equal(t, content{Text: "abc😀", Size: 7, Shown: 7}, newContent([]byte("abc😀"), 7))
-	binary := newContent(bytes.Repeat([]byte{0x80}, 100), 20)
+	require.Equal(t, content{Text: "abc", Size: 7, Shown: 3}, newContent([]byte("abc😀"), 6, hex.Dump), "a character is not cut in two")
+	require.Equal(t, content{Text: "abc😀", Size: 7, Shown: 7}, newContent([]byte("abc😀"), 7, hex.Dump))
+	binary := newContent(bytes.Repeat([]byte{0x80}, 100), 20, hex.Dump)
 	require.True(t, binary.Binary)
 	require.Equal(t, binary.Shown, strings.Count(binary.Text, "80"))
+	require.Equal(t, "0x00000007", newContent([]byte{0, 0, 0, 7}, 20, hexLine).Text, "valid UTF-8 can be binary")
+	require.False(t, newContent([]byte("a\tb\r\n"), 20, hexLine).Binary)
 }
 
 func millionContenders(t require.TestingT) *parent {

@@ -97,7 +97,7 @@ func (b *Browser) describeQueue(ids []zab.AuthID, parent string, queue []contend
 		c := &queue[i]
 		b.ReadTree(func(*tree.Tree) {
 			child, _ := b.Inspect(ids, []byte(strings.TrimSuffix(parent, "/")+"/"+c.Name)) // empty on failure
-			c.Owner, c.Data = owner(&child.Stat), newContent(child.Data, maxContender)
+			c.Owner, c.Data = owner(&child.Stat), newContent(child.Data, maxContender, hexLine)
 		})
 	}
 }

@@ -1,10 +1,10 @@
 // The controls of quoll dev. Other servers lack their routes, so the section stays hidden.
-import { $, ask, element } from './page.js'
+import { $, ask, element, request, setText } from './page.js'
 
 /** Shows which servers are running and how long a failover took, and reports whether the controls exist. */
 async function showControls() {
-  const response = await fetch('dev/servers', { cache: 'no-store' })
-  if (!response.ok) return false
+  const response = await request('dev/servers')
+  if (!response.ok) return response.status >= 500 // a proxy during an outage
   /** @type {boolean[]} */
   const running = await response.json()
   running.forEach((runs, i) => {
@@ -12,11 +12,11 @@ async function showControls() {
     if (!(button instanceof HTMLButtonElement)) return
     button.textContent = (runs ? 'Stop' : 'Start') + ' server ' + (i + 1)
     button.className = runs ? '' : 'primary'
-    button.onclick = () => control(i + 1, runs ? 'stop' : 'start')
+    // By the second click of a double click, Stop has become Start.
+    button.onclick = event => void (event.detail > 1 || control(i + 1, runs ? 'stop' : 'start'))
   })
-  const failover = await fetch('dev/failover', { cache: 'no-store' })
-  const text = await failover.text() || 'Stop the leader to watch a failover.'
-  if ($('failover').textContent !== text) $('failover').textContent = text // screen readers announce every assignment
+  const failover = await request('dev/failover')
+  setText($('failover'), await failover.text() || 'Stop the leader to watch a failover.')
   $('controls').hidden = false
   return true
 }

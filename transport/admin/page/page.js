@@ -1,6 +1,6 @@
 /**
  * The response to /overview; see overview.go.
- * @typedef {{id: number, host: string, state: string, why?: string, zxid: string, behind: number, clients: number,
+ * @typedef {{id: number, host: string, client_port?: number, state: string, why?: string, zxid: string, behind: number, clients: number,
  *   waiting: number, received: number, average: number, longest: number, version: string, release?: string}} Server
  * @typedef {{uptime: number, sessions: number, ephemerals: number, watches: number, bytes: number, disk_free: number,
  *   reads: number, writes: number}} Here
@@ -12,7 +12,8 @@
 /** @typedef {[name: string, value: string, warn?: boolean]} Fact */
 /** @typedef {ReturnType<typeof newCard>} Card */
 
-const every = 2000 // ms between polls
+export const every = 2000 // ms between polls
+const timeout = 5000 // ms for a response
 const points = 60 // of each curve
 /** @param {string} id */
 export const $ = id => /** @type {HTMLElement} */ (document.getElementById(id))
@@ -32,6 +33,36 @@ export function element(name, className, text) {
   if (text !== undefined) e.textContent = text
   return e
 }
+
+/** Sets a text only if it differs, which keeps a selection and spares screen readers. @param {HTMLElement} e @param {string} text */
+export function setText(e, text) {
+  if (e.textContent !== text) e.textContent = text
+}
+
+/**
+ * Replaces the children that differ, so that the reader's focus, selection and scroll position stay.
+ * @param {HTMLElement} parent @param {Element[]} children
+ */
+export function update(parent, children) {
+  const focused = parent.contains(document.activeElement) && document.activeElement?.getAttribute('href')
+  const old = [...parent.children]
+  const next = children.map(child => {
+    const i = old.findIndex(e => e.isEqualNode(child))
+    return i < 0 ? child : old.splice(i, 1)[0]
+  })
+  for (const e of old) e.remove()
+  for (const [i, e] of next.entries()) if (parent.children[i] !== e) parent.insertBefore(e, parent.children[i] ?? null)
+  if (focused) [...parent.querySelectorAll('a')].find(a => a.getAttribute('href') === focused)?.focus({ preventScroll: true })
+}
+
+/** Sends a request that times out, also while its body is read. @param {string} url @param {RequestInit} [options] */
+export function request(url, options) {
+  const signals = [AbortSignal.timeout(timeout), options?.signal ?? []].flat()
+  return fetch(url, { ...options, cache: 'no-store', signal: AbortSignal.any(signals) })
+}
+
+/** Dates what is stale, in local time. Swedish dates are those of ISO 8601. @param {number} at */
+export const since = at => `The data shown is from ${new Date(at).toLocaleString('sv')}.`
 
 /** @param {string} name @param {Record<string, string>} attributes */
 function shape(name, attributes) {
@@ -70,7 +101,7 @@ const milliseconds = ms => (ms && ms < 10 ? ms.toFixed(ms < 1 ? 2 : 1) : whole.f
 
 /** @param {HTMLElement} dl @param {Fact[]} rows */
 export function list(dl, rows) {
-  dl.replaceChildren(...rows.flatMap(([name, value, warn]) => [element('dt', '', name), element('dd', warn ? 'warn' : '', value)]))
+  update(dl, rows.flatMap(([name, value, warn]) => [element('dt', '', name), element('dd', warn ? 'warn' : '', value)]))
 }
 
 function newCard() {
@@ -108,7 +139,7 @@ function showServer(s, view) {
   card.title.textContent = view.servers.length === 1 ? 'This server' : 'Server ' + s.id
   card.state.textContent = states[s.state] || s.state
   const here = s.id === view.self && view.servers.length > 1 ? 'serving this page' : ''
-  card.host.textContent = [s.host, here].filter(Boolean).join(' · ')
+  card.host.textContent = [s.host, s.client_port && 'client port ' + s.client_port, here].filter(Boolean).join(' · ')
   card.host.hidden = !card.host.textContent
   card.why.hidden = serves
   card.why.textContent = s.why || 'Running, but not accepting clients until it has a leader.'
@@ -187,14 +218,14 @@ function show(view) {
 function lost() {
   $('health').className = 'lost'
   $('text').textContent = 'This server is not responding.'
-  $('seen').textContent = heard ? 'The data shown is ' + time(Date.now() - heard) + ' old.' : 'No data has been received yet.'
+  $('seen').textContent = heard ? since(heard) : 'No data has been received yet.'
   document.title = '⚠ not responding'
 }
 
 export async function ask() {
   clearTimeout(timer)
   try {
-    const answer = await fetch('overview', { cache: 'no-store', signal: AbortSignal.timeout(5000) })
+    const answer = await request('overview')
     if (!answer.ok) throw new Error(answer.statusText)
     const view = await answer.json()
     heard = Date.now()

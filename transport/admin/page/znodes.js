@@ -1,22 +1,36 @@
 // The read-only znode browser. The URL's fragment is the path. Credentials stay in this page's
 // memory, and everything from a znode is inserted as text.
-import { $, bytes, element, list, visible, whole } from './page.js'
+import { $, bytes, element, every, list, request, setText, since, update, visible, whole } from './page.js'
 
 /**
  * The response to POST /znode; see package browser.
  * @typedef {{text: string, binary: boolean, size: number, shown: number}} Content
  * @typedef {{name: string, kind: string, holds: boolean, owner: string, data: Content}} Contender
- * @typedef {{stat: [string, string][], acl: string[] | null, owner: string, readable: boolean, data: Content, children: string[],
- *   matches: number, offset: number, queue: Contender[], contenders: number, mixed: boolean}} Znode
+ * @typedef {{stat: [string, string][], acl: string[] | null, owner: string, readable: boolean, data: Content,
+ *   children: string[], matches: number, offset: number, queue: Contender[], contenders: number, mixed: boolean,
+ *   notice?: string}} Znode
+ */
+/**
+ * Where the reader is among the children of a znode.
+ * @typedef {object} Place
+ * @property {string} path
+ * @property {string} prefix
+ * @property {string[]} cursors the last name of each earlier page
+ * @property {number} scroll of the list
  */
 
 /** @param {string} id */
 const input = id => /** @type {HTMLInputElement} */ ($(id))
-/** @type {string[]} the last name of each earlier page */
-let cursors = []
+/** @type {Map<string, Place>} by path */
+const places = new Map()
+let place = placeAt(currentPath())
 /** @type {Record<string, string>} */
 let credentials = {}
-let request = new AbortController()
+let loading = new AbortController()
+let reload = 0 // a timer
+let readAt = 0 // when the znode in the panel was read; 0 if the panel is empty
+/** @type {(() => void) | undefined} positions the reader once the next response is shown */
+let arrive
 
 function currentPath() {
   try {
@@ -24,6 +38,11 @@ function currentPath() {
   } catch {
     return location.hash.slice(1) // typed by hand, with a literal percent sign
   }
+}
+
+/** @param {string} path @returns {Place} */
+function placeAt(path) {
+  return places.get(path) ?? { path, prefix: '', cursors: [], scroll: 0 }
 }
 
 /** @param {string} path */
@@ -43,84 +62,134 @@ const childLink = (path, name) => link(name, path.replace(/\/$/, '') + '/' + nam
 function queueItem(c, path) {
   const item = element('li')
   const state = c.kind === 'lease' ? 'lease' : !c.holds ? 'waiting' : c.kind === 'election' ? 'leader' : 'holder'
-  const facts = [c.kind, c.owner && 'session ' + c.owner, c.data.binary ? 'binary data' : visible(c.data.text)]
+  const facts = [c.kind, c.owner && 'session ' + c.owner, visible(c.data.text)]
   item.append(element('span', c.holds ? 'state holds' : 'state', state), childLink(path, c.name), element('small', '', facts.filter(Boolean).join(' · ')))
   return item
 }
 
-/** @param {Znode} z @param {string} path */
-function showZnode(z, path) {
+/** @param {Znode} z */
+function showZnode(z) {
+  const { path, cursors } = place
   const { text, binary, size, shown } = z.data
   const denied = 'no read permission'
-  $('size').textContent = !z.readable ? denied : !size ? 'empty'
-    : [bytes(size), binary && 'binary', shown < size && `first ${bytes(shown)} shown`].filter(Boolean).join(', ')
-  $('data').textContent = text.replace(/[^\n\t]+/g, visible)
+  setText($('notice'), z.notice ?? '')
+  setText($('size'), !z.readable ? denied : !size ? 'empty'
+    : [bytes(size), binary && 'binary', shown < size && `first ${bytes(shown)} shown`].filter(Boolean).join(', '))
+  setText($('data'), text.replace(/[^\n\t]+/g, visible))
   $('data').className = binary ? 'binary' : ''
   $('data').hidden = !size
   list($('stat'), [['ephemeralOwner', z.owner ? 'session ' + z.owner : 'none'], ...z.stat])
-  $('acl').replaceChildren(...(z.acl ?? []).map(entry => element('li', '', visible(entry))))
+  update($('acl'), (z.acl ?? []).map(entry => element('li', '', visible(entry))))
 
   const end = z.offset + z.children.length
-  $('range').textContent = !z.readable ? denied : !z.children.length ? 'none'
-    : `${whole.format(z.offset + 1)}–${whole.format(end)} of ${whole.format(z.matches)}`
-  $('children').replaceChildren(...z.children.map(name => {
+  setText($('range'), !z.readable ? denied : !z.children.length ? 'none'
+    : `${whole.format(z.offset + 1)}–${whole.format(end)} of ${whole.format(z.matches)}`)
+  update($('children'), z.children.map(name => {
     const item = element('li')
     item.append(childLink(path, name))
     return item
   }))
-  $('prefix').hidden = !z.matches && !input('prefix').value
+  $('prefix').hidden = !z.matches && !place.prefix && document.activeElement !== $('prefix')
   input('previous').disabled = !cursors.length
   input('next').disabled = end >= z.matches
   $('pager').hidden = input('previous').disabled && input('next').disabled
-  const earlier = cursors
-  $('next').onclick = () => browse([...earlier, z.children[z.children.length - 1]])
-  $('previous').onclick = () => browse(earlier.slice(0, -1))
+  // Until the next page is shown, another click must not skip it.
+  $('next').onclick = () => arrive || turnTo([...cursors, z.children[z.children.length - 1]])
+  $('previous').onclick = () => arrive || turnTo(cursors.slice(0, -1))
 
   $('lock').hidden = !z.contenders
   $('mixed').hidden = !z.mixed
-  $('contenders').textContent = (z.queue.length < z.contenders ? `first ${z.queue.length} of ` : '') + whole.format(z.contenders)
-  $('queue').replaceChildren(...z.queue.map(c => queueItem(c, path)))
+  setText($('contenders'), (z.queue.length < z.contenders ? `first ${z.queue.length} of ` : '') + whole.format(z.contenders))
+  update($('queue'), z.queue.map(c => queueItem(c, path)))
+  $('znode').hidden = false
+  readAt = Date.now()
+  arrive?.()
+  arrive = undefined
 }
 
-/** Loads the current path. @param {string[]} from the cursors that lead to the page of children */
-async function browse(from) {
-  request.abort()
-  request = new AbortController()
-  const { signal } = request
-  const path = currentPath()
-  let problem = ''
+/** Removes the znode from the page. The panel keeps its height, so that the page does not jump. */
+function clearZnode() {
+  $('browser').style.minHeight = $('browser').offsetHeight + 'px'
+  for (const id of ['problem', 'notice', 'data', 'stat', 'acl', 'children', 'queue']) $(id).replaceChildren()
+  $('znode').hidden = true
+  readAt = 0
+}
+
+/**
+ * Reads the znode. A problem is final if it is the server's verdict on the request, and not an outage.
+ * @param {AbortSignal} signal
+ * @returns {Promise<{znode?: Znode, problem?: string, final?: boolean, disabled?: boolean}>}
+ */
+async function readZnode(signal) {
+  const body = new URLSearchParams({ path: place.path, prefix: place.prefix, after: place.cursors.at(-1) ?? '' })
   try {
-    const body = new URLSearchParams({ path, prefix: input('prefix').value, after: from.at(-1) ?? '' })
-    const response = await fetch('znode', { method: 'POST', body, headers: credentials, signal })
-    if (response.status === 501) return // the browser is disabled
-    if (response.ok) {
-      const z = await response.json()
-      cursors = from
-      showZnode(z, path)
-    } else {
-      problem = await response.text()
-    }
+    const response = await request('znode', { method: 'POST', body, headers: credentials, signal })
+    if (response.ok) return { znode: await response.json() }
+    const ours = response.headers.get('Content-Type')?.startsWith('text/plain') // a proxy sends a whole page
+    const problem = (ours && await response.text()) || `The request failed with HTTP status ${response.status}.`
+    return { problem, final: response.status < 500, disabled: response.status === 501 }
   } catch {
-    if (signal.aborted) return
-    problem = 'This server is not responding.'
+    return { problem: 'This server is not responding.' }
   }
-  const names = path.split('/').filter(Boolean)
-  $('crumbs').replaceChildren(link('root', '/'), ...names.flatMap((name, i) => [' / ', link(name, '/' + names.slice(0, i + 1).join('/'))]))
-  $('problem').textContent = problem
-  $('znode').hidden = problem !== ''
-  $('browser').hidden = false
 }
 
+/** Shows the current place, and keeps it up to date. */
+async function browse() {
+  clearTimeout(reload)
+  loading.abort()
+  loading = new AbortController()
+  const { signal } = loading
+  const began = Date.now()
+  const { znode, problem = '', final, disabled } = await readZnode(signal)
+  if (signal.aborted) return
+  $('browser').hidden = disabled === true
+  if (disabled) return
+  if (znode) showZnode(znode)
+  else if (final && readAt) clearZnode()
+  $('znode').classList.toggle('stale', !znode)
+  setText($('problem'), !znode && readAt ? `${problem.trim()} ${since(readAt)}` : problem)
+  $('browser').style.minHeight = ''
+  // Listing millions of children takes CPU time from clients, so a slow response delays the next.
+  const pause = znode ? Math.max(every, 5 * (Date.now() - began)) : every
+  if (!document.hidden) reload = setTimeout(browse, pause)
+}
+
+/** Shows a page of children from its top. @param {string[]} cursors */
+function turnTo(cursors) {
+  const pressed = document.activeElement
+  place.cursors = cursors
+  arrive = () => {
+    $('children').scrollTop = 0
+    if (pressed?.matches('#pager :disabled')) $(pressed.id === 'next' ? 'previous' : 'next').focus()
+  }
+  browse()
+}
+
+/** Opens the path in the URL, where the reader left it. */
 function navigate() {
-  input('path').value = currentPath()
-  input('prefix').value = ''
-  browse([])
+  const left = fragment(place.path) + '/'
+  const focused = $('znode').contains(document.activeElement)
+  if (readAt) places.set(place.path, { ...place, scroll: $('children').scrollTop })
+  place = placeAt(currentPath())
+  input('path').value = place.path
+  input('prefix').value = place.prefix
+  const names = place.path.split('/').filter(Boolean)
+  const crumbs = [link('root', '/'), ...names.map((name, i) => link(name, '/' + names.slice(0, i + 1).join('/')))]
+  $('crumbs').replaceChildren(...crumbs.flatMap((crumb, i) => i ? [' / ', crumb] : [crumb]))
+  clearZnode()
+  if (focused) crumbs.at(-1)?.focus({ preventScroll: true })
+  arrive = () => {
+    $('children').scrollTop = place.scroll
+    const child = [...$('znode').querySelectorAll('a')].find(a => left.startsWith(a.getAttribute('href') + '/'))
+    if (!(document.activeElement instanceof HTMLInputElement)) child?.focus()
+  }
+  browse()
 }
 
 $('go').onsubmit = event => {
   event.preventDefault()
   const path = input('path').value.replace(/\/+$/, '') || '/'
-  if (path === currentPath()) browse(cursors)
+  if (path === currentPath()) browse()
   else location.hash = fragment(path)
 }
 
@@ -132,9 +201,14 @@ $('login').onsubmit = event => {
   input('password').value = ''
   $('user').hidden = $('password').hidden = user !== ''
   $('sign').textContent = user ? 'Sign out ' + user : 'Sign in'
-  browse([])
+  clearZnode()
+  browse()
 }
 
-$('prefix').oninput = () => browse([])
+$('prefix').oninput = () => {
+  place.prefix = input('prefix').value
+  turnTo([])
+}
 addEventListener('hashchange', navigate)
+document.addEventListener('visibilitychange', () => { if (!document.hidden) browse() })
 navigate()
