@@ -138,7 +138,7 @@ function showServer(s, view) {
   card.root.className = 'server ' + (/^[a-z-]+$/.test(s.state) ? s.state : '')
   card.title.textContent = view.servers.length === 1 ? 'This server' : 'Server ' + s.id
   card.state.textContent = states[s.state] || s.state
-  const here = s.id === view.self && view.servers.length > 1 ? 'serving this page' : ''
+  const here = s.id === view.self && view.servers.length > 1 ? 'this server' : ''
   card.host.textContent = [s.host, s.client_port && 'client port ' + s.client_port, here].filter(Boolean).join(' · ')
   card.host.hidden = !card.host.textContent
   card.why.hidden = serves
