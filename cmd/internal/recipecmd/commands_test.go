@@ -63,7 +63,7 @@ func TestSharedAndLimit(t *testing.T) {
 	}
 }
 
-func TestWarnsOnlyOfUnsafeUse(t *testing.T) {
+func TestReportsOnlyUnsafeUse(t *testing.T) {
 	r := newRig(t)
 	holder := r.start("lock /a --shared", "")
 	holder.line()
@@ -73,7 +73,7 @@ func TestWarnsOnlyOfUnsafeUse(t *testing.T) {
 		stderr string
 	}{
 		{"lock /a --wait 0", 124, `^quoll: lock /a: not acquired[^\n]*\n$`},
-		{"lock /a --limit 1", 0, "--limit does not wait for a lock without --limit"},
+		{"lock /a --limit 1", 1, "in use as another kind of lock"},
 		{"lock /b --limit 1 --grace 4s", 0, "^$"},
 		{"elect /c --grace 5s", 0, "raise --timeout to 1m15s"},
 	} {
@@ -236,7 +236,7 @@ func TestBadCommandLines(t *testing.T) {
 		"lock /a --":                   {2, "expected a command"},
 		"lock -- true":                 {2, "an argument is missing"},
 		"register /a -- true":          {2, "an argument is missing"},
-		"lock / -- true":               {2, "the path is empty"},
+		"lock / -- true":               {2, "the path is /"},
 		"lock /a --limit 0":            {2, "must be at least 1"},
 		"lock /a --limit 2 --shared":   {2, "can't be used together"},
 		"lock /a --wait=-1s":           {2, "must not be negative"},
