@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"quoll/client"
+	"quoll/internal/contention"
 )
 
 // Contender is a client that holds or waits for a lock, a semaphore or a leadership.
@@ -27,13 +28,13 @@ func Contenders(ctx context.Context, c *client.Client, p string) ([]Contender, e
 }
 
 // survey reads the znodes that any kind of recipe would have at b.path, and returns its contenders.
-func (b *base) survey(ctx context.Context) (found [kinds][]Contender, err error) {
+func (b *base) survey(ctx context.Context) (found [contention.Kinds][]Contender, err error) {
 	data, _, err := b.client.Get(ctx, b.path)
 	if err != nil {
 		return found, ignore(err, client.ErrNoNode)
 	}
 	znodes := map[string]Znode{}
-	for _, p := range recipeParents(b.path) {
+	for _, p := range contention.Parents(b.path) {
 		parent := newBase(b.client, p, nil)
 		loaded, err := parent.load(ctx, children)
 		if err != nil {
@@ -41,17 +42,27 @@ func (b *base) survey(ctx context.Context) (found [kinds][]Contender, err error)
 		}
 		maps.Copy(znodes, loaded)
 	}
-	if all, ordered := contendersAmong(b.path, data, znodes); ordered {
-		return all, nil
+	stats := map[string]client.Stat{}
+	for p, z := range znodes {
+		stats[p] = z.Stat
 	}
-	return found, b.exhausted()
+	all, ordered := contention.Among(b.path, data, stats)
+	if !ordered {
+		return found, b.exhausted()
+	}
+	for kind, contenders := range all {
+		for _, c := range contenders {
+			found[kind] = append(found[kind], Contender{Znode: znodes[c.Path], Path: c.Path, Holds: c.Holds, Shared: c.Shared})
+		}
+	}
+	return found, nil
 }
 
 // refuseRivals fails if b.path has a contender of another kind than own, since neither would wait for
 // the other. names are the path's children. Each contender lists them after it has created its own
 // znode, so at least one of two rivals sees the other.
-func (b *base) refuseRivals(ctx context.Context, own kind, names []string) error {
-	suspicious := func(name string) bool { k := suggestedKind(name); return k != own && k != noKind }
+func (b *base) refuseRivals(ctx context.Context, own contention.Kind, names []string) error {
+	suspicious := func(name string) bool { k := contention.SuggestedKind(name); return k != own && k != contention.NoKind }
 	if !slices.ContainsFunc(names, suspicious) {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"quoll/client"
+	"quoll/internal/contention"
 )
 
 // Election chooses one leader among its candidates, in order of arrival. It is compatible with
@@ -38,7 +39,7 @@ func (e *Election) TryCampaign(ctx context.Context, id string) (*Lease, error) {
 func (e *Election) campaign(ctx context.Context, id string, try bool) (*Lease, error) {
 	candidate := e.base
 	candidate.data = []byte(id)
-	return candidate.acquire(ctx, curatorLatch, try)
+	return candidate.acquire(ctx, contention.CuratorLatch, try)
 }
 
 // Leader returns the current leader, or ErrNoLeader. The result can be out of date at any time:
@@ -59,7 +60,7 @@ func (e *Election) Leader(ctx context.Context) (Leader, error) {
 func (e *Election) first(ctx context.Context, candidates map[string]Znode) (Leader, error) {
 	first, lowest := "", int64(0)
 	for p := range candidates {
-		if r, sequence := parseContender(p); r != nil && sequence >= 0 && (first == "" || sequence < lowest) {
+		if r, sequence := contention.ParseName(p); r != nil && sequence >= 0 && (first == "" || sequence < lowest) {
 			first, lowest = p, sequence
 		}
 	}

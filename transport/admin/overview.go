@@ -411,7 +411,7 @@ func (o *overview) assessNetwork() {
 				return uint64(to.ID) == id && to.serves() && (!from.Observer || !to.Observer)
 			})
 		}
-		failed := peers.LastingFailures(from.diagnosis.Peers, matters)
+		failed := fourletter.FailedPeers(from.diagnosis.Peers, peers.LastingFailureMs, matters)
 		if o.Health == unavailable || !from.serves() || failed == nil {
 			continue
 		}

@@ -97,7 +97,8 @@ func warnOfChannels(c *cli.Console, servers []string, all []serverStatus) {
 		return slices.ContainsFunc(all, func(s serverStatus) bool { return s.err == nil && s.diagnosis != nil && s.diagnosis.ID == id })
 	}
 	for i := range all {
-		if failed := peers.LastingFailures(all[i].peers(), serves); all[i].err == nil && failed != nil {
+		failed := fourletter.FailedPeers(all[i].peers(), peers.LastingFailureMs, serves)
+		if all[i].err == nil && failed != nil {
 			fmt.Fprintf(c.Err, "%s: has failed connections to servers %v; --network shows why\n", servers[i], failed)
 		}
 	}

@@ -69,6 +69,26 @@ test('the admin page of quoll dev', async t => {
     await shows('#stat', String(session))
   })
 
+  await t.test('the queue agrees with quoll holders, and follows it', async () => {
+    txn(server, ['create /blocks', 'create /blocks/block-0000000000', 'create /blocks/block-0000000001'])
+    await load('/blocks')
+    await shows('#range', 'of 2')
+    assert.ok(await page.locator('#lock').isHidden())
+
+    /** @param {string} name */
+    const contend = name => start(t, ['lock', server, '--limit=1', '--name=' + name, '/pool', '--', 'sh', '-c', 'echo in; exec sleep 600'], /./)
+    const holder = await contend('first')
+    const waiter = contend('second')
+    await load('/pool')
+    await shows('#queue', 'second')
+    const listed = JSON.parse(quoll('holders', server, '--json', '/pool')).map((/** @type {{path: string}} */ c) => '#' + c.path)
+    assert.deepEqual(await page.locator('#queue a').evaluateAll(links => links.map(a => a.getAttribute('href'))), listed)
+    assert.deepEqual(await texts('#queue .state'), ['holder', 'waiting'])
+    holder.child.kill()
+    await waiter
+    await shows('#queue li:has(.holds)', 'second')
+  })
+
   await t.test('children come in pages', async () => {
     txn(server, ['create /many', ...Array.from({ length: 160 }, (_, i) => `create /many/n${100 + i}`)])
     await load('/many')

@@ -24,6 +24,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"quoll/internal/contention"
 	"quoll/replica"
 	"quoll/transport/web"
 	"quoll/transport/wire"
@@ -58,7 +59,7 @@ type znode struct {
 	Owner    string      `json:"owner"` // the session of an ephemeral znode
 	Readable bool        `json:"readable"`
 	Data     content     `json:"data"`
-	Notice   string      `json:"notice,omitempty"` // about the credentials
+	Notices  []string    `json:"notices,omitempty"`
 
 	Children   []string    `json:"children"`
 	Matches    int         `json:"matches"` // children with the prefix
@@ -130,7 +131,8 @@ func (b *Browser) respond(r *http.Request) (z *znode, status int, reason string)
 	case wire.OK:
 		// Like ZooKeeper, the digest scheme accepts any password, so only an ACL can tell a wrong one.
 		if digest != nil && b.readable(ambient, path) {
-			z.Notice = "This znode is readable without signing in, so it does not show whether the password is right."
+			z.Notices = append(z.Notices,
+				"This znode is readable without signing in, so it does not show whether the password is right.")
 		}
 		return z, http.StatusOK, ""
 	case wire.NoNode:
@@ -192,14 +194,18 @@ func (b *Browser) read(ids []zab.AuthID, path, prefix, after string) (z *znode, 
 	defer b.listing.Unlock()
 	var found replica.Inspection
 	var view *tree.View
-	var children tree.List
+	children := map[string]tree.List{} // of path, and of the other parents of its contenders
 	z = &znode{Children: []string{}, Queue: []contender{}}
 	b.ReadTree(func(t *tree.Tree) {
 		found, code = b.Inspect(ids, []byte(path))
 		z.Data, z.Readable = newContent(found.Data, maxData, hex.Dump), found.Readable
 		if z.Readable && found.Stat.NumChildren > 0 {
 			view = b.Views.Take(t)
-			children = view.Children([]byte(path), wire.ListAll)
+			for _, parent := range contention.Parents(path) {
+				if other, _ := b.Inspect(ids, []byte(parent)); other.Readable {
+					children[parent] = view.Children([]byte(parent), wire.ListAll)
+				}
+			}
 		}
 	})
 	if code != wire.OK {
@@ -210,9 +216,13 @@ func (b *Browser) read(ids []zab.AuthID, path, prefix, after string) (z *znode, 
 		z.ACL = append(z.ACL, entry.Text())
 	}
 	if view != nil {
-		z.list(children, []byte(prefix), []byte(after))
+		z.list(children[path], []byte(prefix), []byte(after))
+		byParent := map[string]candidates{}
+		for parent, list := range children {
+			byParent[parent] = candidatesAmong(list)
+		}
 		b.Views.Drop(view)
-		b.describeQueue(ids, path, z.Queue)
+		b.describeQueue(z, ids, path, byParent)
 	}
 	return z, wire.OK
 }

@@ -19,8 +19,8 @@ import (
 	"quoll/zab"
 )
 
-// parent is a Browser of a tree in which /p has the given children. The permission checks are the
-// replica's, and are tested in internal/dev/integration.
+// parent is a Browser of a tree in which /p has the given children, which pass for ephemeral. The
+// permission checks are the replica's, and are tested in internal/dev/integration.
 type parent struct {
 	Browser
 	views  tree.Views
@@ -50,8 +50,13 @@ func newParent(t require.TestingT, names []string) *parent {
 		p.locked += time.Since(began)
 	}
 	p.Inspect = func(_ []zab.AuthID, path []byte) (replica.Inspection, wire.Code) {
-		n, _ := tr.Lookup(path)
-		return replica.Inspection{Readable: true, Stat: tr.Stat(n)}, wire.OK
+		n, exists := tr.Lookup(path)
+		if !exists {
+			return replica.Inspection{}, wire.NoNode
+		}
+		stat := tr.Stat(n)
+		stat.EphemeralOwner = 1
+		return replica.Inspection{Readable: true, Stat: stat}, wire.OK
 	}
 	return p
 }
@@ -90,7 +95,6 @@ func TestQueue(t *testing.T) {
 		"*b__READ__0000000001 *a__READ__0000000002 __WRIT__0000000003 __READ__0000000004": false,
 		"*b__lock__0000000001 a__rlock__0000000002":                                       false,
 		"*b-latch-0000000001 a-latch-0000000002":                                          false,
-		"lease-0000000001 lease-0000000002":                                               false,
 		"*b__lock__0000000001 a-lock-0000000002":                                          true,
 	} {
 		names := append(strings.Fields(strings.ReplaceAll(queue, "*", "")), "lock-1", "lock-00000x0001", "item-0000000000")
@@ -130,7 +134,7 @@ func TestMillionChildren(t *testing.T) {
 	z := millionContenders(t).page("", "lock-0000999997")
 	require.Equal(t, []string{"lock-0000999998", "lock-0000999999"}, z.Children)
 	require.Equal(t, []int{999_998, 1_000_000, 1_000_000, pageSize}, []int{z.Offset, z.Matches, z.Contenders, len(z.Queue)})
-	require.Equal(t, contender{Name: "lock-0000000000", Kind: "exclusive", Holds: true}, z.Queue[0])
+	require.Equal(t, contender{Name: "lock-0000000000", Path: "/p/lock-0000000000", Kind: "exclusive", Holds: true, Owner: "0x1"}, z.Queue[0])
 }
 
 // BenchmarkMillionChildren measures one page in the worst order, and its total time under the lock.

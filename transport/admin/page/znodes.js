@@ -5,10 +5,10 @@ import { $, bytes, element, every, list, request, setText, since, update, visibl
 /**
  * The response to POST /znode; see package browser.
  * @typedef {{text: string, binary: boolean, size: number, shown: number}} Content
- * @typedef {{name: string, kind: string, holds: boolean, owner: string, data: Content}} Contender
+ * @typedef {{name: string, path: string, kind: string, holds: boolean, owner: string, data: Content}} Contender
  * @typedef {{stat: [string, string][], acl: string[] | null, owner: string, readable: boolean, data: Content,
  *   children: string[], matches: number, offset: number, queue: Contender[], contenders: number, mixed: boolean,
- *   notice?: string}} Znode
+ *   notices?: string[]}} Znode
  */
 /**
  * Where the reader is among the children of a znode.
@@ -58,12 +58,12 @@ function link(name, path) {
 /** @param {string} path @param {string} name */
 const childLink = (path, name) => link(name, path.replace(/\/$/, '') + '/' + name)
 
-/** @param {Contender} c @param {string} path */
-function queueItem(c, path) {
+/** @param {Contender} c */
+function queueItem(c) {
   const item = element('li')
-  const state = c.kind === 'lease' ? 'lease' : !c.holds ? 'waiting' : c.kind === 'election' ? 'leader' : 'holder'
+  const state = !c.holds ? 'waiting' : c.kind === 'election' ? 'leader' : 'holder'
   const facts = [c.kind, c.owner && 'session ' + c.owner, visible(c.data.text)]
-  item.append(element('span', c.holds ? 'state holds' : 'state', state), childLink(path, c.name), element('small', '', facts.filter(Boolean).join(' · ')))
+  item.append(element('span', c.holds ? 'state holds' : 'state', state), link(c.name, c.path), element('small', '', facts.filter(Boolean).join(' · ')))
   return item
 }
 
@@ -72,7 +72,7 @@ function showZnode(z) {
   const { path, cursors } = place
   const { text, binary, size, shown } = z.data
   const denied = 'no read permission'
-  setText($('notice'), z.notice ?? '')
+  setText($('notice'), z.notices?.join(' ') ?? '')
   setText($('size'), !z.readable ? denied : !size ? 'empty'
     : [bytes(size), binary && 'binary', shown < size && `first ${bytes(shown)} shown`].filter(Boolean).join(', '))
   setText($('data'), text.replace(/[^\n\t]+/g, visible))
@@ -100,7 +100,7 @@ function showZnode(z) {
   $('lock').hidden = !z.contenders
   $('mixed').hidden = !z.mixed
   setText($('contenders'), (z.queue.length < z.contenders ? `first ${z.queue.length} of ` : '') + whole.format(z.contenders))
-  update($('queue'), z.queue.map(c => queueItem(c, path)))
+  update($('queue'), z.queue.map(queueItem))
   $('znode').hidden = false
   readAt = Date.now()
   arrive?.()

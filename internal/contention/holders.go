@@ -1,4 +1,6 @@
-package recipe
+// Package contention decides whether a path is a lock or a semaphore, and who holds it. It does no
+// I/O, so that the client's recipes and the admin page share it.
+package contention
 
 import (
 	"cmp"
@@ -8,26 +10,35 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"quoll/transport/wire"
 )
 
-// This file decides whether a path is a lock or a semaphore, and who holds it. It does no I/O.
+// Contender is a znode that holds or waits.
+type Contender struct {
+	Path   string
+	Stat   wire.Stat
+	Holds  bool
+	Shared bool // a reader
+}
 
-// kind is a set of recipes whose contenders wait for each other.
-type kind int
+// Kind is a set of recipes whose contenders wait for each other.
+type Kind int
 
+// The kinds, and their number.
 const (
-	noKind   kind = iota
-	lockKind      // also elections
-	curatorSemaphoreKind
-	kazooSemaphoreKind
-	kinds
+	NoKind Kind = iota
+	Lock        // also elections
+	CuratorSemaphore
+	KazooSemaphore
+	Kinds
 )
 
 // A semaphore's znodes: two children of its path in Curator's layout, and a sibling in kazoo's.
 const (
-	gateName        = "locks"
-	slotsName       = "leases"
-	kazooGateSuffix = "-__lock__"
+	GateName        = "locks"
+	SlotsName       = "leases"
+	KazooGateSuffix = "-__lock__"
 )
 
 var (
@@ -37,33 +48,39 @@ var (
 	partOfAWord = regexp.MustCompile(`\pL(lock|latch)--?\d+$`)
 )
 
-// suggestedKind returns the kind of recipe that would give a child of its path this name.
-func suggestedKind(name string) kind {
-	switch r, _ := parseContender(name); {
+// SuggestedKind returns the kind of recipe that would give a child of its path this name.
+func SuggestedKind(name string) Kind {
+	switch r, _ := ParseName(name); {
 	case r != nil:
-		return lockKind
-	case name == slotsName:
-		return curatorSemaphoreKind
+		return Lock
+	case name == SlotsName:
+		return CuratorSemaphore
 	case kazooSlot.MatchString(name):
-		return kazooSemaphoreKind
+		return KazooSemaphore
 	}
-	return noKind
+	return NoKind
 }
 
-// recipeParents returns the znodes whose children contendersAmong needs.
-func recipeParents(p string) []string {
-	return []string{p, path.Join(p, slotsName), path.Join(p, gateName), p + kazooGateSuffix}
+// MayContend reports whether a znode with this name can be a contender. Among ignores all others.
+func MayContend(name string) bool {
+	r, _ := ParseName(name)
+	return r != nil || kazooSlot.MatchString(name) || (strings.Contains(name, "lease-") && curatorSlot.MatchString(name))
 }
 
-// contendersAmong returns the holders and then the waiters at p, for each kind of recipe. data is
-// that of p, and znodes has the children of recipeParents by path. ordered is false if a queue has
+// Parents returns the znodes whose children Among needs.
+func Parents(p string) []string {
+	return []string{p, path.Join(p, SlotsName), path.Join(p, GateName), p + KazooGateSuffix}
+}
+
+// Among returns the holders and then the waiters at p, for each kind of recipe. data is
+// that of p, and znodes has the children of Parents by path. ordered is false if a queue has
 // run out of sequence numbers.
-func contendersAmong(p string, data []byte, znodes map[string]Znode) (found [kinds][]Contender, ordered bool) {
+func Among(p string, data []byte, znodes map[string]wire.Stat) (found [Kinds][]Contender, ordered bool) {
 	ordered = true
 	queue := func(parent string) []Contender {
 		q := queueAmong(childrenOf(parent, znodes))
 		if len(q) > 0 {
-			_, lowest := parseContender(q[0].Path)
+			_, lowest := ParseName(q[0].Path)
 			ordered = ordered && lowest <= math.MaxInt32
 		}
 		return q
@@ -78,25 +95,25 @@ func contendersAmong(p string, data []byte, znodes map[string]Znode) (found [kin
 	for i := range lock {
 		lock[i].Holds = i == 0 || (lock[i].Shared && lock[i-1].Shared && lock[i-1].Holds)
 	}
-	found[lockKind] = lock
-	found[curatorSemaphoreKind] = semaphoreContenders(
-		slots(path.Join(p, slotsName), curatorSlot), queue(path.Join(p, gateName)))
+	found[Lock] = lock
+	found[CuratorSemaphore] = semaphoreContenders(
+		slots(path.Join(p, SlotsName), curatorSlot), queue(path.Join(p, GateName)))
 	if _, err := strconv.Atoi(strings.TrimSpace(string(data))); err == nil { // kazoo stores the limit there
-		found[kazooSemaphoreKind] = semaphoreContenders(slots(p, kazooSlot), queue(p+kazooGateSuffix))
+		found[KazooSemaphore] = semaphoreContenders(slots(p, kazooSlot), queue(p+KazooGateSuffix))
 	}
 	return found, ordered
 }
 
 // childrenOf returns the children of parent in order of arrival.
-func childrenOf(parent string, znodes map[string]Znode) (all []Contender) {
-	for p, z := range znodes {
+func childrenOf(parent string, znodes map[string]wire.Stat) (all []Contender) {
+	for p, stat := range znodes {
 		if path.Dir(p) == parent {
-			all = append(all, Contender{Znode: z, Path: p})
+			all = append(all, Contender{Path: p, Stat: stat})
 		}
 	}
 	slices.SortFunc(all, func(a, b Contender) int {
-		_, x := parseContender(a.Path)
-		_, y := parseContender(b.Path)
+		_, x := ParseName(a.Path)
+		_, y := ParseName(b.Path)
 		return cmp.Or(cmp.Compare(x, y), cmp.Compare(a.Stat.Czxid, b.Stat.Czxid))
 	})
 	return all
@@ -107,8 +124,8 @@ func childrenOf(parent string, znodes map[string]Znode) (all []Contender) {
 func queueAmong(siblings []Contender) (queue []Contender) {
 	certain := false
 	for _, c := range siblings {
-		if r, _ := parseContender(c.Path); r != nil {
-			c.Shared = r.shared
+		if r, _ := ParseName(c.Path); r != nil {
+			c.Shared = r.Shared
 			queue = append(queue, c)
 			certain = certain || (c.Stat.EphemeralOwner != 0 && !partOfAWord.MatchString(c.Path))
 		}
