@@ -85,7 +85,8 @@ func (p *scenario) expect(words []string) error {
 	if c == nil || c.w == nil {
 		return errors.New("expect must follow the ensemble statement, and cannot come from a parameter")
 	}
-	claim, now, last := strings.Join(words, " "), c.Film, len(c.Frames)-1
+	claim := strings.Join(words, " ")
+	now, last := c.Film, len(c.Frames)-1
 	now.Violations = slices.Concat(now.Violations, c.clientViolations())
 	if lost := now.Frames[last].LostWrite; lost != "" && strings.TrimPrefix(claim, "not ") == film.LostWrite {
 		p.printf("%s", lost)

@@ -381,7 +381,8 @@ func (o *overview) assessHealth() {
 // describeReach says how many voters this server can form a quorum with. That takes their peer
 // ports, about which a response on the client port says nothing.
 func (o *overview) describeReach(here *serverView) string {
-	voters, reached, cutOff := 0, 0, ""
+	voters, reached := 0, 0
+	cutOff := ""
 	for i := range o.Servers {
 		s := &o.Servers[i]
 		if s.Observer {

@@ -1,8 +1,13 @@
 package integration
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
+	"net"
 	"net/http"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -67,6 +72,38 @@ func TestOverviewOfAnEnsemble(t *testing.T) {
 		require.Equal(t, "This server has no leader, so it accepts no writes. It can reach 1 of 3 voters, including itself.", v.Text)
 		require.Equal(t, "looking", v.Servers[follower].State)
 		require.Equal(t, "gone", v.Servers[leader].State)
+	})
+}
+
+// peerFirewall is a host whose dials to peer ports fail while closed is set.
+type peerFirewall struct {
+	*memnet.Host
+	closed *atomic.Bool
+}
+
+func (f peerFirewall) Dial(ctx context.Context, address string) (net.Conn, error) {
+	if f.closed.Load() && !strings.HasSuffix(address, ":2181") {
+		return nil, errors.New("blocked by a firewall")
+	}
+	return f.Host.Dial(ctx, address)
+}
+
+// The other servers respond on their client ports, but that makes no quorum.
+func TestOverviewWithOnlyClientPortsOpen(t *testing.T) {
+	var closed atomic.Bool
+	adjust := func(cfg *quoll.Config) {
+		withAdmin(cfg)
+		cfg.Network = peerFirewall{cfg.Network.(*memnet.Host), &closed}
+	}
+	inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
+		closed.Store(true)
+		e.eachOther(0, e.net.Break)
+		e.await("the page to name the peer ports", func() bool {
+			text := e.overview(0).Text
+			return strings.Contains(text, "It can reach 1 of 3 voters") && strings.Count(text, "is running, but its peer ports") == 2
+		})
+		closed.Store(false)
+		e.await("the recovery", func() bool { return e.overview(0).Health == "good" })
 	})
 }
 
