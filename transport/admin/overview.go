@@ -382,7 +382,7 @@ func (o *overview) assessHealth() {
 // ports, about which a response on the client port says nothing.
 func (o *overview) describeReach(here *serverView) string {
 	voters, reached := 0, 0
-	cutOff := ""
+	var cutOff strings.Builder
 	for i := range o.Servers {
 		s := &o.Servers[i]
 		if s.Observer {
@@ -395,12 +395,12 @@ func (o *overview) describeReach(here *serverView) string {
 			(peer >= 0 && o.Peers[peer].Quorum.State == fourletter.ChannelBlocked)
 		switch {
 		case failed && s.responds():
-			cutOff += fmt.Sprintf(" Server %d is running, but its peer ports cannot be reached.", s.ID)
+			fmt.Fprintf(&cutOff, " Server %d is running, but its peer ports cannot be reached.", s.ID)
 		case s.responds(), !failed && peer >= 0 && s.State == stateUnknown:
 			reached++
 		}
 	}
-	return fmt.Sprintf("It can reach %d of %d voters, including itself.%s", reached, voters, cutOff)
+	return fmt.Sprintf("It can reach %d of %d voters, including itself.%s", reached, voters, cutOff.String())
 }
 
 // assessNetwork warns, as quoll status does, of failed connections that clients do not notice yet.
