@@ -86,7 +86,7 @@ func (s *Subtree) children(ctx context.Context, n int, path func(i int) string, 
 	})
 }
 
-// deleteExtras deletes children before their parentw.
+// deleteExtras deletes children before their parents.
 func (w *writer) deleteExtras(ctx context.Context) error {
 	var todo []*extra
 	for i := len(w.extras) - 1; i >= 0; i-- {
