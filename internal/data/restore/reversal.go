@@ -18,6 +18,8 @@ type Change struct {
 	Zxid zab.Zxid   // of the incident's last transaction on it
 	Want *Znode     // what it would be without the incident; nil: absent
 	Left *wire.Stat // its zxids and versions as the incident left it; nil: deleted
+	// Back is Left, except for the parts that later writes have returned to what the incident left.
+	Back wire.Stat
 
 	Data, ACL bool // what the incident left differs from Want
 	// OnlyAsParent means that the znode itself is not reversed. If it is missing, and Want is set,
@@ -80,7 +82,7 @@ func (r *Reversal) Run(ctx context.Context, c *client.Client) ([]Outcome, error)
 			it.want = *change.Want
 		}
 		if change.Left != nil {
-			it.interimAt = change.Left.Aversion + 1
+			it.interimAt = change.Back.Aversion + 1
 		}
 		r.w.items[i], family = it, append(family, int32(i))
 	}
@@ -173,9 +175,13 @@ func verdict(c *Change, it *item) (Action, string) {
 }
 
 func verdictOnExisting(c *Change, it *item) (Action, string) {
-	sameZnode := c.Left != nil && it.have.Czxid == c.Left.Czxid
-	dataAsLeft := sameZnode && it.have.Mzxid == c.Left.Mzxid && it.have.Version == c.Left.Version
-	aclAsLeft := sameZnode && it.have.Aversion == c.Left.Aversion
+	left := c.Left
+	if left != nil && !it.unread && !it.masked {
+		left = &c.Back
+	}
+	sameZnode := left != nil && it.have.Czxid == left.Czxid
+	dataAsLeft := sameZnode && it.have.Mzxid == left.Mzxid && it.have.Version == left.Version
+	aclAsLeft := sameZnode && it.have.Aversion == left.Aversion
 	if c.Want == nil {
 		if dataAsLeft && aclAsLeft && c.Conflict == "" {
 			return Deleted, ""
