@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"quoll/internal/data/restore"
+	"quoll/transport/client"
 )
 
 // SequenceFlags are the flags of the commands that write znodes back to an ensemble.
@@ -34,13 +35,29 @@ func (f *SequenceFlags) RestoreOptions(warnings io.Writer) restore.Options {
 	return opts
 }
 
-// ExplainLag adds the risk and the remedy to a restore.LagError.
-func ExplainLag(err error) error {
+// ExplainRestore adds the remedy to a restore.DeniedError or LagError.
+func ExplainRestore(err error) error {
+	if denied, ok := errors.AsType[*restore.DeniedError](err); ok {
+		text := Printable(denied.Error()) + ", so nothing was written: authenticate with --auth SCHEME:AUTH"
+		if denied.MaybeUnfinished {
+			text += "; if an interrupted run left this ACL, that run had another password: finish it as the same user, " +
+				"with the same ~/.quoll_restore_password or QUOLL_RESTORE_PASSWORD"
+		}
+		return ExplainAs(text, err)
+	}
 	if _, lags := errors.AsType[*restore.LagError](err); !lags {
 		return err
 	}
 	return WithCode("SequencesWouldRepeat", fmt.Errorf("%w; an application that keeps them, such as ClickHouse, can lose data, "+
 		"so nothing was written: remove the cause, or accept that with --allow-repeated-sequences", err))
+}
+
+// RepeatAdvice says how a restore that ended with restore.ErrIncomplete is finished.
+func RepeatAdvice(err error) string {
+	if _, refused := errors.AsType[*client.Error](err); refused {
+		return "remove the cause below, and then repeat the command"
+	}
+	return "repeating the command finishes it"
 }
 
 // restorePassword returns the secret that protects an anonymous client's unfinished znodes. It is

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll"
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
 	"quoll/transport"
@@ -100,13 +101,14 @@ func TestRestoreSaysThatItIsIncomplete(t *testing.T) {
 	for _, line := range []string{"create /app", "create /app/a", "create /app/z", "create /app/z/child"} {
 		from.Must(line)
 	}
-	to, _ := standalone(t)
-	to.Must("create /app")
-	to.Must("create --acl world:anyone:r /app/z")
+	to := &clitest.Shell{T: t, Server: clitest.StartServer(t, func(c *quoll.Config) { c.EnforceQuota = true })}
+	to.Must("create -p /app/z")
+	to.Must("setquota -N 1 /app/z")
 	for path, incomplete := range map[string]bool{"/app": true, "/none": false} {
 		r := clitest.Invoke(t, "", "restore", dir, "--path", path, "--server", to.Server)
 		require.Equal(t, 1, r.Code)
 		require.Equal(t, incomplete, strings.Contains(r.Err, "the restore is incomplete"), r.Err)
+		require.Equal(t, incomplete, strings.Contains(r.Err, "remove the cause"), r.Err)
 	}
 	to.Must("get /app/a")
 }

@@ -86,7 +86,8 @@ type item struct {
 	// interimAt is the aversion, apart from 0, at which an earlier run may have left an interim ACL.
 	interimAt int32
 	action    Action
-	advance   method // of its counter
+	advance   method    // of its counter
+	public    wire.Perm // what its present ACL grants to everyone
 
 	data    bool // differ
 	acl     bool
@@ -100,6 +101,9 @@ type item struct {
 	crowded bool // the servers have children that are not in items
 	atomic  bool // it is created in one transaction with all its descendants
 }
+
+// getsACL reports whether the restore writes the znode's ACL.
+func (it *item) getsACL() bool { return it.action == Created || (it.action == Overwritten && it.acl) }
 
 // run compares the items with the ensemble, lets decide revise their actions, and performs these.
 func (w *writer) run(ctx context.Context, c *client.Client, overwrites bool, decide func() error) error {
@@ -117,6 +121,9 @@ func (w *writer) run(ctx context.Context, c *client.Client, overwrites bool, dec
 		return err
 	}
 	w.group()
+	if err := w.checkAccess(ctx); err != nil {
+		return err
+	}
 	if err := w.planCounters(ctx); err != nil || w.DryRun {
 		return err
 	}
