@@ -65,6 +65,7 @@ func (w *writer) group() {
 // write performs the writes that compare found necessary. A session's requests take effect in
 // order, so a parent exists before its children are created.
 func (w *writer) write(ctx context.Context) error {
+	w.markUnfinished()
 	var steps []step
 	stepOf := make([]int, len(w.items)) // that creates it
 	for i := range w.items {
