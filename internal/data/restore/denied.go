@@ -87,6 +87,9 @@ func (w *writer) checkAccess(ctx context.Context) error {
 	if w.policy == exact {
 		return nil
 	}
+	if err := w.client.CheckACL(w.grant); err != nil && len(w.filter(w.needsInterim)) > 0 {
+		return err
+	}
 	probes := w.probes()
 	var denied *DeniedError
 	send := func(i int, done func(client.Reply)) { w.sendProbe(probes[i], done) }
