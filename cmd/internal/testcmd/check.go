@@ -38,6 +38,9 @@ func (k *checkCmd) Validate() error {
 	if (k.HTML == "-" && k.JUnit == "-") || (k.Linearization == "-" && (k.HTML == "-" || k.JUnit == "-")) {
 		return errors.New("only one of --html, --junit and --linearization can write to standard output")
 	}
+	if sameOutput(k.HTML, k.JUnit) || sameOutput(k.HTML, k.Linearization) || sameOutput(k.JUnit, k.Linearization) {
+		return errors.New("two of --html, --junit and --linearization name the same file; give each its own")
+	}
 	for _, name := range k.Files {
 		if in, err := os.Stat(name); err == nil && k.overwrites(in) {
 			return fmt.Errorf("the report would overwrite the history %s", name)
@@ -71,7 +74,7 @@ func (k *checkCmd) discardEarlierOutput(stdin io.Reader) error {
 			return errors.New("the report would overwrite the history on standard input")
 		}
 	}
-	return errors.Join(emptyOutput(k.HTML), emptyOutput(k.Linearization), writeJUnit(io.Discard, k.JUnit, nil, errUnfinished))
+	return errors.Join(pageOutput.discard(k.HTML), linearizationOutput.discard(k.Linearization), beginJUnit(k.JUnit))
 }
 
 // overwrites reports whether a history is also an output file.

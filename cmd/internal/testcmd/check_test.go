@@ -93,3 +93,49 @@ func TestNoOutputOutlivesItsRun(t *testing.T) {
 		require.Empty(t, clitest.ReadFile(t, ".", "order"))
 	}
 }
+
+func TestOutputReplacesOnlyItsOwnKind(t *testing.T) {
+	const valid = `{"process":0,"type":"invoke","f":"write","key":"k","value":1}
+{"process":0,"type":"ok","f":"write","key":"k","value":1}
+{"process":0,"type":"invoke","f":"read","key":"k"}
+{"process":0,"type":"ok","f":"read","key":"k","value":1}`
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.WriteFile("history", []byte(valid), 0o600))
+	check := func(args string) int {
+		return clitest.Invoke(t, valid, strings.Fields("check --model register "+args)...).Code
+	}
+	flags := []string{"html", "junit", "linearization"}
+	for _, flag := range flags {
+		require.Zero(t, check("--html html --junit junit --linearization linearization history"))
+		for _, other := range append([]string{"history"}, flags...) {
+			if other == flag {
+				continue
+			}
+			before := clitest.ReadFile(t, ".", other)
+			for _, input := range []string{"missing", "-"} {
+				require.Equal(t, 2, check("--"+flag+" "+other+" "+input))
+				require.Equal(t, before, clitest.ReadFile(t, ".", other), flag)
+			}
+		}
+	}
+	require.Equal(t, 2, clitest.Invoke(t, "", "jepsen", "--target-file", "missing", "--junit", "history").Code)
+	require.Equal(t, 2, check("--html html --junit history missing"))
+	require.Equal(t, valid, clitest.ReadFile(t, ".", "history"))
+	require.Empty(t, clitest.ReadFile(t, ".", "html"), "a refusal leaves no earlier result either")
+
+	for range 2 { // the report of an error can be replaced too
+		require.Equal(t, 2, check("--html html --junit junit missing"))
+		require.Contains(t, clitest.ReadFile(t, ".", "html"), "missing")
+	}
+	require.NoError(t, os.WriteFile("v0.11.0", []byte(`{"entry":1,"process":"0","text":"write 1"}`), 0o600))
+	require.Zero(t, check("--html html --junit junit --linearization v0.11.0 history"))
+
+	require.NoError(t, os.Symlink(".", "here"))
+	for _, twice := range []string{
+		"--html new --junit ./new", "--junit new --linearization here/new", "--html html --linearization here/html",
+	} {
+		require.Equal(t, 2, check(twice+" history"), twice)
+		require.NoFileExists(t, "new")
+	}
+	require.Zero(t, check("--html /dev/null --junit /dev/null history"))
+}

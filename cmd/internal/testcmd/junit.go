@@ -35,12 +35,12 @@ func writeOutput(stdout io.Writer, name string, content func(io.Writer) error) e
 	return writeFile(name, content)
 }
 
-// emptyOutput empties the file that a flag names, if it exists. A pipe or device holds no earlier result.
-func emptyOutput(name string) error {
-	if info, err := os.Stat(name); err == nil && name != "-" && info.Mode().IsRegular() {
-		return os.Truncate(name, 0)
+// beginJUnit replaces an earlier --junit file with one that says that the command did not finish.
+func beginJUnit(name string) error {
+	if err := junitOutput.discard(name); err != nil {
+		return err
 	}
-	return nil
+	return writeJUnit(io.Discard, name, nil, errUnfinished)
 }
 
 // setupReport is the report of a command that has failed.
