@@ -164,13 +164,32 @@ func (a *appends) prove() (proof []operation, culprit int32, confirmed bool) {
 			chosen = append(chosen, w)
 		}
 	}
-	proof = nil
-	for _, i := range slices.Compact(slices.Sorted(slices.Values(chosen))) {
-		o := a.original[i]
-		proof = append(proof, o)
-		if o.requires() && o.completed() {
+	for _, i := range chosen {
+		if o := &a.original[i]; o.requires() && o.completed() {
 			culprit = max(culprit, o.end)
 		}
 	}
+	chosen = append(chosen, a.lateSources(proof, culprit)...)
+	proof = nil
+	for _, i := range slices.Compact(slices.Sorted(slices.Values(chosen))) {
+		proof = append(proof, a.original[i])
+	}
 	return proof, culprit, true
+}
+
+// lateSources returns the operations that made the values which the appends in a proof of the
+// reduction extended, but started only after those appends. Such a proof ends before they start,
+// whereas the original's goes on to the witness, at culprit.
+func (a *appends) lateSources(proof []operation, culprit int32) (late []int) {
+	for _, o := range proof {
+		if o.called != extend || o.action != swap {
+			continue
+		}
+		for i := range a.ops {
+			if w := &a.ops[i]; w.stores() && w.value == o.expected && w.start > o.end && w.start < culprit {
+				late = append(late, i)
+			}
+		}
+	}
+	return late
 }

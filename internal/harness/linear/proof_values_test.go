@@ -3,6 +3,7 @@ package linear_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -63,5 +64,28 @@ func TestProofNamesNothingThatWasUndone(t *testing.T) {
 		"set": sequential("add 1 1", "remove 1 1", "read nil #{2}"),
 	} {
 		require.NotContains(t, check(t, model, text).Violations[0].Text, "lacks", model)
+	}
+}
+
+// A proof that appends were reordered has two operations that the read shows in the wrong order.
+func TestProofShowsBothReorderedAppends(t *testing.T) {
+	for seed := range uint64(200) {
+		rnd := rand.New(rand.NewPCG(seed, 0))
+		order := rnd.Perm(2 + rnd.IntN(5))
+		if slices.IsSorted(order) {
+			continue
+		}
+		var ops []string
+		read := ""
+		for i, shown := range order {
+			ops, read = append(ops, fmt.Sprintf(`append "%d;" nil`, i)), read+fmt.Sprintf("%d;", shown)
+		}
+		var places []int
+		for _, o := range check(t, "kv", sequential(append(ops, `get nil "`+read+`"`)...)).Violations[0].History {
+			if value, isAppend := strings.CutPrefix(o.Text, "append "); isAppend {
+				places = append(places, strings.Index(read, strings.Trim(value, `"`)))
+			}
+		}
+		require.False(t, slices.IsSorted(places), "%s: %v", read, places)
 	}
 }
