@@ -45,7 +45,7 @@ func (b *base) blocker(names []string, own string) (blocker string, err error) {
 	for _, name := range names {
 		r, sequence := contention.ParseName(name)
 		present = present || name == own
-		if (r == nil || (r.Family != mine.Family && !isOurs(name))) && !b.warned.Swap(true) {
+		if (r == nil || (r.Family != mine.Family && !contention.IsOurs(name))) && !b.warned.Swap(true) {
 			b.conn.Log().Warn("a znode under a lock has a different layout; if it belongs to a semaphore or another library, its owner may not wait for this client",
 				"path", b.path, "znode", name)
 		}

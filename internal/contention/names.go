@@ -26,6 +26,13 @@ var (
 	roles = []*Role{CuratorMutex, CuratorLatch, CuratorWriter, CuratorReader, KazooWriter, KazooReader}
 )
 
+// IsOurs reports whether package recipe named a znode in its default layout, so that its owner waits
+// for every family. Its UUIDs have version 8, and Curator's version 4.
+func IsOurs(name string) bool {
+	const at = len("_c_01234567-0123")
+	return len(name) > at && strings.HasPrefix(name, "_c_") && strings.HasPrefix(name[at:], "-8")
+}
+
 // SequenceDigits is the width to which servers pad a sequence number.
 const SequenceDigits = 10
 

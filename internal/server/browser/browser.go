@@ -66,7 +66,7 @@ type znode struct {
 	Offset     int         `json:"offset"`  // how many of them precede Children
 	Queue      []contender `json:"queue"`
 	Contenders int         `json:"contenders"`
-	Mixed      bool        `json:"mixed"` // Queue has contenders of several recipes
+	Mixed      bool        `json:"mixed"` // some contenders in Queue may not wait for each other
 }
 
 // content is the beginning of a znode's data.

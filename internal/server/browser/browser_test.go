@@ -90,7 +90,10 @@ func TestPages(t *testing.T) {
 
 // Each case is a queue in order, with a star before each holder.
 func TestQueue(t *testing.T) {
+	const ours, curator = "_c_f2b6c1de-3f0a-8c57-9d11-5b0e7a9c4410-", "_c_f2b6c1de-3f0a-4c57-9d11-5b0e7a9c4410-"
 	for queue, mixed := range map[string]bool{
+		"*" + ours + "__READ__0000000001 " + ours + "lock-0000000002":                     false,
+		"*" + ours + "__READ__0000000001 " + curator + "lock-0000000002":                  true,
 		"*z-lock-0000000009 a-lock-0000000010":                                            false,
 		"*b__READ__0000000001 *a__READ__0000000002 __WRIT__0000000003 __READ__0000000004": false,
 		"*b__lock__0000000001 a__rlock__0000000002":                                       false,

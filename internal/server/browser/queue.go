@@ -66,8 +66,10 @@ func (b *Browser) describeQueue(z *znode, ids []zab.AuthID, p string, byParent m
 		return
 	}
 	families, omitted := map[string]bool{}, map[string]int{}
+	foreign := false // some contender may wait only for its own family
 	for kind, contenders := range found {
 		for _, c := range contenders {
+			foreign = foreign || contention.Kind(kind) != contention.Lock || !contention.IsOurs(path.Base(c.Path))
 			name, family := describeRole(contention.Kind(kind), c.Path)
 			families[family] = true
 			omitted[path.Dir(c.Path)] = byParent[path.Dir(c.Path)].omitted
@@ -76,7 +78,7 @@ func (b *Browser) describeQueue(z *znode, ids []zab.AuthID, p string, byParent m
 			})
 		}
 	}
-	z.Mixed, z.Contenders = len(families) > 1, len(z.Queue)
+	z.Mixed, z.Contenders = foreign && len(families) > 1, len(z.Queue)
 	for _, n := range omitted {
 		z.Contenders += n
 	}
