@@ -129,6 +129,26 @@ test('the admin page of quoll dev', async t => {
     await shows('#range', '1–100 of 161')
   })
 
+  await t.test('an empty page or filter does not hide the children', async () => {
+    await click('Next')
+    await shows('#range', '101–161 of 161')
+    const names = await texts('#children a')
+    txn(server, names.map(name => 'delete /many/' + name))
+    await shows('#range', '1–100 of 100')
+    txn(server, names.map(name => 'create /many/' + name))
+    await page.getByLabel('Filter by prefix').fill('x')
+    await shows('#range', 'none match the filter')
+    await page.getByLabel('Filter by prefix').fill('')
+    await shows('#range', '1–100 of 161')
+  })
+
+  await t.test('a double click signs in or out once', async () => {
+    for (const label of ['Sign out zoë', 'Sign in']) {
+      for (const detail of [1, 2]) await page.locator('#sign').dispatchEvent('click', { detail })
+      assert.deepEqual(await texts('#sign'), [label])
+    }
+  })
+
   await t.test('cards show their client port', () => shows('.server .host', 'client port ' + first.split(':')[1]))
 
   await t.test('stopping the leader causes a failover', async () => {

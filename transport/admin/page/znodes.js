@@ -82,7 +82,7 @@ function showZnode(z) {
   update($('acl'), (z.acl ?? []).map(entry => element('li', '', visible(entry))))
 
   const end = z.offset + z.children.length
-  setText($('range'), !z.readable ? denied : !z.children.length ? 'none'
+  setText($('range'), !z.readable ? denied : !z.children.length ? (place.prefix ? 'none match the filter' : 'none')
     : `${whole.format(z.offset + 1)}–${whole.format(end)} of ${whole.format(z.matches)}`)
   update($('children'), z.children.map(name => {
     const item = element('li')
@@ -144,6 +144,8 @@ async function browse() {
   if (signal.aborted) return
   $('browser').hidden = disabled === true
   if (disabled) return
+  // Deletions have emptied this page.
+  if (znode?.readable && !znode.children.length && place.cursors.length) return turnTo(znode.matches ? place.cursors.slice(0, -1) : [])
   if (znode) showZnode(znode)
   else if (final && readAt) clearZnode()
   $('znode').classList.toggle('stale', !znode)
@@ -192,6 +194,9 @@ $('go').onsubmit = event => {
   if (path === currentPath()) browse()
   else location.hash = fragment(path)
 }
+
+// By the second click of a double click, the button does the opposite.
+$('sign').onclick = event => { if (event.detail > 1) event.preventDefault() }
 
 $('login').onsubmit = event => {
   event.preventDefault()
