@@ -19,17 +19,41 @@ const safe = new Set([''])
  * Shows the text of a run. Edits stay if the run is the same.
  * @param {string} source
  * @param {string[]} statements those of its lines that were played
+ * @param {string} lookahead the last line that the page adds to a run, and replaces when it continues
  */
-export function showText(source, statements) {
+export function showText(source, statements, lookahead) {
   const text = source.replace(/\r\n?/g, '\n')
   if (text !== played && text !== box.value) {
-    if (written) aside.push(box.value)
+    const lines = box.value.trimEnd().split('\n')
+    if (lines.at(-1) === lookahead) lines.pop()
+    const continues = text.startsWith(lines.join('\n') + '\n')
+    if (written && !continues) aside.push(box.value)
     box.value = text
-    written = text.trim() !== statements.join('\n')
+    written = (written && continues) || text.trim() !== statements.join('\n')
   }
   played = text
   safe.add(text)
   drawNotes()
+}
+
+/**
+ * Returns the lines of a text that hold its first statements, with their comments. The comments above
+ * a later statement belong to that one. A text that spells the statements otherwise, as a lesson does,
+ * yields only the statements.
+ * @param {string} text
+ * @param {string[]} statements
+ */
+export function commented(text, statements) {
+  const lines = text.trimEnd().split(/\r?\n/).filter(line => !/^ {2}\s*[^\s#]/.test(line)) // without outcomes
+  let [found, end] = [0, 0]
+  for (const [i, line] of lines.entries()) {
+    const code = line.replace(/(^|\s)#.*/, '').trim().replace(/\s+/g, ' ')
+    if (!code) continue
+    if (found === statements.length) return lines.slice(0, end)
+    if (code !== statements[found++]) return statements
+    end = i + 1
+  }
+  return found === statements.length ? lines : statements
 }
 
 /** Returns the text in the box, for a file. */

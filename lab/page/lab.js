@@ -1,7 +1,7 @@
 // The lab. A run is a script, which the engine plays from its start whenever it changes. Acting on
 // a run cuts the script at the playhead and appends statements. The URL holds the script.
 import { $, fill, html } from './dom.js'
-import { showText, textToSave } from './editor.js'
+import { commented, showText, textToSave } from './editor.js'
 import { decode, download, engine } from './engine.js'
 import { drawLesson, drawRun } from './guide.js'
 import { Player } from './player.js'
@@ -232,7 +232,8 @@ async function branch(statements) {
   const before = [...current.film.script.slice(0, done), ...(resume ?? [])]
   const waits = statements[0]?.startsWith('run ')
   if (current.lesson) origin = fragment()
-  await open([...before, ...statements, lookahead].join('\n'), before.length + (waits ? 0 : statements.length))
+  const kept = commented(current.text, current.film.script.slice(0, done))
+  await open([...kept, ...(resume ?? []), ...statements, lookahead].join('\n'), before.length + (waits ? 0 : statements.length))
   if (play || waits) player.play()
 }
 
@@ -267,8 +268,8 @@ function drawGuide() {
   const { film, lesson, source, text, explanation } = current
   document.title = `${lesson ? local(lesson.title) : t('freePlay')} · ${t('name')}`
   if (!lesson) {
-    showText(text, film.script)
-    drawRun(film, local(explanation ?? {}), { open: edited => attempt(() => open(edited, 0)), save, back: origin ? () => location.assign(origin) : undefined })
+    showText(text, film.script, lookahead)
+    drawRun(film, local(explanation ?? {}), { open: edited => attempt(() => open(edited, Infinity)), save, back: origin ? () => location.assign(origin) : undefined })
     return
   }
   const index = names.indexOf(source.lesson)

@@ -249,6 +249,7 @@ test('the lab', async t => {
         assert.deepEqual([await script(), await text('#hash'), await page.locator('#error').isVisible()], [source, native(source).hash, false])
       }
     }
+    await seek(0) // no action follows a violation
     await page.locator('#script').fill(loses + '# a draft')
     await press('Wait 1 s')
     assert.doesNotMatch(await script(), /a draft/)
@@ -443,4 +444,24 @@ test('the lab', async t => {
   })
 
   assert.deepEqual(foreign, [])
+})
+
+test('an action continues a typed scenario, and keeps its comments', async t => {
+  const [url] = await start(t, ['lab'], /http:[^#\s]+/)
+  const page = await newPage(t)
+  const idle = () => page.locator('body[aria-busy=false]').waitFor()
+  const press = (/** @type {string} */ name) => page.getByRole('button', { name, exact: true }).click().then(idle)
+  await page.goto(url + '#run=ensemble&lang=en').then(idle)
+  const typed = '# mine\nensemble\nstart all # three\n\nrun 1s\nclient c1 at A\n# a write\nc1 create /x 1\nrun 1s\n# the end\n'
+  await page.locator('#script').fill(typed)
+  await press('Run')
+  await press('Wait 1 s')
+  assert.equal(await page.locator('#script').inputValue(), typed + 'run 1s\nrun 3s')
+  assert.equal(await page.locator('#notes').innerText(), '')
+
+  await page.keyboard.press('Home')
+  await press('Wait 1 s')
+  assert.equal(await page.locator('#script').inputValue(), '# mine\nensemble\nrun 1s\nrun 3s')
+  await press('Restore it')
+  assert.ok((await page.locator('#script').inputValue()).startsWith(typed))
 })
