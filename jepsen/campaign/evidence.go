@@ -31,6 +31,12 @@ const (
 	swaps       = "compare-and-swaps"
 )
 
+// partOf has the kinds that also count as writes or reads.
+var partOf = map[string]string{
+	updates: writes, deletes: writes, multis: writes, sequentials: writes, ephemerals: writes, swaps: writes,
+	multiReads: reads, listings: reads,
+}
+
 // required lists what each workload tests in addition to writes and reads.
 var required = map[string][]string{
 	"register":  {updates, syncs},

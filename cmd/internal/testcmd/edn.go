@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -16,7 +15,7 @@ import (
 )
 
 type ednCmd struct {
-	File string `arg:"" type:"path" help:"The history.json.gz of a run of quoll jepsen."`
+	File string `arg:"" type:"path" help:"The history.json.gz of a run of quoll jepsen, or its directory."`
 	For  string `default:"knossos" enum:"knossos,independent,elle,linearization" help:"knossos: one znode as a compare-and-set register. independent: all of them, with [path value] tuples, which quoll check reads but Knossos does not. elle: the append workload as list-append transactions. linearization: the order that C-LINW verified, as JSON Lines."`
 	Path string `placeholder:"PATH" help:"For Knossos, the znode to export. It is required unless the run has only one, on which Knossos reaches the run's verdict."`
 }
@@ -25,7 +24,7 @@ type ednCmd struct {
 const ednSearch = time.Minute
 
 func (e *ednCmd) Run(c *cli.Console) error {
-	f, err := os.Open(e.File)
+	f, err := openRecord(e.File)
 	if err != nil {
 		return err
 	}

@@ -61,3 +61,12 @@ func TestKnossosExportAgreesOrRefuses(t *testing.T) {
 		require.Equal(t, c.out == "", out == "", errs)
 	}
 }
+
+func TestExportTakesARunsDirectory(t *testing.T) {
+	code, out, _ := clitest.Do(t, "edn", filepath.Dir(recordedRun(t, nil, "/a"))+"/")
+	require.Zero(t, code)
+	require.Contains(t, out, ":read")
+	code, _, errs := clitest.Do(t, "edn", t.TempDir())
+	require.NotZero(t, code)
+	require.Contains(t, errs, "a directory without a history.json.gz")
+}
