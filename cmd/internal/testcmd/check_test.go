@@ -50,6 +50,7 @@ func TestReportsOnStandardOutput(t *testing.T) {
 		require.Equal(t, clitest.ReadFile(t, ".", "file"), piped.Out)
 		require.Equal(t, saved.Code, piped.Code)
 		require.NoFileExists(t, "-")
+		require.NoError(t, os.Remove("file"))
 	}
 	require.Equal(t, 2, clitest.Invoke(t, history, "check", "--model=register", "--html=-", "--junit=-", "-").Code)
 }
