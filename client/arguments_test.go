@@ -67,3 +67,23 @@ func TestNextSession(t *testing.T) {
 		require.NoError(t, err)
 	})
 }
+
+func TestEmptyPasswordProtectsNoZnode(t *testing.T) {
+	clienttest.Run(t, func(t *testing.T, w *clienttest.World) {
+		ctx, anybody := t.Context(), client.WithDigest("bob", "")
+		own := client.ACL{Perms: wire.PermAll, Scheme: "auth"}
+		_, err := client.Connect(ctx, "127.0.0.1:1", anybody, client.WithACL(own), client.WithTransport(
+			func(o *transport.Options) { o.Servers = nil })) // nothing is dialed either way
+		require.ErrorContains(t, err, "empty password")
+
+		c, _ := w.Connect(anybody)
+		_, err = c.Create(ctx, "/secret", nil, client.Permit(own))
+		require.ErrorContains(t, err, "empty password")
+		_, err = c.Txn().Create("/secret", nil, client.Permit(own)).Commit(ctx)
+		require.ErrorContains(t, err, "empty password")
+		_, err = c.Create(ctx, "/open", nil)
+		require.NoError(t, err)
+		_, err = c.SetACL(ctx, "/open", []client.ACL{own}, client.AnyVersion)
+		require.ErrorContains(t, err, "empty password")
+	})
+}

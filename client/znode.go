@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"quoll/internal/conn"
@@ -90,6 +91,10 @@ func (c *Client) Set(ctx context.Context, path string, data []byte, version int3
 
 // SetACL replaces a znode's ACL if its Stat.Aversion is version.
 func (c *Client) SetACL(ctx context.Context, path string, acl []ACL, version int32) (stat Stat, err error) {
+	err = c.conn().CheckACL(acl)
+	if err != nil {
+		return stat, fmt.Errorf("client: setACL %s: %w", path, err)
+	}
 	err = c.write(ctx, path, func(s *conn.Session) error {
 		stat, err = s.SetACL(ctx, path, acl, version)
 		return err
