@@ -19,7 +19,7 @@ type dependency struct {
 // dependencies omits initLimit and syncLimit, which every sample zoo.cfg sets for a standalone
 // server too. The first unmet one of a key is reported.
 var dependencies = []dependency{
-	{"quoll.bootstrapWhenAllEmpty", "db.autocreate=false, so nothing guards against empty disks", func(c *Config) bool {
+	{"quoll.bootstrapWhenAllEmpty", "db.autocreate=false", func(c *Config) bool {
 		return c.RequireInitialize
 	}},
 	{"autopurge.snapRetainCount", "a positive autopurge.purgeInterval", func(c *Config) bool { return c.PurgeInterval >= 0 }},

@@ -24,9 +24,12 @@ type Config struct {
 	Servers *membership.List
 	// Standalone means that no other server can ever expire a session, so the lease never runs out.
 	Standalone bool
-	// GuardBootstrap lets an empty voter vote only while all voters are connected and no configured
-	// member holds data (first_start.go). It waits ListenTicks for observers.
-	GuardBootstrap bool
+	// GuardBootstrap keeps empty voters from deciding anything as a quorum, except for a first start
+	// of all voters, for which they also wait ListenTicks for observers (first_start.go). With
+	// BootstrapOnly, an empty voter votes in nothing else.
+	GuardBootstrap, BootstrapOnly bool
+	// NoSync is zab.Config.NoSync.
+	NoSync bool
 	// ApplyOnCommit is zab.Config.ApplyOnCommit, and puts the same obligation on the host. Up to
 	// half of LeadBytes may then be applied but not durable before clients are turned away.
 	ApplyOnCommit bool
@@ -55,6 +58,8 @@ type Config struct {
 	// scales the limits for a slow disk (disk_lag.go). If it is 0 or at least SyncTicks, only
 	// SyncTicks applies.
 	SuspectTicks int
+	// WatermarkTicks is zab.Config.WatermarkTicks. It needs Servers.
+	WatermarkTicks int
 	// BootstrapTicks is how long a new ensemble waits for absent servers, which may hold data.
 	BootstrapTicks int
 	// ListenTicks is how long a sole voter with an empty disk waits before it bootstraps. Its

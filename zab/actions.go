@@ -42,6 +42,13 @@ type Actions struct {
 	Send []Envelope
 	// Persist must be written to the log in this order.
 	Persist []Record
+	// Watermarks, if not nil, is the table to store; a later one may be stored in its place. Until it
+	// is durable, no record of this or a later turn may be reported as durable, and no AfterSync sent.
+	Watermarks *Watermarks
+	// WatermarksFirst means that those records must not even be written until then.
+	WatermarksFirst bool
+	// ForceSync means that Persist must be synced in spite of Config.NoSync.
+	ForceSync bool
 	// AfterSync may be sent only once every record emitted so far, including Persist, is durable.
 	// Messages for the same link must stay in order (R7).
 	AfterSync []Envelope

@@ -69,6 +69,7 @@ type server struct {
 	leads     zab.Epoch // of this life; 0: none
 	delivered *txn      // last one that its tree shows
 
+	hasTwin    bool      // another disk has had its ID; see Copy
 	copied     bool      // its history is that of another server, whose epoch it has to adopt itself
 	recovering bool      // it may receive proposals of an epoch before it adopts that epoch (R33)
 	lostDisk   bool      // its disk was lost
@@ -191,7 +192,10 @@ func (m *Zab) promise(s *server, e zab.Epoch) error {
 	s.accepted = e
 	m.highest = max(m.highest, e)
 	if s.counts() {
-		m.epoch(e).promised[s.id] = s.recency()
+		// Two copies of a disk may promise one epoch. The leader may have heard either.
+		if other, ok := m.epoch(e).promised[s.id]; !ok || !s.hasTwin || other.after(s.recency()) {
+			m.epoch(e).promised[s.id] = s.recency()
+		}
 	}
 	return nil
 }
@@ -210,7 +214,7 @@ func (m *Zab) Leads(id zab.ServerID, e zab.Epoch, last zab.Zxid) error {
 	}
 	refuse := func(g guard) error { return m.refuse(s, g, "lead(%d) with I[%d] up to %v", e, e, last) }
 	switch {
-	case m.fails(leadVoter, m.ensemble.Electable(id) && s.counts()):
+	case m.fails(leadVoter, m.ensemble.Electable(s.id) && s.counts()):
 		return refuse(leadVoter)
 	case m.fails(leadPromised, s.accepted == e):
 		return refuse(leadPromised)
@@ -227,7 +231,7 @@ func (m *Zab) Leads(id zab.ServerID, e zab.Epoch, last zab.Zxid) error {
 	}
 	m.bindLostVoters(s, e, older)
 	ep.led++
-	ep.leader = id
+	ep.leader = s.id
 	ep.initial = s.history
 	ep.tip = s.history.last()
 	ep.initial.tail = slices.Clone(ep.initial.tail)
@@ -239,13 +243,13 @@ func (m *Zab) Leads(id zab.ServerID, e zab.Epoch, last zab.Zxid) error {
 // recover in an earlier epoch (R34).
 func (m *Zab) bindLostVoters(leader *server, e zab.Epoch, promised zab.Set) {
 	intact := promised
-	for id, s := range m.servers {
+	for _, s := range m.servers {
 		if s.lostDisk {
-			intact.Remove(id)
+			intact.Remove(s.id)
 		}
 	}
-	for id, s := range m.servers {
-		if s.lostDisk && promised.Has(id) && !zabtest.Elects(leader.history.last().members, intact) {
+	for _, s := range m.servers {
+		if s.lostDisk && promised.Has(s.id) && !zabtest.Elects(leader.history.last().members, intact) {
 			s.mustAdopt = max(s.mustAdopt, e)
 		}
 	}
@@ -372,9 +376,9 @@ func (m *Zab) Proposes(id zab.ServerID, t zab.Txn, before zab.Zxid) error {
 	ep := m.epoch(e)
 	refuse := func(g guard) error { return m.refuse(s, g, "propose(%v) behind %v", t.Zxid, before) }
 	switch {
-	case ep.led == 0, m.fails(proposeLeader, ep.leader == id && s.leads == e && s.accepted == e):
+	case ep.led == 0, m.fails(proposeLeader, ep.leader == s.id && s.leads == e && s.accepted == e):
 		return refuse(proposeLeader)
-	case m.fails(proposeEstablished, ep.established && ep.adopted.Has(id)):
+	case m.fails(proposeEstablished, ep.established && ep.adopted.Has(s.id)):
 		return refuse(proposeEstablished)
 	case !ep.tip.Zxid.Precedes(t.Zxid), before != ep.tip.Zxid, m.txns[t.Zxid] != nil:
 		return m.refuse(s, proposeNext, "propose(%v) after %v, but the last proposal is %v",
@@ -566,8 +570,9 @@ func (m *Zab) Recovers(id zab.ServerID) { m.servers[id].recovering = true }
 // The server counts again once it holds what it had accepted, unless a later epoch has dropped
 // that, and has adopted an epoch no lower than any that was led with its promise.
 func (m *Zab) Wiped(id zab.ServerID) {
-	old, s := m.servers[id], m.blank(id)
-	m.servers[id] = s
+	old := m.servers[id]
+	s := m.blank(old.id)
+	m.servers[id], s.hasTwin = s, old.hasTwin
 	s.lostDisk = true
 	s.recovering = true
 	s.mustHold = old.history.last()
@@ -579,7 +584,7 @@ func (m *Zab) Wiped(id zab.ServerID) {
 		s.mustHold = old.mustHold
 	}
 	for e, ep := range m.epochs {
-		if _, promised := ep.promised[id]; (promised && ep.leader != 0 && !old.lostDisk) || ep.adopted.Has(id) {
+		if _, promised := ep.promised[s.id]; (promised && ep.leader != 0 && !old.lostDisk) || ep.adopted.Has(s.id) {
 			s.mustAdopt = max(s.mustAdopt, e)
 		}
 	}
@@ -609,6 +614,19 @@ func (m *Zab) Copied(id zab.ServerID, accepted, current zab.Epoch, last zab.Zxid
 	s.history = m.prefix(m.txns[last])
 	s.copied = true
 }
+
+// Copy reports that the disk of a server was copied to a second machine. The other methods take that
+// machine's address in place of an ID, and its steps count as that server's.
+func (m *Zab) Copy(id, address zab.ServerID) {
+	m.servers[id].hasTwin = true
+	twin := *m.servers[id]
+	twin.history.tail = slices.Clone(twin.history.tail)
+	m.servers[address] = &twin
+	m.Restarts(address)
+}
+
+// Swap reports that two stopped machines with one ID have exchanged their disks.
+func (m *Zab) Swap(a, b zab.ServerID) { m.servers[a], m.servers[b] = m.servers[b], m.servers[a] }
 
 // forget withdraws the acks of a server, and the promises that another voter has not matched.
 func (m *Zab) forget(id zab.ServerID) {

@@ -18,7 +18,10 @@ var histories = []Mutant{
 	},
 	{
 		ID: "M150", Title: "a guarded empty voter promises to a survivor", Rules: "R33",
-		Edits:   []Edit{{File: "zab/bootstrap.go", Old: "return identity != 0", New: "return identity == 1"}},
+		Edits: []Edit{
+			{File: "zab/bootstrap.go", Old: "return identity != 0", New: "return identity == 1"},
+			{File: "zab/promises.go", Old: " && !p.guardObjects()"},
+		},
 		Profile: "guarded-survivor",
 	},
 	{

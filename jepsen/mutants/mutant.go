@@ -66,7 +66,7 @@ type Mutant struct {
 // All returns every mutant, ordered by ID.
 func All() []Mutant {
 	all := slices.Concat(broadcast, synchronization, roles, elections, storage, trees, clients, rejoin, own, histories,
-		quorums, followerCommit, leases, replays, refinement, aliases)
+		quorums, followerCommit, leases, replays, refinement, aliases, watermarks)
 	slices.SortFunc(all, func(a, b Mutant) int {
 		return cmp.Or(cmp.Compare(a.Number(), b.Number()), strings.Compare(a.ID, b.ID))
 	})

@@ -57,7 +57,7 @@ func TestTable(t *testing.T) {
 		for rule := range strings.FieldsSeq(m.Rules) {
 			n, err := strconv.Atoi(strings.TrimPrefix(rule, "R"))
 			require.NoError(t, err, m.ID)
-			require.True(t, n >= 1 && n <= 34, "%s: there is no rule %s", m.ID, rule)
+			require.True(t, n >= 1 && n <= 36, "%s: there is no rule %s", m.ID, rule)
 		}
 		if m.Profile != "" {
 			require.Contains(t, profiles, m.Profile, m.ID)

@@ -449,14 +449,14 @@ var own = []Mutant{
 		Tests: "./internal/server/storage",
 	},
 	{
-		ID: "M181", Title: "a change of the voters overrides the right addresses in other servers' lists", Rules: "R12",
-		Edits: []Edit{{File: "internal/server/members/baseline.go", Old: "t.listState.Baseline = change"}},
+		ID: "M181", Title: "a change of the voters retires the right addresses in other servers' lists", Rules: "R12",
+		Edits: []Edit{{File: "transport/retire.go", Old: "c.tracked != nil && c.tracked(id)", New: "false"}},
 		Tests: "./cmd/internal/operator", Run: "CarelessAddresses",
 	},
 	{
-		ID: "M182", Title: "the old address of a moved member stays in use", Rules: "R14",
+		ID: "M182", Title: "the old address of a moved member without a watermark stays in use", Rules: "R14",
 		Edits: []Edit{{File: "transport/fallback.go", Old: "e.ports.retireFallback(r.member, race.conn)"}},
-		Tests: "./cmd/internal/operator", Run: "CarelessAddresses",
+		Tests: "./transport",
 	},
 	{
 		ID: "M183", Title: "reading ahead waits for the connection's lock, and deadlocks with an eviction", Rules: "R29",

@@ -64,9 +64,9 @@ var storage = []Mutant{
 			Old: `		if err := p.segment.file.Sync(); err != nil {
 			return l.fail("sync", l.segmentPath(p.segment), err)
 		}
-`,
+		event.Sync`,
 			New: `		_ = p.segment.file.Sync()
-`,
+		event.Sync`,
 		}},
 	},
 	{

@@ -24,9 +24,9 @@ var synchronization = []Mutant{
 		Profile: "discovery",
 		Edits: []Edit{{
 			File: "zab/learner.go",
-			Old: `	out.afterSync(link, &Message{
+			Old: `	out.afterSync(link, p.addWatermarks(&Message{
 		Kind: AckEpoch,`,
-			New: `	out.send(link, &Message{
+			New: `	out.send(link, p.addWatermarks(&Message{
 		Kind: AckEpoch,`,
 		}},
 	},

@@ -194,6 +194,6 @@ func (s *server) takeForeignDisk(disk *vfs.Mem) bool {
 	s.markerRecords = 0
 	s.snapshotHistory = snapshotHistory{}
 	s.w.checker.Restored(s.subject, st)
-	s.w.withModel(func(m *model.Zab) { m.Copied(s.id, st.AcceptedEpoch, st.CurrentEpoch, st.History.Last()) })
+	s.w.withModel(func(m *model.Zab) { m.Copied(s.address, st.AcceptedEpoch, st.CurrentEpoch, st.History.Last()) })
 	return true
 }

@@ -29,7 +29,7 @@ func bitRot(n *nemesis, a *Act, s *server) {
 // block looks like a torn write, so the server silently loses what it acknowledged, as with an
 // older disk.
 func corruptLog(n *nemesis, a *Act, s *server) {
-	n.corruptDisk(s, n.w.canRollBack, func() {
+	n.corruptDisk(s, n.w.isExpendable, func() {
 		before, neverUsed := s.mem.Kill(), s.neverUsed
 		name := s.pickOlderFile(a.N)
 		if a.Other < 2 || name == "" {
@@ -82,7 +82,7 @@ func oldDisk(n *nemesis, a *Act, s *server) {
 	}
 	image := s.mem.PowerLoss(n.w.rnd.Uint64()) // a copy that was made while the server ran
 	n.later(a.ForUs, func() {
-		n.corruptDisk(s, n.w.canRollBack, func() {
+		n.corruptDisk(s, n.w.isExpendable, func() {
 			l, rec, err := log.Open(s.logOptions(image.Kill()))
 			if err != nil {
 				return
@@ -115,7 +115,7 @@ func (s *server) restoreDisk(rec *log.Recovery) bool {
 	s.markerRecords = 0 // records are counted anew
 	s.snapshotHistory = snapshotHistory{}
 	s.w.checker.Restored(s.subject, st)
-	s.w.withModel(func(m *model.Zab) { m.Restored(s.id, st.AcceptedEpoch, st.CurrentEpoch, st.History.Last()) })
+	s.w.withModel(func(m *model.Zab) { m.Restored(s.address, st.AcceptedEpoch, st.CurrentEpoch, st.History.Last()) })
 	return true
 }
 

@@ -55,6 +55,9 @@ func newList(n *nemesis, a *Act, _ *server) {
 			}
 			s.config.list, s.config.mustJoin = own, !s.hasJoinedEpoch()
 			s.subject.Observes = s.subject.Observes || own != list
+			if twin := s.w.copies.twin; twin != nil && twin.id == s.id { // the disks may be swapped
+				twin.subject.Observes = s.subject.Observes
+			}
 			s.crash(false)
 			s.restart()
 		})

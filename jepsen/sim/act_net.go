@@ -18,7 +18,7 @@ func (n *nemesis) blockBetween(from, to []*server, us int64, lanes ...int) {
 		for _, lane := range lanes {
 			for _, a := range from {
 				for _, b := range to {
-					f(lane, a.id, b.id)
+					f(lane, a.address, b.address)
 				}
 			}
 		}

@@ -140,14 +140,42 @@ func (n *nemesis) corruptDisk(s *server, allowed func(*server) bool, corrupt fun
 // canLose reports whether the guarantee covers losing the disk of s now: the voters that keep
 // theirs are a quorum of every membership in force.
 func (w *World) canLose(s *server) bool {
-	lost := []*zabtest.Subject{s.subject}
-	for _, o := range w.servers {
-		if o.lostDisk() {
-			lost = append(lost, o.subject)
+	// A leader that still has a link to s could yet put a membership in force that needs it.
+	linked := slices.ContainsFunc(w.machines(), func(o *server) bool { return o.up && o.peer.Zab().Linked().Has(s.id) })
+	return (!linked || !w.plan.changesMembership()) && w.canDoWithout(s) && !w.holdsAllDataOfItsList(s)
+}
+
+// holdsAllDataOfItsList reports whether s has peers in its list, and all are new. With an empty disk
+// it would rightly found an ensemble with them, since nothing tells that from a first start.
+func (w *World) holdsAllDataOfItsList(s *server) bool {
+	if s.config.list == nil {
+		return false
+	}
+	peers := 0
+	for _, o := range s.config.list.Servers {
+		if o.Observer || o.ID == s.id {
+			continue
 		}
-		// A leader that still has a link to s could yet put a membership in force that needs it.
-		if o.restored || (o.up && o.peer.Zab().Linked().Has(s.id) && w.plan.changesMembership()) {
+		if w.server(o.ID).hasJoinedEpoch() {
 			return false
+		}
+		peers++
+	}
+	return peers > 0
+}
+
+// canDoWithout is toleratesLoss, unless a disk has forgotten something without the others knowing.
+func (w *World) canDoWithout(servers ...*server) bool {
+	return !slices.ContainsFunc(w.servers, func(o *server) bool { return o.restored }) && w.toleratesLoss(servers...)
+}
+
+// toleratesLoss reports whether a quorum of every membership in force remains without these servers
+// and those that have lost their disks.
+func (w *World) toleratesLoss(servers ...*server) bool {
+	var lost []*zabtest.Subject
+	for _, o := range w.servers {
+		if o.lostDisk() || slices.Contains(servers, o) {
+			lost = append(lost, o.subject)
 		}
 	}
 	return w.checker.ToleratesLoss(lost...)
@@ -157,11 +185,11 @@ func (p *Plan) changesMembership() bool {
 	return slices.ContainsFunc(p.Acts, func(a Act) bool { return a.Do == "reconfig" || strings.Contains(a.Do, "list") })
 }
 
-// canRollBack reports whether s may lose data without noticing. The guarantee does not cover that,
-// so the ensemble must not depend on s in any way.
-func (w *World) canRollBack(s *server) bool {
+// isExpendable reports whether s may lose data that no watermark records, such as its last write. The
+// guarantee does not cover that, so the ensemble must not depend on s in any way.
+func (w *World) isExpendable(s *server) bool {
 	l := w.leader()
-	if l == nil || l.peer.Zab().Linked().Has(s.id) || !w.checker.Expendable(s.subject) {
+	if l == nil || w.copies.twin != nil || s.duplicated || l.peer.Zab().Linked().Has(s.id) || !w.checker.Expendable(s.subject) {
 		return false
 	}
 	var rest zab.Set
@@ -182,7 +210,7 @@ func (s *server) lostDisk() bool {
 		return true
 	}
 	switch {
-	case s.restored:
+	case s.restored, s.duplicated:
 		return true
 	case s.neverUsed:
 		return s.wiped

@@ -189,6 +189,9 @@ func TestUniformSlownessStillElects(t *testing.T) {
 	} {
 		o := newOutage(t, fmt.Sprintf("voters=%d", c.voters), "")
 		epoch := o.epoch()
+		if strings.Contains(c.slowness, "fsync") {
+			o.play("run 200ms") // the first watermarks create their file, which takes an fsync of its own
+		}
 		o.play("%s\nrun 100ms\ncrash A\nstart A", c.slowness)
 		o.reaches(c.withinMs, "a server leads", func() bool { return o.w.leader() != nil && o.epoch() > epoch })
 	}

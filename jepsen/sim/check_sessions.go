@@ -118,7 +118,7 @@ func (w *World) wereDelayed(a, b *server, since int64) bool {
 	if a == b {
 		return a.stalledUntil > since
 	}
-	there, back := w.net.direction(a.id, b.id), w.net.direction(b.id, a.id)
+	there, back := w.net.direction(a.address, b.address), w.net.direction(b.address, a.address)
 	return max(a.stalledUntil, b.stalledUntil, there.lateUntil, back.lateUntil) > since ||
 		there.lanes[linkLane].blocked+back.lanes[linkLane].blocked > 0
 }

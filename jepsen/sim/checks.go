@@ -17,6 +17,7 @@ var simChecks = []string{
 	"I-WISH",                                                                             // a list of servers that nobody changed undoes no change
 	"I-JOINT",                                                                            // a change begins with the voters that are in force
 	"I-FORK",                                                                             // a second history is never silent
+	"I-FENCE",                                                                            // an outdated disk is synced only once every copy of it is outdated
 	"I-BUDGET",                                                                           // queues and messages are bounded
 	"L-JOIN", "L-OPS", "L-CONV", "L-LEADER", "L-SESS", "L-NOLIVELOCK", "L-FLOW", "L-MEM", // a healed core makes progress
 	"L-QUORUM", // so does a healthy quorum while other servers are broken

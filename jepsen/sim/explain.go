@@ -43,6 +43,8 @@ var checkDescriptions = map[string]string{
 	"I-INC":       "A server still acted in a role that it had left.",
 	"I-BUDGET":    "A queue or a message grew beyond its limit.",
 	"I-TREE":      "A server's znodes differ from what the committed writes produce.",
+	"I-FENCE":     "An outdated disk was synced while another copy of it could still count.",
+	"I-WATERMARK": "A disk that was never copied or rolled back could be taken for outdated.",
 	"I-FORK":      "After a disaster, a server served or gave up a history instead of reporting a conflict.",
 	"I-WISH":      "The membership changed although no operator asked for it.",
 	"I-JOINT":     "A membership change bypassed the previous voters, so two quorums might not overlap.",

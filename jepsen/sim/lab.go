@@ -81,6 +81,7 @@ type camera struct {
 	fired   int // watch events seen
 	flights map[any]*flight
 	repeats map[route]repeat
+	image   *logCopy // the last disk image that the script has taken
 }
 
 func newCamera(p *scenario, heartbeats bool) *camera {

@@ -151,6 +151,8 @@ func (c *camera) describeEntry(data []byte) string {
 		return "close " + c.owner(h.Session)
 	case h.Op == wire.OpMulti && h.Xid == 0 && len(parts) == 0:
 		return "no-op " + c.owner(h.Session)
+	case h.Op == wire.OpDeleteContainer && slices.Equal(parts, []string{wire.NoNode.Name()}):
+		return "no-op" // the leader's own, which takes a disk past its copies (R35, R36)
 	}
 	return strings.Join(parts[:min(len(parts), 3)], "; ")
 }

@@ -96,7 +96,7 @@ func (c *camera) sent(p *packet) {
 // label is the kind of a message with its most informative field.
 func label(m *zab.Message) string {
 	words := strings.Fields(zabtest.Describe(m))
-	if len(words) == 1 || m.Seq != 0 {
+	if len(words) == 1 || m.Seq != 0 || m.Kind == zab.SetWatermarks {
 		return words[0]
 	}
 	if m.Kind == zab.AckEpoch {
@@ -106,6 +106,7 @@ func label(m *zab.Message) string {
 }
 
 // routine reports whether a message is a heartbeat. The pings that a sync waits for are not.
+// Watermarks count as heartbeats until the run has a disk image, to which they matter.
 func (c *camera) routine(p *packet) bool {
 	switch m := p.msg; m.Kind {
 	case zab.Ping, zab.PingReply:
@@ -119,6 +120,8 @@ func (c *camera) routine(p *packet) bool {
 		})
 	case zab.Revalidate, zab.RevalidateReply:
 		return m.Revalidation.Session == 0
+	case zab.SetWatermarks:
+		return c.image == nil && c.w.copies.twin == nil && c.w.cover["disk rolled back"] == 0
 	default:
 		return m.Kind == zab.Touch || m.Kind == zab.DesiredMembership || m.Kind == zab.Digest
 	}

@@ -123,6 +123,24 @@ func (c *camera) watchDisks() {
 	}
 }
 
+// imaged notes what is on a disk of which an image is taken.
+func (c *camera) imaged(s *server) {
+	if c != nil {
+		image := c.servers[s.id-1].durable
+		image.txns, image.staged = slices.Clone(image.txns), nil
+		c.image = &image
+	}
+}
+
+// rolledBack notes that the image has replaced a disk.
+func (c *camera) rolledBack(server *server) {
+	if c != nil {
+		s := c.servers[server.id-1]
+		s.durable, s.last.horizon = *c.image, 0
+		s.writes++
+	}
+}
+
 // appended notes the records that a server hands to its log.
 func (c *camera) appended(server *server, records []zab.Record) {
 	if c == nil {

@@ -73,20 +73,20 @@ func (s *server) checkExpressGrant() {
 
 // renew sends an express renewal over the mesh, where it may be lost, late or repeated.
 func (n *network) renew(s *server, r replica.Renewal) {
-	to := n.w.server(r.To)
-	if n.direction(s.id, to.id).dropsVotes > 0 || n.w.chance(n.w.plan.VoteLoss) {
+	to := s.resolve(r.To)
+	if n.direction(s.address, to.address).dropsVotes > 0 || n.w.chance(n.w.plan.VoteLoss) {
 		return
 	}
 	n.w.meter.sent(s, "Renewal", messageBytes)
 	n.w.addToHash(uint64(s.id)<<56|uint64(r.To)<<48|r.Round, uint64(r.RequestMs))
-	n.deliverRenewal(s.id, to, r.Renewal)
+	n.deliverRenewal(s, to, r.Renewal)
 	if n.w.chance(n.w.plan.VoteTwice) {
-		n.deliverRenewal(s.id, to, r.Renewal)
+		n.deliverRenewal(s, to, r.Renewal)
 	}
 }
 
-func (n *network) deliverRenewal(from zab.ServerID, to *server, r zab.Renewal) {
-	n.arrive(meshLane, from, to.id, n.w.now+n.latency(from, to.id), to.alive(func() {
-		to.post(input{Input: replica.Input{Kind: replica.RenewalCame, Server: from, Renewal: &r}})
+func (n *network) deliverRenewal(from, to *server, r zab.Renewal) {
+	n.arrive(meshLane, from.address, to.address, n.w.now+n.latency(from.address, to.address), to.alive(func() {
+		to.post(input{Input: replica.Input{Kind: replica.RenewalCame, Server: from.id, Renewal: &r}})
 	}))
 }

@@ -125,7 +125,8 @@ func (w *World) chooseCore(all bool, order []int) {
 // needsFirstSync reports whether a server was never part of an epoch although there was one: it has to be synced before it
 // counts, unless nobody is missing.
 func (s *server) needsFirstSync() bool {
-	return s.w.plan.Unvouched && !s.hasJoinedEpoch() && slices.ContainsFunc(s.w.servers, (*server).hasJoinedEpoch)
+	return s.w.plan.Unvouched && !s.hasJoinedEpoch() &&
+		(s.w.plan.Guard || slices.ContainsFunc(s.w.servers, (*server).hasJoinedEpoch))
 }
 
 // hasJoinedEpoch reports whether a server was ever part of an epoch, as far as its disk knows.
@@ -200,7 +201,8 @@ func (w *World) state() string {
 			fmt.Fprintf(&b, " %v/%v epoch=%d leader=%d accepted=%d current=%d logged=%v committed=%v delivered=%v silent=%v looking=%v round=%d serving=%v open=%d",
 				z.Role(), z.Phase(), z.Epoch(), z.Leader(), z.AcceptedEpoch(), z.CurrentEpoch(), z.LastLogged(), z.Committed(), z.Delivered(),
 				z.Silent(), s.peer.Looking(), s.round, s.peer.Serving(), s.peer.Open())
-			fmt.Fprintf(&b, " founding=%v blank=%v members=%v since %v", z.NeedsBootstrap(), z.MaybeWiped(), z.Ensemble().Voters(), z.Membership().Since)
+			fmt.Fprintf(&b, " founding=%v blank=%v outdated=%v members=%v since %v",
+				z.NeedsBootstrap(), z.Recovering(), z.Outdated(), z.Ensemble().Voters(), z.Membership().Since)
 			if old, next := z.Ensemble().Change(); next != nil {
 				fmt.Fprintf(&b, ", %v become %v", old.Voters(), next.Voters())
 			}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 
 	"quoll/tree"
 	"quoll/zab"
@@ -52,6 +53,12 @@ type serverConfig struct {
 
 	rank        uint8 // see replica.Config
 	preferTicks int
+}
+
+// guardsBootstrap is as in package startup.
+func (s *server) guardsBootstrap() bool {
+	isPeer := func(o membership.Server) bool { return !o.Observer && o.ID != s.id }
+	return s.config.guarded || (s.w.plan.Guard && slices.ContainsFunc(s.config.list.Servers, isPeer))
 }
 
 // members returns the committed membership.

@@ -81,7 +81,7 @@ type item struct {
 
 func (n *network) init(w *World) {
 	n.w = w
-	count := len(w.ensemble.Members())
+	count := len(w.ensemble.Members()) + 1 // with the twin
 	n.directions = make([][]direction, count)
 	for i := range n.directions {
 		n.directions[i] = make([]direction, count)
@@ -94,7 +94,7 @@ func (v *direction) late(until int64) { v.lateUntil = max(v.lateUntil, until) }
 
 // recordOutage records that a link delivers nothing until the given time, possibly undetected.
 func (n *network) recordOutage(l *link, until int64) {
-	a, b := l.ends[0].s.id, l.ends[1].s.id
+	a, b := l.ends[0].s.address, l.ends[1].s.address
 	n.direction(a, b).late(until)
 	n.direction(b, a).late(until)
 }
@@ -154,7 +154,7 @@ func (n *network) unblock(which int, from, to zab.ServerID) {
 // reachable reports whether a connection between two servers can be made now.
 func (n *network) reachable(which int, a, b *server) bool {
 	return a.up && b.up && !a.faults.wrongMembers && !b.faults.wrongMembers &&
-		n.direction(a.id, b.id).lanes[which].blocked == 0 && n.direction(b.id, a.id).lanes[which].blocked == 0
+		n.direction(a.address, b.address).lanes[which].blocked == 0 && n.direction(b.address, a.address).lanes[which].blocked == 0
 }
 
 // ---- links ----
@@ -165,7 +165,7 @@ const dialPauseUs = 20_000
 func (n *network) connect(s *server, leader zab.ServerID) {
 	dialing := &dial{server: leader}
 	s.dialing = dialing
-	n.tryDial(s, dialing, n.latency(s.id, leader))
+	n.tryDial(s, dialing, n.latency(s.address, s.resolve(leader).address))
 }
 
 func (n *network) disconnect(s *server) { s.dialing = nil }
@@ -178,7 +178,7 @@ func (n *network) tryDial(s *server, d *dial, in int64) {
 		if s.dialing != d {
 			return
 		}
-		if to := n.w.server(d.server); n.reachable(linkLane, s, to) && !n.direction(s.id, to.id).refused {
+		if to := s.resolve(d.server); n.reachable(linkLane, s, to) && !n.direction(s.address, to.address).refused {
 			s.dialing = nil
 			n.linkUp(s, to)
 			return
@@ -196,9 +196,9 @@ func (n *network) linkUp(from, to *server) {
 	n.links = append(n.links, l)
 	n.w.cover.Add("link made")
 	from.post(input{Input: replica.Input{Kind: replica.LinkIsUp, Link: l.ends[0].id, Server: to.id, Yes: true}})
-	at := n.w.now + n.latency(from.id, to.id)
+	at := n.w.now + n.latency(from.address, to.address)
 	l.ends[0].lastAt, l.ends[1].lastAt = at, n.w.now // messages arrive after the connection does
-	n.arrive(linkLane, from.id, to.id, at, func() {
+	n.arrive(linkLane, from.address, to.address, at, func() {
 		e := &l.ends[1]
 		if e.alive() {
 			to.post(input{Input: replica.Input{Kind: replica.LinkIsUp, Link: e.id, Server: from.id}})
@@ -237,6 +237,7 @@ func (n *network) send(s *server, env zab.Envelope) {
 		n.w.emit(s.id, "send", e.other().s.id, n.w.messages, func() Step { return messageStep(env.Msg, env.History) })
 		n.coverSend(env)
 		n.checkUnderstood(e, env.Msg)
+		n.w.checkFence(e, env.Msg)
 		e.queue = append(e.queue, item{msg: env.Msg, number: n.w.messages})
 	}
 	if env.History.To != 0 {
@@ -264,7 +265,7 @@ func (n *network) write(e *end) {
 
 // arrival samples the arrival time of a message sent now, preserving FIFO order.
 func (n *network) arrival(e *end) int64 {
-	return max(n.w.now+n.latency(e.s.id, e.other().s.id), e.lastAt)
+	return max(n.w.now+n.latency(e.s.address, e.other().s.address), e.lastAt)
 }
 
 // enqueueDelivery queues a message for in-order delivery.
@@ -273,7 +274,7 @@ func (n *network) enqueueDelivery(e *end, m *zab.Message, number int64) {
 	at := n.carry(e, m.Kind, wireBytes(m))
 	e.lastAt = at
 	own := *m // the receiver owns it
-	n.arrive(linkLane, e.s.id, o.s.id, at, n.w.traffic.onLink(e, m, at, func() {
+	n.arrive(linkLane, e.s.address, o.s.address, at, n.w.traffic.onLink(e, m, at, func() {
 		if !o.open {
 			n.w.cover.Add("message for a link that is gone")
 		}
@@ -328,13 +329,13 @@ func (n *network) writeSnapshot(e *end, it item) {
 
 func (n *network) writePiece(e *end, it item, file []byte, pieces int) {
 	o := e.other()
-	n.w.after(n.latency(e.s.id, o.s.id), func() {
+	n.w.after(n.latency(e.s.address, o.s.address), func() {
 		switch {
 		case !e.alive() || !o.alive():
 			if o.alive() { // what has arrived is half a snapshot: the receiver must drop it
 				n.half(o, it.msg.Zxid, file)
 			}
-		case n.direction(e.s.id, o.s.id).lanes[linkLane].blocked > 0:
+		case n.direction(e.s.address, o.s.address).lanes[linkLane].blocked > 0:
 			n.writePiece(e, it, file, pieces)
 		case pieces > 0:
 			e.s.post(input{Input: replica.Input{Kind: replica.LinkMoves, Link: e.id}})
@@ -370,7 +371,7 @@ func (n *network) snapshotArrives(e *end, it item, file []byte) {
 	o := e.other()
 	at := n.carry(e, zab.Snap, len(file))
 	e.lastAt = at + o.s.schedulingDelay(linkTask)
-	n.arrive(linkLane, e.s.id, o.s.id, at, n.w.traffic.onLink(e, it.msg, at, func() {
+	n.arrive(linkLane, e.s.address, o.s.address, at, n.w.traffic.onLink(e, it.msg, at, func() {
 		if !o.receives() {
 			return
 		}
@@ -400,14 +401,14 @@ func (n *network) hangUp(s *server, id zab.LinkID) {
 		return
 	}
 	e.shut()
-	n.w.after(n.latency(s.id, s.id), e.closeDown)
+	n.w.after(n.latency(s.address, s.address), e.closeDown)
 	n.linkDownAt(e.other(), n.arrival(e))
 	n.pruneLinks(e.link)
 }
 
 // linkDownAt has one side learn at some time that its link is down.
 func (n *network) linkDownAt(e *end, at int64) {
-	n.arrive(linkLane, e.other().s.id, e.s.id, at, func() {
+	n.arrive(linkLane, e.other().s.address, e.s.address, at, func() {
 		if e.alive() {
 			e.shut()
 			e.closeDown()
@@ -436,7 +437,7 @@ func (n *network) cut(l *link) {
 		if !e.alive() {
 			continue
 		}
-		late := n.latency(e.s.id, e.s.id)
+		late := n.latency(e.s.address, e.s.address)
 		if n.w.chance(n.w.plan.HalfOpen) {
 			n.w.cover.Add("half-open link")
 			late += n.w.between(0, n.w.plan.TickUs*int64(n.w.plan.SyncTicks)/2)
@@ -471,7 +472,7 @@ func (n *network) processGone(s *server, power bool) {
 				continue
 			}
 			e.shut()
-			late := n.latency(s.id, e.other().s.id)
+			late := n.latency(s.address, e.other().s.address)
 			if power && n.w.chance(n.w.plan.HalfOpen) {
 				n.w.cover.Add("silent death")
 				late += n.w.between(0, 2*n.w.plan.TickUs*int64(n.w.plan.SyncTicks))
@@ -481,14 +482,14 @@ func (n *network) processGone(s *server, power bool) {
 		}
 		n.pruneLinks(l)
 	}
-	for _, o := range n.w.servers {
-		if o != s {
-			way := n.direction(s.id, o.id)
+	for _, o := range n.w.machines() {
+		if o.id != s.id {
+			way := n.direction(s.address, o.address)
 			way.next = nil
 			way.last = nil
 			way.stale = true
-			n.updateMesh(o.id, s.id, n.latency(s.id, o.id))
-			n.direction(o.id, s.id).connected = false
+			n.updateMesh(o.address, s.address, n.latency(s.address, o.address))
+			n.direction(o.address, s.address).connected = false
 		}
 	}
 }

@@ -14,8 +14,12 @@ import (
 
 // durable reports each record that became durable to the model, in log order.
 func (w *World) durable(s *zabtest.Subject, r zab.Record) {
-	w.server(s.ID).neverUsed = false
-	w.refine(s.ID, func(m *model.Zab) error { return m.Durable(s.ID, r) })
+	machine := w.server(s.ID)
+	if s.Spare {
+		machine = w.copies.twin
+	}
+	machine.neverUsed = false
+	w.refine(s.ID, func(m *model.Zab) error { return m.Durable(machine.address, r) })
 	w.addToHash(uint64(s.ID)<<56|uint64(r.Kind)<<48, uint64(r.Zxid)^uint64(r.Epoch))
 }
 
@@ -60,7 +64,7 @@ func (s *server) refineTurn(records []zab.Record) {
 		case zab.RecordTxn:
 			if (leads || s.leading) && r.Zxid.Epoch() == s.led { // one that it gives up in this turn included
 				txn := zab.Txn{Zxid: r.Zxid, Data: r.Data}
-				w.refine(s.id, func(m *model.Zab) error { return m.Proposes(s.id, txn, s.logged) })
+				w.refine(s.id, func(m *model.Zab) error { return m.Proposes(s.address, txn, s.logged) })
 			}
 			s.logged = r.Zxid
 		case zab.RecordCurrentEpoch:
@@ -83,7 +87,7 @@ func (s *server) refineTurn(records []zab.Record) {
 	if c := z.Committed(); c != s.committed {
 		s.committed = c
 		if c != 0 {
-			w.refine(s.id, func(m *model.Zab) error { return m.Commits(s.id, c) })
+			w.refine(s.id, func(m *model.Zab) error { return m.Commits(s.address, c) })
 		}
 	}
 }
@@ -93,7 +97,7 @@ func (s *server) refineLeader(e zab.Epoch, last zab.Zxid) {
 	if s.led != e {
 		s.led = e
 		s.w.terms[e] = leaderTerm{leader: s, at: s.w.now}
-		s.w.refine(s.id, func(m *model.Zab) error { return m.Leads(s.id, e, last) })
+		s.w.refine(s.id, func(m *model.Zab) error { return m.Leads(s.address, e, last) })
 	}
 }
 

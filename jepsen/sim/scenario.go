@@ -52,7 +52,7 @@ func newScenario(tracer Tracer) *scenario {
 		reserved: map[string]bool{"param": true, "plan": true, "each": true, "all": true, "leader": true},
 	}
 	for name := range statements {
-		p.reserved[name] = true
+		p.reserved[name] = name != "image" && name != "rollback" // stored scenarios may use these as names
 	}
 	return p
 }

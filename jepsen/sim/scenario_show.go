@@ -39,6 +39,8 @@ func describeServer(s *server) string {
 	silent := ""
 	if z.Silent() {
 		silent = ", and has no vote: its disk was lost"
+	} else if s.duplicated && z.Outdated() {
+		silent = ", and does not count: its disk is outdated"
 	}
 	switch z.Role() {
 	case zab.Leading:

@@ -72,6 +72,8 @@ var statements = map[string]statement{
 	"remove":     {corruptUsage, (*scenario).corruptFiles},
 	"quarantine": {"SERVERS", each((*scenario).quarantine)},
 	"wipe":       {"SERVERS", each((*scenario).wipe)},
+	"image":      {"SERVER", (*scenario).image},
+	"rollback":   {"SERVER", (*scenario).rollback},
 
 	"isolate":   {"SERVERS", each((*scenario).isolate)},
 	"partition": {"SERVERS", (*scenario).partition},

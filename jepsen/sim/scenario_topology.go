@@ -167,8 +167,8 @@ func wireBytes(m *zab.Message) int {
 func (n *network) carry(e *end, kind zab.Kind, bytes int) int64 {
 	from, to := e.s, e.other().s
 	n.w.meter.sent(from, kind.String(), bytes)
-	left := n.direction(from.id, to.id).pipe.pass(from.uplink.pass(float64(n.w.now), bytes), bytes)
-	return max(int64(left)+n.latency(from.id, to.id), e.lastAt)
+	left := n.direction(from.address, to.address).pipe.pass(from.uplink.pass(float64(n.w.now), bytes), bytes)
+	return max(int64(left)+n.latency(from.address, to.address), e.lastAt)
 }
 
 // setQuorums reads the weights and quorum sizes of an ensemble statement. A size that is left out

@@ -26,6 +26,7 @@ type World struct {
 	net      network
 	oracle   oracle
 	nemesis  nemesis
+	copies   copies
 	traffic  *traffic // only in a scenario
 	camera   *camera  // only in the lab
 
@@ -197,6 +198,7 @@ func (w *World) begin() {
 // finish runs the rest of the fault phase, heals the core and checks the history.
 func (w *World) finish() {
 	w.until(max(w.now, w.plan.FaultUs))
+	w.discardTwin()
 	w.checkQuorumServes(w.plan.excusedWaits())
 	w.readers.finish()
 	w.heal()

@@ -7,8 +7,9 @@ import { clientsAt, serversAt } from './types.js'
 /** @import { Client, Film, Message, Selection, Server } from './types.js' */
 /** @typedef {[label: string, ...statements: string[]] | false} Action */
 
-/** @type {(s: Server, servers: Server[], clients: Client[]) => Action[]} */
-function serverActions(s, servers, clients) {
+/** @type {(s: Server, servers: Server[], clients: Client[], played: string[]) => Action[]} */
+function serverActions(s, servers, clients, played) {
+  const hasImage = played.findLast(line => /^(image|rollback) /.test(line)) === `image ${s.name}`
   const up = s.role !== 'down'
   let n = clients.length + 1
   while (clients.some(c => c.name === 'c' + n)) n++
@@ -17,6 +18,7 @@ function serverActions(s, servers, clients) {
     up && [t('powerOff'), `crash ${s.name} power`],
     up && [t('pause1s'), `pause ${s.name} 1s`],
     s.held ? [t('releaseFsync'), `unhang ${s.name}`] : [t('holdFsync'), `hang ${s.name}`],
+    !up && hasImage ? [t('rollBack'), `rollback ${s.name}`] : [t('takeImage'), `image ${s.name}`],
     [t('isolate'), `isolate ${s.name}`],
     ...servers.filter(o => o !== s && servers.length > 3).map(o => /** @type {Action} */ ([t('splitWith', o.name), `partition ${s.name} ${o.name}`])),
     up && clients.length < 6 && [t('addClient'), `client c${n} at ${s.name} &`],
@@ -65,7 +67,7 @@ export function drawActions(film, frame, selected, act) {
   let [heading, actions] = [html('p', '', t('selectHint')), [[t('wait1s'), 'run 1s'], heal]]
   if (server) {
     heading = html('p', '', html('strong', '', t('server', server.name)), server.voters && t('voters', server.voters))
-    actions = [...serverActions(server, servers, clients), heal]
+    actions = [...serverActions(server, servers, clients, film.script.slice(0, film.frames[frame].done)), heal]
   } else if (client) {
     heading = html('p', '', html('strong', '', client.name), t('is.' + client.state, client.server), client.lock && ' · ' + t('holds', client.lock))
     actions = clientActions(client, servers, film)

@@ -70,6 +70,7 @@ export const strings = {
   'off.truncation': ['Never truncate a log', '로그를 잘라 내지 않기'],
   'off.confirmation': ['Complete sync without a quorum', '쿼럼 확인 없이 sync 끝내기'],
   'off.catch-up': ['Accept a client that has seen more', '더 앞선 상태를 본 클라이언트 받기'],
+  'off.watermarks': ['Trust a disk that was rolled back', '롤백된 디스크 믿기'],
 
   failed: ['That did not work: {0}', '실행하지 못했습니다: {0}'],
   noEngine: ['the engine did not load. The lab needs a web server, such as quoll lab.', '엔진을 불러오지 못했습니다. quoll lab 같은 웹 서버가 필요합니다.'],
@@ -117,7 +118,7 @@ export const strings = {
   applied: ['applied', '적용됨'],
   snapshot: ['snapshot', '스냅샷'],
   emptyLog: ['empty log', '빈 로그'],
-  noOp: ['A no-op changes nothing. Quoll logs one when a session reconnects, so that no write from its old connection can take effect later. ZooKeeper does not.', 'no-op은 아무것도 바꾸지 않습니다. Quoll은 세션이 다시 연결될 때 하나를 기록해, 이전 연결의 쓰기가 뒤늦게 반영되지 못하게 합니다. ZooKeeper에는 없는 항목입니다.'],
+  noOp: ['A no-op changes nothing. Quoll logs one to cut off a session’s old connection, or to tell a rejoining server’s disk from older copies. ZooKeeper does not.', 'no-op은 아무것도 바꾸지 않습니다. Quoll은 세션의 이전 연결을 차단하거나, 다시 합류한 서버의 디스크를 옛 복사본과 구별하려고 기록합니다. ZooKeeper에는 없는 항목입니다.'],
   tree: ['tree', '트리'],
   lockBadge: ['lock', '락'],
   holds: ['holds {0}', '{0} 보유'],
@@ -138,6 +139,8 @@ export const strings = {
   pause1s: ['Pause 1 s', '1초 멈춤'],
   holdFsync: ['Hold fsync', 'fsync 보류'],
   releaseFsync: ['Release fsync', 'fsync 재개'],
+  takeImage: ['Image disk', '디스크 이미지 뜨기'],
+  rollBack: ['Roll disk back', '디스크 롤백'],
   isolate: ['Isolate', '고립'],
   splitWith: ['with {0}', '{0}와 함께'],
   addClient: ['Add client', '클라이언트 추가'],
@@ -177,6 +180,7 @@ export const strings = {
   'about.Revalidate': ['Asks to serve a session, or to keep serving.', '세션을 맡아도 되는지, 계속 서비스해도 되는지 묻습니다.'],
   'about.RevalidateReply': ['The leader’s decision.', '리더의 결정입니다.'],
   'about.Wish': ['The server list in the sender’s configuration.', '보낸 서버의 설정에 있는 서버 목록입니다.'],
+  'about.SetWatermarks': ['How far each voter’s disk has come. A disk below its watermark does not count in elections.', '각 투표 멤버의 디스크가 어디까지 기록했는지 알립니다. 워터마크에 못 미치는 디스크는 선출에서 세지 않습니다.'],
   'about.Request': ['A client’s request.', '클라이언트의 요청입니다.'],
   'about.Reply': ['For a client.', '클라이언트에게 가는 메시지입니다.'],
 

@@ -37,6 +37,8 @@ const (
 	Lock = "LOCK"
 	// Committed holds a hint at the last committed transaction.
 	Committed = "committed"
+	// Watermarks holds the table of zab.Watermarks.
+	Watermarks = "watermarks"
 	// Imported holds the startup.Import that the data came from, as JSON.
 	Imported = "imported"
 	// Migration holds a startup.Migration.
@@ -60,6 +62,7 @@ type Dir string
 // The directories, as the manual names them.
 const (
 	Data    Dir = "data"
+	Log     Dir = "log"
 	Both    Dir = "data, log"
 	Archive Dir = "archive"
 )
@@ -78,6 +81,7 @@ var Table = []struct {
 	{Initialize, Both, true},
 	{Repairing, Data, true},
 	{Directories, Both, true},
+	{Watermarks, Log, true},
 	{MyID, Data, false},
 	{Lock, Both, false},
 	{Committed, Data, false},

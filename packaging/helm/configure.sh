@@ -14,6 +14,8 @@ fail() {
 	# takes all of them. So new servers can never outvote server 1, however many are added at once.
 	if [ "$BOOTSTRAP" != true ] || [ "$ID" -gt $((VOTERS / 2 + 1)) ]; then
 		echo db.autocreate=false
+	else
+		echo db.autocreate=true
 	fi
 	if [ "$BOOTSTRAP" = whenAllEmpty ] && [ "$ID" -le "$VOTERS" ]; then
 		echo quoll.bootstrapWhenAllEmpty=true

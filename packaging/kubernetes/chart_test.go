@@ -206,11 +206,11 @@ func TestGeneratedConfiguration(t *testing.T) {
 	for flags, guard := range map[string]string{
 		"":                             guarded, // also what a rollback to the first revision applies
 		"--set=bootstrap=false":        strict,
-		"--set=bootstrap=true":         "",
+		"--set=bootstrap=true":         "db.autocreate=true",
 		"--set-string=bootstrap=false": strict,
-		"--set-string=bootstrap=true":  "",
+		"--set-string=bootstrap=true":  "db.autocreate=true",
 		"--is-upgrade --set=tls.client.secretName=a": strict,
-		"--is-upgrade --set=bootstrap=true":          "",
+		"--is-upgrade --set=bootstrap=true":          "db.autocreate=true",
 		"--is-upgrade --set=bootstrap=whenAllEmpty":  guarded,
 	} {
 		text, err := render(strings.Fields(flags)...)

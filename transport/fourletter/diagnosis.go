@@ -21,6 +21,13 @@ type Diagnosis struct {
 
 	FirstStart FirstStart `json:"first_start,omitempty"` // only without data
 
+	// Watermarks holds, by server ID, the stored position below which that server's disk is outdated.
+	Watermarks map[uint64]uint64 `json:"watermarks,omitempty"`
+	StartedAt  uint64            `json:"started_at,omitempty"` // the position of its own disk when it started
+	Copied     bool              `json:"copied,omitempty"`     // that disk came from another host or path
+	// ListedElsewhere are the members whose address in the membership has replaced that in its zoo.cfg.
+	ListedElsewhere []uint64 `json:"listed_elsewhere,omitempty"`
+
 	Peers   []Peer   `json:"peers,omitempty"`   // the other members
 	Weights []Weight `json:"weights,omitempty"` // only with hierarchical quorums
 
@@ -65,8 +72,8 @@ type FirstStart string
 
 // The conditions for a first start.
 const (
-	StartsWithQuorum    FirstStart = "quorum"     // the default
-	StartsWithAllVoters FirstStart = "all_voters" // quoll.bootstrapWhenAllEmpty
+	StartsWithQuorum    FirstStart = "quorum"     // db.autocreate=true, or a sole voter
+	StartsWithAllVoters FirstStart = "all_voters" // the default
 	StartDisabled       FirstStart = "disabled"   // db.autocreate=false alone
 	StartRuledOut       FirstStart = "ruled_out"  // a quarantine or another file shows that it had data
 )
@@ -82,10 +89,20 @@ const (
 	Unlisted   Condition = "unlisted"
 	Misplaced  Condition = "misplaced" // its files are missing or belong to another server
 	Unsynced   Condition = "unsynced"  // its disk is empty or corrupt, or its first sync is incomplete
+	Outdated   Condition = "outdated"  // its disk is below its watermark
 	DiskFull   Condition = "disk_full"
 	Observer   Condition = "observer"
 	Seeded     Condition = "seeded" // its data was restored, imported or recovered, and has not served yet
 )
+
+// OutdatedAdvice says what a server with an outdated disk waits for, and what the operator can do.
+const OutdatedAdvice = "such a server rejoins by itself once a quorum of the other voters serves, or all voters run. " +
+	"If it is the old host of a server that has moved, stop it for good. Only if the missing voters are lost, " +
+	"run `quoll recover zoo.cfg`, which can lose acknowledged writes"
+
+// WithoutAllVotersAdvice says how to start a new ensemble while some voters are missing.
+const WithoutAllVotersAdvice = "to do without the missing ones, restart the others with db.autocreate=true, " +
+	"and remove it once they serve"
 
 // Remedy says how to resolve a conflict. It is empty for other conditions.
 func (c Condition) Remedy() string { return remedies[c] }

@@ -24,7 +24,7 @@ type epoch struct {
 
 // leadership is one role of one process.
 type leadership struct {
-	server      zab.ServerID
+	server      *server
 	life        int
 	incarnation uint64
 }
@@ -45,8 +45,8 @@ func (c *Checker) epoch(number zab.Epoch) *epoch {
 // is then the epoch's initial history, because it cannot have proposed anything in the same turn.
 func (c *Checker) recordLeader(s *server, number zab.Epoch, incarnation uint64) *epoch {
 	c.countCheck("I-LEAD1", "I-LEAD2")
-	e, l := c.epoch(number), leadership{s.ID, s.Life, incarnation}
-	switch other := c.byID[e.leader.server]; {
+	e, l := c.epoch(number), leadership{s, s.Life, incarnation}
+	switch other := e.leader.server; {
 	case !e.led:
 		e.led, e.leader = true, l
 	case e.leader == l:
@@ -55,7 +55,7 @@ func (c *Checker) recordLeader(s *server, number zab.Epoch, incarnation uint64) 
 		other.Peer.Incarnation() == e.leader.incarnation:
 		c.failf(s, "I-LEAD1", "leads epoch %d, and so does %s", number, Name(other.ID))
 	default:
-		c.failf(s, "I-LEAD2", "leads epoch %d, which %s has led before", number, Name(e.leader.server))
+		c.failf(s, "I-LEAD2", "leads epoch %d, which %s has led before", number, Name(other.ID))
 	}
 	if !e.closed {
 		initial := c.txns[s.Peer.LastLogged()]
@@ -88,10 +88,10 @@ func (c *Checker) checkLeading(s *server, now view) {
 	if now.phase == zab.Broadcast && !e.established {
 		c.failf(s, "I-COMMITQ", "considers epoch %d established, but only %s have adopted it", e.number, names(e.adopters))
 	}
-	if s.checked == len(c.canon) {
+	if s.canonChecked == len(c.canon) {
 		return
 	}
-	s.checked = len(c.canon)
+	s.canonChecked = len(c.canon)
 	if t := c.end.at(c.committedBefore(e.number + 1)); t.Zxid.Epoch() != e.number && !e.initial.has(t) {
 		c.failf(s, "I-LC", "leads epoch %d without %s, which is committed", e.number, Z(t.Zxid))
 	}
@@ -133,7 +133,7 @@ func (c *Checker) extend(t *txn, e zab.Epoch) {
 			break
 		}
 		if later.closed && !later.initial.has(t) {
-			c.failf(c.byID[later.leader.server], "I-LC", "started epoch %d without %s, which epoch %d committed",
+			c.failf(later.leader.server, "I-LC", "started epoch %d without %s, which epoch %d committed",
 				later.number, Z(t.Zxid), e)
 		}
 	}

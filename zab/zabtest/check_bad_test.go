@@ -99,8 +99,8 @@ var wrongLogs = []wrong{
 		e.Start(a, false)
 		e.Heal(a, c)
 		elect(e, a, c)
-		e.checker.countCopy(e.checker.byID[b.ID], e.checker.txns[zxid(1, 3)])
-		e.checker.countCopy(e.checker.byID[c.ID], e.checker.txns[zxid(1, 3)])
+		e.checker.countCopy(b.checked, e.checker.txns[zxid(1, 3)])
+		e.checker.countCopy(c.checked, e.checker.txns[zxid(1, 3)])
 		return e
 	}},
 	{"I-DUR", "a quorum loses its disks", func(t *testing.T) *Env {

@@ -169,6 +169,12 @@ var wrongMessages = []wrong{
 
 // What a server is and believes.
 var wrongRoles = []wrong{
+	{"I-WATERMARK", "a watermark above a server's only disk", func(t *testing.T) *Env {
+		e, a, b, _ := three(t)
+		table := zab.Watermarks{}.Raised(zab.Watermark{Server: b.ID, Position: zxid(1, 3)})
+		e.checker.Turn(&a.Subject, &zab.Actions{Watermarks: &table})
+		return e
+	}},
 	{"I-LEAD1", "two leaders of one epoch (M27)", func(t *testing.T) *Env {
 		e, _, _, c := three(t)
 		e.Crash(c, 0)

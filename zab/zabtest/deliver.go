@@ -12,7 +12,7 @@ func (c *Checker) Delivered(s *Subject, x zab.Txn) {
 	if c.err != nil {
 		return
 	}
-	sv, t := c.byID[s.ID], c.txns[x.Zxid]
+	sv, t := s.checked, c.txns[x.Zxid]
 	n := sv.applied
 	before := c.end.at(n).Zxid
 	c.countCheck("I-GPO", "I-LPO", "I-PREFIX", "I-APPLY")
@@ -54,7 +54,7 @@ func (c *Checker) Installed(s *Subject, z zab.Zxid) {
 	if c.err != nil {
 		return
 	}
-	sv, t := c.byID[s.ID], c.txns[z]
+	sv, t := s.checked, c.txns[z]
 	switch {
 	case s.Peer == nil:
 		c.failf(sv, "I-INC", "installs the snapshot at %s while it is down", Z(z))
@@ -82,7 +82,7 @@ func (c *Checker) setApplied(s *server, n int) {
 
 // asked is called when s receives a barrier request.
 func (c *Checker) asked(s *Subject, id uint64) {
-	sv := c.byID[s.ID]
+	sv := s.checked
 	if sv.barriers == nil {
 		sv.barriers = make(map[uint64]zab.Zxid)
 	}
@@ -93,7 +93,7 @@ func (c *Checker) asked(s *Subject, id uint64) {
 // on any server when the barrier was requested (R28).
 func (c *Checker) Answered(s *Subject, b zab.BarrierDone) {
 	c.countCheck("C-SYNC")
-	sv := c.byID[s.ID]
+	sv := s.checked
 	if seen, ok := sv.barriers[b.ID]; !ok || b.Zxid < seen {
 		c.failf(sv, "C-SYNC", "completes barrier %d at %s, but %s was visible when it was requested", b.ID, Z(b.Zxid), Z(seen))
 	}

@@ -16,6 +16,7 @@ type Options struct {
 	Weights              map[zab.ServerID]int
 	Init, Sync, Ping     int    // in ticks; the defaults are 50, 20 and 5
 	BootstrapTicks       int    // as in zab.Config; it needs List
+	WatermarkTicks       int    // the same
 	MaxCounter           uint64 // 0: as in zab.Config
 	CatchUpBytes         int    // as in zab.Config
 	TreeBytes            int    // if not 0, the argument of zab.Peer.OfferSnapshot
@@ -30,6 +31,8 @@ type Options struct {
 	// Guarded sets zab.Config.GuardBootstrap. Every server starts out allowed to bootstrap, whatever
 	// the others hold.
 	Guarded bool
+	// Assisting also allows them to vote for a leader that has data, as they may by default.
+	Assisting bool
 	// ElectionQuorum and CommitQuorum, if not 0, are the arguments of zab.Ensemble.WithQuorumSizes.
 	ElectionQuorum, CommitQuorum int
 }
@@ -63,6 +66,8 @@ type Server struct {
 	host    host
 	records []zab.Record // all that are on the disk, for the transcript
 	shown   view         // the role as last printed
+
+	followsTwin bool // it dials the twin under that ID
 }
 
 // New returns the world of an ensemble whose servers are all down, with empty disks.
@@ -180,6 +185,9 @@ func (e *Env) Start(s *Server, silent bool) {
 	if s.host.disk.latest().installing {
 		s.records = append(s.records, zab.Record{Kind: zab.RecordAbandon})
 	}
+	if s.host.isTwin {
+		e.checker.Duplicated(&s.Subject)
+	}
 	state := s.host.start(silent)
 	s.Life++
 	e.checker.Recovered(&s.Subject, &state)
@@ -187,7 +195,7 @@ func (e *Env) Start(s *Server, silent bool) {
 	if m := s.Peer.Membership(); m.Alone && s.Peer.NeedsBootstrap() && m.Ensemble == e.checker.Ensemble() {
 		e.checker.leaveStandalone(s.Peer.Ensemble())
 	}
-	e.logf("%s starts: accepted=%d current=%d last=%s", Name(s.ID), state.AcceptedEpoch,
+	e.logf("%s starts: accepted=%d current=%d last=%s", s.name(), state.AcceptedEpoch,
 		state.CurrentEpoch, Z(state.History.Last()))
 	e.checkSnapshot(s, state.Snapshot)
 	e.step(s)
@@ -224,7 +232,7 @@ func (e *Env) Wipe(s *Server) {
 	s.host.disk.durable.silent = !e.setup.dynamic()
 	s.records = nil
 	e.seen["disk lost"]++
-	e.logf("%s loses its disk", Name(s.ID))
+	e.logf("%s loses its disk", s.name())
 }
 
 // ToleratesLoss reports whether Wipe(s) is within the guarantee; see Checker.ToleratesLoss.
@@ -266,6 +274,7 @@ func (e *Env) Lead(s *Server) { e.turn(s, (*zab.Peer).Lead) }
 
 // Follow notifies s that leader has won an election.
 func (e *Env) Follow(s, leader *Server) {
+	s.followsTwin = leader.host.isTwin
 	e.turn(s, func(p *zab.Peer, out *zab.Actions) { p.Follow(leader.ID, out) })
 }
 
@@ -277,7 +286,7 @@ func (e *Env) Propose(s *Server, data ...string) []zab.Zxid {
 // ProposeFor is Propose for writes that these followers have forwarded, and may commit first.
 func (e *Env) ProposeFor(s *Server, followers zab.Set, data ...string) []zab.Zxid {
 	if s.Peer.NeedsBootstrap() || s.Peer.Bootstrapping() {
-		e.logf("%s cannot propose before the first membership is committed", Name(s.ID))
+		e.logf("%s cannot propose before the first membership is committed", s.name())
 		return nil
 	}
 	var zs []zab.Zxid
@@ -286,7 +295,7 @@ func (e *Env) ProposeFor(s *Server, followers zab.Set, data ...string) []zab.Zxi
 			z := p.Propose([]byte(d), out)
 			if z == 0 {
 				e.seen["counter exhausted"]++
-				e.logf("%s cannot propose %q", Name(s.ID), d)
+				e.logf("%s cannot propose %q", s.name(), d)
 				return
 			}
 			requestLeaderAcks(p, followers)
@@ -307,7 +316,7 @@ func (e *Env) Barrier(s *Server, id uint64) {
 }
 
 // Tick advances a server's clock by one tick.
-func (e *Env) Tick(s *Server) { e.turn(s, (*zab.Peer).Tick) }
+func (e *Env) Tick(s *Server) { e.turn(s, tick) }
 
 // Abdicate makes a server leave its role.
 func (e *Env) Abdicate(s *Server) { e.turn(s, (*zab.Peer).Abdicate) }
@@ -316,7 +325,7 @@ func (e *Env) Abdicate(s *Server) { e.turn(s, (*zab.Peer).Abdicate) }
 func (e *Env) Snapshot(s *Server, purge bool) {
 	if input := s.host.writeSnapshot(purge); input != nil {
 		e.logf("%s has a snapshot at %s, its log begins after %s",
-			Name(s.ID), Z(s.Peer.Delivered()), Z(s.host.disk.horizon))
+			s.name(), Z(s.Peer.Delivered()), Z(s.host.disk.horizon))
 		e.turn(s, input)
 	}
 }

@@ -1,6 +1,7 @@
 package zabtest
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -46,6 +47,15 @@ func txns(ts []zab.Txn) string {
 	return Z(ts[0].Zxid) + "…" + Z(ts[len(ts)-1].Zxid)
 }
 
+// describeWatermarks prints A=1:2 B=1:0.
+func describeWatermarks(w zab.Watermarks) string {
+	var entries []string
+	for _, m := range w.Table {
+		entries = append(entries, Name(m.Server)+"="+Z(m.Position))
+	}
+	return cmp.Or(strings.Join(entries, " "), "none")
+}
+
 // Describe formats a message with the fields that its kind uses.
 func Describe(m *zab.Message) string {
 	var b strings.Builder
@@ -56,9 +66,13 @@ func Describe(m *zab.Message) string {
 		field("accepted=%d", m.Epoch)
 		if m.Observer {
 			field("observer")
+		} else if m.Outdated {
+			field("outdated")
 		} else if m.MaybeWiped {
 			field("recovering")
 		}
+	case zab.SetWatermarks:
+		field("%s", describeWatermarks(m.Watermarks))
 	case zab.LeaderInfo, zab.NewLeader:
 		field("epoch=%d", m.Epoch)
 	case zab.AckEpoch:
@@ -66,7 +80,7 @@ func Describe(m *zab.Message) string {
 		if m.NoCount {
 			field("nocount")
 		}
-	case zab.Diff, zab.Trunc, zab.Snap, zab.Ack, zab.LeaderAck:
+	case zab.Diff, zab.Trunc, zab.Snap, zab.Ack, zab.LeaderAck, zab.Diverged:
 		field("%s", Z(m.Zxid))
 	case zab.Proposal, zab.Inform:
 		field("%s", txns(m.Txns))

@@ -15,6 +15,8 @@ type host struct {
 	list  string // the voters in its configuration file, as letters, or standalone
 	disk  store
 
+	isTwin bool // see twin.go
+
 	// The process; all zero while it is down.
 	peer     *zab.Peer
 	running  string    // the list with which it started
@@ -74,14 +76,18 @@ func (h *host) start(silent bool) zab.State {
 		cfg.HadPeers = h.disk.hadPeers
 	}
 	h.peer, h.disk.hadPeers = zab.New(cfg, st), len(cfg.Ensemble.Voters()) > 1
-	h.peer.AllowBootstrap(true)
+	h.peer.Allow(h.setup.permit())
 	return st
 }
 
 // crash ends the process. The first keep unsynced records survive.
 func (h *host) crash(keep int) {
 	h.disk.unsynced = h.disk.unsynced[:keep]
-	*h = host{id: h.id, setup: h.setup, list: h.list, disk: h.disk}
+	if h.disk.table.first {
+		h.disk.table.beforeSync(keep)
+	}
+	h.disk.table = table{stored: h.disk.table.stored}
+	*h = host{id: h.id, setup: h.setup, list: h.list, disk: h.disk, isTwin: h.isTwin}
 }
 
 // turn runs one input and performs the resulting actions.
@@ -107,6 +113,7 @@ func (h *host) turn(w hostEnv, input func(*zab.Peer, *zab.Actions)) {
 func (h *host) perform(w hostEnv) {
 	out := &h.out
 	w.beginTurn(out)
+	h.disk.table.queue(out, len(h.disk.unsynced))
 	h.disk.unsynced = append(h.disk.unsynced, out.Persist...)
 	for _, env := range out.AfterSync {
 		h.held = append(h.held, heldEnvelope{h.synced + len(h.disk.unsynced), env})
@@ -201,7 +208,7 @@ func (h *host) report(w hostEnv) bool {
 // idleTick is a tick in which no timeout expires.
 func (h *host) idleTick(w hostEnv) {
 	h.peer.ResetTimers()
-	h.turn(w, (*zab.Peer).Tick)
+	h.turn(w, tick)
 	h.peer.ResetTimers()
 }
 

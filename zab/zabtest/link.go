@@ -65,6 +65,9 @@ func (e *Env) Connect(s *Server) bool {
 		return false
 	}
 	to := e.servers[s.host.dialing-1]
+	if twin := e.twin(); s.followsTwin && twin != nil {
+		to = twin
+	}
 	if to.Peer == nil || e.IsCut(s, to) {
 		return false
 	}
@@ -74,7 +77,7 @@ func (e *Env) Connect(s *Server) bool {
 		l.ends[i] = linkEnd{server: end, id: e.lastLink, open: true}
 	}
 	e.links = append(e.links, l)
-	e.logf("%s connects to %s", Name(s.ID), Name(to.ID))
+	e.logf("%s connects to %s", s.name(), to.name())
 	s.host.linkUp(s, l.ends[0].id, to.ID, true)
 	if l.ends[1].open {
 		to.host.linkUp(to, l.ends[1].id, s.ID, false)
@@ -107,7 +110,7 @@ func (e *Env) Deliver(l *Link, i int) bool {
 		e.seen[p.msg.Kind.String()]++
 		e.sentIn = p.sentIn
 		if e.trace != nil {
-			e.logf("%s→%s %s", Name(from.ID), Name(s.ID), Describe(&p.msg))
+			e.logf("%s→%s %s", from.name(), s.name(), Describe(&p.msg))
 		}
 		e.checker.Heard(&s.Subject, end.id, &p.msg)
 		s.host.receive(s, end.id, p.frame)
@@ -124,7 +127,7 @@ func (e *Env) Deliver(l *Link, i int) bool {
 func (e *Env) hangUp(l *Link, i int) {
 	s := l.ends[i].server
 	e.closeEnd(l, i)
-	e.logf("%s loses the link to %s", Name(s.ID), Name(l.ends[1-i].server.ID))
+	e.logf("%s loses the link to %s", s.name(), l.ends[1-i].server.name())
 	s.host.linkDown(s, l.ends[i].id)
 }
 

@@ -9,7 +9,7 @@ import (
 
 // Appended is called when records have been written to the log of s.
 func (c *Checker) Appended(s *Subject, recs []zab.Record) {
-	sv := c.byID[s.ID]
+	sv := s.checked
 	for i := range recs {
 		sv.appended++
 		c.countCheck("I-INC")
@@ -87,7 +87,7 @@ func (c *Checker) findLogged(s *server, f *replayState, x zab.Txn) *txn {
 // Synced is called when the first n records of this process are durable. As in zab.Peer.Durable,
 // the process's records are numbered from 1.
 func (c *Checker) Synced(s *Subject, n int) {
-	c.sync(c.byID[s.ID], s.Disk.started+n)
+	c.sync(s.checked, s.Disk.started+n)
 }
 
 func (c *Checker) sync(s *server, n int) {

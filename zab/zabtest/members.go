@@ -99,6 +99,7 @@ func (s *setup) config(id zab.ServerID, list string) zab.Config {
 	if s.dynamic() {
 		cfg.Memberships, cfg.PacePings = s, true
 		cfg.GuardBootstrap, cfg.BootstrapTicks = s.Guarded, s.BootstrapTicks
+		cfg.WatermarkTicks = s.WatermarkTicks
 	}
 	return cfg
 }
@@ -176,4 +177,12 @@ func (h *host) proposeMembership(w hostEnv, voters string, identity lineage.ID) 
 		Ensemble: h.setup.ensemble(voters), Since: z, HistoryID: identity, Alone: voters[0] == '(', Text: text,
 	}
 	h.turn(w, func(p *zab.Peer, out *zab.Actions) { p.Propose(text, out) })
+}
+
+// permit returns the most that package replica could allow a guarded server.
+func (s *setup) permit() zab.Permit {
+	if s.Assisting {
+		return zab.AssistingVote
+	}
+	return zab.BootstrapVote
 }

@@ -15,15 +15,15 @@ func (s *Server) beginTurn(out *zab.Actions) {
 	for _, v := range out.Violations {
 		e.seen["refused "+v.Kind.String()]++
 		if v.Kind == 0 {
-			e.logf("%s gives %s up: %s", Name(s.ID), Name(e.peerOf(v.Link)), v.Text)
+			e.logf("%s gives %s up: %s", s.name(), Name(e.peerOf(v.Link)), v.Text)
 		} else {
-			e.logf("%s refuses %v from %s: %s", Name(s.ID), v.Kind, Name(e.peerOf(v.Link)), v.Text)
+			e.logf("%s refuses %v from %s: %s", s.name(), v.Kind, Name(e.peerOf(v.Link)), v.Text)
 		}
 	}
 	for _, r := range out.Persist {
 		e.seen["logged "+r.Kind.String()]++
 		if e.trace != nil {
-			e.logf("%s appends %s", Name(s.ID), DescribeRecord(r))
+			e.logf("%s appends %s", s.name(), DescribeRecord(r))
 		}
 	}
 	s.records = append(s.records, out.Persist...)
@@ -69,7 +69,7 @@ func (s *Server) send(env zab.Envelope, afterSync bool) {
 func (s *Server) installed(z zab.Zxid) {
 	e := s.env
 	e.seen["installed"]++
-	e.logf("%s installs the snapshot at %s", Name(s.ID), Z(z))
+	e.logf("%s installs the snapshot at %s", s.name(), Z(z))
 	e.checker.Installed(&s.Subject, z)
 	e.checkSnapshot(s, z)
 }
@@ -78,7 +78,7 @@ func (s *Server) endTurn(out *zab.Actions) {
 	e := s.env
 	if d := out.Deliver; len(d) > 0 {
 		e.seen["delivered"] += len(d)
-		e.logf("%s delivers %s", Name(s.ID), txns(d))
+		e.logf("%s delivers %s", s.name(), txns(d))
 		for _, t := range d {
 			if !s.host.backlog {
 				e.checker.Responds(&s.Subject, t.Zxid) // as if each came from a client of this server
@@ -88,13 +88,13 @@ func (s *Server) endTurn(out *zab.Actions) {
 	}
 	for _, id := range out.Close {
 		if l, i := e.find(id); l != nil {
-			e.logf("%s closes the link to %s", Name(s.ID), Name(l.ends[1-i].server.ID))
+			e.logf("%s closes the link to %s", s.name(), l.ends[1-i].server.name())
 			e.closeEnd(l, i)
 		}
 	}
 	for _, b := range out.Barriers {
 		e.seen["barrier answered"]++
-		e.logf("%s may answer %d at %s", Name(s.ID), b.ID, Z(b.Zxid))
+		e.logf("%s may answer %d at %s", s.name(), b.ID, Z(b.Zxid))
 		e.checker.Answered(&s.Subject, b)
 	}
 	s.showRole()
@@ -104,7 +104,7 @@ func (s *Server) endTurn(out *zab.Actions) {
 func (s *Server) logSynced() {
 	s.env.checker.Synced(&s.Subject, s.host.synced)
 	if _, last := s.Disk.Last(); !s.env.setup.instantSync {
-		s.env.logf("%s syncs its log: last=%s", Name(s.ID), Z(last))
+		s.env.logf("%s syncs its log: last=%s", s.name(), Z(last))
 	}
 }
 
@@ -115,7 +115,7 @@ func (s *Server) showRole() {
 		if now.epoch != 0 {
 			role += fmt.Sprintf(" epoch=%d", now.epoch)
 		}
-		s.env.logf("%s is %s", Name(s.ID), role)
+		s.env.logf("%s is %s", s.name(), role)
 	}
 	s.shown = now
 }

@@ -12,7 +12,7 @@ import (
 // Stopped is called when the process of s has exited. Records that were not durable may or may not
 // survive.
 func (c *Checker) Stopped(s *Subject) {
-	sv := c.byID[s.ID]
+	sv := s.checked
 	sv.emitted = 0
 	sv.appended = 0
 	sv.uncounted = 0
@@ -27,7 +27,7 @@ func (c *Checker) Stopped(s *Subject) {
 // from the durable records plus some prefix of the remaining ones (I-RECOVER). All of those records
 // are durable from now on (R19).
 func (c *Checker) Recovered(s *Subject, st *zab.State) {
-	sv, d := c.byID[s.ID], s.Disk
+	sv, d := s.checked, s.Disk
 	c.Stopped(s)
 	c.countCheck("I-RECOVER")
 	n, err := c.findPrefix(sv, st)
@@ -54,11 +54,12 @@ func (c *Checker) Recovered(s *Subject, st *zab.State) {
 	if sv.silent != st.Silent {
 		sv.silent, c.recount = st.Silent, true
 	}
+	sv.forced = s.Position()
 	sv.upToDateIn = 0
 	sv.knownCommitted = 0
 	sv.removed = false
 	sv.view = view{committed: st.Snapshot, delivered: st.Snapshot}
-	sv.checked, sv.comparedTo = -1, notCompared
+	sv.canonChecked, sv.comparedTo = -1, notCompared
 	sv.durableStates.reset(durableState{d.durable.current, d.durable.history.last.Zxid})
 	sv.applied = 0
 	if t := c.txns[st.Snapshot]; t != nil && t.committed {
@@ -69,7 +70,7 @@ func (c *Checker) Recovered(s *Subject, st *zab.State) {
 // RecoverableAs returns nil if st is a valid recovery result for s, and otherwise the reason why it
 // is not. It changes nothing.
 func (c *Checker) RecoverableAs(s *Subject, st *zab.State) error {
-	if _, err := c.findPrefix(c.byID[s.ID], st); err != nil {
+	if _, err := c.findPrefix(s.checked, st); err != nil {
 		err.Server = s.ID
 		return err
 	}
@@ -198,9 +199,10 @@ func (c *Checker) compareState(f *replayState, st *zab.State) *Broken {
 // Wiped is called when s, which must be down, has lost its disk. Its acks still count towards
 // commits, because a leader cannot know of the loss.
 func (c *Checker) Wiped(s *Subject) {
-	sv := c.byID[s.ID]
+	sv := s.checked
 	c.Stopped(s)
 	*s.Disk = *NewDisk()
+	c.replaced.Add(s.ID)
 	sv.mustRegain = max(sv.mustRegain, sv.held)
 	sv.held = 0
 	sv.mustHold = 0
@@ -221,7 +223,7 @@ func (s *server) recovering() bool { return s.wiped || s.copied }
 func (c *Checker) ToleratesLoss(lost ...*Subject) bool {
 	var intact zab.Set
 	for _, s := range c.servers {
-		if !s.recovering() && s.Disk.durable.current != 0 && !slices.Contains(lost, s.Subject) {
+		if !s.Spare && !s.recovering() && s.Disk.durable.current != 0 && !slices.Contains(lost, s.Subject) {
 			intact.Add(s.ID)
 		}
 	}
@@ -250,7 +252,7 @@ func (c *Checker) leaveStandalone(voters *zab.Ensemble) {
 //
 // An observer is always expendable.
 func (c *Checker) Expendable(s *Subject) bool {
-	sv := c.byID[s.ID]
+	sv := s.checked
 	if !sv.voter {
 		return true
 	}
@@ -263,7 +265,7 @@ func (c *Checker) Expendable(s *Subject) bool {
 	}
 	var holders zab.Set
 	for _, other := range c.servers {
-		if other == sv || !other.voter {
+		if other.ID == sv.ID || other.Spare || !other.voter {
 			continue
 		}
 		if other.Disk.durable.accepted < sv.promised {

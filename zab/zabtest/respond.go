@@ -9,7 +9,7 @@ func (c *Checker) Heard(s *Subject, link zab.LinkID, m *zab.Message) {
 	if m.Kind != zab.UpToDate || s.Peer == nil {
 		return
 	}
-	sv := c.byID[s.ID]
+	sv := s.checked
 	for _, l := range sv.links {
 		if l.id == link && l.incarnation == s.Peer.Incarnation() {
 			sv.upToDateIn = l.incarnation
@@ -25,7 +25,7 @@ func (c *Checker) Responds(s *Subject, z zab.Zxid) {
 		return
 	}
 	c.countCheck("T7")
-	sv := c.byID[s.ID]
+	sv := s.checked
 	if s.Peer == nil {
 		c.failf(sv, "T7", "responds to a client while it is down")
 		return

@@ -12,7 +12,7 @@ func (c *Checker) Restored(s *Subject, st *zab.State) {
 		panic("zabtest: a restored disk that ends with an uncommitted transaction exceeds the fault budget")
 	}
 	c.Wiped(s)
-	sv := c.byID[s.ID]
+	sv := s.checked
 	if !st.Silent { // it will not recover its copies
 		for _, e := range c.epochs {
 			e.adopters.Remove(s.ID)

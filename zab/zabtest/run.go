@@ -36,6 +36,7 @@ func (e *Env) round() bool {
 	}
 	for _, s := range e.servers {
 		if !s.Blocked {
+			some = e.StoreWatermarks(s) || some
 			some = e.Sync(s, len(s.records)) || some
 		}
 		some = e.Report(s) || some
@@ -66,7 +67,7 @@ func (e *Env) Elect() {
 		e.Lead(leader)
 	}
 	for _, s := range e.servers {
-		if s != leader && s.Peer != nil && s.Peer.Role() == zab.Looking && !e.IsCut(s, leader) {
+		if s.ID != leader.ID && s.Peer != nil && s.Peer.Role() == zab.Looking && !e.IsCut(s, leader) {
 			e.Follow(s, leader)
 		}
 	}
@@ -115,6 +116,14 @@ func better(a, b *Server) *Server {
 // the same state within a bounded number of ticks: one leader, every server in broadcast, and
 // identical histories and trees.
 func (e *Env) Converge() error {
+	if twin := e.twin(); twin != nil { // two copies would keep displacing each other
+		if original := &e.servers[twin.ID-1]; (*original).Peer == nil {
+			*original = twin
+		} else {
+			e.Crash(twin, 0)
+		}
+		e.servers = e.servers[:len(e.servers)-1]
+	}
 	clear(e.cut)
 	clear(e.hold)
 	for _, s := range e.servers {
@@ -157,11 +166,11 @@ func (e *Env) converged() error {
 		p := s.Peer
 		switch {
 		case p.Phase() != zab.Broadcast:
-			return fmt.Errorf("%s is %v/%v", Name(s.ID), p.Role(), p.Phase())
+			return fmt.Errorf("%s is %v/%v", s.name(), p.Role(), p.Phase())
 		case p.Epoch() != first.Epoch() || p.Leader() != first.Leader():
-			return fmt.Errorf("%s and A are in different epochs", Name(s.ID))
+			return fmt.Errorf("%s and A are in different epochs", s.name())
 		case p.Delivered() != p.LastLogged() || p.Delivered() != first.Delivered():
-			return fmt.Errorf("%s delivered %s of %s, A %s", Name(s.ID), Z(p.Delivered()),
+			return fmt.Errorf("%s delivered %s of %s, A %s", s.name(), Z(p.Delivered()),
 				Z(p.LastLogged()), Z(first.Delivered()))
 		}
 	}

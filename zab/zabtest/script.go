@@ -20,7 +20,10 @@ import (
 //	ensemble voters=4 list=ABC  as real servers run: see Options.List
 //	ensemble voters=5 groups=AB:CD:E weights=2:1:1:1:0  hierarchical quorums; either may be omitted
 //	ensemble tree=1         a leader takes its tree to have this size, and may wait for a snapshot
-//	ensemble list=ABC guarded   with quoll.bootstrapWhenAllEmpty: see Options.Guarded
+//	ensemble list=ABC guarded [assisting]  with the guard against empty disks: see Options.Guarded
+//	ensemble list=ABC watermarks=10  leaders publish watermarks at this interval, in ticks
+//	copy C                  copy what is durable on C's disk to a second machine, c, which is down
+//	store A                 the watermarks become durable, ahead of the next record
 //	list A D voters=ABD     edit these servers' lists for their next start; also voters=standalone
 //	reconfig A voters=ABD   the leader begins a membership change
 //	zookeeper / convert A   all servers begin as ZooKeeper; stop A and move it to Quoll
@@ -80,6 +83,8 @@ var commands = map[string]command{
 	"unblock":  each(func(_ *Env, s *Server) { s.Blocked = false }),
 	"crash":    (*Script).crash,
 	"wipe":     each((*Env).Wipe),
+	"copy":     (*Script).copyDisk,
+	"store":    each(func(e *Env, s *Server) { e.StoreWatermarks(s) }),
 	"hangup":   (*Script).hangUp,
 	"list":     (*Script).list,
 	"reconfig": (*Script).reconfig,
@@ -143,11 +148,19 @@ func (s *Script) servers(d *datadriven.TestData) (on []*Server) {
 		if d.Cmd == "propose" && len(on) > 0 {
 			break // the rest is data
 		}
-		if len(arg.Key) == 1 && len(arg.Vals) == 0 && arg.Key[0] >= 'A' && int(arg.Key[0]-'A') < len(s.env.servers) {
-			on = append(on, s.env.servers[arg.Key[0]-'A'])
+		if server := s.named(arg.Key); server != nil && len(arg.Vals) == 0 {
+			on = append(on, server)
 		}
 	}
 	return on
+}
+
+// named returns the server with this name, or nil.
+func (s *Script) named(name string) *Server {
+	if i := slices.IndexFunc(s.env.servers, func(server *Server) bool { return server.name() == name }); i >= 0 {
+		return s.env.servers[i]
+	}
+	return nil
 }
 
 func (s *Script) ensemble(d *datadriven.TestData) error {
@@ -158,7 +171,11 @@ func (s *Script) ensemble(d *datadriven.TestData) error {
 		TreeBytes:    number(d, "tree", 0),
 		CatchUpBytes: number(d, "catchup", max(1, cmp.Or(number(d, "window", 0), zab.DefaultWindowBytes)/2)),
 	}
-	o.Guarded = d.HasArg("guarded")
+	o.Guarded, o.Assisting = d.HasArg("guarded"), d.HasArg("assisting")
+	o.WatermarkTicks = number(d, "watermarks", 0)
+	if o.WatermarkTicks > 0 && o.List == "" {
+		return errors.New("watermarks belong to a history with an identity: add a list, as in list=ABC")
+	}
 	if d.HasArg("election") || d.HasArg("commit") {
 		o.ElectionQuorum, o.CommitQuorum = number(d, "election", o.Voters/2+1), number(d, "commit", o.Voters/2+1)
 		if min(o.ElectionQuorum, o.CommitQuorum) < 1 || max(o.ElectionQuorum, o.CommitQuorum) > o.Voters {
@@ -188,7 +205,7 @@ func (s *Script) list(d *datadriven.TestData, on []*Server) error {
 			return err
 		}
 		if !s.env.setup.ensemble(voters).IsMember(server.ID) {
-			return fmt.Errorf("the list of %s must include that server", Name(server.ID))
+			return fmt.Errorf("the list of %s must include that server", server.name())
 		}
 		server.host.list = list
 	}
@@ -201,7 +218,7 @@ func (s *Script) reconfig(d *datadriven.TestData, on []*Server) error {
 		return err
 	}
 	if !s.env.Reconfigure(on[0], voters) {
-		return fmt.Errorf("%s must lead, with a quorum of %s in sync and no change in progress", Name(on[0].ID), voters)
+		return fmt.Errorf("%s must lead, with a quorum of %s in sync and no change in progress", on[0].name(), voters)
 	}
 	return nil
 }
@@ -261,14 +278,14 @@ func (s *Script) establish(_ *datadriven.TestData, on []*Server) error {
 	var names strings.Builder
 	for _, server := range on[1:] {
 		s.env.Follow(server, on[0])
-		names.WriteString(" " + Name(server.ID))
+		names.WriteString(" " + server.name())
 	}
 	s.env.Run()
 	s.env.trace = trace
 	if !on[0].Peer.Serving() {
-		return fmt.Errorf("%s did not establish an epoch", Name(on[0].ID))
+		return fmt.Errorf("%s did not establish an epoch", on[0].name())
 	}
-	s.env.logf("%s leads epoch %d, with it:%s", Name(on[0].ID), on[0].Peer.Epoch(), names.String())
+	s.env.logf("%s leads epoch %d, with it:%s", on[0].name(), on[0].Peer.Epoch(), names.String())
 	return nil
 }
 
@@ -287,7 +304,7 @@ func (s *Script) link(a, b *Server) (*Link, int, error) {
 			}
 		}
 	}
-	return nil, 0, fmt.Errorf("no link from %s to %s", Name(a.ID), Name(b.ID))
+	return nil, 0, fmt.Errorf("no link from %s to %s", a.name(), b.name())
 }
 
 func (s *Script) deliver(d *datadriven.TestData, on []*Server) error {
@@ -297,7 +314,7 @@ func (s *Script) deliver(d *datadriven.TestData, on []*Server) error {
 			return err
 		}
 		if !s.env.Deliver(l, i) {
-			return fmt.Errorf("no message in flight from %s to %s", Name(on[0].ID), Name(on[1].ID))
+			return fmt.Errorf("no message in flight from %s to %s", on[0].name(), on[1].name())
 		}
 	}
 	return nil
@@ -421,11 +438,11 @@ func (s *Script) show(*datadriven.TestData, []*Server) error {
 	for _, server := range s.env.servers {
 		p := server.Peer
 		if p == nil {
-			s.env.logf("%s down", Name(server.ID))
+			s.env.logf("%s down", server.name())
 			continue
 		}
 		s.env.logf("%s %v/%v epoch=%d vote=(%d %s) logged=%s committed=%s delivered=%s %s",
-			Name(server.ID), p.Role(), p.Phase(), p.Epoch(), p.CurrentEpoch(), Z(p.LastDurable()),
+			server.name(), p.Role(), p.Phase(), p.Epoch(), p.CurrentEpoch(), Z(p.LastDurable()),
 			Z(p.LastLogged()), Z(p.Committed()), Z(p.Delivered()), p.SyncMode())
 		for _, l := range p.Learners() {
 			s.env.logf("  %s synced=%v by %q acked=%s", Name(l.Server), l.Synced, l.Sync, Z(l.Acked))

@@ -25,14 +25,14 @@ type Step struct {
 // running; ... allows more of them. A key that ends in # takes a number, and one in = any text.
 var syntax = map[string]string{
 	"ensemble": "voters# observers# list= init# sync# ping# maxcounter# window# catchup# tree# election# commit# " +
-		"groups= weights= guarded",
+		"groups= weights= guarded assisting watermarks#",
 	"start": "A... silent", "establish": "A...", "lead": "a...", "follow": "aA", "elect": "", "abdicate": "a...",
 	"connect": "a...", "deliver": "Aa n#", "hangup": "aA", "break": "AA", "cut": "AA", "heal": "AA",
 	"hold": "AA", "release": "AA", "forge": "Aa kind= zxid= epoch#",
 	"sync": "A... n#", "fsync": "instant manual", "block": "A...", "unblock": "A...", "snapshot": "a... purge",
 	"crash": "A... kill keep#", "wipe": "A...", "list": "A... voters=", "reconfig": "a voters=",
 	"propose": "a for=", "barrier": "a id#", "tick": "... n# run idle", "run": "", "show": "", "log": "A...", "converge": "",
-	"zookeeper": "", "convert": "a...",
+	"copy": "A", "store": "a...", "zookeeper": "", "convert": "a...",
 }
 
 // maxArgument bounds the numbers in a line, and with them its cost.
@@ -97,7 +97,7 @@ func (s *Script) validate(d *datadriven.TestData) error {
 	for i, arg := range d.CmdArgs {
 		text := strings.Join(arg.Vals, "")
 		switch flag := len(arg.Vals) == 0; {
-		case flag && servers != "" && len(arg.Key) == 1 && int(arg.Key[0]-'A') < len(s.env.servers):
+		case flag && servers != "" && s.named(arg.Key) != nil:
 		case flag && ((d.Cmd == "propose" && i > 0) || slices.Contains(keys, arg.Key)):
 		case !flag && slices.Contains(keys, arg.Key+"="):
 		case slices.Contains(keys, arg.Key+"#"):
@@ -126,13 +126,15 @@ func validateServers(command, pattern string, on []*Server) error {
 	for i, s := range on {
 		switch {
 		case slices.Index(on, s) != i:
-			return fmt.Errorf("%s is named twice", Name(s.ID))
+			return fmt.Errorf("%s is named twice", s.name())
+		case i > 0 && s.ID == on[0].ID && (command == "follow" || command == "establish"):
+			return fmt.Errorf("%s and %s have the same ID, so neither can follow the other", on[0].name(), s.name())
 		case s.Peer == nil && pattern != "" && pattern[min(i, len(pattern)-1)] == 'a':
-			return fmt.Errorf("%[1]s is down: add `start %[1]s` first", Name(s.ID))
+			return fmt.Errorf("%[1]s is down: add `start %[1]s` first", s.name())
 		case s.Peer != nil && command == "start":
-			return fmt.Errorf("%s is already running", Name(s.ID))
+			return fmt.Errorf("%s is already running", s.name())
 		case command == "propose" && s.Peer.Role() != zab.Leading:
-			return fmt.Errorf("%s does not lead, and only a leader proposes", Name(s.ID))
+			return fmt.Errorf("%s does not lead, and only a leader proposes", s.name())
 		case command == "lead" && !s.Peer.MayLead():
 			return errMayNotLead(s)
 		}
@@ -147,5 +149,5 @@ func IsCommand(word string) bool {
 }
 
 func errMayNotLead(s *Server) error {
-	return fmt.Errorf("%s may not lead: it is recovering, or is not a voter", Name(s.ID))
+	return fmt.Errorf("%s may not lead: it is recovering, or is not a voter", s.name())
 }

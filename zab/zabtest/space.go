@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 
 	"quoll/internal/study/deep"
@@ -31,6 +30,7 @@ type Bounds struct {
 	Syncs     int // a client calls sync
 
 	Reconfig string // a leader may change the voters to these, such as "ABD", once
+	Copy     string // this server's disk may be copied once, and the copy started if a quorum is informed
 	Silent   bool   // a server knows that it has lost its disk, as after a quarantine
 	Early    bool   // a server may connect to a winner that does not know of its election yet
 	// Forwarded lets a write also be one that any follower may commit first (zab.LeaderAck).
@@ -62,7 +62,9 @@ type Transition struct {
 type Space struct {
 	bounds  Bounds
 	setup   *setup
-	n       int // servers
+	n       int // servers, with the twin
+	twin    int // its index, or -1
+	twinID  zab.ServerID
 	cut     [maxServers][maxServers]bool
 	initial []byte
 	script  map[zab.Zxid]bool // the transactions that the script proposed
@@ -78,6 +80,7 @@ type Space struct {
 	// What the transitions so far have used of the bounds; see Used.
 	mostSpent [budgeted]int
 	usedEarly bool
+	usedCopy  bool
 
 	// The transition being built.
 	from, to   globalState
@@ -109,9 +112,9 @@ func NewSpace(s *Script, b Bounds) (*Space, error) {
 			return nil, err
 		}
 	}
-	shared := deep.Shared{reflect.TypeFor[*setup](), reflect.TypeFor[*zab.Ensemble]()}
+	shared := sharedByHosts
 	sp := &Space{
-		bounds: b, setup: e.setup, n: len(e.servers), queues: newQueues(),
+		bounds: b, setup: e.setup, n: len(e.servers), twin: -1, queues: newQueues(),
 		hosts: deep.Table[host]{Shared: shared}, outcomes: deep.Table[outcome]{Shared: shared},
 		steps: map[uint64]*localStep{}, observed: map[observation]observationResult{},
 	}
@@ -119,6 +122,9 @@ func NewSpace(s *Script, b Bounds) (*Space, error) {
 	sp.script = map[zab.Zxid]bool{}
 	for z := range e.checker.txns {
 		sp.script[z] = true
+	}
+	if err := sp.addTwin(s); err != nil {
+		return nil, err
 	}
 	g := sp.capture(e)
 	for a, n := range b.budgets() {
@@ -133,6 +139,9 @@ func NewSpace(s *Script, b Bounds) (*Space, error) {
 
 // capture converts the state of an Env.
 func (sp *Space) capture(e *Env) (g globalState) {
+	if sp.n > len(e.servers) {
+		g.hosts[sp.twin] = sp.internHost(&host{id: sp.twinID, setup: e.setup, isTwin: true})
+	}
 	for i, s := range e.servers {
 		h := deep.Copy(&s.host, sp.hosts.Shared)
 		for k := range h.held {
@@ -141,6 +150,10 @@ func (sp *Space) capture(e *Env) (g globalState) {
 		g.hosts[i] = sp.internHost(h)
 		for j, other := range e.servers {
 			sp.cut[i][j] = e.IsCut(s, other)
+		}
+		if sp.twin >= 0 {
+			sp.cut[i][sp.twin] = e.IsCut(s, e.servers[sp.twinID-1])
+			sp.cut[sp.twin][i] = sp.cut[i][sp.twin]
 		}
 	}
 	for _, l := range e.links {
@@ -155,7 +168,7 @@ func (sp *Space) capture(e *Env) (g globalState) {
 			if end.eof {
 				q = sp.queues.push(q, endOfStream)
 			}
-			g.inbox[end.server.ID-1][l.ends[1-i].server.ID-1] = q
+			g.inbox[slices.Index(e.servers, end.server)][slices.Index(e.servers, l.ends[1-i].server)] = q
 		}
 	}
 	g.outcome = sp.outcomes.Intern(outcomeOf(e.checker))
@@ -179,6 +192,9 @@ func (sp *Space) Used() Bounds {
 	}
 	if n[doReconfig] > 0 {
 		used.Reconfig = sp.bounds.Reconfig
+	}
+	if sp.usedCopy {
+		used.Copy = sp.bounds.Copy
 	}
 	return used
 }

@@ -23,11 +23,12 @@ const (
 
 	doDeliver // argument: the sender
 	doHangUp  // argument: the other end, which has closed the link
-	doSync    // argument: records
+	doSync    // argument: records, or 0 for the watermarks
 	doTick
 	doFollow // argument: the leader
 	doDial   // argument: the leader
 	doAccept // only an input
+	doCopy   // argument: copyDisk or startCopy
 
 	budgeted = doDeliver // the actions before this one have a budget
 )
@@ -56,6 +57,9 @@ func (sp *Space) Expand(state []byte, visit func(*Transition)) {
 			sp.expandServer(i, s)
 		}
 	}
+	if sp.bounds.Copy != "" {
+		sp.expandTwin()
+	}
 }
 
 func (sp *Space) summary(i int) *summary { return &sp.summaries[sp.from.hosts[i]] }
@@ -75,7 +79,8 @@ func (sp *Space) expandLinks(i int, s *summary) {
 		other := sp.summary(j)
 		early := other.role == zab.Looking && other.mayLead && sp.bounds.Early && sp.left(doLead)
 		switch {
-		case i == j || sp.cut[i][j] || (other.role != zab.Leading && !early) || (s.empty && sp.exempt(j)):
+		case sp.id(i) == sp.id(j) || sp.cut[i][j] || (other.role != zab.Leading && !early) || (s.empty && sp.exempt(j)):
+		case sp.displacesCopy(i, j): // only after a timeout, or the two would take turns for ever
 		case s.role == zab.Looking:
 			sp.try(doFollow, i, j)
 		case s.dialing == zab.ServerID(j+1):
@@ -86,7 +91,7 @@ func (sp *Space) expandLinks(i int, s *summary) {
 
 func (sp *Space) expandServer(i int, s *summary) {
 	for n := range s.unsynced + 1 {
-		if n > 0 {
+		if n > 0 || s.storesTable {
 			sp.try(doSync, i, n)
 		}
 		sp.try(doCrash, i, n)
@@ -142,6 +147,13 @@ func (sp *Space) try(a action, i, arg int) {
 		sp.apply(arg, input{action: doAccept, other: i})
 		g.inbox[i][arg], g.inbox[arg][i] = emptyQueue, emptyQueue
 		sp.apply(i, input{action: doDial, other: arg})
+	case doCopy:
+		if arg == copyDisk {
+			g.hosts[i] = sp.internHost(sp.hosts.Values[g.hosts[sp.twinID-1]].image())
+		} else {
+			sp.apply(i, input{action: doCrash})
+			sp.usedCopy = true
+		}
 	case doBarrier:
 		sp.apply(i, input{action: a, value: firstBarrier + len(sp.outcomes.Values[g.outcome].applied)})
 	default:
@@ -170,9 +182,10 @@ func (sp *Space) apply(i int, in input) {
 	step := sp.step(sp.to.hosts[i], in)
 	sp.to.hosts[i], sp.transition.Broken = step.next, step.broken
 	for _, o := range step.outputs {
-		sp.post(i, int(o.to), o.frame)
+		to := sp.linked(i, zab.ServerID(o.to+1))
+		sp.post(i, to, o.frame)
 		if o.frame == endOfStream {
-			sp.to.inbox[i][o.to] = noLink
+			sp.to.inbox[i][to] = noLink
 		}
 	}
 	if step.observable && step.broken == nil {
@@ -194,7 +207,7 @@ func (sp *Space) closeLink(i, j int) {
 // others returns all servers but one.
 func (sp *Space) others(id zab.ServerID) (set zab.Set) {
 	for i := range sp.n {
-		set.Add(zab.ServerID(i + 1))
+		set.Add(sp.id(i))
 	}
 	set.Remove(id)
 	return set
@@ -211,13 +224,14 @@ var eventCommands = [...]string{
 	doSnapshot: "snapshot %[1]s purge", doBarrier: "barrier %[1]s id=%[3]v", doSync: "sync %[1]s n=%[3]v",
 	doDeliver: "deliver %[2]s %[1]s", doTimeout: "hangup %[1]s %[2]s", doHangUp: "hangup %[1]s %[2]s",
 	doTick: "tick %[1]s idle", doFollow: "follow %[1]s %[2]s\nconnect %[1]s", doDial: "connect %[1]s",
+	doCopy: "start %[1]s",
 }
 
 // Commands returns the script lines that perform a path from the initial state.
 func (sp *Space) Commands(path []Event) (lines []string) {
 	for n, ev := range path {
 		a, i, arg := ev.parts()
-		id := zab.ServerID(i + 1)
+		id := sp.id(i)
 		format := eventCommands[a]
 		value := any(arg)
 		switch {
@@ -229,12 +243,16 @@ func (sp *Space) Commands(path []Event) (lines []string) {
 			value = sp.bounds.Reconfig
 		case a == doBarrier:
 			value = 1000 + n
+		case a == doSync && arg == 0:
+			format = "store %[1]s"
+		case a == doCopy && arg == copyDisk:
+			format, value = "copy %[3]v", Name(id)
 		case a == doWipe && sp.bounds.Silent:
 			format += " silent"
 		case a == doTimeout && arg == i:
 			format = "abdicate %[1]s"
 		}
-		lines = append(lines, strings.Split(fmt.Sprintf(format, Name(id), Name(zab.ServerID(arg+1)), value), "\n")...)
+		lines = append(lines, strings.Split(fmt.Sprintf(format, sp.name(i), sp.name(arg), value), "\n")...)
 	}
 	return lines
 }

@@ -55,7 +55,7 @@ func (o *outcome) add(h *host, step *localStep) *Broken {
 	if step.led != 0 {
 		at, again := slices.BinarySearch(o.led, step.led)
 		if again {
-			return broken(twoLeaders, "%s leads epoch %d, which has had a leader before", Name(h.id), step.led)
+			return broken(twoLeaders, "%s leads epoch %d, which has had a leader before", h.name(), step.led)
 		}
 		o.led = slices.Insert(o.led, at, step.led)
 	}
@@ -69,13 +69,13 @@ func (o *outcome) add(h *host, step *localStep) *Broken {
 			}
 		} else if old := o.applied[i]; old.Zxid != t.Zxid || !bytes.Equal(old.Data, t.Data) {
 			return broken(lostWrite, "%s applies %s %q in place of %s %q, which was acknowledged",
-				Name(h.id), Z(t.Zxid), t.Data, Z(old.Zxid), old.Data)
+				h.name(), Z(t.Zxid), t.Data, Z(old.Zxid), old.Data)
 		}
 	}
 	for _, b := range step.barriers {
 		if n := int(b.ID) - firstBarrier; n > 0 && b.Zxid < o.applied[n-1].Zxid {
 			return broken(staleSync, "%s completes a sync at %s, but %s was acknowledged before that sync began",
-				Name(h.id), Z(b.Zxid), Z(o.applied[n-1].Zxid))
+				h.name(), Z(b.Zxid), Z(o.applied[n-1].Zxid))
 		}
 	}
 	return nil
@@ -115,14 +115,14 @@ func (sp *Space) observe(i int, step *localStep) {
 	t.Wrote = t.Wrote || result.wrote
 	o := sp.outcomes.Values[g.outcome]
 	for j, state := range g.hosts[:sp.n] {
-		s, id := &sp.summaries[state], zab.ServerID(j+1)
-		t.Commits = t.Commits && (!s.up || !s.lost || !o.inForce[0].voters.IsVoter(id))
+		s, id := &sp.summaries[state], sp.id(j)
+		t.Commits = t.Commits && (!s.up || !s.lost || j == sp.twin || !o.inForce[0].voters.IsVoter(id))
 		if t.Broken != nil || s.role != zab.Leading || !s.serving || s.applied >= len(o.applied) {
 			continue
 		}
 		if next := o.applied[s.applied]; next.Zxid.Epoch() < s.epoch {
 			t.Broken = broken(lostWrite, "%s serves as the leader of epoch %d without %s %q, which was acknowledged",
-				Name(id), s.epoch, Z(next.Zxid), next.Data)
+				sp.name(j), s.epoch, Z(next.Zxid), next.Data)
 		}
 	}
 }
@@ -135,7 +135,7 @@ func (sp *Space) isWrite(t zab.Txn) bool {
 // serversThat returns the servers of the expanded state that meet a condition.
 func (sp *Space) serversThat(are func(*summary) bool) (set zab.Set) {
 	for i := range sp.n {
-		if are(sp.summary(i)) {
+		if i != sp.twin && are(sp.summary(i)) {
 			set.Add(zab.ServerID(i + 1))
 		}
 	}
@@ -144,15 +144,16 @@ func (sp *Space) serversThat(are func(*summary) bool) (set zab.Set) {
 
 // toleratesLoss reports whether server i may lose its disk: the lost voters must not be a quorum of
 // any list in force. For an even number of voters that allows more than Checker.ToleratesLoss. Guarded
-// servers may lose any disk but the last one with a write.
+// servers may lose any disk but the last one with a write, and a server with a twin counts as lost.
 func (sp *Space) toleratesLoss(i int) bool {
 	holders := sp.serversThat(func(s *summary) bool { return s.written })
-	holders.Remove(zab.ServerID(i + 1))
-	if sp.setup.Guarded && holders.Len() > 0 {
+	holders.Remove(sp.id(i))
+	if sp.setup.Guarded && sp.twinID == 0 && holders.Len() > 0 {
 		return true
 	}
 	lost := sp.serversThat(func(s *summary) bool { return s.lost })
-	lost.Add(zab.ServerID(i + 1))
+	lost.Add(sp.id(i))
+	lost.Add(sp.twinID) // 0 if there is none
 	return !slices.ContainsFunc(sp.outcomes.Values[sp.from.outcome].inForce, func(l voterList) bool {
 		if old, next := l.voters.Change(); next != nil {
 			return Quorum(old, lost) || Quorum(next, lost)

@@ -13,14 +13,17 @@ type ServerState struct {
 	AcceptedEpoch, CurrentEpoch zab.Epoch
 	Durable                     []zab.Txn
 
+	Watermarks zab.Watermarks
+
 	disk *store
 }
 
 func (h *host) state() ServerState {
 	d := &h.disk.durable
 	return ServerState{
-		Name: Name(h.id), Peer: h.peer, Applied: h.tree,
+		Name: h.name(), Peer: h.peer, Applied: h.tree,
 		AcceptedEpoch: d.accepted, CurrentEpoch: d.current, Durable: d.txns, disk: &h.disk,
+		Watermarks: h.disk.table.stored,
 	}
 }
 
@@ -57,14 +60,14 @@ func (s *Script) Network() (flights []Flight, blocked []string) {
 	for _, l := range s.env.links {
 		for i, end := range l.ends {
 			for _, f := range end.inbox {
-				flights = append(flights, Flight{f.id, Name(l.ends[1-i].server.ID), Name(end.server.ID), Describe(&f.msg)})
+				flights = append(flights, Flight{f.id, l.ends[1-i].server.name(), end.server.name(), Describe(&f.msg)})
 			}
 		}
 	}
 	for _, a := range s.env.servers {
 		for _, b := range s.env.servers {
 			if s.env.IsCut(a, b) || s.env.hold[[2]zab.ServerID{a.ID, b.ID}] {
-				blocked = append(blocked, Name(a.ID)+Name(b.ID))
+				blocked = append(blocked, a.name()+b.name())
 			}
 		}
 	}

@@ -41,6 +41,10 @@ type summary struct {
 	unsynced int
 	applied  int
 	dialing  zab.ServerID
+
+	position    zab.Zxid       // of its disk
+	watermarks  zab.Watermarks // that it has stored
+	storesTable bool           // it has another to store
 }
 
 // internHost normalizes h and returns its number.
@@ -48,6 +52,8 @@ func (sp *Space) internHost(h *host) uint32 {
 	d := &h.disk.durable
 	s := summary{lost: d.current == 0 || d.silent, unsynced: len(h.disk.unsynced), applied: len(h.tree)}
 	s.written = d.base != 0 || len(d.txns) > 1
+	s.position, s.watermarks = zab.PositionOf(d.current, d.last()), h.disk.table.stored
+	s.storesTable = h.disk.table.pending != nil
 	if p := h.peer; p != nil {
 		p.Normalize()
 		s.up = true
@@ -107,7 +113,7 @@ func (r *recorder) execute(in input) {
 	}()
 	sp := r.space
 	h := r.host
-	other := zab.ServerID(in.other + 1)
+	other := sp.id(in.other)
 	switch link := zab.LinkID(other); in.action {
 	case doLead:
 		h.turn(r, (*zab.Peer).Lead)
@@ -126,7 +132,11 @@ func (r *recorder) execute(in input) {
 			h.linkDown(r, link)
 		}
 	case doSync:
-		h.sync(r, in.value)
+		if in.value == 0 {
+			h.disk.table.store()
+		} else {
+			h.sync(r, in.value)
+		}
 	case doTick:
 		h.idleTick(r)
 	case doWrite:
@@ -144,6 +154,7 @@ func (r *recorder) execute(in input) {
 		if snapshotted := h.writeSnapshot(true); snapshotted != nil {
 			h.turn(r, snapshotted)
 		}
+	case doCopy: // it changes no server
 	case doCrash:
 		h.crash(in.value)
 		h.start(false)

@@ -16,6 +16,7 @@ type store struct {
 	horizon   zab.Zxid       // the log is purged up to here
 	hadPeers  bool           // see zab.Config
 	system    system
+	table     table
 }
 
 // logState is the result of replaying a log.
@@ -70,6 +71,13 @@ func countUpTo(ts []zab.Txn, z zab.Zxid) int {
 	return n
 }
 
+func (g *generation) last() zab.Zxid {
+	if n := len(g.txns); n > 0 {
+		return g.txns[n-1].Zxid
+	}
+	return g.base
+}
+
 func (g *generation) contains(z zab.Zxid) bool {
 	n := countUpTo(g.txns, z)
 	return z == g.base || (n > 0 && g.txns[n-1].Zxid == z)
@@ -77,6 +85,7 @@ func (g *generation) contains(z zab.Zxid) bool {
 
 // sync makes the next n records durable.
 func (d *store) sync(n int) {
+	d.table.beforeSync(n)
 	for _, r := range d.unsynced[:n] {
 		d.durable.apply(r)
 	}
@@ -121,7 +130,7 @@ func (d *store) recover() zab.State {
 	l.apply(zab.Record{Kind: zab.RecordAbandon})
 	st := zab.State{
 		AcceptedEpoch: l.accepted, CurrentEpoch: l.current, Silent: l.silent, MaybeWiped: l.maybeWiped,
-		Snapshot: l.base, Horizon: max(l.base, d.horizon),
+		Snapshot: l.base, Horizon: max(l.base, d.horizon), Watermarks: d.table.stored,
 	}
 	for _, f := range d.snapshots {
 		if f.own && l.contains(f.zxid) {

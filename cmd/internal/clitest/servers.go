@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -137,6 +138,16 @@ func RunServers(t *testing.T, configs []quoll.Config) (servers []*quoll.Server) 
 	}
 	AwaitServing(t, servers)
 	return servers
+}
+
+// RunQuorum is RunServers for a first start without all voters.
+func RunQuorum(t *testing.T, configs []quoll.Config) []*quoll.Server {
+	t.Helper()
+	configs = slices.Clone(configs)
+	for i := range configs {
+		configs[i].BootstrapWithQuorum = true
+	}
+	return RunServers(t, configs)
 }
 
 // AwaitServing waits until all servers serve.

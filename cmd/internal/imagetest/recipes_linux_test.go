@@ -59,6 +59,7 @@ func TestQuorumAuthentication(t *testing.T) {
 		"ZOO_SERVER_ID={N}", "ZOO_SERVERS=zoo1:2888:3888,zoo2:2888:3888,zoo3:2888:3888", "ZOO_ENABLE_QUORUM_AUTH=yes",
 		"ZOO_QUORUM_LEARNER_USER=peer", "ZOO_QUORUM_LEARNER_PASSWORD=" + password,
 		"ZOO_QUORUM_SERVER_USERS=peer", "ZOO_QUORUM_SERVER_PASSWORDS=" + password,
+		"ZOO_CFG_EXTRA=db.autocreate=true", // the intruder takes no part in the first start
 	}}
 	services := d.services(t, im)
 	services[0].env = append(services[0].env, "ZOO_CLIENT_USER=app", "ZOO_CLIENT_PASSWORD="+password)

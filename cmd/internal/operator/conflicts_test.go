@@ -71,7 +71,7 @@ func (s *site) corruptLog(h *host) {
 
 // displace has zoo2 and zoo3 bootstrap without their volumes.
 func displace(s *site) {
-	threeRunning(s)
+	threeUnguarded(s)
 	s.on(three, stop)
 	for _, h := range s.named("zoo2, zoo3") {
 		h.unmount(dataDir)

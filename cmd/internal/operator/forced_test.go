@@ -27,7 +27,7 @@ func TestAReturningDiskIsNotTruncated(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.quickParser = true
 		s := &site{lab: l}
-		threeRunning(s)
+		threeUnguarded(s)
 		s.on("zoo3", stop)
 		s.write()
 		s.on("zoo1, zoo2", stop)
@@ -38,6 +38,7 @@ func TestAReturningDiskIsNotTruncated(t *testing.T) {
 		s.on("zoo3, zoo1, zoo2", start)
 		require.True(l.t, s.hosts[2].serving())
 		require.Contains(l.t, s.hosts[2].process.said(), "epoch=102 ", "the missing disks have used epoch 2")
+		require.Regexp(l.t, `most disks are lost or outdated.*servers="\[1 2\]"`, s.hosts[2].process.said())
 		s.on(three, stop, start)
 		for _, h := range s.named("zoo1, zoo2") {
 			h.stop()

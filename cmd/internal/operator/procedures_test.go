@@ -25,6 +25,9 @@ type procedure struct {
 
 func threeRunning(s *site) { s.running(three, "") }
 
+// threeUnguarded lets a quorum of empty disks serve.
+func threeUnguarded(s *site) { s.running(three, "", "db.autocreate=true") }
+
 func reconfigurable(s *site) {
 	hash := sha1.Sum([]byte("super:PASSWORD"))
 	s.running(three, "", "reconfigEnabled=true", "DigestAuthenticationProvider.superDigest=super:"+base64.StdEncoding.EncodeToString(hash[:]))
@@ -154,7 +157,7 @@ func TestProcedures(t *testing.T) {
 	}
 }
 
-// A server keeps a wrong line from an edit of the voters, so the procedure's last step must find it.
+// The membership overrides a wrong line from an edit of the voters. The procedure's last step notes it.
 func TestDoctorFindsAWrongLineAfterAnEdit(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/operate/MEMBERSHIP.md")
 	require.NoError(t, err)
@@ -171,8 +174,8 @@ func TestDoctorFindsAWrongLineAfterAnEdit(t *testing.T) {
 		s.follow(commands)
 
 		said, healthy := s.named("zoo1")[0].quoll(doctor[1:]...)
-		require.False(t, healthy, said)
-		require.Contains(t, said, "server 2 cannot connect to the election port of server 4")
+		require.True(t, healthy, said)
+		require.Contains(t, said, "zoo2:2181: zoo.cfg has other addresses than /zookeeper/config")
 	})
 }
 

@@ -11,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quoll"
 	"quoll/cmd/internal/cli"
 	"quoll/cmd/internal/clitest"
 	"quoll/cmd/internal/opscmd/doctor"
@@ -71,7 +70,7 @@ func TestDiscovery(t *testing.T) {
 	for i := range configs {
 		configs[i].RequireAuth = []string{"digest"}
 	}
-	clitest.RunServers(t, configs[:2])
+	clitest.RunQuorum(t, configs[:2])
 	given, dead := configs[0].ClientAddress, configs[2].ClientAddress
 	const auth = "--auth=digest:user:secret"
 
@@ -115,7 +114,7 @@ func TestDiscovery(t *testing.T) {
 // Members on one host whose lines have no client port are named rather than guessed.
 func TestUnlocatedMembers(t *testing.T) {
 	configs := clitest.Ensemble(t, 3, t.TempDir())
-	given := clitest.RunServers(t, []quoll.Config{configs[0], configs[1]})[1].ClientAddr()
+	given := clitest.RunQuorum(t, configs[:2])[1].ClientAddr()
 	for _, command := range []string{"status", "member", "doctor"} {
 		r := clitest.Invoke(t, "", command, "--server="+given, "--timeout=30s")
 		require.Regexp(t, `(?s)server 1 \S+ could not be located.*server 3 \S+ could not be located`, r.Err, command)

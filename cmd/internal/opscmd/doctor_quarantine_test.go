@@ -21,7 +21,7 @@ func TestDoctorNotesQuarantine(t *testing.T) {
 	(&clitest.Shell{T: t, Server: other.ClientAddr()}).Must("create /only-here")
 	require.NoError(t, other.Shutdown(t.Context()))
 
-	servers := clitest.RunServers(t, configs[:2])
+	servers := clitest.RunQuorum(t, configs[:2])
 	odd := clitest.RunServer(t, configs[2])
 	require.ErrorIs(t, odd.AwaitServing(t.Context()), quoll.ErrDataAside)
 	<-odd.Done()

@@ -143,7 +143,7 @@ func Apply(ctx context.Context, o Options, in *Inspection) (*Data, error) {
 	case Resume, Bootstrap:
 	case Rejoin:
 		opts.Silent = true
-		if in.Silent && o.GuardBootstrap { // the log records the marker as it does db.autocreate=false
+		if in.Silent && o.relaxesSilence() { // the log records the marker as it does db.autocreate=false
 			err = AwaitAllVoters(opts.FS, opts.SnapDir)
 			if err != nil {
 				return nil, err
@@ -177,7 +177,7 @@ func Apply(ctx context.Context, o Options, in *Inspection) (*Data, error) {
 	}
 	d := &Data{Log: l, Recovery: found, Moved: moved}
 	d.HadData = in.Problem != nil || in.Silent || AwaitsAllVoters(opts.FS, opts.SnapDir) || len(Events(opts)) > 0
-	if o.GuardBootstrap && d.awaitsFirstStart() {
+	if o.relaxesSilence() && d.awaitsFirstStart() {
 		found.State.Silent = false // Zab keeps it silent, except in a first bootstrap
 	}
 	return d, nil

@@ -17,6 +17,8 @@ import (
 
 func guarded(cfg *quoll.Config) { cfg.RequireInitialize, cfg.BootstrapWhenAllEmpty = true, true }
 
+func autocreate(cfg *quoll.Config) { cfg.BootstrapWithQuorum = true }
+
 // stopAndEmpty stops all servers, and gives these ones empty disks.
 func (e *ensemble) stopAndEmpty(servers ...int) {
 	for i := range e.servers {

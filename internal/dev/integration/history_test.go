@@ -90,7 +90,7 @@ func TestNewHistory(t *testing.T) {
 		"equal positions, other trees":   {[3]disk{a, equalB, empty}, 5 * time.Second, "/b", []int{0}},
 		"older, empty, newer":            {[3]disk{a, empty, newerB}, 5 * time.Second, "/b", nil},
 		"one holder, two empty":          {[3]disk{a, empty, empty}, 5 * time.Second, "/a", nil},
-		"the holder starts too late":     {[3]disk{empty, empty, a}, 5 * time.Second, "none", []int{2}},
+		"the holder starts last":         {[3]disk{empty, empty, a}, 5 * time.Second, "/a", nil},
 		"one member was missed":          {[3]disk{old, a, a}, 5 * time.Second, "/a", []int{0}},
 		"only one member was restored":   {[3]disk{a, old, old}, 5 * time.Second, "/old", []int{0}},
 		"three histories are no quorum":  {[3]disk{a, {"u", 20, "/b"}, old}, 0, "", nil},

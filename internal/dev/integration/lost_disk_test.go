@@ -47,8 +47,9 @@ func TestEmptySoleVoterYieldsToItsEnsemble(t *testing.T) {
 
 // Two empty servers have elected a leader, which waits for the third voter. That one has data.
 func TestBootstrapYieldsToDataThatAppearsWhileItWaits(t *testing.T) {
+	adjust := func(cfg *quoll.Config) { autocreate(cfg); cfg.TickTime = 2 * time.Second }
 	for seenBy := range 2 {
-		inEnsemble(t, 3, 0, func(cfg *quoll.Config) { cfg.TickTime = 2 * time.Second }, func(e *ensemble) {
+		inEnsemble(t, 3, 0, adjust, func(e *ensemble) {
 			e.session(2).requireOK(1, wire.OpCreate, create("/kept", "", 0))
 			e.settle()
 			for i := range 3 {
@@ -71,7 +72,7 @@ func TestBootstrapYieldsToDataThatAppearsWhileItWaits(t *testing.T) {
 
 // Two disks are rolled back. The third server keeps the true history, and says so.
 func TestServerKeepsWritesThatItsLeaderLost(t *testing.T) {
-	inEnsemble(t, 3, 0, nil, func(e *ensemble) {
+	inEnsemble(t, 3, 0, autocreate, func(e *ensemble) {
 		e.settle()
 		older := []*vfs.Mem{e.disks[0].Kill(), e.disks[1].Kill()}
 		e.session(2).requireOK(1, wire.OpCreate, create("/kept", "", 0))

@@ -223,6 +223,7 @@ func TestMovedMemberWithKerberos(t *testing.T) {
 	}
 	inEnsemble(t, 2, 0, func(c *quoll.Config) {
 		adjust(c)
+		autocreate(c)
 		third := quoll.ServerSpec{ID: 3, Host: "gone", LinkPort: 2888, ElectionPort: 3888}
 		if c.MyID == 3 {
 			third.Host = host(2)

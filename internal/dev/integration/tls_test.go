@@ -210,6 +210,7 @@ func TestEnsembleWithTLS(t *testing.T) {
 			DataDir: "/data", FS: vfs.NewMem(), PreAllocSize: 1 << 20, MyID: specs[i].ID, Servers: specs, ClientAddress: "127.0.0.1:0",
 			LinkTLS: true, LinkCertificates: k.settings("server"), Logger: slog.New(slog.NewTextHandler(log, nil)), TickTime: time.Second,
 		}
+		autocreate(&configs[i])
 		if i == 2 {
 			configs[i].LinkCertificates = newKeys(t).settings("server")
 		}

@@ -111,6 +111,12 @@ func (f *failingLeader) requireCounts(alarms, repairs, corrupt float64) {
 		[]float64{got["quoll_bad_checksums_total"], got["quoll_repairs_total"], got["quoll_corrupt_files"]})
 }
 
+// keepsBadSnapshot reports whether the unreadable snapshot has been neither replaced nor removed.
+func (f *failingLeader) keepsBadSnapshot() bool {
+	_, err := f.disks[f.leader].Stat(f.snapshot)
+	return err == nil && f.unreadable.Load() != nil
+}
+
 var snapshotLosses = map[string]func(*failingLeader){
 	"unreadable": func(f *failingLeader) { f.unreadable.Store(&f.snapshot) },
 	"deleted":    func(f *failingLeader) { require.NoError(f.t, f.disks[f.leader].Remove(f.snapshot)) },
@@ -124,9 +130,12 @@ func TestLeaderReplacesALostSnapshot(t *testing.T) {
 				f.replaceDisk()
 				f.requireRejoins()
 				f.requireCounts(1, 1, 0)
-				_, err := log.CheckSnapshotFile(f.disks[f.leader], f.snapshot)
+				files, err := log.SnapshotFiles(f.disks[f.leader], "/data")
 				require.NoError(f.t, err)
-				require.NotSame(f.t, &f.snapshot, f.unreadable.Load(), "the file was not replaced")
+				require.Greater(f.t, slices.Max(files), f.snapshot, "the joiner's fence is a later transaction")
+				_, err = log.CheckSnapshotFile(f.disks[f.leader], slices.Max(files))
+				require.NoError(f.t, err)
+				require.False(f.t, f.keepsBadSnapshot())
 			})
 		})
 	}
@@ -192,7 +201,7 @@ func TestStopWaitsForARepair(t *testing.T) {
 
 				f.noSnapshots.Store(c.diskFull)
 				require.InDelta(f.t, c.elapsed, f.shutdown(f.ctx, f.leader), float64(600*time.Millisecond))
-				require.Equal(f.t, c.diskFull, f.unreadable.Load() != nil)
+				require.Equal(f.t, c.diskFull, f.keepsBadSnapshot())
 			}, func(cfg *quoll.Config) { cfg.SyncLimit = 50 })
 		})
 	}

@@ -208,6 +208,18 @@ test('the lab', async t => {
     await checkAddress(new RegExp(`rule-on=1&at=${await page.locator('#scrub').inputValue()}&`))
   })
 
+  await t.test('a disk can be imaged and rolled back', async () => {
+    await visit('lang=en&run=' + encodeURIComponent('ensemble\nstart all\nrun 100ms'))
+    await finish()
+    for (const action of ['Image disk', 'Crash', 'Roll disk back']) {
+      await select('A,')
+      await press(action)
+      await finish()
+    }
+    assert.match(await script(), /^image A$.*^crash A$.*^rollback A$/ms)
+    assert.ok(await page.locator('#error').isHidden())
+  })
+
   await t.test('the address opens the same picture', async () => {
     await visit('lesson=quorums&step=2&lang=ko')
     await press('English')

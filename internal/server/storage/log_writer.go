@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -33,6 +34,7 @@ type writer struct {
 	bytes   int            // memory held by records
 	waiting []zab.Envelope // to send once all records so far are durable
 	last    uint64         // sequence number of the last queued record
+	extras  extras
 
 	wake       chan struct{} // records or messages were queued
 	prepareDue chan struct{} // the log needs its next segment
@@ -44,6 +46,28 @@ type writer struct {
 	taken    int    // admitted bytes that the current turn has consumed
 }
 
+// extras is what a batch asks of the log besides its records.
+type extras struct {
+	watermarks      *zab.Watermarks // nil if they are unchanged
+	watermarksFirst bool
+	forceSync       bool
+}
+
+func (e *extras) add(a *zab.Actions) {
+	e.watermarks = cmp.Or(a.Watermarks, e.watermarks)
+	e.watermarksFirst = e.watermarksFirst || a.WatermarksFirst
+	e.forceSync = e.forceSync || a.ForceSync
+}
+
+func (e *extras) passTo(l *log.Log) {
+	if e.watermarks != nil {
+		l.SetWatermarks(*e.watermarks, e.watermarksFirst)
+	}
+	if e.forceSync {
+		l.ForceSync()
+	}
+}
+
 func (w *writer) init(l *log.Log, opts *Options) {
 	w.log, w.opts = l, opts
 	w.wake, w.prepareDue = make(chan struct{}, 1), make(chan struct{}, 1)
@@ -51,9 +75,11 @@ func (w *writer) init(l *log.Log, opts *Options) {
 	w.unsynced.Init(memory.Limit(opts.Config.MemoryLimit).Scale(MaxUnsynced))
 }
 
-// Append queues records, and messages to send once they are durable. It never blocks.
-func (w *writer) Append(records []zab.Record, after []zab.Envelope) {
-	if len(records) == 0 && len(after) == 0 {
+// Append queues the records and the watermarks of a turn, and the messages to send once they are
+// durable. It never blocks.
+func (w *writer) Append(a *zab.Actions) {
+	records, after := a.Persist, a.AfterSync
+	if len(records) == 0 && len(after) == 0 && a.Watermarks == nil {
 		return
 	}
 	n := 0
@@ -66,6 +92,7 @@ func (w *writer) Append(records []zab.Record, after []zab.Envelope) {
 	w.records = append(w.records, records...)
 	w.last += uint64(len(records))
 	w.waiting = append(w.waiting, after...)
+	w.extras.add(a)
 	w.mu.Unlock()
 	flow.Signal(w.wake)
 }
@@ -121,14 +148,15 @@ func (w *writer) run(ctx context.Context) {
 		records, w.records = w.records, records[:0]
 		after, w.waiting = w.waiting, after[:0]
 		last, n := w.last, w.bytes
-		w.bytes = 0
+		more := w.extras
+		w.bytes, w.extras = 0, extras{}
 		w.mu.Unlock()
 
+		if err := w.store(ctx, records, &more, len(after) > 0); err != nil {
+			w.opts.Fail(err)
+			return
+		}
 		if len(records) > 0 {
-			if err := w.write(ctx, records); err != nil {
-				w.opts.Fail(err)
-				return
-			}
 			w.opts.WriteTimes.Written(last, time.Now()) // before the event loop can see the new value
 			w.durable.Store(last)
 		}
@@ -156,12 +184,25 @@ func (w *writer) run(ctx context.Context) {
 	}
 }
 
+// store writes one batch. A table is awaited only if records or messages depend on it.
+func (w *writer) store(ctx context.Context, records []zab.Record, more *extras, hasMessages bool) (err error) {
+	if len(records) > 0 || more.watermarks != nil {
+		more.passTo(w.log)
+		err = w.write(ctx, records)
+	}
+	if err == nil && hasMessages {
+		err = w.log.AwaitWatermarks()
+	}
+	return err
+}
+
 // drain writes the records that are still queued after run has returned. It does nothing if run
 // gave up on a write, and reports whether all records are durable.
 func (w *writer) drain() bool {
 	if w.durable.Load()+uint64(len(w.records)) != w.last {
 		return false
 	}
+	w.extras.passTo(w.log) // the log stores a table by itself when it is closed
 	if len(w.records) == 0 {
 		return true
 	}

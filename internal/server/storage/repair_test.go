@@ -66,7 +66,7 @@ func TestRepairScheduleWaitsForTheTail(t *testing.T) {
 func TestScrubIsDailyAndSlow(t *testing.T) {
 	withStore(t, func(f *fixture) {
 		f.commit(1)
-		f.Append([]zab.Record{{Kind: zab.RecordTxn, Zxid: txnAt(2).Zxid, Data: make([]byte, 2*scrubBytesPerSecond)}}, nil)
+		f.Append(&zab.Actions{Persist: []zab.Record{{Kind: zab.RecordTxn, Zxid: txnAt(2).Zxid, Data: make([]byte, 2*scrubBytesPerSecond)}}})
 		synctest.Wait()
 		var first, last time.Time
 		inject := func(op vfs.Op) (e vfs.Effect) {

@@ -111,7 +111,10 @@ func txnAt(n uint64) zab.Txn {
 // propose appends transaction n with an acknowledgment, and waits until the writer is idle.
 func (f *fixture) propose(n uint64) {
 	txn := txnAt(n)
-	f.Append([]zab.Record{{Kind: zab.RecordTxn, Zxid: txn.Zxid, Data: txn.Data}}, []zab.Envelope{{Link: 1}})
+	f.Append(&zab.Actions{
+		Persist:   []zab.Record{{Kind: zab.RecordTxn, Zxid: txn.Zxid, Data: txn.Data}},
+		AfterSync: []zab.Envelope{{Link: 1}},
+	})
 	synctest.Wait()
 }
 
@@ -173,7 +176,7 @@ func TestFullDiskIsWaitedOut(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.Len(t, f.full, 1)
 		require.True(t, <-f.full)
-		f.Append(nil, []zab.Envelope{{Link: 2}}) // it promises the earlier record, too
+		f.Append(&zab.Actions{AfterSync: []zab.Envelope{{Link: 2}}}) // it promises the earlier record, too
 		synctest.Wait()
 		f.requireNothingAcknowledged()
 
@@ -287,7 +290,10 @@ func TestOversizedTxnStopsTheServer(t *testing.T) {
 		withStore(t, func(f *fixture) {
 			data := make([]byte, log.MaxData+1)
 			jute.AppendInt(data[:28], int32(op))
-			f.Append([]zab.Record{{Kind: zab.RecordTxn, Zxid: zab.MakeZxid(1, 1), Data: data}}, []zab.Envelope{{}})
+			f.Append(&zab.Actions{
+				Persist:   []zab.Record{{Kind: zab.RecordTxn, Zxid: zab.MakeZxid(1, 1), Data: data}},
+				AfterSync: []zab.Envelope{{}},
+			})
 			require.ErrorContains(f.t, <-f.failed, advice)
 			require.Empty(f.t, f.sent)
 		})
@@ -297,7 +303,7 @@ func TestOversizedTxnStopsTheServer(t *testing.T) {
 func TestShutdownSkipsAnOversizedTxn(t *testing.T) {
 	withStore(t, func(f *fixture) {
 		f.stop()
-		f.Append([]zab.Record{{Kind: zab.RecordTxn, Zxid: zab.MakeZxid(1, 1), Data: make([]byte, log.MaxData+1)}}, nil)
+		f.Append(&zab.Actions{Persist: []zab.Record{{Kind: zab.RecordTxn, Zxid: zab.MakeZxid(1, 1), Data: make([]byte, log.MaxData+1)}}})
 		require.False(f.t, f.drain())
 	})
 }

@@ -25,7 +25,7 @@ type Command struct {
 	All      bool          `help:"Run every built-in profile."`
 	Short    bool          `help:"With --all or --list, omit the long profiles."`
 	List     bool          `help:"List the built-in profiles and their bounds."`
-	Set      []string      `placeholder:"BOUND=N" help:"Change bounds: elections, writes, crashes, timeouts, lost-disks, snapshots, syncs, reconfig=VOTERS, silent, early, forwarded or outcomes."`
+	Set      []string      `placeholder:"BOUND=N" help:"Change bounds: elections, writes, crashes, timeouts, lost-disks, snapshots, syncs, reconfig=VOTERS, copy=SERVER, silent, early, forwarded or outcomes."`
 	For      time.Duration `default:"30m" help:"Time limit for each search."`
 	Memory   string        `default:"4GiB" placeholder:"SIZE" help:"Memory limit, or off. Default: ${default}."`
 	Out      string        `default:"." placeholder:"DIR" help:"Directory for the script of a counterexample. Default: the current one."`

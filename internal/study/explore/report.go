@@ -42,6 +42,7 @@ var milestones = [][2]string{
 	{"delivers ", "applies %s"},
 	{"decides ", "decides %s"},
 	{"loses ", "loses %s"},
+	{"is a copy of ", "is a copy of %s"},
 	{"starts", "restarts%s"},
 }
 
@@ -114,7 +115,7 @@ func (p *Profile) Scope() (bounds, omitted string) {
 			}
 		case *string:
 			if *v == "" {
-				unset = append(unset, "membership changes")
+				unset = append(unset, map[string]string{"reconfig": "membership changes", "copy": "copying a disk"}[s.key])
 			} else {
 				set = append(set, s.key+"="+*v)
 			}

@@ -51,6 +51,8 @@ func (p *Profile) unusedBounds(used zabtest.Bounds) (unused []unusedBound) {
 
 	option("reconfig="+p.Reconfig, p.Reconfig != used.Reconfig, "membership change",
 		"the leader must be synchronized with a quorum of the new voters and have no change in flight, so start them")
+	option("copy="+p.Copy, p.Copy != used.Copy, "start of a copy",
+		"a quorum must store a watermark above it, so give the ensemble watermarks=10 and allow a write or an election")
 	option("silent", p.Silent && !used.Silent, "silent recovery",
 		"it follows the loss of a disk, so add or raise lost-disks")
 	option("early", p.Early && !used.Early, "early link",

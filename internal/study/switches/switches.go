@@ -12,6 +12,7 @@ import (
 // Names lists the rules.
 var Names = []string{
 	"fsync", "quorum", "recency", "epoch", "history", "newleader", "truncation", "confirmation", "catch-up",
+	"watermarks",
 }
 
 // Off holds the rules that are turned off. The lab plays one run at a time.

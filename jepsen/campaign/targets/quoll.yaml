@@ -1,8 +1,6 @@
 # The definition behind `quoll jepsen --target quoll`. The format is in docs/harness/HARNESS.md.
 name: quoll
 binary: quoll
-# Only a first start may create an empty database. A wiped server must sync before it votes.
-init: touch data/initialize
 start: exec {{.Binary}} serve {{.Dir}}/zoo.cfg
 files:
   data/myid: "{{.ID}}"
@@ -11,8 +9,6 @@ files:
     initLimit=10
     syncLimit=5
     dataDir={{.DataDir}}
-    db.autocreate=false
-    zookeeper.snapshot.trust.empty=false
     clientPortAddress={{.Host}}
     clientPort={{.ClientPort}}
     maxClientCnxns=0

@@ -31,7 +31,8 @@ func emptyRemedy(idle []Server) string {
 	case len(starting(fourletter.StartsWithAllVoters)) == 0:
 		remedy += "it starts once a majority of the voters is running, with the same server.N lines."
 	case len(missingVoters(idle)) > 0:
-		remedy += "it waits because a first start with quoll.bootstrapWhenAllEmpty needs all voters, not only a majority."
+		remedy += "it waits because a first start needs all voters, not only a majority; " +
+			fourletter.WithoutAllVotersAdvice + "."
 	default:
 		remedy += "all voters need the same server.N lines, and no observer may hold data " +
 			"(search the logs for \"no quorum\")."

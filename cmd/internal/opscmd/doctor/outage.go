@@ -228,7 +228,10 @@ func (o *outage) byAbsence() (Finding, bool) {
 	}
 
 	const startThem = "start the servers that do not respond. If they are running, pass them to doctor too."
-	switch {
+	switch outdated := having(o.idle, fourletter.Outdated); {
+	case len(outdated) > 0:
+		return o.finding(o.idle, fact+", and "+names(outdated)+" cannot vote with an outdated disk, which was "+
+			"rolled back or is a second copy", startThem+" As for the outdated disk, "+fourletter.OutdatedAdvice+".")
 	case o.scope == someVoters:
 		return o.finding(o.idle, fact, askOthers+" Start those that are stopped.")
 	case len(unsynced) > 0 && mayBeNew(o.idle):
