@@ -98,7 +98,7 @@ const (
 // OutdatedAdvice says what a server with an outdated disk waits for, and what the operator can do.
 const OutdatedAdvice = "such a server rejoins by itself once a quorum of the other voters serves, or all voters run. " +
 	"If it is the old host of a server that has moved, stop it for good. Only if the missing voters are lost, " +
-	"run `quoll recover zoo.cfg`, which can lose acknowledged writes"
+	"stop the rest, list only them in zoo.cfg and run `quoll recover zoo.cfg` on each, which can lose acknowledged writes"
 
 // WithoutAllVotersAdvice says how to start a new ensemble while some voters are missing.
 const WithoutAllVotersAdvice = "to do without the missing ones, restart the others with db.autocreate=true, " +

@@ -21,6 +21,9 @@ type Data struct {
 	Pending  *Pending   // nil unless the start has deferred its changes
 	// HadData is true if anything other than the log shows that this server is not new.
 	HadData bool
+	// GuardBootstrap is Options.GuardBootstrap, unless this server has given up its data on purpose.
+	// Its disk is then not just unmounted, so by default it helps whichever voter has data.
+	GuardBootstrap bool
 }
 
 // Pending is a start with data that is missing, foreign or corrupt. The log is open on Disk, so no
@@ -176,7 +179,9 @@ func Apply(ctx context.Context, o Options, in *Inspection) (*Data, error) {
 		return nil, errors.Join(err, l.Close())
 	}
 	d := &Data{Log: l, Recovery: found, Moved: moved}
-	d.HadData = in.Problem != nil || in.Silent || AwaitsAllVoters(opts.FS, opts.SnapDir) || len(Events(opts)) > 0
+	abandoned := AwaitsAllVoters(opts.FS, opts.SnapDir)
+	d.HadData = in.Problem != nil || in.Silent || abandoned || len(Events(opts)) > 0
+	d.GuardBootstrap = o.GuardBootstrap && (!abandoned || o.relaxesSilence())
 	if o.relaxesSilence() && d.awaitsFirstStart() {
 		found.State.Silent = false // Zab keeps it silent, except in a first bootstrap
 	}
@@ -259,7 +264,7 @@ func (d *Data) report(o *Options) {
 	if r.Restored != 0 && !d.JustMigrated(o.Log) { // a conversion includes the whole log
 		logger.Warn("a new log starts from a snapshot; later transactions are not on this server", "snapshot", r.Restored)
 	}
-	guarded := o.GuardBootstrap && st.MaybeWiped && !st.Silent
+	guarded := d.GuardBootstrap && st.MaybeWiped && !st.Silent
 	if guarded {
 		logger.Warn("no data found: this server waits for a leader to sync it, or for all voters to be present and empty; "+
 			"if it had data, stop it and check dataDir, dataLogDir and their mounts",

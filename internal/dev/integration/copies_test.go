@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quoll"
+	"quoll/internal/data/startup"
+	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/transport/client"
 	"quoll/transport/fourletter"
@@ -125,6 +127,14 @@ func TestDefaultGuardNeedsNoOperatorWhileEveryWriteSurvives(t *testing.T) {
 		"a pair that has lost one disk": {2, func(e *ensemble) {
 			e.imageBefore(0, "/kept")
 			e.stopAndEmpty(1)
+		}},
+		"two servers that were told to rejoin": {3, func(e *ensemble) {
+			e.imageBefore(0, "/kept")
+			e.stopAndEmpty()
+			for _, disk := range e.disks[1:] {
+				_, err := startup.Abandon(log.Options{FS: disk, SnapDir: "/data"})
+				require.NoError(e.t, err)
+			}
 		}},
 		"a good disk, an image and an empty disk": {3, func(e *ensemble) {
 			image := e.imageBefore(1, "/kept")

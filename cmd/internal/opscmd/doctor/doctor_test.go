@@ -145,6 +145,10 @@ var problems = []struct {
 		s[1].Diagnosis = &fourletter.Diagnosis{Condition: fourletter.DiskFull}
 		set(&s[0], "synced_followers", 1, "learners", 2)
 	}, []string{"s2: is not serving clients: its disk is full"}},
+	{"an old host runs again", NotServing, func(s []Server) {
+		lost(&s[1], Idle, "")
+		s[1].Diagnosis = &fourletter.Diagnosis{Condition: fourletter.Outdated}
+	}, []string{"s2: is not serving clients: its disk is outdated, so it was rolled back or is a second copy"}},
 	{"a server stands alone", SplitEnsemble, func(s []Server) {
 		s[2].Mode, s[2].Zxid, s[2].Settings = "standalone", 1, map[string]string{}
 		delete(s[2].Numbers, "quorum_size")
