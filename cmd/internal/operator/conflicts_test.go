@@ -241,7 +241,7 @@ var conflicts = map[string]func(*site){
 		h := s.hosts[2]
 		h.unmount(dataDir)
 		s.on("zoo3", start)
-		require.NotContains(s.t, h.process.said(), "cannot vote", "this could be a bootstrap")
+		require.Contains(s.t, h.process.said(), "a first start needs all voters", "this could be one")
 		s.on("zoo2", start)
 		require.Contains(s.t, h.process.said(), "servers [3] cannot vote until")
 		s.doctorSays(allAddresses, "[1] cannot be reached, and zoo3:2181 cannot vote until", "if it exits")

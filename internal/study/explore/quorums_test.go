@@ -22,7 +22,7 @@ var miscounts = []struct{ name, profiles, file, prefix, counter, suffix string }
 	{"commit before a change", "five-shrink", "zab/leader_broadcast.go", "min(Zxid(", "l.acks", ".quorum()"},
 	{"old voters", "five-shrink", "zab/quorum.go", "", "e.old", ".Quorum(s)"},
 	{"new voters", "five-growth", "zab/quorum.go", "", "e.next", ".Quorum(s)"},
-	{"promises", "five-epoch", "zab/promises.go", "", "p.Ensemble()", ".Elects(s)"},
+	{"promises", "five-epoch", "zab/promises.go", "", "p.Ensemble()", ".Elects(p.withoutOutdated(s))"},
 	{"late promise", "five-promise", "zab/promises.go", "", "p.Ensemble()", ".Elects(pair)"},
 	{"initial history", "five-epoch", "zab/leader_sync.go", "", "p.Ensemble()", ".Quorum(l.newAcks)"},
 	{"echoes", "five-sync five-rejoin", "zab/barrier.go", "", "c.echoes", ".quorum()"},
