@@ -86,10 +86,11 @@ func TestLeftovers(t *testing.T) {
 	w := healed(t)
 	require.True(t, w.checkEmptyQueues())
 	s := w.servers[1]
-	s.looping = true // it will not look at it
+	s.looping = true                    // it will not look at it
+	s.stalledUntil = w.now + 2*settleUs // so its sessions may end as in any stall
 	s.writes = append(s.writes, replica.Handled{Step: replica.StepGone})
 	require.False(t, w.checkEmptyQueues())
-	require.Equal(t, "L-MEM", w.violation.Check)
+	require.Equal(t, "L-MEM", w.violation.Check, "%v", w.violation)
 }
 
 // A connection of which more waits than it may is noticed, and a server that asks its leader too much.
