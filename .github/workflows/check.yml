@@ -11,7 +11,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - {go: "1.26", target: check}
+          - {go: "1.27", target: check}
           # The pinned linters may not support a newer Go.
           - {go: stable, target: test}
     steps:

@@ -1,7 +1,7 @@
 # Replaces the official Apache ZooKeeper image, Bitnami's and Confluent's: see docs/operate/CONTAINERS.md. From the repository root:
 #     docker build -f packaging/docker/Dockerfile -t quoll .
 #     docker build -f packaging/docker/Dockerfile -t quoll:root --target root .
-FROM golang:1.26-alpine AS build
+FROM golang:1.27-alpine AS build
 # These build tools are not in the final image, so their versions need no pinning.
 # hadolint ignore=DL3018
 RUN apk add --no-cache git make

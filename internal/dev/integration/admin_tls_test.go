@@ -3,10 +3,8 @@ package integration
 import (
 	"context"
 	"crypto/tls"
-	"go/build"
 	"io"
 	"net/http"
-	"slices"
 	"testing"
 	"time"
 
@@ -55,11 +53,7 @@ func TestAdminWithTLS(t *testing.T) {
 	config := func(s secure.Settings) *tls.Config { return k.client(t, s).Client("127.0.0.1") }
 
 	s := startAdmin(t, k, func(cfg *quoll.Config) { cfg.AdminTLS, cfg.AdminClientAuth = true, true })
-	refusal := 0 // Go 1.26 hangs up
-	if slices.Contains(build.Default.ReleaseTags, "go1.27") {
-		refusal = http.StatusBadRequest
-	}
-	require.Equal(t, refusal, askAdmin(t, "http://"+s.AdminAddr()+"/livez", "", nil))
+	require.Equal(t, http.StatusBadRequest, askAdmin(t, "http://"+s.AdminAddr()+"/livez", "", nil))
 	require.Zero(t, askAdmin(t, "https://"+s.AdminAddr()+"/livez", "", config(bare)))
 	require.Equal(t, http.StatusOK, askAdmin(t, "https://"+s.AdminAddr()+"/livez", "", config(own)))
 	require.Equal(t, http.StatusUnauthorized, askAdmin(t, "https://"+s.AdminAddr()+"/commands/snapshot", "", config(own)))
