@@ -286,7 +286,14 @@ func (m *model) create(o op, session zab.SessionID, zxid zab.Zxid, now int64) ou
 	}
 	path := o.path
 	if o.flags == 2 || o.flags == 3 || o.flags == 6 {
-		path += fmt.Sprintf("%010d", parent.creates)
+		switch parent.creates {
+		case math.MaxInt32:
+			return outcome{code: wire.SystemError}
+		case math.MaxInt32 - 1:
+			path += "2147483647"
+		default:
+			path += fmt.Sprintf("%010d", parent.creates)
+		}
 	}
 	if !validModelPath(path) {
 		return outcome{code: wire.BadArguments}

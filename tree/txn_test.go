@@ -165,8 +165,8 @@ func TestReplayIsIdempotent(t *testing.T) {
 	require.NoError(t, tr.Verify())
 }
 
-// At its end the counter of creates stays where it is, and the next number is taken.
-func TestSequenceCounterSaturates(t *testing.T) {
+// Two children with the same number could both hold a lock.
+func TestTheLastSequenceNumberIsIssuedOnce(t *testing.T) {
 	tr := New(Options{})
 	open := wire.AppendACLs(nil, wire.OpenACL)
 	tr.apply(change{op: wire.OpCreate, path: []byte("/a"), acl: open, count: math.MaxInt32 - 1})
@@ -184,15 +184,12 @@ func TestSequenceCounterSaturates(t *testing.T) {
 		return string(r.Path), r.Code
 	}
 	path, code := create("/n")
-	require.Equal(t, "/n2147483646", path)
-	require.Equal(t, wire.OK, code)
-	path, _ = create("/n")
 	require.Equal(t, "/n2147483647", path)
-	_, code = create("/n")
-	require.Equal(t, wire.NodeExists, code)
-	path, code = create("/m")
-	require.Equal(t, "/m2147483647", path)
 	require.Equal(t, wire.OK, code)
+	for _, prefix := range []string{"/n", "/m"} {
+		_, code = create(prefix)
+		require.Equal(t, wire.SystemError, code, prefix)
+	}
 	require.NoError(t, tr.Verify())
 }
 

@@ -3,6 +3,7 @@ package recipe
 import (
 	"context"
 	"errors"
+	"math"
 	"path"
 	"slices"
 	"strings"
@@ -63,6 +64,9 @@ func (n *node) create(ctx context.Context, listed *[]string) error {
 			if _, refused := errors.AsType[wire.Code](err); refused {
 				n.sent = false
 			}
+			if errors.Is(err, wire.SystemError) && n.outOfNumbers(ctx) {
+				return n.exhausted()
+			}
 			if !errors.Is(err, wire.NoNode) {
 				return err
 			}
@@ -71,6 +75,15 @@ func (n *node) create(ctx context.Context, listed *[]string) error {
 			}
 		}
 	})
+}
+
+// outOfNumbers reports whether the znode needs a sequence number, and its parent has none left.
+func (n *node) outOfNumbers(ctx context.Context) bool {
+	if !n.mode.Sequential() {
+		return false
+	}
+	parent, err := n.session.Exists(ctx, n.path)
+	return err == nil && parent.Creates() == math.MaxInt32
 }
 
 // find sets name if a create whose reply was lost has taken effect.

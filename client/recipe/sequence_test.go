@@ -13,6 +13,7 @@ import (
 	"quoll/client/recipe"
 	"quoll/transport/jute"
 	"quoll/transport/wire"
+	"quoll/tree"
 )
 
 const exhausted = "has run out of sequence numbers"
@@ -121,6 +122,25 @@ func TestForeignChildWithLargeNumberIsIgnored(t *testing.T) {
 		require.Empty(t, must(recipe.Contenders(ctx, c, "/p")))
 		for name, join := range queues(c) {
 			require.NoError(t, must(join(ctx)).Release(ctx), name)
+		}
+	})
+}
+
+func TestQueuesSayThatTheServerHasNoNumberLeft(t *testing.T) {
+	clienttest.Run(t, func(t *testing.T, w *world) {
+		if !w.Resumes() {
+			t.Skip("ZooKeeper's counter cannot be raised")
+		}
+		ctx := t.Context()
+		c, _ := w.Connect()
+		for _, parent := range []string{"/p/", "/p/locks/", "/p/leases/"} { // a semaphore uses the last two
+			raise := fmt.Sprint(parent, tree.CounterPrefix, math.MaxInt32)
+			must(c.Create(ctx, raise, nil, client.Parents()))
+			require.NoError(t, c.Delete(ctx, raise, -1))
+		}
+		for name, join := range queues(c) {
+			_, err := join(ctx)
+			require.ErrorContains(t, err, exhausted, name)
 		}
 	})
 }

@@ -19,9 +19,9 @@ func TestEndsOfCounters(t *testing.T) {
 	tree := New()
 	tree.sessions[7] = 0
 	root := tree.znodes["/"]
-	root.creates = math.MaxInt32 - 1
+	root.creates = math.MaxInt32 - 2
 	tree.znodes["/"] = root
-	for i, want := range []history.Result{{Path: "/s-2147483646"}, {Path: "/s-2147483647"}, {Code: wire.NodeExists}} {
+	for i, want := range []history.Result{{Path: "/s-2147483645"}, {Path: "/s-2147483647"}, {Code: wire.SystemError}} {
 		op := history.Op{Kind: wire.OpCreate, Path: "/s-", Mode: wire.PersistentSequential, ACL: wire.OpenACL}
 		got, _ := tree.Apply(&history.Commit{Zxid: tree.Applied() + 1, Session: 7, Op: op})
 		require.Equal(t, want, got, i)

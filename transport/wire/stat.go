@@ -52,3 +52,7 @@ func (s *Stat) Decode(d *jute.Decoder) {
 	s.NumChildren = d.Int()
 	s.Pzxid = zab.Zxid(d.Long())
 }
+
+// Creates returns how many children the znode has ever had, which is its sequence counter. Cversion
+// counts creates and deletes, so it is negative after about 2^30 of each.
+func (s *Stat) Creates() int32 { return int32(uint32(s.Cversion+s.NumChildren) / 2) }

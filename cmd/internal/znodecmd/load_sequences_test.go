@@ -58,7 +58,7 @@ func (c oldLeaderConn) Write(b []byte) (int, error) {
 
 func TestLoadContinuesEveryCounter(t *testing.T) {
 	s := against(t, startStandalone(t))
-	counters := []int32{1, 2, 150_000, math.MaxInt32 - 1}
+	counters := []int32{1, 2, 150_000, math.MaxInt32 - 2}
 	for range 2 {
 		r := s.load(dumpOfParents(counters...))
 		require.Zero(t, r.Code, r.Err)

@@ -36,7 +36,7 @@ func withUsedNumbers(t *testing.T, used map[string]int32) *tree.Tree {
 func TestSequenceNumbersDoNotRunOutUnannounced(t *testing.T) {
 	const tenth = math.MaxInt32 / 10
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
-		used := map[string]int32{"/lock": math.MaxInt32 - tenth - 1, "/spent": math.MaxInt32, "/plain": math.MaxInt32}
+		used := map[string]int32{"/lock": math.MaxInt32 - tenth - 1, "/spent": math.MaxInt32 - 1, "/plain": math.MaxInt32}
 		e.seed(0, "old", 100, withUsedNumbers(t, used))
 		var log logRecorder
 		e.recordInfo(&log)
