@@ -208,25 +208,41 @@ func TestWithheldWatches(t *testing.T) {
 	}
 }
 
-// A connection remembers 4 MiB of watches. Repeating a watch costs nothing, and removing one makes
-// room for another.
-func TestWithheldWatchesAreBounded(t *testing.T) {
+// Repeating a watch costs nothing, and a watch that is removed stays silent.
+func TestEveryWithheldWatchIsRemembered(t *testing.T) {
 	l := newLateClient(t)
 	path := func(i int) string { return fmt.Sprint("/", i, strings.Repeat("x", 512<<10-100)) }
-	replay := func(i int) { l.replay(wire.SetWatchesRequest{Exist: []string{path(i)}}) }
 	for i := range 10 {
 		l.create(path(i))
-		replay(i)
-		replay(i)
+		l.replay(wire.SetWatchesRequest{Exist: []string{path(i)}})
+		retained := l.c.Retained()
+		l.replay(wire.SetWatchesRequest{Exist: []string{path(i)}})
+		require.Equal(t, retained, l.c.Retained())
 	}
 	require.Equal(t, wire.OK, l.watcher(wire.OpRemoveWatches, path(0), wire.WatcherAny))
-	replay(9)
 	l.authenticate()
 	var delivered string
 	for _, e := range l.events() {
 		delivered += strings.TrimPrefix(e, "NodeCreated /")[:1]
 	}
-	require.Equal(t, "12345679", delivered)
+	require.Equal(t, "123456789", delivered)
+}
+
+// exhaustedAccount has no memory for a connection's state.
+type exhaustedAccount struct{ replica.Account }
+
+func (exhaustedAccount) MayRetain() bool { return false }
+
+// A client that stayed connected would wait forever for the event. A missing znode has none to lose.
+func TestWithheldWatchWithoutMemoryEndsTheConnection(t *testing.T) {
+	l := newLateClient(t)
+	path := "/" + strings.Repeat("x", 8<<10)
+	l.create(path)
+	l.c.Account = exhaustedAccount{}
+	l.replay(wire.SetWatchesRequest{Exist: []string{path + "-missing"}})
+	require.False(t, l.c.Close)
+	l.replay(wire.SetWatchesRequest{Exist: []string{path}})
+	require.True(t, l.c.Close)
 }
 
 // A host stops charging for a connection when it drops it, but may keep it until its watches are gone.
