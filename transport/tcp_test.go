@@ -198,3 +198,26 @@ func TestTCPDial(t *testing.T) {
 	require.NoError(t, conn.Close())
 	require.NoError(t, l.Close())
 }
+
+// Go's listeners accept Multipath TCP by default.
+func TestMultipathClientsFallBackToPlainTCP(t *testing.T) {
+	acceptsMultipath := func(l net.Listener, err error) bool {
+		require.NoError(t, err)
+		defer l.Close()
+		var d net.Dialer
+		d.SetMultipathTCP(true)
+		client, err := d.DialContext(t.Context(), "tcp", l.Addr().String())
+		require.NoError(t, err)
+		defer client.Close()
+		server, err := l.Accept()
+		require.NoError(t, err)
+		defer server.Close()
+		multipath, err := server.(*net.TCPConn).MultipathTCP()
+		require.NoError(t, err)
+		return multipath
+	}
+	if !acceptsMultipath(net.Listen("tcp", "127.0.0.1:0")) {
+		t.Skip("this kernel does not offer Multipath TCP")
+	}
+	require.False(t, acceptsMultipath(transport.TCP{}.Listen("127.0.0.1:0")))
+}
