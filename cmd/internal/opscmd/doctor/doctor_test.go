@@ -171,6 +171,10 @@ var problems = []struct {
 	{"little room", DiskSpace, func(s []Server) { set(&s[0], "dataLogDir_disk_free_bytes", 200<<20) }, []string{
 		"s1: the disk is nearly full: 200 MiB free for dataLogDir",
 	}},
+	{"a full disk without mntr", DiskSpace, func(s []Server) {
+		s[0].Diagnosis = &fourletter.Diagnosis{Condition: fourletter.DiskFull}
+		delete(s[0].Numbers, "dataLogDir_disk_free_bytes")
+	}, []string{"s1: its disk is full"}},
 	{"little room for much data", DiskSpace, func(s []Server) {
 		set(&s[0], "dataLogDir_disk_free_bytes", 5<<30, "dataDir_disk_free_bytes", 5<<30, "approximate_data_size", 2<<30)
 	}, []string{"s1: the disk is nearly full: 5 GiB free for dataDir and dataLogDir"}},
