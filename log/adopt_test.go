@@ -93,7 +93,7 @@ func (s diskState) build(t *testing.T, snapshots map[string]string) *vfs.Mem {
 			putFile(t, disk, name, content)
 		}
 	}
-	current := datafiles.Pairing{Snapshots: "/snap", Log: s.logDir, ID: storedID, Position: datafiles.Position{Segment: 1}}
+	current := datafiles.Pairing{Snapshots: "/snap", Log: s.logDir, ID: storedID, Segment: 1}
 	if s.log != "-" {
 		current.Position = s.writeLog(t, disk)
 	}

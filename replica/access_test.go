@@ -36,8 +36,8 @@ func noBody(*accessWorld, string) encoder { return nil }
 
 func creating(modes ...wire.CreateMode) accessRule {
 	return accessRule{needs: wire.PermCreate, onParent: true, request: func(w *accessWorld, path string) encoder {
-		r := wire.CreateTTLRequest{TTLMs: 1} // the other creates ignore the trailing bytes
-		r.CreateRequest = wire.CreateRequest{Path: []byte(path), ACL: w.acl(), Flags: oneOf(w, modes...)}
+		// The other creates ignore the trailing TTL.
+		r := wire.CreateTTLRequest{Path: []byte(path), ACL: w.acl(), Flags: oneOf(w, modes...), TTLMs: 1}
 		return r.Append
 	}}
 }

@@ -118,7 +118,7 @@ func (c *Content) WriteStamped(w io.Writer, unsorted iter.Seq[*Znode], stamp fun
 	if unsorted != nil {
 		slices.Sort(order) // equal states give equal bytes
 	}
-	b := builder{snapshotWriter: snapshotWriter{w: w, buf: make([]byte, 0, snapshotBuffer)}, lists: lists}
+	b := builder{w: w, buf: make([]byte, 0, snapshotBuffer), lists: lists}
 	b.header(c.Zxid, len(c.Sessions), len(order), count)
 	for i, raw := range order {
 		lists[raw] = uint64(i)

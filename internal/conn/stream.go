@@ -103,7 +103,7 @@ func (c *Conn) Follow(ctx context.Context, sub Subscription, yield func(Change) 
 	}
 
 	q := &stream{strict: sub.After != nil, wake: make(chan struct{}, 1)}
-	w := &watch{Subscriber: Subscriber{Recursive: sub.Recursive, Paged: true}, path: sub.Path, stream: q}
+	w := &watch{Recursive: sub.Recursive, Paged: true, path: sub.Path, stream: q}
 	if q.strict {
 		if sub.After.Index < 0 {
 			return fmt.Errorf("client: a position has the negative index %d", sub.After.Index)

@@ -202,7 +202,7 @@ func TestCoverage(t *testing.T) {
 }
 
 func TestNodeNamesInErrors(t *testing.T) {
-	b := &execution{Options: Options{NodesFromZero: true}, def: &definition{nodes: true}}
+	b := &execution{NodesFromZero: true, def: &definition{nodes: true}}
 	const message = "cluster: server 1%s exited; its log ends:\nserver 7 is slow\ncluster: server 2%s exited"
 	require.Equal(t, fmt.Sprintf(message, " (n0)", " (n1)"), b.withNodeNames(fmt.Sprintf(message, "", "")))
 }

@@ -17,7 +17,7 @@ func TestRollbackMustBeNamed(t *testing.T) {
 	available, _ := nemesis.Available(c, nemesis.Options{})
 	require.Contains(t, available, nemesis.DiskRollback)
 	for seed := range uint64(20) {
-		b := &execution{Options: Options{Servers: 3, Seed: seed}, def: &definition{}, cluster: c, res: &Result{}}
+		b := &execution{Servers: 3, Seed: seed, def: &definition{}, cluster: c, res: &Result{}}
 		for _, name := range Groups {
 			require.NotContains(t, b.group(name, &nemesis.Options{}), nemesis.DiskRollback, name)
 		}

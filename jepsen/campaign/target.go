@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"quoll/jepsen/cluster"
 	"quoll/transport/client"
 	"quoll/transport/fourletter"
 )
@@ -54,7 +53,7 @@ func builtIn(file []byte, binary string) Target {
 	}
 	d.binary = binary
 	command := func(zooCfg string) []string { // so that callers can wrap it
-		v := variables{Node: cluster.Node{Dir: filepath.Dir(zooCfg)}, Binary: binary}
+		v := variables{Dir: filepath.Dir(zooCfg), Binary: binary}
 		script, _ := v.script(d.start) // parseDefinition has tried the template
 		return []string{"sh", "-c", script}
 	}

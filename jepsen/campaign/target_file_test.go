@@ -81,7 +81,7 @@ func TestLauncher(t *testing.T) {
 		"files:\r\n  data/id: '{{.ID}}'\r\n  cfg: |\r\n    {{.DataDir}}\r\n    {{range .Servers}}{{.PeerPort}},{{end}}")
 	require.Equal(t, "mine", target.Name)
 	dir := filepath.Join(t.TempDir(), `it's $HOME`)
-	n := &cluster.Node{Endpoint: cluster.Endpoint{ID: 2}, Servers: []cluster.Endpoint{{PeerPort: 7}, {PeerPort: 8}}, Dir: dir, DataDir: dir + "/data"}
+	n := &cluster.Node{ID: 2, Servers: []cluster.Endpoint{{PeerPort: 7}, {PeerPort: 8}}, Dir: dir, DataDir: dir + "/data"}
 	read := func(name string) string {
 		b, err := os.ReadFile(filepath.Join(dir, name))
 		require.NoError(t, err)
@@ -137,7 +137,7 @@ func TestProbes(t *testing.T) {
 		_, _ = io.WriteString(w, "role 3")
 	}))
 	defer s.Close()
-	n := &cluster.Node{Endpoint: cluster.Endpoint{ID: 3, Host: "127.0.0.1", ClientPort: s.Listener.Addr().(*net.TCPAddr).Port}, Dir: t.TempDir()}
+	n := &cluster.Node{ID: 3, Host: "127.0.0.1", ClientPort: s.Listener.Addr().(*net.TCPAddr).Port, Dir: t.TempDir()}
 	for probe, want := range map[string]string{
 		`http: /up`: "",
 		`http: "http://{{.Host}}:{{.ClientPort}}/up", expect: role \d`: "",

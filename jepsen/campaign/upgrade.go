@@ -41,7 +41,7 @@ func newUpgrade(from *Target, current *launcher, servers int) (*upgrade, error) 
 			return nil, fmt.Errorf("campaign: the binary to upgrade to: %w", err)
 		}
 	}
-	sample := &cluster.Node{Endpoint: cluster.Endpoint{ID: 1}, Servers: make([]cluster.Endpoint, servers)}
+	sample := &cluster.Node{ID: 1, Servers: make([]cluster.Endpoint, servers)}
 	before, errBefore := old.command(sample)
 	after, errAfter := current.command(sample)
 	if errBefore == nil && errAfter == nil && slices.Equal(before, after) && len(u.differingFiles(sample)) == 0 {

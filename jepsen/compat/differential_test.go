@@ -104,7 +104,7 @@ func TestDifferential(t *testing.T) {
 		n := *seed + uint64(i)
 		*p.zxids = zxidMap{} // so that a seed draws the same whatever came before it
 		s := &sequence{
-			draw:    draw{Rand: rand.New(rand.NewPCG(n, 0)), zxids: p.zxids, replays: n%3 == 0},
+			Rand: rand.New(rand.NewPCG(n, 0)), zxids: p.zxids, replays: n%3 == 0,
 			servers: p.servers, held: map[int]int{}, first: len(p.servers[0].sessions),
 		}
 		s.run(*steps)

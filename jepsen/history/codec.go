@@ -15,7 +15,7 @@ func AppendBody(b []byte, o *Op) []byte {
 		r := wire.CreateRequest{Path: path, Data: o.Data, ACL: o.ACL, Flags: o.Mode}
 		return r.Append(b)
 	case wire.OpCreateTTL:
-		r := wire.CreateTTLRequest{CreateRequest: wire.CreateRequest{Path: path, Data: o.Data, ACL: o.ACL, Flags: o.Mode}, TTLMs: o.TTLMs}
+		r := wire.CreateTTLRequest{Path: path, Data: o.Data, ACL: o.ACL, Flags: o.Mode, TTLMs: o.TTLMs}
 		return r.Append(b)
 	case wire.OpDelete, wire.OpCheck:
 		r := wire.PathVersionRequest{Path: path, Version: o.Version}

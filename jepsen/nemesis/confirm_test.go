@@ -31,7 +31,7 @@ func TestFaultsAreConfirmed(t *testing.T) {
 		"wipe": empty, "shrink": "not acknowledged",
 	} {
 		for _, effective := range []bool{true, false} {
-			e, w := newEnsemble(t, 3), &metered{fakeNetwork: fakeNetwork{cut: map[[2]int]bool{}}, busy: effective}
+			e, w := newEnsemble(t, 3), &metered{cut: map[[2]int]bool{}, busy: effective}
 			e.immortal, e.refuse = !effective, !effective
 			for _, dir := range e.dirs {
 				if !effective {

@@ -297,7 +297,7 @@ func TestSlowWritesAreAwaited(t *testing.T) {
 		for most, want := range map[int]bool{loadWrites: true, loadWrites - 1: false} {
 			began := time.Now()
 			writes := func() int { return min(most, int(time.Since(began)/time.Second)) }
-			a := &attack{Nemesis: &Nemesis{Options: Options{Hold: time.Second, Writes: writes}}, ctx: t.Context()}
+			a := &attack{Nemesis: &Nemesis{Hold: time.Second, Writes: writes}, ctx: t.Context()}
 			require.Equal(t, want, a.awaitWhileWriting(nil, a.written(loadWrites)))
 		}
 	})
@@ -307,7 +307,7 @@ func TestSlowWritesAreAwaited(t *testing.T) {
 // of a long recovery do not count.
 func TestRecoveryIsOver(t *testing.T) {
 	var writes, taken int
-	a := &attack{Nemesis: &Nemesis{Options: Options{Writes: func() int { return writes }}}}
+	a := &attack{Nemesis: &Nemesis{Writes: func() int { return writes }}}
 	trace := func() []steps.Step { return make([]steps.Step, taken) }
 
 	over := a.recovered(trace)

@@ -225,7 +225,7 @@ func halfOpen(n *nemesis, a *Act, leader *server) {
 			for i := range l.ends {
 				if e := &l.ends[i]; e.alive() && l.ends[1-i].s == leader {
 					e.shut()
-					e.s.post(input{Input: replica.Input{Kind: replica.LinkIsDown, Link: e.id}})
+					e.s.post(input{Kind: replica.LinkIsDown, Link: e.id})
 				}
 			}
 		}

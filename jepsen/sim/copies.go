@@ -269,7 +269,7 @@ func (n *nemesis) disturbCopies(home, twin *server, us int64) {
 func (s *server) askWatermark(o *server) {
 	table := o.storedWatermarks
 	if position := table.Of(s.id); position != 0 && o.keepsWatermarks() {
-		s.post(input{Input: replica.Input{Kind: replica.WatermarkCame, HistoryID: table.HistoryID, Position: position}})
+		s.post(input{Kind: replica.WatermarkCame, HistoryID: table.HistoryID, Position: position})
 	}
 }
 

@@ -87,6 +87,6 @@ func (n *network) renew(s *server, r replica.Renewal) {
 
 func (n *network) deliverRenewal(from, to *server, r zab.Renewal) {
 	n.arrive(meshLane, from.address, to.address, n.w.now+n.latency(from.address, to.address), to.alive(func() {
-		to.post(input{Input: replica.Input{Kind: replica.RenewalCame, Server: from.id, Renewal: &r}})
+		to.post(input{Kind: replica.RenewalCame, Server: from.id, Renewal: &r})
 	}))
 }

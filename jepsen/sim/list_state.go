@@ -113,7 +113,7 @@ func (f *listStateFile) flush() {
 	switch err := f.write(); {
 	case err == nil:
 		f.list.served = f.list.served || f.served
-		s.post(input{Input: replica.Input{Kind: replica.HardStateIsDurable, HardState: new(f.notes.HardState)}})
+		s.post(input{Kind: replica.HardStateIsDurable, HardState: new(f.notes.HardState)})
 	case errors.Is(err, vfs.ErrFull):
 		s.w.cover.Add("serverlist waits for capacity")
 		f.schedule(20_000)

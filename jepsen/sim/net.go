@@ -195,13 +195,13 @@ func (n *network) linkUp(from, to *server) {
 	}
 	n.links = append(n.links, l)
 	n.w.cover.Add("link made")
-	from.post(input{Input: replica.Input{Kind: replica.LinkIsUp, Link: l.ends[0].id, Server: to.id, Yes: true}})
+	from.post(input{Kind: replica.LinkIsUp, Link: l.ends[0].id, Server: to.id, Yes: true})
 	at := n.w.now + n.latency(from.address, to.address)
 	l.ends[0].lastAt, l.ends[1].lastAt = at, n.w.now // messages arrive after the connection does
 	n.arrive(linkLane, from.address, to.address, at, func() {
 		e := &l.ends[1]
 		if e.alive() {
-			to.post(input{Input: replica.Input{Kind: replica.LinkIsUp, Link: e.id, Server: from.id}})
+			to.post(input{Kind: replica.LinkIsUp, Link: e.id, Server: from.id})
 		}
 	})
 }
@@ -282,7 +282,7 @@ func (n *network) enqueueDelivery(e *end, m *zab.Message, number int64) {
 			if own.Kind == zab.AckEpoch {
 				storage.AttachOwnTxn(o.s.log, &own)
 			}
-			o.s.post(input{Input: replica.Input{Kind: replica.MessagesCame, Link: o.id, Server: e.s.id, Messages: []*zab.Message{&own}}, number: number})
+			o.s.post(input{Kind: replica.MessagesCame, Link: o.id, Server: e.s.id, Messages: []*zab.Message{&own}, number: number})
 		}
 	}))
 }
@@ -338,8 +338,8 @@ func (n *network) writePiece(e *end, it item, file []byte, pieces int) {
 		case n.direction(e.s.address, o.s.address).lanes[linkLane].blocked > 0:
 			n.writePiece(e, it, file, pieces)
 		case pieces > 0:
-			e.s.post(input{Input: replica.Input{Kind: replica.LinkMoves, Link: e.id}})
-			o.s.post(input{Input: replica.Input{Kind: replica.LinkMoves, Link: o.id}})
+			e.s.post(input{Kind: replica.LinkMoves, Link: e.id})
+			o.s.post(input{Kind: replica.LinkMoves, Link: o.id})
 			n.writePiece(e, it, file, pieces-1)
 		default:
 			e.busy = false
@@ -388,7 +388,7 @@ func (n *network) snapshotArrives(e *end, it item, file []byte) {
 		default:
 			own := *it.msg
 			n.w.cover.Add("snapshot received")
-			o.s.post(input{Input: replica.Input{Kind: replica.MessagesCame, Link: o.id, Server: e.s.id, Messages: []*zab.Message{&own}}, number: it.number})
+			o.s.post(input{Kind: replica.MessagesCame, Link: o.id, Server: e.s.id, Messages: []*zab.Message{&own}, number: it.number})
 		}
 	}))
 }
@@ -424,7 +424,7 @@ func (e *end) shut() { e.open, e.queue = false, nil }
 func (e *end) closeDown() {
 	if e.receives() {
 		e.down = true
-		e.s.post(input{Input: replica.Input{Kind: replica.LinkIsDown, Link: e.id}})
+		e.s.post(input{Kind: replica.LinkIsDown, Link: e.id})
 	}
 }
 
@@ -448,7 +448,7 @@ func (n *network) cut(l *link) {
 		}
 		e.shut()
 		e.down = !n.w.chance(500) // half of the time something that is in flight still arrives
-		n.w.after(late, e.s.alive(func() { e.s.post(input{Input: replica.Input{Kind: replica.LinkIsDown, Link: e.id}}) }))
+		n.w.after(late, e.s.alive(func() { e.s.post(input{Kind: replica.LinkIsDown, Link: e.id}) }))
 	}
 	n.pruneLinks(l)
 }

@@ -138,7 +138,7 @@ func (f *resumer) connect(s *server) {
 	s.peer.Handle(f.conn, hello.Append(nil))
 	f.conn.Discard() // the response
 	if !f.tracked {
-		f.cursor = replay.Cursor{Position: replay.Position{Zxid: int64(s.peer.Tree().Applied())}}
+		f.cursor = replay.Cursor{Zxid: int64(s.peer.Tree().Applied())}
 		f.stream.After = f.cursor.Zxid
 		f.stream.Through = f.cursor.Zxid
 		f.stream.Events = nil

@@ -27,7 +27,9 @@ func parted(path, handle statFunc) bool {
 }
 
 // missing reports whether an operation failed because its path leads to nothing.
-func missing(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) }
+func missing(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+}
 
 // stale reports whether an operation on an open handle failed because its file was deleted. NFS and
 // FUSE do that, whereas a local file system keeps a file until it is closed.

@@ -221,7 +221,7 @@ func (d *diagnosing) Diagnosis() fourletter.Diagnosis { return d.own }
 
 // A response on the client port does not show that the peer ports can be reached.
 func TestOverviewWithBlockedPeerPorts(t *testing.T) {
-	s := &diagnosing{inquiring: inquiring{friendly: &friendly{server: leader(), answers: map[int64]any{2: waiting, 3: waiting}}}}
+	s := &diagnosing{friendly: &friendly{server: leader(), answers: map[int64]any{2: waiting, 3: waiting}}}
 	text := func() string {
 		o, _ := look(t, admin.NewWords(s, built, nil).Handler())
 		return o.Health + ": " + o.Text

@@ -58,7 +58,7 @@ func (t *Table) SetMembers(ids []zab.ServerID, now time.Time) {
 	maps.DeleteFunc(t.members, func(id zab.ServerID, _ *entry) bool { return !slices.Contains(ids, id) })
 	for _, id := range ids {
 		if t.members[id] == nil {
-			t.members[id] = &entry{Status: Status{Since: now}}
+			t.members[id] = &entry{Since: now}
 		}
 	}
 }

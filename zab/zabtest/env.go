@@ -80,7 +80,7 @@ func New(opts Options) *Env {
 	e.cut, e.hold = make(map[[2]zab.ServerID]bool), make(map[[2]zab.ServerID]bool)
 	var subjects []*Subject
 	for _, m := range e.ensemble.Members() {
-		s := &Server{Subject: Subject{ID: m.ID, Disk: NewDisk()}, env: e}
+		s := &Server{ID: m.ID, Disk: NewDisk(), env: e}
 		s.host = host{id: m.ID, setup: shared, list: opts.List}
 		if !shared.dynamic() || !shared.ensemble(opts.List).IsMember(m.ID) {
 			s.host.list = shared.allVoters()

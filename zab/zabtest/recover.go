@@ -45,7 +45,7 @@ func (c *Checker) Recovered(s *Subject, st *zab.State) {
 	if d.all.staged.last != nil {
 		c.seen[abandoned]++
 		last := d.lastWrite // it is written with what comes next
-		_ = d.append(record{Record: zab.Record{Kind: zab.RecordAbandon}})
+		_ = d.append(record{Kind: zab.RecordAbandon})
 		c.sync(sv, n+1)
 		d.lastWrite = last
 	}

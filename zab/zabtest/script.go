@@ -420,7 +420,7 @@ func (s *Script) forge(d *datadriven.TestData, on []*Server) error {
 		m.Txns = []zab.Txn{{Zxid: m.Zxid, Data: []byte("forged")}}
 	}
 	s.env.sent++
-	l.ends[i].inbox = append(l.ends[i].inbox, inFlight{frame: frame{msg: *m}, id: s.env.sent})
+	l.ends[i].inbox = append(l.ends[i].inbox, inFlight{msg: *m, id: s.env.sent})
 	s.env.checker.Forged = true
 	return nil
 }

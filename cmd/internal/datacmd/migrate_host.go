@@ -54,9 +54,10 @@ func openHost(zooCfg, quoll string, back bool) (*movingHost, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &movingHost{zooKeeper: from.Config, quoll: to.Config, servers: map[string]config.ServerSpec{}, Host: migrate.Host{
+	h := &movingHost{
+		zooKeeper: from.Config, quoll: to.Config, servers: map[string]config.ServerSpec{},
 		Disk: migrate.OS{FS: vfs.OS()}, ZooKeeper: slices.Compact([]string{from.Dir, from.LogDir}), Voters: startup.VotersOf(members),
-	}}
+	}
 	h.DataDir, err = filepath.Abs(to.Dir)
 	if err == nil {
 		h.LogDir, err = filepath.Abs(to.LogDir)

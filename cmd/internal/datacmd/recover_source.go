@@ -47,7 +47,7 @@ func (r remains) newerThan(other remains) bool {
 // choose selects the data to recover: the quarantine event named by from, or else the most recent
 // state of the server's latest history. It never goes back beyond data that was given up on purpose.
 func (p *recoveryPlan) choose(o log.Options, from string) (err error) {
-	at := source.Location{Place: datadir.Place{FS: o.FS, Dir: o.SnapDir, LogDir: o.Dir}}
+	at := source.Location{FS: o.FS, Dir: o.SnapDir, LogDir: o.Dir}
 	p.From = from
 	if from != "" {
 		keepAsPrivateAs(from, "")

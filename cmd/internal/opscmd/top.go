@@ -131,7 +131,7 @@ var topStart = time.Now()
 // look samples all servers.
 func (t *topCmd) look(c *cli.Console, servers []string) ([]topReading, error) {
 	return askAll(c, servers, func(server string) topReading {
-		r := topReading{Reading: top.Reading{Server: server, At: time.Since(topStart).Seconds()}}
+		r := topReading{Server: server, At: time.Since(topStart).Seconds()}
 		words := []struct {
 			word string
 			take func(string)

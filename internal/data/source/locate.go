@@ -70,7 +70,7 @@ func Destination(name, logDir string) (Location, error) {
 	l, err := Locate(name, logDir)
 	if _, serr := os.Stat(name); errors.Is(serr, fs.ErrNotExist) && name != Stdio && !meansConfig(name) {
 		name = filepath.Clean(name)
-		return Location{Place: datadir.Place{Dir: filepath.ToSlash(name), LogDir: filepath.ToSlash(cmp.Or(logDir, name))}}, nil
+		return Location{Dir: filepath.ToSlash(name), LogDir: filepath.ToSlash(cmp.Or(logDir, name))}, nil
 	}
 	if err != nil {
 		return l, err

@@ -159,8 +159,8 @@ func (s *ZooKeeper) log(path string, f func(*datadir.Txn) error) error {
 // describeZooKeeper describes one of ZooKeeper's txns, whose types are the request opcodes.
 func describeZooKeeper(t *datadir.Txn, from *zkdata.Txn) {
 	*t = datadir.Txn{
-		Header: tree.Header{Session: zab.SessionID(from.Session), Xid: zab.Xid(from.Cxid), Op: wire.Op(from.Type), TimeMs: from.TimeMs},
-		Zxid:   zab.Zxid(from.Zxid), Epoch: from.Zxid.Epoch(), Ops: t.Ops[:0],
+		Session: zab.SessionID(from.Session), Xid: zab.Xid(from.Cxid), Op: wire.Op(from.Type), TimeMs: from.TimeMs,
+		Zxid: zab.Zxid(from.Zxid), Epoch: from.Zxid.Epoch(), Ops: t.Ops[:0],
 	}
 	for i := range from.Ops {
 		op := &from.Ops[i]

@@ -38,10 +38,8 @@ version=0
 func everyField() ListState {
 	servers := []membership.Server{{ID: 1, Address: "a:1:2"}}
 	return ListState{
-		HardState: replica.HardState{
-			BootstrapList: &membership.List{Servers: servers}, VotersBase: 2, ListBase: 4,
-			Forced: replica.Forced{HistoryID: 0x1f, Epoch: 17}, Ignored: []lineage.ID{8, 10}, KeeperExtensions: true,
-		},
+		BootstrapList: &membership.List{Servers: servers}, VotersBase: 2, ListBase: 4,
+		Forced: replica.Forced{HistoryID: 0x1f, Epoch: 17}, Ignored: []lineage.ID{8, 10}, KeeperExtensions: true,
 		Voters: 1, Edited: 3, List: 5, UneditedVoters: true, UneditedList: true, Peers: true, Copy: true,
 		Baseline: &membership.List{Servers: servers, Version: 9, HistoryID: 7},
 	}

@@ -226,7 +226,7 @@ func (d *Data) checkPeers(o *Options) error {
 			text = t
 		}
 	}
-	in := Inspection{Facts: Facts{Log: Own, Standalone: o.Standalone, Peers: !o.SoleVoter && namesPeers(text, o.Log.Server)}}
+	in := Inspection{Log: Own, Standalone: o.Standalone, Peers: !o.SoleVoter && namesPeers(text, o.Log.Server)}
 	return in.Refusal(o.Log.SnapDir)
 }
 

@@ -13,7 +13,6 @@ import (
 	"quoll/log"
 	"quoll/log/datafiles"
 	"quoll/log/vfs"
-	"quoll/replica"
 	"quoll/tree"
 	"quoll/zab"
 	"quoll/zab/lineage"
@@ -86,7 +85,7 @@ func TestHarmedMemberRejoinsAndSoleVoterRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			disk := diskOf(t, three)
 			if c.state == Missing { // the membership is gone with the log
-				require.NoError(t, (&ListState{HardState: replica.HardState{BootstrapList: three}, Peers: true}).Write(disk, "/data"))
+				require.NoError(t, (&ListState{BootstrapList: three, Peers: true}).Write(disk, "/data"))
 			}
 			o := options(disk)
 			c.harm(t, &o)

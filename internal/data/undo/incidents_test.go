@@ -34,7 +34,7 @@ func TestIncidentsOfOneSession(t *testing.T) {
 			[][3]int{{0, 70, 0}, {burst, 0, 0}, {0, 2, 0}},
 		},
 	} {
-		f, txn := NewFinder("/", nil), datadir.Txn{Header: tree.Header{Session: 7}}
+		f, txn := NewFinder("/", nil), datadir.Txn{Session: 7}
 		for _, p := range c.phases {
 			for i := range p.n {
 				txn.Zxid++

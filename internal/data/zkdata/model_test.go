@@ -228,9 +228,10 @@ func (m *model) change(session int64, kind int32, b []byte) ([]byte, bool) {
 		return nil, false
 	}
 	acl := m.acl()
-	z = &modelZnode{data: data, acl: string(acl), children: map[string]bool{}, Stat: Stat{
+	z = &modelZnode{
+		data: data, acl: string(acl), children: map[string]bool{},
 		Czxid: m.zxid, Mzxid: m.zxid, Pzxid: m.zxid, Ctime: m.now, Mtime: m.now,
-	}}
+	}
 	parent.Creates++
 	parent.Pzxid = m.zxid
 	parent.children[name] = true

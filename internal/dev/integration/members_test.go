@@ -136,7 +136,7 @@ func TestFirstServerOfAGrownEnsemble(t *testing.T) {
 	}
 	grown("a copy of its data does not vote for another server", func(e *ensemble) {
 		e.stop(2)
-		report, err := datadir.Check(datadir.Case{Place: datadir.Place{FS: e.disks[0], Dir: "/data"}, Server: 3, Voters: 3})
+		report, err := datadir.Check(datadir.Case{FS: e.disks[0], Dir: "/data", Server: 3, Voters: 3})
 		require.NoError(e.t, err)
 		require.Contains(e.t, report.Notes, "the server does not vote until a leader has synced it")
 		e.disks[2], e.disks[0] = e.disks[0], nil

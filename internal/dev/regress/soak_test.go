@@ -37,7 +37,7 @@ func TestSecondPassRepeatsTheFirst(t *testing.T) {
 		for _, secondPace := range []time.Duration{time.Second, time.Hour} {
 			var seeds []uint64
 			pace := time.Minute
-			p := soakPasses{soakOrder: soakOrder{Seed: 7, For: 6 * time.Minute}}
+			p := soakPasses{Seed: 7, For: 6 * time.Minute}
 			p.round = func(seed uint64) (bool, error) {
 				seeds = append(seeds, seed)
 				time.Sleep(pace)

@@ -76,7 +76,7 @@ func newSetBuilder(ops []operation) *setBuilder {
 }
 
 func (b *setBuilder) build(s search) bool {
-	stack, visited := []setLevel{{setPosition: setPosition{read: -1}}}, map[setPosition]bool{}
+	stack, visited := []setLevel{{read: -1}}, map[setPosition]bool{}
 	for deepest := 0; len(stack) <= len(b.reads); {
 		if len(stack) > deepest {
 			deepest, b.effort = len(stack), s.budget

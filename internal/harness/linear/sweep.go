@@ -27,7 +27,7 @@ func (s search) sweep(ops []operation) ([]int, outcome) {
 			plan.width *= 4
 		default:
 			plan.until = w.now + (w.now-ops[0].start)/2
-			relaxed := sweeper{search: s, strategy: strategy{until: never}, ops: ops, values: values, effort: new(effort)}
+			relaxed := sweeper{search: s, until: never, ops: ops, values: values, effort: new(effort)}
 			if relaxed.pass(plan.until) == illegal {
 				return nil, illegal
 			}

@@ -189,8 +189,10 @@ func TestMembership(t *testing.T) {
 	killedEarly := func(voters ...zab.ServerID) map[string]string {
 		ensemble, err := zab.NewEnsemble(zab.EnsembleConfig{Voters: voters})
 		require.NoError(t, err)
-		notes := startup.ListState{Voters: ensemble.VotersDigest()}
-		notes.BootstrapList = &membership.List{Alone: 1}
+		notes := startup.ListState{
+			Voters:        ensemble.VotersDigest(),
+			BootstrapList: &membership.List{Alone: 1},
+		}
 		files := ran("1", false)
 		files["/data/serverlist"] = notes.Text()
 		return files
@@ -421,8 +423,8 @@ func TestIgnoredConfigs(t *testing.T) {
 		"unused by Bitnami too": {scene: scene{files: files{bitnamiConfig: "a=b", sample: two}}, has: "a=b"},
 	}
 	for _, name := range []string{kafka, template, sample, old, "/opt/bitnami/zookeeper/conf.default/zoo.cfg"} {
-		outcomes["one in "+name] = outcome{scene: scene{files: files{name: one}}, has: "myid=1", warning: name}
-		outcomes["two in "+name] = outcome{scene: scene{files: files{name: two}}, refusal: name + " lists several"}
+		outcomes["one in "+name] = outcome{files: files{name: one}, has: "myid=1", warning: name}
+		outcomes["two in "+name] = outcome{files: files{name: two}, refusal: name + " lists several"}
 	}
 	check(t, outcomes)
 }

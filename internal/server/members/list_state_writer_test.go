@@ -53,7 +53,7 @@ func inListStateRig(t *testing.T, f func(r *listStateRig, stop func())) {
 }
 
 func (r *listStateRig) save(base zab.Zxid) {
-	r.offer(startup.ListState{HardState: replica.HardState{BootstrapList: configOf("a", 1).Membership(), VotersBase: base}})
+	r.offer(startup.ListState{BootstrapList: configOf("a", 1).Membership(), VotersBase: base})
 	synctest.Wait()
 }
 

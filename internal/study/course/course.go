@@ -37,7 +37,7 @@ var relocate = strings.NewReplacer(
 
 // Files returns the directory's files by path. With solution, the handlers keep their bodies.
 func Files(solution bool) map[string]string {
-	files := map[string]string{"go.mod": "module zab\n\ngo 1.24\n"}
+	files := map[string]string{"go.mod": "module zab\n\ngo 1.27\n"}
 	for _, from := range []struct {
 		source  fs.FS
 		dir, to string

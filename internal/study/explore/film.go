@@ -46,7 +46,7 @@ func (p *Profile) Film() (*film.Film, error) {
 	if len(p.script) > maxFrames {
 		return nil, fmt.Errorf("the trace is too long for the lab, which shows up to %d steps", maxFrames)
 	}
-	r := &recording{Film: film.Film{Trace: true, Clients: []film.Client{}}, flights: map[int]int{}}
+	r := &recording{Trace: true, Clients: []film.Client{}, flights: map[int]int{}}
 	in := p.interpreter()
 	hash := fnv.New64a()
 	deviation := p.deviation()

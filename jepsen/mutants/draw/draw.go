@@ -68,11 +68,9 @@ func (s *Sources) mutant(c *change) (Mutant, bool) {
 	}
 	before, after := mutants.WithoutComments(text), mutants.WithoutComments(c.between(0, len(text)))
 	return Mutant{
-		Mutant: mutants.Mutant{
-			Tests: "./" + path.Dir(c.file.name),
-			Edits: []mutants.Edit{{File: c.file.name, Old: before, New: after}},
-		},
-		Line: 1 + strings.Count(text[:c.start], "\n"), change: c,
+		Tests: "./" + path.Dir(c.file.name),
+		Edits: []mutants.Edit{{File: c.file.name, Old: before, New: after}},
+		Line:  1 + strings.Count(text[:c.start], "\n"), change: c,
 	}, true
 }
 

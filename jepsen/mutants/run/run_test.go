@@ -62,7 +62,7 @@ func fake(t *testing.T, script string) string {
 
 // What a program says, and how it ends, decides whether a mutant was found or nothing is known.
 func TestSimulate(t *testing.T) {
-	h := hunt{options: options{seeds: 10, from: 5, limit: time.Minute}}
+	h := hunt{seeds: 10, from: 5, limit: time.Minute}
 	for name, c := range map[string]struct {
 		script string
 		faults []string

@@ -76,7 +76,7 @@ func (r *Run) kinds(c *client.Client) []kind {
 
 // connect returns a client that starts at the server with its number.
 func (r *Run) connect(ctx context.Context, id int, timeout, latency time.Duration) (c *contender, err error) {
-	c = &contender{id: id, line: line{latency: latency}}
+	c = &contender{id: id, latency: latency}
 	opts, first := r.Client, id%len(r.Client.Servers)
 	opts.Servers, opts.Shuffle = slices.Concat(opts.Servers[first:], opts.Servers[:first]), false
 	opts.Dial = c.dialer(r.Client)

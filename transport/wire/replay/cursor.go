@@ -99,7 +99,7 @@ func (c *Cursor) Next(zxid int64, t wire.EventType, path string) Verdict {
 	case zxid > c.Zxid && c.repeated < c.Index:
 		return Gap
 	case zxid > c.Zxid:
-		*c = Cursor{Position: Position{History: c.History, Zxid: zxid}}
+		*c = Cursor{History: c.History, Zxid: zxid}
 	}
 	c.repeated++
 	c.repeatedSum = checksum(c.repeatedSum, t, path)
@@ -128,7 +128,7 @@ func (c *Cursor) Resume(r Response, zxid int64) bool {
 // so the watch has missed nothing up to it. Pings thus keep the position of a quiet watch recent.
 func (c *Cursor) Advance(zxid int64) {
 	if zxid >= c.Zxid {
-		*c = Cursor{Position: Position{History: c.History, Zxid: zxid}}
+		*c = Cursor{History: c.History, Zxid: zxid}
 	}
 }
 

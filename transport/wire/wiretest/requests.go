@@ -31,7 +31,7 @@ func CreateACL(path, data string, flags wire.CreateMode, acl []wire.ACL) func([]
 
 // CreateTTL creates a znode with a time to live.
 func CreateTTL(path string, flags wire.CreateMode, ttlMs int64) func([]byte) []byte {
-	r := wire.CreateTTLRequest{CreateRequest: wire.CreateRequest{Path: []byte(path), ACL: wire.OpenACL, Flags: flags}, TTLMs: ttlMs}
+	r := wire.CreateTTLRequest{Path: []byte(path), ACL: wire.OpenACL, Flags: flags, TTLMs: ttlMs}
 	return r.Append
 }
 

@@ -34,7 +34,7 @@ func TestDefaults(t *testing.T) {
 
 // Every row has a goal, and belongs to a stage that measures it.
 func TestRows(t *testing.T) {
-	c := &comparison{Options: Options{ZooKeeper: "jars", LockLoad: "generators"}}
+	c := &comparison{ZooKeeper: "jars", LockLoad: "generators"}
 	staged := map[string]int{}
 	for _, s := range c.stages() {
 		for _, row := range s.rows {
@@ -78,7 +78,7 @@ func TestBusyShare(t *testing.T) {
 
 // A row has a note if operations failed.
 func TestFailedOperationsAreNoted(t *testing.T) {
-	c := &comparison{Options: Options{Progress: io.Discard}, result: &table.Result{Rows: selectRows([]string{"writes", "gap"})}}
+	c := &comparison{Progress: io.Discard, result: &table.Result{Rows: selectRows([]string{"writes", "gap"})}}
 	typical := &measure.Report{Total: measure.OpReport{Acked: 40, Rate: 40}}
 	c.addRun("writes", table.Etcd, &measure.Report{Total: measure.OpReport{Acked: 10, Failed: 10}}, typical, typical)
 	require.Same(t, typical, c.result.Runs[0].Report)
@@ -93,7 +93,7 @@ func TestLoaderLimits(t *testing.T) {
 	report := func(rate float64) *measure.Report {
 		return &measure.Report{Mix: "get=100", Conns: 16, Total: measure.OpReport{Rate: rate}}
 	}
-	c := &comparison{Options: Options{Progress: io.Discard}, result: &table.Result{Rows: selectRows([]string{"reads"})}}
+	c := &comparison{Progress: io.Discard, result: &table.Result{Rows: selectRows([]string{"reads"})}}
 	c.addLoaderCost(table.ZooKeeper, report(1000))
 	c.addRun("reads", table.ZooKeeper, report(100))
 	c.addRun("reads", table.Quoll, report(700))

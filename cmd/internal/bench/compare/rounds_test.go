@@ -31,7 +31,7 @@ func TestAlternateReversesTheOrderAndKeepsPartialRounds(t *testing.T) {
 // A system that fails has no figure, and the others go on.
 func TestAlternateTimes(t *testing.T) {
 	c := &comparison{
-		Options: Options{Progress: io.Discard}, ctx: t.Context(), result: &table.Result{Rows: selectRows([]string{"expiry"})},
+		Progress: io.Discard, ctx: t.Context(), result: &table.Result{Rows: selectRows([]string{"expiry"})},
 		ensembles: []*ensemble{{system: table.ZooKeeper}, {system: table.Quoll}},
 	}
 	calls := 0.0

@@ -49,8 +49,8 @@ func TestEveryOperation(t *testing.T) {
 // the operations of each millisecond wait longer and longer.
 func TestOpenLoopCountsTheWait(t *testing.T) {
 	r := &run{
-		Options: Options{Conns: 1, Inflight: 1, Rate: 1000, Duration: time.Second, Mix: "get"},
-		mix:     measure.Mix{{Kind: measure.Get, Weight: 1}}, keys: [][]byte{[]byte("/k")},
+		Conns: 1, Inflight: 1, Rate: 1000, Duration: time.Second, Mix: "get",
+		mix: measure.Mix{{Kind: measure.Get, Weight: 1}}, keys: [][]byte{[]byte("/k")},
 	}
 	w := newWorker(r, 0, nil)
 	w.recorder = measure.NewRecorder(0, time.Second)

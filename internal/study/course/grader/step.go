@@ -255,8 +255,8 @@ func checkType(server node.Server) {
 		case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
 			check(t.Elem(), field)
 		case reflect.Struct:
-			for i := range t.NumField() { //nolint:modernize // students may have Go 1.24
-				check(t.Field(i).Type, t.Field(i).Name)
+			for field := range t.Fields() {
+				check(field.Type, field.Name)
 			}
 		default:
 		}
