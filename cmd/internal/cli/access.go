@@ -19,13 +19,18 @@ type AccessFlags struct {
 	TLSFlags
 }
 
+// EnvironmentAuth returns the credentials in QUOLL_AUTH.
+func EnvironmentAuth() []string {
+	return strings.FieldsFunc(os.Getenv("QUOLL_AUTH"), func(r rune) bool { return r == '\n' || r == '\r' })
+}
+
 // FromEnvironment fills in the credentials that no flag has set.
 func (f *AccessFlags) FromEnvironment() (err error) {
 	f.fromEnvironment()
 	if len(f.Auth) > 0 {
 		return nil
 	}
-	f.Auth = strings.FieldsFunc(os.Getenv("QUOLL_AUTH"), func(r rune) bool { return r == '\n' || r == '\r' })
+	f.Auth = EnvironmentAuth()
 	_, err = f.Identities()
 	if err != nil { // its message may quote a password
 		return errors.New("QUOLL_AUTH: expected one SCHEME:AUTH per line, such as digest:user:password, and at most one for SASL")

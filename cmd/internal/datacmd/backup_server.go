@@ -91,7 +91,7 @@ func (b *backupCmd) identity() (digest string, o client.Options, err error) {
 	flags := cli.AccessFlags{Auth: []string{b.Auth}}
 	o, err = flags.Identities()
 	if err != nil || len(o.Identities) > 0 {
-		return "", o, errors.New("--auth: expected digest:super:PASSWORD, sasl:USER:PASSWORD or kerberos")
+		return "", o, errors.New("--auth or QUOLL_AUTH: expected digest:super:PASSWORD, sasl:USER:PASSWORD or kerberos")
 	}
 	return "", o, nil
 }

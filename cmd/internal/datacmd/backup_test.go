@@ -118,6 +118,11 @@ func TestEverySuperuserCanTakeABackup(t *testing.T) {
 		require.Equal(t, c.refusal == "", r.Code == 0, "%v: %s", c, r.Err)
 		require.Contains(t, r.Err, c.refusal)
 	}
+
+	t.Setenv("QUOLL_AUTH", "sasl:admin:one\r\ndigest:app:three")
+	must(t, "backup", t.TempDir(), "--server", server.ClientAddr())
+	r := clitest.Invoke(t, "", "backup", t.TempDir(), "--server", server.ClientAddr(), "--auth", "sasl:bob:two")
+	require.Contains(t, r.Err, notSuper, "the flag wins")
 }
 
 // A server gives its tree to the super user from anywhere, and to its own machine where the word is named.

@@ -1,0 +1,34 @@
+package cli
+
+import (
+	"os"
+	"strings"
+
+	"quoll/internal/platform"
+)
+
+// hideSecrets overwrites passwords in the process list, and leaves copies of them in os.Args.
+func hideSecrets() {
+	for i, original := range os.Args {
+		os.Args[i] = strings.Clone(original)
+		if i == 0 {
+			continue
+		}
+		if original == "--" {
+			return // the rest is data, or belongs to another program
+		}
+		platform.OverwriteArgument(secretIn(original, os.Args[i-1]))
+	}
+}
+
+// secretIn returns the part of an argument that may be a password. The value of any system property
+// may be one, because a JAAS file can refer to it.
+func secretIn(arg, previous string) (secret string) {
+	switch {
+	case previous == "--auth", strings.HasPrefix(arg, "--auth="):
+		_, secret, _ = strings.Cut(arg, ":")
+	case previous == "-D", previous == "--define", strings.HasPrefix(arg, "-D"), strings.HasPrefix(arg, "--define="):
+		_, secret, _ = strings.Cut(strings.TrimPrefix(arg, "--define="), "=")
+	}
+	return secret
+}
