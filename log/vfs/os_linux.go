@@ -47,15 +47,15 @@ func inherit(f *os.File) {
 }
 
 // makeDir makes a directory and its missing parents. Each belongs to the owner of the one above; see inherit.
-func makeDir(name string) error {
+func makeDir(name string, mode fs.FileMode) error {
 	if _, err := os.Stat(name); !errors.Is(err, fs.ErrNotExist) {
-		return os.MkdirAll(name, 0o755) // a no-op, or reports what is in the way
+		return os.MkdirAll(name, mode) // a no-op, or reports what is in the way
 	}
-	if err := makeDir(filepath.Dir(name)); err != nil {
+	if err := makeDir(filepath.Dir(filepath.Clean(name)), parentMode); err != nil {
 		return err
 	}
-	if err := os.Mkdir(name, 0o755); err != nil {
-		return os.MkdirAll(name, 0o755) // another process may have made it just now
+	if err := os.Mkdir(name, mode); err != nil {
+		return os.MkdirAll(name, mode) // another process may have made it just now
 	}
 	// The parent's owner could swap in a symbolic link, and must not be given its target.
 	d, err := os.OpenFile(name, unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)

@@ -5,6 +5,7 @@ package vfs
 import (
 	"math"
 	"os"
+	"path/filepath"
 	"runtime"
 )
 
@@ -24,7 +25,12 @@ func preallocate(f *os.File, _, size int64) error { return f.Truncate(size) }
 // inherit does nothing: only Linux has packages with a service whose user is not the operator.
 func inherit(*os.File) {}
 
-func makeDir(name string) error { return os.MkdirAll(name, 0o755) }
+func makeDir(name string, mode os.FileMode) error {
+	if err := os.MkdirAll(filepath.Dir(filepath.Clean(name)), parentMode); err != nil {
+		return err
+	}
+	return os.MkdirAll(name, mode)
+}
 
 // freeBytes does not know, so it never says that the disk is full.
 func freeBytes(string) (uint64, error) { return math.MaxInt64, nil }

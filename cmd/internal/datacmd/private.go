@@ -16,7 +16,7 @@ import (
 func keepPrivate() { platform.KeepFilesPrivate() }
 
 // keepAsPrivateAs calls keepPrivate unless every user can read the source. It is for copies that a
-// server, perhaps under another user, must be able to read.
+// server's group, which may be another than the source's, should be able to read.
 func keepAsPrivateAs(name, logDir string) {
 	names := []string{name}
 	if l, err := source.Locate(name, logDir); err == nil {
@@ -27,12 +27,20 @@ func keepAsPrivateAs(name, logDir string) {
 			keepPrivate()
 		}
 	}
-	keepAsPrivateAsFiles(names...)
+	keepPrivateUnless(othersRead, names)
 }
 
 // keepAsPrivateAsFiles looks only at the data files in or below each name. That is enough for a copy
 // that stays in their directory.
-func keepAsPrivateAsFiles(names ...string) {
+func keepAsPrivateAsFiles(names ...string) { keepPrivateUnless(groupRead, names) }
+
+const (
+	groupRead  = 0o040
+	othersRead = 0o004
+)
+
+// keepPrivateUnless calls keepPrivate unless all data files in or below the names have a permission.
+func keepPrivateUnless(permission fs.FileMode, names []string) {
 	for _, name := range names {
 		name, _ = filepath.EvalSymlinks(name)
 		_ = filepath.WalkDir(name, func(file string, _ fs.DirEntry, _ error) error {
@@ -41,7 +49,7 @@ func keepAsPrivateAsFiles(names ...string) {
 			case err != nil, info.IsDir() && file == name: // whoever reads the source reports the error
 			case info.IsDir() && (kind == "lost+found" || kind == startup.QuarantineName):
 				return fs.SkipDir
-			case info.Mode()&0o004 == 0 && (info.IsDir() || file == name || kind == "log" || kind == "snapshot"):
+			case info.Mode()&permission == 0 && (info.IsDir() || file == name || kind == "log" || kind == "snapshot"):
 				keepPrivate()
 			}
 			return nil

@@ -22,7 +22,7 @@ func TestCopiesAreAsPrivateAsTheirSource(t *testing.T) {
 		require.NoError(t, err)
 		return info.Mode()
 	}
-	require.EqualValues(t, 0o644, modeAfter("recover", "--yes", h.zooCfg))
+	require.EqualValues(t, 0o640, modeAfter("recover", "--yes", h.zooCfg))
 	must(t, "backup", h.zooCfg, file)
 	require.EqualValues(t, 0o600, modeAfter("restore", "--aside", file, h.zooCfg))
 	require.EqualValues(t, 0o600, modeAfter("recover", "--yes", h.zooCfg))
