@@ -99,7 +99,8 @@ func (c *client) dial() {
 func (c *client) connect(s *server, notBeforeUs int64) {
 	c.chooseTimeout()
 	number := c.w.record.Dial(history.Conn{
-		Client: c.id, Server: s.id, Asked: c.session, SeenZxid: c.lastZxid, TimeoutMs: c.requestedMs, Patient: c.library != java,
+		Client: c.id, Server: s.id, Asked: c.session, SeenZxid: c.lastZxid, TimeoutMs: c.requestedMs,
+		Patient: c.library != java || c.silent, // the timers of a frozen client stand still
 	})
 	c.conn = s.accept(c, number)
 	c.joined = false
