@@ -44,10 +44,18 @@ func (s *site) doctorSays(servers string, texts ...string) {
 	}
 }
 
+const reportsConflict = "history conflict: this server keeps its data but serves no clients"
+
 func (s *site) stayOut(hosts string) {
+	s.keepDataWithoutServing(hosts)
+	for _, h := range s.named(hosts) {
+		require.Contains(s.t, h.process.said(), reportsConflict)
+	}
+}
+
+func (s *site) keepDataWithoutServing(hosts string) {
 	for _, h := range s.named(hosts) {
 		require.False(s.t, h.serving(), h.name)
-		require.Contains(s.t, h.process.said(), "history conflict: this server keeps its data but serves no clients")
 		require.NoDirExists(s.t, h.path(dataDir+"/quarantine"))
 	}
 }
@@ -221,7 +229,10 @@ var conflicts = map[string]func(*site){
 		require.NoError(s.t, s.hosts[0].create("beyond")) // a zxid that zoo3 does not have
 		s.on("zoo3", start)
 		s.doctorSeesTwoSides()
-		s.stayOut("zoo1, zoo2")
+		// A server that promises an epoch before it hears that it is outdated learns of its conflict only
+		// from a sync, and none starts once the other has withdrawn. Either can be that server.
+		require.Contains(s.t, s.hosts[0].process.said()+s.hosts[1].process.said(), reportsConflict)
+		s.keepDataWithoutServing("zoo1, zoo2")
 		s.on("zoo1, zoo2", stop, rejoinYes, start)
 	},
 	"two diverged servers do not use up epochs": func(s *site) {
