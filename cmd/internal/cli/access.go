@@ -90,15 +90,3 @@ func (f *AccessFlags) Refused(err error) error {
 	}
 	return &explained{text: "--auth sasl:...: authentication failed: wrong user name or password, or SASL is not configured on the server", cause: err}
 }
-
-// WithoutSecrets returns a command line that is safe to put in a report: each --auth value is
-// reduced to its scheme.
-func WithoutSecrets(args []string) []string {
-	shown := slices.Clone(args)
-	for i, arg := range args {
-		if scheme, _, secret := strings.Cut(arg, ":"); secret && (strings.HasPrefix(arg, "--auth=") || (i > 0 && args[i-1] == "--auth")) {
-			shown[i] = scheme + ":..."
-		}
-	}
-	return shown
-}

@@ -30,8 +30,8 @@ func keepAsPrivateAs(name, logDir string) {
 	keepPrivateUnless(othersRead, names)
 }
 
-// keepAsPrivateAsFiles looks only at the data files in or below each name. That is enough for a copy
-// that stays in their directory.
+// keepAsPrivateAsFiles calls keepPrivate unless the group can read the data files in or below each
+// name. It is for a copy that stays in their directory, and so keeps their group.
 func keepAsPrivateAsFiles(names ...string) { keepPrivateUnless(groupRead, names) }
 
 const (
