@@ -49,7 +49,7 @@ func TestExistingDataIsClosedToOtherUsers(t *testing.T) {
 			dir := t.TempDir()
 			want := map[string]fs.FileMode{
 				"log.1": 0o660, "snapshot.1": 0o660, "unfinished.1": 0o660, "seed.2": 0o660, "quarantine": 0o660, "serverlist": 0o660,
-				c.foreign: 0o664,
+				"myid": 0o664, c.foreign: 0o664,
 			}
 			for file := range want {
 				require.NoError(t, os.WriteFile(filepath.Join(dir, file), nil, 0o600))
