@@ -18,6 +18,8 @@ type setback struct {
 	ticksLeft int // until it is no longer passed over
 	times     int // it was passed over
 	patience  int // ticks for which ticksLeft may pause; see hasSupporters
+
+	lackedVotes bool // it was passed over only because no quorum voted for it; see lacksOnlyThisVote
 }
 
 // rejoin spaces out the attempts to join a leader.
@@ -71,9 +73,12 @@ func (e *Election) tickSetbacks(out *Out) {
 
 	if e.quorumWith(func(id zab.ServerID) bool { return e.received[id].State == Looking }) {
 		for id, s := range e.setbacks {
-			if s.ticksLeft > 0 && s.patience > 0 && e.hasSupporters(id) {
+			switch {
+			case s.ticksLeft > 0 && s.lackedVotes && e.lacksOnlyThisVote(id):
+				s.ticksLeft, changed = 0, true
+			case s.ticksLeft > 0 && s.patience > 0 && e.hasSupporters(id):
 				s.patience--
-			} else {
+			default:
 				changed = changed || s.ticksLeft == 1
 				s.ticksLeft = max(s.ticksLeft-1, 0)
 			}
@@ -89,6 +94,7 @@ func (e *Election) tickSetbacks(out *Out) {
 			e.PassOver(candidate, e.PassOverTicks())
 			s = e.setbacks[candidate]
 			s.patience = 2 * (timeout - e.cfg.StallTicks) // covers a supporter's next timeout, with ticksLeft
+			s.lackedVotes = !e.elected()
 			e.setSetback(candidate, s)
 			changed = true
 		}
@@ -110,6 +116,17 @@ func (e *Election) hasSupporters(candidate zab.ServerID) bool {
 	}
 	supports := func(id zab.ServerID) bool { return available(id) && e.received[id].Vote.Leader == candidate }
 	return slices.ContainsFunc(e.cfg.Ensemble.Voters(), supports) && e.quorumWith(available)
+}
+
+// lacksOnlyThisVote reports whether a candidate would win this round if this server voted for it. Unless
+// it then does, two servers that the candidate needs may pass it over in turn, each for lack of the other.
+func (e *Election) lacksOnlyThisVote(candidate zab.ServerID) bool {
+	supports := func(id zab.ServerID) bool {
+		n := e.received[id]
+		counts := e.allConnected() || !e.needsAllVoters(n)
+		return counts && n.State == Looking && n.Round == e.round && n.Vote.Leader == candidate
+	}
+	return supports(candidate) && e.quorumWith(supports)
 }
 
 // fullBlame is the unit of setback.waited: one tick for which a candidate holds up the election.

@@ -111,3 +111,28 @@ func TestFrozenSupporter(t *testing.T) {
 		require.EqualValues(t, 6, w.nodes[4].decided, "server 5 missed %d ticks", missed)
 	}
 }
+
+// Server 4 wins only with both 1 and 2, which began to wait for it at different times. Each sees a quorum
+// without 4, through 6, but 3 does not and never gives 4 up. Server 5 is down.
+func TestNeededSupportersThatAreOutOfStep(t *testing.T) {
+	const stall = 20
+	ensemble, err := zab.NewEnsemble(zab.EnsembleConfig{Voters: []zab.ServerID{1, 2, 3, 4, 5, 6}})
+	require.NoError(t, err)
+	for alone := stall; alone < 20*stall; alone += 4 {
+		w := newNetwork(shipped, election.Config{Ensemble: ensemble, StallTicks: stall})
+		for _, p := range []pair{{1, 2}, {1, 3}, {1, 4}, {2, 3}, {3, 4}, {1, 6}, {2, 6}} {
+			w.up(p.from, p.to)
+		}
+		w.start(6, election.Vote{Leader: 6, Epoch: 1, Zxid: zab.MakeZxid(1, 1)})
+		for id := zab.ServerID(4); id > 0; id-- {
+			startEqual(w, id)
+		}
+		tickUntilDecided(w, alone, 1, 2, 3, 4, 6)
+		require.Zero(t, w.nodes[4].decided)
+
+		w.up(2, 4)
+		w.deliverAll(1000)
+		tickUntilDecided(w, stall/2, 1, 2, 3, 4, 6)
+		require.EqualValues(t, 4, w.nodes[4].decided, "server 2 reached it after %d ticks", alone)
+	}
+}
