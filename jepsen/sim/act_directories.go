@@ -30,7 +30,7 @@ func (s *server) logDir() string {
 func newDisk(n *nemesis, _ *Act, s *server) {
 	n.corruptDisk(s, n.w.canLose, func() {
 		if !slices.ContainsFunc(s.config.list.Servers, func(o membership.Server) bool {
-			return !o.Observer && o.ID != s.id && n.w.server(o.ID).hasJoinedEpoch()
+			return !o.Observer && o.ID != s.id && n.w.hasData(o.ID)
 		}) {
 			return // a machine whose list has no server with data would rightly found an ensemble of its own
 		}

@@ -29,9 +29,7 @@ func newList(n *nemesis, a *Act, _ *server) {
 	if len(w.checker.Canon()) == 0 {
 		return // there is no ensemble yet, and new servers with two lists would found two
 	}
-	namesData := func() bool {
-		return slices.ContainsFunc(cfg.Voters, func(id zab.ServerID) bool { return w.server(id).hasJoinedEpoch() })
-	}
+	namesData := func() bool { return slices.ContainsFunc(cfg.Voters, w.hasData) }
 	if !namesData() {
 		return // new machines whose list has no other servers would rightly found an ensemble of their own
 	}

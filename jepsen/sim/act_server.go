@@ -156,7 +156,7 @@ func (w *World) holdsAllDataOfItsList(s *server) bool {
 		if o.Observer || o.ID == s.id {
 			continue
 		}
-		if w.server(o.ID).hasJoinedEpoch() {
+		if w.hasData(o.ID) {
 			return false
 		}
 		peers++

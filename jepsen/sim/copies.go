@@ -44,6 +44,11 @@ func (w *World) machines() []*server {
 	return append(slices.Clone(w.servers), w.copies.twin)
 }
 
+// hasData reports whether a server has joined an epoch, on whichever of its disks it runs next.
+func (w *World) hasData(id zab.ServerID) bool {
+	return !slices.ContainsFunc(w.machines(), func(s *server) bool { return s.id == id && !s.hasJoinedEpoch() })
+}
+
 // resolve returns the machine that s reaches under an ID.
 func (s *server) resolve(id zab.ServerID) *server {
 	if c := &s.w.copies; c.twin != nil && c.twin.id == id && c.routed.Has(s.id) {
