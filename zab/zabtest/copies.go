@@ -80,6 +80,16 @@ func (c *Checker) checkNotOutdated(s *server) {
 	}
 }
 
+// checkFirstEpoch checks that a disk that was empty has passed its fence when it enters an epoch. It
+// would otherwise be outdated without having been copied (I-WATERMARK).
+func (c *Checker) checkFirstEpoch(s *server, now view) {
+	if now.role == zab.Leading || s.Disk.durable.current != 0 || s.duplicated || !s.Peer.Outdated() {
+		return
+	}
+	c.failf(s, "I-WATERMARK", "ends its first sync at %s, below its watermark %s",
+		Z(s.Peer.Position()), Z(s.Peer.Watermarks().Of(s.ID)))
+}
+
 // leading returns the server that leads an epoch now, or nil.
 func (c *Checker) leading(number zab.Epoch) *server {
 	e := c.byNumber[number]
