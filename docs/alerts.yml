@@ -25,10 +25,10 @@ groups:
         labels: {severity: critical}
         annotations: {summary: '{{ $labels.instance }}: The server has a history conflict and serves no clients; run quoll doctor. Back it up before you restart it.'}
       - alert: QuollTreesDiffer
-        expr: 'increase(digest_mismatches_count[5m]) > 0'
+        expr: 'increase(digest_mismatches_count[5m]) > 0 or quoll_quarantined_trees > 0'
         for: 0s
         labels: {severity: critical}
-        annotations: {summary: '{{ $labels.instance }}: Servers have different trees at the same zxid. Run quoll doctor.'}
+        annotations: {summary: '{{ $labels.instance }}: Servers have or had different trees at the same zxid. Run quoll doctor.'}
       - alert: QuollManyElections
         # Transfers and a server's own start do not count, and each server that started within the hour
         # excuses one election. The sum comes first because a cause has no series until it occurs.

@@ -126,6 +126,8 @@ type Config struct {
 	Former []byte
 	// HadData means that this server has data outside its log, such as a quarantine, or has lost some.
 	HadData bool
+	// DivergedBefore means that the quarantine holds a tree that a quorum has outvoted (poll.go).
+	DivergedBefore bool
 	// NewEnsemble means that the operator has asked to start a new ensemble from this data,
 	// regardless of what other servers with the same data do.
 	NewEnsemble bool

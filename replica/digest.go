@@ -28,14 +28,17 @@ type digestCheck struct {
 // digestState holds the comparisons in progress.
 type digestState struct {
 	due       []*digestSample // not taken yet, in zxid order
-	requested *digestSample   // by the leader
+	requested []*digestSample // by the leader, likewise
 	checks    []*digestCheck
+	poll      *poll // see poll.go; nil if none is in progress
+	pollDue   bool  // a comparison has failed since the last one began
 
-	mismatches int64 // in all roles so far
+	mismatches int64  // in all roles so far
+	verdict    string // why this server's tree is wrong, or ""; it outlasts the role too
 }
 
 // reset discards the comparisons of a role that has ended.
-func (d *digestState) reset() { *d = digestState{mismatches: d.mismatches} }
+func (d *digestState) reset() { *d = digestState{mismatches: d.mismatches, verdict: d.verdict} }
 
 // sample fills in s once the tree has reached its zxid.
 func (d *digestState) sample(s *digestSample, t *tree.Tree) {
@@ -52,19 +55,38 @@ func (d *digestState) take(t *tree.Tree) {
 	}
 }
 
-// handleRequest handles the zxid in a lease grant.
-func (d *digestState) handleRequest(grant *zab.Message, t *tree.Tree) {
+// handleGrant handles the zxid in a lease grant.
+func (d *digestState) handleGrant(grant *zab.Message, t *tree.Tree) {
 	if grant.Revalidation.Session == 0 && grant.Zxid != 0 {
-		d.requested = &digestSample{zxid: grant.Zxid}
-		d.sample(d.requested, t)
+		d.handleRequest(grant.Zxid, t)
 	}
 }
 
-// report sends the requested digest to the leader, once it has been taken.
+func (d *digestState) handleRequest(z zab.Zxid, t *tree.Tree) {
+	s := &digestSample{zxid: z}
+	d.requested = append(d.requested, s)
+	d.sample(s, t)
+}
+
+// report sends the requested digests to the leader, once they have been taken.
 func (d *digestState) report(z *zab.Peer, out *zab.Actions) {
-	if s := d.requested; s != nil && s.taken {
-		z.ToLeader(&zab.Message{Kind: zab.Digest, Zxid: s.zxid, Sum: s.digest}, out)
-		d.requested = nil
+	d.requested = slices.DeleteFunc(d.requested, func(s *digestSample) bool {
+		if s.taken {
+			z.ToLeader(&zab.Message{Kind: zab.Digest, Zxid: s.zxid, Sum: s.digest}, out)
+		}
+		return s.taken
+	})
+}
+
+// receive handles a Digest message, in any role.
+func (d *digestState) receive(link zab.LinkID, m *zab.Message, z *zab.Peer, t *tree.Tree) {
+	switch {
+	case !z.IsLeaderLink(link):
+		d.handleReport(link, m, z)
+	case m.Sum != 0:
+		d.handleVerdict(m)
+	case z.Serving():
+		d.handleRequest(m.Zxid, t)
 	}
 }
 
@@ -76,9 +98,12 @@ func (d *digestState) find(link zab.LinkID) *digestCheck {
 }
 
 // handleReport handles a learner's digest.
-func (d *digestState) handleReport(link zab.LinkID, m *zab.Message) {
+func (d *digestState) handleReport(link zab.LinkID, m *zab.Message, z *zab.Peer) {
 	if c := d.find(link); c != nil && c.own.zxid == m.Zxid {
 		c.theirs = digestSample{m.Zxid, m.Sum, true}
+	}
+	if id, open := z.Learner(link); open && d.poll != nil && d.poll.asked.Has(id) && d.poll.own.zxid == m.Zxid {
+		d.poll.digests[id] = m.Sum
 	}
 }
 
@@ -102,6 +127,7 @@ func (d *digestState) nextCheck(link zab.LinkID, z *zab.Peer, t *tree.Tree) zab.
 		c.differs = c.own != c.theirs
 		if c.differs {
 			d.mismatches++
+			d.pollDue = true
 		}
 	}
 	c.own = digestSample{zxid: z.LastLogged()}

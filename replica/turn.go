@@ -5,8 +5,8 @@ import "quoll/zab"
 // Host is the environment of a Replica: a real server, a simulated one or a test. Turn calls it to
 // perform the effects of the inputs.
 type Host interface {
-	// Quarantine is called when this server holds another ensemble's data. The host must quarantine
-	// the data. The rest of the turn is skipped.
+	// Quarantine is called when this server holds another ensemble's data, or when TreeDiffers. The
+	// host must quarantine the data. The rest of the turn is skipped.
 	Quarantine(why string)
 	// Send performs Send, Votes, Renewals, Disconnect and Connect. They promise nothing that is not
 	// yet durable, so they come first, which lets all the disks of the ensemble work in parallel.

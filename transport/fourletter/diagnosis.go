@@ -81,12 +81,13 @@ const (
 // Condition is what distinguishes a server from an ordinary voter.
 type Condition string
 
-// The conditions. The first four are conflicts, which only the operator can resolve.
+// The conditions. The first five are conflicts, which only the operator can resolve.
 const (
 	LostWrites Condition = "lost_writes"
 	Displaced  Condition = "displaced"
 	Superseded Condition = "superseded"
 	Unlisted   Condition = "unlisted"
+	Diverged   Condition = "diverged"
 	Misplaced  Condition = "misplaced" // its files are missing or belong to another server
 	Unsynced   Condition = "unsynced"  // its disk is empty or corrupt, or its first sync is incomplete
 	Outdated   Condition = "outdated"  // its disk is below its watermark
@@ -122,6 +123,9 @@ var remedies = map[Condition]string{
 	Unlisted: "put those voters back into zoo.cfg and restart, or give them the new list too if they are to move to it. " +
 		"To split off from them, stop the servers of the new list and run `quoll recover zoo.cfg` on each, " +
 		"which can lose acknowledged writes",
+	Diverged: "its tree has differed before, so check this host's memory and disk, or replace the host. " +
+		"Then move the event with the reason \"diverged\" out of its quarantine directory and restart the server, " +
+		"which syncs again",
 }
 
 // ReadDiag parses a reply to diag. It returns nil for anything else.

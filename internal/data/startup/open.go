@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"quoll/log"
 	"quoll/log/datafiles"
@@ -21,6 +22,8 @@ type Data struct {
 	Pending  *Pending   // nil unless the start has deferred its changes
 	// HadData is true if anything other than the log shows that this server is not new.
 	HadData bool
+	// DivergedBefore is true if the quarantine has an event with the reason Diverged.
+	DivergedBefore bool
 	// GuardBootstrap is Options.GuardBootstrap, unless this server has given up its data on purpose.
 	// Its disk is then not just unmounted, so by default it helps whichever voter has data.
 	GuardBootstrap bool
@@ -180,7 +183,9 @@ func Apply(ctx context.Context, o Options, in *Inspection) (*Data, error) {
 	}
 	d := &Data{Log: l, Recovery: found, Moved: moved}
 	abandoned := AwaitsAllVoters(opts.FS, opts.SnapDir)
-	d.HadData = in.Problem != nil || in.Silent || abandoned || len(Events(opts)) > 0
+	events := Events(opts)
+	d.HadData = in.Problem != nil || in.Silent || abandoned || len(events) > 0
+	d.DivergedBefore = slices.ContainsFunc(events, func(e Event) bool { return e.Reason == Diverged })
 	d.GuardBootstrap = o.GuardBootstrap && (!abandoned || o.relaxesSilence())
 	if o.relaxesSilence() && d.awaitsFirstStart() {
 		found.State.Silent = false // Zab keeps it silent, except in a first bootstrap
@@ -296,4 +301,14 @@ func Abandon(o log.Options) (moved []string, err error) {
 		return nil, err
 	}
 	return log.QuarantineAll(WithEvent(o, Abandoned))
+}
+
+// DiscardDiverged quarantines the data of a stopped server whose tree is wrong. The server stays a
+// member of its ensemble, and rejoins as if it had lost its disk. It returns the new paths.
+func DiscardDiverged(o log.Options) (moved []string, err error) {
+	o = withDefaults(o)
+	if err := remove(o, datafiles.Initialize); err != nil {
+		return nil, err
+	}
+	return log.Quarantine(WithEvent(o, Diverged))
 }

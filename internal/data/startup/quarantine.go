@@ -32,6 +32,7 @@ const (
 	Repaired        Reason = "repaired"  // by the running server; a new snapshot covers them
 	Replaced        Reason = "replaced"  // by restore, import or recover
 	Abandoned       Reason = "abandoned" // in order to join another history
+	Diverged        Reason = "diverged"  // a quorum had another tree at the same zxid
 	// Earlier is the reason and the name of the files that earlier releases have put directly into
 	// the quarantine directory.
 	Earlier Reason = "earlier"

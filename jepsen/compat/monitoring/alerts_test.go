@@ -84,6 +84,7 @@ var faults = []fault{
 	}},
 	{"QuollHistoryConflict", 1, 0, 1, sets("quoll_history_conflict")},
 	{"QuollTreesDiffer", 1, 0, 0, sets("digest_mismatches_count")},
+	{"QuollTreesDiffer", 1, 0, 0, sets("quoll_quarantined_trees")},
 	{"QuollManyElections", 4, 3, 0, elects(0)},
 	{"QuollManyElections", 7, 6, 0, elects(3)},
 	{"QuollManyElections", 4, 3, 0, func(f frame, s sample, k int, value float64) {

@@ -15,7 +15,7 @@ func diverged(s *Server) []Finding {
 	return []Finding{{
 		Problem: Diverged, Fact: "the tree of server " + strings.Join(ids, " and ") + " differs from the others'",
 		Meaning: "Clients read different data at the same zxid. Faulty memory or a bug can cause this.",
-		Remedy: "back up every server. If a single server is named, replace its disk, so that it syncs from the others: " +
-			"see \"Replace a disk\" in docs/operate/OPERATE.md. Otherwise compare the backups first.",
+		Remedy: "a server that a quorum outvotes syncs again by itself. If this lasts, back up every server and compare " +
+			"the backups: see \"A server's tree differs\" in docs/operate/TROUBLESHOOTING.md.",
 	}}
 }
