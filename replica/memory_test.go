@@ -103,8 +103,9 @@ func TestWatchesOfOneConnectionAreBounded(t *testing.T) {
 	require.Equal(t, wire.OK, w.call(s, c, wire.OpSetWatches, replay.Append(nil)))
 	require.True(t, c.Open())
 	replay.Exist = []string{"/more"}
-	require.Equal(t, wire.OK, w.call(s, c, wire.OpSetWatches, replay.Append(nil)))
+	s.frame(c, body(wire.OpSetWatches, replay.Append))
 	require.True(t, c.Close, "a replayed watch is never dropped silently")
+	require.Zero(t, c.Unread(), "the zxid of a reply would hide what the other watches have missed")
 	require.Contains(t, c.Refusal().Why, "watches")
 }
 

@@ -233,16 +233,80 @@ type exhaustedAccount struct{ replica.Account }
 
 func (exhaustedAccount) MayRetain() bool { return false }
 
-// A client that stayed connected would wait forever for the event. A missing znode has none to lose.
+// longPath needs more memory than a connection may retain without asking.
+var longPath = "/" + strings.Repeat("x", 8<<10)
+
+// A client that stayed connected would wait forever for the event, and so would one that resumed from
+// the zxid of a reply.
 func TestWithheldWatchWithoutMemoryEndsTheConnection(t *testing.T) {
 	l := newLateClient(t)
-	path := "/" + strings.Repeat("x", 8<<10)
-	l.create(path)
+	l.create(longPath)
 	l.c.Account = exhaustedAccount{}
-	l.replay(wire.SetWatchesRequest{Exist: []string{path + "-missing"}})
-	require.False(t, l.c.Close)
-	l.replay(wire.SetWatchesRequest{Exist: []string{path}})
+	l.replay(wire.SetWatchesRequest{Data: []string{longPath}})
 	require.True(t, l.c.Close)
+	require.Zero(t, l.c.Unread())
+}
+
+// A watch on a missing znode costs the connection only if it could otherwise lose its event.
+func TestWatchThatIsNotRemembered(t *testing.T) {
+	for name, x := range map[string]struct {
+		before func(l *lateClient) // the authentication
+		closed bool
+	}{
+		"nothing happens":        {func(*lateClient) {}, false},
+		"its creation is denied": {func(l *lateClient) { l.create(longPath) }, true},
+		"after another identity": {func(l *lateClient) {
+			l.s.do(l.c, wire.OpAuth, auth("digest", "bob:b"))
+			l.create(longPath)
+		}, true},
+		"after the remembered watches have gone": {func(l *lateClient) {
+			l.watcher(wire.OpRemoveWatches, "/s", wire.WatcherAny)
+			l.watcher(wire.OpRemoveWatches, "/n", wire.WatcherAny)
+			l.create(longPath)
+		}, true},
+		"its creation is reported": {func(l *lateClient) {
+			l.s.do(l.owner, wire.OpCreate, wiretest.CreateACL(longPath, "", wire.Persistent, wire.OpenACL))
+		}, false},
+		"a remembered creation is denied": {func(l *lateClient) { l.create("/n") }, false},
+		"another change is denied":        {func(l *lateClient) { l.create("/s/x") }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLateClient(t)
+			l.c.Account = exhaustedAccount{}
+			s := []string{"/s"}
+			l.replay(wire.SetWatchesRequest{Data: s, Exist: []string{"/n", longPath}, Persistent: s})
+			l.c.Account = nil
+			x.before(l)
+			require.False(t, l.c.Close, "a client that never authenticates stays")
+			l.authenticate()
+			require.Equal(t, x.closed, l.c.Close)
+		})
+	}
+}
+
+// The connection may end for one watch while others wait for yet another identity. The client then
+// gets all events on its next connection, which resumes from the zxid of its last reply.
+func TestEventsSurviveTheEndOfTheConnection(t *testing.T) {
+	l := newLateClient(t)
+	watches := wire.SetWatchesRequest{Data: []string{"/s"}, Exist: []string{longPath}}
+	l.set("/s")
+	l.c.Account = exhaustedAccount{}
+	l.replay(watches)
+	l.create(longPath)
+	l.c.AddAuth([]zab.AuthID{{Scheme: zab.SchemeHost, ID: "bob.example"}})
+	l.s.do(l.c, wire.OpExists, wiretest.ReadAndWatch("/"))
+	require.True(t, l.c.Close)
+	replies, _ := l.s.said(t, l.c)
+	for _, h := range replies {
+		l.seen = max(l.seen, h.Zxid)
+	}
+
+	l.c = l.s.hello(3, l.c)
+	l.s.advance()
+	l.s.reads(l.c)
+	l.replay(watches)
+	l.authenticate()
+	l.gets("NodeDataChanged /s", "NodeCreated "+longPath)
 }
 
 // A host stops charging for a connection when it drops it, but may keep it until its watches are gone.

@@ -38,7 +38,10 @@ func (c *client) replay(n int) bool {
 	for i := 0; i < n && c.connected(); i++ {
 		none := []string{}
 		r := wire.SetWatchesRequest{Data: none, Exist: none, Child: none, Persistent: []string{c.leakedPath(i)}, PersistentRecursive: none}
-		c.call(c.request(wire.OpSetWatches2, r.Append2))
+		c.write(c.request(wire.OpSetWatches2, r.Append2))
+		if c.connected() {
+			c.response()
+		}
 	}
 	return c.connected()
 }
@@ -180,6 +183,32 @@ func TestMissingWatchesAreRememberedOnlyInSpareMemory(t *testing.T) {
 			c.write(c.create(replay.Exist[watches-1], nil))
 			xid, _ := c.response()
 			require.Equal(r, wire.XidNotification, xid, "the watch itself is set")
+		})
+	}
+}
+
+// Without spare memory, only another replay can report a creation that preceded the authentication.
+func TestDeniedCreationEndsAConnectionThatAuthenticates(t *testing.T) {
+	const watches = 300
+	replay := wire.SetWatchesRequest{Data: []string{}, Child: []string{}}
+	for i := range watches {
+		replay.Exist = append(replay.Exist, fmt.Sprintf("/%035d", i))
+	}
+	for _, creations := range []int{1, 100} { // a single event, and a burst
+		inLimitedRig(t, smallLimit, func(r *rig) {
+			c, owner := r.connect(), r.connect()
+			r.m.mem.pool.Set(memory.Connections, smallLimit/16)
+			c.call(c.request(wire.OpSetWatches, replay.Append))
+
+			owner.call(owner.request(wire.OpAuth, wiretest.Auth("digest", "u:p")))
+			owner.call(owner.multi(wire.OpMulti, creations, func(i int) wire.MultiOp {
+				path := []byte(replay.Exist[watches-1-i])
+				return wire.MultiOp{Op: wire.OpCreate, Path: path, ACL: []wire.ACL{{Perms: wire.PermAll, Scheme: "auth"}}}
+			}))
+			c.ping()
+			c.call(c.request(wire.OpAuth, wiretest.Auth("digest", "u:p")))
+			r.settle()
+			require.False(r, c.connected())
 		})
 	}
 }

@@ -164,14 +164,22 @@ func TestUnmodifiedClientsCannotBeTold(t *testing.T) {
 
 // If the connection breaks between the parts of a request, the client must ask for the same zxid again.
 func TestSplitRequestKeepsItsZxid(t *testing.T) {
-	inReplayRig(t, 16, true, func(r *rig) {
-		c := r.connect()
-		since := r.zxid()
-		c.call(c.set("/", ""))
-		c.write(c.setWatches2(wire.SetWatchesRequest{RelativeZxid: since, Exist: []string{"/" + strings.Repeat("x", 128<<10)}}))
-		_, h, _ := c.events()
-		require.Equal(r, since, h.Zxid)
-	})
+	for _, replays := range []bool{false, true} {
+		inReplayRig(t, 16, replays, func(r *rig) {
+			c, writer := r.connect(), r.connect()
+			since := r.zxid()
+			part := wire.SetWatchesRequest{RelativeZxid: since, Exist: []string{"/" + strings.Repeat("x", 128<<10)}}
+			writer.call(writer.set("/", ""))
+			c.write(c.setWatches2(part))
+			_, h, _ := c.events()
+			require.Equal(r, since, h.Zxid)
+
+			c.get("/")
+			c.write(c.setWatches2(part))
+			_, h, _ = c.events()
+			require.Equal(r, r.zxid(), h.Zxid, "the zxids of a connection's replies never decrease")
+		})
+	}
 }
 
 // An idle Java client asks for the zxid of its last reply, which may be far older than what it has missed.
