@@ -37,6 +37,51 @@ func TestPoolHasBothBounds(t *testing.T) {
 	})
 }
 
+// Reading ahead may come at any point. It never causes its own eviction, and once it has returned its
+// excess, the uses together stay within the limit.
+func TestReadAheadYields(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		p := NewPool(testLimit, 1<<20)
+		p.Set(Tree, rapid.Int64Range(0, testLimit/3).Draw(t, "tree"))
+		for range 40 {
+			part := rapid.Int64Range(1, 4).Draw(t, "part")
+			switch u := rapid.SampledFrom([]Use{Watches, Requests, Responses, Events, ReadAhead}).Draw(t, "use"); u {
+			case ReadAhead:
+				room := p.AheadLimit() - p.Used(u)
+				require.False(t, p.TryReadAhead(room+1, p.AheadLimit()))
+				require.True(t, room <= 0 || p.TryReadAhead(room/part, p.AheadLimit()))
+				require.LessOrEqual(t, p.AheadExcess(), int64(0))
+			case Watches:
+				p.Add(u, max(0, p.AvailableForClients(Resuming))/part)
+			default:
+				p.Add(u, max(0, p.Available(u))/part)
+			}
+			p.Add(ReadAhead, -max(0, p.AheadExcess()))
+			require.GreaterOrEqual(t, p.AheadLimit(), int64(testLimit/64))
+			require.Less(t, p.Used(Tree)+p.workload()+p.Used(ReadAhead), int64(testLimit))
+		}
+	})
+}
+
+func TestReadAheadYieldsToASnapshot(t *testing.T) {
+	p := NewPool(testLimit, 1<<20)
+	p.Set(Tree, testLimit/3)
+	p.Set(Watches, testLimit/5)
+	p.Set(ReadAhead, p.AheadLimit())
+	require.Negative(t, p.AheadExcess())
+	p.Set(Views, testLimit/3)
+	require.Positive(t, p.AheadExcess())
+}
+
+func TestCachesYieldToReadAhead(t *testing.T) {
+	p := NewPool(testLimit, 1<<20)
+	p.Set(Watches, testLimit/3*2)
+	require.Positive(t, min(p.HistoryLimit(), p.AvailableForLoans()))
+	p.Set(ReadAhead, testLimit/6)
+	require.Zero(t, p.HistoryLimit())
+	require.Negative(t, p.AvailableForLoans())
+}
+
 func TestSharesAreGuaranteed(t *testing.T) {
 	for _, tree := range []int64{0, testLimit / 3, testLimit / 12 * 5} {
 		p := NewPool(testLimit, 1<<20)

@@ -460,10 +460,11 @@ var own = []Mutant{
 	},
 	{
 		ID: "M183", Title: "reading ahead waits for the connection's lock, and deadlocks with an eviction", Rules: "R29",
-		Edits: []Edit{
-			{File: "internal/server/clients/read_ahead.go", Old: "limit := c.aheadLimit()"},
-			{File: "internal/server/clients/read_ahead.go", Old: "c.readPieceAhead(limit)", New: "c.readPieceAhead(c.aheadLimit())"},
-		},
+		Edits: []Edit{{
+			File: "internal/server/clients/read_ahead.go",
+			Old:  "pause = min(2*pause, longestAheadPause)",
+			New:  "c.mu.Lock()\npause = min(2*pause, longestAheadPause)\nc.mu.Unlock()",
+		}},
 		Tests: "./internal/dev/stress",
 	},
 }

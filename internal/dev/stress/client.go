@@ -13,7 +13,8 @@ import (
 	"quoll/transport/wire/goodbye"
 )
 
-// maxUnreadSend is the most that a client sends without reading. The server reads 4 MiB ahead.
+// maxUnreadSend is the most that a client sends without reading. Even beside a full tree, the server
+// reads more than that ahead.
 const maxUnreadSend = 3 << 20
 
 // client sends random pipelines on one connection after another, in all the ways that real clients

@@ -19,6 +19,7 @@ type eviction struct {
 var evictions = []eviction{
 	{"events", "does not keep up with its watch events", (*scene).floodWatchers},
 	{"stalled", "has stopped reading or sending", (*scene).stallTransfers},
+	{"read ahead", "sent requests without reading its responses", (*scene).crowdOutReadAhead},
 	{"old view", "is reading a long list so slowly", (*scene).outdateLists},
 	{"for the tree", "the tree needs the memory", (*scene).growIntoWatches},
 	{"for others", "holds the most watches", (*scene).resumeBesideWatches},

@@ -123,6 +123,44 @@ func (s *scene) stallTransfers() error {
 	return nil
 }
 
+// crowdOutReadAhead has a client send without end behind a stuck response. Watches and other stuck
+// responses then take the memory of what the server has read ahead.
+func (s *scene) crowdOutReadAhead() error {
+	const readers, writes = 5, 30
+	z, err := createZnode(s.admin, s.prefix+"value", randomValue(s.random, 30_000)) // too small to be shared
+	if err != nil {
+		return err
+	}
+	s.act(func(random *rand.Rand) error {
+		c, err := s.beginLargeRead(random, z)
+		write := wire.SetDataRequest{Path: []byte("/missing"), Data: randomValue(random, largestValue)}
+		for i := 0; i < writes && err == nil; i++ {
+			_, err = c.Write(c.request(wire.OpSetData, write.Append))
+		}
+		return err
+	})
+	sleep(s.ctx, time.Second)
+
+	err = s.hoardWatches()
+	for i := 0; i < readers && err == nil; i++ {
+		_, err = s.beginLargeRead(s.random, z)
+	}
+	sleep(s.ctx, 500*time.Millisecond)
+	return err
+}
+
+// beginLargeRead connects a client that asks for a hundred copies of z in one response, and reads
+// nothing.
+func (s *scene) beginLargeRead(random *rand.Rand, z *znode) (*conn, error) {
+	c, err := s.server.connect(s.ctx, stalling(random, longSession))
+	if err != nil {
+		return nil, err
+	}
+	ops := slices.Repeat([]wire.MultiOp{{Op: wire.OpGetData, Path: z.path}}, 100)
+	_, err = c.Write(c.request(wire.OpMultiRead, multiBody(ops)))
+	return c, err
+}
+
 // outdateLists rewrites the tree while clients are stuck in long lists, each of which retains
 // another version of it.
 func (s *scene) outdateLists() error {

@@ -63,6 +63,8 @@ func (r *rig) requireReleased() {
 	for u := memory.Connections; u <= memory.Events; u++ {
 		require.Zero(r, r.m.mem.pool.Used(u), u.String())
 	}
+	require.Zero(r, r.m.mem.pool.Used(memory.ReadAhead))
+	require.Zero(r, r.m.mem.basicAhead.Load())
 	require.Zero(r, r.m.Stats().Watches)
 	require.Zero(r, r.shared.Views.table.Live())
 }

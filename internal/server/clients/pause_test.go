@@ -97,7 +97,7 @@ func TestInputThatWaitedDuringAPauseIsReported(t *testing.T) {
 		}, true},
 		"read ahead": {func(r *rig, _ *client, k *socket) {
 			k.ahead.queue = &aheadQueue{mem: &r.m.mem}
-			k.ahead.charge(1)
+			k.ahead.charge(1, 0)
 		}, true},
 		"from a client that does not read": {func(_ *rig, _ *client, k *socket) {
 			k.raw = unread
