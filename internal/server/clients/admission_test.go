@@ -202,8 +202,8 @@ func TestDeniedCreationEndsAConnectionThatAuthenticates(t *testing.T) {
 
 			owner.call(owner.request(wire.OpAuth, wiretest.Auth("digest", "u:p")))
 			owner.call(owner.multi(wire.OpMulti, creations, func(i int) wire.MultiOp {
-				path := []byte(replay.Exist[watches-1-i])
-				return wire.MultiOp{Op: wire.OpCreate, Path: path, ACL: []wire.ACL{{Perms: wire.PermAll, Scheme: "auth"}}}
+				acl := []wire.ACL{{Perms: wire.PermAll, Scheme: "auth"}}
+				return wire.MultiOp{Op: wire.OpCreate, Path: []byte(replay.Exist[watches-1-i]), ACL: acl}
 			}))
 			c.ping()
 			c.call(c.request(wire.OpAuth, wiretest.Auth("digest", "u:p")))
