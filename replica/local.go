@@ -24,15 +24,6 @@ import (
 // upgrade would revive the session. So before it responds, the other server fences the ID by
 // creating a session with that ID that no client can use. The late write then fails.
 
-// localSessionBit is set in the IDs of local sessions, and stays set after an upgrade. In IDs
-// assigned by a leader this bit is part of the epoch, which never grows that large.
-const localSessionBit = zab.SessionID(1) << 55
-
-// isLocal reports whether a session was created as a local session.
-func isLocal(id zab.SessionID) bool {
-	return id&localSessionBit != 0 && id>>56 != readOnlySessionPrefix>>56
-}
-
 // fenceXid identifies a createSession from fenceLocalSession in the log. A client's createSession
 // has xid 0.
 const fenceXid = wire.XidNotification
@@ -67,7 +58,7 @@ func (p *Replica) openLocally(t Ticket, create *zab.Request, out *Actions) {
 	s := &localSession{timeoutMs: d.Int()}
 	password := d.Buffer()
 	p.requests.lastN++ // all IDs of this process come from one sequence
-	id := sessionPrefix(p.cfg.ID) | localSessionBit | zab.SessionID(p.cfg.Boot+p.requests.lastN)&(localSessionBit-1)
+	id := sessionPrefix(p.cfg.ID) | localSessionBit | sessionNumber(password, p.cfg.Boot+p.requests.lastN)
 	if d.Bool() { // Conn.DerivePassword
 		derived := tree.DerivePassword(int64(id))
 		password = derived[:]

@@ -127,10 +127,13 @@ func (s *server) coverTurn(a *replica.Actions) {
 
 // coverCommits counts what only the committed sequence shows.
 func (w *World) coverCommits(commits []history.Commit) {
-	const low = 1<<56 - 1 // of a session's id: the zxid that opened it (tree/prep.go)
+	opened := map[zab.SessionID]zab.Epoch{}
 	for i := range commits {
 		c := &commits[i]
-		if opened := zab.Zxid(c.Session & low); c.Op.Kind == wire.OpCloseSession && c.Xid == 0 && opened.Epoch() < c.Zxid.Epoch() {
+		if c.Op.Kind == wire.OpCreateSession && c.Code == wire.OK {
+			opened[c.Session] = c.Zxid.Epoch()
+		}
+		if c.Op.Kind == wire.OpCloseSession && c.Xid == 0 && opened[c.Session] < c.Zxid.Epoch() {
 			w.cover.Add("expired under a later leader")
 		}
 		if c.Code == wire.QuotaExceeded {

@@ -73,7 +73,7 @@ func TestRestoreSkipsEpochs(t *testing.T) {
 		h.run(t, "set /a 1")
 		require.Equal(t, before+c.skip+1, lastZxid(t, h.zooCfg).Epoch())
 	}
-	fails(t, "session ids are unique only below epoch 32768", "restore", file, h.zooCfg, "--aside", "--skip-epochs=32500")
+	fails(t, "it must start below epoch 32768", "restore", file, h.zooCfg, "--aside", "--skip-epochs=32500")
 	require.Equal(t, []string{"1"}, h.run(t, "get /a"))
 
 	to := t.TempDir()
