@@ -22,6 +22,7 @@ func TestFaultyLines(t *testing.T) {
 		"quoll.dataBudget=512":                   `quoll.dataBudget: "512" is less than 1MiB: write the size with a unit, like 512MiB, or use off`,
 		"quoll.dataBudget=1,5G":                  `quoll.dataBudget: "1,5G" is not a size: write it like 512MiB or 2GB, or use off`,
 		"quoll.dataBudget=9999T":                 `quoll.dataBudget: "9999T" is too large: use off for no budget`,
+		"quoll.trustedMonitors=prometheus":       `quoll.trustedMonitors: "prometheus" is not an IP address or network: use a value such as 10.0.3.7 or 10.0.3.0/24`,
 		"tickTime=2s":                            `tickTime: "2s" is not a number`,
 		"tickTime=":                              `tickTime: "" is not a number`,
 		"tickTime=2000 # ms":                     `tickTime: "2000 # ms" is not a number (comments must be on their own line)`,

@@ -1,6 +1,11 @@
 package config
 
-import "time"
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"time"
+)
 
 // This file defines the keys for the admin server, metrics, logging and auditing.
 
@@ -65,6 +70,12 @@ var metricsGroup = keyGroup{title: "Metrics and four-letter words", keys: []keyR
 		doc: "Four-letter words that the client port accepts. `*` enables all of them except " +
 			"`bkup`, which must be listed by name.",
 		set: setFourLetterWords,
+	},
+	{
+		name: "quoll.trustedMonitors", kind: kindList, def: "none",
+		doc: "IP addresses or networks, such as `10.0.3.0/24`, to which four-letter words, the admin " +
+			"server and the metrics show protected names, sizes and session IDs.",
+		set: setTrustedMonitors,
 	},
 	{
 		name: "metricsProvider.className", kind: kindText, def: "none", direct: true,
@@ -139,3 +150,19 @@ var loggingGroup = keyGroup{title: "Logging and auditing", keys: []keyRule{
 		set: setAuditClass,
 	},
 }}
+
+func setTrustedMonitors(z *zooCfg, value string) error {
+	var networks []netip.Prefix
+	for _, entry := range strings.Fields(strings.ReplaceAll(value, ",", " ")) {
+		network, err := netip.ParsePrefix(entry)
+		if address, notOne := netip.ParseAddr(entry); notOne == nil {
+			network, err = address.Unmap().Prefix(address.Unmap().BitLen())
+		}
+		if err != nil {
+			return fmt.Errorf("%q is not an IP address or network: use a value such as 10.0.3.7 or 10.0.3.0/24", entry)
+		}
+		networks = append(networks, network)
+	}
+	z.cfg.TrustedMonitors = networks
+	return nil
+}

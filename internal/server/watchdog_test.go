@@ -18,6 +18,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quoll/internal/server/clients"
 	"quoll/log/vfs"
 	"quoll/transport/admin"
 	"quoll/transport/fourletter"
@@ -77,7 +78,7 @@ func probe(s *Server, path string) int {
 	return response.Code
 }
 
-func srvr(s *Server) string { return string(s.ops.Word(admin.Srvr, nil)) }
+func srvr(s *Server) string { return string(s.ops.Word(clients.Caller{}, admin.Srvr, nil)) }
 
 func TestStuckLoopIsReportedOnce(t *testing.T) {
 	for _, phase := range []time.Duration{tick, watchdogInterval - tick} {

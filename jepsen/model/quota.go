@@ -36,13 +36,19 @@ func (t *Tree) usage(path string) (znodes, bytes int64) {
 // Shown returns the data that clients read from a znode. For the zookeeper_stats sibling of a
 // quota's limits, that is the current usage rather than the stored data.
 func (t *Tree) Shown(path string) []byte {
-	of, isStats := strings.CutSuffix(path, "/zookeeper_stats")
-	of, inQuota := strings.CutPrefix(of, "/zookeeper/quota")
-	if !isStats || !inQuota || !t.hasQuota(of) {
+	of, ok := t.measured(path)
+	if !ok {
 		return t.znodes[path].data
 	}
 	znodes, bytes := t.usage(of)
 	return fmt.Appendf(nil, "count=%d,bytes=%d", znodes, bytes)
+}
+
+// measured returns the path whose usage a znode shows, if it shows one.
+func (t *Tree) measured(path string) (of string, ok bool) {
+	of, isStats := strings.CutSuffix(path, "/zookeeper_stats")
+	of, inQuota := strings.CutPrefix(of, "/zookeeper/quota")
+	return of, isStats && inQuota && t.hasQuota(of)
 }
 
 // exceedsQuota reports whether a create or a setData at path would go over a hard limit. Only the quota of the longest path

@@ -41,6 +41,11 @@ func (t *Tree) Read(session zab.SessionID, auth []zab.AuthID, op *history.Op) hi
 	if !Allows(n.acl, perms, auth) {
 		return failed(wire.NoAuth)
 	}
+	if of, ok := t.measured(op.Path); ok {
+		if top, exists := t.znodes[of]; exists && !Allows(top.acl, wire.PermRead, auth) {
+			return failed(wire.NoAuth) // the usage of a subtree is for those who may read it
+		}
+	}
 	switch op.Kind {
 	case wire.OpGetData:
 		return history.Result{Data: n.data, Stat: n.stat()}

@@ -32,7 +32,7 @@ type Guard interface {
 	Acting(command string, c *Client)
 }
 
-// Client identifies the caller of a command that changes state.
+// Client identifies the sender of a request.
 type Client struct {
 	Address netip.AddrPort
 	Digest  string // user:password, or empty
@@ -55,7 +55,7 @@ func (c *Client) User() string {
 }
 
 // newClient parses the Authorization header: ZooKeeper's "digest user:password" or "x509", or HTTP
-// Basic.
+// Basic. With an error, it returns an anonymous client.
 func newClient(r *http.Request) (*Client, error) {
 	c := &Client{}
 	c.Address, _ = netip.ParseAddrPort(r.RemoteAddr) // an invalid address is not local
@@ -70,22 +70,19 @@ func newClient(r *http.Request) (*Client, error) {
 		c.Digest = strings.TrimSpace(data)
 	case "x509":
 		if r.TLS == nil || len(r.TLS.PeerCertificates) == 0 {
-			return nil, errors.New("x509 authentication requires a client certificate")
+			return c, errors.New("x509 authentication requires a client certificate")
 		}
 		c.Certificate = r.TLS.PeerCertificates[0]
 	case "basic":
 		text, err := base64.StdEncoding.DecodeString(strings.TrimSpace(data))
 		if err != nil {
-			return nil, errors.New("the Basic credentials are not valid base64")
+			return c, errors.New("the Basic credentials are not valid base64")
 		}
 		c.Digest = string(text)
-		if r.Method != http.MethodPost { // browsers attach cached credentials to cross-site GETs
-			return nil, errors.New("with Basic authentication, use POST: curl -X POST -u USER")
-		}
 	}
 
 	if !c.known() {
-		return nil, errors.New("unsupported Authorization header: use digest USER:PASSWORD, x509 or Basic")
+		return c, errors.New("unsupported Authorization header: use digest USER:PASSWORD, x509 or Basic")
 	}
 	return c, nil
 }
@@ -130,6 +127,10 @@ func (w *Words) admit(c *command, r *http.Request) error {
 	client, err := newClient(r)
 	if err != nil {
 		return Refuse(http.StatusUnauthorized, "%v", err)
+	}
+	basic := strings.HasPrefix(strings.ToLower(r.Header.Get("Authorization")), "basic ")
+	if basic && r.Method != http.MethodPost { // browsers attach cached credentials to cross-site GETs
+		return Refuse(http.StatusUnauthorized, "with Basic authentication, use POST: curl -X POST -u USER")
 	}
 	guard, guarded := w.source.(Guard)
 	switch local := isLocal(r, client.Address); {

@@ -77,7 +77,7 @@ func leader() *server {
 }
 
 func ask(s *server, word admin.Word) string {
-	return string(admin.NewWords(s, built, []string{"*"}).Respond(word, nil))
+	return string(admin.NewWords(s, built, []string{"*"}).Respond(admin.Unrestricted{}, word, nil))
 }
 
 func TestAnswers(t *testing.T) {
@@ -233,15 +233,15 @@ func TestNotServing(t *testing.T) {
 func TestWhitelist(t *testing.T) {
 	s := leader()
 	words := admin.NewWords(s, built, []string{"srvr", "ruok"})
-	require.Contains(t, string(words.Respond(admin.Srvr, nil)), "Mode: leader")
-	require.Equal(t, "srst is not executed because it is not in the whitelist.\n", string(words.Respond(admin.Srst, nil)))
-	require.Empty(t, words.Respond(admin.TelnetClose, nil))
+	require.Contains(t, string(words.Respond(admin.Unrestricted{}, admin.Srvr, nil)), "Mode: leader")
+	require.Equal(t, "srst is not executed because it is not in the whitelist.\n", string(words.Respond(admin.Unrestricted{}, admin.Srst, nil)))
+	require.Empty(t, words.Respond(admin.Unrestricted{}, admin.TelnetClose, nil))
 	require.Empty(t, s.resets)
 
 	none := admin.NewWords(s, built, nil)
-	require.Contains(t, string(none.Respond(admin.Srvr, nil)), "Mode: leader", "it needs no place in the list")
+	require.Contains(t, string(none.Respond(admin.Unrestricted{}, admin.Srvr, nil)), "Mode: leader", "it needs no place in the list")
 	s.status.Serving = false
-	require.Equal(t, "ruok is not executed because it is not in the whitelist.\n", string(none.Respond(admin.Ruok, nil)))
+	require.Equal(t, "ruok is not executed because it is not in the whitelist.\n", string(none.Respond(admin.Unrestricted{}, admin.Ruok, nil)))
 }
 
 // measured is a server that counts what it was asked for.
@@ -270,16 +270,16 @@ func TestMeasuredOnlyWhenPrinted(t *testing.T) {
 	m := &measured{server: leader()}
 	words := admin.NewWords(m, built, []string{"*"})
 	for _, word := range []admin.Word{admin.Ruok, admin.Gtmk, admin.Envi} {
-		require.NotEmpty(t, words.Respond(word, nil))
+		require.NotEmpty(t, words.Respond(admin.Unrestricted{}, word, nil))
 	}
 	require.Zero(t, m.statuses, "ruok answers whatever the server is busy with")
 	for _, word := range []admin.Word{admin.Srvr, admin.Stat, admin.Isro, admin.Cons, admin.Wchs} {
-		require.NotEmpty(t, words.Respond(word, nil))
+		require.NotEmpty(t, words.Respond(admin.Unrestricted{}, word, nil))
 	}
 	require.Zero(t, m.disks+m.files)
-	require.Equal(t, "datadir_size: 11\nlogdir_size: 12\n", string(words.Respond(admin.Dirs, nil)))
-	require.Contains(t, string(words.Respond(admin.Conf, nil)), "\ndataDirSize=11\n")
-	require.Contains(t, string(words.Respond(admin.Mntr, nil)), "\nzk_open_file_descriptor_count\t13\nzk_max_file_descriptor_count\t14\n")
+	require.Equal(t, "datadir_size: 11\nlogdir_size: 12\n", string(words.Respond(admin.Unrestricted{}, admin.Dirs, nil)))
+	require.Contains(t, string(words.Respond(admin.Unrestricted{}, admin.Conf, nil)), "\ndataDirSize=11\n")
+	require.Contains(t, string(words.Respond(admin.Unrestricted{}, admin.Mntr, nil)), "\nzk_open_file_descriptor_count\t13\nzk_max_file_descriptor_count\t14\n")
 	require.Equal(t, [2]int{2, 1}, [2]int{m.disks, m.files})
 }
 
@@ -292,10 +292,10 @@ func TestReset(t *testing.T) {
 
 func TestTraceMask(t *testing.T) {
 	words := admin.NewWords(leader(), built, []string{"*"})
-	require.Equal(t, "258", string(words.Respond(admin.Stmk, []byte{0, 0, 0, 0, 0, 0, 1, 2, 99})))
-	require.Equal(t, "258", string(words.Respond(admin.Gtmk, nil)))
-	require.Equal(t, "0", string(words.Respond(admin.Stmk, nil)), "missing bytes are zero")
-	require.Equal(t, "-1", string(words.Respond(admin.Stmk, []byte("\xff\xff\xff\xff\xff\xff\xff\xff"))), "a Java long")
+	require.Equal(t, "258", string(words.Respond(admin.Unrestricted{}, admin.Stmk, []byte{0, 0, 0, 0, 0, 0, 1, 2, 99})))
+	require.Equal(t, "258", string(words.Respond(admin.Unrestricted{}, admin.Gtmk, nil)))
+	require.Equal(t, "0", string(words.Respond(admin.Unrestricted{}, admin.Stmk, nil)), "missing bytes are zero")
+	require.Equal(t, "-1", string(words.Respond(admin.Unrestricted{}, admin.Stmk, []byte("\xff\xff\xff\xff\xff\xff\xff\xff"))), "a Java long")
 }
 
 func TestKnown(t *testing.T) {
@@ -309,7 +309,7 @@ func TestKnown(t *testing.T) {
 		_, ok := admin.Known([4]byte([]byte(name)))
 		require.False(t, ok, "%q", name)
 	}
-	require.Nil(t, admin.NewWords(leader(), built, []string{"*"}).Respond("abcd", nil))
+	require.Nil(t, admin.NewWords(leader(), built, []string{"*"}).Respond(admin.Unrestricted{}, "abcd", nil))
 }
 
 // What clients cut out of answers: go-zookeeper the whole of srvr and the lines of cons, kazoo the

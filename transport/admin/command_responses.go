@@ -43,7 +43,7 @@ func (q *query) configuration() (object, error) {
 // list returns the connections with TLS, or those without.
 func (q *query) list(secure, details bool) []object {
 	all := []object{}
-	for _, c := range q.words.source.Connections() {
+	for _, c := range q.words.connections(q.viewer) {
 		if c.Secure != secure {
 			continue
 		}
@@ -147,7 +147,7 @@ func (q *query) leader() (object, error) {
 // monitor has what mntr prints.
 func (q *query) monitor() (object, error) {
 	o := object{}
-	q.words.monitor(&q.status, func(name string, value any) { o[name] = value })
+	q.words.monitor(q.viewer, &q.status, func(name string, value any) { o[name] = value })
 	return o, nil
 }
 

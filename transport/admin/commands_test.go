@@ -222,5 +222,5 @@ func TestRuokWithoutLeader(t *testing.T) {
 	code, body := request(s, "10.0.0.7:4000", "http://zk:8080/commands/ruok")
 	require.Equal(t, http.StatusOK, code)
 	require.JSONEq(t, `{"command": "ruok", "error": "This ZooKeeper instance is not currently serving requests"}`, body)
-	require.Equal(t, "imok", string(admin.NewWords(s, built, []string{"ruok"}).Respond(admin.Ruok, nil)))
+	require.Equal(t, "imok", string(admin.NewWords(s, built, []string{"ruok"}).Respond(admin.Unrestricted{}, admin.Ruok, nil)))
 }

@@ -8,6 +8,7 @@
 //   - A word that is not whitelisted reveals nothing, not even whether the server is serving.
 //   - While the server is not serving, it executes only the words about the process itself.
 //   - A response never contains a password or a password digest.
+//   - Paths, session IDs and labelled metrics reach a response only through the request's [Viewer].
 //
 // From this module, the package imports only metrics and transport/fourletter.
 package admin

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"quoll/transport/fourletter"
 )
 
 // conf prints the configuration; for a member of an ensemble also its part in it.
@@ -109,10 +111,46 @@ func (w *Words) watchStreamer() watchStreamer {
 	return copiedWatches{w}
 }
 
+// shownByPath is WatchesByPath for the viewer. The protected paths come last, as one, with each of
+// their sessions once.
+func (a *response) shownByPath(yield func(Watch) bool) {
+	protected := map[uint64]bool{}
+	path, shown := "", ""
+	for w := range a.words.watchStreamer().WatchesByPath {
+		if w.Path != path {
+			path, shown = w.Path, a.viewer.Path(w.Path)
+		}
+		session := a.viewer.Session(w.Session)
+		if shown == fourletter.Protected {
+			protected[session] = true
+		} else if !yield(Watch{Path: shown, Session: session}) {
+			return
+		}
+	}
+	for _, session := range slices.Sorted(maps.Keys(protected)) {
+		if !yield(Watch{Path: fourletter.Protected, Session: session}) {
+			return
+		}
+	}
+}
+
+// shownBySession is WatchesBySession for the viewer. A protected path keeps its entry, so that the
+// watches of a session can be counted.
+func (a *response) shownBySession(yield func(uint64, iter.Seq[string]) bool) {
+	for session, paths := range a.words.watchStreamer().WatchesBySession {
+		shown := func(yield func(string) bool) {
+			paths(func(path string) bool { return yield(a.viewer.Path(path)) })
+		}
+		if !yield(a.viewer.Session(session), shown) {
+			return
+		}
+	}
+}
+
 // wchp lists the sessions of each path, wchc the paths of each session.
 func (a *response) wchp() {
 	first, last := true, ""
-	for w := range a.words.watchStreamer().WatchesByPath {
+	for w := range a.shownByPath {
 		if first || w.Path != last {
 			a.text(w.Path, "\n")
 			first, last = false, w.Path
@@ -128,7 +166,7 @@ func (a *response) wchp() {
 }
 
 func (a *response) wchc() {
-	for session, paths := range a.words.watchStreamer().WatchesBySession {
+	for session, paths := range a.shownBySession {
 		a.hex(session)
 		a.text("\n")
 		for path := range paths {
@@ -144,7 +182,7 @@ func (a *response) wchc() {
 // dump prints sessions, their ephemerals, and connections. A server that does not expire sessions
 // knows their timeouts only.
 func (a *response) dump() {
-	sessions, ephemerals, release := a.words.openSessions()
+	sessions, ephemerals, release := a.openSessions()
 	defer release()
 
 	a.text("SessionTracker dump:\n")
@@ -166,7 +204,7 @@ func (a *response) dump() {
 
 	a.ephemerals(sessions, ephemerals)
 
-	connections := a.words.source.Connections()
+	connections := a.words.connections(a.viewer)
 	a.text("Connections dump:\nConnections ")
 	a.buckets(len(connections), func(add func(time.Time, string)) {
 		for _, c := range connections {
@@ -179,18 +217,29 @@ func (a *response) dump() {
 	})
 }
 
-// openSessions returns the sessions, and for each that owns ephemerals a function that lists them.
-// Those are valid until release, so that only one session's paths are in memory at a time.
-func (w *Words) openSessions() (sessions []Session, ephemerals map[uint64]func() []string, release func()) {
-	if s, ok := w.source.(interface {
-		OpenSessions() ([]Session, map[uint64]func() []string, func())
-	}); ok {
+// SessionOpener is a Viewer that lists the sessions itself, without copying all their ephemerals.
+type SessionOpener interface {
+	// OpenSessions returns the sessions as the viewer may see them, and for each that owns ephemerals
+	// a function that lists them. Those are valid until release, so that only one session's paths
+	// are in memory at a time.
+	OpenSessions() (sessions []Session, ephemerals map[uint64]func() []string, release func())
+}
+
+// openSessions is SessionOpener.OpenSessions for any viewer.
+func (a *response) openSessions() (sessions []Session, ephemerals map[uint64]func() []string, release func()) {
+	if s, ok := a.viewer.(SessionOpener); ok {
 		return s.OpenSessions()
 	}
-	sessions, ephemerals = w.source.Sessions(), map[uint64]func() []string{}
-	for _, s := range sessions {
-		if len(s.Ephemerals) > 0 {
-			ephemerals[s.ID] = func() []string { return s.Ephemerals }
+	ephemerals = map[uint64]func() []string{}
+	for _, s := range a.words.source.Sessions() {
+		s.ID = a.viewer.Session(s.ID)
+		sessions = append(sessions, s)
+		var paths []string
+		for _, path := range s.Ephemerals {
+			paths = append(paths, a.viewer.Path(path))
+		}
+		if paths != nil {
+			ephemerals[s.ID] = func() []string { return paths }
 		}
 	}
 	return sessions, ephemerals, func() {}

@@ -51,12 +51,12 @@ func TestLongListingsAreStreamed(t *testing.T) {
 	words := admin.NewWords(s, built, []string{"*"})
 	for _, word := range []admin.Word{admin.Wchc, admin.Wchp, admin.Dump} {
 		var out strings.Builder
-		require.NoError(t, words.Stream(&out, word, nil))
-		require.Equal(t, string(words.Respond(word, nil)), out.String())
-		require.Less(t, allocated(func() { require.NoError(t, words.Stream(io.Discard, word, nil)) }), out.Len()/4, word)
+		require.NoError(t, words.Stream(&out, admin.Unrestricted{}, word, nil))
+		require.Equal(t, string(words.Respond(admin.Unrestricted{}, word, nil)), out.String())
+		require.Less(t, allocated(func() { require.NoError(t, words.Stream(io.Discard, admin.Unrestricted{}, word, nil)) }), out.Len()/4, word)
 		_, closed := io.Pipe()
 		closed.Close()
-		require.ErrorIs(t, words.Stream(closed, word, nil), io.ErrClosedPipe)
+		require.ErrorIs(t, words.Stream(closed, admin.Unrestricted{}, word, nil), io.ErrClosedPipe)
 
 		w := largestWrite{ResponseWriter: httptest.NewRecorder()}
 		words.Handler().ServeHTTP(&w, httptest.NewRequest(http.MethodGet, local+string(word), nil))

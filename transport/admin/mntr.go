@@ -7,7 +7,7 @@ import (
 
 // mntr prints ZooKeeper's keys, without those of Netty and the JVM.
 func (a *response) mntr() {
-	a.words.monitor(&a.status, func(name string, value any) {
+	a.words.monitor(a.viewer, &a.status, func(name string, value any) {
 		name = fourletter.EscapeName(name)
 		switch v := value.(type) {
 		case int64:
@@ -24,7 +24,7 @@ func (a *response) mntr() {
 type emit func(name string, value any)
 
 // monitor emits everything that mntr prints, in order.
-func (w *Words) monitor(s *Status, report emit) {
+func (w *Words) monitor(v Viewer, s *Status, report emit) {
 	report("version", w.version)
 	report("server_state", string(s.Mode))
 	if s.Quorum != nil {
@@ -34,9 +34,7 @@ func (w *Words) monitor(s *Status, report emit) {
 	for i := range s.Summaries {
 		report.summary(&s.Summaries[i])
 	}
-	if m, ok := w.source.(Meter); ok {
-		report.metrics(m.Metrics())
-	}
+	report.metrics(v.Metrics())
 }
 
 func (report emit) metrics(all []metrics.Metric) {

@@ -117,25 +117,33 @@ type subtree struct {
 	Bytes  float64 `json:"bytes"`
 }
 
-// overviewCache shares one overview among all browsers.
+// overviewCache shares the other servers' responses among all browsers, and the text among viewers
+// with the same key.
 type overviewCache struct {
-	mu   sync.Mutex
-	at   time.Time
-	text []byte
+	mu       sync.Mutex
+	at       time.Time
+	ensemble *overview // before measure
+	key      string
+	text     []byte // nil if it is older than ensemble
 }
 
-func (w *Words) overview(out http.ResponseWriter, _ *http.Request) {
-	c := &w.overviews
+func (w *Words) overview(out http.ResponseWriter, r *http.Request) {
+	viewer, c := w.viewerOf(r), &w.overviews
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if time.Since(c.at) >= overviewTTL {
-		text, err := json.Marshal(w.buildOverview())
+		c.ensemble, c.text = w.buildOverview(), nil
+		c.at = time.Now()
+	}
+	if c.text == nil || c.key != viewer.Key() {
+		o := *c.ensemble
+		o.measure(viewer.Metrics())
+		text, err := json.Marshal(o)
 		if err != nil {
 			http.Error(out, err.Error(), http.StatusInternalServerError)
 			return
 		}
-		c.at = time.Now()
-		c.text = text
+		c.key, c.text = viewer.Key(), text
 	}
 	out.Header().Set("Content-Type", "application/json")
 	out.Header().Set("X-Content-Type-Options", "nosniff")
@@ -188,9 +196,6 @@ func (w *Words) buildOverview() *overview {
 	o.computeLag()
 	o.assessHealth()
 	o.assessNetwork()
-	if m, ok := w.source.(Meter); ok {
-		o.measure(m.Metrics())
-	}
 	return o
 }
 

@@ -80,7 +80,7 @@ type MemberStatus struct {
 	ClientAddress                  string // may be empty
 }
 
-// Meter is a Source with metrics beyond those in Status. mntr prints them last.
+// Meter has metrics beyond those in Status. mntr prints them last.
 type Meter interface {
 	Metrics() []metrics.Metric
 }

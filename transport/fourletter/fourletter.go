@@ -69,6 +69,10 @@ func ReadSrvr(response string) (s Srvr) {
 // diag, and ZooKeeper logs it as an oversized request.
 func IsQuoll(version string) bool { return strings.Contains(version, "-quoll") }
 
+// Protected stands for a path that the caller may not learn, in listings and in labels. No znode has
+// such a path.
+const Protected = "(protected)"
+
 // Idle reports whether a reply says that the server is not serving clients.
 func Idle(response string) bool { return strings.Contains(response, "not currently serving requests") }
 

@@ -24,38 +24,50 @@ import (
 // Source returns all metrics of a server.
 type Source func() []Metric
 
+// Viewer is the sender of one request.
+type Viewer interface {
+	// Metrics returns the metrics that it may see.
+	Metrics() []Metric
+	// Key is equal for two viewers only if they may see the same.
+	Key() string
+}
+
 // scrapeAge is how long a response is cached, so that concurrent scrapes cost as much as one.
 const scrapeAge = time.Second
 
 // Handler serves the Prometheus endpoint at /metrics. If process is true, it includes process and
 // memory metrics (exportJvmInfo).
-func Handler(source Source, process bool, now func() time.Time) http.Handler {
+func Handler(viewerOf func(*http.Request) Viewer, process bool, now func() time.Time) http.Handler {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collector{source})
+	s := &scrapes{from: registry, viewerOf: viewerOf, now: now}
+	registry.MustRegister(collector{func() []Metric { return s.viewer.Metrics() }})
 	if process {
 		registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 			collector{jvmMemory})
 	}
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", &scrapes{from: registry, now: now})
+	mux.Handle("GET /metrics", s)
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/metrics", http.StatusFound) })
 	return mux
 }
 
-// scrapes caches the last response for scrapeAge. It always uses the plain text format, because
-// OpenMetrics would rename ZooKeeper's counters.
+// scrapes caches the last response for scrapeAge, for viewers with the same key. It always uses the
+// plain text format, because OpenMetrics would rename ZooKeeper's counters.
 type scrapes struct {
-	from prometheus.Gatherer
-	now  func() time.Time
+	from     prometheus.Gatherer
+	viewerOf func(*http.Request) Viewer
+	now      func() time.Time
 
-	mu   sync.Mutex
-	at   time.Time
-	text []byte // never changed, but replaced
+	mu     sync.Mutex
+	viewer Viewer // for which from gathers
+	key    string // of the viewer that text is for
+	at     time.Time
+	text   []byte // never changed, but replaced
 }
 
 // ServeHTTP implements http.Handler.
-func (s *scrapes) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
-	text, err := s.response()
+func (s *scrapes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	text, err := s.response(s.viewerOf(r))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
@@ -66,12 +78,13 @@ func (s *scrapes) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 
 var textFormat = expfmt.NewFormat(expfmt.TypeTextPlain)
 
-func (s *scrapes) response() ([]byte, error) {
+func (s *scrapes) response(v Viewer) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.text != nil && s.now().Sub(s.at) < scrapeAge {
+	if s.text != nil && s.key == v.Key() && s.now().Sub(s.at) < scrapeAge {
 		return s.text, nil
 	}
+	s.viewer = v
 	families, err := s.from.Gather()
 	if len(families) == 0 {
 		return nil, fmt.Errorf("metrics: %w", err)
@@ -84,6 +97,7 @@ func (s *scrapes) response() ([]byte, error) {
 		}
 	}
 	s.text, s.at = text.Bytes(), s.now()
+	s.key = v.Key()
 	return s.text, nil
 }
 

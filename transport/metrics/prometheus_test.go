@@ -43,7 +43,7 @@ func TestOddNames(t *testing.T) {
 	for _, name := range odd {
 		set.Subtrees.Of([]byte("/" + name + "/x")).Reads.Add(1)
 	}
-	families := scrape(t, metrics.Handler(set.Metrics, false, time.Now))
+	families := scrape(t, metrics.Handler(forAll(set.Metrics), false, time.Now))
 	require.NotContains(t, families, "fake")
 	var got []string
 	for _, m := range families["read_per_namespace"].GetMetric() {
@@ -78,14 +78,24 @@ func TestOddNamesInMntr(t *testing.T) {
 	require.Len(t, seen, len(odd))
 }
 
+// anyone is a viewer who sees all of a source.
+type anyone metrics.Source
+
+func (a anyone) Metrics() []metrics.Metric { return a() }
+func (anyone) Key() string                 { return "" }
+
+func forAll(source anyone) func(*http.Request) metrics.Viewer {
+	return func(*http.Request) metrics.Viewer { return source }
+}
+
 // A thousand scrapes at once make the server count once.
 func TestManyScrapes(t *testing.T) {
 	var asked atomic.Int64
 	var now atomic.Int64
-	h := metrics.Handler(func() []metrics.Metric {
+	h := metrics.Handler(forAll(func() []metrics.Metric {
 		asked.Add(1)
 		return []metrics.Metric{metrics.NewGauge("znode_count", "Znodes.", asked.Load())}
-	}, false, func() time.Time { return time.Unix(now.Load(), 0) })
+	}), false, func() time.Time { return time.Unix(now.Load(), 0) })
 	var all sync.WaitGroup
 	for range 1000 {
 		all.Go(func() {
@@ -105,7 +115,7 @@ func TestManyScrapes(t *testing.T) {
 // What ZooKeeper has of its JVM is there as long as exportJvmInfo is not false.
 func TestProcessMetrics(t *testing.T) {
 	none := func() []metrics.Metric { return []metrics.Metric{metrics.NewGauge("znode_count", "", 1)} }
-	with, without := scrape(t, metrics.Handler(none, true, time.Now)), scrape(t, metrics.Handler(none, false, time.Now))
+	with, without := scrape(t, metrics.Handler(forAll(none), true, time.Now)), scrape(t, metrics.Handler(forAll(none), false, time.Now))
 	require.Len(t, without, 1)
 	for _, name := range []string{"jvm_memory_bytes_used", "jvm_memory_bytes_max", "jvm_threads_current", "process_cpu_seconds_total", "process_start_time_seconds"} {
 		require.Contains(t, with, name)

@@ -14,12 +14,24 @@ import (
 // Commands executes the administrative commands that arrive on a client port.
 type Commands interface {
 	// Word returns the response to a four-letter word. arg holds the bytes that followed it.
-	Word(w admin.Word, arg []byte) []byte
+	Word(from Caller, w admin.Word, arg []byte) []byte
 	// StreamWord writes the response to a four-letter word without an argument to w, in pieces.
-	StreamWord(w io.Writer, word admin.Word) error
+	StreamWord(w io.Writer, from Caller, word admin.Word) error
 	// Backup writes a backup, or the reason for refusing one, to w. auth is user:password, and
 	// proved holds the identities from the connection's certificate and SASL exchange.
 	Backup(w io.Writer, remote netip.AddrPort, auth string, proved []zab.AuthID) error
+}
+
+// Caller is the sender of a four-letter word.
+type Caller struct {
+	Address netip.Addr
+	Auth    []zab.AuthID // from its address and certificate
+}
+
+func (c *conn) caller() Caller {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return Caller{Address: c.remote.Addr(), Auth: c.Auth}
 }
 
 // fourLetterWord responds to a four-letter word, and reports whether buf starts with one.
@@ -47,7 +59,7 @@ func (c *conn) respondToWord(word admin.Word, arg []byte) error {
 	if word == admin.Wchc || word == admin.Wchp || word == admin.Dump {
 		return c.streamListing(word)
 	}
-	response := c.m.runWord(word, arg)
+	response := c.m.runWord(c.caller(), word, arg)
 	c.mu.Lock()
 	c.usage.sending = cap(response)
 	c.updateUsage()
@@ -58,12 +70,12 @@ func (c *conn) respondToWord(word admin.Word, arg []byte) error {
 
 // runWord executes a four-letter word. Those that visit connections or files take turns. Health
 // checks do not wait.
-func (m *Manager) runWord(w admin.Word, arg []byte) []byte {
+func (m *Manager) runWord(from Caller, w admin.Word, arg []byte) []byte {
 	if w != admin.Ruok && w != admin.Isro && w != admin.Srvr && w != admin.Diag {
 		m.reports <- struct{}{}
 		defer func() { <-m.reports }()
 	}
-	return m.commands.Word(w, arg)
+	return m.commands.Word(from, w, arg)
 }
 
 // backup serves a backup request once buf holds all of it, and then ends the connection.

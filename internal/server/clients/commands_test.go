@@ -17,12 +17,12 @@ type interruptedWords struct {
 	interrupt func() error
 }
 
-func (s interruptedWords) Word(admin.Word, []byte) []byte {
+func (s interruptedWords) Word(Caller, admin.Word, []byte) []byte {
 	_ = s.interrupt()
 	return []byte("line\n")
 }
 
-func (s interruptedWords) StreamWord(w io.Writer, _ admin.Word) error {
+func (s interruptedWords) StreamWord(w io.Writer, _ Caller, _ admin.Word) error {
 	if _, err := io.WriteString(w, "line\n"); err != nil {
 		return err
 	}

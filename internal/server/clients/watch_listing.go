@@ -51,7 +51,7 @@ func (c *conn) streamListing(word admin.Word) error {
 		c.mu.Unlock()
 	}
 	c.m.stats.sent.Add(1)
-	err := c.m.commands.StreamWord(clientWriter{c}, word)
+	err := c.m.commands.StreamWord(clientWriter{c}, c.caller(), word)
 	l.current.Store(nil)
 	<-l.turn
 	return err

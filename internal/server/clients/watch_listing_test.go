@@ -26,8 +26,8 @@ type watchWords struct {
 func (watchWords) Status() admin.Status      { return admin.Status{Serving: true} }
 func (watchWords) Sessions() []admin.Session { return nil }
 
-func (s watchWords) StreamWord(w io.Writer, word admin.Word) error {
-	return admin.NewWords(s, admin.Version{}, []string{"*"}).Stream(w, word, nil)
+func (s watchWords) StreamWord(w io.Writer, _ Caller, word admin.Word) error {
+	return admin.NewWords(s, admin.Version{}, []string{"*"}).Stream(w, admin.Unrestricted{}, word, nil)
 }
 
 // startListing sends a word and reads nothing.

@@ -93,7 +93,7 @@ func TestNoCommandWalksTheTreeUnderItsLock(t *testing.T) {
 	words := 0
 	for i := range 26 * 26 * 26 * 26 {
 		if w, ok := admin.Known([4]byte{'a' + byte(i%26), 'a' + byte(i/26%26), 'a' + byte(i/676%26), 'a' + byte(i/17576)}); ok {
-			require.Less(t, longest(func() { r.Word(w, make([]byte, 8)) }, limit), limit, w)
+			require.Less(t, longest(func() { r.Word(clients.Caller{}, w, make([]byte, 8)) }, limit), limit, w)
 			words++
 		}
 	}

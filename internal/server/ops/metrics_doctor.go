@@ -97,7 +97,7 @@ func (s *Service) mostWatches() metrics.Metric {
 
 // mostChildren names the znode with the most children.
 func mostChildren(f tree.Family) metrics.Metric {
-	m := metrics.NewLabelled("quoll_most_children", "Child count of the znode with the most children, if at least 10,000; sampled periodically.", "path")
+	m := metrics.NewLabelled("quoll_most_children", "Child count of the znode with the most children, if at least 10,000; sampled periodically.", pathLabel)
 	if f.Children >= manyChildren {
 		m.Set(f.Parent, float64(f.Children))
 	}

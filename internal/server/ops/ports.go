@@ -21,7 +21,7 @@ func (s *Service) openPorts(ctx context.Context) {
 		forAdmin.Secure = s.withTLS(c, !s.cfg.AdminTLS)
 	}
 	s.openPort(ctx, &s.adminPort, forAdmin)
-	scrape := metrics.Handler(s.Export, !s.cfg.NoProcessMetrics, time.Now)
+	scrape := s.metricsHandler()
 	s.openPort(ctx, &s.metricsPort, &web.Port{Name: "metrics", Key: "metricsProvider.httpPort", Address: s.cfg.MetricsAddress, Handler: scrape})
 	s.openPort(ctx, &s.secureMetricsPort, &web.Port{
 		Name:    "metrics with TLS",
@@ -30,6 +30,11 @@ func (s *Service) openPorts(ctx context.Context) {
 		Handler: scrape,
 		Secure:  s.withTLS(s.auth.TLS.Metrics, false),
 	})
+}
+
+func (s *Service) metricsHandler() http.Handler {
+	viewerOf := func(r *http.Request) metrics.Viewer { return scraper{s.httpViewer(r)} }
+	return metrics.Handler(viewerOf, !s.cfg.NoProcessMetrics, time.Now)
 }
 
 // adminHandler adds the znode browser to the admin server's routes.
@@ -41,7 +46,7 @@ func (s *Service) adminHandler() http.Handler {
 		self, _ := s.cfg.Self()
 		machine, _ := os.Hostname() // without it, the other names still work
 		bound, _, _ := net.SplitHostPort(s.cfg.AdminAddress)
-		znodes = &browser.Browser{
+		znodes = s.behindClientTLS(&browser.Browser{
 			Serving:  func() bool { return s.clients.Admits() || s.clients.ServesReaders() },
 			ReadTree: s.loop.ReadTree,
 			Inspect:  s.loop.Inspect,
@@ -49,12 +54,24 @@ func (s *Service) adminHandler() http.Handler {
 			Digest:   s.authenticate,
 			Subject:  s.auth.Subject,
 			Hosts:    []string{self.Host, machine, bound},
-		}
+		})
 	}
 	mux := http.NewServeMux()
 	mux.Handle("POST /znode", znodes)
 	mux.Handle("/", s.words.Handler())
 	return mux
+}
+
+// behindClientTLS refuses those who lack the certificate that every client port requires.
+func (s *Service) behindClientTLS(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !s.httpViewer(r).connect {
+			http.Error(w, "This server requires a client certificate. Present one, or sign in as the super user.",
+				http.StatusUnauthorized)
+			return
+		}
+		h.ServeHTTP(w, r)
+	})
 }
 
 // withTLS returns a function that adds TLS to a listener. With plainToo the listener also accepts

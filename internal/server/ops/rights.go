@@ -19,19 +19,28 @@ var (
 // Right implements admin.Guard. As in ZooKeeper, the ACL of / decides who may run commands. But
 // ZooKeeper accepts any user and password if that ACL is open; here it must name the user.
 func (s *Service) Right(c *admin.Client) admin.Right {
-	options := s.treeOptions
-	options.SkipACL = false // skipACL applies only to znodes
-	rules := tree.NewRules(options)
-	ids := s.identities(c)
-	if slices.ContainsFunc(ids, func(id zab.AuthID) bool { return id.Scheme == zab.SchemeSuper }) {
+	right := s.rightOf(s.identities(c))
+	if right == admin.NoRight {
+		s.clients.LogRefusal(c.Address, &refusedAction)
+	}
+	return right
+}
+
+func (s *Service) rightOf(ids []zab.AuthID) admin.Right {
+	if isSuper(ids) {
 		return admin.MayReadAll
 	}
+	options := s.treeOptions
+	options.SkipACL = false // skipACL applies only to znodes
 	named := slices.DeleteFunc(s.rootACL(), func(entry wire.ACL) bool { return entry.Scheme == zab.SchemeWorld })
-	if len(named) > 0 && rules.Check(named, wire.PermAdmin, ids) {
+	if len(named) > 0 && tree.NewRules(options).Check(named, wire.PermAdmin, ids) {
 		return admin.MayAct
 	}
-	s.clients.LogRefusal(c.Address, &refusedAction)
 	return admin.NoRight
+}
+
+func isSuper(ids []zab.AuthID) bool {
+	return slices.ContainsFunc(ids, func(id zab.AuthID) bool { return id.Scheme == zab.SchemeSuper })
 }
 
 // identities authenticates an admin server client as the client port would.

@@ -109,6 +109,7 @@ type Service struct {
 	logger  *slog.Logger
 
 	words        *admin.Words
+	disclosure   *disclosure
 	refreshed    atomic.Pointer[[]metrics.Metric] // written by refreshMetrics
 	quarantined  atomic.Pointer[[]string]         // likewise
 	loopback     atomic.Bool                      // written by checkLoopback
@@ -129,12 +130,14 @@ var _ interface {
 	admin.Diagnoser
 	admin.Neighbour
 	admin.Inquirer
-	admin.Meter
+	admin.Discloser
 	admin.Leveler
 	admin.Guard
 	admin.Saver
 	admin.Restorer
 } = (*Service)(nil)
+
+var _ admin.SessionOpener = (*viewer)(nil)
 
 // New returns a Service that has not been started.
 func New(o Options) *Service {
@@ -159,6 +162,7 @@ func New(o Options) *Service {
 		restorer:    restorer{jobs: make(chan *restoreJob)},
 	}
 	s.meter.Memory.largest = o.Clients.LargestHolder
+	s.disclosure = newDisclosure(&s.cfg, o.Tree, o.Clients.DerivesPasswords())
 	s.words = admin.NewWords(s, admin.CurrentVersion(), s.cfg.FourLetterWords)
 	return s
 }

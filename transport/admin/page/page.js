@@ -55,6 +55,9 @@ export function update(parent, children) {
   if (focused) [...parent.querySelectorAll('a')].find(a => a.getAttribute('href') === focused)?.focus({ preventScroll: true })
 }
 
+/** The credentials of the sign-in form. @type {{headers: Record<string, string>}} */
+export const viewer = { headers: {} }
+
 /** Sends a request that times out, also while its body is read. @param {string} url @param {RequestInit} [options] */
 export function request(url, options) {
   const signals = [AbortSignal.timeout(timeout), options?.signal ?? []].flat()
@@ -225,7 +228,7 @@ function lost() {
 export async function ask() {
   clearTimeout(timer)
   try {
-    const answer = await request('overview')
+    const answer = await request('overview', { headers: viewer.headers })
     if (!answer.ok) throw new Error(answer.statusText)
     const view = await answer.json()
     heard = Date.now()

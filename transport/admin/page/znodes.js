@@ -1,6 +1,6 @@
 // The read-only znode browser. The URL's fragment is the path. Credentials stay in this page's
 // memory, and everything from a znode is inserted as text.
-import { $, bytes, element, every, list, request, setText, since, update, visible, whole } from './page.js'
+import { $, bytes, element, every, list, request, setText, since, update, viewer, visible, whole } from './page.js'
 
 /**
  * The response to POST /znode; see package browser.
@@ -24,8 +24,6 @@ const input = id => /** @type {HTMLInputElement} */ ($(id))
 /** @type {Map<string, Place>} by path */
 const places = new Map()
 let place = placeAt(currentPath())
-/** @type {Record<string, string>} */
-let credentials = {}
 let loading = new AbortController()
 let reload = 0 // a timer
 let readAt = 0 // when the znode in the panel was read; 0 if the panel is empty
@@ -123,7 +121,7 @@ function clearZnode() {
 async function readZnode(signal) {
   const body = new URLSearchParams({ path: place.path, prefix: place.prefix, after: place.cursors.at(-1) ?? '' })
   try {
-    const response = await request('znode', { method: 'POST', body, headers: credentials, signal })
+    const response = await request('znode', { method: 'POST', body, headers: viewer.headers, signal })
     if (response.ok) return { znode: await response.json() }
     const ours = response.headers.get('Content-Type')?.startsWith('text/plain') // a proxy sends a whole page
     const problem = (ours && await response.text()) || `The request failed with HTTP status ${response.status}.`
@@ -200,9 +198,9 @@ $('sign').onclick = event => { if (event.detail > 1) event.preventDefault() }
 
 $('login').onsubmit = event => {
   event.preventDefault()
-  const user = credentials.Authorization ? '' : input('user').value
+  const user = viewer.headers.Authorization ? '' : input('user').value
   const utf8 = new TextEncoder().encode(user + ':' + input('password').value)
-  credentials = user ? { Authorization: 'Basic ' + btoa(String.fromCharCode(...utf8)) } : {}
+  viewer.headers = user ? { Authorization: 'Basic ' + btoa(String.fromCharCode(...utf8)) } : {}
   input('password').value = ''
   $('user').hidden = $('password').hidden = user !== ''
   $('sign').textContent = user ? 'Sign out ' + user : 'Sign in'

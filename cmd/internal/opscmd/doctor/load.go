@@ -1,10 +1,12 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 
 	"quoll/internal/human"
+	"quoll/transport/fourletter"
 )
 
 const (
@@ -152,20 +154,23 @@ func watches(s *Server) (all []Finding) {
 
 // children finds a znode with very many children. All servers have the same znodes, so one finding is enough.
 func children(members []Server) []Finding {
-	most, path := 0.0, ""
+	most := 0.0
+	named, path := 0.0, fourletter.Protected // often only the local server shows the path
 	for i := range members {
 		for p, n := range members[i].Numbers.Labelled("most_children") {
-			if n > most {
-				most, path = n, p
+			most = max(most, n)
+			if p != fourletter.Protected && n >= tooManyChildren && n > named {
+				named, path = n, p
 			}
 		}
 	}
+	most = cmp.Or(named, most)
 	if most < tooManyChildren {
 		return nil
 	}
 	return []Finding{{
 		ManyChildren, names(members),
-		"the znode " + strconv.Quote(path) + " has " + human.Number(most) + " children",
+		znodeName(path) + " has " + human.Number(most) + " children",
 		"Listing them returns all names in one reply, and Java clients reject replies above 1 MB (jute.maxbuffer).",
 		"delete the children that are no longer needed, or spread them over several parents.",
 	}}
