@@ -34,6 +34,8 @@ type Diagnosis struct {
 	// CorruptFiles are the paths of corrupt, unreadable or missing files that await repair.
 	CorruptFiles []string `json:"corrupt_files,omitempty"`
 
+	AuditStall *AuditStall `json:"audit_stall,omitempty"` // only while writes wait for the audit log
+
 	Release     string     `json:"release,omitempty"`     // as quoll version prints it
 	HeldBack    []HeldBack `json:"held_back,omitempty"`   // on a follower, at most itself
 	Settings    []Setting  `json:"settings,omitempty"`    // only if mntr or conf is in the whitelist

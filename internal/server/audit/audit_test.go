@@ -46,9 +46,9 @@ func TestTextStaysText(t *testing.T) {
 
 func TestLog(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "audit.log")
-	failed := func(err error, _ int) { t.Error(err) }
-	l, err := Open(path, time.Now, failed)
+	out, err := OpenFile(path)
 	require.NoError(t, err)
+	l := New(out)
 	l.Add(&Event{Path: "/1", Result: Success})
 	require.Eventually(t, func() bool { text, _ := os.ReadFile(path); return strings.Count(string(text), "\n") == 1 }, 5*time.Second, time.Millisecond)
 	require.NoError(t, os.Rename(path, path+".1"))
@@ -58,11 +58,11 @@ func TestLog(t *testing.T) {
 		return missing == nil
 	}, 5*time.Second, 10*time.Millisecond, "a file that was moved away begins anew")
 	l.Add(&Event{Path: "/last", Result: Success})
-	l.Close()
+	require.Zero(t, l.Close())
 	l.Add(&Event{Path: "/never", Result: Success})
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	require.True(t, strings.HasSuffix(string(text), "znode=/last\tresult=success\n"))
-	_, err = Open(t.TempDir(), time.Now, failed)
+	_, err = OpenFile(t.TempDir())
 	require.Error(t, err)
 }

@@ -4,7 +4,8 @@
 // Invariants:
 //   - Client input is escaped. No path or name can start a line, end a field or send control
 //     sequences to a terminal.
-//   - Only the log's own goroutine ever waits for the disk.
+//   - Adding an event never waits for the output.
+//   - Every event is written once and in order, or counted in the result of Close.
 //
 // The package knows nothing about the server or its protocol.
 package audit

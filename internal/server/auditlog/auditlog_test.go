@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -99,7 +100,7 @@ func TestHashesAreNotLogged(t *testing.T) {
 func TestReplayIsNotLoggedAgain(t *testing.T) {
 	lines := record(t, func(l *Log) {
 		for z, path := range map[zab.Zxid]string{10: "/replayed", 11: "/new"} {
-			l.SessionClosed(1, &tree.Result{Zxid: z, Changes: []tree.Change{{Type: tree.Deleted, Path: []byte(path)}}})
+			l.SessionClosed(1, &tree.Result{Zxid: z, Changes: []tree.Change{{Type: tree.Deleted, Path: []byte(path)}}}, 0)
 		}
 	})
 	require.Len(t, lines, 1)
@@ -113,7 +114,10 @@ func TestNilLogDoesNothing(t *testing.T) {
 		submit(l, replica.Ticket{}, wire.OpDelete, nil)
 		l.Completed(replica.Ticket{}, nil)
 		l.Disconnected(1)
-		l.SessionClosed(1, &tree.Result{})
+		l.SessionClosed(1, &tree.Result{}, 0)
+		l.Tick(time.Now())
+		require.Nil(t, l.Stall())
+		require.True(t, l.Await(0, nil, nil))
 		l.Restored(from, alice, audit.Success)
 		l.Close()
 	})

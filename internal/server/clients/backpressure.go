@@ -31,7 +31,8 @@ func (m *Manager) WriteBudget() *flow.Budget { return &m.writable }
 
 // awaitCapacity applies backpressure before the batch in buf is handled, which starts with frame.
 // It blocks while this connection holds too much memory and, for a write, while too many writes are
-// in flight. Later requests stay in the socket. It gives up after the session timeout.
+// in flight or the audit log is behind. Later requests stay in the socket. It gives up after the
+// session timeout.
 func (c *conn) awaitCapacity(buf, frame []byte) error {
 	// The results of a multi and the events of a replay cannot wait once the request is handled.
 	if n := int64(len(frame)); n > smallBytes && c.m.mem.pool.Tight(memory.Responses) {
@@ -43,7 +44,7 @@ func (c *conn) awaitCapacity(buf, frame []byte) error {
 
 	full, timeout := c.isFull(frame)
 	write := replica.OpOf(frame).IsWrite()
-	if full || (write && !c.m.writable.HasCapacity()) {
+	if full || (write && !c.m.writable.HasCapacity()) || c.waitsForAudit(frame) {
 		c.m.metrics.Waits.Add(1)
 		c.sock.limitInput(!full) // waiting for its own writes is the normal state of a pipeline
 	} else if !write || len(buf) <= smallBytes {
@@ -64,10 +65,19 @@ func (c *conn) awaitCapacity(buf, frame []byte) error {
 		}
 	}
 
+	if c.waitsForAudit(frame) && !c.m.audit.Await(timeout, c.closed, c.m.stopped) {
+		return refusedAudit
+	}
 	if write && !c.awaitWriteBudget(len(buf), timeout) {
 		return refusedNoResponse
 	}
 	return nil
+}
+
+// waitsForAudit reports whether frame is a write for whose records the audit log has no capacity.
+// A handshake has part of a zxid in place of an opcode, so it can look like a write.
+func (c *conn) waitsForAudit(frame []byte) bool {
+	return c.m.audit.Behind() && c.decided.Load() && replica.OpOf(frame).IsWrite()
 }
 
 // awaitWriteBudget waits until n bytes of writes may be submitted. Large ones pass one by one and are

@@ -199,6 +199,12 @@ var problems = []struct {
 	{"a corrupt file", CorruptFiles, func(s []Server) { set(&s[2], "corrupt_files", 1, "bad_checksums_last_hour", 1) }, []string{
 		"s3: it has 1 corrupt file awaiting repair",
 	}},
+	{"a slow audit log", AuditStalled, func(s []Server) {
+		s[2].Diagnosis = &fourletter.Diagnosis{AuditStall: &fourletter.AuditStall{Output: "standard output", DelayMs: 12_300}}
+	}, []string{"s3: writes are waiting for the audit log on standard output: it is 12s behind"}},
+	{"a failing audit log", AuditStalled, func(s []Server) {
+		s[2].Diagnosis = &fourletter.Diagnosis{AuditStall: &fourletter.AuditStall{Output: "/audit", Error: "no space left"}}
+	}, []string{"s3: writes are waiting for the audit log on /audit: no space left"}},
 	{"a failing disk", FailingDisk, func(s []Server) { set(&s[2], "bad_checksums_last_hour", 2, "scrub_errors_last_hour", 1) }, []string{
 		"s3: it found and replaced 2 corrupt files and it had 1 I/O error while rereading its files in the last hour",
 	}},

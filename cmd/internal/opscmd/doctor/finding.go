@@ -21,6 +21,7 @@ const (
 	CertificateExpired
 	CorruptFiles
 	DiskSpace
+	AuditStalled
 	BudgetFull
 	SmallMemory
 	Diverged
@@ -68,7 +69,7 @@ var codes = map[Problem]string{
 	ManyChildren: "ManyChildren", ManyWatches: "ManyWatches", LoginsFail: "LoginsFail",
 	HandshakesFail: "HandshakesFail", GuessablePasswords: "GuessablePasswords", VersionsDiffer: "VersionsDiffer",
 	SettingsDiffer: "SettingsDiffer", HistoryConflict: "HistoryConflict",
-	SequencesRunOut: "SequencesRunOut", DuplicateID: "DuplicateID",
+	SequencesRunOut: "SequencesRunOut", DuplicateID: "DuplicateID", AuditStalled: "AuditStalled",
 }
 
 // Finding is one problem.
@@ -151,7 +152,7 @@ func examineSample(servers []Server) (all []Finding) {
 		s := &members[i]
 		pending := func(s *Server) []Finding { return pendingChange(s, members) }
 		writes := func(s *Server) []Finding { return slowWrites(s, distanceOf(s, members)) }
-		for _, examine := range []func(*Server) []Finding{diverged, pending, disk, badBlocks, diskSpace, memoryLimit, snapshots, certificates, files, writes, clients, watches, zxids, passwords} {
+		for _, examine := range []func(*Server) []Finding{diverged, pending, disk, badBlocks, diskSpace, auditLog, memoryLimit, snapshots, certificates, files, writes, clients, watches, zxids, passwords} {
 			for _, f := range examine(s) {
 				f.Server = s.Name
 				all = append(all, f)
