@@ -148,14 +148,19 @@ func (l *Log) storeVerified(z zab.Zxid, write func(io.Writer) error) (string, er
 		return "", err
 	}
 	encoders.Put(enc)
-	err = l.reread(temporary, nil, func(r io.ReaderAt, size int64) error {
-		return checkFile(io.NewSectionReader(r, 0, size), z, size)
-	})
+	err = l.readBack(temporary, z)
 	if err != nil {
 		_ = l.fs.Remove(temporary) // Open removes it otherwise
 		return "", fmt.Errorf("log: read back %s: %w", temporary, err)
 	}
 	return temporary, nil
+}
+
+// readBack verifies a snapshot file as the disk has it.
+func (l *Log) readBack(name string, z zab.Zxid) error {
+	return l.reread(name, nil, func(r io.ReaderAt, size int64) error {
+		return checkFile(io.NewSectionReader(r, 0, size), z, size)
+	})
 }
 
 // copyToQuarantine keeps a corrupt snapshot that is about to be overwritten. Moving it would leave

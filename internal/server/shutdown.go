@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -25,6 +26,9 @@ const (
 	stopPoll    = 5 * time.Millisecond
 )
 
+// ErrUnsaved is returned by Shutdown while the server saves a tree that its files no longer hold.
+var ErrUnsaved = errors.New("the tree may exist only in memory, and the server is still trying to save it")
+
 // Shutdown drains the server for at most half of ctx's remaining time, stops it, and waits until it
 // has exited or ctx ends. Every acknowledged write is on disk.
 func (s *Server) Shutdown(ctx context.Context) error {
@@ -34,8 +38,16 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	case <-s.done:
 		return nil
 	case <-ctx.Done():
+		if s.store.Rescuing() {
+			return fmt.Errorf("quoll: shutdown: %w: %w", context.Cause(ctx), ErrUnsaved)
+		}
 		return fmt.Errorf("quoll: shutdown: %w", context.Cause(ctx))
 	}
+}
+
+// hasPeers reports whether any server but self votes.
+func hasPeers(e *zab.Ensemble, self zab.ServerID) bool {
+	return len(e.Voters()) > 1 || !e.IsVoter(self)
 }
 
 // prepareStop waits for a repair and for the followers, and drains the clients, unless ctx ends or

@@ -545,6 +545,7 @@ func TestStopWithoutRepair(t *testing.T) {
 		s.remove(s.glob(s.path("data"), "*")...)
 		s.stop()
 		require.False(s, s.restarts())
+		s.requireSaved()
 	})
 	inSite(t, "no successor", func(s *site) {
 		s.remove(s.path("data"), s.volume("data"))

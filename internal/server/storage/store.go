@@ -28,6 +28,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"quoll/config"
@@ -83,6 +84,8 @@ type Store struct {
 	scrub   scrubber
 	repairs repairSchedule
 	dirs    *Directories
+
+	rescuing atomic.Bool
 }
 
 // New returns a Store for an open log. The caller closes the log after Run has returned.
@@ -151,7 +154,7 @@ func (s *Store) Flush() {
 		s.commits.record(txn)
 	}
 	inPlace := s.dirs.checkAll() // marks what was deleted or replaced since the last check
-	if corrupt := s.scrub.log.CorruptFiles(); !inPlace || len(corrupt) > 0 {
+	if corrupt := s.scrub.log.CorruptFiles(); !inPlace || (len(corrupt) > 0 && !s.NeedsRescue()) {
 		s.scrub.opts.Logger.Error("stopping before these paths are repaired or put back: the next start may not "+
 			"find all acknowledged writes", "paths", append(s.ReplacedDirectories(), corrupt...))
 	}

@@ -1,0 +1,58 @@
+package storage
+
+import (
+	"errors"
+	"time"
+
+	"quoll/log"
+	"quoll/log/vfs"
+	"quoll/tree"
+)
+
+const (
+	rescueRetry  = time.Second // at least; see pausePerWork
+	rescueReport = time.Minute
+)
+
+// NeedsRescue reports whether memory may hold the only copy of the tree, although the directories
+// are in place. Call it after Run has returned.
+func (s *Store) NeedsRescue() bool {
+	return s.dirs != nil && len(s.ReplacedDirectories()) == 0 && s.scrub.log.NeedsRescue()
+}
+
+// Rescuing reports whether Rescue is at work. It is safe for concurrent use.
+func (s *Store) Rescuing() bool { return s.rescuing.Load() }
+
+// Rescue saves t, and ends the use of the log. It retries for as long as that takes, except that a
+// server with peers gives up on a disk that fails. A full disk is different: its peers' disks are
+// probably full too, and may have been cleaned in the same way.
+func (s *Store) Rescue(t *tree.Tree, hasPeers bool) {
+	s.rescuing.Store(true)
+	defer s.rescuing.Store(false)
+	view, logger := t.Freeze(), s.scrub.opts.Logger
+	defer view.Release()
+	var reported time.Time
+	for {
+		began := time.Now()
+		err := vfs.ErrReplaced
+		if s.dirs.checkAll() { // it locks a directory again that the operator has emptied
+			err = s.scrub.log.Rescue(view.Zxid(), view.Write)
+		}
+		switch {
+		case err == nil:
+			logger.Warn("the tree is saved with every write that this server has applied; "+
+				"if the next start is refused, the command that it names continues from this snapshot",
+				"snapshot", log.SnapshotName(view.Zxid()))
+			return
+		case hasPeers && !errors.As(err, new(*log.FullError)):
+			logger.Error("failed to save the tree; after a restart, this server syncs from a leader", "err", err)
+			return
+		case time.Since(reported) >= rescueReport:
+			reported = time.Now()
+			logger.Error("cannot save the tree, which may exist only in memory: this server does not exit until it has, "+
+				"so do not kill it; free some space in dataDir, or correct the error",
+				"dataDir", s.scrub.opts.Config.DataDir, "err", err)
+		}
+		time.Sleep(rescueRetry + pausePerWork*time.Since(began))
+	}
+}
