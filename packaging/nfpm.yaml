@@ -32,4 +32,4 @@ overrides:
   deb:
     depends: [bash, passwd]
   rpm:
-    depends: [bash, findutils, shadow-utils]
+    depends: [bash, findutils, shadow-utils, util-linux]

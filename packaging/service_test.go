@@ -23,6 +23,16 @@ func TestService(t *testing.T) {
 	})
 }
 
+// systemd mounts such a directory again inside the sandbox, which hides an unmount from the server.
+func TestServiceSharesTheHostsMountOfTheData(t *testing.T) {
+	text, err := os.ReadFile("quoll.service")
+	require.NoError(t, err)
+	require.NotRegexp(t, `\n(StateDirectory|ReadWritePaths|BindPaths|NoExecPaths)=`, string(text))
+	require.Subset(t, strings.Split(string(text), "\n"), []string{
+		"RequiresMountsFor=/var/lib/quoll", "ExecStartPre=+/usr/libexec/quoll/prepare-directory /var/lib/quoll",
+	})
+}
+
 // systemd skips a time that does not exist on the night when the clocks go forward.
 func TestBackupTimeExistsEveryNight(t *testing.T) {
 	text, err := os.ReadFile("quoll-backup.timer")
