@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/alecthomas/kong"
@@ -118,4 +119,34 @@ func TestFlagOverridesAnEmptyVariable(t *testing.T) {
 	require.NoError(t, err)
 	_, err = parse([]string{"ls"}, &cli.Console{})
 	require.ErrorContains(t, err, "no server given")
+}
+
+// No password has to be an argument, which other users can read until it is overwritten.
+func TestEveryAuthFlagDefaultsToTheEnvironment(t *testing.T) {
+	const credentials = "digest:super:from-the-environment"
+	t.Setenv("QUOLL_AUTH", credentials)
+	t.Setenv("QUOLL_SERVER", "a:1")
+	special := map[string]string{
+		"setAcl": "/a world:anyone:r", "setquota": "/a -n 1", "reconfig": "--remove 1", "register": "/a name",
+		"backup": "--server a:1 file", "restore": "--path /a file", "undo": "--path /a file",
+		"jepsen": "--target a:1",
+	}
+	for _, command := range newParser(&commandLine{}, &cli.Console{}).Model.Leaves(false) {
+		isAuth := func(f *kong.Flag) bool { return f.Name == "auth" }
+		if !slices.ContainsFunc(command.Flags, isAuth) {
+			continue
+		}
+		args := strings.Fields(special[command.Name])
+		for _, argument := range command.Positional {
+			if argument.Required && special[command.Name] == "" {
+				args = append(args, "/a")
+			}
+		}
+		t.Run(command.Name, func(t *testing.T) {
+			parsed, err := parse(append([]string{command.Name}, args...), &cli.Console{})
+			require.NoError(t, err)
+			flags := parsed.Flags()
+			require.Contains(t, fmt.Sprint(flags[slices.IndexFunc(flags, isAuth)].Target), credentials)
+		})
+	}
 }

@@ -49,6 +49,9 @@ func (b *benchCmd) Validate() error {
 	return o.Validate()
 }
 
+// AfterApply is called by the command line's parser.
+func (b *benchCmd) AfterApply() error { return b.FromEnvironment() }
+
 // Run performs the command.
 func (b *benchCmd) Run(c *cli.Console) error {
 	access, err := b.Access()
