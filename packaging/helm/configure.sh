@@ -7,6 +7,8 @@ fail() {
 	exit 1
 }
 
+usual=$(umask)
+umask 027 # zoo.cfg may hold secrets, and the pod's containers share a group
 {
 	printf '%s\n' "$CONFIG"
 
@@ -28,6 +30,7 @@ fail() {
 		echo "DigestAuthenticationProvider.superDigest=super:$digest"
 	fi
 } >/conf/zoo.cfg
+umask "$usual"
 
 if [ ! -s /data/myid ]; then
 	echo "$ID" >/data/myid

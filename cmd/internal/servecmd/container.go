@@ -8,9 +8,6 @@ import (
 	"quoll/internal/server/container"
 )
 
-// imageUser is the user and group of the container image.
-const imageUser = 1000
-
 // containerCmd is the part of the image's entry point that is not a shell script.
 type containerCmd struct {
 	Action string `arg:"" enum:"take-over,configure,start" help:"take-over gives the server's volumes to user 1000; configure writes zoo.cfg and myid, and prints shell variables; start also decides whether to convert."`
@@ -24,7 +21,7 @@ func (k *containerCmd) Run(c *cli.Console) error {
 	}
 	say := func(text string) { fmt.Fprintln(cli.Inert(c.Err), "entrypoint:", text) }
 	if k.Action == "take-over" {
-		err = plan.TakeOver(imageUser, imageUser)
+		err = plan.TakeOver(container.User, container.User)
 		if err != nil {
 			say(err.Error()) // the user may have access anyway, which the next action checks
 		}

@@ -10,6 +10,9 @@ import (
 	"syscall"
 )
 
+// User is the user and group of the container image.
+const User = 1000
+
 // TakeOver gives the server's directories to a user, if they are on volumes. The image's own
 // directories need no change, and a zoo.cfg must not be able to claim others. It never follows a
 // symbolic link, and skips whatever is mounted read-only.

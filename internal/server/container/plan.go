@@ -17,7 +17,7 @@ const migrateVariable = "QUOLL_MIGRATE"
 
 // Plan is what a container does before its server starts.
 type Plan struct {
-	// Flags are further arguments for quoll serve. None contains white space.
+	// Flags are further JVM flags for quoll serve. None contains white space.
 	Flags []string
 	// Warnings name what is ignored or overridden.
 	Warnings []string
@@ -33,6 +33,8 @@ type Plan struct {
 	logins   logins
 	demands  []demand
 	migrate  string // the value of migrateVariable
+
+	generatedEarlier bool // zoo.cfg exists, and is what the official variables would generate
 }
 
 // Decide translates the environment of a container. It changes nothing.
@@ -119,7 +121,8 @@ func (t *translation) keepConfig(p *Plan, o *official) {
 	p.me = t.identify(dir, o)
 	// Earlier images generated the file without the foreign list, and /conf may be a volume.
 	without := parseSettings([]byte(strings.Join(new(translation).compose(o, p.dirs, p.me.id), "\n")))
-	if list := t.ensembleList(); list != "" && slices.Equal(file, without) {
+	p.generatedEarlier = slices.Equal(file, without)
+	if list := t.ensembleList(); list != "" && p.generatedEarlier {
 		t.refuse("%s lists an ensemble, but %s was generated without it, so this server would run alone: "+
 			"remove that file or, to go on alone, %[1]s", list, p.config)
 	}
