@@ -313,3 +313,27 @@ func TestPlainManifest(t *testing.T) {
 		require.Error(t, err, wrong)
 	}
 }
+
+// The job passes the password as an argument only where QUOLL_AUTH would not work.
+func TestBackupKeepsThePasswordOutOfItsArguments(t *testing.T) {
+	t.Parallel()
+	text, err := render("--set=superuser.secretName=super,backup.enabled=true,backup.claimName=backups")
+	require.NoError(t, err, text)
+	script := checkManifests(t, text).jobs[0].Spec.JobTemplate.Spec.Template.Spec.Containers[0].Command[2]
+	const stubs = `find() { :; }
+		quoll() { if [ "$2" = --help ]; then "$PROGRAM" "$@"; else printf '%s|%s' "$QUOLL_AUTH" "$*"; fi; }
+		`
+	for _, c := range []struct {
+		program, password string
+		asArgument        bool
+	}{{"QUOLL", `a "b" $c`, false}, {"QUOLL", "from a file\n", true}, {"QUOLL_RELEASED", `a "b" $c`, true}} {
+		cmd := exec.Command("sh", "-ec", stubs+script)
+		cmd.Env = append(os.Environ(), "PROGRAM="+os.Getenv(c.program), "SUPER_PASSWORD="+c.password)
+		out, failed := cmd.Output()
+		require.NoError(t, failed)
+		variable, arguments, _ := strings.Cut(string(out), "|")
+		require.Equal(t, "digest:super:"+c.password, variable)
+		require.Equal(t, c.asArgument, strings.Contains(arguments, "--auth "+variable), "%+v", c)
+		require.Equal(t, c.asArgument, strings.Contains(arguments, c.password), "%+v", c)
+	}
+}

@@ -29,7 +29,13 @@ spec:
                 - sh
                 - -ec
                 - |
-                  quoll backup --server {{ include "quoll.connectString" . }} --auth "digest:super:$SUPER_PASSWORD" \
+                  export QUOLL_AUTH="digest:super:$SUPER_PASSWORD"
+                  # The variable cannot hold a line break, and quoll backup of v0.11.0 does not read it.
+                  case $QUOLL_AUTH in
+                  *[[:cntrl:]]*) set -- --auth "$QUOLL_AUTH" ;;
+                  *) quoll backup --help | grep -q QUOLL_AUTH || set -- --auth "$QUOLL_AUTH" ;;
+                  esac
+                  quoll backup --server {{ include "quoll.connectString" . }} "$@" \
                   {{- if $tls.secretName }}
                     --tls-ca /tls/ca.crt {{ if eq $tls.clientAuth "need" }}--tls-cert /tls/tls.crt --tls-key /tls/tls.key {{ end }}\
                   {{- end }}
