@@ -23,6 +23,8 @@ var environment = []struct{ name, help string }{
 	{"QUOLL_TLS_CERT", "Default for the client flag --tls-cert."},
 	{"QUOLL_TLS_KEY", "Default for the client flag --tls-key."},
 	{"QUOLL_CLIENT_CONFIGURATION", "Default for the client flag --client-configuration."},
+	{"QUOLL_JVM_FLAGS", "JVM flags, separated by spaces, for serve, migrate check and the commands that connect to a server. " +
+		"The image and ZooKeeper's scripts pass -D flags in it, so that they do not show in the process list."},
 	{"QUOLL_RESTORE_PASSWORD", "Protects the unfinished znodes of restore --path, load and undo without --auth. " +
 		"Default: a random one, kept in ~/.quoll_restore_password."},
 	{"QUOLL_HISTORY", "History file of shell and zkcli; empty for none. Default: ~/.quoll_history."},

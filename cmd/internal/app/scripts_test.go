@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -210,6 +211,10 @@ func TestScriptsWithTLSAndSASL(t *testing.T) {
 		"authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider")
 	h.background("zkServer.sh", "start-foreground")
 	require.Contains(t, h.await("zkServer.sh", "status"), "Client SSL: true.\nMode: standalone\n")
+	if runtime.GOOS == "linux" {
+		pid := clitest.ReadFile(t, h.dir, "data/zookeeper_server.pid")
+		require.NotContains(t, clitest.ReadFile(t, "/proc/"+pid, "cmdline"), "login.config", "a flag may be a password")
+	}
 
 	settings := regexp.MustCompile(`(?m)^zookeeper\..*`).FindAllString(clitest.ReadFile(t, h.dir, "keys/client.properties"), -1)
 	h.env = append(h.env, "CLIENT_JVMFLAGS=-D"+strings.Join(settings, " -D"))

@@ -30,6 +30,8 @@ type migrateCmd struct {
 	WithoutData bool         `help:"With in or out: if this host's data is missing or corrupt, move without it and sync from the leader. With out, use it only once ZooKeeper serves."`
 	DryRun      bool         `help:"With out: report what it would do or refuse, and change nothing. Quoll may be running."`
 	zkexport.Target
+
+	JVM cli.JVMFlags `hidden:"" name:"jvm-flags" env:"QUOLL_JVM_FLAGS"` // for check
 }
 
 // Help is shown by the command-line parser.

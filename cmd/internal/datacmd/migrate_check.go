@@ -71,7 +71,7 @@ func (m *migrateCmd) check(c *cli.Console) error {
 	} else if os.Geteuid() == 0 {
 		l.line("note", "file permissions were checked for root: if Quoll will run as another user, name it with --user")
 	}
-	cfg := l.checkConfiguration(h, account, m.Define)
+	cfg := l.checkConfiguration(h, account, append(m.JVM.Defines(), m.Define...))
 	var from *source.ZooKeeper
 	if plan != nil {
 		from = plan.From

@@ -14,8 +14,8 @@ import (
 	"quoll/cmd/internal/clitest"
 )
 
-// sandbox runs the entry point in a directory, with a quoll that prints its arguments instead of
-// serving. It needs no privileges.
+// sandbox runs the entry point in a directory, with a quoll that prints its arguments and
+// QUOLL_JVM_FLAGS instead of serving. It needs no privileges.
 type sandbox struct {
 	t    *testing.T
 	dir  string
@@ -208,13 +208,13 @@ func TestOtherCommands(t *testing.T) {
 
 		words, _, err = c.run()
 		require.NoError(t, err)
-		require.Equal(t, []string{"quoll", "serve", "-Dzookeeper.snapCount=5", "-Xmx1g", c.path("conf/zoo.cfg")}, words)
+		require.Equal(t, []string{"quoll", "serve", c.path("conf/zoo.cfg"), "env:", "-Dzookeeper.snapCount=5", "-Xmx1g"}, words)
 
 		const hostile = `-Dzookeeper.a='$(false)"*`
 		c = newSandbox(t, shell, "ZOOKEEPER_CLIENT_PORT=2181", "KAFKA_OPTS=-Xmx1g "+hostile, "JVMFLAGS=-Db=c")
 		words, _, err = c.run()
 		require.NoError(t, err)
-		require.Equal(t, []string{"quoll", "serve", hostile, "-Db=c", c.path("conf/zoo.cfg")}, words)
+		require.Equal(t, []string{"quoll", "serve", c.path("conf/zoo.cfg"), "env:", hostile, "-Db=c"}, words)
 
 		c = newSandbox(t, shell, "ZOO_LOG_DIR=/logs")
 		_, _, err = c.run("sh", "-c", "test -f conf/zoo.cfg && zkServer.sh start-foreground")
@@ -222,10 +222,15 @@ func TestOtherCommands(t *testing.T) {
 		words, _, err = c.run()
 		require.NoError(t, err)
 		require.Contains(t, words, "-Dzookeeper.log.dir=/logs")
+
+		words, _, err = newSandbox(t, shell, "ZOO_LOG_DIR=/logs", "JVMFLAGS=-Dzookeeper.log.dir=/mine").run()
+		require.NoError(t, err)
+		require.NotContains(t, words, "-Dzookeeper.log.dir=/logs")
 	})
 }
 
 // The server, and the check of a move, get the properties that the official image's JVM would get.
+// They may hold passwords, so none is an argument.
 func TestProperties(t *testing.T) {
 	shells(t, func(t *testing.T, shell string) {
 		c := newSandbox(t, shell, "JAVA_TOOL_OPTIONS=-Da=1", "JVMFLAGS=-Xmx1g -Dd=4")
@@ -234,11 +239,13 @@ func TestProperties(t *testing.T) {
 		c.write("conf/java.env", "\ufeffexport JVMFLAGS=\"$JVMFLAGS -Dc=*\"\r\n")
 		words, said, err := c.run()
 		require.NoError(t, err, said)
-		require.Equal(t, []string{"quoll", "serve", "-Da=1", "-Db=2", "-Dc=*", "-Xmx1g", "-Dd=4", config}, words)
+		require.Equal(t, []string{"quoll", "serve", config, "env:", "-Da=1", "-Db=2", "-Dc=*", "-Xmx1g", "-Dd=4"}, words)
 
 		words, said, err = c.run("migrate", "check", "-De=5")
 		require.NoError(t, err, said)
-		require.Equal(t, []string{"quoll", "migrate", "check", config, config, "-Da=1", "-Db=2", "-Dc=*", "-Dd=4", "-De=5"}, words)
+		require.Equal(t, []string{
+			"quoll", "migrate", "check", config, config, "-De=5", "env:", "-Da=1", "-Db=2", "-Dc=*", "-Xmx1g", "-Dd=4",
+		}, words)
 
 		c.write("conf/java.env", `JVMFLAGS="-Dc=3`)
 		words, said, err = c.run()

@@ -1,6 +1,7 @@
 package servecmd
 
 import (
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,13 +24,15 @@ var jvmFlagsWithValue = strings.Fields("-cp -classpath --class-path -p --module-
 const classOfZooKeeper = "org.apache.zookeeper."
 
 // MarkJVMFlags lets serve be invoked like java: arguments that only a JVM understands become values
-// of jvmFlag.
+// of jvmFlag. It inserts the words of QUOLL_JVM_FLAGS, in which scripts pass flags that may hold
+// passwords.
 func MarkJVMFlags(args []string) []string {
 	if len(args) == 0 || args[0] != "serve" {
 		return args
 	}
 	marked := args[:1:1]
-	args = splitQuoted(args[1:])
+	splitsInShell := func(r rune) bool { return r == ' ' || r == '\t' || r == '\n' }
+	args = splitQuoted(append(strings.FieldsFunc(os.Getenv("QUOLL_JVM_FLAGS"), splitsInShell), args[1:]...))
 	for i := 0; i < len(args); i++ {
 		switch arg := args[i]; {
 		case arg == "--":

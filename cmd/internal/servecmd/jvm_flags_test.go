@@ -47,3 +47,9 @@ func TestServeWithJVMFlags(t *testing.T) {
 	require.NotContains(t, server.Err.String(), "placeholder")
 	require.Zero(t, server.End(), server.Err)
 }
+
+func TestFlagsFromTheEnvironmentComeFirst(t *testing.T) {
+	t.Setenv("QUOLL_JVM_FLAGS", " -Xmx1g\n-Da=one\u00a0word\t-Db=2 ")
+	require.Equal(t, []string{"serve", jvmFlag + "-Xmx1g", "-Da=one\u00a0word", "-Db=2", "-Db=3", "zoo.cfg"},
+		MarkJVMFlags([]string{"serve", "-Db=3", "zoo.cfg"}))
+}
