@@ -65,6 +65,12 @@ tls:
     # A running ensemble moves one step per upgrade: no Secret, accept, prefer, require.
     mode: "" # needs secretName, with which it defaults to require
 
+# The servers authenticate each other with the key "password" of the Secret NAME-peers. Helm generates
+# it once. With helm template or Argo CD, create it yourself and set the mode.
+peerAuth:
+  # A running ensemble moves one step per upgrade: none, accept, prefer, require.
+  mode: "" # require for helm install, and otherwise unchanged
+
 superuser:
   secretName: "" # its key "password" enables the identity digest:super:PASSWORD
 

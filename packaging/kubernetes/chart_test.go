@@ -270,6 +270,9 @@ func TestMistakesAreRefused(t *testing.T) {
 		`config.server\.4=a:1:2`:           "manages the membership",
 		`config.zookeeper\.sslQuorum=true`: "use tls",
 		"metrics.enabled=false,metrics.serviceMonitor.enabled=true": "needs metrics.enabled",
+		"peerAuth.mode=true": "mode",
+		`peerAuth.mode=require,config.quorum\.auth\.enableSasl=true`:                    "contradicts",
+		"peerAuth.mode=require,extraEnv[0].name=GODEBUG,extraEnv[0].value=fips140=only": "use tls.quorum.secretName",
 	} {
 		text, err := render("--set", values)
 		require.Error(t, err, values)

@@ -194,7 +194,14 @@ func (p *pod) command(ctx context.Context, c *core.Container, words ...string) *
 		case from == nil:
 			v.Value = expand([]string{v.Value})[0]
 		case from.SecretKeyRef != nil:
-			v.Value = string(p.secret(from.SecretKeyRef.Name)[from.SecretKeyRef.Key])
+			value, found := p.secret(from.SecretKeyRef.Name)[from.SecretKeyRef.Key]
+			if optional := from.SecretKeyRef.Optional; !found && (optional == nil || !*optional) {
+				cmd.Err = fmt.Errorf("the Secret %s lacks the key %s", from.SecretKeyRef.Name, from.SecretKeyRef.Key)
+			}
+			if !found {
+				continue
+			}
+			v.Value = string(value)
 		default:
 			v.Value = p.Labels[labelPath.FindStringSubmatch(from.FieldRef.FieldPath)[1]]
 		}
@@ -203,10 +210,16 @@ func (p *pod) command(ctx context.Context, c *core.Container, words ...string) *
 	return cmd
 }
 
-func (p *pod) secret(name string) map[string][]byte {
-	var s core.Secret
-	must(call("GET", "/api/v1/namespaces/"+p.Namespace+"/secrets/"+name, nil, &s))
-	return s.Data
+func (p *pod) secret(name string) map[string][]byte { return secretData(p.Namespace, name) }
+
+// secretData returns nil if there is no such Secret.
+func secretData(namespace, name string) map[string][]byte {
+	var found core.SecretList
+	must(call("GET", "/api/v1/namespaces/"+namespace+"/secrets?fieldSelector=metadata.name%3D"+name, nil, &found))
+	if len(found.Items) == 0 {
+		return nil
+	}
+	return found.Items[0].Data
 }
 
 func claimDir(namespace, claim string) string { return filepath.Join(work, "claims", namespace, claim) }

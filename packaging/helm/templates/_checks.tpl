@@ -74,6 +74,8 @@ cluster (helm template), and helm rollback renders nothing.
   {{- $from := get .metadata.annotations "quoll/quorum-tls" }}
   {{- $to := include "quoll.quorumTLS" $ }}
   {{- $distance := sub (get $steps $to) (get $steps $from) }}
+  {{- $auth := include "quoll.peerAuth" $ | fromJson }}
+  {{- $authDistance := sub (get $steps $auth.mode) (get $steps $auth.running) }}
   {{- $rolledOut := and
     (eq (int .metadata.generation) (int .status.observedGeneration))
     (eq (int .spec.replicas) (int .status.updatedReplicas))
@@ -92,6 +94,15 @@ cluster (helm template), and helm rollback renders nothing.
     {{- end }}
     {{- if and $distance (not $rolledOut) }}
       {{- fail (printf "some servers may not have reached tls.quorum.mode=%s: wait for kubectl rollout status statefulset/%s and then for minReadySeconds, or use helm rollback" $from .metadata.name) }}
+    {{- end }}
+    {{- if $auth.lost }}
+      {{- fail (printf "the Secret %s-peers is gone, and a new password would split the ensemble: restore it; or create it with any key \"password\", and delete all server pods" .metadata.name) }}
+    {{- end }}
+    {{- if gt (mul $authDistance $authDistance) 1 }}
+      {{- fail (printf "peerAuth.mode cannot go from %s to %s in one rolling restart: take one step per upgrade, in the order none, accept, prefer, require" $auth.running $auth.mode) }}
+    {{- end }}
+    {{- if and $authDistance (not $rolledOut) }}
+      {{- fail (printf "some servers may not have reached peerAuth.mode=%s: wait for kubectl rollout status statefulset/%s and then for minReadySeconds, or use helm rollback" $auth.running .metadata.name) }}
     {{- end }}
 
     {{- /* A rollout starts at the highest ordinal, and ignores the health of the pods below it. */}}
