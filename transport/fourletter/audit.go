@@ -1,9 +1,6 @@
 package fourletter
 
-import (
-	"fmt"
-	"time"
-)
+import "fmt"
 
 // AuditStall describes an audit log for which a server's writes are waiting.
 type AuditStall struct {
@@ -22,5 +19,5 @@ func (s *AuditStall) Cause() string {
 	if s.Error != "" {
 		return s.Error
 	}
-	return fmt.Sprintf("it is %v behind", (time.Duration(s.DelayMs) * time.Millisecond).Round(time.Second))
+	return fmt.Sprintf("it is %d s behind", s.DelayMs/1000)
 }

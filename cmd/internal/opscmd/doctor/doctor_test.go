@@ -201,7 +201,7 @@ var problems = []struct {
 	}},
 	{"a slow audit log", AuditStalled, func(s []Server) {
 		s[2].Diagnosis = &fourletter.Diagnosis{AuditStall: &fourletter.AuditStall{Output: "standard output", DelayMs: 12_300}}
-	}, []string{"s3: writes are waiting for the audit log on standard output: it is 12s behind"}},
+	}, []string{"s3: writes are waiting for the audit log on standard output: it is 12 s behind"}},
 	{"a failing audit log", AuditStalled, func(s []Server) {
 		s[2].Diagnosis = &fourletter.Diagnosis{AuditStall: &fourletter.AuditStall{Output: "/audit", Error: "no space left"}}
 	}, []string{"s3: writes are waiting for the audit log on /audit: no space left"}},
