@@ -55,7 +55,8 @@ func TestStopSavesTheTree(t *testing.T) {
 					s.fill()
 					segments := s.glob(s.path(logDir), "log.*")
 					open := len(segments) - 2 // the last is the spare
-					for i, files := range [][]string{segments[:open], segments[open:], s.glob(s.path("data"), "snapshot.*")} {
+					snapshots := s.glob(s.path("data"), "snapshot.*")
+					for i, files := range [][]string{segments[:open], segments[open:], snapshots} {
 						if deleted>>i&1 == 1 {
 							s.remove(files...)
 						}

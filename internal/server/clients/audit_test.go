@@ -15,8 +15,8 @@ import (
 	"quoll/transport/wire"
 )
 
-// stallAudit gives the rig an audit log that nobody reads, and has a client write until it is behind. It
-// returns the number of those writes, and a function that resumes reading into the given buffer.
+// stallAudit gives the rig an audit log that nobody reads, and has a client write until it is
+// behind. It returns the number of those writes, and a function that resumes reading.
 func stallAudit(r *rig) (c *client, writes int, resume func(into io.Writer)) {
 	reader, writer := io.Pipe()
 	r.m.audit = auditlog.New(writer, "a pipe", slog.New(slog.DiscardHandler))

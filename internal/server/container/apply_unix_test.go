@@ -38,7 +38,9 @@ func TestOthersCannotReadGeneratedSecrets(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, writeNew(p.config, append(p.text, added...), 0o644))
 		h := ThisHost()
-		h.Environ = []string{password, "ZOO_CONF_DIR=" + dir, "ZOO_DATA_DIR=" + dir + "/data", "ZOO_DATA_LOG_DIR=" + dir + "/data"}
+		h.Environ = []string{
+			password, "ZOO_CONF_DIR=" + dir, "ZOO_DATA_DIR=" + dir + "/data", "ZOO_DATA_LOG_DIR=" + dir + "/data",
+		}
 		p, err = Decide(h)
 		require.NoError(t, err)
 		require.NoError(t, p.Apply())

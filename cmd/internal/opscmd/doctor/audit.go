@@ -10,7 +10,8 @@ func auditLog(s *Server) []Finding {
 	stall := s.Diagnosis.AuditStall
 	return []Finding{{
 		Problem: AuditStalled, Fact: "writes are waiting for the audit log on " + stall.Output + ": " + stall.Cause(),
-		Meaning: "Its clients can read, but not write. It has " + plural(float64(stall.Records), "record") + " only in memory.",
-		Remedy:  fourletter.AuditRemedy + ".",
+		Meaning: "Its clients can read, but not write. It has " +
+			plural(float64(stall.Records), "record") + " only in memory.",
+		Remedy: fourletter.AuditRemedy + ".",
 	}}
 }
