@@ -15,7 +15,6 @@ import (
 	"quoll/log"
 	"quoll/log/vfs"
 	"quoll/tree"
-	"quoll/zab"
 )
 
 func TestOnlyAMemberWithAFailingDiskGivesUpItsTree(t *testing.T) {
@@ -39,7 +38,7 @@ func TestOnlyAMemberWithAFailingDiskGivesUpItsTree(t *testing.T) {
 			require.NoError(t, err)
 			s := New(l, Options{Config: &config.Config{DataDir: dir}, Directories: dirs, Logger: logger})
 			state := tree.New(tree.Options{})
-			state.Apply(zab.Txn{Zxid: zab.MakeZxid(1, 1)}, new(tree.Result))
+			state.Apply(txnAt(1), new(tree.Result))
 
 			s.Rescue(state, c.hasPeers)
 			require.NoError(t, l.Close())
