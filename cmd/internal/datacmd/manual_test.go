@@ -152,7 +152,7 @@ func TestManual(t *testing.T) {
 	at, err := time.Parse(time.RFC3339, created.Time)
 	require.NoError(t, err)
 	s.examples = []string{
-		"/backup/snapshot.0000010000000072", backups[len(backups)-1], "0x10000000058", created.Zxid, "0x100010000000002", created.Session,
+		"/backup/snapshot.0000010000000072", backups[len(backups)-1], "0x10000000058", created.Zxid, "0x15c9e41b7d2f60a", created.Session,
 		"2026-01-31 12:00:00 UTC", at.Format("2006-01-02 15:04:05.000 MST"),
 	}
 

@@ -221,7 +221,7 @@ func TestInstallRefuses(t *testing.T) {
 	_, err := Install(t.Context(), o.Log, Seed{Token: lineage.Token(), Position: 1}, content, false)
 	require.ErrorIs(t, err, log.ErrHoldsData)
 	_, err = Install(t.Context(), o.Log, Seed{Token: lineage.Token(), Position: 1, Epoch: epochLimit - 1}, content, true)
-	require.ErrorContains(t, err, "session ids")
+	require.ErrorContains(t, err, "must start below epoch")
 	require.Equal(t, zab.MakeZxid(1, 5), start(t, o).Recovery.State.History.Last())
 }
 

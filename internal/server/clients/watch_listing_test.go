@@ -80,6 +80,9 @@ func TestListingBySessionDoesNotDependOnItsPasses(t *testing.T) {
 func TestListingOmitsAPathThatTookOverASlot(t *testing.T) {
 	inRig(t, func(r *rig) {
 		a, b := r.connect(), r.connect()
+		if a.session.SessionID > b.session.SessionID { // a must be listed first
+			a, b = b, a
+		}
 		a.watch("/a")
 		b.watch("/b")
 		var all []string
