@@ -23,6 +23,9 @@ func (p *Peer) Position() Zxid { return PositionOf(p.currentEpoch, p.history.Las
 // only in an epoch of all voters.
 func (p *Peer) Outdated() bool { return p.Position() < p.watermarkOf(p.cfg.ID) }
 
+// LeaderWatermark returns the watermark that this server has for its leader, or 0.
+func (p *Peer) LeaderWatermark() Zxid { return p.watermarkOf(p.leader) }
+
 func (p *Peer) keepsWatermarks() bool { return p.cfg.WatermarkTicks > 0 }
 
 // ownTable returns the watermarks that apply to this server's history. That includes an identity
