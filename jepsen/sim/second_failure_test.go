@@ -84,6 +84,20 @@ func unannouncedLeaderFreezes(t *testing.T) *brokenMinority {
 	return m
 }
 
+// The last notification that A gets from C is its vote for itself. C wins, and freezes later.
+func leaderFreezesAfterItsClaimIsLost(t *testing.T) *brokenMinority {
+	o := &outage{scenario: newScenario(nil), t: t}
+	o.play("ensemble tick=2000\nlatency all all 5ms\nstart all")
+	a, c := o.w.server(1), o.w.server(3)
+	o.reaches(1000, "A has chosen C", func() bool { return a.peer.Zab().Leader() == 3 })
+	o.w.net.direction(3, 1).dropsVotes++
+	o.play("run 1s")
+	require.True(t, a.peer.Serving())
+	m, _ := o.breakMinority()
+	m.inject(lastingFaultNamed("frozen"), c)
+	return m
+}
+
 // A is cut off until C leads. Then it hears C, but a quorum without itself needs B.
 func deposedLeaderHearsOneVoter(t *testing.T) *brokenMinority {
 	o := newOutage(t, "", "")
@@ -167,6 +181,7 @@ func TestSecondFailureCostsNoLimit(t *testing.T) {
 		{"candidate restarts silently", candidateRestartsSilently, 2500},
 		{"empty voter", emptyVoterElectsHungCandidate, 2500},
 		{"no notification", unannouncedLeaderFreezes, 1500},
+		{"lost claim", leaderFreezesAfterItsClaimIsLost, 1500},
 		{"deposed leader", deposedLeaderHearsOneVoter, 4500},
 		{"deposed leader hears of its successor", deposedLeaderHearsItsSuccessor, 500},
 		{"missed election", followerMissesAnElection, 1500},
@@ -181,8 +196,8 @@ func TestSecondFailureCostsNoLimit(t *testing.T) {
 	}
 }
 
-// The plan's leader has lost its quorum, but reaches some voters. If they kept leaving the election to
-// join it, the others could elect nobody (R40).
+// The plan's leader has lost its quorum, but reaches some voters. They must not keep leaving the
+// election to join it, or the others can elect nobody.
 func TestDeposedLeaderMisleadsNoVoter(t *testing.T) {
 	text, err := os.ReadFile("testdata/plans/deposed-leader.plan.json")
 	require.NoError(t, err)
