@@ -11,7 +11,7 @@ type realTime struct {
 }
 
 // MonotonicClock sets the time on the clock of Report. A host that can lose ticks calls it before
-// each turn's inputs, and before it calls Silent.
+// each turn's inputs, and before it calls ClientIdle.
 func (p *Replica) MonotonicClock(nowMs int64) { p.real.nowMs = nowMs }
 
 // TickBacklog sets the number of ticks that are overdue, and that the host will still deliver. A host

@@ -15,20 +15,16 @@ import (
 //   - The request proves nothing about the server's reports, which may be stuck on the link. It
 //     extends the lease, but never lets a session expire (session.Expiry.Extend).
 //   - The grant is void until the server has applied the close of every session that it may have.
-//     It cannot have one that its own reports have let expire (session.Expiry.Closing), unless it
-//     has left that connection open (leaseState.exposed).
+//     It cannot have one that its own reports have let expire (session.Expiry.Closing).
 //
 // The leader thus omits the fence for a server whose own reports cover the session's whole timeout,
 // if that server has also received a grant that was sent on the link after the session was last
-// heard from. That is safe for three reasons:
+// heard from. That is safe for two reasons:
 //
 //  1. The server closes an idle connection before it sends the report that completes the timeout,
-//     so no connection is open.
+//     even one that waits for a response. So no connection is open.
 //  2. None can open later. The response to any handshake preceded that grant on the link, and the
 //     leader rejects new handshakes.
-//  3. A connection that is waiting for a response is not idle, and stays open. A server whose report
-//     omits such a connection for a whole timeout ignores express grants until the link has granted
-//     a report without one.
 //
 // An expiry after the end of a lease is still fenced, because the response to a handshake may be
 // stuck on the link.
@@ -174,7 +170,7 @@ func (p *Replica) handleRenewal(from zab.ServerID, r zab.Renewal, out *Actions) 
 // acceptExpress renews the lease from the time of a granted request, unless the grant may have overtaken
 // the close of a session.
 func (st *leaseState) acceptExpress(requestMs int64, fence, applied zab.Zxid) {
-	if fence <= applied && requestMs <= st.expressMs && !st.exposed {
+	if fence <= applied && requestMs <= st.expressMs {
 		st.since = max(st.since, requestMs)
 	}
 }

@@ -9,6 +9,8 @@ type features uint8
 const (
 	featureKeeper   features = 1 << iota // Config.KeeperExtensions
 	featureTLSPorts                      // always set: a leader of v0.11.0 accepts TLS ports only if all members report it
+
+	featureInterimReports // always set; a learner needs it only of its leader
 )
 
 // featureState is a server's knowledge of the members' features. It outlives roles, so that an
@@ -22,7 +24,7 @@ type featureState struct {
 }
 
 func newFeatureState(cfg *Config, stored *HardState) featureState {
-	f := featureState{self: cfg.ID, own: featureTLSPorts}
+	f := featureState{self: cfg.ID, own: featureTLSPorts | featureInterimReports}
 	if cfg.KeeperExtensions {
 		f.own |= featureKeeper
 	}

@@ -37,8 +37,43 @@ func TestReportCoversNeitherAPauseNorABacklog(t *testing.T) {
 		}
 		s.peer.MonotonicClock(5000)
 		s.peer.Report(nil, 5000, &s.act)
-		request := s.act.Send[len(s.act.Send)-1].Msg
+		request := s.act.Send[len(s.act.Send)-2].Msg
+		interim := s.act.Send[len(s.act.Send)-1].Msg
 		require.Equal(t, zab.Revalidate, request.Kind)
+		require.EqualValues(t, 3*tickMs, interim.Revalidation.TimeoutMs, "ticks since the previous report")
 		require.EqualValues(t, want*tickMs, request.Revalidation.TimeoutMs, "backlog of %d", backlog)
+	}
+}
+
+// Reports that are still on their way on an older link precede those that the leader has counted since.
+func TestInterimReportsCountOnlyOnTheNewestLink(t *testing.T) {
+	for _, replaced := range []bool{false, true} {
+		w := newAllocWorld(t, 3, func(c *replica.Config) { c.GraceTicks = 10_000 })
+		leader, s := w.leader()
+		c := w.client(s, 1)
+		for range 3 { // the leader learns that a grant has followed the handshake
+			s.peer.Report([]zab.SessionID{c.Session}, 0, &s.act)
+			leader.peer.Tick(&leader.act)
+			for range 10 {
+				w.turn()
+			}
+		}
+		s.peer.Report(nil, 0, &s.act)
+		report := *s.act.Send[len(s.act.Send)-1].Msg
+		s.act.Send = nil
+		link := zab.LinkID(report.Revalidation.ID.Boot) // in this world, both are the server's number
+		if replaced {
+			replica.Relink(leader.peer, link, link+10)
+		}
+
+		for range c.TimeoutMs/10 + 40 { // beyond the session's timeout, but within the lease
+			leader.peer.Tick(&leader.act)
+			report.Revalidation.TimeoutMs = 1000
+			leader.peer.Receive(link, &report, &leader.act)
+			w.turn()
+		}
+		alive := false
+		leader.peer.Expiries(func(id zab.SessionID, _ int64) { alive = alive || id == c.Session })
+		require.Equal(t, replaced, alive)
 	}
 }

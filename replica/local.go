@@ -150,7 +150,7 @@ func (p *Replica) renewLocalSessions(ids []zab.SessionID) []zab.SessionID {
 }
 
 // expireLocalSessions removes the local sessions whose clients have been idle for too long. Their
-// connections have already been closed (see Silent).
+// connections have already been closed (see ClientIdle).
 func (p *Replica) expireLocalSessions() {
 	if p.cfg.LocalSessions {
 		p.locals.expiry.Advance(p.now, maxExpiriesPerTick, func(id zab.SessionID) { delete(p.locals.byID, id) })

@@ -31,9 +31,7 @@ func clientFreeze(n *nemesis, a *Act, _ *server) {
 		return
 	}
 	c := idle[w.rnd.IntN(len(idle))]
-	c.silent = true
-	w.record.Conns[c.conn.number].Patient = true // its timers stand still; see checkFrozenHolder
-	c.cancelNext()
+	c.freeze()
 	pauseBurst(n, &Act{N: a.N, ForUs: c.timeoutUs / 5, Other: 3}, c.conn.s)
 
 	n.later(c.timeoutUs*int64(a.Other)/100, func() {
@@ -43,6 +41,13 @@ func clientFreeze(n *nemesis, a *Act, _ *server) {
 		}
 		n.later(c.timeoutUs/10, c.endSilence)
 	})
+}
+
+// freeze stops a client and its timers, and leaves its connection open; see checkFrozenHolder.
+func (c *client) freeze() {
+	c.silent = true
+	c.w.record.Conns[c.conn.number].Patient = true
+	c.cancelNext()
 }
 
 // endSilence lets a silent client continue on a new connection.

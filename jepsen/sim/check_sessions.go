@@ -18,6 +18,7 @@ func (w *World) checkSessionEnd(txn zab.Txn) {
 	if h.Xid != 0 {
 		return // a client asked for it
 	}
+	w.expired[h.Session] = txn.Zxid
 	for _, c := range w.clients {
 		if c.session == h.Session && !c.closing() {
 			w.checkHold(c, txn.Zxid)
@@ -45,17 +46,27 @@ func (w *World) checkHold(c *client, end zab.Zxid) {
 }
 
 // checkFrozenHolder checks that a client whose own timers stand still would get no response to a
-// read once its session has visibly ended (C-HOLD). That takes a server whose clock is not slower
-// than the leader's, and a connection without a pending request, which Replica.Silent spares.
+// read once its session has visibly ended (C-HOLD).
 func (w *World) checkFrozenHolder(c *client, end zab.Zxid) {
 	conn, s := c.conn, c.conn.s
-	if w.plan.DriftUs[s.id-1] > w.plan.DriftUs[w.terms[end.Epoch()].leader.id-1] || !conn.Idle() {
-		return
-	}
-	if conn.alive() && !conn.Close && s.gate && s.lease.Keeps(conn.TimeoutMs, s.clock()) {
+	if s.keepsPaceWith(end) && conn.alive() && !conn.Close && s.gate && s.lease.Keeps(conn.TimeoutMs, s.clock()) {
 		w.fail("C-HOLD", s.id, "still serves the silent client %d, whose session %x has visibly ended with %v",
 			c.id, c.session, end)
 	}
+}
+
+// checkWelcome checks that no handshake succeeds once the session has visibly expired (C-HOLD).
+func (s *server) checkWelcome(c *conn) {
+	if end, expired := s.w.expired[c.Session]; expired && c.Open() && s.keepsPaceWith(end) {
+		s.w.fail("C-HOLD", s.id, "resumes session %x for client %d, although it has visibly ended with %v",
+			c.Session, c.client.id, end)
+	}
+}
+
+// keepsPaceWith reports whether the server's clock is no slower than that of the leader that proposed
+// z. Leases assume that.
+func (s *server) keepsPaceWith(z zab.Zxid) bool {
+	return s.w.plan.DriftUs[s.id-1] <= s.w.plan.DriftUs[s.w.terms[z.Epoch()].leader.id-1]
 }
 
 // canClose reports whether the server could end the connection now. A process that lost its power, stands

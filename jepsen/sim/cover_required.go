@@ -65,7 +65,7 @@ var requiredOfThree = []string{
 	"server begins from nothing", "data of another server", "older log is noticed", "older log goes on",
 	"snapshot installed", "half a snapshot received", "disk wiped", "old disk restored", "sector in the wrong place",
 	"damage to the end of a log is noticed", "late joiner", "follower is ahead", "pace measured with a slow voter",
-	"fault: roll back", "fault: second copy",
+	"fault: lag", "fault: roll back", "fault: second copy",
 	"image of a running server", "image of a stopped server", "disk rolled back", "two processes under one ID",
 	"copies swapped", "server knows that it is outdated", "outdated disk is readmitted", "lost disk is fenced",
 	"catch-up from the log", "purge during a catch-up", "applied during a catch-up",

@@ -203,7 +203,7 @@ func TestExpressGrantNeverOvertakesTheCloseOfASession(t *testing.T) {
 }
 
 // The close of an expired session is stuck on the link. That costs the server's other clients nothing,
-// unless the session's connection is still open because it waits for a response.
+// because its connection has been closed, even if it was waiting for a response.
 func TestExpressGrantOvertakesTheExpiryOfADisconnectedSession(t *testing.T) {
 	for _, waits := range []bool{false, true} {
 		o := &outage{scenario: newScenario(nil), t: t}
@@ -217,18 +217,13 @@ func TestExpressGrantOvertakesTheExpiryOfADisconnectedSession(t *testing.T) {
 		}
 		dead.silent = true
 		dead.conn, dead.joined = nil, false // it neither sends nor closes
-		expired := func() bool {
-			alive := false
-			o.w.leader().peer.Expiries(func(id zab.SessionID, _ int64) { alive = alive || id == dead.session })
-			return !alive
-		}
-		o.reaches(7000, "the session expires", expired)
-		require.Equal(t, waits, !deadConn.closed)
+		o.reaches(7000, "the session expires", func() bool { return !o.tracks(dead.session) })
+		require.True(t, deadConn.closed)
 		o.play("hold A D\nunhang all")
 		expiredMs := o.w.now / 1000
 		o.play("run 9s")
-		require.Equal(t, waits, conn.s.lease.SinceMs <= expiredMs)
-		require.Equal(t, waits, conn.closed)
+		require.Greater(t, conn.s.lease.SinceMs, expiredMs)
+		require.False(t, conn.closed)
 	}
 }
 

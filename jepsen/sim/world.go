@@ -39,6 +39,7 @@ type World struct {
 	record  history.Recorder
 	opIndex map[request]int             // to the operation in record.Ops
 	ended   map[zab.Zxid]history.Moment // of ends of sessions: when the first server had applied them
+	expired map[zab.SessionID]zab.Zxid  // those ends that no client had asked for
 
 	budget      budget
 	faultsOver  bool    // the faults are over
@@ -126,7 +127,8 @@ func newWorld(plan Plan, tracer Tracer) *World {
 	w := &World{
 		plan: plan, rnd: rand.New(rand.NewPCG(plan.Seed, 0x51a0)), tracer: tracer, hash: 14695981039346656037,
 		digests: map[zab.Zxid]uint64{}, opIndex: map[request]int{}, ended: map[zab.Zxid]history.Moment{}, cover: Coverage{},
-		terms: map[zab.Epoch]leaderTerm{}, checkCounts: map[string]int{}, configuredLists: map[uint64]zab.Zxid{},
+		expired: map[zab.SessionID]zab.Zxid{},
+		terms:   map[zab.Epoch]leaderTerm{}, checkCounts: map[string]int{}, configuredLists: map[uint64]zab.Zxid{},
 		listsRead: map[string]listRead{}, joinUs: electUs,
 	}
 	w.record.Now = func() int64 { return w.now }
