@@ -215,6 +215,10 @@ func (h logHandler) Handle(_ context.Context, r slog.Record) error {
 	switch {
 	case r.Message == "role":
 		h.m.w.sleepUntil(h.m.stalls.Load())
+	case strings.Contains(r.Message, "fed from the log"):
+		h.m.w.mu.Lock()
+		h.m.w.res.Overflows++
+		h.m.w.mu.Unlock()
 	case r.Message == "snapshot written" && !h.ending.Load():
 		h.m.snapshots.Add(1)
 	case strings.Contains(r.Message, "damaged"), strings.Contains(r.Message, "corrupt"): // no disk here corrupts durable data

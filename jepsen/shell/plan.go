@@ -27,6 +27,7 @@ type Plan struct {
 	Relays    bool // followers feed the observers
 	Mixed     bool // every other process runs with quoll.commitAtFollower=false
 
+	QueueBytes   int   // as transport.TinyQueue
 	SnapCount    int   // as Config.SnapCount
 	SegmentBytes int64 // approximate size of a log segment
 	LagUs        int   // maximum latency between servers
@@ -122,6 +123,9 @@ func Draw(seed uint64) Plan {
 	}
 	if r.IntN(2) == 0 {
 		p.Acts = append(p.Acts, drawStops(r, &p)...)
+	}
+	if r.IntN(2) == 0 {
+		p.QueueBytes = pick(r, 1, 500, 5000)
 	}
 	slices.SortStableFunc(p.Acts, func(a, b Act) int { return a.AtMs - b.AtMs })
 	return p

@@ -84,6 +84,7 @@ func TestRuns(t *testing.T) {
 	require.Positive(t, sum.runs, "no seed has the fault %q", *fault)
 	if sum.runs >= coverSeeds**times && !t.Failed() {
 		require.Positive(t, sum.followerCommits, "no follower committed first")
+		require.Positive(t, sum.overflows, "no queue overflowed into the log")
 		require.Positive(t, sum.withdrawnWrites, "no goodbye left a write unanswered")
 	}
 }
@@ -146,6 +147,7 @@ type summary struct {
 	mu                                          sync.Mutex
 	runs, failed, operations, unknown, txns     int
 	followerCommits, withdrawnWrites, undecided int
+	overflows                                   int
 	virtual                                     time.Duration
 }
 
@@ -161,6 +163,7 @@ func (s *summary) add(r *shell.Result) {
 	s.txns += r.Commits
 	s.followerCommits += r.FollowerCommits
 	s.withdrawnWrites += r.WithdrawnWrites
+	s.overflows += r.Overflows
 	s.undecided += r.Undecided
 	s.virtual += r.Virtual
 }
@@ -173,7 +176,7 @@ func (s *summary) failures() int {
 
 func (s *summary) text() string {
 	return fmt.Sprintf("%d runs, %d failed, %d undecided checks; %v of virtual time, %d operations of clients, "+
-		"%d without an answer, %d txns, %d commits at a follower, %d writes unanswered at a goodbye",
+		"%d without an answer, %d txns, %d commits at a follower, %d writes unanswered at a goodbye, %d overflows",
 		s.runs, s.failed, s.undecided, s.virtual.Round(time.Second), s.operations, s.unknown, s.txns,
-		s.followerCommits, s.withdrawnWrites)
+		s.followerCommits, s.withdrawnWrites, s.overflows)
 }

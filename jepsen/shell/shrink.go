@@ -59,4 +59,5 @@ var simplifications = []func(p *Plan) bool{
 	func(p *Plan) bool { return shrink.Zero(&p.Mixed) },
 	func(p *Plan) bool { return shrink.Zero(&p.SyncUs) },
 	func(p *Plan) bool { return shrink.Zero(&p.SnapCount) },
+	func(p *Plan) bool { return shrink.Zero(&p.QueueBytes) },
 }

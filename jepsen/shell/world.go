@@ -20,6 +20,7 @@ import (
 	"quoll/jepsen/workload"
 	"quoll/log/vfs"
 	"quoll/secure"
+	"quoll/transport"
 	"quoll/transport/admin"
 	"quoll/transport/memnet"
 	"quoll/zab"
@@ -47,6 +48,7 @@ type Result struct {
 	Hash       uint64 // of everything that clients observed, with its timing
 
 	FollowerCommits int // txns that a follower committed without waiting for the leader's commit
+	Overflows       int // warnings that a server is fed from the log
 	WithdrawnWrites int // writes that were unanswered at a goodbye
 	Undecided       int // checks of the history that reached no verdict, which fails no run
 }
@@ -80,6 +82,7 @@ func Run(t *testing.T, plan Plan, trace io.Writer) *Result {
 	w := &world{plan: plan, trace: trace, blocks: map[int]map[way]bool{}}
 	cryptotest.SetGlobalRandom(t, plan.Seed)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(plan.Processors))
+	defer transport.TinyQueue.Store(transport.TinyQueue.Swap(int64(plan.QueueBytes)))
 	synctest.Test(t, w.run)
 	w.checkHistory() // outside the bubble, because the search for a linearization needs a real timeout
 	return &w.res

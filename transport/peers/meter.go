@@ -96,6 +96,13 @@ func (m *Meter) Received(msg *zab.Message, now func() time.Time) (pinged, confir
 	return pinged, confirmed
 }
 
+// Observes reports whether the learner has introduced itself as an observer.
+func (m *Meter) Observes() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.observes
+}
+
 // Lag returns the learner's lag.
 func (m *Meter) Lag(now time.Time) time.Duration {
 	m.mu.Lock()

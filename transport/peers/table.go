@@ -34,6 +34,8 @@ type Status struct {
 
 	Lag       time.Duration // peer port of a leader, while Up: see Meter
 	CurrentAt time.Time     // the learner has everything that was sent before then
+
+	OverflowBytes int64 // of the transactions that its queues have left in the log so far
 }
 
 // Table holds the Status of each member. It ignores other servers, so that it stays bounded. The
@@ -127,6 +129,11 @@ func (t *Table) Displaced(id zab.ServerID, old, by string, now time.Time) (hosts
 		hosts = e.Rivals.Hosts(now)
 	})
 	return hosts
+}
+
+// Overflowed records that transactions for a learner were left in the log.
+func (t *Table) Overflowed(id zab.ServerID, bytes int) {
+	t.update(id, func(e *entry) { e.OverflowBytes += int64(bytes) })
 }
 
 // Probed records the outcome of a probe that began at the given time.

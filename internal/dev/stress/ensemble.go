@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -186,7 +187,8 @@ func (r *ensemble) finish(ctx context.Context) error {
 		}
 	}
 	return r.each(func(s *server) error {
-		_, err := s.stop()
+		log, err := s.stop()
+		r.tally.add("overflows into the log", strings.Count(log, "fed from the log"))
 		return err
 	})
 }

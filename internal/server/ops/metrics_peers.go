@@ -22,6 +22,9 @@ func (s *Service) peerMetrics(r *Role) []metrics.Metric {
 		"Time since the last error on a channel, with its cause.", "server,channel,cause")
 	lag := metrics.NewLabelled("quoll_learner_lag_seconds",
 		"On the leader: how far a follower or observer is behind, including one round trip.", "server")
+	overflow := metrics.NewLabelled("quoll_learner_overflow_bytes_total",
+		"On the leader: bytes of transactions that a follower or observer was too far behind to get from memory.", "server")
+	overflow.Kind = metrics.CounterKind
 	roundTrip.Decimal = true
 	errorAge.Decimal = true
 	lag.Decimal = true
@@ -43,13 +46,14 @@ func (s *Service) peerMetrics(r *Role) []metrics.Metric {
 		add(fmt.Sprint(p.ID, "_quorum"), &p.Quorum)
 		if p.LagMs != nil {
 			lag.Set(fmt.Sprint(p.ID), *p.LagMs/1000)
+			overflow.Set(fmt.Sprint(p.ID), float64(s.links.Status(zab.MakeServerID(p.ID)).OverflowBytes))
 		}
 	}
 
 	lost := metrics.NewGauge("quoll_redundancy_lost",
 		"1 if the voters that this voter reaches on both ports would not survive one more failure.",
 		int64(oneIf(redundancyLost(s.ensembleOf(r), s.cfg.MyID, r, all))))
-	return []metrics.Metric{up, roundTrip, errorAge, lag, lost}
+	return []metrics.Metric{up, roundTrip, errorAge, lag, overflow, lost}
 }
 
 func oneIf(ok bool) float64 {

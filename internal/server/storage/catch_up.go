@@ -14,6 +14,9 @@ type Purge struct {
 	// Repair announces a repair instead. The log up to Horizon goes, even if a learner needs it.
 	Repair  bool
 	Horizon zab.Zxid
+
+	// Queued, unless 0, is the zxid after which the queues of the links refer to the log.
+	Queued zab.Zxid
 }
 
 // Announce decides how far the purge may go, and reports that to the Replica. It runs in the event
@@ -25,6 +28,9 @@ func (p Purge) Announce(l *log.Log, r *replica.Replica, spare int64, out *replic
 		return
 	}
 	after, needed := r.Zab().LogNeeded()
+	if p.Queued != 0 && (!needed || p.Queued < after) {
+		after, needed = p.Queued, true
+	}
 	if !needed {
 		spare = 0
 	}

@@ -25,7 +25,7 @@ func (e *logEnd) set(z zab.Zxid) {
 	e.zxid = z
 }
 
-// await blocks until the committed transaction z is durable, or ctx ends.
+// await blocks until the log is durable up to z, or ctx ends.
 func (e *logEnd) await(ctx context.Context, z zab.Zxid) error {
 	for {
 		e.mu.Lock()

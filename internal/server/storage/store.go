@@ -122,7 +122,7 @@ func (s *Store) EndTurn(lastDurable zab.Zxid) {
 	s.end.set(lastDurable)
 }
 
-// AwaitDurable blocks until the applied transaction z is in the log on disk, or ctx ends. It is
+// AwaitDurable blocks until the transaction z is in the log on disk, or ctx ends. It is
 // safe for concurrent use.
 func (s *Store) AwaitDurable(ctx context.Context, z zab.Zxid) error { return s.end.await(ctx, z) }
 
