@@ -77,3 +77,26 @@ func TestInterimReportsCountOnlyOnTheNewestLink(t *testing.T) {
 		require.Equal(t, replaced, alive)
 	}
 }
+
+// A leader of v0.11.0 would take each interim report for a new lease, and release locks later.
+func TestInterimReportsNeedALeaderThatAcceptsThem(t *testing.T) {
+	for _, accepts := range []bool{false, true} {
+		w := newAllocWorld(t, 3)
+		leader, s := w.leader()
+		if !accepts {
+			replica.RefuseInterimReports(leader.peer)
+		}
+		s.peer.Report(nil, 0, &s.act)
+		for range 10 { // until the grant has arrived
+			w.turn()
+		}
+		require.Equal(t, 10, s.peer.ReportInterval(10))
+
+		s.peer.Report(nil, 0, &s.act) // its grant stays overdue
+		require.Equal(t, accepts, s.peer.ReportInterval(10) == 5)
+		s.peer.Tick(&s.act)
+		s.act.Send = nil
+		s.peer.Report(nil, 0, &s.act)
+		require.Equal(t, accepts, len(s.act.Send) == 1 && s.act.Send[0].Msg.AnnouncesInterimReports())
+	}
+}
