@@ -153,7 +153,7 @@ var loggingGroup = keyGroup{title: "Logging and auditing", keys: []keyRule{
 
 func setTrustedMonitors(z *zooCfg, value string) error {
 	var networks []netip.Prefix
-	for _, entry := range strings.Fields(strings.ReplaceAll(value, ",", " ")) {
+	for entry := range strings.FieldsSeq(strings.ReplaceAll(value, ",", " ")) {
 		network, err := netip.ParsePrefix(entry)
 		if address, notOne := netip.ParseAddr(entry); notOne == nil {
 			network, err = address.Unmap().Prefix(address.Unmap().BitLen())

@@ -28,7 +28,7 @@ type Overflow struct {
 	FollowerLag, ObserverLag time.Duration
 }
 
-// TinyQueue, unless 0, replaces Overflow.Bytes in the Links that start afterwards. Tests of whole
+// TinyQueue replaces Overflow.Bytes in the Links that start afterwards, unless 0. Tests of whole
 // servers set it, so that small loads overflow too.
 var TinyQueue atomic.Int64
 

@@ -20,8 +20,8 @@ import (
 // Neither the command's own timeout nor systemd's ends a server whose tree is only in memory.
 func TestShutdownWaitsForAnUnsavedTree(t *testing.T) {
 	t.Chdir(t.TempDir()) // the name of a socket has to be short
-	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: "notify", Net: "unixgram"})
-	require.NoError(t, err)
+	manager, listenErr := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: "notify", Net: "unixgram"})
+	require.NoError(t, listenErr)
 	defer manager.Close()
 	t.Setenv("NOTIFY_SOCKET", "notify")
 

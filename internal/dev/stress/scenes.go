@@ -132,12 +132,12 @@ func (s *scene) crowdOutReadAhead() error {
 		return err
 	}
 	s.act(func(random *rand.Rand) error {
-		c, err := s.beginLargeRead(random, z)
+		c, failed := s.beginLargeRead(random, z)
 		write := wire.SetDataRequest{Path: []byte("/missing"), Data: randomValue(random, largestValue)}
-		for i := 0; i < writes && err == nil; i++ {
-			_, err = c.Write(c.request(wire.OpSetData, write.Append))
+		for i := 0; i < writes && failed == nil; i++ {
+			_, failed = c.Write(c.request(wire.OpSetData, write.Append))
 		}
-		return err
+		return failed
 	})
 	sleep(s.ctx, time.Second)
 
