@@ -28,7 +28,7 @@ type digestCheck struct {
 // digestState holds the comparisons in progress.
 type digestState struct {
 	due       []*digestSample // not taken yet, in zxid order
-	requested []*digestSample // by the leader, likewise
+	requested []*digestSample `rest:"kept"` // by the leader, likewise
 	checks    []*digestCheck
 	poll      *poll // see poll.go; nil if none is in progress
 	pollDue   bool  // a comparison has failed since the last one began
