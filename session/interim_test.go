@@ -34,6 +34,7 @@ func TestInterimReportsCoverOnlyWhatTheirServerHasCounted(t *testing.T) {
 		e := withLaggingServer(func(e *session.Expiry) { openHolder(e, 5) })
 		var link []func()
 		var counted, reportedAt, heardAt int64
+		var lastList, lastReport int64 // that have arrived, by the ticks at which they were made
 		now, diesAt := int64(10), r.Int64N(400)
 		leaderRuns, serverRuns, delivers := true, true, true
 		for step := 0; e.Len() > 0; step++ {
@@ -44,15 +45,19 @@ func TestInterimReportsCoverOnlyWhatTheirServerHasCounted(t *testing.T) {
 			if serverRuns {
 				counted++
 			}
-			if ticks := counted - reportedAt; ticks == 10 {
+			if ticks, madeAt := counted-reportedAt, counted; ticks == 10 || (ticks > 0 && r.IntN(10) == 0) {
 				if reportedAt == 0 || (counted < diesAt && (r.IntN(2) == 0 || counted-heardAt >= holderTimeout-10)) {
 					heardAt = counted
 					link = append(link, func() {
 						e.TouchAt(holder, lagging, now)
 						e.Listed(lagging, now)
+						lastList = madeAt
 					})
 				}
-				link = append(link, func() { e.Interim(lagging, ticks, now) })
+				link = append(link, func() {
+					e.Interim(lagging, ticks, now)
+					lastReport = madeAt
+				})
 				reportedAt = counted
 			}
 			if !leaderRuns {
@@ -65,7 +70,7 @@ func TestInterimReportsCoverOnlyWhatTheirServerHasCounted(t *testing.T) {
 			}
 			e.Advance(now, 1, func(id zab.SessionID) { e.Closing(id, 0, 99) })
 		}
-		require.GreaterOrEqual(t, reportedAt-heardAt, int64(holderTimeout), "seed %d", seed)
+		require.GreaterOrEqual(t, lastReport-lastList, int64(holderTimeout), "seed %d", seed)
 		require.Zero(t, e.Extend(lagging, 0), "seed %d: the close is no fence", seed)
 	}
 }

@@ -12,13 +12,24 @@ const (
 	lagIdle    = iota // it freezes between two requests
 	lagWaiting        // it freezes with a request in flight
 	lagResumes        // it freezes while it resumes its session on the same server
-	lagAlive          // it carries on, but the leader loses ticks, and then the server's reports are held up too
+	lagAlive          // it carries on, but the leader has lost ticks, and the server's reports are held up too
 	numLagVariants
 )
 
 // lag holds back the link to a client's server for ForUs. The election connections and the link's
 // other direction stay open, so the server keeps its lease and goes on reporting (N8, N30).
 func lag(n *nemesis, a *Act, _ *server) {
+	leader := n.w.leader()
+	if a.Other != lagAlive || leader == nil {
+		n.holdLink(a)
+		return
+	}
+	const pauses, pauseUs, recoveryUs = 8, 150_000, 700_000 // no pause is long enough for an election
+	pauseBurst(n, &Act{N: pauses, ForUs: pauseUs, Other: 3}, leader)
+	n.later(pauses*pauseUs+recoveryUs, func() { n.holdLink(a) })
+}
+
+func (n *nemesis) holdLink(a *Act) {
 	w := n.w
 	usable := func(c *client) bool { return c.joined && !c.silent && !c.closing() }
 	candidates := slices.DeleteFunc(slices.Clone(w.clients), func(c *client) bool {
@@ -32,13 +43,7 @@ func lag(n *nemesis, a *Act, _ *server) {
 	n.blockBetween(n.others(s), []*server{s}, a.ForUs, linkLane)
 
 	if a.Other == lagAlive {
-		const pauses, pauseUs = 6, 150_000
-		if leader := w.leader(); leader != nil {
-			pauseBurst(n, &Act{N: pauses, ForUs: pauseUs, Other: 3}, leader)
-		}
-		n.later(w.between(0, 2*pauses*pauseUs), func() {
-			n.blockBetween([]*server{s}, n.others(s), a.ForUs/2, linkLane)
-		})
+		n.later(w.between(0, a.ForUs/4), func() { n.blockBetween([]*server{s}, n.others(s), a.ForUs*3/4, linkLane) })
 		return
 	}
 
