@@ -55,7 +55,7 @@ var leases = []Mutant{
 		Tests: "./internal/server/clients", Run: "PausedFollower",
 	},
 	{
-		ID: "M210", Title: "interim reports run ahead of a leader that loses ticks", Rules: "R25",
+		ID: "M200", Title: "interim reports run ahead of a leader that loses ticks", Rules: "R25",
 		Edits: []Edit{{
 			File: "session/interim.go", Old: "min(max(c.covered+ticks, c.reported), now)", New: "max(c.covered+ticks, c.reported)",
 		}},
@@ -63,19 +63,19 @@ var leases = []Mutant{
 		Tests: "./jepsen/sim", Run: "LaggingServerKeepsLiveClients",
 	},
 	{
-		ID: "M211", Title: "an idle connection stays open while it waits for a response", Rules: "R25",
+		ID: "M135", Title: "an idle connection stays open while it waits for a response", Rules: "R25",
 		Edits:  []Edit{{File: "replica/lease.go", Old: "return (c.Open() && p.now", New: "return (c.Open() && c.Idle() && p.now"}},
 		Expect: []string{"C-HOLD"}, Faults: []string{"lag"},
 		Tests: "./jepsen/sim", Run: "LaggingServerLetsFrozenClientsExpire",
 	},
 	{
-		ID: "M212", Title: "interim reports overtake the response to a handshake", Rules: "R25",
+		ID: "M201", Title: "interim reports overtake the response to a handshake", Rules: "R25",
 		Edits:  []Edit{{File: "session/interim.go", Old: " && at.received > s.handshake"}},
 		Expect: []string{"C-HOLD"}, Faults: []string{"lag"},
 		Tests: "./jepsen/sim", Run: "LaggingServerOpensNoExpiredSession",
 	},
 	{
-		ID: "M213", Title: "an interim report counts from its own arrival, not from that of its sessions", Rules: "R25",
+		ID: "M202", Title: "an interim report counts from its own arrival, not from that of its sessions", Rules: "R25",
 		Edits: []Edit{{File: "session/interim.go", Old: "c.listedAt != 0", New: "false"}},
 		Tests: "./session", Run: "InterimReportsCover",
 	},

@@ -206,7 +206,7 @@ var own = []Mutant{
 		Expect: []string{"C-EPHLIFE", "C-HOLD"},
 		Edits: []Edit{{
 			File: "session/expiry.go",
-			Old:  `	return at == nil || at.reported >= s.expires || now >= at.leaseEnd+int64(s.timeout)`,
+			Old:  `	return at == nil || at.reported >= s.expires || at.releasedInInterim(s) || now >= at.leaseEnd+int64(s.timeout)`,
 			New:  `	return at == nil || at.reported >= 0`,
 		}},
 	},
@@ -427,10 +427,6 @@ var own = []Mutant{
 	{
 		ID: "M134", Title: "restored data is kept without proof that it is the leader's", Rules: "R32", Tests: "./zab", Run: "Fingerprint",
 		Edits: []Edit{{File: "zab/identity.go", Old: "missing && !p.holdsToken()", New: "missing"}},
-	},
-	{
-		ID: "M135", Title: "a client that waits for a response counts as idle", Rules: "R25", Tests: "./replica",
-		Edits: []Edit{{File: "replica/lease.go", Old: "overdue && !c.Idle()", New: "overdue && false"}},
 	},
 	{
 		ID: "M136", Title: "a leader that gives up a transfer keeps holding requests", Rules: "R24",

@@ -263,7 +263,7 @@ var synchronization = []Mutant{
 		Title:  "a recovering server's first pass ends before what its lost disk acknowledged",
 		Rules:  "R33",
 		Expect: []string{"I-ACK"},
-		Edits:  []Edit{{File: "zab/catch_up.go", Old: `max(ln.delimiter, ln.clearance.zxid)`, New: `ln.delimiter`}},
+		Edits:  []Edit{{File: "zab/catch_up.go", Old: `max(ln.delimiter, ln.clearance.zxid, ln.disk.fence)`, New: `ln.delimiter`}},
 	},
 	{
 		ID:     "M147",

@@ -24,7 +24,8 @@ func lag(n *nemesis, a *Act, _ *server) {
 		n.holdLink(a)
 		return
 	}
-	const pauses, pauseUs, recoveryUs = 8, 150_000, 700_000 // no pause is long enough for an election
+	const pauses, pauseUs = 8, 150_000 // no pause is long enough for an election
+	const recoveryUs = 700_000
 	pauseBurst(n, &Act{N: pauses, ForUs: pauseUs, Other: 3}, leader)
 	n.later(pauses*pauseUs+recoveryUs, func() { n.holdLink(a) })
 }
