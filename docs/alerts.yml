@@ -19,6 +19,11 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations: {summary: '{{ $labels.instance }}: The disk is much slower than the other voters'' disks, so clients are not served. Check the disk of the transaction log.'}
+      - alert: QuollAuditLogStalled
+        expr: 'quoll_audit_log_stalled == 1'
+        for: 30s
+        labels: {severity: critical}
+        annotations: {summary: '{{ $labels.instance }}: Writes are waiting for the audit log. Check the program that reads it, or its disk.'}
       - alert: QuollHistoryConflict
         expr: 'quoll_history_conflict == 1'
         for: 0s

@@ -9,12 +9,12 @@ import (
 // This file tells which names a client could find by listing the tree from its root. mayRead
 // reports whether an ACL gives that client READ.
 
-// Listable reports whether the client may list every ancestor of path that exists. It costs as
-// much as Lookup, and one ACL check for each ancestor.
+// Listable reports whether every ancestor of path exists, and the client may list it. One that is
+// missing may have been protected. It costs as much as Lookup, and one ACL check for each ancestor.
 func (t *Tree) Listable(path []byte, mayRead func([]wire.ACL) bool) bool {
 	rest := bytes.TrimPrefix(path, []byte("/"))
-	for id := rootID; id != 0 && len(rest) > 0; {
-		if !mayRead(t.ACL(id)) {
+	for id := rootID; len(rest) > 0; {
+		if id == 0 || !mayRead(t.ACL(id)) {
 			return false
 		}
 		var name []byte

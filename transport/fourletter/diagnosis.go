@@ -107,6 +107,10 @@ const OutdatedAdvice = "such a server rejoins by itself once a quorum of the oth
 const WithoutAllVotersAdvice = "to do without the missing ones, restart the others with db.autocreate=true, " +
 	"and remove it once they serve"
 
+// DivergedAdvice says what to do about a server whose tree a quorum has outvoted.
+const DivergedAdvice = "check this host's memory and disk, or replace the host. Then move quarantine/*-diverged-* " +
+	"out of both dataDir and dataLogDir"
+
 // Remedy says how to resolve a conflict. It is empty for other conditions.
 func (c Condition) Remedy() string { return remedies[c] }
 
@@ -125,9 +129,7 @@ var remedies = map[Condition]string{
 	Unlisted: "put those voters back into zoo.cfg and restart, or give them the new list too if they are to move to it. " +
 		"To split off from them, stop the servers of the new list and run `quoll recover zoo.cfg` on each, " +
 		"which can lose acknowledged writes",
-	Diverged: "its tree has differed before, so check this host's memory and disk, or replace the host. " +
-		"Then move the event with the reason \"diverged\" out of its quarantine directory and restart the server, " +
-		"which syncs again",
+	Diverged: DivergedAdvice + ". Only then restart the server, which syncs again",
 }
 
 // ReadDiag parses a reply to diag. It returns nil for anything else.

@@ -83,7 +83,7 @@ func Lock(o log.Options) (unlock func(), err error) {
 			locks = append(locks, l)
 		case errors.Is(err, vfs.ErrLocked):
 			unlock()
-			return nil, fmt.Errorf("directory %s: %w; stop the other server or give this one its own directory", dir, err)
+			return nil, fmt.Errorf("directory %s: %w; %s", dir, err, log.LockedAdvice)
 		case !errors.Is(err, fs.ErrNotExist):
 			unlock()
 			return nil, remedy.Add(fmt.Errorf("directory %s: %w", dir, err), "make it writable for this user")

@@ -310,5 +310,9 @@ func DiscardDiverged(o log.Options) (moved []string, err error) {
 	if err := remove(o, datafiles.Initialize); err != nil {
 		return nil, err
 	}
-	return log.Quarantine(WithEvent(o, Diverged))
+	moved, err = log.Quarantine(WithEvent(o, Diverged))
+	if err != nil {
+		return moved, err
+	}
+	return moved, remove(o, datafiles.Directories) // it would suggest that a disk is not mounted
 }

@@ -20,5 +20,6 @@ func TestFullAuditDiskIsDiagnosed(t *testing.T) {
 		stall := fourletter.ReadDiag(e.asks(0, "diag")).AuditStall
 		require.NotNil(t, stall)
 		require.Contains(t, stall.Cause(), "no space left on device")
+		require.InDelta(t, 1, e.numbers(0)["quoll_audit_log_stalled"], 0)
 	})
 }

@@ -19,6 +19,7 @@ import (
 	"quoll"
 	"quoll/transport/admin"
 	"quoll/transport/client"
+	"quoll/transport/fourletter"
 	"quoll/transport/wire"
 	"quoll/tree"
 )
@@ -248,6 +249,8 @@ func TestDeletedZnodeStaysProtected(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, slices.Collect(maps.Keys(e.numbers(0))), "quoll_most_children{/ZNapp/ZNqueue}")
 		require.NotContains(t, e.asks(0, "mntr"), "ZNqueue")
+		require.Contains(t, e.asks(0, "wchp"), fourletter.Protected)
+		require.NotContains(t, e.asks(0, "wchp"), "ZNmissing", "its watch outlives its parents too")
 	})
 }
 

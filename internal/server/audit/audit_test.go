@@ -52,16 +52,11 @@ func TestLog(t *testing.T) {
 	l.Add(&Event{Path: "/1", Result: Success})
 	require.Eventually(t, func() bool { text, _ := os.ReadFile(path); return strings.Count(string(text), "\n") == 1 }, 5*time.Second, time.Millisecond)
 	require.NoError(t, os.Rename(path, path+".1"))
-	require.Eventually(t, func() bool {
-		l.Add(&Event{Path: "/2", Result: Success})
-		_, missing := os.Stat(path)
-		return missing == nil
-	}, 5*time.Second, 10*time.Millisecond, "a file that was moved away begins anew")
 	l.Add(&Event{Path: "/last", Result: Success})
 	require.Zero(t, l.Close())
 	l.Add(&Event{Path: "/never", Result: Success})
 	text, err := os.ReadFile(path)
-	require.NoError(t, err)
+	require.NoError(t, err, "the very next record begins a new file")
 	require.True(t, strings.HasSuffix(string(text), "znode=/last\tresult=success\n"))
 	_, err = OpenFile(t.TempDir())
 	require.Error(t, err)

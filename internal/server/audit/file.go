@@ -5,11 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"time"
 )
-
-// moveCheck is the interval between checks for log rotation.
-const moveCheck = time.Second
 
 // OpenFile opens the file at path for appending, or standard output if path is empty. It creates
 // missing directories, and a new file when log rotation has moved the old one.
@@ -30,9 +26,8 @@ type standardOutput struct{ io.Writer }
 func (standardOutput) Close() error { return nil }
 
 type rotatedFile struct {
-	path    string
-	file    *os.File // nil if it could not be reopened
-	checked time.Time
+	path string
+	file *os.File // nil if it could not be reopened
 }
 
 func (f *rotatedFile) open() (err error) {
@@ -42,13 +37,11 @@ func (f *rotatedFile) open() (err error) {
 	return err
 }
 
-// Write implements io.Writer.
+// Write implements io.Writer. It checks for a rotation each time, because the old file may be
+// compressed and deleted at once.
 func (f *rotatedFile) Write(b []byte) (int, error) {
-	if f.file != nil && time.Since(f.checked) > moveCheck {
-		f.checked = time.Now()
-		if f.moved() {
-			_ = f.Close() // each Write has reported its own error
-		}
+	if f.file != nil && f.moved() {
+		_ = f.Close() // each Write has reported its own error
 	}
 	if f.file == nil {
 		if err := f.open(); err != nil {

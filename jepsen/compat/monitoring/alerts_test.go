@@ -82,6 +82,7 @@ var faults = []fault{
 		s.set(looks, value) // which must not also raise QuollNoLeader
 		s.set("quoll_disk_behind", value)
 	}},
+	{"QuollAuditLogStalled", 1, 0, minutes(0.5), sets("quoll_audit_log_stalled")},
 	{"QuollHistoryConflict", 1, 0, 1, sets("quoll_history_conflict")},
 	{"QuollTreesDiffer", 1, 0, 0, sets("digest_mismatches_count")},
 	{"QuollTreesDiffer", 1, 0, 0, sets("quoll_quarantined_trees")},

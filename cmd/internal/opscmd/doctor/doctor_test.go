@@ -199,6 +199,9 @@ var problems = []struct {
 	{"a corrupt file", CorruptFiles, func(s []Server) { set(&s[2], "corrupt_files", 1, "bad_checksums_last_hour", 1) }, []string{
 		"s3: it has 1 corrupt file awaiting repair",
 	}},
+	{"a replaced tree", Diverged, func(s []Server) { set(&s[2], "quarantined_trees", 1) }, []string{
+		"s3: has replaced a tree that differed from the quorum's",
+	}},
 	{"a slow audit log", AuditStalled, func(s []Server) {
 		s[2].Diagnosis = &fourletter.Diagnosis{AuditStall: &fourletter.AuditStall{Output: "standard output", DelayMs: 12_300}}
 	}, []string{"s3: writes are waiting for the audit log on standard output: it is 12 s behind"}},

@@ -152,7 +152,7 @@ func examineSample(servers []Server) (all []Finding) {
 		s := &members[i]
 		pending := func(s *Server) []Finding { return pendingChange(s, members) }
 		writes := func(s *Server) []Finding { return slowWrites(s, distanceOf(s, members)) }
-		for _, examine := range []func(*Server) []Finding{diverged, pending, disk, badBlocks, diskSpace, auditLog, memoryLimit, snapshots, certificates, files, writes, clients, watches, zxids, passwords} {
+		for _, examine := range []func(*Server) []Finding{diverged, replacedTree, pending, disk, badBlocks, diskSpace, auditLog, memoryLimit, snapshots, certificates, files, writes, clients, watches, zxids, passwords} {
 			for _, f := range examine(s) {
 				f.Server = s.Name
 				all = append(all, f)
