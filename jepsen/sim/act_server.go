@@ -204,13 +204,23 @@ func (w *World) isExpendable(s *server) bool {
 	return w.members().Quorum(rest) && l.peer.Zab().Ensemble().Quorum(rest)
 }
 
+// trackRecovery notes the end of a lost disk's recovery. A server that chooses another leader before the
+// last record of that is durable still introduces itself as recovering. It is then fenced again, and
+// counts only after that sync.
+func (s *server) trackRecovery() {
+	z := s.peer.Zab()
+	epochIsUnsynced := z.Position().Epoch() > z.CurrentEpoch()
+	s.refenced = s.refenced || (s.wiped && z.Phase() == zab.Discovery && z.CurrentEpoch() == 0 && epochIsUnsynced)
+	s.wiped = s.wiped && (z.Silent() || z.MaybeWiped())
+}
+
 // lostDisk reports whether the server has lost its disk and was not synced since.
 func (s *server) lostDisk() bool {
 	if s.up && s.wiped && s.peer.Zab().MaybeWiped() {
 		return true
 	}
 	switch {
-	case s.restored, s.duplicated:
+	case s.restored, s.duplicated, s.refenced:
 		return true
 	case s.neverUsed:
 		return s.wiped
