@@ -24,14 +24,6 @@ import (
 // Source returns all metrics of a server.
 type Source func() []Metric
 
-// Viewer is the sender of one request.
-type Viewer interface {
-	// Metrics returns the metrics that it may see.
-	Metrics() []Metric
-	// Key is equal for two viewers only if they may see the same.
-	Key() string
-}
-
 // scrapeAge is how long a response is cached, so that concurrent scrapes cost as much as one.
 const scrapeAge = time.Second
 
