@@ -307,7 +307,7 @@ func Abandon(o log.Options) (moved []string, err error) {
 // member of its ensemble, and rejoins as if it had lost its disk. It returns the new paths.
 func DiscardDiverged(o log.Options) (moved []string, err error) {
 	o = withDefaults(o)
-	if err := remove(o, datafiles.Initialize); err != nil {
+	if err = remove(o, datafiles.Initialize); err != nil {
 		return nil, err
 	}
 	moved, err = log.Quarantine(WithEvent(o, Diverged))
