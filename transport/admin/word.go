@@ -1,10 +1,5 @@
 package admin
 
-import (
-	"maps"
-	"slices"
-)
-
 // Word is a four-letter word: a command sent as the first four bytes of a connection, in place of a
 // frame length.
 type Word string
@@ -65,9 +60,6 @@ var wordRules = map[Word]wordRule{
 	Wchs:        {write: (*response).wchs},
 	TelnetClose: {write: func(*response) {}, always: true, noStatus: true},
 }
-
-// AllWords returns the words, sorted.
-func AllWords() []Word { return slices.Sorted(maps.Keys(wordRules)) }
 
 // Known reports whether the first four bytes of a connection are a word. No word is a valid frame
 // length, since each would exceed 1.6 GB.
