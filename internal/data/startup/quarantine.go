@@ -83,9 +83,9 @@ func Events(o log.Options) (all []Event) {
 	return all
 }
 
-// EventsSince returns the names of the events from the second of t on, oldest first.
-func EventsSince(o log.Options, t time.Time) (names []string) {
-	for _, e := range Events(o) {
+// EventsSince returns the names of those events that are from the second of t on.
+func EventsSince(events []Event, t time.Time) (names []string) {
+	for _, e := range events {
 		if e.stamp >= t.UTC().Format(stampLayout) {
 			names = append(names, e.Name)
 		}

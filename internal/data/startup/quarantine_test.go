@@ -22,7 +22,7 @@ func TestEventsSince(t *testing.T) {
 	require.Len(t, Events(o), 3)
 
 	noon := time.Date(2026, 3, 1, 13, 0, 0, 999e6, time.FixedZone("CET", 3600))
-	require.Equal(t, names, EventsSince(o, noon.Add(-time.Second)))
-	require.Equal(t, names[1:], EventsSince(o, noon))
-	require.Empty(t, EventsSince(o, noon.Add(time.Second)))
+	require.Equal(t, names, EventsSince(Events(o), noon.Add(-time.Second)))
+	require.Equal(t, names[1:], EventsSince(Events(o), noon))
+	require.Empty(t, EventsSince(Events(o), noon.Add(time.Second)))
 }

@@ -15,12 +15,12 @@ var processStart = time.Now()
 // listQuarantine records the recent quarantine events, so that diag never waits for the disk. It returns
 // the metric that outlasts the resync of a diverged server, which is too quick for any scrape.
 func (s *Service) listQuarantine() metrics.Metric {
-	dirs := log.Options{FS: s.cfg.FS, SnapDir: s.cfg.DataDir, Dir: s.cfg.DataLogDir}
-	recent := startup.EventsSince(dirs, processStart)
+	events := startup.Events(log.Options{FS: s.cfg.FS, SnapDir: s.cfg.DataDir, Dir: s.cfg.DataLogDir})
+	recent := startup.EventsSince(events, processStart)
 	s.quarantined.Store(&recent)
 
 	var diverged int64
-	for _, e := range startup.Events(dirs) {
+	for _, e := range events {
 		if e.Reason == startup.Diverged {
 			diverged++
 		}
