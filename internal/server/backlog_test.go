@@ -59,6 +59,9 @@ func startTrio(t *testing.T) *trio {
 		}
 	}
 
+	// A report that finds the first grant pending halves the next intervals. Wait for the steady schedule.
+	time.Sleep(3 * reportInterval)
+
 	conn, err := e.network.Host("10.0.1.1").Dial(t.Context(), e.follower.ClientAddr())
 	require.NoError(t, err)
 	handshake := wire.ConnectRequest{TimeoutMs: int32(sessionTimeout.Milliseconds())}
