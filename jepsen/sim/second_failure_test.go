@@ -14,6 +14,11 @@ import (
 
 // restartSilently restarts a server, and keeps the end of its links from the other side.
 func (o *outage) restartSilently(s *server) {
+	o.crashSilently(s)
+	s.boot()
+}
+
+func (o *outage) crashSilently(s *server) {
 	for _, l := range o.w.net.links {
 		for i := range l.ends {
 			if e := &l.ends[i]; e.s == s {
@@ -22,7 +27,6 @@ func (o *outage) restartSilently(s *server) {
 		}
 	}
 	s.crash(true)
-	s.boot()
 }
 
 // B suspects A, but a quorum of pre-votes without A needs C.
@@ -281,4 +285,20 @@ func TestLeaderWithoutAQuorumStaysSilent(t *testing.T) {
 			require.True(t, o.w.server(1).peer.Leads())
 		})
 	}
+}
+
+// A's disk hangs, so it cannot reply to C, which keeps reconnecting. If each attempt made A ping
+// again, B would grow used to long silences, and never cast the pre-vote that C and D need (R41).
+func TestLearnerThatCannotJoinIsNoSignOfAQuorum(t *testing.T) {
+	o := newOutage(t, "voters=5", "")
+	o.play("crash E\nload A rate=10\nrun 1s\nhang A\nrun 200ms\npause D 20s")
+	o.crashSilently(o.w.server(3))
+	o.play("run 1s")
+	a := o.w.server(1).peer.Zab()
+	require.True(t, a.Muted())
+
+	o.play("start C")
+	o.within(1_000_000, func() bool { return !a.Muted() })
+	require.True(t, a.Muted())
+	require.EqualValues(t, 1, o.w.server(3).peer.Zab().Leader(), "C has tried to join")
 }
