@@ -40,7 +40,7 @@ func TestEveryOperation(t *testing.T) {
 	report, leftover, err := Run(t.Context(), o)
 	require.NoError(t, err)
 	require.NoError(t, leftover)
-	require.Len(t, report.Ops, int(measure.NumKinds)-1, "all but Session")
+	require.Len(t, report.Ops, int(measure.NumKinds)-2, "all but Session and Multi")
 	require.Zero(t, report.Total.Failed, report.Errors)
 	require.Positive(t, report.LoaderCores)
 }

@@ -33,6 +33,10 @@ type Options struct {
 	Zipf   bool           // keys have YCSB's Zipfian distribution instead of a uniform one
 	Churn  bool           // instead of Mix, each connection is a series of short sessions
 	Access client.Options // how clients get in: TLS, logins and identities
+
+	// Tables replaces Mix and Keys with multis on that tree, which must be filled and have a table for
+	// each request in flight. Fill is then a number of multis. If any multi fails, so does the run.
+	Tables *Tables
 }
 
 const (

@@ -36,6 +36,10 @@ func Run(ctx context.Context, o Options) (report *measure.Report, leftover, err 
 	if err != nil {
 		return nil, nil, err
 	}
+	if o.Tables != nil { // it has no znodes of its own
+		report, err = r.measure(ctx)
+		return report, nil, cmp.Or(err, o.Tables.err())
+	}
 	admin, err := client.Dial(ctx, r.clientOptions(0))
 	if err != nil {
 		return nil, nil, err
@@ -74,6 +78,10 @@ func newRun(o Options) (*run, error) {
 	r.hosts, r.chroot, err = o.hosts()
 	if err != nil {
 		return nil, err
+	}
+	if o.Tables != nil {
+		r.mix = measure.Mix{{Kind: measure.Multi, Weight: 1}}
+		return r, nil
 	}
 	r.mix, err = measure.ParseMix(o.Mix)
 	if err != nil {

@@ -22,6 +22,8 @@ type slot struct {
 	path    []byte
 	buffer  []byte // for the path of a znode that is created
 	syncErr error  // of the sync in a syncget
+	table   *table // of a multi
+	inserts insertEncoder
 
 	// Method values, each of which is an allocation, so they are made once.
 	encodeRequest func([]byte) []byte
@@ -53,6 +55,8 @@ func (s *slot) choose() {
 		s.buffer = strconv.AppendInt(append(s.buffer[:0], w.prefix...), w.created, 10)
 		w.created++
 		s.path = s.buffer
+	case measure.Multi:
+		s.table = w.takeTable()
 	default:
 		s.path = w.load.pickKey(w.rng)
 	}
@@ -67,6 +71,8 @@ func (s *slot) send() {
 		s.conn.Do(wire.OpCreate, s.encodeRequest, s.onReply)
 	case measure.Delete:
 		s.conn.Do(wire.OpDelete, s.encodeRequest, s.onReply)
+	case measure.Multi:
+		s.conn.Do(wire.OpMulti, s.encodeRequest, s.onReply)
 	case measure.Get:
 		s.conn.Do(wire.OpGetData, s.encodeRequest, s.onReply)
 	case measure.Exists:
@@ -94,6 +100,8 @@ func (s *slot) appendRequest(b []byte) []byte {
 	case measure.Delete:
 		r := wire.PathVersionRequest{Path: s.path, Version: wire.AnyVersion}
 		return r.Append(b)
+	case measure.Multi:
+		return s.inserts.appendSlide(b, s.table, s.worker.load.Tables.window)
 	default:
 		r := wire.PathWatchRequest{Path: s.path}
 		return r.Append(b)
@@ -113,7 +121,9 @@ func (s *slot) handleReply(r client.Reply) {
 	w := s.worker
 	now := w.load.clock.Now()
 	err := r.Failure()
-	if err == nil {
+	if s.kind == measure.Multi {
+		err = w.load.Tables.finish(s.table, r)
+	} else if err == nil {
 		err = s.syncErr
 	}
 	if err == nil {

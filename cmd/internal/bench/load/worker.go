@@ -26,6 +26,7 @@ type worker struct {
 	conn        *client.Client
 	rng         *rand.Rand
 	free        []*slot
+	tables      []*table      // its share of Options.Tables, without those that have a multi in flight
 	budget      int           // operations to start; -1: no bound
 	interval    time.Duration // between two operations of an open loop; 0: a closed loop
 	nextDue     time.Duration // of an open loop
@@ -49,6 +50,9 @@ func newWorker(r *run, id int, conn *client.Client) *worker {
 	}
 	if r.Gap {
 		w.interval = r.Pace
+	}
+	if r.Tables != nil {
+		w.tables = r.Tables.share(id, r.Conns)
 	}
 	for range r.Inflight {
 		w.free = append(w.free, newSlot(w))
@@ -157,11 +161,23 @@ func (w *worker) nextOperation(now time.Duration) *slot {
 	return s
 }
 
+// takeTable removes a random table from w.tables. The caller holds mu.
+func (w *worker) takeTable() *table {
+	i, last := w.rng.IntN(len(w.tables)), len(w.tables)-1
+	t := w.tables[i]
+	w.tables[i] = w.tables[last]
+	w.tables = w.tables[:last]
+	return t
+}
+
 // release takes back a slot whose operation has ended. sessionOver: so has its session.
 func (w *worker) release(s *slot, sessionOver bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.free = append(w.free, s)
+	if s.kind == measure.Multi {
+		w.tables = append(w.tables, s.table)
+	}
 	if sessionOver && !w.sessionOver {
 		w.sessionOver = true
 		w.expired <- struct{}{}

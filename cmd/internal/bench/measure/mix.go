@@ -21,6 +21,7 @@ const (
 	Sync
 	SyncGet // sync and getData at once: a linearizable read, where sync is a barrier
 	Session // connect, create an ephemeral and close the session; never part of a mix
+	Multi   // two creates, two deletes and a setData; never part of a mix
 	NumKinds
 
 	// Pair stands only in a mix: a create, and after its response a delete of the same znode.
@@ -29,7 +30,7 @@ const (
 
 var kindNames = [...]string{
 	Set: "set", Create: "create", Delete: "delete", Get: "get", Exists: "exists",
-	List: "ls", Sync: "sync", SyncGet: "syncget", Session: "session", Pair: "create+delete",
+	List: "ls", Sync: "sync", SyncGet: "syncget", Session: "session", Multi: "multi", Pair: "create+delete",
 }
 
 func (k Kind) String() string {
@@ -64,7 +65,7 @@ func ParseMix(s string) (Mix, error) {
 		}
 		found := false
 		for k, known := range kindNames {
-			if known == name && name != "" && Kind(k) != Delete && Kind(k) != Session {
+			if known == name && name != "" && Kind(k) != Delete && Kind(k) != Session && Kind(k) != Multi {
 				w.Kind, found = Kind(k), true
 			}
 		}
