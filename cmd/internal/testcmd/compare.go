@@ -19,7 +19,7 @@ type compareCmd struct {
 	Etcd      string        `type:"existingfile" placeholder:"FILE" help:"The etcd binary. Without it, etcd's column is empty."`
 	EtcdLoad  string        `type:"existingfile" placeholder:"FILE" help:"The load generator for etcd."`
 	LockLoad  string        `type:"existingdir" placeholder:"DIR" help:"Directory with the load generators for locks. Without it, the lock rows are empty."`
-	Baseline  string        `type:"existingfile" placeholder:"FILE" help:"Another quoll binary to compare this one with, in alternating rounds of the read, write and session rows, also on TLS."`
+	Baseline  string        `type:"existingfile" placeholder:"FILE" help:"Another quoll binary to compare this one with, in alternating rounds of the read, write, session and clickhouse rows, also on TLS."`
 	Only      []string      `placeholder:"NAME,..." help:"Rows to measure: ${compare_rows}."`
 	Quick     bool          `help:"Use small sizes and short runs as a smoke test; the results are not meaningful."`
 	Duration  time.Duration `help:"How long to measure each workload. Default: 10s, or 2s with --quick."`
@@ -32,7 +32,7 @@ type compareCmd struct {
 	Idle      int           `help:"Number of idle sessions. Default: 20000, or 1000 with --quick."`
 	Large     int           `help:"Number of children of the largest znode; the other large workloads scale with it. Default: 1000000, or 20000 with --quick."`
 	Repeat    int           `help:"Repetitions of the failover, restart and listing measurements, whose median is reported. Long faults, migrations and regions get a third as many. Default: 3, or 1 with --quick."`
-	Rounds    int           `help:"Rounds of the rows writes, sync-writes, writes-16k, one-write, sync-reads, ycsb-a, churn, values, expiry and reconnect. Six or more give ratios a confidence interval. Default: 7, but 9 for expiry and --repeat for reconnect, or 1 with --quick."`
+	Rounds    int           `help:"Rounds of the rows writes, sync-writes, writes-16k, one-write, sync-reads, ycsb-a, churn, clickhouse, values, expiry and reconnect, and of the leader's loop. Six or more give ratios a confidence interval. Default: 7, but 9 for expiry and --repeat for reconnect, or 1 with --quick."`
 	Servers   int           `default:"3" help:"Number of servers per system."`
 	Profile   string        `type:"existingdir" placeholder:"DIR" help:"Make Quoll's servers write a profile of each load run to this directory, numbered by process. The results include the overhead."`
 	Out       string        `type:"path" placeholder:"DIR" help:"Write results.json, table.md, chart.svg and sweep.svg to this directory."`

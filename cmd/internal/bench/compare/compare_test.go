@@ -35,6 +35,8 @@ func TestDefaults(t *testing.T) {
 // Every row has a goal, and belongs to a stage that measures it.
 func TestRows(t *testing.T) {
 	c := &comparison{ZooKeeper: "jars", LockLoad: "generators"}
+	// Their goal is 0, or relative to an earlier release.
+	withoutGoal := []string{"reconnect-expired", "rolling-applied", "clickhouse-loop"}
 	staged := map[string]int{}
 	for _, s := range c.stages() {
 		for _, row := range s.rows {
@@ -43,7 +45,7 @@ func TestRows(t *testing.T) {
 	}
 	for _, row := range selectRows(nil) {
 		require.Equal(t, 1, staged[row.Name], row.Name)
-		if row.Name != "reconnect-expired" && row.Name != "rolling-applied" { // their goal is 0
+		if !slices.Contains(withoutGoal, row.Name) {
 			require.NotEqual(t, row.Goal.Ratio > 0, row.Goal.Value > 0, row.Name)
 		}
 		if row.Lower && row.Goal.Value > 0 {

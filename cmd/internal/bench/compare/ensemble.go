@@ -21,6 +21,10 @@ type ensemble struct {
 	disks            []disk // by server; nil without interceptDisks
 	links            *links // nil unless the stage puts proxies between the servers
 	leftoverReported bool   // a failure to delete a run's znodes has been reported
+
+	tables     *load.Tables // if not nil, all load goes to them
+	profileDir string       // "": its servers cannot be profiled
+	profiles   map[int]int  // how many each server has begun, by process ID
 }
 
 // startServers starts the ensembles of a stage and waits until they serve.
@@ -35,9 +39,6 @@ func (c *comparison) startServers(s stage) error {
 		}
 	}
 	commands := map[table.System]func(string) []string{table.Quoll: cluster.Quoll(c.Program)}
-	if c.Profile != "" {
-		commands[table.Quoll] = cluster.Quoll(c.Program, "--profile", c.Profile)
-	}
 	if c.ZooKeeper != "" && !s.quollOnly {
 		commands[table.ZooKeeper] = cluster.ZooKeeper(c.ZooKeeper)
 	}
@@ -60,10 +61,14 @@ func (c *comparison) startServers(s stage) error {
 		if s.tls {
 			options.Secure = c.tlsFiles.config(system)
 		}
-		if system == table.Quoll || system == table.Baseline {
+		e := &ensemble{system: system, profiles: map[int]int{}}
+		if binary := c.binary(system); binary != "" {
 			options.Extra, options.Metrics = append(options.Extra, backupsAllowed), true
+			e.profileDir = c.profileDir(s, system, home)
+			if e.profileDir != "" {
+				options.Command = cluster.Quoll(binary, "--profile", e.profileDir)
+			}
 		}
-		e := &ensemble{system: system}
 		if s.configure != nil {
 			s.configure(e, &options)
 		}
@@ -83,6 +88,11 @@ func (c *comparison) startServers(s stage) error {
 		}
 	}
 	return nil
+}
+
+// binary returns the program of a Quoll build, or "" for another system.
+func (o *Options) binary(system table.System) string {
+	return map[table.System]string{table.Quoll: o.Program, table.Baseline: o.Baseline}[system]
 }
 
 // stopServers ends all servers of the stage.
@@ -166,14 +176,20 @@ func (e *ensemble) pids() (all []int) {
 }
 
 func (c *comparison) loadNow(e *ensemble, o load.Options) (*measure.Report, error) {
+	defer c.profile(e, &o)()
+	return c.generate(e, o)
+}
+
+// generate runs the load generator for an ensemble's protocol.
+func (c *comparison) generate(e *ensemble, o load.Options) (*measure.Report, error) {
 	o.Timeout, o.Seed = 10*time.Second, 1
+	o.Tables = e.tables
 	if o.Servers == nil {
 		o.Servers = e.Servers()
 	}
 	if e.system == table.Etcd {
 		return c.loadEtcd(o)
 	}
-	defer c.profile(e, &o)()
 	report, leftover, err := load.Run(c.ctx, o)
 	if leftover != nil && !e.leftoverReported {
 		e.leftoverReported = true
@@ -184,27 +200,4 @@ func (c *comparison) loadNow(e *ensemble, o load.Options) (*measure.Report, erro
 	}
 	report.Command = c.Command
 	return report, nil
-}
-
-// profile profiles Quoll's servers until done is called, if Options.Profile is set.
-func (c *comparison) profile(e *ensemble, o *load.Options) (done func()) {
-	if c.Profile == "" || e.system != table.Quoll || o.Gap {
-		return func() {}
-	}
-	toggle := func() {
-		for i := range e.Size() {
-			e.Profile(i)
-		}
-	}
-	c.profiles++
-	mix := o.Mix
-	if o.Churn {
-		mix = churnWorkload.row
-	}
-	c.progress("profile %d of each server: %s, %d x %d", c.profiles, mix, o.Conns, o.Inflight)
-	toggle()
-	return func() {
-		toggle()
-		_ = pause(c.ctx, time.Second) // the servers need a moment to write it, and are killed at the end of the stage
-	}
 }

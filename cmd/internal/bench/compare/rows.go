@@ -23,6 +23,7 @@ var rows = slices.Concat(
 		{Name: "one-write-rate", What: "writes, one synchronous client", Unit: "op/s", Goal: ratio(1.5)},
 		{Name: "writes-16k", What: "writes of 16 KB", Unit: "op/s", Goal: ratio(2.5), Cost: true},
 		{Name: "creates", What: "creates and deletes", Unit: "op/s", Goal: ratio(5), Stretch: ratio(8)},
+		{Name: "clickhouse", What: "multis of five on {large*4} znodes", Unit: "op/s", Goal: ratio(10), Rounds: true},
 		{Name: "churn", What: "short sessions, 128 clients", Unit: "sessions/s", Goal: ratio(3), Rounds: true},
 		{Name: "fill", What: "creating {fill} znodes", Unit: "op/s", Goal: ratio(8), Stretch: ratio(12)},
 		{Name: "lowest", What: "slowest second of writes", Unit: "% of mean", Goal: value(70), Stretch: value(85)},
@@ -35,6 +36,11 @@ var rows = slices.Concat(
 		{Name: "ycsb-a", What: "YCSB-A: 50% reads, 1 KB, Zipfian keys", Unit: "op/s", Goal: ratio(8.6), Rounds: true},
 		{Name: "tls-reads", What: "reads over TLS", Unit: "op/s", Goal: ratio(8), Stretch: ratio(10)},
 		{Name: "tls-reads-share", What: "reads over TLS, relative to plaintext", Unit: "%", Goal: value(50), Stretch: value(70)},
+	}),
+	group("What about larger servers?", []table.Row{
+		{Name: "writes-loop", What: "leader's loop per write, pipelined", Unit: "µs", Lower: true, Goal: ratio(2)},
+		{Name: "sync-writes-loop", What: "leader's loop per write, 256 synchronous clients", Unit: "µs", Lower: true, Goal: ratio(1 / 0.75)},
+		{Name: "clickhouse-loop", What: "leader's loop per multi, {large*4} znodes", Unit: "µs", Lower: true},
 	}),
 	group("How long does one request take?", []table.Row{
 		{Name: "one-write", What: "one write, one client, p50", Unit: "ms", Lower: true, Goal: ratio(2), Stretch: ratio(3), Cost: true},
@@ -163,6 +169,7 @@ func (o *Options) labelRows(selected []table.Row) {
 	sizes := strings.NewReplacer(
 		"{fill}", table.Count(o.Fill), "{fill/10}", table.Count(o.Fill/tenth),
 		"{large}", table.Count(o.Large), "{large/10}", table.Count(o.Large/tenth),
+		"{large*4}", table.Count(o.Large*clickHouseScale),
 		"{large/20}", table.Count(o.Large/watcherDivisor), "{large/100}", table.Count(o.Large/expiryDivisor))
 	for i := range selected {
 		selected[i].What = sizes.Replace(selected[i].What)

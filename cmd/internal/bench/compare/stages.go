@@ -39,6 +39,7 @@ func (c *comparison) stages() []stage {
 			name: "load", rows: []string{
 				"writes", "write-p99", "sync-writes", "writes-16k", "creates", "reads", "mixed", "one-write", "one-write-rate", "one-write-p99",
 				"one-read", "sync-reads", "ycsb-a", "linear", table.SweepRow, "gap", "gap-follower",
+				"writes-loop", "sync-writes-loop",
 			},
 			etcd: true, baseline: true, setup: c.warmUp, steps: []func() error{c.sweep, c.linear, c.workloads, c.gaps},
 		},
@@ -74,6 +75,7 @@ func (c *comparison) stages() []stage {
 			name: "full", rows: full,
 			setup: c.fill, steps: []func() error{c.restarts, c.dataTools, c.backupInterference, c.scrapes, c.slowestSecond, c.fullGaps},
 		},
+		c.clickHouseStage(),
 		{
 			name: "large", rows: []string{"values", "multis", "watches", "ephemerals", "list-tenth", "list"},
 			setup: c.warmUp, steps: []func() error{c.large},

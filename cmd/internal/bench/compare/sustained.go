@@ -93,7 +93,7 @@ func (e *ensemble) leadership(ctx context.Context) (leader int, epoch uint64, er
 
 // epochOf returns the epoch of a zxid, whose counter has 40 bits in Quoll and 32 in ZooKeeper.
 func epochOf(system table.System, zxid uint64) uint64 {
-	if system == table.Quoll {
+	if system == table.Quoll || system == table.Baseline {
 		return zxid >> 40
 	}
 	return zxid >> 32

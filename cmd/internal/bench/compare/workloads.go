@@ -18,6 +18,7 @@ type workload struct {
 	conns, inflight int
 	size            int          // of a value; 0: 100 bytes
 	p99Row, rateRow string       // further rows that the same run fills
+	loopRow         string       // the row for the leader's loop in the same run; "": none
 	etcd            bool         // etcd is measured, too
 	openLoop        bool         // it is measured again as an open loop
 	zipf, churn     bool         // as in load.Options
@@ -26,8 +27,14 @@ type workload struct {
 }
 
 var workloads = []workload{
-	{row: "writes", mix: "set=100", conns: 16, inflight: 32, etcd: true, openLoop: true, p99Row: "write-p99", null: table.NullWithTree},
-	{row: "sync-writes", mix: "set=100", conns: 256, inflight: 1, etcd: true, null: table.NullWithTree},
+	{
+		row: "writes", mix: "set=100", conns: 16, inflight: 32, etcd: true, openLoop: true,
+		p99Row: "write-p99", loopRow: "writes-loop", null: table.NullWithTree,
+	},
+	{
+		row: "sync-writes", mix: "set=100", conns: 256, inflight: 1, etcd: true,
+		loopRow: "sync-writes-loop", null: table.NullWithTree,
+	},
 	{row: "creates", mix: "create+delete=100", conns: 16, inflight: 32},
 	{row: "reads", mix: "get=100", conns: 16, inflight: 32, etcd: true, openLoop: true},
 	{row: "mixed", mix: "get=90,set=10", conns: 16, inflight: 32, etcd: true, openLoop: true},
@@ -65,12 +72,17 @@ func (c *comparison) workloadOptions(w workload, rate float64) load.Options {
 func (c *comparison) workloads() error {
 	for _, w := range workloads {
 		if !c.wants(w.row) && !c.wants(w.p99Row) && !c.wants(w.rateRow) {
-			continue
+			if !c.timesLoop(w) {
+				continue
+			}
+			w.etcd, w.openLoop = false, false // the loop's row needs none of these runs
+			w.null = ""
 		}
 		closed, err := c.loadAll(w, 0, nil)
 		c.result.SetRounds(w.row, closed, w.value)
 		c.result.SetRounds(w.p99Row, closed, table.P99)
 		c.result.SetRounds(w.rateRow, closed, table.Rate)
+		c.setLoopRow(w, closed)
 		if err == nil && w.openLoop && !c.Quick {
 			rate := openLoopRate(closed)
 			_, err = c.loadAll(w, rate, func(system table.System) bool { return closed[system].Median(table.Rate) <= rate })
@@ -155,9 +167,12 @@ func (c *comparison) loadAll(w workload, rate float64, skip func(table.System) b
 		if system == table.ZooKeeper && w.zooKeeperMix != "" {
 			o.Mix = w.zooKeeperMix
 		}
-		if e := running[system]; e != nil {
+		switch e := running[system]; {
+		case e != nil && system != table.Etcd && rate == 0 && c.timesLoop(w):
+			report, err = c.loadTimingLoop(e, o)
+		case e != nil:
 			report, err = c.loadAndSettle(e, o)
-		} else {
+		default:
 			report, err = c.loadNull(o, system)
 			if err != nil {
 				err = fmt.Errorf("%s: %w", system, err)
