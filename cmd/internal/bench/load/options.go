@@ -37,6 +37,8 @@ type Options struct {
 	// Tables replaces Mix and Keys with multis on that tree, which must be filled and have a table for
 	// each request in flight. Fill is then a number of multis. If any multi fails, so does the run.
 	Tables *Tables
+	// Until, when it is closed, ends the run before Duration has passed. It does not apply to Churn.
+	Until <-chan struct{}
 }
 
 const (

@@ -132,6 +132,8 @@ func (r *run) measure(ctx context.Context) (*measure.Report, error) {
 	from, to := r.Warmup, r.Warmup+r.Duration
 	if r.Fill > 0 {
 		from, to = 0, 0
+	} else if r.Until != nil {
+		to = 0
 	}
 	for i := range recorders {
 		recorders[i] = measure.NewRecorder(from, to)

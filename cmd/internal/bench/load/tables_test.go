@@ -75,3 +75,20 @@ func TestMultiDoesNotAllocate(t *testing.T) {
 	}))
 	require.NoError(t, tables.err())
 }
+
+// A run that ends early waits for its multis in flight, so that the next one can continue.
+func TestUntil(t *testing.T) {
+	o, _ := filledTables(t)
+	over := make(chan struct{})
+	close(over)
+	o.Fill, o.Duration = 0, time.Hour
+	o.Until = over
+	for _, rate := range []float64{0, 1000} {
+		o.Rate = rate
+		report, _, err := Run(t.Context(), o)
+		require.NoError(t, err)
+		require.Positive(t, report.Total.Acked)
+		require.Empty(t, report.Errors)
+		require.Less(t, report.Seconds, o.Duration.Seconds())
+	}
+}

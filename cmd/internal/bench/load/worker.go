@@ -71,6 +71,7 @@ func (w *worker) run(ctx context.Context) {
 	if w.stopAt > 0 {
 		drained = time.After(w.stopAt + drainTime - w.load.clock.Now())
 	}
+	until := w.load.Until
 	w.startDue(w.load.clock.Now())
 	for {
 		select {
@@ -79,6 +80,11 @@ func (w *worker) run(ctx context.Context) {
 		case <-paced:
 			w.startDue(w.load.clock.Now())
 			pace.Reset(w.untilDue())
+			continue
+		case <-until:
+			until, paced = nil, nil
+			drained = time.After(drainTime)
+			w.stop()
 			continue
 		case <-w.expired:
 			if w.replaceSession(ctx) {
@@ -96,6 +102,14 @@ func (w *worker) run(ctx context.Context) {
 		w.recorder.Skip(notBegun)
 		return
 	}
+}
+
+// stop lets no more operations start. The worker finishes when those in flight have ended.
+func (w *worker) stop() {
+	w.mu.Lock()
+	w.budget = 0
+	w.mu.Unlock()
+	w.startDue(w.load.clock.Now()) // reports the end if none is in flight
 }
 
 // notBegun returns how many operations of an open loop were due and did not start. The caller holds mu.
