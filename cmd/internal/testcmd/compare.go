@@ -24,7 +24,7 @@ type compareCmd struct {
 	Quick     bool          `help:"Use small sizes and short runs as a smoke test; the results are not meaningful."`
 	Duration  time.Duration `help:"How long to measure each workload. Default: 10s, or 2s with --quick."`
 	Warmup    time.Duration `help:"How long to run before measuring. Default: 3s, or 1s with --quick."`
-	Long      time.Duration `help:"How long to write when looking for the slowest second, and how long the row soak runs, which must be named in --only. Default: 5m, or 10s with --quick."`
+	Long      time.Duration `help:"How long to write when looking for the slowest second, and how long the row soak runs, which must be named in --only. It also limits the row clickhouse-slowest. Default: 5m, or 10s with --quick."`
 	Cloud     time.Duration `help:"How long to write on simulated cloud disks. Default: 2m, or 4s with --quick."`
 	Seed      uint64        `default:"1" help:"Seed of the injected faults."`
 	Busy      int           `placeholder:"N" help:"Number of processes that keep CPUs busy while looking for the slowest second; that run also counts elections."`
@@ -32,7 +32,7 @@ type compareCmd struct {
 	Idle      int           `help:"Number of idle sessions. Default: 20000, or 1000 with --quick."`
 	Large     int           `help:"Number of children of the largest znode; the other large workloads scale with it. Default: 1000000, or 20000 with --quick."`
 	Repeat    int           `help:"Repetitions of the failover, restart and listing measurements, whose median is reported. Long faults, migrations and regions get a third as many. Default: 3, or 1 with --quick."`
-	Rounds    int           `help:"Rounds of the rows writes, sync-writes, writes-16k, one-write, sync-reads, ycsb-a, churn, clickhouse, values, expiry and reconnect, and of the leader's loop. Six or more give ratios a confidence interval. Default: 7, but 9 for expiry and --repeat for reconnect, or 1 with --quick."`
+	Rounds    int           `help:"Rounds of the rows writes, sync-writes, writes-16k, one-write, sync-reads, ycsb-a, churn, clickhouse, clickhouse-restart, values, expiry and reconnect, and of the leader's loop. Six or more give ratios a confidence interval. Default: 7, but 9 for expiry and --repeat for reconnect, or 1 with --quick."`
 	Servers   int           `default:"3" help:"Number of servers per system."`
 	Profile   string        `type:"existingdir" placeholder:"DIR" help:"Make Quoll's servers write a profile of each load run to this directory, numbered by process. The results include the overhead."`
 	Out       string        `type:"path" placeholder:"DIR" help:"Write results.json, table.md, chart.svg and sweep.svg to this directory."`

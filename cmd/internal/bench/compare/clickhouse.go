@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"quoll/cmd/internal/bench/load"
@@ -29,8 +30,9 @@ var clickHouseWorkload = workload{
 func (c *comparison) clickHouseStage() stage {
 	w := clickHouseWorkload
 	return stage{
-		name: "clickhouse", rows: []string{w.row, w.loopRow},
-		baseline: true, configure: c.configureClickHouse, steps: []func() error{c.clickHouse},
+		name: "clickhouse", rows: []string{w.row, w.loopRow, slowestRow, replayRow},
+		baseline: true, quollOnly: !c.wants(w.row) && !c.wants(w.loopRow),
+		configure: c.configureClickHouse, steps: []func() error{c.clickHouse},
 	}
 }
 
@@ -45,11 +47,19 @@ func (c *comparison) configureClickHouse(e *ensemble, o *cluster.Options) {
 
 // clickHouse measures all rows of the stage.
 func (c *comparison) clickHouse() error {
-	_, err := c.clickHousePeak()
+	peak, err := c.clickHousePeak()
 	if err != nil {
 		return fmt.Errorf("row %s: %w", clickHouseWorkload.row, err)
 	}
-	return nil
+	// ZooKeeper cannot sustain the next row's rate, and its collector would disturb the others.
+	if _, running := c.running(); running[table.ZooKeeper] != nil {
+		if err := c.deadServers(); err != nil {
+			return err
+		}
+		running[table.ZooKeeper].Close()
+		c.ensembles = slices.DeleteFunc(c.ensembles, func(e *ensemble) bool { return e.system == table.ZooKeeper })
+	}
+	return errors.Join(c.slowestMulti(peak), c.restartsWithLog())
 }
 
 // clickHousePeak fills and warms up the ensembles, and measures the closed loop.
@@ -64,6 +74,9 @@ func (c *comparison) clickHousePeak() (reports map[table.System]table.Rounds, er
 	w := clickHouseWorkload
 	if err := c.warmWith(w, math.MaxInt); err != nil {
 		return nil, err
+	}
+	if !slices.ContainsFunc([]string{w.row, w.loopRow, slowestRow}, c.wants) {
+		return map[table.System]table.Rounds{}, nil
 	}
 	reports, err = c.loadAll(w, 0, nil)
 	if err != nil {

@@ -36,7 +36,7 @@ func TestDefaults(t *testing.T) {
 func TestRows(t *testing.T) {
 	c := &comparison{ZooKeeper: "jars", LockLoad: "generators"}
 	// Their goal is 0, or relative to an earlier release.
-	withoutGoal := []string{"reconnect-expired", "rolling-applied", "clickhouse-loop"}
+	withoutGoal := []string{"reconnect-expired", "rolling-applied", "clickhouse-loop", replayRow}
 	staged := map[string]int{}
 	for _, s := range c.stages() {
 		for _, row := range s.rows {

@@ -128,6 +128,17 @@ func (e *ensemble) awaitServing(ctx context.Context) error {
 	return nil
 }
 
+// timeRestart stops a server, and returns the seconds from its next start until it serves.
+func (e *ensemble) timeRestart(ctx context.Context, server int) (float64, error) {
+	e.Stop(server)
+	watch := measure.StartWatch()
+	if err := e.Restart(server); err != nil {
+		return 0, fmt.Errorf("%s: %w", e.system, err)
+	}
+	err := e.awaitServing(ctx)
+	return watch.Now().Seconds(), err
+}
+
 // follower returns a server that does not lead, or the only one.
 func (e *ensemble) follower(ctx context.Context) (int, error) {
 	leader, err := e.Leader(ctx)

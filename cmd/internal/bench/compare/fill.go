@@ -13,7 +13,6 @@ import (
 
 	"quoll"
 	"quoll/cmd/internal/bench/load"
-	"quoll/cmd/internal/bench/measure"
 	"quoll/cmd/internal/bench/table"
 )
 
@@ -160,15 +159,11 @@ func (c *comparison) restarts() error {
 			if err != nil {
 				return fmt.Errorf("row restart: %s: %w", e.system, err)
 			}
-			e.Stop(victim)
-			watch := measure.StartWatch()
-			if err := e.Restart(victim); err != nil {
-				return fmt.Errorf("row restart: %s: %w", e.system, err)
-			}
-			if err := e.awaitServing(c.ctx); err != nil {
+			seconds, err := e.timeRestart(c.ctx, victim)
+			if err != nil {
 				return fmt.Errorf("row restart: %w", err)
 			}
-			took = append(took, watch.Now().Seconds())
+			took = append(took, seconds)
 		}
 		c.result.Set("restart", e.system, median(took))
 	}

@@ -43,7 +43,7 @@ func (c *comparison) loadTimingLoop(e *ensemble, o load.Options) (*measure.Repor
 	stop := c.profile(e, &o, leader)
 	before, errBefore := e.usage(c.ctx, leader)
 	report, err := withServerCPU(e.pids(), func() (*measure.Report, error) { return c.generate(e, o) })
-	after, errAfter := e.usage(c.ctx, leader) // first, because a profile ends with a garbage collection
+	after, errAfter := e.usage(c.ctx, leader) // first, because a profile ends with a collection
 	stop()
 	err = errors.Join(err, errBefore, errAfter)
 	if err != nil {

@@ -22,7 +22,7 @@ type Options struct {
 	// Zero selects the default, which is smaller with Quick.
 	Duration time.Duration // of each run of load
 	Warmup   time.Duration // before it
-	Long     time.Duration // of the rows "lowest" and "soak"
+	Long     time.Duration // of the rows "lowest" and "soak", and the limit of "clickhouse-slowest"
 	Cloud    time.Duration // of the row "cloud"
 	Fill     int           // znodes to create, and to restart with
 	Idle     int           // sessions that only ping

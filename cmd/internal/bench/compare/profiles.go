@@ -58,7 +58,8 @@ func (c *comparison) profile(e *ensemble, o *load.Options, servers ...int) (done
 		for _, i := range servers {
 			e.Profile(i)
 		}
-		_ = pause(c.ctx, time.Second) // the servers need a moment to write it, and are killed at the end of the stage
+		// The servers need a moment to write it, and are killed at the end of the stage.
+		_ = pause(c.ctx, time.Second)
 	}
 }
 

@@ -39,13 +39,17 @@ var rows = slices.Concat(
 	}),
 	group("What about larger servers?", []table.Row{
 		{Name: "writes-loop", What: "leader's loop per write, pipelined", Unit: "µs", Lower: true, Goal: ratio(2)},
-		{Name: "sync-writes-loop", What: "leader's loop per write, 256 synchronous clients", Unit: "µs", Lower: true, Goal: ratio(1 / 0.75)},
+		{
+			Name: "sync-writes-loop", What: "leader's loop per write, 256 synchronous clients", Unit: "µs", Lower: true,
+			Goal: ratio(1 / 0.75),
+		},
 		{Name: "clickhouse-loop", What: "leader's loop per multi, {large*4} znodes", Unit: "µs", Lower: true},
 	}),
 	group("How long does one request take?", []table.Row{
 		{Name: "one-write", What: "one write, one client, p50", Unit: "ms", Lower: true, Goal: ratio(2), Stretch: ratio(3), Cost: true},
 		{Name: "one-write-p99", What: "one write, one client, p99", Unit: "ms", Lower: true, Goal: ratio(1)},
 		{Name: "write-p99", What: "write p99, pipelined", Unit: "ms", Lower: true, Goal: ratio(5), Stretch: ratio(10)},
+		{Name: slowestRow, What: "slowest multi at half load, {large*4} znodes", Unit: "ms", Lower: true, Goal: value(25)},
 		{Name: "zones", What: "write p50, 2 ms round trips, one client", Unit: "ms", Lower: true, Goal: ratio(1 / 0.75)},
 		{Name: "regions", What: "write p50, 40 ms round trips, one client", Unit: "ms", Lower: true, Goal: ratio(1 / 0.6)},
 		{Name: "regions-12", What: "write p50, 40 ms round trips, 12 clients", Unit: "ms", Lower: true, Goal: ratio(1 / 0.6)},
@@ -110,6 +114,7 @@ var rows = slices.Concat(
 	}),
 	group("How long do restart, backup and migration take?", []table.Row{
 		{Name: "restart", What: "restart with {fill} znodes", Unit: "s", Lower: true, Goal: ratio(8), Stretch: ratio(12)},
+		{Name: replayRow, What: "restart with {large*4} znodes and a long log", Unit: "ms", Lower: true},
 		{Name: "rolling-failed", What: "rolling restart: failed writes", Unit: "writes", Lower: true, Goal: ratio(1)},
 		{Name: "rolling-applied", What: "rolling restart: failed writes that took effect", Unit: "writes", Lower: true},
 		{Name: "gap-rolling", What: "rolling restart: longest write gap", Unit: "ms", Lower: true, Goal: ratio(1)},

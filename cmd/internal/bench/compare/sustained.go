@@ -4,13 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"os/exec"
-	"path/filepath"
-	"slices"
-	"strings"
-	"time"
 
 	"quoll/cmd/internal/bench/load"
 	"quoll/cmd/internal/bench/table"
@@ -91,10 +85,13 @@ func (e *ensemble) leadership(ctx context.Context) (leader int, epoch uint64, er
 	return leader, epoch, err
 }
 
-// epochOf returns the epoch of a zxid, whose counter has 40 bits in Quoll and 32 in ZooKeeper.
+// quollCounterBits is the size of the counter in Quoll's zxids. In ZooKeeper's it has 32 bits.
+const quollCounterBits = 40
+
+// epochOf returns the epoch of a zxid.
 func epochOf(system table.System, zxid uint64) uint64 {
 	if system == table.Quoll || system == table.Baseline {
-		return zxid >> 40
+		return zxid >> quollCounterBits
 	}
 	return zxid >> 32
 }
@@ -116,98 +113,4 @@ func spin(n int) (stop func(), err error) {
 		all = append(all, cmd)
 	}
 	return stop, nil
-}
-
-// snapshotCounter counts the snapshots that a server begins.
-type snapshotCounter struct {
-	stopping chan struct{}
-	stopped  chan struct{}
-
-	// Owned by the polling goroutine until it stops:
-	seen  map[string]bool // the files
-	begun int
-	err   error
-}
-
-const (
-	// snapshotPoll is how often the directory is read. No server writes snapshots so often.
-	snapshotPoll = 250 * time.Millisecond
-	// keptSnapshots are left by a purge, as by ZooKeeper's own (autopurge.snapRetainCount).
-	keptSnapshots = 3
-)
-
-// countSnapshots begins to count the new snapshots below a server's directory. purge: it also removes all but the newest.
-// ZooKeeper removes its own every hour at most. A server that writes a large one every few seconds would fill the disk
-// until then, and the page cache of all systems.
-func countSnapshots(dir string, purge bool) *snapshotCounter {
-	s := &snapshotCounter{stopping: make(chan struct{}), stopped: make(chan struct{}), seen: map[string]bool{}}
-	s.poll(dir, false)
-	s.begun = 0 // these were there before
-	go func() {
-		defer close(s.stopped)
-		t := time.NewTicker(snapshotPoll)
-		defer t.Stop()
-		for s.err == nil {
-			select {
-			case <-s.stopping:
-				return
-			case <-t.C:
-				s.poll(dir, purge)
-			}
-		}
-	}()
-	return s
-}
-
-// poll counts the snapshots that are new since the last call.
-func (s *snapshotCounter) poll(dir string, purge bool) {
-	all, err := snapshots(dir)
-	if err != nil {
-		s.err = fmt.Errorf("look for snapshots: %w", err)
-		return
-	}
-	for _, file := range all {
-		if !s.seen[file] {
-			s.seen[file] = true
-			s.begun++
-		}
-	}
-	if !purge || len(all) <= keptSnapshots {
-		return
-	}
-	for _, file := range all[:len(all)-keptSnapshots] {
-		if err := os.Remove(file); err != nil {
-			s.err = fmt.Errorf("remove an old snapshot: %w", err)
-			return
-		}
-	}
-}
-
-// stop ends the count and returns it.
-func (s *snapshotCounter) stop() (int, error) {
-	close(s.stopping)
-	<-s.stopped
-	return s.begun, s.err
-}
-
-// snapshots returns the files of all snapshots below a directory, oldest first. Quoll and ZooKeeper both call them
-// snapshot.ZXID, in hexadecimal.
-func snapshots(dir string) (all []string, err error) {
-	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil // a server may remove files at any time
-		}
-		if err == nil && strings.HasPrefix(d.Name(), "snapshot.") {
-			all = append(all, path)
-		}
-		return err
-	})
-	// The numbers have no leading zeros, so a shorter one is smaller.
-	slices.SortFunc(all, func(a, b string) int {
-		if len(a) != len(b) {
-			return len(a) - len(b)
-		}
-		return strings.Compare(a, b)
-	})
-	return all, err
 }

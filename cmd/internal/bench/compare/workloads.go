@@ -190,7 +190,12 @@ func (c *comparison) loadAll(w workload, rate float64, skip func(table.System) b
 // openLoopRate is the rate of the open loops, the same for all systems: half of what ZooKeeper did in the closed loop. No
 // system is overloaded then, so that the latencies can be compared.
 func openLoopRate(closed map[table.System]table.Rounds) float64 {
-	if rate := closed[table.ZooKeeper].Median(table.Rate); rate > 0 {
+	return halfOfPeak(closed, table.ZooKeeper)
+}
+
+// halfOfPeak returns half of a system's rate in a closed loop, or of Quoll's if it took no part.
+func halfOfPeak(closed map[table.System]table.Rounds, system table.System) float64 {
+	if rate := closed[system].Median(table.Rate); rate > 0 {
 		return rate / 2
 	}
 	return closed[table.Quoll].Median(table.Rate) / 2
