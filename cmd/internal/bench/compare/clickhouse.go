@@ -67,12 +67,14 @@ func (c *comparison) clickHousePeak() (reports map[table.System]table.Rounds, er
 	stop := c.purgeZooKeeper()
 	defer func() { err = errors.Join(err, stop()) }()
 	for _, e := range c.ensembles {
-		if err := c.fillTables(e); err != nil {
+		err = c.fillTables(e)
+		if err != nil {
 			return nil, fmt.Errorf("%s: fill the tables: %w", e.system, err)
 		}
 	}
 	w := clickHouseWorkload
-	if err := c.warmWith(w, math.MaxInt); err != nil {
+	err = c.warmWith(w, math.MaxInt)
+	if err != nil {
 		return nil, err
 	}
 	if !slices.ContainsFunc([]string{w.row, w.loopRow, slowestRow}, c.wants) {

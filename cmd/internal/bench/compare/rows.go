@@ -49,7 +49,10 @@ var rows = slices.Concat(
 		{Name: "one-write", What: "one write, one client, p50", Unit: "ms", Lower: true, Goal: ratio(2), Stretch: ratio(3), Cost: true},
 		{Name: "one-write-p99", What: "one write, one client, p99", Unit: "ms", Lower: true, Goal: ratio(1)},
 		{Name: "write-p99", What: "write p99, pipelined", Unit: "ms", Lower: true, Goal: ratio(5), Stretch: ratio(10)},
-		{Name: slowestRow, What: "slowest multi at half load, {large*4} znodes", Unit: "ms", Lower: true, Goal: value(25)},
+		{
+			Name: slowestRow, What: "slowest multi at half load, {large*4} znodes", Unit: "ms", Lower: true,
+			Goal: value(25),
+		},
 		{Name: "zones", What: "write p50, 2 ms round trips, one client", Unit: "ms", Lower: true, Goal: ratio(1 / 0.75)},
 		{Name: "regions", What: "write p50, 40 ms round trips, one client", Unit: "ms", Lower: true, Goal: ratio(1 / 0.6)},
 		{Name: "regions-12", What: "write p50, 40 ms round trips, 12 clients", Unit: "ms", Lower: true, Goal: ratio(1 / 0.6)},

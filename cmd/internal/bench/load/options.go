@@ -34,10 +34,10 @@ type Options struct {
 	Churn  bool           // instead of Mix, each connection is a series of short sessions
 	Access client.Options // how clients get in: TLS, logins and identities
 
-	// Tables replaces Mix and Keys with multis on that tree, which must be filled and have a table for
-	// each request in flight. Fill is then a number of multis. If any multi fails, so does the run.
+	// Tables replaces Mix and Keys with multis on that tree, which must be filled and have a table
+	// for each request in flight. Fill is then a number of multis. If one fails, so does the run.
 	Tables *Tables
-	// Until, when it is closed, ends the run before Duration has passed. It does not apply to Churn.
+	// Until, when it is closed, ends the run early. It does not apply to Churn.
 	Until <-chan struct{}
 }
 

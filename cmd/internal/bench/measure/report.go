@@ -31,8 +31,8 @@ type Report struct {
 	LoaderCores float64 `json:"loaderCores,omitempty"`
 	// ServerCores is how many cores all servers together kept busy. Only quoll compare measures it.
 	ServerCores float64 `json:"serverCores,omitempty"`
-	// LoopPerWrite is the CPU time per write of the leader's serial stage, in µs, and Loop the name of
-	// that stage if it is a thread. Only quoll compare measures them.
+	// LoopPerWrite is the CPU time per write of the leader's serial stage, in µs, and Loop the
+	// name of that stage if it is a thread. Only quoll compare measures them.
 	LoopPerWrite float64 `json:"loopPerWriteUs,omitempty"`
 	Loop         string  `json:"loop,omitempty"`
 
