@@ -48,7 +48,7 @@ type buckets struct {
 	n      uint32
 }
 
-func (b *buckets) at(i uint32) *bucket { return &b.chunks[i>>indexBits][i%indexBuckets] }
+func (b *buckets) at(i uint32) *bucket { return &present(b.chunks[i>>indexBits])[i%indexBuckets] }
 
 func (b *buckets) extend() uint32 {
 	i := b.n
