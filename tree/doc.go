@@ -23,7 +23,7 @@
 // and never scans a znode.
 //
 // A Tree has a single owner. Reads may run concurrently with each other, but not with Apply,
-// Compact, Freeze or Release; View.Write may run concurrently with anything. The package uses no
-// clocks, disks, sockets, locks, logging or randomness, and from this module it imports only zab,
-// tree/slab, transport/jute and transport/wire.
+// Compact, Freeze or Release; View.Write may run concurrently with anything. Only the owner may use
+// a Pending. The package uses no clocks, disks, sockets, locks, logging or randomness, and from this
+// module it imports only zab, tree/slab, transport/jute and transport/wire.
 package tree

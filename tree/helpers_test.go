@@ -75,3 +75,22 @@ func (s *server) fill(n, size int) {
 		s.create(dir+"/n"+strconv.Itoa(i%1000), data)
 	}
 }
+
+// prepareAll turns a batch of requests into txns, whose buffers it reuses.
+func (s *server) prepareAll(requests []zab.Request, txns []zab.Txn) {
+	fetched := 0
+	for i := range requests {
+		if i == fetched {
+			fetched += s.pending.Prefetch(len(requests)-i, func(j int) *zab.Request { return &requests[i+j] })
+		}
+		s.zxid++
+		txns[i] = zab.Txn{Zxid: s.zxid, Data: s.pending.Prepare(&requests[i], s.zxid, s.now, txns[i].Data[:0])}
+	}
+}
+
+func (s *server) applyAll(txns []zab.Txn) {
+	for txn := range s.Prefetched(txns) {
+		s.Apply(txn, &s.result)
+	}
+	s.pending.Committed(s.zxid)
+}

@@ -46,8 +46,8 @@ type Options struct {
 	HashSeed uint64
 
 	// ScaleDown halves the thresholds for compaction this many times, and those from which a replica
-	// shares or streams its output. Tests set it so that small trees take the paths of large ones. No
-	// result depends on it.
+	// shares or streams its output. If it is not 0, a tree of any size is prefetched. Tests set it so
+	// that small trees take the paths of large ones. No result depends on it.
 	ScaleDown uint8
 
 	// Go runs f on another goroutine. Restore uses it to build a large tree on two CPUs, with the

@@ -40,7 +40,7 @@ var requiredOfAny = []string{
 	"fault: half-open", "fault: read errors", "fault: file vanishes", "fault: no descriptors",
 	"fault: large deletion", "fault: memory shortage", "fault: planned stop", "stop: connection drained",
 	"compaction moves a znode", "compaction moves a watched path", "watches removed in steps", "watch history trimmed",
-	"view: shared", "view: outlives a transaction", "view: replaced after a compaction",
+	"znodes prefetched", "view: shared", "view: outlives a transaction", "view: replaced after a compaction",
 	"response is shared", "list encoded from a view", "list streamed", "filtered list streamed", "ephemerals streamed",
 	"multiRead streams its values", "event frame is shared", "burst of events",
 	"read waits for memory", "watch refused for memory", "client evicted", "reader evicted during a stream",

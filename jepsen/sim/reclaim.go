@@ -16,6 +16,9 @@ func (s *server) reclaim() {
 	if t := s.peer.Tree(); t.Fragmented() && t.Compact(tree.CompactSteps>>s.w.plan.ScaleDown) > 0 {
 		s.w.cover.Add("compaction moves a znode")
 	}
+	if s.peer.Tree().Prefetches() > 0 {
+		s.w.cover.Add("znodes prefetched")
+	}
 	s.watches.removeSome()
 	s.watches.compact()
 	s.pool.expire()

@@ -24,7 +24,7 @@ func (p *preloaded) checkpoint(o *Options, l *log.Log, from zab.Zxid) zab.Zxid {
 	}
 	var result tree.Result
 	p.err = l.Read(from, to, func(txns []zab.Txn) error {
-		for _, txn := range txns {
+		for txn := range p.tree.Prefetched(txns) {
 			p.tree.Apply(txn, &result)
 		}
 		return nil
