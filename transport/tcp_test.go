@@ -86,6 +86,7 @@ func TestLinksOverTCP(t *testing.T) {
 	stores[0].log = txns(1, 1, 100, 1000)
 	links[0].Send(zab.Envelope{Link: 1, Msg: snap(z), History: zab.Range{From: z, To: zab.MakeZxid(1, 100)}})
 	for i := range 500 {
+		links[0].SetBusy(i%10 < 3) // the writer's frames and the caller's keep their order
 		links[0].Send(zab.Envelope{Link: 1, Msg: &zab.Message{Kind: zab.Proposal, Txns: txns(1, 101+i, 1, 1000)}})
 	}
 	var got []zab.Txn
