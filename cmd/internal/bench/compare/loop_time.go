@@ -24,9 +24,9 @@ var loopFunctions = []string{
 	"quoll/internal/server.(*Server).turn",
 }
 
-// jvmThreads begin the names of the collector's and the compilers' threads. No write passes through
-// them, so they are not a serial stage.
-var jvmThreads = []string{"GC Thread", "G1 ", "VM Thread", "C1 Compiler", "C2 Compiler"}
+// backgroundThreads begin the names of the threads that collect garbage, compile or write a snapshot.
+// No write passes through them, so they are not a serial stage.
+var backgroundThreads = []string{"GC Thread", "G1 ", "VM Thread", "C1 Compiler", "C2 Compiler", "Snapshot Thread"}
 
 // timesLoop reports whether the runs of a workload also measure the leader's loop.
 func (o *Options) timesLoop(w workload) bool { return w.loopRow != "" && o.wants(w.loopRow) }
@@ -135,11 +135,12 @@ func threadTimes(pid int) (map[thread]time.Duration, error) {
 	return times, nil
 }
 
-// busiestThread returns the thread that used the most time between two readings, except jvmThreads.
+// busiestThread returns the thread that used the most time between two readings, except for
+// backgroundThreads.
 func busiestThread(before, after map[thread]time.Duration) (name string, used time.Duration) {
 	for t, total := range after {
-		ofJVM := slices.ContainsFunc(jvmThreads, func(prefix string) bool { return strings.HasPrefix(t.name, prefix) })
-		if !ofJVM && total-before[t] > used {
+		begins := func(prefix string) bool { return strings.HasPrefix(t.name, prefix) }
+		if !slices.ContainsFunc(backgroundThreads, begins) && total-before[t] > used {
 			name, used = t.name, total-before[t]
 		}
 	}
