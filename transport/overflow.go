@@ -155,12 +155,14 @@ func (s *Links) LogNeeded() (after zab.Zxid, needed bool) {
 
 // sendRange sends the messages that s has replaced.
 func (l *link) sendRange(s stream, log *logCursor) error {
-	limit := l.links.overflow.FollowerLag
+	limit, setting := l.links.overflow.FollowerLag, "syncLimit"
 	if l.meter.Observes() {
-		limit = l.links.overflow.ObserverLag
+		limit, setting = l.links.overflow.ObserverLag, "initLimit"
 	}
 	err := readBatches(log.read, s.from, s.to, func(txns []zab.Txn) error {
 		if lag := l.meter.Lag(now()); lag > limit {
+			l.links.log.Warn("a server is too far behind, so its link is closed and it disconnects its clients: "+
+				"pace bulk loads, or raise "+setting, "server", l.server, "limit", limit)
 			return fmt.Errorf("%w, and the server is %v behind: it or its network is too slow",
 				ErrQueueFull, lag.Round(time.Millisecond))
 		}
