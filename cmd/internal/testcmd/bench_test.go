@@ -71,7 +71,7 @@ func bench(t *testing.T, f *fake, args ...string) *measure.Report {
 func TestBenchMixes(t *testing.T) {
 	withFake(t, func(t *testing.T, f *fake) {
 		r := bench(t, f, "--duration=1s", "--mix=set=1,get=2,exists=1,ls=1,sync=1,syncget=1,create+delete=1,create=1")
-		require.Len(t, r.Ops, int(measure.NumKinds)-1, "all but Session")
+		require.Len(t, r.Ops, int(measure.NumKinds)-2, "all but Session and Multi")
 		for _, o := range r.Ops {
 			require.Positive(t, o.Acked, o.Op)
 			require.Positive(t, o.Latency.Max, o.Op)

@@ -23,7 +23,6 @@ var rows = slices.Concat(
 		{Name: "one-write-rate", What: "writes, one synchronous client", Unit: "op/s", Goal: ratio(1.5)},
 		{Name: "writes-16k", What: "writes of 16 KB", Unit: "op/s", Goal: ratio(2.5), Cost: true},
 		{Name: "creates", What: "creates and deletes", Unit: "op/s", Goal: ratio(5), Stretch: ratio(8)},
-		{Name: "clickhouse", What: "multis of five on {large*4} znodes", Unit: "op/s", Goal: ratio(10), Rounds: true},
 		{Name: "churn", What: "short sessions, 128 clients", Unit: "sessions/s", Goal: ratio(3), Rounds: true},
 		{Name: "fill", What: "creating {fill} znodes", Unit: "op/s", Goal: ratio(8), Stretch: ratio(12)},
 		{Name: "lowest", What: "slowest second of writes", Unit: "% of mean", Goal: value(70), Stretch: value(85)},
@@ -37,6 +36,14 @@ var rows = slices.Concat(
 		{Name: "tls-reads", What: "reads over TLS", Unit: "op/s", Goal: ratio(8), Stretch: ratio(10)},
 		{Name: "tls-reads-share", What: "reads over TLS, relative to plaintext", Unit: "%", Goal: value(50), Stretch: value(70)},
 	}),
+	group("How does it do on a large tree?", []table.Row{
+		{Name: "clickhouse", What: "multis of five on {large*4} znodes", Unit: "op/s", Goal: ratio(10), Rounds: true},
+		{
+			Name: slowestRow, What: "slowest multi at half load, {large*4} znodes", Unit: "ms", Lower: true,
+			Goal: value(25),
+		},
+		{Name: replayRow, What: "restart with {large*4} znodes and a long log", Unit: "ms", Lower: true},
+	}),
 	group("What about larger servers?", []table.Row{
 		{Name: "writes-loop", What: "leader's loop per write, pipelined", Unit: "µs", Lower: true, Goal: ratio(2)},
 		{
@@ -49,10 +56,6 @@ var rows = slices.Concat(
 		{Name: "one-write", What: "one write, one client, p50", Unit: "ms", Lower: true, Goal: ratio(2), Stretch: ratio(3), Cost: true},
 		{Name: "one-write-p99", What: "one write, one client, p99", Unit: "ms", Lower: true, Goal: ratio(1)},
 		{Name: "write-p99", What: "write p99, pipelined", Unit: "ms", Lower: true, Goal: ratio(5), Stretch: ratio(10)},
-		{
-			Name: slowestRow, What: "slowest multi at half load, {large*4} znodes", Unit: "ms", Lower: true,
-			Goal: value(25),
-		},
 		{Name: "zones", What: "write p50, 2 ms round trips, one client", Unit: "ms", Lower: true, Goal: ratio(1 / 0.75)},
 		{Name: "regions", What: "write p50, 40 ms round trips, one client", Unit: "ms", Lower: true, Goal: ratio(1 / 0.6)},
 		{Name: "regions-12", What: "write p50, 40 ms round trips, 12 clients", Unit: "ms", Lower: true, Goal: ratio(1 / 0.6)},
@@ -117,7 +120,6 @@ var rows = slices.Concat(
 	}),
 	group("How long do restart, backup and migration take?", []table.Row{
 		{Name: "restart", What: "restart with {fill} znodes", Unit: "s", Lower: true, Goal: ratio(8), Stretch: ratio(12)},
-		{Name: replayRow, What: "restart with {large*4} znodes and a long log", Unit: "ms", Lower: true},
 		{Name: "rolling-failed", What: "rolling restart: failed writes", Unit: "writes", Lower: true, Goal: ratio(1)},
 		{Name: "rolling-applied", What: "rolling restart: failed writes that took effect", Unit: "writes", Lower: true},
 		{Name: "gap-rolling", What: "rolling restart: longest write gap", Unit: "ms", Lower: true, Goal: ratio(1)},
