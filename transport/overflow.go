@@ -162,7 +162,7 @@ func (l *link) sendRange(s stream, log *logCursor) error {
 	err := readBatches(log.read, s.from, s.to, func(txns []zab.Txn) error {
 		if lag := l.meter.Lag(now()); lag > limit {
 			l.links.log.Warn("a server is too far behind, so its link is closed and it disconnects its clients: "+
-				"pace bulk loads, or raise "+setting, "server", l.server, "limit", limit)
+				"pace bulk loads, or raise the limit", "server", l.server, "setting", setting, "limit", limit)
 			return fmt.Errorf("%w, and the server is %v behind: it or its network is too slow",
 				ErrQueueFull, lag.Round(time.Millisecond))
 		}
