@@ -3,6 +3,7 @@ package log
 import (
 	"errors"
 	"io"
+	"io/fs"
 	"path"
 	"slices"
 
@@ -24,6 +25,20 @@ func (l *Log) NeedsRescue() bool {
 	}
 	return len(l.corruptFiles()) > 0 ||
 		slices.ContainsFunc(l.dirs(), func(dir string) bool { return len(l.missingFiles(dir, true)) > 0 })
+}
+
+// DeletedDirectories returns the directories that were deleted themselves, and whose paths lead nowhere.
+func (l *Log) DeletedDirectories() []string {
+	return slices.DeleteFunc(l.dirs(), func(dir string) bool {
+		g := l.guards[dir]
+		if g == nil {
+			return true
+		}
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		_, err := vfs.OS().List(dir)
+		return !g.pin.Deleted() || !errors.Is(err, fs.ErrNotExist)
+	})
 }
 
 // Rescue closes the log's files, since a deleted file keeps its space while it is open, and writes a

@@ -2,7 +2,6 @@ package integration
 
 import (
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -551,11 +550,11 @@ func TestStopWithoutRepair(t *testing.T) {
 		s.remove(s.path("data"), s.volume("data"))
 		s.write(0)
 		time.Sleep(2 * time.Second)
+		require.NoDirExists(s, s.path("data"), "the operator may be about to move a copy there")
 		s.session.Abandon()
 		began := time.Now()
 		require.NoError(s, s.server.Shutdown(s.Context()))
 		require.Less(s, time.Since(began), time.Second)
-		_, err := os.Stat(s.path("data"))
-		require.ErrorIs(s, err, fs.ErrNotExist)
+		s.requireSaved()
 	})
 }

@@ -69,6 +69,45 @@ func TestStopSavesTheTree(t *testing.T) {
 	}
 }
 
+// Nor does it lose anything if the directories themselves are gone.
+func TestStopSavesTheTreeOfDeletedDirectories(t *testing.T) {
+	for _, c := range []struct {
+		logDir  string
+		deleted []string
+	}{{"data", []string{"data"}}, {"log", []string{"data"}}, {"log", []string{"log"}}, {"log", []string{"data", "log"}}} {
+		for _, noticedAfter := range []time.Duration{0, 3 * time.Second} {
+			t.Run(fmt.Sprint(c, noticedAfter), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					s := newSite(t, c.logDir)
+					s.fill()
+					for _, dir := range c.deleted {
+						s.remove(s.volume(dir), s.path(dir))
+					}
+					time.Sleep(noticedAfter)
+					s.stop()
+					s.requireSaved()
+				})
+			})
+		}
+	}
+}
+
+// A server that cannot create its deleted directory waits until the operator has.
+func TestStopWaitsForADeletedDirectory(t *testing.T) {
+	inSite(t, "dangling link", func(s *site) {
+		s.remove(s.volume("data"))
+		s.session.Abandon()
+		ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
+		defer cancel()
+		err := s.server.Shutdown(ctx)
+		require.NoError(s, os.Mkdir(s.volume("data"), 0o755))
+		<-s.server.Done()
+
+		require.ErrorIs(s, err, quoll.ErrUnsaved)
+		s.requireSaved()
+	})
+}
+
 // While the snapshot cannot be written, the server keeps its lock but not the space of deleted files.
 func TestStopWaitsUntilTheTreeIsSaved(t *testing.T) {
 	for name, cure := range map[string]func(s *site, obstacle string){

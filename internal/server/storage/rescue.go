@@ -2,6 +2,8 @@ package storage
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"quoll/log"
@@ -14,10 +16,29 @@ const (
 	rescueReport = time.Minute
 )
 
-// NeedsRescue reports whether memory may hold the only copy of the tree, although the directories
-// are in place. Call it after Run has returned.
+// NeedsRescue reports whether memory may hold the only copy of the tree, and no other directory has
+// taken the place of the server's own. Call it after Run has returned.
 func (s *Store) NeedsRescue() bool {
-	return s.dirs != nil && len(s.ReplacedDirectories()) == 0 && s.scrub.log.NeedsRescue()
+	if s.dirs == nil {
+		return false
+	}
+	deleted := s.scrub.log.DeletedDirectories()
+	replaced := func(dir string) bool { return !slices.Contains(deleted, dir) }
+	return !slices.ContainsFunc(s.ReplacedDirectories(), replaced) && s.scrub.log.NeedsRescue()
+}
+
+// reclaimDirectories locks a directory again that the operator has emptied, and creates one that was
+// deleted. A running server leaves that to the operator, who may be about to move a copy there.
+func (s *Store) reclaimDirectories() error {
+	for _, dir := range s.scrub.log.DeletedDirectories() {
+		if err := vfs.OS().MkdirAll(dir); err != nil {
+			return fmt.Errorf("create the deleted directory again: %w", err)
+		}
+	}
+	if !s.dirs.checkAll() {
+		return vfs.ErrReplaced
+	}
+	return nil
 }
 
 // Rescuing reports whether Rescue is at work. It is safe for concurrent use.
@@ -34,8 +55,8 @@ func (s *Store) Rescue(t *tree.Tree, hasPeers bool) {
 	var reported time.Time
 	for {
 		began := time.Now()
-		err := vfs.ErrReplaced
-		if s.dirs.checkAll() { // it locks a directory again that the operator has emptied
+		err := s.reclaimDirectories()
+		if err == nil {
 			err = s.scrub.log.Rescue(view.Zxid(), view.Write)
 		}
 		switch {

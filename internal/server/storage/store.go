@@ -154,7 +154,7 @@ func (s *Store) Flush() {
 		s.commits.record(txn)
 	}
 	inPlace := s.dirs.checkAll() // marks what was deleted or replaced since the last check
-	if corrupt := s.scrub.log.CorruptFiles(); !inPlace || (len(corrupt) > 0 && !s.NeedsRescue()) {
+	if corrupt := s.scrub.log.CorruptFiles(); (!inPlace || len(corrupt) > 0) && !s.NeedsRescue() {
 		s.scrub.opts.Logger.Error("stopping before these paths are repaired or put back: the next start may not "+
 			"find all acknowledged writes", "paths", append(s.ReplacedDirectories(), corrupt...))
 	}
