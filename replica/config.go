@@ -126,8 +126,9 @@ type Config struct {
 	Former []byte
 	// HadData means that this server has data outside its log, such as a quarantine, or has lost some.
 	HadData bool
-	// DivergedBefore means that the quarantine holds a tree that a quorum has outvoted (poll.go).
-	DivergedBefore bool
+	// DivergedRepeatedly means that the quarantine holds several trees that a quorum has outvoted
+	// (poll.go). The cause has outlasted a sync, so the server stays out: more would only fill the disk.
+	DivergedRepeatedly bool
 	// NewEnsemble means that the operator has asked to start a new ensemble from this data,
 	// regardless of what other servers with the same data do.
 	NewEnsemble bool

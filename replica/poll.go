@@ -123,11 +123,7 @@ func (p *Replica) tickDigests(out *Actions) {
 
 // giveUpTree acts on a verdict, as soon as this server does not lead.
 func (p *Replica) giveUpTree(out *Actions) {
-	switch {
-	case !p.TreeDiffers(), p.Leads(), p.zab.Conflict() != "":
-	case p.cfg.DivergedBefore: // the cause has outlasted one sync, so more would only fill the disk
-		p.zab.StayOut(p.digests.verdict, &out.Actions)
-	default:
+	if p.TreeDiffers() && !p.Leads() {
 		out.OtherHistory = p.digests.verdict
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"quoll/log"
 	"quoll/log/datafiles"
@@ -22,8 +21,8 @@ type Data struct {
 	Pending  *Pending   // nil unless the start has deferred its changes
 	// HadData is true if anything other than the log shows that this server is not new.
 	HadData bool
-	// DivergedBefore is true if the quarantine has an event with the reason Diverged.
-	DivergedBefore bool
+	// DivergedTrees is the number of events in the quarantine with the reason Diverged.
+	DivergedTrees int
 	// GuardBootstrap is Options.GuardBootstrap, unless this server has given up its data on purpose.
 	// Its disk is then not just unmounted, so by default it helps whichever voter has data.
 	GuardBootstrap bool
@@ -185,7 +184,7 @@ func Apply(ctx context.Context, o Options, in *Inspection) (*Data, error) {
 	abandoned := AwaitsAllVoters(opts.FS, opts.SnapDir)
 	events := Events(opts)
 	d.HadData = in.Problem != nil || in.Silent || abandoned || len(events) > 0
-	d.DivergedBefore = slices.ContainsFunc(events, func(e Event) bool { return e.Reason == Diverged })
+	d.DivergedTrees = CountDiverged(events)
 	d.GuardBootstrap = o.GuardBootstrap && (!abandoned || o.relaxesSilence())
 	if o.relaxesSilence() && d.awaitsFirstStart() {
 		found.State.Silent = false // Zab keeps it silent, except in a first bootstrap

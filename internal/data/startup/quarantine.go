@@ -191,3 +191,13 @@ func HistoryOf(text []byte) lineage.ID {
 	origin, _ := lineage.ParseOrigin(text)
 	return origin.Token
 }
+
+// CountDiverged returns how many of the events hold a tree that differed from the quorum's.
+func CountDiverged(events []Event) (n int) {
+	for _, e := range events {
+		if e.Reason == Diverged {
+			n++
+		}
+	}
+	return n
+}

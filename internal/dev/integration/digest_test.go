@@ -100,18 +100,39 @@ func TestTwoDivergedTreesAreReplaced(t *testing.T) {
 	})
 }
 
-// A cause that outlasts the sync takes the server out of service, and fills no disk.
+// A cause that outlasts the sync takes the server out of service until the operator clears its
+// quarantine, and fills no disk.
 func TestServerThatDivergesAgainStaysOut(t *testing.T) {
 	for odd := range 3 {
 		inEnsemble(t, 3, 0, func(c *quoll.Config) { c.ReadOnlyMode = true }, func(e *ensemble) {
 			e.diverge(map[int]string{odd: "wrong"})
 			require.Equal(t, []int{odd}, e.supervise(10*time.Second))
 			e.restartWith(map[int]string{odd: "wrong"})
-			require.Empty(t, e.supervise(30*time.Second))
-			require.False(t, e.serves(odd))
+			require.Equal(t, []int{odd}, e.supervise(30*time.Second))
 			require.Equal(t, fourletter.Diverged, fourletter.ReadDiag(string(e.word(odd, "diag"))).Condition)
-			require.NotEqual(t, "ro", string(e.word(odd, "isro")))
 			e.requireRight((odd + 1) % 3)
+
+			e.stop(odd)
+			e.start(odd)
+			for range 300 { // a restart must not bring the wrong tree back, however briefly
+				time.Sleep(50 * time.Millisecond)
+				require.False(t, e.serves(odd))
+				require.NotEqual(t, "ro", string(e.word(odd, "isro")))
+			}
+
+			e.stop(odd)
+			events := startup.Events(log.Options{FS: e.disks[odd], SnapDir: "/data"})
+			require.Len(t, events, 2)
+			for _, event := range events {
+				names, err := e.disks[odd].List(event.Dir)
+				require.NoError(t, err)
+				for _, name := range names {
+					require.NoError(t, e.disks[odd].Remove(path.Join(event.Dir, name)))
+				}
+			}
+			e.start(odd)
+			require.Empty(t, e.supervise(10*time.Second))
+			e.requireRight(odd)
 		})
 	}
 }

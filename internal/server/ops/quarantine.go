@@ -19,12 +19,6 @@ func (s *Service) listQuarantine() metrics.Metric {
 	recent := startup.EventsSince(events, processStart)
 	s.quarantined.Store(&recent)
 
-	var diverged int64
-	for _, e := range events {
-		if e.Reason == startup.Diverged {
-			diverged++
-		}
-	}
 	return metrics.NewGauge("quoll_quarantined_trees", "Trees in this server's quarantine that differed from the quorum's.",
-		diverged)
+		int64(startup.CountDiverged(events)))
 }

@@ -24,9 +24,7 @@ func having(servers []Server, c fourletter.Condition) []Server {
 // bestData names the server with the most recent data of each history. Zxids of different histories
 // cannot be compared, nor can those of a history that has diverged.
 func bestData(servers []Server) (text string, histories int) {
-	holders := with(servers, func(s *Server) bool {
-		return diagnosed(s) && s.Diagnosis.Zxid != 0 && s.Diagnosis.Condition != fourletter.Diverged
-	})
+	holders := with(servers, func(s *Server) bool { return diagnosed(s) && s.Diagnosis.Zxid != 0 })
 	slices.SortStableFunc(holders, func(a, b Server) int {
 		x, y := a.Diagnosis, b.Diagnosis
 		return cmp.Or(cmp.Compare(x.History, y.History), cmp.Compare(y.Epoch, x.Epoch), cmp.Compare(y.Zxid, x.Zxid))
