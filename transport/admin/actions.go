@@ -102,7 +102,13 @@ func isLocal(r *http.Request, from netip.AddrPort) bool {
 	}
 	asked := url.URL{Host: r.Host}
 	to, err := netip.ParseAddr(asked.Hostname())
-	return from.Addr().Unmap().IsLoopback() && (asked.Hostname() == "localhost" || (err == nil && to.IsLoopback()))
+	return IsLocalAddress(from.Addr()) && (asked.Hostname() == "localhost" || (err == nil && to.IsLoopback()))
+}
+
+// IsLocalAddress reports whether a connection from this address comes from a client on this host.
+// Other loopback addresses are those of proxies: Istio forwards remote clients from 127.0.0.6.
+func IsLocalAddress(from netip.Addr) bool {
+	return from.Unmap() == netip.AddrFrom4([4]byte{127, 0, 0, 1}) || from == netip.IPv6Loopback()
 }
 
 // Refusal is an error with an HTTP status code.

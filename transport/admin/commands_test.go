@@ -55,6 +55,7 @@ func TestActions(t *testing.T) {
 		{http.StatusForbidden, "127.0.0.1:4000", local + "stat_reset", []string{"Sec-Fetch-Site", "cross-site"}},
 		{http.StatusForbidden, "127.0.0.1:4000", local + "stat_reset", []string{"Sec-Fetch-Site", "same-site"}},
 		{http.StatusUnauthorized, "127.0.0.1:4000", local + "stat_reset", []string{"X-Forwarded-For", "10.0.0.7"}},
+		{http.StatusUnauthorized, "127.0.0.6:4000", local + "stat_reset", nil}, // a sidecar's remote client
 		{http.StatusUnauthorized, "127.0.0.1:4000", local + "stat_reset", []string{"Via", "1.1 proxy"}},
 		{http.StatusUnauthorized, "nonsense", local + "stat_reset", nil},
 		{http.StatusForbidden, "10.0.0.7:4000", local + "stat_reset", []string{"Authorization", "digest ann:secret"}}, // there is no Guard

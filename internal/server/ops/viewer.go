@@ -80,9 +80,7 @@ func (s *Service) newViewer(from netip.Addr, local, connect bool, ids []zab.Auth
 
 // wordViewer returns the viewer of a connection to the client port, which has these identities.
 func (s *Service) wordViewer(from netip.Addr, ids []zab.AuthID) *viewer {
-	// Other loopback addresses are those of proxies: Istio forwards remote clients from 127.0.0.6.
-	local := from == netip.AddrFrom4([4]byte{127, 0, 0, 1}) || from == netip.IPv6Loopback()
-	return s.newViewer(from, local, true, ids)
+	return s.newViewer(from, admin.IsLocalAddress(from), true, ids)
 }
 
 // httpViewer returns the viewer of a request. Its address gives it no ip identity, because any web
