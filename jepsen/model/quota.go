@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -49,6 +50,15 @@ func (t *Tree) measured(path string) (of string, ok bool) {
 	of, isStats := strings.CutSuffix(path, "/zookeeper_stats")
 	of, inQuota := strings.CutPrefix(of, "/zookeeper/quota")
 	return of, isStats && inQuota && t.hasQuota(of)
+}
+
+// revealedBy returns the path whose usage a znode shows, or whose children the znode's own are named after.
+func (t *Tree) revealedBy(path string) (of string, ok bool) {
+	if of, ok = t.measured(path); ok {
+		return of, true
+	}
+	of, inQuota := strings.CutPrefix(path, "/zookeeper/quota")
+	return cmp.Or(of, "/"), inQuota && !t.hasQuota(of) && len(t.children(path)) > 0
 }
 
 // exceedsQuota reports whether a create or a setData at path would go over a hard limit. Only the quota of the longest path

@@ -41,9 +41,9 @@ func (t *Tree) Read(session zab.SessionID, auth []zab.AuthID, op *history.Op) hi
 	if !Allows(n.acl, perms, auth) {
 		return failed(wire.NoAuth)
 	}
-	if of, ok := t.measured(op.Path); ok {
+	if of, ok := t.revealedBy(op.Path); ok {
 		if top, exists := t.znodes[of]; exists && !Allows(top.acl, wire.PermRead, auth) {
-			return failed(wire.NoAuth) // the usage of a subtree is for those who may read it
+			return failed(wire.NoAuth) // sizes and names are for those who may read them
 		}
 	}
 	switch op.Kind {

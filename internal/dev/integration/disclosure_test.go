@@ -254,6 +254,33 @@ func TestDeletedZnodeStaysProtected(t *testing.T) {
 	})
 }
 
+func TestQuotasNameNoProtectedZnode(t *testing.T) {
+	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
+		ann, anonymous := e.dialAs(annUser), e.dialAs("")
+		private := []wire.ACL{{Perms: wire.PermAll, Scheme: "auth"}}
+		for _, path := range []string{"/hidden", "/hidden/customer"} {
+			_, err := ann.Create(e.ctx, path, nil, private, wire.Persistent)
+			require.NoError(t, err)
+		}
+		_, err := ann.Create(e.ctx, "/zookeeper/quota/hidden", nil, nil, wire.Persistent)
+		require.NoError(t, err)
+		e.setQuota(ann, "/hidden/customer", "count=5,bytes=-1")
+
+		names, _, err := ann.Children(e.ctx, "/zookeeper/quota/hidden")
+		require.NoError(t, err)
+		require.Equal(t, []string{"customer"}, names)
+		_, _, err = anonymous.Children(e.ctx, "/zookeeper/quota/hidden")
+		require.ErrorIs(t, err, wire.NoAuth)
+		_, _, err = anonymous.Children(e.ctx, "/zookeeper/quota")
+		require.NoError(t, err, "it may list the root")
+
+		_, err = ann.SetACL(e.ctx, "/", private, -1)
+		require.NoError(t, err)
+		_, _, err = anonymous.Children(e.ctx, "/zookeeper/quota")
+		require.ErrorIs(t, err, wire.NoAuth)
+	})
+}
+
 func TestQuotaUsageNeedsReadOnItsSubtree(t *testing.T) {
 	inEnsemble(t, 1, 0, nil, func(e *ensemble) {
 		const stats = "/zookeeper/quota/app/zookeeper_stats"
