@@ -61,7 +61,7 @@ func describeSide(side []Server) string {
 		}
 		facts = append(facts, fmt.Sprintf("voters %v", d.Voters), fmt.Sprintf("epoch %d", d.Epoch))
 		if d.Forced != 0 {
-			facts = append(facts, fmt.Sprintf("began epoch %d while most disks were empty", d.Forced))
+			facts = append(facts, fmt.Sprintf("began epoch %d while most disks were empty or outdated", d.Forced))
 		}
 	}
 	facts = append(facts, fmt.Sprintf("zxid %#x", first.Zxid))

@@ -30,7 +30,7 @@ func TestSplit(t *testing.T) {
 		"a stale survivor": {
 			forced, "leader",
 			[]string{"s1, s4: two leaders and two branches of one history"},
-			"began epoch 108 while most disks were empty",
+			"began epoch 108 while most disks were empty or outdated",
 		},
 		"an election between the replies": {other: elected, mode: "follower"},
 		"a membership change":             {other: changed, mode: "follower"},
