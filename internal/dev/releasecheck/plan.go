@@ -71,6 +71,7 @@ func plan(s scope) (steps []step) {
 	add("poison", fmt.Sprintf("make poison SEED=%d SEEDS=%d", s.seed, poisonSeeds), `\d+ (steps|runs), .*\d+ failed`)
 	add("fuzz", fmt.Sprintf("make fuzz SEED=%d FUZZTIME=5s", s.seed), `\d+ fuzz targets passed`)
 	add("explore", "make explore-all", `\d+ profiles, \d+ states`)
+	add("jepsen", fmt.Sprint("make jepsen SEED=", s.seed), runs)
 	add("upgrade/3-servers", fmt.Sprint(upgrade, " --workload set,watch,lock,recipes --seed ", s.seed), runs)
 	add("upgrade/5-servers", fmt.Sprint(upgrade, " --workload append,bank --servers 5 --seed ", s.seed), runs)
 	for _, servers := range []int{3, 5} {
