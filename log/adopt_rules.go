@@ -26,6 +26,7 @@ type startCondition struct {
 	endLost    bool // it lacks the position that the log directory records
 	otherLog   bool // it lacks the position that the snapshot directory records, or the IDs differ
 	otherOwner bool // another server wrote its last segment
+	unused     bool // it began on an empty disk and has promised no epoch, so it is as good as none
 	ranAlone   bool // no other server relies on the promises in it
 	wasSilent  bool // it says that its owner must not vote
 }
@@ -68,6 +69,7 @@ func (r *recovery) startCondition() startCondition {
 	f.endLost = r.fromLogDir.missed(first)
 	f.otherLog = exchanged || r.fromSnapDir.missed(first)
 	f.otherOwner = r.owner != l.opts.Server
+	f.unused = r.replayed.maybeWiped && r.replayed.accepted == 0
 	f.ranAlone, f.wasSilent = l.alone, r.replayed.silent
 	return f
 }
@@ -91,7 +93,7 @@ func (f startCondition) unexplainedAbsence() bool { return !f.hasLog && !f.mispl
 func (f startCondition) hadLog() bool { return f.former != formerUnknown || f.snapshots }
 
 // foreign reports whether the log is that of another server, in a case where its promises matter.
-func (f startCondition) foreign() bool { return f.otherOwner && !f.alone && !f.ranAlone }
+func (f startCondition) foreign() bool { return f.otherOwner && !f.unused && !f.alone && !f.ranAlone }
 
 // usable reports whether there is a log that the server may start from.
 func (f startCondition) usable() bool {

@@ -56,7 +56,7 @@ func TestStartRulesCoverEverything(t *testing.T) {
 	var f startCondition
 	facts := []*bool{
 		&f.hasLog, &f.initialize, &f.mustSync, &f.alone, &f.autocreate, &f.misplaced, &f.snapshots, &f.zookeeper,
-		&f.endLost, &f.otherLog, &f.otherOwner, &f.ranAlone, &f.wasSilent,
+		&f.endLost, &f.otherLog, &f.otherOwner, &f.unused, &f.ranAlone, &f.wasSilent,
 	}
 	require.Len(t, facts, reflect.TypeOf(f).NumField()-1, "list every fact but former")
 	used := map[string]bool{}

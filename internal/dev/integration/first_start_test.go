@@ -130,3 +130,20 @@ func TestWaitingServerLogsWhatToSet(t *testing.T) {
 		e.awaitServing()
 	})
 }
+
+// The operator has pasted the same myid on two hosts, and corrects it.
+func TestFirstStartAfterAWrongID(t *testing.T) {
+	inEnsemble(t, 3, 0, nil, func(e *ensemble) {
+		for i := range e.servers {
+			e.stop(i)
+			e.disks[i] = vfs.NewMem()
+		}
+		e.start(0)
+		e.stop(0)
+		e.disks[1], e.disks[0] = e.disks[0], e.disks[1]
+
+		e.startAll()
+		e.awaitServing()
+		e.session(1).requireOK(1, wire.OpCreate, create("/a", "", 0))
+	})
+}
