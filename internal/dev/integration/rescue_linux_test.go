@@ -92,20 +92,32 @@ func TestStopSavesTheTreeOfDeletedDirectories(t *testing.T) {
 	}
 }
 
-// A server that cannot create its deleted directory waits until the operator has.
-func TestStopWaitsForADeletedDirectory(t *testing.T) {
-	inSite(t, "dangling link", func(s *site) {
-		s.remove(s.volume("data"))
-		s.session.Abandon()
-		ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
-		defer cancel()
-		err := s.server.Shutdown(ctx)
-		require.NoError(s, os.Mkdir(s.volume("data"), 0o755))
-		<-s.server.Done()
+// A server waits for a directory that it can neither create nor write to.
+func TestStopWaitsForAUsableDirectory(t *testing.T) {
+	for name, spoil := range map[string]func(s *site) (cure func()){
+		"dangling link": func(s *site) func() {
+			s.remove(s.volume("data"))
+			return func() { require.NoError(s, os.Mkdir(s.volume("data"), 0o755)) }
+		},
+		"unwritable": func(s *site) func() { // permissions do not stop root
+			s.remove(s.glob(s.path("data"), "log.*")...)
+			require.NoError(s, os.MkdirAll(s.path("data/unfinished.mark/busy"), 0o755))
+			return func() { s.remove(s.path("data/unfinished.mark")) }
+		},
+	} {
+		inSite(t, name, func(s *site) {
+			cure := spoil(s)
+			s.session.Abandon()
+			ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
+			defer cancel()
+			err := s.server.Shutdown(ctx)
+			cure()
+			<-s.server.Done()
 
-		require.ErrorIs(s, err, quoll.ErrUnsaved)
-		s.requireSaved()
-	})
+			require.ErrorIs(s, err, quoll.ErrUnsaved)
+			s.requireSaved()
+		})
+	}
 }
 
 // While the snapshot cannot be written, the server keeps its lock but not the space of deleted files.

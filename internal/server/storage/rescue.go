@@ -3,7 +3,6 @@ package storage
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"quoll/log"
@@ -19,12 +18,7 @@ const (
 // NeedsRescue reports whether memory may hold the only copy of the tree, and no other directory has
 // taken the place of the server's own. Call it after Run has returned.
 func (s *Store) NeedsRescue() bool {
-	if s.dirs == nil {
-		return false
-	}
-	deleted := s.scrub.log.DeletedDirectories()
-	replaced := func(dir string) bool { return !slices.Contains(deleted, dir) }
-	return !slices.ContainsFunc(s.ReplacedDirectories(), replaced) && s.scrub.log.NeedsRescue()
+	return s.dirs != nil && !s.dirs.superseded() && s.scrub.log.NeedsRescue()
 }
 
 // reclaimDirectories locks a directory again that the operator has emptied, and creates one that was
@@ -35,10 +29,11 @@ func (s *Store) reclaimDirectories() error {
 			return fmt.Errorf("create the deleted directory again: %w", err)
 		}
 	}
-	if !s.dirs.checkAll() {
-		return vfs.ErrReplaced
+	var failures []error
+	for _, dir := range s.dirs.locked() {
+		failures = append(failures, s.dirs.inspect(dir, true))
 	}
-	return nil
+	return errors.Join(failures...)
 }
 
 // Rescuing reports whether Rescue is at work. It is safe for concurrent use.
