@@ -219,6 +219,10 @@ func TestRemedyForAWrongLineInTheMembership(t *testing.T) {
 		inLab(t, func(l *lab) {
 			s := &site{lab: l}
 			threeRunning(s)
+			// Any server may win the first election. If it restarted early, its learners would reconnect in
+			// any order, so these restarts leave zoo3 in the lead, which restarts last.
+			s.follow([]string{"# On zoo1", "systemctl restart quoll", "sleep 10"})
+			s.follow([]string{"# On zoo2", "systemctl restart quoll", "sleep 10"})
 			s.follow(edit)
 			careless := s.named(name)[0]
 			careless.write(zooCfg, strings.Replace(careless.read(zooCfg), "=zoo5:", "=zoo55:", 1))
