@@ -9,7 +9,7 @@ import (
 
 // Matrix sizes.
 const (
-	Quick = "quick" // for CI: a few workloads under crashes, pauses, partitions and reconfiguration
+	Quick = "quick" // a few workloads under crashes, pauses, partitions and reconfiguration
 	Full  = "full"  // every workload under every fault, until the time limit
 )
 

@@ -109,7 +109,9 @@ func TestServerThatDivergesAgainStaysOut(t *testing.T) {
 			require.Equal(t, []int{odd}, e.supervise(10*time.Second))
 			e.restartWith(map[int]string{odd: "wrong"})
 			require.Equal(t, []int{odd}, e.supervise(30*time.Second))
+			require.False(t, e.serves(odd))
 			require.Equal(t, fourletter.Diverged, fourletter.ReadDiag(string(e.word(odd, "diag"))).Condition)
+			require.NotEqual(t, "ro", string(e.word(odd, "isro")))
 			e.requireRight((odd + 1) % 3)
 
 			e.stop(odd)

@@ -18,7 +18,7 @@ const (
 // NeedsRescue reports whether memory may hold the only copy of the tree, and no other directory has
 // taken the place of the server's own. Call it after Run has returned.
 func (s *Store) NeedsRescue() bool {
-	return s.dirs != nil && !s.dirs.superseded() && s.scrub.log.NeedsRescue()
+	return s.dirs != nil && !s.dirs.movedOrTaken() && s.scrub.log.NeedsRescue()
 }
 
 // reclaimDirectories locks a directory again that the operator has emptied, and creates one that was
@@ -29,11 +29,7 @@ func (s *Store) reclaimDirectories() error {
 			return fmt.Errorf("create the deleted directory again: %w", err)
 		}
 	}
-	var failures []error
-	for _, dir := range s.dirs.locked() {
-		failures = append(failures, s.dirs.inspect(dir, true))
-	}
-	return errors.Join(failures...)
+	return s.dirs.inspectAll()
 }
 
 // Rescuing reports whether Rescue is at work. It is safe for concurrent use.
