@@ -2,7 +2,9 @@ package startup
 
 import (
 	"context"
+	"io"
 	"path"
+	"slices"
 	"syscall"
 	"testing"
 
@@ -223,6 +225,30 @@ func TestInstallRefuses(t *testing.T) {
 	_, err = Install(t.Context(), o.Log, Seed{Token: lineage.Token(), Position: 1, Epoch: epochLimit - 1}, content, true)
 	require.ErrorContains(t, err, "must start below epoch")
 	require.Equal(t, zab.MakeZxid(1, 5), start(t, o).Recovery.State.History.Last())
+}
+
+// No bad bit in a snapshot raises the epoch of a new history, which could make a recovery impossible.
+func TestHighestEpochIgnoresACorruptHeader(t *testing.T) {
+	z, disk := zab.MakeZxid(7, 1), vfs.NewMem()
+	require.NoError(t, disk.MkdirAll("/data"))
+	_, err := log.WriteSnapshotFile(disk, "/whole", z, func(io.Writer) error { return nil })
+	require.NoError(t, err)
+	whole, err := readSmallFile(disk, "/whole")
+	require.NoError(t, err)
+
+	for _, name := range []string{log.SnapshotName(z), "renamed"} {
+		highest := func(content []byte) zab.Epoch {
+			require.NoError(t, log.ReplaceFile(disk, "/data", name, content))
+			defer func() { require.NoError(t, disk.Remove("/data/"+name)) }()
+			return HighestEpoch(log.Options{FS: disk, SnapDir: "/data"})
+		}
+		require.Equal(t, z.Epoch(), highest(whole))
+		for bit := range 8 * len(whole) {
+			corrupt := slices.Clone(whole)
+			corrupt[bit/8] ^= 1 << (bit % 8)
+			require.LessOrEqual(t, highest(corrupt), z.Epoch(), "%s, bit %d", name, bit)
+		}
+	}
 }
 
 // Recovered servers are ordered as an election would have ordered them, and recovering one of them
