@@ -533,6 +533,7 @@ func TestUnusableSuccessor(t *testing.T) {
 			time.Sleep(time.Minute)
 			require.NoError(s, s.server.Err())
 			require.Positive(s, s.metric("quoll_corrupt_files"))
+			synctest.Wait() // for an attempt that is due now, which would race with undo
 			undo()
 			s.checkSurvival(s.dirs(), repaired)
 		})

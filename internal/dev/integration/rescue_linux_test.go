@@ -111,6 +111,7 @@ func TestStopWaitsForAUsableDirectory(t *testing.T) {
 			ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
 			defer cancel()
 			err := s.server.Shutdown(ctx)
+			synctest.Wait() // for the attempt that falls on the deadline, which would race with the cure
 			cure()
 			<-s.server.Done()
 
