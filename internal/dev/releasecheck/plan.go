@@ -65,7 +65,9 @@ func plan(s scope) (steps []step) {
 
 	add("pgo", "make pgo-check", `PASS: TestProfile\w+`)
 	add("newest-go", newestGo+"make test", `go version go\S+`)
-	add("race", "make race-long", `\d+ long integration tests passed`)
+	add("lock-order", "make lock-order", `\d+ edges, no cycle`)
+	add("race/short", "make race-short", `\d+ short integration tests passed`)
+	add("race/long", "make race-long", `\d+ long integration tests passed`)
 	add("shell", fmt.Sprintf("make shell SEED=%d SEEDS=%d", s.seed, shellSeeds), `\d+ runs, \d+ failed, \d+ undecided checks`)
 	add("operator", fmt.Sprintf("make operator SEED=%d SEEDS=%d", s.seed, operatorSeeds), `seeds \d+-\d+`)
 	add("poison", fmt.Sprintf("make poison SEED=%d SEEDS=%d", s.seed, poisonSeeds), `\d+ (steps|runs), .*\d+ failed`)
