@@ -86,6 +86,30 @@ func TestLastPingOfAClosedConnectionIsReported(t *testing.T) {
 	})
 }
 
+func TestLastPingBeforeTheServerEndsAConnectionIsReported(t *testing.T) {
+	for name, gone := range map[string]bool{"gone by the next report": true, "still closing": false} {
+		t.Run(name, func(t *testing.T) {
+			inRig(t, func(r *rig) {
+				c := r.connect()
+				r.run(sessionTimeout * 3 / 4)
+				c.ping()
+				held := r.m.table.bySession(c.session.SessionID)
+				held.mu.Lock()
+				held.End(refusedIdleSession)
+				held.mu.Unlock()
+				if gone {
+					c.Close()
+				}
+				r.settle()
+				r.run(sessionTimeout - tick)
+				require.True(r, r.alive(c.session.SessionID))
+				r.run(sessionTimeout / 2)
+				require.False(r, r.alive(c.session.SessionID))
+			})
+		})
+	}
+}
+
 func TestThrottledClientCountsAsAliveOnlyWhileItWaits(t *testing.T) {
 	inRig(t, func(r *rig) {
 		c := r.connect()
