@@ -23,6 +23,10 @@ func (p *Peer) Position() Zxid { return PositionOf(p.currentEpoch, p.history.Las
 // only in an epoch of all voters.
 func (p *Peer) Outdated() bool { return p.Position() < p.watermarkOf(p.cfg.ID) }
 
+// missedHistory reports whether this server has no transaction, although its table shows that a
+// history exists. A quorum that has none either includes a lost or outdated disk.
+func (p *Peer) missedHistory() bool { return p.history.Last() == 0 && len(p.watermarks.Table) > 0 }
+
 // LeaderWatermark returns the watermark that this server has for its leader, or 0.
 func (p *Peer) LeaderWatermark() Zxid { return p.watermarkOf(p.leader) }
 
@@ -104,6 +108,13 @@ func (p *Peer) judgePromise(ln *learner, m *Message, out *Actions) {
 	// An earlier release does not say, and most likely has this server's configuration.
 	ln.disk.noSync = m.NoSync || (!m.KeepsWatermarks && p.cfg.NoSync)
 
+	if p.phase == Discovery && p.history.Last() == 0 { // it has no history by which to tell tables apart
+		if !p.missedHistory() {
+			p.setWatermarks(m.Watermarks, out)
+		}
+		return
+	}
+
 	table := p.ownTable()
 	carried := m.Watermarks.In(table.HistoryID)
 	if p.phase != Discovery {
@@ -164,6 +175,9 @@ func (l *leaderState) recordPromise(ln *learner) {
 // withoutOutdated returns those of the promises that do not come from an outdated disk. It covers
 // this leader's own, and those whose links have closed.
 func (p *Peer) withoutOutdated(promises Set) Set {
+	if p.missedHistory() {
+		return Set{}
+	}
 	for _, at := range p.asLeader.promisedAt.Table {
 		if at.Position < p.watermarkOf(at.Server) {
 			promises.Remove(at.Server)
