@@ -221,12 +221,19 @@ func TestSessionMovesWhileTheLeaderIsBehind(t *testing.T) {
 				if repaired || to == leader {
 					full[leader+1].Store(false)
 				}
-				if answer, err := d.read(); err == nil {
+				answer, err := d.read()
+				full[leader+1].Store(false)
+				if err == nil {
 					require.Equal(t, c.session, d.took(answer).SessionID)
-					full[leader+1].Store(false)
-				} else { // the leader gave up first, and clients that wait for one are sent away
+					// A sync waits until the move is logged. If the server has hung up, the read says so.
+					_, _ = d.nc.Write(request(1, wire.OpSync, onPath("/")))
+					if _, err = d.read(); err != nil {
+						e.awaitServing()
+						require.NotEqual(t, leader, e.leader(), "only a new leader can miss the move")
+					}
+				}
+				if err != nil { // the leader gave up first, so the client must connect again
 					require.ErrorIs(t, err, io.EOF)
-					full[leader+1].Store(false)
 					e.awaitServing()
 					d = e.resume(to, c)
 					require.Equal(t, c.session, d.session)
