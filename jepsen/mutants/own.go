@@ -29,6 +29,11 @@ var own = []Mutant{
 		return Handled{}`,
 			New: `	if c.Close && c.state == awaitingConnect {
 		return Handled{}`,
+		}, {
+			File: "replica/conn.go",
+			Old: `	case c.Close:
+	case op == wire.OpAuth:`,
+			New: `	case op == wire.OpAuth:`,
 		}},
 	},
 	{
