@@ -39,6 +39,9 @@ func (p *Peer) needsFence(ln *learner) bool {
 	return ln.disk.fence != 0 || ln.disk.position < watermark || (ln.disk.replaced && watermark != 0)
 }
 
+// awaitsFence reports whether ln has a fence, and its sync has not begun.
+func (ln *learner) awaitsFence() bool { return ln.awaitsClearance() && ln.disk.fence != 0 }
+
 // fenced reports whether a learner that has its clearance may be synced.
 func (p *Peer) fenced(ln *learner) bool {
 	stored := ln.disk.fence != 0 && p.granted(clearance{round: ln.clearance.round, zxid: ln.disk.fence})
