@@ -11,7 +11,13 @@ import (
 	"quoll/cmd/internal/bench/table"
 )
 
-const slowestRow = "clickhouse-slowest"
+const (
+	slowestRow = "clickhouse-slowest"
+
+	// slowestQuietTimeout outlasts the snapshots of the large tree that follow the previous run. The
+	// other rows are medians, but one disturbed moment decides a maximum.
+	slowestQuietTimeout = 3 * time.Minute
+)
 
 // slowestMulti measures the slowest multi of an open loop that includes snapshots. peak holds the
 // reports of the closed loop.
@@ -37,7 +43,7 @@ func (c *comparison) slowestMulti(peak map[table.System]table.Rounds) error {
 // begun and finished a snapshot after the warm-up. It gives up after Options.Long.
 func (c *comparison) loadThroughSnapshots(e *ensemble, rate float64) (*measure.Report, error) {
 	defer c.awaitSnapshot(e)
-	c.awaitQuiet()
+	c.awaitQuietWithin(slowestQuietTimeout)
 	leader, _, err := e.leadership(c.ctx)
 	if err != nil {
 		return nil, err

@@ -21,7 +21,10 @@ const (
 
 // awaitQuiet waits until dirty pages are written and the machine is nearly idle, so that one
 // system's snapshot does not slow down the next system. It needs Linux's /proc/stat.
-func (c *comparison) awaitQuiet() {
+func (c *comparison) awaitQuiet() { c.awaitQuietWithin(quietTimeout) }
+
+// awaitQuietWithin is awaitQuiet with another limit.
+func (c *comparison) awaitQuietWithin(limit time.Duration) {
 	if c.Quick { // its figures do not count anyway
 		return
 	}
@@ -30,7 +33,7 @@ func (c *comparison) awaitQuiet() {
 	if err != nil {
 		return
 	}
-	for until := time.Now().Add(quietTimeout); time.Now().Before(until); {
+	for until := time.Now().Add(limit); time.Now().Before(until); {
 		before, err := proc.Stat()
 		if err != nil || pause(c.ctx, quietWindow) != nil {
 			return
@@ -40,7 +43,7 @@ func (c *comparison) awaitQuiet() {
 			return
 		}
 	}
-	c.progress("the machine was still busy after %v", quietTimeout)
+	c.progress("the machine was still busy after %v", limit)
 }
 
 // busyShare returns which part of the processors' time was used between two readings.
