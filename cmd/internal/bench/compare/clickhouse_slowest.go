@@ -14,8 +14,8 @@ import (
 const (
 	slowestRow = "clickhouse-slowest"
 
-	// slowestQuietTimeout outlasts the snapshots of the large tree that follow the previous run. The
-	// other rows are medians, but one disturbed moment decides a maximum.
+	// slowestQuietTimeout outlasts the snapshots of the large tree that follow the previous run. A
+	// rate tolerates a disturbed moment, but one such moment decides a maximum.
 	slowestQuietTimeout = 3 * time.Minute
 )
 
