@@ -3,6 +3,7 @@ package memory
 import (
 	"math"
 	"runtime/debug"
+	"runtime/metrics"
 	"sync/atomic"
 )
 
@@ -31,4 +32,18 @@ func LeaveMargin() {
 		processLimit.Store(limit)
 		debug.SetMemoryLimit(limit - min(limit/16, mostMargin))
 	}
+}
+
+// heapRoom returns how many bytes can be allocated within the runtime's limit before any garbage has
+// been collected.
+func heapRoom() int64 {
+	s := []metrics.Sample{
+		{Name: "/gc/gomemlimit:bytes"},
+		{Name: "/memory/classes/total:bytes"},
+		{Name: "/memory/classes/heap/released:bytes"},
+		{Name: "/memory/classes/heap/free:bytes"},
+	}
+	metrics.Read(s)
+	inUse := s[1].Value.Uint64() - s[2].Value.Uint64() - s[3].Value.Uint64()
+	return int64(s[0].Value.Uint64()) - int64(inUse)
 }

@@ -124,5 +124,5 @@ func (k *cache) expire(all bool) {
 func (k *cache) remove(e *cacheEntry) {
 	delete(k.entries, e.version)
 	k.idle -= e.size
-	k.pool.Add(memory.Responses, -e.size)
+	k.pool.Free(memory.Responses, e.size)
 }
