@@ -68,6 +68,7 @@ func plan(s scope) (steps []step) {
 	add("lock-order", "make lock-order", `\d+ edges, no cycle`)
 	add("race/short", "make race-short", `\d+ short integration tests passed`)
 	add("race/long", "make race-long", `\d+ long integration tests passed`)
+	add("interop", "make interop", `(kazoo-tls|java-tests): \d+ passed`) // CI runs the other suites too
 	add("shell", fmt.Sprintf("make shell SEED=%d SEEDS=%d", s.seed, shellSeeds), `\d+ runs, \d+ failed, \d+ undecided checks`)
 	add("operator", fmt.Sprintf("make operator SEED=%d SEEDS=%d", s.seed, operatorSeeds), `seeds \d+-\d+`)
 	add("poison", fmt.Sprintf("make poison SEED=%d SEEDS=%d", s.seed, poisonSeeds), `\d+ (steps|runs), .*\d+ failed`)
