@@ -14,7 +14,7 @@ import (
 const testLimit = 256 << 20
 
 // However the uses fill the pool, in any order, none is refused while a third of the limit is free,
-// and together they stay below the limit. The overhead of connections is not free.
+// and together they stay below the limit.
 func TestPoolHasBothBounds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := NewPool(testLimit, 1<<20)
@@ -22,14 +22,13 @@ func TestPoolHasBothBounds(t *testing.T) {
 		total := p.Used(Tree)
 		for range 40 {
 			u := rapid.SampledFrom([]Use{Watches, Connections, Requests, Responses, Events}).Draw(t, "use")
-			var available, overhead int64
+			var available int64
 			if u <= Connections {
-				overhead = min(p.Used(Connections), 20<<20)
 				available = p.AvailableForClients(rapid.SampledFrom([]Claim{Growth, Newcomer, Resuming}).Draw(t, "claim"))
 			} else {
 				available = p.Available(u)
 			}
-			require.Greater(t, total+p.Used(Tree)+overhead+available, int64(testLimit*2/3), u)
+			require.Greater(t, total+p.Used(Tree)+available, int64(testLimit*2/3), u)
 			n := max(0, available) / rapid.Int64Range(1, 4).Draw(t, "part")
 			p.Add(u, n)
 			total += n
@@ -119,23 +118,6 @@ func TestResponsesTakeTurnsWhenConnectionsFillThePool(t *testing.T) {
 		p.Set(Responses, 0)
 		p.SetUrgent(true)
 		require.True(t, p.TryReserve(Responses, p.Assured(Responses)), name)
-	}
-}
-
-func TestSmallServerLeavesRoomForBusyConnections(t *testing.T) {
-	for name, c := range map[string]struct{ limit, connections, state int64 }{ // MiB
-		"few connections":  {256, 0, 179},
-		"some connections": {256, 7, 172},
-		"many connections": {256, 80, 160},
-		"a larger limit":   {330, 80, 230},
-		"the least limit":  {128, 60, 78},
-	} {
-		p := NewPool(Limit(c.limit<<20), 1<<20)
-		p.Set(Connections, c.connections<<20)
-		require.Equal(t, c.state, (p.Used(Connections)+p.AvailableForClients(Growth))>>20, name)
-
-		evictsAt := (p.Used(Connections) + p.AvailableForClients(Existing)) >> 20
-		require.InDelta(t, c.limit*77/100, evictsAt, 1, "%s: the margin must evict nobody", name)
 	}
 }
 

@@ -85,19 +85,15 @@ func TestReserveForResumingSessions(t *testing.T) {
 	inLimitedRig(t, smallLimit, func(r *rig) {
 		log, leaker, old := r.captureLog(), r.connectMany(1)[0], r.connect()
 		leaker.leak()
-		admitOthers := func(claim memory.Claim) {
-			for r.m.mem.pool.AvailableForClients(claim) >= 0 {
-				r.m.mem.pool.Add(memory.Connections, connectionBytes)
-			}
-		}
-		admitOthers(memory.Newcomer)
+		others := r.m.mem.pool.AvailableForClients(memory.Newcomer)
+		r.m.mem.pool.Add(memory.Connections, others)
 		require.False(r, r.responds(wire.ConnectResponse{}))
 		require.Contains(r, log.String(), `largest="`+leaker.LocalAddr().String())
 		require.True(r, r.responds(old.session))
 		r.run(time.Second)
 		require.True(r, leaker.connected())
 
-		admitOthers(memory.Resuming)
+		r.m.mem.pool.Add(memory.Connections, r.m.mem.pool.AvailableForClients(memory.Resuming)+connectionBytes)
 		require.False(r, r.responds(old.session))
 		r.run(time.Second)
 		require.False(r, leaker.connected())
